@@ -20,12 +20,16 @@ func TestFindDifferences(t *testing.T) {
 		a, b []RecipeState
 		want string // empty: they do not differ
 	}{
-		"all the same":   {[]RecipeState{same}, []RecipeState{same}, ""},
-		"one lacks it":   {[]RecipeState{same}, nil, "recipe same is not on b"},
-		"another recipe": {[]RecipeState{states("r", "1", "1", true)}, []RecipeState{states("r", "2", "1", true)}, "recipe r is not the same everywhere: 1 on a; 2 on b"},
-		"another model":  {[]RecipeState{states("r", "1", "1", true)}, []RecipeState{states("r", "1", "2", true)}, "m@1 d1 on a; m@2 d2 on b"},
-		"loading":        {[]RecipeState{same}, []RecipeState{{Recipe: same.Recipe}}, "recipe same is not ready on b"},
-		"not ready":      {[]RecipeState{states("r", "1", "1", true)}, []RecipeState{states("r", "1", "1", false)}, "recipe r is not ready on b"},
+		"all the same": {[]RecipeState{same}, []RecipeState{same}, ""},
+		"one lacks it": {[]RecipeState{same}, nil, "recipe same is not on b"},
+		"another recipe": {
+			[]RecipeState{states("r", "1", "1", true)},
+			[]RecipeState{states("r", "2", "1", true)},
+			"recipe r is not the same everywhere: 1 on a; 2 on b",
+		},
+		"another model": {[]RecipeState{states("r", "1", "1", true)}, []RecipeState{states("r", "1", "2", true)}, "m@1 d1 on a; m@2 d2 on b"},
+		"loading":       {[]RecipeState{same}, []RecipeState{{Recipe: same.Recipe}}, "recipe same is not ready on b"},
+		"not ready":     {[]RecipeState{states("r", "1", "1", true)}, []RecipeState{states("r", "1", "1", false)}, "recipe r is not ready on b"},
 	} {
 		got := findDifferences(map[string][]RecipeState{"a": c.a, "b": c.b})
 		if c.want == "" && len(got) > 0 || c.want != "" && (len(got) != 1 || !strings.Contains(got[0], c.want)) {

@@ -39,7 +39,7 @@ func (b *parallelFakeBatch) RunParallel() ([]decode.Output, error) {
 	others := s.running
 	s.mu.Unlock()
 	if others > 0 {
-		return nil, errors.New("a run by all threads began beside another")
+		return nil, errors.New("a parallel run began beside another")
 	}
 	narrow := s.takes
 	s.takes = s.parallelTakes
@@ -152,7 +152,7 @@ func TestFramesUseOneThreadEachUnderLoad(t *testing.T) {
 		frames.Wait()
 		if got := time.Since(start); got > 518*ms || s.parallelRuns > 1 {
 			t.Errorf(
-				"50 frames of 20 ms on two threads took %v with %d runs by all, want 518 ms and one at most: "+
+				"50 frames of 20 ms on two threads took %v with %d parallel runs, want 518 ms and one at most: "+
 					"the first, if it came alone",
 				got,
 				s.parallelRuns,

@@ -86,7 +86,7 @@ func TestBatcherLearnsAndUnregistersSessions(t *testing.T) {
 		synctest.Wait()           // workers look at the queue once when they start, and hold a thread for it
 		mustSucceed(t, do(50*ms)) // by all threads: of one thread's speed nothing is known
 		if c, ok := b.Curve(s); ok {
-			t.Errorf("got curve %v from a run by all threads", c)
+			t.Errorf("got curve %v from a parallel run", c)
 		}
 		var intersection sync.WaitGroup
 		for i := range 2 {

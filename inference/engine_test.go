@@ -263,8 +263,8 @@ func TestEngineRejectsInvalidJobs(t *testing.T) {
 	small := asJPEG(t, board(false).SubImage(image.Rect(0, 0, 600, 640)))
 	stated := job(jobOf(1, good))
 	stated.Frame.Image.Width = 641
-	expiry := job(jobOf(1, good))
-	expiry.Deadline = time.Now().Add(-time.Millisecond)
+	late := job(jobOf(1, good))
+	late.Deadline = time.Now().Add(-time.Millisecond)
 	unknown := job(jobOf(1, good))
 	unknown.Model.Digest = "0"
 	for _, c := range []struct {
@@ -277,7 +277,7 @@ func TestEngineRejectsInvalidJobs(t *testing.T) {
 		{"another size than stated", stated, inspection.ErrImage},
 		{"no recipe", jobOf(1, good), inspection.ErrUnknownRecipe},
 		{"another model", unknown, inspection.ErrNotReady},
-		{"too late", expiry, inspection.ErrDeadline},
+		{"too late", late, inspection.ErrDeadline},
 	} {
 		j, err := e.Inspect(context.Background(), c.job)
 		if !errors.Is(err, c.want) || j.Verdict == inspection.Pass {
@@ -336,35 +336,35 @@ func TestInstancesAreReferenceCounted(t *testing.T) {
 		len(states[0].BatchSizes) == 0 {
 		t.Fatalf("got models %+v, want one, ready on the cpu for two recipes", states)
 	}
-	picture := asJPEG(t, board(false))
+	good := asJPEG(t, board(false))
 	inspect := func(job inspection.Job) error {
 		_, err := e.Inspect(context.Background(), job)
 		return err
 	}
 	ref := states[0].Model
 	e.Release(first, ref)
-	if err := inspect(job(jobOf(1, picture))); err != nil {
+	if err := inspect(job(jobOf(1, good))); err != nil {
 		t.Errorf("released once of twice: %v", err)
 	}
 	e.Release(first, ref)
 	e.Release(first, ref) // once too often
-	if err := inspect(job(jobOf(2, picture))); !errors.Is(err, inspection.ErrNotReady) {
+	if err := inspect(job(jobOf(2, good))); !errors.Is(err, inspection.ErrNotReady) {
 		t.Errorf("released: got %v, want ErrNotReady", err)
 	}
-	if err := inspect(jobTwo(jobOf(3, picture))); err != nil {
+	if err := inspect(jobTwo(jobOf(3, good))); err != nil {
 		t.Errorf("the other recipe of the same model: %v", err)
 	}
 	e.Release(second, ref)
 	if got := e.Models(); len(got) != 0 {
 		t.Errorf("nobody needs the model any more: got %+v", got)
 	}
-	if err := inspect(prepareRecipe(t, e, first)(jobOf(4, picture))); err != nil {
+	if err := inspect(prepareRecipe(t, e, first)(jobOf(4, good))); err != nil {
 		t.Errorf("prepared again: %v", err)
 	}
 	if err := e.Close(); err != nil {
 		t.Error(err)
 	}
-	if err := inspect(job(jobOf(5, picture))); !errors.Is(err, inspection.ErrClosed) {
+	if err := inspect(job(jobOf(5, good))); !errors.Is(err, inspection.ErrClosed) {
 		t.Errorf("closed: got %v, want ErrClosed", err)
 	}
 	if _, err := e.Prepare(context.Background(), first); !errors.Is(err, inspection.ErrClosed) {
@@ -409,7 +409,10 @@ func TestConcurrentCallersGetOwnVerdicts(t *testing.T) {
 			}, data)
 			got, err := e.Inspect(ctx, job(j))
 			j.Frame.Image.Data.Release()
-			ok := [...]bool{err == nil && got.Verdict == inspection.Pass, err == nil && got.Verdict == inspection.Fail, errors.Is(err, inspection.ErrImage), errors.Is(err, context.Canceled)}[i%4]
+			ok := [...]bool{
+				err == nil && got.Verdict == inspection.Pass, err == nil && got.Verdict == inspection.Fail,
+				errors.Is(err, inspection.ErrImage), errors.Is(err, context.Canceled),
+			}[i%4]
 			if !ok {
 				t.Errorf("caller %d: got %s (%s), %v", i, got.Verdict, got.Detail, err)
 			}

@@ -102,7 +102,7 @@ type fakeTask struct {
 	fills    int
 	reads    int
 	releases int
-	expiry   bool // Fill was called at or after the deadline
+	late     bool // Fill was called at or after the deadline
 	after    bool // something was called after Release
 }
 
@@ -110,7 +110,7 @@ func (t *fakeTask) Fill(_ int, slots [][]byte) error {
 	t.mu.Lock()
 	t.fills++
 	t.after = t.after || t.releases > 0
-	t.expiry = !t.deadline.IsZero() && !time.Now().Before(t.deadline)
+	t.late = !t.deadline.IsZero() && !time.Now().Before(t.deadline)
 	t.mu.Unlock()
 	time.Sleep(t.takes)
 	if t.panics {
@@ -149,7 +149,7 @@ func (t *fakeTask) check(err error) error {
 		return fmt.Errorf("task %d was filled %d and read %d times", t.number, t.fills, t.reads)
 	case t.after:
 		return fmt.Errorf("task %d was touched after its release", t.number)
-	case t.expiry:
+	case t.late:
 		return fmt.Errorf("task %d was begun after its deadline", t.number)
 	case err == nil && (t.reads != 1 || t.got != float32(t.number)):
 		return fmt.Errorf("task %d got the answer %v in %d reads", t.number, t.got, t.reads)

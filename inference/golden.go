@@ -487,7 +487,7 @@ func maskIoU(want string, got *inspection.Mask) (float64, error) {
 	return float64(intersection) / float64(union), nil
 }
 
-// compareHeatmap says how a heatmap differs from the expected one; empty: it does not.
+// compareHeatmap describes how a heatmap differs from the expected one, or returns "".
 func compareHeatmap(x goldenExpectation, tolerance float64, got *decode.Map) string {
 	size := x.heatmap.Rect.Size()
 	switch {

@@ -30,17 +30,17 @@ type goldenRuntime struct {
 	wrong []string // graphs that are off in every way, or as in "int8 4" in batches of a size alone
 
 	mu           sync.Mutex
-	ran          map[string]int // "1", "4", "1 wide": runs after the warm-up, of which there is none here
+	ran          map[string]int // "1", "4", "1 parallel": runs after the warm-up, of which there is none here
 	open, leased int
 	opened       []string // graphs, in the order of their opening
 }
 
-func (o *goldenRuntime) Open(_ context.Context, _ *models.Model, opening OpenOptions) (Session, error) {
+func (o *goldenRuntime) Open(_ context.Context, _ *models.Model, options OpenOptions) (Session, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.open++
-	o.opened = append(o.opened, opening.Variant)
-	return &goldenSession{o, opening.Variant}, nil
+	o.opened = append(o.opened, options.Variant)
+	return &goldenSession{o, options.Variant}, nil
 }
 
 type goldenSession struct {
@@ -93,7 +93,7 @@ func (b *goldenBatch) run(parallel bool) ([]decode.Output, error) {
 	defer b.mu.Unlock()
 	way := map[int]string{1: "1", 4: "4"}[b.size]
 	if parallel {
-		way += " wide"
+		way += " parallel"
 	}
 	b.ran[way]++
 	scores := decode.Output{Name: "s", Shape: []int64{int64(b.size), 1, 1}}
@@ -112,13 +112,35 @@ func (b *goldenBatch) run(parallel bool) ([]decode.Output, error) {
 	return []decode.Output{scores, boxes}, nil
 }
 
-// goldenModels is a repository of a model with two golden images, and with further graphs.
+// goldenModel is the name of the model in goldenModels.
+const goldenModel = "spots"
+
+// goldenPNG returns a grey image of the model's input size.
+func goldenPNG(t *testing.T) []byte {
+	t.Helper()
+	im := image.NewGray(image.Rect(0, 0, 8, 8))
+	for i := range im.Pix {
+		im.Pix[i] = 200
+	}
+	var b bytes.Buffer
+	mustSucceed(t, png.Encode(&b, im))
+	return b.Bytes()
+}
+
+func goldenRecipe() *inspection.Recipe {
+	return &inspection.Recipe{
+		Name:     "r",
+		Digest:   "d",
+		Model:    inspection.ModelSelector{Name: goldenModel},
+		ReportAt: 0.1,
+		Fallback: inspection.Fail,
+		Classes:  map[string]inspection.ClassRule{"*": {ReviewAt: 0.5, RejectAt: 0.5}},
+	}
+}
+
+// goldenModels returns a repository with one model, which has two golden images and the given variants.
 func goldenModels(t *testing.T, variants ...string) *models.Repository {
 	t.Helper()
-	var picture bytes.Buffer
-	if err := png.Encode(&picture, image.NewGray(image.Rect(0, 0, 8, 8))); err != nil {
-		t.Fatal(err)
-	}
 	manifest := `task: detect
 inputs: [{name: x, layout: NCHW, width: 8, height: 8, color: gray, resize: none}]
 output: {decoder: ssd, tensors: {scores: s, boxes: b}}
@@ -130,18 +152,18 @@ golden:
     - {image: golden/b.png, expect: [{class: spot, score: 0.9, box: [2, 2, 6, 6]}]}
 `
 	files := fstest.MapFS{
-		"oracle/1/model.onnx":   {Data: []byte("g")},
-		"oracle/1/golden/a.png": {Data: picture.Bytes()},
-		"oracle/1/golden/b.png": {Data: picture.Bytes()},
+		"spots/1/model.onnx":   {Data: []byte("g")},
+		"spots/1/golden/a.png": {Data: goldenPNG(t)},
+		"spots/1/golden/b.png": {Data: goldenPNG(t)},
 	}
 	for i, name := range variants {
 		if i == 0 {
 			manifest += "variants:\n"
 		}
 		manifest += fmt.Sprintf("  - {name: %s, file: %[1]s.onnx}\n", name)
-		files["oracle/1/"+name+".onnx"] = &fstest.MapFile{Data: []byte(name)}
+		files["spots/1/"+name+".onnx"] = &fstest.MapFile{Data: []byte(name)}
 	}
-	files["oracle/1/model.yaml"] = &fstest.MapFile{Data: []byte(manifest)}
+	files["spots/1/model.yaml"] = &fstest.MapFile{Data: []byte(manifest)}
 	repo, err := models.Open(models.Root{Name: "here", FS: files})
 	if err != nil {
 		t.Fatal(err)
@@ -151,14 +173,7 @@ golden:
 
 // A version that fails its golden set in any run mode does not become ready, and the error gives the deviation.
 func TestPrepareChecksGoldenSetInEveryMode(t *testing.T) {
-	r := &inspection.Recipe{
-		Name:     "r",
-		Digest:   "d",
-		Model:    inspection.ModelSelector{Name: "oracle"},
-		ReportAt: 0.1,
-		Fallback: inspection.Fail,
-		Classes:  map[string]inspection.ClassRule{"*": {ReviewAt: 0.5, RejectAt: 0.5}},
-	}
+	r := goldenRecipe()
 	for _, c := range []struct {
 		name string
 		off  func(size int, parallel bool) bool
@@ -207,12 +222,12 @@ func TestPrepareChecksGoldenSetInEveryMode(t *testing.T) {
 				t.Errorf("%d sessions are open, %d batches leased; want none", o.open, o.leased)
 			}
 			if want := map[string]int{
-				"1":      2,
-				"1 wide": 2,
-				"4":      1,
-				"4 wide": 1,
-			}; len(o.ran) != len(want) || o.ran["1"] != 2 || o.ran["1 wide"] != 2 || o.ran["4"] != 1 ||
-				o.ran["4 wide"] != 1 {
+				"1":          2,
+				"1 parallel": 2,
+				"4":          1,
+				"4 parallel": 1,
+			}; len(o.ran) != len(want) || o.ran["1"] != 2 || o.ran["1 parallel"] != 2 || o.ran["4"] != 1 ||
+				o.ran["4 parallel"] != 1 {
 				t.Errorf("ran %v, want %v", o.ran, want)
 			}
 			if err := e.Close(); err != nil {
@@ -229,14 +244,14 @@ func TestHoldChecksAndSharesModel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ref, release, err := e.Hold(t.Context(), "oracle", "1")
+	ref, release, err := e.Hold(t.Context(), goldenModel, "1")
 	if err != nil || ref.Version != "1" || o.ran["1"] != 2 {
 		t.Fatalf("got %v, %v after %v", ref, err, o.ran)
 	}
 	r := &inspection.Recipe{
 		Name:     "r",
 		Digest:   "d",
-		Model:    inspection.ModelSelector{Name: "oracle", Version: "9"},
+		Model:    inspection.ModelSelector{Name: goldenModel, Version: "9"},
 		ReportAt: 0.1,
 		Classes:  map[string]inspection.ClassRule{"*": {ReviewAt: 0.5, RejectAt: 0.5}},
 	}
@@ -252,13 +267,13 @@ func TestHoldChecksAndSharesModel(t *testing.T) {
 		t.Errorf("%d sessions are open, states %v; want none", o.open, e.Models())
 	}
 	o.off = func(int, bool) bool { return true }
-	if _, _, err := e.Hold(t.Context(), "oracle", "1"); !errors.Is(err, inspection.ErrGolden) || o.open != 0 {
+	if _, _, err := e.Hold(t.Context(), goldenModel, "1"); !errors.Is(err, inspection.ErrGolden) || o.open != 0 {
 		t.Errorf("off: got %v with %d sessions open, want ErrGolden and none", err, o.open)
 	}
 	if err := e.Close(); err != nil {
 		t.Error(err)
 	}
-	if _, _, err := e.Hold(t.Context(), "oracle", "1"); !errors.Is(err, inspection.ErrClosed) {
+	if _, _, err := e.Hold(t.Context(), goldenModel, "1"); !errors.Is(err, inspection.ErrClosed) {
 		t.Errorf("closed: got %v, want ErrClosed", err)
 	}
 }

@@ -45,15 +45,34 @@ func TestGoldenCompareCandidates(t *testing.T) {
 		want []string
 	}{
 		{"as expected", right, nil},
-		{"within the tolerance", []inspection.Candidate{candidate("open", 0.985, 11, 9, 21.9, 18.1), candidate("open", 0.59, 12, 10, 22, 20), candidate("spur", 0.291, 100, 100, 120, 120)}, nil},
+		{
+			"within the tolerance",
+			[]inspection.Candidate{
+				candidate("open", 0.985, 11, 9, 21.9, 18.1), candidate("open", 0.59, 12, 10, 22, 20),
+				candidate("spur", 0.291, 100, 100, 120, 120),
+			},
+			nil,
+		},
 		{"a lower score", with(0, candidate("open", 0.91, 10, 10, 20, 20)), []string{"golden/a.png: open at [10.0 " +
 			"10.0 20.0 20.0] score 0.910, want 0.970 +- 0.02"}},
 		{"a higher score", with(1, candidate("open", 0.70, 12, 10, 22, 20)), []string{"score 0.700, want 0.600 +- 0.02"}},
-		{"another place", with(2, candidate("spur", 0.31, 103, 100, 120, 120)), []string{"spur at [103.0 100.0 120.0 120.0], want [100.0 100.0 120.0 120.0] +- 2 px: off by 3.0"}},
+		{
+			"another place", with(2, candidate("spur", 0.31, 103, 100, 120, 120)),
+			[]string{"spur at [103.0 100.0 120.0 120.0], want [100.0 100.0 120.0 120.0] +- 2 px: off by 3.0"},
+		},
 		{"one missing", right[:2], []string{"no spur at [100.0 100.0 120.0 120.0], want one of score 0.310"}},
-		{"far away", with(2, candidate("spur", 0.4, 300, 100, 320, 120)), []string{"no spur at [100.0", "spur at [300.0 100.0 320.0 120.0] score 0.400 is not expected"}},
-		{"another class", with(2, candidate("open", 0.5, 100, 100, 120, 120)), []string{"no spur at", "open at [100.0 100.0 120.0 120.0] score 0.500 is not expected"}},
-		{"one more", append(with(0, right[0]), candidate("spur", 0.4, 300, 300, 310, 310)), []string{"spur at [300.0 300.0 310.0 310.0] score 0.400 is not expected"}},
+		{
+			"far away", with(2, candidate("spur", 0.4, 300, 100, 320, 120)),
+			[]string{"no spur at [100.0", "spur at [300.0 100.0 320.0 120.0] score 0.400 is not expected"},
+		},
+		{
+			"another class", with(2, candidate("open", 0.5, 100, 100, 120, 120)),
+			[]string{"no spur at", "open at [100.0 100.0 120.0 120.0] score 0.500 is not expected"},
+		},
+		{
+			"one more", append(with(0, right[0]), candidate("spur", 0.4, 300, 300, 310, 310)),
+			[]string{"spur at [300.0 300.0 310.0 310.0] score 0.400 is not expected"},
+		},
 		{"one more that the tolerance alone lifts over report_at", append(with(0, right[0]), candidate("spur", 0.315, 300, 300, 310, 310)), nil},
 		{"nothing", nil, []string{"no open at [10.0", "no open at [12.0", "no spur at"}},
 	} {

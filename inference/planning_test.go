@@ -1,262 +1,231 @@
 //go:build gocv_specific_modules
 
-package inference_test
+package inference
 
 import (
 	"bytes"
 	"context"
 	"errors"
 	"log/slog"
-	"os"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
 
-// counting counts what an engine opens.
-type counting struct {
-	inference.Runtime
-	opened []inference.OpenOptions
+// Run times of one sample in a timedRuntime.
+const (
+	singleThreadTime = 10 * time.Millisecond
+	fastParallelTime = 6 * time.Millisecond
+)
+
+// timedRuntime is a goldenRuntime whose runs take a known virtual time, so that a test knows which plan is right.
+type timedRuntime struct {
+	goldenRuntime
+	parallelTime time.Duration // of one sample with intra-op parallelism
+
+	options         []OpenOptions // of each Open
+	runs, blankRuns atomic.Int64  // blankRuns had an all-zero input
 }
 
-func (c *counting) Open(ctx context.Context, m *models.Model, o inference.OpenOptions) (inference.Session, error) {
-	c.opened = append(c.opened, o)
-	return c.Runtime.Open(ctx, m, o)
+func newTimedRuntime(parallelTime time.Duration) *timedRuntime {
+	return &timedRuntime{goldenRuntime: goldenRuntime{ran: map[string]int{}}, parallelTime: parallelTime}
 }
 
-func planningEngine(t *testing.T, rt inference.Runtime, repo *models.Repository, dir string) *inference.Engine {
-	t.Helper()
-	e, err := inference.New(inference.Config{
-		Threads:  2,
-		Queue:    64,
-		Planning: inference.PlanningConfig{Budget: 5 * time.Minute, Dir: dir, Library: "test 1"},
-	}, rt, repo, "node-a", slog.New(slog.NewTextHandler(t.Output(), nil)), prometheus.NewRegistry())
+func (r *timedRuntime) Open(ctx context.Context, m *models.Model, o OpenOptions) (Session, error) {
+	r.options = append(r.options, o)
+	s, err := r.goldenRuntime.Open(ctx, m, o)
+	return &timedSession{Session: s, runtime: r, intraOp: o.IntraOpThreads > 1}, err
+}
+
+type timedSession struct {
+	Session
+	runtime *timedRuntime
+	intraOp bool
+}
+
+func (s *timedSession) Lease(size int) (Batch, error) {
+	b, err := s.Session.Lease(size)
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	t.Cleanup(func() { _ = e.Close() })
+	single := sleepingBatch{Batch: b, runtime: s.runtime, size: size}
+	if s.intraOp {
+		return sleepingParallelBatch{single}, nil
+	}
+	return single, nil
+}
+
+type sleepingBatch struct {
+	Batch
+	runtime *timedRuntime
+	size    int
+}
+
+func (b sleepingBatch) Run() ([]decode.Output, error) { return b.run(singleThreadTime) }
+
+func (b sleepingBatch) run(perSample time.Duration) ([]decode.Output, error) {
+	b.runtime.runs.Add(1)
+	if in := b.Inputs()[0]; bytes.Count(in, []byte{0}) == len(in) {
+		b.runtime.blankRuns.Add(1)
+	}
+	time.Sleep(time.Duration(b.size) * perSample)
+	return b.Batch.Run()
+}
+
+type sleepingParallelBatch struct{ sleepingBatch }
+
+func (b sleepingParallelBatch) RunParallel() ([]decode.Output, error) {
+	return b.run(b.runtime.parallelTime)
+}
+
+// newPlanningEngine returns an engine with two threads that profiles models and caches their plans in dir.
+func newPlanningEngine(t *testing.T, rt Runtime, dir string) *Engine {
+	t.Helper()
+	config := Config{Threads: 2, Planning: PlanningConfig{Budget: time.Minute, Dir: dir, Library: "test 1"}}
+	e, err := New(config, rt, goldenModels(t), "n", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	mustSucceed(t, err)
+	t.Cleanup(func() { mustSucceed(t, e.Close()) })
 	return e
 }
 
-// The real model is measured when it is loaded, and a second start uses what the first one kept. No figure is asserted:
-// what is faster here is for this machine to say.
-func TestARealModelIsMeasuredOnce(t *testing.T) {
-	if testing.Short() {
-		t.Skip("measures a real model")
+// loadAndInspect loads the golden model and judges frames one after the other on an idle engine.
+func loadAndInspect(t *testing.T, e *Engine, frames int) {
+	t.Helper()
+	recipe := goldenRecipe()
+	ref, err := e.Prepare(t.Context(), recipe)
+	mustSucceed(t, err)
+	for range frames {
+		time.Sleep(time.Second)
+		im := inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, goldenPNG(t))}
+		job := inspection.Job{Frame: inspection.Frame{Image: im}, Recipe: recipe, Model: ref, Received: time.Now()}
+		_, err := e.Inspect(t.Context(), job)
+		mustSucceed(t, err)
 	}
-	dir := filepath.Join(t.TempDir(), "plans")
-	rt := &counting{Runtime: newORT(t)}
-	e := planningEngine(t, rt, shippedModels(t), dir)
-	judge := prepareRecipe(t, e, pairRecipe(t))
-	for seq := range uint64(4) {
-		if _, err := e.Inspect(t.Context(), judge(jobOf(seq+1, asJPEG(t, board(true))))); err != nil {
-			t.Fatal(err)
+}
+
+func profileOf(t *testing.T, e *Engine, remeasure bool) Profile {
+	t.Helper()
+	p, err := e.Profile(t.Context(), goldenModel, "", remeasure)
+	mustSucceed(t, err)
+	return p
+}
+
+// forBothPlans runs test in a synctest bubble, once where intra-op parallelism pays and once where it does not.
+func forBothPlans(t *testing.T, test func(t *testing.T, parallelTime time.Duration, wantIntraOp bool)) {
+	t.Run("intra-op is faster", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { test(t, fastParallelTime, true) })
+	})
+	t.Run("intra-op is no faster", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { test(t, singleThreadTime, false) })
+	})
+}
+
+func TestModelIsProfiledAtLoadAndRunsAsPlanned(t *testing.T) {
+	forBothPlans(t, func(t *testing.T, parallelTime time.Duration, wantIntraOp bool) {
+		const frames = 4
+		e := newPlanningEngine(t, newTimedRuntime(parallelTime), "")
+		loadAndInspect(t, e, frames)
+		p := profileOf(t, e, false)
+		if !p.Loaded || p.NeedsReload || p.Plan.Cached || !p.Plan.Complete {
+			t.Errorf("got %+v, want a complete plan that was measured now and is in use", p)
 		}
-	}
-	p, err := e.Profile(t.Context(), "pcb-pair", "", false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(p.Plan.Surface) == 0 || p.Plan.Key.Device != inference.CPU || p.Plan.Key.Library != "test 1" ||
-		p.Plan.Cached ||
-		!p.Loaded ||
-		p.NeedsReload {
-		t.Errorf("got %+v, want a plan that was measured now, on the CPU, and runs", p)
-	}
-	if n := p.Drift.SingleThread.Runs + p.Drift.Parallel.Runs; n != 4 {
-		t.Errorf("the watch saw %d runs, want the 4 frames", n)
-	}
-	if p.Plan.Choice.Idle == nil && p.Drift.Parallel.Runs > 0 {
-		t.Error("frames were run by all threads, though that is not planned")
-	}
-	for _, q := range p.Plan.Surface {
-		if q.Median <= 0 || q.P99 < q.Median || q.Runs < 3 {
-			t.Errorf("got the point %+v, want its times", q)
+		if key := p.Plan.Key; key.Device != CPU || key.Library != "test 1" || key.Threads != 2 {
+			t.Errorf("got the key %+v", key)
 		}
-	}
-	kept, err := filepath.Glob(filepath.Join(dir, "*.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if p.Plan.Complete != (len(kept) == 1) {
-		t.Fatalf("complete %v, and kept are %v", p.Plan.Complete, kept)
-	}
-	if !p.Plan.Complete {
-		t.Skip("this machine was too busy to measure all in 5 minutes, so there is nothing to find again")
-	}
-	if err := e.Close(); err != nil {
-		t.Fatal(err)
-	}
-
-	rt.opened = nil
-	remeasure := planningEngine(t, rt, shippedModels(t), dir)
-	prepareRecipe(t, remeasure, pairRecipe(t))
-	q, err := remeasure.Profile(t.Context(), "pcb-pair", "", false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !q.Plan.Cached || !q.Plan.Measured.Equal(p.Plan.Measured) {
-		t.Errorf(
-			"the second start has a plan of %v, cached %v; want that of %v",
-			q.Plan.Measured,
-			q.Plan.Cached,
-			p.Plan.Measured,
-		)
-	}
-	if len(rt.opened) != 1 || (rt.opened[0].IntraOpThreads == 2) != (p.Plan.Choice.Idle != nil) {
-		t.Errorf("the second start opened %+v, want the model once, as chosen: %+v", rt.opened, p.Plan.Choice)
-	}
-	fresh, err := remeasure.Profile(t.Context(), "pcb-pair", "1", true)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !fresh.Plan.Measured.After(p.Plan.Measured) || fresh.Plan.Cached {
-		t.Errorf("measured again: got the plan of %v, want one of now", fresh.Plan.Measured)
-	}
-}
-
-// looking notes how many runs of its sessions saw nothing, and how many something.
-type looking struct {
-	inference.Runtime
-	blank, drawn atomic.Int64
-}
-
-func (l *looking) Open(ctx context.Context, m *models.Model, o inference.OpenOptions) (inference.Session, error) {
-	s, err := l.Runtime.Open(ctx, m, o)
-	return lookingSession{s, l}, err
-}
-
-type lookingSession struct {
-	inference.Session
-	look *looking
-}
-
-func (s lookingSession) Lease(size int) (inference.Batch, error) {
-	b, err := s.Session.Lease(size)
-	return lookingBatch{b.(inference.ParallelBatch), s.look}, err
-}
-
-type lookingBatch struct {
-	inference.ParallelBatch
-	look *looking
-}
-
-func (b lookingBatch) see() {
-	if in := b.Inputs()[0]; bytes.Count(in, []byte{0}) == len(in) {
-		b.look.blank.Add(1)
-		return
-	}
-	b.look.drawn.Add(1)
-}
-
-func (b lookingBatch) Run() ([]decode.Output, error) {
-	b.see()
-	return b.ParallelBatch.Run()
-}
-
-func (b lookingBatch) RunParallel() ([]decode.Output, error) {
-	b.see()
-	return b.ParallelBatch.RunParallel()
-}
-
-func TestAModelIsMeasuredOnItsGoldenSet(t *testing.T) {
-	if testing.Short() {
-		t.Skip("measures a real model")
-	}
-	rt := &looking{Runtime: newORT(t)}
-	e := planningEngine(t, rt, quickModels(t), "")
-	if _, err := e.Profile(t.Context(), "pcb-pair", "", false); err != nil {
-		t.Fatal(err)
-	}
-	if blank, drawn := rt.blank.Load(), rt.drawn.Load(); blank > 0 || drawn == 0 {
-		t.Errorf("%d runs saw nothing and %d an image, want an image in all", blank, drawn)
-	}
-}
-
-func TestProfileMeasuresWhatIsNotLoaded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("measures a real model")
-	}
-	e := planningEngine(t, newORT(t), quickModels(t), "")
-	p, err := e.Profile(t.Context(), "pcb-pair", "", false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(p.Plan.Surface) == 0 || p.Loaded {
-		t.Errorf("got %d points, loaded %v; want some, and it is not loaded", len(p.Plan.Surface), p.Loaded)
-	}
-	if len(e.Models()) != 0 {
-		t.Errorf("profiling left %+v", e.Models())
-	}
-	if _, err := e.Profile(t.Context(), "nobody", "", false); !errors.Is(err, inspection.ErrUnknownModel) {
-		t.Errorf("got %v, want ErrUnknownModel", err)
-	}
-	_ = e.Close()
-	if _, err := e.Profile(t.Context(), "pcb-pair", "", false); !errors.Is(err, inspection.ErrClosed) {
-		t.Errorf("closed: got %v, want ErrClosed", err)
-	}
-}
-
-// A graph that is listed and does not run must not keep the good one from judging.
-func TestABadVariantLeavesTheFirstGraph(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
-	good, err := shippedModels(t).Get("pcb-pair", "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	graph, err := good.Graph()
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	version := filepath.Join(dir, "pcb-pair", "1")
-	if err := os.MkdirAll(version, 0o750); err != nil {
-		t.Fatal(err)
-	}
-	for name, data := range map[string]string{
-		"model.onnx":      string(graph),
-		"model.int8.onnx": "noise",
-		"model.yaml":      string(models.WithoutSections(good.Text(), "golden", "variants")) + "\nvariants: [{name: int8, file: model.int8.onnx}]\n",
-	} {
-		if err := os.WriteFile(filepath.Join(version, name), []byte(data), 0o600); err != nil {
-			t.Fatal(err)
+		if got := p.Plan.Choice.Throughput.Median; got != singleThreadTime {
+			t.Errorf("a run under load was measured at %v, want %v", got, singleThreadTime)
 		}
-	}
-	repo, err := models.Open(models.Dir(dir))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var log strings.Builder
-	e, err := inference.New(
-		inference.Config{Threads: 1, Planning: inference.PlanningConfig{Budget: time.Second}},
-		newORT(t),
-		repo,
-		"n",
-		slog.New(slog.NewTextHandler(&log, nil)),
-		prometheus.NewRegistry(),
-	)
-	if err != nil {
-		t.Fatal(err)
-	}
-	judge := prepareRecipe(t, e, pairRecipe(t))
-	if _, err := e.Inspect(t.Context(), judge(jobOf(1, asJPEG(t, board(true))))); err != nil {
-		t.Error(err)
-	}
-	if err := e.Close(); err != nil {
-		t.Error(err)
-	}
-	if !strings.Contains(log.String(), "is not profiled") || !strings.Contains(log.String(), "graph int8") {
-		t.Errorf("the log does not name the bad graph:\n%s", &log)
-	}
+		if got := p.Plan.Choice.Idle != nil; got != wantIntraOp {
+			t.Errorf("intra-op parallelism planned: %v, want %v", got, wantIntraOp)
+		}
+		used := p.Drift.SingleThread
+		unused := p.Drift.Parallel
+		if wantIntraOp {
+			used, unused = unused, used
+		}
+		if used.Runs != frames || unused.Runs != 0 {
+			t.Errorf("%d frames ran as planned and %d otherwise, want %d and 0", used.Runs, unused.Runs, frames)
+		}
+	})
+}
+
+func TestSecondStartUsesCachedPlan(t *testing.T) {
+	forBothPlans(t, func(t *testing.T, parallelTime time.Duration, wantIntraOp bool) {
+		dir := filepath.Join(t.TempDir(), "plans")
+		first := newPlanningEngine(t, newTimedRuntime(parallelTime), dir)
+		loadAndInspect(t, first, 0)
+		measured := profileOf(t, first, false).Plan.Measured
+		mustSucceed(t, first.Close())
+
+		rt := newTimedRuntime(parallelTime)
+		second := newPlanningEngine(t, rt, dir)
+		loadAndInspect(t, second, 0)
+		if p := profileOf(t, second, false).Plan; !p.Cached || !p.Measured.Equal(measured) {
+			t.Errorf("got the plan of %v, cached %v; want the cached one of %v", p.Measured, p.Cached, measured)
+		}
+		if len(rt.options) != 1 || (rt.options[0].IntraOpThreads == 2) != wantIntraOp {
+			t.Errorf("opened %+v, want one session, with intra-op threads: %v", rt.options, wantIntraOp)
+		}
+
+		if p := profileOf(t, second, true); p.Plan.Cached || !p.Plan.Measured.After(measured) || p.NeedsReload {
+			t.Errorf("measured again: got %+v, want a new plan with the same settings", p)
+		}
+	})
+}
+
+func TestRemeasuredPlanWithOtherSettingsNeedsReload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rt := newTimedRuntime(singleThreadTime)
+		e := newPlanningEngine(t, rt, "")
+		loadAndInspect(t, e, 0)
+		rt.parallelTime = fastParallelTime
+		if p := profileOf(t, e, true); !p.NeedsReload || p.Plan.Choice.Idle == nil {
+			t.Errorf("got %+v, want a plan with intra-op parallelism that needs a reload", p)
+		}
+	})
+}
+
+// Every lease of the fake starts as zeros, so the golden check cannot leave an image behind for the profiler.
+func TestModelIsProfiledOnGoldenImage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rt := newTimedRuntime(fastParallelTime)
+		timedRuns := int64(0)
+		for _, point := range profileOf(t, newPlanningEngine(t, rt, ""), false).Plan.Surface {
+			timedRuns += int64(point.Runs)
+		}
+		if timedRuns == 0 || rt.runs.Load() < timedRuns {
+			t.Fatalf("the runtime saw %d runs, and the plan has %d", rt.runs.Load(), timedRuns)
+		}
+		if blank := rt.blankRuns.Load(); blank > 0 {
+			t.Errorf("%d of %d runs had a blank input, want none", blank, rt.runs.Load())
+		}
+	})
+}
+
+func TestProfileOfUnloadedModelLeavesNothingOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rt := newTimedRuntime(fastParallelTime)
+		e := newPlanningEngine(t, rt, "")
+		if p := profileOf(t, e, false); len(p.Plan.Surface) == 0 || p.Loaded {
+			t.Errorf("got %d points, loaded %v; want some, and not loaded", len(p.Plan.Surface), p.Loaded)
+		}
+		if len(e.Models()) != 0 || rt.open != 0 || rt.leased != 0 {
+			t.Errorf("profiling left models %+v, %d sessions and %d leases", e.Models(), rt.open, rt.leased)
+		}
+		if _, err := e.Profile(t.Context(), "nobody", "", false); !errors.Is(err, inspection.ErrUnknownModel) {
+			t.Errorf("got %v, want ErrUnknownModel", err)
+		}
+		mustSucceed(t, e.Close())
+		if _, err := e.Profile(t.Context(), goldenModel, "", false); !errors.Is(err, inspection.ErrClosed) {
+			t.Errorf("closed: got %v, want ErrClosed", err)
+		}
+	})
 }

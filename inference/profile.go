@@ -71,7 +71,7 @@ func (e *Engine) monitoredSessionOf(ref inspection.ModelRef) (*monitoredSession,
 	return p, nil
 }
 
-// lookupOrProfile looks a plan up, or measures. Engine.loading is held.
+// lookupOrProfile returns the cached plan or profiles the model. loadMu must be held.
 func (e *Engine) lookupOrProfile(ctx context.Context, m *models.Model, remeasure bool) (plan.Plan, error) {
 	l, err := newLoadedModel(m)
 	if err != nil {

@@ -53,7 +53,7 @@ func TestSchedulerRecoversFromStall(t *testing.T) {
 		device.Sizes = c.sizes
 		over := begins + c.lasts
 		trace := st.Poisson(rand.New(rand.NewPCG(1, 2)), 0.5*device.Capacity(), over+watched, 1, 50*ms)
-		expiry, total := 0, 0
+		late, total := 0, 0
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
 			s := &stallingSession{
@@ -66,18 +66,18 @@ func TestSchedulerRecoversFromStall(t *testing.T) {
 				if a.At > over+time.Second {
 					total++
 					if !inTime {
-						expiry++
+						late++
 					}
 				}
 			})
 		})
-		if total < 1000 || expiry > total/100 {
+		if total < 1000 || late > total/100 {
 			t.Errorf(
 				"sizes %v, runs of %v for %v: %d of %d late from a second after it, want at most one of a hundred",
 				c.sizes,
 				c.slow,
 				c.lasts,
-				expiry,
+				late,
 				total,
 			)
 		}

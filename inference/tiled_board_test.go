@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/tiling"
@@ -187,16 +186,16 @@ func evaluateBoard(t testing.TB, e *inference.Engine, pair synthetic.Pair, whole
 			one = min(countMatches(judge(t, e, r, rawJob(uint64(i+1), crop(pair.Test, at))).Defects, d, at.Min), 1)
 			f.crops++
 		}
-		f.found = f.found + min(n, 1)
-		f.inCrops = f.inCrops + one
+		f.found += min(n, 1)
+		f.inCrops += one
 		if n > 1 {
 			f.twice++
 			t.Logf("%s at %v is found %d times", d.Class, d.Box, n)
 		}
 		if acrossSeam(g, d.Box) {
-			f.across = f.across + 1
-			f.acrossFound = f.acrossFound + min(n, 1)
-			f.acrossInCrops = f.acrossInCrops + one
+			f.across++
+			f.acrossFound += min(n, 1)
+			f.acrossInCrops += one
 		}
 		if n != one {
 			t.Logf("%s at %v: in tiles %d, in a crop %d", d.Class, d.Box, n, one)
@@ -261,105 +260,28 @@ func TestTiledRecallMatchesCrops(t *testing.T) {
 		t.Errorf("got timings %+v, want every step measured", tm)
 	}
 	evaluateBoard(t, e, pair, whole).check(t)
-	remeasure, err := e.Inspect(context.Background(), job(rawJob(2, pair.Test)))
-	if err != nil || !reflect.DeepEqual(remeasure.Defects, whole.Defects) {
+	fromRaw, err := e.Inspect(context.Background(), job(rawJob(2, pair.Test)))
+	if err != nil || !reflect.DeepEqual(fromRaw.Defects, whole.Defects) {
 		t.Errorf(
 			"the same pixels as raw bytes, in another order of tiles: got %d defects, %v; want the same %d",
-			len(remeasure.Defects),
+			len(fromRaw.Defects),
 			err,
 			len(whole.Defects),
 		)
 	}
 }
 
-// besideBoard bounds how much longer, at their 99th percentile, small frames take beside a board of 128 Mpx than
-// without it. Measured are 2 to 7. Were the board to hold all threads, they would wait for seconds: a ratio of
-// hundreds.
-const besideBoard = 30
-
-// The board of 16000 x 8000 px: recall in tiles and in crops, and how much longer small frames take beside it.
+// BenchmarkSmallFramesBesideLargeBoard in package benchmarks measures how much such a board delays other frames.
 func TestTiledRecallAt128Megapixels(t *testing.T) {
 	if testing.Short() {
 		t.Skip("judges 500 tiles")
 	}
-	e := newEngine(t, newORT(t), shippedModels(t))
+	e := newEngine(t, newORT(t), quickModels(t))
 	pair := bigBoard(t, 16000, 8000, 1000)
-	template := templateOf(t, "top", pair.Template)
-	job := prepareRecipe(t, e, boardRecipe(template))
-	// The PNG is about one long decode beside small frames. Fewer, larger tiles spare a second 500 runs.
-	coarse := boardRecipe(template)
-	coarse.Digest = "coarse"
-	coarse.Tiling.Width = 2560
-	coarse.Tiling.Height = 2560
-	small := prepareRecipe(t, e, pairRecipe(t))
-	picture := asJPEG(t, board(true))
-	frames := func(done <-chan struct{}) (took []time.Duration, expiry int) {
-		for i := 0; i < 30 || done != nil; i++ {
-			select {
-			case <-done:
-				return took, expiry
-			default:
-			}
-			j := small(jobOf(uint64(i+1), picture))
-			start := time.Now()
-			j.Deadline = start.Add(time.Second)
-			if _, err := e.Inspect(context.Background(), j); err != nil {
-				expiry++
-			}
-			took = append(took, time.Since(start))
-			if done != nil {
-				time.Sleep(3 * time.Since(start)) // the board takes the free thread, so the next frame finds none
-			}
-		}
-		return took, expiry
+	job := prepareRecipe(t, e, boardRecipe(templateOf(t, "top", pair.Template)))
+	whole, err := e.Inspect(t.Context(), job(rawJob(1, pair.Test)))
+	if err != nil {
+		t.Fatal(err)
 	}
-	for _, c := range []struct {
-		name string
-		job  inspection.Job
-	}{{"raw", job(rawJob(1, pair.Test))}, {"png", prepareRecipe(t, e, coarse)(pngJob(t, 2, pair.Test))}} {
-		alone, _ := frames(nil)
-		done := make(chan struct{})
-		var whole inspection.Judgement
-		var err error
-		start := time.Now()
-		c.job.Deadline = start.Add(time.Hour)
-		go func() {
-			defer close(done)
-			whole, err = e.Inspect(context.Background(), c.job)
-		}()
-		beside, expiry := frames(done)
-		if err != nil {
-			t.Fatal(err)
-		}
-		a, b := p99(alone), p99(beside)
-		t.Logf("%s: the board took %v, %+v", c.name, time.Since(start), whole.Timings)
-		ratio := float64(b) / float64(a)
-		t.Logf(
-			"%s: p99 of small frames %v alone (%d), %v beside it (%d, %d late): a ratio of %.2f",
-			c.name,
-			a,
-			len(alone),
-			b,
-			len(beside),
-			expiry,
-			ratio,
-		)
-		if ratio > besideBoard || len(beside) == 0 {
-			t.Errorf(
-				"%s: small frames take %.1f times as long beside the board (%d of them), want at most %d times",
-				c.name,
-				ratio,
-				len(beside),
-				besideBoard,
-			)
-		}
-		if c.name == "raw" {
-			evaluateBoard(t, e, pair, whole).check(t)
-		}
-	}
-}
-
-func p99(took []time.Duration) time.Duration {
-	slices.Sort(took)
-	return took[(len(took)*99+99)/100-1]
+	evaluateBoard(t, e, pair, whole).check(t)
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// holdGoldenModel is an engine that holds the oracle's model, and what it logged.
+// holdGoldenModel returns an engine that holds goldenModel, and its log.
 func holdGoldenModel(
 	t *testing.T,
 	o *goldenRuntime,
@@ -38,7 +38,7 @@ func holdGoldenModel(
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, release, err := e.Hold(t.Context(), "oracle", "")
+	_, release, err := e.Hold(t.Context(), goldenModel, "")
 	t.Cleanup(func() {
 		if err == nil {
 			release()
@@ -144,13 +144,13 @@ func TestCachedPlanRecordsRejectedVariants(t *testing.T) {
 	}
 	runs := o.opened[len(o.opened)-1]
 
-	remeasure := &goldenRuntime{wrong: []string{"int8"}, ran: map[string]int{}}
-	e, _, err := holdGoldenModel(t, remeasure, kept, "int8", "half")
+	second := &goldenRuntime{wrong: []string{"int8"}, ran: map[string]int{}}
+	e, _, err := holdGoldenModel(t, second, kept, "int8", "half")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Equal(remeasure.opened, []string{runs}) {
-		t.Errorf("the second start opened %v, want %s alone", remeasure.opened, runs)
+	if !slices.Equal(second.opened, []string{runs}) {
+		t.Errorf("the second start opened %v, want %s alone", second.opened, runs)
 	}
 	if s := e.Models()[0]; len(s.RejectedVariants) != 1 ||
 		!strings.Contains(s.RejectedVariants[0], "graph int8 is not used") {
@@ -158,7 +158,7 @@ func TestCachedPlanRecordsRejectedVariants(t *testing.T) {
 	}
 	if p, err := e.Profile(
 		t.Context(),
-		"oracle",
+		goldenModel,
 		"",
 		true,
 	); err != nil || len(p.Plan.Refused) != 1 ||

@@ -11,7 +11,7 @@ import (
 
 // Golden is a set of images with known answers. A version that answers differently on this device is not loaded.
 type Golden struct {
-	// candidates below are not compared; left out: output.score_floor and tolerance.score together
+	// candidates below are not compared; default: output.score_floor and tolerance.score together
 	ReportAt  float64       `yaml:"report_at"`
 	Tolerance Tolerance     `yaml:"tolerance"` // what an answer may differ by
 	Images    []GoldenImage `yaml:"images"`    // at most 16
@@ -19,10 +19,10 @@ type Golden struct {
 
 // Tolerance is what an answer may differ by from the expected one.
 type Tolerance struct {
-	Score   float64 `yaml:"score"`    // of a candidate, up or down; left out: 0.02
-	BoxPx   float64 `yaml:"box_px"`   // of each side of a box, px of the image; left out: 2
-	MaskIoU float64 `yaml:"mask_iou"` // the least overlap of a mask with the expected one; left out: 0.9
-	Heatmap float64 `yaml:"heatmap"`  // mean difference of a heatmap's scores; left out: 0.02
+	Score   float64 `yaml:"score"`    // of a candidate, up or down; default: 0.02
+	BoxPx   float64 `yaml:"box_px"`   // of each side of a box, px of the image; default: 2
+	MaskIoU float64 `yaml:"mask_iou"` // the least overlap of a mask with the expected one; default: 0.9
+	Heatmap float64 `yaml:"heatmap"`  // mean difference of a heatmap's scores; default: 0.02
 }
 
 // GoldenImage is an image and all candidates that the model must find in it.
@@ -30,7 +30,7 @@ type GoldenImage struct {
 	Image     string            `yaml:"image"`     // a PNG or JPEG beside the graph, such as golden/a.png; required
 	Reference string            `yaml:"reference"` // its template, where the model compares with one
 	Expect    []GoldenCandidate `yaml:"expect"`    // all candidates from report_at on; required, [] where there is none
-	Heatmap   GoldenHeatmap     `yaml:"heatmap"`   // the anomaly map; left out: it is not compared
+	Heatmap   GoldenHeatmap     `yaml:"heatmap"`   // the anomaly map; optional
 }
 
 // GoldenCandidate is a candidate that must be found.
@@ -38,7 +38,7 @@ type GoldenCandidate struct {
 	Class string    `yaml:"class"` // one of labels; required
 	Score float64   `yaml:"score"` // required
 	Box   []float64 `yaml:"box"`   // x1, y1, x2, y2 in px of the image; required
-	Mask  string    `yaml:"mask"`  // COCO's compressed run lengths over the image; left out: it is not compared
+	Mask  string    `yaml:"mask"`  // COCO's compressed run lengths over the image; optional
 }
 
 // GoldenHeatmap is an expected anomaly map: grey value g of the file stands for the score low + g/255*(high-low).

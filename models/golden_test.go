@@ -72,11 +72,23 @@ func TestGoldenErrors(t *testing.T) {
 			"0.5, to 1"},
 		{"a box inside out", minimal, withImage("image: a.png, expect: [{class: dent, score: 0.9, box: [3,2,1,4]}]"), "expect[0].box"},
 		{"three sides", minimal, withImage("image: a.png, expect: [{class: dent, score: 0.9, box: [1,2,3]}]"), "expect[0].box"},
-		{"report_at near the floor", minimal, "golden: {report_at: 0.02, images: [{image: a.png, expect: []}]}\n", "golden.report_at: 0.02: want at least 0.03"},
-		{"no tolerance", minimal, "golden: {tolerance: {score: 0}, images: [{image: a.png, expect: []}]}\n", "golden.tolerance.score: 0: want a number above 0"},
-		{"a template that nobody needs", minimal, withImage("image: a.png, reference: b.png, expect: []"), "golden.images[0].reference: has no effect"},
+		{
+			"report_at near the floor", minimal, "golden: {report_at: 0.02, images: [{image: a.png, expect: []}]}\n",
+			"golden.report_at: 0.02: want at least 0.03",
+		},
+		{
+			"no tolerance", minimal, "golden: {tolerance: {score: 0}, images: [{image: a.png, expect: []}]}\n",
+			"golden.tolerance.score: 0: want a number above 0",
+		},
+		{
+			"a template that nobody needs", minimal, withImage("image: a.png, reference: b.png, expect: []"),
+			"golden.images[0].reference: has no effect",
+		},
 		{"a template that is missing", pair, withImage("image: a.png, expect: []"), "golden.images[0].reference: required"},
-		{"a flat heatmap", minimal, withImage("image: a.png, expect: [], heatmap: {file: h.png, low: 1, high: 1}"), "heatmap.high: 1: want a score above low"},
+		{
+			"a flat heatmap", minimal, withImage("image: a.png, expect: [], heatmap: {file: h.png, low: 1, high: 1}"),
+			"heatmap.high: 1: want a score above low",
+		},
 	} {
 		_, err := ParseManifest(ManifestFile, []byte(c.manifest+c.golden))
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), c.want) {

@@ -77,26 +77,60 @@ func TestCheckNamesFieldAndBothValues(t *testing.T) {
 		change func(*GraphInfo)
 		want   []string
 	}{
-		{"input name", func(g *GraphInfo) { g.Inputs[0].Name = "x" }, []string{`inputs[0].name: the manifest says "images", the graph's inputs are x`, `inputs: the manifest has no entry for the graph's input "x"`}},
-		{"one scale for a fixed batch", func(g *GraphInfo) { g.Inputs[0].Shape[0], g.DynamicQuantization = 2, true }, []string{"one scale is made for all images of a batch", "use quantize_static"}},
+		{
+			"input name", func(g *GraphInfo) { g.Inputs[0].Name = "x" },
+			[]string{
+				`inputs[0].name: the manifest says "images", the graph's inputs are x`,
+				`inputs: the manifest has no entry for the graph's input "x"`,
+			},
+		},
+		{
+			"one scale for a fixed batch", func(g *GraphInfo) { g.Inputs[0].Shape[0], g.DynamicQuantization = 2, true },
+			[]string{"one scale is made for all images of a batch", "use quantize_static"},
+		},
 		{"batch beyond a loop", func(g *GraphInfo) { g.LargestBatch = 1 }, []string{"batch_sizes: 2: the graph was " +
 			"exported with nms=True for a batch of 1", "remove 2, or export with batch=2"}},
 		{"input type", func(g *GraphInfo) { g.Inputs[0].Type = "uint8" }, []string{"inputs[0].type: the manifest " +
 			"asks for float32", "is uint8"}},
 		{"input rank", func(g *GraphInfo) { g.Inputs[0].Shape = []int64{160, 320} }, []string{"inputs[0].name", "4 axes", "has 2"}},
-		{"input without a batch", func(g *GraphInfo) { g.Inputs[0].Shape = []int64{2, 320, 320} }, []string{"inputs[0].height", "160 long, the graph 320"}},
-		{"layout without a batch", func(g *GraphInfo) { g.Inputs[0].Shape = []int64{160, 320, 2} }, []string{"inputs[0].layout: the manifest says NCHW", "is NHWC"}},
-		{"layout", func(g *GraphInfo) { g.Inputs[0].Shape = []int64{-1, 160, 320, 2} }, []string{"inputs[0].layout: the manifest says NCHW", "is NHWC"}},
+		{
+			"input without a batch", func(g *GraphInfo) { g.Inputs[0].Shape = []int64{2, 320, 320} },
+			[]string{"inputs[0].height", "160 long, the graph 320"},
+		},
+		{
+			"layout without a batch", func(g *GraphInfo) { g.Inputs[0].Shape = []int64{160, 320, 2} },
+			[]string{"inputs[0].layout: the manifest says NCHW", "is NHWC"},
+		},
+		{
+			"layout", func(g *GraphInfo) { g.Inputs[0].Shape = []int64{-1, 160, 320, 2} },
+			[]string{"inputs[0].layout: the manifest says NCHW", "is NHWC"},
+		},
 		{"channels", func(g *GraphInfo) { g.Inputs[0].Shape[1] = 3 }, []string{"inputs[0].color and sources", "2 long, the graph 3"}},
 		{"height", func(g *GraphInfo) { g.Inputs[0].Shape[2] = 320 }, []string{"inputs[0].height", "160 long, the graph 320"}},
 		{"width", func(g *GraphInfo) { g.Inputs[0].Shape[3] = 160 }, []string{"inputs[0].width", "320 long, the graph 160"}},
 		{"fixed batch", func(g *GraphInfo) { g.Inputs[0].Shape[0] = 4 }, []string{"batch_sizes: the manifest says " +
 			"[1 2]", "fixed batch of 4: write [4]"}},
-		{"another input", func(g *GraphInfo) { g.Inputs = append(g.Inputs, TensorInfo{"size", "int64", []int64{-1, 2}}) }, []string{`inputs: the manifest has no entry for the graph's input "size" [-1 2]: add one, or one of constants`}},
-		{"output rank", func(g *GraphInfo) { g.Outputs[2].Shape = []int64{3, 40, 80} }, []string{"output.tensors.scores", "asks for 4 axes", "has 3"}},
-		{"output without axes", func(g *GraphInfo) { g.Outputs[2].Shape = []int64{} }, []string{"output.tensors.scores", "asks for 4 axes", "has 0: []"}},
-		{"output missing", func(g *GraphInfo) { g.Outputs = g.Outputs[:2] }, []string{`output.tensors.scores: the manifest says "s", the graph's outputs are b, extra`}},
-		{"output type", func(g *GraphInfo) { g.Outputs[2].Type = "bfloat16" }, []string{`output.tensors.scores: the graph's output "s" is bfloat16: cast it to one of float32, float16, float64, int64, int32, uint8, bool`}},
+		{
+			"another input",
+			func(g *GraphInfo) { g.Inputs = append(g.Inputs, TensorInfo{"size", "int64", []int64{-1, 2}}) },
+			[]string{`inputs: the manifest has no entry for the graph's input "size" [-1 2]: add one, or one of constants`},
+		},
+		{
+			"output rank", func(g *GraphInfo) { g.Outputs[2].Shape = []int64{3, 40, 80} },
+			[]string{"output.tensors.scores", "asks for 4 axes", "has 3"},
+		},
+		{
+			"output without axes", func(g *GraphInfo) { g.Outputs[2].Shape = []int64{} },
+			[]string{"output.tensors.scores", "asks for 4 axes", "has 0: []"},
+		},
+		{
+			"output missing", func(g *GraphInfo) { g.Outputs = g.Outputs[:2] },
+			[]string{`output.tensors.scores: the manifest says "s", the graph's outputs are b, extra`},
+		},
+		{
+			"output type", func(g *GraphInfo) { g.Outputs[2].Type = "bfloat16" },
+			[]string{`output.tensors.scores: the graph's output "s" is bfloat16: cast it to one of float32, float16, float64, int64, int32, uint8, bool`},
+		},
 		{"classes", func(g *GraphInfo) { g.Outputs[2].Shape[1] = 6 }, []string{"labels: the manifest makes axis 1", "3 long, the graph 6"}},
 		{"grid", func(g *GraphInfo) { g.Outputs[0].Shape[2] = 20 }, []string{"output.strides", "40 long, the graph 20"}},
 		{"box values", func(g *GraphInfo) { g.Outputs[0].Shape[1] = 5 }, []string{"output.tensors.boxes", "4 long, the graph 5"}},
@@ -244,7 +278,11 @@ func TestCheckCountsRows(t *testing.T) {
 		want    string // empty: it fits
 	}{
 		{DecoderYOLOv5, []int64{1, 100, 5 + 3 + 32}, ""},
-		{DecoderYOLOv5, []int64{1, 100, 5 + 4 + 32}, `labels: the manifest and 32 prototypes make rows of 40 numbers, the graph's output "o" has 41: [1 100 41]`},
+		{
+			DecoderYOLOv5,
+			[]int64{1, 100, 5 + 4 + 32},
+			`labels: the manifest and 32 prototypes make rows of 40 numbers, the graph's output "o" has 41: [1 100 41]`,
+		},
 		{DecoderYOLOv8, []int64{1, 4 + 3 + 32, 100}, ""},
 		{DecoderYOLOv8, []int64{1, 5 + 3 + 32, 100}, "make rows of 39 numbers"},
 		{DecoderYOLOv8, []int64{1, -1, -1}, ""},

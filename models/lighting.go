@@ -9,7 +9,7 @@ import (
 // not show the extremes of a healthy line.
 const lightingTolerance = 0.03
 
-// Lighting is the range of lighting in a model's training images. Each field is [lowest, highest]; left out: unchecked.
+// Lighting is the range of lighting in a model's training images. Each field is [lowest, highest]; default: unchecked.
 type Lighting struct {
 	Brightness []float64 `yaml:"brightness"`  // mean grey value, 0..255
 	RedToBlue  []float64 `yaml:"red_to_blue"` // mean of red over mean of blue

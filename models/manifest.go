@@ -8,22 +8,22 @@ type Manifest struct {
 	License     string `yaml:"license"`     // of the weights, for people
 	// the image inputs, as the graph names them; required. Boxes are in pixels of the first
 	Inputs []Input `yaml:"inputs"`
-	// the graph's inputs that are no images, with what they are fed; left out: none
+	// the graph's inputs that are no images, with what they are fed; default: none
 	Constants []Constant `yaml:"constants"`
 	Output    Output     `yaml:"output"` // how outputs become candidates; required
 	Labels    []string   `yaml:"labels"` // class names in the order of the graph's class axis; required
-	NMS       NMS        `yaml:"nms"`    // non-maximum suppression; left out: none
-	// which images the model knows, where it compares with a template; left out: see its fields
+	NMS       NMS        `yaml:"nms"`    // non-maximum suppression; default: none
+	// which images the model knows, where it compares with a template; see its fields for defaults
 	MadeFor MadeFor `yaml:"made_for"`
-	// of the training images; other lighting is reported; left out: unchecked
+	// of the training images; other lighting is reported; default: unchecked
 	Lighting   Lighting   `yaml:"lighting"`
-	BatchSizes []int      `yaml:"batch_sizes"` // tensor batches to prepare and warm, ascending; left out: [1]
-	Providers  []Provider `yaml:"providers"`   // execution providers in the order of preference; left out: [cpu]
-	// other graphs of this version, which are used where they are faster; left out: none
+	BatchSizes []int      `yaml:"batch_sizes"` // tensor batches to prepare and warm, ascending; default: [1]
+	Providers  []Provider `yaml:"providers"`   // execution providers in the order of preference; default: [cpu]
+	// other graphs of this version, which are used where they are faster; default: none
 	Variants []Variant `yaml:"variants"`
-	// images with known answers, which are asked for whenever the version is loaded; left out: none
+	// images with known answers, which are checked whenever the version is loaded; default: none
 	Golden Golden `yaml:"golden"`
-	// what a taught version was made from; left out: the version cannot learn
+	// what a taught version was made from; without it the version cannot learn
 	Training Training `yaml:"training"`
 }
 
@@ -63,20 +63,20 @@ const (
 type Input struct {
 	Name          string        `yaml:"name"`          // the graph's input name; required
 	Layout        Layout        `yaml:"layout"`        // NCHW or NHWC; required
-	Type          TensorType    `yaml:"type"`          // float32 or uint8; left out: float32
+	Type          TensorType    `yaml:"type"`          // float32 or uint8; default: float32
 	Width         int           `yaml:"width"`         // input width, px; required
 	Height        int           `yaml:"height"`        // input height, px; required
 	Color         Color         `yaml:"color"`         // gray, rgb or bgr; required
-	Sources       []Source      `yaml:"sources"`       // frame, reference, difference; left out: [frame]
-	Decode        Decode        `yaml:"decode"`        // full or scaled; left out: full
+	Sources       []Source      `yaml:"sources"`       // frame, reference, difference; default: [frame]
+	Decode        Decode        `yaml:"decode"`        // full or scaled; default: full
 	Resize        Resize        `yaml:"resize"`        // letterbox, stretch or none; required
-	Interpolation Interpolation `yaml:"interpolation"` // antialias, area or linear; left out: antialias
-	Anchor        Anchor        `yaml:"anchor"`        // letterbox: top-left or center; left out: center
-	Pad           float64       `yaml:"pad"`           // letterbox: pixel value of the border, 0..255; left out: 0
-	Scale         float64       `yaml:"scale"`         // left out: 1
-	// one, or one per component of color; left out: 0. Parsed: one per component
+	Interpolation Interpolation `yaml:"interpolation"` // antialias, area or linear; default: antialias
+	Anchor        Anchor        `yaml:"anchor"`        // letterbox: top-left or center; default: center
+	Pad           float64       `yaml:"pad"`           // letterbox: pixel value of the border, 0..255; default: 0
+	Scale         float64       `yaml:"scale"`         // default: 1
+	// one, or one per component of color; default: 0. Parsed: one per component
 	Mean []float64 `yaml:"mean"`
-	// one, or one per component of color; left out: 1. Parsed: one per component
+	// one, or one per component of color; default: 1. Parsed: one per component
 	Std []float64 `yaml:"std"`
 }
 
@@ -202,32 +202,32 @@ type Output struct {
 	Tensors map[string]string `yaml:"tensors"`
 	// px per cell, one for each level, in the graph's order; required by peak-grid (one) and yolox
 	Strides   []int  `yaml:"strides"`
-	BoxFormat string `yaml:"box_format"` // ssd, detections: xyxy, yxyx or cxcywh; left out: xyxy
-	// ssd, detections: normalized (0..1 of the input) or pixel; left out: normalized
+	BoxFormat string `yaml:"box_format"` // ssd, detections: xyxy, yxyx or cxcywh; default: xyxy
+	// ssd, detections: normalized (0..1 of the input) or pixel; default: normalized
 	BoxUnit string `yaml:"box_unit"`
 	// ssd, rfdetr, segmentation: index of the class that means nothing, if the graph has one; not counted in Labels
 	Background *int `yaml:"background"`
 	// rfdetr, classifier, segmentation with scores: what makes scores of the graph's numbers: none, softmax or sigmoid;
 	// required there
 	Activation string `yaml:"activation"`
-	// detections: the graph's number of the first label, 0 or 1; left out: 0
+	// detections: the graph's number of the first label, 0 or 1; default: 0
 	LabelOffset int `yaml:"label_offset"`
-	// segmentation with scores, anomaly: score from which a pixel belongs to a region; left out: 0.5, and 0 where a
-	// segmentation's classes share one total; required where nobody can know whether they do
+	// segmentation with scores, anomaly: score from which a pixel belongs to a region; default: 0.5, and 0 where a
+	// segmentation's classes share one total; required where the manifest leaves that open
 	RegionAt float64 `yaml:"region_at"`
-	// segmentation, anomaly: regions of fewer px of the map are left out; left out: 1
+	// segmentation, anomaly: regions of fewer px of the map are left out; default: 1
 	MinRegion int `yaml:"min_region"`
-	// anomaly: how anomalib 1's raw scores become scores; left out: the graph does it
+	// anomaly: how anomalib 1's raw scores become scores; default: the graph does it
 	Normalization *Normalization `yaml:"normalization"`
-	// segmentation, anomaly: order of the axes of the maps, NCHW or NHWC; left out: NCHW
+	// segmentation, anomaly: order of the axes of the maps, NCHW or NHWC; default: NCHW
 	Layout Layout `yaml:"layout"`
 	// segmentation, anomaly: x1, y1, x2, y2 of what the maps show, in px of the first input, where the graph crops it;
-	// left out: all of it
+	// default: all of it
 	MapArea []float64 `yaml:"map_area"`
 	// classifier: the graph has one score, that of the second of two labels, and the first gets the rest to 1; left
 	// out: a score for each label
 	Binary bool `yaml:"binary"`
-	// candidates below are never decoded, above 0 and below 1; left out: 0.01. A recipe's report_at may not lie below
+	// candidates below are never decoded, above 0 and below 1; default: 0.01. A recipe's report_at may not lie below
 	ScoreFloor float64 `yaml:"score_floor"`
 }
 
@@ -242,7 +242,7 @@ type NMS struct {
 // bottle, so such images must be rejected.
 type MadeFor struct {
 	// grey values between the dark and the bright parts of a template, 0..255; a recipe with a flatter one is refused;
-	// left out: 0
+	// default: 0
 	MinContrast float64 `yaml:"min_contrast"`
 	// share of a frame that may differ from its template, above 0, at most 1; beyond it the frame is UNDETERMINED; left
 	// out: 0.5
@@ -255,7 +255,7 @@ type MadeFor struct {
 // Provider names an ONNX Runtime execution provider and its device.
 type Provider struct {
 	Name   string `yaml:"name"`   // cpu, cuda, tensorrt or openvino
-	Device string `yaml:"device"` // cuda, tensorrt: device id; openvino: device name; left out: the first
+	Device string `yaml:"device"` // cuda, tensorrt: device id; openvino: device name; default: the first
 }
 
 // The execution providers.

@@ -160,10 +160,16 @@ func TestParseManifestReadsEveryDecoder(t *testing.T) {
 		{"{decoder: yolov5, tensors: {output: o, prototypes: p}}", Output{Decoder: DecoderYOLOv5}},
 		{"{decoder: yolov8, tensors: {output: o, prototypes: p}}", Output{Decoder: DecoderYOLOv8}},
 		{"{decoder: yolo-end2end, tensors: {output: o, prototypes: p}}", Output{Decoder: DecoderEnd2End, BoxFormat: BoxXYXY, BoxUnit: BoxPixel}},
-		{"{decoder: yolo-end2end, tensors: {output: o}, box_format: cxcywh, box_unit: normalized}", Output{Decoder: DecoderEnd2End, BoxFormat: BoxCXCYWH, BoxUnit: BoxNormalized}},
+		{
+			"{decoder: yolo-end2end, tensors: {output: o}, box_format: cxcywh, box_unit: normalized}",
+			Output{Decoder: DecoderEnd2End, BoxFormat: BoxCXCYWH, BoxUnit: BoxNormalized},
+		},
 		{"{decoder: rtdetr, tensors: {output: o}}", Output{Decoder: DecoderRTDETR}},
 		{"{decoder: rfdetr, tensors: {scores: s, boxes: b}, activation: softmax}", Output{Decoder: DecoderRFDETR, Activation: ActivationSoftmax}},
-		{"{decoder: detections, tensors: {scores: s, boxes: b, labels: l}}", Output{Decoder: DecoderDetections, BoxFormat: BoxXYXY, BoxUnit: BoxNormalized}},
+		{
+			"{decoder: detections, tensors: {scores: s, boxes: b, labels: l}}",
+			Output{Decoder: DecoderDetections, BoxFormat: BoxXYXY, BoxUnit: BoxNormalized},
+		},
 		{
 			"{decoder: detections, tensors: {scores: s, boxes: b, labels: l, count: n}, box_format: yxyx, box_unit: " +
 				"pixel, label_offset: 1}",
@@ -196,7 +202,10 @@ func TestParseManifestErrors(t *testing.T) {
 		{"not a number", "width: 320", "width: wide", `m.yaml:5: inputs[0].width: want a whole number, got "wide"`},
 		{"fraction", "width: 320", "width: 320.5", `m.yaml:5: inputs[0].width: want a whole number, got "320.5"`},
 		{"not a list", "labels: [scratch, dent]", "labels: scratch", "m.yaml:12: labels: want a list"},
-		{"not fields", "output:\n  decoder: ssd\n  tensors: {scores: s, boxes: b}", "output: ssd", `m.yaml:9: output: want fields, as in name: value, got "ssd"`},
+		{
+			"not fields", "output:\n  decoder: ssd\n  tensors: {scores: s, boxes: b}", "output: ssd",
+			`m.yaml:9: output: want fields, as in name: value, got "ssd"`,
+		},
 		{"list for text", "task: detect", "task: [detect]", "m.yaml:1: task: want text, got a list"},
 		{"anchor", "task: detect", "task: &t detect", "m.yaml:1: task: anchors"},
 		{"alias", "labels: [scratch, dent]", "labels: [scratch, *t]", "m.yaml:1: not YAML"},
@@ -220,12 +229,21 @@ func TestParseManifestErrors(t *testing.T) {
 		{"anchor of a crop", "resize: letterbox", "resize: crop\n    anchor: center", "m.yaml:9: inputs[0].anchor: " +
 			"has no effect"},
 		{"decode", "resize: letterbox", "resize: letterbox\n    decode: half", `m.yaml:9: inputs[0].decode: "half": want one of full, scaled`},
-		{"decode without effect", "resize: letterbox", "resize: none\n    decode: scaled", "m.yaml:9: inputs[0].decode: has no effect with resize: none"},
+		{
+			"decode without effect", "resize: letterbox", "resize: none\n    decode: scaled",
+			"m.yaml:9: inputs[0].decode: has no effect with resize: none",
+		},
 		{"scaled beside a template", "resize: letterbox", "resize: letterbox\n    decode: scaled\n" +
 			"    sources: [frame, difference]", "m.yaml:9: inputs[0].decode: scaled: a frame is laid over its template"},
-		{"one input scaled", "    resize: letterbox\noutput:", "    resize: letterbox\n    decode: scaled\n" +
-			"  - {name: b, layout: NCHW, width: 8, height: 8, color: rgb, resize: stretch}\noutput:", "m.yaml:10: inputs[1].decode: full beside scaled"},
-		{"interpolation without effect", "resize: letterbox", "resize: none\n    interpolation: area", "m.yaml:9: inputs[0].interpolation: has no effect"},
+		{
+			"one input scaled", "    resize: letterbox\noutput:", "    resize: letterbox\n    decode: scaled\n" +
+				"  - {name: b, layout: NCHW, width: 8, height: 8, color: rgb, resize: stretch}\noutput:",
+			"m.yaml:10: inputs[1].decode: full beside scaled",
+		},
+		{
+			"interpolation without effect", "resize: letterbox", "resize: none\n    interpolation: area",
+			"m.yaml:9: inputs[0].interpolation: has no effect",
+		},
 		{"anchor without effect", "resize: letterbox", "resize: stretch\n    anchor: center", "m.yaml:9: inputs[0].anchor: has no effect"},
 		{"pad without effect", "resize: letterbox", "resize: stretch\n    pad: 114", "m.yaml:9: inputs[0].pad: " +
 			"has no effect"},
@@ -237,7 +255,10 @@ func TestParseManifestErrors(t *testing.T) {
 		{"std zero", "resize: letterbox", "resize: letterbox\n    std: [1, 0, 1]", "inputs[0].std[1]: 0: " +
 			"pixels are divided by it"},
 		{"uint8 scaled", "resize: letterbox", "resize: letterbox\n    type: uint8\n    scale: 2", "m.yaml:10: inputs[0].scale: type: uint8"},
-		{"uint8 difference", "resize: letterbox", "resize: letterbox\n    type: uint8\n    sources: [difference]", "m.yaml:10: inputs[0].sources: type: uint8"},
+		{
+			"uint8 difference", "resize: letterbox", "resize: letterbox\n    type: uint8\n    sources: [difference]",
+			"m.yaml:10: inputs[0].sources: type: uint8",
+		},
 		{"decoder", "decoder: ssd", "decoder: yolov3", "m.yaml:10: output.decoder"},
 		{"role missing", "{scores: s, boxes: b}", "{scores: s}", "m.yaml:11: output.tensors.boxes: required by ssd"},
 		{"role unknown", "{scores: s, boxes: b}", "{scores: s, boxes: b, masks: m}", "m.yaml:11: output.tensors.masks: ssd has no such role"},
@@ -246,7 +267,11 @@ func TestParseManifestErrors(t *testing.T) {
 		{"box format", "decoder: ssd", "decoder: ssd\n  box_format: xywh", "m.yaml:11: output.box_format"},
 		{"box unit", "decoder: ssd", "decoder: ssd\n  box_unit: mm", "m.yaml:11: output.box_unit"},
 		{"background", "decoder: ssd", "decoder: ssd\n  background: 3", "m.yaml:11: output.background: 3"},
-		{"background for detections", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: detections\n  tensors: {scores: s, boxes: b, labels: l}\n  background: 0", "m.yaml:12: output.background: has no effect with detections"},
+		{
+			"background for detections", "decoder: ssd\n  tensors: {scores: s, boxes: b}",
+			"decoder: detections\n  tensors: {scores: s, boxes: b, labels: l}\n  background: 0",
+			"m.yaml:12: output.background: has no effect with detections",
+		},
 		{"activation for ssd", "decoder: ssd", "decoder: ssd\n  activation: none", "m.yaml:11: output.activation: " +
 			"has no effect with ssd"},
 		{"activation missing", "decoder: ssd", "decoder: rfdetr", "output.activation: required: " +
@@ -264,20 +289,32 @@ func TestParseManifestErrors(t *testing.T) {
 			"{output: o}\n  strides: [8]", "output.strides: has no effect with yolov8"},
 		{"constant without name", "output:", "constants: [{type: int64, values: [1]}]\noutput:", "m.yaml:9: constants[0].name: required"},
 		{"constant without type", "output:", "constants: [{name: a, values: [1]}]\noutput:", "m.yaml:9: constants[0].type: required"},
-		{"constant type", "output:", "constants: [{name: a, type: string, values: [1]}]\noutput:", `constants[0].type: "string": want one of float32, float64, int64`},
+		{
+			"constant type", "output:", "constants: [{name: a, type: string, values: [1]}]\noutput:",
+			`constants[0].type: "string": want one of float32, float64, int64`,
+		},
 		{"constant without values", "output:", "constants: [{name: a, type: int64}]\noutput:", "constants[0].values: 0 values: want 1..1024"},
-		{"constant fraction", "output:", "constants: [{name: a, type: int64, values: [1, 1.5]}]\noutput:", "constants[0].values[1]: 1.5: want a number that int64 can hold"},
+		{
+			"constant fraction", "output:", "constants: [{name: a, type: int64, values: [1, 1.5]}]\noutput:",
+			"constants[0].values[1]: 1.5: want a number that int64 can hold",
+		},
 		{"constant too large", "output:", "constants: [{name: a, type: uint8, values: [256]}]\noutput:", "constants[0].values[0]: 256"},
 		{"constant not a number", "output:", "constants: [{name: a, type: float32, values: [.nan]}]\noutput:", "constants[0].values[0]: NaN"},
 		{"constant bool", "output:", "constants: [{name: a, type: bool, values: [2]}]\noutput:", "constants[0].values[0]: 2"},
 		{"constant twice", "output:", "constants: [{name: a, type: bool, values: [1]}, {name: a, type: " +
 			"bool, values: [1]}]\noutput:", `constants[1].name: "a" is named twice`},
-		{"constant is an image", "output:", "constants: [{name: images, type: bool, values: [1]}]\noutput:", `constants[0].name: "images" is named twice`},
+		{
+			"constant is an image", "output:", "constants: [{name: images, type: bool, values: [1]}]\noutput:",
+			`constants[0].name: "images" is named twice`,
+		},
 		{"floor zero", "decoder: ssd", "decoder: ssd\n  score_floor: 0", "m.yaml:11: output.score_floor: 0"},
 		{"floor not a number", "decoder: ssd", "decoder: ssd\n  score_floor: .nan", "output.score_floor: NaN"},
 		{"background for yolox", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolox\n  tensors: " +
 			"{output: o}\n  strides: [8, 16]\n  background: 0", "m.yaml:13: output.background: has no effect"},
-		{"strides missing", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolox\n  tensors: {output: o}", "output.strides: required by yolox"},
+		{
+			"strides missing", "decoder: ssd\n  tensors: {scores: s, boxes: b}",
+			"decoder: yolox\n  tensors: {output: o}", "output.strides: required by yolox",
+		},
 		{"stride does not divide", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolox\n  tensors: " +
 			"{output: o}\n  strides: [8, 32]", "output.strides[1]: 32 does not divide the input's 320x240"},
 		{"stride zero", "decoder: ssd\n  tensors: {scores: s, boxes: b}", "decoder: yolox\n  tensors: {output: o}\n" +
@@ -302,11 +339,17 @@ func TestParseManifestErrors(t *testing.T) {
 		{"variant without name", "labels:", "variants: [{file: a.onnx}]\nlabels:", `m.yaml:12: variants[0].name: "": use a-z`},
 		{"variant name", "labels:", "variants: [{name: Int 8, file: a.onnx}]\nlabels:", `variants[0].name: "Int 8"`},
 		{"variant named default", "labels:", "variants: [{name: default, file: a.onnx}]\nlabels:", `variants[0].name: "default" is taken`},
-		{"variants named alike", "labels:", "variants: [{name: a, file: a.onnx}, {name: a, file: b.onnx}]\nlabels:", `variants[1].name: "a" is taken`},
+		{
+			"variants named alike", "labels:", "variants: [{name: a, file: a.onnx}, {name: a, file: b.onnx}]\nlabels:",
+			`variants[1].name: "a" is taken`,
+		},
 		{"variant without file", "labels:", "variants: [{name: a}]\nlabels:", `variants[0].file: "": want the name of a graph`},
 		{"variant elsewhere", "labels:", "variants: [{name: a, file: ../b/model.onnx}]\nlabels:", `variants[0].file: "../b/model.onnx"`},
 		{"variant is the graph", "labels:", "variants: [{name: a, file: model.onnx}]\nlabels:", "variants[0].file: model.onnx is listed already"},
-		{"variants share a file", "labels:", "variants: [{name: a, file: a.onnx}, {name: b, file: a.onnx}]\nlabels:", "variants[1].file: a.onnx is listed already"},
+		{
+			"variants share a file", "labels:", "variants: [{name: a, file: a.onnx}, {name: b, file: a.onnx}]\nlabels:",
+			"variants[1].file: a.onnx is listed already",
+		},
 		{"provider twice", "labels:", "providers: [{name: cpu}, {name: cpu}]\nlabels:", "providers[1]: cpu is listed twice"},
 		{"input twice", "output:", "  - {name: images, layout: NCHW, width: 1, height: 1, color: gray, resize: " +
 			"none}\noutput:", `m.yaml:9: inputs[1].name: "images" is named twice`},
@@ -329,7 +372,10 @@ func TestParseManifestErrors(t *testing.T) {
 
 func TestParseManifestReportsAllErrors(t *testing.T) {
 	_, err := ParseManifest("m.yaml", []byte("task: guess\nlabels: [a, a]\nbatch_sizes: [0]\n"))
-	for _, want := range []string{"m.yaml:1: task", "m.yaml:1: inputs", "m.yaml:1: output.decoder", "m.yaml:2: labels[1]", "m.yaml:3: batch_sizes[0]"} {
+	for _, want := range []string{
+		"m.yaml:1: task", "m.yaml:1: inputs", "m.yaml:1: output.decoder", "m.yaml:2: labels[1]",
+		"m.yaml:3: batch_sizes[0]",
+	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v\nwant %s in it", err, want)
 		}

@@ -32,7 +32,7 @@ type Root struct {
 	FS   fs.FS
 }
 
-// Dir is the root that lies in the folder dir.
+// Dir is the root that is in the folder dir.
 func Dir(dir string) Root { return Root{Name: dir, FS: os.DirFS(dir)} }
 
 // Entry is one version of one model as it was found, good or broken.

@@ -10,20 +10,43 @@ import (
 )
 
 func TestReadSelfContained(t *testing.T) {
-	rest := append(field(8, []byte{2 << 3, 17}), field(7, nil)...) // what every file has: an opset and a graph
-	elsewhere := map[string][]byte{"data_location": {14 << 3, 1}, "external_data": field(13, []byte("x"))}
+	rest := append(
+		field(modelOpsetImportField, []byte{opsetVersionField << 3, 17}), field(modelGraphField, nil)...,
+	) // what every file has: an opset and a graph
+	elsewhere := map[string][]byte{
+		"data_location": {tensorDataLocationField << 3, dataLocationExternal},
+		"external_data": field(tensorExternalDataField, []byte("x")),
+	}
 	for what, tensor := range elsewhere {
 		for name, graph := range map[string][]byte{
-			"initializer":           field(7, field(5, tensor)),
-			"sparse initializer":    append(field(7, field(15, field(2, tensor))), 8, 1),
-			"constant attribute":    field(7, field(1, field(5, field(5, tensor)))),
-			"sparse attribute":      field(7, field(1, field(5, field(22, field(1, tensor))))),
-			"list attribute":        field(7, field(1, field(5, field(10, tensor)))),
-			"subgraph":              field(7, field(1, field(5, field(6, field(5, tensor))))),
-			"function":              field(25, field(7, field(5, field(5, tensor)))),
-			"function's attribute":  field(25, field(11, field(5, tensor))),
-			"training":              field(20, field(1, field(5, tensor))),
-			"second graph to merge": append(field(7, nil), field(7, field(5, tensor))...),
+			"initializer": field(modelGraphField, field(graphInitializerField, tensor)),
+			"sparse initializer": append(
+				field(modelGraphField, field(graphSparseInitializerField, field(sparseIndicesField, tensor))),
+				modelIRVersionField<<3, 1,
+			),
+			"constant attribute": field(modelGraphField, field(graphNodeField, field(nodeAttributeField, field(attributeTensorField, tensor)))),
+			"sparse attribute": field(
+				modelGraphField,
+				field(
+					graphNodeField,
+					field(nodeAttributeField, field(attributeSparseTensorField, field(sparseValuesField, tensor))),
+				),
+			),
+			"list attribute": field(modelGraphField, field(graphNodeField, field(nodeAttributeField, field(attributeTensorsField, tensor)))),
+			"subgraph": field(
+				modelGraphField,
+				field(
+					graphNodeField,
+					field(nodeAttributeField, field(attributeGraphField, field(graphInitializerField, tensor))),
+				),
+			),
+			"function": field(
+				modelFunctionsField,
+				field(functionNodeField, field(nodeAttributeField, field(attributeTensorField, tensor))),
+			),
+			"function's attribute":  field(modelFunctionsField, field(functionAttributeProtoField, field(attributeTensorField, tensor))),
+			"training":              field(modelTrainingInfoField, field(trainingInitializationField, field(graphInitializerField, tensor))),
+			"second graph to merge": append(field(modelGraphField, nil), field(modelGraphField, field(graphInitializerField, tensor))...),
 		} {
 			if _, err := ReadSelfContained(
 				append(graph, rest...),
@@ -40,14 +63,17 @@ func TestReadSelfContained(t *testing.T) {
 	if _, err := ReadSelfContained(graph); err != nil {
 		t.Errorf("the shipped model: %v", err)
 	}
-	if _, err := ReadSelfContained(append(field(7, field(5, []byte{14 << 3, 0})), rest...)); err != nil {
+	if _, err := ReadSelfContained(append(
+		field(modelGraphField, field(graphInitializerField, []byte{tensorDataLocationField << 3, dataLocationDefault})),
+		rest...,
+	)); err != nil {
 		t.Errorf("a tensor that says it lies here: %v", err)
 	}
 	deep := []byte{}
 	for range 60 {
-		deep = field(1, field(5, field(6, deep)))
+		deep = field(graphNodeField, field(nodeAttributeField, field(attributeGraphField, deep)))
 	}
-	if _, err := ReadSelfContained(field(7, deep)); !errors.Is(err, inspection.ErrInvalid) {
+	if _, err := ReadSelfContained(field(modelGraphField, deep)); !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("graphs deep in each other: got %v, want ErrInvalid", err)
 	}
 }
@@ -58,7 +84,12 @@ func field(number uint64, body []byte) []byte {
 }
 
 func FuzzReadOneFile(f *testing.F) {
-	f.Add(field(7, field(5, []byte{14 << 3, 1})))
+	f.Add(
+		field(
+			modelGraphField,
+			field(graphInitializerField, []byte{tensorDataLocationField << 3, dataLocationExternal}),
+		),
+	)
 	f.Add([]byte{0xFF, 0xFF, 0xFF})
 	f.Fuzz(func(t *testing.T, graph []byte) {
 		if _, err := ReadSelfContained(graph); err != nil && !errors.Is(err, inspection.ErrInvalid) {

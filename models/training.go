@@ -17,7 +17,7 @@ const MaxTrainingImages = 1500
 
 // Training records what a taught version was made from, and by whom. The next version starts from it.
 type Training struct {
-	By string `yaml:"by,omitempty"` // who asked a node for the version; left out: it was made by `assayd teach`
+	By string `yaml:"by,omitempty"` // who asked a node for the version; default: it was made by `assayd teach`
 	At string `yaml:"at,omitempty"` // RFC 3339
 	// Ignore lists the boxes that the graph blanks out, in px of a frame of FrameSize (width, height).
 	Ignore    []Corners `yaml:"ignore,omitempty,flow"`
@@ -37,7 +37,7 @@ type TrainingImage struct {
 	Operators []string            `yaml:"operators,omitempty,flow"` // who decided on that frame
 	// Part holds hashes of serial, run and image bytes. Frames that share one are never held out against this version.
 	Part    []string  `yaml:"part,omitempty,flow"`
-	Defects []Corners `yaml:"defects,omitempty,flow"` // px of File; left out: the part is good
+	Defects []Corners `yaml:"defects,omitempty,flow"` // px of File; default: the part is good
 	// Added marks a good image that the first version did not have. It cannot raise the threshold.
 	Added bool `yaml:"added,omitempty"`
 }

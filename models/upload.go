@@ -23,7 +23,7 @@ import (
 type Upload struct {
 	repository    *Repository
 	name, version string
-	root          string // the folder of the upload; the files lie in <root>/<name>/<version>, as in a repository
+	root          string // the folder of the upload; the files are in <root>/<name>/<version>, as in a repository
 	files         []string
 	remaining     int64 // bytes that may still come
 	file          *incomingFile

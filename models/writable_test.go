@@ -55,7 +55,9 @@ func (s *testRepo) reopen() {
 
 // validGraph returns a graph that CheckGraph accepts. salt changes its digest.
 func validGraph(salt string) []byte {
-	return append(append(imports("", 17), message(2, []byte(salt))...), graphOf(1, 4)...)
+	return append(
+		append(imports("", 17), message(modelProducerNameField, []byte(salt))...),
+		graphOf(dataTypeFloat, 4)...)
 }
 
 func shaOf(b []byte) string {
@@ -324,14 +326,14 @@ func TestInvalidUploadLeavesNothing(t *testing.T) {
 			what:    "data elsewhere",
 			name:    "pair",
 			version: "3",
-			files:   with(GraphFile, append(imports("", 17), graphOf(1, 4, message(5, message(8, []byte("w")), varint(14, 1)))...)),
+			files:   with(GraphFile, append(imports("", 17), graphOf(dataTypeFloat, 4, externalWeight("w"))...)),
 			want:    "other files",
 		},
 		{
 			what:    "a custom operator",
 			name:    "pair",
 			version: "3",
-			files:   with(GraphFile, append(imports("", 17), graphOf(1, 4, operator("mmdeploy", "NMSRotated"))...)),
+			files:   with(GraphFile, append(imports("", 17), graphOf(dataTypeFloat, 4, operator("mmdeploy", "NMSRotated"))...)),
 			want:    "mmdeploy.NMSRotated",
 		},
 		{
@@ -633,7 +635,12 @@ func TestRemoveRejectsActiveAndShippedVersions(t *testing.T) {
 	for _, c := range []struct {
 		name, version string
 		want          error
-	}{{"pair", "3", inspection.ErrRefused}, {"pair", "1", inspection.ErrRefused}, {"pair", "9", inspection.ErrUnknownModel}, {"pear", "1", inspection.ErrUnknownModel}} {
+	}{
+		{"pair", "3", inspection.ErrRefused},
+		{"pair", "1", inspection.ErrRefused},
+		{"pair", "9", inspection.ErrUnknownModel},
+		{"pear", "1", inspection.ErrUnknownModel},
+	} {
 		if err := s.Remove(c.name, c.version); !errors.Is(err, c.want) {
 			t.Errorf("remove %s@%s: got %v, want %v", c.name, c.version, err, c.want)
 		}

@@ -237,7 +237,7 @@ func (r *Router) removePeer(id string) error {
 	return p.conn.Close()
 }
 
-// connect opens the connection to a node. mu is held.
+// connect opens the connection to a node. mu must be held.
 func (r *Router) connect(p *peerState) bool {
 	conn, err := r.dial(p.member)
 	if err != nil {

@@ -575,11 +575,20 @@ func TestFloat32ScoreReachesEqualThreshold(t *testing.T) {
 			task, output string
 			outs         []Output
 		}{
-			{"detect", "{decoder: yolo-end2end, tensors: {output: o}, score_floor: %[1]v}", []Output{{Name: "o", Shape: []int64{1, 2, 6}, Data: rows}}},
-			{"classify", "{decoder: classifier, tensors: {scores: s}, activation: none, score_floor: %[1]v}", []Output{{Name: "s", Shape: []int64{1, 1}, Data: []float32{v}}}},
+			{
+				"detect", "{decoder: yolo-end2end, tensors: {output: o}, score_floor: %[1]v}",
+				[]Output{{Name: "o", Shape: []int64{1, 2, 6}, Data: rows}},
+			},
+			{
+				"classify", "{decoder: classifier, tensors: {scores: s}, activation: none, score_floor: %[1]v}",
+				[]Output{{Name: "s", Shape: []int64{1, 1}, Data: []float32{v}}},
+			},
 			{"segment", "{decoder: segmentation, tensors: {scores: s}, activation: none, score_floor: " +
 				"%[1]v, region_at: %[1]v}", []Output{{Name: "s", Shape: []int64{1, 1, 1, 7}, Data: []float32{0, v, v, v, v, v, 0}}}},
-			{"anomaly", "{decoder: anomaly, tensors: {map: m}, score_floor: %[1]v, region_at: %[1]v}", []Output{{Name: "m", Shape: []int64{1, 1, 3}, Data: []float32{0, v, 0}}}},
+			{
+				"anomaly", "{decoder: anomaly, tensors: {map: m}, score_floor: %[1]v, region_at: %[1]v}",
+				[]Output{{Name: "m", Shape: []int64{1, 1, 3}, Data: []float32{0, v, 0}}},
+			},
 			{"anomaly", "{decoder: anomaly, tensors: {score: m}, score_floor: %[1]v}", []Output{{Name: "m", Shape: []int64{1}, Data: []float32{v}}}},
 		} {
 			_, d := newTaskDecoder(t, c.task, fmt.Sprintf(c.output, at), "a")

@@ -79,7 +79,7 @@ func (l *detectionList) addMasks(out []inspection.Candidate, p prototypes, coeff
 // window is a half-open rectangle of frame pixels.
 type window struct{ x1, y1, x2, y2 int }
 
-// windowOf returns the pixels whose centres lie in a box. There may be none.
+// windowOf returns the pixels whose centres are in a box. There may be none.
 func windowOf(b inspection.Box) window {
 	at := func(v float64) int { return int(math.Ceil(v - 0.5)) }
 	return window{at(b.X1), at(b.Y1), at(b.X2), at(b.Y2)}

@@ -198,7 +198,7 @@ func TestCandidatesAreInsideFrame(t *testing.T) {
 	}
 }
 
-// inBox checks that every pixel of a candidate's mask lies in its box.
+// inBox checks that every pixel of a candidate's mask is in its box.
 func inBox(t *rapid.T, c inspection.Candidate, p inspection.Placement) {
 	bits, err := c.Mask.Decode()
 	if err != nil || c.Mask.Width != p.Width || c.Mask.Height != p.Height {

@@ -140,7 +140,13 @@ func BenchmarkFill(b *testing.B) {
 		w, h  int
 		bytes bool
 		last  bool
-	}{{"uint8-nhwc", 224, 224, true, true}, {"uint8-nchw", 224, 224, true, false}, {"float-nhwc", 224, 224, false, true}, {"float-nchw", 224, 224, false, false}, {"letterbox", 324, 243, true, true}} {
+	}{
+		{"uint8-nhwc", 224, 224, true, true},
+		{"uint8-nchw", 224, 224, true, false},
+		{"float-nhwc", 224, 224, false, true},
+		{"float-nchw", 224, 224, false, false},
+		{"letterbox", 324, 243, true, true},
+	} {
 		spec := Spec{
 			Width:        224,
 			Height:       224,

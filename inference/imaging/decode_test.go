@@ -231,7 +231,12 @@ func TestDecodeJPEGAgreesWithAnotherDecoder(t *testing.T) {
 		name   string
 		im     image.Image
 		colour Colour
-	}{{"grey", scene(200, 151), Gray}, {"colour as grey", colourScene(160, 96), Gray}, {"colour", colourScene(160, 96), BGR}, {"grey as colour", scene(64, 64), BGR}} {
+	}{
+		{"grey", scene(200, 151), Gray},
+		{"colour as grey", colourScene(160, 96), Gray},
+		{"colour", colourScene(160, 96), BGR},
+		{"grey as colour", scene(64, 64), BGR},
+	} {
 		data := encodeJPEG(t, c.im, 95)
 		if err := w.Decode(jpegImage(data), c.colour, p); err != nil {
 			t.Fatalf("%s: %v", c.name, err)
@@ -543,7 +548,13 @@ func TestCheckScans(t *testing.T) {
 		{"baseline, one missing", "coefficient 0 of component 2", 0xC0, "abc", [][]byte{scan(0, 63, 0, 'a'), scan(0, 63, 0, 'b')}},
 		{"baseline, odd parameters", "", 0xC1, "a", [][]byte{scan(0, 0, 0, 'a')}},
 		{"one name for all", "", 0xC0, "aaa", [][]byte{scan(0, 63, 0, 'a', 'a', 'a')}},
-		{"progressive", "", 0xC2, "ab", [][]byte{scan(0, 0, 0x01, 'a', 'b'), scan(1, 5, 0x02, 'a'), scan(6, 63, 0x02, 'a'), scan(1, 63, 0, 'b'), scan(1, 63, 0x21, 'a'), scan(0, 0, 0x10, 'a', 'b'), scan(1, 63, 0x10, 'a')}},
+		{
+			"progressive", "", 0xC2, "ab",
+			[][]byte{
+				scan(0, 0, 0x01, 'a', 'b'), scan(1, 5, 0x02, 'a'), scan(6, 63, 0x02, 'a'), scan(1, 63, 0, 'b'),
+				scan(1, 63, 0x21, 'a'), scan(0, 0, 0x10, 'a', 'b'), scan(1, 63, 0x10, 'a'),
+			},
+		},
 		{"by spectrum alone", "", 0xC2, "a", [][]byte{scan(0, 0, 0, 'a'), scan(1, 5, 0, 'a'), scan(6, 63, 0, 'a')}},
 		{"without the last refinement", "coefficient 1 of component 0", 0xC2, "a", [][]byte{scan(0, 0, 0, 'a'), scan(1, 63, 0x01, 'a')}},
 		{"without the last coefficients", "coefficient 6 of component 0", 0xC2, "a", [][]byte{scan(0, 0, 0, 'a'), scan(1, 5, 0, 'a')}},

@@ -318,7 +318,12 @@ func TestCropHasTorchvisionsSize(t *testing.T) {
 		}
 	}
 	// An input that is no square is covered, and no more than that.
-	for _, c := range [][6]int{{200, 100, 400, 100, 400, 100}, {200, 100, 300, 300, 200, 200}, {100, 200, 300, 301, 199, 200}, {100, 200, 100, 500, 100, 500}} {
+	for _, c := range [][6]int{
+		{200, 100, 400, 100, 400, 100},
+		{200, 100, 300, 300, 200, 200},
+		{100, 200, 300, 301, 199, 200},
+		{100, 200, 100, 500, 100, 500},
+	} {
 		if w, h := (Spec{Width: c[0], Height: c[1], Resize: Crop}).resizedSize(c[2], c[3]); w != c[4] || h != c[5] {
 			t.Errorf("%d x %d px for %d x %d: got %d x %d, want %d x %d", c[2], c[3], c[0], c[1], w, h, c[4], c[5])
 		}

@@ -10,10 +10,16 @@ import (
 )
 
 func addSeeds(f *testing.F) {
-	for _, data := range [][]byte{encodeJPEG(f, scene(24, 16), 80), encodeJPEG(f, colourScene(17, 9), 80), sofJPEG(0xC0, 8, 65535, 65535, 3), scanBomb(100)} {
+	for _, data := range [][]byte{
+		encodeJPEG(f, scene(24, 16), 80), encodeJPEG(f, colourScene(17, 9), 80), sofJPEG(0xC0, 8, 65535, 65535, 3),
+		scanBomb(100),
+	} {
 		f.Add(uint8(inspection.FormatJPEG), uint32(0), 0, 0, 0, data)
 	}
-	for _, data := range [][]byte{encodePNG(f, scene(24, 16)), encodePNG(f, colourScene(9, 8)), rawPNG(10, 2, 1, 0, []byte{0, 0xAA, 0xC0, 0, 0x0F, 0x40}), rawPNG(65535, 65535, 8, 2, nil)} {
+	for _, data := range [][]byte{
+		encodePNG(f, scene(24, 16)), encodePNG(f, colourScene(9, 8)),
+		rawPNG(10, 2, 1, 0, []byte{0, 0xAA, 0xC0, 0, 0x0F, 0x40}), rawPNG(65535, 65535, 8, 2, nil),
+	} {
 		f.Add(uint8(inspection.FormatPNG), uint32(0), 0, 0, 0, data)
 	}
 	f.Add(uint8(inspection.FormatRaw), uint32(inspection.BayerRG8), 6, 4, 8, make([]byte, 32))

@@ -105,7 +105,13 @@ func TestFillMatchesReference(t *testing.T) {
 			spec.Width = fw
 			spec.Height = fh
 		}
-		spec.Sources = [][]Source{{FromFrame}, {FromFrame}, {FromReference}, {FromReference, FromFrame}, {FromFrame, FromReference, FromDifference}}[rng.IntN(5)]
+		spec.Sources = [][]Source{
+			{FromFrame},
+			{FromFrame},
+			{FromReference},
+			{FromReference, FromFrame},
+			{FromFrame, FromReference, FromDifference},
+		}[rng.IntN(5)]
 		if spec.Uint8 && len(spec.Sources) == 3 {
 			spec.Sources = spec.Sources[:2]
 		}

@@ -6,7 +6,7 @@ package imaging
 #cgo CFLAGS: -O3
 #include "pixels.h"
 
-// moments are sums over a grey picture and over its Laplacian (4-neighbour, border reflected without the edge pixel).
+// moments are sums over a grey image and over its Laplacian (4-neighbour, border reflected without the edge pixel).
 typedef struct { uint64_t sum, sumsq; int64_t lap; uint64_t lapsq; } moments;
 
 // row_plain adds the columns from..to, which are no border.
@@ -40,7 +40,7 @@ ASSAY_AVX2 static uint64_t total_u32(__m256i v) {
 	return sum;
 }
 
-// row_avx2 adds the columns from 1 on, 32 at a time, as long as they and their neighbours lie in the row, and returns
+// row_avx2 adds the columns from 1 on, 32 at a time, as long as they and their neighbours are in the row, and returns
 // the first that it left. A pair of neighbours is one widening multiply-add of bytes, a pair of squares one of 16 bits.
 ASSAY_AVX2 static int row_avx2(const uint8_t *restrict up, const uint8_t *restrict row, const uint8_t *restrict down, int w, moments *m) {
 #define LOAD(p) _mm256_loadu_si256((const __m256i *)(p))
@@ -93,7 +93,7 @@ static void row_moments(const uint8_t *restrict up, const uint8_t *restrict row,
 	}
 }
 
-// grey_row returns row y of a picture, as grey. scratch holds three rows, so that the neighbours of one that were made
+// grey_row returns row y of an image, as grey. scratch holds three rows, so that the neighbours of one that were made
 // grey for it are still there for the next.
 static const uint8_t *grey_row(const uint8_t *pix, int w, int c, int rgb, int y, uint8_t *scratch, int *held, int wide) {
 	const uint8_t *row = pix + (size_t)y * w * c;
@@ -104,8 +104,8 @@ static const uint8_t *grey_row(const uint8_t *pix, int w, int c, int rgb, int y,
 	return grey;
 }
 
-// picture_moments sums over n rows: those listed, or the first n where rows is NULL.
-static moments picture_moments(const uint8_t *pix, int w, int h, int c, int rgb, const int32_t *rows, int n, uint8_t *scratch, int wide) {
+// image_moments sums over n rows: those listed, or the first n where rows is NULL.
+static moments image_moments(const uint8_t *pix, int w, int h, int c, int rgb, const int32_t *rows, int n, uint8_t *scratch, int wide) {
 	moments m = {0, 0, 0, 0};
 	int held[3] = {-1, -1, -1};
 	for (int i = 0; i < n; i++) {
@@ -131,7 +131,7 @@ func moments(p *Image, rows []int32, scratch []byte, scalar bool) (mean, varianc
 	if rows == nil {
 		n = p.h
 	}
-	m := C.picture_moments(cBytes(p.buf), C.int(p.w), C.int(p.h), C.int(p.c), cBool(p.rgb),
+	m := C.image_moments(cBytes(p.buf), C.int(p.w), C.int(p.h), C.int(p.c), cBool(p.rgb),
 		(*C.int32_t)(unsafe.SliceData(rows)), C.int(n), cBytes(scratch), useAVX2(scalar))
 	px := float64(p.w) * float64(n)
 	mean = float64(m.sum) / px

@@ -139,7 +139,7 @@ func blob(w, h int, cx, cy, sigma float64) *image.RGBA {
 	return im
 }
 
-// centre is where the spot lies in a sample of bytes.
+// centre is where the spot is in a sample of bytes.
 func centre(sample []byte, w, channels int) (x, y float64) {
 	var sum, sx, sy float64
 	for i := 0; i < len(sample); i += channels {

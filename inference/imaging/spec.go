@@ -73,7 +73,7 @@ type Spec struct {
 	Scaled    bool
 	Resize    Resize
 	Filter    Filter
-	Center    bool    // a letterboxed image lies in the middle instead of top left
+	Center    bool    // a letterboxed image is in the middle instead of top left
 	Pad       float64 // pixel value of a letterbox's border, 0..255, rounded
 	Scale     float64
 	Mean, Std []float64 // one for each component of Colour
@@ -174,7 +174,7 @@ func (s Spec) AliasingFactor(w, h int) float64 {
 // cropping, so one of 65535 x 1 px would exhaust memory.
 const maxCropRatio = 16
 
-// Place says where an image of w x h px lies in the input. The error wraps inspection.ErrImage: ResizeNone and another
+// Place returns where an image of w x h px is in the input. The error wraps inspection.ErrImage: ResizeNone and another
 // size, or Crop of which next to nothing would be left.
 func (s Spec) Place(w, h int) (inspection.Placement, error) {
 	p := inspection.Placement{ScaleX: 1, ScaleY: 1, Width: w, Height: h}

@@ -20,7 +20,7 @@ var errMissing = fmt.Errorf(
 // Worker does the imaging of one native thread.
 type Worker struct{}
 
-// NewWorker says how to build a program that can decode. The error wraps inspection.ErrUnavailable.
+// NewWorker always fails, with build instructions. The error wraps inspection.ErrUnavailable.
 func NewWorker(Limits) (*Worker, error) { return nil, errMissing }
 
 // Close does nothing.

@@ -70,7 +70,7 @@ func (w *Worker) FillTile(
 	return place, nil
 }
 
-// fitTile returns a tile of p, moved by shift, at the input's size. It lies in cut or in fitted.
+// fitTile returns a tile of p, moved by shift, at the input's size. It is in cut or in fitted.
 func (w *Worker) fitTile(
 	cut, fitted *Image,
 	spec Spec,

@@ -84,7 +84,8 @@ WIDE static void split(int16_t *restrict out, const int16_t *restrict in, size_t
 }
 
 // sum_columns writes every c-th byte of a row: the weighted sums of k neighbours in a plane, k being a multiple of 8.
-WIDE static void sum_columns(uint8_t *restrict dst, int c, const int16_t *restrict plane, const int32_t *restrict first, const int16_t *restrict w, int k, int n, int shift) {
+WIDE static void sum_columns(uint8_t *restrict dst, int c, const int16_t *restrict plane,
+	const int32_t *restrict first, const int16_t *restrict w, int k, int n, int shift) {
 	for (int x = 0; x < n; x++, w += k) {
 		const int16_t *p = plane + first[x];
 		int32_t sum = 1 << (shift - 1);
@@ -96,13 +97,13 @@ WIDE static void sum_columns(uint8_t *restrict dst, int c, const int16_t *restri
 
 struct axis { int from, to, k, bits; };
 
-// triangle_u8 resizes a picture of c values a pixel: rows first, which vectors like, then columns. row has room for
+// triangle_u8 resizes an image of c values a pixel: rows first, which vectors like, then columns. row has room for
 // c * from values and planes for c * (from + k): what lies beyond a plane's end is read, with a weight of 0.
 static void triangle_u8(uint8_t *dst, const uint8_t *src, int c, struct axis x, const int32_t *x_first, const int16_t *x_w,
 	struct axis y, const int32_t *y_first, const int16_t *y_w, int16_t *row, int16_t *planes) {
 	size_t n = (size_t)x.from * c, plane = (size_t)x.from + x.k;
 	for (int i = 0; i < y.to; i++, y_w += y.k, dst += (size_t)x.to * c) {
-		int k = y.k; // zeros at the end may stand for rows beyond the picture
+		int k = y.k; // zeros at the end may stand for rows beyond the image
 		while (k > 1 && y_w[k - 1] == 0) k--;
 		const uint8_t *from = src + y_first[i] * n;
 		sum_rows(c == 1 ? planes : row, from, n, y_w, k, y.bits - 7);

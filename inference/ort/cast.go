@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/models/onnx"
 )
 
-// loadedGraph is a graph and what the runtime says of it.
+// loadedGraph is a graph with the inputs and outputs that the runtime reports.
 type loadedGraph struct {
 	bytes []byte
 	info  models.GraphInfo

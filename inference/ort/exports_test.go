@@ -134,7 +134,8 @@ func TestSqueezedOutputFailsOnlyThatRun(t *testing.T) {
 			)
 			outs, err := b.Run()
 			switch {
-			case dark == 1 && (!errors.Is(err, inspection.ErrModelOutput) || !strings.Contains(err.Error(), `output "scores" has 0 axes, the decoder detections asks for 1 or 2`)):
+			case dark == 1 && (!errors.Is(err, inspection.ErrModelOutput) ||
+				!strings.Contains(err.Error(), `output "scores" has 0 axes, the decoder detections asks for 1 or 2`)):
 				t.Errorf("one row: got %v, %v; want ErrModelOutput that names scores", outs, err)
 			case dark > 1 && (err != nil || outs[0].Shape[0] != int64(dark)):
 				t.Errorf("%d rows: got %v, %v", dark, outs, err)
@@ -211,7 +212,11 @@ func TestBatchSupportProbe(t *testing.T) {
 		{"columns-merged", "[1, 2, 4]", []int{1}, `output "output" of a batch of 2 has shape [1 6 4]`},
 		{"columns-stuck", "[1, 4]", []int{1}, "a batch of 2 does not run ("},
 		{"columns-stuck", "[1]", []int{1}, ""},
-		{"columns-of-the-first", "[4]", []int{1}, `batch_sizes 4: output "output" of a batch of 2 is not the same for both samples when they are the same image`},
+		{
+			"columns-of-the-first", "[4]",
+			[]int{1},
+			`batch_sizes 4: output "output" of a batch of 2 is not the same for both samples when they are the same image`,
+		},
 		{"columns-of-the-first", "[1, 2, 4]", []int{1}, "is not the same for both samples"},
 		{"columns-by-the-batch", "[1, 2]", []int{1}, `output "output" of an image is not the same in a batch of 2 as alone`},
 		{"columns-of-one-scale", "[1, 2]", []int{1}, "batch_sizes 1 2: one scale is made for all images of a batch " +
@@ -313,14 +318,20 @@ func TestBatchInconsistency(t *testing.T) {
 		two, alone []decode.Output
 		want       string
 	}{
-		"the same":           {both, found(1, slices.Concat(a, b), []float32{0, 1}, []float32{0.9, 0.9}), ""},
-		"in another order":   {both, found(1, slices.Concat(b, a), []float32{1, 0}, []float32{0.9, 0.9}), ""},
-		"another number":     {both, found(1, a, []float32{0}, []float32{0.9}), ""},
-		"alone it fails":     {both, nil, ""},
-		"nothing found":      {found(2, nil, nil, nil), found(1, nil, nil, nil), ""},
-		"others alone":       {both, found(1, slices.Concat(b, b), []float32{0, 1}, []float32{0.9, 0.9}), `output "boxes" of an image is not the same in a batch of 2 as alone`},
-		"none in the second": {found(2, slices.Concat(a, b, none, none), []float32{0, 1, 0, 0}, []float32{0.9, 0.9, 0, 0}), nil, `output "boxes" of a batch of 2 is not the same for both`},
-		"labels differ":      {found(2, slices.Concat(a, b, a, b), []float32{0, 1, 1, 1}, []float32{0.9, 0.9, 0.9, 0.9}), nil, `output "labels"`},
+		"the same":         {both, found(1, slices.Concat(a, b), []float32{0, 1}, []float32{0.9, 0.9}), ""},
+		"in another order": {both, found(1, slices.Concat(b, a), []float32{1, 0}, []float32{0.9, 0.9}), ""},
+		"another number":   {both, found(1, a, []float32{0}, []float32{0.9}), ""},
+		"alone it fails":   {both, nil, ""},
+		"nothing found":    {found(2, nil, nil, nil), found(1, nil, nil, nil), ""},
+		"others alone": {
+			both, found(1, slices.Concat(b, b), []float32{0, 1}, []float32{0.9, 0.9}),
+			`output "boxes" of an image is not the same in a batch of 2 as alone`,
+		},
+		"none in the second": {
+			found(2, slices.Concat(a, b, none, none), []float32{0, 1, 0, 0}, []float32{0.9, 0.9, 0, 0}), nil,
+			`output "boxes" of a batch of 2 is not the same for both`,
+		},
+		"labels differ": {found(2, slices.Concat(a, b, a, b), []float32{0, 1, 1, 1}, []float32{0.9, 0.9, 0.9, 0.9}), nil, `output "labels"`},
 	} {
 		if got := rows.batchInconsistency(
 			c.two,
@@ -440,7 +451,11 @@ func TestConstantInputs(t *testing.T) {
 			b := lease(t, s, size)
 			for _, o := range run(t, b, samples[:size]...) {
 				for at, v := range samples[:size] {
-					want := map[string][]float32{"boxes": {v[0] * 640, v[1] * 480, v[2] * 640, v[3] * 480}, "scores": {(v[0] + 0.25) / 2}, "labels": {0}}[o.Name]
+					want := map[string][]float32{
+						"boxes":  {v[0] * 640, v[1] * 480, v[2] * 640, v[3] * 480},
+						"scores": {(v[0] + 0.25) / 2},
+						"labels": {0},
+					}[o.Name]
 					if got := part(o, at); !slices.Equal(got, want) {
 						t.Errorf("batch of %d, sample %d, %s: got %v, want %v", size, at, o.Name, got, want)
 					}

@@ -70,7 +70,10 @@ func TestShippedInt8GraphsAreExact(t *testing.T) {
 				for _, p := range e.Model.Manifest.Golden.Images {
 					fillGrey(t, b, e.Model, p)
 					want := answers(t, b, exact)
-					for name, network := range map[string]*onnx.DynamicAdvancedSession{"as the node runs it": s.singleThread, "by the fast kernels": fast} {
+					for name, network := range map[string]*onnx.DynamicAdvancedSession{
+						"as the node runs it": s.singleThread,
+						"by the fast kernels": fast,
+					} {
 						for i, got := range answers(t, b, network) {
 							if mismatched := furthest(got.Data, want[i].Data); !(mismatched <= roundings[got.Name]) {
 								t.Errorf(

@@ -18,21 +18,57 @@ func number(n, value uint64) []byte {
 // ai.onnx's 17.
 func identity(ir uint64, domain string, version uint64) []byte {
 	tensor := func(n uint64, name string) []byte {
-		shape := bytes.Repeat(field(1, number(1, 3)), 4)
-		return field(n, append(field(1, []byte(name)), field(2, field(1, append(number(1, 1), field(2, shape)...)))...))
+		shape := bytes.Repeat(field(shapeDimField, number(dimValueField, 3)), 4)
+		return field(
+			n,
+			append(
+				field(valueInfoNameField, []byte(name)),
+				field(
+					valueInfoTypeField,
+					field(
+						typeTensorField,
+						append(number(tensorTypeElemTypeField, dataTypeFloat), field(tensorTypeShapeField, shape)...),
+					),
+				)...,
+			),
+		)
 	}
 	node := field(
-		1,
-		bytes.Join([][]byte{field(1, []byte("x")), field(2, []byte("y")), field(4, []byte("Identity"))}, nil),
+		graphNodeField,
+		bytes.Join(
+			[][]byte{
+				field(nodeInputField, []byte("x")), field(nodeOutputField, []byte("y")),
+				field(nodeOpTypeField, []byte("Identity")),
+			},
+			nil,
+		),
 	)
 	parts := [][]byte{
 		number(1, ir),
-		field(7, bytes.Join([][]byte{node, field(2, []byte("g")), tensor(11, "x"), tensor(12, "y")}, nil)),
+		field(
+			modelGraphField,
+			bytes.Join(
+				[][]byte{
+					node, field(graphNameField, []byte("g")), tensor(graphInputField, "x"),
+					tensor(graphOutputField, "y"),
+				},
+				nil,
+			),
+		),
 	}
 	if domain != "" {
-		parts = append(parts, field(8, number(2, 17)))
+		parts = append(parts, field(modelOpsetImportField, number(opsetVersionField, 17)))
 	}
-	return bytes.Join(append(parts, field(8, append(field(1, []byte(domain)), number(2, version)...))), nil)
+	return bytes.Join(
+		append(
+			parts,
+			field(
+				modelOpsetImportField,
+				append(field(opsetDomainField, []byte(domain)), number(opsetVersionField, version)...),
+			),
+		),
+		nil,
+	)
 }
 
 // TestGraphVersionLimitsMatchRuntime holds the limits of models.CheckGraph against the installed ONNX Runtime: what it

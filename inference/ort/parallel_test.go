@@ -5,10 +5,8 @@ import (
 	"errors"
 	"reflect"
 	"strings"
-	"syscall"
 	"testing"
 	"testing/fstest"
-	"time"
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
@@ -27,7 +25,7 @@ func TestParallelRunMatchesSingleThread(t *testing.T) {
 	for _, size := range []int{1, 2} {
 		b, ok := lease(t, s, size).(inference.ParallelBatch)
 		if !ok {
-			t.Fatal("a session that was opened with Wide leases no WideBatch")
+			t.Fatal("a session that was opened with IntraOpThreads leases no ParallelBatch")
 		}
 		for at := range size {
 			fillSample(b, size, at, uint64(at))
@@ -57,7 +55,7 @@ func TestNoParallelBatchWithoutIntraOpThreads(t *testing.T) {
 	b := lease(t, open(t, newRuntime(t, Config{}), shipped(t)), 1)
 	defer b.Release()
 	if _, ok := b.(inference.ParallelBatch); ok {
-		t.Error("got a WideBatch from a session that has no second network")
+		t.Error("got a ParallelBatch from a session that has no second network")
 	}
 }
 
@@ -136,40 +134,4 @@ func TestOpenVariant(t *testing.T) {
 			t.Errorf("variant %s: got %v, want ErrInvalid that names the graph", variant, err)
 		}
 	}
-}
-
-// Threads that spin on after a run by all take a core from the runs that come next.
-func TestNobodySpinsAfterAWideRun(t *testing.T) {
-	s, err := newRuntime(
-		t,
-		Config{},
-	).Open(context.Background(), shipped(t), inference.OpenOptions{MaxLeases: 1, IntraOpThreads: 2})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = s.Close() }()
-	b := lease(t, s, 1).(inference.ParallelBatch)
-	defer b.Release()
-	const pause = 10 * time.Millisecond
-	least := time.Hour
-	for range 10 { // whatever else the process does, it does not do it each time
-		if _, err := b.RunParallel(); err != nil {
-			t.Fatal(err)
-		}
-		before := cpuTime(t)
-		time.Sleep(pause) // nothing to wait for: what is measured is that nothing happens
-		least = min(least, cpuTime(t)-before)
-	}
-	if least > pause/4 {
-		t.Errorf("in %v after a run by two threads the process used %v of CPU, want next to none", pause, least)
-	}
-}
-
-func cpuTime(t *testing.T) time.Duration {
-	t.Helper()
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		t.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

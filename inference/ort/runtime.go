@@ -17,7 +17,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// Config says how models are run.
+// Config configures a Runtime.
 type Config struct {
 	// Library is the path of libonnxruntime. Empty: $ASSAY_ONNXRUNTIME_LIB, then beside the program, then where the
 	// system looks.
@@ -161,7 +161,7 @@ func (r *Runtime) open(ctx context.Context, m *models.Model, o inference.OpenOpt
 	return r.openWithFallback(ctx, m, loaded, o)
 }
 
-// readGraphInfo asks the runtime what the graph says of its inputs and outputs.
+// readGraphInfo asks the runtime for the graph's inputs and outputs.
 func readGraphInfo(graph []byte) (models.GraphInfo, error) {
 	inputs, outputs, err := onnx.GetInputOutputInfoWithONNXData(graph)
 	if err != nil {

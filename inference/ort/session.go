@@ -124,7 +124,7 @@ func (s *Session) warm(ctx context.Context, size int, o inference.OpenOptions) e
 		}
 	}
 	shapes := first.fixedShapes()
-	if s.parallel != nil && size == s.sizes[0] { // all threads are for one sample; see ParallelBatch
+	if s.parallel != nil && size == s.sizes[0] { // parallel runs use the smallest batch; see ParallelBatch
 		if err := schedule(ctx, o.IntraOpThreads, func() error {
 			_, err := parallelTensors{first}.RunParallel()
 			return err

@@ -288,12 +288,21 @@ func TestOpenRejectsInvalidModels(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, m := range map[string]*models.Model{
-		"noise":         withGraph(t, good, []byte("this is not a graph at all")),
-		"half a graph":  withGraph(t, good, graph[:len(graph)/2]),
-		"external data": withGraph(t, good, append(append([]byte(nil), graph...), field(7, field(5, []byte{14 << 3, 1}))...)),
+		"noise":        withGraph(t, good, []byte("this is not a graph at all")),
+		"half a graph": withGraph(t, good, graph[:len(graph)/2]),
+		"external data": withGraph(
+			t, good,
+			append(
+				append([]byte(nil), graph...),
+				field(
+					modelGraphField,
+					field(graphInitializerField, []byte{tensorDataLocationField << 3, dataLocationExternal}),
+				)...,
+			),
+		),
 		// its metadata, and the manifest has batches
 		"a loop over one image": withGraph(t, good, append(append([]byte(nil), graph...),
-			field(14, append(field(1, []byte("args")), field(2, []byte("{'nms': True}"))...))...)),
+			field(modelMetadataPropsField, append(field(entryKeyField, []byte("args")), field(entryValueField, []byte("{'nms': True}"))...))...)),
 		"another input": withManifest(good, func(m *models.Manifest) {
 			m.Inputs = append([]models.Input(nil), m.Inputs...)
 			m.Inputs[0].Width = 320

@@ -14,7 +14,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// newTestMonitor is a watch over a model that takes 10 ms alone and 12 among others, and 6 by all threads.
+// newTestMonitor monitors a model that takes 10 ms alone, 12 ms under load and 6 ms in a parallel run.
 func newTestMonitor() (w *DriftMonitor, log *bytes.Buffer, gauge prometheus.Gauge) {
 	surface := Surface{
 		{Setting{"default", 1, 1, 1}, 10 * ms, 11 * ms, 9},

@@ -88,8 +88,16 @@ func TestMeasureChoosesFastestSetting(t *testing.T) {
 		"all threads on one frame are faster": {twoCores(), perSample(20*ms, 11*ms), at("default", 1, 2, 1), true},
 		"all threads gain less than a tenth":  {twoCores(), perSample(1000*time.Microsecond, 910*time.Microsecond), at("default", 1, 2, 1), false},
 		"all threads are slower":              {twoCores(), perSample(9*ms/10, ms), at("default", 1, 2, 1), false},
-		"one core":                            {SearchSpace{Variants: []string{"default"}, Cores: 1, Batches: []int{1}, CPU: true}, perSample(5*ms, ms), at("default", 1, 1, 1), false},
-		"a batch gains until 4":               {SearchSpace{Variants: []string{"default"}, Cores: 2, Batches: []int{1, 2, 4, 8}}, func(s Setting) time.Duration { return 5*ms + time.Duration(min(s.Batch, 4)+10*max(s.Batch-4, 0))*ms }, at("default", 1, 2, 4), false},
+		"one core": {
+			SearchSpace{Variants: []string{"default"}, Cores: 1, Batches: []int{1}, CPU: true},
+			perSample(5*ms, ms),
+			at("default", 1, 1, 1), false,
+		},
+		"a batch gains until 4": {
+			SearchSpace{Variants: []string{"default"}, Cores: 2, Batches: []int{1, 2, 4, 8}},
+			func(s Setting) time.Duration { return 5*ms + time.Duration(min(s.Batch, 4)+10*max(s.Batch-4, 0))*ms },
+			at("default", 1, 2, 4), false,
+		},
 		"int8 is faster": {twoCores("default", "int8"), func(s Setting) time.Duration {
 			return time.Duration(s.Batch) * map[string]time.Duration{"default": 30 * ms, "int8": 9 * ms}[s.Variant]
 		}, at("int8", 1, 2, 1), false},
@@ -100,7 +108,11 @@ func TestMeasureChoosesFastestSetting(t *testing.T) {
 			return time.Duration(s.Batch) * map[string]time.Duration{"default": 100 * ms, "int8": 98 * ms}[s.Variant] / 10
 		}, at("default", 1, 2, 1), false},
 		"the idle graph is that of the throughput": {twoCores("default", "int8"), func(s Setting) time.Duration {
-			return time.Duration(s.Batch)*map[Setting]time.Duration{at("default", 2, 1, 1): ms}[withBatch(s, 1)] + time.Duration(s.Batch)*map[string]time.Duration{"default": 20 * ms, "int8": 9 * ms}[s.Variant]
+			each := map[string]time.Duration{"default": 20 * ms, "int8": 9 * ms}[s.Variant]
+			if withBatch(s, 1) == at("default", 2, 1, 1) {
+				each += ms
+			}
+			return time.Duration(s.Batch) * each
 		}, at("int8", 1, 2, 1), false},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -137,7 +137,7 @@ func (p *Planner) Measure(ctx context.Context, key Key, space SearchSpace, b Run
 	if complete && p.config.Dir != "" {
 		if err := p.save(out); err != nil {
 			p.log.Warn(
-				"plan cannot be cached;the model is measured again at the next start",
+				"plan cannot be cached; the model is measured again at the next start",
 				"dir",
 				p.config.Dir,
 				"error",
@@ -165,7 +165,7 @@ type timingRunner struct {
 	wall, cpu time.Duration
 }
 
-// Run implements Bench.
+// Run implements Runner.
 func (t *timingRunner) Run(ctx context.Context, s Setting) ([]time.Duration, error) {
 	before := t.cpuTime()
 	all, err := t.Runner.Run(ctx, s)

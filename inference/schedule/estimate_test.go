@@ -323,7 +323,11 @@ func TestQueueRunsFeasibleSamplesFirst(t *testing.T) {
 			}
 			return 10 * ms
 		}, []time.Duration{12 * ms, 20 * ms, 30 * ms}, 0},
-		{"one of two takes twice as long", func(run int) time.Duration { return 10*ms + time.Duration(run%2)*20*ms }, []time.Duration{21 * ms, 24 * ms, 28 * ms}, 2},
+		{
+			"one of two takes twice as long", func(run int) time.Duration { return 10*ms + time.Duration(run%2)*20*ms },
+			[]time.Duration{21 * ms, 24 * ms, 28 * ms},
+			2,
+		},
 	} {
 		q := newQueue(t, 1)
 		q.Register(0, schedule.ProportionalCurve([]int{1}))

@@ -89,7 +89,7 @@ func tiledAndWhole(t interface{ Fatal(...any) }) (tiles, whole Grid) {
 	return tiles, Grid{Width: 150, Height: 100, Tiles: []image.Rectangle{image.Rect(0, 0, 150, 100)}}
 }
 
-// output.min_region holds for a region as a whole, however many tiles it lies in.
+// output.min_region holds for a region as a whole, however many tiles it is in.
 func TestMinRegionAppliesAcrossTiles(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g, whole := tiledAndWhole(t)

@@ -29,10 +29,12 @@ func (l line) corners() []inspection.Point {
 	}
 }
 
-// in returns the box of the part of the line that lies in a rectangle; false where there is none.
+// in returns the box of the part of the line that is in a rectangle; false where there is none.
 func (l line) in(r image.Rectangle) (inspection.Box, bool) {
 	p := l.corners()
-	for _, side := range []struct{ a, b, c float64 }{{1, 0, -float64(r.Min.X)}, {-1, 0, float64(r.Max.X)}, {0, 1, -float64(r.Min.Y)}, {0, -1, float64(r.Max.Y)}} {
+	for _, side := range []struct{ a, b, c float64 }{
+		{1, 0, -float64(r.Min.X)}, {-1, 0, float64(r.Max.X)}, {0, 1, -float64(r.Min.Y)}, {0, -1, float64(r.Max.Y)},
+	} {
 		var kept []inspection.Point // where a*x + b*y + c is 0 or more
 		for i, q := range p {
 			o := p[(i+len(p)-1)%len(p)]

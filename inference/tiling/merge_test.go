@@ -192,6 +192,7 @@ func at(score, x1, y1, x2, y2 float64) inspection.Candidate {
 }
 
 func TestMergeTwoTiles(t *testing.T) {
+	type list = []inspection.Candidate
 	of := func(class string, c inspection.Candidate) inspection.Candidate {
 		c.Class = class
 		return c
@@ -200,25 +201,40 @@ func TestMergeTwoTiles(t *testing.T) {
 		name              string
 		left, right, want []inspection.Candidate // left and right in px of their tile
 	}{
-		{"whole in both: the higher score", []inspection.Candidate{at(0.5, 84, 10, 96, 20)}, []inspection.Candidate{at(0.7, 5, 11, 17, 21)}, []inspection.Candidate{at(0.7, 85, 11, 97, 21)}},
-		{"beside each other", []inspection.Candidate{at(0.5, 84, 10, 90, 20)}, []inspection.Candidate{at(0.7, 10, 10, 16, 20)}, []inspection.Candidate{at(0.7, 90, 10, 96, 20), at(0.5, 84, 10, 90, 20)}},
-		{"a partial view, with a box that is too large", []inspection.Candidate{at(0.6, 70, 10, 88, 30)}, []inspection.Candidate{at(0.4, 0, 12, 11, 30)}, []inspection.Candidate{at(0.6, 70, 10, 88, 30)}},
-		{"a partial view that is surer", []inspection.Candidate{at(0.4, 70, 10, 88, 30)}, []inspection.Candidate{at(0.6, 0, 12, 8, 30)}, []inspection.Candidate{at(0.6, 70, 10, 88, 30)}},
-		{"cut in both", []inspection.Candidate{at(0.6, 20, 10, 100, 20)}, []inspection.Candidate{at(0.8, 0, 12, 70, 22)}, []inspection.Candidate{at(0.8, 20, 10, 150, 22)}},
-		{"cut in both, of one the box is too large", []inspection.Candidate{at(0.6, 20, 10, 100, 20)}, []inspection.Candidate{at(0.8, 0, 12, 70, 40)}, []inspection.Candidate{at(0.8, 20, 10, 150, 40)}},
-		{"cut in both, slanted", []inspection.Candidate{at(0.6, 20, 10, 100, 70)}, []inspection.Candidate{at(0.8, 0, 54, 70, 99)}, []inspection.Candidate{at(0.8, 20, 10, 150, 99)}},
-		{"cut in both, bent", []inspection.Candidate{at(0.6, 20, 10, 100, 14)}, []inspection.Candidate{at(0.8, 0, 10, 70, 90)}, []inspection.Candidate{at(0.8, 20, 10, 150, 90)}},
-		{"cut in both, one above the other", []inspection.Candidate{at(0.6, 20, 10, 100, 20)}, []inspection.Candidate{at(0.8, 0, 21, 70, 31)}, []inspection.Candidate{at(0.8, 80, 21, 150, 31), at(0.6, 20, 10, 100, 20)}},
+		{"whole in both: the higher score", list{at(0.5, 84, 10, 96, 20)}, list{at(0.7, 5, 11, 17, 21)}, list{at(0.7, 85, 11, 97, 21)}},
+		{"beside each other", list{at(0.5, 84, 10, 90, 20)}, list{at(0.7, 10, 10, 16, 20)}, list{at(0.7, 90, 10, 96, 20), at(0.5, 84, 10, 90, 20)}},
+		{"a partial view, with a box that is too large", list{at(0.6, 70, 10, 88, 30)}, list{at(0.4, 0, 12, 11, 30)}, list{at(0.6, 70, 10, 88, 30)}},
+		{"a partial view that is surer", list{at(0.4, 70, 10, 88, 30)}, list{at(0.6, 0, 12, 8, 30)}, list{at(0.6, 70, 10, 88, 30)}},
+		{"cut in both", list{at(0.6, 20, 10, 100, 20)}, list{at(0.8, 0, 12, 70, 22)}, list{at(0.8, 20, 10, 150, 22)}},
+		{"cut in both, of one the box is too large", list{at(0.6, 20, 10, 100, 20)}, list{at(0.8, 0, 12, 70, 40)}, list{at(0.8, 20, 10, 150, 40)}},
+		{"cut in both, slanted", list{at(0.6, 20, 10, 100, 70)}, list{at(0.8, 0, 54, 70, 99)}, list{at(0.8, 20, 10, 150, 99)}},
+		{"cut in both, bent", list{at(0.6, 20, 10, 100, 14)}, list{at(0.8, 0, 10, 70, 90)}, list{at(0.8, 20, 10, 150, 90)}},
+		{
+			"cut in both, one above the other",
+			list{at(0.6, 20, 10, 100, 20)},
+			list{at(0.8, 0, 21, 70, 31)},
+			list{at(0.8, 80, 21, 150, 31), at(0.6, 20, 10, 100, 20)},
+		},
 		{
 			"two that cross the seam side by side",
-			[]inspection.Candidate{at(0.9, 20, 10, 100, 70), at(0.8, 20, 30, 100, 90)},
-			[]inspection.Candidate{at(0.7, 0, 55, 40, 85), at(0.6, 0, 75, 30, 97)},
-			[]inspection.Candidate{at(0.9, 20, 10, 120, 85), at(0.8, 20, 30, 110, 97)},
+			list{at(0.9, 20, 10, 100, 70), at(0.8, 20, 30, 100, 90)},
+			list{at(0.7, 0, 55, 40, 85), at(0.6, 0, 75, 30, 97)},
+			list{at(0.9, 20, 10, 120, 85), at(0.8, 20, 30, 110, 97)},
 		},
-		{"another class", []inspection.Candidate{at(0.6, 20, 10, 100, 20)}, []inspection.Candidate{of("b", at(0.8, 0, 10, 70, 20))}, []inspection.Candidate{of("b", at(0.8, 80, 10, 150, 20)), at(0.6, 20, 10, 100, 20)}},
-		{"a small whole thing on a long cut one", []inspection.Candidate{at(0.6, 85, 12, 90, 16)}, []inspection.Candidate{at(0.8, 0, 10, 70, 20)}, []inspection.Candidate{at(0.8, 80, 10, 150, 20), at(0.6, 85, 12, 90, 16)}},
-		{"continues one that ends short of the border", []inspection.Candidate{at(0.6, 20, 10, 97, 20)}, []inspection.Candidate{at(0.8, 0, 10, 70, 20)}, []inspection.Candidate{at(0.8, 20, 10, 150, 20)}},
-		{"twice in one tile", []inspection.Candidate{at(0.6, 84, 10, 96, 20), at(0.5, 84, 11, 96, 21)}, nil, []inspection.Candidate{at(0.6, 84, 10, 96, 20), at(0.5, 84, 11, 96, 21)}},
+		{
+			"another class",
+			list{at(0.6, 20, 10, 100, 20)},
+			list{of("b", at(0.8, 0, 10, 70, 20))},
+			list{of("b", at(0.8, 80, 10, 150, 20)), at(0.6, 20, 10, 100, 20)},
+		},
+		{
+			"a small whole thing on a long cut one",
+			list{at(0.6, 85, 12, 90, 16)},
+			list{at(0.8, 0, 10, 70, 20)},
+			list{at(0.8, 80, 10, 150, 20), at(0.6, 85, 12, 90, 16)},
+		},
+		{"continues one that ends short of the border", list{at(0.6, 20, 10, 97, 20)}, list{at(0.8, 0, 10, 70, 20)}, list{at(0.8, 20, 10, 150, 20)}},
+		{"twice in one tile", list{at(0.6, 84, 10, 96, 20), at(0.5, 84, 11, 96, 21)}, nil, list{at(0.6, 84, 10, 96, 20), at(0.5, 84, 11, 96, 21)}},
 	} {
 		got, err := Merge(twoTiles, [][]inspection.Candidate{c.left, c.right}, nil)
 		if err != nil || !reflect.DeepEqual(got, c.want) {
@@ -227,7 +243,7 @@ func TestMergeTwoTiles(t *testing.T) {
 	}
 }
 
-// masked gives each candidate a mask of an image that is spotted all over, as far as it lies in its box.
+// masked gives each candidate a mask of an image that is spotted all over, as far as it is in its box.
 func masked(width, height, dx, dy int, cs []inspection.Candidate) []inspection.Candidate {
 	for i, c := range cs {
 		x := int(c.Box.X1)

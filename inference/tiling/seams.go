@@ -108,7 +108,7 @@ func joinSeams(all []detection, overlaps [][]int, dropped []bool, resolved map[e
 	return s.groups
 }
 
-// join makes one group of two sightings' groups.
+// join merges the groups of two detections (union-find).
 func (s *seamMatcher) join(i, j int) {
 	i = s.groups.find(i)
 	j = s.groups.find(j)

@@ -27,7 +27,7 @@ type Engine interface {
 	Hold(ctx context.Context, name, version string) (ref inspection.ModelRef, release func(), err error)
 	Release(r *inspection.Recipe, m inspection.ModelRef)
 	Models() []inference.Status
-	// Profile says how a model was measured here, and measures it where it was not, or again.
+	// Profile returns a model's plan. It profiles the model if there is none, or on request.
 	Profile(ctx context.Context, name, version string, again bool) (inference.Profile, error)
 }
 

@@ -57,7 +57,7 @@ func (c *Catalog) loadSteps() loadSteps {
 	return byModel
 }
 
-// notReadyReason says why a recipe does not judge, and what it waits for.
+// notReadyReason returns why a recipe is not ready, and what it waits for.
 func (r *binding) notReadyReason(steps loadSteps) string {
 	if step := steps[r.recipe.Model.Name]; step != "" && errors.Is(r.err, errLoading) {
 		return fmt.Sprintf("%v: %s", r.err, step)

@@ -298,7 +298,9 @@ func TestRemoveOnlyVersionUnlessInUse(t *testing.T) {
 		err = s.RemoveModel(t.Context(), "m", "1")
 		_, withdrawn := repo.Get("m", "1")
 		if named &&
-			(!errors.Is(err, inspection.ErrRefused) || !strings.Contains(err.Error(), `recipe "a" names m: activate another one first`) || withdrawn != nil) {
+			(!errors.Is(err, inspection.ErrRefused) || !strings.Contains(
+				err.Error(), `recipe "a" names m: activate another one first`,
+			) || withdrawn != nil) {
 			t.Errorf("named: got %v, %v; want ErrRefused that names the recipe", err, withdrawn)
 		}
 		if !named && (err != nil || !errors.Is(withdrawn, inspection.ErrUnknownModel)) {

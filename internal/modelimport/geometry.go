@@ -79,7 +79,7 @@ func (c hypothesis) hasMap() bool {
 	})
 }
 
-// mapFields say where the maps lie in the first input, and in which order their axes are.
+// mapFields say where the maps are in the first input, and in which order their axes are.
 func (p imageInput) mapFields(c hypothesis) (fs []field) {
 	if !c.hasMap() {
 		return nil

@@ -433,7 +433,10 @@ func TestEveryFieldHasItsReason(t *testing.T) {
 
 // TestHostileNamesStayText: names come from a file that somebody made; none may become YAML, or a line of its own.
 func TestHostileNamesStayText(t *testing.T) {
-	for _, name := range []string{"a: b", "x}, decoder: y", "# c", "line\nbreak", "UNKNOWN", "~", "1", "[", "'", `"`, "&a", "*a", "é", "\u2028", " "} {
+	for _, name := range []string{
+		"a: b", "x}, decoder: y", "# c", "line\nbreak", "UNKNOWN", "~", "1", "[", "'", `"`, "&a", "*a", "é", "\u2028",
+		" ",
+	} {
 		m := read(t, "peak-grid-gray")
 		m.Inputs[0].Name = name
 		m.Outputs[0].Name = "scores"
@@ -491,9 +494,30 @@ func TestNearMisses(t *testing.T) {
 		{"dets with logits of their own", []onnx.Tensor{out("dets", "float32", 1, 100, 5), out("labels", "float32", 1, 100, 4)}, ""},
 		{"boxes without classes", []onnx.Tensor{out("boxes", "float32", 1, 100, 4), out("scores", "float32", 1, 100)}, ""},
 		{"two grids of other sizes", []onnx.Tensor{out("scores", "float32", 1, 3, 16, 16), out("boxes", "float32", 1, 4, 8, 8)}, ""},
-		{"a map and two of another size", []onnx.Tensor{out("output", "float32", 1, 1, 64, 64), out("1234", "float32", 1, 1, 32, 32), out("1235", "float32", 1, 1, 64, 64)}, ""},
-		{"a map and three more", []onnx.Tensor{out("output", "float32", 1, 1, 64, 64), out("1", "float32", 1, 1, 64, 64), out("2", "float32", 1, 1, 64, 64), out("3", "float32", 1, 1, 64, 64)}, ""},
-		{"YOLO-NAS without a count", []onnx.Tensor{out("pred_boxes", "float32", 1, 100, 4), out("pred_scores", "float32", 1, 100), out("pred_classes", "int64", 1, 100)}, ""},
+		{
+			"a map and two of another size",
+			[]onnx.Tensor{
+				out("output", "float32", 1, 1, 64, 64), out("1234", "float32", 1, 1, 32, 32),
+				out("1235", "float32", 1, 1, 64, 64),
+			},
+			"",
+		},
+		{
+			"a map and three more",
+			[]onnx.Tensor{
+				out("output", "float32", 1, 1, 64, 64), out("1", "float32", 1, 1, 64, 64),
+				out("2", "float32", 1, 1, 64, 64), out("3", "float32", 1, 1, 64, 64),
+			},
+			"",
+		},
+		{
+			"YOLO-NAS without a count",
+			[]onnx.Tensor{
+				out("pred_boxes", "float32", 1, 100, 4), out("pred_scores", "float32", 1, 100),
+				out("pred_classes", "int64", 1, 100),
+			},
+			"",
+		},
 		{"a label alone", []onnx.Tensor{out("pred_label", "bool", 1)}, ""},
 		{"a class for each image", []onnx.Tensor{out("class", "int64", 1, 1)}, ""},
 		{"rows of five numbers", []onnx.Tensor{out("out", "float32", 1, 300, 5)}, rtdetr},

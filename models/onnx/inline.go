@@ -133,7 +133,7 @@ func (in *inliner) tensor(b []byte) ([]byte, error) {
 	return out, nil
 }
 
-// reserve checks where a tensor lies in the data, and counts it against the limit.
+// reserve checks where a tensor is in the data, and counts it against the limit.
 func (in *inliner) reserve(entries map[string]string) (offset, length int64, err error) {
 	number := func(key string, unstated int64) int64 {
 		if entries[key] == "" {

@@ -16,8 +16,8 @@ type Model struct {
 	Outputs  []Tensor
 
 	Weights     int   // number of initialisers of the main graph
-	WeightBytes int64 // bytes of all tensors that lie in the file
-	// External names tensors whose data lie in other files, 8 at most.
+	WeightBytes int64 // bytes of all tensors that are in the file
+	// External names tensors whose data are in other files, 8 at most.
 	External []string
 	// Operators are the kinds of operators in all graphs and functions, by domain and name.
 	Operators []Operator

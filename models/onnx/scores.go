@@ -13,7 +13,7 @@ var selectionOps = []string{
 	"Expand", "Tile", "Pad", "Resize",
 }
 
-// probabilityOps are the operators whose values lie in 0..1.
+// probabilityOps are the operators whose values are in 0..1.
 var probabilityOps = []string{
 	"Sigmoid", "HardSigmoid", "Softmax", "com.microsoft.QLinearSigmoid", "com.microsoft.QLinearSoftmax",
 }

@@ -23,7 +23,7 @@ func TestWorkersRunAtLowerPriority(t *testing.T) {
 	go func() {
 		before <- nice()
 		if err := imaging.LowerThreadPriority(); err != nil {
-			t.Errorf("Yield: %v", err)
+			t.Errorf("LowerThreadPriority: %v", err)
 		}
 		after <- nice()
 	}()
@@ -55,7 +55,7 @@ func checkTimeSlice(t *testing.T) {
 	go func() {
 		slices <- slice()
 		if err := imaging.LowerThreadPriority(); err != nil {
-			t.Errorf("Yield: %v", err)
+			t.Errorf("LowerThreadPriority: %v", err)
 		}
 		slices <- slice()
 	}()

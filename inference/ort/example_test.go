@@ -1,0 +1,45 @@
+package ort_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"log/slog"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/models"
+)
+
+// A session leases tensors that ONNX Runtime reads and writes in place.
+func Example() {
+	runtime, err := ort.New(ort.Config{}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	check(err)
+	repo, err := models.Open(models.Shipped())
+	check(err)
+	model, err := repo.Get("steel", "")
+	check(err)
+	session, err := runtime.Open(context.Background(), model, inference.OpenOptions{MaxLeases: 1})
+	check(err)
+	defer func() { check(session.Close()) }()
+
+	batch, err := session.Lease(2)
+	check(err)
+	defer batch.Release()
+	input := batch.Inputs()[0] // two grey images of 128x128 px
+	for i := range input {
+		input[i] = 128
+	}
+	outputs, err := batch.Run()
+	check(err)
+	fmt.Println(len(input), "bytes in,", outputs[0].Name, outputs[0].Shape, "out")
+	// Output: 32768 bytes in, scores [2 7] out
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
