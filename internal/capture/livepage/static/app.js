@@ -1,32 +1,35 @@
 // The list of cameras, their verdicts, and the saving of training images. The URL's fragment names the camera.
-import { $, call, cameraPath, element, show, sleep } from './dom.js'
+import { byID, fetchJSON, cameraPath, createElement, setText, sleep } from './dom.js'
 import { language, text } from './text.js'
-import { imageSize, watch } from './viewer.js'
+import { imageSize, showCamera } from './viewer.js'
+
+const shownVerdicts = 5
 
 let status = { cameras: [], saves: {} }
 let online = true
 let camera = {}
-let refusals = {} // of the last click on each button
+let commandErrors = {} // by command: the error of its last request
 
-const link = (c) => `#${encodeURIComponent(c.name)}`
-const join = (parts, between) => parts.filter(Boolean).join(between)
+const cameraLink = (entry) => `#${encodeURIComponent(entry.name)}`
+const joinPresent = (parts, separator) => parts.filter(Boolean).join(separator)
 
-function draw() {
+function render() {
   const previous = camera
-  camera = status.cameras.find((c) => link(c) === location.hash) ?? status.cameras[0] ?? {}
+  camera =
+    status.cameras.find((entry) => cameraLink(entry) === location.hash) ?? status.cameras[0] ?? {}
   if (camera.name !== previous.name) {
-    $('save').elements.product.value = camera.recipe ?? ''
-    refusals = {}
+    byID('save').elements.product.value = camera.recipe ?? ''
+    commandErrors = {}
   }
-  watch(camera, online)
-  drawTabs()
-  drawProblems()
-  drawVerdicts()
-  drawSaving()
-  $('trigger').hidden = !camera.triggers
-  show(
+  showCamera(camera, online)
+  renderTabs()
+  renderProblems()
+  renderVerdicts()
+  renderSaving()
+  byID('trigger').hidden = !camera.triggers
+  setText(
     'device',
-    join([camera.kind, camera.model, camera.serial, camera.address, imageSize()], ' · '),
+    joinPresent([camera.kind, camera.model, camera.serial, camera.address, imageSize()], ' · '),
   )
 }
 
@@ -35,98 +38,100 @@ function tabClass({ problem, node_problem, state }) {
   return problem || node_problem ? 'trouble' : state
 }
 
-function drawTabs() {
-  const tabs = $('tabs')
+function renderTabs() {
+  const tabs = byID('tabs')
   if (tabs.children.length !== status.cameras.length) {
-    tabs.replaceChildren(...status.cameras.map(() => element('a')))
+    tabs.replaceChildren(...status.cameras.map(() => createElement('a')))
   }
-  status.cameras.forEach((c, i) => {
+  status.cameras.forEach((entry, i) => {
     const tab = Object.assign(tabs.children[i], {
-      href: link(c),
-      title: text[c.state],
-      ariaCurrent: c === camera ? 'page' : null,
-      className: tabClass(c),
+      href: cameraLink(entry),
+      title: text[entry.state],
+      ariaCurrent: entry === camera ? 'page' : null,
+      className: tabClass(entry),
     })
-    if (tab.textContent !== c.name) tab.textContent = c.name
+    if (tab.textContent !== entry.name) tab.textContent = entry.name
   })
 }
 
-function drawProblems() {
-  const last = camera.recent?.[0]
-  const problems = !online
-    ? text.offline
-    : join(
-        [
-          !camera.name && text.noCamera,
-          status.problem,
-          camera.problem && `${text[camera.state]}: ${camera.problem}`,
-          camera.node_problem,
-          refusals.trigger,
-          // The list has no room for the reason.
-          !camera.node_problem &&
-            last &&
-            camera.recent.slice(0, 5).every((v) => v.verdict === 'UNDETERMINED') &&
-            last.detail,
-        ],
-        '\n',
-      )
-  show('problems', problems)
-  $('problems').hidden = !problems
+function listProblems() {
+  if (!online) return [text.offline]
+
+  // The list of verdicts has no room for the reason why no frame is judged.
+  const recent = camera.recent?.slice(0, shownVerdicts) ?? []
+  const noneJudged = recent.every((result) => result.verdict === 'UNDETERMINED')
+  return [
+    !camera.name && text.noCamera,
+    status.problem,
+    camera.problem && `${text[camera.state]}: ${camera.problem}`,
+    camera.node_problem,
+    commandErrors.trigger,
+    !camera.node_problem && noneJudged && recent[0]?.detail,
+  ]
 }
 
-function drawVerdicts() {
-  const rows = (camera.recent ?? []).slice(0, 5).map((v) => {
-    const row = element('li', { title: join([v.detail, `${v.latency_ms.toFixed(0)} ms`], ' · ') })
+function renderProblems() {
+  const problems = joinPresent(listProblems(), '\n')
+  setText('problems', problems)
+  byID('problems').hidden = !problems
+}
+
+function renderVerdicts() {
+  const rows = (camera.recent ?? []).slice(0, shownVerdicts).map((result) => {
+    const row = createElement('li', {
+      title: joinPresent([result.detail, `${result.latency_ms.toFixed(0)} ms`], ' · '),
+    })
     row.append(
-      element('b', { className: v.verdict, textContent: v.verdict }),
-      element('span', { textContent: join([v.serial || `#${v.seq}`, v.detail], ' · ') }),
-      element('time', { textContent: new Date(v.at).toLocaleTimeString('en-GB') }),
+      createElement('b', { className: result.verdict, textContent: result.verdict }),
+      createElement('span', {
+        textContent: joinPresent([result.serial || `#${result.seq}`, result.detail], ' · '),
+      }),
+      createElement('time', { textContent: new Date(result.at).toLocaleTimeString('en-GB') }),
     )
     return row
   })
-  if (!rows.length) rows.push(element('li', { textContent: text.noVerdict }))
-  if (rows.map((row) => row.textContent).join('') !== $('verdicts').textContent) {
-    $('verdicts').replaceChildren(...rows)
+  if (!rows.length) rows.push(createElement('li', { textContent: text.noVerdict }))
+  if (rows.map((row) => row.textContent).join('') !== byID('verdicts').textContent) {
+    byID('verdicts').replaceChildren(...rows)
   }
-  show(
+  setText(
     'recipe',
-    join(
+    joinPresent(
       [camera.station, camera.recipe || text.jobOrder, camera.simulated && text.simulated],
       ' · ',
     ),
   )
-  show('rate', online && camera.name ? camera.frames_per_second.toFixed(1) : '–')
-  show('recorded', camera.recorded ?? '–')
-  show('lost', camera.lost ?? '–', camera.lost > 0)
+  setText('rate', online && camera.name ? camera.frames_per_second.toFixed(1) : '–')
+  setText('recorded', camera.recorded ?? '–')
+  setText('lost', camera.lost ?? '–', camera.lost > 0)
 }
 
-function drawSaving() {
+function renderSaving() {
   const job = status.saves[camera.name]
-  const error = refusals.save || job?.error
-  show('start', job?.active ? text.stop : text.start)
-  show(
+  const error = commandErrors.save || job?.error
+  setText('start', job?.active ? text.stop : text.start)
+  setText(
     'saved',
-    join([job && text.saved(job.saved, job.wanted), error || text.goodOnly], ' '),
+    joinPresent([job && text.saved(job.saved, job.wanted), error || text.goodOnly], ' '),
     !!error,
   )
-  $('teach').hidden = !job?.saved || job.active
-  if (job) show('teach', `assayd teach --name ${job.product} "${job.dir}"`)
+  byID('teach').hidden = !job?.saved || job.active
+  if (job) setText('teach', `assayd teach --name ${job.product} "${job.dir}"`)
 }
 
 async function refresh() {
   try {
-    status = await call('api/status', { signal: AbortSignal.timeout(5000) })
+    status = await fetchJSON('api/status', { signal: AbortSignal.timeout(5000) })
     online = true
   } catch {
     online = false
   }
-  draw()
+  render()
 }
 
-async function act(action, method, query = '') {
-  refusals[action] = await call(`${cameraPath(camera.name)}/${action}?${query}`, { method }).catch(
-    (error) => error.message,
-  )
+async function sendCommand(action, method, query = '') {
+  const url = `${cameraPath(camera.name)}/${action}?${query}`
+  commandErrors[action] = await fetchJSON(url, { method }).catch((error) => error.message)
   await refresh()
 }
 
@@ -134,16 +139,13 @@ document.documentElement.lang = language
 for (const node of document.querySelectorAll('[data-text]')) {
   node.textContent = text[node.dataset.text]
 }
-$('trigger').onclick = () => act('trigger', 'POST')
-$('save').onsubmit = (event) => {
+byID('trigger').onclick = () => sendCommand('trigger', 'POST')
+byID('save').onsubmit = (event) => {
   event.preventDefault()
-  act(
-    'save',
-    status.saves[camera.name]?.active ? 'DELETE' : 'POST',
-    new URLSearchParams(new FormData($('save'))),
-  )
+  const method = status.saves[camera.name]?.active ? 'DELETE' : 'POST'
+  sendCommand('save', method, new URLSearchParams(new FormData(byID('save'))))
 }
-addEventListener('hashchange', draw)
+addEventListener('hashchange', render)
 
 async function poll() {
   for (;;) {
