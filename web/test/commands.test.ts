@@ -49,7 +49,8 @@ test('a held key repeats navigation, but no decision', () => {
 
 test('keys of an input method are no commands', () => {
   expect(commandFor(key('KeyF', { isComposing: true }))).toBeUndefined()
-  expect(commandFor(key('KeyF', { key: 'Process', keyCode: 229 }))).toBeUndefined() // some browsers say only this before the first letter
+  // Before the first letter, some browsers report only the key code.
+  expect(commandFor(key('KeyF', { key: 'Process', keyCode: 229 }))).toBeUndefined()
 })
 
 test('browser shortcuts are no commands', () => {

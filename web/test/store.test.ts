@@ -117,7 +117,7 @@ test.each(['comes', 'fails'])(
   },
 )
 
-test('with the node unreachable, the outbox takes five decisions, keeps them over a reload, and sends each once', async () => {
+test('offline, the outbox takes five decisions, keeps them over a reload, and sends each once', async () => {
   const node = createFakeNode([result('a', 1, 9)])
   const local = memoryStorage()
   const store = await openStore(node, local)
@@ -402,3 +402,17 @@ test.each([
     expect(node.kindsOn('a')).toEqual(['judged_bad'])
   },
 )
+
+test('a decision applies to the revision on the screen, not to a newer one that awaits the redraw', async () => {
+  const results = [result('a', 1)]
+  const node = createFakeNode(results)
+  const store = await openStore(node)
+  display(store, store.getSnapshot().sceneID, 'drawn', 0)
+
+  results[0] = result('a', 1, 2, { revision: '2' })
+  node.streams[0].result(results[0])
+  store.decide('judged_good', minViewingTime)
+  await settle()
+  expect(store.getSnapshot().staleDecisions).toMatchObject([{ resultID: 'a', revision: '1' }])
+  expect(node.kindsOn('a')).toEqual([])
+})

@@ -26,8 +26,8 @@ export const tileKey = (id: string, revision: string, defect: number) =>
   `${id} ${revision} ${defect}`
 
 /**
- * Whether everything that counts against a result was on the screen. A thumbnail of a whole part shows too little to pass it,
- * and no tile says that the image was refused or may be another part's.
+ * Whether every reason to stop a result was on the screen. A thumbnail of a whole part shows too little to pass it,
+ * and no tile shows that the image was refused or may be another part's.
  */
 export const wasShown = (
   seen: Set<string>,

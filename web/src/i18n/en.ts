@@ -102,7 +102,9 @@ export const en = (part: string) => ({
   imagePending: 'The image is still being written',
   imagePendingHint: 'It appears here by itself.',
   imageDeleted: 'The image was deleted',
-  imageDeletedHint: `The node keeps images only as long as its rules say. Look at the ${part} itself, then judge it as a whole.`,
+  imageDeletedHint:
+    'The node keeps images only as long as its rules say. ' +
+    `Look at the ${part} itself, then judge it as a whole.`,
   imageLost: 'The image is lost',
   imageLostHint: `The node had it and cannot find it. Look at the ${part} itself, and notify the administrator.`,
   imageUnreadable: 'The image cannot be shown',
@@ -130,7 +132,8 @@ export const en = (part: string) => ({
   keepTheirs: 'Keep theirs',
   recordMine: 'Overrule',
   unsent: (n: number) =>
-    `Decisions not recorded yet: ${n}. They stay in this browser and do not count until you are back here. Leave anyway?`,
+    `Decisions not recorded yet: ${n}. ` +
+    'They stay in this browser and do not count until you are back here. Leave anyway?',
   unsentByOther: (n: number, operator: string) =>
     `Decisions by ${operator} not recorded yet: ${n}. They are sent when ${operator} is back at this browser.`,
   stay: 'Stay',
@@ -224,7 +227,9 @@ export const en = (part: string) => ({
   noneHeldHint: 'Parts that an operator is unsure about appear here, with the note.',
   superseded: 'Superseded',
   supersededHint: `This ${part} was inspected again. The later run counts, so this one needs no decision.`,
-  frozen: `The camera was frozen, so this image cannot pass the ${part}. Check the camera, and measure the ${part} again.`,
+  frozen:
+    `The camera was frozen, so this image cannot pass the ${part}. ` +
+    `Check the camera, and measure the ${part} again.`,
 
   goodImage: 'Good image',
   standingFinding: ({ kind, run, view }: StandingFinding) => {
@@ -270,12 +275,14 @@ export const en = (part: string) => ({
   notShown: (n: number) => `You have not been shown ${n} of them.`,
   notShownEngineer: 'Give the reason for passing them unseen.',
   notShownOperator:
-    'Scroll through them first, or ask an engineer. Parts without a called defect, or stopped for another reason too, must be opened one by one.',
+    'Scroll through them first, or ask an engineer. Parts without a called defect, ' +
+    'or stopped for another reason too, must be opened one by one.',
   bulkFailed: 'Only some may have been recorded. Try again, or close this and undo.',
   bulkDone: (n: number, skipped: number) =>
     `Recorded for ${parts(n)}.` +
     (skipped
-      ? ` Skipped ${skipped}: changed meanwhile, confirmed as defective, no image ever arrived, frozen camera, or held by another person (needs an engineer with a reason).`
+      ? ` Skipped ${skipped}: changed meanwhile, confirmed as defective, no image ever arrived, ` +
+        'frozen camera, or held by another person (needs an engineer with a reason).'
       : ''),
   bulkUndoing: 'Undoing the bulk decision…',
   bulkUndone: (n: number) => `The bulk decision was undone for ${parts(n)}.`,
@@ -467,7 +474,8 @@ export const en = (part: string) => ({
     noDefects:
       'No confirmed defect was found, so nothing shows that this version finds defects. Try a known bad part first.',
     outliers: (n: number) =>
-      `Outliers learned as good: ${n}. Frames like these would pass. If one shows an empty fixture or a bad part, withdraw its decision and learn again.`,
+      `Outliers learned as good: ${n}. Frames like these would pass. ` +
+      'If one shows an empty fixture or a bad part, withdraw its decision and learn again.',
     outlier: 'An outlier that was learned as good',
     lost: 'A confirmed defect that would pass',
     activate: (v: string) => `Activate version ${v}`,
@@ -573,7 +581,8 @@ export const en = (part: string) => ({
       `These filters of the list do not apply to the export: ${names.join(', ')}.`,
     aboutTables: 'An empty field means all. Times in the file are UTC.',
     aboutLabels:
-      'A ZIP archive of the images that operators decided completely, with their defects. Its summary.json counts those left out.',
+      'A ZIP archive of the images that operators decided completely, ' +
+      'with their defects. Its summary.json counts those left out.',
   },
 
   stoppedStation: {

@@ -5,7 +5,7 @@
 export const minHumanInterval = 80
 /** A key that decides is held back this long, for it may begin a code. Also the longest pause within a code. */
 export const decisionDelay = 200
-/** The longest pause after a character that means nothing on the page. No decision waits, so slow readers get longer. */
+/** The longest pause after a character that is no shortcut. No decision is waiting, so slow readers get longer. */
 const maxPauseInCode = 600
 /** A worn key gives up to this many presses for one. */
 const maxBounces = 3

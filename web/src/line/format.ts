@@ -20,7 +20,7 @@ export const formatDateAndClock = (time: string) => `${time.slice(0, 10)} ${form
 
 export const isOver = (r: Report) => Date.parse(r.to) <= Date.parse(r.now)
 
-/** Parts per minute since the oldest of the last parts, which are given newest first. It falls while a station stands still. */
+/** The rate since the oldest of the given parts, which are newest first. It falls while a station stands still. */
 export function partsPerMinute(parts: string[], now: string): number {
   if (parts.length < 2) return 0
   const end = Math.max(Date.parse(now), Date.parse(parts[0]))

@@ -18,7 +18,7 @@ export interface Created {
 
 const validName = /^[a-z0-9][a-z0-9_-]*$/
 
-/** The cameras seen while the form is open, by their label. Unjudged frames are asked for too: a new camera's are few. */
+/** The cameras seen while the form is open, by label. Unjudged frames are listed too, to find a new camera. */
 function useCameras(shown: boolean): Map<string, Camera> {
   const [known] = useState(() => new Map<string, Camera>())
   usePolled(

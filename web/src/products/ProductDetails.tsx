@@ -71,7 +71,7 @@ export function ProductDetails({ shown, product, created, operator, onChanged }:
   )
 }
 
-/** What the model said of the latest frames, whatever operators decided afterwards. */
+/** The model's verdicts on the latest frames, whatever operators decided afterwards. */
 function LatestVerdicts({ recipe }: { recipe: string }) {
   const { t } = useApp()
   const { value: results } = usePolled(() => api.results({ recipe, page_size: '6' }), 1000, recipe)

@@ -7,7 +7,7 @@ import { api } from './api.ts'
 import { NewProduct, type Created } from './NewProduct.tsx'
 import { ProductDetails } from './ProductDetails.tsx'
 
-/** The engineer's tab. It stays mounted while hidden, so that a draft or a running request outlasts a look at the queue. */
+/** The engineer's tab. It stays mounted while hidden, so that a draft or a request in flight is not lost. */
 export function ProductsView({ route, operator }: { route?: string; operator: string }) {
   const { t } = useApp()
   const shown = route !== undefined

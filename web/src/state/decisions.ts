@@ -78,7 +78,7 @@ function checkDecision(
 ): Notice | undefined {
   if (kind === 'judged_good' && item.frozen) return 'frozen'
   if (appliesToDefect(kind) && !item.defects[state.selection.defectIndex]) return 'noCalledDefect'
-  // Who has drawn a missed defect has seen the image.
+  // Drawing a missed defect proves that the image was seen.
   return missed ? undefined : checkImageSeen(state.snapshot.display, kind, at)
 }
 

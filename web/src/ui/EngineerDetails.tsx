@@ -1,6 +1,6 @@
 import { useApp } from '../app/context.ts'
 
-/** The node's own messages. They are collapsed, because an operator at the node's own PC has the engineer's role too. */
+/** The node's messages. They are collapsed, because an operator at the node's own PC counts as an engineer. */
 export function EngineerDetails({ messages }: { messages: (string | undefined)[] }) {
   const { t, isEngineer } = useApp()
   if (!isEngineer || !messages.some(Boolean)) return null
