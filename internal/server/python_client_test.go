@@ -45,7 +45,6 @@ func TestIntegrationPythonClientFailsOver(t *testing.T) {
 	var full sync.WaitGroup
 	full.Add(3)
 	var arrived atomic.Int64
-	tenthArrived := make(chan struct{})
 	first.pipeline.setHook(func(ctx context.Context, job inspection.Job) (inspection.Answer, error) {
 		if job.Frame.Serial == "crash" { // the node dies with this frame, and maybe others, unanswered
 			scenario.crashOnce.Do(func() {
@@ -66,12 +65,6 @@ func TestIntegrationPythonClientFailsOver(t *testing.T) {
 		case n < 3:
 			full.Done()
 			full.Wait()
-			if n > 1 {
-				// One credit stays in circulation. A client that took the second Welcome for new credits overruns it.
-				<-tenthArrived
-			}
-		case n == 10:
-			close(tenthArrived)
 		}
 		return scenario.judge(ctx, job)
 	})
@@ -114,6 +107,30 @@ func TestIntegrationPythonClientFailsOver(t *testing.T) {
 		if n := metricValue(t, ts, "assay_server_protocol_errors_total"); n != 0 {
 			t.Errorf("node %d ended %v streams for what the client sent, want none", i+1, n)
 		}
+	}
+}
+
+// A second Welcome names other nodes. It grants no new credits.
+func TestIntegrationPythonClientKeepsCreditsAtSecondWelcome(t *testing.T) {
+	ts := startServer(t, func(c *server.Config) { c.Credits = 3 })
+	ts.pipeline.setHook(func(ctx context.Context, _ inspection.Job) (inspection.Answer, error) {
+		ts.members.set(inspection.MemberStatus{Name: "node-1"}, inspection.MemberStatus{GRPC: "b:1", Verified: true})
+		<-ctx.Done() // the frame keeps its credit
+		return inspection.Answer{}, ctx.Err()
+	})
+	const script = `
+import os, sys, threading, assay_camera
+assay_camera._client.WELCOME = assay_camera._client.MAX_QUIET = 300  # a slow node is no dead one
+camera = assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe="pcb", timeout=300)
+threading.Thread(target=camera.inspect, args=[b"\xff\xd8\xff"], kwargs={"budget": 300}).start()
+with camera._changed:
+    camera._changed.wait_for(lambda: "b:1" in camera._addresses)
+    print(camera._link.credits, flush=True)
+os._exit(0)
+`
+	out, err := pythontest.Command(testContext(t), t, "-c", script, ts.GRPCAddr()).Output()
+	if err != nil || string(out) != "2\n" {
+		t.Errorf("got %q credits and %v, want 2 of 3 while one frame is unanswered", out, err)
 	}
 }
 
