@@ -1584,7 +1584,7 @@ paths:
     delete:
       tags:
         - Review
-      description: Ends the caller's own claim. The fields of the response stay empty.
+      description: Ends the caller's own claim.
       operationId: releaseClaim
       parameters:
         - name: id
@@ -1609,7 +1609,7 @@ paths:
           content:
             application/json:
               schema:
-                $ref: '#/components/schemas/ClaimResponse'
+                $ref: '#/components/schemas/ReleaseClaimResponse'
         "400":
           $ref: '#/components/responses/BadRequest'
         "401":
@@ -3106,12 +3106,10 @@ components:
           allOf:
             - $ref: '#/components/schemas/Claim'
           description: The caller's claim, or the conflicting one, which may be on another view of the same part.
-          nullable: true
         result:
           allOf:
             - $ref: '#/components/schemas/Result'
           description: 'As it is now: somebody may have decided it since it was listed.'
-          nullable: true
       description: The response of PUT /v1/results/{id}/claim.
       required:
         - granted
@@ -4960,6 +4958,10 @@ components:
         - exclude
         - unit
         - polygon
+    ReleaseClaimResponse:
+      type: object
+      properties: {}
+      description: Its fields carry no information.
     ReleasePartsRequest:
       type: object
       properties:

@@ -3,7 +3,8 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Page } from '@playwright/test'
-import { decisionsOf, Kind, type ResultList } from './support/api.ts'
+import type { ListResultsResponse } from '../src/wire.gen.ts'
+import { decisionsOf, Kind } from './support/api.ts'
 import { inspectBoards, readBoards, renderBoards } from './support/boards.ts'
 import { expect, test } from './support/fixtures.ts'
 import { password, type AssayNode } from './support/node.ts'
@@ -56,7 +57,7 @@ test('a person logs in, sees only their line, and logs out', async ({ node, page
   await review.logIn('anna')
   await expect(review.defects.first()).toBeVisible()
 
-  const visible: ResultList = JSON.parse((await fetchInPage(page, '/v1/results')).body)
+  const visible: ListResultsResponse = JSON.parse((await fetchInPage(page, '/v1/results')).body)
   expect(new Set(visible.results.map((r) => r.key.line))).toEqual(new Set(['L3']))
 
   const all = await node.resultsFromCli()

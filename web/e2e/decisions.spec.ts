@@ -1,6 +1,7 @@
 // An operator decides boards, and the node records exactly that.
 import { writeFileSync } from 'node:fs'
-import { calledDefects, Kind, type Result } from './support/api.ts'
+import type { Result } from '../src/wire.gen.ts'
+import { calledDefects, Kind } from './support/api.ts'
 import { audit } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
 import type { AssayNode } from './support/node.ts'

@@ -1,6 +1,7 @@
 // The review page with failing requests, touch input, hostile text and a very long queue.
 import type { Page } from '@playwright/test'
-import { Kind, type Result } from './support/api.ts'
+import type { Result } from '../src/wire.gen.ts'
+import { Kind } from './support/api.ts'
 import { expect, test } from './support/fixtures.ts'
 import {
   disposition,

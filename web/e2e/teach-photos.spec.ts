@@ -1,7 +1,7 @@
 // Teaching with real images and logins. It is slow, so it runs only by name: scripts/web.sh e2e teach.
 import { readFileSync } from 'node:fs'
 import { basename } from 'node:path'
-import type { Result } from './support/api.ts'
+import type { Result } from '../src/wire.gen.ts'
 import { dataDir, fineModelsDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
 import { clearQueue, dropImages, filesIn, submit } from './support/teaching.ts'

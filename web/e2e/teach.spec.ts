@@ -1,7 +1,7 @@
 // An engineer teaches a product on the page, and it learns from false calls.
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
-import type { ResultList } from './support/api.ts'
+import type { ListResultsResponse } from '../src/wire.gen.ts'
 import { audit, axeViolations } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
 import { notJudged, type AssayNode } from './support/node.ts'
@@ -139,7 +139,7 @@ test('a product is taught from the next 20 frames of a camera', async ({ node, p
   // One frame is recorded later than those that follow it.
   let lateSerial = 'cover-003'
   await page.route(/\/v1\/results\?.*camera=/, async (route) => {
-    const list: ResultList = await (await route.fetch()).json()
+    const list: ListResultsResponse = await (await route.fetch()).json()
     const results = list.results.filter((result) => result.frame.serial !== lateSerial)
     await route.fulfill({ json: { ...list, results } })
   })

@@ -1,7 +1,8 @@
 // Every view of the review page, in both languages and themes, shows the state and the next step,
 // and passes the accessibility and layout checks. The tests mock the node's responses.
 import type { Page } from '@playwright/test'
-import { Kind, type Result } from './support/api.ts'
+import type { Result } from '../src/wire.gen.ts'
+import { Kind } from './support/api.ts'
 import { allFaults } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
 import { disposition, mockHeatmaps, mockJson, mockNotReady, mockResults } from './support/mocks.ts'

@@ -464,7 +464,7 @@ export interface paths {
         post?: never;
         /**
          * Release claim
-         * @description Ends the caller's own claim. The fields of the response stay empty.
+         * @description Ends the caller's own claim.
          */
         delete: operations["releaseClaim"];
         options?: never;
@@ -1128,9 +1128,9 @@ export interface components {
         ClaimResponse: {
             granted: boolean;
             /** @description The caller's claim, or the conflicting one, which may be on another view of the same part. */
-            claim: components["schemas"]["Claim"] | null;
+            claim: components["schemas"]["Claim"];
             /** @description As it is now: somebody may have decided it since it was listed. */
-            result: components["schemas"]["Result"] | null;
+            result: components["schemas"]["Result"];
         };
         /** @description Thresholds and severity for one class of a model. */
         ClassRule: {
@@ -2122,6 +2122,8 @@ export interface components {
             unit: string;
             polygon: components["schemas"]["Point"][];
         };
+        /** @description Its fields carry no information. */
+        ReleaseClaimResponse: Record<string, never>;
         ReleasePartsRequest: {
             /** @description At most 1000. Give either these or all. */
             serials?: string[];
@@ -2715,6 +2717,7 @@ export type RecordPartDispositionsResponse = components['schemas']['RecordPartDi
 export type RecordRepairRequest = components['schemas']['RecordRepairRequest'];
 export type RecordRepairResponse = components['schemas']['RecordRepairResponse'];
 export type Region = components['schemas']['Region'];
+export type ReleaseClaimResponse = components['schemas']['ReleaseClaimResponse'];
 export type ReleasePartsRequest = components['schemas']['ReleasePartsRequest'];
 export type ReleasePartsResponse = components['schemas']['ReleasePartsResponse'];
 export type RemoveModelResponse = components['schemas']['RemoveModelResponse'];
@@ -3901,7 +3904,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["ClaimResponse"];
+                    "application/json": components["schemas"]["ReleaseClaimResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];

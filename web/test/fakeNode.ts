@@ -13,7 +13,8 @@ import {
 } from '../src/state/item.ts'
 import type { Scope } from '../src/state/lists.ts'
 import type { ReviewStore } from '../src/state/store.ts'
-import type { Claim, Result } from '../src/wire.ts'
+import type { Claim, Result } from '../src/wire.gen.ts'
+import { recorded } from './fixtures.ts'
 
 export function memoryStorage(): Storage {
   const entries = new Map<string, string>()
@@ -39,14 +40,15 @@ export function createFakeNode(results: Result[]) {
     dispositionRequests: 0,
     claims,
     streams: [] as StreamListener[],
-    kindsOn: (id: string) => find(id).dispositions.map((disposition) => disposition.kind),
+    kindsOn: (id: string) =>
+      toReviewItem(find(id)).dispositions.map((disposition) => disposition.kind),
 
     watchResults: (_: URLSearchParams, listener: StreamListener) => {
       node.streams.push(listener)
       return () => {}
     },
     claim: vi.fn<ApiClient['claim']>(async (resultId, operator, client) => {
-      const claim = claims.get(resultId) ?? { resultId, operator, client }
+      const claim = claims.get(resultId) ?? { resultId, operator, client, expiresIn: '60s' }
       claims.set(resultId, claim)
       return { granted: claim.client === client, claim, result: find(resultId) }
     }),
@@ -60,14 +62,14 @@ export function createFakeNode(results: Result[]) {
     withdrawBulk: vi.fn<ApiClient['withdrawBulk']>(),
     listResults: async () => {
       const open = results.filter((result) => summarizeDecisions(toReviewItem(result), []).open)
-      return { results: open, nextPageToken: '', left: open.length }
+      return { results: open, nextPageToken: '', totalSize: open.length }
     },
     getResult: async (id: string) => find(id),
     findBySerial: async (serial: string) =>
       results.filter((result) => result.frame?.serial === serial),
     listMembers: async () => ({ members: [], warnings: [], differences: [] }),
     getReadiness: async () => ({ ready: true, reasons: [], warnings: [] }),
-    getRecipe: async () => ({ references: [], classes: {}, pxPerMm: {} }),
+    getRecipe: async () => ({ references: [], classes: {}, pxPerMm: {}, noun: {} }),
     addDispositions: async (
       id: string,
       operator: string,
@@ -87,7 +89,7 @@ export function createFakeNode(results: Result[]) {
       const after: Result = {
         ...before,
         revision: `${Number(before.revision) + 1}`,
-        dispositions: [...before.dispositions, ...added.map((d) => ({ ...d, operator, at: null }))],
+        dispositions: [...before.dispositions, ...added.map((d) => recorded(d, operator))],
         effective: { verdict: 'VERDICT_PASS', source: 'SOURCE_OPERATOR', reason: '' },
       }
       results[results.indexOf(before)] = after

@@ -1,5 +1,7 @@
 // Results as a node writes them, for tests.
-import type { Defect, Result } from '../src/wire.ts'
+import { toWireKind } from '../src/api/enums.ts'
+import type { Disposition as PageDisposition } from '../src/state/item.ts'
+import type { Defect, Disposition, ImageStats, Judgement, Part, Result } from '../src/wire.gen.ts'
 
 export const defect = (id: number, overrides: Partial<Defect> = {}): Defect => ({
   id,
@@ -17,19 +19,27 @@ export const defect = (id: number, overrides: Partial<Defect> = {}): Defect => (
   ...overrides,
 })
 
-export const judgement = (
-  defects: Defect[],
-  overrides: Partial<Result['judgements'][0]> = {},
-): Result['judgements'][0] => ({
+export const judgement = (defects: Defect[], overrides: Partial<Judgement> = {}): Judgement => ({
   role: 'ROLE_PRIMARY',
   verdict: 'VERDICT_FAIL',
   source: 'SOURCE_MODEL',
   reason: 'DEFECT',
   detail: '',
   defects,
-  facts: null,
+  imageStats: null,
   model: { name: 'm', version: '1', digest: '' },
-  recipe: { name: 'r', revision: 1 },
+  recipe: { name: 'r', revision: 1, digest: '' },
+  node: '',
+  timings: {
+    receive: null,
+    queue: null,
+    decode: null,
+    computeInput: null,
+    computeInfer: null,
+    computeOutput: null,
+    forward: null,
+    commit: null,
+  },
   heatmap: null,
   at: null,
   ...overrides,
@@ -43,7 +53,7 @@ export const result = (
   overrides: Partial<Result> = {},
 ): Result => ({
   id,
-  key: { line: 'l', station: 's', camera: 'c' },
+  key: { line: 'l', station: 's', camera: 'c', session: '', seq: '1' },
   effective: { verdict: 'VERDICT_FAIL', source: 'SOURCE_MODEL', reason: 'DEFECT' },
   frame: {
     view: 'top',
@@ -53,12 +63,88 @@ export const result = (
     workOrder: '',
     recipe: 'r',
     budget: null,
+    runId: '',
+    product: '',
+    capturedAt: null,
+    attempt: 1,
   },
-  image: { format: 'IMAGE_FORMAT_PNG', width: 100, height: 100, state: 'IMAGE_STATE_KEPT' },
+  image: {
+    format: 'IMAGE_FORMAT_PNG',
+    width: 100,
+    height: 100,
+    state: 'IMAGE_STATE_KEPT',
+    pixelFormat: 0,
+    stride: 0,
+    size: '1',
+    sha256: '',
+    xxh128: '',
+    node: '',
+  },
   judgements: [judgement(Array.from({ length: defectCount }, (_, i) => defect(i + 1)))],
   announced: [{ verdict: 'VERDICT_FAIL', source: 'SOURCE_MODEL', reason: 'DEFECT', at: null }],
   dispositions: [],
   revision: '1',
+  number: '1',
+  node: '',
+  simulated: false,
+  superseded: false,
+  recorded: null,
   received: new Date(Date.UTC(2026, 0, 1) + 1000 * second).toISOString(),
+  ...overrides,
+})
+
+export const imageStats = (overrides: Partial<ImageStats>): ImageStats => ({
+  width: 100,
+  height: 100,
+  mean: 128,
+  contrast: 40,
+  sharpness: 100,
+  aligned: false,
+  shiftX: 0,
+  shiftY: 0,
+  repeated: false,
+  ...overrides,
+})
+
+/** A disposition of the page, as the node returns it. */
+export const recorded = (disposition: PageDisposition, operator: string): Disposition => ({
+  bulkId: '',
+  ...disposition,
+  kind: toWireKind(disposition.kind),
+  operator,
+  at: null,
+  blind: false,
+  revision: '0',
+})
+
+export const part = (overrides: Partial<Part>): Part => ({
+  id: '',
+  line: 'l',
+  station: 's',
+  serial: '',
+  runId: '',
+  run: 1,
+  lot: '',
+  workOrder: '',
+  product: '',
+  recipe: 'r',
+  recipeRevision: 1,
+  otherRecipe: '',
+  verdict: 'VERDICT_FAIL',
+  complete: true,
+  closed: false,
+  replaced: false,
+  missingViews: [],
+  views: [],
+  firstFrameAt: '2026-01-01T00:00:00Z',
+  lastFrameAt: '2026-01-01T00:00:00Z',
+  openUntil: null,
+  revision: '1',
+  number: '1',
+  serialInDoubt: false,
+  standing: [],
+  repairs: [],
+  retested: false,
+  carrier: false,
   ...overrides,
 })

@@ -6,7 +6,7 @@ import {
   type Disposition,
   type DispositionKind,
 } from '../src/state/item.ts'
-import { defect, judgement, result } from './fixtures.ts'
+import { defect, judgement, recorded, result } from './fixtures.ts'
 
 let nextID = 0
 const disposition = (
@@ -19,7 +19,7 @@ const disposition = (
   judgement: 0,
   defectId,
   comment: '',
-  of: '',
+  withdrawnId: '',
   class: '',
   code: '',
   box: null,
@@ -28,8 +28,8 @@ const disposition = (
 
 test('a withdrawn disposition is inactive until its withdrawal is withdrawn', () => {
   const a = disposition('real', 1)
-  const b = disposition('withdrawn', 0, { of: a.id })
-  const c = disposition('withdrawn', 0, { of: b.id })
+  const b = disposition('withdrawn', 0, { withdrawnId: a.id })
+  const c = disposition('withdrawn', 0, { withdrawnId: b.id })
   expect(activeDispositions([a])).toEqual([a])
   expect(activeDispositions([a, b])).toEqual([])
   expect(activeDispositions([a, b, c])).toEqual([a])
@@ -43,7 +43,11 @@ test('an item is open until each defect has a disposition', () => {
   expect(summarizeDecisions(item, [first]).open).toBe(true)
   expect(summarizeDecisions(item, [first, second]).open).toBe(false)
   expect(
-    summarizeDecisions(item, [first, second, disposition('withdrawn', 0, { of: first.id })]),
+    summarizeDecisions(item, [
+      first,
+      second,
+      disposition('withdrawn', 0, { withdrawnId: first.id }),
+    ]),
   ).toMatchObject({
     open: true,
     defects: [undefined, second],
@@ -88,7 +92,7 @@ test('false calls alone do not pass an item that failed for another reason too',
     source: 'SOURCE_FALLBACK',
     reason: 'DEADLINE',
     at: null,
-  }
+  } as const
   const item = toReviewItem(result('a', 0, 1, { announced: [late] }))
   expect(summarizeDecisions(item, [disposition('false_call', 1)]).open).toBe(true)
   expect(summarizeDecisions(item, [disposition('real', 1)]).open).toBe(false)
@@ -96,7 +100,7 @@ test('false calls alone do not pass an item that failed for another reason too',
 
 test("the node's verdict counts once all dispositions are recorded", () => {
   const falseCall = disposition('false_call', 1)
-  const dispositions = [{ ...falseCall, operator: 'o', at: null }]
+  const dispositions = [recorded(falseCall, 'o')]
   const open = toReviewItem(
     result('a', 0, 1, {
       dispositions,

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import { findSameLocations } from '../src/details/locations.ts'
-import type { Result } from '../src/wire.ts'
-import { defect, judgement, result } from './fixtures.ts'
+import type { Result } from '../src/wire.gen.ts'
+import { defect, imageStats, judgement, result } from './fixtures.ts'
 
 const shiftedResult = (id: string, x: number, at: number, more: Partial<Result> = {}) =>
   result(id, 0, 0, {
     judgements: [
       judgement([defect(1, { box: { x1: at, y1: 0, x2: at + 10, y2: 10 } })], {
-        facts: { aligned: true, repeated: false, shiftX: x, shiftY: 0 },
+        imageStats: imageStats({ aligned: true, shiftX: x }),
       }),
     ],
     ...more,

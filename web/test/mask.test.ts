@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { maskToPath } from '../src/viewer/mask.ts'
-import type { Mask } from '../src/wire.ts'
+import type { Mask } from '../src/wire.gen.ts'
 
 const cases = JSON.parse(
   readFileSync(new URL('../../inspection/testdata/masks.json', import.meta.url), 'utf8'),

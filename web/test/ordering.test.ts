@@ -1,6 +1,7 @@
 // Properties of the page's state that must hold however the network delays, reorders and loses messages.
 import fc from 'fast-check'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { shortName } from '../src/api/enums.ts'
 import type { Disposition, DispositionKind } from '../src/state/item.ts'
 import { maxUnsent } from '../src/state/outbox.ts'
 import type { ReviewStore } from '../src/state/store.ts'
@@ -62,7 +63,7 @@ function otherPersonsDisposition(): Disposition {
     judgement: 0,
     defectId: 1,
     comment: '',
-    of: '',
+    withdrawnId: '',
     class: '',
     code: '',
     box: null,
@@ -162,7 +163,9 @@ test('a decision is recorded once, on the state that the operator saw, or comes 
             const byOthers = dispositions
               .slice(0, index)
               .filter(({ operator }) => operator === 'Anna')
-            return d.comment === comment ? { id, kind: d.kind, defectId: d.defectId, byOthers } : []
+            return d.comment === comment
+              ? { id, kind: shortName(d.kind, 'DISPOSITION_KIND_'), defectId: d.defectId, byOthers }
+              : []
           }),
         )
         const stale = staleDecisions.filter(

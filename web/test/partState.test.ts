@@ -1,26 +1,31 @@
 import { expect, test } from 'vitest'
 import { partState } from '../src/details/partState.ts'
-import type { Part, StandingFinding } from '../src/wire.ts'
+import type { Part, StandingFinding } from '../src/wire.gen.ts'
+import { part } from './fixtures.ts'
 
 /** A run whose frames have the ids "top 1" and "bottom 1" for the number 1. */
-const run = (number: number, more: Partial<Part> = {}): Part => ({
-  id: `top ${number}`,
-  run: number,
-  replaced: false,
-  views: ['top', 'bottom'].map((view) => ({ view, resultIds: [`${view} ${number}`] })),
-  standing: [],
-  repairs: [],
-  ...more,
-})
+const run = (number: number, more: Partial<Part> = {}): Part =>
+  part({
+    id: `top ${number}`,
+    run: number,
+    views: ['top', 'bottom'].map((view) => ({
+      view,
+      verdict: 'VERDICT_FAIL',
+      frames: 1,
+      resultIds: [`${view} ${number}`],
+    })),
+    ...more,
+  })
 
 const called: StandingFinding = {
   partId: 'top 1',
   run: 1,
   view: 'bottom',
   kind: 'FINDING_KIND_CALLED',
+  verdict: 'VERDICT_FAIL',
   repaired: false,
 }
-const held = { ...called, view: 'top', kind: 'FINDING_KIND_HELD' }
+const held: StandingFinding = { ...called, view: 'top', kind: 'FINDING_KIND_HELD' }
 const repaired = { ...called, repaired: true }
 const retested = (...standing: StandingFinding[]) => [
   run(2, { standing }),

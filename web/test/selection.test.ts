@@ -30,7 +30,7 @@ test('all pages are selected', async () => {
   const listResults = async (_: unknown, __: number, pageToken: string) => ({
     results: [result(pageToken || 'a', 1)],
     nextPageToken: pageToken ? '' : 'b',
-    left: 2,
+    totalSize: 2,
   })
   expect([...(await selectAll({ listResults }, { list: 'queue', filter: {} })).keys()]).toEqual([
     'a',

@@ -3,7 +3,7 @@ import { vi } from 'vitest'
 import type { ApiClient } from '../src/api/client.ts'
 import type { StreamListener } from '../src/api/stream.ts'
 import { ReviewStore } from '../src/state/store.ts'
-import type { Result } from '../src/wire.ts'
+import type { Result } from '../src/wire.gen.ts'
 import { createFakeNode, memoryStorage, queueScope } from './fakeNode.ts'
 
 /** A request on its way to the node, or a response on its way back. */

@@ -7,7 +7,7 @@ import { claimRenewalInterval } from '../src/state/claims.ts'
 import { minViewingTime } from '../src/state/display.ts'
 import type { DispositionKind } from '../src/state/item.ts'
 import { ReviewStore } from '../src/state/store.ts'
-import type { Result } from '../src/wire.ts'
+import type { Result } from '../src/wire.gen.ts'
 import {
   createFakeNode,
   decide,
@@ -17,7 +17,7 @@ import {
   queueScope,
   settle,
 } from './fakeNode.ts'
-import { judgement, result } from './fixtures.ts'
+import { imageStats, judgement, result } from './fixtures.ts'
 
 beforeEach(() => {
   vi.useFakeTimers()
@@ -286,7 +286,7 @@ test('a reload returns to its own claimed part, even if the claims come before t
   const claims = [
     { resultId: 'a', operator: 'Anna', client: 'other' },
     { resultId: 'b', operator: 'Li Na', client: session.getItem('assay.client')! },
-  ]
+  ].map((claim) => ({ ...claim, expiresIn: '60s' }))
   store.dispatch({ type: 'listOpened', scope: queueScope })
   node.streams[0].status({ open: 3, held: 0, claims })
   await settle()
@@ -383,10 +383,7 @@ test('the grid follows no events during its own bulk decision, and does again af
   }
 })
 
-test.each([
-  { reason: 'REPEATED_IMAGE' },
-  { facts: { aligned: false, shiftX: 0, shiftY: 0, repeated: true } },
-])(
+test.each([{ reason: 'REPEATED_IMAGE' }, { imageStats: imageStats({ repeated: true }) }])(
   '"good" for the image of a frozen camera is not sent, and the page says why: %o',
   async (frozen) => {
     const node = createFakeNode([result('a', 1, 0, { judgements: [judgement([], frozen)] })])

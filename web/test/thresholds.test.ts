@@ -1,15 +1,21 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import {
-  moveThreshold,
-  simulate,
-  type ScoredPart,
-  type Thresholds,
-} from '../src/thresholds/outcome.ts'
+import { moveThreshold, simulate } from '../src/thresholds/outcome.ts'
+import type { ScoredPart, Thresholds } from '../src/wire.gen.ts'
 
-const { parts, outcomes } = JSON.parse(
+const { parts: domainParts, outcomes } = JSON.parse(
   readFileSync('../internal/thresholds/testdata/outcomes.json', 'utf8'),
 ) as { parts: ScoredPart[]; outcomes: Thresholds[] }
+
+// The file has the names that Go uses. The node sends these.
+const parts = domainParts.map(
+  (part) =>
+    ({
+      ...part,
+      truth: `TRUTH_${part.truth.toUpperCase()}`,
+      others: `VERDICT_${part.others}`,
+    }) as ScoredPart,
+)
 
 test.each(outcomes)(
   'the page counts as the node does at $reviewAt and $rejectAt',

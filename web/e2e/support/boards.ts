@@ -1,7 +1,8 @@
 // Rendered circuit boards for the built-in model.
 import { copyFileSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { calledDefects, Kind, type Result } from './api.ts'
+import type { Result } from '../../src/wire.gen.ts'
+import { calledDefects, Kind } from './api.ts'
 import type { AssayNode, NodeSetup } from './node.ts'
 
 /** The recipe that `assay render` writes. */

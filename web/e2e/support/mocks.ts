@@ -1,6 +1,6 @@
 // Replaces responses of the node for one page.
 import type { Page } from '@playwright/test'
-import type { Disposition, Result, ResultList } from './api.ts'
+import type { Disposition, ListResultsResponse, Result } from '../../src/wire.gen.ts'
 
 const whitePixel = Buffer.from(
   'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAAAAAA6fptVAAAACklEQVR4nGP4DwABAQEANl9ngAAAAABJRU5ErkJggg==',
@@ -21,7 +21,7 @@ export async function mockSingleResults(page: Page, results: Result[]): Promise<
 
 /** Answers every request for results with these. */
 export async function mockResults(page: Page, results: Result[]): Promise<void> {
-  const list: ResultList = { results, nextPageToken: '', totalSize: results.length }
+  const list: ListResultsResponse = { results, nextPageToken: '', totalSize: results.length }
   await page.route(/\/v1\/results\?/, (route) => route.fulfill({ json: list }))
   await mockSingleResults(page, results)
 }
@@ -57,7 +57,7 @@ export function repeatResults(results: Result[], count: number): Result[] {
   }))
 }
 
-export function disposition(fields: Partial<Disposition> & { kind: string }): Disposition {
+export function disposition(fields: Partial<Disposition> & Pick<Disposition, 'kind'>): Disposition {
   return {
     id: 'mocked',
     judgement: 0,
@@ -69,6 +69,9 @@ export function disposition(fields: Partial<Disposition> & { kind: string }): Di
     class: '',
     code: '',
     box: null,
+    blind: false,
+    revision: '0',
+    bulkId: '',
     ...fields,
   }
 }

@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from '@playwright/test'
-import type { Result, ResultList } from './api.ts'
+import type { ListResultsResponse, Result } from '../../src/wire.gen.ts'
 import { Program } from './program.ts'
 
 export type Settings = Record<string, string>
@@ -128,7 +128,7 @@ export class AssayNode {
   }
 
   async results(query = ''): Promise<Result[]> {
-    return (await this.get<ResultList>(`v1/results?${query}`)).results
+    return (await this.get<ListResultsResponse>(`v1/results?${query}`)).results
   }
 
   /** The newest result of a serial. */
@@ -144,7 +144,7 @@ export class AssayNode {
   }
 
   async openCount(query = ''): Promise<number> {
-    return (await this.get<ResultList>(`v1/results?open=true&${query}`)).totalSize
+    return (await this.get<ListResultsResponse>(`v1/results?open=true&${query}`)).totalSize
   }
 
   /** A node writes an image after its verdict. */

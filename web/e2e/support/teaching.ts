@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { expect } from '@playwright/test'
-import type { Result } from './api.ts'
+import type { Result } from '../../src/wire.gen.ts'
 import type { ReviewPage } from './review-page.ts'
 
 /** The files of a folder, by name. */

@@ -1,40 +1,26 @@
 // The requests of the review view. They use the node's public HTTP API.
 import type { Disposition } from '../state/item.ts'
 import type {
-  BulkOutcome,
+  BulkDecisionRequest,
+  BulkDecisionResponse,
   BulkTarget,
-  ClaimAnswer,
-  ListMembers,
-  ListResults,
+  ClaimResponse,
+  GetRecipeResponse,
+  GetResultResponse,
+  ListMembersResponse,
+  ListResultsResponse,
+  Readiness,
   Recipe,
+  RecordDispositionsRequest,
+  RecordDispositionsResponse,
   Result,
-} from '../wire.ts'
+} from '../wire.gen.ts'
+import { toWireKind } from './enums.ts'
 import { defaultTimeout, fetchJSON, recipeRevisionURL, resultURL } from './http.ts'
 import { watchResults } from './stream.ts'
 
-export interface WaitingBoard {
-  line: string
-  station: string
-  serial: string
-  reason: string
-  detail: string
-}
-
-export interface StoppedStation {
-  line: string
-  station: string
-  cause: string
-  reason: string
-}
-
-/** The body of GET /readyz. */
-export interface Readiness {
-  ready: boolean
-  reasons: string[]
-  warnings: string[]
-  waiting?: WaitingBoard[]
-  stoppedStations?: StoppedStation[]
-}
+/** What the review view reads of a recipe. */
+export type ReviewRecipe = Pick<Recipe, 'references' | 'classes' | 'pxPerMm' | 'noun'>
 
 export type BulkKind = 'judged_good' | 'judged_bad' | 'inconclusive'
 
@@ -55,29 +41,33 @@ const claimURL = (id: string, operator: string, client: string) =>
 export const apiClient = {
   watchResults,
 
-  listResults(filter: URLSearchParams, pageSize: number, pageToken: string): Promise<ListResults> {
+  listResults(
+    filter: URLSearchParams,
+    pageSize: number,
+    pageToken: string,
+  ): Promise<ListResultsResponse> {
     const query = new URLSearchParams([
       ...filter,
       ['page_size', `${pageSize}`],
-      ['cursor', pageToken],
+      ['page_token', pageToken],
     ])
     return fetchJSON(`/v1/results?${query}`)
   },
 
   async getResult(id: string): Promise<Result> {
-    const { result } = await fetchJSON<{ result: Result }>(resultURL(id))
+    const { result } = await fetchJSON<GetResultResponse>(resultURL(id))
     return result
   },
 
   /** Newest first. */
   async findBySerial(serial: string): Promise<Result[]> {
-    const { results } = await fetchJSON<ListResults>(
+    const { results } = await fetchJSON<ListResultsResponse>(
       `/v1/results?serial=${encodeURIComponent(serial)}&page_size=50`,
     )
     return results
   },
 
-  claim(id: string, operator: string, client: string): Promise<ClaimAnswer> {
+  claim(id: string, operator: string, client: string): Promise<ClaimResponse> {
     return fetchJSON(claimURL(id, operator, client), { method: 'PUT' }, claimTimeout)
   },
 
@@ -96,34 +86,47 @@ export const apiClient = {
     dispositions: Disposition[],
     revision?: string,
   ): Promise<Result> {
-    const { result } = await fetchJSON<{ result: Result }>(`${resultURL(id)}/dispositions`, {
-      method: 'POST',
-      body: JSON.stringify({ operator, words: dispositions.map((d) => ({ ...d, revision })) }),
-      headers: { 'Content-Type': 'application/json' },
-    })
+    const request: RecordDispositionsRequest = {
+      operator,
+      dispositions: dispositions.map((d) => ({
+        ...d,
+        kind: toWireKind(d.kind),
+        box: d.box ?? undefined,
+        revision,
+      })),
+    }
+    const { result } = await fetchJSON<RecordDispositionsResponse>(
+      `${resultURL(id)}/dispositions`,
+      {
+        method: 'POST',
+        body: JSON.stringify(request),
+        headers: { 'Content-Type': 'application/json' },
+      },
+    )
     return result
   },
 
-  decideBulk(id: string, decision: BulkDecision): Promise<BulkOutcome> {
+  decideBulk(id: string, decision: BulkDecision): Promise<BulkDecisionResponse> {
+    const request: BulkDecisionRequest = { ...decision, kind: toWireKind(decision.kind) }
     return fetchJSON(
       `/v1/bulk-decisions/${id}`,
-      { method: 'POST', body: JSON.stringify(decision) },
+      { method: 'POST', body: JSON.stringify(request) },
       bulkTimeout,
     )
   },
 
-  withdrawBulk(id: string, operator: string): Promise<BulkOutcome> {
+  withdrawBulk(id: string, operator: string): Promise<BulkDecisionResponse> {
     const url = `/v1/bulk-decisions/${id}?operator=${encodeURIComponent(operator)}`
     return fetchJSON(url, { method: 'DELETE' }, bulkTimeout)
   },
 
-  async getRecipe(name: string, revision: number): Promise<Recipe> {
-    const { recipe } = await fetchJSON<{ recipe: Recipe }>(recipeRevisionURL(name, revision))
+  async getRecipe(name: string, revision: number): Promise<ReviewRecipe> {
+    const { recipe } = await fetchJSON<GetRecipeResponse>(recipeRevisionURL(name, revision))
     return recipe
   },
 
   /** The answering node comes first. */
-  listMembers(): Promise<ListMembers> {
+  listMembers(): Promise<ListMembersResponse> {
     return fetchJSON('/v1/members')
   },
 

@@ -1,5 +1,5 @@
 // The URLs of a result's images.
-import type { Box, GoodImage, Result } from '../wire.ts'
+import type { Box, GoodImageResponse, Result } from '../wire.gen.ts'
 import { fetchJSON, recipeRevisionURL, resultURL } from './http.ts'
 
 /** Where an image comes from: one file, or tiles. */
@@ -57,4 +57,4 @@ export function templateOf(result: Result, keys: string[]): ImageSource | undefi
 }
 
 export const fetchGoodImage = (id: string, signal: AbortSignal) =>
-  fetchJSON<GoodImage>(`${resultURL(id)}/good`, { signal })
+  fetchJSON<GoodImageResponse>(`${resultURL(id)}/good`, { signal })

@@ -1,6 +1,5 @@
 // The node's event stream, GET /v1/results/watch, with reconnection. All times are milliseconds.
-import type { QueueStatus, Result } from '../wire.ts'
-import type { Readiness } from './client.ts'
+import type { QueueStatus, Readiness, Result } from '../wire.gen.ts'
 
 export interface StreamListener {
   /** resumed: no change was missed since the last connection. */

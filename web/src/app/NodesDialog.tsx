@@ -2,7 +2,7 @@ import { apiClient } from '../api/client.ts'
 import { Dialog } from '../ui/Dialog.tsx'
 import { EngineerDetails } from '../ui/EngineerDetails.tsx'
 import { usePolled } from '../ui/hooks.ts'
-import type { Member } from '../wire.ts'
+import type { Member } from '../wire.gen.ts'
 import { useApp } from './context.ts'
 
 const pollInterval = 1000 // milliseconds

@@ -19,7 +19,7 @@ export function WaitingBoards() {
   if (snapshot.unreachableSince) return null
 
   const reasons: Record<string, string | undefined> = t.waitingBoard.reasons
-  return snapshot.readiness?.waiting?.map(({ line, station, serial, reason, detail }) => (
+  return snapshot.readiness?.waiting?.map(({ line, station, serial = '', reason, detail = '' }) => (
     <p key={`${line}/${station}`} title={detail}>
       <b>{t.waitingBoard.title(serial, `${line}/${station}`)}</b> {reasons[reason] ?? detail}{' '}
       {detail.includes(removeCommand) && (

@@ -1,7 +1,7 @@
 // The views and dialogs that the top bar offers beside the review lists. Each has a folder of its own.
 import { Download } from 'lucide-react'
 import type { ComponentType } from 'react'
-import type { Identity } from '../auth/api.ts'
+import type { Identity } from '../wire.gen.ts'
 import { ExportDialog } from '../export/ExportDialog.tsx'
 import type { Texts } from '../i18n/index.ts'
 import { LineView } from '../line/LineView.tsx'

@@ -2,7 +2,8 @@ import { useState, type FormEvent } from 'react'
 import { useApp } from '../app/context.ts'
 import { Dialog } from '../ui/Dialog.tsx'
 import { TextPrompt } from '../ui/TextPrompt.tsx'
-import { logIn, logOut, type Identity } from './api.ts'
+import { logIn, logOut } from './api.ts'
+import type { Identity } from '../wire.gen.ts'
 
 /** Asks for a name on a node that needs no login. onClose gets "" if the dialog is dismissed. */
 export function OperatorDialog({ onClose }: { onClose(name: string): void }) {

@@ -1,12 +1,6 @@
 // Who uses this browser, and what they may do.
 import { defaultTimeout, fetchJSON, unauthorizedStatus } from '../api/http.ts'
-
-/** The body of GET /v1/me. A user without a name is at the node's own machine, and types a name. */
-export interface Identity {
-  name: string
-  role: string
-  lines: string[]
-}
+import type { Identity, LoginRequest } from '../wire.gen.ts'
 
 // The node enforces the roles. The page only hides what would be refused.
 export const hasEngineerRole = (identity?: Identity | null) =>
@@ -25,7 +19,7 @@ export const fetchIdentity = () => fetchJSON<Identity>('/v1/me')
 export async function logIn(name: string, password: string): Promise<Identity | undefined> {
   const response = await fetch('/v1/login', {
     method: 'POST',
-    body: JSON.stringify({ name, password }),
+    body: JSON.stringify({ name, password } satisfies LoginRequest),
     signal: AbortSignal.timeout(defaultTimeout),
   })
   if (response.status === unauthorizedStatus) return

@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'react'
 import { identityChangedEvent, loginRequiredEvent } from '../api/http.ts'
-import { fetchIdentity, type Identity } from './api.ts'
+import { fetchIdentity } from './api.ts'
+import type { Identity } from '../wire.gen.ts'
 
 const retryDelay = 2000 // milliseconds
 

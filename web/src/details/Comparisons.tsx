@@ -4,7 +4,7 @@ import { formatTime } from '../i18n/index.ts'
 import { toReviewItem, type ReviewItem } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
-import type { Box, Result } from '../wire.ts'
+import type { Box, Result } from '../wire.gen.ts'
 import { listPreviousResults, listSameSerial } from './api.ts'
 import { findSameLocations, type Location } from './locations.ts'
 

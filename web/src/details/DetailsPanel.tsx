@@ -11,7 +11,7 @@ import {
 } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { EngineerDetails } from '../ui/EngineerDetails.tsx'
-import type { ClassRule, Result } from '../wire.ts'
+import type { ClassRule, Result } from '../wire.gen.ts'
 import { Comparisons } from './Comparisons.tsx'
 import { DispositionList } from './DispositionList.tsx'
 import { explainVerdict } from './explanation.ts'

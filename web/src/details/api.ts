@@ -1,12 +1,21 @@
 // The requests of the details panel.
 import { fetchJSON, toQuery } from '../api/http.ts'
-import type { ListResults, Part, Repair, Result } from '../wire.ts'
+import type {
+  ListPartsResponse,
+  ListResultsResponse,
+  Part,
+  RecordRepairRequest,
+  Repair,
+  Result,
+} from '../wire.gen.ts'
 
 async function listResults(
   filter: Parameters<typeof toQuery>[0],
   signal: AbortSignal,
 ): Promise<Result[]> {
-  const { results } = await fetchJSON<ListResults>(`/v1/results?${toQuery(filter)}`, { signal })
+  const { results } = await fetchJSON<ListResultsResponse>(`/v1/results?${toQuery(filter)}`, {
+    signal,
+  })
   return results
 }
 
@@ -35,14 +44,17 @@ const partKey = ({ frame, key }: Result) => ({
 /** The last runs of a result's serial at its station, newest first. The result must have a serial. */
 export async function listRuns(result: Result, signal: AbortSignal): Promise<Part[]> {
   const query = new URLSearchParams({ ...partKey(result), page_size: '50' })
-  const { parts } = await fetchJSON<{ parts: Part[] }>(`/v1/parts?${query}`, { signal })
+  const { parts } = await fetchJSON<ListPartsResponse>(`/v1/parts?${query}`, { signal })
   return parts
 }
 
 /** Records a repair of a result's part at its station. It may be repeated under the same id. */
-export async function recordRepair(result: Result, repair: Omit<Repair, 'at'>): Promise<void> {
+export async function recordRepair(
+  result: Result,
+  repair: Omit<Repair, 'at' | 'recordedBy'>,
+): Promise<void> {
   await fetchJSON('/v1/repairs', {
     method: 'POST',
-    body: JSON.stringify({ ...partKey(result), ...repair }),
+    body: JSON.stringify({ ...partKey(result), ...repair } satisfies RecordRepairRequest),
   })
 }

@@ -1,6 +1,6 @@
 // The same location on other parts. A defect that recurs there points to the line, not to the part. Pure functions.
 import { intersectionOverUnion, toReviewItem, type ReviewItem } from '../state/item.ts'
-import type { Box, Result } from '../wire.ts'
+import type { Box, Result } from '../wire.gen.ts'
 
 export interface Location {
   item: ReviewItem
@@ -15,7 +15,7 @@ const maxLocations = 6
 const sameLocationIoU = 0.1
 
 function alignmentShift(result: Result) {
-  const facts = result.judgements.find((j) => j.facts?.aligned)?.facts
+  const facts = result.judgements.find((j) => j.imageStats?.aligned)?.imageStats
   return { x: facts?.shiftX ?? 0, y: facts?.shiftY ?? 0 }
 }
 

@@ -1,5 +1,5 @@
 // The English texts. They define the keys that every other language must have.
-import type { StandingFinding } from '../wire.ts'
+import type { StandingFinding } from '../wire.gen.ts'
 
 const parts = (n: number) => (n === 1 ? '1 part' : `${n} parts`)
 
@@ -233,11 +233,11 @@ export const en = (part: string) => ({
 
   goodImage: 'Good image',
   standingFinding: ({ kind, run, view }: StandingFinding) => {
-    const what =
-      {
-        FINDING_KIND_HELD: 'is on hold',
-        FINDING_KIND_BAD: 'was rejected',
-      }[kind] ?? 'has a defect'
+    const texts: Partial<Record<typeof kind, string>> = {
+      FINDING_KIND_HELD: 'is on hold',
+      FINDING_KIND_BAD: 'was rejected',
+    }
+    const what = texts[kind] ?? 'has a defect'
     return `This ${part} does not pass: run ${run}${view && ` (${view})`} ${what}.`
   },
   openRun: (run: number) => `Open run ${run}`,

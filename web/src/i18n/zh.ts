@@ -219,11 +219,11 @@ export const zh = (part: string): Texts => ({
 
   goodImage: '图像合格',
   standingFinding: ({ kind, run, view }) => {
-    const what =
-      {
-        FINDING_KIND_HELD: '已被扣留',
-        FINDING_KIND_BAD: '被判为不良',
-      }[kind] ?? '有缺陷'
+    const texts: Partial<Record<typeof kind, string>> = {
+      FINDING_KIND_HELD: '已被扣留',
+      FINDING_KIND_BAD: '被判为不良',
+    }
+    const what = texts[kind] ?? '有缺陷'
     return `此${part}不能放行：第 ${run} 次检测${view && `（${view}）`}${what}。`
   },
   openRun: (run) => `查看第 ${run} 次检测`,

@@ -1,7 +1,7 @@
 import type { CSSProperties, ReactNode } from 'react'
 import { useApp } from '../app/context.ts'
 import type { Params } from '../app/route.ts'
-import type { Group, LineData } from './api.ts'
+import type { LineData } from './api.ts'
 import {
   formatClock,
   formatDateAndClock,
@@ -10,6 +10,7 @@ import {
   partCount,
   undecided,
 } from './format.ts'
+import type { StatsGroup } from '../wire.gen.ts'
 
 /** A week's hours fit. */
 const maxSamples = 170
@@ -35,13 +36,13 @@ function shareAxis(values: number[]) {
 
 interface PlotProps {
   data: LineData
-  samples: Group[]
+  samples: StatsGroup[]
   scale: ReturnType<typeof shareAxis>
   centre: number
   filter?: Params
   maxLabels: number
-  describe(group: Group): string
-  draw(group: Group): ReactNode
+  describe(group: StatsGroup): string
+  draw(group: StatsGroup): ReactNode
   children?: ReactNode
 }
 
@@ -61,7 +62,7 @@ function Plot({
   const byLot = data.by === 'lot'
   const every = Math.ceil(samples.length / maxLabels)
   if (!samples.length) return <p className="muted">{t.statistics.noParts}</p>
-  const name = (group: Group) => {
+  const name = (group: StatsGroup) => {
     if (byLot) return group.lot ?? t.statistics.noLot
     return data.period === 'week' ? group.from.slice(5, 10) : formatClock(group.from)
   }
@@ -103,7 +104,7 @@ export function YieldChart({ data }: { data: LineData }) {
   const samples = data.samples.groups
     .filter((group) => group.firstPassYield !== null)
     .slice(-maxSamples)
-  const describe = ({ firstPassYield, yieldAfterReview, parts }: Group) =>
+  const describe = ({ firstPassYield, yieldAfterReview, parts }: StatsGroup) =>
     `${formatPercent(firstPassYield)} (${t.statistics.outOf(parts.firstPass, parts.firstRuns)}), ` +
     `${t.statistics.afterReview} ${formatPercent(yieldAfterReview)}`
   const scale = shareAxis([centre, 1, ...samples.map((group) => group.firstPassYield!)])
@@ -136,12 +137,13 @@ export function ControlChart({ data }: { data: LineData }) {
   const centre = failedShare ?? 0
   const all = data.samples.groups.filter((group) => group.limits)
   const samples = all.slice(-maxSamples)
-  const worstCaseShare = (group: Group) => (group.parts.fail + undecided(group)) / partCount(group)
+  const worstCaseShare = (group: StatsGroup) =>
+    (group.parts.fail + undecided(group)) / partCount(group)
   const scale = shareAxis([
     0,
     ...samples.flatMap((group) => [worstCaseShare(group), group.limits!.upper]),
   ])
-  const describe = (group: Group) => {
+  const describe = (group: StatsGroup) => {
     const { lower, upper, beyond } = group.limits!
     const failed = t.statistics.outOf(group.parts.fail, partCount(group))
     return [

@@ -1,9 +1,10 @@
 import { useState } from 'react'
 import { previewURL, templateURL } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
-import type { Group, LineData } from './api.ts'
+import type { LineData } from './api.ts'
 import { formatCount, groupByImage, imagesLink } from './format.ts'
 import { useClassLabel } from './useClassLabel.ts'
+import type { StatsGroup } from '../wire.gen.ts'
 
 /** Each outcome with the decision filter that lists it. */
 const outcomes = [
@@ -13,7 +14,7 @@ const outcomes = [
   ['missed', 'escape'],
 ] as const
 
-const defectCount = (group: Group) => group.called + group.defects.missed
+const defectCount = (group: StatsGroup) => group.called + group.defects.missed
 
 export function Pareto({ data }: { data: LineData }) {
   const { t } = useApp()
@@ -84,7 +85,7 @@ export function Pareto({ data }: { data: LineData }) {
 }
 
 /** The template that a location is on, else a recent image of the same kind. */
-function backgroundURL(data: LineData, group: Group): string | undefined {
+function backgroundURL(data: LineData, group: StatsGroup): string | undefined {
   const key = group.reference ?? group.view ?? ''
   const recipe = data.recipes.find((r) => r.ref.name === group.recipe)
 

@@ -4,8 +4,9 @@ import { href } from '../app/route.ts'
 import { formatAge, type Texts } from '../i18n/index.ts'
 import { parseVerdict } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
-import type { Figures, LineData, StationState } from './api.ts'
+import type { LineData, StationState } from './api.ts'
 import { formatCount, formatPercent, imagesLink, isOver, partsPerMinute } from './format.ts'
+import type { StatsFigures } from '../wire.gen.ts'
 
 /** From this share of the budget on, the answer time is a warning. */
 const budgetWarningShare = 0.85
@@ -20,13 +21,13 @@ export function Stations({ data }: { data: LineData }) {
   )
 }
 
-function meterClass(answers: Figures['answers'], budgetShare: number): string {
+function meterClass(answers: StatsFigures['answers'], budgetShare: number): string {
   // The count of late answers is exact, whereas p99 is rounded up.
   if (answers && answers.late > answers.count / 100) return 'line-real'
   return budgetShare > budgetWarningShare ? 'line-undecided' : 'line-good'
 }
 
-function formatAnswerTime(answers: Figures['answers'], t: Texts): string {
+function formatAnswerTime(answers: StatsFigures['answers'], t: Texts): string {
   if (!answers) return '–'
   const p99 = `≤ ${formatCount(Math.ceil(answers.p99Ms))}`
   if (!answers.budgetMs || !answers.p99Ms) return `${p99} ms`

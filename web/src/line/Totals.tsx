@@ -1,14 +1,15 @@
 import { useApp } from '../app/context.ts'
 import { href, type Params } from '../app/route.ts'
-import type { Figures, LineData } from './api.ts'
+import type { LineData } from './api.ts'
 import { formatCount, formatPercent, imagesLink, partCount, undecided } from './format.ts'
+import type { StatsFigures } from '../wire.gen.ts'
 
 interface Total {
   title: string
   detail: string
   /** Selects its images. Without one it leads to the queue. */
   filter?: Params
-  value(figures: Figures): number | null
+  value(figures: StatsFigures): number | null
   /** It is a share, and better when it moves this way. Counts of a running and a whole shift do not compare. */
   better?: 1 | -1
 }

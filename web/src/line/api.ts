@@ -1,68 +1,25 @@
 // What the line view reads from the node. Names and meaning: docs/statistics.md.
 import { fetchJSON, toQuery } from '../api/http.ts'
 import type { Params } from '../app/route.ts'
-import type { Box, ListResults, Recipe, Result } from '../wire.ts'
-
-export interface Outcomes {
-  real: number
-  falseCalls: number
-  undecided: number
-  missed: number
-}
-
-export interface Figures {
-  parts: {
-    pass: number
-    review: number
-    fail: number
-    undetermined: number
-    firstRuns: number
-    firstPass: number
-    escaped: number
-    retested: number
-  }
-  firstPassYield: number | null
-  yieldAfterReview: number | null
-  failedShare: number | null
-  falseCallShare: number | null
-  called: number
-  defects: Outcomes
-  answers?: { count: number; late: number; p99Ms: number; budgetMs: number }
-}
-
-export interface Group
-  extends
-    Figures,
-    Partial<
-      Record<
-        'line' | 'station' | 'recipe' | 'lot' | 'class' | 'code' | 'view' | 'reference',
-        string
-      >
-    > {
-  from: string
-  to: string
-  area?: Box
-  limits?: { lower: number; upper: number; beyond: boolean }
-}
-
-export interface Report {
-  from: string
-  to: string
-  now: string
-  total: Figures
-  groups: Group[]
-}
+import type {
+  ListPartsResponse,
+  ListRecipesResponse,
+  ListResultsResponse,
+  Recipe,
+  Result,
+  StatsFigures,
+  StatsGroup,
+  StatsReport,
+} from '../wire.gen.ts'
 
 export interface StationState {
   name: string
   /** Absent: it inspected nothing in this period. */
-  figures?: Figures
+  figures?: StatsFigures
   /** Its last frames, and when its last parts began; newest first. */
   frames: Result[]
   parts: string[]
 }
-
-export type NamedRecipe = Recipe & { ref: { name: string; revision: number } }
 
 export const periods = ['shift', 'day', 'week'] as const
 
@@ -76,16 +33,16 @@ export interface LineData {
   filter: Params
   /** Frames of this period and of the one before that await review. */
   waiting: number[]
-  samples: Report
-  previous: Report
-  classes: Group[]
-  locations: Group[]
+  samples: StatsReport
+  previous: StatsReport
+  classes: StatsGroup[]
+  locations: StatsGroup[]
   stations: StationState[]
-  recipes: NamedRecipe[]
+  recipes: Recipe[]
 }
 
 const get = <T>(path: string, params: Params = {}) => fetchJSON<T>(`/v1/${path}?${toQuery(params)}`)
-const stats = (params: Params) => get<Report>('stats', params)
+const stats = (params: Params) => get<StatsReport>('stats', params)
 const distinct = (names: (string | undefined)[]) =>
   [...new Set(names)]
     .filter((n) => n !== undefined)
@@ -98,18 +55,18 @@ async function loadStation(
   line: string,
   name: string,
   to: string,
-  groups: Group[],
+  groups: StatsGroup[],
 ): Promise<StationState> {
   const last = { line, station: name, to, page_size: `${rateParts}` }
   const [{ results }, { parts }] = await Promise.all([
-    get<ListResults>('results', last),
-    get<{ parts: { first: string }[] }>('parts', last),
+    get<ListResultsResponse>('results', last),
+    get<ListPartsResponse>('parts', last),
   ])
   return {
     name,
     figures: groups.find((group) => group.line === line && group.station === name),
     frames: results,
-    parts: parts.map((p) => p.first),
+    parts: parts.map((p) => p.firstFrameAt),
   }
 }
 
@@ -140,19 +97,19 @@ export async function loadLine(params: Params): Promise<LineData> {
       stats({ ...where, ...before }),
       stats({ ...filter, by: 'class' }),
       stats({ ...filter, by: 'location' }),
-      get<{ recipes: NamedRecipe[] }>('recipes'),
+      get<ListRecipesResponse>('recipes'),
       Promise.all(
         distinct(known.filter((group) => group.line === line).map((group) => group.station)).map(
           (name) => loadStation(line!, name, to, groups),
         ),
       ),
       ...[filter, { ...where, from: earlier.from, to: from }].map((figures) =>
-        get<ListResults>('results', { ...figures, open: 'true', page_size: '1' }),
+        get<ListResultsResponse>('results', { ...figures, open: 'true', page_size: '1' }),
       ),
     ],
   )
   const lines = distinct([line, ...known.map((group) => group.line)])
-  const waiting = open.map((outcome) => outcome.left)
+  const waiting = open.map((page) => page.totalSize)
   return {
     params,
     period,

@@ -1,6 +1,7 @@
 // Derives and formats the figures of the line view.
 import { href, type Params } from '../app/route.ts'
-import type { Figures, Group, LineData, Report } from './api.ts'
+import type { LineData } from './api.ts'
+import type { StatsFigures, StatsGroup, StatsReport } from '../wire.gen.ts'
 
 /** A share with one decimal. It never rounds to none or to all. */
 export function formatPercent(share: number | null | undefined): string {
@@ -10,15 +11,16 @@ export function formatPercent(share: number | null | undefined): string {
 }
 
 export const formatCount = (n: number) => n.toLocaleString('en')
-export const undecided = (figures: Figures) => figures.parts.review + figures.parts.undetermined
-export const partCount = (figures: Figures) =>
+export const undecided = (figures: StatsFigures) =>
+  figures.parts.review + figures.parts.undetermined
+export const partCount = (figures: StatsFigures) =>
   figures.parts.pass + figures.parts.fail + undecided(figures)
 
 // The node writes times in the plant's zone, which need not be the browser's.
 export const formatClock = (time: string) => time.slice(11, 16)
 export const formatDateAndClock = (time: string) => `${time.slice(0, 10)} ${formatClock(time)}`
 
-export const isOver = (r: Report) => Date.parse(r.to) <= Date.parse(r.now)
+export const isOver = (r: StatsReport) => Date.parse(r.to) <= Date.parse(r.now)
 
 /** The rate since the oldest of the given parts, which are newest first. It falls while a station stands still. */
 export function partsPerMinute(parts: string[], now: string): number {
@@ -33,15 +35,15 @@ export const imagesLink = (data: LineData, more: Params = {}) =>
   href('results', { ...data.filter, layout: 'grid', ...more })
 
 /** Sorts locations by the image that they are on; the image with most defects comes first. */
-export function groupByImage(locations: Group[]): [name: string, spots: Group[]][] {
-  const found = new Map<string, Group[]>()
+export function groupByImage(locations: StatsGroup[]): [name: string, spots: StatsGroup[]][] {
+  const found = new Map<string, StatsGroup[]>()
   for (const group of locations) {
     const name = [group.station, group.recipe, group.view, group.reference]
       .filter(Boolean)
       .join(' · ')
     found.set(name, [...(found.get(name) ?? []), group])
   }
-  const sum = (spots: Group[]) =>
+  const sum = (spots: StatsGroup[]) =>
     spots.reduce((n, group) => n + group.called + group.defects.missed, 0)
   return [...found].sort((a, b) => sum(b[1]) - sum(a[1]))
 }

@@ -1,9 +1,9 @@
 import { useApp } from '../app/context.ts'
 import { pickLabel } from '../i18n/index.ts'
-import type { NamedRecipe } from './api.ts'
+import type { Recipe } from '../wire.gen.ts'
 
 /** Returns a function that gives a class its label. If recipes disagree on the label, the model's name stays. */
-export function useClassLabel(recipes: NamedRecipe[]) {
+export function useClassLabel(recipes: Recipe[]) {
   const { t, language } = useApp()
   return (name = '') => {
     const withClass = recipes.filter((recipe) => Object.hasOwn(recipe.classes, name))

@@ -1,10 +1,11 @@
 import { useState } from 'react'
+import { shortName } from '../api/enums.ts'
 import { previewURL } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
 import type { Verdict } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { useRequest } from '../ui/hooks.ts'
-import type { LearningReport, Product, VersionScore } from '../wire.ts'
+import type { LearningReport, Product, VersionScore } from '../wire.gen.ts'
 import { api } from './api.ts'
 
 export function Learning({
@@ -59,7 +60,7 @@ export function Learning({
       </p>
       {report && (
         <>
-          {report.outcome === 'too_few' ? (
+          {report.outcome === 'LEARNING_OUTCOME_TOO_FEW' ? (
             <p>{t.products.tooFew}</p>
           ) : (
             <Comparison report={report} />
@@ -103,7 +104,9 @@ function LearningStatus({
   }
   return (
     report && (
-      <VerdictBadge verdict={verdictOf(report)}>{t.products.outcome[report.outcome]}</VerdictBadge>
+      <VerdictBadge verdict={verdictOf(report)}>
+        {t.products.outcome[shortName(report.outcome, 'LEARNING_OUTCOME_')]}
+      </VerdictBadge>
     )
   )
 }

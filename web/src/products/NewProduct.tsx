@@ -2,7 +2,7 @@ import { ImagePlus } from 'lucide-react'
 import { useRef, useState } from 'react'
 import { useApp } from '../app/context.ts'
 import { usePolled, useRequest } from '../ui/hooks.ts'
-import type { Box, ScreenedImage } from '../wire.ts'
+import type { Box, ScreenedImage } from '../wire.gen.ts'
 import { api } from './api.ts'
 import { Capture, type Camera } from './Capture.tsx'
 import { Caption, Preview } from './Preview.tsx'
@@ -111,7 +111,7 @@ export function NewProduct({
         setCheck({
           selection,
           byId: new Map(selected.map((sample, i) => [sample.id, response.images[i]])),
-          hidden: response.hidden,
+          hidden: response.hiddenShare,
         })
       }
     })

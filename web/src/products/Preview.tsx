@@ -1,6 +1,7 @@
 import { useEffect, useRef } from 'react'
+import { shortName } from '../api/enums.ts'
 import { useApp } from '../app/context.ts'
-import type { ScreenedImage } from '../wire.ts'
+import type { ScreenedImage } from '../wire.gen.ts'
 import type { Sample } from './samples.ts'
 
 /** A training image, under its heatmap once it has been screened. */
@@ -15,7 +16,7 @@ export function Preview({
   useEffect(() => {
     const context = ref.current!.getContext('2d')!
     context.drawImage(preview, 0, 0)
-    if (screened?.heatWidth) {
+    if (screened?.heatmapWidth) {
       context.drawImage(heatLayer(screened), 0, 0, preview.width, preview.height)
     }
   }, [preview, screened])
@@ -25,10 +26,10 @@ export function Preview({
 }
 
 /** Red from a score of 0.4 on, strongest at 0.7. */
-function heatLayer({ heat, heatWidth }: ScreenedImage): OffscreenCanvas {
-  const pixels = new ImageData(heatWidth, heat.length / heatWidth)
+function heatLayer({ heatmap, heatmapWidth }: ScreenedImage): OffscreenCanvas {
+  const pixels = new ImageData(heatmapWidth, heatmap.length / heatmapWidth)
   const layer = new OffscreenCanvas(pixels.width, pixels.height)
-  heat.forEach((score, i) =>
+  heatmap.forEach((score, i) =>
     pixels.data.set([255, 40, 20, 110 * Math.min((score - 0.4) / 0.3, 1)], 4 * i),
   )
   layer.getContext('2d')!.putImageData(pixels, 0, 0)
@@ -41,11 +42,11 @@ export function Caption({ sample, screened }: { sample: Sample; screened?: Scree
     <>
       <span className="caption">
         <span title={sample.name}>{sample.name}</span>
-        {!!screened?.heatWidth && <b>{screened.score.toFixed(2)}</b>}
+        {!!screened?.heatmapWidth && <b>{screened.score.toFixed(2)}</b>}
       </span>
       {screened?.warnings.map((warning) => (
         <span key={warning} className="warning" title={screened.detail}>
-          {t.products.warning[warning]}
+          {t.products.warning[shortName(warning, 'IMAGE_WARNING_')]}
         </span>
       ))}
     </>

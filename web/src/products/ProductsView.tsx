@@ -2,7 +2,7 @@ import { Plus } from 'lucide-react'
 import { useState } from 'react'
 import { useApp } from '../app/context.ts'
 import { usePolled } from '../ui/hooks.ts'
-import type { ListProducts } from '../wire.ts'
+import type { ListProductsResponse } from '../wire.gen.ts'
 import { api } from './api.ts'
 import { NewProduct, type Created } from './NewProduct.tsx'
 import { ProductDetails } from './ProductDetails.tsx'
@@ -13,7 +13,7 @@ export function ProductsView({ route, operator }: { route?: string; operator: st
   const shown = route !== undefined
   const [changes, setChanges] = useState(0)
   const [created, setCreated] = useState<Created>()
-  const [list, setList] = useState<ListProducts>()
+  const [list, setList] = useState<ListProductsResponse>()
   const [selected, setSelected] = useState('products')
   if (shown && route !== selected) setSelected(route)
   const { error } = usePolled(
@@ -59,7 +59,7 @@ export function ProductsView({ route, operator }: { route?: string; operator: st
           key={`after ${created?.name}`}
           shown={shown && drafting}
           operator={operator}
-          refusal={list.cannotCreate}
+          refusal={list.createRefusal}
           onCreated={(created) => {
             setCreated(created)
             changed()

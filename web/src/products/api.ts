@@ -1,13 +1,15 @@
 // The node's API for taught products. Names and meaning: proto/assay/v1/products.proto.
 import { fetchJSON } from '../api/http.ts'
 import type {
+  ActivateProposalRequest,
   Box,
-  CreatedProduct,
-  LearningReport,
-  ListProducts,
-  ListResults,
+  CreateProductResponse,
+  LearnRequest,
+  LearnResponse,
+  ListProductsResponse,
+  ListResultsResponse,
   Result,
-} from '../wire.ts'
+} from '../wire.gen.ts'
 
 /** Training has the lowest priority, so it may take long on a busy node. Milliseconds. */
 const trainingTimeout = 3600_000
@@ -34,14 +36,21 @@ const post = <T>(url: string, body: BodyInit) =>
   fetchJSON<T>(url, { method: 'POST', body }, trainingTimeout)
 
 export const api = {
-  list: () => fetchJSON<ListProducts>('/v1/products'),
+  list: () => fetchJSON<ListProductsResponse>('/v1/products'),
   learn: async (name: string, by: string) =>
-    (await post<{ report: LearningReport }>(`/v1/products/${name}/learn`, JSON.stringify({ by })))
-      .report,
+    (
+      await post<LearnResponse>(
+        `/v1/products/${name}/learn`,
+        JSON.stringify({ by } satisfies LearnRequest),
+      )
+    ).report,
   activate: (name: string, version: string, by: string) =>
-    post(`/v1/products/${name}/activate`, JSON.stringify({ version, by })),
+    post(
+      `/v1/products/${name}/activate`,
+      JSON.stringify({ version, by } satisfies ActivateProposalRequest),
+    ),
   /** The response lists files before frames. */
-  create(draft: Draft, mode: 'dry_run' | 'accept_warnings'): Promise<CreatedProduct> {
+  create(draft: Draft, mode: 'dry_run' | 'accept_warnings'): Promise<CreateProductResponse> {
     const form = new FormData()
     const grade: Record<string, string> =
       draft.grade === 'fast' ? { size: '256' } : { grade: draft.grade }
@@ -62,5 +71,5 @@ export const api = {
     return post('/v1/products', form)
   },
   results: async (filter: Record<string, string>): Promise<Result[]> =>
-    (await fetchJSON<ListResults>(`/v1/results?${new URLSearchParams(filter)}`)).results,
+    (await fetchJSON<ListResultsResponse>(`/v1/results?${new URLSearchParams(filter)}`)).results,
 }

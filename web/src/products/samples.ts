@@ -1,6 +1,6 @@
 // Training images in the browser. The page's policy allows no blob: URL, so they are drawn on canvases.
 import { previewURL } from '../api/images.ts'
-import type { Result } from '../wire.ts'
+import type { Result } from '../wire.gen.ts'
 import type { ImageSource } from './api.ts'
 
 /** width and height are the upright original's, px. */

@@ -3,7 +3,7 @@ import type { Texts } from '../i18n/index.ts'
 import type { ReviewItem } from '../state/item.ts'
 import { Dialog } from '../ui/Dialog.tsx'
 import { maxCommentLength, TextPrompt } from '../ui/TextPrompt.tsx'
-import type { Box } from '../wire.ts'
+import type { Box } from '../wire.gen.ts'
 
 export function NoteDialog({ onClose }: { onClose(): void }) {
   const { t, snapshot, store } = useApp()

@@ -1,5 +1,5 @@
 // One decision on many results. It bypasses the outbox: the operator waits for it.
-import type { BulkOutcome } from '../wire.ts'
+import type { BulkDecisionResponse } from '../wire.gen.ts'
 import type { Reply, Transition } from './events.ts'
 import { startFeed } from './feed.ts'
 import { pushStep, removeStep } from './history.ts'
@@ -24,7 +24,10 @@ export function onBulkStarted(tx: Transition, decisionID: string): void {
   begin(tx)
 }
 
-export function onBulkChunkRecorded({ state: { bulk } }: Transition, outcome: BulkOutcome): void {
+export function onBulkChunkRecorded(
+  { state: { bulk } }: Transition,
+  outcome: BulkDecisionResponse,
+): void {
   bulk.progress = {
     recorded: bulk.progress.recorded + outcome.recorded,
     skipped: bulk.progress.skipped + outcome.skipped.length,
@@ -50,7 +53,7 @@ export function startBulkUndo(tx: Transition, decisionID: string): void {
 export function onBulkWithdrawn(
   tx: Transition,
   decisionID: string,
-  reply: Reply<BulkOutcome>,
+  reply: Reply<BulkDecisionResponse>,
 ): void {
   const neverRecorded =
     !reply.ok && reply.failure.kind === 'refused' && reply.failure.status === notFoundStatus

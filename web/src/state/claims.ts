@@ -1,5 +1,5 @@
 // Claims are advisory leases that keep two people from reviewing the same part. All times are milliseconds.
-import type { ClaimAnswer } from '../wire.ts'
+import type { ClaimResponse } from '../wire.gen.ts'
 import type { Reply, Transition } from './events.ts'
 import { needsReview, pendingDispositions, selectedItem } from './selectors.ts'
 
@@ -58,7 +58,7 @@ export function noteClaimAnswer(
   { state: { claims }, clock }: Transition,
   id: string,
   token: number,
-  reply: Reply<ClaimAnswer>,
+  reply: Reply<ClaimResponse>,
 ): 'first' | 'renewal' | 'obsolete' {
   const denied = new Map(claims.denied)
   if (reply.ok && !reply.value.granted) {

@@ -1,5 +1,5 @@
 // Deciding and undoing. A decision applies to the snapshot, which is what the operator saw, and never to the feed.
-import type { Result } from '../wire.ts'
+import type { Result } from '../wire.gen.ts'
 import { startBulkUndo } from './bulk.ts'
 import { checkImageSeen, minViewingTime } from './display.ts'
 import type { MissedDefect, Reply, ReviewEvent, Transition } from './events.ts'
@@ -33,7 +33,7 @@ const blankDisposition = {
   judgement: 0,
   defectId: 0,
   comment: '',
-  of: '',
+  withdrawnId: '',
   class: '',
   code: '',
   box: null,
@@ -190,11 +190,11 @@ function undoStep(tx: Transition, step: UndoStep, withdrawalID: string): void {
   if (wasRefused) {
     removeDecision(tx, step.decisionID)
   } else {
-    const dispositions = step.dispositionIDs.map((of, i) => ({
+    const dispositions = step.dispositionIDs.map((withdrawnId, i) => ({
       ...blankDisposition,
       id: `${withdrawalID}-${i}`,
       kind: 'withdrawn' as const,
-      of,
+      withdrawnId,
     }))
     if (!submit(tx, { id: withdrawalID, resultID: step.resultID, dispositions })) return
   }

@@ -1,6 +1,13 @@
 // The reducer's input (events) and output (effects). Both are plain data.
-import type { Readiness } from '../api/client.ts'
-import type { Box, BulkOutcome, ClaimAnswer, ListResults, QueueStatus, Result } from '../wire.ts'
+import type {
+  Box,
+  BulkDecisionResponse,
+  ClaimResponse,
+  ListResultsResponse,
+  QueueStatus,
+  Readiness,
+  Result,
+} from '../wire.gen.ts'
 import type { Display } from './display.ts'
 import type { DispositionKind } from './item.ts'
 import type { Scope } from './lists.ts'
@@ -67,17 +74,17 @@ type StreamEvent =
 
 /** Responses. They arrive in any order. */
 type ResponseEvent =
-  | { type: 'pageLoaded'; token: number; reply: Reply<ListResults> }
+  | { type: 'pageLoaded'; token: number; reply: Reply<ListResultsResponse> }
   | { type: 'readinessLoaded'; token: number; reply: Reply<Readiness> }
   | { type: 'resultReloaded'; token: number; reply: Reply<Result> }
   | { type: 'linkedResultLoaded'; token: number; reply: Reply<Result> }
   | { type: 'undoneResultLoaded'; step: UndoStep; reply: Reply<Result> }
   | { type: 'serialLoaded'; serial: string; reply: Reply<Result[]> }
-  | { type: 'claimAnswered'; id: string; token: number; reply: Reply<ClaimAnswer> }
+  | { type: 'claimAnswered'; id: string; token: number; reply: Reply<ClaimResponse> }
   | { type: 'decisionSent'; decision: PendingDecision; reply: Reply<Delivery> }
-  | { type: 'bulkChunkRecorded'; outcome: BulkOutcome }
+  | { type: 'bulkChunkRecorded'; outcome: BulkDecisionResponse }
   | { type: 'bulkEnded'; ok: boolean }
-  | { type: 'bulkWithdrawn'; decisionID: string; reply: Reply<BulkOutcome> }
+  | { type: 'bulkWithdrawn'; decisionID: string; reply: Reply<BulkDecisionResponse> }
   | { type: 'recipeCacheChanged' }
 
 type TimerEvent =

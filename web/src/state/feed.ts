@@ -1,7 +1,6 @@
 // Loads a list page by page, and merges the node's event stream into it.
-import type { Readiness } from '../api/client.ts'
+import type { ListResultsResponse, QueueStatus, Readiness, Result } from '../wire.gen.ts'
 import { toApiFilter } from '../app/route.ts'
-import type { ListResults, QueueStatus, Result } from '../wire.ts'
 import type { Failure, Reply, Transition } from './events.ts'
 import { toReviewItem, type ReviewItem } from './item.ts'
 import { matchesLocalFilter, queryOf, type Scope } from './lists.ts'
@@ -144,7 +143,11 @@ function requestPage({ state, effects }: Transition, load: PageLoad, pageToken: 
 }
 
 /** Returns whether the response has ended the load in flight. */
-export function onPageLoaded(tx: Transition, token: number, reply: Reply<ListResults>): boolean {
+export function onPageLoaded(
+  tx: Transition,
+  token: number,
+  reply: Reply<ListResultsResponse>,
+): boolean {
   const { feed } = tx.state
   const { load } = feed
   if (load?.token !== token) return false
@@ -166,7 +169,7 @@ export function onPageLoaded(tx: Transition, token: number, reply: Reply<ListRes
 }
 
 /** Returns false, and changes nothing, if the page has nothing to show and the load should read on. */
-function mergePage(tx: Transition, load: PageLoad, response: ListResults): boolean {
+function mergePage(tx: Transition, load: PageLoad, response: ListResultsResponse): boolean {
   const { feed } = tx.state
   const fetched = response.results.map((result) => newerState(feed, result))
   const page = {
@@ -182,8 +185,8 @@ function mergePage(tx: Transition, load: PageLoad, response: ListResults): boole
   feed.error = undefined
   feed.nextPageToken = response.nextPageToken
   feed.lastFetched = fetched.at(-1)
-  if (feed.scope.list === 'queue') feed.status = { ...feed.status, open: response.left }
-  if (feed.scope.list === 'held') feed.status = { ...feed.status, held: response.left }
+  if (feed.scope.list === 'queue') feed.status = { ...feed.status, open: response.totalSize }
+  if (feed.scope.list === 'held') feed.status = { ...feed.status, held: response.totalSize }
 
   if (load.kind === 'first') replaceFirstPage(tx, page)
   else feed.queue = appendPage(feed.queue, page)

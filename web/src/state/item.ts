@@ -1,9 +1,9 @@
 // A result as the review page sees it: its called defects and the dispositions on them. Pure functions.
-import type * as wire from '../wire.ts'
+import { type ShortName, shortName } from '../api/enums.ts'
+import type * as wire from '../wire.gen.ts'
 
 export type Verdict = 'PASS' | 'FAIL' | 'REVIEW' | 'UNDETERMINED'
-export type DispositionKind =
-  'real' | 'false_call' | 'escape' | 'withdrawn' | 'inconclusive' | 'judged_good' | 'judged_bad'
+export type DispositionKind = ShortName<wire.DispositionKind, 'DISPOSITION_KIND_'>
 
 /** Identifies a defect within one judgement of a result. */
 export interface DefectRef {
@@ -17,13 +17,13 @@ export interface Disposition extends DefectRef {
   kind: DispositionKind
   comment: string
   /** For a withdrawal: the id of the withdrawn disposition. */
-  of: string
+  withdrawnId: string
   /** Class, code and box describe a missed defect. */
   class: string
   code: string
   box: wire.Box | null
   /** The id of the bulk decision that recorded it. */
-  bulk?: string
+  bulkId?: string
 }
 
 export interface CalledDefect {
@@ -88,7 +88,7 @@ export function toReviewItem(result: wire.Result): ReviewItem {
     verdict: parseVerdict(result.effective?.verdict ?? ''),
     decidedByOperator: result.effective?.source === 'SOURCE_OPERATOR',
     explainedByDefects: isExplainedByDefects(result),
-    frozen: result.judgements.some((j) => j.reason === 'REPEATED_IMAGE' || j.facts?.repeated),
+    frozen: result.judgements.some((j) => j.reason === 'REPEATED_IMAGE' || j.imageStats?.repeated),
     received: Date.parse(result.received ?? ''),
     result,
   }
@@ -97,15 +97,15 @@ export function toReviewItem(result: wire.Result): ReviewItem {
 function toDisposition(recorded: wire.Disposition): Disposition {
   return {
     id: recorded.id,
-    kind: recorded.kind as DispositionKind,
+    kind: shortName(recorded.kind, 'DISPOSITION_KIND_'),
     judgement: recorded.judgement,
     defectId: recorded.defectId,
     comment: recorded.comment,
-    of: recorded.of,
+    withdrawnId: recorded.withdrawnId,
     class: recorded.class,
     code: recorded.code,
     box: recorded.box,
-    bulk: recorded.bulk,
+    bulkId: recorded.bulkId,
   }
 }
 
@@ -194,7 +194,7 @@ export function activeDispositions(all: Disposition[]): Disposition[] {
   for (let i = all.length - 1; i >= 0; i--) {
     if (all[i].kind !== 'withdrawn') continue
     if (!removed.has(i)) {
-      const target = all.findIndex((d, index) => index < i && d.id === all[i].of)
+      const target = all.findIndex((d, index) => index < i && d.id === all[i].withdrawnId)
       if (target >= 0) removed.add(target)
     }
     removed.add(i)

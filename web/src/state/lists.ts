@@ -1,6 +1,6 @@
 // The three lists of results, and which results belong in each. Pure functions.
 import { filterOf, toApiFilter, type Filter, type Route } from '../app/route.ts'
-import type { Box } from '../wire.ts'
+import type { Box } from '../wire.gen.ts'
 import { summarizeDecisions, type Decisions, type Disposition, type ReviewItem } from './item.ts'
 
 export const listNames = ['queue', 'held', 'results'] as const
@@ -85,7 +85,7 @@ function isCenteredIn(item: ReviewItem, box: Box, area: string): boolean {
 
 /** The defects of an item as the statistics count them: a bulk decision decides no defect. */
 function findingsOf(item: ReviewItem): Finding[] {
-  const dispositions = item.dispositions.filter((d) => !d.bulk)
+  const dispositions = item.dispositions.filter((d) => !d.bulkId)
   const { whole, defects, missed } = summarizeDecisions({ ...item, dispositions }, [])
 
   // "Whole part good" overrides every earlier disposition.

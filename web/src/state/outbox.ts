@@ -1,6 +1,6 @@
 // The outbox of decisions. A decision shows at once, and stays in the browser's storage until the node has recorded it.
 // Decisions are sent one at a time, in order. Their ids make a repeated request idempotent.
-import type { Result } from '../wire.ts'
+import type { Result } from '../wire.gen.ts'
 import type { Delivery, Reply, Transition } from './events.ts'
 import { putResult, updateResult } from './feed.ts'
 import { fingerprint } from './item.ts'
@@ -107,7 +107,7 @@ function rebaseDecisions(tx: Transition, result: Result): void {
 
 function markStale(tx: Transition, decision: PendingDecision): void {
   const undo = tx.state.outbox.decisions.find(
-    (d) => d.dispositions[0].of === decision.dispositions[0].id,
+    (d) => d.dispositions[0].withdrawnId === decision.dispositions[0].id,
   )
   if (!undo) return replaceDecision(tx, { ...decision, stale: true })
 

@@ -1,14 +1,13 @@
 // Fetches each recipe revision once, on first use. Revisions never change, so the order of responses does not matter.
-import type { ApiClient } from '../api/client.ts'
+import type { ApiClient, ReviewRecipe } from '../api/client.ts'
 import { RefusedError } from '../api/http.ts'
-import type { Recipe } from '../wire.ts'
 import type { ReviewItem } from './item.ts'
 
-const emptyRecipe: Recipe = { references: [], classes: {}, pxPerMm: {} }
+const emptyRecipe: ReviewRecipe = { references: [], classes: {}, pxPerMm: {}, noun: {} }
 const retryDelay = 3000 // milliseconds
 
 export class RecipeCache {
-  private readonly recipes = new Map<string, Recipe | undefined>()
+  private readonly recipes = new Map<string, ReviewRecipe | undefined>()
 
   constructor(
     private readonly api: ApiClient,
@@ -16,7 +15,7 @@ export class RecipeCache {
   ) {}
 
   /** The recipe that judged an item: undefined while it is loading, and an empty one if the node has none. */
-  get(item: ReviewItem): Recipe | undefined {
+  get(item: ReviewItem): ReviewRecipe | undefined {
     const ref = item.result.judgements.find((j) => j.recipe?.name)?.recipe
     if (!ref) return emptyRecipe
 

@@ -1,5 +1,5 @@
 // Which item and which defect are on the screen.
-import type { ClaimAnswer, Result } from '../wire.ts'
+import type { ClaimResponse, Result } from '../wire.gen.ts'
 import { noteClaimAnswer, resolveOthersClaims } from './claims.ts'
 import type { Reply, Transition } from './events.ts'
 import { loadNextPage, loadNextPageIfNear, putResult, replaceFeed, updateResult } from './feed.ts'
@@ -134,7 +134,7 @@ export function onClaimAnswered(
   tx: Transition,
   id: string,
   token: number,
-  reply: Reply<ClaimAnswer>,
+  reply: Reply<ClaimResponse>,
 ): void {
   const { state } = tx
   const answer = noteClaimAnswer(tx, id, token, reply)

@@ -1,6 +1,5 @@
 // The state of the review view. It is immutable: only the reducer makes a new one.
-import type { Readiness } from '../api/client.ts'
-import type { Claim, QueueStatus, Result } from '../wire.ts'
+import type { Claim, QueueStatus, Readiness, Result } from '../wire.gen.ts'
 import type { Display } from './display.ts'
 import type { Disposition, ReviewItem } from './item.ts'
 import type { Scope } from './lists.ts'

@@ -1,7 +1,7 @@
 // Connects the reducer with React and with the outside world. Components render the snapshot and dispatch events.
 import type { ApiClient, BulkKind } from '../api/client.ts'
 import { randomID } from '../api/id.ts'
-import type { BulkTarget, ClassRule } from '../wire.ts'
+import type { BulkTarget, ClassRule } from '../wire.gen.ts'
 import { EffectRunner, toReply } from './effects.ts'
 import type { Clock, MissedDefect, ReviewEvent } from './events.ts'
 import type { DispositionKind, ReviewItem } from './item.ts'

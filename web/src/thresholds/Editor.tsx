@@ -1,24 +1,18 @@
 import { useMemo, useState, type FormEvent } from 'react'
 import { useApp } from '../app/context.ts'
 import { useRequest } from '../ui/hooks.ts'
-import { api, type Report, type Saved } from './api.ts'
-import {
-  equalThresholds,
-  neverReject,
-  reaches,
-  simulate,
-  toYAML,
-  type Thresholds,
-} from './outcome.ts'
+import { api } from './api.ts'
+import { equalThresholds, neverReject, reaches, simulate, toYAML } from './outcome.ts'
 import { OutcomeTable, risks } from './OutcomeTable.tsx'
 import { ScoreChart } from './ScoreChart.tsx'
+import type { GetScoresResponse, SaveThresholdsResponse, Thresholds } from '../wire.gen.ts'
 
 interface Props {
-  report: Report
+  report: GetScoresResponse
   reportAt: number
   operator: string
   canSave: boolean
-  onSaved(s: Saved): void
+  onSaved(s: SaveThresholdsResponse): void
 }
 
 /** The draft of one class. It belongs to one revision and model version: key it by both. */

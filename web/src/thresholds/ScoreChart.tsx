@@ -1,14 +1,8 @@
 import { memo, useRef, type KeyboardEvent, type PointerEvent } from 'react'
+import { shortName } from '../api/enums.ts'
 import { useApp } from '../app/context.ts'
-import {
-  allowedRange,
-  moveThreshold,
-  neverReject,
-  plottedScore,
-  truths,
-  type ScoredPart,
-  type Thresholds,
-} from './outcome.ts'
+import { allowedRange, moveThreshold, neverReject, plottedScore, truths } from './outcome.ts'
+import type { ScoredPart, Thresholds } from '../wire.gen.ts'
 
 const bins = 100
 const percent = (score: number) => `${Math.min(score, 1) * 100}%`
@@ -60,7 +54,7 @@ export function ScoreChart({
 const Histograms = memo(({ parts }: { parts: ScoredPart[] }) => {
   const { t } = useApp()
   return truths.map((truth) => {
-    const all = parts.filter((part) => part.truth === truth)
+    const all = parts.filter((part) => shortName(part.truth, 'TRUTH_') === truth)
     const scores = all.map(plottedScore).filter((s) => s >= 0)
     const counts = new Array<number>(bins).fill(0)
     for (const s of scores) counts[Math.min(Math.floor(s * bins + 1e-6), bins - 1)]++

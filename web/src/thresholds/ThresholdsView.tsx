@@ -5,8 +5,9 @@ import type { ViewProps } from '../app/views.ts'
 import { canChangeRecipes } from '../auth/api.ts'
 import { languageTag } from '../i18n/index.ts'
 import { usePolled } from '../ui/hooks.ts'
-import { api, type ListedRecipe, type Report, type Saved } from './api.ts'
+import { api } from './api.ts'
 import { Editor } from './Editor.tsx'
+import type { GetScoresResponse, Recipe, SaveThresholdsResponse } from '../wire.gen.ts'
 import './style.css'
 
 /** The view at "#thresholds/RECIPE?class=NAME&last=N". */
@@ -89,7 +90,7 @@ export function ThresholdsView({ route, identity, operator }: ViewProps) {
 }
 
 interface Props {
-  recipe: ListedRecipe
+  recipe: Recipe
   name: string
   last: string
   reloadCount: number
@@ -101,8 +102,8 @@ interface Props {
 /** Loads on request only: figures must not change while somebody weighs them. */
 function Scores({ recipe, name, last, reloadCount, reload, operator, canSave }: Props) {
   const { t } = useApp()
-  const [{ report, error }, setState] = useState<{ report?: Report; error?: string }>({})
-  const [saved, setSaved] = useState<Saved>()
+  const [{ report, error }, setState] = useState<{ report?: GetScoresResponse; error?: string }>({})
+  const [saved, setSaved] = useState<SaveThresholdsResponse>()
   useEffect(() => {
     let cancelled = false
     void api
@@ -156,7 +157,7 @@ function Scores({ recipe, name, last, reloadCount, reload, operator, canSave }: 
   )
 }
 
-function SaveResult({ saved }: { saved: Saved }) {
+function SaveResult({ saved }: { saved: SaveThresholdsResponse }) {
   const { t } = useApp()
   const complete = saved.revision > 0 && saved.problems.length === 0
   useEffect(() => {

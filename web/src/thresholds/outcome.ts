@@ -1,24 +1,8 @@
 // What thresholds would have done. internal/thresholds/propose.go does the same, and its
 // testdata/outcomes.json tests both.
-export interface Thresholds {
-  reviewAt: number
-  rejectAt: number
-}
+import type { ScoredPart, Thresholds } from '../wire.gen.ts'
 
 export const truths = ['good', 'defective', 'other_defect', 'undecided'] as const
-
-/** A score of -1 was not recorded. */
-export interface ScoredPart {
-  id: string
-  serial: string
-  truth: (typeof truths)[number]
-  score: number
-  defectScore: number
-  countScore: number
-  floor: number
-  others: string
-  foundByOthers: boolean
-}
 
 /** The reject_at that no score reaches. */
 export const neverReject = 2
@@ -47,8 +31,8 @@ export function simulate(parts: ScoredPart[], current: Thresholds, to: Threshold
   )
   const pass = uncalled.filter((part) => to.reviewAt >= part.floor)
   const released = pass.filter((part) => verdict(part, current) !== 'pass')
-  const good = (part: ScoredPart) => part.truth === 'good'
-  const undecided = (part: ScoredPart) => part.truth === 'undecided'
+  const good = (part: ScoredPart) => part.truth === 'TRUTH_GOOD'
+  const undecided = (part: ScoredPart) => part.truth === 'TRUTH_UNDECIDED'
   return {
     pass,
     review,
@@ -64,7 +48,9 @@ export function simulate(parts: ScoredPart[], current: Thresholds, to: Threshold
     // Such a part is caught by luck: the next one may have this defect alone.
     onlyByOthers: parts.filter(
       (part) =>
-        part.truth === 'defective' && part.foundByOthers && !reaches(part.defectScore, to.reviewAt),
+        part.truth === 'TRUTH_DEFECTIVE' &&
+        part.foundByOthers &&
+        !reaches(part.defectScore, to.reviewAt),
     ),
     falseCalls: [...review, ...fail].filter(good),
     falseRejects: fail.filter(good),
@@ -77,7 +63,7 @@ export type Outcome = ReturnType<typeof simulate>
 
 /** A defective part is plotted at the score of its defect, not at that of a false call beside it. */
 export const plottedScore = (part: ScoredPart) =>
-  part.truth === 'defective' ? part.defectScore : part.score
+  part.truth === 'TRUTH_DEFECTIVE' ? part.defectScore : part.score
 
 /** The values that a threshold may take. reportAt is the recipe's report_at. */
 export const allowedRange = (

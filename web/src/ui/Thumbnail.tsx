@@ -2,7 +2,7 @@ import { previewURL } from '../api/images.ts'
 import type { ReviewItem } from '../state/item.ts'
 import { squareAround } from '../viewer/geometry.ts'
 import { useImageFailure } from '../viewer/useImage.ts'
-import type { Box } from '../wire.ts'
+import type { Box } from '../wire.gen.ts'
 
 interface Props {
   item: ReviewItem

@@ -4,7 +4,7 @@ import { useApp } from '../app/context.ts'
 import type { Texts } from '../i18n/index.ts'
 import type { ImageStatus } from '../state/display.ts'
 import type { ReviewItem } from '../state/item.ts'
-import type { Box } from '../wire.ts'
+import type { Box } from '../wire.gen.ts'
 import type { Point } from './geometry.ts'
 import { Heatmap } from './Heatmap.tsx'
 import { ImageLayer } from './ImageLayer.tsx'
@@ -126,7 +126,7 @@ function partPaneTitle(layers: Layers, reference: Reference | undefined, t: Text
 
 /** The shift that aligns the template with the part. Other references are not aligned. */
 function alignmentShift(item: ReviewItem, reference?: Reference): Point | undefined {
-  const facts = item.result.judgements.find((j) => j.facts?.aligned)?.facts
+  const facts = item.result.judgements.find((j) => j.imageStats?.aligned)?.imageStats
   return facts && reference?.kind === 'reference' ? { x: facts.shiftX, y: facts.shiftY } : undefined
 }
 

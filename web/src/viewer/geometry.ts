@@ -1,5 +1,5 @@
 // Pan and zoom. Pure functions. A pane is measured in CSS pixels, and an image in its own pixels.
-import type { Box } from '../wire.ts'
+import type { Box } from '../wire.gen.ts'
 
 export interface Size {
   width: number

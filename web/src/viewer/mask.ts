@@ -1,5 +1,5 @@
 // Decodes a defect's mask from COCO's compressed run-length encoding (RLE) into an SVG path.
-import type { Mask } from '../wire.ts'
+import type { Mask } from '../wire.gen.ts'
 
 // Each character holds five bits of a number, lowest first, as in LEB128.
 const firstCharacter = '0'.charCodeAt(0)

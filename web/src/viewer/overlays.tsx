@@ -1,7 +1,7 @@
 // What is drawn over an image. Each outline lies on a wider halo, so that it shows on black, white and copper.
 import { useApp } from '../app/context.ts'
 import type { CalledDefect, ReviewItem } from '../state/item.ts'
-import type { Box } from '../wire.ts'
+import type { Box } from '../wire.gen.ts'
 import { imageToPane, scaleBar, type Point, type Size } from './geometry.ts'
 import { maskToPath } from './mask.ts'
 import type { Viewport } from './useViewport.ts'

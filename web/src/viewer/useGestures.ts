@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState, type PointerEvent } from 'react'
 import { useLatest } from '../ui/hooks.ts'
-import type { Box } from '../wire.ts'
+import type { Box } from '../wire.gen.ts'
 import { boxBetween, paneToImage, type Point } from './geometry.ts'
 import type { Viewport } from './useViewport.ts'
 

@@ -9,7 +9,7 @@ import {
 } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
 import type { ReviewItem } from '../state/item.ts'
-import type { GoodImage } from '../wire.ts'
+import type { GoodImageResponse } from '../wire.gen.ts'
 import { useImageFailure } from './useImage.ts'
 
 /** The image that a part is compared with. */
@@ -21,7 +21,10 @@ export interface Reference {
   serial?: string
 }
 
-function toReference(item: ReviewItem, { result, typical }: GoodImage): Reference | undefined {
+function toReference(
+  item: ReviewItem,
+  { result, typical }: GoodImageResponse,
+): Reference | undefined {
   if (result) return { kind: 'lastGood', source: imageOf(result), serial: result.frame?.serial }
   return typical ? { kind: 'typical', source: typicalImageOf(item.result) } : undefined
 }

@@ -281,6 +281,7 @@ neverNull:
   ActivateModelResponse: [activation]
   ActivateProposalResponse: [activation]
   CheckInterlockResponse: [checkedAt]
+  ClaimResponse: [claim, result]
   ClassScores: [current]
   Defect: [box]
   GetPartResponse: [part]
