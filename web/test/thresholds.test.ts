@@ -8,14 +8,11 @@ const { parts: domainParts, outcomes } = JSON.parse(
 ) as { parts: ScoredPart[]; outcomes: Thresholds[] }
 
 // The file has the names that Go uses. The node sends these.
-const parts = domainParts.map(
-  (part) =>
-    ({
-      ...part,
-      truth: `TRUTH_${part.truth.toUpperCase()}`,
-      others: `VERDICT_${part.others}`,
-    }) as ScoredPart,
-)
+const parts = domainParts.map((part) => ({
+  ...part,
+  truth: `TRUTH_${part.truth.toUpperCase()}` as ScoredPart['truth'],
+  others: `VERDICT_${part.others}` as ScoredPart['others'],
+}))
 
 test.each(outcomes)(
   'the page counts as the node does at $reviewAt and $rejectAt',
