@@ -96,7 +96,7 @@ func (l *mesLine) addMQTT(ctx context.Context) error {
 		}
 		_ = json.Unmarshal(payload, &m) // an empty entry fails the comparison
 		if strings.HasSuffix(topic, "/alarm") {
-			in.addAlarm(m.ID, m.State)
+			in.addAlarm(m.ID, strings.ToLower(strings.TrimPrefix(m.State, "ALARM_STATE_")))
 		} else {
 			in.addPart(m.Station, m.Serial, m.Run, m.Verdict == "VERDICT_PASS")
 		}

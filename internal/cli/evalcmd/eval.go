@@ -173,7 +173,7 @@ func evaluate(ctx context.Context, a *cli.App, o evalOptions, path string) error
 	if err != nil {
 		return err
 	}
-	sent, sum, err := sendSet(ctx, a, s, run.set, o)
+	sent, sum, err := sendSet(ctx, s, run.set, o)
 	if err := errors.Join(err, cli.CloseStream(ctx, s, 30*time.Second)); err != nil {
 		return err
 	}

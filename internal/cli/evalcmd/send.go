@@ -73,7 +73,6 @@ func (s *setSource) Next(ctx context.Context) (camera.Shot, error) {
 // sendSet streams the set and returns the image index of each sent seq.
 func sendSet(
 	ctx context.Context,
-	a *cli.App,
 	s *camera.Stream,
 	set eval.Set,
 	o evalOptions,

@@ -71,7 +71,7 @@ func Command(a *cli.App) *cobra.Command {
 			)
 			printCameraStats(src.Camera)
 			if src.Folder != nil {
-				printSkippedFiles(a, src.Folder.LeftOut())
+				printSkippedFiles(src.Folder.LeftOut())
 			}
 			if errors.Is(err, cli.ErrNoFrame) && src.Live() {
 				return nil // it ends when it is interrupted, and there need not have been an image by then
@@ -256,7 +256,7 @@ func printCameraStats(live camera.Live) {
 }
 
 // printSkippedFiles lists the skipped files of a folder.
-func printSkippedFiles(a *cli.App, left []camera.LeftOut) {
+func printSkippedFiles(left []camera.LeftOut) {
 	names := map[string][]string{}
 	for _, l := range left {
 		names[l.Why] = append(names[l.Why], l.Name)
