@@ -43,6 +43,10 @@ func fill(t *rapid.T, v reflect.Value, path string) {
 	case reflect.TypeFor[inspection.Source](), reflect.TypeFor[inspection.Role]():
 		v.SetUint(rapid.Uint64Range(0, 4).Draw(t, path))
 		return
+	case reflect.TypeFor[inspection.DispositionKind]():
+		number := rapid.Int32Range(0, int32(len(assayv1.DispositionKind_name)-1)).Draw(t, path)
+		v.SetString(proto.EnumName(assayv1.DispositionKind(number)))
+		return
 	case reflect.TypeFor[inspection.SimulatedFilter]():
 		v.SetUint(rapid.Uint64Range(0, 2).Draw(t, path))
 		return
@@ -126,14 +130,16 @@ func TestRoundTrips(t *testing.T) {
 			f.Budget = max(f.Budget, 0)
 		}, func(f inspection.Frame) inspection.Frame { return proto.ToFrame(key, wire(proto.FromFrame(f)), nil) })
 	})
-	t.Run("Job", func(t *testing.T) { // the rest of a job is found by digests, or see TestAJobKeepsItsDeadline
+	t.Run("Job", func(t *testing.T) { // the rest of a job is found by digests, or see TestJobConversionKeepsDeadline
 		type job struct {
 			Frame inspection.Frame
 			Class inspection.Class
 		}
 		roundTrip(t, func(j *job) {
 			j.Frame.Capture = inspection.Capture{}
-			j.Frame.Attempt, j.Frame.Budget, j.Class = max(j.Frame.Attempt, 1), max(j.Frame.Budget, 0), j.Class%3
+			j.Frame.Attempt = max(j.Frame.Attempt, 1)
+			j.Frame.Budget = max(j.Frame.Budget, 0)
+			j.Class %= 3
 		}, func(j job) job {
 			back := proto.ToJob(
 				wire(proto.FromJob(inspection.Job{Frame: j.Frame, Class: j.Class}, 0)),
@@ -314,7 +320,7 @@ func TestBudgetOfZeroIsNoTimeLeft(t *testing.T) {
 }
 
 // Clocks of two nodes differ, so a job travels with the time that it has left, less what the way back takes.
-func TestAJobKeepsItsDeadline(t *testing.T) {
+func TestJobConversionKeepsDeadline(t *testing.T) {
 	for _, c := range []struct{ left, reserve, want time.Duration }{
 		{time.Hour, 0, time.Hour},
 		{time.Hour, time.Minute, time.Hour - time.Minute},

@@ -14,7 +14,7 @@ func FromJudgement(j inspection.Judgement) *assayv1.Judgement {
 		Reason:     string(j.Reason),
 		Detail:     j.Detail,
 		Defects:    mapSlice(j.Defects, FromDefect),
-		ImageStats: FromFacts(j.Facts),
+		ImageStats: FromImageStats(j.Facts),
 		Model:      FromModelRef(j.Model),
 		Recipe:     FromRecipeRef(j.Recipe),
 		Node:       j.Node,
@@ -33,7 +33,7 @@ func ToJudgement(j *assayv1.Judgement) inspection.Judgement {
 		Reason:  inspection.Reason(j.GetReason()),
 		Detail:  j.GetDetail(),
 		Defects: mapSlice(j.GetDefects(), ToDefect),
-		Facts:   ToFacts(j.GetImageStats()),
+		Facts:   ToImageStats(j.GetImageStats()),
 		Model:   ToModelRef(j.GetModel()),
 		Recipe:  ToRecipeRef(j.GetRecipe()),
 		Node:    j.GetNode(),
@@ -163,8 +163,8 @@ func ToBox(b *assayv1.Box) inspection.Box {
 	}
 }
 
-// FromFacts returns the message for image facts, and nil where nothing was measured.
-func FromFacts(f *inspection.ImageFacts) *assayv1.ImageStats {
+// FromImageStats returns the message for image statistics, and nil where nothing was measured.
+func FromImageStats(f *inspection.ImageFacts) *assayv1.ImageStats {
 	if f == nil {
 		return nil
 	}
@@ -181,8 +181,8 @@ func FromFacts(f *inspection.ImageFacts) *assayv1.ImageStats {
 	}
 }
 
-// ToFacts returns the image facts in a message, and nil where nothing was measured.
-func ToFacts(f *assayv1.ImageStats) *inspection.ImageFacts {
+// ToImageStats returns the image statistics in a message, and nil where nothing was measured.
+func ToImageStats(f *assayv1.ImageStats) *inspection.ImageFacts {
 	if f == nil {
 		return nil
 	}
@@ -263,8 +263,8 @@ func ToTimings(t *assayv1.Timings) inspection.Timings {
 	}
 }
 
-// FromEffect returns the message for an effect.
-func FromEffect(e inspection.Effect) *assayv1.EffectiveVerdict {
+// FromEffectiveVerdict returns the message for an effect.
+func FromEffectiveVerdict(e inspection.Effect) *assayv1.EffectiveVerdict {
 	return &assayv1.EffectiveVerdict{
 		Verdict: FromVerdict(e.Verdict),
 		Source:  FromSource(e.Source),
@@ -272,8 +272,8 @@ func FromEffect(e inspection.Effect) *assayv1.EffectiveVerdict {
 	}
 }
 
-// ToEffect returns the effect in a message.
-func ToEffect(e *assayv1.EffectiveVerdict) inspection.Effect {
+// ToEffectiveVerdict returns the effect in a message.
+func ToEffectiveVerdict(e *assayv1.EffectiveVerdict) inspection.Effect {
 	return inspection.Effect{
 		Verdict: ToVerdict(e.GetVerdict()),
 		Source:  ToSource(e.GetSource()),

@@ -46,12 +46,12 @@ paths:
           required: true
         - name: recipe
           in: query
-          description: Pass it only if this recipe, and no other one, judged it.
+          description: Refuse the part unless this recipe, and no other one, judged it.
           schema:
             type: string
         - name: since
           in: query
-          description: Pass it only if its run began after this time.
+          description: Refuse the part unless its run began after this time.
           schema:
             type: string
             format: date-time
@@ -190,6 +190,7 @@ paths:
           schema:
             pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
             type: string
+            example: 1.5s
         - name: page_size
           in: query
           description: Parts in one response, 1 to 1000; 0 means 100.
@@ -2881,6 +2882,7 @@ components:
           type: string
           description: 'Rises with each event, with gaps. 0: the node could not record it yet.'
           pattern: ^-?[0-9]+$
+          example: "17"
       description: An alarm as of one of its two events.
       required:
         - id
@@ -3038,6 +3040,7 @@ components:
           type: string
           description: Required. A result that has changed since is skipped.
           pattern: ^-?[0-9]+$
+          example: "17"
         shown:
           type: boolean
           description: The operator was shown every called defect. Without it JUDGED_GOOD needs an engineer and a comment.
@@ -3090,6 +3093,7 @@ components:
         expiresIn:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
+          example: 1.5s
           nullable: true
       description: 'Who is reviewing a result. A claim is advisory: it refuses no disposition.'
       required:
@@ -3429,6 +3433,7 @@ components:
           type: string
           description: The revision of the result, or of its part, that the author saw; 0 where none was stated.
           pattern: ^-?[0-9]+$
+          example: "17"
         bulkId:
           type: string
           description: The id of the bulk decision that this is part of, or empty. A bulk decision sets the verdict but is no label.
@@ -3547,6 +3552,7 @@ components:
         encoder:
           type: string
           pattern: ^-?[0-9]+$
+          example: "17"
         attempt:
           type: integer
           format: int64
@@ -3554,6 +3560,7 @@ components:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
           description: As the camera stated it; absent where the recipe's budget applied.
+          example: 1.5s
           nullable: true
       description: The frame's metadata.
       required:
@@ -3584,6 +3591,7 @@ components:
           type: string
           description: From 1, without gaps; a number that was not sent is reported in Dropped.
           pattern: ^-?[0-9]+$
+          example: "17"
       description: Identifies one frame permanently. The same key always means the same image.
       required:
         - line
@@ -3764,6 +3772,7 @@ components:
         size:
           type: string
           pattern: ^-?[0-9]+$
+          example: "17"
         sha256:
           type: string
           description: SHA-256 of the image's bytes, in hexadecimal. Set only if the image is or once was stored.
@@ -4214,6 +4223,7 @@ components:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
           description: How long a frame that comes now would wait.
+          example: 1.5s
           nullable: true
       description: How busy a node is.
       required:
@@ -4273,6 +4283,7 @@ components:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
           description: 'The age of that report. Absent: none was received.'
+          example: 1.5s
           nullable: true
         ready:
           type: array
@@ -4441,6 +4452,7 @@ components:
           type: string
           description: 'The revision of the result (in RecordPartDispositions: of the part) that the person saw. ABORTED unless it is the current one. Without it the call is ABORTED where it would soften or withdraw another person''s disposition.'
           pattern: ^-?[0-9]+$
+          example: "17"
       description: A disposition to be recorded.
       required:
         - id
@@ -4514,6 +4526,7 @@ components:
           type: string
           description: 'Grows with every change in the store: of two states of a part the one with the greater revision is the newer one.'
           pattern: ^-?[0-9]+$
+          example: "17"
         openUntil:
           type: string
           description: Frames that state no run_id join it until then.
@@ -4523,6 +4536,7 @@ components:
           type: string
           description: Rises in the order of recording.
           pattern: ^-?[0-9]+$
+          example: "17"
         serialInDoubt:
           type: boolean
           description: Many parts had this serial within minutes. The interlock refuses it.
@@ -4753,6 +4767,7 @@ components:
         budget:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
+          example: 1.5s
           nullable: true
         views:
           type: array
@@ -5047,6 +5062,7 @@ components:
           type: string
           description: Grows with every change in the store.
           pattern: ^-?[0-9]+$
+          example: "17"
         simulated:
           type: boolean
         node:
@@ -5056,6 +5072,7 @@ components:
           type: string
           description: Rises in the order of recording.
           pattern: ^-?[0-9]+$
+          example: "17"
         superseded:
           type: boolean
           description: It would await review, but a later run of its serial has replaced its run.
@@ -5578,34 +5595,42 @@ components:
         receive:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
+          example: 1.5s
           nullable: true
         queue:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
+          example: 1.5s
           nullable: true
         decode:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
+          example: 1.5s
           nullable: true
         computeInput:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
+          example: 1.5s
           nullable: true
         computeInfer:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
+          example: 1.5s
           nullable: true
         computeOutput:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
+          example: 1.5s
           nullable: true
         forward:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
+          example: 1.5s
           nullable: true
         commit:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
+          example: 1.5s
           nullable: true
       description: The time that a frame spent in each stage on the judging node.
       required:

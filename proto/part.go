@@ -104,7 +104,7 @@ func ToPartQuery(f *assayv1.PartFilter) (inspection.PartQuery, error) {
 		Lines:     f.GetLines(),
 	}
 	for _, v := range f.GetVerdicts() {
-		if known(v, assayv1.Verdict_name) != v {
+		if validOrZero(v, assayv1.Verdict_name) != v {
 			return q, fmt.Errorf("%w: verdicts holds %d: use the numbers of assay.v1.Verdict", inspection.ErrInvalid, v)
 		}
 	}

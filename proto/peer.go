@@ -9,12 +9,12 @@ import (
 
 // FromClass returns the wire's job class.
 func FromClass(c inspection.Class) assayv1.JobClass {
-	return known(assayv1.JobClass(c), assayv1.JobClass_name)
+	return validOrZero(assayv1.JobClass(c), assayv1.JobClass_name)
 }
 
 // ToClass returns ClassLine, the most urgent class, for an unknown number.
 func ToClass(c assayv1.JobClass) inspection.Class {
-	return inspection.Class(known(c, assayv1.JobClass_name))
+	return inspection.Class(validOrZero(c, assayv1.JobClass_name))
 }
 
 // FromJob returns the message that forwards a job to a peer, without the image. reserve is the return latency, which is

@@ -8,7 +8,7 @@ import (
 
 var _ mem.BufferPool = (*bufferPool)(nil)
 
-func TestPooledBuffersAreAsLongAsAskedFor(t *testing.T) {
+func TestBufferPoolReturnsRequestedLength(t *testing.T) {
 	var p bufferPool
 	for _, n := range []int{0, 1, 255, 256, 257, 1 << 14, 1<<14 + 1, 1 << 26, 1<<26 + 1} {
 		b := p.Get(n)
@@ -31,7 +31,7 @@ func TestPooledBuffersAreAsLongAsAskedFor(t *testing.T) {
 }
 
 // A buffer that is not the pool's own must not come back as a larger one than it is.
-func TestForeignBuffersAreNotHandedOut(t *testing.T) {
+func TestBufferPoolDropsForeignBuffers(t *testing.T) {
 	var p bufferPool
 	for _, c := range []int{0, 1, 300, 1<<14 + 1, 1 << 26} {
 		b := make([]byte, c)

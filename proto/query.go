@@ -36,7 +36,7 @@ func ToFilter(f *assayv1.ResultFilter) (inspection.Query, error) {
 		DefectClass:  f.GetDefectClass(),
 		From:         ToTime(f.GetFrom()),
 		To:           ToTime(f.GetTo()),
-		Simulated:    inspection.SimulatedFilter(known(f.GetSimulated(), assayv1.Simulated_name)),
+		Simulated:    inspection.SimulatedFilter(validOrZero(f.GetSimulated(), assayv1.Simulated_name)),
 		Open:         f.GetOpen(),
 		Lines:        f.GetLines(),
 		Held:         f.GetHeld(),
@@ -44,11 +44,11 @@ func ToFilter(f *assayv1.ResultFilter) (inspection.Query, error) {
 		Flagged:      f.GetFlagged(),
 	}
 	for _, v := range f.GetVerdicts() {
-		if known(v, assayv1.Verdict_name) != v {
+		if validOrZero(v, assayv1.Verdict_name) != v {
 			return q, fmt.Errorf("%w: verdicts holds %d: use the numbers of assay.v1.Verdict", inspection.ErrInvalid, v)
 		}
 	}
-	if v := f.GetSimulated(); known(v, assayv1.Simulated_name) != v {
+	if v := f.GetSimulated(); validOrZero(v, assayv1.Simulated_name) != v {
 		return q, fmt.Errorf("%w: simulated is %d: use the numbers of assay.v1.Simulated", inspection.ErrInvalid, v)
 	}
 	if err := ValidTime("from", f.GetFrom()); err != nil {

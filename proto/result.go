@@ -11,7 +11,7 @@ func FromResult(r inspection.Result) *assayv1.Result {
 	return &assayv1.Result{
 		Id:        string(r.ID),
 		Key:       FromKey(f.Key),
-		Effective: FromEffect(r.Effective),
+		Effective: FromEffectiveVerdict(r.Effective),
 		Frame: &assayv1.FrameInfo{
 			View:       f.View,
 			Reference:  f.Reference,
@@ -72,7 +72,7 @@ func ToResult(m *assayv1.Result) inspection.Result {
 		Judgements:   mapSlice(m.GetJudgements(), ToJudgement),
 		Announced:    mapSlice(m.GetAnnounced(), toAnnouncement),
 		Dispositions: mapSlice(m.GetDispositions(), toDisposition),
-		Effective:    ToEffect(m.GetEffective()),
+		Effective:    ToEffectiveVerdict(m.GetEffective()),
 		Received:     ToTime(m.GetReceived()),
 		Recorded:     ToTime(m.GetRecorded()),
 		Revision:     m.GetRevision(),

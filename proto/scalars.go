@@ -16,56 +16,56 @@ import (
 
 // FromVerdict returns the wire's verdict.
 func FromVerdict(v inspection.Verdict) assayv1.Verdict {
-	return known(assayv1.Verdict(v), assayv1.Verdict_name)
+	return validOrZero(assayv1.Verdict(v), assayv1.Verdict_name)
 }
 
 // ToVerdict returns UNDETERMINED for an unknown number.
 func ToVerdict(v assayv1.Verdict) inspection.Verdict {
-	return inspection.Verdict(known(v, assayv1.Verdict_name))
+	return inspection.Verdict(validOrZero(v, assayv1.Verdict_name))
 }
 
 // FromSource returns the wire's source.
 func FromSource(s inspection.Source) assayv1.Source {
-	return known(assayv1.Source(s), assayv1.Source_name)
+	return validOrZero(assayv1.Source(s), assayv1.Source_name)
 }
 
 // ToSource returns SourceFallback for an unknown number.
 func ToSource(s assayv1.Source) inspection.Source {
-	return inspection.Source(known(s, assayv1.Source_name))
+	return inspection.Source(validOrZero(s, assayv1.Source_name))
 }
 
 // FromRole returns the wire's role.
 func FromRole(r inspection.Role) assayv1.Role {
-	return known(assayv1.Role(r), assayv1.Role_name)
+	return validOrZero(assayv1.Role(r), assayv1.Role_name)
 }
 
 // ToRole returns RolePrimary, a role that counts, for an unknown number.
 func ToRole(r assayv1.Role) inspection.Role {
-	return inspection.Role(known(r, assayv1.Role_name))
+	return inspection.Role(validOrZero(r, assayv1.Role_name))
 }
 
 // FromImageFormat returns the wire's image format.
 func FromImageFormat(f inspection.ImageFormat) assayv1.ImageFormat {
-	return known(assayv1.ImageFormat(f), assayv1.ImageFormat_name)
+	return validOrZero(assayv1.ImageFormat(f), assayv1.ImageFormat_name)
 }
 
 // ToImageFormat returns FormatUnknown, which is refused, for an unknown number.
 func ToImageFormat(f assayv1.ImageFormat) inspection.ImageFormat {
-	return inspection.ImageFormat(known(f, assayv1.ImageFormat_name))
+	return inspection.ImageFormat(validOrZero(f, assayv1.ImageFormat_name))
 }
 
 // FromImageState returns the wire's image state.
 func FromImageState(s inspection.ImageState) assayv1.ImageState {
-	return known(assayv1.ImageState(s), assayv1.ImageState_name)
+	return validOrZero(assayv1.ImageState(s), assayv1.ImageState_name)
 }
 
 // ToImageState returns ImagePending for an unknown number.
 func ToImageState(s assayv1.ImageState) inspection.ImageState {
-	return inspection.ImageState(known(s, assayv1.ImageState_name))
+	return inspection.ImageState(validOrZero(s, assayv1.ImageState_name))
 }
 
-// known returns v, or zero when the enum has no such number.
-func known[E ~int32](v E, names map[int32]string) E {
+// validOrZero returns v, or zero when the enum has no such number.
+func validOrZero[E ~int32](v E, names map[int32]string) E {
 	if _, ok := names[int32(v)]; !ok {
 		return 0
 	}

@@ -98,13 +98,13 @@ func (r releaser) Put(*[]byte) { r.image.Release() }
 // unmarshal reads the message out of the pieces in which it arrived. The image is what generated code would make of it:
 // the last one of a frame sent in several fields, none when another member of the oneof came after the frame.
 func (u *Upstream) unmarshal(data mem.BufferSlice, pool *bufferPool) error {
-	c := cursor{data: data, left: data.Len()}
+	c := wireReader{data: data, remaining: data.Len()}
 	var (
 		rest    []byte // the message without its image
 		image   span
 		scratch []byte
 	)
-	for c.left > 0 {
+	for c.remaining > 0 {
 		num, typ, err := c.tag()
 		if err != nil {
 			return err
@@ -118,7 +118,7 @@ func (u *Upstream) unmarshal(data mem.BufferSlice, pool *bufferPool) error {
 			}
 			continue
 		}
-		if scratch, err = c.frame(scratch[:0], &image); err != nil {
+		if scratch, err = c.readFrame(scratch[:0], &image); err != nil {
 			return err
 		}
 		rest = protowire.AppendTag(rest, num, typ)
@@ -138,15 +138,15 @@ func (u *Upstream) unmarshal(data mem.BufferSlice, pool *bufferPool) error {
 	return nil
 }
 
-// frame reads a Frame field after its tag: everything but images is appended to rest, the last image's place goes to
-// image.
-func (c *cursor) frame(rest []byte, image *span) ([]byte, error) {
+// readFrame reads a Frame field after its tag: everything but images is appended to rest, the last image's place goes
+// to image.
+func (c *wireReader) readFrame(rest []byte, image *span) ([]byte, error) {
 	size, err := c.length()
 	if err != nil {
 		return nil, err
 	}
-	end := c.left - size
-	for c.left > end {
+	end := c.remaining - size
+	for c.remaining > end {
 		num, typ, err := c.tag()
 		if err != nil {
 			return nil, err
@@ -161,10 +161,10 @@ func (c *cursor) frame(rest []byte, image *span) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		*image = span{start: c.at, size: n}
+		*image = span{start: c.consumed, size: n}
 		c.skip(n)
 	}
-	if c.left < end { // a field ran over the frame's end
+	if c.remaining < end { // a field ran over the frame's end
 		return nil, io.ErrUnexpectedEOF
 	}
 	return rest, nil

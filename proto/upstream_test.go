@@ -148,7 +148,7 @@ func check(t *testing.T, b []byte, seed uint64) {
 	}
 }
 
-func TestUpstreamIsWhatGeneratedCodeReads(t *testing.T) {
+func TestUpstreamMatchesGeneratedCode(t *testing.T) {
 	for name, b := range seeds(t) {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(50) {
@@ -170,7 +170,7 @@ func FuzzUpstream(f *testing.F) {
 	})
 }
 
-func TestUpstreamKnowsItsFields(t *testing.T) {
+func TestUpstreamFieldNumbersMatchDescriptors(t *testing.T) {
 	request := (&assayv1.InspectRequest{}).ProtoReflect().Descriptor()
 	if got := request.Fields().ByName("frame").Number(); got != 2 {
 		t.Errorf("InspectRequest.frame has number %d, the codec looks for 2", got)

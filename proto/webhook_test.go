@@ -10,7 +10,7 @@ import (
 )
 
 // The example of the Standard Webhooks specification, with its secret, id, time and signature.
-func TestSignatureIsThatOfStandardWebhooks(t *testing.T) {
+func TestWebhookSignatureMatchesStandardWebhooks(t *testing.T) {
 	secrets, err := proto.ParseSecrets([]byte("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw\n"))
 	if err != nil {
 		t.Fatal(err)
@@ -23,7 +23,7 @@ func TestSignatureIsThatOfStandardWebhooks(t *testing.T) {
 	}
 }
 
-func TestOnlySignedMessagesAreBelieved(t *testing.T) {
+func TestVerifyWebhookAcceptsOnlySignedMessages(t *testing.T) {
 	line := func(c string) string { return base64.StdEncoding.EncodeToString([]byte(strings.Repeat(c, 32))) }
 	both, err := proto.ParseSecrets([]byte(line("a") + "\n\n" + line("b") + "\n"))
 	if err != nil {

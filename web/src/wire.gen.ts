@@ -1003,7 +1003,10 @@ export interface components {
              * @description Absent while it is raised.
              */
             clearedAt: string | null;
-            /** @description Rises with each event, with gaps. 0: the node could not record it yet. */
+            /**
+             * @description Rises with each event, with gaps. 0: the node could not record it yet.
+             * @example 17
+             */
             event: string;
         };
         /**
@@ -1094,7 +1097,10 @@ export interface components {
         };
         BulkTarget: {
             id: string;
-            /** @description Required. A result that has changed since is skipped. */
+            /**
+             * @description Required. A result that has changed since is skipped.
+             * @example 17
+             */
             revision: string;
             /** @description The operator was shown every called defect. Without it JUDGED_GOOD needs an engineer and a comment. */
             shown?: boolean;
@@ -1122,6 +1128,7 @@ export interface components {
             operator: string;
             /** @description Distinguishes the screens of one operator. */
             client: string;
+            /** @example 1.5s */
             expiresIn: string | null;
         };
         /** @description The response of PUT /v1/results/{id}/claim. */
@@ -1317,7 +1324,10 @@ export interface components {
             box: components["schemas"]["Box"] | null;
             /** @description The operator had not seen the model's verdict. */
             blind: boolean;
-            /** @description The revision of the result, or of its part, that the author saw; 0 where none was stated. */
+            /**
+             * @description The revision of the result, or of its part, that the author saw; 0 where none was stated.
+             * @example 17
+             */
             revision: string;
             /** @description The id of the bulk decision that this is part of, or empty. A bulk decision sets the verdict but is no label. */
             bulkId: string;
@@ -1377,10 +1387,14 @@ export interface components {
             recipe: string;
             /** Format: date-time */
             capturedAt: string | null;
+            /** @example 17 */
             encoder?: string;
             /** Format: int64 */
             attempt: number;
-            /** @description As the camera stated it; absent where the recipe's budget applied. */
+            /**
+             * @description As the camera stated it; absent where the recipe's budget applied.
+             * @example 1.5s
+             */
             budget: string | null;
         };
         /** @description Identifies one frame permanently. The same key always means the same image. */
@@ -1390,7 +1404,10 @@ export interface components {
             camera: string;
             /** @description A ULID made at each start of a camera client. */
             session: string;
-            /** @description From 1, without gaps; a number that was not sent is reported in Dropped. */
+            /**
+             * @description From 1, without gaps; a number that was not sent is reported in Dropped.
+             * @example 17
+             */
             seq: string;
         };
         GetJobResponse: {
@@ -1488,6 +1505,7 @@ export interface components {
             height: number;
             /** Format: int64 */
             stride: number;
+            /** @example 17 */
             size: string;
             /** @description SHA-256 of the image's bytes, in hexadecimal. Set only if the image is or once was stored. */
             sha256: string;
@@ -1721,7 +1739,10 @@ export interface components {
              * @description Native inference threads.
              */
             threads: number;
-            /** @description How long a frame that comes now would wait. */
+            /**
+             * @description How long a frame that comes now would wait.
+             * @example 1.5s
+             */
             wait: string | null;
         };
         LoginRequest: {
@@ -1751,7 +1772,10 @@ export interface components {
             draining: boolean;
             /** @description The last load report. */
             load: components["schemas"]["Load"] | null;
-            /** @description The age of that report. Absent: none was received. */
+            /**
+             * @description The age of that report. Absent: none was received.
+             * @example 1.5s
+             */
             loadAge: string | null;
             /** @description The recipes that it can judge now, each with its model, such as "board by pcb-pair@2". Empty also where it does not answer. */
             ready: string[];
@@ -1831,7 +1855,10 @@ export interface components {
             box?: components["schemas"]["Box"];
             /** @description The operator had not seen the model's verdict. */
             blind?: boolean;
-            /** @description The revision of the result (in RecordPartDispositions: of the part) that the person saw. ABORTED unless it is the current one. Without it the call is ABORTED where it would soften or withdraw another person's disposition. */
+            /**
+             * @description The revision of the result (in RecordPartDispositions: of the part) that the person saw. ABORTED unless it is the current one. Without it the call is ABORTED where it would soften or withdraw another person's disposition.
+             * @example 17
+             */
             revision?: string;
         };
         Part: {
@@ -1876,14 +1903,20 @@ export interface components {
             firstFrameAt: string;
             /** Format: date-time */
             lastFrameAt: string;
-            /** @description Grows with every change in the store: of two states of a part the one with the greater revision is the newer one. */
+            /**
+             * @description Grows with every change in the store: of two states of a part the one with the greater revision is the newer one.
+             * @example 17
+             */
             revision: string;
             /**
              * Format: date-time
              * @description Frames that state no run_id join it until then.
              */
             openUntil: string | null;
-            /** @description Rises in the order of recording. */
+            /**
+             * @description Rises in the order of recording.
+             * @example 17
+             */
             number: string;
             /** @description Many parts had this serial within minutes. The interlock refuses it. */
             serialInDoubt: boolean;
@@ -1996,6 +2029,7 @@ export interface components {
             /** @description What the selector resolves to now. */
             model: components["schemas"]["ModelRef"];
             fallback: components["schemas"]["Verdict"];
+            /** @example 1.5s */
             budget: string | null;
             /** @description The views that make a part complete. */
             views: string[];
@@ -2162,12 +2196,18 @@ export interface components {
             received: string | null;
             /** Format: date-time */
             recorded: string | null;
-            /** @description Grows with every change in the store. */
+            /**
+             * @description Grows with every change in the store.
+             * @example 17
+             */
             revision: string;
             simulated: boolean;
             /** @description Name of the node that recorded the frame and has its image. */
             node: string;
-            /** @description Rises in the order of recording. */
+            /**
+             * @description Rises in the order of recording.
+             * @example 17
+             */
             number: string;
             /** @description It would await review, but a later run of its serial has replaced its run. */
             superseded: boolean;
@@ -2478,13 +2518,21 @@ export interface components {
         };
         /** @description The time that a frame spent in each stage on the judging node. */
         Timings: {
+            /** @example 1.5s */
             receive: string | null;
+            /** @example 1.5s */
             queue: string | null;
+            /** @example 1.5s */
             decode: string | null;
+            /** @example 1.5s */
             computeInput: string | null;
+            /** @example 1.5s */
             computeInfer: string | null;
+            /** @example 1.5s */
             computeOutput: string | null;
+            /** @example 1.5s */
             forward: string | null;
+            /** @example 1.5s */
             commit: string | null;
         };
         /**
@@ -2768,9 +2816,9 @@ export interface operations {
                 line: string;
                 /** @description The station that the part leaves. */
                 station: string;
-                /** @description Pass it only if this recipe, and no other one, judged it. */
+                /** @description Refuse the part unless this recipe, and no other one, judged it. */
                 recipe?: string;
-                /** @description Pass it only if its run began after this time. */
+                /** @description Refuse the part unless its run began after this time. */
                 since?: string;
             };
             header?: never;

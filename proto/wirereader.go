@@ -12,13 +12,13 @@ import (
 // span is a run of bytes of a message.
 type span struct{ start, size int }
 
-// cursor reads protobuf fields from a fragmented message. A fragment may end anywhere, even within a varint.
-type cursor struct {
-	data  mem.BufferSlice
-	piece int // index into data
-	off   int // within the piece
-	at    int // bytes read
-	left  int // bytes not read
+// wireReader reads protobuf fields from a fragmented message. A fragment may end anywhere, even within a varint.
+type wireReader struct {
+	data      mem.BufferSlice
+	fragment  int // index into data
+	off       int // within the piece
+	consumed  int // bytes read
+	remaining int // bytes not read
 
 	raw  [10]byte // the last number as it was written, which need not be its shortest form
 	rawN int
@@ -30,33 +30,33 @@ var (
 )
 
 // next returns the unread bytes of the current piece, at most n, and steps over them. It returns none only at the end.
-func (c *cursor) next(n int) []byte {
-	for c.piece < len(c.data) {
-		b := c.data[c.piece].ReadOnlyData()[c.off:]
+func (c *wireReader) next(n int) []byte {
+	for c.fragment < len(c.data) {
+		b := c.data[c.fragment].ReadOnlyData()[c.off:]
 		if len(b) == 0 {
-			c.piece = c.piece + 1
+			c.fragment = c.fragment + 1
 			c.off = 0
 			continue
 		}
 		b = b[:min(n, len(b))]
 		c.off = c.off + len(b)
-		c.at = c.at + len(b)
-		c.left = c.left - len(b)
+		c.consumed = c.consumed + len(b)
+		c.remaining = c.remaining - len(b)
 		return b
 	}
 	return nil
 }
 
 // skip steps over n bytes, which the caller knows to be there.
-func (c *cursor) skip(n int) {
+func (c *wireReader) skip(n int) {
 	for n > 0 {
 		n -= len(c.next(n))
 	}
 }
 
 // copy appends n bytes to dst.
-func (c *cursor) copy(dst []byte, n int) ([]byte, error) {
-	if n > c.left {
+func (c *wireReader) copy(dst []byte, n int) ([]byte, error) {
+	if n > c.remaining {
 		return nil, io.ErrUnexpectedEOF
 	}
 	if len(dst)+n > MaxHeaderBytes {
@@ -71,7 +71,7 @@ func (c *cursor) copy(dst []byte, n int) ([]byte, error) {
 }
 
 // varint reads one varint, as protowire would from contiguous bytes.
-func (c *cursor) varint() (uint64, error) {
+func (c *wireReader) varint() (uint64, error) {
 	for c.rawN = 0; c.rawN < len(c.raw); {
 		b := c.next(1)
 		if len(b) == 0 {
@@ -91,10 +91,12 @@ func (c *cursor) varint() (uint64, error) {
 }
 
 // appendRaw appends the last number as it was written.
-func (c *cursor) appendRaw(dst []byte) []byte { return append(dst, c.raw[:c.rawN]...) }
+func (c *wireReader) appendRaw(dst []byte) []byte {
+	return append(dst, c.raw[:c.rawN]...)
+}
 
 // tag reads a field's number and type.
-func (c *cursor) tag() (protowire.Number, protowire.Type, error) {
+func (c *wireReader) tag() (protowire.Number, protowire.Type, error) {
 	v, err := c.varint()
 	if err != nil {
 		return 0, 0, err
@@ -107,12 +109,12 @@ func (c *cursor) tag() (protowire.Number, protowire.Type, error) {
 }
 
 // length reads the length of a bytes field, which must be there in full.
-func (c *cursor) length() (int, error) {
+func (c *wireReader) length() (int, error) {
 	v, err := c.varint()
 	if err != nil {
 		return 0, err
 	}
-	if v > math.MaxInt || int(v) > c.left {
+	if v > math.MaxInt || int(v) > c.remaining {
 		return 0, io.ErrUnexpectedEOF
 	}
 	return int(v), nil
@@ -120,7 +122,7 @@ func (c *cursor) length() (int, error) {
 
 // copyField appends a field, whose tag was just read, to dst as it was written. Whether a group's ends match is left to
 // the parser that reads dst.
-func (c *cursor) copyField(dst []byte, typ protowire.Type) ([]byte, error) {
+func (c *wireReader) copyField(dst []byte, typ protowire.Type) ([]byte, error) {
 	for depth := 0; ; {
 		dst = c.appendRaw(dst)
 		var err error
