@@ -25,8 +25,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// alertTimeout covers the longest "for" of the alert rules, and the ten minutes before a node estimates its disk's
-// days.
+// alertTimeout covers the ten minutes that a node needs to estimate when its disk is full.
 const alertTimeout = 15 * time.Minute
 
 // monitored makes a node require credentials on HTTP. The test itself calls through the control socket.

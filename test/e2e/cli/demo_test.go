@@ -41,6 +41,7 @@ func TestDemoStopsItsNodeWhenItEnds(t *testing.T) {
 		{"a closed pipe", func(_ *os.Process, out io.Closer) error { return out.Close() }, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
 			temp := t.TempDir()
 			cmd := testutil.Command(t, "assay", "demo", "--boards", "200", "--stay", "3600")
 			cmd.Env = append(cmd.Env, "TMPDIR="+temp, "ASSAYD_MODELS__DIR="+blindModels(t))
@@ -125,7 +126,7 @@ func TestEveryCommandReportsWhyTheNodeIsNotReady(t *testing.T) {
 	}
 }
 
-// What is learned from good images alone holds back defective parts, and the whole way there works as it is typed.
+// A model that is taught from good images alone finds the defective parts, by the commands that the demo prints.
 func TestDemoTeachImprovesTheModel(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "demo")

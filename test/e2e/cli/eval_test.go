@@ -137,7 +137,7 @@ func TestEvalTakesTheTaskFromTheModel(t *testing.T) {
 	testutil.WantText(t, errs, `class "good", which model steel@1 does not call`)
 }
 
-// checkEvalReport holds a report to what a model that knows the boards must reach.
+// checkEvalReport checks a report against the accuracy that the board model must reach.
 func checkEvalReport(t *testing.T, task, file string) {
 	t.Helper()
 	raw := testutil.ReadFile(t, file)
@@ -244,7 +244,7 @@ func TestEvalMeasuresAveragePrecisionOfACOCOSet(t *testing.T) {
 	if report.All.AP < 0.8 || report.All.AP > 1 {
 		t.Errorf("mean AP %v of boards that the model knows, want 0.8 to 1", report.All.AP)
 	}
-	// Simulated frames are apart.
+	// Simulated frames are listed only on request.
 	out, _, _ = n.Assay("results")
 	testutil.WantText(t, out, "No result matches")
 	out, _, _ = n.Assay("results", "--simulated", "only", "--all")

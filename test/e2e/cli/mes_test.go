@@ -110,7 +110,7 @@ func TestChangeoverReachesAConnectedCamera(t *testing.T) {
 	}
 }
 
-// What is known of a part later: its serial, and that its defects are none. The interlock and the webhook follow.
+// A part gets its serial and a disposition after its inspection. The interlock and the webhook follow both.
 func TestLateSerialAndDispositionReachInterlockAndWebhook(t *testing.T) {
 	t.Parallel()
 	n, delivered := startWithWebhook(t)
@@ -133,7 +133,7 @@ func TestLateSerialAndDispositionReachInterlockAndWebhook(t *testing.T) {
 	if status := n.Call("POST", "/v1/parts/"+id+"/serial", `{"serial": "SN8"}`, nil); status != http.StatusConflict {
 		t.Errorf("another serial: got %d, want 409", status)
 	}
-	// said again
+	// Binding it again is idempotent.
 	out, errs, status := n.Assay("parts", "SN9", "--bind", id)
 	if status != 0 || !strings.Contains(out, "SN9") {
 		t.Errorf("assay parts --bind: exit status %d\n%s%s", status, out, errs)

@@ -17,7 +17,7 @@ func shippedVersion(t *testing.T) string {
 	return dir
 }
 
-// A version's life by the programs: its golden set is recorded, it is pushed, judges, is rolled back and removed.
+// A model version gets a golden set, and is pushed, activated and rolled back, all by commands.
 func TestModelsPushesActivatesAndRollsBack(t *testing.T) {
 	t.Parallel()
 	dir := shippedVersion(t)

@@ -25,7 +25,7 @@ func startHurriedNode(t *testing.T) (n *testutil.Node, reference string) {
 	return n.Start().WaitReady(), testutil.RenderBoard(t, n.Series, 0).Reference
 }
 
-// A folder is judged as long as that takes, whole, and what cannot be read is named.
+// The files of a folder have no deadline, and those that cannot be read are named.
 func TestStreamReportsEveryFileOfAFolder(t *testing.T) {
 	t.Parallel()
 	n, reference := startHurriedNode(t)
@@ -55,7 +55,7 @@ func TestStreamReportsEveryFileOfAFolder(t *testing.T) {
 	testutil.WriteFile(t, filepath.Join(dir, "D-0.webp"), []byte("RIFF....WEBPVP8 "))
 	testutil.WriteFile(t, filepath.Join(dir, "D-1.webp"), []byte("RIFF....WEBPVP8 "))
 	jpeg := testutil.ReadFile(t, filepath.Join(dir, "B-1.jpg"))
-	// the node finds these: its reason is one, though they are two frames
+	// The node refuses these two frames, and the summary groups them under one reason.
 	for _, name := range []string{"E-0.jpg", "E-1.jpg"} {
 		testutil.WriteFile(t, filepath.Join(dir, name), jpeg[:len(jpeg)/2])
 	}

@@ -42,7 +42,7 @@ func members(t *testing.T, n *testutil.Node) []*assayv1.Member {
 	return resp.GetMembers()
 }
 
-// waitMembers waits until a node knows these others, and what they have to do.
+// waitMembers waits until a node knows exactly these other members, and their load.
 func waitMembers(t *testing.T, n *testutil.Node, want ...string) []*assayv1.Member {
 	t.Helper()
 	var got []*assayv1.Member
@@ -89,7 +89,7 @@ func TestClusterMembersDiscoverEachOther(t *testing.T) {
 		}
 	}
 
-	b.Stop() // and says so
+	b.Stop() // it announces that it leaves
 	waitMembers(t, a)
 	b.Config.Listen.GRPC = testutil.LoopbackHost(t) + ":0"
 	b.Start()
@@ -98,7 +98,7 @@ func TestClusterMembersDiscoverEachOther(t *testing.T) {
 	}
 }
 
-// A job order that one node was given holds at all, and at one that was away as soon as it takes frames again.
+// A job order applies to all nodes, including one that was stopped when it was given.
 func TestJobOrderAppliesToAllNodes(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Database(t)
@@ -220,8 +220,7 @@ func TestFrameSentToTwoNodesHasOneResult(t *testing.T) {
 	}
 }
 
-// What a browser gets of a result is the same at every node: the bytes, a part of them, and by what it knows that
-// nothing changed.
+// Every node serves the same bytes, ranges and ETags for a result.
 func TestImagesAreServedAlikeByEveryNode(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Database(t)

@@ -13,14 +13,14 @@ import (
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
-// damagedFrame is a frame that nothing may be seen in, and why.
+// damagedFrame is a frame that must be refused, with the expected reason.
 type damagedFrame struct {
 	name   string
 	frame  inspection.Frame
 	reason inspection.Reason
 }
 
-// damagedFrames are images of good boards: whoever judged what is left of one, or the image before it, would say
+// damagedFrames returns damaged images of good boards. A node that judged their remains, or a stale buffer, would say
 // PASS.
 func damagedFrames(n *testutil.Node) []damagedFrame {
 	var all []damagedFrame

@@ -14,17 +14,17 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// A frame whose time is over is answered by the recipe's fallback at once; a judgement that began and came too late is
-// added to the result as evidence, and hardens it.
+// At its deadline a frame gets the recipe's fallback. A judgement that ends later is added to the result, and can only
+// make the verdict stricter.
 func TestMissedDeadlineFallsBackAndRecordsTheLateJudgement(t *testing.T) {
 	t.Parallel()
 	n := startWithLargeBoards(t)
 	f := n.Board(0, inspection.FormatPNG)
 	c := newRawCamera(n, "cam-1", session)
 	answers := []inspection.Answer{c.deliverExpired(f, 1)}
-	// how long a frame takes here, nobody knows: much more than the shortest of these
+	// The budgets double, so that on any machine some judgement begins in time and ends too late.
 	for seq := uint64(2); seq < 10; seq++ {
-		f.Budget = time.Duration(10*(seq-1)) * time.Millisecond
+		f.Budget = 10 * time.Millisecond << (seq - 2)
 		answers = append(answers, c.deliver(f, seq, 1))
 	}
 	c.close()
@@ -67,9 +67,8 @@ func (c *rawCamera) deliverExpired(f inspection.Frame, seq uint64) inspection.An
 	return c.deliverWith(f, seq, 1, func(header *assayv1.FrameHeader) { header.Budget = durationpb.New(0) })
 }
 
-// startWithLargeBoards is a node whose camera has so many pixels that judging one frame takes a while: boards of 4096 x
-// 4096, one
-// product, every one with defects, of which the faintest candidate fails the frame.
+// startWithLargeBoards starts a node for boards of 4096 x 4096 px, which are slow to judge. Every board has defects,
+// and any candidate fails it.
 func startWithLargeBoards(t *testing.T) *testutil.Node {
 	t.Helper()
 	n := testutil.NewNode(t)

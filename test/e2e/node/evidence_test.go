@@ -89,6 +89,7 @@ func TestResultsHoldMasksAndHeatmaps(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
 			n := evidenceNode(t, c.task, c.output).Start().WaitReady()
 			s := n.NewCamera("cam-1")
 			o := n.Judge(s, darkFrame(t, true))

@@ -36,7 +36,7 @@ func TestOnlyTheFirstOfABurstOfEqualImagesPasses(t *testing.T) {
 	}
 }
 
-// A camera that was frozen before its node was started again lets no part pass by the image of an earlier one.
+// A camera's last image survives the node's restart, so its repetition does not pass.
 func TestFrozenCameraIsDetectedAfterARestart(t *testing.T) {
 	t.Parallel()
 	n := testutil.NewNode(t)

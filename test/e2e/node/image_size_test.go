@@ -10,8 +10,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// TestRecipeInPixelsNeedsAnImageSize: without it nothing passes, and the node says what to write, from the
-// frames that it has seen, after a restart too.
+// Without image.size nothing passes. The node suggests the size of the frames that it has seen, also after a restart.
 func TestRecipeInPixelsNeedsAnImageSize(t *testing.T) {
 	t.Parallel()
 	const text = `name: strip

@@ -44,7 +44,7 @@ func TestServedModelsRunOnTensors(t *testing.T) {
 	t.Parallel()
 	n := testutil.NewNode(t, func(c *config.Config) {
 		c.Models.Serve = []string{"pcb-pair"}
-		// bytes that are not given back would soon show
+		// Small limits, so that a leak of the byte budget shows.
 		c.Limits.FrameBytes = 2 << 20
 		c.Limits.InFlightBytes = 2 << 20
 	})

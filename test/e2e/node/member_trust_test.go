@@ -107,6 +107,7 @@ func TestUnverifiedMemberIsNeverCalled(t *testing.T) {
 		"open gossip":  {func(c *config.Config) { c.Listen.GRPC = "0.0.0.0:0" }, insecure.NewCredentials()},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			n := startSeed(t, tc.change)
 			p := &fakeMember{admin: n.AdminConn()}
 			p.join(t, n, tc.creds)

@@ -11,7 +11,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// What an operator's dashboards and alarms stand on is there, has its type, and counts.
+// The metrics that dashboards and alerts use exist, have their type, and count.
 func TestMetricsMatchTheResults(t *testing.T) {
 	t.Parallel()
 	n := testutil.StartNode(t)

@@ -43,7 +43,7 @@ func shippedModel(t *testing.T) (graph, manifest []byte) {
 	return testutil.ReadFile(t, testutil.RepoPath("models/pcb-pair/1/model.onnx")), modeltest.SmallBatches(manifest)
 }
 
-// activeModel asks how a model stands.
+// activeModel returns the state of a model's active version.
 func activeModel(n *testutil.Node, name string) *assayv1.Model {
 	n.T.Helper()
 	resp, err := n.Models().ListModels(n.Context(), &assayv1.ListModelsRequest{})
@@ -57,7 +57,7 @@ func activeModel(n *testutil.Node, name string) *assayv1.Model {
 	return nil
 }
 
-// waitRecipesLoaded waits until the node has done what it can for its recipes.
+// waitRecipesLoaded waits until each recipe is loaded or has failed.
 func waitRecipesLoaded(n *testutil.Node) testutil.Readiness {
 	n.T.Helper()
 	var r testutil.Readiness
@@ -70,7 +70,7 @@ func waitRecipesLoaded(n *testutil.Node) testutil.Readiness {
 	return r
 }
 
-// startWithModel is a node whose recipe boards names a model of its own repository.
+// startWithModel starts a node whose board recipe names a model of the given repository.
 func startWithModel(t *testing.T, dir, model string, change func(*config.Config)) *testutil.Node {
 	t.Helper()
 	n := testutil.NewNode(t, func(c *config.Config) {
@@ -276,8 +276,7 @@ func TestThirdPartyModelsMatchTheirReferenceOutput(t *testing.T) {
 	}
 }
 
-// startWithExampleModel is a node with one of the example models beside its recipe, as docs/models.md says to lay them
-// out.
+// startWithExampleModel starts a node with an example model and its recipe, laid out as docs/models.md says.
 func startWithExampleModel(t *testing.T, model string, ref reference) *testutil.Node {
 	t.Helper()
 	root := os.Getenv("INSPECTION_DATA")

@@ -244,7 +244,7 @@ func TestFailedActivationChangesNothing(t *testing.T) {
 	}
 }
 
-// A graph that is damaged on the node's disk after it was pushed does not come active.
+// The graph is damaged on the node's disk after it was pushed.
 func TestGraphDamagedOnDiskIsNotActivated(t *testing.T) {
 	t.Parallel()
 	n := testutil.StartNode(t, withoutModelsDir)
@@ -272,7 +272,7 @@ func TestRemoveRefusesVersionsInUse(t *testing.T) {
 	n.WriteRecipe("third.yaml", strings.Replace(testutil.BoardRecipe("third"), "pcb-pair", "pcb-pair@3", 1))
 	n.WaitRecipeReady("third")
 	mustActivate(n, "2")
-	mustActivate(n, "4") // 2 lingers
+	mustActivate(n, "4") // version 2 stays loaded for frames in flight
 	remove := func(version string) error {
 		_, err := n.Models().RemoveModel(n.Context(), &assayv1.RemoveModelRequest{Name: "pcb-pair", Version: version})
 		return err
@@ -301,7 +301,7 @@ func TestRemoveRefusesVersionsInUse(t *testing.T) {
 	}
 }
 
-// Activations that meet are done one after another: the record has no gap, and what it says last judges.
+// The history has no gap, and its last entry names the version that judges.
 func TestConcurrentActivationsAreSerialized(t *testing.T) {
 	t.Parallel()
 	n := testutil.StartNode(t)

@@ -16,8 +16,7 @@ import (
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
-// TestOutOfDomainImagesDoNotPass: the board model finds nothing in a white frame, nor on a product that
-// is flat beside boards.
+// The board model finds no defect in a white frame or on a product of low contrast, so these must be refused.
 func TestOutOfDomainImagesDoNotPass(t *testing.T) {
 	t.Parallel()
 	n := testutil.NewNode(t)

@@ -11,7 +11,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// newRawCamera is a camera by hand: it chooses the numbers and deliveries of its frames itself.
+// rawCamera speaks the inspection protocol directly, so that a test chooses sequence numbers and attempts.
 type rawCamera struct {
 	t   testing.TB
 	rpc grpc.BidiStreamingClient[assayv1.InspectRequest, assayv1.InspectResponse]

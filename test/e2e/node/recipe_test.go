@@ -129,6 +129,7 @@ func TestInvalidRecipeEditKeepsThePreviousRevision(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
 			n := testutil.StartNode(t)
 			n.WriteRecipe("boards.yaml", c.text)
 			testutil.Eventually(t, "the recipe says what is wrong", func() error {
@@ -207,7 +208,7 @@ func TestInvalidRecipeKeepsThePreviousRevisionAcrossARestart(t *testing.T) {
 	}
 }
 
-// Only a fault brings a recipe back: one whose file was taken away is gone when the node is started again.
+// A recipe whose file was removed is restored from the store only while another file is invalid.
 func TestRemovedRecipeIsGoneAfterARestart(t *testing.T) {
 	t.Parallel()
 	n := testutil.StartNode(t)
@@ -229,7 +230,7 @@ func TestRemovedRecipeIsGoneAfterARestart(t *testing.T) {
 	}
 	n.Restart(func(*config.Config) { n.WriteRecipe("third.yaml", "name: third\n") })
 	n.WaitReady()
-	// it may have been this one's
+	// the invalid file might be this recipe's
 	if r := waitRevisionActive(n, 1); !testutil.ContainsAll(r.GetMessage(), "restored", "third.yaml") {
 		t.Errorf("beside a faulty file: %q, want it restored because of third.yaml", r.GetMessage())
 	}

@@ -67,7 +67,7 @@ func TestBoardIsReviewedOverHTTP(t *testing.T) {
 	if got := recordDispositions(n, r.Id, dispositions[1:]...); got.Effective.Verdict != assayv1.Verdict_VERDICT_FAIL {
 		t.Errorf("one defect has no disposition: got %v, want FAIL", got.Effective)
 	}
-	for range 2 { // the second time as after a cut line
+	for range 2 { // the second time as a retry
 		got := recordDispositions(n, r.Id, dispositions...)
 		if got.Effective.Verdict != assayv1.Verdict_VERDICT_PASS || len(got.Dispositions) != len(dispositions) {
 			t.Errorf("all defects are false calls: got %v by %d dispositions, want PASS by %d",

@@ -11,10 +11,9 @@ import (
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
-// TestFullDiskAcknowledgesOnlyCommittedResults fills the disk under the real program while frames come. What it answers
-// as
-// recorded is in the database; every other frame gets its fallback, and the node says that it is not ready and why.
-// When there is space again the same process records again, and in the end every frame is recorded once.
+// The disk fills up while frames arrive. Each frame that is answered as recorded is in the database. Every other frame
+// gets its fallback, and the node reports why it is not ready. With space again, the same process records every frame
+// once.
 func TestFullDiskAcknowledgesOnlyCommittedResults(t *testing.T) {
 	t.Parallel()
 	const before, refusals, after = 10, 12, 5
@@ -34,7 +33,7 @@ func TestFullDiskAcknowledgesOnlyCommittedResults(t *testing.T) {
 	byNode := 0
 	late := 0
 	for refusedInRow := 0; refusedInRow < refusals; {
-		disk.Fill() // again and again: the node has a reserve to give up
+		disk.Fill() // each time, because the node frees its ballast
 		if len(tickets) > 200 {
 			checkAnswersAreRecorded(n, tickets, refused)
 			t.Fatalf("%d frames on a full disk, and no %d in a row were refused", len(tickets), refusals)
@@ -111,9 +110,8 @@ func waitVerdict(n *testutil.Node, ticket *camera.Ticket) camera.Outcome {
 	return o
 }
 
-// checkAnswersAreRecorded looks into the database while the disk is full: what was answered as recorded is there. Of
-// what
-// was refused some is not, or the disk was not full.
+// checkAnswersAreRecorded reads the database while the disk is full. Each frame that was answered as recorded must be
+// there, and at least one refused frame must be missing.
 func checkAnswersAreRecorded(n *testutil.Node, tickets []*camera.Ticket, refused map[inspection.ResultID]bool) {
 	n.T.Helper()
 	reported := map[string]bool{}

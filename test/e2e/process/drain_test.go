@@ -9,9 +9,8 @@ import (
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
-// TestSIGTERMDrainsAcceptedFrames ends a node that holds frames, most of which nobody judged yet: each is judged,
-// recorded
-// and answered at its first delivery, and the program ends with status 0.
+// Most frames are still waiting at SIGTERM. Each is judged, recorded and answered at its first delivery, and the exit
+// status is 0.
 func TestSIGTERMDrainsAcceptedFrames(t *testing.T) {
 	// Not parallel: a drain has 30 s for all frames.
 	const frames = testutil.DistinctBoards // none looks like another, which the recipe would refuse

@@ -71,7 +71,7 @@ func TestRecordedAnswerIsSentAfterFsync(t *testing.T) {
 		frames, syncs, strings.Count(text, "\n"))
 }
 
-// tracedCalls are all by which bytes leave or become durable.
+// tracedCalls are the system calls that send bytes or make them durable.
 const tracedCalls = "fdatasync,fsync,sync_file_range,pwrite64,pwritev,pwritev2,write,writev,sendto,sendmsg,sendmmsg"
 
 var (
@@ -132,7 +132,7 @@ func readTrace(trace string, ids []string) (syncs int, problems []string) {
 				}
 			}
 		case strings.HasPrefix(file, "socket:") || strings.HasPrefix(file, "TCP"):
-			text := tails[file] + bytesOf(line)
+			text := tails[file] + bufferOf(line)
 			for _, id := range ids {
 				if leftForCamera[id] || !strings.Contains(text, id) {
 					continue
@@ -190,8 +190,8 @@ func move(at map[string]syncState, ids []string, to syncState) {
 	}
 }
 
-// bytesOf is the string among a call's arguments, as strace writes it.
-func bytesOf(line string) string {
+// bufferOf is the string among a call's arguments, as strace writes it.
+func bufferOf(line string) string {
 	first := strings.Index(line, `"`)
 	last := strings.LastIndex(line, `"`)
 	if first == last {

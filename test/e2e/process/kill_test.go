@@ -14,17 +14,14 @@ import (
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
-// TestKilledNodeRecordsEveryFrameExactlyOnce streams 500 frames to the real program and kills it again and again:
-// at random moments while frames are in flight, and between a commit and its reply, when a result is recorded but
-// not yet answered. The record then holds every frame once, all that the camera received, and no PASS that no model
-// spoke.
-//
-// The kills are spread over the run: a frame that is in flight at two of them in a row would rightly be poison (ADR
-// 0004).
+// The node is killed four times under 500 frames: at random moments while frames are in flight, and between a commit
+// and its reply. The record must hold every frame once, agree with every answer, and have no PASS without inference.
+// The kills are spread over the run, because a frame that is in flight at two in a row is a poison frame (ADR 0004).
 func TestKilledNodeRecordsEveryFrameExactlyOnce(t *testing.T) {
 	t.Parallel()
 	const frames = 500
 	seed := uint64(time.Now().UnixNano())
+	t.Log("seed", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 
 	n := testutil.NewChildNode(t)
@@ -50,14 +47,15 @@ func TestKilledNodeRecordsEveryFrameExactlyOnce(t *testing.T) {
 			return nil
 		})
 		streamed <- err
-		streamed <- err // for the one who waits at the end
+		streamed <- err // for the deferred wait
 	}()
 
 	kills := map[string]int{}
 	for round := range 4 {
 		if round%2 == 0 {
-			killInFlight(n, stream, &answered, answered.Load()+40+random.Int64N(50),
-				time.Duration(random.Int64N(int64(60*time.Millisecond))))
+			settled := answered.Load() + 40 + random.Int64N(50)
+			offset := time.Duration(random.Int64N(int64(60 * time.Millisecond)))
+			killInFlight(n, stream, &answered, settled, offset)
 			kills["in flight"]++
 			checkKeptImages(n, src)
 			n.StartWithFailpoint(fmt.Sprintf("after-commit:%d", 40+random.IntN(50)))
@@ -93,27 +91,25 @@ func TestKilledNodeRecordsEveryFrameExactlyOnce(t *testing.T) {
 		t.Errorf("%d images are kept, %d lost, %d shed: want nearly all of %d", sum.kept, sum.lost, sum.shed, frames)
 	}
 	if t.Failed() {
-		return // the sum below says that all is well
+		return // the summary below claims success
 	}
-	t.Logf("%d frames over %d kills (%d in flight, %d between commit and reply): "+
-		"%d results, lost 0, double 0, PASS without inference 0; "+
-		"%.1f %% judged by the model, %d answered from the record, %d sent again; images %d kept, %d lost; "+
-		"seed %d", frames, kills["in flight"]+kills["after commit"], kills["in flight"], kills["after commit"], sum.rows, 100*float64(sum.judged)/frames, repeats.Load(), int(stream.Stats().Sends)-frames, sum.kept, sum.lost, seed)
+	t.Logf("%d frames over kills %v: lost 0, duplicate 0, PASS without inference 0", frames, kills)
+	t.Logf("%d judged by the model, %d answered from the record, %d sent again; images %d kept, %d lost",
+		sum.judged, repeats.Load(), int(stream.Stats().Sends)-frames, sum.kept, sum.lost)
 }
 
 // killInFlight kills the node a moment after so many frames are settled, while others are in flight.
 func killInFlight(n *testutil.Node, stream *camera.Stream, answered *atomic.Int64, at int64, later time.Duration) {
 	n.T.Helper()
 	testutil.WaitFor(n.T, fmt.Sprintf("%d frames are settled", at), func() bool { return answered.Load() >= at })
-	<-time.After(later) // not to wait for anything: the moment must not depend on an answer's coming
+	<-time.After(later) // a random offset, so that the kill is not aligned with an answer
 	if stream.Stats().Kept == 0 {
 		n.T.Fatal("no frame is in flight: the kill would prove nothing")
 	}
 	n.Kill()
 }
 
-// checkKeptImages looks at a killed node's directory before anybody tidied it up: every image that a row calls kept is
-// there.
+// checkKeptImages checks a killed node's directory before recovery: each image that a row calls kept is there.
 func checkKeptImages(n *testutil.Node, src *testutil.PartSource) {
 	n.T.Helper()
 	rows, err := readRecord(n.DataPath())

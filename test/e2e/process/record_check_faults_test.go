@@ -14,8 +14,8 @@ import (
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
-// TestRecordCheckDetectsEveryFault is the control of the tests that prove by check: a record that a healthy node wrote
-// passes, and each way to corrupt a copy of it is found and named.
+// This is the negative control of checkRecord: a healthy node's record passes, and each corruption of a copy is
+// reported.
 func TestRecordCheckDetectsEveryFault(t *testing.T) {
 	t.Parallel()
 	const frames = 16
@@ -25,7 +25,7 @@ func TestRecordCheckDetectsEveryFault(t *testing.T) {
 	src := testutil.NewPartSource(t, frames)
 	outcomes := bySeq(src.Judge(stream, frames))
 	testutil.CloseCamera(t, stream)
-	n.Stop() // writes what images wait
+	n.Stop() // writes the pending images
 	healthy := cameraView{session: stream.Session(), outcomes: outcomes, image: src.Image}
 	if sum := verifyRecord(n, healthy); sum.kept != frames || sum.judged != frames {
 		t.Fatalf("a healthy node kept %d images and judged %d of %d frames: want all", sum.kept, sum.judged, frames)

@@ -16,7 +16,7 @@ import (
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
-// resultRow is a result as its tables have it, read past all code of the store.
+// resultRow is a result, read from the tables without the store's code.
 type resultRow struct {
 	id         string
 	key        inspection.FrameKey
@@ -126,7 +126,7 @@ func forEachRow(tx *sql.Tx, query string, read func(scan func(...any) error) err
 	return rows.Err()
 }
 
-// unmarshal reads pairs of a word and its text.
+// unmarshal takes pairs of an encoding.TextUnmarshaler and its text.
 func unmarshal(pairs ...any) error {
 	for i := 0; i < len(pairs); i += 2 {
 		err := pairs[i].(interface{ UnmarshalText([]byte) error }).UnmarshalText([]byte(pairs[i+1].(string)))
@@ -144,16 +144,14 @@ type cameraView struct {
 	image    func(i int) []byte        // of seq i+1
 }
 
-// recordCounts counts what the promise leaves open.
+// recordCounts counts results by outcome, for the assertions of each test.
 type recordCounts struct {
 	rows, judged, kept, lost, shed int
 	unjudged                       map[inspection.Reason]int // why the first judgement is not the model's
 }
 
-// checkRecord holds a record against what the camera knows and names everything that breaks the promise: every frame
-// once,
-// none twice, no PASS that no model gave, no verdict milder than what the line acted on, no image called kept without
-// its bytes.
+// checkRecord compares a record with the camera's view. It reports lost and duplicate frames, a PASS without inference,
+// a verdict milder than the line acted on, and a kept image without its bytes.
 func checkRecord(data string, rows []*resultRow, want cameraView) (sum recordCounts, problems []string) {
 	wrong := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	seen := map[uint64]bool{}
@@ -262,7 +260,7 @@ func checkKept(data string, r *resultRow, sent []byte) string {
 	return ""
 }
 
-// verifyRecord reads the record and fails the test for everything that check finds.
+// verifyRecord reads the record, and fails the test for each problem that checkRecord finds.
 func verifyRecord(n *testutil.Node, want cameraView) recordCounts {
 	n.T.Helper()
 	rows, err := readRecord(n.DataPath())

@@ -14,10 +14,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// TestCAAndKeyRotationLosesNoFrame replaces the node's CA and certificate, and the key of one camera, while eight
-// cameras stream. Then it
-// starts the node again, so that all connect anew, with the credentials that they have. Every frame is judged and
-// recorded.
+// The node's CA and certificate and one camera's key are replaced while eight cameras stream. Then the node restarts,
+// so that all reconnect with the credentials that they have. Every frame is judged and recorded.
 func TestCAAndKeyRotationLosesNoFrame(t *testing.T) {
 	t.Parallel()
 	const cameras, frames = 8, 12

@@ -14,9 +14,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// TestStartupErrorsNameCauseAndRemedy: each fault that an operator can make ends the program with status 1 and one
-// message that
-// names the thing and the remedy.
+// Each mistake of an operator ends the program with status 1 and one message.
 func TestStartupErrorsNameCauseAndRemedy(t *testing.T) {
 	t.Parallel()
 
@@ -70,6 +68,7 @@ func TestStartupErrorsNameCauseAndRemedy(t *testing.T) {
 		}, []string{"in use by another node", "node.data_dir"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
 			n := testutil.NewChildNode(t)
 			args, env := c.fault(t, n)
 			cmd := testutil.Command(t, "assayd", append([]string{"--config", n.ConfigFile()}, args...)...)
@@ -116,8 +115,8 @@ const void *OrtGetApiBase(void) { return &base; }
 	return library
 }
 
-// TestUnusableRecipesReportTheCause: a node with a corrupt model, and a recipe that names a model which is not there,
-// says why they do not judge. It is ready for the recipe beside them, and not ready when that one goes too.
+// One recipe has a corrupt model and another a missing one. The node is ready while a third recipe works, and not ready
+// without it.
 func TestUnusableRecipesReportTheCause(t *testing.T) {
 	t.Parallel()
 	n := testutil.NewChildNode(t)
@@ -200,7 +199,7 @@ func TestUnusableRecipesReportTheCause(t *testing.T) {
 	n.Stop()
 }
 
-// TestWrongUsageExitsWithStatus2: what was typed wrong is told apart from what went wrong.
+// A usage error has another exit status than a failure.
 func TestWrongUsageExitsWithStatus2(t *testing.T) {
 	t.Parallel()
 	for _, arg := range []string{"--frobnicate", "frobnicate"} {
