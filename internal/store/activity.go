@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"math"
 	"slices"
@@ -33,7 +32,7 @@ func (s *Store) LastRevision(ctx context.Context) (uint64, error) {
 
 // ActivityAfter returns the next changes after a cursor. Like a Consumer's, the cursor must be kept in this database.
 func (s *Store) ActivityAfter(ctx context.Context, cursor uint64) (a Activity, err error) {
-	sel, err := newSelection(inspection.Query{})
+	sel, err := newSelection(s.dialect(), inspection.Query{})
 	if err != nil {
 		return a, err
 	}
@@ -42,8 +41,7 @@ func (s *Store) ActivityAfter(ctx context.Context, cursor uint64) (a Activity, e
 		if a.Next, err = readRevision(ctx, q); err != nil || a.Next <= cursor {
 			return err
 		}
-		query, args := sel.changes(cursor)
-		rs, err := readResults(ctx, q, query, args...)
+		rs, err := sel.changes(cursor).all(ctx, q)
 		if err != nil || len(rs) == 0 {
 			return err
 		}
@@ -70,16 +68,10 @@ func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*
 			changed[r.part] = append(changed[r.part], r)
 		}
 	}
-	list, err := json.Marshal(numbers)
-	if err != nil {
-		return err
-	}
-	parts, err := readParts(
-		ctx,
-		q,
-		"SELECT "+partColumns+" FROM parts p WHERE p.n IN (SELECT value FROM json_each(?1)) ORDER BY p.n",
-		string(list),
-	)
+	parts, err := selectParts(
+		"parts p WHERE "+q.dialect().inIntegers("p.n", "$1")+" ORDER BY p.n",
+		jsonList(numbers),
+	).all(ctx, q)
 	if err != nil {
 		return err
 	}
@@ -102,15 +94,9 @@ func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*
 // allResults returns the results of a part's frames. It reads them unless rs has them all.
 func (p *partRow) allResults(ctx context.Context, q querier, rs []*row) (results []inspection.Result, err error) {
 	if len(rs) < p.Frames() {
-		from, args := p.frames()
-		if rs, err = readResults(
-			ctx,
-			q,
-			fmt.Sprintf("SELECT %s FROM %s LIMIT %d", resultColumns, from, maxPartResults),
-			args...); err != nil {
-			return nil, err
-		}
-		if err := loadEvidence(ctx, q, rs, withoutHeatmapPNG); err != nil {
+		from, args := p.frames(q.dialect())
+		frames := selectResults(fmt.Sprint(from, " LIMIT ", maxPartResults), args...)
+		if rs, err = readWithEvidence(ctx, q, frames); err != nil {
 			return nil, err
 		}
 	}
@@ -126,16 +112,10 @@ func (s *Store) LotIsComplete(ctx context.Context, o inspection.JobOrder) (compl
 	if o.Lot == "" || o.Expected == 0 {
 		return false, nil
 	}
-	var n int
-	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, `SELECT count(*) FROM parts p INDEXED BY parts_lot
-			WHERE p.lot = ?1 AND p.lot <> '' AND p.line = ?2 AND p.station = ?3 AND (p.replaced = 0 OR p.carrier = 1)
-			AND p.views <> '[]'`, o.Lot, o.Line, o.Station)
-		if err != nil {
-			return err
-		}
-		return one(rows, &n)
-	})
+	query := "SELECT count(*) FROM " + s.dialect().indexed("parts p", "parts_lot") + `
+		WHERE p.lot = $1 AND p.lot <> '' AND p.line = $2 AND p.station = $3 AND (p.replaced = 0 OR p.carrier = 1)
+		AND p.views <> '[]'`
+	n, err := readFirst(ctx, s, s.queryPool, selectValues[int](query, o.Lot, o.Line, o.Station))
 	if err != nil {
 		return false, fmt.Errorf("store: count the parts of lot %s: %w", o.Lot, err)
 	}

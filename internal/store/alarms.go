@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"fmt"
 	"math"
 	"time"
@@ -11,34 +10,50 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// The two events of a row of alarms, as readAlarms scans them.
-const (
-	alarmColumns  = "id, kind, line, station, node, subject, message, raised_at"
-	raisedAlarms  = "SELECT " + alarmColumns + ", CAST(NULL AS BIGINT), raised AS event FROM alarms"
-	clearedAlarms = "SELECT " + alarmColumns + ", cleared_at, cleared AS event FROM alarms"
-)
-
 // alarmReadPause is the least time between two reads of a waiting AlarmEvents. Every frame's commit wakes it, and
 // hardly any brings an alarm.
 const alarmReadPause = 100 * time.Millisecond
 
-func readAlarms(ctx context.Context, q querier, query string, args ...any) ([]inspection.Alarm, error) {
-	return readAll(ctx, q, func(rows *sql.Rows) (a inspection.Alarm, err error) {
-		err = rows.Scan(&a.ID, &a.Kind, &a.Line, &a.Station, &a.Node, &a.Subject, &a.Message,
-			timeColumn{&a.RaisedAt}, timeColumn{&a.ClearedAt}, &a.Event)
-		return a, err
-	}, query, args...)
+// alarmColumns reads one of the two events of a row of alarms, given the expressions that differ between them.
+func alarmColumns(clearedAt, event string) func(*inspection.Alarm) []column {
+	return func(a *inspection.Alarm) []column {
+		return []column{
+			{"id", &a.ID},
+			{"kind", &a.Kind},
+			{"line", &a.Line},
+			{"station", &a.Station},
+			{"node", &a.Node},
+			{"subject", &a.Subject},
+			{"message", &a.Message},
+			{"raised_at", timeColumn{&a.RaisedAt}},
+			{clearedAt, timeColumn{&a.ClearedAt}},
+			{event + " AS event", &a.Event},
+		}
+	}
 }
 
-func (s *Store) alarms(ctx context.Context, query string, args ...any) (alarms []inspection.Alarm, err error) {
-	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
-		alarms, err = readAlarms(ctx, q, query, args...)
-		return err
-	})
+var (
+	raisedColumns  = alarmColumns("CAST(NULL AS BIGINT)", "raised")
+	clearedColumns = alarmColumns("cleared_at", "cleared")
+)
+
+// readAlarmEvents returns the first events, in an order, whose revision compares with a cursor by operator.
+func (s *Store) readAlarmEvents(
+	ctx context.Context,
+	operator string,
+	cursor uint64,
+	order string,
+	limit int,
+) ([]inspection.Alarm, error) {
+	raised := selectRows(raisedColumns, "alarms WHERE raised "+operator+" $1")
+	cleared := selectRows(clearedColumns, "alarms WHERE cleared "+operator+" $1 AND cleared > 0")
+	text := s.dialect().mergeScans([]string{raised.text, cleared.text}, order, "$2")
+
+	events, err := readAll(ctx, s, s.queryPool, newQuery(raised.scan, text, int64(cursor), limit))
 	if err != nil {
 		return nil, fmt.Errorf("store: read alarms: %w", err)
 	}
-	return alarms, nil
+	return events, nil
 }
 
 // RecordAlarms records events in order, all or none. It is idempotent: it raises no alarm whose ID is known or whose
@@ -60,26 +75,21 @@ func (t *tx) recordAlarms(events []inspection.Alarm) error {
 			return err
 		}
 		if a.Active() {
-			_, err = t.exec(
-				insertInto("alarms", alarmColumns+", raised, cleared")+" ON CONFLICT DO NOTHING",
-				a.ID,
-				string(a.Kind),
-				a.Line,
-				a.Station,
-				a.Node,
-				a.Subject,
-				a.Message,
-				micros(a.RaisedAt),
-				int64(event),
-				int64(0),
-			)
+			err = t.insertIfNew("alarms", []column{
+				{"id", a.ID},
+				{"kind", string(a.Kind)},
+				{"line", a.Line},
+				{"station", a.Station},
+				{"node", a.Node},
+				{"subject", a.Subject},
+				{"message", a.Message},
+				{"raised_at", micros(a.RaisedAt)},
+				{"raised", int64(event)},
+				{"cleared", 0},
+			})
 		} else {
-			_, err = t.exec(
-				"UPDATE alarms SET cleared = ?2, cleared_at = ?3 WHERE id = ?1 AND cleared = 0",
-				a.ID,
-				int64(event),
-				micros(a.ClearedAt),
-			)
+			cleared := []column{{"cleared", int64(event)}, {"cleared_at", micros(a.ClearedAt)}}
+			err = t.update("alarms", cleared, column{"id", a.ID}, column{"cleared", 0})
 		}
 		if err != nil {
 			return err
@@ -103,12 +113,7 @@ func (s *Store) AlarmEvents(
 	over := time.After(wait)
 	for {
 		more := s.changes.Next() // before reading, so that no commit falls in between
-		events, err := s.alarms(
-			ctx,
-			raisedAlarms+" WHERE raised > ?1 UNION ALL "+clearedAlarms+" WHERE cleared > ?1 ORDER BY event LIMIT ?2",
-			int64(cursor),
-			limit,
-		)
+		events, err := s.readAlarmEvents(ctx, ">", cursor, "event", limit)
 		if len(events) > 0 {
 			return events, events[len(events)-1].Event, nil
 		}
@@ -140,8 +145,7 @@ func (s *Store) AlarmHistory(ctx context.Context, q inspection.AlarmQuery) (page
 	}
 	const batch = 1000 // alarms are few, so they are filtered here
 	for before := min(cmp.Or(q.Before, math.MaxInt64), math.MaxInt64); ; {
-		events, err := s.alarms(ctx, raisedAlarms+" WHERE raised < ?1 UNION ALL "+clearedAlarms+
-			" WHERE cleared > 0 AND cleared < ?1 ORDER BY event DESC LIMIT ?2", int64(before), batch)
+		events, err := s.readAlarmEvents(ctx, "<", before, "event DESC", batch)
 		if err != nil {
 			return nil, err
 		}

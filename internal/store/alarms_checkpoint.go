@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"database/sql"
+	"errors"
 	"fmt"
 	"time"
 
@@ -28,20 +30,18 @@ func (s *Store) AlarmState(
 ) (c AlarmCheckpoint, active []inspection.Alarm, err error) {
 	c.Scope = scope
 	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, `SELECT token, holder, settings, CASE WHEN token = ?2 THEN '' ELSE state END
-			FROM alarm_checkpoints WHERE scope = ?1`, scope, known)
-		if err != nil {
+		err := readRow(ctx, q, []column{
+			{"token", &c.Token},
+			{"holder", &c.Holder},
+			{"settings", &c.Settings},
+			{"CASE WHEN token = $2 THEN '' ELSE state END", &c.State},
+		}, "alarm_checkpoints WHERE scope = $1", scope, known)
+		if err != nil && !errors.Is(err, sql.ErrNoRows) {
 			return err
 		}
-		if err := each(
-			rows,
-			func() error {
-				return rows.Scan(&c.Token, &c.Holder, &c.Settings, &c.State)
-			},
-		); err != nil {
-			return err
-		}
-		active, err = readAlarms(ctx, q, raisedAlarms+" INDEXED BY alarms_cleared WHERE cleared = 0 ORDER BY event")
+
+		from := q.dialect().indexed("alarms", "alarms_cleared") + " WHERE cleared = 0 ORDER BY event"
+		active, err = selectRows(raisedColumns, from).all(ctx, q)
 		return err
 	})
 	if err != nil {
@@ -55,23 +55,24 @@ func (s *Store) AlarmState(
 func (s *Store) SaveAlarmState(ctx context.Context, c AlarmCheckpoint, events []inspection.Alarm) (string, error) {
 	token := rand.Text() // a counter would repeat after a restore
 	err := s.w.transact(ctx, func(t *tx) error {
-		if _, err := t.exec(
-			"INSERT INTO alarm_checkpoints VALUES (?1, '', '', '', '') ON CONFLICT DO NOTHING",
-			c.Scope,
-		); err != nil {
+		err := t.insertIfNew("alarm_checkpoints", []column{
+			{"scope", c.Scope},
+			{"token", ""},
+			{"holder", ""},
+			{"settings", ""},
+			{"state", ""},
+		})
+		if err != nil {
 			return err
 		}
-		n, err := t.changed(
-			"UPDATE alarm_checkpoints SET token = ?3, holder = ?4, settings = ?5, "+
-				"state = ?6 WHERE scope = ?1 AND token = ?2",
-			c.Scope,
-			c.Token,
-			token,
-			c.Holder,
-			c.Settings,
-			c.State,
-		)
-		if err != nil || n == 0 {
+
+		found, err := t.tryUpdate("alarm_checkpoints", []column{
+			{"token", token},
+			{"holder", c.Holder},
+			{"settings", c.Settings},
+			{"state", c.State},
+		}, column{"scope", c.Scope}, column{"token", c.Token})
+		if err != nil || !found {
 			return cmp.Or(err, inspection.ErrStale)
 		}
 		return t.recordAlarms(events)
@@ -88,8 +89,10 @@ func (s *Store) SaveAlarmState(ctx context.Context, c AlarmCheckpoint, events []
 // FailingConsumers names the consumers that fail at any running node of a shared database. With SQLite it is empty.
 func (s *Store) FailingConsumers(ctx context.Context) ([]string, error) {
 	// Nobody renews the lease of a consumer that was removed from the configuration.
-	return s.sharedNames(ctx, `SELECT c.name FROM consumers c JOIN consumer_leases l ON l.name = c.name
-		WHERE c.failing_since IS NOT NULL AND l.expires_at > `+serverMicros+" - ?1", (5 * time.Minute).Microseconds())
+	const leaseAge = 5 * time.Minute
+	const query = `SELECT c.name FROM consumers c JOIN consumer_leases l ON l.name = c.name
+		WHERE c.failing_since IS NOT NULL AND l.expires_at > ` + serverMicros + " - $1"
+	return s.sharedNames(ctx, query, leaseAge.Microseconds())
 }
 
 // KnownNodes names the nodes of a shared database, except those that were forgotten. With SQLite it is empty.
@@ -101,10 +104,7 @@ func (s *Store) sharedNames(ctx context.Context, query string, args ...any) (nam
 	if !s.cfg.shared() {
 		return nil, nil
 	}
-	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
-		names, err = readAll(ctx, q, scanValue[string], query, args...)
-		return err
-	})
+	names, err = readAll(ctx, s, s.nodePool, selectValues[string](query, args...))
 	if err != nil {
 		return nil, fmt.Errorf("store: read the state of other nodes: %w", err)
 	}

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -38,7 +38,7 @@ func (t *tx) apply(it *item, now time.Time) error {
 
 // find reads a result with its evidence in order to change it, or returns ErrNotFound.
 func (t *tx) find(id inspection.ResultID) (*row, error) {
-	rs, err := t.readLoaded("results r WHERE r.id = ?1", id)
+	rs, err := readWithEvidence(t.ctx, t, resultByID(id))
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (t *tx) frame(it *item, now time.Time) error {
 		}
 	}
 	effect := inspection.Effective([]inspection.Judgement{*it.Judgement}, nil, nil)
-	n, err := t.insert(it, it.Frame, it.Image, effect, false, now)
+	n, err := t.insertResult(it, it.Frame, it.Image, effect, false, now)
 	if err != nil {
 		return err
 	}
@@ -124,33 +124,8 @@ func receivedAt(received, now time.Time) int64 {
 	return received.UnixMicro()
 }
 
-// The statements that every frame takes.
-var (
-	insertResult = insertInto(
-		"results",
-		"image_node, n, id, line, station, camera, session, seq, stub, attempt, view, reference, serial",
-		"run_id, lot, work_order, product, recipe, captured_at, encoder, budget_ns, simulated, image_format, pixel_format",
-		"width, height, stride, image_size, image_sha256, image_state, effective_verdict, effective_source, "+
-			"effective_reason",
-		"received, recorded, revision, image_ref, image_xxh128, open, part, duplicate",
-	) + " ON CONFLICT DO NOTHING"
-	insertJudgement = insertInto(
-		"judgements",
-		"n, result, role, verdict, source, reason, detail, defects, facts, timings",
-		"model_name, model_version, model_digest, recipe_name, recipe_revision, recipe_digest, node, at, heatmap, "+
-			"heatmap_png",
-	)
-)
-
-// insertInto builds an INSERT for the columns. Its placeholders are unnumbered, because the driver looks numbered ones
-// up by name for each argument of each row.
-func insertInto(table string, columns ...string) string {
-	all := strings.Join(columns, ", ")
-	return "INSERT INTO " + table + " (" + all + ") VALUES (" + strings.Repeat("?, ", strings.Count(all, ",")) + "?)"
-}
-
-// insert adds a row to results and returns its n, which is its first revision. It returns 0 if the key exists.
-func (t *tx) insert(
+// insertResult adds a row to results and returns its n, which is its first revision. It returns 0 if the key exists.
+func (t *tx) insertResult(
 	it *item,
 	f *inspection.Frame,
 	im inspection.ImageInfo,
@@ -167,73 +142,89 @@ func (t *tx) insert(
 	if err != nil {
 		return 0, err
 	}
+	n := int64(revision)
 	part := to.copyOf
 	if to.part != nil {
-		part = cmp.Or(to.part.n, int64(revision)) // a new one has the number of its first frame
+		part = cmp.Or(to.part.n, n) // a new one has the number of its first frame
 	}
-	k := it.Key
-	state := imageState(im)
-	changed, err := t.insertOnce(
-		it.id,
-		t.w.holder,
-		int64(
-			revision,
-		),
-		it.id,
-		k.Line,
-		k.Station,
-		k.Camera,
-		k.Session,
-		int64(k.Seq),
-		stub,
-		f.Attempt,
-		f.View,
-		f.Reference,
-		f.Serial,
-		f.RunID,
-		f.Lot,
-		f.WorkOrder,
-		f.Product,
-		f.Recipe,
-		micros(f.CapturedAt),
-		f.Encoder,
-		int64(f.Budget),
-		f.Simulated,
-		im.Format.String(),
-		int64(im.PixelFormat),
-		im.Width,
-		im.Height,
-		im.Stride,
-		im.Size,
-		im.SHA256,
-		state,
-		e.Verdict.String(),
-		e.Source.String(),
-		e.Reason,
-		m.received,
-		now.UnixMicro(),
-		int64(revision),
-		imageRef(it, now),
-		im.XXH128,
-		// open equals inspection.NeedsReview without dispositions.
-		e.Verdict != inspection.Pass && to.copyOf == 0,
-		part,
-		to.copyOf != 0,
-	)
-	if err != nil || changed == 0 {
+	duplicate := to.copyOf != 0
+
+	inserted, err := t.insertResultOnce(it.id, slices.Concat([]column{
+		{"n", n},
+		{"id", it.id},
+		{"line", it.Key.Line},
+		{"station", it.Key.Station},
+		{"camera", it.Key.Camera},
+		{"session", it.Key.Session},
+		{"seq", int64(it.Key.Seq)},
+		{"stub", stub},
+		{"effective_verdict", e.Verdict.String()},
+		{"effective_source", e.Source.String()},
+		{"effective_reason", e.Reason},
+		{"received", m.received},
+		{"recorded", now.UnixMicro()},
+		{"revision", n},
+		{"part", part},
+		{"duplicate", duplicate},
+		{"open", e.Verdict != inspection.Pass && !duplicate}, // inspection.NeedsReview without dispositions
+	}, t.frameColumns(f, im, imageRef(it, now))))
+	if err != nil || !inserted {
 		t.revision-- // not used
 		return 0, err
 	}
-	t.count(tallyScope{t.w.holder, originOf(f.Simulated)}, e.Verdict, state, +1, im.Size)
-	t.sums.newFrame(it, m.received, to.copyOf != 0)
-	if to.part != nil {
-		inserted := inspection.Result{Effective: e}
-		if it.Judgement != nil {
-			inserted.Judgements = []inspection.Judgement{*it.Judgement}
-		}
-		err = t.addToPart(to, m, int64(revision), revision, inserted.State())
+
+	t.count(tallyScope{t.w.holder, originOf(f.Simulated)}, e.Verdict, imageState(im), +1, im.Size)
+	t.sums.newFrame(it, m.received, duplicate)
+	if to.part == nil {
+		return n, nil
 	}
-	return int64(revision), err
+	result := inspection.Result{Effective: e}
+	if it.Judgement != nil {
+		result.Judgements = []inspection.Judgement{*it.Judgement}
+	}
+	return n, t.addToPart(to, m, n, revision, result.State())
+}
+
+// insertResultOnce adds a row to results unless the frame has one.
+func (t *tx) insertResultOnce(id inspection.ResultID, columns []column) (inserted bool, err error) {
+	if !t.w.shared {
+		return t.tryInsert("results", columns)
+	}
+	// A partitioned table has no unique index on id that could skip the row.
+	if exists, err := t.hasFrame(id); exists || err != nil {
+		return false, err
+	}
+	return true, t.insert("results", columns)
+}
+
+// frameColumns are the columns of results that a frame and its image fill.
+func (t *tx) frameColumns(f *inspection.Frame, im inspection.ImageInfo, ref string) []column {
+	return []column{
+		{"attempt", f.Attempt},
+		{"view", f.View},
+		{"reference", f.Reference},
+		{"serial", f.Serial},
+		{"run_id", f.RunID},
+		{"lot", f.Lot},
+		{"work_order", f.WorkOrder},
+		{"product", f.Product},
+		{"recipe", f.Recipe},
+		{"captured_at", micros(f.CapturedAt)},
+		{"encoder", f.Encoder},
+		{"budget_ns", int64(f.Budget)},
+		{"simulated", f.Simulated},
+		{"image_format", im.Format.String()},
+		{"pixel_format", int64(im.PixelFormat)},
+		{"width", im.Width},
+		{"height", im.Height},
+		{"stride", im.Stride},
+		{"image_size", im.Size},
+		{"image_xxh128", im.XXH128},
+		{"image_sha256", im.SHA256},
+		{"image_ref", ref},
+		{"image_node", t.w.holder},
+		{"image_state", imageState(im)},
+	}
 }
 
 // imageRef is the future path of a pending image. It is stored so that the next start finds the file. The row's own
@@ -257,37 +248,8 @@ func (t *tx) fillFrame(r *row, it *item, now time.Time) error {
 	f := it.Frame
 	im := it.Image
 	state := imageState(it.Image)
-	if _, err := t.exec(
-		`UPDATE results SET stub = 0, attempt = ?2, view = ?3, reference = ?4, serial = ?5, run_id = ?6, lot = ?7,
-			work_order = ?8, product = ?9, recipe = ?10, captured_at = ?11, encoder = ?12, budget_ns = ?13, simulated = ?14,
-			image_format = ?15, pixel_format = ?16, width = ?17, height = ?18, stride = ?19, image_size = ?20,
-			image_sha256 = ?21, image_state = ?22, image_ref = ?23, image_xxh128 = ?24, image_node = ?25 WHERE n = ?1`,
-		r.n,
-		f.Attempt,
-		f.View,
-		f.Reference,
-		f.Serial,
-		f.RunID,
-		f.Lot,
-		f.WorkOrder,
-		f.Product,
-		f.Recipe,
-		micros(f.CapturedAt),
-		f.Encoder,
-		int64(f.Budget),
-		f.Simulated,
-		im.Format.String(),
-		int64(im.PixelFormat),
-		im.Width,
-		im.Height,
-		im.Stride,
-		im.Size,
-		im.SHA256,
-		state,
-		imageRef(it, now),
-		im.XXH128,
-		t.w.holder,
-	); err != nil {
+	columns := append(t.frameColumns(f, im, imageRef(it, now)), column{"stub", false})
+	if err := t.update("results", columns, column{"n", r.n}); err != nil {
 		return err
 	}
 	t.count(r.tallyScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
@@ -329,43 +291,41 @@ func (t *tx) appendJudgement(r *row, j *judgementRow) error {
 
 // insertJudgement writes a result's judgement with the given index, counted from 0.
 func (t *tx) insertJudgement(result int64, index int, received int64, j *judgementRow) error {
-	if _, err := t.exec(
-		insertJudgement,
-		result<<judgementBits+int64(
-			index,
-		),
-		result,
-		j.Role.String(),
-		j.Verdict.String(),
-		j.Source.String(),
-		j.Reason,
-		j.Detail,
-		j.defects,
-		j.facts,
-		j.timings,
-		j.Model.Name,
-		j.Model.Version,
-		j.Model.Digest,
-		j.Recipe.Name,
-		j.Recipe.Revision,
-		j.Recipe.Digest,
-		j.Node,
-		micros(j.At),
-		j.heatmap,
-		j.heatmapPNG(),
-	); err != nil {
+	err := t.insert("judgements", []column{
+		{"n", result<<judgementBits + int64(index)},
+		{"result", result},
+		{"role", j.Role.String()},
+		{"verdict", j.Verdict.String()},
+		{"source", j.Source.String()},
+		{"reason", j.Reason},
+		{"detail", j.Detail},
+		{"defects", j.defects},
+		{"facts", j.facts},
+		{"timings", j.timings},
+		{"model_name", j.Model.Name},
+		{"model_version", j.Model.Version},
+		{"model_digest", j.Model.Digest},
+		{"recipe_name", j.Recipe.Name},
+		{"recipe_revision", j.Recipe.Revision},
+		{"recipe_digest", j.Recipe.Digest},
+		{"node", j.Node},
+		{"at", micros(j.At)},
+		{"heatmap", j.heatmap},
+		{"heatmap_png", j.heatmapPNG()},
+	})
+	if err != nil {
 		return fmt.Errorf("write judgement: %w", err)
 	}
 	for _, d := range j.Defects {
 		if !d.Called {
 			continue
 		}
-		if _, err := t.exec(
-			"INSERT INTO called_defects (class, received, result) VALUES (?, ?, ?) ON CONFLICT DO NOTHING",
-			d.Class,
-			received,
-			result,
-		); err != nil {
+		err := t.insertIfNew("called_defects", []column{
+			{"class", d.Class},
+			{"received", received},
+			{"result", result},
+		})
+		if err != nil {
 			return fmt.Errorf("write called defect: %w", err)
 		}
 	}
@@ -379,20 +339,19 @@ func (t *tx) updateEffective(r *row) error {
 	if err != nil {
 		return err
 	}
-	if _, err := t.exec(
-		`UPDATE results SET effective_verdict = ?2, effective_source = ?3, effective_reason = ?4, reviewed = ?5,
-			open = CAST(?6 AS BIGINT) * (1 - `+partLeftQueue+`), superseded = CAST(?6 AS BIGINT) * `+partLeftQueue+`,
-			revision = ?7, held = ?8, labelled = ?9 WHERE n = ?1`,
-		r.n,
-		e.Verdict.String(),
-		e.Source.String(),
-		e.Reason,
-		len(inspection.ActiveDispositions(r.Dispositions)) > 0,
-		!r.duplicate && inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions),
-		revision,
-		inspection.IsHeld(r.Dispositions),
-		r.evictedLast(),
-	); err != nil {
+	needsReview := !r.duplicate && inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions)
+	err = t.update("results", []column{
+		{"effective_verdict", e.Verdict.String()},
+		{"effective_source", e.Source.String()},
+		{"effective_reason", e.Reason},
+		{"reviewed", len(inspection.ActiveDispositions(r.Dispositions)) > 0},
+		{"open", compute("CAST(%s AS BIGINT) * (1 - "+partLeftQueue+")", needsReview)},
+		{"superseded", compute("CAST(%s AS BIGINT) * "+partLeftQueue, needsReview)},
+		{"revision", revision},
+		{"held", inspection.IsHeld(r.Dispositions)},
+		{"labelled", r.evictedLast()},
+	}, column{"n", r.n})
+	if err != nil {
 		return fmt.Errorf("write effective verdict: %w", err)
 	}
 	t.count(r.tallyScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
@@ -424,15 +383,14 @@ func (t *tx) announce(r *row, a inspection.Announcement) error {
 	if !a.At.IsZero() {
 		at = a.At.UnixMicro()
 	}
-	n, err := t.changed(
-		`INSERT INTO announced (result, verdict, source, reason, at) VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT DO NOTHING`,
-		r.n,
-		a.Verdict.String(),
-		a.Source.String(),
-		a.Reason,
-		at,
-	)
-	if err != nil || n == 0 {
+	inserted, err := t.tryInsert("announced", []column{
+		{"result", r.n},
+		{"verdict", a.Verdict.String()},
+		{"source", a.Source.String()},
+		{"reason", a.Reason},
+		{"at", at},
+	})
+	if err != nil || !inserted {
 		return err
 	}
 	r.Announced = append(r.Announced, a)
@@ -443,7 +401,7 @@ func (t *tx) announce(r *row, a inspection.Announcement) error {
 func (t *tx) stub(it *item, simulated bool, now time.Time) (*row, error) {
 	f := &inspection.Frame{Key: it.Key, Simulated: simulated}
 	e := inspection.Effective(nil, nil, nil)
-	n, err := t.insert(it, f, inspection.ImageInfo{}, e, true, now)
+	n, err := t.insertResult(it, f, inspection.ImageInfo{}, e, true, now)
 	if err != nil || n == 0 {
 		return nil, err
 	}
@@ -475,7 +433,7 @@ func (t *tx) dropOne(it *item, gap *judgementRow, d *inspection.Drop, now time.T
 		return err
 	}
 	e := inspection.Effective([]inspection.Judgement{gap.Judgement}, nil, nil)
-	n, err := t.insert(it, f, inspection.ImageInfo{}, e, true, now)
+	n, err := t.insertResult(it, f, inspection.ImageInfo{}, e, true, now)
 	if err != nil {
 		return err
 	}
@@ -486,14 +444,10 @@ func (t *tx) dropOne(it *item, gap *judgementRow, d *inspection.Drop, now time.T
 	if err != nil || !r.stub {
 		return err // the frame did arrive
 	}
-	if _, err := t.exec(
-		"UPDATE results SET serial = ?2, recipe = ?3, run_id = ?4 WHERE n = ?1 AND serial = '' AND recipe = ''",
-		r.n,
-		f.Serial,
-		d.Recipe,
-		d.RunID,
-	); err != nil {
-		return fmt.Errorf("write gap: %w", err) // an announcement created the row
+	// An announcement has created the row.
+	known := []column{{"serial", f.Serial}, {"recipe", d.Recipe}, {"run_id", d.RunID}}
+	if err := t.update("results", known, column{"n", r.n}, column{"serial", ""}, column{"recipe", ""}); err != nil {
+		return fmt.Errorf("write gap: %w", err)
 	}
 	if r.part == 0 {
 		if err := t.assignPart(r, t.member(it, f, now)); err != nil {
@@ -501,47 +455,6 @@ func (t *tx) dropOne(it *item, gap *judgementRow, d *inspection.Drop, now time.T
 		}
 	}
 	return t.appendJudgement(r, gap)
-}
-
-// tallyKey and tallySum are a row of tallies.
-type tallyKey struct {
-	tallyScope
-	verdict, state string
-}
-
-// origin separates production results from simulated ones.
-type origin int64
-
-// The origins, as stored in result_counts.simulated.
-const (
-	originLine origin = iota
-	originSimulated
-)
-
-func originOf(simulated bool) origin {
-	if simulated {
-		return originSimulated
-	}
-	return originLine
-}
-
-// tallyScope selects the rows of tallies that count a result.
-type tallyScope struct {
-	holder string // the node that has its image
-	origin origin
-}
-
-func (r *row) tallyScope() tallyScope {
-	return tallyScope{r.Image.Node, originOf(r.Frame.Simulated)}
-}
-
-type tallySum struct{ results, bytes int64 }
-
-// count adds a delta to the tallies. flushCounters writes them.
-func (t *tx) count(of tallyScope, v inspection.Verdict, state string, results, bytes int64) {
-	k := tallyKey{tallyScope: of, verdict: v.String(), state: state}
-	d := t.tallies[k]
-	t.tallies[k] = tallySum{d.results + results, d.bytes + bytes}
 }
 
 // evictedLast is the column labelled. It includes a part that was held in bulk: an engineer still needs its image.

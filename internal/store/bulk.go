@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
@@ -76,17 +75,16 @@ func (s *Store) WithdrawBulk(
 		Operator: operator,
 		Bulk:     bulk,
 	}
-	sel := selection{terms: []string{"d.operator = ?2", "d.id = ?3"}, args: []any{bulk, operator, d.Of}}
+	sel := selection{terms: []string{"d.operator = $2", "d.id = $3"}, args: []any{bulk, operator, d.Of}}
 	sel.ofLines("r.line", lines)
-	var targets []inspection.BulkTarget
-	err := s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
-		targets, err = readAll(ctx, q, func(rows *sql.Rows) (target inspection.BulkTarget, err error) {
-			err = rows.Scan(&target.ID)
-			return target, err
-		}, "SELECT r.id FROM dispositions d INDEXED BY dispositions_bulk CROSS JOIN results r ON r.n = d.result"+
-			" WHERE d.bulk = ?1 AND d.bulk <> '' AND "+rowByRow(sel.terms...), sel.args...)
-		return err
-	})
+	from := s.dialect().indexed("dispositions d", "dispositions_bulk") +
+		s.dialect().lookupJoin("results", "r", "r.n = d.result") +
+		" WHERE d.bulk = $1 AND d.bulk <> '' AND " + rowByRow(sel.terms...)
+	columns := func(target *inspection.BulkTarget) []column {
+		return []column{{"r.id", &target.ID}}
+	}
+
+	targets, err := readAll(ctx, s, s.queryPool, selectRows(columns, from, sel.args...))
 	if err == nil && len(targets) == 0 {
 		err = inspection.ErrNotFound
 	}

@@ -12,8 +12,8 @@ import (
 func (s *Store) SaveClockOffsets(ctx context.Context, offsets map[inspection.CameraName]time.Duration) error {
 	err := s.w.transact(ctx, func(t *tx) error {
 		for c, offset := range offsets {
-			if _, err := t.exec(`INSERT INTO camera_clocks (line, station, camera, offset_ns) VALUES (?1, ?2, ?3, ?4)
-				ON CONFLICT (line, station, camera) DO UPDATE SET offset_ns = excluded.offset_ns`, c.Line, c.Station, c.Camera, int64(offset)); err != nil {
+			key := []column{{"line", c.Line}, {"station", c.Station}, {"camera", c.Camera}}
+			if err := t.upsert("camera_clocks", key, []column{{"offset_ns", int64(offset)}}); err != nil {
 				return err
 			}
 		}
@@ -27,24 +27,20 @@ func (s *Store) SaveClockOffsets(ctx context.Context, offsets map[inspection.Cam
 
 // ClockOffsets returns what SaveClockOffsets kept.
 func (s *Store) ClockOffsets(ctx context.Context) (map[inspection.CameraName]time.Duration, error) {
-	offsets := map[inspection.CameraName]time.Duration{}
-	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, "SELECT line, station, camera, offset_ns FROM camera_clocks")
-		if err != nil {
-			return err
-		}
-		return each(rows, func() error {
-			var c inspection.CameraName
-			var offset time.Duration
-			if err := rows.Scan(&c.Line, &c.Station, &c.Camera, &offset); err != nil {
-				return err
-			}
-			offsets[c] = offset
-			return nil
-		})
-	})
+	type clock struct {
+		inspection.CameraName
+		offset time.Duration
+	}
+	clocks, err := readAll(ctx, s, s.nodePool, selectRows(func(c *clock) []column {
+		return []column{{"line", &c.Line}, {"station", &c.Station}, {"camera", &c.Camera}, {"offset_ns", &c.offset}}
+	}, "camera_clocks"))
 	if err != nil {
 		return nil, fmt.Errorf("store: read the clock offsets of cameras: %w", err)
+	}
+
+	offsets := map[inspection.CameraName]time.Duration{}
+	for _, c := range clocks {
+		offsets[c.CameraName] = c.offset
 	}
 	return offsets, nil
 }

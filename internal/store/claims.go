@@ -3,14 +3,13 @@ package store
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"fmt"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
-// claimLasts selects the claims that last at ?1. One that ends after ?2 is of a timeline that a restart has set back.
-const claimLasts = "expires > ?1 AND expires <= ?2"
+// claimLasts selects the claims that last at $1. One that ends after $2 is of a timeline that a restart has set back.
+const claimLasts = "expires > $1 AND expires <= $2"
 
 func claimWindow(now inspection.Instant) []any {
 	return []any{int64(now), int64(now.Add(2 * inspection.ClaimDuration))}
@@ -38,7 +37,7 @@ func (s *Store) Claim(
 			t.ctx,
 			t,
 			now,
-			"(id = ?1 OR part = ?2) AND (operator <> ?3 OR client <> ?4)",
+			"(id = $1 OR part = $2) AND (operator <> $3 OR client <> $4)",
 			c.Result,
 			part,
 			c.Operator,
@@ -51,18 +50,15 @@ func (s *Store) Claim(
 			holder = others[0]
 			return nil
 		}
-		holder, holder.Left = c, inspection.ClaimDuration
-		_, err = t.exec(
-			`INSERT INTO review_claims (id, part, line, operator, client, expires) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
-			ON CONFLICT (id) DO UPDATE SET part = ?2, expires = ?6`,
-			c.Result,
-			part,
-			r.Frame.Key.Line,
-			c.Operator,
-			c.Client,
-			int64(now.Add(holder.Left)),
-		)
-		return err
+		holder = c
+		holder.Left = inspection.ClaimDuration
+		return t.upsert("review_claims", []column{{"id", c.Result}}, []column{
+			{"part", part},
+			{"line", r.Frame.Key.Line},
+			{"operator", c.Operator},
+			{"client", c.Client},
+			{"expires", int64(now.Add(holder.Left))},
+		})
 	})
 	if err != nil {
 		return inspection.Claim{}, inspection.Result{}, fmt.Errorf("store: claim result %s: %w", c.Result, err)
@@ -74,7 +70,7 @@ func (s *Store) Claim(
 func (s *Store) ReleaseClaim(ctx context.Context, c inspection.Claim) error {
 	if err := s.w.transact(ctx, func(t *tx) error {
 		_, err := t.exec(
-			"DELETE FROM review_claims WHERE id = ?1 AND operator = ?2 AND client = ?3",
+			"DELETE FROM review_claims WHERE id = $1 AND operator = $2 AND client = $3",
 			c.Result,
 			c.Operator,
 			c.Client,
@@ -107,10 +103,18 @@ func readClaims(
 	where string,
 	args ...any,
 ) ([]inspection.Claim, error) {
-	return readAll(ctx, q, func(rows *sql.Rows) (c inspection.Claim, err error) {
-		var expires inspection.Instant
-		err = rows.Scan(&c.Result, &c.Operator, &c.Client, &expires)
-		c.Left = expires.Sub(now)
-		return c, err
-	}, "SELECT id, operator, client, expires FROM review_claims WHERE "+where+" ORDER BY id", args...)
+	type stored struct {
+		inspection.Claim
+		expires inspection.Instant
+	}
+	rows, err := selectRows(func(c *stored) []column {
+		return []column{{"id", &c.Result}, {"operator", &c.Operator}, {"client", &c.Client}, {"expires", &c.expires}}
+	}, "review_claims WHERE "+where+" ORDER BY id", args...).all(ctx, q)
+
+	var claims []inspection.Claim
+	for _, c := range rows {
+		c.Left = c.expires.Sub(now)
+		claims = append(claims, c.Claim)
+	}
+	return claims, err
 }

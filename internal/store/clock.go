@@ -2,8 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -61,39 +59,26 @@ func (s *Store) WatchClock(ctx context.Context) error {
 }
 
 // lastRecorded returns when the last result was recorded; the zero time if there is none.
-func (s *Store) lastRecorded(ctx context.Context) (last time.Time, err error) {
-	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, "SELECT recorded FROM results ORDER BY n DESC LIMIT 1")
-		if err != nil {
-			return err
-		}
-		if err := one(rows, timeColumn{&last}); !errors.Is(err, sql.ErrNoRows) {
-			return err
-		}
-		return nil
-	})
-	return last, err
+func (s *Store) lastRecorded(ctx context.Context) (time.Time, error) {
+	columns := func(at *time.Time) []column {
+		return []column{{"recorded", timeColumn{at}}}
+	}
+	return readFirst(ctx, s, s.nodePool, selectRows(columns, "results ORDER BY n DESC LIMIT 1"))
 }
 
 func (s *Store) clockMoved(ctx context.Context, by time.Duration) error {
+	const upsert = `INSERT INTO clock_steps (n, step_us) SELECT revision, $1 FROM revision_counter WHERE one = 1
+		ON CONFLICT (n) DO UPDATE SET step_us = clock_steps.step_us + excluded.step_us`
 	return s.w.transact(ctx, func(t *tx) error {
-		_, err := t.exec(
-			"INSERT INTO clock_steps (n, step_us) SELECT revision, "+
-				"?1 FROM revision_counter WHERE one = 1 ON CONFLICT (n) DO "+
-				"UPDATE SET step_us = clock_steps.step_us + excluded.step_us",
-			by.Microseconds(),
-		)
+		_, err := t.exec(upsert, by.Microseconds())
 		return err
 	})
 }
 
-// clockSetSince returns the sum of all clock steps since result n was recorded.
-func clockSetSince(ctx context.Context, q querier, n int64) (time.Duration, error) {
-	rows, err := q.QueryContext(ctx, "SELECT coalesce(sum(step_us), 0) FROM clock_steps WHERE n >= ?1", n)
-	if err != nil {
-		return 0, err
-	}
-	var moved int64
-	err = one(rows, &moved)
-	return time.Duration(moved) * time.Microsecond, err
+// readClockSteps is a read of the sum of all clock steps since a run was recorded.
+func readClockSteps(p *partRow) batchedRead {
+	const query = "SELECT coalesce(sum(step_us), 0) FROM clock_steps WHERE n >= $1"
+	return selectValues[int64](query, p.n).then(func(sum []int64) {
+		p.ClockSet = time.Duration(firstOrZero(sum)) * time.Microsecond
+	})
 }

@@ -23,22 +23,16 @@ type clusterState struct {
 	registrations []registration
 }
 
-// reads returns the queries that fill p, for readPipelined. The terms select registrations.
-func (p *clusterState) reads(ctx context.Context, clock *timeline, terms string, args ...any) []func(querier) error {
-	return []func(querier) error{
-		func(q querier) (err error) {
-			p.server, err = readServer(ctx, q)
+// reads returns the queries that fill p. The terms select registrations.
+func (p *clusterState) reads(clock *timeline, terms string, args ...any) readBatch {
+	return readBatch{
+		{serverQuery.statement, func(ctx context.Context, from rowSource) (err error) {
+			p.server, err = serverQuery.one(ctx, from)
 			p.now = max(p.server.now(), clock.now()) // the server's clock may have been set back a moment ago
 			return err
-		},
-		func(q querier) (err error) {
-			p.journals, err = readJournals(ctx, q, "forgotten = '' ORDER BY node")
-			return err
-		},
-		func(q querier) (err error) {
-			p.registrations, err = readRegistrations(ctx, q, terms+" ORDER BY line, station, camera", args...)
-			return err
-		},
+		}},
+		selectJournals("forgotten = '' ORDER BY node").allInto(&p.journals),
+		selectRegistrations(terms+" ORDER BY line, station, camera", args...).allInto(&p.registrations),
 	}
 }
 
@@ -46,13 +40,9 @@ func (p *clusterState) reads(ctx context.Context, clock *timeline, terms string,
 func (s *Store) readClusterState(ctx context.Context) (p clusterState, err error) {
 	server, err := s.syncClock(ctx)
 	if err == nil {
-		err = sharedSnapshot(
-			ctx,
-			s.leases,
-			func(q querier) error {
-				return readPipelined(q, p.reads(ctx, s.w.timeline, "")...)
-			},
-		)
+		err = sharedSnapshot(ctx, s.leases, func(q querier) error {
+			return p.reads(s.w.timeline, "").run(ctx, q)
+		})
 	}
 	if errors.Is(err, inspection.ErrNotReady) {
 		s.w.unreachable.Store(true)
@@ -179,10 +169,7 @@ func (j *Journal) Warnings(ctx context.Context) (warnings []string) {
 	var p clusterState
 	var holds []string
 	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
-		return readPipelined(q, append(p.reads(ctx, s.w.timeline, ""), func(q querier) (err error) {
-			holds, err = holdWarnings(ctx, q, s.Now())
-			return err
-		})...)
+		return append(p.reads(s.w.timeline, ""), holdWarningsQuery(s.Now()).allInto(&holds)).run(ctx, q)
 	})
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -211,7 +198,7 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 		if _, err := t.exec("LOCK TABLE registrations, journals IN EXCLUSIVE MODE"); err != nil {
 			return err
 		}
-		if err := readPipelined(t, p.reads(t.ctx, t.w.timeline, "")...); err != nil {
+		if err := p.reads(t.w.timeline, "").run(t.ctx, t); err != nil {
 			return err
 		}
 		var errs []error
@@ -233,7 +220,7 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 			if nodes = append(nodes, j.node); j.node == name {
 				forget(
 					j,
-					"UPDATE journals SET forgotten = ?2, expires = 0 WHERE id = ?1",
+					"UPDATE journals SET forgotten = $2, expires = 0 WHERE id = $1",
 					j.id,
 					fmt.Sprintf("by %s at %s", by, p.date(p.now)),
 				)
@@ -241,7 +228,7 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 		}
 		for _, r := range p.registrations {
 			if j := p.journal(r.journal); j.node == name || r.conn.Key.CameraName().String() == name {
-				forget(j, "DELETE FROM registrations WHERE journal = ?1 AND conn = ?2", r.journal, int64(r.conn.ID))
+				forget(j, "DELETE FROM registrations WHERE journal = $1 AND conn = $2", r.journal, int64(r.conn.ID))
 			}
 		}
 		if len(errs) == 0 {
@@ -257,14 +244,6 @@ func (s *Store) Nodes(ctx context.Context) (names []string, err error) {
 	if !s.cfg.shared() {
 		return nil, nil
 	}
-	err = s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
-		names, err = readAll(
-			ctx,
-			q,
-			scanValue[string],
-			"SELECT DISTINCT node FROM journals WHERE forgotten = '' ORDER BY node",
-		)
-		return err
-	})
-	return names, err
+	const query = "SELECT DISTINCT node FROM journals WHERE forgotten = '' ORDER BY node"
+	return readAll(ctx, s, s.queryPool, selectValues[string](query))
 }

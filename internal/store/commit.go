@@ -34,7 +34,7 @@ func (s *Store) Commit(ctx context.Context, entries []inspection.Entry) error {
 		err = s.w.transactAfter(ctx, func(t *tx) {
 			t.prefetchFrames(items)
 		}, func(t *tx) error {
-			if err := t.readGaps(t, items); err != nil {
+			if err := t.readGaps(items); err != nil {
 				return err
 			}
 			for i := range items {

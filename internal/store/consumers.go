@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/assay-vision/assay/inspection"
 )
 
 // Consumer is a receiver of part events, such as a webhook. Only its cursor is stored; there is no queue.
@@ -20,9 +18,6 @@ type Consumer struct {
 	LastError    string
 }
 
-// maxSetAside limits the entries that Refused returns.
-const maxSetAside = 100
-
 // Consumer returns a consumer's state. A new consumer starts at the current revision.
 func (s *Store) Consumer(ctx context.Context, name string) (Consumer, error) {
 	c := Consumer{Name: name}
@@ -31,22 +26,10 @@ func (s *Store) Consumer(ctx context.Context, name string) (Consumer, error) {
 		if err != nil {
 			return err
 		}
-		if _, err := t.exec(
-			"INSERT INTO consumers (name, cursor, last_error) VALUES (?1, ?2, '') ON CONFLICT DO NOTHING",
-			name,
-			int64(last),
-		); err != nil {
+		if err := t.createConsumer(name, last); err != nil {
 			return err
 		}
-		rows, err := t.QueryContext(
-			t.ctx,
-			"SELECT cursor, checkpoint, failing_since, last_error FROM consumers WHERE name = ?1",
-			name,
-		)
-		if err != nil {
-			return err
-		}
-		return one(rows, &c.Cursor, &c.Checkpoint, timeColumn{&c.FailingSince}, &c.LastError)
+		return readRow(t.ctx, t, c.columns(), "consumers c WHERE c.name = $1", name)
 	})
 	if err != nil {
 		return c, fmt.Errorf("store: consumer %s: %w", name, err)
@@ -65,114 +48,37 @@ func (s *Store) SaveConsumer(ctx context.Context, c Consumer) error {
 	return nil
 }
 
+// columns are those of consumers, under the alias c.
+func (c *Consumer) columns() []column {
+	return []column{
+		{"c.name", &c.Name},
+		{"c.cursor", &c.Cursor},
+		{"c.checkpoint", &c.Checkpoint},
+		{"c.failing_since", timeColumn{&c.FailingSince}},
+		{"c.last_error", &c.LastError},
+	}
+}
+
+// createConsumer adds a consumer unless it exists.
+func (t *tx) createConsumer(name string, cursor uint64) error {
+	return t.insertIfNew("consumers", []column{{"name", name}, {"cursor", int64(cursor)}, {"last_error", ""}})
+}
+
 func (t *tx) saveConsumer(c Consumer) error {
-	_, err := t.exec(
-		"UPDATE consumers SET cursor = ?2, failing_since = ?3, last_error = ?4, checkpoint = ?5 WHERE name = ?1",
-		c.Name,
-		int64(c.Cursor),
-		micros(c.FailingSince),
-		c.LastError,
-		c.Checkpoint,
-	)
-	return err
-}
-
-// AddDeadLetter stores a rejected part. It replaces earlier entries for that part.
-func (s *Store) AddDeadLetter(ctx context.Context, a inspection.RefusedPart) error {
-	err := s.w.transact(ctx, func(t *tx) error {
-		if err := t.clearSetAside(a); err != nil {
-			return err
-		}
-		_, err := t.exec(
-			"INSERT INTO dead_letters (consumer, part, revision, error, at) VALUES (?1, ?2, ?3, ?4, "+
-				"?5) ON CONFLICT DO NOTHING",
-			a.Consumer,
-			string(a.Part),
-			int64(a.Revision),
-			a.Error,
-			a.At.UnixMicro(),
-		)
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("store: set part %s aside: %w", a.Part, err)
-	}
-	return nil
-}
-
-// RemoveDeadLetter forgets a part that was delivered after all. A later revision that was set aside meanwhile stays.
-func (s *Store) RemoveDeadLetter(ctx context.Context, a inspection.RefusedPart) error {
-	if err := s.w.transact(ctx, func(t *tx) error {
-		return t.clearSetAside(a)
-	}); err != nil {
-		return fmt.Errorf("store: part %s was delivered: %w", a.Part, err)
-	}
-	return nil
-}
-
-func (t *tx) clearSetAside(a inspection.RefusedPart) error {
-	_, err := t.exec(
-		"DELETE FROM dead_letters WHERE consumer = ?1 AND part = ?2 AND revision <= ?3",
-		a.Consumer,
-		string(a.Part),
-		int64(a.Revision),
-	)
-	return err
-}
-
-// DeadLettersAfter returns at most limit of the parts that are set aside for a consumer, in the order of their ids.
-func (s *Store) DeadLettersAfter(
-	ctx context.Context,
-	consumer string,
-	after inspection.ResultID,
-	limit int,
-) (page []inspection.RefusedPart, err error) {
-	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
-		page, err = readSetAside(ctx, q, "AND part > ?2 ORDER BY part LIMIT ?3", consumer, string(after), limit)
-		return err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("store: what %s refused: %w", consumer, err)
-	}
-	return page, nil
-}
-
-func readSetAside(ctx context.Context, q querier, terms string, args ...any) ([]inspection.RefusedPart, error) {
-	return readAll(ctx, q, func(rows *sql.Rows) (a inspection.RefusedPart, err error) {
-		err = rows.Scan(&a.Consumer, &a.Part, &a.Revision, &a.Error, timeColumn{&a.At})
-		return a, err
-	}, "SELECT consumer, part, revision, error, at FROM dead_letters WHERE consumer = ?1 "+terms, args...)
-}
-
-// DeadLetters returns the number of a consumer's set-aside parts, and the latest of them.
-func (s *Store) DeadLetters(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error) {
-	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, "SELECT count(*) FROM dead_letters WHERE consumer = ?1", consumer)
-		if err != nil {
-			return err
-		}
-		if err := one(rows, &n); err != nil || n == 0 {
-			return err
-		}
-		latest, err = readSetAside(ctx, q, "ORDER BY revision DESC LIMIT ?2", consumer, maxSetAside)
-		return err
-	})
-	if err != nil {
-		return 0, nil, fmt.Errorf("store: what %s refused: %w", consumer, err)
-	}
-	return n, latest, nil
+	return t.update("consumers", []column{
+		{"cursor", int64(c.Cursor)},
+		{"checkpoint", c.Checkpoint},
+		{"failing_since", micros(c.FailingSince)},
+		{"last_error", c.LastError},
+	}, column{"name", c.Name})
 }
 
 // EventsAfter counts the parts with an event after cursor.
 func (s *Store) EventsAfter(ctx context.Context, cursor uint64) (n int, err error) {
-	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, `SELECT (SELECT count(*) FROM parts NOT INDEXED WHERE n > ?1 AND event = n)
-			+ (SELECT count(*) FROM parts INDEXED BY parts_event WHERE event > ?1 AND event > n)`, int64(cursor))
-		if err != nil {
-			return err
-		}
-		return one(rows, &n)
-	})
+	d := s.dialect()
+	atInsert := "SELECT count(*) FROM " + d.unindexed("parts") + " WHERE n > $1 AND event = n"
+	later := "SELECT count(*) FROM " + d.indexed("parts", "parts_event") + " WHERE event > $1 AND event > n"
+	n, err = readFirst(ctx, s, s.queryPool, selectValues[int]("SELECT ("+atInsert+") + ("+later+")", int64(cursor)))
 	if err != nil {
 		return 0, fmt.Errorf("store: count events: %w", err)
 	}
@@ -182,18 +88,12 @@ func (s *Store) EventsAfter(ctx context.Context, cursor uint64) (n int, err erro
 // CursorAt returns a cursor that precedes all parts with a frame at or after from.
 func (s *Store) CursorAt(ctx context.Context, from time.Time) (cursor uint64, err error) {
 	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
-		rows, err := q.QueryContext(
-			ctx,
-			"SELECT event - 1 FROM parts NOT INDEXED WHERE event > 0 AND last >= ?1 ORDER BY event LIMIT 1",
-			from.UnixMicro(),
-		)
-		if err != nil {
-			return err
+		query := "SELECT event - 1 FROM " + q.dialect().unindexed("parts") +
+			" WHERE event > 0 AND last >= $1 ORDER BY event LIMIT 1"
+		cursor, err = selectValues[uint64](query, from.UnixMicro()).one(ctx, q)
+		if errors.Is(err, sql.ErrNoRows) {
+			cursor, err = readRevision(ctx, q)
 		}
-		if err := one(rows, &cursor); !errors.Is(err, sql.ErrNoRows) {
-			return err
-		}
-		cursor, err = readRevision(ctx, q)
 		return err
 	})
 	if err != nil {
@@ -215,15 +115,16 @@ func (s *Store) ChangeCursor(ctx context.Context, revision uint64) (string, erro
 // last one gets that one's number again, so a write can be repeated after a crash.
 func (s *Store) ReserveFile(ctx context.Context, consumer, stem, digest string, atLeast int) (number int, err error) {
 	err = s.w.transact(ctx, func(t *tx) error {
-		next, err := readAll(t.ctx, t, scanValue[int], `SELECT CASE WHEN digest = ?3 THEN number ELSE number + 1 END
-			FROM consumer_files WHERE consumer = ?1 AND stem = ?2`, consumer, stem, digest)
+		const query = `SELECT CASE WHEN digest = $3 THEN number ELSE number + 1 END
+			FROM consumer_files WHERE consumer = $1 AND stem = $2`
+		next, err := selectValues[int](query, consumer, stem, digest).all(t.ctx, t)
 		if err != nil {
 			return err
 		}
+
 		number = slices.Max(append(next, atLeast))
-		_, err = t.exec(`INSERT INTO consumer_files (consumer, stem, number, digest) VALUES (?1, ?2, ?3, ?4)
-			ON CONFLICT (consumer, stem) DO UPDATE SET number = excluded.number, digest = excluded.digest`, consumer, stem, number, digest)
-		return err
+		key := []column{{"consumer", consumer}, {"stem", stem}}
+		return t.upsert("consumer_files", key, []column{{"number", number}, {"digest", digest}})
 	})
 	if err != nil {
 		return 0, fmt.Errorf("store: number a file of consumer %s: %w", consumer, err)

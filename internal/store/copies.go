@@ -2,18 +2,18 @@ package store
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
-// sameImage selects from the last frames of a serial (?1) those with an image (?4) that count at a station (?2, ?3).
-const sameImage = `FROM (SELECT n, part, view, line, station, image_xxh128 FROM results INDEXED BY results_serial
-		WHERE serial = ?1 AND serial <> '' ORDER BY received DESC LIMIT 1000) r
-	WHERE r.line = ?2 AND r.station = ?3 AND r.image_xxh128 = ?4 AND r.part <> 0`
+// sameImage selects from the last frames of a serial ($1) those with an image ($4) that count at a station ($2, $3).
+func sameImage(d dialect) string {
+	return "(SELECT n, part, view, line, station, image_xxh128 FROM " + d.indexed("results", "results_serial") + `
+		WHERE serial = $1 AND serial <> '' ORDER BY received DESC LIMIT 1000) r
+		WHERE r.line = $2 AND r.station = $3 AND r.image_xxh128 = $4 AND r.part <> 0`
+}
 
 // defectFound limits sameImage to frames in which a model found a defect.
 var defectFound = " AND EXISTS (SELECT 1 FROM judgements j WHERE j.n " + judgementsOf("r.n") +
@@ -21,32 +21,40 @@ var defectFound = " AND EXISTS (SELECT 1 FROM judgements j WHERE j.n " + judgeme
 
 // original is the last frame that had an image before.
 type original struct {
-	part   int64 // 0: the image is new
-	judged bool  // by a model
+	part            int64 // 0: the image is new
+	modelJudgements int
 }
 
-// originalOf finds the part that has a frame's image already. Such a frame is no new measurement. It counts all
-// the same as another view of the same run, and where a model now finds a defect that none found then.
-func (t *tx) originalOf(q querier, m member, p *partRow) (found original, err error) {
+// originalQuery finds the part that has a frame's image already. Such a frame is no new measurement. It counts all
+// the same as another view of the same run, and where a model now finds a defect that none found then. ok is false
+// where the frame cannot have an original.
+func originalQuery(d dialect, m member, p *partRow) (_ query[original], ok bool) {
 	// A carrier's frozen image stands for a new part, which must not pass by the one before it.
 	if p.Serial == "" || m.xxh128 == "" || p.Carrier && m.judged.Frozen() {
-		return found, nil
+		return query[original]{}, false
 	}
-	query := "SELECT r.part, (SELECT count(*) FROM judgements j WHERE j.n " + judgementsOf("r.n") +
-		" AND j.source = 'model') " + sameImage + " AND (r.view = ?5 OR r.part <> ?6)"
-	args := []any{p.Serial, p.Line, p.Station, m.xxh128, m.frame.View, p.n}
+
+	columns := func(o *original) []column {
+		count := "(SELECT count(*) FROM judgements j WHERE j.n " + judgementsOf("r.n") + " AND j.source = 'model')"
+		return []column{{"r.part", &o.part}, {count, &o.modelJudgements}}
+	}
+	from := sameImage(d) + " AND (r.view = $5 OR r.part <> $6)"
 	if m.judged.CallsDefect() {
-		query += defectFound
+		from += defectFound
 	}
-	rows, err := q.QueryContext(t.ctx, query+" LIMIT 1", args...)
+	return selectRows(columns, from+" LIMIT 1", p.Serial, p.Line, p.Station, m.xxh128, m.frame.View, p.n), true
+}
+
+// originalOf runs originalQuery.
+func (t *tx) originalOf(m member, p *partRow) (original, error) {
+	q, ok := originalQuery(t.dialect(), m, p)
+	if !ok {
+		return original{}, nil
+	}
+	found, err := q.first(t.ctx, t)
 	if err != nil {
-		return found, err
+		return original{}, fmt.Errorf("look for the same image: %w", err)
 	}
-	var judgements int
-	if err := one(rows, &found.part, &judgements); err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return found, fmt.Errorf("look for the same image: %w", err)
-	}
-	found.judged = judgements > 0
 	return found, nil
 }
 
@@ -54,14 +62,14 @@ func (t *tx) originalOf(q querier, m member, p *partRow) (found original, err er
 // frame takes the place of the one that counts so far, in that one's run. others are the runs that none supersedes.
 func (t *tx) placeCopy(m member, of original, others []*partRow) (placement, error) {
 	asCopy := placement{copyOf: of.part}
-	if of.judged || m.judged.Source != inspection.SourceModel {
+	if of.modelJudgements > 0 || m.judged.Source != inspection.SourceModel {
 		return asCopy, nil
 	}
 	counted, err := readCounted(t.ctx, t, m.frame, m.xxh128)
 	if err != nil || resendOf(counted) != inspection.ResentUnjudged {
 		return asCopy, err
 	}
-	p, err := readPart(t.ctx, t, "WHERE p.n = ?1", counted[0].part)
+	p, err := partByNumber(counted[0].part).first(t.ctx, t)
 	if err != nil || p == nil {
 		return asCopy, err
 	}
@@ -70,12 +78,10 @@ func (t *tx) placeCopy(m member, of original, others []*partRow) (placement, err
 
 // readCounted returns the frames of f's serial and view that have an image and are no copies.
 func readCounted(ctx context.Context, q querier, f *inspection.Frame, xxh128 string) ([]*row, error) {
-	counted, err := readResults(ctx, q, "SELECT "+resultColumns+" FROM results r WHERE r.n IN (SELECT r.n "+sameImage+
-		" AND r.view = ?5) AND r.duplicate = 0", f.Serial, f.Key.Line, f.Key.Station, xxh128, f.View)
-	if err != nil {
-		return nil, err
-	}
-	return counted, loadEvidence(ctx, q, counted, withoutHeatmapPNG)
+	from := "results r WHERE r.n IN (SELECT r.n FROM " + sameImage(
+		q.dialect(),
+	) + " AND r.view = $5) AND r.duplicate = 0"
+	return readWithEvidence(ctx, q, selectResults(from, f.Serial, f.Key.Line, f.Key.Station, xxh128, f.View))
 }
 
 func resendOf(counted []*row) inspection.Resend {
@@ -113,7 +119,7 @@ func (t *tx) discount(r *row, p *partRow) error {
 		return err
 	}
 	p.Remove(r.Frame.View, r.Effective.Verdict)
-	_, err = t.exec("UPDATE results SET duplicate = 1, open = 0, superseded = 0, revision = ?2 WHERE n = ?1",
+	_, err = t.exec("UPDATE results SET duplicate = 1, open = 0, superseded = 0, revision = $2 WHERE n = $1",
 		r.n, int64(revision))
 	return err
 }
@@ -129,7 +135,8 @@ func (t *tx) copyCounts(r *row) (bool, error) {
 	case r.part == 0 || !slices.ContainsFunc(r.Judgements, inspection.Judgement.CallsDefect):
 		return false, nil
 	}
-	known, err := readAll(t.ctx, t, scanValue[int64], "SELECT r.n "+sameImage+" AND r.n <> ?5"+defectFound+" LIMIT 1",
-		r.Frame.Serial, r.Frame.Key.Line, r.Frame.Key.Station, r.Image.XXH128, r.n)
+	query := "SELECT r.n FROM " + sameImage(t.dialect()) + " AND r.n <> $5" + defectFound + " LIMIT 1"
+	k := r.Frame.Key
+	known, err := selectValues[int64](query, r.Frame.Serial, k.Line, k.Station, r.Image.XXH128, r.n).all(t.ctx, t)
 	return len(known) == 0, err
 }

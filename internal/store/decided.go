@@ -20,20 +20,16 @@ func (s *Store) DecidedResults(
 		return nil, err
 	}
 	// Dispositions lead: they are few beside the results of a recipe.
-	query := "SELECT " + resultColumns + " FROM results r WHERE r.n IN (SELECT result FROM dispositions WHERE bulk " +
-		"= '') AND " +
-		rowByRow(
-			"r.recipe = ?1",
-			"r.effective_verdict = ?2",
-			"r.simulated = 0",
-		) + " ORDER BY r.n DESC LIMIT ?3"
+	from := "results r WHERE r.n IN (SELECT result FROM dispositions WHERE bulk = '') AND " +
+		rowByRow("r.recipe = $1", "r.effective_verdict = $2", "r.simulated = 0") +
+		" ORDER BY r.n DESC LIMIT $3"
+	decided := selectResults(from, recipe, v.String(), limit).cancellable(s.dialect())
+
 	var rows []*row
 	if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
 		return s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
-			if rows, err = readResults(ctx, q, materialized(query), recipe, v.String(), limit); err != nil {
-				return err
-			}
-			return loadEvidence(ctx, q, rows, withoutHeatmapPNG)
+			rows, err = readWithEvidence(ctx, q, decided)
+			return err
 		})
 	}); err != nil {
 		return nil, fmt.Errorf("store: list decided results: %w", err)

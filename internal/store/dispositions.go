@@ -67,11 +67,8 @@ func (s *Store) DisposePart(
 		if err := checkCallSize(len(dispositions), p.Frames()); err != nil {
 			return err
 		}
-		from, args := p.frames()
-		rs, err := readResults(t.ctx, t, "SELECT "+resultColumns+" FROM "+from, args...)
-		if err == nil {
-			err = loadEvidence(t.ctx, t, rs, withoutHeatmapPNG)
-		}
+		from, args := p.frames(t.dialect())
+		rs, err := readWithEvidence(t.ctx, t, selectResults(from, args...))
 		switch {
 		case err != nil:
 			return err
@@ -225,25 +222,24 @@ func (t *tx) insertDisposition(r *row, d inspection.Disposition) error {
 	if err != nil {
 		return fmt.Errorf("%w: box: %w", inspection.ErrInvalid, err)
 	}
-	if _, err := t.exec(
-		`INSERT INTO dispositions (result, id, kind, judgement, defect_id, withdraws, class, code, box, blind, operator, comment, at, revision, bulk)
-		VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15)`,
-		r.n,
-		d.ID,
-		d.Kind,
-		d.Judgement,
-		d.DefectID,
-		d.Of,
-		d.Class,
-		d.Code,
-		string(box),
-		d.Blind,
-		d.Operator,
-		d.Comment,
-		micros(d.At),
-		int64(d.Revision),
-		d.Bulk,
-	); err != nil {
+	err = t.insert("dispositions", []column{
+		{"result", r.n},
+		{"id", d.ID},
+		{"kind", d.Kind},
+		{"judgement", d.Judgement},
+		{"defect_id", d.DefectID},
+		{"withdraws", d.Of},
+		{"class", d.Class},
+		{"code", d.Code},
+		{"box", string(box)},
+		{"blind", d.Blind},
+		{"operator", d.Operator},
+		{"comment", d.Comment},
+		{"at", micros(d.At)},
+		{"revision", int64(d.Revision)},
+		{"bulk", d.Bulk},
+	})
+	if err != nil {
 		return fmt.Errorf("write disposition: %w", err)
 	}
 	r.Dispositions = append(r.Dispositions, d)

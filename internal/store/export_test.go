@@ -48,10 +48,10 @@ func (s *Store) ExecForTest(ctx context.Context, statements ...string) error {
 
 // ColumnsForTest returns the columns of a table that can be written.
 func (s *Store) ColumnsForTest(ctx context.Context, table string) ([]string, error) {
-	query := "SELECT name FROM pragma_table_info(?1)"
+	query := "SELECT name FROM pragma_table_info($1)"
 	if s.cfg.shared() {
 		query = `SELECT column_name::text FROM information_schema.columns
-			WHERE table_schema = current_schema AND table_name::text = ?1 AND is_generated = 'NEVER'`
+			WHERE table_schema = current_schema AND table_name::text = $1 AND is_generated = 'NEVER'`
 	}
-	return readAll(ctx, s.queryPool.db, scanValue[string], query, table)
+	return selectValues[string](query, table).all(ctx, s.queryPool.db)
 }

@@ -22,11 +22,8 @@ const maxGapResults = 16
 
 // gapHolds is the condition that a row of gaps holds a result id. A session's ids share a prefix and sort by seq.
 func gapHolds(id string) string {
-	return fmt.Sprintf(
-		"last_id >= %[1]s AND last_id < substr(%[1]s, 1, %[2]d) || 'g' AND first_id <= %[1]s",
-		id,
-		idPrefix,
-	)
+	const condition = "last_id >= %[1]s AND last_id < substr(%[1]s, 1, %[2]d) || 'g' AND first_id <= %[1]s"
+	return fmt.Sprintf(condition, id, idPrefix)
 }
 
 // selectGap selects the gap that holds a result id. Of overlapping gaps it takes the one that begins first.
@@ -34,13 +31,15 @@ func selectGap(id string) string {
 	return "SELECT entry FROM gaps WHERE " + gapHolds(id) + " ORDER BY first_id LIMIT 1"
 }
 
-// The gaps of a JSON list of result ids, in both dialects. Every commit of frames runs one of them.
-var (
-	gapsOfFrames       = "SELECT DISTINCT (" + selectGap("l.value") + ") FROM json_each(?1) l"
-	sharedGapsOfFrames = "SELECT DISTINCT (" + selectGap(
-		"l.value",
-	) + ") FROM json_array_elements_text(?1::text::json) l"
-)
+// gapsQuery selects the recorded gaps that hold frames of the items. Every commit of frames runs it.
+func gapsQuery(d dialect, items []item) query[*inspection.Entry] {
+	ids := make([]inspection.ResultID, len(items))
+	for i := range items {
+		ids[i] = items[i].id
+	}
+	text := "SELECT DISTINCT (" + selectGap("l.value") + ") FROM " + d.stringTable("$1", "l")
+	return newQuery(scanGap, text, jsonList(ids))
+}
 
 // scanGap returns nil for NULL.
 func scanGap(rows *sql.Rows) (gap *inspection.Entry, err error) {
@@ -49,17 +48,8 @@ func scanGap(rows *sql.Rows) (gap *inspection.Entry, err error) {
 }
 
 // readGaps reads the recorded gaps that hold frames of the items. Call it before they are applied.
-func (t *tx) readGaps(q querier, items []item) error {
-	ids := make([]inspection.ResultID, len(items))
-	for i := range items {
-		ids[i] = items[i].id
-	}
-	list, _ := json.Marshal(ids) // strings never fail
-	query := gapsOfFrames
-	if t.w.shared {
-		query = sharedGapsOfFrames
-	}
-	gaps, err := readAll(t.ctx, q, scanGap, query, string(list))
+func (t *tx) readGaps(items []item) error {
+	gaps, err := gapsQuery(t.dialect(), items).all(t.ctx, t)
 	if err != nil {
 		return fmt.Errorf("read gaps: %w", err)
 	}
@@ -102,17 +92,29 @@ func (t *tx) drop(it *item, now time.Time) error {
 	if err != nil {
 		return fmt.Errorf("%w: the gap cannot be kept: %w", inspection.ErrInvalid, err)
 	}
-	known, err := readRange(t.ctx, t, d)
+	known, err := knownFramesQuery(d).all(t.ctx, t)
 	if err != nil {
 		return fmt.Errorf("read the frames of a gap: %w", err)
 	}
 	if t.w.shared {
-		pipeline{t.w.conn}.invalidate(d)
+		t.pipeline().invalidate(d)
 	}
-	k := d.Key
-	if _, err := t.exec(insertGap, k.Line, k.Station, k.Camera, k.Session, int64(d.First), int64(d.Last),
-		d.Reason, d.Simulated, micros(d.At), now.UnixMicro(),
-		d.KeyOf(d.First).ID(), d.KeyOf(d.Last).ID(), string(entry)); err != nil {
+	err = t.insertIfNew("gaps", []column{
+		{"line", d.Key.Line},
+		{"station", d.Key.Station},
+		{"camera", d.Key.Camera},
+		{"session", d.Key.Session},
+		{"first", int64(d.First)},
+		{"last", int64(d.Last)},
+		{"reason", d.Reason},
+		{"simulated", d.Simulated},
+		{"at", micros(d.At)},
+		{"recorded", now.UnixMicro()},
+		{"first_id", d.KeyOf(d.First).ID()},
+		{"last_id", d.KeyOf(d.Last).ID()},
+		{"entry", string(entry)},
+	})
+	if err != nil {
 		return fmt.Errorf("write gap: %w", err)
 	}
 	t.gaps = append(t.gaps, &gap)
@@ -124,25 +126,17 @@ func (t *tx) drop(it *item, now time.Time) error {
 	return nil
 }
 
-var insertGap = insertInto("gaps", "line, station, camera, session, first, last, reason, simulated, at, recorded",
-	"first_id, last_id, entry") + " ON CONFLICT DO NOTHING"
-
 // knownFrame is a frame in the range of a gap that has a result.
 type knownFrame struct {
 	seq  uint64
 	stub bool
 }
 
-// readRange returns the frames in the range of a gap that have a result, the last first.
-func readRange(ctx context.Context, q querier, d *inspection.Drop) ([]knownFrame, error) {
-	scan := func(rows *sql.Rows) (f knownFrame, err error) {
-		var seq int64
-		err = rows.Scan(&seq, &f.stub)
-		f.seq = uint64(seq)
-		return f, err
-	}
-	return readAll(ctx, q, scan, "SELECT seq, stub FROM results WHERE id BETWEEN ?1 AND ?2 ORDER BY id DESC",
-		d.KeyOf(d.First).ID(), d.KeyOf(d.Last).ID())
+// knownFramesQuery selects the frames in the range of a gap that have a result, the last first.
+func knownFramesQuery(d *inspection.Drop) query[knownFrame] {
+	return selectRows(func(f *knownFrame) []column {
+		return []column{{"seq", unsignedColumn{&f.seq}}, {"stub", &f.stub}}
+	}, "results WHERE id BETWEEN $1 AND $2 ORDER BY id DESC", d.KeyOf(d.First).ID(), d.KeyOf(d.Last).ID())
 }
 
 // framesToMark returns the last frame of each stretch of frames that have not arrived, and then the other stubs.
@@ -202,7 +196,7 @@ func (t *tx) markLost(gap *inspection.Entry, seq uint64, now time.Time) error {
 
 // lostFrame returns what a gap says of a frame that has no result of its own, or ErrNotFound.
 func lostFrame(ctx context.Context, q querier, id inspection.ResultID) (*row, error) {
-	gaps, err := readAll(ctx, q, scanGap, selectGap("?1"), id)
+	gaps, err := newQuery(scanGap, selectGap("$1"), id).all(ctx, q)
 	if err != nil {
 		return nil, err
 	}

@@ -1,8 +1,8 @@
 package store
 
 import (
-	"context"
 	"crypto/rand"
+	"database/sql"
 	"fmt"
 	"time"
 
@@ -14,6 +14,7 @@ const incarnation = "extract(epoch FROM pg_postmaster_start_time())::text || '/'
 
 // serverRow is the state of the shared database as a whole.
 type serverRow struct {
+	protocol   int
 	generation string // a period in which the database lost no commit; leases end with it
 	current    bool   // false: the server has another incarnation, and no node has begun a generation for it
 	since      inspection.Instant
@@ -27,45 +28,36 @@ func (r serverRow) now() inspection.Instant {
 	return inspection.Instant(r.clock.UnixMicro() + r.offset)
 }
 
-// readServer fails with ErrRefused where the database is for nodes of another protocol.
-func readServer(ctx context.Context, q querier) (r serverRow, err error) {
-	rows, err := q.QueryContext(
-		ctx,
-		"SELECT protocol, generation, incarnation = "+incarnation+`, since, data_loss, orders,
-		(extract(epoch FROM clock_timestamp()) * 1000000)::bigint, clock_offset FROM server WHERE one = 1`,
-	)
-	if err != nil {
+// serverQuery fails with ErrRefused where the database is for nodes of another protocol.
+var serverQuery = newQuery(scanServer, "SELECT "+selectList(new(serverRow).columns())+" FROM server WHERE one = 1")
+
+func (r *serverRow) columns() []column {
+	return []column{
+		{"protocol", &r.protocol},
+		{"generation", &r.generation},
+		{"incarnation = " + incarnation, &r.current},
+		{"since", &r.since},
+		{"data_loss", &r.recalled},
+		{"orders", &r.orders},
+		{serverMicros, timeColumn{&r.clock}},
+		{"clock_offset", &r.offset},
+	}
+}
+
+func scanServer(rows *sql.Rows) (r serverRow, err error) {
+	if err := scanColumns(rows, r.columns()); err != nil {
 		return r, err
 	}
-	var protocol int
-	if err := one(
-		rows,
-		&protocol,
-		&r.generation,
-		&r.current,
-		&r.since,
-		&r.recalled,
-		&r.orders,
-		timeColumn{&r.clock},
-		&r.offset,
-	); err != nil {
-		return r, err
-	}
-	if protocol != inspection.Protocol {
-		return r, fmt.Errorf(
-			"%w: the shared database is for nodes of protocol %d, and this one has %d: "+
-				"install the version of the other nodes",
-			inspection.ErrRefused,
-			protocol,
-			inspection.Protocol,
-		)
+	if r.protocol != inspection.Protocol {
+		return r, fmt.Errorf("%w: the shared database is for nodes of protocol %d, and this one has %d: "+
+			"install the version of the other nodes", inspection.ErrRefused, r.protocol, inspection.Protocol)
 	}
 	return r, nil
 }
 
 // checkServer begins each write transaction. The first one after a restart of the server begins a generation.
 func (t *tx) checkServer() (err error) {
-	if t.server, err = readServer(t.ctx, t); err != nil || t.server.current {
+	if t.server, err = serverQuery.one(t.ctx, t); err != nil || t.server.current {
 		return err
 	}
 	return t.beginGeneration()
@@ -80,11 +72,12 @@ func (t *tx) beginGeneration() error {
 	if first { // there is no node to wait for
 		t.server.since = 0
 	}
-	if _, err := t.exec(
-		"UPDATE server SET generation = ?1, since = ?2, incarnation = "+incarnation,
-		t.server.generation,
-		int64(t.server.since),
-	); err != nil {
+	err := t.update("server", []column{
+		{"generation", t.server.generation},
+		{"since", int64(t.server.since)},
+		{"incarnation", compute(incarnation)},
+	}, column{"one", 1})
+	if err != nil {
 		return err
 	}
 	return t.beginHistory()
@@ -100,12 +93,12 @@ func (t *tx) recallJournals() error {
 	}
 	now := int64(t.w.timeline.now())
 	if _, err := t.exec(
-		"UPDATE journals SET data_loss = ?2 WHERE generation <> ?1",
+		"UPDATE journals SET data_loss = $2 WHERE generation <> $1",
 		t.server.generation,
 		now,
 	); err != nil {
 		return err
 	}
-	_, err := t.exec("UPDATE server SET data_loss = ?1", now)
+	_, err := t.exec("UPDATE server SET data_loss = $1", now)
 	return err
 }

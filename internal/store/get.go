@@ -41,23 +41,10 @@ func (s *Store) Lookup(ctx context.Context, key inspection.FrameKey) (inspection
 // LastImage returns the XXH128 of the last image that was recorded of a key's camera, whatever the session; empty
 // if there is none.
 func (s *Store) LastImage(ctx context.Context, key inspection.FrameKey) (xxh128 string, err error) {
-	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
-		rows, err := q.QueryContext(
-			ctx,
-			"SELECT image_xxh128 FROM results INDEXED BY results_camera WHERE line = ?1 AND station = ?2 AND camera "+
-				"= ?3 AND image_xxh128 <> '' ORDER BY received DESC, n DESC LIMIT 1",
-			key.Line,
-			key.Station,
-			key.Camera,
-		)
-		if err != nil {
-			return err
-		}
-		if err := one(rows, &xxh128); !errors.Is(err, sql.ErrNoRows) {
-			return err
-		}
-		return nil
-	})
+	query := "SELECT image_xxh128 FROM " + s.dialect().indexed("results", "results_camera") + `
+		WHERE line = $1 AND station = $2 AND camera = $3 AND image_xxh128 <> ''
+		ORDER BY received DESC, n DESC LIMIT 1`
+	xxh128, err = readFirst(ctx, s, s.nodePool, selectValues[string](query, key.Line, key.Station, key.Camera))
 	if err != nil {
 		return "", fmt.Errorf("store: the last image of camera %s: %w", key.Camera, err)
 	}
@@ -78,7 +65,7 @@ func (s *Store) get(ctx context.Context, from *reader, id inspection.ResultID) (
 	}
 	var found *row
 	err := s.snapshot(ctx, from, func(q querier) error {
-		rs, err := readResults(ctx, q, "SELECT "+resultColumns+" FROM results r WHERE r.id = ?1", id)
+		rs, err := resultByID(id).all(ctx, q)
 		if err != nil {
 			return err
 		}

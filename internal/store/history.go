@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"crypto/rand"
-	"database/sql"
 	"fmt"
 	"slices"
 	"strconv"
@@ -19,14 +18,15 @@ type history struct {
 	first uint64
 }
 
+// insertHistory begins the history $1 after the last revision.
+const insertHistory = `INSERT INTO histories (first_revision, id)
+	SELECT revision + 1, $1 FROM revision_counter WHERE one = 1
+	ON CONFLICT (first_revision) DO UPDATE SET id = excluded.id`
+
 // beginHistory puts all further revisions into a new history. Call it whenever the database may have gone back in time.
 // A needless call does no harm: cursors of revisions that are still there stay valid.
 func (t *tx) beginHistory() error {
-	_, err := t.exec(
-		`INSERT INTO histories (first_revision, id) SELECT revision + 1, ?1 FROM revision_counter WHERE one = 1
-		ON CONFLICT (first_revision) DO UPDATE SET id = excluded.id`,
-		newHistoryID(),
-	)
+	_, err := t.exec(insertHistory, newHistoryID())
 	return err
 }
 
@@ -51,12 +51,12 @@ func readLineage(ctx context.Context, q querier, from uint64) (l lineage, err er
 	if l.last, err = readRevision(ctx, q); err != nil {
 		return lineage{}, err
 	}
-	l.histories, err = readAll(ctx, q, func(rows *sql.Rows) (h history, err error) {
-		err = rows.Scan(&h.id, &h.first)
-		return h, err
-	}, `SELECT id, first_revision FROM histories
-		WHERE first_revision >= (SELECT coalesce(max(first_revision), 0) FROM histories WHERE first_revision <= ?1)
-		ORDER BY first_revision`, int64(min(from, l.last)))
+	const histories = `histories
+		WHERE first_revision >= (SELECT coalesce(max(first_revision), 0) FROM histories WHERE first_revision <= $1)
+		ORDER BY first_revision`
+	l.histories, err = selectRows(func(h *history) []column {
+		return []column{{"id", &h.id}, {"first_revision", &h.first}}
+	}, histories, int64(min(from, l.last))).all(ctx, q)
 	return l, err
 }
 

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"context"
 	"crypto/rand"
 	"database/sql"
 	"encoding/json"
@@ -12,7 +11,11 @@ import (
 )
 
 // hold keeps a serial from passing on its runs so far, because the shared database lacks something about it.
-type hold struct{ serial, reason, entry string }
+type hold struct {
+	serial, reason string
+	entry          string             // JSON of an entry that was refused, or empty
+	since          inspection.Instant // set when it is read
+}
 
 func refusedEntry(e inspection.Entry, err error) hold {
 	body, _ := json.Marshal(e) // it came from JSON
@@ -29,40 +32,40 @@ func refusedEntry(e inspection.Entry, err error) hold {
 
 func (t *tx) insertHolds(holds ...hold) error {
 	for _, h := range holds {
-		if _, err := t.exec(
-			insertInto("holds", "serial, since, reason, entry"),
-			h.serial,
-			int64(t.w.timeline.now()),
-			h.reason,
-			h.entry,
-		); err != nil {
+		err := t.insert("holds", []column{
+			{"serial", h.serial},
+			{"since", int64(t.w.timeline.now())},
+			{"reason", h.reason},
+			{"entry", h.entry},
+		})
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// readHold returns the last hold of a serial. since is 0 if there is none.
-func readHold(ctx context.Context, q querier, serial string) (since inspection.Instant, reason string, err error) {
-	_, err = readAll(ctx, q, func(rows *sql.Rows) (struct{}, error) {
-		return struct{}{}, rows.Scan(&since, &reason)
-	},
-		"SELECT since, reason FROM holds WHERE serial = ?1 ORDER BY since DESC LIMIT 1", serial)
-	return since, reason, err
+// lastHoldQuery selects the last hold of a serial.
+func lastHoldQuery(serial string) query[hold] {
+	return selectRows(func(h *hold) []column {
+		return []column{{"since", &h.since}, {"reason", &h.reason}}
+	}, "holds WHERE serial = $1 ORDER BY since DESC LIMIT 1", serial)
 }
 
-func holdWarnings(ctx context.Context, q querier, now inspection.Instant) ([]string, error) {
-	return readAll(ctx, q, func(rows *sql.Rows) (string, error) {
-		var h hold
-		var all int
-		err := rows.Scan(&h.serial, &h.reason, &all)
-		return fmt.Sprintf(
-			"part %q needs a repair and a new measurement: %s; the table holds lists %d such parts of the last week",
-			h.serial,
-			h.reason,
-			all,
-		), err
-	}, "SELECT serial, reason, count(*) OVER () FROM holds WHERE since > ?1 ORDER BY since DESC LIMIT 3", int64(now.Add(-restoreWarningFor)))
+// holdWarningsQuery describes the last holds of the past week.
+func holdWarningsQuery(now inspection.Instant) query[string] {
+	var h hold
+	var total int
+	columns := []column{{"serial", &h.serial}, {"reason", &h.reason}, {"count(*) OVER ()", &total}}
+	scan := func(rows *sql.Rows) (string, error) {
+		const warning = "part %q needs a repair and a new measurement: %s; " +
+			"the table holds lists %d such parts of the last week"
+		err := scanColumns(rows, columns)
+		return fmt.Sprintf(warning, h.serial, h.reason, total), err
+	}
+
+	text := "SELECT " + selectList(columns) + " FROM holds WHERE since > $1 ORDER BY since DESC LIMIT 3"
+	return newQuery(scan, text, int64(now.Add(-restoreWarningFor)))
 }
 
 // receipt stands in the journal for a write that went straight to the database and stopped parts: a disposition, or a
@@ -90,7 +93,7 @@ func (t *tx) commitWithReceipt(commit func() error) error {
 	r := journalRecord{Orders: t.orders}
 	if len(t.stopped) > 0 {
 		r.Receipt = &receipt{Token: rand.Text(), Serials: t.stopped}
-		if _, err := t.exec("INSERT INTO receipts (token) VALUES (?1)", r.Receipt.Token); err != nil {
+		if err := t.insert("receipts", []column{{"token", r.Receipt.Token}}); err != nil {
 			return err
 		}
 	}
@@ -114,7 +117,7 @@ func (t *tx) checkReceipt(r *receipt) error {
 	if r == nil {
 		return nil
 	}
-	if n, err := t.changed("DELETE FROM receipts WHERE token = ?1", r.Token); err != nil || n > 0 {
+	if n, err := t.changed("DELETE FROM receipts WHERE token = $1", r.Token); err != nil || n > 0 {
 		return err
 	}
 	for _, serial := range r.Serials {

@@ -13,24 +13,24 @@ import (
 // The table bucket_images is both the upload queue and the list of objects. It is filled from the changes of parts, so
 // recording a frame costs nothing more.
 
-func readObjects(ctx context.Context, q querier, terms string, args ...any) ([]images.Object, error) {
-	return readAll(ctx, q, func(rows *sql.Rows) (o images.Object, err error) {
-		err = rows.Scan(&o.ID, &o.Name)
-		return o, err
-	}, "SELECT b.id, b.object FROM bucket_images b "+terms, args...)
+// selectObjects reads bucket_images under the alias b. from is all that follows FROM.
+func selectObjects(from string, args ...any) query[images.Object] {
+	return selectRows(func(o *images.Object) []column {
+		return []column{{"b.id", &o.ID}, {"b.object", &o.Name}}
+	}, from, args...)
 }
 
-func (s *Store) objects(ctx context.Context, terms string, args ...any) (objects []images.Object, err error) {
-	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
-		objects, err = readObjects(ctx, q, terms, args...)
-		return err
-	})
-	return objects, err
+func uploadedObjectQuery(id inspection.ResultID) query[images.Object] {
+	return selectObjects("bucket_images b WHERE b.id = $1 AND b.uploaded = 1", id)
 }
 
-const uploadedObject = "WHERE b.id = ?1 AND b.uploaded = 1"
-
-const queuedObjects = "INDEXED BY bucket_images_queued CROSS JOIN results r ON r.n = b.result WHERE b.uploaded = 0 AND "
+// readQueuedObjects returns objects that are not uploaded yet. The terms may use their result r.
+func (s imageIndex) readQueuedObjects(ctx context.Context, terms string, args ...any) ([]images.Object, error) {
+	from := s.dialect().indexed("bucket_images b", "bucket_images_queued") +
+		s.dialect().lookupJoin("results", "r", "r.n = b.result") +
+		" WHERE b.uploaded = 0 AND " + terms
+	return readAll(ctx, s.Store, s.nodePool, selectObjects(from, args...))
+}
 
 // needsEvidence reports whether a part is called or undecided. One that only waits for its next view is neither.
 func needsEvidence(p inspection.Part) bool {
@@ -41,22 +41,18 @@ func needsEvidence(p inspection.Part) bool {
 }
 
 func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err error) {
-	sel, err := newPartSelection(inspection.PartQuery{})
+	sel, err := newPartSelection(s.dialect(), inspection.PartQuery{})
 	if err != nil {
 		return false, err
 	}
 	var after uint64
 	var parts []*partRow
 	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, "SELECT revision FROM bucket_cursor WHERE one = 1")
+		after, err = selectValues[uint64]("SELECT revision FROM bucket_cursor WHERE one = 1").one(ctx, q)
 		if err != nil {
 			return err
 		}
-		if err := one(rows, &after); err != nil {
-			return err
-		}
-		query, args := sel.partChanges("revision", after, limit)
-		parts, err = readParts(ctx, q, query, args...)
+		parts, err = sel.partChanges("revision", after, limit).all(ctx, q)
 		return err
 	})
 	if err != nil || len(parts) == 0 {
@@ -64,7 +60,7 @@ func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err
 	}
 	return len(parts) == limit, s.w.transact(ctx, func(t *tx) error {
 		n, err := t.changed(
-			"UPDATE bucket_cursor SET revision = ?2 WHERE one = 1 AND revision = ?1",
+			"UPDATE bucket_cursor SET revision = $2 WHERE one = 1 AND revision = $1",
 			after,
 			parts[len(parts)-1].Revision,
 		)
@@ -75,11 +71,11 @@ func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err
 			if !needsEvidence(p.Part) {
 				continue
 			}
-			from, args := p.frames()
-			if _, err := t.exec(
-				`INSERT INTO bucket_images (id, result, received, object) SELECT r.id, r.n, r.received, r.image_ref
-				FROM `+from+" AND r.image_state IN ('pending', 'kept') ON CONFLICT DO NOTHING",
-				args...); err != nil {
+			from, args := p.frames(t.dialect())
+			insert := `INSERT INTO bucket_images (id, result, received, object)
+				SELECT r.id, r.n, r.received, r.image_ref FROM ` + from + `
+				AND r.image_state IN ('pending', 'kept') ON CONFLICT DO NOTHING`
+			if _, err := t.exec(insert, args...); err != nil {
 				return err
 			}
 		}
@@ -88,22 +84,22 @@ func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err
 }
 
 func (t *tx) forgetObject(id inspection.ResultID) error {
-	if _, err := t.exec("DELETE FROM bucket_images WHERE id = ?1", id); err != nil {
+	if _, err := t.exec("DELETE FROM bucket_images WHERE id = $1", id); err != nil {
 		return err
 	}
-	r, err := readMarked(t.ctx, t, id)
+	r, err := imageOwnerQuery(id).one(t.ctx, t)
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil
 	}
 	if err != nil || r.Image.Node != images.BucketNode {
 		return err
 	}
-	return t.moveImage(r, images.StateChange{To: inspection.ImageShed}, images.BucketNode)
+	return t.moveImage(&r, images.StateChange{To: inspection.ImageShed}, images.BucketNode)
 }
 
 func (s imageIndex) QueuedUploads(ctx context.Context, limit int) ([]images.Object, error) {
-	const own = "r.image_state = 'kept' AND r.image_node = ?1 ORDER BY b.result DESC LIMIT ?2"
-	return s.objects(ctx, queuedObjects+own, s.cfg.holder(), limit)
+	const own = "r.image_state = 'kept' AND r.image_node = $1 ORDER BY b.result DESC LIMIT $2"
+	return s.readQueuedObjects(ctx, own, s.cfg.holder(), limit)
 }
 
 func (s imageIndex) UploadSource(ctx context.Context, id inspection.ResultID) (inspection.ImageInfo, error) {
@@ -112,7 +108,7 @@ func (s imageIndex) UploadSource(ctx context.Context, id inspection.ResultID) (i
 
 func (s imageIndex) ConfirmUpload(ctx context.Context, o images.Object) error {
 	// The row may have expired meanwhile, and no object must stay unlisted.
-	const upsert = `INSERT INTO bucket_images (id, result, received, object, uploaded) VALUES (?1, 0, 0, ?2, 1)
+	const upsert = `INSERT INTO bucket_images (id, result, received, object, uploaded) VALUES ($1, 0, 0, $2, 1)
 		ON CONFLICT (id) DO UPDATE SET uploaded = 1`
 	return s.w.transact(ctx, func(t *tx) error {
 		_, err := t.exec(upsert, o.ID, o.Name)
@@ -121,20 +117,17 @@ func (s imageIndex) ConfirmUpload(ctx context.Context, o images.Object) error {
 }
 
 func (s imageIndex) UploadedObject(ctx context.Context, id inspection.ResultID) (string, error) {
-	objects, err := s.objects(ctx, uploadedObject, id)
-	if err != nil || len(objects) == 0 {
-		return "", err
-	}
-	return objects[0].Name, nil
+	o, err := readFirst(ctx, s.Store, s.nodePool, uploadedObjectQuery(id))
+	return o.Name, err
 }
 
 func (s imageIndex) ObsoleteObjects(ctx context.Context, before images.Cutoff, limit int) ([]images.Object, error) {
-	const isOld = "WHERE b.result <= ?1 AND b.received <= ?2 ORDER BY b.result LIMIT ?3"
-	old, err := s.objects(ctx, isOld, before.Revision, before.Wall, limit)
+	const isOld = "bucket_images b WHERE b.result <= $1 AND b.received <= $2 ORDER BY b.result LIMIT $3"
+	old, err := readAll(ctx, s.Store, s.nodePool, selectObjects(isOld, before.Revision, before.Wall, limit))
 	if err != nil {
 		return nil, err
 	}
-	withoutFile, err := s.objects(ctx, queuedObjects+"r.image_state IN ('shed', 'lost') LIMIT ?1", limit)
+	withoutFile, err := s.readQueuedObjects(ctx, "r.image_state IN ('shed', 'lost') LIMIT $1", limit)
 	return slices.Concat(old, withoutFile), err
 }
 

@@ -168,12 +168,12 @@ func (im *importer) begin(ctx context.Context) error {
 		ctx,
 		"BEGIN ISOLATION LEVEL READ COMMITTED",
 		"SET LOCAL idle_in_transaction_session_timeout = 0",
-		lockRevision,
+		lockRevision.text,
 	)
 	if err != nil {
 		return err
 	}
-	server, err := readServer(ctx, im.target)
+	server, err := serverQuery.one(ctx, im.target)
 	if err == nil && server.generation != "" {
 		return fmt.Errorf("%w: the shared database is not empty, because a node or an import has used it: "+
 			"name a new database in record.url, and import before any node starts", inspection.ErrRefused)
@@ -194,12 +194,12 @@ func (im *importer) addPartitions(ctx context.Context) error {
 	}
 
 	for {
-		var b bounds
-		if err := im.target.QueryRowContext(ctx, selectBounds).Scan(&b.next, &b.horizon); err != nil {
+		b, err := boundsQuery.one(ctx, im.target)
+		if err != nil {
 			return err
 		}
-		var beyond sql.NullInt64
-		err := im.source.QueryRowContext(ctx, "SELECT min(n) FROM results WHERE n >= $1", int64(b.next)).Scan(&beyond)
+		const firstBeyond = "SELECT min(n) FROM results WHERE n >= $1"
+		beyond, err := selectValues[sql.NullInt64](firstBeyond, int64(b.next)).one(ctx, im.source)
 		if err != nil || !beyond.Valid {
 			return err
 		}
@@ -212,7 +212,7 @@ func (im *importer) addPartitions(ctx context.Context) error {
 // copyTables copies the tables that the source has, in the order of their creation, which satisfies the foreign keys.
 func (im *importer) copyTables(ctx context.Context) error {
 	const listTables = "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite%' ORDER BY rowid"
-	tables, err := readAll(ctx, im.source, scanValue[string], listTables)
+	tables, err := selectValues[string](listTables).all(ctx, im.source)
 	if err != nil {
 		return err
 	}
@@ -229,16 +229,11 @@ func (im *importer) copyTables(ctx context.Context) error {
 
 func (im *importer) copyTable(ctx context.Context, table string) error {
 	// Generated columns are not listed.
-	names, err := readAll(ctx, im.source, scanValue[string], "SELECT name FROM pragma_table_info($1)", table)
+	names, err := selectValues[string]("SELECT name FROM pragma_table_info($1)", table).all(ctx, im.source)
 	if err != nil {
 		return err
 	}
 	if err := im.exec(ctx, "DELETE FROM "+table); err != nil { // the schema gives some tables a first row
-		return err
-	}
-	list := strings.Join(names, ", ")
-	rows, err := im.source.QueryContext(ctx, "SELECT "+list+" FROM "+table)
-	if err != nil {
 		return err
 	}
 
@@ -247,10 +242,11 @@ func (im *importer) copyTable(ctx context.Context, table string) error {
 	for i := range values {
 		into[i] = &values[i]
 	}
-	insert := insertInto(table, list)
+	insert := postgres.NewInsert(table, names, false)
 	node := slices.Index(names, nodeColumns[table])
 	queuedBytes := 0
-	err = each(rows, func() error {
+	all := statement{text: "SELECT " + strings.Join(names, ", ") + " FROM " + table}
+	err = forEachRow(ctx, im.source, all, func(rows *sql.Rows) error {
 		if err := rows.Scan(into...); err != nil {
 			return err
 		}
@@ -258,7 +254,7 @@ func (im *importer) copyTable(ctx context.Context, table string) error {
 			values[node] = im.cfg.Node
 		}
 		queuedBytes += normalizeBlobs(values)
-		if err := im.target.queue(insert, values...); err != nil {
+		if err := im.target.queueInsert(insert, values); err != nil {
 			return err
 		}
 
@@ -300,7 +296,7 @@ func (im *importer) continueTimeline(ctx context.Context) error {
 	if err != nil || last == 0 {
 		return err
 	}
-	server, err := readServer(ctx, im.target)
+	server, err := serverQuery.one(ctx, im.target)
 	if err != nil {
 		return err
 	}
@@ -322,7 +318,7 @@ func (im *importer) holdIfRestored(ctx context.Context) error {
 	if err != nil || evidence == "" || revision == 0 {
 		return err
 	}
-	server, err := readServer(ctx, im.target)
+	server, err := serverQuery.one(ctx, im.target)
 	if err != nil {
 		return err
 	}
@@ -330,19 +326,8 @@ func (im *importer) holdIfRestored(ctx context.Context) error {
 	im.report.RestoreEvidence = evidence
 	revision++
 	return errors.Join(
-		im.target.queue(
-			"INSERT INTO histories (first_revision, id) VALUES ($1, "+
-				"$2) ON CONFLICT (first_revision) DO UPDATE SET id = excluded.id",
-			int64(revision),
-			newHistoryID(),
-		),
-		im.target.queue(
-			"INSERT INTO restores (revision, at, evidence, instant) VALUES ($1, $2, $3, $4)",
-			int64(revision),
-			server.clock.UnixMicro(),
-			evidence,
-			int64(server.now()),
-		),
+		im.target.queue(insertHistory, newHistoryID()),
+		im.target.insert("restores", restoreColumns(revision, server.clock, server.now(), evidence)),
 		im.target.queue("UPDATE revision_counter SET revision = $1", int64(revision+restoreGap)),
 	)
 }

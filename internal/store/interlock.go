@@ -20,20 +20,22 @@ func (s *Store) LatestRun(ctx context.Context, line, station, serial string) (in
 		)
 	}
 	return s.interlockRun(ctx, line, station, serial, func(ctx context.Context, q querier) (*partRow, error) {
-		return s.readRun(ctx, q, line, station, serial, latestRun, serial, line, station)
+		where := stationSerial{line, station, serial}
+		return s.readRun(ctx, q, where, latestRunQuery(q.dialect(), where), true)
 	})
 }
 
 // NamedRun is LatestRun for the run with a run id. It also finds a run that was replaced or has no serial.
 func (s *Store) NamedRun(ctx context.Context, line, station, runID string) (inspection.Part, error) {
-	const terms = "INDEXED BY parts_run WHERE p.run_id = ?1 AND p.line = ?2 AND p.station = ?3 AND p.run_id <> '' " +
-		"AND p.views <> '[]' ORDER BY p.serial DESC, p.n DESC"
+	from := s.dialect().indexed("parts p", "parts_run") + `
+		WHERE p.run_id = $1 AND p.line = $2 AND p.station = $3 AND p.run_id <> '' AND p.views <> '[]'
+		ORDER BY p.serial DESC, p.n DESC LIMIT 1`
 	return s.interlockRun(ctx, line, station, runID, func(ctx context.Context, q querier) (*partRow, error) {
-		p, err := readPart(ctx, q, terms, runID, line, station)
+		p, err := selectParts(from, runID, line, station).first(ctx, q)
 		if p == nil {
 			return nil, cmp.Or(err, inspection.ErrNotFound)
 		}
-		return s.readRun(ctx, q, line, station, p.Serial, "WHERE p.n = ?1", p.n)
+		return s.readRun(ctx, q, stationSerial{line, station, p.Serial}, partByNumber(p.n), false)
 	})
 }
 
@@ -99,56 +101,45 @@ func (s *Store) tryWrite(ctx context.Context) error {
 	})
 }
 
-// readRun reads the run of a serial that terms select, with its holds.
+// readRun reads a run of a serial with all that may keep it from passing. bySerial says that the caller asks for the
+// serial's deciding run, and not for a run id.
 func (s *Store) readRun(
 	ctx context.Context,
 	q querier,
-	line, station, serial, terms string,
-	args ...any,
-) (p *partRow, err error) {
-	var (
-		nodes     clusterState
-		heldSince inspection.Instant
-		heldFor   string
-	)
-	reads := []func(querier) error{func(q querier) (err error) {
-		p, err = readPart(ctx, q, terms, args...)
-		return err
-	}}
+	of stationSerial,
+	run query[*partRow],
+	bySerial bool,
+) (*partRow, error) {
+	var p *partRow
+	var nodes clusterState
+	var held hold
+	reads := readBatch{run.firstInto(&p)}
 	if s.cfg.shared() {
-		reads = append(reads, func(q querier) (err error) {
-			heldSince, heldFor, err = readHold(ctx, q, serial)
-			return err
-		})
-		reads = append(reads, nodes.reads(ctx, s.w.timeline, "WHERE line = ?1 AND station = ?2", line, station)...)
+		reads = append(reads, lastHoldQuery(of.serial).firstInto(&held))
+		reads = append(reads, nodes.reads(s.w.timeline, "WHERE line = $1 AND station = $2", of.line, of.station)...)
 	}
-	if err := readPipelined(q, reads...); err != nil {
+	if err := reads.run(ctx, q); err != nil {
 		return nil, err
 	}
 	if p == nil {
 		return nil, inspection.ErrNotFound
 	}
+
 	began, _ := p.Order.Began()
 	// What was lost may be a finding, if the serial had a run here before.
-	if heldSince != 0 && (began <= heldSince || p.Run > 1 && !p.RepairedSince(heldSince)) {
-		p.InDoubt = heldFor + ": check the part, record that with 'assay parts repair', and measure it again"
+	if held.since != 0 && (began <= held.since || p.Run > 1 && !p.RepairedSince(held.since)) {
+		p.InDoubt = held.reason + ": check the part, record that with 'assay parts repair', and measure it again"
 	} else if s.cfg.shared() {
 		if doubts := nodes.doubts(began); len(doubts) > 0 {
 			p.InDoubt = doubts[0]
 		}
 	}
-	return p, readPipelined(q, func(q querier) (err error) {
-		p.Restored, err = heldAfterRestore(ctx, q, &p.Part)
-		return err
-	}, func(q querier) (err error) {
-		p.ClockSet, err = clockSetSince(ctx, q, p.n)
-		return err
-	}, func(q querier) error {
-		if p.Carrier && terms != latestRun { // the next request is for another part
-			return nil
-		}
-		return doubtRequested(ctx, q, &p.Part)
-	}, func(q querier) error {
-		return p.readResults(ctx, q)
-	})
+
+	reads = readBatch{readRestoreHold(p), readClockSteps(p)}
+	// A carrier's next request is for another part than the run that was named.
+	if p.Serial != "" && (bySerial || !p.Carrier) {
+		reads = append(reads, readNewerRequest(p))
+	}
+	reads = append(reads, p.readResultIDs(q.dialect())...)
+	return p, reads.run(ctx, q)
 }

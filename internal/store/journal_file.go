@@ -21,9 +21,11 @@ type journalFile struct {
 }
 
 const journalSchema = `
-CREATE TABLE IF NOT EXISTS identity (one INTEGER PRIMARY KEY, id TEXT NOT NULL, file_id TEXT NOT NULL, starts INTEGER NOT NULL);
+CREATE TABLE IF NOT EXISTS identity (
+	one INTEGER PRIMARY KEY, id TEXT NOT NULL, file_id TEXT NOT NULL, starts INTEGER NOT NULL);
 -- shipped: how far the shared database was when the record was written.
-CREATE TABLE IF NOT EXISTS records (position INTEGER PRIMARY KEY, shipped INTEGER NOT NULL, body BLOB NOT NULL);`
+CREATE TABLE IF NOT EXISTS records (
+	position INTEGER PRIMARY KEY, shipped INTEGER NOT NULL, body BLOB NOT NULL);`
 
 // openJournalFile returns the file with its last position, and the last one that is known to have been shipped.
 func openJournalFile(ctx context.Context, cfg Config) (f *journalFile, last, shipped int64, err error) {
@@ -37,13 +39,16 @@ func openJournalFile(ctx context.Context, cfg Config) (f *journalFile, last, shi
 	}
 	var recordedID string
 	if _, err = f.db.ExecContext(ctx, journalSchema); err == nil {
-		err = f.db.QueryRowContext(ctx, `INSERT INTO identity VALUES (1, ?1, ?2, 1) ON CONFLICT DO UPDATE SET starts = starts + 1
-			RETURNING id, file_id, starts`, rand.Text(), f.fileID).
-			Scan(&f.id, &recordedID, &f.starts)
+		const countStart = `INSERT INTO identity (one, id, file_id, starts) VALUES (1, $1, $2, 1)
+			ON CONFLICT DO UPDATE SET starts = starts + 1`
+		_, err = f.db.ExecContext(ctx, countStart, rand.Text(), f.fileID)
 	}
 	if err == nil {
-		err = f.db.QueryRowContext(ctx, "SELECT position, shipped FROM records ORDER BY position DESC LIMIT 1").
-			Scan(&last, &shipped)
+		err = readRow(ctx, f.db, []column{{"id", &f.id}, {"file_id", &recordedID}, {"starts", &f.starts}}, "identity")
+	}
+	if err == nil {
+		const newest = "records ORDER BY position DESC LIMIT 1"
+		err = readRow(ctx, f.db, []column{{"position", &last}, {"shipped", &shipped}}, newest)
 	}
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		_ = f.db.Close()
@@ -56,7 +61,7 @@ func openJournalFile(ctx context.Context, cfg Config) (f *journalFile, last, shi
 // rename makes the file another journal.
 func (f *journalFile) rename(ctx context.Context) error {
 	f.id = rand.Text()
-	_, err := f.db.ExecContext(ctx, "UPDATE identity SET id = ?1, file_id = ?2", f.id, f.fileID)
+	_, err := f.db.ExecContext(ctx, "UPDATE identity SET id = $1, file_id = $2", f.id, f.fileID)
 	return classify(err)
 }
 
@@ -64,7 +69,7 @@ func (f *journalFile) rename(ctx context.Context) error {
 func (f *journalFile) append(ctx context.Context, position, shipped int64, body []byte) error {
 	_, err := f.db.ExecContext(
 		context.WithoutCancel(ctx),
-		"INSERT OR REPLACE INTO records VALUES (?1, ?2, ?3)",
+		"INSERT OR REPLACE INTO records (position, shipped, body) VALUES ($1, $2, $3)",
 		position,
 		shipped,
 		body,
@@ -80,19 +85,17 @@ type storedRecord struct {
 
 // read returns the next records of the positions (after, upTo], until they have maxBytes.
 func (f *journalFile) read(ctx context.Context, after, upTo int64, maxBytes int) (records []storedRecord, err error) {
-	rows, err := f.db.QueryContext(
-		context.WithoutCancel(ctx),
-		"SELECT position, body FROM records WHERE position > ?1 AND position <= ?2 ORDER BY position",
-		after,
-		upTo,
-	)
+	q := selectRows(func(r *storedRecord) []column {
+		return []column{{"position", &r.position}, {"body", &r.body}}
+	}, "records WHERE position > $1 AND position <= $2 ORDER BY position", after, upTo)
+	rows, err := f.db.QueryContext(context.WithoutCancel(ctx), q.text, q.args...)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = rows.Close() }()
 	for maxBytes > 0 && rows.Next() {
-		var r storedRecord
-		if err := rows.Scan(&r.position, &r.body); err != nil {
+		r, err := q.scan(rows)
+		if err != nil {
 			return nil, err
 		}
 		records = append(records, r)
@@ -106,8 +109,9 @@ func (f *journalFile) trim(ctx context.Context, shipped, maxBytes int64) error {
 	for { // in small steps: frames wait for each
 		r, err := f.db.ExecContext(
 			ctx,
-			`DELETE FROM records WHERE position < min(?1, (SELECT min(position) + 64 FROM records))
-			AND (SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size) > ?2`,
+			`DELETE FROM records WHERE position < min($1, (SELECT min(position) + 64 FROM records))
+			AND (SELECT (page_count - freelist_count) * page_size
+				FROM pragma_page_count, pragma_freelist_count, pragma_page_size) > $2`,
 			shipped,
 			maxBytes,
 		)

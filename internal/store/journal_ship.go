@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -32,36 +31,31 @@ type journalRow struct {
 	renewed, expires, recalled    inspection.Instant
 }
 
-func readJournals(ctx context.Context, q querier, terms string, args ...any) ([]journalRow, error) {
-	return readAll(ctx, q, func(rows *sql.Rows) (r journalRow, err error) {
-		err = rows.Scan(
-			&r.id,
-			&r.node,
-			&r.process,
-			&r.generation,
-			&r.starts,
-			&r.position,
-			&r.renewed,
-			&r.expires,
-			&r.recalled,
-		)
-		return r, err
-	}, "SELECT id, node, process, generation, starts, position, renewed, expires, data_loss FROM journals WHERE "+terms, args...)
+func selectJournals(terms string, args ...any) query[journalRow] {
+	return selectRows(func(r *journalRow) []column {
+		return []column{
+			{"id", &r.id},
+			{"node", &r.node},
+			{"process", &r.process},
+			{"generation", &r.generation},
+			{"starts", &r.starts},
+			{"position", &r.position},
+			{"renewed", &r.renewed},
+			{"expires", &r.expires},
+			{"data_loss", &r.recalled},
+		}
+	}, "journals WHERE "+terms, args...)
 }
 
-// readRow returns the zero row where the database does not know the journal.
-func (j *Journal) readRow(ctx context.Context, q querier) (journalRow, error) {
-	rows, err := readJournals(ctx, q, "id = ?1", j.file.id)
-	if len(rows) == 0 {
-		return journalRow{}, err
-	}
-	return rows[0], nil
+// rowQuery selects this journal's row, which a restored database may lack.
+func (j *Journal) rowQuery() query[journalRow] {
+	return selectJournals("id = $1", j.file.id)
 }
 
 // renameIfCopy gives a journal from a backup another identity. The original may have had more, so the copy must not
 // clear its in-doubt marks.
 func (j *Journal) renameIfCopy(ctx context.Context) error {
-	row, err := j.readRow(ctx, j.store.leases)
+	row, err := j.rowQuery().first(ctx, j.store.leases)
 	if err != nil || !j.file.copied && row.position <= j.last && row.starts < j.file.starts {
 		return err
 	}
@@ -72,14 +66,11 @@ func (j *Journal) renameIfCopy(ctx context.Context) error {
 	if err := j.file.rename(ctx); err != nil {
 		return err
 	}
-	_, err = j.store.leases.ExecContext(
-		ctx,
-		"INSERT INTO journals (id, node, position) VALUES (?1, ?2, ?3)",
-		j.file.id,
-		j.store.cfg.Node,
-		min(row.position, j.last),
-	)
-	return err
+	return insertDirectly(ctx, j.store.leases, "journals", []column{
+		{"id", j.file.id},
+		{"node", j.store.cfg.Node},
+		{"position", min(row.position, j.last)},
+	})
 }
 
 func (j *Journal) shipLoop(ctx context.Context) {
@@ -229,7 +220,7 @@ func (j *Journal) shipBatch(ctx context.Context, b batch) error {
 	j.mu.Unlock()
 	var row journalRow
 	err = j.writer.transactAfter(ctx, func(t *tx) {
-		_, _ = j.readRow(t.ctx, t.prefetcher(j))
+		t.prefetch(transactionScope{}, j.rowQuery().statement)
 		t.prefetchBatch(b, items)
 	}, func(t *tx) (err error) {
 		if row, err = j.attach(t, known); err != nil {
@@ -243,15 +234,13 @@ func (j *Journal) shipBatch(ctx context.Context, b batch) error {
 		}
 		row.generation = t.server.generation
 		// A node that was forgotten is known again from here on: its heartbeat must find the row.
-		_, err = t.exec(
-			"UPDATE journals SET position = ?2, node = ?3, starts = ?4, process = ?5, forgotten = '' WHERE id = ?1",
-			j.file.id,
-			row.position,
-			j.store.cfg.Node,
-			j.file.starts,
-			j.process,
-		)
-		return err
+		return t.update("journals", []column{
+			{"position", row.position},
+			{"node", j.store.cfg.Node},
+			{"starts", j.file.starts},
+			{"process", j.process},
+			{"forgotten", ""},
+		}, column{"id", j.file.id})
 	})
 	if err != nil {
 		return err
@@ -294,18 +283,14 @@ func (j *Journal) prepare(ctx context.Context, b batch) ([]item, error) {
 
 // attach reads the journal's row, and tells all interlocks when the database has less than it confirmed.
 func (j *Journal) attach(t *tx, known journalRow) (journalRow, error) {
-	row, err := j.readRow(t.ctx, t)
+	row, err := j.rowQuery().first(t.ctx, t)
 	switch {
 	case err != nil:
 		return row, err
 	case row.starts >= j.file.starts && row.process != j.process:
 		return row, fmt.Errorf("node %s runs with a copy of this node's journal: restart this node", row.node)
 	case row.id == "":
-		if _, err := t.exec(
-			"INSERT INTO journals (id, node) VALUES (?1, ?2)",
-			j.file.id,
-			j.store.cfg.Node,
-		); err != nil {
+		if err := t.insert("journals", []column{{"id", j.file.id}, {"node", j.store.cfg.Node}}); err != nil {
 			return row, err
 		}
 	}
@@ -331,13 +316,13 @@ func (t *tx) prefetchBatch(b batch, items []item) {
 	frames := map[inspection.ResultID]bool{}
 	for _, it := range items {
 		if frames[it.id] = true; it.Frame != nil && it.Frame.Capture.Order != 0 {
-			_, _ = readLaterOrders(t.ctx, t.prefetcher(laterOrders{}), laterThanKnown(it.Frame))
+			t.prefetch(transactionScope{}, laterThanKnown(it.Frame).query().statement)
 		}
 	}
 	for _, r := range b.records {
 		for _, m := range r.Marks {
 			if !frames[m.ID] { // else the batch changes its row first
-				_, _ = readMarked(t.ctx, t.prefetcher(m.ID), m.ID)
+				t.prefetch(m.ID, imageOwnerQuery(m.ID).statement)
 			}
 		}
 	}
@@ -353,7 +338,7 @@ func (t *tx) applyBatch(b batch, items []item) error {
 			return err
 		}
 	}
-	if err := t.readGaps(t, items); err != nil {
+	if err := t.readGaps(items); err != nil {
 		return err
 	}
 	if err := t.prefetchFollowers(items); err != nil {
@@ -367,7 +352,7 @@ func (t *tx) applyBatch(b batch, items []item) error {
 	errs := []error{t.checkOrders(items), t.insertHolds(b.refused...)}
 	for _, r := range b.records {
 		for _, m := range r.Marks {
-			_, _ = readMarked(t.ctx, t.prefetcher(m.ID), m.ID) // those that prefetchBatch had to leave out
+			t.prefetch(m.ID, imageOwnerQuery(m.ID).statement) // those that prefetchBatch had to leave out
 		}
 	}
 	for _, r := range b.records {

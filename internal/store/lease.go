@@ -2,12 +2,12 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -34,14 +34,22 @@ type registration struct {
 	moved   inspection.Instant // the in-doubt mark: the camera went to another node then; 0: it has not
 }
 
-func readRegistrations(ctx context.Context, q querier, terms string, args ...any) ([]registration, error) {
-	return readAll(ctx, q, func(rows *sql.Rows) (r registration, err error) {
-		c, k := &r.conn, &r.conn.Key
-		err = rows.Scan(&r.journal, &c.ID, &k.Line, &k.Station, &k.Camera, &k.Session, &c.Host,
-			jsonColumn{&c.Views}, &r.since, &r.moved, jsonColumn{&c.CameraReport})
-		return r, err
-	}, "SELECT journal, conn, line, station, camera, session, host, views, since, moved, report "+
-		"FROM registrations "+terms, args...)
+func selectRegistrations(terms string, args ...any) query[registration] {
+	return selectRows(func(r *registration) []column {
+		return []column{
+			{"journal", &r.journal},
+			{"conn", &r.conn.ID},
+			{"line", &r.conn.Key.Line},
+			{"station", &r.conn.Key.Station},
+			{"camera", &r.conn.Key.Camera},
+			{"session", &r.conn.Key.Session},
+			{"host", &r.conn.Host},
+			{"views", jsonColumn{&r.conn.Views}},
+			{"since", &r.since},
+			{"moved", &r.moved},
+			{"report", jsonColumn{&r.conn.CameraReport}},
+		}
+	}, "registrations "+terms, args...)
 }
 
 func (j *Journal) heartbeatLoop(ctx context.Context) {
@@ -159,17 +167,17 @@ func (j *Journal) writeLease(ctx context.Context, l lease) error {
 			return err
 		}
 	}
-	r, err := p.ExecContext(
-		ctx,
-		`UPDATE journals SET generation = ?2, renewed = ?3, expires = ?4, data_loss = 0, forgotten = ''
-		WHERE id = ?1 AND process = ?5 AND position >= ?6 AND EXISTS (SELECT 1 FROM server WHERE generation = ?2 AND incarnation = `+incarnation+")",
-		j.file.id,
-		l.generation,
-		int64(l.renewed),
-		int64(l.expires),
-		j.process,
-		l.position,
-	)
+	renewal := updateStatement(p.dialect(), "journals", []column{
+		{"generation", l.generation},
+		{"renewed", int64(l.renewed)},
+		{"expires", int64(l.expires)},
+		{"data_loss", 0},
+		{"forgotten", ""},
+	}, column{"id", j.file.id}, column{"process", j.process})
+	terms := selection{args: renewal.args}
+	terms.term("position >= %s", l.position)
+	terms.term("EXISTS (SELECT 1 FROM server WHERE generation = %s AND incarnation = "+incarnation+")", l.generation)
+	r, err := p.ExecContext(ctx, renewal.text+" AND "+strings.Join(terms.terms, " AND "), terms.args...)
 	if err != nil {
 		return err
 	}
@@ -185,16 +193,24 @@ func (j *Journal) writeLease(ctx context.Context, l lease) error {
 func (j *Journal) queueRegistrations(p pipeline, conns []inspection.CameraConn) error {
 	errs := []error{
 		p.queue("BEGIN ISOLATION LEVEL READ COMMITTED"),
-		p.queue("DELETE FROM registrations WHERE journal = ?1", j.file.id),
+		p.queue("DELETE FROM registrations WHERE journal = $1", j.file.id),
 	}
 	for _, c := range conns {
 		views, err := json.Marshal(c.Views)
 		errs = append(errs, err)
 		report, err := json.Marshal(c.CameraReport)
-		errs = append(errs, err, p.queue(
-			insertInto("registrations", "journal, conn, line, station, camera, session, host, views, since, report"),
-			j.file.id, int64(c.ID), c.Key.Line, c.Key.Station, c.Key.Camera, c.Key.Session, c.Host, string(views),
-			int64(j.connectedAt(c)), string(report)))
+		errs = append(errs, err, p.insert("registrations", []column{
+			{"journal", j.file.id},
+			{"conn", int64(c.ID)},
+			{"line", c.Key.Line},
+			{"station", c.Key.Station},
+			{"camera", c.Key.Camera},
+			{"session", c.Key.Session},
+			{"host", c.Host},
+			{"views", string(views)},
+			{"since", int64(j.connectedAt(c))},
+			{"report", string(report)},
+		}))
 	}
 	return errors.Join(errs...)
 }
@@ -240,7 +256,7 @@ func (j *Journal) syncRemoteCameras(ctx context.Context, p clusterState, conns [
 		}
 		if _, err := j.store.leases.ExecContext(
 			ctx,
-			"UPDATE registrations SET moved = ?4 WHERE journal = ?1 AND conn = ?2 AND since = ?3 AND moved = 0",
+			"UPDATE registrations SET moved = $4 WHERE journal = $1 AND conn = $2 AND since = $3 AND moved = 0",
 			r.journal,
 			int64(r.conn.ID),
 			int64(r.since),

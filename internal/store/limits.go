@@ -54,21 +54,21 @@ func (t *tx) dispositionsOfPart(r *row) (int, error) {
 		t.dispositions[r.part]++
 		return t.dispositions[r.part], nil
 	}
-	p, err := readPart(t.ctx, t, "WHERE p.n = ?1", r.part)
+	p, err := partByNumber(r.part).first(t.ctx, t)
 	if err != nil || p == nil {
 		return len(r.Dispositions), err
 	}
-	from, args := p.frames()
-	count, err := readAll(t.ctx, t, scanValue[int],
-		"SELECT count(*) FROM dispositions WHERE result IN (SELECT r.n FROM "+from+")", args...)
+	from, args := p.frames(t.dialect())
+	query := "SELECT count(*) FROM dispositions WHERE result IN (SELECT r.n FROM " + from + ")"
+	count, err := selectValues[int](query, args...).one(t.ctx, t)
 	if err != nil {
 		return 0, err
 	}
 	if t.dispositions == nil {
 		t.dispositions = map[int64]int{}
 	}
-	t.dispositions[r.part] = count[0]
-	return count[0], nil
+	t.dispositions[r.part] = count
+	return count, nil
 }
 
 // redundantJudgement reports whether a result has so many judgements that j, which adds nothing, is left out.

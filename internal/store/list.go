@@ -20,7 +20,7 @@ func (s *Store) List(ctx context.Context, q inspection.Query) (inspection.Page, 
 	if err != nil {
 		return inspection.Page{}, err
 	}
-	sel, err := newSelection(q)
+	sel, err := newSelection(s.dialect(), q)
 	if err != nil {
 		return inspection.Page{}, err
 	}
@@ -35,17 +35,12 @@ func (s *Store) List(ctx context.Context, q inspection.Query) (inspection.Page, 
 			if sel, err = sel.byGroups(ctx, qr); err != nil {
 				return err
 			}
-			query, args := sel.page(after, q.Ascending, limit+1)
-			if rs, err = readResults(ctx, qr, materialized(query), args...); err != nil {
+			found := query[*row]{sel.page(after, q.Ascending, limit+1), scanResult}.cancellable(sel.dialect)
+			if rs, err = found.all(ctx, qr); err != nil {
 				return err
 			}
-			if err := loadEvidence(
-				ctx,
-				qr,
-				rs[:min(len(rs), limit)],
-				withoutHeatmapPNG,
-			); err != nil ||
-				!q.Open && !q.Held {
+			err = loadEvidence(ctx, qr, rs[:min(len(rs), limit)], withoutHeatmapPNG)
+			if err != nil || !q.Open && !q.Held {
 				return err
 			}
 			page.Left, err = sel.count(ctx, qr)
@@ -103,9 +98,10 @@ func positionOf(at inspection.Position) *position {
 // selection is a filter as SQL. It chooses the index itself, because SQLite would have to guess selectivity. Each index
 // scan yields rows in (received, n) order, so a page needs no sort. The remaining conditions are checked row by row.
 type selection struct {
+	dialect dialect
 	columns string
 	from    string // table, its index, and a join where another table leads
-	order   string // the qualified columns of the sort key (received, n)
+	order   sortKey
 	visible string // leaves out rows that are in no list: parts whose frames joined another run
 	terms   []string
 	arms    []string // one index scan each; their union is merged in order
@@ -113,8 +109,12 @@ type selection struct {
 	until   time.Time
 	args    []any
 
-	groups *groupIndex // a shorter scan for pages, see byGroups; nil: none
+	byClass bool        // called_defects leads the scan, and the first term is its class
+	groups  *groupIndex // a shorter scan for pages, see byGroups; nil: none
 }
+
+// sortKey is the order of a page: a time of receipt and a row number, in the table with an alias.
+type sortKey struct{ alias, time, number string }
 
 // clone returns a copy to which one query can add terms and arguments.
 func (s *selection) clone() *selection {
@@ -127,7 +127,7 @@ func (s *selection) clone() *selection {
 // arg adds an argument and returns its placeholder.
 func (s *selection) arg(v any) string {
 	s.args = append(s.args, v)
-	return fmt.Sprintf("?%d", len(s.args))
+	return fmt.Sprintf("$%d", len(s.args))
 }
 
 func (s *selection) term(format string, v any) {
@@ -142,26 +142,24 @@ func rowByRow(terms ...string) string {
 // leadingIndexes can drive a page query, the most selective first. A partial index is used only if the query repeats
 // its condition.
 var leadingIndexes = [...]struct {
-	index string
-	use   func(inspection.Query) bool
-	extra string
+	index     string
+	filter    func(inspection.Query) string // the index is used if this is not empty
+	condition string
 }{
-	{"results_serial", func(q inspection.Query) bool {
-		return q.Serial != ""
+	{"results_serial", func(q inspection.Query) string {
+		return q.Serial
 	}, "r.serial <> ''"},
-	{"results_run", func(q inspection.Query) bool {
-		return q.RunID != ""
+	{"results_run", func(q inspection.Query) string {
+		return q.RunID
 	}, "r.run_id <> ''"},
-	{"results_session", func(q inspection.Query) bool { return q.Session != "" }, ""},
-	{"results_lot", func(q inspection.Query) bool {
-		return q.Lot != ""
-	}, "r.lot <> ''"},
-	{"results_work_order", func(q inspection.Query) bool {
-		return q.WorkOrder != ""
+	{"results_session", func(q inspection.Query) string { return q.Session }, ""},
+	{"results_lot", func(q inspection.Query) string { return q.Lot }, "r.lot <> ''"},
+	{"results_work_order", func(q inspection.Query) string {
+		return q.WorkOrder
 	}, "r.work_order <> ''"},
 }
 
-func newSelection(q inspection.Query) (*selection, error) {
+func newSelection(d dialect, q inspection.Query) (*selection, error) {
 	if err := checkFilter(q.Verdicts, q.From, q.To); err != nil {
 		return nil, err
 	}
@@ -169,8 +167,9 @@ func newSelection(q inspection.Query) (*selection, error) {
 		return nil, fmt.Errorf("%w: simulated %d", inspection.ErrInvalid, q.Simulated)
 	}
 	s := &selection{
+		dialect: d,
 		columns: resultColumns,
-		order:   "r.received, r.n",
+		order:   sortKey{"r", "received", "n"},
 		visible: "TRUE",
 		since:   q.From,
 		until:   q.To,
@@ -228,10 +227,10 @@ func (s *selection) chooseIndex(q inspection.Query) {
 		ofVerdict()
 	}
 	for _, w := range leadingIndexes {
-		if w.use(q) {
-			s.from = "results r INDEXED BY " + w.index
-			if w.extra != "" {
-				s.terms = append(s.terms, w.extra)
+		if w.filter(q) != "" {
+			s.from = s.dialect.indexed("results r", w.index)
+			if w.condition != "" {
+				s.terms = append(s.terms, w.condition)
 			}
 			residual()
 			s.addClassFilter(q, false)
@@ -240,14 +239,14 @@ func (s *selection) chooseIndex(q inspection.Query) {
 	}
 	switch {
 	case q.Line != "" && q.Station != "" && q.Camera != "":
-		s.from = "results r INDEXED BY results_camera"
+		s.from = s.dialect.indexed("results r", "results_camera")
 		residual()
 		s.addClassFilter(q, false)
 	case q.DefectClass != "":
 		s.addClassFilter(q, true)
 		residual()
 	default:
-		s.from = "results r INDEXED BY results_verdict"
+		s.from = s.dialect.indexed("results r", "results_verdict")
 		s.groups = resultGroups(q)
 		if len(verdicts) == 0 { // the scans of all verdicts, merged, are the scan of all results
 			verdicts = []string{"'UNDETERMINED'", "'PASS'", "'REVIEW'", "'FAIL'"}
@@ -264,8 +263,9 @@ func (s *selection) chooseIndex(q inspection.Query) {
 func (s *selection) addClassFilter(q inspection.Query, lead bool) {
 	switch {
 	case lead:
-		s.from = "called_defects c CROSS JOIN results r ON r.n = c.result" // CROSS keeps c as the outer loop
-		s.order = "c.received, c.result"
+		s.from = "called_defects c" + s.dialect.lookupJoin("results", "r", "r.n = c.result")
+		s.order = sortKey{"c", "received", "result"}
+		s.byClass = true
 		s.term("c.class = %s", q.DefectClass)
 	case q.DefectClass != "":
 		s.term(
@@ -327,14 +327,16 @@ func (s *selection) ofLines(column string, lines []string) {
 // within returns the terms for the time range. A cursor position replaces the bound on its side. With both, SQLite may
 // start each page at the start of the range.
 func (s *selection) within(after *position, ascending bool) []string {
-	received := strings.Split(s.order, ", ")[0]
+	received := s.order.alias + "." + s.order.time
+	number := s.order.alias + "." + s.order.number
 	var terms []string
 	if after != nil {
 		beyond := "<"
 		if ascending {
 			beyond = ">"
 		}
-		terms = append(terms, fmt.Sprintf("(%s) %s (%s, %s)", s.order, beyond, s.arg(after.Received), s.arg(after.N)))
+		cursor := s.arg(after.Received) + ", " + s.arg(after.N)
+		terms = append(terms, fmt.Sprintf("(%s, %s) %s (%s)", received, number, beyond, cursor))
 	}
 	if !s.since.IsZero() && (after == nil || !ascending) {
 		terms = append(terms, received+" >= "+s.arg(ceilMicro(s.since)))
@@ -355,25 +357,19 @@ func ceilMicro(t time.Time) int64 {
 }
 
 // count returns how many results pass the filter of a selection that has arms, on all pages.
-func (s *selection) count(ctx context.Context, q querier) (n int, err error) {
+func (s *selection) count(ctx context.Context, q querier) (int, error) {
 	s = s.clone()
 	terms := append(s.terms, s.within(nil, false)...)
 	counts := make([]string, len(s.arms))
 	for i, arm := range s.arms {
-		counts[i] = "(SELECT count(*) FROM " + s.from + " WHERE " + strings.Join(
-			append([]string{arm}, terms...),
-			" AND ",
-		) + ")"
+		where := strings.Join(append([]string{arm}, terms...), " AND ")
+		counts[i] = "(SELECT count(*) FROM " + s.from + " WHERE " + where + ")"
 	}
-	rows, err := q.QueryContext(ctx, "SELECT "+strings.Join(counts, " + "), s.args...)
-	if err != nil {
-		return 0, err
-	}
-	return n, one(rows, &n)
+	return selectValues[int]("SELECT "+strings.Join(counts, " + "), s.args...).one(ctx, q)
 }
 
 // page writes the query for limit rows after a position.
-func (s *selection) page(after *position, ascending bool, limit int) (string, []any) {
+func (s *selection) page(after *position, ascending bool, limit int) statement {
 	direction := " DESC"
 	if ascending {
 		direction = " ASC"
@@ -392,19 +388,11 @@ func (s *selection) page(after *position, ascending bool, limit int) (string, []
 		}
 		selects[i] = "SELECT " + s.columns + " FROM " + s.from + " WHERE " + strings.Join(all, " AND ")
 	}
-	order := s.order
+	prefix := s.order.alias + "."
 	if len(selects) > 1 {
-		order = strings.NewReplacer("r.", "", "p.", "").Replace(order)
+		prefix = "" // a union is ordered by the names of its columns
 	}
-	return strings.Join(
-		selects,
-		" UNION ALL ",
-	) + " ORDER BY " + strings.ReplaceAll(
-		order,
-		", ",
-		direction+", ",
-	) + direction +
-		" LIMIT " + s.arg(
-		limit,
-	), s.args
+	order := prefix + s.order.time + direction + ", " + prefix + s.order.number + direction
+	text := s.dialect.mergeScans(selects, order, s.arg(limit))
+	return statement{text, s.args}
 }

@@ -17,7 +17,8 @@ const maxGroups = 128
 
 // groupIndex is an index over some columns and then the order of a page.
 type groupIndex struct {
-	from    string     // table and index
+	table   string // with its alias
+	index   string
 	where   string     // the condition of a partial index, else TRUE
 	columns []string   // the leading ones
 	values  [][]string // that the filter allows for each; none: any
@@ -41,13 +42,15 @@ func resultGroups(q inspection.Query) *groupIndex {
 	case excludesPass(q.Verdicts) || q.Simulated == inspection.SimulatedOnly:
 	case q.Recipe != "" || q.Product != "":
 		return &groupIndex{
-			"results r INDEXED BY results_recipe", "TRUE",
+			"results r", "results_recipe",
+			"TRUE",
 			[]string{"r.recipe", "r.product"},
 			[][]string{filterValues(q.Recipe), filterValues(q.Product)},
 		}
 	case len(lines) > 0 || q.Station != "" || q.Camera != "":
 		return &groupIndex{
-			"results r INDEXED BY results_camera", "TRUE",
+			"results r", "results_camera",
+			"TRUE",
 			[]string{"r.line", "r.station", "r.camera"},
 			[][]string{lines, filterValues(q.Station), filterValues(q.Camera)},
 		}
@@ -60,13 +63,15 @@ func partGroups(q inspection.PartQuery) *groupIndex {
 	case excludesPass(q.Verdicts):
 	case q.Recipe != "" || q.Product != "":
 		return &groupIndex{
-			"parts p INDEXED BY parts_recipe", "p.run > 0",
+			"parts p", "parts_recipe",
+			"p.run > 0",
 			[]string{"p.recipe", "p.product"},
 			[][]string{filterValues(q.Recipe), filterValues(q.Product)},
 		}
 	case len(lines) > 0 || q.Station != "":
 		return &groupIndex{
-			"parts p INDEXED BY parts_station", "p.run > 0",
+			"parts p", "parts_station",
+			"p.run > 0",
 			[]string{"p.line", "p.station"},
 			[][]string{lines, filterValues(q.Station)},
 		}
@@ -85,11 +90,11 @@ func (g *groupIndex) match(s *selection, prefix []string) string {
 
 // distinct writes the query for the values of the column after a prefix, one seek for each. It leaves out values that
 // do not occur with the value that the filter names for the column after that.
-func (g *groupIndex) distinct(prefix []string) (string, []any) {
+func (g *groupIndex) distinct(d dialect, prefix []string) query[string] {
 	var s selection
 	i := len(prefix)
 	column := g.columns[i]
-	from := " FROM " + g.from + " WHERE " + g.match(&s, prefix)
+	from := " FROM " + d.indexed(g.table, g.index) + " WHERE " + g.match(&s, prefix)
 	keep := "d.v IS NOT NULL"
 	if i+1 < len(g.columns) && len(g.values[i+1]) == 1 {
 		keep = fmt.Sprintf(
@@ -100,14 +105,14 @@ func (g *groupIndex) distinct(prefix []string) (string, []any) {
 			s.arg(g.values[i+1][0]),
 		)
 	}
-	query := fmt.Sprintf(`WITH RECURSIVE d (v) AS (SELECT (SELECT %[1]s%[2]s AND %[1]s >= '' ORDER BY %[1]s LIMIT 1)
+	text := fmt.Sprintf(`WITH RECURSIVE d (v) AS (SELECT (SELECT %[1]s%[2]s AND %[1]s >= '' ORDER BY %[1]s LIMIT 1)
 		UNION ALL SELECT (SELECT %[1]s%[2]s AND %[1]s > d.v ORDER BY %[1]s LIMIT 1) FROM d WHERE d.v IS NOT NULL)
 		SELECT v FROM d WHERE %[3]s LIMIT %[4]s`, column, from, keep, s.arg(maxGroups+1))
-	return query, s.args
+	return selectValues[string](text, s.args...)
 }
 
 // byGroups returns a selection of the same rows that scans the matching groups, or s itself where no index has them.
-func (s *selection) byGroups(ctx context.Context, q querier) (_ *selection, err error) {
+func (s *selection) byGroups(ctx context.Context, q rowSource) (_ *selection, err error) {
 	g := s.groups
 	if g == nil {
 		return s, nil
@@ -118,8 +123,7 @@ func (s *selection) byGroups(ctx context.Context, q querier) (_ *selection, err 
 		for _, prefix := range groups {
 			values := g.values[i]
 			if len(values) == 0 {
-				query, args := g.distinct(prefix)
-				if values, err = readAll(ctx, q, scanValue[string], query, args...); err != nil {
+				if values, err = g.distinct(s.dialect, prefix).all(ctx, q); err != nil {
 					return nil, err
 				}
 			}
@@ -138,7 +142,7 @@ func (s *selection) byGroups(ctx context.Context, q querier) (_ *selection, err 
 		return s, nil
 	}
 	s.terms = []string{rowByRow(append(s.terms, "("+strings.Join(s.arms, " OR ")+")")...)}
-	s.from = g.from
+	s.from = s.dialect.indexed(g.table, g.index)
 	s.arms = nil
 	for _, group := range groups {
 		s.arms = append(s.arms, g.match(s, group))

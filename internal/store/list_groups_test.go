@@ -23,23 +23,23 @@ func partQuery(q inspection.Query) inspection.PartQuery {
 }
 
 // groupQueries calls check with each query of the lists by line, station, product and recipe, and its index.
-func groupQueries(t *testing.T, s *Store, check func(query string, args []any, index string)) {
+func groupQueries(t *testing.T, s *Store, check func(st statement, index string)) {
 	for _, q := range []inspection.Query{{Line: "l"}, {Lines: []string{"l", "m"}}, {Station: "s"}, {Product: "p1"}, {Recipe: "r1", Line: "l"}} {
-		results, err := newSelection(q)
+		results, err := newSelection(s.dialect(), q)
 		succeed(t, err)
-		parts, err := newPartSelection(partQuery(q))
+		parts, err := newPartSelection(s.dialect(), partQuery(q))
 		succeed(t, err)
 		for _, sel := range []*selection{results, parts} {
-			_, index, _ := strings.Cut(sel.groups.from, "INDEXED BY ")
+			index := sel.groups.index
 			for i := range sel.groups.columns {
-				query, args := sel.groups.distinct(make([]string, i))
-				check(query, args, index)
+				st := sel.groups.distinct(s.dialect(), make([]string, i)).statement
+				check(st, index)
 			}
 			sel, err := sel.byGroups(t.Context(), s.queryPool.db)
 			succeed(t, err)
 			if !slices.Contains(sel.terms, "1 = 0") {
-				query, args := sel.page(&position{Received: 5, N: 7}, false, 100)
-				check(query, args, index)
+				st := sel.page(&position{Received: 5, N: 7}, false, 100)
+				check(st, index)
 			}
 		}
 	}
@@ -48,13 +48,8 @@ func groupQueries(t *testing.T, s *Store, check func(query string, args []any, i
 func TestGroupListsWalkAnIndex(t *testing.T) {
 	s := openOn(t, postgres.Config{})
 	succeed(t, s.Commit(t.Context(), newParts(1, 12)))
-	groupQueries(t, s, func(query string, args []any, index string) {
-		if plan := explain(
-			t,
-			s,
-			query,
-			args,
-		); !strings.Contains(plan, index+" (") ||
+	groupQueries(t, s, func(st statement, index string) {
+		if plan := explain(t, s, st); !strings.Contains(plan, index+" (") ||
 			strings.Contains(plan, "TEMP B-TREE") {
 			t.Errorf("want a search of %s and no sort, got\n%s", index, plan)
 		}

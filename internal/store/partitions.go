@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"math"
 	"time"
@@ -34,12 +33,18 @@ type bounds struct {
 	horizon inspection.Instant // results from before it may have been deleted; 0: none were
 }
 
-const addPartition = "SELECT add_partition(?1, ?2, ?3)"
+const addPartition = "SELECT add_partition($1, $2, $3)"
 
-const selectBounds = "SELECT max(next), coalesce(max(closed_instant) FILTER (WHERE first = 0), 0) FROM partitions"
+var boundsQuery = selectRows(func(b *bounds) []column {
+	return []column{
+		{"max(next)", &b.next},
+		{"coalesce(max(closed_instant) FILTER (WHERE first = 0), 0)", &b.horizon},
+	}
+}, "partitions")
 
-func (t *tx) readBounds() error {
-	return t.w.conn.QueryRowContext(t.ctx, selectBounds).Scan(&t.bounds.next, &t.bounds.horizon)
+func (t *tx) readBounds() (err error) {
+	t.bounds, err = boundsQuery.one(t.ctx, t.pipeline())
+	return err
 }
 
 // ensurePartition creates the partition for the current revision, so that recording never depends on maintenance.
@@ -85,22 +90,15 @@ func (t *tx) flagExpired(it *item, now time.Time) error {
 }
 
 // queryInt runs a query for one integer; 0 if there is no row.
-func (s *Store) queryInt(ctx context.Context, query string, args ...any) (n int64, err error) {
-	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
-		found, err := readAll(ctx, q, scanValue[int64], query, args...)
-		if len(found) > 0 {
-			n = found[0]
-		}
-		return err
-	})
-	return n, err
+func (s *Store) queryInt(ctx context.Context, query string, args ...any) (int64, error) {
+	return readFirst(ctx, s, s.nodePool, selectValues[int64](query, args...))
 }
 
 // rotate begins a new partition if the newest one had a result by a revision.
 func (s *Store) rotate(ctx context.Context, revision int64) error {
 	next, err := s.queryInt(
 		ctx,
-		"SELECT next FROM partitions WHERE closed IS NULL AND first <= (SELECT max(n) FROM results WHERE n <= ?1)",
+		"SELECT next FROM partitions WHERE closed IS NULL AND first <= (SELECT max(n) FROM results WHERE n <= $1)",
 		revision,
 	)
 	if err != nil || next == 0 {
@@ -124,26 +122,20 @@ func (s *Store) heldResults(ctx context.Context, bound int64) (held []int64, upT
 	held, upTo = []int64{}, bound
 	for last := false; !last; {
 		from := upTo
-		if upTo, err = s.queryInt(
-			ctx,
-			"SELECT n FROM results WHERE n >= ?1 ORDER BY n LIMIT 1 OFFSET ?2",
-			from,
-			heldBatch,
-		); err == nil &&
-			upTo == 0 {
+		upTo, err = s.queryInt(ctx, "SELECT n FROM results WHERE n >= $1 ORDER BY n LIMIT 1 OFFSET $2", from, heldBatch)
+		if err == nil && upTo == 0 {
 			last = true
 			upTo, err = s.queryInt(ctx, "SELECT revision + 1 FROM revision_counter WHERE one = 1")
 		}
 		if err != nil {
 			return nil, 0, err
 		}
-		if err := s.snapshot(ctx, s.queryPool, func(q querier) error {
-			more, err := readAll(ctx, q, scanValue[int64], "SELECT held_results(?1, ?2, ?3)", bound, from, upTo)
-			held = append(held, more...)
-			return err
-		}); err != nil {
+		query := selectValues[int64]("SELECT held_results($1, $2, $3)", bound, from, upTo)
+		more, err := readAll(ctx, s, s.queryPool, query)
+		if err != nil {
 			return nil, 0, err
 		}
+		held = append(held, more...)
 	}
 	return held, upTo, nil
 }
@@ -151,21 +143,13 @@ func (s *Store) heldResults(ctx context.Context, bound int64) (held []int64, upT
 // detach takes the results below a bound out of the database, all at once. The held ones stay, and those that the
 // changes from a revision on hold.
 func (s *Store) detach(ctx context.Context, bound int64, held []int64, since int64) error {
-	list, err := json.Marshal(held)
-	if err != nil {
-		return err
-	}
+	kept := "SELECT value FROM " + s.dialect().integerTable("$2", "l") + " UNION SELECT held_results($1, $3, $4)"
 	return s.w.transact(ctx, func(t *tx) error {
 		if _, err := t.exec(shortLockTimeout); err != nil {
 			return err
 		}
 		_, err := t.exec(
-			"SELECT detach_partitions(?1, ARRAY(SELECT value FROM json_each(?2) l UNION SELECT held_results(?1, ?3, ?4)))",
-			bound,
-			string(list),
-			since,
-			int64(math.MaxInt64),
-		)
+			"SELECT detach_partitions($1, ARRAY("+kept+"))", bound, jsonList(held), since, int64(math.MaxInt64))
 		return err
 	})
 }
@@ -173,11 +157,8 @@ func (s *Store) detach(ctx context.Context, bound int64, held []int64, since int
 // dropDetached finishes what detach began, on any node and after any interruption.
 func (s *Store) dropDetached(ctx context.Context) error {
 	for {
-		if id, err := s.queryInt(
-			ctx,
-			"SELECT id FROM partitions WHERE cleaned IS NOT NULL LIMIT 1",
-		); err != nil ||
-			id == 0 {
+		id, err := s.queryInt(ctx, "SELECT id FROM partitions WHERE cleaned IS NOT NULL LIMIT 1")
+		if err != nil || id == 0 {
 			return err
 		}
 		if !syncutil.Sleep(ctx, cleanPause) {
@@ -201,8 +182,9 @@ func (s imageIndex) ExpireResults(ctx context.Context, ages images.ResultAges, c
 		return fmt.Errorf("begin a partition: %w", err)
 	}
 	// A partition was closed by the time that the next one had begun.
-	bound, err := s.queryInt(ctx, `SELECT next FROM partitions WHERE first > 0 AND cleaned IS NULL AND closed < ?2
-		AND next <= (SELECT max(first) FROM partitions WHERE first <= ?1) ORDER BY next DESC LIMIT 1`, ages.Drop.Revision, ages.Drop.Wall)
+	const newestExpired = `SELECT next FROM partitions WHERE first > 0 AND cleaned IS NULL AND closed < $2
+		AND next <= (SELECT max(first) FROM partitions WHERE first <= $1) ORDER BY next DESC LIMIT 1`
+	bound, err := s.queryInt(ctx, newestExpired, ages.Drop.Revision, ages.Drop.Wall)
 	if err != nil {
 		return err
 	}
@@ -230,12 +212,12 @@ func (imageIndex) PartitionDays(resultDays int) int {
 }
 
 func (s imageIndex) FilesOfDeletedResults(ctx context.Context, node string, limit int) ([]string, error) {
-	const query = "SELECT ref FROM expired_images WHERE node = ?1 LIMIT ?2"
-	return readAll(ctx, s.nodePool.db, scanValue[string], query, node, limit)
+	const query = "SELECT ref FROM expired_images WHERE node = $1 LIMIT $2"
+	return selectValues[string](query, node, limit).all(ctx, s.nodePool.db)
 }
 
 func (s imageIndex) ForgetFiles(ctx context.Context, node string, refs []string) error {
-	query := "DELETE FROM expired_images WHERE node = ?1 AND ref IN (SELECT CAST(value AS TEXT) FROM json_each(?2))"
+	query := "DELETE FROM expired_images WHERE node = $1 AND " + s.dialect().inStrings("ref", "$2")
 	_, err := s.nodePool.db.ExecContext(ctx, query, node, jsonList(refs))
 	return err
 }

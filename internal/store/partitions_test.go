@@ -17,9 +17,9 @@ func TestPartitionsBesideOtherWork(t *testing.T) {
 	succeed(t, other.Commit(ctx, newParts(1, 8)))
 	bound, err := s.queryInt(ctx, "SELECT next FROM partitions")
 	succeed(t, err)
-	column(t, s.queryPool.db, fmt.Sprint("UPDATE revision_counter SET revision = ", bound-2))
+	queryStrings(t, s.queryPool.db, fmt.Sprint("UPDATE revision_counter SET revision = ", bound-2))
 	succeed(t, s.snapshot(ctx, s.queryPool, func(backup querier) error {
-		column(t, backup, "SELECT n FROM results")
+		queryStrings(t, backup, "SELECT n FROM results")
 		succeed(t, s.Commit(ctx, newParts(9, 2))) // the partition fills up within the group
 		if err := s.detach(ctx, bound, []int64{}, bound); !errors.Is(err, inspection.ErrNotReady) {
 			t.Errorf("beside a backup: got %v, want retention to give way", err)
@@ -36,7 +36,7 @@ func TestPartitionsBesideOtherWork(t *testing.T) {
 		t,
 		errors.Join(s.detach(ctx, bound, held, upTo), other.detach(ctx, bound, held, upTo), other.dropDetached(ctx)),
 	)
-	if got := fmt.Sprint(column(t, s.queryPool.db, "SELECT seq FROM results ORDER BY seq")); got != "[8 10 11]" {
+	if got := fmt.Sprint(queryStrings(t, s.queryPool.db, "SELECT seq FROM results ORDER BY seq")); got != "[8 10 11]" {
 		t.Errorf("got frames %s, want [8 10 11]", got)
 	}
 }

@@ -16,26 +16,18 @@ const maxPartResults = 1000
 // Part returns the part that a frame belongs to by the frame's result id, or an error that wraps
 // inspection.ErrNotFound.
 func (s *Store) Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error) {
-	p, err := s.onePart(ctx, "WHERE p.n = (SELECT part FROM results WHERE id = ?1)", id)
-	if err != nil {
-		return inspection.Part{}, fmt.Errorf("store: part %s: %w", id, err)
-	}
-	return p, nil
-}
-
-func (s *Store) onePart(ctx context.Context, terms string, args ...any) (inspection.Part, error) {
 	var p *partRow
 	err := s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
-		if p, err = readPart(ctx, q, terms, args...); err != nil {
+		if p, err = partOfResult(id).first(ctx, q); err != nil {
 			return err
 		}
 		if p == nil {
 			return inspection.ErrNotFound
 		}
-		return p.readResults(ctx, q)
+		return p.readResultIDs(q.dialect()).run(ctx, q)
 	})
 	if err != nil {
-		return inspection.Part{}, err
+		return inspection.Part{}, fmt.Errorf("store: part %s: %w", id, err)
 	}
 	return p.export(), nil
 }
@@ -48,18 +40,18 @@ func (p *partRow) export() inspection.Part {
 }
 
 // frames returns the FROM and WHERE clauses that select a part's frames.
-func (p *partRow) frames() (from string, args []any) {
-	from = "results r INDEXED BY results_serial WHERE r.serial = ?1 AND r.serial <> ''"
+func (p *partRow) frames(d dialect) (from string, args []any) {
+	from = d.indexed("results r", "results_serial") + " WHERE r.serial = $1 AND r.serial <> ''"
 	by := p.Serial
 	switch {
 	case p.Serial != "":
 	case p.RunID != "":
-		from = "results r INDEXED BY results_run WHERE r.run_id = ?1 AND r.run_id <> ''"
+		from = d.indexed("results r", "results_run") + " WHERE r.run_id = $1 AND r.run_id <> ''"
 		by = p.RunID
 	default:
-		return "results r WHERE r.n = ?1", []any{p.n}
+		return "results r WHERE r.n = $1", []any{p.n}
 	}
-	return from + " AND r.received BETWEEN ?2 AND ?3 AND r.part = ?4 AND r.duplicate = 0", []any{
+	return from + " AND r.received BETWEEN $2 AND $3 AND r.part = $4 AND r.duplicate = 0", []any{
 		by,
 		p.earliest.UnixMicro(),
 		p.Last.UnixMicro(),
@@ -67,36 +59,41 @@ func (p *partRow) frames() (from string, args []any) {
 	}
 }
 
-// readResults reads the ids of a part's frames.
-func (p *partRow) readResults(ctx context.Context, q querier) error {
+// readResultIDs returns the reads that give the views of a part the ids of their frames. A part of one frame needs
+// none, and has its id at once.
+func (p *partRow) readResultIDs(d dialect) readBatch {
 	if p.Frames() == 1 && p.earliest.Equal(p.Last) {
 		p.Views[0].Results = []inspection.ResultID{p.ID}
 		return nil
 	}
-	from, args := p.frames()
-	rows, err := q.QueryContext(
-		ctx,
-		fmt.Sprintf("SELECT r.view, r.id FROM %s ORDER BY r.received, r.n LIMIT %d", from, maxPartResults),
-		args...)
-	if err != nil {
-		return fmt.Errorf("read the results of a part: %w", err)
+
+	type frame struct {
+		view string
+		id   inspection.ResultID
 	}
-	return each(rows, func() error {
-		var view string
-		var id inspection.ResultID
-		if err := rows.Scan(&view, &id); err != nil {
-			return err
+	from, args := p.frames(d)
+	frames := selectRows(func(f *frame) []column {
+		return []column{{"r.view", &f.view}, {"r.id", &f.id}}
+	}, fmt.Sprint(from, " ORDER BY r.received, r.n LIMIT ", maxPartResults), args...)
+
+	return readBatch{frames.then(func(frames []frame) {
+		for _, f := range frames {
+			p.addResultID(f.view, f.id)
 		}
-		for _, name := range [...]string{view, ""} {
-			if i := slices.IndexFunc(p.Views, func(v inspection.ViewTally) bool {
-				return v.View == name
-			}); i >= 0 {
-				p.Views[i].Results = append(p.Views[i].Results, id)
-				break
-			}
+	})}
+}
+
+// addResultID lists a frame under its view, or else under the unnamed one.
+func (p *partRow) addResultID(view string, id inspection.ResultID) {
+	for _, name := range [...]string{view, ""} {
+		i := slices.IndexFunc(p.Views, func(v inspection.ViewTally) bool {
+			return v.View == name
+		})
+		if i >= 0 {
+			p.Views[i].Results = append(p.Views[i].Results, id)
+			return
 		}
-		return nil
-	})
+	}
 }
 
 // ListParts returns one page of parts, the newest run first. Pages are as those of List.
@@ -105,7 +102,7 @@ func (s *Store) ListParts(ctx context.Context, q inspection.PartQuery) (page ins
 	if err != nil {
 		return page, err
 	}
-	sel, err := newPartSelection(q)
+	sel, err := newPartSelection(s.dialect(), q)
 	if err != nil {
 		return page, err
 	}
@@ -123,8 +120,8 @@ func (s *Store) ListParts(ctx context.Context, q inspection.PartQuery) (page ins
 			if sel, err = sel.byGroups(ctx, qr); err != nil {
 				return err
 			}
-			query, args := sel.page(after, false, limit+1)
-			if ps, err = readParts(ctx, qr, materialized(query), args...); err != nil {
+			found := query[*partRow]{sel.page(after, false, limit+1), scanPart}.cancellable(sel.dialect)
+			if ps, err = found.all(ctx, qr); err != nil {
 				return err
 			}
 			return completeParts(ctx, qr, ps[:min(len(ps), limit)])
@@ -142,21 +139,23 @@ func (s *Store) ListParts(ctx context.Context, q inspection.PartQuery) (page ins
 	return page, nil
 }
 
+// completeParts gives parts the ids of their frames.
 func completeParts(ctx context.Context, q querier, ps []*partRow) error {
-	reads := make([]func(querier) error, len(ps))
-	for i, p := range ps {
-		reads[i] = func(q querier) error { return p.readResults(ctx, q) }
+	var reads readBatch
+	for _, p := range ps {
+		reads = append(reads, p.readResultIDs(q.dialect())...)
 	}
-	return readPipelined(reusingStatements(q), reads...)
+	return reads.run(ctx, reusingStatements(q))
 }
 
-func newPartSelection(q inspection.PartQuery) (*selection, error) {
+func newPartSelection(d dialect, q inspection.PartQuery) (*selection, error) {
 	if err := checkFilter(q.Verdicts, q.From, q.To); err != nil {
 		return nil, err
 	}
 	s := &selection{
+		dialect: d,
 		columns: partColumns,
-		order:   "p.began, p.n",
+		order:   sortKey{"p", "began", "n"},
 		since:   q.From,
 		until:   q.To,
 		visible: "p.views <> '[]'",
@@ -168,7 +167,7 @@ func newPartSelection(q inspection.PartQuery) (*selection, error) {
 		}
 	}
 	lead := func(index, column string) {
-		s.from = "parts p INDEXED BY " + index
+		s.from = d.indexed("parts p", index)
 		s.terms = append(s.terms, column+" <> ''")
 		if len(verdicts) > 0 {
 			s.terms = append(s.terms, rowByRow("p.verdict IN ("+strings.Join(verdicts, ", ")+")"))
@@ -184,7 +183,7 @@ func newPartSelection(q inspection.PartQuery) (*selection, error) {
 	case q.WorkOrder != "":
 		lead("parts_work_order", "p.work_order")
 	default:
-		s.from = "parts p INDEXED BY parts_verdict"
+		s.from = d.indexed("parts p", "parts_verdict")
 		s.groups = partGroups(q)
 		if len(verdicts) == 0 { // the scans of all verdicts, merged, are the scan of all parts
 			verdicts = []string{"'UNDETERMINED'", "'PASS'", "'REVIEW'", "'FAIL'"}
@@ -266,7 +265,7 @@ func (s *Store) awaitParts(
 			inspection.ErrInvalid,
 		)
 	}
-	sel, err := newPartSelection(q)
+	sel, err := newPartSelection(s.dialect(), q)
 	if err != nil {
 		return nil, after, err
 	}
@@ -304,14 +303,14 @@ func (s *Store) partsAfter(
 	if events {
 		column = "event"
 	}
-	query, args := sel.partChanges(column, after.revision, limit)
+	changed := sel.partChanges(column, after.revision, limit)
 	var line lineage
 	var ps []*partRow
 	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
 		if line, err = lineageAfter(ctx, q, after); err != nil {
 			return err
 		}
-		if ps, err = readParts(ctx, q, query, args...); err != nil {
+		if ps, err = changed.all(ctx, q); err != nil {
 			return err
 		}
 		return completeParts(ctx, q, ps)
@@ -334,26 +333,26 @@ func (s *Store) partsAfter(
 
 // partChanges writes the query for parts whose column (revision or event) is greater than after: two scans, merged, as
 // those of changes.
-func (s *selection) partChanges(column string, after uint64, limit int) (string, []any) {
+func (s *selection) partChanges(column string, after uint64, limit int) query[*partRow] {
 	s = s.clone()
 	since := s.arg(after)
 	terms := append(append(s.terms, s.visible), s.within(nil, true)...)
 	if len(s.arms) > 0 {
 		terms = append(terms, "("+strings.Join(s.arms, " OR ")+")")
 	}
-	scan := func(by, from string) string {
-		return "SELECT " + strings.Replace(partColumns, "p."+column, by+" AS "+column, 1) + " FROM parts p " + from +
-			" AND " + by + " > " + since + " AND " + rowByRow(terms...)
+	scan := func(by, table, which string) string {
+		columns := selectListWith(new(storedPart).columns(), "p."+column, by+" AS "+column)
+		return "SELECT " + columns + " FROM " + table +
+			" WHERE " + which + " AND " + by + " > " + since + " AND " + rowByRow(terms...)
 	}
-	later := map[string]string{"revision": "parts_changed WHERE p.revision <> p.n", "event": "parts_event WHERE p.event > p.n"}[column]
-	return scan(
-		"p.n",
-		"NOT INDEXED WHERE p."+column+" = p.n",
-	) + " UNION ALL " + scan(
-		"p."+column,
-		"INDEXED BY "+later,
-	) +
-		" ORDER BY " + column + " LIMIT " + s.arg(
-		limit,
-	), s.args
+	unchanged := scan("p.n", s.dialect.unindexed("parts p"), "p."+column+" = p.n")
+	var changed string
+	if column == "event" {
+		changed = scan("p.event", s.dialect.indexed("parts p", "parts_event"), "p.event > p.n")
+	} else {
+		changed = scan("p.revision", s.dialect.indexed("parts p", "parts_changed"), "p.revision <> p.n")
+	}
+
+	text := s.dialect.mergeScans([]string{unchanged, changed}, column, s.arg(limit))
+	return newQuery(scanPart, text, s.args...)
 }

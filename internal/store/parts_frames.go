@@ -61,14 +61,12 @@ func (s *Store) framesOfFirst(ctx context.Context, parts []inspection.Part) (fra
 		for i := range places {
 			places[i] = sel.arg(batch[i%len(batch)])
 		}
-		query := "SELECT " + resultColumns + " FROM results r WHERE r.id IN (" + strings.Join(places, ", ") + ")"
+		results := selectResults("results r WHERE r.id IN ("+strings.Join(places, ", ")+")", sel.args...)
 		var rows []*row
 		if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
 			return s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
-				if rows, err = readResults(ctx, q, materialized(query), sel.args...); err != nil {
-					return err
-				}
-				return loadEvidence(ctx, q, rows, withoutHeatmapPNG)
+				rows, err = readWithEvidence(ctx, q, results.cancellable(q.dialect()))
+				return err
 			})
 		}); err != nil {
 			return nil, err

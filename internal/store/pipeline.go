@@ -4,11 +4,8 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
-	"strings"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
@@ -20,6 +17,29 @@ type pipeline struct{ *sql.Conn }
 
 func (p pipeline) do(fn func(c *postgres.Conn) error) error {
 	return p.Raw(func(c any) error { return fn(c.(*postgres.Conn)) })
+}
+
+func (pipeline) dialect() dialect { return postgresDialect{} }
+
+// pipeline returns the connection of a transaction on the shared database.
+func (t *tx) pipeline() pipeline { return pipeline{t.w.conn} }
+
+// pipelineOf returns the connection of any transaction, and false on SQLite.
+func pipelineOf(q querier) (pipeline, bool) {
+	if t, ok := q.(*tx); ok {
+		return t.pipeline(), t.w.shared
+	}
+	p, ok := q.(pipeline)
+	return p, ok
+}
+
+func (p pipeline) queueInsert(insert *postgres.Insert, values []any) error {
+	return p.do(func(c *postgres.Conn) error { return c.QueueInsert(insert, values...) })
+}
+
+// insert queues an INSERT outside the writer.
+func (p pipeline) insert(table string, columns []column) error {
+	return p.queueInsert(postgres.NewInsert(table, columnNames(columns), false), columnValues(columns))
 }
 
 func (p pipeline) queue(query string, args ...any) error {
@@ -52,27 +72,25 @@ func sharedSnapshot(ctx context.Context, db *sql.DB, fn func(q querier) error) e
 	return fn(p)
 }
 
-const lockRevision = "SELECT revision FROM revision_counter WHERE one = 1 FOR UPDATE"
+var lockRevision = selectValues[uint64]("SELECT revision FROM revision_counter WHERE one = 1 FOR UPDATE")
 
 // runShared is a write transaction on PostgreSQL. It first locks the row of the last revision. That makes it the only
 // writer of all nodes, and the order of revisions that of commits. Each later statement sees all earlier commits.
 func (t *tx) runShared(prefetch func(t *tx), fn func(t *tx) error) error {
-	p := pipeline{t.w.conn}
+	p := t.pipeline()
 	defer p.reset(t.ctx)
-	if err := p.do(func(c *postgres.Conn) error {
-		return errors.Join(
-			c.Queue("BEGIN ISOLATION LEVEL READ COMMITTED"),
-			c.Prefetch(nil, lockRevision),
-			c.Prefetch(nil, selectBounds),
-		)
-	}); err != nil {
+	if err := p.queue("BEGIN ISOLATION LEVEL READ COMMITTED"); err != nil {
 		return err
 	}
-	_, _ = readServer(t.ctx, t.prefetcher(t))
+
+	t.prefetch(transactionScope{}, lockRevision.statement)
+	t.prefetch(transactionScope{}, boundsQuery.statement)
+	t.prefetch(transactionScope{}, serverQuery.statement)
 	if prefetch != nil {
 		prefetch(t)
 	}
-	if err := t.w.conn.QueryRowContext(t.ctx, lockRevision).Scan(&t.revision); err != nil {
+	var err error
+	if t.revision, err = lockRevision.one(t.ctx, p); err != nil {
 		return fmt.Errorf("begin: %w", err)
 	}
 	if err := t.readBounds(); err != nil {
@@ -96,47 +114,19 @@ func (t *tx) runShared(prefetch func(t *tx), fn func(t *tx) error) error {
 	})
 }
 
-// prefetcher is a querier that prefetches a query and fails, so that a function that reads can also prefetch its first
-// query. See postgres.Conn.Prefetch for the scope.
-type prefetcher struct {
-	pipeline
-	scope any
+// transactionScope is the scope of prefetched answers that are used before the transaction can change them.
+type transactionScope struct{}
+
+// prefetch adds a query to the next round trip. The first identical query of the transaction gets its answer, unless a
+// write has invalidated the scope.
+func (t *tx) prefetch(scope any, s statement) { t.pipeline().prefetch(scope, s) }
+
+func (p pipeline) prefetch(scope any, s statement) {
+	// The query itself reports any error.
+	_ = p.do(func(c *postgres.Conn) error { return c.Prefetch(scope, s.text, s.args...) })
 }
 
-var errPrefetched = errors.New("the query was only prefetched")
-
-func (p prefetcher) QueryContext(_ context.Context, query string, args ...any) (*sql.Rows, error) {
-	return nil, cmp.Or(p.do(func(c *postgres.Conn) error {
-		return c.Prefetch(p.scope, query, args...)
-	}), errPrefetched)
-}
-
-func (t *tx) prefetcher(scope any) querier {
-	return prefetcher{pipeline{t.w.conn}, scope}
-}
-
-// readPipelined runs reads in their order, up to the first error. On PostgreSQL their first queries share one round
-// trip: each read is called once more for that, and must have no effect when its query fails.
-func readPipelined(q querier, reads ...func(q querier) error) error {
-	p, shared := q.(pipeline)
-	if t, ok := q.(*tx); ok {
-		p = pipeline{t.w.conn}
-		shared = t.w.shared
-	}
-	if shared {
-		for _, read := range reads {
-			_ = read(prefetcher{p, nil})
-		}
-		defer p.invalidate(nil)
-	}
-	for _, read := range reads {
-		if err := read(q); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
+// invalidate drops the prefetched answers of a scope.
 func (p pipeline) invalidate(scope any) {
 	_ = p.do(func(c *postgres.Conn) error {
 		c.Invalidate(scope)
@@ -151,18 +141,6 @@ type partScope string
 func (t *tx) invalidatePart(p *partRow) {
 	if t.w.shared {
 		delete(t.group.runs, stationSerial{p.Line, p.Station, p.Serial})
-		pipeline{t.w.conn}.invalidate(partScope(cmp.Or(p.Serial, p.RunID)))
+		t.pipeline().invalidate(partScope(cmp.Or(p.Serial, p.RunID)))
 	}
-}
-
-// insertOnce runs insertResult unless the frame has a row, and returns the number of new rows.
-func (t *tx) insertOnce(id inspection.ResultID, args ...any) (int64, error) {
-	if !t.w.shared {
-		return t.changed(insertResult, args...)
-	}
-	if has, err := t.hasFrame(id); has || err != nil {
-		return 0, err
-	}
-	_, err := t.exec(strings.TrimSuffix(insertResult, " ON CONFLICT DO NOTHING"), args...)
-	return 1, err
 }

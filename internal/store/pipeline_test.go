@@ -143,7 +143,7 @@ func TestSharedFrozenWriterLosesTheLock(t *testing.T) {
 		_, err := frozen.exec("DELETE FROM parts")
 		return err
 	})
-	if got := column(
+	if got := queryStrings(
 		t,
 		other.queryPool.db,
 		"SELECT n FROM parts",
@@ -213,13 +213,13 @@ func TestSharedPlans(t *testing.T) {
 			succeed(t, s.rotate(t.Context(), 1))
 		}
 	}
-	column(
+	queryStrings(
 		t,
 		s.queryPool.db,
 		"UPDATE results SET image_state = 'kept', image_ref = id, image_sha256 = id WHERE seq < 1990",
 	)
 	t.Run("filled", func(t *testing.T) { checkPlans(t, s) })
-	column(t, s.queryPool.db, "ANALYZE results, parts, judgements, called_defects")
+	queryStrings(t, s.queryPool.db, "ANALYZE results, parts, judgements, called_defects")
 	t.Run("analyzed", func(t *testing.T) { checkPlans(t, s) })
 }
 
@@ -228,19 +228,19 @@ var sortsAll = regexp.MustCompile(`Sort\n *Sort Key: .*\n(.*Presorted.*\n)? *-> 
 
 func checkPlans(t *testing.T, s *Store) {
 	parents := strings.NewReplacer(
-		column(t, s.queryPool.db, `SELECT unnest(ARRAY[inhrelid::regclass || ' on', inhparent::regclass || ' on'])
+		queryStrings(t, s.queryPool.db, `SELECT unnest(ARRAY[inhrelid::regclass || ' on', inhparent::regclass || ' on'])
 		FROM pg_inherits`)...) // the index of a partition goes by the name of its parent
-	check := func(query string, args []any, indexes ...string) {
+	check := func(st statement, indexes ...string) {
 		t.Helper()
 		var plan string
 		succeed(t, s.snapshot(t.Context(), s.queryPool, func(q querier) error {
-			column(t, q, "PREPARE probe AS "+postgres.Translate(query))
+			queryStrings(t, q, "PREPARE probe AS "+st.text)
 			plan = strings.Join(
-				column(t, q, "EXPLAIN (COSTS OFF) EXECUTE probe('1'"+strings.Repeat(", '1'", len(args)-1)+")"),
+				queryStrings(t, q, "EXPLAIN (COSTS OFF) EXECUTE probe('1'"+strings.Repeat(", '1'", len(st.args)-1)+")"),
 				"\n",
 			)
 			plan = parents.Replace(plan)
-			column(t, q, "DEALLOCATE probe")
+			queryStrings(t, q, "DEALLOCATE probe")
 			return nil
 		}))
 		for _, index := range indexes {
@@ -250,7 +250,7 @@ func checkPlans(t *testing.T, s *Store) {
 			}
 		}
 	}
-	groupQueries(t, s, func(query string, args []any, index string) { check(query, args, index) })
+	groupQueries(t, s, func(st statement, index string) { check(st, index) })
 	fail := []inspection.Verdict{inspection.Fail}
 	for _, c := range []struct {
 		index string
@@ -268,14 +268,14 @@ func checkPlans(t *testing.T, s *Store) {
 		{"results_open", inspection.Query{Open: true}},
 		{"called_defects_pkey", inspection.Query{DefectClass: "c"}},
 	} {
-		sel, err := newSelection(c.q)
+		sel, err := newSelection(s.dialect(), c.q)
 		succeed(t, err)
 		for _, after := range []*position{nil, {Received: 5, N: 7}} {
-			query, args := sel.page(after, after != nil, 100)
-			check(materialized(query), args, c.index)
+			st := sel.page(after, after != nil, 100)
+			check(st, c.index)
 		}
-		query, args := sel.changes(5)
-		check(query, args, "results_pkey", "results_changed")
+		st := sel.changes(5).statement
+		check(st, "results_pkey", "results_changed")
 	}
 	for index, q := range map[string]inspection.PartQuery{
 		"parts_verdict":    {},
@@ -283,30 +283,35 @@ func checkPlans(t *testing.T, s *Store) {
 		"parts_lot":        {Lot: "x"},
 		"parts_work_order": {WorkOrder: "x"},
 	} {
-		sel, err := newPartSelection(q)
+		sel, err := newPartSelection(s.dialect(), q)
 		succeed(t, err)
-		query, args := sel.page(nil, false, 100)
-		check(materialized(query), args, index, "results_pkey")
+		st := sel.page(nil, false, 100)
+		check(st, index, "results_pkey")
 		for column, index := range map[string]string{"revision": "parts_changed", "event": "parts_event"} {
-			query, args := sel.partChanges(column, 5, 100)
-			check(query, args, "parts_pkey", index)
+			st := sel.partChanges(column, 5, 100).statement
+			check(st, "parts_pkey", index)
 		}
 	}
-	const images = "SELECT * FROM results WHERE image_node = ?1 AND image_state = "
-	frames, _ := (&partRow{Part: inspection.Part{Serial: "x"}}).frames()
-	for query, index := range map[string]string{
-		"SELECT * FROM parts p " + latestRun + " LIMIT 1":          "parts_current",
-		"SELECT * FROM parts p " + namedRun + " LIMIT 1":           "parts_run",
-		"SELECT * FROM " + frames + " ORDER BY r.received, r.n":    "results_serial",
-		"SELECT * FROM results WHERE id = ?1":                      "results_id",
-		"SELECT * FROM results WHERE n = ?1":                       "results_pkey",
-		runsOfSerials:                                              "parts_current",
-		knownFrames:                                                "frame_keys_pkey",
-		"SELECT * FROM parts WHERE n = ?1":                         "parts_pkey",
-		images + "'pending' ORDER BY n LIMIT 5":                    "results_pending",
-		images + "'kept' ORDER BY " + evictionRank + ", n LIMIT 5": "results_kept",
+	const ownImages = "SELECT * FROM results WHERE image_node = $1 AND image_state = "
+	d := s.dialect()
+	frames, frameArgs := (&partRow{Part: inspection.Part{Serial: "x"}}).frames(d)
+	oneArg := []any{nil}
+	for _, c := range []struct {
+		index     string
+		statement statement
+	}{
+		{"parts_current", latestRunQuery(d, stationSerial{}).statement},
+		{"parts_run", namedRunQuery(d, stationSerial{}, "").statement},
+		{"results_serial", selectResults(frames+" ORDER BY r.received, r.n", frameArgs...).statement},
+		{"results_id", resultByID("").statement},
+		{"results_pkey", statement{"SELECT * FROM results WHERE n = $1", oneArg}},
+		{"parts_current", runsOfSerialsQuery(d, "", "", nil).statement},
+		{"frame_keys_pkey", frameKeysQuery(d, nil).statement},
+		{"parts_pkey", partByNumber(0).statement},
+		{"results_pending", statement{ownImages + "'pending' ORDER BY n LIMIT 5", oneArg}},
+		{"results_kept", statement{ownImages + "'kept' ORDER BY " + evictionRank + ", n LIMIT 5", oneArg}},
 	} {
-		check(query, make([]any, strings.Count(query, "?")), index)
+		check(c.statement, c.index)
 	}
 }
 

@@ -1,8 +1,7 @@
 package store
 
 import (
-	"context"
-	"fmt"
+	"database/sql"
 	"log/slog"
 	"path/filepath"
 	"strings"
@@ -49,12 +48,12 @@ func TestListsWalkAnIndex(t *testing.T) {
 		"open, both":     {inspection.Query{Open: true, Simulated: inspection.SimulatedInclude, Recipe: "x"}, "results_open (simulated=? AND received"},
 	} {
 		for _, ascending := range []bool{false, true} {
-			sel, err := newSelection(c.q)
+			sel, err := newSelection(s.dialect(), c.q)
 			if err != nil {
 				t.Fatal(err)
 			}
-			query, args := sel.page(&position{Received: 5, N: 7}, ascending, 100)
-			plan := explain(t, s, query, args)
+			st := sel.page(&position{Received: 5, N: 7}, ascending, 100)
+			plan := explain(t, s, st)
 			// With a cursor the walk begins at its time, not where the time range begins. Rows of that very microsecond
 			// are told apart in the index: SQLite's plan does not seek by a pair that ends in the row's number.
 			begin := map[bool][]string{true: {"received>?", "(received,result)>(?,?)"}, false: {"received<?", "(received,result)<(?,?)"}}[ascending]
@@ -77,12 +76,12 @@ func TestListsWalkAnIndex(t *testing.T) {
 		"class":   {DefectClass: "c"},
 		"verdict": {Verdicts: []inspection.Verdict{inspection.Fail}, From: from},
 	} {
-		sel, err := newSelection(q)
+		sel, err := newSelection(s.dialect(), q)
 		if err != nil {
 			t.Fatal(err)
 		}
-		query, args := sel.changes(5)
-		plan := explain(t, s, query, args)
+		st := sel.changes(5).statement
+		plan := explain(t, s, st)
 		if !strings.Contains(plan, "r USING INTEGER PRIMARY KEY (rowid>?)") ||
 			!strings.Contains(plan, "r USING INDEX results_changed (revision>?)") ||
 			strings.Contains(plan, "TEMP B-TREE") ||
@@ -101,107 +100,62 @@ func TestListsWalkAnIndex(t *testing.T) {
 		"lot":        {inspection.PartQuery{Lot: "x"}, "parts_lot (lot=? AND began"},
 		"work order": {inspection.PartQuery{WorkOrder: "x", Recipe: "r"}, "parts_work_order (work_order=? AND began"},
 	} {
-		sel, err := newPartSelection(c.q)
+		sel, err := newPartSelection(s.dialect(), c.q)
 		if err != nil {
 			t.Fatal(err)
 		}
-		query, args := sel.page(&position{Received: 5, N: 7}, false, 100)
-		if plan := explain(
-			t,
-			s,
-			query,
-			args,
-		); !strings.Contains(plan, c.index) || strings.Contains(plan, "TEMP B-TREE") ||
+		st := sel.page(&position{Received: 5, N: 7}, false, 100)
+		if plan := explain(t, s, st); !strings.Contains(plan, c.index) || strings.Contains(plan, "TEMP B-TREE") ||
 			strings.Contains(plan, "SCAN p") {
 			t.Errorf("parts, %s: got plan\n%swant one walk of %s", name, plan, c.index)
 		}
 		for column, index := range map[string]string{"revision": "parts_changed (revision>?)", "event": "parts_event (event>?)"} {
-			query, args := sel.partChanges(column, 5, 100)
+			st := sel.partChanges(column, 5, 100).statement
 			if plan := explain(
 				t,
 				s,
-				query,
-				args,
-			); !strings.Contains(plan, "p USING INTEGER PRIMARY KEY (rowid>?)") || !strings.Contains(plan, index) || strings.Contains(plan, "TEMP B-TREE") ||
+				st,
+			); !strings.Contains(plan, "p USING INTEGER PRIMARY KEY (rowid>?)") || !strings.Contains(plan, index) ||
+				strings.Contains(plan, "TEMP B-TREE") ||
 				strings.Contains(plan, "SCAN p") {
 				t.Errorf("changes of parts, %s: got plan\n%swant the table and %s walked and merged", name, plan, index)
 			}
 		}
 	}
-	for name, terms := range map[string]string{
-		latestRun: "parts_current (serial=? AND line=? AND station=? AND " +
-			"superseded_by=?)",
-		namedRun: "parts_run (run_id=? AND serial=? AND line=? AND station=?)",
+	for terms, run := range map[string]query[*partRow]{
+		"parts_current (serial=? AND line=? AND station=? AND superseded_by=?)": latestRunQuery(s.dialect(), stationSerial{}),
+		"parts_run (run_id=? AND serial=? AND line=? AND station=?)":            namedRunQuery(s.dialect(), stationSerial{}, "a"),
 	} {
-		if plan := explain(
-			t,
-			s,
-			"SELECT p.n FROM parts p "+name+" LIMIT 1",
-			[]any{"a", "b", "c", "d"}[:strings.Count(name, "?")],
-		); !strings.Contains(plan, terms) ||
-			strings.Contains(plan, "TEMP B-TREE") {
+		plan := explain(t, s, run.statement)
+		if !strings.Contains(plan, terms) || strings.Contains(plan, "TEMP B-TREE") {
 			t.Errorf("the run of a frame: got plan\n%swant %s", plan, terms)
 		}
 	}
 	for name, terms := range map[string]string{
 		"pending": "image_state = 'pending' ORDER BY n LIMIT 5",
 		"room":    "image_state = 'kept' ORDER BY " + evictionRank + ", n LIMIT 5",
-		"age":     strings.ReplaceAll(expired, "?", ""),
+		"age":     strings.ReplaceAll(expired, "$", ""),
 	} {
-		plan := explain(t, s, "SELECT id, image_size FROM results WHERE "+terms, nil)
+		plan := explain(t, s, statement{text: "SELECT id, image_size FROM results WHERE " + terms})
 		if !strings.Contains(plan, "INDEX results_") || strings.Contains(plan, "TEMP B-TREE") {
 			t.Errorf("images, %s: got plan\n%swant a walk of an index", name, plan)
 		}
 	}
 }
 
-func explain(t *testing.T, s *Store, query string, args []any) string {
+// explain returns SQLite's plan of a statement.
+func explain(t *testing.T, s *Store, st statement) string {
 	t.Helper()
-	rows, err := s.queryPool.db.QueryContext(
-		t.Context(),
-		"EXPLAIN QUERY PLAN "+query,
-		args...) //nolint:sqlclosecheck // each closes it
-	if err != nil {
-		t.Fatalf("explain %s: %v", query, err)
-	}
-	var plan strings.Builder
-	if err := each(rows, func() error {
+	scan := func(rows *sql.Rows) (detail string, err error) {
 		var id, parent, unused int
-		var detail string
-		if err := rows.Scan(&id, &parent, &unused, &detail); err != nil {
-			return err
-		}
-		fmt.Fprintf(&plan, "  %s\n", detail)
-		return nil
-	}); err != nil {
-		t.Fatal(err)
+		err = rows.Scan(&id, &parent, &unused, &detail)
+		return "  " + detail + "\n", err
 	}
-	return plan.String()
-}
-
-// recount says where the sums differ from the rows, and nothing where they agree.
-func recount(ctx context.Context, s *Store) (wrong string, err error) {
-	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
-		//nolint:sqlclosecheck // each closes it
-		rows, err := q.QueryContext(ctx, `
-			WITH counted AS (SELECT simulated, effective_verdict AS verdict, image_state, count(*) AS results, sum(image_size) AS bytes FROM results GROUP BY 1, 2, 3),
-			kept AS (SELECT simulated, verdict, image_state, results, bytes FROM result_counts WHERE results <> 0 OR bytes <> 0)
-			SELECT 'counted and not in tallies', * FROM (SELECT * FROM counted EXCEPT SELECT * FROM kept)
-			UNION ALL SELECT 'in tallies and not counted', * FROM (SELECT * FROM kept EXCEPT SELECT * FROM counted)`)
-		if err != nil {
-			return err
-		}
-		return each(rows, func() error {
-			var what, v, state string
-			var sim, n, bytes int64
-			if err := rows.Scan(&what, &sim, &v, &state, &n, &bytes); err != nil {
-				return err
-			}
-			wrong += fmt.Sprintf("%s: simulated %d, %s, %s: %d results, %d bytes\n", what, sim, v, state, n, bytes)
-			return nil
-		})
-	})
-	return wrong, err
+	steps, err := newQuery(scan, "EXPLAIN QUERY PLAN "+st.text, st.args...).all(t.Context(), s.queryPool.db)
+	if err != nil {
+		t.Fatalf("explain %s: %v", st.text, err)
+	}
+	return strings.Join(steps, "")
 }
 
 // TestDSNReachesEveryConnection: the pragmas hold on each pooled connection, not only on the first.
@@ -244,16 +198,13 @@ func TestInsertsAreCheap(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = s.Close() }()
-	for query, trees := range map[string]int{insertResult: 16, insertJudgement: 1} {
-		rows, err := s.queryPool.db.QueryContext(
-			t.Context(),
-			"EXPLAIN "+query,
-			make([]any, strings.Count(query, "?"))...)
-		if err != nil {
-			t.Fatal(err)
-		}
+	succeed(t, s.Commit(t.Context(), newParts(1, 1)))
+
+	for kind, trees := range map[insertKind]int{{table: "results", conflict: conflictSkips}: 16, {table: "judgements"}: 1} {
+		query := s.w.inserts[kind].text
+		program := statement{"EXPLAIN " + query, make([]any, len(s.w.inserts[kind].names))}
 		opened := 0
-		if err := each(rows, func() error {
+		if err := forEachRow(t.Context(), s.queryPool.db, program, func(rows *sql.Rows) error {
 			var op string
 			var rest [7]any
 			err := rows.Scan(&rest[0], &op, &rest[1], &rest[2], &rest[3], &rest[4], &rest[5], &rest[6])

@@ -2,12 +2,11 @@ package store
 
 import (
 	"cmp"
-	"database/sql"
-	"encoding/json"
 	"slices"
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 // groupReads are the two reads that every new frame needs, made for a whole group at once: all nodes wait meanwhile,
@@ -17,52 +16,49 @@ type groupReads struct {
 	runs   map[stationSerial]*listRead[*partRow]
 }
 
-type stationSerial struct{ line, station, serial string }
-
-// listRead is a prefetched query for a list of keys.
+// listRead is a query for a list of keys, whose rows are read once.
 type listRead[T any] struct {
-	query string
-	scan  func(*sql.Rows) (T, error)
 	keys  []string
-	args  []any // without the list, which is the last argument
+	query query[T]
 	rows  []T
 	done  bool
 }
 
-func (l *listRead[T]) prefetch(t *tx) {
-	list, _ := json.Marshal(l.keys) // strings never fail
-	l.args = append(l.args, string(list))
-	_, _ = readAll(t.ctx, t.prefetcher(l), l.scan, l.query, l.args...)
-}
-
 func (l *listRead[T]) read(t *tx) (_ []T, err error) {
 	if !l.done {
-		l.rows, err = readAll(t.ctx, t, l.scan, l.query, l.args...)
+		l.rows, err = l.query.all(t.ctx, t)
 		l.done = err == nil
 	}
 	return l.rows, err
 }
 
-const (
-	knownFrames   = "SELECT id FROM frame_keys WHERE id IN (SELECT CAST(value AS TEXT) FROM json_each(?1))"
-	runsOfSerials = "SELECT " + partColumns + ` FROM json_array_elements_text(?3::text::json) s
-		CROSS JOIN parts p ON p.serial = s.value AND p.line = ?1 AND p.station = ?2 AND p.serial <> '' AND p.superseded_by = 0 WHERE TRUE`
-)
+// frameKeysQuery selects those of some result ids that have a row in the shared database.
+func frameKeysQuery(d dialect, ids []string) query[inspection.ResultID] {
+	return selectValues[inspection.ResultID]("SELECT id FROM frame_keys WHERE "+d.inStrings("id", "$1"), jsonList(ids))
+}
+
+// runsOfSerialsQuery selects the runs of some serials at a station that no run supersedes.
+func runsOfSerialsQuery(d dialect, line, station string, serials []string) query[*partRow] {
+	const on = "p.serial = s.value AND p.line = $1 AND p.station = $2 AND p.serial <> '' AND p.superseded_by = 0"
+	return selectParts(d.stringTable("$3", "s")+d.lookupJoin("parts", "p", on), line, station, jsonList(serials))
+}
 
 // prefetchFrames prefetches what recording new frames will read.
 func (t *tx) prefetchFrames(items []item) {
-	ids := &listRead[inspection.ResultID]{query: knownFrames, scan: scanValue[inspection.ResultID]}
+	ids := &listRead[inspection.ResultID]{}
 	t.group.frames = make(map[inspection.ResultID]*listRead[inspection.ResultID], len(items))
 	add := func(id inspection.ResultID) {
-		ids.keys, t.group.frames[id] = append(ids.keys, string(id)), ids
+		ids.keys = append(ids.keys, string(id))
+		t.group.frames[id] = ids
 	}
-	_ = t.readGaps(t.prefetcher(ids), items)
+	t.prefetch(transactionScope{}, gapsQuery(t.dialect(), items).statement)
+
 	sessions := map[inspection.FrameKey]bool{}
 	for i := range items {
 		if d := items[i].Drop; d != nil {
 			add(d.KeyOf(d.Last).ID())
 			if d.First != d.Last && !sessions[d.KeyOf(0)] { // else the group may change the range first
-				_, _ = readRange(t.ctx, t.prefetcher(d), d)
+				t.prefetch(d, knownFramesQuery(d).statement)
 			}
 			sessions[d.KeyOf(0)] = true
 			continue
@@ -75,43 +71,50 @@ func (t *tx) prefetchFrames(items []item) {
 		}
 	}
 	if len(ids.keys) > 0 {
-		ids.prefetch(t)
+		ids.query = frameKeysQuery(t.dialect(), ids.keys)
+		t.prefetch(transactionScope{}, ids.query.statement)
 		t.prefetchRuns(items)
 	}
 }
 
 func (t *tx) prefetchRuns(items []item) {
-	stations := map[[2]string]*listRead[*partRow]{}
+	type station struct{ line, name string }
+	stations := map[station]*listRead[*partRow]{}
 	t.group.runs = make(map[stationSerial]*listRead[*partRow], len(items))
+
 	for i := range items {
 		f := items[i].Frame
 		if f == nil || f.Simulated {
 			continue
 		}
 		k := stationSerial{f.Key.Line, f.Key.Station, f.Serial}
-		switch at := [2]string{k.line, k.station}; {
+		switch at := (station{k.line, k.station}); {
 		case inspection.IsNoRead(f.Serial, t.w.noRead):
 			if f.RunID != "" {
-				_, _ = readPart(t.ctx, t.prefetcher(partScope(f.RunID)), namedRun, f.RunID, "", k.line, k.station)
+				k.serial = ""
+				t.prefetch(partScope(f.RunID), namedRunQuery(t.dialect(), k, f.RunID).statement)
 			}
-		// may be stored escaped
-		case strings.ContainsFunc(f.Serial, func(r rune) bool {
-			return r == 0 || r >= 0xfdd0
-		}):
+		case mayBeEscaped(f.Serial): // it would not match inside a JSON list
 		case t.group.runs[k] == nil:
 			if stations[at] == nil {
-				stations[at] = &listRead[*partRow]{
-					query: runsOfSerials,
-					scan:  scanPart,
-					args:  []any{k.line, k.station},
-				}
+				stations[at] = &listRead[*partRow]{}
 			}
-			stations[at].keys, t.group.runs[k] = append(stations[at].keys, f.Serial), stations[at]
+			stations[at].keys = append(stations[at].keys, f.Serial)
+			t.group.runs[k] = stations[at]
 		}
 	}
-	for _, l := range stations {
-		l.prefetch(t)
+
+	for at, l := range stations {
+		l.query = runsOfSerialsQuery(t.dialect(), at.line, at.name, l.keys)
+		t.prefetch(transactionScope{}, l.query.statement)
 	}
+}
+
+// mayBeEscaped reports whether PostgreSQL may store a text escaped. Invalid UTF-8 decodes as U+FFFD, above the marker.
+func mayBeEscaped(s string) bool {
+	return strings.ContainsFunc(s, func(r rune) bool {
+		return r == 0 || r >= postgres.EscapeMarker
+	})
 }
 
 // prefetchFollowers prefetches what runOf and saveRun read for serials that have runs: further views, and parts that
@@ -138,25 +141,34 @@ func (t *tx) prefetchFollowers(items []item) error {
 		}) {
 			continue
 		}
-		q := t.prefetcher(partScope(f.Serial))
-		p := &partRow{Part: inspection.Part{
-			Line:    f.Key.Line,
-			Station: f.Key.Station,
-			Serial:  f.Serial,
-		}}
-		if f.RunID != "" {
-			_, _ = readPart(t.ctx, q, namedRun, f.RunID, p.Serial, p.Line, p.Station)
-		}
-		if i := slices.IndexFunc(
-			runs,
-			func(r *partRow) bool { return r.Serial == f.Serial && r.RunID == f.RunID },
-		); i >= 0 {
-			p.n = runs[i].n
-			_, _ = readParts(t.ctx, q, currentRuns, p.Serial, p.Line, p.Station, p.n)
-		}
-		_, _ = t.originalOf(q, member{frame: f, judged: it.Judgement, xxh128: it.Image.XXH128}, p)
+		t.prefetchFollower(it, runs)
 	}
 	return nil
+}
+
+// prefetchFollower prefetches for one frame. runs include the current ones of its serial.
+func (t *tx) prefetchFollower(it item, runs []*partRow) {
+	f := it.Frame
+	scope := partScope(f.Serial)
+	p := &partRow{Part: inspection.Part{
+		Line:    f.Key.Line,
+		Station: f.Key.Station,
+		Serial:  f.Serial,
+	}}
+	of := stationSerialOf(&p.Part)
+
+	if f.RunID != "" {
+		t.prefetch(scope, namedRunQuery(t.dialect(), of, f.RunID).statement)
+	}
+	isOwn := func(r *partRow) bool { return r.Serial == f.Serial && r.RunID == f.RunID }
+	if i := slices.IndexFunc(runs, isOwn); i >= 0 {
+		p.n = runs[i].n
+		t.prefetch(scope, supersededRunsQuery(t.dialect(), of, p.n).statement)
+	}
+	m := member{frame: f, judged: it.Judgement, xxh128: it.Image.XXH128}
+	if q, ok := originalQuery(t.dialect(), m, p); ok {
+		t.prefetch(scope, q.statement)
+	}
 }
 
 // hasFrame reports whether a frame has a row in the shared database.
@@ -165,18 +177,16 @@ func (t *tx) hasFrame(id inspection.ResultID) (bool, error) {
 	delete(t.group.frames, id)
 	if l == nil {
 		l = &listRead[inspection.ResultID]{
-			query: "SELECT id FROM frame_keys WHERE id = ?1",
-			scan:  scanValue[inspection.ResultID],
-			args:  []any{id},
+			query: selectValues[inspection.ResultID]("SELECT id FROM frame_keys WHERE id = $1", id),
 		}
 	}
 	known, err := l.read(t)
 	return slices.Contains(known, id), err
 }
 
-// prefetchedRuns answers the query currentRuns where it was prefetched and no run of the serial was written since.
+// prefetchedRuns answers supersededRunsQuery for 0 where it was prefetched and no run of the serial was written since.
 func (t *tx) prefetchedRuns(p *inspection.Part) (runs []*partRow, ok bool, err error) {
-	k := stationSerial{p.Line, p.Station, p.Serial}
+	k := stationSerialOf(p)
 	l := t.group.runs[k]
 	if l == nil {
 		return nil, false, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -31,15 +32,15 @@ func (t *tx) syncQueue(p *partRow) error {
 	if left {
 		moving = "r.open = 1"
 	}
-	from, args := p.frames()
+	from, args := p.frames(t.dialect())
 	from += " AND " + rowByRow(moving)
 	most := p.Frames() // saves the usual case a read, for which all nodes would wait
 	if left == was {
-		count, err := readAll(t.ctx, t, scanValue[int], "SELECT count(*) FROM "+from, args...)
+		count, err := selectValues[int]("SELECT count(*) FROM "+from, args...).one(t.ctx, t)
 		if err != nil {
 			return fmt.Errorf("count the frames of a superseded run: %w", err)
 		}
-		most = count[0]
+		most = count
 	}
 	if most == 0 {
 		return nil
@@ -50,9 +51,8 @@ func (t *tx) syncQueue(p *partRow) error {
 	}
 	t.revision += uint64(most - 1)
 	sel := selection{args: args}
-	update := "UPDATE results SET open = superseded, superseded = open, revision = moved.place + " + sel.arg(
-		int64(first-1),
-	) +
+	base := sel.arg(int64(first - 1))
+	update := "UPDATE results SET open = superseded, superseded = open, revision = moved.place + " + base +
 		" FROM (SELECT r.n, row_number() OVER () AS place FROM " + from + ") moved WHERE results.n = moved.n"
 	if _, err := t.exec(update, sel.args...); err != nil {
 		return fmt.Errorf("write the frames of a superseded run: %w", err)
@@ -75,7 +75,7 @@ func reviewFlags(q inspection.Query) (columns []string) {
 
 // leadByFlags scans the index of the first of reviewFlags, once for each value of simulated.
 func (s *selection) leadByFlags(flags, simulated []string) {
-	s.from = "results r INDEXED BY results_" + flags[0]
+	s.from = s.dialect.indexed("results r", "results_"+flags[0])
 	for _, sim := range simulated {
 		s.arms = append(s.arms, "r.simulated = "+sim+" AND r."+flags[0]+" = 1")
 	}
@@ -88,30 +88,40 @@ func (s *selection) leadByFlags(flags, simulated []string) {
 const flaggedResult = "(r.effective_verdict <> 'PASS' OR r.revision <> r.n AND (SELECT count(*) FROM dispositions d " +
 	"WHERE d.result = r.n) > 0)"
 
-// lastGood looks at a camera's 5,000 frames before a time, which bounds its cost where no PASS image is retained.
-// An image that the recipe refused may show anything, and nobody vouches for one that passed in bulk.
-var lastGood = `SELECT r.id FROM (SELECT n, id, received, effective_verdict, image_state, recipe, view, width, height, simulated
-		FROM results INDEXED BY results_camera WHERE line = ?1 AND station = ?2 AND camera = ?3 AND received < ?4
-		ORDER BY received DESC LIMIT 5000) r
-	WHERE r.effective_verdict = 'PASS' AND r.image_state = 'kept' AND r.recipe = ?5 AND r.view = ?6 AND r.width = ?7 AND r.height = ?8
-		AND r.simulated = 0 AND r.id <> ?9
+// lastGoodQuery looks at a camera's 5,000 frames before a time, which bounds its cost where no PASS image is retained.
+// An image that the recipe refused may show anything, and nobody has checked one that passed in bulk.
+func lastGoodQuery(d dialect, like inspection.Result, before int64) query[inspection.ResultID] {
+	var recent, match selection
+	recent.term("line = %s", like.Frame.Key.Line)
+	recent.term("station = %s", like.Frame.Key.Station)
+	recent.term("camera = %s", like.Frame.Key.Camera)
+	recent.term("received < %s", before)
+
+	match.args = recent.args
+	match.term("r.recipe = %s", like.Frame.Recipe)
+	match.term("r.view = %s", like.Frame.View)
+	match.term("r.width = %s", like.Image.Width)
+	match.term("r.height = %s", like.Image.Height)
+	match.term("r.id <> %s", like.ID)
+
+	text := `SELECT r.id FROM (
+			SELECT n, id, received, effective_verdict, image_state, recipe, view, width, height, simulated
+			FROM ` + d.indexed("results", "results_camera") + " WHERE " + strings.Join(recent.terms, " AND ") + `
+			ORDER BY received DESC LIMIT 5000) r
+		WHERE r.effective_verdict = 'PASS' AND r.image_state = 'kept' AND r.simulated = 0
+		AND ` + strings.Join(match.terms, " AND ") + `
 		AND (SELECT count(*) FROM dispositions d WHERE d.result = r.n AND d.bulk <> '') = 0
-		AND (SELECT count(*) FROM judgements j WHERE j.n ` + judgementsOf(
-	"r.n",
-) + ` AND j.source <> 'model') = 0
-	ORDER BY r.received DESC LIMIT 1`
+		AND (SELECT count(*) FROM judgements j WHERE j.n ` + judgementsOf("r.n") + ` AND j.source <> 'model') = 0
+		ORDER BY r.received DESC LIMIT 1`
+	return selectValues[inspection.ResultID](text, match.args...)
+}
 
 // LastGood returns the last PASS result before r that has an image of the same camera, recipe, view and size. If there
 // is none, it returns the newest such result, or ErrNotFound.
 func (s *Store) LastGood(ctx context.Context, r inspection.Result) (inspection.Result, error) {
 	for _, before := range [...]int64{r.Received.UnixMicro(), math.MaxInt64} {
-		var ids []inspection.ResultID
-		if err := s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
-			k := r.Frame.Key
-			ids, err = readAll(ctx, q, scanValue[inspection.ResultID], lastGood,
-				k.Line, k.Station, k.Camera, before, r.Frame.Recipe, r.Frame.View, r.Image.Width, r.Image.Height, r.ID)
-			return err
-		}); err != nil {
+		ids, err := readAll(ctx, s, s.queryPool, lastGoodQuery(s.dialect(), r, before))
+		if err != nil {
 			return inspection.Result{}, fmt.Errorf("store: last good result: %w", err)
 		}
 		if len(ids) > 0 {

@@ -168,7 +168,7 @@ func TestQueueKeepsTheImagesOfPartsHeldInBulk(t *testing.T) {
 			f.must(err)
 		}
 		f.add("waiting", inspection.Review)
-		got := column(f.t, f.queryPool.db, "SELECT serial FROM results ORDER BY "+evictionRank+", n")
+		got := queryStrings(f.t, f.queryPool.db, "SELECT serial FROM results ORDER BY "+evictionRank+", n")
 		if want := []string{"judged_bad", "waiting", "inconclusive"}; !slices.Equal(got, want) {
 			f.t.Errorf("evicted in the order %v, want %v", got, want)
 		}

@@ -28,7 +28,7 @@ func openReader(ctx context.Context, path string, cfg Config, conns int) (*reade
 
 func newReader(ctx context.Context, db *sql.DB) (*reader, error) {
 	exists, err := db.PrepareContext(ctx,
-		"SELECT 1 FROM results WHERE id = ?1 UNION ALL SELECT 1 FROM gaps WHERE "+gapHolds("?1"))
+		"SELECT 1 FROM results WHERE id = $1 UNION ALL SELECT 1 FROM gaps WHERE "+gapHolds("$1"))
 	if err != nil {
 		_ = db.Close()
 		return nil, fmt.Errorf("store: prepare to read the database: %w", err)
@@ -36,26 +36,26 @@ func newReader(ctx context.Context, db *sql.DB) (*reader, error) {
 	return &reader{db: db, exists: exists}, nil
 }
 
-// querier is a read or write transaction.
-type querier interface {
-	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+// sqliteSnapshot is a read transaction on SQLite.
+type sqliteSnapshot struct {
+	tx    *sql.Tx
+	stmts map[string]*sql.Stmt // closed with the transaction; nil: statements are not reused
 }
 
-// preparedTx compiles each query of a read transaction once. Its statements are closed with the transaction.
-type preparedTx struct {
-	tx    *sql.Tx
-	stmts map[string]*sql.Stmt
-}
+func (sqliteSnapshot) dialect() dialect { return sqliteDialect{} }
 
 // reusingStatements is for a query that runs for each row of a page. Only SQLite's readers do not keep theirs anyway.
 func reusingStatements(q querier) querier {
-	if tx, ok := q.(*sql.Tx); ok {
-		return preparedTx{tx, map[string]*sql.Stmt{}}
+	if s, ok := q.(sqliteSnapshot); ok {
+		return sqliteSnapshot{s.tx, map[string]*sql.Stmt{}}
 	}
 	return q
 }
 
-func (p preparedTx) QueryContext(ctx context.Context, query string, args ...any) (_ *sql.Rows, err error) {
+func (p sqliteSnapshot) QueryContext(ctx context.Context, query string, args ...any) (_ *sql.Rows, err error) {
+	if p.stmts == nil {
+		return p.tx.QueryContext(ctx, query, args...)
+	}
 	if p.stmts[query] == nil {
 		if p.stmts[query], err = p.tx.PrepareContext(ctx, query); err != nil { //nolint:sqlclosecheck // tx closes it
 			return nil, err
@@ -87,7 +87,7 @@ func (s *Store) snapshot(ctx context.Context, from *reader, fn func(q querier) e
 			err = rerr
 		}
 	}()
-	return s.closed(fn(tx))
+	return s.closed(fn(sqliteSnapshot{tx: tx}))
 }
 
 // withQueryTimeout runs a client's query, and fails it with ErrDeadline after QueryTime.
@@ -104,10 +104,4 @@ func (s *Store) withQueryTimeout(ctx context.Context, fn func(ctx context.Contex
 		)
 	}
 	return err
-}
-
-// materialized makes a query compute all rows, in order, before it returns the first. The driver honours cancellation
-// only until then, so a slow scan for a later row would block its connection.
-func materialized(query string) string {
-	return "WITH found AS MATERIALIZED (" + query + ") SELECT * FROM found"
 }

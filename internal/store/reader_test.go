@@ -76,14 +76,12 @@ func TestQueriesHoldUpNoFrame(t *testing.T) {
 func TestSlowQueryEndsInTime(t *testing.T) {
 	s := openReaders(t, Config{Readers: 1, QueryTime: 50 * time.Millisecond})
 	// takes days
-	const slow = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000000000000) SELECT i FROM n WHERE i = 1 OR i = 1000000000000`
+	const slow = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000000000000)
+		SELECT i FROM n WHERE i = 1 OR i = 1000000000000`
 	err := s.withQueryTimeout(t.Context(), func(ctx context.Context) error {
 		return s.snapshot(ctx, s.queryPool, func(q querier) error {
-			rows, err := q.QueryContext(ctx, materialized(slow))
-			if err != nil {
-				return err
-			}
-			return each(rows, func() error { return nil })
+			_, err := selectValues[int64](slow).cancellable(q.dialect()).all(ctx, q)
+			return err
 		})
 	})
 	if !errors.Is(err, inspection.ErrDeadline) {

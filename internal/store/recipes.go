@@ -50,16 +50,10 @@ func (s *Store) ImportRecipe(
 	}
 	now := s.cfg.Now()
 	err = s.w.transact(ctx, func(t *tx) error {
-		rows, err := t.QueryContext(
-			t.ctx,
-			"SELECT revision, digest FROM recipe_revisions WHERE name = ?1 ORDER BY revision DESC LIMIT 1",
-			name,
-		)
-		if err != nil {
-			return err
-		}
 		var latest string
-		if err := one(rows, &revision, &latest); err != nil && !errors.Is(err, sql.ErrNoRows) {
+		const from = "recipe_revisions WHERE name = $1 ORDER BY revision DESC LIMIT 1"
+		err := readRow(t.ctx, t, []column{{"revision", &revision}, {"digest", &latest}}, from, name)
+		if err != nil && !errors.Is(err, sql.ErrNoRows) {
 			return err
 		}
 		if latest == digest {
@@ -82,37 +76,58 @@ func (s *Store) ImportRecipe(
 }
 
 func (t *tx) insertRecipe(r RecipeRevision) error {
-	if _, err := t.exec(
-		"INSERT INTO recipe_revisions (name, revision, digest, yaml, imported_at) VALUES (?1, ?2, ?3, ?4, ?5)",
-		r.Name,
-		r.Revision,
-		r.Digest,
-		r.YAML,
-		r.ImportedAt.UnixMicro(),
-	); err != nil {
+	err := t.insert("recipe_revisions", []column{
+		{"name", r.Name},
+		{"revision", r.Revision},
+		{"digest", r.Digest},
+		{"yaml", r.YAML},
+		{"imported_at", r.ImportedAt.UnixMicro()},
+	})
+	if err != nil {
 		return err
 	}
+
 	for _, p := range r.Templates {
-		if _, err := t.exec(
-			"INSERT INTO template_images (digest, data) VALUES (?1, ?2) ON CONFLICT DO NOTHING",
-			p.Digest,
-			p.Data,
-		); err != nil {
+		if err := t.insertIfNew("template_images", []column{{"digest", p.Digest}, {"data", p.Data}}); err != nil {
 			return fmt.Errorf("template %s: %w", p.Key, err)
 		}
-		if _, err := t.exec(
-			"INSERT INTO recipe_templates (name, revision, key, path, format, digest) VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
-			r.Name,
-			r.Revision,
-			p.Key,
-			p.Path,
-			p.Format.String(),
-			p.Digest,
-		); err != nil {
+		err := t.insert("recipe_templates", []column{
+			{"name", r.Name},
+			{"revision", r.Revision},
+			{"key", p.Key},
+			{"path", p.Path},
+			{"format", p.Format.String()},
+			{"digest", p.Digest},
+		})
+		if err != nil {
 			return fmt.Errorf("template %s: %w", p.Key, err)
 		}
 	}
 	return nil
+}
+
+// listColumns are those of recipe_revisions that a list has.
+func (r *RecipeRevision) listColumns() []column {
+	return []column{
+		{"name", &r.Name},
+		{"revision", &r.Revision},
+		{"digest", &r.Digest},
+		{"imported_at", timeColumn{&r.ImportedAt}},
+	}
+}
+
+// selectTemplates selects templates t of the recipe $1 in revision $2.
+func selectTemplates(terms string, args ...any) query[inspection.Template] {
+	const from = "recipe_templates t JOIN template_images i ON i.digest = t.digest WHERE t.name = $1 AND t.revision = $2 "
+	return selectRows(func(p *inspection.Template) []column {
+		return []column{
+			{"t.key", &p.Key},
+			{"t.path", &p.Path},
+			{"t.format", textColumn{&p.Format}},
+			{"t.digest", &p.Digest},
+			{"i.data", &p.Data},
+		}
+	}, from+terms, args...)
 }
 
 // RecipeRevision returns a revision with its YAML and images; revision 0 means the latest. ErrNotFound when there is
@@ -120,30 +135,16 @@ func (t *tx) insertRecipe(r RecipeRevision) error {
 func (s *Store) RecipeRevision(ctx context.Context, name string, revision int) (RecipeRevision, error) {
 	r := RecipeRevision{Name: name}
 	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, `SELECT revision, digest, yaml, imported_at FROM recipe_revisions
-			WHERE name = ?1 AND (?2 = 0 OR revision = ?2) ORDER BY revision DESC LIMIT 1`, name, revision)
+		const from = "recipe_revisions WHERE name = $1 AND ($2 = 0 OR revision = $2) ORDER BY revision DESC LIMIT 1"
+		err := readRow(ctx, q, append(r.listColumns(), column{"yaml", &r.YAML}), from, name, revision)
+		if errors.Is(err, sql.ErrNoRows) {
+			return inspection.ErrNotFound
+		}
 		if err != nil {
 			return err
 		}
-		if err := one(rows, &r.Revision, &r.Digest, &r.YAML, timeColumn{&r.ImportedAt}); err != nil {
-			if errors.Is(err, sql.ErrNoRows) {
-				return inspection.ErrNotFound
-			}
-			return err
-		}
-		rows, err = q.QueryContext(ctx, `SELECT t.key, t.path, t.format, t.digest, p.data FROM recipe_templates t
-			JOIN template_images p ON p.digest = t.digest WHERE t.name = ?1 AND t.revision = ?2 ORDER BY t.key`, name, r.Revision)
-		if err != nil {
-			return err
-		}
-		return each(rows, func() error {
-			var p inspection.Template
-			if err := rows.Scan(&p.Key, &p.Path, textColumn{&p.Format}, &p.Digest, &p.Data); err != nil {
-				return err
-			}
-			r.Templates = append(r.Templates, p)
-			return nil
-		})
+		r.Templates, err = selectTemplates("ORDER BY t.key", name, r.Revision).all(ctx, q)
+		return err
 	})
 	if err != nil {
 		return RecipeRevision{}, fmt.Errorf("store: recipe %s revision %d: %w", name, revision, err)
@@ -158,19 +159,10 @@ func (s *Store) RecipeTemplate(
 	revision int,
 	key string,
 ) (inspection.Template, error) {
-	p := inspection.Template{Key: key}
-	err := s.snapshot(ctx, s.queryPool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, `SELECT t.path, t.format, t.digest, p.data FROM recipe_templates t
-			JOIN template_images p ON p.digest = t.digest WHERE t.name = ?1 AND t.revision = ?2 AND t.key = ?3`, name, revision, key)
-		if err != nil {
-			return err
-		}
-		err = one(rows, &p.Path, textColumn{&p.Format}, &p.Digest, &p.Data)
-		if errors.Is(err, sql.ErrNoRows) {
-			return inspection.ErrNotFound
-		}
-		return err
-	})
+	found, err := readAll(ctx, s, s.queryPool, selectTemplates("AND t.key = $3", name, revision, key))
+	if err == nil && len(found) == 0 {
+		err = inspection.ErrNotFound
+	}
 	if err != nil {
 		return inspection.Template{}, fmt.Errorf(
 			"store: template %q of recipe %s revision %d: %w",
@@ -180,28 +172,14 @@ func (s *Store) RecipeTemplate(
 			err,
 		)
 	}
-	return p, nil
+	return found[0], nil
 }
 
 // RecipeRevisions lists a recipe's revisions, the latest first, without YAML and templates; an empty name lists those
 // of every recipe, by name. There may be none.
 func (s *Store) RecipeRevisions(ctx context.Context, name string) ([]RecipeRevision, error) {
-	var out []RecipeRevision
-	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, `SELECT name, revision, digest, imported_at FROM recipe_revisions
-			WHERE ?1 = '' OR name = ?1 ORDER BY name, revision DESC`, name)
-		if err != nil {
-			return err
-		}
-		return each(rows, func() error {
-			var r RecipeRevision
-			if err := rows.Scan(&r.Name, &r.Revision, &r.Digest, timeColumn{&r.ImportedAt}); err != nil {
-				return err
-			}
-			out = append(out, r)
-			return nil
-		})
-	})
+	const from = "recipe_revisions WHERE $1 = '' OR name = $1 ORDER BY name, revision DESC"
+	out, err := readAll(ctx, s, s.nodePool, selectRows((*RecipeRevision).listColumns, from, name))
 	if err != nil {
 		return nil, fmt.Errorf("store: list revisions of recipe %q: %w", name, err)
 	}

@@ -53,8 +53,9 @@ func (s *Store) Repair(ctx context.Context, r inspection.Repair, lines ...string
 
 // runsToRepair returns the deciding run of each station that a repair concerns.
 func (t *tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, error) {
-	runs, err := readParts(t.ctx, t, "SELECT "+partColumns+` FROM parts p INDEXED BY parts_current
-		WHERE p.serial = ?1 AND p.serial <> '' AND p.superseded_by = 0 AND p.replaced = 0`, r.Serial)
+	from := t.dialect().indexed("parts p", "parts_current") +
+		" WHERE p.serial = $1 AND p.serial <> '' AND p.superseded_by = 0 AND p.replaced = 0"
+	runs, err := selectParts(from, r.Serial).all(t.ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -122,9 +123,9 @@ func (t *tx) runsWithFindings(p *partRow, others []*partRow) (runs []*partRow, u
 	if slices.ContainsFunc(known, func(r *partRow) bool {
 		return len(r.Inherited) > 0
 	}) {
-		standing, err := readParts(t.ctx, t, "SELECT "+partColumns+` FROM parts p INDEXED BY parts_standing
-			WHERE p.serial = ?1 AND p.line = ?2 AND p.station = ?3 AND p.standing = 1 AND p.serial <> ''
-			ORDER BY p.n DESC LIMIT ?4`, p.Serial, p.Line, p.Station, inspection.MaxStanding+1)
+		from := t.dialect().indexed("parts p", "parts_standing") + hasStationSerial +
+			" AND p.standing = 1 ORDER BY p.n DESC LIMIT $4"
+		standing, err := selectParts(from, p.Serial, p.Line, p.Station, inspection.MaxStanding+1).all(t.ctx, t)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -140,7 +141,7 @@ func (t *tx) runsWithFindings(p *partRow, others []*partRow) (runs []*partRow, u
 		if isKnown(cleared.Run) {
 			continue
 		}
-		r, err := readPart(t.ctx, t, "WHERE p.n = ?1", cleared.Run)
+		r, err := partByNumber(cleared.Run).first(t.ctx, t)
 		if err != nil {
 			return nil, nil, err
 		}

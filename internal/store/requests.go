@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"strings"
 	"time"
@@ -14,13 +13,19 @@ import (
 func (t *tx) openRequest(it *item, now time.Time) error {
 	r := it.Request
 	at := t.w.timeline.Load().placeEntry(it.Entry)
-	insert := insertInto("open_requests", "run_id, line, station, serial, recipe, received, requested, deadline")
-	_, err := t.exec(insert+" ON CONFLICT DO NOTHING", r.RunID, r.Line, r.Station, r.Serial, r.Recipe,
-		receivedAt(it.Received, now), int64(at.Latest), int64(at.Received.Add(r.Lifetime)))
+	err := t.insertIfNew("open_requests", []column{
+		{"run_id", r.RunID},
+		{"line", r.Line},
+		{"station", r.Station},
+		{"serial", r.Serial},
+		{"recipe", r.Recipe},
+		{"received", receivedAt(it.Received, now)},
+		{"requested", int64(at.Latest)},
+		{"deadline", int64(at.Received.Add(r.Lifetime))},
+	})
 	if err == nil && r.Number != 0 {
-		_, err = t.exec(`INSERT INTO last_requests (line, station, number, serial) VALUES (?1, ?2, ?3, ?4)
-			ON CONFLICT (line, station) DO UPDATE SET number = ?3, serial = ?4`,
-			r.Line, r.Station, int64(r.Number), r.Serial)
+		station := []column{{"line", r.Line}, {"station", r.Station}}
+		err = t.upsert("last_requests", station, []column{{"number", int64(r.Number)}, {"serial", r.Serial}})
 	}
 	if err != nil {
 		return fmt.Errorf("write a request: %w", err)
@@ -33,38 +38,32 @@ func (t *tx) closeRequest(runID string) error {
 	if !strings.HasPrefix(runID, inspection.ArmedRunPrefix) {
 		return nil
 	}
-	if _, err := t.exec("DELETE FROM open_requests WHERE run_id = ?1", runID); err != nil {
+	if _, err := t.exec("DELETE FROM open_requests WHERE run_id = $1", runID); err != nil {
 		return fmt.Errorf("close a request: %w", err)
 	}
 	return nil
 }
 
-// doubtRequested puts a run in doubt if its serial was requested again, and that request has no run yet.
-func doubtRequested(ctx context.Context, q querier, p *inspection.Part) error {
-	if p.Serial == "" {
-		return nil
-	}
+// readNewerRequest is a read that puts a run in doubt if its serial was requested again, and that request has no run
+// yet.
+func readNewerRequest(p *partRow) batchedRead {
+	const query = `SELECT run_id FROM open_requests
+		WHERE serial = $1 AND line = $2 AND station = $3 AND requested >= $4 AND run_id <> $5 LIMIT 1`
 	began, _ := p.Order.Began()
-	newer, err := readAll(ctx, q, scanValue[string], `SELECT run_id FROM open_requests
-		WHERE serial = ?1 AND line = ?2 AND station = ?3 AND requested >= ?4 AND run_id <> ?5 LIMIT 1`,
-		p.Serial, p.Line, p.Station, int64(began), p.RunID)
-	if len(newer) > 0 {
-		p.InDoubt = "the part was requested again, and no image of that is recorded yet: ask again, or inspect it again"
-	}
-	return err
+	return selectValues[string](query, p.Serial, p.Line, p.Station, int64(began), p.RunID).then(func(newer []string) {
+		if len(newer) > 0 {
+			p.InDoubt = "the part was requested again, and no image of that is recorded yet: " +
+				"ask again, or inspect it again"
+		}
+	})
 }
 
 // IsLastRequest reports whether the last numbered request of a station had this number and serial.
 func (s *Store) IsLastRequest(ctx context.Context, r inspection.ArmRequest) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, shortTimeout)
 	defer cancel()
-	var same []int64
-	err := s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
-		same, err = readAll(ctx, q, scanValue[int64],
-			"SELECT number FROM last_requests WHERE line = ?1 AND station = ?2 AND number = ?3 AND serial = ?4",
-			r.Line, r.Station, int64(r.Number), r.Serial)
-		return err
-	})
+	const query = "SELECT number FROM last_requests WHERE line = $1 AND station = $2 AND number = $3 AND serial = $4"
+	same, err := readAll(ctx, s, s.nodePool, selectValues[int64](query, r.Line, r.Station, int64(r.Number), r.Serial))
 	if err != nil {
 		return false, fmt.Errorf("store: read the last request of %s/%s: %w", r.Line, r.Station, err)
 	}
@@ -74,23 +73,37 @@ func (s *Store) IsLastRequest(ctx context.Context, r inspection.ArmRequest) (boo
 // readOverdueRequests returns a gap for each request that has outlived its node, at most closeBatch.
 func readOverdueRequests(ctx context.Context, q querier, now inspection.Instant) ([]inspection.Entry, error) {
 	const why = "no image of the request was recorded, probably because its node stopped: inspect the part again"
-	return readAll(ctx, q, func(rows *sql.Rows) (inspection.Entry, error) {
-		var r inspection.OpenRequest
-		var received time.Time
-		var made inspection.Instant
-		err := rows.Scan(&r.RunID, &r.Line, &r.Station, &r.Serial, &r.Recipe, timeColumn{&received}, &made)
-		gap := r.Gap(why, received)
-		gap.Received = received
+	type overdue struct {
+		inspection.OpenRequest
+		received  time.Time
+		requested inspection.Instant
+	}
+	requests, err := selectRows(func(r *overdue) []column {
+		return []column{
+			{"run_id", &r.RunID},
+			{"line", &r.Line},
+			{"station", &r.Station},
+			{"serial", &r.Serial},
+			{"recipe", &r.Recipe},
+			{"received", timeColumn{&r.received}},
+			{"requested", &r.requested},
+		}
+	}, "open_requests WHERE deadline <= $1 LIMIT $2", int64(now), closeBatch).all(ctx, q)
+
+	var gaps []inspection.Entry
+	for _, r := range requests {
+		gap := r.Gap(why, r.received)
+		gap.Received = r.received
 		// Dated by the request, or it would outrank an inspection that was made since.
 		gap.At = inspection.CaptureTime{
-			Earliest: made,
-			Latest:   made,
-			Taken:    made,
-			Received: made,
+			Earliest: r.requested,
+			Latest:   r.requested,
+			Taken:    r.requested,
+			Received: r.requested,
 		}
-		return gap, err
-	}, "SELECT run_id, line, station, serial, recipe, received, requested FROM open_requests WHERE deadline <= ?1 LIMIT ?2",
-		int64(now), closeBatch)
+		gaps = append(gaps, gap)
+	}
+	return gaps, err
 }
 
 // closeOverdueRequests gives each request that has outlived its node an UNDETERMINED run, so that consumers hear of it.

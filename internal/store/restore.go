@@ -27,29 +27,30 @@ func (t *tx) recordRestore(evidence string, at time.Time) error {
 		return err
 	}
 	t.revision += restoreGap
-	_, err = t.exec("INSERT INTO restores (revision, at, evidence, instant) VALUES (?1, ?2, ?3, ?4)",
-		int64(revision), at.UnixMicro(), evidence, int64(t.w.timeline.now()))
-	return err
+	return t.insert("restores", restoreColumns(revision, at, t.w.timeline.now(), evidence))
 }
 
-// unreleased selects the last restore, unless the serial ?1 or all parts were released after it.
-const unreleased = `FROM restores r WHERE r.revision = (SELECT max(revision) FROM restores)
-	AND NOT EXISTS (SELECT 1 FROM releases WHERE restore_revision = r.revision AND serial IN ('', ?1))`
+func restoreColumns(revision uint64, at time.Time, instant inspection.Instant, evidence string) []column {
+	return []column{
+		{"revision", int64(revision)},
+		{"at", at.UnixMicro()},
+		{"instant", int64(instant)},
+		{"evidence", evidence},
+	}
+}
 
-// heldAfterRestore reports whether a run was recorded, or may have been taken, before a restore and was not released
-// since.
-func heldAfterRestore(ctx context.Context, q querier, p *inspection.Part) (bool, error) {
+// unreleased selects the last restore, unless the serial $1 or all parts were released after it.
+const unreleased = `restores r WHERE r.revision = (SELECT max(revision) FROM restores)
+	AND NOT EXISTS (SELECT 1 FROM releases WHERE restore_revision = r.revision AND serial IN ('', $1))`
+
+// readRestoreHold is a read that sets whether a run was recorded, or may have been taken, before a restore and was not
+// released since.
+func readRestoreHold(p *partRow) batchedRead {
+	const query = "SELECT 1 FROM " + unreleased + " AND (r.revision >= $2 OR r.instant > $3)"
 	taken, _ := p.Order.Began()
-	found, err := readAll(
-		ctx,
-		q,
-		scanValue[int],
-		"SELECT 1 "+unreleased+" AND (r.revision >= ?2 OR r.instant > ?3)",
-		p.Serial,
-		p.Number,
-		int64(taken),
-	)
-	return len(found) > 0, err
+	return selectValues[int](query, p.Serial, p.Number, int64(taken)).then(func(restores []int) {
+		p.Restored = len(restores) > 0
+	})
 }
 
 // ReleaseParts lets runs from before the last restore count again; their verdicts stay as they are. A repeated release
@@ -64,7 +65,7 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 		serials = []string{""}
 	}
 	err := s.w.transact(ctx, func(t *tx) error {
-		last, err := readAll(t.ctx, t, scanValue[int64], "SELECT revision FROM restores ORDER BY revision DESC LIMIT 1")
+		last, err := selectValues[int64]("SELECT revision FROM restores ORDER BY revision DESC LIMIT 1").all(t.ctx, t)
 		if err != nil {
 			return err
 		}
@@ -75,13 +76,8 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 			)
 		}
 		for _, serial := range serials {
-			runs, err := readAll(
-				t.ctx,
-				t,
-				scanValue[int],
-				"SELECT 1 FROM parts WHERE serial = ?1 AND serial <> '' LIMIT 1",
-				serial,
-			)
+			const hasRun = "SELECT 1 FROM parts WHERE serial = $1 AND serial <> '' LIMIT 1"
+			runs, err := selectValues[int](hasRun, serial).all(t.ctx, t)
 			if err != nil {
 				return err
 			}
@@ -92,15 +88,14 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 					inspection.ErrNotFound,
 				)
 			}
-			if _, err := t.exec(
-				`INSERT INTO releases (restore_revision, serial, author, reason, at) VALUES (?1, ?2, ?3, ?4, ?5)
-				ON CONFLICT DO NOTHING`,
-				last[0],
-				serial,
-				r.By,
-				r.Reason,
-				s.cfg.Now().UnixMicro(),
-			); err != nil {
+			err = t.insertIfNew("releases", []column{
+				{"restore_revision", last[0]},
+				{"serial", serial},
+				{"author", r.By},
+				{"reason", r.Reason},
+				{"at", s.cfg.Now().UnixMicro()},
+			})
+			if err != nil {
 				return err
 			}
 		}
@@ -117,11 +112,7 @@ func (s *Store) RestoreWarnings(ctx context.Context) []string {
 	var at time.Time
 	var evidence string
 	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, "SELECT r.at, r.evidence "+unreleased, "")
-		if err != nil {
-			return err
-		}
-		return one(rows, timeColumn{&at}, &evidence)
+		return readRow(ctx, q, []column{{"r.at", timeColumn{&at}}, {"r.evidence", &evidence}}, unreleased, "")
 	})
 	switch {
 	case errors.Is(err, sql.ErrNoRows),
@@ -160,12 +151,8 @@ func (s *Store) recordStart(ctx context.Context) error {
 		if err := t.beginHistory(); err != nil {
 			return err
 		}
-		if _, err := t.exec(
-			"UPDATE database_file SET file_id = ?1, starts = ?2",
-			found.FileID,
-			starts,
-		); err != nil ||
-			!restored {
+		err := t.update("database_file", []column{{"file_id", found.FileID}, {"starts", starts}}, column{"one", 1})
+		if err != nil || !restored {
 			return err
 		}
 		return t.recordRestore(evidence, s.cfg.Now())
@@ -188,11 +175,8 @@ func (s *Store) recordStart(ctx context.Context) error {
 }
 
 // readLastStart returns the start that a SQLite database recorded last, and its last revision.
-func readLastStart(ctx context.Context, q querier) (start datadir.Start, revision uint64, err error) {
-	rows, err := q.QueryContext(ctx, "SELECT file_id, starts, revision FROM database_file, revision_counter")
-	if err != nil {
-		return start, 0, err
-	}
-	err = one(rows, &start.FileID, &start.Count, &revision)
+func readLastStart(ctx context.Context, q rowSource) (start datadir.Start, revision uint64, err error) {
+	columns := []column{{"file_id", &start.FileID}, {"starts", &start.Count}, {"revision", &revision}}
+	err = readRow(ctx, q, columns, "database_file, revision_counter")
 	return start, revision, err
 }

@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"fmt"
 	"slices"
 	"strings"
@@ -54,13 +53,14 @@ func (t *tx) runsOf(p *inspection.Part, supersededBy int64) ([]*partRow, error) 
 			return runs, err
 		}
 	}
-	return readParts(t.ctx, t, currentRuns, p.Serial, p.Line, p.Station, supersededBy)
+	return supersededRunsQuery(t.dialect(), stationSerialOf(p), supersededBy).all(t.ctx, t)
 }
 
 // runOf finds the run that a frame belongs to, or makes it. There is none for a simulated frame, which would make a
 // good part of an image that no camera took, and none for a gap of which nothing is known but its number.
 func (t *tx) runOf(m member) (to placement, err error) {
-	f, fresh := m.frame, t.newRun(m)
+	f := m.frame
+	fresh := t.newRun(m)
 	if f.Simulated || m.judged == nil && fresh.Serial == "" && f.RunID == "" {
 		return to, nil
 	}
@@ -71,7 +71,8 @@ func (t *tx) runOf(m member) (to placement, err error) {
 		return placement{part: fresh}, nil
 	}
 	if f.RunID != "" {
-		if to.part, err = readPart(t.ctx, t, namedRun, f.RunID, fresh.Serial, fresh.Line, fresh.Station); err != nil {
+		to.part, err = namedRunQuery(t.dialect(), stationSerialOf(&fresh.Part), f.RunID).first(t.ctx, t)
+		if err != nil {
 			return to, err
 		}
 		if to.part != nil && !m.inferred && !to.part.accepts(m) {
@@ -83,7 +84,7 @@ func (t *tx) runOf(m member) (to placement, err error) {
 		to.part = to.others[i]
 	}
 	to.part = cmp.Or(to.part, fresh)
-	original, err := t.originalOf(t, m, to.part)
+	original, err := t.originalOf(m, to.part)
 	if err != nil || original.part == 0 {
 		return to, err
 	}
@@ -267,17 +268,18 @@ func numberRun(p *partRow, others []*partRow) {
 
 // SerialWarnings names the serials that too many parts had within the last hour.
 func (s *Store) SerialWarnings(ctx context.Context) (warnings []string, err error) {
-	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
-		warnings, err = readAll(ctx, q, func(rows *sql.Rows) (string, error) {
-			var serial, line, station string
-			err := rows.Scan(&serial, &line, &station)
-			return fmt.Sprintf("%s/%s: %s", line, station, inspection.SerialDoubt(serial)), err
-		}, `SELECT DISTINCT serial, line, station FROM (SELECT serial, line, station FROM parts INDEXED BY parts_in_doubt
-			WHERE serial_in_doubt = 1 AND deadline > ?1 ORDER BY deadline DESC LIMIT 100) p ORDER BY serial, line, station LIMIT 5`, int64(s.w.timeline.now().Add(-time.Hour)))
-		return err
-	})
+	from := "(SELECT serial, line, station FROM " + s.dialect().indexed("parts", "parts_in_doubt") + `
+			WHERE serial_in_doubt = 1 AND deadline > $1 ORDER BY deadline DESC LIMIT 100) p
+		GROUP BY serial, line, station ORDER BY serial, line, station LIMIT 5`
+	serials, err := readAll(ctx, s, s.nodePool, selectRows(func(p *stationSerial) []column {
+		return []column{{"serial", &p.serial}, {"line", &p.line}, {"station", &p.station}}
+	}, from, int64(s.Now().Add(-time.Hour))))
 	if err != nil {
 		return nil, fmt.Errorf("store: read the serials that are in doubt: %w", err)
+	}
+
+	for _, p := range serials {
+		warnings = append(warnings, fmt.Sprintf("%s/%s: %s", p.line, p.station, inspection.SerialDoubt(p.serial)))
 	}
 	return warnings, nil
 }

@@ -24,10 +24,10 @@ func openOn(t *testing.T, db postgres.Config) *Store {
 	return s
 }
 
-// column returns the one column of a query's rows.
-func column(t *testing.T, q querier, query string) (values []string) {
+// queryStrings returns the one column of a query's rows.
+func queryStrings(t *testing.T, q rowSource, query string) (values []string) {
 	t.Helper()
-	values, err := readAll(t.Context(), q, scanValue[string], query)
+	values, err := selectValues[string](query).all(t.Context(), q)
 	if err != nil {
 		t.Fatalf("%s: %v", query, err)
 	}
@@ -39,20 +39,24 @@ func TestSchemasMatch(t *testing.T) {
 	const onlyShared = "'frame_keys', 'server', 'journals', 'registrations', 'receipts', 'holds', 'partitions', " +
 		"'expired_images'"
 	// results.changed only carries a CHECK.
-	lite := column(t, openOn(t, postgres.Config{}).queryPool.db, `SELECT m.name || '.' || c.name || ' ' ||
+	lite := queryStrings(t, openOn(t, postgres.Config{}).queryPool.db, `SELECT m.name || '.' || c.name || ' ' ||
 			replace(c.type, 'BIGINT', 'INTEGER')
 		FROM sqlite_schema m, pragma_table_xinfo(m.name) c
 		WHERE m.type = 'table' AND m.name NOT IN ('schema_versions', 'sqlite_sequence')
 			AND (m.name, c.name) <> ('results', 'changed')
 		UNION ALL SELECT 'index ' || name FROM sqlite_schema WHERE type = 'index' AND sql IS NOT NULL`)
-	shared := column(t, openOn(t, pgtest.Database(t)).queryPool.db, `SELECT table_name || '.' || column_name || ' ' ||
+	shared := queryStrings(
+		t,
+		openOn(t, pgtest.Database(t)).queryPool.db,
+		`SELECT table_name || '.' || column_name || ' ' ||
 			CASE concat(data_type, collation_name) WHEN 'bigint' THEN 'INTEGER' WHEN 'textC' THEN 'TEXT'
 				WHEN 'bytea' THEN 'BLOB' WHEN 'double precision' THEN 'REAL' ELSE data_type END
 		FROM information_schema.columns
 		WHERE table_schema = current_schema AND table_name !~ '_1$' AND table_name NOT IN ('schema_versions', `+onlyShared+`)
 		UNION ALL SELECT 'index ' || indexname FROM pg_indexes
 		WHERE schemaname = current_schema AND indexname !~ '_p?key$|^called_defects_result$'
-			AND tablename !~ '_1$' AND tablename NOT IN (`+onlyShared+`)`)
+			AND tablename !~ '_1$' AND tablename NOT IN (`+onlyShared+`)`,
+	)
 	slices.Sort(lite)
 	slices.Sort(shared)
 	if diff := cmp.Diff(lite, shared); diff != "" || len(lite) == 0 {

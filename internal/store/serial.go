@@ -44,7 +44,7 @@ func (s *Store) SetSerial(ctx context.Context, id inspection.ResultID, serial st
 
 // partOf returns the part that a frame belongs to, or ErrNotFound.
 func (t *tx) partOf(id inspection.ResultID) (*partRow, error) {
-	p, err := readPart(t.ctx, t, "WHERE p.n = (SELECT part FROM results WHERE id = ?1)", id)
+	p, err := partOfResult(id).first(t.ctx, t)
 	if err == nil && p == nil {
 		err = inspection.ErrNotFound
 	}
@@ -68,14 +68,8 @@ func (t *tx) bindSerial(p *partRow, serial string) error {
 		return err
 	}
 	if p.RunID != "" {
-		if _, err := t.exec(
-			"INSERT INTO run_serials (run_id, line, station, serial) VALUES (?1, ?2, ?3, ?4) ON CONFLICT (run_id, "+
-				"line, station) DO UPDATE SET serial = ?4",
-			p.RunID,
-			p.Line,
-			p.Station,
-			serial,
-		); err != nil {
+		run := []column{{"run_id", p.RunID}, {"line", p.Line}, {"station", p.Station}}
+		if err := t.upsert("run_serials", run, []column{{"serial", serial}}); err != nil {
 			return fmt.Errorf("write the serial of a run: %w", err)
 		}
 	}
@@ -112,18 +106,15 @@ func (t *tx) bindSerial(p *partRow, serial string) error {
 // resetKnownImageTimes clears the earliest capture time of each view whose image was already recorded under serial. An
 // old image must not count as a new measurement.
 func (t *tx) resetKnownImageTimes(p *partRow, serial string) error {
-	from, args := p.frames()
-	frames, err := readResults(t.ctx, t, "SELECT "+resultColumns+" FROM "+from+" AND r.image_xxh128 <> ''", args...)
+	from, args := p.frames(t.dialect())
+	frames, err := selectResults(from+" AND r.image_xxh128 <> ''", args...).all(t.ctx, t)
 	if err != nil {
 		return err
 	}
 	for _, r := range frames {
-		rows, err := t.QueryContext(t.ctx, "SELECT count(*) "+sameImage, serial, p.Line, p.Station, r.Image.XXH128)
+		query := "SELECT count(*) FROM " + sameImage(t.dialect())
+		known, err := selectValues[int](query, serial, p.Line, p.Station, r.Image.XXH128).one(t.ctx, t)
 		if err != nil {
-			return err
-		}
-		var known int
-		if err := one(rows, &known); err != nil {
 			return err
 		}
 		for i, s := range p.Order.Sources {
@@ -137,20 +128,8 @@ func (t *tx) resetKnownImageTimes(p *partRow, serial string) error {
 
 // moveFrames gives the frames of a part that has no serial yet to one that has.
 func (t *tx) moveFrames(p *partRow, part int64, serial string) error {
-	from, args := p.frames()
-	rows, err := t.QueryContext(t.ctx, "SELECT r.n FROM "+from, args...) //nolint:sqlclosecheck // as above
-	if err != nil {
-		return err
-	}
-	var ns []int64
-	err = each(rows, func() error {
-		var n int64
-		if err := rows.Scan(&n); err != nil {
-			return err
-		}
-		ns = append(ns, n)
-		return nil
-	})
+	from, args := p.frames(t.dialect())
+	ns, err := selectValues[int64]("SELECT r.n FROM "+from, args...).all(t.ctx, t)
 	if err != nil {
 		return err
 	}
@@ -159,13 +138,8 @@ func (t *tx) moveFrames(p *partRow, part int64, serial string) error {
 		if err != nil {
 			return err
 		}
-		if _, err := t.exec(
-			"UPDATE results SET serial = ?2, part = ?3, revision = ?4 WHERE n = ?1",
-			n,
-			serial,
-			part,
-			int64(revision),
-		); err != nil {
+		moved := []column{{"serial", serial}, {"part", part}, {"revision", int64(revision)}}
+		if err := t.update("results", moved, column{"n", n}); err != nil {
 			return fmt.Errorf("write the serial of a frame: %w", err)
 		}
 	}
@@ -195,7 +169,7 @@ func (t *tx) joinRun(p, into *partRow, runs []*partRow) error {
 		return err
 	}
 	p.Clear()
-	if _, err := t.exec("UPDATE parts SET run_id = '' WHERE n = ?1", p.n); err != nil { // no frame must find it
+	if _, err := t.exec("UPDATE parts SET run_id = '' WHERE n = $1", p.n); err != nil { // no frame must find it
 		return fmt.Errorf("write a part that joined another: %w", err)
 	}
 	return t.rewritePart(p, before)
@@ -213,7 +187,7 @@ func (t *tx) addAsNewRun(p *partRow, runs []*partRow, serial string) error {
 
 // writeBoundPart writes a part with its serial and its run id.
 func (t *tx) writeBoundPart(p *partRow, runs []*partRow, c runChange) (err error) {
-	if _, err := t.exec("UPDATE parts SET serial = ?2, run_id = ?3 WHERE n = ?1", p.n, p.Serial, p.RunID); err != nil {
+	if _, err := t.exec("UPDATE parts SET serial = $2, run_id = $3 WHERE n = $1", p.n, p.Serial, p.RunID); err != nil {
 		return fmt.Errorf("write the serial of a part: %w", err)
 	}
 	if c.revision, err = t.nextRevision(); err != nil {
@@ -238,12 +212,12 @@ func (t *tx) withBoundSerial(m member) (*inspection.Frame, error) {
 	if f.RunID == "" || f.Simulated || !inspection.IsNoRead(f.Serial, t.w.noRead) {
 		return f, nil
 	}
-	serials, err := readAll(t.ctx, t, scanValue[string],
-		"SELECT serial FROM run_serials WHERE run_id = ?1 AND line = ?2 AND station = ?3", f.RunID, k.Line, k.Station)
+	const query = "SELECT serial FROM run_serials WHERE run_id = $1 AND line = $2 AND station = $3"
+	serials, err := selectValues[string](query, f.RunID, k.Line, k.Station).all(t.ctx, t)
 	if err != nil || len(serials) == 0 {
 		return f, err
 	}
-	bound, err := readPart(t.ctx, t, namedRun, f.RunID, serials[0], k.Line, k.Station)
+	bound, err := namedRunQuery(t.dialect(), stationSerial{k.Line, k.Station, serials[0]}, f.RunID).first(t.ctx, t)
 	if err != nil || bound == nil {
 		return f, err
 	}
@@ -252,7 +226,7 @@ func (t *tx) withBoundSerial(m member) (*inspection.Frame, error) {
 	if !armed && (viewAgain || !bound.Order.Continues(m.at.Taken, m.timeout())) {
 		return f, nil
 	}
-	next, err := readPart(t.ctx, t, namedRun, f.RunID, "", k.Line, k.Station)
+	next, err := namedRunQuery(t.dialect(), stationSerial{k.Line, k.Station, ""}, f.RunID).first(t.ctx, t)
 	if err != nil || next != nil && next.n > bound.n {
 		return f, err
 	}

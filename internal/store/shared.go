@@ -111,13 +111,7 @@ func (s *Store) poll(ctx context.Context) {
 
 // DatabaseID identifies the shared database, however its URL is spelled. Replicas and backups have the same ID.
 func (s *Store) DatabaseID(ctx context.Context) (id string, err error) {
-	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
-		rows, err := q.QueryContext(ctx, "SELECT file_id FROM database_file")
-		if err != nil {
-			return err
-		}
-		return one(rows, &id)
-	})
+	id, err = readFirst(ctx, s, s.nodePool, selectValues[string]("SELECT file_id FROM database_file"))
 	if err != nil {
 		return "", fmt.Errorf("store: read the database's ID: %w", err)
 	}

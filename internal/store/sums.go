@@ -2,51 +2,72 @@ package store
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
-// sumTable is a table of the statistics. Its key is step, node, the columns of scopeColumns, and its own.
+// sumTable is a table of the statistics. Its key is that of sumScope, the node, and its own keys.
 type sumTable struct {
-	name     string
-	keys     []string
-	counters []string
-	upsert   string
+	name string
+	keys []string
+	// counters pairs the counter columns with their fields. A sumDelta has the same order.
+	counters     func(s *stats.Sum) []column
+	counterNames []string
+}
+
+func newSumTable(name string, keys []string, counters func(*stats.Sum) []column) *sumTable {
+	return &sumTable{name, keys, counters, columnNames(counters(new(stats.Sum)))}
 }
 
 var (
-	scopeColumns   = []string{"line", "station", "recipe", "lot"}
-	outcomeColumns = []string{"undecided", "false_calls", "confirmed", "missed"}
-
-	partSums = newSumTable("stats_parts", nil,
-		"pass", "review", "fail", "undetermined", "first_runs", "first_pass", "first_good", "escaped", "retested")
-	defectSums   = newSumTable("stats_defects", []string{"class", "code"}, outcomeColumns...)
-	locationSums = newSumTable("stats_locations", []string{"class", "view", "reference", "cell"}, outcomeColumns...)
-	answerSums   = newSumTable("stats_answers", []string{"time_bin", "budget_bin"}, "answers", "late", "budget_us")
+	partSums = newSumTable("stats_parts", nil, func(s *stats.Sum) []column {
+		return partCounters(&s.Parts)
+	})
+	defectSums   = newSumTable("stats_defects", []string{"class", "code"}, outcomeCounters)
+	locationSums = newSumTable("stats_locations", []string{"class", "view", "reference", "cell"}, outcomeCounters)
+	answerSums   = newSumTable("stats_answers", []string{"time_bin", "budget_bin"}, answerCounters)
 )
 
-func newSumTable(name string, keys []string, counters ...string) *sumTable {
-	key := strings.Join(slices.Concat([]string{"step"}, scopeColumns, []string{"node"}, keys), ", ")
-	set := make([]string, len(counters))
-	for i, c := range counters {
-		set[i] = fmt.Sprintf("%[1]s = %[2]s.%[1]s + excluded.%[1]s", c, name)
+func partCounters(p *stats.Parts) []column {
+	return []column{
+		{"pass", &p.Pass},
+		{"review", &p.Review},
+		{"fail", &p.Fail},
+		{"undetermined", &p.Undetermined},
+		{"first_runs", &p.FirstRuns},
+		{"first_pass", &p.FirstPass},
+		{"first_good", &p.FirstGood},
+		{"escaped", &p.Escaped},
+		{"retested", &p.Retested},
 	}
-	return &sumTable{
-		name,
-		keys,
-		counters,
-		insertInto(
-			name,
-			key,
-			strings.Join(counters, ", "),
-		) + " ON CONFLICT (" + key + ") DO UPDATE SET " + strings.Join(
-			set,
-			", ",
-		),
+}
+
+// outcomeCounters is indexed by outcome.
+func outcomeCounters(s *stats.Sum) []column {
+	return []column{
+		stats.Undecided: {"undecided", &s.Defects.Undecided},
+		stats.FalseCall: {"false_calls", &s.Defects.FalseCalls},
+		stats.Real:      {"confirmed", &s.Defects.Real},
+		stats.Missed:    {"missed", &s.Defects.Missed},
+	}
+}
+
+// The indexes of answerCounters.
+const (
+	answerCount = iota
+	answerLate
+	answerBudget
+)
+
+func answerCounters(s *stats.Sum) []column {
+	return []column{
+		answerCount:  {"answers", &s.Answers.Count},
+		answerLate:   {"late", &s.Answers.Late},
+		answerBudget: {"budget_us", &s.Answers.BudgetMicros},
 	}
 }
 
@@ -118,7 +139,7 @@ func (ds *sumDeltas) addDefects(r *row) {
 func keyText(s string) string {
 	const limit = 256
 	s = strings.Map(func(r rune) rune {
-		if r == 0 || r == 0xfdd0 { // stored as five bytes for each, see postgres.escape
+		if r == 0 || r == postgres.EscapeMarker { // stored as five bytes for each
 			return '\ufffd'
 		}
 		return r
@@ -131,20 +152,23 @@ func (t *tx) writeSums(ds sumDeltas) error {
 		if d == (sumDelta{}) {
 			continue
 		}
-		args := append(
-			make([]any, 0, 15),
-			k.step,
-			keyText(k.line),
-			keyText(k.station),
-			keyText(k.recipe),
-			keyText(k.lot),
-			t.w.holder,
-		)
-		args = append(args, k.keys[:len(k.table.keys)]...)
-		for _, n := range d[:len(k.table.counters)] {
-			args = append(args, n)
+		key := []column{
+			{"step", k.step},
+			{"line", keyText(k.line)},
+			{"station", keyText(k.station)},
+			{"recipe", keyText(k.recipe)},
+			{"lot", keyText(k.lot)},
+			{"node", t.w.holder},
 		}
-		if _, err := t.exec(k.table.upsert, args...); err != nil {
+		for i, name := range k.table.keys {
+			key = append(key, column{name, k.keys[i]})
+		}
+		counters := make([]column, len(k.table.counterNames))
+		for i, name := range k.table.counterNames {
+			counters[i] = column{name, d[i]}
+		}
+
+		if err := t.increment(k.table.name, key, counters); err != nil {
 			return fmt.Errorf("write %s: %w", k.table.name, err)
 		}
 	}

@@ -57,7 +57,11 @@ func (s *Store) ObserveAnswer(job inspection.Job, a inspection.Answer) {
 		s.answers.dropped++
 		return
 	}
-	s.answers.unsaved.add(k, 1, sumDelta{1, late, budget.Microseconds()})
+	s.answers.unsaved.add(k, 1, sumDelta{
+		answerCount:  1,
+		answerLate:   late,
+		answerBudget: budget.Microseconds(),
+	})
 }
 
 // FlushAnswerTimes writes what Answered has counted. What it cannot write waits for the next call.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -46,54 +45,87 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 	if q.By == stats.ByLocation {
 		tables = append(tables, locationSums)
 	}
-	reads := []func(querier) error{}
+	var reads readBatch
+	tooMany := false
+	for _, table := range tables {
+		reads = append(reads, table.query(q).cancellable(s.dialect()).then(func(rows []stats.Sum) {
+			sums.Rows = append(sums.Rows, rows...)
+			tooMany = tooMany || len(rows) > maxSums
+		}))
+	}
 	err = s.withQueryTimeout(ctx, func(ctx context.Context) error {
-		for _, table := range tables {
-			reads = append(reads, func(qr querier) error {
-				rows, err := table.read(ctx, qr, q)
-				sums.Rows = append(sums.Rows, rows...)
-				return err
-			})
-		}
 		return s.snapshot(ctx, s.queryPool, func(qr querier) error {
-			return readPipelined(qr, reads...)
+			return reads.run(ctx, qr)
 		})
 	})
+	if err == nil && tooMany {
+		err = fmt.Errorf(
+			"%w: there are too many groups by %s: ask for a shorter time, or add a filter",
+			inspection.ErrInvalid,
+			q.By,
+		)
+	}
 	if err != nil {
 		return stats.Sums{}, fmt.Errorf("store: read statistics: %w", err)
 	}
 	return sums, nil
 }
 
-func (table *sumTable) read(ctx context.Context, qr querier, q stats.Query) ([]stats.Sum, error) {
+// query selects the table's sums for a report.
+func (table *sumTable) query(q stats.Query) query[stats.Sum] {
 	groups := table.groupColumns(q.By)
 	blank := stats.Sum{OnlyTotal: groups == nil, OnlyGroup: table == locationSums}
 	if table == answerSums {
 		groups = append(groups, table.keys...)
 	}
+
 	var sum stats.Sum
 	var first, last int64
-	into := append(table.fields(&sum, groups), &first, &last)
-	query, args := table.query(q, groups)
-	all, err := readAll(ctx, qr, func(rows *sql.Rows) (stats.Sum, error) {
+	columns := append(table.columns(&sum, groups), column{"min(step)", &first}, column{"max(step)", &last})
+	destinations := columnValues(columns)
+	scan := func(rows *sql.Rows) (stats.Sum, error) {
 		sum = blank
-		err := rows.Scan(into...)
+		err := rows.Scan(destinations...)
 		sum.First = time.Unix(first, 0)
 		sum.Last = time.Unix(last, 0)
 		return sum, err
-	}, materialized(query), args...)
-	if len(all) > maxSums {
-		return nil, fmt.Errorf(
-			"%w: there are too many groups by %s: ask for a shorter time, or add a filter",
-			inspection.ErrInvalid,
-			q.By,
-		)
 	}
-	return all, err
+
+	filter := statsFilter(q)
+	text := "SELECT " + selectList(columns) + " FROM " + table.name + " WHERE " + strings.Join(filter.terms, " AND ")
+	if len(groups) > 0 {
+		text += " GROUP BY " + strings.Join(groups, ", ")
+	}
+	total := "sum(" + strings.Join(table.counterNames, " + ") + ")"
+	text += " HAVING " + total + " <> 0" // what a group had may have moved to another
+	limit := maxSums + 1
+	if table == locationSums {
+		text += " ORDER BY " + total + " DESC, " + strings.Join(groups, ", ")
+		limit = maxLocations
+	}
+	return newQuery(scan, fmt.Sprint(text, " LIMIT ", limit), filter.args...)
 }
 
-// fields returns where the group columns and the counters go.
-func (table *sumTable) fields(s *stats.Sum, groups []string) (into []any) {
+func statsFilter(q stats.Query) (s selection) {
+	from, to := q.Range()
+	s.term("step >= %s", from.Unix())
+	s.term("step < %s", to.Unix())
+	for _, f := range [...]struct{ column, value string }{
+		{"line", q.Line},
+		{"station", q.Station},
+		{"recipe", q.Recipe},
+		{"lot", q.Lot},
+	} {
+		if f.value != "" {
+			s.term(f.column+" = %s", keyText(f.value))
+		}
+	}
+	s.ofLines("line", q.Lines)
+	return s
+}
+
+// columns pairs the group columns and the sums of the counters with their fields.
+func (table *sumTable) columns(s *stats.Sum, groups []string) (columns []column) {
 	byName := map[string]any{
 		"step":       new(int64),
 		"line":       &s.Line,
@@ -108,53 +140,11 @@ func (table *sumTable) fields(s *stats.Sum, groups []string) (into []any) {
 		"time_bin":   &s.Answers.Time,
 		"budget_bin": &s.Answers.Budget,
 	}
-	for _, column := range groups {
-		into = append(into, byName[column])
+	for _, name := range groups {
+		columns = append(columns, column{name, byName[name]})
 	}
-	counters := s.Defects.Counters()
-	switch table {
-	case partSums:
-		counters = s.Parts.Counters()
-	case answerSums:
-		counters = []*int64{&s.Answers.Count, &s.Answers.Late, &s.Answers.BudgetMicros}
+	for _, c := range table.counters(s) {
+		columns = append(columns, column{"CAST(sum(" + c.name + ") AS BIGINT)", c.value})
 	}
-	for _, c := range counters {
-		into = append(into, c)
-	}
-	return into
-}
-
-func (table *sumTable) query(q stats.Query, groups []string) (string, []any) {
-	var s selection
-	from, to := q.Range()
-	s.term("step >= %s", from.Unix())
-	s.term("step < %s", to.Unix())
-	for i, value := range []string{q.Line, q.Station, q.Recipe, q.Lot} {
-		if value != "" {
-			s.term(scopeColumns[i]+" = %s", keyText(value))
-		}
-	}
-	s.ofLines("line", q.Lines)
-	columns := slices.Clone(groups)
-	for _, c := range table.counters {
-		columns = append(columns, "CAST(sum("+c+") AS BIGINT)")
-	}
-	query := "SELECT " + strings.Join(
-		columns,
-		", ",
-	) + ", min(step), max(step) FROM " + table.name + " WHERE " + strings.Join(
-		s.terms,
-		" AND ",
-	)
-	if len(groups) > 0 {
-		query += " GROUP BY " + strings.Join(groups, ", ")
-	}
-	all := "sum(" + strings.Join(table.counters, " + ") + ")"
-	limit := maxSums + 1
-	query += " HAVING " + all + " <> 0" // what a group had may have moved to another
-	if table == locationSums {
-		query = query + " ORDER BY " + all + " DESC, " + strings.Join(groups, ", ")
-		limit = maxLocations
-	}
-	return fmt.Sprint(query, " LIMIT ", limit), s.args
+	return columns
 }

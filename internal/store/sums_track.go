@@ -1,7 +1,6 @@
 package store
 
 import (
-	"encoding/json"
 	"maps"
 	"slices"
 	"time"
@@ -39,8 +38,8 @@ func (ds *sumDeltas) addPart(c partCount, sign int64) {
 		return
 	}
 	var d sumDelta
-	for i, n := range c.Counters() {
-		d[i] = *n
+	for i, counter := range partCounters(&c.Parts) {
+		d[i] = *counter.value.(*int64)
 	}
 	ds.add(sumKey{table: partSums, sumScope: c.sumScope}, sign, d)
 }
@@ -105,22 +104,14 @@ func (t *tx) flushSums() error {
 	return t.writeSums(s.deltas)
 }
 
-// readLoaded reads the results of a FROM clause with their evidence.
-func (t *tx) readLoaded(from string, args ...any) ([]*row, error) {
-	rs, err := readResults(t.ctx, t, "SELECT "+resultColumns+" FROM "+from, args...)
-	if err != nil {
-		return nil, err
-	}
-	return rs, loadEvidence(t.ctx, t, rs, withoutHeatmapPNG)
-}
-
 func (t *tx) recountResults() error {
 	s := &t.sums
 	if len(s.results) == 0 {
 		return nil
 	}
-	list, _ := json.Marshal(slices.Collect(maps.Keys(s.results))) // integers never fail
-	rs, err := t.readLoaded("json_each(?1) l CROSS JOIN results r ON r.n = l.value WHERE TRUE", string(list))
+	from := t.dialect().integerTable("$1", "l") + t.dialect().lookupJoin("results", "r", "r.n = l.value")
+	numbers := slices.Collect(maps.Keys(s.results))
+	rs, err := readWithEvidence(t.ctx, t, selectResults(from, jsonList(numbers)))
 	if err != nil {
 		return err
 	}
@@ -136,12 +127,12 @@ func (t *tx) recountResults() error {
 
 // updateOverruled derives a part's column overruled from its reviewed frames.
 func (t *tx) updateOverruled(n int64) error {
-	p, err := readPart(t.ctx, t, "WHERE p.n = ?1", n)
+	p, err := partByNumber(n).first(t.ctx, t)
 	if err != nil || p == nil { // retention may have deleted it
 		return err
 	}
-	from, args := p.frames()
-	rs, err := t.readLoaded(from+" AND "+rowByRow("r.reviewed = 1"), args...)
+	from, args := p.frames(t.dialect())
+	rs, err := readWithEvidence(t.ctx, t, selectResults(from+" AND "+rowByRow("r.reviewed = 1"), args...))
 	if err != nil {
 		return err
 	}
@@ -154,6 +145,6 @@ func (t *tx) updateOverruled(n int64) error {
 	}
 	p.overruled = overruled
 	t.sums.trackPart(p)
-	_, err = t.exec("UPDATE parts SET overruled = ?2 WHERE n = ?1", n, overruled)
+	_, err = t.exec("UPDATE parts SET overruled = $2 WHERE n = $1", n, overruled)
 	return err
 }

@@ -1,7 +1,9 @@
 package store
 
 import (
+	"context"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -87,4 +89,17 @@ func TestTalliesFollowTheRows(t *testing.T) {
 			rt.Fatalf("sums and rows differ (%v):\n%s", err, wrong)
 		}
 	})
+}
+
+// recount says where result_counts differs from the rows, and nothing where they agree.
+func recount(ctx context.Context, s *Store) (string, error) {
+	const differences = `WITH
+		counted AS (SELECT concat_ws(' ', simulated, effective_verdict, image_state, count(*), sum(image_size)) AS v
+			FROM results GROUP BY simulated, effective_verdict, image_state),
+		stored AS (SELECT concat_ws(' ', simulated, verdict, image_state, results, bytes) AS v
+			FROM result_counts WHERE results <> 0 OR bytes <> 0)
+		SELECT 'only counted: ' || v FROM (SELECT v FROM counted EXCEPT SELECT v FROM stored)
+		UNION ALL SELECT 'only stored: ' || v FROM (SELECT v FROM stored EXCEPT SELECT v FROM counted)`
+	lines, err := readAll(ctx, s, s.queryPool, selectValues[string](differences))
+	return strings.Join(lines, "\n"), err
 }

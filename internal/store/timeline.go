@@ -63,7 +63,8 @@ func (c *clockSync) place(of inspection.Capture) inspection.CaptureTime {
 		Received: received,
 	}
 	slack := c.slackAt(of.Received)
-	at.Earliest, at.Latest = at.Earliest.Add(-slack), at.Latest.Add(slack)
+	at.Earliest = at.Earliest.Add(-slack)
+	at.Latest = at.Latest.Add(slack)
 	if len(c.epochs) > 0 { // the interruption may have been much longer than its gap
 		at.Latest = max(at.Latest, c.epochs[0].start)
 		at.Received = max(at.Received, c.epochs[0].start)
@@ -107,11 +108,9 @@ func (s *Store) resumeTimeline(ctx context.Context) error {
 	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
 		var last inspection.Instant
 		var lastWall time.Time
-		rows, err := q.QueryContext(ctx, "SELECT instant, wall FROM revision_counter WHERE one = 1")
+		columns := []column{{"instant", &last}, {"wall", timeColumn{&lastWall}}}
+		err := readRow(ctx, q, columns, "revision_counter WHERE one = 1")
 		if err != nil {
-			return err
-		}
-		if err := one(rows, &last, timeColumn{&lastWall}); err != nil {
 			return err
 		}
 		if last == 0 {
@@ -120,7 +119,7 @@ func (s *Store) resumeTimeline(ctx context.Context) error {
 		}
 		gap := min(max(wall.Sub(lastWall), time.Microsecond), maxEpochGap)
 		sync.at = last.Add(gap)
-		sync.epochs, err = readEpochs(ctx, q)
+		sync.epochs, err = epochsQuery.all(ctx, q)
 		sync.epochs = slices.Insert(sync.epochs, 0, epoch{start: sync.at, gap: gap})
 		return err
 	})
@@ -132,23 +131,12 @@ func (s *Store) resumeTimeline(ctx context.Context) error {
 	return nil
 }
 
-func readEpochs(ctx context.Context, q querier) (epochs []epoch, err error) {
-	rows, err := q.QueryContext(ctx, "SELECT start, gap_ns FROM epochs ORDER BY start DESC LIMIT ?1", maxEpochs)
-	if err != nil {
-		return nil, err
-	}
-	err = each(rows, func() error {
-		var e epoch
-		if err := rows.Scan(&e.start, &e.gap); err != nil {
-			return err
-		}
-		epochs = append(epochs, e)
-		return nil
-	})
-	return epochs, err
-}
+// epochsQuery selects the last epochs, the newest first.
+var epochsQuery = selectRows(func(e *epoch) []column {
+	return []column{{"start", &e.start}, {"gap_ns", &e.gap}}
+}, "epochs ORDER BY start DESC LIMIT $1", maxEpochs)
 
-const insertEpoch = "INSERT INTO epochs (start, gap_ns) VALUES (?1, ?2) ON CONFLICT DO NOTHING"
+const insertEpoch = "INSERT INTO epochs (start, gap_ns) VALUES ($1, $2) ON CONFLICT DO NOTHING"
 
 // writeEpoch records this start's epoch with its first change: a node must be able to start on a full disk.
 func (t *tx) writeEpoch() error {

@@ -36,26 +36,19 @@ type clockSample struct {
 
 func (s *Store) sampleClock(ctx context.Context) (c clockSample, err error) {
 	err = sharedSnapshot(ctx, s.leases, func(q querier) error {
+		const newestInstant = `SELECT greatest(instant, (SELECT max(renewed) FROM journals), (SELECT max(start) FROM epochs))
+			FROM revision_counter`
 		before := time.Now()
-		err := readPipelined(q, func(q querier) (err error) {
-			c.server, err = readServer(ctx, q)
-			return err
-		}, func(q querier) (err error) {
-			c.epochs, err = readEpochs(ctx, q)
-			return err
-		}, func(q querier) error {
-			rows, err := q.QueryContext(
-				ctx,
-				"SELECT greatest(instant, (SELECT max(renewed) FROM journals), "+
-					"(SELECT max(start) FROM epochs)) FROM revision_counter",
-			)
-			if err != nil {
-				return err
-			}
-			return one(rows, &c.newest)
-		})
+		err := readBatch{
+			serverQuery.oneInto(&c.server),
+			epochsQuery.allInto(&c.epochs),
+			selectValues[inspection.Instant](newestInstant).oneInto(&c.newest),
+		}.run(ctx, q)
+
 		c.slack = time.Since(before)/2 + time.Microsecond
-		c.local, c.at, c.wall = before.Add(c.slack), c.server.now(), c.server.clock
+		c.local = before.Add(c.slack)
+		c.at = c.server.now()
+		c.wall = c.server.clock
 		return err
 	})
 	return c, err
@@ -77,13 +70,12 @@ func (s *Store) syncClock(ctx context.Context) (serverRow, error) {
 	}
 	c.bridge(known)
 	if known != nil { // an earlier sample with a shorter round trip may be more precise
-		if at, slack := known.instant(
-			c.local,
-		), known.slackAt(
-			c.local,
-		); slack < c.slack &&
-			at.Sub(c.at).Abs() <= slack+c.slack {
-			c.at, c.slack, c.wall = at, slack, c.wall.Add(at.Sub(c.at))
+		at := known.instant(c.local)
+		slack := known.slackAt(c.local)
+		if slack < c.slack && at.Sub(c.at).Abs() <= slack+c.slack {
+			c.wall = c.wall.Add(at.Sub(c.at))
+			c.at = at
+			c.slack = slack
 		}
 	}
 	s.w.timeline.Store(&c.clockSync)
@@ -150,7 +142,7 @@ func (s *Store) correctClock(
 		)
 		if _, err := s.leases.ExecContext(
 			ctx,
-			"UPDATE server SET clock_offset = ?2 WHERE clock_offset = ?1",
+			"UPDATE server SET clock_offset = $2 WHERE clock_offset = $1",
 			c.server.offset,
 			c.server.offset+raise.Microseconds(),
 		); err != nil {
@@ -181,14 +173,9 @@ func (c *clockSync) carry(at inspection.CaptureTime, known inspection.Instant) i
 	for _, e := range slices.Backward(c.epochs) {
 		// An epoch begins when the step is noticed, which is within a lease of it.
 		if e.start > known && !e.bridged && at.Received > e.start.Add(-e.gap-DefaultLease) {
-			at.Earliest, at.Latest, at.Received = min(
-				at.Earliest,
-				e.start,
-			), at.Latest.Add(
-				e.gap,
-			), at.Received.Add(
-				e.gap,
-			)
+			at.Earliest = min(at.Earliest, e.start)
+			at.Latest = at.Latest.Add(e.gap)
+			at.Received = at.Received.Add(e.gap)
 		}
 	}
 	now := c.instant(time.Now()).Add(c.slackAt(time.Now()))

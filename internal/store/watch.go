@@ -63,7 +63,7 @@ func (s *Store) Changes(
 			inspection.ErrInvalid,
 		)
 	}
-	sel, err := newSelection(q)
+	sel, err := newSelection(s.dialect(), q)
 	if err != nil {
 		return "", false, err
 	}
@@ -104,12 +104,8 @@ func (s *Store) watchStart(ctx context.Context, cursor string) (changeCursor, er
 	return changeCursor{revision, history}, nil
 }
 
-func readRevision(ctx context.Context, q querier) (last uint64, err error) {
-	rows, err := q.QueryContext(ctx, "SELECT revision FROM revision_counter WHERE one = 1")
-	if err != nil {
-		return 0, err
-	}
-	return last, one(rows, &last)
+func readRevision(ctx context.Context, from rowSource) (uint64, error) {
+	return selectValues[uint64]("SELECT revision FROM revision_counter WHERE one = 1").one(ctx, from)
 }
 
 // changedAfter returns the next changes after a cursor, at most watchPage, and their lineage.
@@ -118,15 +114,13 @@ func (s *Store) changedAfter(
 	sel *selection,
 	after changeCursor,
 ) (rs []*row, line lineage, err error) {
-	query, args := sel.changes(after.revision)
+	changed := sel.changes(after.revision)
 	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
 		if line, err = lineageAfter(ctx, q, after); err != nil {
 			return err
 		}
-		if rs, err = readResults(ctx, q, query, args...); err != nil {
-			return err
-		}
-		return loadEvidence(ctx, q, rs, withoutHeatmapPNG)
+		rs, err = readWithEvidence(ctx, q, changed)
+		return err
 	})
 	if err != nil {
 		return nil, lineage{}, err
@@ -136,7 +130,7 @@ func (s *Store) changedAfter(
 
 // changes builds the query for results that changed after a revision. It merges two scans: the table for results that
 // are unchanged since their insert, and an index for the others.
-func (s *selection) changes(after uint64) (string, []any) {
+func (s *selection) changes(after uint64) query[*row] {
 	s = s.clone()
 	since := s.arg(after)
 	terms := append(append(s.terms, s.visible), s.within(nil, true)...)
@@ -144,20 +138,19 @@ func (s *selection) changes(after uint64) (string, []any) {
 		terms = append(terms, "("+strings.Join(s.arms, " OR ")+")")
 	}
 	join := ""
-	if strings.Contains(s.from, "called_defects") {
-		join = " CROSS JOIN called_defects c ON c.result = r.n AND c.received = r.received AND " + terms[0]
-		terms = terms[1:] // the class, which leads the lookup
+	if s.byClass {
+		join = s.dialect.lookupJoin("called_defects", "c", "c.result = r.n AND c.received = r.received AND "+terms[0])
+		terms = terms[1:]
 	}
-	scan := func(revision, index, which string) string {
-		return "SELECT " + strings.Replace(
-			resultColumns,
-			"r.revision",
-			revision+" AS revision",
-			1,
-		) + " FROM results r " + index + join +
-			" WHERE " + revision + " > " + since + " AND " + which + " AND " + rowByRow(
-			terms...)
+
+	scan := func(revision, table, which string) string {
+		columns := selectListWith(new(row).columns(), "r.revision", revision+" AS revision")
+		return "SELECT " + columns + " FROM " + table + join +
+			" WHERE " + revision + " > " + since + " AND " + which + " AND " + rowByRow(terms...)
 	}
-	return fmt.Sprintf("%s UNION ALL %s ORDER BY revision LIMIT %d", scan("r.n", "NOT INDEXED", "r.revision = r.n"),
-		scan("r.revision", "INDEXED BY results_changed", "r.revision <> r.n"), watchPage), s.args
+	scans := []string{
+		scan("r.n", s.dialect.unindexed("results r"), "r.revision = r.n"),
+		scan("r.revision", s.dialect.indexed("results r", "results_changed"), "r.revision <> r.n"),
+	}
+	return newQuery(scanResult, s.dialect.mergeScans(scans, "revision", strconv.Itoa(watchPage)), s.args...)
 }

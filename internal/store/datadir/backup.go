@@ -97,7 +97,7 @@ func CopyDatabase(ctx context.Context, from, to string) error {
 		err = errors.New("the file is empty")
 	}
 	if err == nil {
-		_, err = db.ExecContext(ctx, "VACUUM INTO ?1", to)
+		_, err = db.ExecContext(ctx, "VACUUM INTO $1", to)
 	}
 	if err != nil {
 		return fmt.Errorf("copy database %s: %w", from, err)

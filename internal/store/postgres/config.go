@@ -1,5 +1,5 @@
-// Package postgres runs the store's SQL, which is written for SQLite, on PostgreSQL. It is a small database/sql driver
-// over pgx that translates statements and sends many of them in one round trip. It knows no table of the store.
+// Package postgres is a small database/sql driver over pgx that sends many statements in one round trip. It knows no
+// table of the store.
 package postgres
 
 import (

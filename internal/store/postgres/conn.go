@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -19,7 +18,6 @@ type Conn struct {
 	pg         *pgx.Conn // nil: not connected
 	queue      []*request
 	prefetched map[string]*request
-	translated map[string]string
 	failed     error
 	roundTrips int
 }
@@ -28,9 +26,10 @@ type Conn struct {
 type request struct {
 	query     string
 	args      []any
-	mergeable bool // an INSERT of one row, see mergeInserts
-	once      bool // it may commit, so it is never sent twice
-	scope     any  // see Prefetch
+	insert    *Insert // not nil: query is this INSERT of one row
+	rowUpdate bool    // see QueueRowUpdate
+	once      bool    // it may commit, so it is never sent twice
+	scope     any     // see Prefetch
 
 	done     bool
 	rows     rows
@@ -64,15 +63,35 @@ func (r *request) key() string { return fmt.Sprintf("%s%#v", r.query, r.args) }
 // Queue defers a statement of a transaction to the next round trip, which also reports its error. Byte slices among
 // args must not change until then.
 func (c *Conn) Queue(query string, args ...any) error {
+	_, err := c.enqueue(query, args)
+	return err
+}
+
+// QueueInsert is Queue for one row, which may be merged with others of the same Insert; see mergeInserts.
+func (c *Conn) QueueInsert(insert *Insert, values ...any) error {
+	r, err := c.enqueue(insert.oneRow, values)
+	if err == nil {
+		r.insert = insert
+	}
+	return err
+}
+
+// QueueRowUpdate is Queue for an UPDATE that later inserts may overtake: it reads and writes one existing row, and no
+// key.
+func (c *Conn) QueueRowUpdate(query string, args ...any) error {
+	r, err := c.enqueue(query, args)
+	if err == nil {
+		r.rowUpdate = true
+	}
+	return err
+}
+
+func (c *Conn) enqueue(query string, args []any) (*request, error) {
 	r, err := newRequest(query, args)
-	if err != nil {
-		return err
+	if err == nil {
+		c.queue = append(c.queue, r)
 	}
-	if strings.Contains(query, " VALUES (?, ") && strings.HasSuffix(strings.TrimSuffix(query, doNothing), "?)") {
-		r.mergeable = true
-	}
-	c.queue = append(c.queue, r)
-	return nil
+	return r, err
 }
 
 // Prefetch queues a query. The next identical query of the transaction gets its answer without a round trip. A caller
@@ -83,7 +102,9 @@ func (c *Conn) Prefetch(scope any, query string, args ...any) error {
 		return err
 	}
 	if key := r.key(); c.prefetched[key] == nil {
-		r.scope, c.prefetched[key], c.queue = scope, r, append(c.queue, r)
+		r.scope = scope
+		c.prefetched[key] = r
+		c.queue = append(c.queue, r)
 	}
 	return nil
 }
@@ -189,7 +210,7 @@ func (c *Conn) send(ctx context.Context, requests []*request) error {
 	}
 	var batch pgx.Batch
 	for _, r := range requests {
-		batch.Queue(c.translate(r), r.args...).Query(r.read)
+		batch.Queue(r.query, r.args...).Query(r.read)
 	}
 	c.roundTrips++
 	err := c.pg.SendBatch(ctx, &batch).Close()
@@ -219,19 +240,4 @@ func (r *request) read(from pgx.Rows) (err error) {
 	r.done = true
 	r.affected = from.CommandTag().RowsAffected()
 	return nil
-}
-
-// maxTranslated bounds the cache of translations: the filters of lists combine into very many statements.
-const maxTranslated = 512
-
-func (c *Conn) translate(r *request) string {
-	query, known := c.translated[r.query]
-	if !known {
-		if len(c.translated) >= maxTranslated {
-			clear(c.translated)
-		}
-		query = Translate(r.query)
-		c.translated[r.query] = query
-	}
-	return query
 }

@@ -25,7 +25,7 @@ func Open(cfg Config, conns int, timeout time.Duration) *sql.DB {
 // migrationLock is the key of the advisory lock that Migrate holds: "assay" in ASCII.
 const migrationLock = 0x6173736179
 
-// Migrate calls fn with a connection that does not translate, while no other node is in Migrate.
+// Migrate calls fn with a plain pgx connection, while no other node is in Migrate.
 func Migrate(ctx context.Context, cfg Config, fn func(*sql.DB) error) error {
 	pc, err := cfg.load()
 	if err != nil {
@@ -52,7 +52,6 @@ func (c connector) Driver() driver.Driver { return stdlib.GetDefaultDriver() }
 func (c connector) Connect(context.Context) (driver.Conn, error) {
 	return &Conn{
 		connector:  c,
-		translated: map[string]string{},
 		prefetched: map[string]*request{},
 	}, nil
 }

@@ -6,27 +6,45 @@ import (
 	"strings"
 )
 
-// OfExistingRow ends an UPDATE that later INSERTs may overtake: it reads and writes one row that is there, and no key.
-const OfExistingRow = " /* of an existing row */"
+// Insert is an INSERT statement whose rows can be merged.
+type Insert struct {
+	head, tail string // before and after the values
+	oneRow     string
+}
+
+// NewInsert returns the INSERT of some columns. With skipDuplicates, a row whose key exists is no error.
+func NewInsert(table string, columns []string, skipDuplicates bool) *Insert {
+	insert := &Insert{head: "INSERT INTO " + table + " (" + strings.Join(columns, ", ") + ")"}
+	if skipDuplicates {
+		insert.tail = " ON CONFLICT DO NOTHING"
+	}
+
+	placeholders := make([]string, len(columns))
+	for i := range columns {
+		placeholders[i] = "$" + strconv.Itoa(i+1)
+	}
+	insert.oneRow = insert.head + " VALUES (" + strings.Join(placeholders, ", ") + ")" + insert.tail
+	return insert
+}
 
 // mergeInserts turns each run of plain INSERTs into one statement for each table, because the server sets up
 // constraints and indexes once per statement. Rows of one statement keep their order, and none passes a statement of
-// another kind, except one with OfExistingRow.
+// another kind, except one of QueueRowUpdate.
 func mergeInserts(queue []*request) (merged []*request) {
 	var run [][]*request // grouped by statement
 	var updates []*request
 	endRun := func() {
 		for _, same := range run {
-			merged = append(merged, byColumns(same)...)
+			merged = append(merged, mergeRows(same)...)
 		}
 		merged = append(merged, updates...)
 		run = nil
 		updates = nil
 	}
 	for _, r := range queue {
-		if strings.HasSuffix(r.query, OfExistingRow) {
+		if r.rowUpdate {
 			updates = append(updates, r)
-		} else if !r.mergeable {
+		} else if r.insert == nil {
 			endRun()
 			merged = append(merged, r)
 		} else if i := slices.IndexFunc(run, func(same []*request) bool {
@@ -41,14 +59,17 @@ func mergeInserts(queue []*request) (merged []*request) {
 	return merged
 }
 
-// byColumns merges INSERTs of one row into one that takes an array for each column. Its text does not depend on the
+// mergeRows merges INSERTs of one row into one that takes an array for each column. Its text does not depend on the
 // number of rows, so it is prepared once. Rows with a type that has no array here stay as they are.
-func byColumns(rows []*request) []*request {
+func mergeRows(rows []*request) []*request {
 	if len(rows) == 1 {
 		return rows
 	}
 	var merged request
 	var scratch []byte
+	unnest := func(elementType string) string {
+		return "unnest($" + strconv.Itoa(len(merged.args)+1) + "::" + elementType + "[])"
+	}
 	columns := make([]string, len(rows[0].args))
 	for c := range columns {
 		i := slices.IndexFunc(rows, func(r *request) bool { return r.args[c] != nil })
@@ -58,15 +79,15 @@ func byColumns(rows []*request) []*request {
 		}
 		switch rows[i].args[c].(type) {
 		case int64:
-			columns[c] = "unnest(?::bigint[])"
+			columns[c] = unnest("bigint")
 		case string:
-			columns[c] = "unnest(?::text[])"
+			columns[c] = unnest("text")
 		case []byte:
 			values := make([][]byte, len(rows))
 			for i, r := range rows {
 				values[i], _ = r.args[c].([]byte)
 			}
-			columns[c] = "unnest(?::bytea[])"
+			columns[c] = unnest("bytea")
 			merged.args = append(merged.args, values)
 			continue
 		default:
@@ -75,10 +96,8 @@ func byColumns(rows []*request) []*request {
 		scratch = appendArray(scratch[:0], rows, c)
 		merged.args = append(merged.args, string(scratch))
 	}
-	head, _, _ := strings.Cut(rows[0].query, " VALUES ")
-	if merged.query = head + " SELECT " + strings.Join(columns, ", "); strings.HasSuffix(rows[0].query, doNothing) {
-		merged.query += doNothing
-	}
+	insert := rows[0].insert
+	merged.query = insert.head + " SELECT " + strings.Join(columns, ", ") + insert.tail
 	return []*request{&merged}
 }
 

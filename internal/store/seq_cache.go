@@ -2,8 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"slices"
 	"strconv"
 	"sync"
@@ -152,14 +150,9 @@ const idPrefix = 16
 // lastSeq reads the last seq of a key's session that has a row; 0 when none has.
 func (s *Store) lastSeq(ctx context.Context, key inspection.FrameKey) (last uint64, err error) {
 	prefix := string(key.ID()[:idPrefix])
-	var id string
-	err = s.nodePool.db.QueryRowContext(ctx, "SELECT id FROM results WHERE id > ?1 AND id < ?1 || 'g' ORDER BY id "+
-		"DESC LIMIT 1", prefix).
-		Scan(&id)
-	if errors.Is(err, sql.ErrNoRows) {
-		return 0, nil
-	}
-	if err != nil {
+	const query = "SELECT id FROM results WHERE id > $1 AND id < $1 || 'g' ORDER BY id DESC LIMIT 1"
+	id, err := selectValues[string](query, prefix).first(ctx, s.nodePool.db)
+	if err != nil || id == "" {
 		return 0, err
 	}
 	return strconv.ParseUint(id[idPrefix:], 16, 64)

@@ -40,30 +40,15 @@ func (s *Store) AcquireConsumer(
 	var taken bool
 	read := func(ctx context.Context, q querier) error {
 		// A lease that ends further ahead than any may was written before the server's clock was set back.
-		rows, err := q.QueryContext(
-			ctx,
-			`SELECT c.name, c.cursor, c.checkpoint, c.failing_since, c.last_error, l.holder, l.settings, l.renewals,
-			l.holder <> ?2 AND l.expires_at - `+serverMicros+` BETWEEN 1 AND ?3
-			FROM consumers c JOIN consumer_leases l ON l.name = c.name WHERE c.name = ?1`,
-			name,
-			s.cfg.Node,
-			2*ttl.Microseconds(),
-		)
-		if err != nil {
-			return err
-		}
-		return one(
-			rows,
-			&c.Name,
-			&c.Cursor,
-			&c.Checkpoint,
-			timeColumn{&c.FailingSince},
-			&c.LastError,
-			&l.Holder,
-			&l.Settings,
-			&l.renewals,
-			&taken,
-		)
+		isTaken := "l.holder <> $2 AND l.expires_at - " + serverMicros + " BETWEEN 1 AND $3"
+		columns := append(c.columns(), []column{
+			{"l.holder", &l.Holder},
+			{"l.settings", &l.Settings},
+			{"l.renewals", &l.renewals},
+			{isTaken, &taken},
+		}...)
+		const from = "consumers c JOIN consumer_leases l ON l.name = c.name WHERE c.name = $1"
+		return readRow(ctx, q, columns, from, name, s.cfg.Node, 2*ttl.Microseconds())
 	}
 	if s.snapshot(ctx, s.nodePool, func(q querier) error {
 		return read(ctx, q)
@@ -71,14 +56,8 @@ func (s *Store) AcquireConsumer(
 		return c, l, nil // a node that stands by takes no write lock
 	}
 	err = s.w.transact(ctx, func(t *tx) error {
-		for _, insert := range [...]string{
-			// A database that was restored to before the consumer's first start cannot say what it has received.
-			"INSERT INTO consumers (name, cursor, last_error) VALUES (?1, 0, '') ON CONFLICT DO NOTHING",
-			"INSERT INTO consumer_leases VALUES (?1, '', '', '', 0, 0) ON CONFLICT DO NOTHING",
-		} {
-			if _, err := t.exec(insert, name); err != nil {
-				return err
-			}
+		if err := t.createLease(name); err != nil {
+			return err
 		}
 		if err := read(t.ctx, t); err != nil || taken {
 			return err
@@ -89,16 +68,13 @@ func (s *Store) AcquireConsumer(
 			Held:     true,
 			renewals: l.renewals + 1,
 		}
-		_, err := t.exec(
-			"UPDATE consumer_leases SET holder = ?2, settings = ?3, renewals = ?4, backend = "+serverBackend+
-				", expires_at = "+serverMicros+" + ?5 WHERE name = ?1",
-			name,
-			l.Holder,
-			settings,
-			l.renewals,
-			ttl.Microseconds(),
-		)
-		return err
+		return t.update("consumer_leases", []column{
+			{"holder", l.Holder},
+			{"settings", settings},
+			{"renewals", l.renewals},
+			{"backend", compute(serverBackend)},
+			{"expires_at", compute(serverMicros+" + %s", ttl.Microseconds())},
+		}, column{"name", name})
 	})
 	if err != nil {
 		return Consumer{}, ConsumerLease{}, fmt.Errorf("store: lease of consumer %s: %w", name, err)
@@ -106,13 +82,31 @@ func (s *Store) AcquireConsumer(
 	return c, l, nil
 }
 
+// createLease gives a consumer its rows, unless it has them.
+func (t *tx) createLease(name string) error {
+	// A database that was restored to before the consumer's first start cannot say what it has received.
+	if err := t.createConsumer(name, 0); err != nil {
+		return err
+	}
+	return t.insertIfNew("consumer_leases", []column{
+		{"name", name},
+		{"holder", ""},
+		{"settings", ""},
+		{"backend", ""},
+		{"renewals", 0},
+		{"expires_at", 0},
+	})
+}
+
 // RenewConsumer saves a consumer's state and extends its lease to ttl from now; 0 releases it. ErrStale: the lease has
 // ended, and nothing was saved.
 func (s *Store) RenewConsumer(ctx context.Context, c Consumer, l *ConsumerLease, ttl time.Duration) error {
 	err := s.w.transact(ctx, func(t *tx) error {
-		n, err := t.changed("UPDATE consumer_leases SET renewals = renewals + 1, expires_at = "+serverMicros+
-			" + ?3 WHERE name = ?1 AND renewals = ?2 AND backend = "+serverBackend, c.Name, l.renewals, ttl.Microseconds())
-		if err != nil || n == 0 {
+		found, err := t.tryUpdate("consumer_leases", []column{
+			{"renewals", l.renewals + 1},
+			{"expires_at", compute(serverMicros+" + %s", ttl.Microseconds())},
+		}, column{"name", c.Name}, column{"renewals", l.renewals}, column{"backend", compute(serverBackend)})
+		if err != nil || !found {
 			return cmp.Or(err, inspection.ErrStale)
 		}
 		return t.saveConsumer(c)
@@ -128,13 +122,13 @@ func (s *Store) RenewConsumer(ctx context.Context, c Consumer, l *ConsumerLease,
 func (s *Store) RewindConsumer(ctx context.Context, name string, cursor uint64) error {
 	err := s.w.transact(ctx, func(t *tx) error {
 		if _, err := t.exec(
-			"UPDATE consumers SET checkpoint = '', cursor = CASE WHEN cursor > ?2 THEN ?2 ELSE cursor END WHERE name = ?1",
+			"UPDATE consumers SET checkpoint = '', cursor = CASE WHEN cursor > $2 THEN $2 ELSE cursor END WHERE name = $1",
 			name,
 			int64(cursor),
 		); err != nil {
 			return err
 		}
-		_, err := t.exec("UPDATE consumer_leases SET renewals = renewals + 1 WHERE name = ?1", name)
+		_, err := t.exec("UPDATE consumer_leases SET renewals = renewals + 1 WHERE name = $1", name)
 		return err
 	})
 	if err != nil {

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"slices"
 	"time"
@@ -17,15 +16,12 @@ const JobOrderDelay = 500 * time.Millisecond
 // productLookback is how many job orders back the product of a kept recipe is looked for.
 const productLookback = 1000
 
-const jobOrderColumns = "line, station, count, at, by, peer, lot, work_order, product, recipe, expected, " +
-	"since, recipe_kept"
-
 // AddJobOrder records a station's next job order, and returns it with its Count, At, Since and the recipe that it
 // keeps. For ErrRefused, see inspection.JobOrder.KeepRecipe.
 func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o inspection.JobOrder, _ error) {
 	var refused error
 	err := s.w.transact(ctx, func(t *tx) error {
-		last, err := readJobOrders(t.ctx, t, ordersOfStation, given.Line, given.Station, productLookback)
+		last, err := selectJobOrders(ordersOfStation, given.Line, given.Station, productLookback).all(t.ctx, t)
 		if err != nil {
 			return err
 		}
@@ -58,9 +54,22 @@ func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o i
 // insertJobOrders writes those that are not there yet.
 func (t *tx) insertJobOrders(orders ...inspection.JobOrder) (err error) {
 	for _, o := range orders {
-		if _, err := t.exec(insertInto("job_orders", jobOrderColumns)+" ON CONFLICT DO NOTHING",
-			o.Line, o.Station, o.Count, o.At.UnixMicro(), o.By, o.Peer, o.Lot, o.WorkOrder, o.Product, o.Recipe,
-			o.Expected, int64(o.Since), o.RecipeKept); err != nil {
+		err := t.insertIfNew("job_orders", []column{
+			{"line", o.Line},
+			{"station", o.Station},
+			{"count", o.Count},
+			{"at", o.At.UnixMicro()},
+			{"by", o.By},
+			{"peer", o.Peer},
+			{"lot", o.Lot},
+			{"work_order", o.WorkOrder},
+			{"product", o.Product},
+			{"recipe", o.Recipe},
+			{"recipe_kept", o.RecipeKept},
+			{"expected", o.Expected},
+			{"since", int64(o.Since)},
+		})
+		if err != nil {
 			return err
 		}
 	}
@@ -78,7 +87,7 @@ func (s *Store) JobOrdersVersion(ctx context.Context) (string, error) {
 	if err := s.w.unavailable(); err != nil {
 		return "", err
 	}
-	r, err := readServer(ctx, s.nodePool.db)
+	r, err := serverQuery.one(ctx, s.nodePool.db)
 	return fmt.Sprint(r.generation, r.orders), err
 }
 
@@ -86,13 +95,13 @@ func (s *Store) JobOrdersVersion(ctx context.Context) (string, error) {
 func (s *Store) JobOrders(ctx context.Context, n int) ([]inspection.JobOrder, error) {
 	return s.jobOrders(
 		ctx,
-		"WHERE count > (SELECT max(count) FROM job_orders l WHERE l.line = o.line AND l.station = o.station) - ?1 "+
+		"WHERE count > (SELECT max(count) FROM job_orders l WHERE l.line = o.line AND l.station = o.station) - $1 "+
 			"ORDER BY count",
 		n,
 	)
 }
 
-const ordersOfStation = "WHERE line = ?1 AND station = ?2 ORDER BY since DESC, count DESC LIMIT ?3"
+const ordersOfStation = "WHERE line = $1 AND station = $2 ORDER BY since DESC, count DESC LIMIT $3"
 
 // JobOrdersOf returns the job orders of a station, the latest first, at most limit.
 func (s *Store) JobOrdersOf(ctx context.Context, line, station string, limit int) ([]inspection.JobOrder, error) {
@@ -100,22 +109,31 @@ func (s *Store) JobOrdersOf(ctx context.Context, line, station string, limit int
 }
 
 func (s *Store) jobOrders(ctx context.Context, terms string, args ...any) (orders []inspection.JobOrder, err error) {
-	err = s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
-		orders, err = readJobOrders(ctx, q, terms, args...)
-		return err
-	})
+	orders, err = readAll(ctx, s, s.nodePool, selectJobOrders(terms, args...))
 	if err != nil {
 		return nil, fmt.Errorf("store: read job orders: %w", err)
 	}
 	return orders, nil
 }
 
-func readJobOrders(ctx context.Context, q querier, terms string, args ...any) ([]inspection.JobOrder, error) {
-	return readAll(ctx, q, func(rows *sql.Rows) (o inspection.JobOrder, err error) {
-		err = rows.Scan(&o.Line, &o.Station, &o.Count, timeColumn{&o.At}, &o.By, &o.Peer,
-			&o.Lot, &o.WorkOrder, &o.Product, &o.Recipe, &o.Expected, &o.Since, &o.RecipeKept)
-		return o, err
-	}, "SELECT "+jobOrderColumns+" FROM job_orders o "+terms, args...)
+func selectJobOrders(terms string, args ...any) query[inspection.JobOrder] {
+	return selectRows(func(o *inspection.JobOrder) []column {
+		return []column{
+			{"line", &o.Line},
+			{"station", &o.Station},
+			{"count", &o.Count},
+			{"at", timeColumn{&o.At}},
+			{"by", &o.By},
+			{"peer", &o.Peer},
+			{"lot", &o.Lot},
+			{"work_order", &o.WorkOrder},
+			{"product", &o.Product},
+			{"recipe", &o.Recipe},
+			{"recipe_kept", &o.RecipeKept},
+			{"expected", &o.Expected},
+			{"since", &o.Since},
+		}
+	}, "job_orders o "+terms, args...)
 }
 
 // laterOrders selects the job orders of a station that follow the one which a frame was checked against.
@@ -128,8 +146,8 @@ func laterThanKnown(f *inspection.Frame) laterOrders {
 	return laterOrders{f.Key.Line, f.Key.Station, f.Capture.Order}
 }
 
-func readLaterOrders(ctx context.Context, q querier, l laterOrders) ([]inspection.JobOrder, error) {
-	return readJobOrders(ctx, q, "WHERE line = ?1 AND station = ?2 AND since > ?3", l.line, l.station, int64(l.after))
+func (l laterOrders) query() query[inspection.JobOrder] {
+	return selectJobOrders("WHERE line = $1 AND station = $2 AND since > $3", l.line, l.station, int64(l.after))
 }
 
 // checkOrders makes frames UNDETERMINED whose node missed a changeover because it was disconnected.
@@ -142,7 +160,7 @@ func (t *tx) checkOrders(items []item) (err error) {
 		}
 		key := laterThanKnown(f)
 		if _, read := later[key]; !read {
-			if later[key], err = readLaterOrders(t.ctx, t, key); err != nil {
+			if later[key], err = key.query().all(t.ctx, t); err != nil {
 				return err
 			}
 		}

@@ -1,0 +1,245 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// depth says how much of a judgement is read.
+type depth bool
+
+// The depths. A list of a thousand results with an image each would be a hundred megabytes.
+const (
+	withoutHeatmapPNG depth = false // heatmaps have only their area and range
+	withHeatmapPNG    depth = true
+)
+
+// loadEvidence reads the judgements, announcements and dispositions of rows, each in recording order.
+func loadEvidence(ctx context.Context, q querier, rs []*row, detail depth) error {
+	if len(rs) == 0 {
+		return nil
+	}
+	byNumber := make(map[int64]*row, len(rs))
+	numbers := make([]int64, len(rs))
+	for i, r := range rs {
+		byNumber[r.n] = r
+		numbers[i] = r.n
+	}
+	list := jsonList(numbers)
+
+	err := readBatch{
+		judgementsQuery(q.dialect(), list, detail).then(func(all []storedJudgement) {
+			for _, j := range all {
+				r := byNumber[j.result]
+				r.Judgements = append(r.Judgements, j.judgement())
+			}
+		}),
+		announcementsQuery(q.dialect(), list).then(func(all []storedAnnouncement) {
+			for _, a := range all {
+				r := byNumber[a.result]
+				r.Announced = append(r.Announced, a.announcement())
+			}
+		}),
+		dispositionsQuery(q.dialect(), list).then(func(all []storedDisposition) {
+			for _, d := range all {
+				r := byNumber[d.result]
+				r.Dispositions = append(r.Dispositions, d.Disposition)
+			}
+		}),
+	}.run(ctx, q)
+	if err != nil {
+		return fmt.Errorf("read the evidence of results: %w", err)
+	}
+
+	for _, r := range rs {
+		r.counted = r.State()
+	}
+	return nil
+}
+
+// readWithEvidence runs a query for results, and loads their evidence without the images of heatmaps.
+func readWithEvidence(ctx context.Context, q querier, results query[*row]) ([]*row, error) {
+	rs, err := results.all(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return rs, loadEvidence(ctx, q, rs, withoutHeatmapPNG)
+}
+
+// storedJudgement is a row of judgements as it is read.
+type storedJudgement struct {
+	inspection.Judgement
+	result int64
+	png    []byte
+}
+
+func (j *storedJudgement) judgement() inspection.Judgement {
+	if j.Heatmap != nil {
+		j.Heatmap.PNG = j.png
+	}
+	return j.Judgement
+}
+
+// judgementsQuery selects the judgements of a jsonList of result numbers.
+func judgementsQuery(d dialect, results string, detail depth) query[storedJudgement] {
+	png := "NULL"
+	if detail == withHeatmapPNG {
+		png = "j.heatmap_png"
+	}
+	from := d.integerTable("$1", "l") + d.lookupJoin("judgements", "j", "j.n "+judgementsOf("l.value"))
+
+	return selectRows(func(j *storedJudgement) []column {
+		return []column{
+			{"j.result", &j.result},
+			{"j.role", textColumn{&j.Role}},
+			{"j.verdict", textColumn{&j.Verdict}},
+			{"j.source", textColumn{&j.Source}},
+			{"j.reason", &j.Reason},
+			{"j.detail", &j.Detail},
+			{"j.defects", jsonColumn{&j.Defects}},
+			{"j.facts", jsonColumn{&j.Facts}},
+			{"j.timings", jsonColumn{&j.Timings}},
+			{"j.model_name", &j.Model.Name},
+			{"j.model_version", &j.Model.Version},
+			{"j.model_digest", &j.Model.Digest},
+			{"j.recipe_name", &j.Recipe.Name},
+			{"j.recipe_revision", &j.Recipe.Revision},
+			{"j.recipe_digest", &j.Recipe.Digest},
+			{"j.node", &j.Node},
+			{"j.at", timeColumn{&j.At}},
+			{"j.heatmap", jsonColumn{&j.Heatmap}},
+			{png, &j.png},
+		}
+	}, from+" ORDER BY j.n", results)
+}
+
+// storedAnnouncement is a row of announced as it is read.
+type storedAnnouncement struct {
+	inspection.Announcement
+	result int64
+	micros int64 // 0: it has no time
+}
+
+func (a *storedAnnouncement) announcement() inspection.Announcement {
+	if a.micros != 0 {
+		a.At = time.UnixMicro(a.micros).UTC()
+	}
+	return a.Announcement
+}
+
+func announcementsQuery(d dialect, results string) query[storedAnnouncement] {
+	return selectRows(func(a *storedAnnouncement) []column {
+		return []column{
+			{"result", &a.result},
+			{"verdict", textColumn{&a.Verdict}},
+			{"source", textColumn{&a.Source}},
+			{"reason", &a.Reason},
+			{"at", &a.micros},
+		}
+	}, "announced WHERE "+d.inIntegers("result", "$1")+" ORDER BY result, n", results)
+}
+
+// storedDisposition is a row of dispositions as it is read.
+type storedDisposition struct {
+	inspection.Disposition
+	result int64
+}
+
+func dispositionsQuery(d dialect, results string) query[storedDisposition] {
+	return selectRows(func(s *storedDisposition) []column {
+		return []column{
+			{"result", &s.result},
+			{"id", &s.ID},
+			{"kind", &s.Kind},
+			{"judgement", &s.Judgement},
+			{"defect_id", &s.DefectID},
+			{"withdraws", &s.Of},
+			{"class", &s.Class},
+			{"code", &s.Code},
+			{"box", jsonColumn{&s.Box}},
+			{"blind", &s.Blind},
+			{"operator", &s.Operator},
+			{"comment", &s.Comment},
+			{"at", timeColumn{&s.At}},
+			{"revision", &s.Revision},
+			{"bulk", &s.Bulk},
+		}
+	}, "dispositions WHERE "+d.inIntegers("result", "$1")+" ORDER BY result, n", results)
+}
+
+// judgementRow is a judgement encoded for storage, before the transaction begins.
+type judgementRow struct {
+	inspection.Judgement
+	defects, facts, timings, heatmap any // JSON or nil; the heatmap's without its image
+}
+
+// heatmapPNG is the heatmap's PNG, or nil.
+func (r *judgementRow) heatmapPNG() any {
+	if r.Heatmap == nil {
+		return nil
+	}
+	return r.Heatmap.PNG
+}
+
+// jsonBuffer is a reusable JSON encoder with its buffer.
+type jsonBuffer struct {
+	bytes.Buffer
+	json *json.Encoder
+}
+
+var jsonBuffers = sync.Pool{New: func() any {
+	t := new(jsonBuffer)
+	t.json = json.NewEncoder(&t.Buffer)
+	return t
+}}
+
+func encodeJudgement(j inspection.Judgement) (*judgementRow, error) {
+	r := &judgementRow{Judgement: j}
+	t := jsonBuffers.Get().(*jsonBuffer)
+	defer jsonBuffers.Put(t)
+	for _, c := range [...]struct {
+		name  string
+		empty bool
+		value any
+		into  *any
+	}{
+		{"defects", len(j.Defects) == 0, j.Defects, &r.defects},
+		{"facts", j.Facts == nil, j.Facts, &r.facts},
+		{"timings", j.Timings == inspection.Timings{}, j.Timings, &r.timings},
+		{"heatmap", j.Heatmap == nil, j.Heatmap.WithoutPNG(), &r.heatmap},
+	} {
+		if c.empty {
+			continue
+		}
+		t.Reset()
+		if err := t.json.Encode(c.value); err != nil {
+			return nil, fmt.Errorf("%w: judgement's %s cannot be kept: %w", inspection.ErrInvalid, c.name, err)
+		}
+		*c.into = string(bytes.TrimSuffix(t.Bytes(), []byte("\n")))
+	}
+	return r, nil
+}
+
+// same reports whether two judgements are equal except for their role.
+func (r *judgementRow) same(other inspection.Judgement) bool {
+	o, err := encodeJudgement(other)
+	if err != nil {
+		return false
+	}
+	a, b := r.Judgement, other
+	return a.Verdict == b.Verdict && a.Source == b.Source && a.Reason == b.Reason && a.Detail == b.Detail &&
+		a.Model == b.Model &&
+		a.Recipe == b.Recipe &&
+		a.Node == b.Node &&
+		micros(a.At) == micros(b.At) &&
+		r.defects == o.defects &&
+		r.facts == o.facts &&
+		r.timings == o.timings &&
+		r.heatmap == o.heatmap
+}

@@ -1,0 +1,214 @@
+package store
+
+import (
+	"database/sql"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// partRow is a row of parts.
+type partRow struct {
+	n            int64              // 0: not written yet
+	earliest     time.Time          // receipt of its frames; Part.First is that of the one that was recorded first
+	deadline     inspection.Instant // from when on no more views are waited for
+	supersededBy int64              // n of a run that surely is a later measurement; 0: none is
+	overruled    int64              // see stats.CountPart; only flushSums writes it
+	stored       partCount          // what it counted as when it was read
+	hadLeftQueue bool               // leftQueue, as the row has it
+	storedRework string             // Rework, as the row has it
+	inspection.Part
+}
+
+// storedPart is a row of parts as it is read.
+type storedPart struct {
+	partRow
+	views  []viewTally
+	rework sql.NullString
+}
+
+// columns are those of parts, under the alias p.
+func (p *storedPart) columns() []column {
+	return []column{
+		{"p.n", &p.n},
+		{"(SELECT id FROM results WHERE n = p.n) AS id", &p.ID},
+		{"p.line", &p.Line},
+		{"p.station", &p.Station},
+		{"p.serial", &p.Serial},
+		{"p.run_id", &p.RunID},
+		{"p.run", &p.Run},
+		{"p.lot", &p.Lot},
+		{"p.work_order", &p.WorkOrder},
+		{"p.product", &p.Product},
+		{"p.recipe", &p.Recipe},
+		{"p.recipe_revision", &p.RecipeRevision},
+		{"p.other_recipe", &p.OtherRecipe},
+		{"p.verdict", textColumn{&p.Verdict}},
+		{"p.complete", &p.Complete},
+		{"p.closed", &p.Closed},
+		{"p.replaced", &p.Replaced},
+		{"p.expected_views", jsonColumn{&p.Asked}},
+		{"p.views", jsonColumn{&p.views}},
+		{"p.began", timeColumn{&p.First}},
+		{"p.first", timeColumn{&p.earliest}},
+		{"p.last", timeColumn{&p.Last}},
+		{"p.until", timeColumn{&p.Until}},
+		{"p.revision", &p.Revision},
+		{"p.event", &p.Event},
+		{"p.run_order", jsonColumn{&p.Order}},
+		{"p.deadline", &p.deadline},
+		{"p.superseded_by", &p.supersededBy},
+		{"p.serial_in_doubt", &p.SerialInDoubt},
+		{"p.overruled", &p.overruled},
+		{"p.carrier", &p.Carrier},
+		{"p.rework", &p.rework},
+	}
+}
+
+// partColumns is the select list for scanPart.
+var partColumns = selectList(new(storedPart).columns())
+
+func scanPart(rows *sql.Rows) (*partRow, error) {
+	var stored storedPart
+	if err := scanColumns(rows, stored.columns()); err != nil {
+		return nil, fmt.Errorf("read a part: %w", err)
+	}
+	p := &stored.partRow
+	if stored.rework.Valid {
+		if err := json.Unmarshal([]byte(stored.rework.String), &p.Rework); err != nil {
+			return nil, fmt.Errorf("read a part's findings: %w", err)
+		}
+	}
+	p.storedRework = stored.rework.String
+	p.Number = p.n
+	for _, v := range stored.views {
+		p.Views = append(p.Views, inspection.ViewTally{View: v.View, Frames: v.Frames})
+	}
+	p.stored = p.count()
+	p.hadLeftQueue = p.leftQueue()
+	return p, nil
+}
+
+// viewTally is the stored form of a view's counters.
+type viewTally struct {
+	View   string `json:"v,omitempty"`
+	Frames [4]int `json:"n"` // by inspection.Verdict
+}
+
+// reworkJSON returns the stored form of the part's findings and repairs, which is empty for most parts.
+func (p *partRow) reworkJSON() string {
+	if p.Rework.IsZero() {
+		return ""
+	}
+	text, _ := json.Marshal(&p.Rework) // no field can fail: its times are receipts
+	return string(text)
+}
+
+// fixedColumns are those that are written when a run begins.
+func (p *partRow) fixedColumns() []column {
+	return []column{
+		{"n", p.n},
+		{"line", p.Line},
+		{"station", p.Station},
+		{"serial", p.Serial},
+		{"run_id", p.RunID},
+		{"began", p.First.UnixMicro()},
+		{"deadline", int64(p.deadline)},
+		{"carrier", p.Carrier},
+	}
+}
+
+// changingColumns are those that are written with each change of a run. storedRework must be up to date.
+func (p *partRow) changingColumns() ([]column, error) {
+	counts := make([]viewTally, len(p.Views))
+	for i, v := range p.Views {
+		counts[i] = viewTally{View: v.View, Frames: v.Frames}
+	}
+	views, err := json.Marshal(counts)
+	if err != nil {
+		return nil, fmt.Errorf("write a part's views: %w", err)
+	}
+	order, err := json.Marshal(&p.Order)
+	if err != nil {
+		return nil, fmt.Errorf("write a part's order: %w", err)
+	}
+
+	var expectedViews, rework any // NULL where they are empty
+	if len(p.Asked) > 0 {
+		expectedViews = jsonList(p.Asked)
+	}
+	if p.storedRework != "" {
+		rework = p.storedRework
+	}
+
+	return []column{
+		{"run", p.Run},
+		{"lot", p.Lot},
+		{"work_order", p.WorkOrder},
+		{"product", p.Product},
+		{"recipe", p.Recipe},
+		{"recipe_revision", p.RecipeRevision},
+		{"other_recipe", p.OtherRecipe},
+		{"verdict", p.Verdict.String()},
+		{"complete", p.Complete},
+		{"closed", p.Closed},
+		{"replaced", p.Replaced},
+		{"expected_views", expectedViews},
+		{"views", string(views)},
+		{"first", p.earliest.UnixMicro()},
+		{"last", p.Last.UnixMicro()},
+		{"until", p.Until.UnixMicro()},
+		{"revision", int64(p.Revision)},
+		{"event", int64(p.Event)},
+		{"run_order", string(order)},
+		{"superseded_by", p.supersededBy},
+		{"serial_in_doubt", p.SerialInDoubt},
+		{"rework", rework},
+		{"standing", p.Stands()},
+	}, nil
+}
+
+// selectParts is a query for parts. from is all that follows FROM.
+func selectParts(from string, args ...any) query[*partRow] {
+	return newQuery(scanPart, "SELECT "+partColumns+" FROM "+from, args...)
+}
+
+func partByNumber(n int64) query[*partRow] {
+	return selectParts("parts p WHERE p.n = $1 LIMIT 1", n)
+}
+
+// partOfResult selects the part that a frame belongs to.
+func partOfResult(id inspection.ResultID) query[*partRow] {
+	return selectParts("parts p WHERE p.n = (SELECT part FROM results WHERE id = $1) LIMIT 1", id)
+}
+
+// stationSerial names a part at a station. The queries for its runs are lookups, however many runs it has.
+type stationSerial struct{ line, station, serial string }
+
+func stationSerialOf(p *inspection.Part) stationSerial {
+	return stationSerial{p.Line, p.Station, p.Serial}
+}
+
+const hasStationSerial = " WHERE p.serial = $1 AND p.line = $2 AND p.station = $3 AND p.serial <> ''"
+
+// latestRunQuery selects the run that decides.
+func latestRunQuery(d dialect, of stationSerial) query[*partRow] {
+	from := d.indexed("parts p", "parts_current") + hasStationSerial + " AND p.superseded_by = 0 AND p.replaced = 0"
+	return selectParts(from+" LIMIT 1", of.serial, of.line, of.station)
+}
+
+// supersededRunsQuery selects the runs that the run by supersedes, or with 0 those that none does, the last recorded
+// first.
+func supersededRunsQuery(d dialect, of stationSerial, by int64) query[*partRow] {
+	from := d.indexed("parts p", "parts_current") + hasStationSerial + " AND p.superseded_by = $4 ORDER BY p.n DESC"
+	return selectParts(from, of.serial, of.line, of.station, by)
+}
+
+// namedRunQuery selects the last run with an id. The serial may be empty.
+func namedRunQuery(d dialect, of stationSerial, runID string) query[*partRow] {
+	from := d.indexed("parts p", "parts_run") +
+		" WHERE p.run_id = $1 AND p.serial = $2 AND p.line = $3 AND p.station = $4 AND p.run_id <> ''"
+	return selectParts(from+" ORDER BY p.n DESC LIMIT 1", runID, of.serial, of.line, of.station)
+}

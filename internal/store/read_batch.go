@@ -1,0 +1,61 @@
+package store
+
+import "context"
+
+// readBatch is a list of queries that do not depend on each other. On PostgreSQL they share one round trip.
+type readBatch []batchedRead
+
+// batchedRead is a query with what is to be done with its rows.
+type batchedRead struct {
+	statement
+	run func(ctx context.Context, from rowSource) error
+}
+
+// batchScope is the prefetch scope of the queries of a readBatch.
+type batchScope struct{}
+
+// run runs the reads in order, up to the first error.
+func (b readBatch) run(ctx context.Context, q querier) error {
+	if p, ok := pipelineOf(q); ok {
+		defer p.invalidate(batchScope{})
+		for _, read := range b {
+			p.prefetch(batchScope{}, read.statement)
+		}
+	}
+
+	for _, read := range b {
+		if err := read.run(ctx, q); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// then is a read that passes all rows to use.
+func (q query[T]) then(use func(rows []T)) batchedRead {
+	return batchedRead{q.statement, func(ctx context.Context, from rowSource) error {
+		rows, err := q.all(ctx, from)
+		if err == nil {
+			use(rows)
+		}
+		return err
+	}}
+}
+
+// allInto is a read that stores all rows.
+func (q query[T]) allInto(to *[]T) batchedRead {
+	return q.then(func(rows []T) { *to = rows })
+}
+
+// firstInto is a read that stores the first row, or the zero value if there is none.
+func (q query[T]) firstInto(to *T) batchedRead {
+	return q.then(func(rows []T) { *to = firstOrZero(rows) })
+}
+
+// oneInto is a read that stores the first row, and fails with sql.ErrNoRows if there is none.
+func (q query[T]) oneInto(to *T) batchedRead {
+	return batchedRead{q.statement, func(ctx context.Context, from rowSource) (err error) {
+		*to, err = q.one(ctx, from)
+		return err
+	}}
+}

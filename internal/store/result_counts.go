@@ -1,0 +1,96 @@
+package store
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/images"
+)
+
+// tallyKey and tallySum are a row of tallies.
+type tallyKey struct {
+	tallyScope
+	verdict, state string
+}
+
+// origin separates production results from simulated ones.
+type origin int64
+
+// The origins, as stored in result_counts.simulated.
+const (
+	originLine origin = iota
+	originSimulated
+)
+
+func originOf(simulated bool) origin {
+	if simulated {
+		return originSimulated
+	}
+	return originLine
+}
+
+// tallyScope selects the rows of tallies that count a result.
+type tallyScope struct {
+	holder string // the node that has its image
+	origin origin
+}
+
+func (r *row) tallyScope() tallyScope {
+	return tallyScope{r.Image.Node, originOf(r.Frame.Simulated)}
+}
+
+type tallySum struct{ results, bytes int64 }
+
+// count adds a delta to the tallies. flushCounters writes them.
+func (t *tx) count(of tallyScope, v inspection.Verdict, state string, results, bytes int64) {
+	k := tallyKey{tallyScope: of, verdict: v.String(), state: state}
+	d := t.tallies[k]
+	t.tallies[k] = tallySum{d.results + results, d.bytes + bytes}
+}
+
+func (s imageIndex) Totals(ctx context.Context) (images.Totals, error) {
+	type counted struct {
+		tallySum
+		origin        origin
+		verdict       inspection.Verdict
+		holder, state string
+	}
+	rows, err := readAll(ctx, s.Store, s.nodePool, selectRows(func(c *counted) []column {
+		return []column{
+			{"image_node", &c.holder},
+			{"simulated", &c.origin},
+			{"verdict", textColumn{&c.verdict}},
+			{"image_state", &c.state},
+			{"results", &c.results},
+			{"bytes", &c.bytes},
+		}
+	}, "result_counts"))
+	if err != nil {
+		return images.Totals{}, fmt.Errorf("store: read the result counts: %w", err)
+	}
+
+	totals := images.Totals{Results: map[inspection.Verdict]int64{}, Images: map[inspection.ImageState]images.Amount{}}
+	for _, c := range rows {
+		switch c.origin {
+		case originLine:
+			totals.Results[c.verdict] += c.results
+		case originSimulated:
+			totals.Simulated += c.results
+		}
+
+		if c.state == stateNone || c.holder != s.cfg.holder() {
+			continue
+		}
+		state, err := inspection.ParseImageState(c.state)
+		if err != nil {
+			return images.Totals{}, fmt.Errorf("store: read the result counts: %w", err)
+		}
+		if c.origin == originSimulated && state == inspection.ImageShed {
+			continue // shed by design; counting it would suggest a loss
+		}
+		sum := totals.Images[state]
+		totals.Images[state] = images.Amount{Count: sum.Count + c.results, Bytes: sum.Bytes + c.bytes}
+	}
+	return totals, nil
+}

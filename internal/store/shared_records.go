@@ -1,0 +1,65 @@
+package store
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// SharedRecords returns the latest version of each administrative record, sorted by kind and name.
+func (s *Store) SharedRecords(ctx context.Context) ([]inspection.SharedRecord, error) {
+	records, err := readAll(ctx, s, s.nodePool, selectSharedRecords(""))
+	if err != nil {
+		return nil, fmt.Errorf("store: read shared records: %w", err)
+	}
+	return records, nil
+}
+
+// SaveSharedRecords atomically stores each record that supersedes the stored one, and returns those that it stored.
+func (s *Store) SaveSharedRecords(
+	ctx context.Context,
+	records ...inspection.SharedRecord,
+) (saved []inspection.SharedRecord, err error) {
+	err = s.w.transact(ctx, func(t *tx) error {
+		saved = nil
+		for _, r := range records {
+			existing, err := selectSharedRecords("WHERE kind = $1 AND name = $2", r.Kind, r.Name).all(t.ctx, t)
+			if err != nil {
+				return err
+			}
+			if len(existing) > 0 && !r.Supersedes(existing[0]) {
+				continue
+			}
+
+			err = t.upsert("shared_records", []column{{"kind", r.Kind}, {"name", r.Name}}, []column{
+				{"version", r.Count},
+				{"author", r.By},
+				{"at", r.At.UnixMicro()},
+				{"body", r.Body},
+			})
+			if err != nil {
+				return fmt.Errorf("%s %s: %w", r.Kind, r.Name, err)
+			}
+			saved = append(saved, r)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("store: save shared records: %w", err)
+	}
+	return saved, nil
+}
+
+func selectSharedRecords(where string, args ...any) query[inspection.SharedRecord] {
+	return selectRows(func(r *inspection.SharedRecord) []column {
+		return []column{
+			{"kind", &r.Kind},
+			{"name", &r.Name},
+			{"version", &r.Count},
+			{"author", &r.By},
+			{"at", timeColumn{&r.At}},
+			{"body", &r.Body},
+		}
+	}, "shared_records "+where+" ORDER BY kind, name", args...)
+}

@@ -1,0 +1,187 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+// onConflict says what an INSERT does if a row with its key exists.
+type onConflict int
+
+const (
+	conflictFails    onConflict = iota
+	conflictSkips               // the existing row stays
+	conflictReplaces            // the columns after the key get the new values
+	conflictAdds                // the new values are added to the columns after the key
+)
+
+// insertKind identifies an INSERT, but for its columns.
+type insertKind struct {
+	table    string
+	conflict onConflict
+	keys     int // how many of the first columns are the key; only for conflictReplaces and conflictAdds
+}
+
+// insertStatement is the SQL of an INSERT of one row.
+type insertStatement struct {
+	names     []string
+	text      string
+	mergeable *postgres.Insert // nil: it cannot be merged with others of its kind
+}
+
+func newInsertStatement(d dialect, kind insertKind, names []string) *insertStatement {
+	placeholders := make([]string, len(names))
+	for i := range names {
+		placeholders[i] = d.placeholder(i + 1)
+	}
+	s := &insertStatement{names: names}
+	s.text = fmt.Sprintf(
+		"INSERT INTO %s (%s) VALUES (%s)",
+		kind.table,
+		strings.Join(names, ", "),
+		strings.Join(placeholders, ", "),
+	)
+
+	switch kind.conflict {
+	case conflictFails:
+		s.mergeable = postgres.NewInsert(kind.table, names, false)
+	case conflictSkips:
+		s.mergeable = postgres.NewInsert(kind.table, names, true)
+		s.text += " ON CONFLICT DO NOTHING"
+	case conflictReplaces, conflictAdds:
+		var assignments []string
+		for _, name := range names[kind.keys:] {
+			value := "excluded." + name
+			if kind.conflict == conflictAdds {
+				value = kind.table + "." + name + " + " + value
+			}
+			assignments = append(assignments, name+" = "+value)
+		}
+		key := strings.Join(names[:kind.keys], ", ")
+		s.text += " ON CONFLICT (" + key + ") DO UPDATE SET " + strings.Join(assignments, ", ")
+	}
+	return s
+}
+
+// insertStatement returns the SQL for a row. It is built once, because every frame takes several inserts.
+func (w *writer) insertStatement(kind insertKind, columns []column) *insertStatement {
+	sameName := func(name string, c column) bool { return name == c.name }
+	if s := w.inserts[kind]; s != nil && slices.EqualFunc(s.names, columns, sameName) {
+		return s
+	}
+	w.inserts[kind] = newInsertStatement(w.dialect, kind, columnNames(columns))
+	return w.inserts[kind]
+}
+
+func (t *tx) execInsert(kind insertKind, columns []column) error {
+	s := t.w.insertStatement(kind, columns)
+	if t.w.shared && s.mergeable != nil {
+		t.statements++
+		return t.pipeline().queueInsert(s.mergeable, columnValues(columns))
+	}
+	_, err := t.exec(s.text, columnValues(columns)...)
+	return err
+}
+
+// insert adds a row. Like exec, it only queues the statement on PostgreSQL.
+func (t *tx) insert(table string, columns []column) error {
+	return t.execInsert(insertKind{table: table}, columns)
+}
+
+// insertIfNew adds a row unless its key exists.
+func (t *tx) insertIfNew(table string, columns []column) error {
+	return t.execInsert(insertKind{table: table, conflict: conflictSkips}, columns)
+}
+
+// tryInsert is insertIfNew that reports whether it added the row. That costs a round trip on PostgreSQL.
+func (t *tx) tryInsert(table string, columns []column) (inserted bool, err error) {
+	s := t.w.insertStatement(insertKind{table: table, conflict: conflictSkips}, columns)
+	n, err := t.changed(s.text, columnValues(columns)...)
+	return n > 0, err
+}
+
+// upsert adds a row, or replaces the values of the row with that key.
+func (t *tx) upsert(table string, key, values []column) error {
+	return t.execInsert(insertKind{table, conflictReplaces, len(key)}, slices.Concat(key, values))
+}
+
+// increment adds to the counters of the row with a key, which it creates if needed.
+func (t *tx) increment(table string, key, counters []column) error {
+	return t.execInsert(insertKind{table, conflictAdds, len(key)}, slices.Concat(key, counters))
+}
+
+// insertDirectly adds a row to the shared database, outside any transaction.
+func insertDirectly(ctx context.Context, db *sql.DB, table string, columns []column) error {
+	s := newInsertStatement(postgresDialect{}, insertKind{table: table}, columnNames(columns))
+	_, err := db.ExecContext(ctx, s.text, columnValues(columns)...)
+	return err
+}
+
+// expression is a value of an UPDATE that the database computes. Each %s stands for one argument.
+type expression struct {
+	format string
+	args   []any
+}
+
+func compute(format string, args ...any) expression { return expression{format, args} }
+
+// updateStatement sets columns of the rows that equal all of where.
+func updateStatement(d dialect, table string, set []column, where ...column) statement {
+	args := make([]any, 0, len(set)+len(where))
+	bind := func(value any) string {
+		args = append(args, value)
+		return d.placeholder(len(args))
+	}
+	equations := func(columns []column, separator string) string {
+		list := make([]string, len(columns))
+		for i, c := range columns {
+			e, isExpression := c.value.(expression)
+			if !isExpression {
+				list[i] = c.name + " = " + bind(c.value)
+				continue
+			}
+			placeholders := make([]any, len(e.args))
+			for k, arg := range e.args {
+				placeholders[k] = bind(arg)
+			}
+			list[i] = c.name + " = " + fmt.Sprintf(e.format, placeholders...)
+		}
+		return strings.Join(list, separator)
+	}
+
+	text := "UPDATE " + table + " SET " + equations(set, ", ")
+	text += " WHERE " + equations(where, " AND ")
+	return statement{text, args}
+}
+
+// update sets columns of the rows that equal all of where. Like exec, it only queues the statement on PostgreSQL.
+func (t *tx) update(table string, set []column, where ...column) error {
+	s := updateStatement(t.dialect(), table, set, where...)
+	_, err := t.exec(s.text, s.args...)
+	return err
+}
+
+// tryUpdate is update that reports whether it found a row. That costs a round trip on PostgreSQL.
+func (t *tx) tryUpdate(table string, set []column, where ...column) (found bool, err error) {
+	s := updateStatement(t.dialect(), table, set, where...)
+	n, err := t.changed(s.text, s.args...)
+	return n > 0, err
+}
+
+// updateExistingRow is update for the row n, which exists, and for plain values outside its key. On PostgreSQL later
+// inserts may overtake it, so that they can be merged with earlier ones.
+func (t *tx) updateExistingRow(table string, set []column, n int64) error {
+	if !t.w.shared {
+		return t.update(table, set, column{"n", n})
+	}
+	t.statements++
+	s := updateStatement(t.dialect(), table, set, column{"n", n})
+	return t.pipeline().do(func(c *postgres.Conn) error {
+		return c.QueueRowUpdate(s.text, s.args...)
+	})
+}

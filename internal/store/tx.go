@@ -1,0 +1,148 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// tx is a transaction that is being written.
+type tx struct {
+	w        *writer
+	ctx      context.Context // never cancelled
+	revision uint64          // last one assigned; 0: not read yet
+	changes  bool            // a revision was assigned
+	tallies  map[tallyKey]tallySum
+	sums     sumTracker
+	bounds   bounds     // only with a shared database
+	group    groupReads // only with a shared database
+
+	statements   int                 // executed so far
+	gaps         []*inspection.Entry // see readGaps
+	dispositions map[int64]int       // by part, see dispositionsOfPart
+
+	// On a shared database.
+	server  serverRow
+	stopped []string              // serials, see receipt
+	orders  []inspection.JobOrder // that were written
+}
+
+func (t *tx) dialect() dialect { return t.w.dialect }
+
+func (t *tx) stmt(query string) (*sql.Stmt, error) {
+	if s, ok := t.w.stmts[query]; ok {
+		return s, nil
+	}
+	s, err := t.w.conn.PrepareContext(t.ctx, query)
+	if err != nil {
+		return nil, fmt.Errorf("prepare %.40q: %w", query, err)
+	}
+	t.w.stmts[query] = s
+	return s, nil
+}
+
+// exec runs a statement that returns no rows. It calls the driver directly, because the argument lists of database/sql
+// were a sixth of a frame's allocations. On PostgreSQL it only queues the statement: a later call reports its error,
+// and only changed can count its rows.
+func (t *tx) exec(query string, args ...any) (res sql.Result, err error) {
+	t.statements++
+	if t.w.shared {
+		return driver.ResultNoRows, t.pipeline().queue(query, args...)
+	}
+	err = t.w.conn.Raw(func(conn any) error {
+		s, err := t.w.prepare(t.ctx, conn, query)
+		if err != nil {
+			return err
+		}
+		named := t.w.args[:0]
+		for i, a := range args {
+			v, err := driver.DefaultParameterConverter.ConvertValue(a)
+			if err != nil {
+				return fmt.Errorf("argument %d of %.40q: %w", i+1, query, err)
+			}
+			named = append(named, driver.NamedValue{Ordinal: i + 1, Value: v})
+		}
+		t.w.args = named
+		defer clear(named) // let the garbage collector free the arguments
+		res, err = s.ExecContext(t.ctx, named)
+		return err
+	})
+	return res, err
+}
+
+// changed runs a statement and returns how many rows it touched.
+func (t *tx) changed(query string, args ...any) (_ int64, err error) {
+	var r sql.Result
+	if t.w.shared {
+		t.statements++
+		r, err = t.w.conn.ExecContext(t.ctx, query, args...)
+	} else {
+		r, err = t.exec(query, args...)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return r.RowsAffected()
+}
+
+// QueryContext lets the readers of this package read what the transaction sees.
+func (t *tx) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
+	t.statements++
+	s, err := t.stmt(query) //nolint:sqlclosecheck // kept for the next time, the writer closes it
+	if err != nil {
+		return nil, err
+	}
+	return s.QueryContext(ctx, args...)
+}
+
+// nextRevision assigns the next revision.
+func (t *tx) nextRevision() (uint64, error) {
+	if t.revision == 0 {
+		last, err := readRevision(t.ctx, t)
+		if err != nil {
+			return 0, fmt.Errorf("read the last revision: %w", err)
+		}
+		t.revision = last
+	}
+	t.revision++
+	t.changes = true
+	return t.revision, t.ensurePartition()
+}
+
+// flushCounters writes the revision, the tallies and the statistics that the transaction accumulated.
+func (t *tx) flushCounters() error {
+	if err := t.flushSums(); err != nil {
+		return fmt.Errorf("update statistics: %w", err)
+	}
+	if t.changes {
+		if err := t.writeEpoch(); err != nil {
+			return fmt.Errorf("write the epoch: %w", err)
+		}
+		err := t.update("revision_counter", []column{
+			{"revision", t.revision},
+			{"instant", int64(t.w.timeline.now())},
+			{"wall", t.w.wall().UnixMicro()},
+		}, column{"one", compute("1")})
+		if err != nil {
+			return fmt.Errorf("write the last revision: %w", err)
+		}
+	}
+	for k, d := range t.tallies {
+		if d == (tallySum{}) {
+			continue
+		}
+		key := []column{
+			{"image_node", k.holder},
+			{"simulated", int64(k.origin)},
+			{"verdict", k.verdict},
+			{"image_state", k.state},
+		}
+		if err := t.increment("result_counts", key, []column{{"results", d.results}, {"bytes", d.bytes}}); err != nil {
+			return fmt.Errorf("write tallies: %w", err)
+		}
+	}
+	return nil
+}

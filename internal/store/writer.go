@@ -1,0 +1,234 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// writer is the only connection that writes, with its prepared statements.
+type writer struct {
+	lock    chan struct{} // a mutex whose wait can be cancelled: take the token to write
+	turn    chan struct{} // see transact
+	db      *sql.DB
+	noRead  []string // what stands for a serial that could not be read
+	shared  bool     // the database is PostgreSQL
+	dialect dialect
+	holder  string // see Config.holder
+
+	maxRuns     int // this and the next two: see Config
+	retests     inspection.RetestPolicy
+	carriers    []string
+	wall        func() time.Time
+	timeline    *timeline
+	journal     atomic.Pointer[Journal] // takes the receipts of this writer; nil: there is none
+	unreachable atomic.Bool             // the last heartbeat did not reach the shared database
+	diskFull    atomic.Bool             // the disk refused a write of the database or the journal; see noteRefusal
+
+	// Guarded by lock.
+	metrics  *lineMetrics
+	newEpoch bool // the timeline's epoch is not recorded yet
+	conn     *sql.Conn
+	stmts    map[string]*sql.Stmt   // statements that return rows
+	execs    map[string]driver.Stmt // statements that do not
+	inserts  map[insertKind]*insertStatement
+	args     []driver.NamedValue // scratch of one execution
+	done     bool
+	revision uint64 // last one recorded, 0 when it has to be read
+}
+
+func newWriter(db *sql.DB, cfg Config) *writer {
+	w := &writer{
+		lock:     make(chan struct{}, 1),
+		turn:     make(chan struct{}, 1),
+		db:       db,
+		noRead:   cfg.NoRead,
+		shared:   cfg.shared(),
+		dialect:  cfg.dialect(),
+		holder:   cfg.holder(),
+		maxRuns:  cfg.MaxRuns,
+		retests:  cfg.Retests,
+		carriers: cfg.Carriers,
+		wall:     cfg.Now,
+		timeline: &timeline{},
+		stmts:    map[string]*sql.Stmt{},
+		execs:    map[string]driver.Stmt{},
+		inserts:  map[insertKind]*insertStatement{},
+	}
+	w.lock <- struct{}{}
+	return w
+}
+
+// unavailable fails while the shared database is unreachable, so that nobody waits for a timeout.
+func (w *writer) unavailable() error {
+	if w.unreachable.Load() {
+		return fmt.Errorf(
+			"%w: this node does not reach the shared database: 'assay status' says why",
+			inspection.ErrNotReady,
+		)
+	}
+	return nil
+}
+
+// transact runs fn in one transaction, which is durable when it returns nil. ctx cancels only the wait for the lock, so
+// a context error always means that nothing was recorded. After a disk error during the commit, the outcome is known
+// only at the next start.
+//
+// Its callers queue among themselves before they wait for the lock. So frames, which use transactAfter, wait for one
+// of them at most, however many there are.
+func (w *writer) transact(ctx context.Context, fn func(t *tx) error) error {
+	if err := w.unavailable(); err != nil {
+		return err
+	}
+	done, err := inspection.ThrottleOf(ctx).AwaitWrite(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	select {
+	case w.turn <- struct{}{}:
+		defer func() { <-w.turn }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	return w.transactAfter(ctx, nil, fn)
+}
+
+// transactAfter is transact for what a line waits for: it goes ahead of the queue. On PostgreSQL, what prefetch asks
+// for is read in the round trip that takes the write lock.
+func (w *writer) transactAfter(ctx context.Context, prefetch func(t *tx), fn func(t *tx) error) (err error) {
+	if err := w.unavailable(); err != nil {
+		return err
+	}
+	select {
+	case <-w.lock:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	defer func() { w.lock <- struct{}{} }()
+	if w.done {
+		return fmt.Errorf("store: %w", inspection.ErrClosed)
+	}
+	t := &tx{
+		w:        w,
+		ctx:      context.WithoutCancel(ctx),
+		revision: w.revision,
+		tallies:  map[tallyKey]tallySum{},
+	}
+	defer func() { w.metrics.transacted(t.statements) }()
+	if err := w.connect(context.WithoutCancel(ctx)); err != nil {
+		return fmt.Errorf("connect to the database: %w", classify(err))
+	}
+	if w.shared {
+		return t.runShared(prefetch, fn)
+	}
+	defer func() { w.noteRefusal(err) }()
+	if _, err := t.exec("BEGIN IMMEDIATE"); err != nil {
+		w.disconnect()
+		return fmt.Errorf("begin: %w", classify(err))
+	}
+	committed := false
+	defer func() {
+		if w.revision = t.revision; !committed {
+			w.revision = 0 // reread it: the outcome of a failed commit is unknown
+			w.rollback(t.ctx)
+		}
+	}()
+	if err := fn(t); err != nil {
+		return classify(err)
+	}
+	if err := t.flushCounters(); err != nil {
+		return classify(err)
+	}
+	if _, err := t.exec("COMMIT"); err != nil {
+		return fmt.Errorf("commit: %w", classify(err))
+	}
+	committed = true
+	w.newEpoch = w.newEpoch && !t.changes
+	w.metrics.committed(&t.sums)
+	return nil
+}
+
+// noteRefusal remembers that the disk refused a write. Only a frame's commit or checkRecording ends that: a smaller
+// write may still fit.
+func (w *writer) noteRefusal(err error) {
+	if errors.Is(err, inspection.ErrDiskFull) {
+		w.diskFull.Store(true)
+	}
+}
+
+// connect opens the connection if needed, as after a disk error.
+func (w *writer) connect(ctx context.Context) error {
+	if w.conn != nil {
+		return nil
+	}
+	conn, err := w.db.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	w.conn = conn
+	return nil
+}
+
+// prepare returns a statement of the writer's connection, kept for the next time.
+func (w *writer) prepare(ctx context.Context, conn any, query string) (driver.StmtExecContext, error) {
+	s := w.execs[query]
+	if s == nil {
+		c, ok := conn.(driver.ConnPrepareContext)
+		if !ok {
+			return nil, fmt.Errorf("%w: SQLite's driver %T prepares no statements", inspection.ErrUnavailable, conn)
+		}
+		var err error
+		if s, err = c.PrepareContext(ctx, query); err != nil {
+			return nil, fmt.Errorf("prepare %.40q: %w", query, err)
+		}
+		w.execs[query] = s
+	}
+	e, ok := s.(driver.StmtExecContext)
+	if !ok {
+		return nil, fmt.Errorf("%w: SQLite's driver runs no %T", inspection.ErrUnavailable, s)
+	}
+	return e, nil
+}
+
+// rollback ends a failed transaction. After a disk error SQLite has already done so. On any other error the connection
+// is discarded.
+func (w *writer) rollback(ctx context.Context) {
+	_, err := w.conn.ExecContext(ctx, "ROLLBACK")
+	if err != nil && !strings.Contains(err.Error(), "no transaction is active") {
+		w.disconnect()
+	}
+}
+
+func (w *writer) disconnect() {
+	for q, s := range w.stmts {
+		_ = s.Close()
+		delete(w.stmts, q)
+	}
+	if w.conn != nil {
+		_ = w.conn.Raw(func(any) error {
+			for _, s := range w.execs {
+				_ = s.Close()
+			}
+			return nil
+		})
+		clear(w.execs)
+		_ = w.conn.Close()
+		w.conn = nil
+	}
+}
+
+func (w *writer) close() error {
+	<-w.lock
+	w.disconnect()
+	w.done = true
+	w.lock <- struct{}{}
+	return w.db.Close()
+}
