@@ -32,7 +32,7 @@ func (s *Store) LastRevision(ctx context.Context) (uint64, error) {
 
 // ActivityAfter returns the next changes after a cursor. Like a Consumer's, the cursor must be kept in this database.
 func (s *Store) ActivityAfter(ctx context.Context, cursor uint64) (a Activity, err error) {
-	sel, err := newSelection(s.dialect(), inspection.Query{})
+	sel, err := newResultFilter(s.dialect(), inspection.Query{})
 	if err != nil {
 		return a, err
 	}
@@ -41,7 +41,7 @@ func (s *Store) ActivityAfter(ctx context.Context, cursor uint64) (a Activity, e
 		if a.Next, err = readRevision(ctx, q); err != nil || a.Next <= cursor {
 			return err
 		}
-		rs, err := sel.changes(cursor).all(ctx, q)
+		rs, err := sel.changesQuery(cursor).all(ctx, q)
 		if err != nil || len(rs) == 0 {
 			return err
 		}
@@ -59,10 +59,10 @@ func (s *Store) ActivityAfter(ctx context.Context, cursor uint64) (a Activity, e
 	return a, nil
 }
 
-func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*row) error {
-	slices.SortFunc(rs, func(a, b *row) int { return cmp.Compare(a.n, b.n) })
+func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*resultRow) error {
+	slices.SortFunc(rs, func(a, b *resultRow) int { return cmp.Compare(a.n, b.n) })
 	var numbers []int64
-	changed := map[int64][]*row{}
+	changed := map[int64][]*resultRow{}
 	for _, r := range rs {
 		if numbers = append(numbers, r.part); !r.duplicate {
 			changed[r.part] = append(changed[r.part], r)
@@ -92,9 +92,9 @@ func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*
 }
 
 // allResults returns the results of a part's frames. It reads them unless rs has them all.
-func (p *partRow) allResults(ctx context.Context, q querier, rs []*row) (results []inspection.Result, err error) {
+func (p *partRow) allResults(ctx context.Context, q querier, rs []*resultRow) (results []inspection.Result, err error) {
 	if len(rs) < p.Frames() {
-		from, args := p.frames(q.dialect())
+		from, args := p.framesClause(q.dialect())
 		frames := selectResults(fmt.Sprint(from, " LIMIT ", maxPartResults), args...)
 		if rs, err = readWithEvidence(ctx, q, frames); err != nil {
 			return nil, err

@@ -12,7 +12,7 @@ import (
 )
 
 // apply writes one entry.
-func (t *tx) apply(it *item, now time.Time) error {
+func (t *tx) apply(it *preparedEntry, now time.Time) error {
 	if it.Drop == nil {
 		if err := t.applyGap(it, now); err != nil {
 			return err
@@ -20,24 +20,24 @@ func (t *tx) apply(it *item, now time.Time) error {
 	}
 	switch {
 	case it.Frame != nil:
-		return t.frame(it, now)
+		return t.recordFrame(it, now)
 	case it.Judgement != nil:
-		r, err := t.find(it.id)
+		r, err := t.loadForUpdate(it.id)
 		if err != nil {
 			return err
 		}
 		return t.appendJudgement(r, it.judgement)
 	case it.Announcement != nil:
-		return t.announcement(it, now)
+		return t.recordAnnouncement(it, now)
 	case it.Request != nil:
 		return t.openRequest(it, now)
 	default:
-		return t.drop(it, now)
+		return t.recordGap(it, now)
 	}
 }
 
-// find reads a result with its evidence in order to change it, or returns ErrNotFound.
-func (t *tx) find(id inspection.ResultID) (*row, error) {
+// loadForUpdate reads a result with its evidence in order to change it, or returns ErrNotFound.
+func (t *tx) loadForUpdate(id inspection.ResultID) (*resultRow, error) {
 	rs, err := readWithEvidence(t.ctx, t, resultByID(id))
 	if err != nil {
 		return nil, err
@@ -45,20 +45,20 @@ func (t *tx) find(id inspection.ResultID) (*row, error) {
 	if len(rs) == 0 {
 		return nil, fmt.Errorf("result %s: %w", id, inspection.ErrNotFound)
 	}
-	t.sums.trackResult(rs[0])
+	t.stats.trackResult(rs[0])
 	return rs[0], nil
 }
 
-// frame records a new result, fills in a stub, or appends to what is there.
-func (t *tx) frame(it *item, now time.Time) error {
-	f, err := t.withBoundSerial(t.member(it, it.Frame, now))
+// recordFrame records a new result, fills in a stub, or appends to what is there.
+func (t *tx) recordFrame(it *preparedEntry, now time.Time) error {
+	f, err := t.withBoundSerial(t.describeFrame(it, it.Frame, now))
 	if err != nil {
 		return err
 	}
 	if f != it.Frame { // do not modify the caller's entry
 		entry := *it.Entry
 		entry.Frame = f
-		it = &item{
+		it = &preparedEntry{
 			Entry:     &entry,
 			id:        it.id,
 			judgement: it.judgement,
@@ -76,7 +76,7 @@ func (t *tx) frame(it *item, now time.Time) error {
 		}
 		return t.flagExpired(it, now)
 	}
-	r, err := t.find(it.id)
+	r, err := t.loadForUpdate(it.id)
 	switch {
 	case err != nil:
 		return err
@@ -95,11 +95,11 @@ func (t *tx) frame(it *item, now time.Time) error {
 	if incoming == "" || known == "" || incoming == known {
 		return nil
 	}
-	return t.conflict(r, incoming, *it.Judgement)
+	return t.recordConflict(r, incoming, *it.Judgement)
 }
 
-// conflict records that a key came with another image, on which j is the judgement.
-func (t *tx) conflict(r *row, xxh128 string, j inspection.Judgement) error {
+// recordConflict records that a key came with another image, on which j is the judgement.
+func (t *tx) recordConflict(r *resultRow, xxh128 string, j inspection.Judgement) error {
 	conflict, err := encodeJudgement(inspection.Judgement{
 		Role:    inspection.RoleDuplicate,
 		Verdict: inspection.Undetermined,
@@ -126,14 +126,14 @@ func receivedAt(received, now time.Time) int64 {
 
 // insertResult adds a row to results and returns its n, which is its first revision. It returns 0 if the key exists.
 func (t *tx) insertResult(
-	it *item,
+	it *preparedEntry,
 	f *inspection.Frame,
 	im inspection.ImageInfo,
 	e inspection.Effect,
 	stub bool,
 	now time.Time,
 ) (int64, error) {
-	m := t.member(it, f, now)
+	m := t.describeFrame(it, f, now)
 	to, err := t.runOf(m)
 	if err != nil {
 		return 0, err
@@ -173,8 +173,8 @@ func (t *tx) insertResult(
 		return 0, err
 	}
 
-	t.count(tallyScope{t.w.holder, originOf(f.Simulated)}, e.Verdict, imageState(im), +1, im.Size)
-	t.sums.newFrame(it, m.received, duplicate)
+	t.addToCounts(countScope{t.w.imageNode, originOf(f.Simulated)}, e.Verdict, imageState(im), +1, im.Size)
+	t.stats.countNewFrame(it, m.received, duplicate)
 	if to.part == nil {
 		return n, nil
 	}
@@ -222,14 +222,14 @@ func (t *tx) frameColumns(f *inspection.Frame, im inspection.ImageInfo, ref stri
 		{"image_xxh128", im.XXH128},
 		{"image_sha256", im.SHA256},
 		{"image_ref", ref},
-		{"image_node", t.w.holder},
+		{"image_node", t.w.imageNode},
 		{"image_state", imageState(im)},
 	}
 }
 
 // imageRef is the future path of a pending image. It is stored so that the next start finds the file. The row's own
 // time may be older, if an announcement created it.
-func imageRef(it *item, now time.Time) string {
+func imageRef(it *preparedEntry, now time.Time) string {
 	if imageState(it.Image) != inspection.ImagePending.String() {
 		return ""
 	}
@@ -237,14 +237,14 @@ func imageRef(it *item, now time.Time) string {
 }
 
 // completeStub adds the frame and its judgement to a result that had only a key.
-func (t *tx) completeStub(r *row, it *item, now time.Time) error {
+func (t *tx) completeStub(r *resultRow, it *preparedEntry, now time.Time) error {
 	if err := t.fillFrame(r, it, now); err != nil {
 		return err
 	}
 	return t.appendUnseen(r, it.judgement)
 }
 
-func (t *tx) fillFrame(r *row, it *item, now time.Time) error {
+func (t *tx) fillFrame(r *resultRow, it *preparedEntry, now time.Time) error {
 	f := it.Frame
 	im := it.Image
 	state := imageState(it.Image)
@@ -252,14 +252,14 @@ func (t *tx) fillFrame(r *row, it *item, now time.Time) error {
 	if err := t.update("results", columns, column{"n", r.n}); err != nil {
 		return err
 	}
-	t.count(r.tallyScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
+	t.addToCounts(r.countScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
 	r.stub = false
 	r.Frame.Simulated = f.Simulated
 	r.imageState = state
 	r.Image.Size = im.Size
-	r.Image.Node = t.w.holder
-	t.count(r.tallyScope(), r.Effective.Verdict, state, +1, im.Size)
-	if err := t.assignPart(r, t.member(it, f, now)); err != nil {
+	r.Image.Node = t.w.imageNode
+	t.addToCounts(r.countScope(), r.Effective.Verdict, state, +1, im.Size)
+	if err := t.assignPart(r, t.describeFrame(it, f, now)); err != nil {
 		return err
 	}
 	r.Frame.View = f.View
@@ -270,9 +270,9 @@ func (t *tx) fillFrame(r *row, it *item, now time.Time) error {
 }
 
 // appendJudgement adds a judgement to a fully loaded result and updates its effective verdict.
-func (t *tx) appendJudgement(r *row, j *judgementRow) error {
+func (t *tx) appendJudgement(r *resultRow, j *judgementRow) error {
 	for _, known := range r.Judgements {
-		if j.same(known) {
+		if j.equals(known) {
 			return nil
 		}
 	}
@@ -333,7 +333,7 @@ func (t *tx) insertJudgement(result int64, index int, received int64, j *judgeme
 }
 
 // updateEffective recomputes the effective verdict of a fully loaded result and writes it under a new revision.
-func (t *tx) updateEffective(r *row) error {
+func (t *tx) updateEffective(r *resultRow) error {
 	e := inspection.Effective(r.Judgements, r.Announced, r.Dispositions)
 	revision, err := t.nextRevision()
 	if err != nil {
@@ -349,33 +349,33 @@ func (t *tx) updateEffective(r *row) error {
 		{"superseded", compute("CAST(%s AS BIGINT) * "+partLeftQueue, needsReview)},
 		{"revision", revision},
 		{"held", inspection.IsHeld(r.Dispositions)},
-		{"labelled", r.evictedLast()},
+		{"labelled", r.isLabelled()},
 	}, column{"n", r.n})
 	if err != nil {
 		return fmt.Errorf("write effective verdict: %w", err)
 	}
-	t.count(r.tallyScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
-	t.count(r.tallyScope(), e.Verdict, r.imageState, +1, r.Image.Size)
+	t.addToCounts(r.countScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
+	t.addToCounts(r.countScope(), e.Verdict, r.imageState, +1, r.Image.Size)
 	was := r.counted
 	r.Effective = e
 	r.Revision = revision
 	r.counted = r.State()
-	return t.recount(r, was, revision)
+	return t.updatePartOfFrame(r, was, revision)
 }
 
-// announcement records a verdict that was sent to the line. It is idempotent.
-func (t *tx) announcement(it *item, now time.Time) error {
-	r, err := t.find(it.id)
+// recordAnnouncement records a verdict that was sent to the line. It is idempotent.
+func (t *tx) recordAnnouncement(it *preparedEntry, now time.Time) error {
+	r, err := t.loadForUpdate(it.id)
 	if errors.Is(err, inspection.ErrNotFound) {
-		r, err = t.stub(it, it.Simulated, now)
+		r, err = t.insertStub(it, it.Simulated, now)
 	}
 	if err != nil {
 		return err
 	}
-	return t.announce(r, *it.Announcement)
+	return t.addAnnouncement(r, *it.Announcement)
 }
 
-func (t *tx) announce(r *row, a inspection.Announcement) error {
+func (t *tx) addAnnouncement(r *resultRow, a inspection.Announcement) error {
 	if redundantAnnouncement(r, a) {
 		return nil
 	}
@@ -397,20 +397,20 @@ func (t *tx) announce(r *row, a inspection.Announcement) error {
 	return t.updateEffective(r)
 }
 
-// stub makes a result of which only the key is known.
-func (t *tx) stub(it *item, simulated bool, now time.Time) (*row, error) {
+// insertStub makes a result of which only the key is known.
+func (t *tx) insertStub(it *preparedEntry, simulated bool, now time.Time) (*resultRow, error) {
 	f := &inspection.Frame{Key: it.Key, Simulated: simulated}
 	e := inspection.Effective(nil, nil, nil)
 	n, err := t.insertResult(it, f, inspection.ImageInfo{}, e, true, now)
 	if err != nil || n == 0 {
 		return nil, err
 	}
-	return &row{
+	return &resultRow{
 		n:          n,
 		stub:       true,
 		imageState: stateNone,
 		Result: inspection.Result{
-			Image:     inspection.ImageInfo{Node: t.w.holder},
+			Image:     inspection.ImageInfo{Node: t.w.imageNode},
 			ID:        it.id,
 			Frame:     *f,
 			Effective: e,
@@ -419,8 +419,8 @@ func (t *tx) stub(it *item, simulated bool, now time.Time) (*row, error) {
 	}, nil
 }
 
-// dropOne adds the judgement of a gap to the result of one frame, which it creates if needed.
-func (t *tx) dropOne(it *item, gap *judgementRow, d *inspection.Drop, now time.Time) error {
+// recordLostFrame adds the judgement of a gap to the result of one frame, which it creates if needed.
+func (t *tx) recordLostFrame(it *preparedEntry, gap *judgementRow, d *inspection.Drop, now time.Time) error {
 	lost := &inspection.Frame{
 		Key:       it.Key,
 		Simulated: d.Simulated,
@@ -428,7 +428,7 @@ func (t *tx) dropOne(it *item, gap *judgementRow, d *inspection.Drop, now time.T
 		RunID:     d.RunID,
 		Recipe:    d.Recipe,
 	}
-	f, err := t.withBoundSerial(t.member(it, lost, now))
+	f, err := t.withBoundSerial(t.describeFrame(it, lost, now))
 	if err != nil {
 		return err
 	}
@@ -440,7 +440,7 @@ func (t *tx) dropOne(it *item, gap *judgementRow, d *inspection.Drop, now time.T
 	if n != 0 {
 		return t.insertJudgement(n, 0, receivedAt(it.Received, now), gap)
 	}
-	r, err := t.find(it.id)
+	r, err := t.loadForUpdate(it.id)
 	if err != nil || !r.stub {
 		return err // the frame did arrive
 	}
@@ -450,15 +450,15 @@ func (t *tx) dropOne(it *item, gap *judgementRow, d *inspection.Drop, now time.T
 		return fmt.Errorf("write gap: %w", err)
 	}
 	if r.part == 0 {
-		if err := t.assignPart(r, t.member(it, f, now)); err != nil {
+		if err := t.assignPart(r, t.describeFrame(it, f, now)); err != nil {
 			return err
 		}
 	}
 	return t.appendJudgement(r, gap)
 }
 
-// evictedLast is the column labelled. It includes a part that was held in bulk: an engineer still needs its image.
-func (r *row) evictedLast() bool {
+// isLabelled is the column labelled. It includes a part that was held in bulk: an engineer still needs its image.
+func (r *resultRow) isLabelled() bool {
 	return !r.Frame.Simulated &&
 		(len(inspection.IndividualDispositions(r.Dispositions)) > 0 || inspection.IsHeld(r.Dispositions))
 }

@@ -47,7 +47,7 @@ func BenchmarkCommit(b *testing.B) {
 	}
 }
 
-// BenchmarkLookup measures what the desk asks for every frame: usually the key is new.
+// BenchmarkLookup measures what the pipeline asks for every frame: usually the key is new.
 func BenchmarkLookup(b *testing.B) {
 	s := openBench(b)
 	for seq := uint64(1); seq <= 5000; seq += 100 {

@@ -34,7 +34,7 @@ func (s *Store) DisposeBulk(
 		)
 	}
 	d.ID = "bulk-" + d.Bulk
-	return s.inBatches(ctx, d, targets, func(r *row, target inspection.BulkTarget) bool {
+	return s.inBatches(ctx, d, targets, func(r *resultRow, target inspection.BulkTarget) bool {
 		if slices.ContainsFunc(r.Dispositions, func(known inspection.Disposition) bool {
 			return known.ID == d.ID
 		}) {
@@ -54,7 +54,7 @@ func (s *Store) DisposeBulk(
 }
 
 // heldByAnother looks at every active hold, so that a hold of one's own on top does not unlock the frame.
-func heldByAnother(r *row, operator string) bool {
+func heldByAnother(r *resultRow, operator string) bool {
 	return inspection.IsHeld(r.Dispositions) &&
 		slices.ContainsFunc(inspection.ActiveDispositions(r.Dispositions), func(d inspection.Disposition) bool {
 			return d.Kind == inspection.Inconclusive && d.Operator != operator
@@ -75,8 +75,8 @@ func (s *Store) WithdrawBulk(
 		Operator: operator,
 		Bulk:     bulk,
 	}
-	sel := selection{terms: []string{"d.operator = $2", "d.id = $3"}, args: []any{bulk, operator, d.Of}}
-	sel.ofLines("r.line", lines)
+	sel := filterSQL{terms: []string{"d.operator = $2", "d.id = $3"}, args: []any{bulk, operator, d.Of}}
+	sel.restrictToLines("r.line", lines)
 	from := s.dialect().indexed("dispositions d", "dispositions_bulk") +
 		s.dialect().lookupJoin("results", "r", "r.n = d.result") +
 		" WHERE d.bulk = $1 AND d.bulk <> '' AND " + rowByRow(sel.terms...)
@@ -91,7 +91,7 @@ func (s *Store) WithdrawBulk(
 	if err != nil {
 		return inspection.BulkOutcome{}, fmt.Errorf("store: bulk decision %q by %s: %w", bulk, operator, err)
 	}
-	return s.inBatches(ctx, d, targets, func(*row, inspection.BulkTarget) bool {
+	return s.inBatches(ctx, d, targets, func(*resultRow, inspection.BulkTarget) bool {
 		return true
 	})
 }
@@ -101,14 +101,14 @@ func (s *Store) inBatches(
 	ctx context.Context,
 	d inspection.Disposition,
 	targets []inspection.BulkTarget,
-	admit func(*row, inspection.BulkTarget) bool,
+	admit func(*resultRow, inspection.BulkTarget) bool,
 ) (out inspection.BulkOutcome, err error) {
 	for batch := range slices.Chunk(targets, bulkBatch) {
 		var skipped []inspection.ResultID
 		if err := s.w.transact(ctx, func(t *tx) error {
 			skipped = nil
 			for _, target := range batch {
-				r, err := t.find(target.ID)
+				r, err := t.loadForUpdate(target.ID)
 				switch {
 				case errors.Is(err, inspection.ErrNotFound), err == nil && !admit(r, target):
 					skipped = append(skipped, target.ID)
@@ -134,7 +134,7 @@ func (s *Store) inBatches(
 
 // withdrawBulkGood keeps a bulk decision from overriding a new judgement against the part. Its author saw at most the
 // defects that were called then, never the whole image. The caller must call updateEffective.
-func (t *tx) withdrawBulkGood(r *row, j inspection.Judgement) error {
+func (t *tx) withdrawBulkGood(r *resultRow, j inspection.Judgement) error {
 	if j.Verdict == inspection.Pass || j.Role == inspection.RoleShadow {
 		return nil
 	}

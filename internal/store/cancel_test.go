@@ -16,7 +16,7 @@ func listReaders(t *testing.T) (*Store, map[string]func(context.Context) (int, e
 	s := openReaders(t, Config{QueryTime: time.Hour})
 	var entries []inspection.Entry
 	for i := range uint64(watchPage) {
-		e := seenEntry(seenKey(1, i+1))
+		e := passEntry(sessionKey(1, i+1))
 		e.Frame.Serial = fmt.Sprint("SN", i)
 		entries = append(entries, e)
 	}

@@ -23,7 +23,7 @@ func (s *Store) Claim(
 	c inspection.Claim,
 ) (holder inspection.Claim, result inspection.Result, err error) {
 	err = s.w.transact(ctx, func(t *tx) error {
-		r, err := t.find(c.Result)
+		r, err := t.loadForUpdate(c.Result)
 		if err != nil {
 			return err
 		}
@@ -85,8 +85,8 @@ func (s *Store) ReleaseClaim(ctx context.Context, c inspection.Claim) error {
 // Claims returns the claims on results of the given lines, or of all lines, ordered by result id.
 func (s *Store) Claims(ctx context.Context, lines []string) (claims []inspection.Claim, err error) {
 	now := s.Now()
-	sel := selection{terms: []string{claimLasts}, args: claimWindow(now)}
-	sel.ofLines("line", lines)
+	sel := filterSQL{terms: []string{claimLasts}, args: claimWindow(now)}
+	sel.restrictToLines("line", lines)
 	if err := s.snapshot(ctx, s.queryPool, func(q querier) error {
 		claims, err = readClaims(ctx, q, now, rowByRow(sel.terms...), sel.args...)
 		return err

@@ -45,7 +45,7 @@ func (s *Store) WatchClock(ctx context.Context) error {
 		moved = wall.Sub(w.wall) - at.Sub(w.at)
 	}
 	if moved.Abs() >= clockTolerance {
-		if err := s.clockMoved(ctx, moved.Abs()); err != nil {
+		if err := s.recordClockStep(ctx, moved.Abs()); err != nil {
 			return fmt.Errorf("store: note that the clock was set: %w", err)
 		}
 		s.log.Warn("the clock was set: times of earlier parts are off by as much; let the machine follow an NTP server",
@@ -66,7 +66,7 @@ func (s *Store) lastRecorded(ctx context.Context) (time.Time, error) {
 	return readFirst(ctx, s, s.nodePool, selectRows(columns, "results ORDER BY n DESC LIMIT 1"))
 }
 
-func (s *Store) clockMoved(ctx context.Context, by time.Duration) error {
+func (s *Store) recordClockStep(ctx context.Context, by time.Duration) error {
 	const upsert = `INSERT INTO clock_steps (n, step_us) SELECT revision, $1 FROM revision_counter WHERE one = 1
 		ON CONFLICT (n) DO UPDATE SET step_us = clock_steps.step_us + excluded.step_us`
 	return s.w.transact(ctx, func(t *tx) error {

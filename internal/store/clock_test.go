@@ -12,7 +12,7 @@ import (
 
 // A clock that was set back while no node ran is noticed by what was recorded last, and what comes then is not in
 // doubt.
-func TestAClockThatWasSetBackWhileTheNodeWasOff(t *testing.T) {
+func TestWatchClockDetectsAStepDuringDowntime(t *testing.T) {
 	dir := t.TempDir()
 	start := func(ahead time.Duration) *Store {
 		t.Helper()
@@ -33,7 +33,7 @@ func TestAClockThatWasSetBackWhileTheNodeWasOff(t *testing.T) {
 	}
 	measure := func(s *Store, session int, serial string) {
 		t.Helper()
-		e := seenEntry(seenKey(session, 1))
+		e := passEntry(sessionKey(session, 1))
 		e.Frame.Serial = serial
 		if err := s.Commit(t.Context(), []inspection.Entry{e}); err != nil {
 			t.Fatal(err)

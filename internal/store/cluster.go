@@ -69,12 +69,12 @@ func (p *clusterState) inCurrentGeneration(j journalRow) bool {
 	return p.server.current && j.generation == p.server.generation || omitted("generation")
 }
 
-func (p *clusterState) leased(j journalRow) bool {
+func (p *clusterState) hasLease(j journalRow) bool {
 	return p.inCurrentGeneration(j) && p.now < j.expires
 }
 
-// replaced reports whether the journal's node has gone on with another journal.
-func (p *clusterState) replaced(j journalRow) bool {
+// isReplaced reports whether the journal's node has gone on with another journal.
+func (p *clusterState) isReplaced(j journalRow) bool {
 	return slices.ContainsFunc(
 		p.journals,
 		func(n journalRow) bool {
@@ -83,8 +83,8 @@ func (p *clusterState) replaced(j journalRow) bool {
 	)
 }
 
-// registers reports whether a journal's registrations are just these connections.
-func (p *clusterState) registers(journal string, conns []inspection.CameraConn) bool {
+// hasRegistrations reports whether a journal's registrations are just these connections.
+func (p *clusterState) hasRegistrations(journal string, conns []inspection.CameraConn) bool {
 	own := slices.DeleteFunc(slices.Clone(p.registrations), func(r registration) bool {
 		return r.journal != journal
 	})
@@ -96,15 +96,16 @@ func (p *clusterState) registers(journal string, conns []inspection.CameraConn) 
 	})
 }
 
-func (p *clusterState) date(at inspection.Instant) string {
+func (p *clusterState) formatInstant(at inspection.Instant) string {
 	return p.server.clock.Add(at.Sub(p.server.now())).Format(time.RFC3339)
 }
 
-// doubts lists why the database may lack newer results than a run captured after began, at the stations that were read.
-func (p *clusterState) doubts(began inspection.Instant) (doubts []string) {
+// listDoubts lists why the database may lack newer results than a run captured after began, at the stations that were
+// read.
+func (p *clusterState) listDoubts(began inspection.Instant) (doubts []string) {
 	doubt := func(j journalRow, format string, args ...any) {
 		remedy := fmt.Sprintf("start node %s, or if it is gone for good run 'assay cluster forget %[1]s'", j.node)
-		if p.replaced(j) {
+		if p.isReplaced(j) {
 			remedy = fmt.Sprintf("its journal is lost; 'assay cluster forget %s' accepts that", j.node)
 		}
 		doubts = append(doubts, fmt.Sprintf(format, args...)+": "+remedy)
@@ -113,20 +114,20 @@ func (p *clusterState) doubts(began inspection.Instant) (doubts []string) {
 	for _, j := range p.journals {
 		switch {
 		case p.inCurrentGeneration(j):
-		case j.recalled != 0 && !p.replaced(j):
+		case j.dataLoss != 0 && !p.isReplaced(j):
 			doubt(
 				j,
 				"the database lost commits, and no part passes until node %s has shipped its journal again",
 				j.node,
 			)
-		case j.recalled != 0 && began <= j.recalled:
+		case j.dataLoss != 0 && began <= j.dataLoss:
 			doubt(
 				j,
 				"the database may have lost images of node %s, so parts from before %s must be measured again",
 				j.node,
-				p.date(j.recalled),
+				p.formatInstant(j.dataLoss),
 			)
-		case starting && !p.replaced(j):
+		case starting && !p.isReplaced(j):
 			doubts = append(
 				doubts,
 				fmt.Sprintf("the database has just started, and node %s is not back yet: ask again", j.node),
@@ -134,19 +135,19 @@ func (p *clusterState) doubts(began inspection.Instant) (doubts []string) {
 		}
 	}
 	// The database may even have lost a node's row.
-	if p.now < p.server.recalled.Add(DefaultLease) && !omitted("generation") {
+	if p.now < p.server.dataLoss.Add(DefaultLease) && !omitted("generation") {
 		doubts = append(doubts, "the database lost commits, and the nodes are shipping them again: ask again")
 	}
 	for _, r := range p.registrations {
 		switch j, camera := p.journal(r.journal), r.conn.Key.CameraName(); {
-		case p.leased(j):
+		case p.hasLease(j):
 		case r.moved == 0:
 			doubt(
 				j,
 				"node %s, which has camera %s, has not reached the database since %s",
 				j.node,
 				camera,
-				p.date(j.renewed),
+				p.formatInstant(j.renewed),
 			)
 		case began <= r.moved && !omitted("marks"):
 			doubt(
@@ -154,7 +155,7 @@ func (p *clusterState) doubts(began inspection.Instant) (doubts []string) {
 				"node %s may have later images of camera %s, so parts from before %s must be measured again",
 				j.node,
 				camera,
-				p.date(r.moved),
+				p.formatInstant(r.moved),
 			)
 		}
 	}
@@ -183,7 +184,7 @@ func (j *Journal) Warnings(ctx context.Context) (warnings []string) {
 	if err != nil {
 		return warnings
 	}
-	return slices.Concat(warnings, p.doubts(0), holds)
+	return slices.Concat(warnings, p.listDoubts(0), holds)
 }
 
 // Forget stops waiting for a node, or for a camera written as LINE/STATION/CAMERA. What that node has not shipped no
@@ -205,7 +206,7 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 		var nodes []string
 		refusal := error(nil)
 		forget := func(j journalRow, query string, args ...any) {
-			if p.leased(j) {
+			if p.hasLease(j) {
 				refusal = fmt.Errorf(
 					"%w: node %s is running, and nothing waits for it: stop it first",
 					inspection.ErrRefused,
@@ -222,7 +223,7 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 					j,
 					"UPDATE journals SET forgotten = $2, expires = 0 WHERE id = $1",
 					j.id,
-					fmt.Sprintf("by %s at %s", by, p.date(p.now)),
+					fmt.Sprintf("by %s at %s", by, p.formatInstant(p.now)),
 				)
 			}
 		}

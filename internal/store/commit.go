@@ -28,10 +28,10 @@ func (s *Store) Commit(ctx context.Context, entries []inspection.Entry) error {
 	began := time.Now()
 	items, err := prepare(entries)
 	if err == nil {
-		written := s.seqs.writing(items)
+		written := s.seqs.beginWrite(items)
 		defer written()
 		now := s.cfg.Now()
-		err = s.w.transactAfter(ctx, func(t *tx) {
+		err = s.w.transactFirst(ctx, func(t *tx) {
 			t.prefetchFrames(items)
 		}, func(t *tx) error {
 			if err := t.readGaps(items); err != nil {
@@ -45,7 +45,7 @@ func (s *Store) Commit(ctx context.Context, entries []inspection.Entry) error {
 			return nil
 		})
 	}
-	if s.m.committed(len(entries), began, err); err != nil {
+	if s.m.observeCommit(len(entries), began, err); err != nil {
 		return fmt.Errorf("store: %w", err)
 	}
 	s.w.diskFull.Store(false)
@@ -53,9 +53,9 @@ func (s *Store) Commit(ctx context.Context, entries []inspection.Entry) error {
 	return nil
 }
 
-func (m *metrics) committed(entries int, began time.Time, err error) {
+func (m *metrics) observeCommit(entries int, began time.Time, err error) {
 	if err != nil {
-		m.commitErrors.WithLabelValues(cause(err)).Inc()
+		m.commitErrors.WithLabelValues(errorCause(err)).Inc()
 		return
 	}
 	m.commitSeconds.Observe(time.Since(began).Seconds())
@@ -67,7 +67,7 @@ func (s *Store) Append(ctx context.Context, key inspection.FrameKey, j inspectio
 	return s.Commit(ctx, []inspection.Entry{{Key: key, Judgement: &j}})
 }
 
-func cause(err error) string {
+func errorCause(err error) string {
 	switch {
 	case errors.Is(err, inspection.ErrDiskFull):
 		return "disk"

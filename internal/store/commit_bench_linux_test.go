@@ -46,7 +46,7 @@ func BenchmarkRecord(b *testing.B) {
 					}
 				}
 				var groups [][]inspection.Entry
-				var sum, since spent
+				var sum, since resourceUsage
 				var batches []float64 // processor time of a hundred commits, in ns a frame
 				frames := 0
 				b.ReportAllocs()
@@ -54,15 +54,15 @@ func BenchmarkRecord(b *testing.B) {
 				for b.Loop() {
 					if len(groups) == 0 {
 						b.StopTimer()
-						now := readSpent(b)
+						now := readUsage(b)
 						sum = sum.plus(since, now)
-						if since != (spent{}) {
+						if since != (resourceUsage{}) {
 							batches = append(batches, float64((now.cpu-since.cpu).Nanoseconds())/float64(100*group))
 						}
 						for range 100 {
 							groups = append(groups, next(group))
 						}
-						since = readSpent(b)
+						since = readUsage(b)
 						b.StartTimer()
 					}
 					if err := s.Commit(b.Context(), groups[0]); err != nil {
@@ -71,7 +71,7 @@ func BenchmarkRecord(b *testing.B) {
 					groups = groups[1:]
 					frames += group
 				}
-				sum = sum.plus(since, readSpent(b))
+				sum = sum.plus(since, readUsage(b))
 				b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(frames), "ns/frame")
 				b.ReportMetric(float64(sum.cpu.Nanoseconds())/float64(frames), "cpu-ns/frame")
 				if slices.Sort(batches); len(batches) > 0 { // what a quiet machine takes
@@ -130,20 +130,20 @@ func benchEntry(seq uint64, line bool) inspection.Entry {
 	return e
 }
 
-// spent is what a process has used up.
-type spent struct {
+// resourceUsage is what a process has used up.
+type resourceUsage struct {
 	cpu          time.Duration
 	bytes, calls int64 // written to files, and in how many calls
 }
 
-func (s spent) plus(from, to spent) spent {
-	if from == (spent{}) {
+func (s resourceUsage) plus(from, to resourceUsage) resourceUsage {
+	if from == (resourceUsage{}) {
 		return s
 	}
-	return spent{s.cpu + to.cpu - from.cpu, s.bytes + to.bytes - from.bytes, s.calls + to.calls - from.calls}
+	return resourceUsage{s.cpu + to.cpu - from.cpu, s.bytes + to.bytes - from.bytes, s.calls + to.calls - from.calls}
 }
 
-func readSpent(b *testing.B) (s spent) {
+func readUsage(b *testing.B) (s resourceUsage) {
 	b.Helper()
 	var ru syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &ru); err != nil {

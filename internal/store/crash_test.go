@@ -94,11 +94,11 @@ func crashChild(dir string) int {
 	}
 }
 
-// TestKilledAtAnyMomentLosesNothing kills a process that commits, again and again on one data directory: all that it
+// TestIntegrationCommitsSurviveSIGKILL kills a process that commits, again and again on one data directory: all that it
 // had acknowledged is there, groups are whole, the database is sound, and no row says kept of bytes that are not there.
 // SIGKILL leaves the page cache alone, so this is about order and atomicity; that each commit waits for the disk is
-// TestEveryCommitIsSynced's.
-func TestKilledAtAnyMomentLosesNothing(t *testing.T) {
+// TestIntegrationEveryCommitIsSynced's.
+func TestIntegrationCommitsSurviveSIGKILL(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -185,11 +185,11 @@ func checkAfterCrash(t *testing.T, dir string, acked [][2]uint64) {
 	if err := s.Close(); err != nil {
 		t.Error(err)
 	}
-	sound(t, dir)
+	checkIntegrity(t, dir)
 }
 
-// sound runs SQLite's own checks over a data directory that is not in use.
-func sound(t *testing.T, dir string) {
+// checkIntegrity runs SQLite's own checks over a data directory that is not in use.
+func checkIntegrity(t *testing.T, dir string) {
 	t.Helper()
 	withDB(t, dir, func(db *sql.DB) {
 		var verdict string

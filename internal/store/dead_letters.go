@@ -7,13 +7,13 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// maxSetAside limits the entries that Refused returns.
-const maxSetAside = 100
+// maxDeadLetters limits the entries that DeadLetters returns.
+const maxDeadLetters = 100
 
 // AddDeadLetter stores a rejected part. It replaces earlier entries for that part.
 func (s *Store) AddDeadLetter(ctx context.Context, a inspection.RefusedPart) error {
 	err := s.w.transact(ctx, func(t *tx) error {
-		if err := t.clearSetAside(a); err != nil {
+		if err := t.deleteDeadLetters(a); err != nil {
 			return err
 		}
 		return t.insertIfNew("dead_letters", []column{
@@ -25,7 +25,7 @@ func (s *Store) AddDeadLetter(ctx context.Context, a inspection.RefusedPart) err
 		})
 	})
 	if err != nil {
-		return fmt.Errorf("store: set part %s aside: %w", a.Part, err)
+		return fmt.Errorf("store: add a dead letter for part %s: %w", a.Part, err)
 	}
 	return nil
 }
@@ -33,14 +33,14 @@ func (s *Store) AddDeadLetter(ctx context.Context, a inspection.RefusedPart) err
 // RemoveDeadLetter forgets a part that was delivered after all. A later revision that was set aside meanwhile stays.
 func (s *Store) RemoveDeadLetter(ctx context.Context, a inspection.RefusedPart) error {
 	if err := s.w.transact(ctx, func(t *tx) error {
-		return t.clearSetAside(a)
+		return t.deleteDeadLetters(a)
 	}); err != nil {
 		return fmt.Errorf("store: part %s was delivered: %w", a.Part, err)
 	}
 	return nil
 }
 
-func (t *tx) clearSetAside(a inspection.RefusedPart) error {
+func (t *tx) deleteDeadLetters(a inspection.RefusedPart) error {
 	_, err := t.exec(
 		"DELETE FROM dead_letters WHERE consumer = $1 AND part = $2 AND revision <= $3",
 		a.Consumer,
@@ -50,7 +50,7 @@ func (t *tx) clearSetAside(a inspection.RefusedPart) error {
 	return err
 }
 
-// DeadLettersAfter returns at most limit of the parts that are set aside for a consumer, in the order of their ids.
+// DeadLettersAfter returns at most limit of a consumer's dead letters, in the order of their ids.
 func (s *Store) DeadLettersAfter(
 	ctx context.Context,
 	consumer string,
@@ -65,14 +65,14 @@ func (s *Store) DeadLettersAfter(
 	return page, nil
 }
 
-// DeadLetters returns the number of a consumer's set-aside parts, and the latest of them.
+// DeadLetters returns the number of a consumer's dead letters, and the latest of them.
 func (s *Store) DeadLetters(ctx context.Context, consumer string) (n int, latest []inspection.RefusedPart, err error) {
 	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
 		n, err = selectValues[int]("SELECT count(*) FROM dead_letters WHERE consumer = $1", consumer).one(ctx, q)
 		if err != nil || n == 0 {
 			return err
 		}
-		latest, err = selectDeadLetters("ORDER BY revision DESC LIMIT $2", consumer, maxSetAside).all(ctx, q)
+		latest, err = selectDeadLetters("ORDER BY revision DESC LIMIT $2", consumer, maxDeadLetters).all(ctx, q)
 		return err
 	})
 	if err != nil {

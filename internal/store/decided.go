@@ -25,7 +25,7 @@ func (s *Store) DecidedResults(
 		" ORDER BY r.n DESC LIMIT $3"
 	decided := selectResults(from, recipe, v.String(), limit).cancellable(s.dialect())
 
-	var rows []*row
+	var rows []*resultRow
 	if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
 		return s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
 			rows, err = readWithEvidence(ctx, q, decided)

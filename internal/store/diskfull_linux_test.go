@@ -111,13 +111,13 @@ func TestDiskFullRecordsNothingAndRecovers(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	sound(t, dir)
+	checkIntegrity(t, dir)
 	t.Logf("%d frames recorded, %d refused over 3 full disks", len(recorded), len(refused))
 }
 
-// TestNoYesWhileTheDiskIsFull: the FAIL of a part that once passed cannot be recorded. The interlock recovers without
-// another frame.
-func TestNoYesWhileTheDiskIsFull(t *testing.T) {
+// TestInterlockRefusesWhileTheDiskIsFull: the FAIL of a part that once passed cannot be recorded. The interlock
+// recovers without another frame.
+func TestInterlockRefusesWhileTheDiskIsFull(t *testing.T) {
 	disk := smallDisk(t, "8m")
 	s := storetest.Open(t, filepath.Join(disk, "data"))
 	record(t, s, storetest.Entry(1, inspection.Pass))
@@ -135,8 +135,9 @@ func TestNoYesWhileTheDiskIsFull(t *testing.T) {
 	}
 }
 
-// TestNoYesAtAnyNodeWhileAJournalsDiskIsFull: the node's lease ends, so that the others doubt its stations.
-func TestNoYesAtAnyNodeWhileAJournalsDiskIsFull(t *testing.T) {
+// TestIntegrationInterlockRefusesAtAllNodesWhileAJournalDiskIsFull: the node's lease ends, so that the others doubt its
+// stations.
+func TestIntegrationInterlockRefusesAtAllNodesWhileAJournalDiskIsFull(t *testing.T) {
 	t.Parallel()
 	disk := smallDisk(t, "8m")
 	db := pgtest.Database(t)
@@ -158,8 +159,8 @@ func TestNoYesAtAnyNodeWhileAJournalsDiskIsFull(t *testing.T) {
 	b.answers("A", "SN1", yes)
 }
 
-// TestImagesOnAFullDisk: what the disk does not take is shed and says so, what was kept stays whole, and giving images
-// up works on a disk without a single free byte.
+// TestImagesOnAFullDisk: what the disk does not take is shed and says so, what was kept stays whole, and evicting
+// images works on a disk without a single free byte.
 func TestImagesOnAFullDisk(t *testing.T) {
 	disk := smallDisk(t, "16m")
 	dir := filepath.Join(disk, "data")
@@ -167,7 +168,7 @@ func TestImagesOnAFullDisk(t *testing.T) {
 	im := storetest.OpenImages(
 		t,
 		s,
-		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, Ballast: 1 << 20},
+		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, ReserveSize: 1 << 20},
 	)
 	const size = 300_000
 	const many = 20
@@ -202,7 +203,7 @@ func TestImagesOnAFullDisk(t *testing.T) {
 	im = storetest.OpenImages(
 		t,
 		s,
-		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, Ballast: 1 << 20, MinFree: 2 * size},
+		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, ReserveSize: 1 << 20, MinFree: 2 * size},
 	)
 	if err := im.Retain(t.Context()); err != nil {
 		t.Fatalf("make room on a full disk: %v", err)
@@ -211,10 +212,10 @@ func TestImagesOnAFullDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// twice the ballast and the reserve are 9 images
+	// twice the reserve file and the reserve are 9 images
 	if st.FreeBytes < 2*size || st.Images[inspection.ImageKept].Count < many/2 {
 		t.Errorf(
-			"got %d bytes free and %d images kept: want %d free, and no more given up than that takes",
+			"got %d bytes free and %d images kept: want %d free, and no more evicted than that takes",
 			st.FreeBytes,
 			st.Images[inspection.ImageKept].Count,
 			2*size,
@@ -223,7 +224,7 @@ func TestImagesOnAFullDisk(t *testing.T) {
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
-	// takes the ballast again, as it does every second while images are refused
+	// takes the reserve file again, as it does every second while images are refused
 	if err := im.Retain(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -239,7 +240,7 @@ func TestImagesOnAFullDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	sound(t, dir)
+	checkIntegrity(t, dir)
 }
 
 // leave writes a file that leaves so many bytes of the disk free.
@@ -258,15 +259,15 @@ func leave(t *testing.T, disk string, bytes int64) {
 	}
 }
 
-// TestImagesAreKeptAgainOnADiskDownToItsReserve: with free bytes between the reserve and what the ballast needs, and
-// with fewer beyond the reserve than an image has, older images go, the ballast is made and new ones are kept.
+// TestImagesAreKeptAgainOnADiskDownToItsReserve: with free bytes between the reserve and what the reserve file needs,
+// and with fewer beyond the reserve than an image has, older images go, the reserve file is made and new ones are kept.
 func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 	const size, ballast, minFree, many = 300_000, 1 << 20, 2 << 20, 20
 	for name, c := range map[string]struct {
 		ballast bool // is there
 		free    int64
 	}{
-		"without a ballast":      {false, minFree + ballast},
+		"without a reserve file": {false, minFree + ballast},
 		"no space for one image": {true, minFree + size/2},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -276,7 +277,7 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 			cfg := images.Config{
 				SyncEvery:   time.Millisecond,
 				RetainEvery: time.Hour,
-				Ballast:     ballast,
+				ReserveSize: ballast,
 				MinFree:     minFree,
 			}
 			im := storetest.OpenImages(t, s, cfg)
@@ -327,7 +328,7 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 			t.Logf("%d bytes free, %d images kept", st.FreeBytes, st.Images[inspection.ImageKept].Count)
 			if st.Images[inspection.ImageKept].Count < many/4 {
 				t.Errorf(
-					"%d images are kept of %d: more were given up than that takes",
+					"%d images are kept of %d: more were evicted than that takes",
 					st.Images[inspection.ImageKept].Count,
 					many,
 				)
@@ -336,7 +337,7 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 	}
 }
 
-// TestImagesThatCannotBeKeptAreReported: where nothing is left to be given up for the ballast, the status has the
+// TestImagesThatCannotBeKeptAreReported: where nothing is left to be evicted for the reserve file, the status has the
 // remedy, and following it is enough.
 func TestImagesThatCannotBeKeptAreReported(t *testing.T) {
 	const size, ballast, minFree = 300_000, 1 << 20, 4 << 20
@@ -347,7 +348,7 @@ func TestImagesThatCannotBeKeptAreReported(t *testing.T) {
 	im := storetest.OpenImages(
 		t,
 		s,
-		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, Ballast: ballast, MinFree: minFree},
+		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, ReserveSize: ballast, MinFree: minFree},
 	)
 	im.Keep(storetest.CommitWithImage(t, s, 1, inspection.Fail, size, nil))
 	storetest.WaitUntil(

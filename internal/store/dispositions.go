@@ -29,15 +29,15 @@ func (s *Store) Dispose(
 	if err := checkCallSize(len(dispositions), 1); err != nil {
 		return inspection.Result{}, err
 	}
-	var r *row
+	var r *resultRow
 	err := s.w.transact(ctx, func(t *tx) (err error) {
-		if r, err = t.find(id); err != nil {
+		if r, err = t.loadForUpdate(id); err != nil {
 			return err
 		}
 		if err := t.addDispositions(r, r.Revision, dispositions, s.cfg.Now()); err != nil {
 			return err
 		}
-		r, err = t.find(id) // only the row knows whether it is superseded
+		r, err = t.loadForUpdate(id) // only the row knows whether it is superseded
 		return err
 	})
 	if err != nil {
@@ -67,12 +67,12 @@ func (s *Store) DisposePart(
 		if err := checkCallSize(len(dispositions), p.Frames()); err != nil {
 			return err
 		}
-		from, args := p.frames(t.dialect())
+		from, args := p.framesClause(t.dialect())
 		rs, err := readWithEvidence(t.ctx, t, selectResults(from, args...))
 		switch {
 		case err != nil:
 			return err
-		case !slices.ContainsFunc(rs, func(r *row) bool { return !r.stub }):
+		case !slices.ContainsFunc(rs, func(r *resultRow) bool { return !r.stub }):
 			return fmt.Errorf("%w: the part has no image to review: measure it again", inspection.ErrRefused)
 		}
 		return t.addPartDispositions(rs, p.Revision, dispositions, s.cfg.Now())
@@ -85,7 +85,7 @@ func (s *Store) DisposePart(
 }
 
 func (t *tx) addPartDispositions(
-	rs []*row,
+	rs []*resultRow,
 	revision uint64,
 	dispositions []inspection.Disposition,
 	now time.Time,
@@ -141,8 +141,13 @@ func (t *tx) addPartDispositions(
 
 // addDispositions adds dispositions to a fully loaded result and updates its effective verdict. They must be based on
 // revision.
-func (t *tx) addDispositions(r *row, revision uint64, dispositions []inspection.Disposition, now time.Time) error {
-	t.sums.trackResult(r)
+func (t *tx) addDispositions(
+	r *resultRow,
+	revision uint64,
+	dispositions []inspection.Disposition,
+	now time.Time,
+) error {
+	t.stats.trackResult(r)
 	known := len(r.Dispositions)
 	now = now.UTC().Truncate(time.Microsecond)
 	for _, d := range dispositions {
@@ -181,7 +186,7 @@ func (t *tx) addDispositions(r *row, revision uint64, dispositions []inspection.
 }
 
 // checkShowsItsPart refuses "good" for a frame whose image may show another part, which the operator cannot tell.
-func checkShowsItsPart(r *row, d inspection.Disposition) error {
+func checkShowsItsPart(r *resultRow, d inspection.Disposition) error {
 	armingFault := func(j inspection.Judgement) bool {
 		return j.Reason == inspection.ReasonSourceGap &&
 			strings.HasPrefix(j.Detail, string(inspection.ReasonArming)+":")
@@ -199,7 +204,7 @@ func checkShowsItsPart(r *row, d inspection.Disposition) error {
 }
 
 // insertDisposition writes one disposition. The caller must call updateEffective.
-func (t *tx) insertDisposition(r *row, d inspection.Disposition) error {
+func (t *tx) insertDisposition(r *resultRow, d inspection.Disposition) error {
 	if err := checkDisposition(r.Result, d); err != nil {
 		return err
 	}
@@ -248,10 +253,10 @@ func (t *tx) insertDisposition(r *row, d inspection.Disposition) error {
 
 // appendUnseen appends the judgement of an image that no operator has seen: the first of a stub, or a second one under
 // the same key. Unless it is PASS, any earlier judged_good is withdrawn.
-func (t *tx) appendUnseen(r *row, j *judgementRow) error {
+func (t *tx) appendUnseen(r *resultRow, j *judgementRow) error {
 	for _, d := range inspection.ActiveDispositions(r.Dispositions) {
 		if d.Kind != inspection.JudgedGood || j.Verdict == inspection.Pass ||
-			slices.ContainsFunc(r.Judgements, j.same) {
+			slices.ContainsFunc(r.Judgements, j.equals) {
 			continue
 		}
 		if err := t.insertDisposition(r, inspection.Disposition{

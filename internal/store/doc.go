@@ -1,5 +1,5 @@
-// Package store persists results with their judgements, announcements and dispositions, as well as parts, recipe
-// revisions and image files, in SQLite or PostgreSQL. A result is one row per frame key. Later evidence is appended,
+// Package store persists results with their judgements, announcements and dispositions, as well as parts and recipe
+// revisions, in SQLite or PostgreSQL. A result is one row per frame key. Later evidence is appended,
 // and the effective verdict is recomputed in the same transaction. Commit returns only when the data is durable. See
 // DESIGN.md.
 //

@@ -6,17 +6,17 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// item is an entry that was validated and encoded before its transaction.
-type item struct {
+// preparedEntry is an entry that was validated and encoded before its transaction.
+type preparedEntry struct {
 	*inspection.Entry
 	id        inspection.ResultID
-	inferred  bool          // see member
+	inferred  bool          // see frameInfo
 	judgement *judgementRow // of a frame or alone
 }
 
 // prepare checks entries and encodes what they hold. It fails on the first entry that breaks a rule, naming it.
-func prepare(entries []inspection.Entry) ([]item, error) {
-	items := make([]item, len(entries))
+func prepare(entries []inspection.Entry) ([]preparedEntry, error) {
+	items := make([]preparedEntry, len(entries))
 	for i := range entries {
 		it, err := prepareOne(&entries[i])
 		if err != nil {
@@ -27,8 +27,8 @@ func prepare(entries []inspection.Entry) ([]item, error) {
 	return items, nil
 }
 
-func prepareOne(e *inspection.Entry) (item, error) {
-	it := item{Entry: e, id: e.Key.ID()}
+func prepareOne(e *inspection.Entry) (preparedEntry, error) {
+	it := preparedEntry{Entry: e, id: e.Key.ID()}
 	set := 0
 	for _, is := range [...]bool{e.Frame != nil || e.Judgement != nil, e.Announcement != nil, e.Drop != nil, e.Request != nil} {
 		if is {

@@ -11,21 +11,21 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// depth says how much of a judgement is read.
-type depth bool
+// heatmapDetail says how much of a judgement is read.
+type heatmapDetail bool
 
 // The depths. A list of a thousand results with an image each would be a hundred megabytes.
 const (
-	withoutHeatmapPNG depth = false // heatmaps have only their area and range
-	withHeatmapPNG    depth = true
+	withoutHeatmapPNG heatmapDetail = false // heatmaps have only their area and range
+	withHeatmapPNG    heatmapDetail = true
 )
 
 // loadEvidence reads the judgements, announcements and dispositions of rows, each in recording order.
-func loadEvidence(ctx context.Context, q querier, rs []*row, detail depth) error {
+func loadEvidence(ctx context.Context, q querier, rs []*resultRow, detail heatmapDetail) error {
 	if len(rs) == 0 {
 		return nil
 	}
-	byNumber := make(map[int64]*row, len(rs))
+	byNumber := make(map[int64]*resultRow, len(rs))
 	numbers := make([]int64, len(rs))
 	for i, r := range rs {
 		byNumber[r.n] = r
@@ -64,7 +64,7 @@ func loadEvidence(ctx context.Context, q querier, rs []*row, detail depth) error
 }
 
 // readWithEvidence runs a query for results, and loads their evidence without the images of heatmaps.
-func readWithEvidence(ctx context.Context, q querier, results query[*row]) ([]*row, error) {
+func readWithEvidence(ctx context.Context, q querier, results query[*resultRow]) ([]*resultRow, error) {
 	rs, err := results.all(ctx, q)
 	if err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func (j *storedJudgement) judgement() inspection.Judgement {
 }
 
 // judgementsQuery selects the judgements of a jsonList of result numbers.
-func judgementsQuery(d dialect, results string, detail depth) query[storedJudgement] {
+func judgementsQuery(d dialect, results string, detail heatmapDetail) query[storedJudgement] {
 	png := "NULL"
 	if detail == withHeatmapPNG {
 		png = "j.heatmap_png"
@@ -226,8 +226,8 @@ func encodeJudgement(j inspection.Judgement) (*judgementRow, error) {
 	return r, nil
 }
 
-// same reports whether two judgements are equal except for their role.
-func (r *judgementRow) same(other inspection.Judgement) bool {
+// equals reports whether two judgements are equal except for their role.
+func (r *judgementRow) equals(other inspection.Judgement) bool {
 	o, err := encodeJudgement(other)
 	if err != nil {
 		return false

@@ -32,7 +32,7 @@ func selectGap(id string) string {
 }
 
 // gapsQuery selects the recorded gaps that hold frames of the items. Every commit of frames runs it.
-func gapsQuery(d dialect, items []item) query[*inspection.Entry] {
+func gapsQuery(d dialect, items []preparedEntry) query[*inspection.Entry] {
 	ids := make([]inspection.ResultID, len(items))
 	for i := range items {
 		ids[i] = items[i].id
@@ -48,7 +48,7 @@ func scanGap(rows *sql.Rows) (gap *inspection.Entry, err error) {
 }
 
 // readGaps reads the recorded gaps that hold frames of the items. Call it before they are applied.
-func (t *tx) readGaps(items []item) error {
+func (t *tx) readGaps(items []preparedEntry) error {
 	gaps, err := gapsQuery(t.dialect(), items).all(t.ctx, t)
 	if err != nil {
 		return fmt.Errorf("read gaps: %w", err)
@@ -61,7 +61,7 @@ func (t *tx) readGaps(items []item) error {
 
 // applyGap gives a frame that was reported as lost its SOURCE_GAP result, before an item adds to that result. A frame
 // that arrives after all splits the gap, so the frame before it gets a result too, to stand for the earlier ones.
-func (t *tx) applyGap(it *item, now time.Time) error {
+func (t *tx) applyGap(it *preparedEntry, now time.Time) error {
 	var gap *inspection.Entry
 	for _, g := range t.gaps {
 		if g.Drop.Holds(it.Key) && (gap == nil || g.Drop.First < gap.Drop.First) {
@@ -79,14 +79,14 @@ func (t *tx) applyGap(it *item, now time.Time) error {
 	return t.markLost(gap, it.Key.Seq, now)
 }
 
-// drop records a gap.
-func (t *tx) drop(it *item, now time.Time) error {
+// recordGap records a gap.
+func (t *tx) recordGap(it *preparedEntry, now time.Time) error {
 	d := it.Drop
 	if d.First == d.Last {
 		return t.markLost(it.Entry, d.First, now)
 	}
 	gap := *it.Entry // with its times fixed, so that results that are written later join the same run
-	gap.At = t.w.timeline.Load().placeEntry(it.Entry)
+	gap.At = t.w.timeline.Load().entryCaptureTime(it.Entry)
 	gap.Received = time.UnixMicro(receivedAt(it.Received, now))
 	entry, err := json.Marshal(gap)
 	if err != nil {
@@ -183,7 +183,7 @@ func gapJudgement(d *inspection.Drop) inspection.Judgement {
 func (t *tx) markLost(gap *inspection.Entry, seq uint64, now time.Time) error {
 	d := gap.Drop
 	key := d.KeyOf(seq)
-	it := &item{Entry: &inspection.Entry{Key: key, At: gap.At, Received: gap.Received}, id: key.ID()}
+	it := &preparedEntry{Entry: &inspection.Entry{Key: key, At: gap.At, Received: gap.Received}, id: key.ID()}
 	if d.Part != nil {
 		it.Part = *d.Part
 	}
@@ -191,11 +191,11 @@ func (t *tx) markLost(gap *inspection.Entry, seq uint64, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	return t.dropOne(it, judgement, d, now)
+	return t.recordLostFrame(it, judgement, d, now)
 }
 
 // lostFrame returns what a gap says of a frame that has no result of its own, or ErrNotFound.
-func lostFrame(ctx context.Context, q querier, id inspection.ResultID) (*row, error) {
+func lostFrame(ctx context.Context, q querier, id inspection.ResultID) (*resultRow, error) {
 	gaps, err := newQuery(scanGap, selectGap("$1"), id).all(ctx, q)
 	if err != nil {
 		return nil, err
@@ -206,7 +206,7 @@ func lostFrame(ctx context.Context, q querier, id inspection.ResultID) (*row, er
 	}
 	d := gaps[0].Drop
 	judgements := []inspection.Judgement{gapJudgement(d)}
-	return &row{
+	return &resultRow{
 		stub: true,
 		Result: inspection.Result{
 			ID: id,

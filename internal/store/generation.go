@@ -18,7 +18,7 @@ type serverRow struct {
 	generation string // a period in which the database lost no commit; leases end with it
 	current    bool   // false: the server has another incarnation, and no node has begun a generation for it
 	since      inspection.Instant
-	recalled   inspection.Instant // when a node last found that commits were lost
+	dataLoss   inspection.Instant // when a node last found that commits were lost
 	orders     int64              // changes with each job order
 	clock      time.Time
 	offset     int64 // of the timeline from clock, in microseconds
@@ -37,7 +37,7 @@ func (r *serverRow) columns() []column {
 		{"generation", &r.generation},
 		{"incarnation = " + incarnation, &r.current},
 		{"since", &r.since},
-		{"data_loss", &r.recalled},
+		{"data_loss", &r.dataLoss},
 		{"orders", &r.orders},
 		{serverMicros, timeColumn{&r.clock}},
 		{"clock_offset", &r.offset},
@@ -83,9 +83,9 @@ func (t *tx) beginGeneration() error {
 	return t.beginHistory()
 }
 
-// recallJournals makes all interlocks wait for each node that has not shipped to this generation.
-func (t *tx) recallJournals() error {
-	if t.server.recalled <= t.server.since { // once for a generation
+// flagDataLoss makes all interlocks wait for each node that has not shipped to this generation.
+func (t *tx) flagDataLoss() error {
+	if t.server.dataLoss <= t.server.since { // once for a generation
 		if _, err := t.nextRevision(); err != nil {
 			return err
 		}

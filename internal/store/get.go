@@ -12,7 +12,7 @@ import (
 // Get returns a result with all its evidence, or an error that wraps inspection.ErrNotFound. For a frame inside a
 // gap it returns the gap's judgement, with revision 0.
 func (s *Store) Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error) {
-	var r *row
+	var r *resultRow
 	if err := s.withQueryTimeout(ctx, func(ctx context.Context) (err error) {
 		r, err = s.get(ctx, s.queryPool, id)
 		return err
@@ -26,7 +26,7 @@ func (s *Store) Get(ctx context.Context, id inspection.ResultID) (inspection.Res
 // an announcement before its frame), it returns ErrNotFound together with the evidence so far.
 func (s *Store) Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error) {
 	if s.isNew(ctx, key) {
-		return inspection.Result{}, fmt.Errorf("store: frame: %w", s.closed(inspection.ErrNotFound))
+		return inspection.Result{}, fmt.Errorf("store: frame: %w", s.mapClosed(inspection.ErrNotFound))
 	}
 	r, err := s.get(ctx, s.nodePool, key.ID())
 	switch {
@@ -51,9 +51,9 @@ func (s *Store) LastImage(ctx context.Context, key inspection.FrameKey) (xxh128 
 	return xxh128, nil
 }
 
-func (s *Store) get(ctx context.Context, from *reader, id inspection.ResultID) (*row, error) {
-	if err := s.w.unavailable(); err != nil {
-		return nil, s.closed(err)
+func (s *Store) get(ctx context.Context, from *readPool, id inspection.ResultID) (*resultRow, error) {
+	if err := s.w.checkReachable(); err != nil {
+		return nil, s.mapClosed(err)
 	}
 	// Many lookups miss. One prepared statement answers those without a transaction.
 	var existing int
@@ -61,9 +61,9 @@ func (s *Store) get(ctx context.Context, from *reader, id inspection.ResultID) (
 		if errors.Is(err, sql.ErrNoRows) {
 			return nil, inspection.ErrNotFound
 		}
-		return nil, s.closed(err)
+		return nil, s.mapClosed(err)
 	}
-	var found *row
+	var found *resultRow
 	err := s.snapshot(ctx, from, func(q querier) error {
 		rs, err := resultByID(id).all(ctx, q)
 		if err != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 // A shared database begins a history while its nodes run, as after a failover.
-func TestAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
+func TestIntegrationAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	ctx := t.Context()
 	check := func(err error) {
@@ -23,7 +23,7 @@ func TestAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	e := seenEntry(seenKey(1, 1))
+	e := passEntry(sessionKey(1, 1))
 	e.Frame.Serial = "SN1"
 	check(s.Commit(ctx, []inspection.Entry{e}))
 	before, err := s.watchStart(ctx, "")
@@ -60,7 +60,7 @@ func TestAHistoryBeginsInARunningSharedDatabase(t *testing.T) {
 	}
 }
 
-func TestRetentionRunsOnASharedDatabase(t *testing.T) {
+func TestIntegrationRetentionRunsOnASharedDatabase(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	im, err := images.New(
 		t.Context(),

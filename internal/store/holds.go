@@ -76,8 +76,8 @@ type receipt struct {
 	Serials []string `json:"serials"`
 }
 
-// noteStopped remembers that a write keeps a part from passing.
-func (t *tx) noteStopped(p, before *inspection.Part) {
+// trackStoppedSerial remembers that a write keeps a part from passing.
+func (t *tx) trackStoppedSerial(p, before *inspection.Part) {
 	if t.w.shared && p.Serial != "" && p.Verdict != inspection.Pass && p.Closed == before.Closed &&
 		!slices.Contains(t.stopped, p.Serial) {
 		t.stopped = append(t.stopped, p.Serial)
@@ -117,7 +117,7 @@ func (t *tx) checkReceipt(r *receipt) error {
 	if r == nil {
 		return nil
 	}
-	if n, err := t.changed("DELETE FROM receipts WHERE token = $1", r.Token); err != nil || n > 0 {
+	if n, err := t.execCounting("DELETE FROM receipts WHERE token = $1", r.Token); err != nil || n > 0 {
 		return err
 	}
 	for _, serial := range r.Serials {

@@ -21,7 +21,7 @@ func (s imageIndex) Owner() images.Owner {
 	return images.Owner{
 		DataDir: s.cfg.Dir,
 		Shared:  s.cfg.shared(),
-		Node:    s.cfg.holder(),
+		Node:    s.cfg.imageNode(),
 		Names:   s.names,
 	}
 }
@@ -29,15 +29,15 @@ func (s imageIndex) Owner() images.Owner {
 func (s imageIndex) ChangeStates(ctx context.Context, marks []images.StateChange) error {
 	prefetch := func(t *tx) {
 		for _, m := range marks {
-			t.prefetch(m.ID, imageOwnerQuery(m.ID).statement) // consumed by the change itself
+			t.prefetch(m.ID, imageStateQuery(m.ID).statement) // consumed by the change itself
 			if leavesDisk(m) {
 				t.prefetch(m.ID, uploadedObjectQuery(m.ID).statement)
 			}
 		}
 	}
-	err := s.w.transactAfter(ctx, prefetch, func(t *tx) error {
+	err := s.w.transactFirst(ctx, prefetch, func(t *tx) error {
 		for _, m := range marks {
-			if err := t.mark(m); err != nil {
+			if err := t.changeImageState(m); err != nil {
 				return err
 			}
 		}
@@ -49,9 +49,9 @@ func (s imageIndex) ChangeStates(ctx context.Context, marks []images.StateChange
 	return nil
 }
 
-// imageOwnerQuery selects the columns of a result that a change of its image's state needs.
-func imageOwnerQuery(id inspection.ResultID) query[row] {
-	return selectRows(func(r *row) []column {
+// imageStateQuery selects the columns of a result that a change of its image's state needs.
+func imageStateQuery(id inspection.ResultID) query[resultRow] {
+	return selectRows(func(r *resultRow) []column {
 		return []column{
 			{"n", &r.n},
 			{"simulated", &r.Frame.Simulated},
@@ -64,14 +64,14 @@ func imageOwnerQuery(id inspection.ResultID) query[row] {
 	}, "results WHERE id = $1", id)
 }
 
-func (t *tx) mark(m images.StateChange) error {
-	r, err := imageOwnerQuery(m.ID).one(t.ctx, t)
+func (t *tx) changeImageState(m images.StateChange) error {
+	r, err := imageStateQuery(m.ID).one(t.ctx, t)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		return nil
 	case err != nil || r.imageState != m.From.String():
 		return err
-	case r.Image.Node != t.w.holder && (m.To != inspection.ImageKept || m.XXH128 != r.Image.XXH128):
+	case r.Image.Node != t.w.imageNode && (m.To != inspection.ImageKept || m.XXH128 != r.Image.XXH128):
 		return nil // only a node that has the same bytes on disk takes an image over
 	}
 	if leavesDisk(m) {
@@ -80,22 +80,22 @@ func (t *tx) mark(m images.StateChange) error {
 			return err
 		}
 		if len(objects) > 0 {
-			return t.moveImage(
+			return t.writeImageState(
 				&r,
 				images.StateChange{To: inspection.ImageKept, Ref: objects[0].Name},
 				images.BucketNode,
 			)
 		}
 	}
-	return t.moveImage(&r, m, t.w.holder)
+	return t.writeImageState(&r, m, t.w.imageNode)
 }
 
 func leavesDisk(m images.StateChange) bool {
 	return m.From == inspection.ImageKept && m.To != m.From
 }
 
-// moveImage gives an image the state of a mark, and a holder.
-func (t *tx) moveImage(r *row, m images.StateChange, holder string) error {
+// writeImageState gives an image the state of a state change, and a holder.
+func (t *tx) writeImageState(r *resultRow, m images.StateChange, holder string) error {
 	columns := []column{{"image_state", m.To.String()}, {"image_ref", m.Ref}, {"image_node", holder}}
 	if m.SHA256 != "" {
 		columns = append(columns, column{"image_sha256", m.SHA256})
@@ -103,16 +103,16 @@ func (t *tx) moveImage(r *row, m images.StateChange, holder string) error {
 	if err := t.update("results", columns, column{"n", r.n}); err != nil {
 		return err
 	}
-	t.count(r.tallyScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
+	t.addToCounts(r.countScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
 	r.Image.Node = holder
-	t.count(r.tallyScope(), r.Effective.Verdict, m.To.String(), +1, r.Image.Size)
+	t.addToCounts(r.countScope(), r.Effective.Verdict, m.To.String(), +1, r.Image.Size)
 	return nil
 }
 
 // readImages runs a query for this node's images; the terms follow WHERE.
 func (s *Store) readImages(ctx context.Context, terms string, args ...any) ([]images.File, error) {
 	terms = fmt.Sprintf("image_node = $%d AND %s", len(args)+1, terms)
-	return s.queryImages(ctx, terms, append(args, s.cfg.holder())...)
+	return s.queryImages(ctx, terms, append(args, s.cfg.imageNode())...)
 }
 
 // queryImages runs a query for the images of all nodes.
@@ -147,7 +147,7 @@ func (s imageIndex) Image(ctx context.Context, id inspection.ResultID) (inspecti
 
 func (s imageIndex) readImageInfo(
 	ctx context.Context,
-	from *reader,
+	from *readPool,
 	id inspection.ResultID,
 ) (inspection.ImageInfo, error) {
 	r, err := s.get(ctx, from, id)
@@ -188,7 +188,7 @@ func (s imageIndex) JournalStates(ctx context.Context, changes []images.StateCha
 	if j == nil {
 		return false, nil
 	}
-	return true, j.appendMarks(ctx, changes)
+	return true, j.appendImageStates(ctx, changes)
 }
 
 func (s imageIndex) LastCheckpoint(ctx context.Context) (images.Checkpoint, error) {
@@ -198,7 +198,7 @@ func (s imageIndex) LastCheckpoint(ctx context.Context) (images.Checkpoint, erro
 	}
 	c, err := readFirst(ctx, s.Store, s.nodePool, selectRows(func(c *stored) []column {
 		return []column{{"elapsed", &c.elapsedMicros}, {"wall", timeColumn{&c.wall}}}
-	}, "age_checkpoints WHERE node = $1 ORDER BY elapsed DESC LIMIT 1", s.cfg.holder()))
+	}, "age_checkpoints WHERE node = $1 ORDER BY elapsed DESC LIMIT 1", s.cfg.imageNode()))
 	return images.Checkpoint{Elapsed: time.Duration(c.elapsedMicros) * time.Microsecond, Wall: c.wall}, err
 }
 
@@ -207,12 +207,12 @@ func (s imageIndex) SaveCheckpoint(ctx context.Context, c images.Checkpoint) err
 		VALUES ($1, $2, $3, (SELECT revision FROM revision_counter))
 		ON CONFLICT (node, elapsed) DO UPDATE SET wall = excluded.wall`
 	return s.w.transact(ctx, func(t *tx) error {
-		_, err := t.exec(upsert, s.cfg.holder(), c.Elapsed.Microseconds(), c.Wall.UnixMicro())
+		_, err := t.exec(upsert, s.cfg.imageNode(), c.Elapsed.Microseconds(), c.Wall.UnixMicro())
 		return err
 	})
 }
 
 func (s imageIndex) RevisionAt(ctx context.Context, elapsed time.Duration) (int64, error) {
 	const query = "SELECT revision FROM age_checkpoints WHERE node = $1 AND elapsed <= $2 ORDER BY elapsed DESC LIMIT 1"
-	return s.queryInt(ctx, query, s.cfg.holder(), elapsed.Microseconds())
+	return s.queryInt(ctx, query, s.cfg.imageNode(), elapsed.Microseconds())
 }

@@ -41,7 +41,7 @@ func needsEvidence(p inspection.Part) bool {
 }
 
 func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err error) {
-	sel, err := newPartSelection(s.dialect(), inspection.PartQuery{})
+	sel, err := newPartFilter(s.dialect(), inspection.PartQuery{})
 	if err != nil {
 		return false, err
 	}
@@ -52,14 +52,14 @@ func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err
 		if err != nil {
 			return err
 		}
-		parts, err = sel.partChanges("revision", after, limit).all(ctx, q)
+		parts, err = sel.partChangesQuery("revision", after, limit).all(ctx, q)
 		return err
 	})
 	if err != nil || len(parts) == 0 {
 		return false, err
 	}
 	return len(parts) == limit, s.w.transact(ctx, func(t *tx) error {
-		n, err := t.changed(
+		n, err := t.execCounting(
 			"UPDATE bucket_cursor SET revision = $2 WHERE one = 1 AND revision = $1",
 			after,
 			parts[len(parts)-1].Revision,
@@ -71,7 +71,7 @@ func (s imageIndex) QueueUploads(ctx context.Context, limit int) (more bool, err
 			if !needsEvidence(p.Part) {
 				continue
 			}
-			from, args := p.frames(t.dialect())
+			from, args := p.framesClause(t.dialect())
 			insert := `INSERT INTO bucket_images (id, result, received, object)
 				SELECT r.id, r.n, r.received, r.image_ref FROM ` + from + `
 				AND r.image_state IN ('pending', 'kept') ON CONFLICT DO NOTHING`
@@ -87,19 +87,19 @@ func (t *tx) forgetObject(id inspection.ResultID) error {
 	if _, err := t.exec("DELETE FROM bucket_images WHERE id = $1", id); err != nil {
 		return err
 	}
-	r, err := imageOwnerQuery(id).one(t.ctx, t)
+	r, err := imageStateQuery(id).one(t.ctx, t)
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil
 	}
 	if err != nil || r.Image.Node != images.BucketNode {
 		return err
 	}
-	return t.moveImage(&r, images.StateChange{To: inspection.ImageShed}, images.BucketNode)
+	return t.writeImageState(&r, images.StateChange{To: inspection.ImageShed}, images.BucketNode)
 }
 
 func (s imageIndex) QueuedUploads(ctx context.Context, limit int) ([]images.Object, error) {
 	const own = "r.image_state = 'kept' AND r.image_node = $1 ORDER BY b.result DESC LIMIT $2"
-	return s.readQueuedObjects(ctx, own, s.cfg.holder(), limit)
+	return s.readQueuedObjects(ctx, own, s.cfg.imageNode(), limit)
 }
 
 func (s imageIndex) UploadSource(ctx context.Context, id inspection.ResultID) (inspection.ImageInfo, error) {

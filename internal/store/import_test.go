@@ -118,7 +118,7 @@ func dump(t *testing.T, db *sql.DB, query string) (lines []string) {
 }
 
 // A new table fails this test until fillEveryTable gives it a row, and the import copies it.
-func TestImportCopiesEveryTable(t *testing.T) {
+func TestIntegrationImportCopiesEveryTable(t *testing.T) {
 	dir := fillEveryTable(t)
 	cfg := store.Config{Dir: t.TempDir(), Node: "a", Shared: pgtest.Database(t)}
 	_, err := store.Import(t.Context(), cfg, dir)
@@ -167,7 +167,7 @@ func TestImportCopiesEveryTable(t *testing.T) {
 	wantNumber(t, s, 2, "max(n) FROM dispositions")
 }
 
-func TestImportKeepsTheOrderOfRunsWhateverTheClocksShow(t *testing.T) {
+func TestIntegrationImportKeepsTheOrderOfRunsWhateverTheClocksShow(t *testing.T) {
 	for _, skew := range []time.Duration{-24 * time.Hour, 0, 24 * time.Hour} {
 		cfg := store.Config{Dir: t.TempDir(), Now: func() time.Time { return time.Now().Add(skew) }}
 		old, err := store.Open(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
@@ -202,7 +202,7 @@ func TestImportKeepsTheOrderOfRunsWhateverTheClocksShow(t *testing.T) {
 	}
 }
 
-func TestImportBringsTheImages(t *testing.T) {
+func TestIntegrationImportBringsTheImages(t *testing.T) {
 	for _, inPlace := range []bool{false, true} {
 		from := t.TempDir()
 		old := storetest.Open(t, from)
@@ -227,7 +227,7 @@ func TestImportBringsTheImages(t *testing.T) {
 	}
 }
 
-func TestImportHoldsThePartsOfAnOutdatedSource(t *testing.T) {
+func TestIntegrationImportHoldsThePartsOfAnOutdatedSource(t *testing.T) {
 	dir := t.TempDir()
 	old := storetest.Open(t, dir)
 	record(t, old, storetest.RunEntry(1, "A", "1", good))
@@ -243,7 +243,7 @@ func TestImportHoldsThePartsOfAnOutdatedSource(t *testing.T) {
 	}
 }
 
-func TestImportNeedsAStoppedSourceAndAnEmptyTarget(t *testing.T) {
+func TestIntegrationImportNeedsAStoppedSourceAndAnEmptyTarget(t *testing.T) {
 	ctx := t.Context()
 	dir := t.TempDir()
 	old := storetest.Open(t, dir)

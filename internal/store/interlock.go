@@ -69,7 +69,7 @@ func (s *Store) interlockRun(
 	if err != nil {
 		return inspection.Part{}, fmt.Errorf("store: part %q at %s/%s: %w", name, line, station, err)
 	}
-	return p.export(), nil
+	return p.toPart(), nil
 }
 
 // DiskReserve is the free space, in bytes, that a commit needs: the write-ahead log grows by pages.
@@ -130,7 +130,7 @@ func (s *Store) readRun(
 	if held.since != 0 && (began <= held.since || p.Run > 1 && !p.RepairedSince(held.since)) {
 		p.InDoubt = held.reason + ": check the part, record that with 'assay parts repair', and measure it again"
 	} else if s.cfg.shared() {
-		if doubts := nodes.doubts(began); len(doubts) > 0 {
+		if doubts := nodes.listDoubts(began); len(doubts) > 0 {
 			p.InDoubt = doubts[0]
 		}
 	}

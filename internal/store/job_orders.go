@@ -84,7 +84,7 @@ func (t *tx) insertJobOrders(orders ...inspection.JobOrder) (err error) {
 func (s *Store) JobOrdersVersion(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, shortTimeout)
 	defer cancel()
-	if err := s.w.unavailable(); err != nil {
+	if err := s.w.checkReachable(); err != nil {
 		return "", err
 	}
 	r, err := serverQuery.one(ctx, s.nodePool.db)
@@ -142,7 +142,7 @@ type laterOrders struct {
 	after         inspection.Instant
 }
 
-func laterThanKnown(f *inspection.Frame) laterOrders {
+func ordersAfterFrame(f *inspection.Frame) laterOrders {
 	return laterOrders{f.Key.Line, f.Key.Station, f.Capture.Order}
 }
 
@@ -151,14 +151,14 @@ func (l laterOrders) query() query[inspection.JobOrder] {
 }
 
 // checkOrders makes frames UNDETERMINED whose node missed a changeover because it was disconnected.
-func (t *tx) checkOrders(items []item) (err error) {
+func (t *tx) checkOrders(items []preparedEntry) (err error) {
 	later := map[laterOrders][]inspection.JobOrder{}
 	for _, it := range items {
 		f := it.Frame
 		if f == nil || f.Capture.Order == 0 {
 			continue
 		}
-		key := laterThanKnown(f)
+		key := ordersAfterFrame(f)
 		if _, read := later[key]; !read {
 			if later[key], err = key.query().all(t.ctx, t); err != nil {
 				return err

@@ -52,7 +52,7 @@ type Journal struct {
 	process string  // distinguishes this process from one with a copy of the file
 
 	connected map[uint64]inspection.Instant // see connectedAt
-	batch     batchSize                     // only the shipper uses it
+	batch     shipmentSize                  // only the shipper uses it
 
 	appending sync.Mutex // held while a record is written
 
@@ -79,13 +79,13 @@ type Journal struct {
 type journalRecord struct {
 	Epoch   inspection.Instant    `json:"epoch,omitempty"` // the newest one that the capture times know of
 	Entries []inspection.Entry    `json:"entries,omitempty"`
-	Marks   []journalMark         `json:"marks,omitempty"`
+	Marks   []journalImageState   `json:"marks,omitempty"`
 	Orders  []inspection.JobOrder `json:"orders,omitempty"`
 	Receipt *receipt              `json:"receipt,omitempty"`
 }
 
-// journalMark is the new state of a pending image.
-type journalMark struct {
+// journalImageState is the new state of a pending image.
+type journalImageState struct {
 	ID                  inspection.ResultID
 	To                  inspection.ImageState
 	Ref, SHA256, XXH128 string
@@ -141,30 +141,30 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 // ErrNotReady: the database is unreachable, and a camera is not registered. ErrDiskFull: the journal's disk refused.
 func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err error) {
 	began := time.Now()
-	defer func() { j.store.m.committed(len(entries), began, err) }()
+	defer func() { j.store.m.observeCommit(len(entries), began, err) }()
 	if _, err := prepare(entries); err != nil {
 		return fmt.Errorf("store: %w", err)
 	}
 	j.mu.Lock()
-	if j.leaseOver() && j.behind() { // a camera that sends again and again must not fill the journal
+	if j.isLeaseOver() && j.isBehind() { // a camera that sends again and again must not fill the journal
 		err = j.checkRegistered(entries)
 	}
 	j.mu.Unlock()
 	if err != nil {
 		return err
 	}
-	position, err := j.append(ctx, j.stamp(entries))
+	position, err := j.append(ctx, j.newRecord(entries))
 	if err != nil {
 		return err
 	}
 	j.store.w.diskFull.Store(false)
 	aborted := j.await(ctx, func() bool {
 		if err = nil; j.shipped < position {
-			if !j.leaseOver() {
+			if !j.isLeaseOver() {
 				return false
 			}
 			if err = j.checkRegistered(entries); err != nil {
-				return j.behind()
+				return j.isBehind()
 			}
 		}
 		j.confirmed = max(j.confirmed, position)
@@ -173,28 +173,28 @@ func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err e
 	return cmp.Or(aborted, err)
 }
 
-// stamp fixes the capture times now: this process's monotonic clock means nothing to the one that may ship them.
-func (j *Journal) stamp(entries []inspection.Entry) journalRecord {
+// newRecord fixes the capture times now: this process's monotonic clock means nothing to the one that may ship them.
+func (j *Journal) newRecord(entries []inspection.Entry) journalRecord {
 	clock := j.store.w.timeline.Load()
 	r := journalRecord{Epoch: clock.epoch(), Entries: slices.Clone(entries)}
 	for i := range r.Entries {
 		e := &r.Entries[i]
-		e.At = clock.placeEntry(e)
+		e.At = clock.entryCaptureTime(e)
 		e.Received = cmp.Or(e.Received, j.store.cfg.Now())
 		if omitted("age") {
-			e.At = clock.place(inspection.Capture{Received: time.Now()})
+			e.At = clock.captureTime(inspection.Capture{Received: time.Now()})
 		}
 	}
 	return r
 }
 
-// behind reports whether a new record would not be shipped soon. It is called under mu.
-func (j *Journal) behind() bool {
+// isBehind reports whether a new record would not be shipped soon. It is called under mu.
+func (j *Journal) isBehind() bool {
 	return j.failure != nil || j.shipped < j.last && time.Since(j.caughtUp) > j.cfg.Lease
 }
 
-// leaseOver is called under mu.
-func (j *Journal) leaseOver() bool {
+// isLeaseOver is called under mu.
+func (j *Journal) isLeaseOver() bool {
 	return !time.Now().Before(j.leaseEnd) || omitted("lease")
 }
 
@@ -251,7 +251,7 @@ func (j *Journal) append(ctx context.Context, r journalRecord) (position int64, 
 	shipped := j.shipped
 	j.mu.Unlock()
 	err = j.file.append(ctx, position, shipped, body)
-	if j.store.w.noteRefusal(err); err != nil {
+	if j.store.w.trackDiskFull(err); err != nil {
 		return 0, fmt.Errorf("store: write the journal: %w", err)
 	}
 	j.mu.Lock()
@@ -266,11 +266,11 @@ func (j *Journal) append(ctx context.Context, r journalRecord) (position int64, 
 	return position, nil
 }
 
-// appendMarks records what became of pending images. Their results may still be in the journal.
-func (j *Journal) appendMarks(ctx context.Context, marks []images.StateChange) error {
+// appendImageStates records what became of pending images. Their results may still be in the journal.
+func (j *Journal) appendImageStates(ctx context.Context, marks []images.StateChange) error {
 	var r journalRecord
 	for _, m := range marks {
-		r.Marks = append(r.Marks, journalMark{m.ID, m.To, m.Ref, m.SHA256, m.XXH128})
+		r.Marks = append(r.Marks, journalImageState{m.ID, m.To, m.Ref, m.SHA256, m.XXH128})
 	}
 	_, err := j.append(ctx, r)
 	return err

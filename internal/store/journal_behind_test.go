@@ -8,10 +8,10 @@ import (
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
-func TestARefusedFrameDoesNotLengthenTheBacklog(t *testing.T) {
+func TestIntegrationARefusedFrameDoesNotLengthenTheBacklog(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	file, _, _, err := openJournalFile(t.Context(), s.cfg)
-	succeed(t, err)
+	noError(t, err)
 	defer file.db.Close()
 	// catching up, without a lease
 	j := &Journal{cfg: JournalConfig{Lease: DefaultLease}, store: s, file: file, last: 1}

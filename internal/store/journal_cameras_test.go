@@ -10,17 +10,17 @@ import (
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
-// namesake is one of several cameras that were left on the same name, at station A.
-type namesake struct {
+// duplicateCamera is one of several cameras that were left on the same name, at station A.
+type duplicateCamera struct {
 	node *journalNode
 	key  inspection.FrameKey
 	host string
 	conn *cameras.Conn
 }
 
-func (n *journalNode) connectNamesake(host, session string) *namesake {
+func (n *journalNode) connectDuplicate(host, session string) *duplicateCamera {
 	n.t.Helper()
-	c := &namesake{node: n, key: cameraOf("A"), host: host}
+	c := &duplicateCamera{node: n, key: cameraOf("A"), host: host}
 	c.key.Session = session
 	c.conn = n.cameras.Connect(c.key, host, nil)
 	c.conn.ClaimView("top")
@@ -28,16 +28,18 @@ func (n *journalNode) connectNamesake(host, session string) *namesake {
 	return c
 }
 
-func (c *namesake) measure(v inspection.Verdict) {
+func (c *duplicateCamera) measure(v inspection.Verdict) {
 	c.node.t.Helper()
 	e := entryAt("A", "SN", v)
-	e.Key.Session, e.Frame.Key.Session, e.Frame.View = c.key.Session, c.key.Session, "top"
+	e.Key.Session = c.key.Session
+	e.Frame.Key = e.Key
+	e.Frame.View = "top"
 	e.Frame.Capture.Host = c.host
 	e.Frame.Capture.Conflict = c.conn.ClaimView("top")
 	c.node.commit(e)
 }
 
-func (c *namesake) passesWhenMeasured() {
+func (c *duplicateCamera) passesWhenMeasured() {
 	c.node.t.Helper()
 	c.node.eventually("a new measurement passes", func() error {
 		if _, err := c.node.store.Repair(background, inspection.Repair{Serial: "SN", By: "Li"}); err != nil {
@@ -59,13 +61,13 @@ func (n *journalNode) awaitHeartbeat() {
 	}
 }
 
-func TestJournalsKnowTwoCamerasOfOneViewAtTwoNodes(t *testing.T) {
+func TestIntegrationJournalsKnowTwoCamerasOfOneViewAtTwoNodes(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Database(t)
 	a := startNode(t, db, "a")
 	b := startNode(t, db, "b")
-	first := a.connectNamesake("pc1", "one")
-	second := b.connectNamesake("pc2", "two")
+	first := a.connectDuplicate("pc1", "one")
+	second := b.connectDuplicate("pc2", "two")
 	second.measure(bad)
 	b.awaitHeartbeat()
 	storetest.WaitUntil(
@@ -88,22 +90,22 @@ func TestJournalsKnowTwoCamerasOfOneViewAtTwoNodes(t *testing.T) {
 	second.passesWhenMeasured()
 }
 
-func TestJournalsTellANamesakeFromARestartedCamera(t *testing.T) {
+func TestIntegrationJournalsTellADuplicateNameFromARestartedCamera(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Database(t)
 	a := startNode(t, db, "a")
 	b := startNode(t, db, "b")
-	leaves := b.connectNamesake("pc1", "one")
-	stays := b.connectNamesake("pc2", "two")
+	leaves := b.connectDuplicate("pc1", "one")
+	stays := b.connectDuplicate("pc2", "two")
 	b.link.Cut(true)
 	stays.measure(good)
 	leaves.conn.Close()
-	leaves = a.connectNamesake("pc1", "one")
+	leaves = a.connectDuplicate("pc1", "one")
 	a.awaitHeartbeat()
 	leaves.measure(good)
 	stays.measure(bad)
 	a.answers("A", "SN", "node b, which has camera L1/A/cam")
 	b.kill()
 	leaves.conn.Close()
-	a.connectNamesake("pc2", "restarted").passesWhenMeasured()
+	a.connectDuplicate("pc2", "restarted").passesWhenMeasured()
 }

@@ -28,7 +28,7 @@ const (
 type journalRow struct {
 	id, node, process, generation string
 	starts, position              int64
-	renewed, expires, recalled    inspection.Instant
+	renewed, expires, dataLoss    inspection.Instant
 }
 
 func selectJournals(terms string, args ...any) query[journalRow] {
@@ -42,7 +42,7 @@ func selectJournals(terms string, args ...any) query[journalRow] {
 			{"position", &r.position},
 			{"renewed", &r.renewed},
 			{"expires", &r.expires},
-			{"data_loss", &r.recalled},
+			{"data_loss", &r.dataLoss},
 		}
 	}, "journals WHERE "+terms, args...)
 }
@@ -85,7 +85,7 @@ func (j *Journal) shipLoop(ctx context.Context) {
 			}
 			continue
 		}
-		err := j.shipSome(ctx)
+		err := j.shipNext(ctx)
 		j.mu.Lock()
 		first := err != nil && j.failure == nil
 		j.failure = err
@@ -101,8 +101,8 @@ func (j *Journal) shipLoop(ctx context.Context) {
 	}
 }
 
-// shipSome ships the next records. An entry that the database will always refuse is set aside there.
-func (j *Journal) shipSome(ctx context.Context) error {
+// shipNext ships the next records. An entry that the database will always refuse is set aside there.
+func (j *Journal) shipNext(ctx context.Context) error {
 	j.mu.Lock()
 	from := j.shipped
 	last := j.last
@@ -112,7 +112,7 @@ func (j *Journal) shipSome(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the journal: %w", err)
 	}
-	b := batch{
+	b := shipment{
 		from:    from,
 		to:      from,
 		trimmed: len(stored) > 0 && stored[0].position != from+1,
@@ -130,7 +130,7 @@ func (j *Journal) shipSome(ctx context.Context) error {
 		b.records = append(b.records, r)
 		b.to = s.position
 	}
-	if err = j.shipBatch(ctx, b); isPermanent(err) {
+	if err = j.applyAndAdvance(ctx, b); isPermanent(err) {
 		err = j.shipOneByOne(ctx, b)
 	}
 	j.batch.adapt(time.Since(began))
@@ -142,13 +142,13 @@ func (j *Journal) shipSome(ctx context.Context) error {
 	return err
 }
 
-// batchSize fits the shipper's transactions to the database's speed. On a slow one full batches would time out for
+// shipmentSize fits the shipper's transactions to the database's speed. On a slow one full batches would time out for
 // ever, and keep the write lock from the other nodes meanwhile.
-type batchSize struct{ halvings int }
+type shipmentSize struct{ halvings int }
 
-func (b *batchSize) bytes() int { return shipBytes >> b.halvings }
+func (b *shipmentSize) bytes() int { return shipBytes >> b.halvings }
 
-func (b *batchSize) adapt(took time.Duration) {
+func (b *shipmentSize) adapt(took time.Duration) {
 	if took < shipTime/2 {
 		b.halvings = max(b.halvings-1, 0)
 	}
@@ -162,8 +162,8 @@ func isPermanent(err error) bool {
 		errors.Is(err, inspection.ErrFrameConflict)
 }
 
-// batch moves the database from one position of the journal to another.
-type batch struct {
+// shipment moves the database from one position of the journal to another.
+type shipment struct {
 	from, to   int64
 	trimmed    bool   // records after from are not in the journal any more
 	generation string // not empty: the batch completes work that was done in this generation
@@ -172,15 +172,15 @@ type batch struct {
 }
 
 // shipOneByOne gives each entry a transaction of its own, and then moves the position.
-func (j *Journal) shipOneByOne(ctx context.Context, b batch) error {
+func (j *Journal) shipOneByOne(ctx context.Context, b shipment) error {
 	j.mu.Lock()
 	b.generation = j.generation
 	j.mu.Unlock()
 	for i, r := range b.records {
 		for _, e := range r.Entries {
-			err := j.shipBatch(
+			err := j.applyAndAdvance(
 				ctx,
-				batch{
+				shipment{
 					from:    b.from,
 					to:      b.from,
 					records: []journalRecord{{Epoch: r.Epoch, Entries: []inspection.Entry{e}}},
@@ -201,12 +201,12 @@ func (j *Journal) shipOneByOne(ctx context.Context, b batch) error {
 		}
 		b.records[i].Entries = nil
 	}
-	return j.shipBatch(ctx, b)
+	return j.applyAndAdvance(ctx, b)
 }
 
-// shipBatch applies a batch and moves the journal's position in one transaction. Where the database is at another
+// applyAndAdvance applies a batch and moves the journal's position in one transaction. Where the database is at another
 // position than the batch expects, it only takes note of that.
-func (j *Journal) shipBatch(ctx context.Context, b batch) error {
+func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 	items, err := j.prepare(ctx, b)
 	if err != nil {
 		return err
@@ -219,15 +219,15 @@ func (j *Journal) shipBatch(ctx context.Context, b batch) error {
 	}
 	j.mu.Unlock()
 	var row journalRow
-	err = j.writer.transactAfter(ctx, func(t *tx) {
+	err = j.writer.transactFirst(ctx, func(t *tx) {
 		t.prefetch(transactionScope{}, j.rowQuery().statement)
-		t.prefetchBatch(b, items)
+		t.prefetchShipment(b, items)
 	}, func(t *tx) (err error) {
 		if row, err = j.attach(t, known); err != nil {
 			return err
 		}
 		if row.position == b.from && (b.generation == "" || b.generation == t.server.generation) {
-			if err := t.applyBatch(b, items); err != nil {
+			if err := t.applyShipment(b, items); err != nil {
 				return err
 			}
 			row.position = b.to
@@ -261,7 +261,7 @@ func (j *Journal) shipBatch(ctx context.Context, b batch) error {
 }
 
 // prepare checks the entries of a batch, and brings their capture times up to date with the timeline.
-func (j *Journal) prepare(ctx context.Context, b batch) ([]item, error) {
+func (j *Journal) prepare(ctx context.Context, b shipment) ([]preparedEntry, error) {
 	if time.Since(j.writer.timeline.Load().local) > j.cfg.Lease { // an epoch may have begun meanwhile
 		if _, err := j.store.syncClock(ctx); err != nil {
 			return nil, err
@@ -271,9 +271,9 @@ func (j *Journal) prepare(ctx context.Context, b batch) ([]item, error) {
 	var entries []inspection.Entry
 	for _, r := range b.records {
 		for _, e := range r.Entries {
-			e.At = clock.carry(e.At, r.Epoch)
+			e.At = clock.widenByEpochs(e.At, r.Epoch)
 			if omitted("bounds") { // the last to reach the database is the last
-				e.At = clock.place(inspection.Capture{Received: time.Now()})
+				e.At = clock.captureTime(inspection.Capture{Received: time.Now()})
 			}
 			entries = append(entries, e)
 		}
@@ -308,31 +308,31 @@ func (j *Journal) attach(t *tx, known journalRow) (journalRow, error) {
 			return row, err
 		}
 	}
-	return row, t.recallJournals()
+	return row, t.flagDataLoss()
 }
 
-func (t *tx) prefetchBatch(b batch, items []item) {
+func (t *tx) prefetchShipment(b shipment, items []preparedEntry) {
 	t.prefetchFrames(items)
 	frames := map[inspection.ResultID]bool{}
 	for _, it := range items {
 		if frames[it.id] = true; it.Frame != nil && it.Frame.Capture.Order != 0 {
-			t.prefetch(transactionScope{}, laterThanKnown(it.Frame).query().statement)
+			t.prefetch(transactionScope{}, ordersAfterFrame(it.Frame).query().statement)
 		}
 	}
 	for _, r := range b.records {
 		for _, m := range r.Marks {
 			if !frames[m.ID] { // else the batch changes its row first
-				t.prefetch(m.ID, imageOwnerQuery(m.ID).statement)
+				t.prefetch(m.ID, imageStateQuery(m.ID).statement)
 			}
 		}
 	}
 }
 
-func (t *tx) applyBatch(b batch, items []item) error {
+func (t *tx) applyShipment(b shipment, items []preparedEntry) error {
 	now := t.w.wall()
 	if b.trimmed {
 		if err := t.recordRestore(
-			"the database is older than the journal of node "+t.w.holder+" reaches",
+			"the database is older than the journal of node "+t.w.imageNode+" reaches",
 			now,
 		); err != nil {
 			return err
@@ -341,7 +341,7 @@ func (t *tx) applyBatch(b batch, items []item) error {
 	if err := t.readGaps(items); err != nil {
 		return err
 	}
-	if err := t.prefetchFollowers(items); err != nil {
+	if err := t.prefetchKnownSerials(items); err != nil {
 		return err
 	}
 	for i := range items {
@@ -352,12 +352,12 @@ func (t *tx) applyBatch(b batch, items []item) error {
 	errs := []error{t.checkOrders(items), t.insertHolds(b.refused...)}
 	for _, r := range b.records {
 		for _, m := range r.Marks {
-			t.prefetch(m.ID, imageOwnerQuery(m.ID).statement) // those that prefetchBatch had to leave out
+			t.prefetch(m.ID, imageStateQuery(m.ID).statement) // those that prefetchShipment had to leave out
 		}
 	}
 	for _, r := range b.records {
 		for _, m := range r.Marks {
-			errs = append(errs, t.mark(images.StateChange{
+			errs = append(errs, t.changeImageState(images.StateChange{
 				ID:     m.ID,
 				From:   inspection.ImagePending,
 				To:     m.To,

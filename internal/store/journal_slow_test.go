@@ -7,7 +7,7 @@ import (
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
-func TestJournalShipsABacklogToASlowDatabase(t *testing.T) {
+func TestIntegrationJournalShipsABacklogToASlowDatabase(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Database(t)
 	n := startNode(t, db, "a")

@@ -37,7 +37,7 @@ func execShared(t *testing.T, db postgres.Config, query string) {
 	noError(t, errors.Join(err, pool.Close()))
 }
 
-func TestJournalOfANodeThatIsCutOff(t *testing.T) {
+func TestIntegrationJournalOfANodeThatIsCutOff(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t, pgtest.Database(t))
 	b.link.Cut(true)
@@ -78,7 +78,7 @@ func TestJournalOfANodeThatIsCutOff(t *testing.T) {
 	})
 }
 
-func TestJournalFromABackupClearsNoDoubt(t *testing.T) {
+func TestIntegrationJournalFromABackupClearsNoDoubt(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t, pgtest.Database(t))
 	b.measure("B", "OTHER", good)
@@ -116,7 +116,7 @@ func TestJournalFromABackupClearsNoDoubt(t *testing.T) {
 	a.answers("B", "OTHER", yes)
 }
 
-func TestJournalOfAForgottenNodeThatReturns(t *testing.T) {
+func TestIntegrationJournalOfAForgottenNodeThatReturns(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t, pgtest.Database(t))
 	b.link.Cut(true)
@@ -128,7 +128,7 @@ func TestJournalOfAForgottenNodeThatReturns(t *testing.T) {
 	b.passesWhenMeasured("B", "SN")
 }
 
-func TestJournalKeepsTheImagesOfAnOutage(t *testing.T) {
+func TestIntegrationJournalKeepsTheImagesOfAnOutage(t *testing.T) {
 	t.Parallel()
 	a := startNode(t, pgtest.Database(t), "a")
 	a.connect("A")
@@ -160,7 +160,7 @@ func TestJournalKeepsTheImagesOfAnOutage(t *testing.T) {
 	}
 }
 
-func TestJournalsHealARestoredDatabase(t *testing.T) {
+func TestIntegrationJournalsReplayIntoARestoredDatabase(t *testing.T) {
 	t.Parallel()
 	server, db := pgtest.Server(t)
 	a, b := twoNodes(t, db)
@@ -191,7 +191,7 @@ func TestJournalsHealARestoredDatabase(t *testing.T) {
 	}
 }
 
-func TestJournalTooShortForARestoreHoldsAllParts(t *testing.T) {
+func TestIntegrationJournalTooShortForARestoreHoldsAllParts(t *testing.T) {
 	t.Parallel()
 	server, db := pgtest.Server(t)
 	a := startNode(t, db, "a")
@@ -205,7 +205,7 @@ func TestJournalTooShortForARestoreHoldsAllParts(t *testing.T) {
 	a.passesWhenMeasured("A", "SN")
 }
 
-func TestJournalIsNotHeldUpByARefusedEntry(t *testing.T) {
+func TestIntegrationJournalIsNotHeldUpByARefusedEntry(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Database(t)
 	a := startNode(t, db, "a")
@@ -221,13 +221,13 @@ func TestJournalIsNotHeldUpByARefusedEntry(t *testing.T) {
 	a.answers("A", "NEXT", "install the version of the other nodes")
 }
 
-func TestJournalOfANodeThatMissedAChangeover(t *testing.T) {
+func TestIntegrationJournalOfANodeThatMissedAChangeover(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t, pgtest.Database(t))
 	order := func(at *journalNode, recipe string) inspection.JobOrder {
 		o, err := at.store.AddJobOrder(t.Context(), inspection.JobOrder{Line: "L1", Station: "B", Recipe: recipe})
 		noError(t, err)
-		storetest.WaitUntil(t, "the order is in force", func() bool { return b.store.Now() > o.Since })
+		storetest.WaitUntil(t, "the order is active", func() bool { return b.store.Now() > o.Since })
 		return o
 	}
 	known := order(b, "board")
@@ -253,7 +253,7 @@ func TestJournalOfANodeThatMissedAChangeover(t *testing.T) {
 }
 
 // Changing the offset is to the nodes what a step of the server's clock is.
-func TestJournalsOutliveStepsOfTheDatabasesClock(t *testing.T) {
+func TestIntegrationJournalsOutliveStepsOfTheDatabasesClock(t *testing.T) {
 	t.Parallel()
 	for _, hours := range []int{-1, 1} {
 		db := pgtest.Database(t)
@@ -275,7 +275,7 @@ func TestJournalsOutliveStepsOfTheDatabasesClock(t *testing.T) {
 	}
 }
 
-func TestJournalShipsALateVerdictOnASecondCopy(t *testing.T) {
+func TestIntegrationJournalShipsALateVerdictOnASecondCopy(t *testing.T) {
 	t.Parallel()
 	a := startNode(t, pgtest.Database(t), "a")
 	first := entryAt("A", "SN", good)
@@ -297,7 +297,7 @@ func requestAt(station, serial, id string) inspection.Entry {
 	return inspection.Entry{Key: r.Key(), Request: &r}
 }
 
-func TestARequestStopsItsSerialAtEveryNode(t *testing.T) {
+func TestIntegrationARequestStopsItsSerialAtEveryNode(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t, pgtest.Database(t))
 	b.passesWhenMeasured("B", "SN")

@@ -21,9 +21,9 @@ const (
 	// shortTimeout bounds a round trip for the lease, the journal or the interlock. A severed connection gives no
 	// error.
 	shortTimeout = 4 * time.Second
-	// settleTime is the age at which a connection without frames counts as in use. A client that timed out waiting for
-	// the welcome has closed it by then.
-	settleTime = 4 * time.Second
+	// idleConnectionAge is the age at which a connection without frames counts as in use. A client that timed out
+	// waiting for the welcome has closed it by then.
+	idleConnectionAge = 4 * time.Second
 )
 
 // registration says that a node may confirm a camera's frames from its journal alone.
@@ -124,7 +124,7 @@ func (j *Journal) renew(ctx context.Context) error {
 		return nil
 	}
 	l.conns = inUse(conns)
-	l.register = renewed == 0 || !p.registers(j.file.id, l.conns)
+	l.register = renewed == 0 || !p.hasRegistrations(j.file.id, l.conns)
 	leased, cancel := j.whileLeased(ctx)
 	defer cancel()
 	if err := j.await(leased, func() bool {
@@ -149,7 +149,7 @@ func (j *Journal) renew(ctx context.Context) error {
 // inUse returns the connections to register. Cameras also probe nodes, and hang up without a frame.
 func inUse(conns []inspection.CameraConn) []inspection.CameraConn {
 	return slices.DeleteFunc(slices.Clone(conns), func(c inspection.CameraConn) bool {
-		return c.Closed || len(c.Views) == 0 && time.Since(c.Since) < settleTime
+		return c.Closed || len(c.Views) == 0 && time.Since(c.Since) < idleConnectionAge
 	})
 }
 
@@ -174,9 +174,9 @@ func (j *Journal) writeLease(ctx context.Context, l lease) error {
 		{"data_loss", 0},
 		{"forgotten", ""},
 	}, column{"id", j.file.id}, column{"process", j.process})
-	terms := selection{args: renewal.args}
-	terms.term("position >= %s", l.position)
-	terms.term("EXISTS (SELECT 1 FROM server WHERE generation = %s AND incarnation = "+incarnation+")", l.generation)
+	terms := filterSQL{args: renewal.args}
+	terms.addTerm("position >= %s", l.position)
+	terms.addTerm("EXISTS (SELECT 1 FROM server WHERE generation = %s AND incarnation = "+incarnation+")", l.generation)
 	r, err := p.ExecContext(ctx, renewal.text+" AND "+strings.Join(terms.terms, " AND "), terms.args...)
 	if err != nil {
 		return err
@@ -233,7 +233,7 @@ func (j *Journal) syncRemoteCameras(ctx context.Context, p clusterState, conns [
 		if r.journal == j.file.id || r.moved != 0 {
 			continue
 		}
-		if p.leased(holder) {
+		if p.hasLease(holder) {
 			remote = append(remote, r.conn)
 			continue
 		}
@@ -280,7 +280,7 @@ func (j *Journal) syncRemoteCameras(ctx context.Context, p clusterState, conns [
 func (j *Journal) movedHere(c inspection.CameraConn, r registration, holder journalRow) bool {
 	used := len(c.Views) > 0
 	if c.Key == r.conn.Key {
-		return j.connectedAt(c) > r.since && (used || !c.Closed && time.Since(c.Since) > settleTime)
+		return j.connectedAt(c) > r.since && (used || !c.Closed && time.Since(c.Since) > idleConnectionAge)
 	}
 	// A restarted camera. One that connected while the other node still renewed its lease only has the same name.
 	return used && c.Key.CameraName() == r.conn.Key.CameraName() && j.connectedAt(c) > holder.renewed

@@ -31,7 +31,7 @@ func checkCallSize(dispositions, frames int) error {
 
 // countDisposition counts d, which was just added to r, against the limit of r's part. Beyond the limit a person can
 // still decide an undecided frame, stop the part, or undo a bulk decision. None of these can be repeated.
-func (t *tx) countDisposition(r *row, d inspection.Disposition) error {
+func (t *tx) countDisposition(r *resultRow, d inspection.Disposition) error {
 	count, err := t.dispositionsOfPart(r)
 	switch {
 	case err != nil:
@@ -46,7 +46,7 @@ func (t *tx) countDisposition(r *row, d inspection.Disposition) error {
 }
 
 // dispositionsOfPart is called once after each new disposition. It asks the database only the first time.
-func (t *tx) dispositionsOfPart(r *row) (int, error) {
+func (t *tx) dispositionsOfPart(r *resultRow) (int, error) {
 	if r.part == 0 || r.duplicate {
 		return len(r.Dispositions), nil
 	}
@@ -58,7 +58,7 @@ func (t *tx) dispositionsOfPart(r *row) (int, error) {
 	if err != nil || p == nil {
 		return len(r.Dispositions), err
 	}
-	from, args := p.frames(t.dialect())
+	from, args := p.framesClause(t.dialect())
 	query := "SELECT count(*) FROM dispositions WHERE result IN (SELECT r.n FROM " + from + ")"
 	count, err := selectValues[int](query, args...).one(t.ctx, t)
 	if err != nil {
@@ -72,7 +72,7 @@ func (t *tx) dispositionsOfPart(r *row) (int, error) {
 }
 
 // redundantJudgement reports whether a result has so many judgements that j, which adds nothing, is left out.
-func redundantJudgement(r *row, j inspection.Judgement) bool {
+func redundantJudgement(r *resultRow, j inspection.Judgement) bool {
 	return len(r.Judgements) >= maxEvidence && len(j.Defects) == 0 &&
 		slices.ContainsFunc(r.Judgements, func(known inspection.Judgement) bool {
 			return len(known.Defects) == 0 && known.Role == j.Role &&
@@ -81,7 +81,7 @@ func redundantJudgement(r *row, j inspection.Judgement) bool {
 }
 
 // redundantAnnouncement is redundantJudgement for an announcement. Its reason is a camera's free text, and is ignored.
-func redundantAnnouncement(r *row, a inspection.Announcement) bool {
+func redundantAnnouncement(r *resultRow, a inspection.Announcement) bool {
 	return len(r.Announced) >= maxEvidence &&
 		slices.ContainsFunc(r.Announced, func(known inspection.Announcement) bool {
 			return known.Verdict == a.Verdict && known.Source == a.Source

@@ -23,7 +23,7 @@ func TestFramesGoAheadOfWaitingCalls(t *testing.T) {
 		for range 100 {
 			all.Go(func() {
 				err := s.w.transact(context.Background(), func(t *tx) error {
-					_, err := t.find(frame[0].Key.ID())
+					_, err := t.loadForUpdate(frame[0].Key.ID())
 					if errors.Is(err, inspection.ErrNotFound) {
 						ahead++
 						return nil
@@ -57,7 +57,7 @@ func TestSerialIsNotBoundToEndlessPart(t *testing.T) {
 		e.Frame.Serial = ""
 		e.Frame.RunID = "roll"
 	}
-	succeed(t, s.Commit(t.Context(), frames))
+	noError(t, s.Commit(t.Context(), frames))
 	if _, err := s.SetSerial(t.Context(), frames[0].Key.ID(), "SN1"); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("got %v, want ErrRefused", err)
 	}
@@ -77,7 +77,7 @@ func TestWatchesAndWritesObeyTheirThrottle(t *testing.T) {
 		s := openOn(t, postgres.Config{})
 		throttle := &countingThrottle{}
 		ctx, cancel := context.WithCancel(inspection.WithThrottle(t.Context(), throttle))
-		succeed(t, s.ReleaseClaim(ctx, inspection.Claim{}))
+		noError(t, s.ReleaseClaim(ctx, inspection.Claim{}))
 		if writes, ended := throttle.writes.Load(), throttle.ended.Load(); writes != 1 || ended != 1 {
 			t.Errorf("a write took %d turns and ended %d, want 1 and 1", writes, ended)
 		}
@@ -87,7 +87,7 @@ func TestWatchesAndWritesObeyTheirThrottle(t *testing.T) {
 			_, _ = s.PartsAfter(ctx, inspection.PartChanges{Wait: time.Minute}, inspection.PartQuery{Line: "other"})
 		})
 		synctest.Wait()
-		succeed(t, s.Commit(t.Context(), newParts(1, 1)))
+		noError(t, s.Commit(t.Context(), newParts(1, 1)))
 		synctest.Wait()
 		cancel()
 		all.Wait()

@@ -20,22 +20,27 @@ func (s *Store) List(ctx context.Context, q inspection.Query) (inspection.Page, 
 	if err != nil {
 		return inspection.Page{}, err
 	}
-	sel, err := newSelection(s.dialect(), q)
+	sel, err := newResultFilter(s.dialect(), q)
 	if err != nil {
 		return inspection.Page{}, err
 	}
-	after, err := s.after(q)
+	after, err := s.pageStart(q)
 	if err != nil {
 		return inspection.Page{}, err
 	}
-	var rs []*row
+	var rs []*resultRow
 	var page inspection.Page
 	if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
 		return s.snapshot(ctx, s.queryPool, func(qr querier) (err error) {
-			if sel, err = sel.byGroups(ctx, qr); err != nil {
+			if sel, err = sel.withSkipScan(ctx, qr); err != nil {
 				return err
 			}
-			found := query[*row]{sel.page(after, q.Ascending, limit+1), scanResult}.cancellable(sel.dialect)
+			found := query[*resultRow]{
+				sel.pageStatement(after, q.Ascending, limit+1),
+				scanResult,
+			}.cancellable(
+				sel.dialect,
+			)
 			if rs, err = found.all(ctx, qr); err != nil {
 				return err
 			}
@@ -79,8 +84,8 @@ func pageSize(limit int) (int, error) {
 // position is where a page begins or ends.
 type position struct{ Received, N int64 }
 
-// after returns where the page of a query begins; nil: with the first result.
-func (s *Store) after(q inspection.Query) (*position, error) {
+// pageStart returns where the page of a query begins; nil: with the first result.
+func (s *Store) pageStart(q inspection.Query) (*position, error) {
 	if q.Cursor == "" {
 		return nil, nil //nolint:nilnil // see above
 	}
@@ -95,43 +100,43 @@ func positionOf(at inspection.Position) *position {
 	return &position{Received: at.Received.UnixMicro(), N: at.Number}
 }
 
-// selection is a filter as SQL. It chooses the index itself, because SQLite would have to guess selectivity. Each index
+// filterSQL is a filter as SQL. It chooses the index itself, because SQLite would have to guess selectivity. Each index
 // scan yields rows in (received, n) order, so a page needs no sort. The remaining conditions are checked row by row.
-type selection struct {
+type filterSQL struct {
 	dialect dialect
 	columns string
 	from    string // table, its index, and a join where another table leads
 	order   sortKey
 	visible string // leaves out rows that are in no list: parts whose frames joined another run
 	terms   []string
-	arms    []string // one index scan each; their union is merged in order
+	scans   []string // one index scan each; their union is merged in order
 	since   time.Time
 	until   time.Time
 	args    []any
 
 	byClass bool        // called_defects leads the scan, and the first term is its class
-	groups  *groupIndex // a shorter scan for pages, see byGroups; nil: none
+	groups  *groupIndex // a shorter scan for pages, see withSkipScan; nil: none
 }
 
 // sortKey is the order of a page: a time of receipt and a row number, in the table with an alias.
 type sortKey struct{ alias, time, number string }
 
 // clone returns a copy to which one query can add terms and arguments.
-func (s *selection) clone() *selection {
+func (s *filterSQL) clone() *filterSQL {
 	own := *s
 	own.terms = slices.Clip(s.terms)
 	own.args = slices.Clip(s.args)
 	return &own
 }
 
-// arg adds an argument and returns its placeholder.
-func (s *selection) arg(v any) string {
+// addArg adds an argument and returns its placeholder.
+func (s *filterSQL) addArg(v any) string {
 	s.args = append(s.args, v)
 	return fmt.Sprintf("$%d", len(s.args))
 }
 
-func (s *selection) term(format string, v any) {
-	s.terms = append(s.terms, fmt.Sprintf(format, s.arg(v)))
+func (s *filterSQL) addTerm(format string, v any) {
+	s.terms = append(s.terms, fmt.Sprintf(format, s.addArg(v)))
 }
 
 // rowByRow joins terms so that no index serves them. PostgreSQL takes no index hint, and would otherwise scan theirs.
@@ -159,14 +164,14 @@ var leadingIndexes = [...]struct {
 	}, "r.work_order <> ''"},
 }
 
-func newSelection(d dialect, q inspection.Query) (*selection, error) {
+func newResultFilter(d dialect, q inspection.Query) (*filterSQL, error) {
 	if err := checkFilter(q.Verdicts, q.From, q.To); err != nil {
 		return nil, err
 	}
 	if q.Simulated > inspection.SimulatedInclude {
 		return nil, fmt.Errorf("%w: simulated %d", inspection.ErrInvalid, q.Simulated)
 	}
-	s := &selection{
+	s := &filterSQL{
 		dialect: d,
 		columns: resultColumns,
 		order:   sortKey{"r", "received", "n"},
@@ -197,7 +202,7 @@ func checkFilter(verdicts []inspection.Verdict, from, to time.Time) error {
 }
 
 // chooseIndex selects the index that drives the query.
-func (s *selection) chooseIndex(q inspection.Query) {
+func (s *filterSQL) chooseIndex(q inspection.Query) {
 	sims := [][]string{
 		inspection.SimulatedExclude: {"0"},
 		inspection.SimulatedOnly:    {"1"},
@@ -215,7 +220,7 @@ func (s *selection) chooseIndex(q inspection.Query) {
 		}
 	}
 	if flags := reviewFlags(q); len(flags) > 0 { // most selective: few results are in these indexes
-		s.leadByFlags(flags, sims)
+		s.scanFlagIndex(flags, sims)
 		ofVerdict()
 		s.addClassFilter(q, false)
 		return
@@ -253,22 +258,22 @@ func (s *selection) chooseIndex(q inspection.Query) {
 		}
 		for _, sim := range sims {
 			for _, v := range verdicts {
-				s.arms = append(s.arms, "r.simulated = "+sim+" AND r.effective_verdict = "+v)
+				s.scans = append(s.scans, "r.simulated = "+sim+" AND r.effective_verdict = "+v)
 			}
 		}
 	}
 }
 
 // addClassFilter adds the filter by defect class, as the leading scan or as a lookup for each row.
-func (s *selection) addClassFilter(q inspection.Query, lead bool) {
+func (s *filterSQL) addClassFilter(q inspection.Query, lead bool) {
 	switch {
 	case lead:
 		s.from = "called_defects c" + s.dialect.lookupJoin("results", "r", "r.n = c.result")
 		s.order = sortKey{"c", "received", "result"}
 		s.byClass = true
-		s.term("c.class = %s", q.DefectClass)
+		s.addTerm("c.class = %s", q.DefectClass)
 	case q.DefectClass != "":
-		s.term(
+		s.addTerm(
 			"EXISTS (SELECT 1 FROM called_defects c WHERE c.class = %s AND c.received = r.received AND c.result = r.n)",
 			q.DefectClass,
 		)
@@ -276,7 +281,7 @@ func (s *selection) addClassFilter(q inspection.Query, lead bool) {
 }
 
 // addRowFilters adds what is checked on the row itself.
-func (s *selection) addRowFilters(q inspection.Query) {
+func (s *filterSQL) addRowFilters(q inspection.Query) {
 	for _, f := range [...]struct{ term, value string }{
 		{"r.serial = %s", q.Serial},
 		{"r.run_id = %s", q.RunID},
@@ -290,20 +295,20 @@ func (s *selection) addRowFilters(q inspection.Query) {
 		{rowByRow("r.recipe = %s"), q.Recipe},
 	} {
 		if f.value != "" {
-			s.term(f.term, f.value)
+			s.addTerm(f.term, f.value)
 		}
 	}
-	s.ofLines("r.line", q.Lines)
+	s.restrictToLines("r.line", q.Lines)
 	if q.Flagged {
 		s.terms = append(s.terms, flaggedResult)
 	}
 	if q.Model != "" || q.ModelVersion != "" {
 		var of []string
 		if q.Model != "" {
-			of = append(of, "j.model_name = "+s.arg(q.Model))
+			of = append(of, "j.model_name = "+s.addArg(q.Model))
 		}
 		if q.ModelVersion != "" {
-			of = append(of, "j.model_version = "+s.arg(q.ModelVersion))
+			of = append(of, "j.model_version = "+s.addArg(q.ModelVersion))
 		}
 		s.terms = append(
 			s.terms,
@@ -312,21 +317,21 @@ func (s *selection) addRowFilters(q inspection.Query) {
 	}
 }
 
-// ofLines restricts the selection to the given lines, if any.
-func (s *selection) ofLines(column string, lines []string) {
+// restrictToLines restricts the selection to the given lines, if any.
+func (s *filterSQL) restrictToLines(column string, lines []string) {
 	if len(lines) == 0 {
 		return
 	}
 	places := make([]string, len(lines))
 	for i, line := range lines {
-		places[i] = s.arg(line)
+		places[i] = s.addArg(line)
 	}
 	s.terms = append(s.terms, column+" IN ("+strings.Join(places, ", ")+")")
 }
 
-// within returns the terms for the time range. A cursor position replaces the bound on its side. With both, SQLite may
-// start each page at the start of the range.
-func (s *selection) within(after *position, ascending bool) []string {
+// rangeTerms returns the terms for the time range. A cursor position replaces the bound on its side. With both, SQLite
+// may start each page at the start of the range.
+func (s *filterSQL) rangeTerms(after *position, ascending bool) []string {
 	received := s.order.alias + "." + s.order.time
 	number := s.order.alias + "." + s.order.number
 	var terms []string
@@ -335,14 +340,14 @@ func (s *selection) within(after *position, ascending bool) []string {
 		if ascending {
 			beyond = ">"
 		}
-		cursor := s.arg(after.Received) + ", " + s.arg(after.N)
+		cursor := s.addArg(after.Received) + ", " + s.addArg(after.N)
 		terms = append(terms, fmt.Sprintf("(%s, %s) %s (%s)", received, number, beyond, cursor))
 	}
 	if !s.since.IsZero() && (after == nil || !ascending) {
-		terms = append(terms, received+" >= "+s.arg(ceilMicro(s.since)))
+		terms = append(terms, received+" >= "+s.addArg(ceilMicro(s.since)))
 	}
 	if !s.until.IsZero() && (after == nil || ascending) {
-		terms = append(terms, received+" < "+s.arg(ceilMicro(s.until)))
+		terms = append(terms, received+" < "+s.addArg(ceilMicro(s.until)))
 	}
 	return terms
 }
@@ -356,32 +361,32 @@ func ceilMicro(t time.Time) int64 {
 	return us
 }
 
-// count returns how many results pass the filter of a selection that has arms, on all pages.
-func (s *selection) count(ctx context.Context, q querier) (int, error) {
+// count returns how many results pass the filter of a selection that has scans, on all pages.
+func (s *filterSQL) count(ctx context.Context, q querier) (int, error) {
 	s = s.clone()
-	terms := append(s.terms, s.within(nil, false)...)
-	counts := make([]string, len(s.arms))
-	for i, arm := range s.arms {
+	terms := append(s.terms, s.rangeTerms(nil, false)...)
+	counts := make([]string, len(s.scans))
+	for i, arm := range s.scans {
 		where := strings.Join(append([]string{arm}, terms...), " AND ")
 		counts[i] = "(SELECT count(*) FROM " + s.from + " WHERE " + where + ")"
 	}
 	return selectValues[int]("SELECT "+strings.Join(counts, " + "), s.args...).one(ctx, q)
 }
 
-// page writes the query for limit rows after a position.
-func (s *selection) page(after *position, ascending bool, limit int) statement {
+// pageStatement writes the query for limit rows after a position.
+func (s *filterSQL) pageStatement(after *position, ascending bool, limit int) statement {
 	direction := " DESC"
 	if ascending {
 		direction = " ASC"
 	}
 	s = s.clone()
-	terms := append(append(s.terms, s.visible), s.within(after, ascending)...)
-	arms := s.arms
-	if len(arms) == 0 {
-		arms = []string{""}
+	terms := append(append(s.terms, s.visible), s.rangeTerms(after, ascending)...)
+	scans := s.scans
+	if len(scans) == 0 {
+		scans = []string{""}
 	}
-	selects := make([]string, len(arms))
-	for i, arm := range arms {
+	selects := make([]string, len(scans))
+	for i, arm := range scans {
 		all := terms
 		if arm != "" {
 			all = append([]string{arm}, terms...)
@@ -393,6 +398,6 @@ func (s *selection) page(after *position, ascending bool, limit int) statement {
 		prefix = "" // a union is ordered by the names of its columns
 	}
 	order := prefix + s.order.time + direction + ", " + prefix + s.order.number + direction
-	text := s.dialect.mergeScans(selects, order, s.arg(limit))
+	text := s.dialect.mergeScans(selects, order, s.addArg(limit))
 	return statement{text, s.args}
 }

@@ -80,10 +80,10 @@ func partGroups(q inspection.PartQuery) *groupIndex {
 }
 
 // match returns the condition for a group or its prefix, and adds the arguments to s.
-func (g *groupIndex) match(s *selection, prefix []string) string {
+func (g *groupIndex) match(s *filterSQL, prefix []string) string {
 	terms := []string{g.where}
 	for i, v := range prefix {
-		terms = append(terms, g.columns[i]+" = "+s.arg(v))
+		terms = append(terms, g.columns[i]+" = "+s.addArg(v))
 	}
 	return strings.Join(terms, " AND ")
 }
@@ -91,7 +91,7 @@ func (g *groupIndex) match(s *selection, prefix []string) string {
 // distinct writes the query for the values of the column after a prefix, one seek for each. It leaves out values that
 // do not occur with the value that the filter names for the column after that.
 func (g *groupIndex) distinct(d dialect, prefix []string) query[string] {
-	var s selection
+	var s filterSQL
 	i := len(prefix)
 	column := g.columns[i]
 	from := " FROM " + d.indexed(g.table, g.index) + " WHERE " + g.match(&s, prefix)
@@ -102,17 +102,18 @@ func (g *groupIndex) distinct(d dialect, prefix []string) query[string] {
 			from,
 			column,
 			g.columns[i+1],
-			s.arg(g.values[i+1][0]),
+			s.addArg(g.values[i+1][0]),
 		)
 	}
 	text := fmt.Sprintf(`WITH RECURSIVE d (v) AS (SELECT (SELECT %[1]s%[2]s AND %[1]s >= '' ORDER BY %[1]s LIMIT 1)
 		UNION ALL SELECT (SELECT %[1]s%[2]s AND %[1]s > d.v ORDER BY %[1]s LIMIT 1) FROM d WHERE d.v IS NOT NULL)
-		SELECT v FROM d WHERE %[3]s LIMIT %[4]s`, column, from, keep, s.arg(maxGroups+1))
+		SELECT v FROM d WHERE %[3]s LIMIT %[4]s`, column, from, keep, s.addArg(maxGroups+1))
 	return selectValues[string](text, s.args...)
 }
 
-// byGroups returns a selection of the same rows that scans the matching groups, or s itself where no index has them.
-func (s *selection) byGroups(ctx context.Context, q rowSource) (_ *selection, err error) {
+// withSkipScan returns a selection of the same rows that scans the matching groups, or s itself where no index has
+// them.
+func (s *filterSQL) withSkipScan(ctx context.Context, q rowSource) (_ *filterSQL, err error) {
 	g := s.groups
 	if g == nil {
 		return s, nil
@@ -141,11 +142,11 @@ func (s *selection) byGroups(ctx context.Context, q rowSource) (_ *selection, er
 		s.terms = append(s.terms, "1 = 0")
 		return s, nil
 	}
-	s.terms = []string{rowByRow(append(s.terms, "("+strings.Join(s.arms, " OR ")+")")...)}
+	s.terms = []string{rowByRow(append(s.terms, "("+strings.Join(s.scans, " OR ")+")")...)}
 	s.from = s.dialect.indexed(g.table, g.index)
-	s.arms = nil
+	s.scans = nil
 	for _, group := range groups {
-		s.arms = append(s.arms, g.match(s, group))
+		s.scans = append(s.scans, g.match(s, group))
 	}
 	return s, nil
 }

@@ -25,29 +25,29 @@ func partQuery(q inspection.Query) inspection.PartQuery {
 // groupQueries calls check with each query of the lists by line, station, product and recipe, and its index.
 func groupQueries(t *testing.T, s *Store, check func(st statement, index string)) {
 	for _, q := range []inspection.Query{{Line: "l"}, {Lines: []string{"l", "m"}}, {Station: "s"}, {Product: "p1"}, {Recipe: "r1", Line: "l"}} {
-		results, err := newSelection(s.dialect(), q)
-		succeed(t, err)
-		parts, err := newPartSelection(s.dialect(), partQuery(q))
-		succeed(t, err)
-		for _, sel := range []*selection{results, parts} {
+		results, err := newResultFilter(s.dialect(), q)
+		noError(t, err)
+		parts, err := newPartFilter(s.dialect(), partQuery(q))
+		noError(t, err)
+		for _, sel := range []*filterSQL{results, parts} {
 			index := sel.groups.index
 			for i := range sel.groups.columns {
 				st := sel.groups.distinct(s.dialect(), make([]string, i)).statement
 				check(st, index)
 			}
-			sel, err := sel.byGroups(t.Context(), s.queryPool.db)
-			succeed(t, err)
+			sel, err := sel.withSkipScan(t.Context(), s.queryPool.db)
+			noError(t, err)
 			if !slices.Contains(sel.terms, "1 = 0") {
-				st := sel.page(&position{Received: 5, N: 7}, false, 100)
+				st := sel.pageStatement(&position{Received: 5, N: 7}, false, 100)
 				check(st, index)
 			}
 		}
 	}
 }
 
-func TestGroupListsWalkAnIndex(t *testing.T) {
+func TestGroupListsScanAnIndex(t *testing.T) {
 	s := openOn(t, postgres.Config{})
-	succeed(t, s.Commit(t.Context(), newParts(1, 12)))
+	noError(t, s.Commit(t.Context(), newParts(1, 12)))
 	groupQueries(t, s, func(st statement, index string) {
 		if plan := explain(t, s, st); !strings.Contains(plan, index+" (") ||
 			strings.Contains(plan, "TEMP B-TREE") {
@@ -56,42 +56,44 @@ func TestGroupListsWalkAnIndex(t *testing.T) {
 	})
 }
 
-func TestGroupListsAreComplete(t *testing.T) {
-	for _, db := range []postgres.Config{{}, pgtest.Database(t)} {
-		s := openOn(t, db)
-		entries := newParts(1, 12+maxGroups+1)
-		for i, e := range entries[12:] {
-			e.Frame.Recipe = "many"
-			e.Frame.Product = fmt.Sprint(i)
-		}
-		succeed(t, s.Commit(t.Context(), entries))
-		for want, q := range map[int]inspection.Query{
-			0:             {Station: "none"},
-			2:             {Product: "p1", Recipe: "r1"},
-			4:             {Product: "p1"},
-			6:             {Recipe: "r1", Line: "l"},
-			maxGroups + 1: {Recipe: "many"},
-			len(entries):  {Lines: []string{"l", "l", "m"}},
-		} {
-			q.Limit = maxLimit
-			results, err := s.List(t.Context(), q)
-			succeed(t, err)
-			parts, err := s.ListParts(t.Context(), partQuery(q))
-			succeed(t, err)
-			newestFirst := slices.IsSortedFunc(
-				results.Results,
-				func(a, b inspection.Result) int { return b.Received.Compare(a.Received) },
+func TestGroupListsAreComplete(t *testing.T) { testGroupLists(t, postgres.Config{}) }
+
+func TestIntegrationGroupListsAreComplete(t *testing.T) { testGroupLists(t, pgtest.Database(t)) }
+
+func testGroupLists(t *testing.T, db postgres.Config) {
+	s := openOn(t, db)
+	entries := newParts(1, 12+maxGroups+1)
+	for i, e := range entries[12:] {
+		e.Frame.Recipe = "many"
+		e.Frame.Product = fmt.Sprint(i)
+	}
+	noError(t, s.Commit(t.Context(), entries))
+	for want, q := range map[int]inspection.Query{
+		0:             {Station: "none"},
+		2:             {Product: "p1", Recipe: "r1"},
+		4:             {Product: "p1"},
+		6:             {Recipe: "r1", Line: "l"},
+		maxGroups + 1: {Recipe: "many"},
+		len(entries):  {Lines: []string{"l", "l", "m"}},
+	} {
+		q.Limit = maxLimit
+		results, err := s.List(t.Context(), q)
+		noError(t, err)
+		parts, err := s.ListParts(t.Context(), partQuery(q))
+		noError(t, err)
+		newestFirst := slices.IsSortedFunc(
+			results.Results,
+			func(a, b inspection.Result) int { return b.Received.Compare(a.Received) },
+		)
+		if len(results.Results) != want || len(parts.Parts) != want || !newestFirst {
+			t.Errorf(
+				"%+v: got %d results and %d parts, in order: %v; want %d",
+				q,
+				len(results.Results),
+				len(parts.Parts),
+				newestFirst,
+				want,
 			)
-			if len(results.Results) != want || len(parts.Parts) != want || !newestFirst {
-				t.Errorf(
-					"%+v: got %d results and %d parts, in order: %v; want %d",
-					q,
-					len(results.Results),
-					len(parts.Parts),
-					newestFirst,
-					want,
-				)
-			}
 		}
 	}
 }

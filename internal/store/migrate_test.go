@@ -21,8 +21,8 @@ import (
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
-// nextSchemas are the migrations of a program that is ahead of this one by those that are given.
-func nextSchemas(t *testing.T, more ...string) (dir fs.FS, newest int) {
+// laterMigrations are the migrations of a program that is ahead of this one by those that are given.
+func laterMigrations(t *testing.T, more ...string) (dir fs.FS, newest int) {
 	t.Helper()
 	ours, err := sqliteMigrations()
 	if err != nil {
@@ -61,20 +61,20 @@ func addColumns(n int) (more []string) {
 	return more
 }
 
-func openHere(t *testing.T, dir string) (*Store, error) {
+func openDirectory(t *testing.T, dir string) (*Store, error) {
 	t.Helper()
 	return Open(t.Context(), Config{Dir: dir}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 }
 
-// recordedHere makes a data directory with one result in it.
-func recordedHere(t *testing.T) (dir string) {
+// directoryWithResult makes a data directory with one result in it.
+func directoryWithResult(t *testing.T) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	s, err := openHere(t, dir)
+	s, err := openDirectory(t, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Commit(t.Context(), []inspection.Entry{seenEntry(seenKey(1, 1))}); err != nil {
+	if err := s.Commit(t.Context(), []inspection.Entry{passEntry(sessionKey(1, 1))}); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Close(); err != nil {
@@ -99,8 +99,8 @@ func withWriter(t *testing.T, dir string, fn func(db *sql.DB)) {
 // TestMigrateBringsTheSchemaForward: the next program's migration runs once, on the results that are there, and is
 // logged.
 func TestMigrateBringsTheSchemaForward(t *testing.T) {
-	dir := recordedHere(t)
-	next, newest := nextSchemas(t, addColumns(1)...)
+	dir := directoryWithResult(t)
+	next, newest := laterMigrations(t, addColumns(1)...)
 	withWriter(t, dir, func(db *sql.DB) {
 		var log bytes.Buffer
 		for _, want := range []string{fmt.Sprintf("from=%d to=%d\n", newest-1, newest), ""} {
@@ -114,17 +114,17 @@ func TestMigrateBringsTheSchemaForward(t *testing.T) {
 		}
 		var id, later string
 		if err := db.QueryRow("SELECT id, later1 FROM results").
-			Scan(&id, &later); err != nil || id != string(seenKey(1, 1).ID()) ||
+			Scan(&id, &later); err != nil || id != string(sessionKey(1, 1).ID()) ||
 			later != "later" {
 			t.Errorf("got result %q with %q, %v; want the one that was recorded, with the new column", id, later, err)
 		}
 	})
 }
 
-// TestMigrateFailsWhole: of a migration that does not end nothing is left, and this program goes on with its schema.
-func TestMigrateFailsWhole(t *testing.T) {
-	dir := recordedHere(t)
-	next, newest := nextSchemas(t, addColumns(1)[0]+"\nINSERT INTO nowhere VALUES (1);")
+// TestMigrationIsAtomic: of a migration that does not end nothing is left, and this program goes on with its schema.
+func TestMigrationIsAtomic(t *testing.T) {
+	dir := directoryWithResult(t)
+	next, newest := laterMigrations(t, addColumns(1)[0]+"\nINSERT INTO nowhere VALUES (1);")
 	withWriter(t, dir, func(db *sql.DB) {
 		err := migrateSQLite(t.Context(), db, next, slog.New(slog.DiscardHandler))
 		for _, want := range []string{fmt.Sprintf("from version %d to %d", newest-1, newest), "nowhere", damagedRemedy} {
@@ -139,12 +139,12 @@ func TestMigrateFailsWhole(t *testing.T) {
 			t.Errorf("%d columns of the failed migration are there, %v; want none", columns, err)
 		}
 	})
-	s, err := openHere(t, dir)
+	s, err := openDirectory(t, dir)
 	if err != nil {
 		t.Fatalf("open after the failed migration: %v", err)
 	}
 	defer func() { _ = s.Close() }()
-	if _, err := s.Lookup(t.Context(), seenKey(1, 1)); err != nil {
+	if _, err := s.Lookup(t.Context(), sessionKey(1, 1)); err != nil {
 		t.Errorf("look the result up after the failed migration: %v", err)
 	}
 }
@@ -164,7 +164,7 @@ func database(t *testing.T, dir string) []byte {
 
 // The database of a later version is refused with the remedies, and stays unchanged.
 func TestOpenRefusesANewerSchema(t *testing.T) {
-	_, newest := nextSchemas(t)
+	_, newest := laterMigrations(t)
 	refuse := func(version int, theirs fs.FS, dir string) {
 		withWriter(t, dir, func(db *sql.DB) {
 			if err := migrateSQLite(t.Context(), db, theirs, slog.New(slog.DiscardHandler)); err != nil {
@@ -172,7 +172,7 @@ func TestOpenRefusesANewerSchema(t *testing.T) {
 			}
 		})
 		before := database(t, dir)
-		s, err := openHere(t, dir)
+		s, err := openDirectory(t, dir)
 		if err == nil {
 			_ = s.Close()
 			t.Errorf("version %d: opened, want it refused", version)
@@ -194,8 +194,8 @@ func TestOpenRefusesANewerSchema(t *testing.T) {
 		}
 	}
 	for ahead := 1; ahead <= 3; ahead++ {
-		later, version := nextSchemas(t, addColumns(ahead)...)
-		refuse(version, later, recordedHere(t))
+		later, version := laterMigrations(t, addColumns(ahead)...)
+		refuse(version, later, directoryWithResult(t))
 	}
 }
 
@@ -203,15 +203,15 @@ func TestOpenRefusesANewerSchema(t *testing.T) {
 const developmentSchema = "CREATE TABLE goose_db_version AS SELECT 1 AS version_id"
 
 func TestOpenRefusesADevelopmentDatabase(t *testing.T) {
-	dir := recordedHere(t)
-	succeed(t, os.Remove(filepath.Join(dir, datadir.DatabaseFile)))
+	dir := directoryWithResult(t)
+	noError(t, os.Remove(filepath.Join(dir, datadir.DatabaseFile)))
 	withWriter(t, dir, func(db *sql.DB) {
 		_, err := db.ExecContext(t.Context(), developmentSchema)
-		succeed(t, err)
+		noError(t, err)
 	})
 	before := database(t, dir)
 
-	_, err := openHere(t, dir)
+	_, err := openDirectory(t, dir)
 	if got := fmt.Sprint(err); !strings.Contains(got, "development build") || strings.Contains(got, "damaged") {
 		t.Errorf("got %q, want it to name a development build", got)
 	}
@@ -220,12 +220,12 @@ func TestOpenRefusesADevelopmentDatabase(t *testing.T) {
 	}
 }
 
-func TestOpenRefusesASharedDevelopmentDatabase(t *testing.T) {
+func TestIntegrationOpenRefusesASharedDevelopmentDatabase(t *testing.T) {
 	cfg := Config{Dir: t.TempDir(), Node: "a", Shared: pgtest.Database(t)}
 	db := postgres.Open(cfg.Shared, 1, time.Minute)
 	defer db.Close()
 	_, err := db.ExecContext(t.Context(), developmentSchema)
-	succeed(t, err)
+	noError(t, err)
 
 	_, err = Open(t.Context(), cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if !strings.Contains(fmt.Sprint(err), "development build") {

@@ -73,7 +73,7 @@ func TestOpenRefusesAndNamesTheRemedy(t *testing.T) {
 	}
 }
 
-func TestOpenAgainFindsEverything(t *testing.T) {
+func TestReopenKeepsTheRecord(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a dir?with#odd%20chars")
 	s := storetest.Open(t, dir)
 	if err := s.Commit(t.Context(), []inspection.Entry{storetest.Entry(1, inspection.Fail)}); err != nil {
@@ -160,7 +160,7 @@ func withDB(t *testing.T, dir string, fn func(db *sql.DB)) {
 	fn(db)
 }
 
-func TestDatabaseHoldsTheRulesItself(t *testing.T) {
+func TestSchemaConstraintsRefuseInvalidRows(t *testing.T) {
 	dir := t.TempDir()
 	s := storetest.Open(t, dir)
 	if err := s.Commit(t.Context(), []inspection.Entry{storetest.Entry(1, inspection.Fail)}); err != nil {

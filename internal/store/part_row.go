@@ -15,7 +15,7 @@ type partRow struct {
 	earliest     time.Time          // receipt of its frames; Part.First is that of the one that was recorded first
 	deadline     inspection.Instant // from when on no more views are waited for
 	supersededBy int64              // n of a run that surely is a later measurement; 0: none is
-	overruled    int64              // see stats.CountPart; only flushSums writes it
+	overruled    int64              // see stats.CountPart; only flushStats writes it
 	stored       partCount          // what it counted as when it was read
 	hadLeftQueue bool               // leftQueue, as the row has it
 	storedRework string             // Rework, as the row has it
@@ -25,7 +25,7 @@ type partRow struct {
 // storedPart is a row of parts as it is read.
 type storedPart struct {
 	partRow
-	views  []viewTally
+	views  []viewCounts
 	rework sql.NullString
 }
 
@@ -91,8 +91,8 @@ func scanPart(rows *sql.Rows) (*partRow, error) {
 	return p, nil
 }
 
-// viewTally is the stored form of a view's counters.
-type viewTally struct {
+// viewCounts is the stored form of a view's counters.
+type viewCounts struct {
 	View   string `json:"v,omitempty"`
 	Frames [4]int `json:"n"` // by inspection.Verdict
 }
@@ -122,9 +122,9 @@ func (p *partRow) fixedColumns() []column {
 
 // changingColumns are those that are written with each change of a run. storedRework must be up to date.
 func (p *partRow) changingColumns() ([]column, error) {
-	counts := make([]viewTally, len(p.Views))
+	counts := make([]viewCounts, len(p.Views))
 	for i, v := range p.Views {
-		counts[i] = viewTally{View: v.View, Frames: v.Frames}
+		counts[i] = viewCounts{View: v.View, Frames: v.Frames}
 	}
 	views, err := json.Marshal(counts)
 	if err != nil {

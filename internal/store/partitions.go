@@ -21,8 +21,8 @@ const (
 	defaultPeriodDays = 180
 	// heldBatch is how many new results one query of held_results looks through.
 	heldBatch = 5000
-	// cleanPause leaves the write lock to the line between two batches of deleted results.
-	cleanPause = 20 * time.Millisecond
+	// cleanupInterval leaves the write lock to the line between two batches of deleted results.
+	cleanupInterval = 20 * time.Millisecond
 	// shortLockTimeout makes maintenance give way to a long query or a backup, since all nodes wait behind it.
 	shortLockTimeout = "SET LOCAL lock_timeout = '200ms'"
 )
@@ -64,8 +64,8 @@ func (t *tx) ensurePartition() error {
 }
 
 // flagExpired keeps a new frame from passing if it is so old that a later FAIL of its part may have been deleted.
-func (t *tx) flagExpired(it *item, now time.Time) error {
-	if t.bounds.horizon == 0 || t.member(it, it.Frame, now).at.Taken >= t.bounds.horizon {
+func (t *tx) flagExpired(it *preparedEntry, now time.Time) error {
+	if t.bounds.horizon == 0 || t.describeFrame(it, it.Frame, now).at.Taken >= t.bounds.horizon {
 		return nil
 	}
 	j, err := encodeJudgement(inspection.Judgement{
@@ -82,7 +82,7 @@ func (t *tx) flagExpired(it *item, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	r, err := t.find(it.id)
+	r, err := t.loadForUpdate(it.id)
 	if err != nil {
 		return err
 	}
@@ -94,8 +94,8 @@ func (s *Store) queryInt(ctx context.Context, query string, args ...any) (int64,
 	return readFirst(ctx, s, s.nodePool, selectValues[int64](query, args...))
 }
 
-// rotate begins a new partition if the newest one had a result by a revision.
-func (s *Store) rotate(ctx context.Context, revision int64) error {
+// rotatePartition begins a new partition if the newest one had a result by a revision.
+func (s *Store) rotatePartition(ctx context.Context, revision int64) error {
 	next, err := s.queryInt(
 		ctx,
 		"SELECT next FROM partitions WHERE closed IS NULL AND first <= (SELECT max(n) FROM results WHERE n <= $1)",
@@ -140,9 +140,9 @@ func (s *Store) heldResults(ctx context.Context, bound int64) (held []int64, upT
 	return held, upTo, nil
 }
 
-// detach takes the results below a bound out of the database, all at once. The held ones stay, and those that the
-// changes from a revision on hold.
-func (s *Store) detach(ctx context.Context, bound int64, held []int64, since int64) error {
+// detachPartitions takes the results below a bound out of the database, all at once. The held ones stay, and those that
+// the changes from a revision on hold.
+func (s *Store) detachPartitions(ctx context.Context, bound int64, held []int64, since int64) error {
 	kept := "SELECT value FROM " + s.dialect().integerTable("$2", "l") + " UNION SELECT held_results($1, $3, $4)"
 	return s.w.transact(ctx, func(t *tx) error {
 		if _, err := t.exec(shortLockTimeout); err != nil {
@@ -161,7 +161,7 @@ func (s *Store) dropDetached(ctx context.Context) error {
 		if err != nil || id == 0 {
 			return err
 		}
-		if !syncutil.Sleep(ctx, cleanPause) {
+		if !syncutil.Sleep(ctx, cleanupInterval) {
 			return context.Cause(ctx)
 		}
 		if err := s.w.transact(ctx, func(t *tx) error {
@@ -178,7 +178,7 @@ func (s *Store) dropDetached(ctx context.Context) error {
 
 // ExpireResults begins a partition when a period is over, and drops those that are too old.
 func (s imageIndex) ExpireResults(ctx context.Context, ages images.ResultAges, clockInDoubt func() bool) error {
-	if err := s.rotate(ctx, ages.Rotate.Revision); err != nil {
+	if err := s.rotatePartition(ctx, ages.Rotate.Revision); err != nil {
 		return fmt.Errorf("begin a partition: %w", err)
 	}
 	// A partition was closed by the time that the next one had begun.
@@ -193,7 +193,7 @@ func (s imageIndex) ExpireResults(ctx context.Context, ages images.ResultAges, c
 		if err != nil || clockInDoubt() {
 			return err
 		}
-		if err := s.detach(ctx, bound, held, upTo); err != nil {
+		if err := s.detachPartitions(ctx, bound, held, upTo); err != nil {
 			return fmt.Errorf("detach old partitions, which a backup or a long query delays: %w", err)
 		}
 		s.log.Info("old results are deleted", "days", ages.Days, "below_number", bound)

@@ -9,32 +9,36 @@ import (
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
-func TestPartitionsBesideOtherWork(t *testing.T) {
+func TestIntegrationPartitionsBesideOtherWork(t *testing.T) {
 	db := pgtest.Database(t)
 	ctx := t.Context()
 	s := openOn(t, db)
 	other := openOn(t, db)
-	succeed(t, other.Commit(ctx, newParts(1, 8)))
+	noError(t, other.Commit(ctx, newParts(1, 8)))
 	bound, err := s.queryInt(ctx, "SELECT next FROM partitions")
-	succeed(t, err)
+	noError(t, err)
 	queryStrings(t, s.queryPool.db, fmt.Sprint("UPDATE revision_counter SET revision = ", bound-2))
-	succeed(t, s.snapshot(ctx, s.queryPool, func(backup querier) error {
+	noError(t, s.snapshot(ctx, s.queryPool, func(backup querier) error {
 		queryStrings(t, backup, "SELECT n FROM results")
-		succeed(t, s.Commit(ctx, newParts(9, 2))) // the partition fills up within the group
-		if err := s.detach(ctx, bound, []int64{}, bound); !errors.Is(err, inspection.ErrNotReady) {
+		noError(t, s.Commit(ctx, newParts(9, 2))) // the partition fills up within the group
+		if err := s.detachPartitions(ctx, bound, []int64{}, bound); !errors.Is(err, inspection.ErrNotReady) {
 			t.Errorf("beside a backup: got %v, want retention to give way", err)
 		}
 		return nil
 	}))
 	held, upTo, err := s.heldResults(ctx, bound)
-	succeed(t, err)
+	noError(t, err)
 	view := newParts(11, 1) // comes between the search and the drop
 	view[0].Frame.Serial = "p8"
 	view[0].Frame.RunID = "p8"
-	succeed(t, other.Commit(ctx, view))
-	succeed(
+	noError(t, other.Commit(ctx, view))
+	noError(
 		t,
-		errors.Join(s.detach(ctx, bound, held, upTo), other.detach(ctx, bound, held, upTo), other.dropDetached(ctx)),
+		errors.Join(
+			s.detachPartitions(ctx, bound, held, upTo),
+			other.detachPartitions(ctx, bound, held, upTo),
+			other.dropDetached(ctx),
+		),
 	)
 	if got := fmt.Sprint(queryStrings(t, s.queryPool.db, "SELECT seq FROM results ORDER BY seq")); got != "[8 10 11]" {
 		t.Errorf("got frames %s, want [8 10 11]", got)

@@ -29,18 +29,18 @@ func (s *Store) Part(ctx context.Context, id inspection.ResultID) (inspection.Pa
 	if err != nil {
 		return inspection.Part{}, fmt.Errorf("store: part %s: %w", id, err)
 	}
-	return p.export(), nil
+	return p.toPart(), nil
 }
 
-// export returns the part as callers see it. A carrier's next run is another part, and so replaces none.
-func (p *partRow) export() inspection.Part {
+// toPart returns the part as callers see it. A carrier's next run is another part, and so replaces none.
+func (p *partRow) toPart() inspection.Part {
 	part := p.Part
 	part.Replaced = p.Replaced && !p.Carrier
 	return part
 }
 
-// frames returns the FROM and WHERE clauses that select a part's frames.
-func (p *partRow) frames(d dialect) (from string, args []any) {
+// framesClause returns the FROM and WHERE clauses that select a part's frames.
+func (p *partRow) framesClause(d dialect) (from string, args []any) {
 	from = d.indexed("results r", "results_serial") + " WHERE r.serial = $1 AND r.serial <> ''"
 	by := p.Serial
 	switch {
@@ -71,7 +71,7 @@ func (p *partRow) readResultIDs(d dialect) readBatch {
 		view string
 		id   inspection.ResultID
 	}
-	from, args := p.frames(d)
+	from, args := p.framesClause(d)
 	frames := selectRows(func(f *frame) []column {
 		return []column{{"r.view", &f.view}, {"r.id", &f.id}}
 	}, fmt.Sprint(from, " ORDER BY r.received, r.n LIMIT ", maxPartResults), args...)
@@ -102,7 +102,7 @@ func (s *Store) ListParts(ctx context.Context, q inspection.PartQuery) (page ins
 	if err != nil {
 		return page, err
 	}
-	sel, err := newPartSelection(s.dialect(), q)
+	sel, err := newPartFilter(s.dialect(), q)
 	if err != nil {
 		return page, err
 	}
@@ -117,20 +117,20 @@ func (s *Store) ListParts(ctx context.Context, q inspection.PartQuery) (page ins
 	var ps []*partRow
 	if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
 		return s.snapshot(ctx, s.queryPool, func(qr querier) (err error) {
-			if sel, err = sel.byGroups(ctx, qr); err != nil {
+			if sel, err = sel.withSkipScan(ctx, qr); err != nil {
 				return err
 			}
-			found := query[*partRow]{sel.page(after, false, limit+1), scanPart}.cancellable(sel.dialect)
+			found := query[*partRow]{sel.pageStatement(after, false, limit+1), scanPart}.cancellable(sel.dialect)
 			if ps, err = found.all(ctx, qr); err != nil {
 				return err
 			}
-			return completeParts(ctx, qr, ps[:min(len(ps), limit)])
+			return loadResultIDs(ctx, qr, ps[:min(len(ps), limit)])
 		})
 	}); err != nil {
 		return page, fmt.Errorf("store: list parts: %w", err)
 	}
 	for _, p := range ps[:min(len(ps), limit)] {
-		page.Parts = append(page.Parts, p.export())
+		page.Parts = append(page.Parts, p.toPart())
 	}
 	if len(ps) > limit {
 		last := ps[limit-1]
@@ -139,8 +139,8 @@ func (s *Store) ListParts(ctx context.Context, q inspection.PartQuery) (page ins
 	return page, nil
 }
 
-// completeParts gives parts the ids of their frames.
-func completeParts(ctx context.Context, q querier, ps []*partRow) error {
+// loadResultIDs gives parts the ids of their frames.
+func loadResultIDs(ctx context.Context, q querier, ps []*partRow) error {
 	var reads readBatch
 	for _, p := range ps {
 		reads = append(reads, p.readResultIDs(q.dialect())...)
@@ -148,11 +148,11 @@ func completeParts(ctx context.Context, q querier, ps []*partRow) error {
 	return reads.run(ctx, reusingStatements(q))
 }
 
-func newPartSelection(d dialect, q inspection.PartQuery) (*selection, error) {
+func newPartFilter(d dialect, q inspection.PartQuery) (*filterSQL, error) {
 	if err := checkFilter(q.Verdicts, q.From, q.To); err != nil {
 		return nil, err
 	}
-	s := &selection{
+	s := &filterSQL{
 		dialect: d,
 		columns: partColumns,
 		order:   sortKey{"p", "began", "n"},
@@ -189,7 +189,7 @@ func newPartSelection(d dialect, q inspection.PartQuery) (*selection, error) {
 			verdicts = []string{"'UNDETERMINED'", "'PASS'", "'REVIEW'", "'FAIL'"}
 		}
 		for _, v := range verdicts {
-			s.arms = append(s.arms, "p.verdict = "+v)
+			s.scans = append(s.scans, "p.verdict = "+v)
 		}
 	}
 	for _, f := range [...]struct{ term, value string }{
@@ -203,10 +203,10 @@ func newPartSelection(d dialect, q inspection.PartQuery) (*selection, error) {
 		{"p.recipe = %s", q.Recipe},
 	} {
 		if f.value != "" {
-			s.term(f.term, f.value)
+			s.addTerm(f.term, f.value)
 		}
 	}
-	s.ofLines("p.line", q.Lines)
+	s.restrictToLines("p.line", q.Lines)
 	return s, nil
 }
 
@@ -265,7 +265,7 @@ func (s *Store) awaitParts(
 			inspection.ErrInvalid,
 		)
 	}
-	sel, err := newPartSelection(s.dialect(), q)
+	sel, err := newPartFilter(s.dialect(), q)
 	if err != nil {
 		return nil, after, err
 	}
@@ -294,7 +294,7 @@ func (s *Store) awaitParts(
 // partsAfter reads the next changes after a cursor, and returns the cursor to continue with.
 func (s *Store) partsAfter(
 	ctx context.Context,
-	sel *selection,
+	sel *filterSQL,
 	after changeCursor,
 	events bool,
 	limit int,
@@ -303,7 +303,7 @@ func (s *Store) partsAfter(
 	if events {
 		column = "event"
 	}
-	changed := sel.partChanges(column, after.revision, limit)
+	changed := sel.partChangesQuery(column, after.revision, limit)
 	var line lineage
 	var ps []*partRow
 	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
@@ -313,14 +313,14 @@ func (s *Store) partsAfter(
 		if ps, err = changed.all(ctx, q); err != nil {
 			return err
 		}
-		return completeParts(ctx, q, ps)
+		return loadResultIDs(ctx, q, ps)
 	})
 	if err != nil {
 		return nil, after, err
 	}
 	upTo := line.last
 	for _, p := range ps {
-		parts = append(parts, p.export())
+		parts = append(parts, p.toPart())
 	}
 	if len(ps) == limit {
 		upTo = ps[limit-1].Revision
@@ -331,14 +331,14 @@ func (s *Store) partsAfter(
 	return parts, line.cursor(upTo), nil
 }
 
-// partChanges writes the query for parts whose column (revision or event) is greater than after: two scans, merged, as
-// those of changes.
-func (s *selection) partChanges(column string, after uint64, limit int) query[*partRow] {
+// partChangesQuery writes the query for parts whose column (revision or event) is greater than after: two scans,
+// merged, as those of changes.
+func (s *filterSQL) partChangesQuery(column string, after uint64, limit int) query[*partRow] {
 	s = s.clone()
-	since := s.arg(after)
-	terms := append(append(s.terms, s.visible), s.within(nil, true)...)
-	if len(s.arms) > 0 {
-		terms = append(terms, "("+strings.Join(s.arms, " OR ")+")")
+	since := s.addArg(after)
+	terms := append(append(s.terms, s.visible), s.rangeTerms(nil, true)...)
+	if len(s.scans) > 0 {
+		terms = append(terms, "("+strings.Join(s.scans, " OR ")+")")
 	}
 	scan := func(by, table, which string) string {
 		columns := selectListWith(new(storedPart).columns(), "p."+column, by+" AS "+column)
@@ -353,6 +353,6 @@ func (s *selection) partChanges(column string, after uint64, limit int) query[*p
 		changed = scan("p.revision", s.dialect.indexed("parts p", "parts_changed"), "p.revision <> p.n")
 	}
 
-	text := s.dialect.mergeScans([]string{unchanged, changed}, column, s.arg(limit))
+	text := s.dialect.mergeScans([]string{unchanged, changed}, column, s.addArg(limit))
 	return newQuery(scanPart, text, s.args...)
 }

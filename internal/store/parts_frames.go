@@ -25,7 +25,7 @@ func (s *Store) EachPart(
 			return err
 		}
 		for rest := page.Parts; len(rest) > 0; {
-			frames, err := s.framesOfFirst(ctx, rest)
+			frames, err := s.readFrameBatch(ctx, rest)
 			if err != nil {
 				return fmt.Errorf("store: read the frames of parts: %w", err)
 			}
@@ -42,8 +42,8 @@ func (s *Store) EachPart(
 	}
 }
 
-// framesOfFirst returns the frames of as many parts as fill a batch, and of at least one.
-func (s *Store) framesOfFirst(ctx context.Context, parts []inspection.Part) (frames [][]inspection.Result, _ error) {
+// readFrameBatch returns the frames of as many parts as fill a batch, and of at least one.
+func (s *Store) readFrameBatch(ctx context.Context, parts []inspection.Part) (frames [][]inspection.Result, _ error) {
 	var ids []any
 	owner := map[inspection.ResultID]int{}
 	for i := 0; i < len(parts) && len(ids) < framesBatch; i++ {
@@ -56,13 +56,13 @@ func (s *Store) framesOfFirst(ctx context.Context, parts []inspection.Part) (fra
 		frames = append(frames, nil)
 	}
 	for batch := range slices.Chunk(ids, framesBatch) {
-		var sel selection
+		var sel filterSQL
 		places := make([]string, framesBatch) // padded, so that there is one statement to prepare
 		for i := range places {
-			places[i] = sel.arg(batch[i%len(batch)])
+			places[i] = sel.addArg(batch[i%len(batch)])
 		}
 		results := selectResults("results r WHERE r.id IN ("+strings.Join(places, ", ")+")", sel.args...)
-		var rows []*row
+		var rows []*resultRow
 		if err := s.withQueryTimeout(ctx, func(ctx context.Context) error {
 			return s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
 				rows, err = readWithEvidence(ctx, q, results.cancellable(q.dialect()))

@@ -9,7 +9,7 @@ import (
 )
 
 // addToPart counts a frame in its part. n is that of its result, revision that of the change.
-func (t *tx) addToPart(to placement, m member, n int64, revision uint64, state inspection.FrameState) error {
+func (t *tx) addToPart(to placement, m frameInfo, n int64, revision uint64, state inspection.FrameState) error {
 	p := to.part
 	f := m.frame
 	at := time.UnixMicro(m.received).UTC()
@@ -31,7 +31,7 @@ func (t *tx) addToPart(to placement, m member, n int64, revision uint64, state i
 		p.ID = f.Key.ID()
 	}
 	if to.replaces != nil {
-		if err := t.discount(to.replaces, p); err != nil {
+		if err := t.markAsDuplicate(to.replaces, p); err != nil {
 			return err
 		}
 	}
@@ -49,7 +49,7 @@ func (t *tx) addToPart(to placement, m member, n int64, revision uint64, state i
 			*s.of = s.value
 		}
 	}
-	p.cover(at)
+	p.extendTimeRange(at)
 	p.Add(m.spec, f.View, state.Verdict)
 	p.CountFindings(f, inspection.FrameState{}, state, m.at.Received)
 	if to.replaces == nil { // an image that was sent again is as old as it was
@@ -86,8 +86,8 @@ func (t *tx) resaveRun(p *partRow, before inspection.Part, revision uint64) erro
 	return t.saveRun(p, others, runChange{before: before, revision: revision})
 }
 
-// recount updates a part after the evidence of one of its frames changed.
-func (t *tx) recount(r *row, was inspection.FrameState, revision uint64) error {
+// updatePartOfFrame updates a part after the evidence of one of its frames changed.
+func (t *tx) updatePartOfFrame(r *resultRow, was inspection.FrameState, revision uint64) error {
 	view := r.Frame.View
 	is := r.counted
 	if counts, err := t.copyCounts(r); err != nil {
@@ -99,7 +99,7 @@ func (t *tx) recount(r *row, was inspection.FrameState, revision uint64) error {
 			return err
 		}
 		return t.changePart(r.part, revision, func(p *partRow) {
-			p.cover(r.Received)
+			p.extendTimeRange(r.Received)
 			p.Add(inspection.PartSpec{}, view, is.Verdict)
 			p.CountFindings(&r.Frame, inspection.FrameState{}, is, t.w.timeline.now())
 		})
@@ -113,8 +113,8 @@ func (t *tx) recount(r *row, was inspection.FrameState, revision uint64) error {
 	})
 }
 
-// cover widens the time in which the part's frames were received.
-func (p *partRow) cover(received time.Time) {
+// extendTimeRange widens the time in which the part's frames were received.
+func (p *partRow) extendTimeRange(received time.Time) {
 	if received.Before(p.earliest) {
 		p.earliest = received
 	}
@@ -124,7 +124,7 @@ func (p *partRow) cover(received time.Time) {
 }
 
 // assignPart finds the part of a former stub. A result that has a part stays in it.
-func (t *tx) assignPart(r *row, m member) error {
+func (t *tx) assignPart(r *resultRow, m frameInfo) error {
 	m.received = r.Received.UnixMicro()
 	state := r.State()
 	revision, err := t.nextRevision()
@@ -157,10 +157,10 @@ func (t *tx) assignPart(r *row, m member) error {
 
 // writePart writes a part under a revision. before is its previous state.
 func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNew bool) error {
-	t.sums.trackPart(p)
+	t.stats.trackPart(p)
 	t.invalidatePart(p)
 	p.Revision = revision
-	t.noteStopped(&p.Part, &before)
+	t.trackStoppedSerial(&p.Part, &before)
 	if p.ShouldNotify(before) {
 		p.Event = revision
 	}
@@ -191,7 +191,7 @@ func (s *Store) CloseParts(ctx context.Context) (closed int, err error) {
 		return 0, fmt.Errorf("store: close requests: %w", err)
 	}
 	for {
-		n, err := s.closeSome(ctx)
+		n, err := s.closeNextParts(ctx)
 		if err != nil {
 			return closed, fmt.Errorf("store: close parts: %w", err)
 		}
@@ -201,7 +201,7 @@ func (s *Store) CloseParts(ctx context.Context) (closed int, err error) {
 	}
 }
 
-func (s *Store) closeSome(ctx context.Context) (n int, err error) {
+func (s *Store) closeNextParts(ctx context.Context) (n int, err error) {
 	due := s.dialect().
 		indexed("parts p", "parts_waiting") +
 		" WHERE p.complete = 0 AND p.closed = 0 AND p.deadline <= $1"

@@ -34,7 +34,9 @@ func pipelineOf(q querier) (pipeline, bool) {
 }
 
 func (p pipeline) queueInsert(insert *postgres.Insert, values []any) error {
-	return p.do(func(c *postgres.Conn) error { return c.QueueInsert(insert, values...) })
+	return p.do(func(c *postgres.Conn) error {
+		return c.QueueInsert(insert, values...)
+	})
 }
 
 // insert queues an INSERT outside the writer.
@@ -109,7 +111,7 @@ func (t *tx) runShared(prefetch func(t *tx), fn func(t *tx) error) error {
 		if _, err := p.ExecContext(t.ctx, "COMMIT"); err != nil {
 			return fmt.Errorf("commit: %w", err)
 		}
-		t.w.metrics.committed(&t.sums)
+		t.w.metrics.observeCommit(&t.stats)
 		return nil
 	})
 }
@@ -123,7 +125,9 @@ func (t *tx) prefetch(scope any, s statement) { t.pipeline().prefetch(scope, s) 
 
 func (p pipeline) prefetch(scope any, s statement) {
 	// The query itself reports any error.
-	_ = p.do(func(c *postgres.Conn) error { return c.Prefetch(scope, s.text, s.args...) })
+	_ = p.do(func(c *postgres.Conn) error {
+		return c.Prefetch(scope, s.text, s.args...)
+	})
 }
 
 // invalidate drops the prefetched answers of a scope.

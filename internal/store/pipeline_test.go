@@ -54,7 +54,7 @@ func newParts(first, n uint64) (entries []inspection.Entry) {
 	return entries
 }
 
-func succeed(t *testing.T, err error) {
+func noError(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -70,13 +70,13 @@ func roundTrips(p pipeline) (n int) {
 }
 
 // All nodes wait while one holds the write lock, so its round trips must not grow with the group.
-func TestSharedRoundTrips(t *testing.T) {
+func TestIntegrationSharedRoundTrips(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	ctx := t.Context()
-	succeed(t, s.Commit(ctx, newParts(1, 8)))
+	noError(t, s.Commit(ctx, newParts(1, 8)))
 	takesTwo := func(what string, write func() error) {
 		before := roundTrips(pipeline{s.w.conn})
-		succeed(t, write())
+		noError(t, write())
 		if got := roundTrips(pipeline{s.w.conn}) - before; got != 2 {
 			t.Errorf(
 				"%s: got %d round trips, want 2: prefetch what is read for each, as prefetchFrames does",
@@ -102,36 +102,36 @@ func TestSharedRoundTrips(t *testing.T) {
 	)
 }
 
-func TestSharedRoundTripsOfABacklog(t *testing.T) {
+func TestIntegrationSharedRoundTripsOfABacklog(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	ctx := t.Context()
-	succeed(t, s.Commit(ctx, newParts(1, 40)))
+	noError(t, s.Commit(ctx, newParts(1, 40)))
 	r := journalRecord{Entries: newParts(41, 40)}
 	for i, e := range r.Entries { // new runs and second views, in turn
 		if e.Frame.Serial = fmt.Sprint("p", i+1); i%2 == 0 {
 			e.Frame.RunID = e.Frame.Serial
 			e.Frame.View = "bottom"
 		}
-		r.Marks = append(r.Marks, journalMark{ID: e.Key.ID(), To: inspection.ImageShed})
+		r.Marks = append(r.Marks, journalImageState{ID: e.Key.ID(), To: inspection.ImageShed})
 	}
 	items, err := prepare(r.Entries)
-	succeed(t, err)
-	b := batch{records: []journalRecord{r}}
+	noError(t, err)
+	b := shipment{records: []journalRecord{r}}
 	before := roundTrips(pipeline{s.w.conn})
-	succeed(
+	noError(
 		t,
-		s.w.transactAfter(
+		s.w.transactFirst(
 			ctx,
-			func(t *tx) { t.prefetchBatch(b, items) },
-			func(t *tx) error { return t.applyBatch(b, items) },
+			func(t *tx) { t.prefetchShipment(b, items) },
+			func(t *tx) error { return t.applyShipment(b, items) },
 		),
 	)
 	if got := roundTrips(pipeline{s.w.conn}) - before; got != 4 {
-		t.Errorf("got %d round trips, want 4: prefetch what is read for each frame, as prefetchFollowers does", got)
+		t.Errorf("got %d round trips, want 4: prefetch what is read for each frame, as prefetchKnownSerials does", got)
 	}
 }
 
-func TestSharedFrozenWriterLosesTheLock(t *testing.T) {
+func TestIntegrationSharedFrozenWriterLosesTheLock(t *testing.T) {
 	db := pgtest.Database(t)
 	ctx := t.Context()
 	other := openOn(t, db)
@@ -139,7 +139,7 @@ func TestSharedFrozenWriterLosesTheLock(t *testing.T) {
 	w := newWriter(postgres.Open(db, 1, time.Minute), other.cfg)
 	defer func() { _ = w.close() }()
 	err := w.transact(ctx, func(frozen *tx) error {
-		succeed(t, other.Commit(ctx, newParts(1, 1))) // returns only when the server has ended this transaction
+		noError(t, other.Commit(ctx, newParts(1, 1))) // returns only when the server has ended this transaction
 		_, err := frozen.exec("DELETE FROM parts")
 		return err
 	})
@@ -153,23 +153,23 @@ func TestSharedFrozenWriterLosesTheLock(t *testing.T) {
 	}
 }
 
-func TestSharedLockTimeout(t *testing.T) {
+func TestIntegrationSharedLockTimeout(t *testing.T) {
 	db := pgtest.Database(t)
 	ctx := t.Context()
 	holder := openOn(t, db)
 	db.URL += "&lock_timeout=50"
 	s := openOn(t, db)
-	succeed(t, holder.w.transact(ctx, func(*tx) error {
+	noError(t, holder.w.transact(ctx, func(*tx) error {
 		if err := s.Commit(ctx, newParts(1, 1)); !errors.Is(err, inspection.ErrNotReady) {
 			t.Errorf("got %v, want ErrNotReady", err)
 		}
 		return nil
 	}))
-	succeed(t, s.Commit(ctx, newParts(1, 1)))
+	noError(t, s.Commit(ctx, newParts(1, 1)))
 }
 
 // The tables that grow can be partitioned as they are, and the database still refuses repeats.
-func TestSharedKeysAllowPartitions(t *testing.T) {
+func TestIntegrationSharedKeysAllowPartitions(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	ctx := t.Context()
 	run := func(query string) error {
@@ -186,12 +186,12 @@ func TestSharedKeysAllowPartitions(t *testing.T) {
 		"dispositions":   "result",
 		"called_defects": "result",
 	} {
-		succeed(
+		noError(
 			t,
 			run(fmt.Sprintf("CREATE TABLE split_%s (LIKE %[1]s INCLUDING ALL) PARTITION BY RANGE (%s)", table, key)),
 		)
 	}
-	succeed(t, s.Commit(ctx, newParts(1, 2)))
+	noError(t, s.Commit(ctx, newParts(1, 2)))
 	for key, repeat := range map[string]string{
 		"frame_keys": `INSERT INTO results (n, revision, id, line, station, camera, session, seq, effective_verdict, effective_source,
 			received, recorded, open) SELECT n + 9, n + 9, id, line, station, camera, session, seq, 'FAIL', '', 0, 0, 0 FROM results`,
@@ -202,15 +202,15 @@ func TestSharedKeysAllowPartitions(t *testing.T) {
 	}
 }
 
-// TestSharedPlans is TestListsWalkAnIndex for PostgreSQL. A plan outlives the statistics that it was made with, so
-// it must be good on a new database too.
-func TestSharedPlans(t *testing.T) {
+// TestIntegrationSharedPlans is TestListsScanAnIndex for PostgreSQL. A plan outlives the statistics that it was made
+// with, so it must be good on a new database too.
+func TestIntegrationSharedPlans(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	t.Run("new", func(t *testing.T) { checkPlans(t, s) })
 	for first := uint64(1); first < 2000; first += 500 {
-		succeed(t, s.Commit(t.Context(), newParts(first, 500)))
+		noError(t, s.Commit(t.Context(), newParts(first, 500)))
 		if first == 501 {
-			succeed(t, s.rotate(t.Context(), 1))
+			noError(t, s.rotatePartition(t.Context(), 1))
 		}
 	}
 	queryStrings(
@@ -233,7 +233,7 @@ func checkPlans(t *testing.T, s *Store) {
 	check := func(st statement, indexes ...string) {
 		t.Helper()
 		var plan string
-		succeed(t, s.snapshot(t.Context(), s.queryPool, func(q querier) error {
+		noError(t, s.snapshot(t.Context(), s.queryPool, func(q querier) error {
 			queryStrings(t, q, "PREPARE probe AS "+st.text)
 			plan = strings.Join(
 				queryStrings(t, q, "EXPLAIN (COSTS OFF) EXECUTE probe('1'"+strings.Repeat(", '1'", len(st.args)-1)+")"),
@@ -268,13 +268,13 @@ func checkPlans(t *testing.T, s *Store) {
 		{"results_open", inspection.Query{Open: true}},
 		{"called_defects_pkey", inspection.Query{DefectClass: "c"}},
 	} {
-		sel, err := newSelection(s.dialect(), c.q)
-		succeed(t, err)
+		sel, err := newResultFilter(s.dialect(), c.q)
+		noError(t, err)
 		for _, after := range []*position{nil, {Received: 5, N: 7}} {
-			st := sel.page(after, after != nil, 100)
+			st := sel.pageStatement(after, after != nil, 100)
 			check(st, c.index)
 		}
-		st := sel.changes(5).statement
+		st := sel.changesQuery(5).statement
 		check(st, "results_pkey", "results_changed")
 	}
 	for index, q := range map[string]inspection.PartQuery{
@@ -283,18 +283,18 @@ func checkPlans(t *testing.T, s *Store) {
 		"parts_lot":        {Lot: "x"},
 		"parts_work_order": {WorkOrder: "x"},
 	} {
-		sel, err := newPartSelection(s.dialect(), q)
-		succeed(t, err)
-		st := sel.page(nil, false, 100)
+		sel, err := newPartFilter(s.dialect(), q)
+		noError(t, err)
+		st := sel.pageStatement(nil, false, 100)
 		check(st, index, "results_pkey")
 		for column, index := range map[string]string{"revision": "parts_changed", "event": "parts_event"} {
-			st := sel.partChanges(column, 5, 100).statement
+			st := sel.partChangesQuery(column, 5, 100).statement
 			check(st, "parts_pkey", index)
 		}
 	}
 	const ownImages = "SELECT * FROM results WHERE image_node = $1 AND image_state = "
 	d := s.dialect()
-	frames, frameArgs := (&partRow{Part: inspection.Part{Serial: "x"}}).frames(d)
+	frames, frameArgs := (&partRow{Part: inspection.Part{Serial: "x"}}).framesClause(d)
 	oneArg := []any{nil}
 	for _, c := range []struct {
 		index     string
@@ -316,18 +316,18 @@ func checkPlans(t *testing.T, s *Store) {
 }
 
 // The statements that storetest does not reach run on PostgreSQL too.
-func TestSharedBookkeeping(t *testing.T) {
+func TestIntegrationSharedConsumersOrdersAndRecords(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	ctx := t.Context()
 	now := time.Now()
 	c, err := s.Consumer(ctx, "mes")
-	succeed(t, err)
+	noError(t, err)
 	entries := newParts(1, 3)
-	succeed(t, errors.Join(
+	noError(t, errors.Join(
 		s.SaveConsumer(ctx, c),
 		s.Commit(ctx, entries),
 		s.WatchClock(ctx)))
-	succeed(
+	noError(
 		t,
 		s.AddDeadLetter(
 			ctx,
@@ -335,7 +335,7 @@ func TestSharedBookkeeping(t *testing.T) {
 		),
 	)
 	_, err = s.AddJobOrder(ctx, inspection.JobOrder{Line: "l", Station: "s"})
-	succeed(t, err)
+	noError(t, err)
 	acts, err1 := s.SaveSharedRecords(
 		ctx,
 		inspection.SharedRecord{Kind: "k", Name: "n", Count: 1, At: now, Body: []byte("1")},
@@ -346,7 +346,7 @@ func TestSharedBookkeeping(t *testing.T) {
 	orders, err4 := s.JobOrdersOf(ctx, "l", "s", 5)
 	_, err5 := s.CursorAt(ctx, now)
 	_, err6 := s.LastImage(ctx, entries[0].Key)
-	succeed(t, errors.Join(err1, err2, err3, err4, err5, err6))
+	noError(t, errors.Join(err1, err2, err3, err4, err5, err6))
 	if got := fmt.Sprint(len(acts), refused, events, len(orders)); got != "2 1 3 1" {
 		t.Errorf("acts, refusals, events, job orders: got %s, want 2 1 3 1", got)
 	}

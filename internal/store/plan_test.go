@@ -13,9 +13,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// TestListsWalkAnIndex: every filter that people page through is one walk of an index in the order of the page, with no
+// TestListsScanAnIndex: every filter that people page through is one walk of an index in the order of the page, with no
 // sort and no scan of the table.
-func TestListsWalkAnIndex(t *testing.T) {
+func TestListsScanAnIndex(t *testing.T) {
 	s, err := Open(t.Context(), Config{Dir: t.TempDir()}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
@@ -39,20 +39,26 @@ func TestListsWalkAnIndex(t *testing.T) {
 		"session":       {inspection.Query{Line: "l", Station: "s", Camera: "c", Session: "x"}, "results_session (session=? AND received"},
 		"camera": {inspection.Query{Line: "l", Station: "s", Camera: "c"}, "results_camera (line=? AND " +
 			"station=? AND camera=? AND received"},
-		"verdict":        {inspection.Query{Verdicts: []inspection.Verdict{inspection.Fail}, To: from}, "results_verdict (simulated=? AND effective_verdict=? AND "},
-		"verdicts, both": {inspection.Query{Verdicts: []inspection.Verdict{inspection.Fail, inspection.Review}, Simulated: inspection.SimulatedInclude}, "results_verdict (simulated=? AND effective_verdict=? AND received"},
-		"class":          {inspection.Query{DefectClass: "c", From: from}, "PRIMARY KEY (class=? AND "},
-		"open":           {inspection.Query{Open: true}, "results_open (simulated=? AND received"},
-		"held":           {inspection.Query{Held: true}, "results_held (simulated=? AND received"},
-		"decided":        {inspection.Query{Decided: true}, "results_reviewed (simulated=? AND received"},
-		"open, both":     {inspection.Query{Open: true, Simulated: inspection.SimulatedInclude, Recipe: "x"}, "results_open (simulated=? AND received"},
+		"verdict": {
+			inspection.Query{Verdicts: []inspection.Verdict{inspection.Fail}, To: from},
+			"results_verdict (simulated=? AND effective_verdict=? AND ",
+		},
+		"verdicts, both": {
+			inspection.Query{Verdicts: []inspection.Verdict{inspection.Fail, inspection.Review}, Simulated: inspection.SimulatedInclude},
+			"results_verdict (simulated=? AND effective_verdict=? AND received",
+		},
+		"class":      {inspection.Query{DefectClass: "c", From: from}, "PRIMARY KEY (class=? AND "},
+		"open":       {inspection.Query{Open: true}, "results_open (simulated=? AND received"},
+		"held":       {inspection.Query{Held: true}, "results_held (simulated=? AND received"},
+		"decided":    {inspection.Query{Decided: true}, "results_reviewed (simulated=? AND received"},
+		"open, both": {inspection.Query{Open: true, Simulated: inspection.SimulatedInclude, Recipe: "x"}, "results_open (simulated=? AND received"},
 	} {
 		for _, ascending := range []bool{false, true} {
-			sel, err := newSelection(s.dialect(), c.q)
+			sel, err := newResultFilter(s.dialect(), c.q)
 			if err != nil {
 				t.Fatal(err)
 			}
-			st := sel.page(&position{Received: 5, N: 7}, ascending, 100)
+			st := sel.pageStatement(&position{Received: 5, N: 7}, ascending, 100)
 			plan := explain(t, s, st)
 			// With a cursor the walk begins at its time, not where the time range begins. Rows of that very microsecond
 			// are told apart in the index: SQLite's plan does not seek by a pair that ends in the row's number.
@@ -76,11 +82,11 @@ func TestListsWalkAnIndex(t *testing.T) {
 		"class":   {DefectClass: "c"},
 		"verdict": {Verdicts: []inspection.Verdict{inspection.Fail}, From: from},
 	} {
-		sel, err := newSelection(s.dialect(), q)
+		sel, err := newResultFilter(s.dialect(), q)
 		if err != nil {
 			t.Fatal(err)
 		}
-		st := sel.changes(5).statement
+		st := sel.changesQuery(5).statement
 		plan := explain(t, s, st)
 		if !strings.Contains(plan, "r USING INTEGER PRIMARY KEY (rowid>?)") ||
 			!strings.Contains(plan, "r USING INDEX results_changed (revision>?)") ||
@@ -100,17 +106,17 @@ func TestListsWalkAnIndex(t *testing.T) {
 		"lot":        {inspection.PartQuery{Lot: "x"}, "parts_lot (lot=? AND began"},
 		"work order": {inspection.PartQuery{WorkOrder: "x", Recipe: "r"}, "parts_work_order (work_order=? AND began"},
 	} {
-		sel, err := newPartSelection(s.dialect(), c.q)
+		sel, err := newPartFilter(s.dialect(), c.q)
 		if err != nil {
 			t.Fatal(err)
 		}
-		st := sel.page(&position{Received: 5, N: 7}, false, 100)
+		st := sel.pageStatement(&position{Received: 5, N: 7}, false, 100)
 		if plan := explain(t, s, st); !strings.Contains(plan, c.index) || strings.Contains(plan, "TEMP B-TREE") ||
 			strings.Contains(plan, "SCAN p") {
 			t.Errorf("parts, %s: got plan\n%swant one walk of %s", name, plan, c.index)
 		}
 		for column, index := range map[string]string{"revision": "parts_changed (revision>?)", "event": "parts_event (event>?)"} {
-			st := sel.partChanges(column, 5, 100).statement
+			st := sel.partChangesQuery(column, 5, 100).statement
 			if plan := explain(
 				t,
 				s,
@@ -189,7 +195,7 @@ func TestDSNReachesEveryConnection(t *testing.T) {
 	}
 }
 
-// TestInsertsAreCheap: the two statements that every frame takes build no table of their own, as a CHECK of a word
+// TestInsertsAreCheap: the two statements that every frame takes build no table of their own, as a CHECK of an enum
 // against a list would make them, and enter a row in no more trees than these. Of the partial indexes a PASS enters
 // only its own, and no new row enters results_held or results_reviewed.
 func TestInsertsAreCheap(t *testing.T) {
@@ -198,7 +204,7 @@ func TestInsertsAreCheap(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = s.Close() }()
-	succeed(t, s.Commit(t.Context(), newParts(1, 1)))
+	noError(t, s.Commit(t.Context(), newParts(1, 1)))
 
 	for kind, trees := range map[insertKind]int{{table: "results", conflict: conflictSkips}: 16, {table: "judgements"}: 1} {
 		query := s.w.inserts[kind].text

@@ -44,7 +44,7 @@ func runsOfSerialsQuery(d dialect, line, station string, serials []string) query
 }
 
 // prefetchFrames prefetches what recording new frames will read.
-func (t *tx) prefetchFrames(items []item) {
+func (t *tx) prefetchFrames(items []preparedEntry) {
 	ids := &listRead[inspection.ResultID]{}
 	t.group.frames = make(map[inspection.ResultID]*listRead[inspection.ResultID], len(items))
 	add := func(id inspection.ResultID) {
@@ -77,7 +77,7 @@ func (t *tx) prefetchFrames(items []item) {
 	}
 }
 
-func (t *tx) prefetchRuns(items []item) {
+func (t *tx) prefetchRuns(items []preparedEntry) {
 	type station struct{ line, name string }
 	stations := map[station]*listRead[*partRow]{}
 	t.group.runs = make(map[stationSerial]*listRead[*partRow], len(items))
@@ -117,10 +117,10 @@ func mayBeEscaped(s string) bool {
 	})
 }
 
-// prefetchFollowers prefetches what runOf and saveRun read for serials that have runs: further views, and parts that
+// prefetchKnownSerials prefetches what runOf and saveRun read for serials that have runs: further views, and parts that
 // are measured again. It needs the answers of prefetchFrames. Without it a backlog takes three round trips for each
 // frame.
-func (t *tx) prefetchFollowers(items []item) error {
+func (t *tx) prefetchKnownSerials(items []preparedEntry) error {
 	seen := map[string]bool{}
 	for _, it := range items {
 		f := it.Frame
@@ -141,13 +141,13 @@ func (t *tx) prefetchFollowers(items []item) error {
 		}) {
 			continue
 		}
-		t.prefetchFollower(it, runs)
+		t.prefetchKnownSerial(it, runs)
 	}
 	return nil
 }
 
-// prefetchFollower prefetches for one frame. runs include the current ones of its serial.
-func (t *tx) prefetchFollower(it item, runs []*partRow) {
+// prefetchKnownSerial prefetches for one frame. runs include the current ones of its serial.
+func (t *tx) prefetchKnownSerial(it preparedEntry, runs []*partRow) {
 	f := it.Frame
 	scope := partScope(f.Serial)
 	p := &partRow{Part: inspection.Part{
@@ -165,7 +165,11 @@ func (t *tx) prefetchFollower(it item, runs []*partRow) {
 		p.n = runs[i].n
 		t.prefetch(scope, supersededRunsQuery(t.dialect(), of, p.n).statement)
 	}
-	m := member{frame: f, judged: it.Judgement, xxh128: it.Image.XXH128}
+	m := frameInfo{
+		frame:  f,
+		judged: it.Judgement,
+		xxh128: it.Image.XXH128,
+	}
 	if q, ok := originalQuery(t.dialect(), m, p); ok {
 		t.prefetch(scope, q.statement)
 	}

@@ -122,7 +122,7 @@ func forEachRow(ctx context.Context, from rowSource, s statement, fn func(*sql.R
 }
 
 // readAll runs a query in a read transaction of its own.
-func readAll[T any](ctx context.Context, s *Store, pool *reader, q query[T]) (all []T, err error) {
+func readAll[T any](ctx context.Context, s *Store, pool *readPool, q query[T]) (all []T, err error) {
 	err = s.snapshot(ctx, pool, func(from querier) error {
 		all, err = q.all(ctx, from)
 		return err
@@ -134,7 +134,7 @@ func readAll[T any](ctx context.Context, s *Store, pool *reader, q query[T]) (al
 }
 
 // readFirst is readAll for the first row. It returns the zero value if there is none.
-func readFirst[T any](ctx context.Context, s *Store, pool *reader, q query[T]) (T, error) {
+func readFirst[T any](ctx context.Context, s *Store, pool *readPool, q query[T]) (T, error) {
 	all, err := readAll(ctx, s, pool, q)
 	return firstOrZero(all), err
 }

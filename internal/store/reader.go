@@ -12,13 +12,13 @@ import (
 // nodeReaders is the size of the pool for the node's own short, indexed queries.
 const nodeReaders = 3
 
-// reader is a pool of connections that read.
-type reader struct {
+// readPool is a pool of connections that read.
+type readPool struct {
 	db     *sql.DB
 	exists *sql.Stmt // is there a result with this id, or a gap that holds it
 }
 
-func openReader(ctx context.Context, path string, cfg Config, conns int) (*reader, error) {
+func openReader(ctx context.Context, path string, cfg Config, conns int) (*readPool, error) {
 	db, err := openPool(path, cfg, conns, true)
 	if err != nil {
 		return nil, err
@@ -26,14 +26,14 @@ func openReader(ctx context.Context, path string, cfg Config, conns int) (*reade
 	return newReader(ctx, db)
 }
 
-func newReader(ctx context.Context, db *sql.DB) (*reader, error) {
+func newReader(ctx context.Context, db *sql.DB) (*readPool, error) {
 	exists, err := db.PrepareContext(ctx,
 		"SELECT 1 FROM results WHERE id = $1 UNION ALL SELECT 1 FROM gaps WHERE "+gapHolds("$1"))
 	if err != nil {
 		_ = db.Close()
 		return nil, fmt.Errorf("store: prepare to read the database: %w", err)
 	}
-	return &reader{db: db, exists: exists}, nil
+	return &readPool{db: db, exists: exists}, nil
 }
 
 // sqliteSnapshot is a read transaction on SQLite.
@@ -65,29 +65,29 @@ func (p sqliteSnapshot) QueryContext(ctx context.Context, query string, args ...
 }
 
 // snapshot runs fn in a read transaction with a consistent view.
-func (s *Store) snapshot(ctx context.Context, from *reader, fn func(q querier) error) (err error) {
+func (s *Store) snapshot(ctx context.Context, from *readPool, fn func(q querier) error) (err error) {
 	defer func() {
 		// An aborted read fails as "interrupted" or "rows are closed", which callers would log as a fault of the node.
 		if err != nil && ctx.Err() != nil && !errors.Is(err, ctx.Err()) {
 			err = fmt.Errorf("%w: %w", ctx.Err(), err)
 		}
 	}()
-	if err := s.w.unavailable(); err != nil {
-		return s.closed(err)
+	if err := s.w.checkReachable(); err != nil {
+		return s.mapClosed(err)
 	}
 	if s.cfg.shared() {
-		return s.closed(sharedSnapshot(ctx, from.db, fn))
+		return s.mapClosed(sharedSnapshot(ctx, from.db, fn))
 	}
 	tx, err := from.db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
 	if err != nil {
-		return s.closed(fmt.Errorf("begin to read: %w", err))
+		return s.mapClosed(fmt.Errorf("begin to read: %w", err))
 	}
 	defer func() {
 		if rerr := tx.Rollback(); err == nil && !errors.Is(rerr, sql.ErrTxDone) {
 			err = rerr
 		}
 	}()
-	return s.closed(fn(sqliteSnapshot{tx: tx}))
+	return s.mapClosed(fn(sqliteSnapshot{tx: tx}))
 }
 
 // withQueryTimeout runs a client's query, and fails it with ErrDeadline after QueryTime.

@@ -26,7 +26,7 @@ func openReaders(t *testing.T, cfg Config) *Store {
 
 // What a frame, retention and the status wait for goes on while slow queries hold every connection that answers them,
 // and those who ask are told why they wait in vain.
-func TestQueriesHoldUpNoFrame(t *testing.T) {
+func TestSlowQueriesDoNotBlockFrames(t *testing.T) {
 	s := openReaders(t, Config{Readers: 2, QueryTime: 50 * time.Millisecond})
 	im, err := images.New(
 		t.Context(),
@@ -39,7 +39,7 @@ func TestQueriesHoldUpNoFrame(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = im.Close() })
-	if err := s.Commit(t.Context(), []inspection.Entry{seenEntry(seenKey(1, 1))}); err != nil {
+	if err := s.Commit(t.Context(), []inspection.Entry{passEntry(sessionKey(1, 1))}); err != nil {
 		t.Fatal(err)
 	}
 	s.seqs = newSeqCache(maxCachedSessions) // as after a start: the next look-up reads the session's last seq
@@ -52,10 +52,10 @@ func TestQueriesHoldUpNoFrame(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	if _, err := s.Lookup(ctx, seenKey(1, 1)); err != nil {
+	if _, err := s.Lookup(ctx, sessionKey(1, 1)); err != nil {
 		t.Errorf("look a frame up: %v", err)
 	}
-	if _, err := s.Lookup(ctx, seenKey(2, 1)); !errors.Is(err, inspection.ErrNotFound) {
+	if _, err := s.Lookup(ctx, sessionKey(2, 1)); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("look a new frame up: got %v, want ErrNotFound", err)
 	}
 	if _, err := im.Stats(ctx); err != nil {
@@ -67,7 +67,7 @@ func TestQueriesHoldUpNoFrame(t *testing.T) {
 	if _, err := s.List(ctx, inspection.Query{}); !errors.Is(err, inspection.ErrDeadline) {
 		t.Errorf("list: got %v, want ErrDeadline", err)
 	}
-	if _, err := s.Get(ctx, seenKey(1, 1).ID()); !errors.Is(err, inspection.ErrDeadline) {
+	if _, err := s.Get(ctx, sessionKey(1, 1).ID()); !errors.Is(err, inspection.ErrDeadline) {
 		t.Errorf("get: got %v, want ErrDeadline", err)
 	}
 }

@@ -38,7 +38,7 @@ func (s *Store) Repair(ctx context.Context, r inspection.Repair, lines ...string
 				return err
 			}
 		}
-		return completeParts(t.ctx, t, runs)
+		return loadResultIDs(t.ctx, t, runs)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("store: repair of part %q: %w", r.Serial, err)
@@ -152,9 +152,13 @@ func (t *tx) runsWithFindings(p *partRow, others []*partRow) (runs []*partRow, u
 	return runs, unread, nil
 }
 
-// settleFindings applies a repair, which may be nil, and the retest policy to the runs of a serial. It returns the runs
-// whose findings count for the others.
-func (t *tx) settleFindings(runs []*partRow, unread *partRow, repair *inspection.Repair) (parts []*inspection.Part) {
+// applyRepairAndRetests applies a repair, which may be nil, and the retest policy to the runs of a serial. It returns
+// the runs whose findings count for the others.
+func (t *tx) applyRepairAndRetests(
+	runs []*partRow,
+	unread *partRow,
+	repair *inspection.Repair,
+) (parts []*inspection.Part) {
 	for _, r := range runs {
 		if repair != nil {
 			r.MarkRepaired(*repair)

@@ -62,15 +62,15 @@ func (s *station) yield() stats.Parts {
 	return total
 }
 
-func playAll(t *testing.T, plays map[string]func(s *station)) {
+func runScenarios(t *testing.T, scenarios map[string]func(s *station)) {
 	template := emptyStore(t)
-	for name, play := range plays {
-		t.Run(name, func(t *testing.T) { atStation(t, template, play) })
+	for name, scenario := range scenarios {
+		t.Run(name, func(t *testing.T) { atStation(t, template, scenario) })
 	}
 }
 
 func TestAFindingStandsUntilItsRepair(t *testing.T) {
-	playAll(t, map[string]func(s *station){
+	runScenarios(t, map[string]func(s *station){
 		"the other side passes": func(s *station) {
 			s.run("bottom", bad)
 			s.run("top", good)
@@ -275,7 +275,7 @@ func TestAFindingStandsUntilItsRepair(t *testing.T) {
 }
 
 func TestRetestsClearOnlyCalledDefects(t *testing.T) {
-	playAll(t, map[string]func(s *station){
+	runScenarios(t, map[string]func(s *station){
 		"the last retest passes": func(s *station) {
 			s.allowRetests(2)
 			s.run("bottom", bad)
@@ -354,7 +354,7 @@ func TestAResentImageCountsIfNobodyJudgedIt(t *testing.T) {
 		im.verdict = good
 		s.upload(im, undated)
 	}
-	playAll(t, map[string]func(s *station){
+	runScenarios(t, map[string]func(s *station){
 		"at once, and much later": func(s *station) {
 			for _, pause := range []time.Duration{time.Second, time.Hour} {
 				s.wait(time.Minute)
@@ -417,7 +417,7 @@ func TestABoundRunIDServesOnePart(t *testing.T) {
 		_, err := s.store.SetSerial(background, id, serial)
 		s.must(err)
 	}
-	playAll(t, map[string]func(s *station){
+	runScenarios(t, map[string]func(s *station){
 		"its own late view counts": func(s *station) {
 			s.views = []string{"top", "bottom"}
 			bind(s, unread(s, "top"), "A")

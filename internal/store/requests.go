@@ -10,9 +10,9 @@ import (
 )
 
 // openRequest records a request of an armed station. It is idempotent.
-func (t *tx) openRequest(it *item, now time.Time) error {
+func (t *tx) openRequest(it *preparedEntry, now time.Time) error {
 	r := it.Request
-	at := t.w.timeline.Load().placeEntry(it.Entry)
+	at := t.w.timeline.Load().entryCaptureTime(it.Entry)
 	err := t.insertIfNew("open_requests", []column{
 		{"run_id", r.RunID},
 		{"line", r.Line},
@@ -123,7 +123,7 @@ func (s *Store) closeOverdueRequests(ctx context.Context) error {
 			return err
 		}
 		for i := range gaps {
-			if err := t.apply(&item{Entry: &gaps[i], id: gaps[i].Key.ID()}, s.cfg.Now()); err != nil {
+			if err := t.apply(&preparedEntry{Entry: &gaps[i], id: gaps[i].Key.ID()}, s.cfg.Now()); err != nil {
 				return err
 			}
 			if err := t.closeRequest(gaps[i].Drop.RunID); err != nil { // its run may have begun before a replay

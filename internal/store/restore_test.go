@@ -54,7 +54,7 @@ func vacuumByHand(ctx context.Context, from, to string) error {
 	return errors.Join(err, db.Close())
 }
 
-func TestARestoreHoldsEarlierPartsUntilTheyAreMeasuredAgain(t *testing.T) {
+func TestIntegrationARestoreHoldsEarlierPartsUntilTheyAreMeasuredAgain(t *testing.T) {
 	for name, c := range map[string]struct {
 		backup, restore  func(ctx context.Context, from, to string) error
 		stopped, inPlace bool

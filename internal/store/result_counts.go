@@ -8,9 +8,9 @@ import (
 	"github.com/assay-vision/assay/internal/store/images"
 )
 
-// tallyKey and tallySum are a row of tallies.
-type tallyKey struct {
-	tallyScope
+// countKey and countDelta are a row of result_counts.
+type countKey struct {
+	countScope
 	verdict, state string
 }
 
@@ -30,28 +30,28 @@ func originOf(simulated bool) origin {
 	return originLine
 }
 
-// tallyScope selects the rows of tallies that count a result.
-type tallyScope struct {
+// countScope selects the row of result_counts that count a result.
+type countScope struct {
 	holder string // the node that has its image
 	origin origin
 }
 
-func (r *row) tallyScope() tallyScope {
-	return tallyScope{r.Image.Node, originOf(r.Frame.Simulated)}
+func (r *resultRow) countScope() countScope {
+	return countScope{r.Image.Node, originOf(r.Frame.Simulated)}
 }
 
-type tallySum struct{ results, bytes int64 }
+type countDelta struct{ results, bytes int64 }
 
-// count adds a delta to the tallies. flushCounters writes them.
-func (t *tx) count(of tallyScope, v inspection.Verdict, state string, results, bytes int64) {
-	k := tallyKey{tallyScope: of, verdict: v.String(), state: state}
-	d := t.tallies[k]
-	t.tallies[k] = tallySum{d.results + results, d.bytes + bytes}
+// addToCounts adds a delta to the result counts. flushCounters writes them.
+func (t *tx) addToCounts(of countScope, v inspection.Verdict, state string, results, bytes int64) {
+	k := countKey{countScope: of, verdict: v.String(), state: state}
+	d := t.resultCounts[k]
+	t.resultCounts[k] = countDelta{d.results + results, d.bytes + bytes}
 }
 
 func (s imageIndex) Totals(ctx context.Context) (images.Totals, error) {
 	type counted struct {
-		tallySum
+		countDelta
 		origin        origin
 		verdict       inspection.Verdict
 		holder, state string
@@ -79,7 +79,7 @@ func (s imageIndex) Totals(ctx context.Context) (images.Totals, error) {
 			totals.Simulated += c.results
 		}
 
-		if c.state == stateNone || c.holder != s.cfg.holder() {
+		if c.state == stateNone || c.holder != s.cfg.imageNode() {
 			continue
 		}
 		state, err := inspection.ParseImageState(c.state)

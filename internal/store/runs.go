@@ -11,8 +11,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// member is a frame that is being assigned to a part.
-type member struct {
+// frameInfo is a frame that is being assigned to a part.
+type frameInfo struct {
 	frame    *inspection.Frame
 	spec     inspection.PartSpec
 	judged   *inspection.Judgement // nil for a gap
@@ -22,15 +22,15 @@ type member struct {
 	inferred bool // the frame did not state its serial: its run id did
 }
 
-// member describes an entry's frame.
-func (t *tx) member(it *item, f *inspection.Frame, now time.Time) member {
-	return member{
+// describeFrame describes an entry's frame.
+func (t *tx) describeFrame(it *preparedEntry, f *inspection.Frame, now time.Time) frameInfo {
+	return frameInfo{
 		frame:    f,
 		spec:     it.Part,
 		judged:   it.Judgement,
 		xxh128:   it.Image.XXH128,
 		received: receivedAt(it.Received, now),
-		at:       t.w.timeline.Load().placeEntry(it.Entry),
+		at:       t.w.timeline.Load().entryCaptureTime(it.Entry),
 		inferred: it.inferred,
 	}
 }
@@ -40,7 +40,7 @@ type placement struct {
 	part     *partRow   // nil: to no part
 	others   []*partRow // the serial's other runs that are not superseded
 	copyOf   int64      // the part that has the same image already; then part is nil
-	replaces *row       // the frame of part that had the same image, which nobody judged
+	replaces *resultRow // the frame of part that had the same image, which nobody judged
 }
 
 // runsOf reads the runs of a serial that a run supersedes, or with 0 those that none does, the last recorded first.
@@ -58,7 +58,7 @@ func (t *tx) runsOf(p *inspection.Part, supersededBy int64) ([]*partRow, error) 
 
 // runOf finds the run that a frame belongs to, or makes it. There is none for a simulated frame, which would make a
 // good part of an image that no camera took, and none for a gap of which nothing is known but its number.
-func (t *tx) runOf(m member) (to placement, err error) {
+func (t *tx) runOf(m frameInfo) (to placement, err error) {
 	f := m.frame
 	fresh := t.newRun(m)
 	if f.Simulated || m.judged == nil && fresh.Serial == "" && f.RunID == "" {
@@ -92,7 +92,7 @@ func (t *tx) runOf(m member) (to placement, err error) {
 }
 
 // accepts reports whether a frame with the run's id belongs to it. Cameras use their ids again.
-func (p *partRow) accepts(m member) bool {
+func (p *partRow) accepts(m frameInfo) bool {
 	if strings.HasPrefix(p.RunID, inspection.ArmedRunPrefix) { // the node makes these, each for one part
 		return true
 	}
@@ -103,7 +103,7 @@ func (p *partRow) accepts(m member) bool {
 }
 
 // timeout is how long the frames of m's part are waited for.
-func (m member) timeout() time.Duration {
+func (m frameInfo) timeout() time.Duration {
 	return cmp.Or(max(m.spec.Timeout, 0), inspection.DefaultPartTimeout)
 }
 
@@ -112,7 +112,7 @@ func (w *writer) hasCarriers(k inspection.FrameKey) bool {
 	return len(w.carriers) > 0 && slices.Contains(w.carriers, k.Line+"/"+k.Station)
 }
 
-func (t *tx) newRun(m member) *partRow {
+func (t *tx) newRun(m frameInfo) *partRow {
 	f := m.frame
 	at := time.UnixMicro(m.received).UTC()
 	serial := f.Serial
@@ -138,7 +138,7 @@ func (t *tx) newRun(m member) *partRow {
 }
 
 // observe notes when a frame of a run was taken.
-func (p *partRow) observe(m member, v inspection.Verdict) {
+func (p *partRow) observe(m frameInfo, v inspection.Verdict) {
 	p.Order.Observe(m.at, v)
 	// A second image under a run id alone may show another part: it does not make the run a newer one.
 	if m.judged != nil && (!m.inferred || !p.Order.HasView(m.frame.View)) {
@@ -166,16 +166,16 @@ func (t *tx) saveRun(p *partRow, others []*partRow, c runChange) error {
 		others = append(others, older...)
 	}
 	others = slices.DeleteFunc(others, func(r *partRow) bool { return r.n == p.n })
-	flawed, unread, err := t.runsWithFindings(p, others)
+	withFindings, unread, err := t.runsWithFindings(p, others)
 	if err != nil {
 		return err
 	}
-	related := slices.Concat(others, flawed)
+	related := slices.Concat(others, withFindings)
 	was := make([]partRow, len(related))
 	for i, r := range related {
 		was[i] = *r
 	}
-	deciding := t.relate(p, others, flawed, unread, c)
+	deciding := t.reconcileRuns(p, others, withFindings, unread, c)
 	if err := t.writePart(p, c.before, c.revision, c.insert); err != nil {
 		return err
 	}
@@ -193,10 +193,15 @@ func (t *tx) saveRun(p *partRow, others []*partRow, c runChange) error {
 	return nil
 }
 
-// relate orders and numbers the runs of p's serial, applies the repair rule, and returns the run that decides. flawed
-// and unread are those of runsWithFindings.
-func (t *tx) relate(p *partRow, others, flawed []*partRow, unread *partRow, c runChange) (deciding *partRow) {
-	all := slices.Concat(others, flawed, []*partRow{p})
+// reconcileRuns orders and numbers the runs of p's serial, applies the repair rule, and returns the run that decides.
+// withFindings and unread are those of runsWithFindings.
+func (t *tx) reconcileRuns(
+	p *partRow,
+	others, withFindings []*partRow,
+	unread *partRow,
+	c runChange,
+) (deciding *partRow) {
+	all := slices.Concat(others, withFindings, []*partRow{p})
 	decided := slices.IndexFunc(all, func(r *partRow) bool { return !r.Replaced })
 	deciding = orderRuns(p, others)
 	if c.joins && len(others) > 0 && !p.Carrier {
@@ -206,7 +211,7 @@ func (t *tx) relate(p *partRow, others, flawed []*partRow, unread *partRow, c ru
 	if decided >= 0 && deciding != nil && all[decided] != deciding && !deciding.Carrier {
 		deciding.InheritRepairs(&all[decided].Part)
 	}
-	settled := t.settleFindings(all, unread, c.repair)
+	settled := t.applyRepairAndRetests(all, unread, c.repair)
 	for _, r := range all {
 		// A new run that does not decide is announced too, and must not say PASS.
 		if (r == deciding || r == p && c.joins && r.supersededBy == 0) && !r.Carrier {

@@ -11,7 +11,7 @@ import (
 
 // In each of these, one condition alone decides the answer. They use a fallback, which any later run ends: a defect
 // would stand whatever the order.
-var singleGuards = map[string]func(s *station){
+var singleConditionScenarios = map[string]func(s *station){
 	"only its age says that an image is old": func(s *station) {
 		old := s.take("1", good)
 		s.measure("2", notJudged)
@@ -104,14 +104,14 @@ var singleGuards = map[string]func(s *station){
 	},
 }
 
-func TestEachGuardOfTheRunOrderHoldsAlone(t *testing.T) {
+func TestRunOrderConditionsHoldIndependently(t *testing.T) {
 	template := emptyStore(t)
-	for name, play := range singleGuards {
-		t.Run(name, func(t *testing.T) { atStation(t, template, play) })
+	for name, scenario := range singleConditionScenarios {
+		t.Run(name, func(t *testing.T) { atStation(t, template, scenario) })
 	}
 }
 
-func TestTheDatabasesClockIsSetWhileNoNodeRuns(t *testing.T) {
+func TestIntegrationTheDatabasesClockIsSetWhileNoNodeRuns(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Database(t)
 	a := startNode(t, db, "a")

@@ -20,7 +20,7 @@ const (
 )
 
 // Each of these leaves part A bad, with a good image that might be taken for its newest.
-var falseYeses = map[string]func(s *station){
+var badPartScenarios = map[string]func(s *station){
 	"run ids begin anew": func(s *station) {
 		s.measure("1", good)
 		s.measure("2", good)
@@ -135,23 +135,23 @@ func oldImage(newer inspection.Verdict, how dated, between func(*station)) func(
 	}
 }
 
-func atStation(t *testing.T, template string, play func(*station)) {
+func atStation(t *testing.T, template string, scenario func(*station)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStation(t, t, template)
 		defer s.stop()
-		play(s)
+		scenario(s)
 	})
 }
 
 func TestABadPartPassesOnlyWhenItIsRepaired(t *testing.T) {
 	template := emptyStore(t)
-	for name, play := range falseYeses {
+	for name, scenario := range badPartScenarios {
 		for _, skew := range []time.Duration{0, time.Hour, -time.Hour, to1970} {
 			t.Run(fmt.Sprintf("%s/camera off by %v", name, skew), func(t *testing.T) {
 				atStation(t, template, func(s *station) {
 					s.cameraSkew = skew
-					play(s)
+					scenario(s)
 					s.want(false, "the part is bad")
 					events, err := s.store.PartsAfter(
 						background,
@@ -186,9 +186,9 @@ func TestABadPartPassesOnlyWhenItIsRepaired(t *testing.T) {
 	}
 }
 
-func TestNoGuardStopsARepairedPart(t *testing.T) {
+func TestInterlockPassesARepairedPart(t *testing.T) {
 	template := emptyStore(t)
-	for name, play := range map[string]func(s *station){
+	for name, scenario := range map[string]func(s *station){
 		"its bad image is uploaded again": func(s *station) {
 			old := s.measure("1", bad)
 			s.repair()
@@ -257,14 +257,14 @@ func TestNoGuardStopsARepairedPart(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			atStation(t, template, func(s *station) {
-				play(s)
+				scenario(s)
 				s.want(true, "the part is repaired")
 			})
 		})
 	}
 }
 
-func TestAnUnreadCodeOpensNoGate(t *testing.T) {
+func TestInterlockRefusesNoReadSerials(t *testing.T) {
 	atStation(t, emptyStore(t), func(s *station) {
 		for serial, yes := range map[string]bool{
 			"NoRead":    false,
@@ -317,13 +317,13 @@ func TestPartsCloseByTheMonotonicClock(t *testing.T) {
 }
 
 // Whatever is delivered when, and whatever the clocks do: a yes means that the truly newest image of each view is good.
-func TestAYesIsTrueInAnyOrder(t *testing.T) {
+func TestInterlockIsSafeInAnyDeliveryOrder(t *testing.T) {
 	template := emptyStore(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		rapid.SyncTest(rt, func(rt *rapid.T) {
 			s := newStation(t, rt, template)
 			defer s.stop()
-			playAnyOrder(rt, s)
+			runRandomScenario(rt, s)
 		})
 	})
 }
@@ -343,7 +343,7 @@ func drawSteps(rt *rapid.T, views int) []string {
 	return append(steps, "pause", "repeat", "repeat")
 }
 
-func playAnyOrder(rt *rapid.T, s *station) {
+func runRandomScenario(rt *rapid.T, s *station) {
 	skews := rapid.SampledFrom([]time.Duration{0, time.Hour, -time.Hour, to1970})
 	pauses := rapid.SampledFrom([]time.Duration{3 * time.Second, 31 * time.Second, 7 * time.Minute})
 	s.views = []string{"top", "bottom"}[:rapid.IntRange(1, 2).Draw(rt, "views")]

@@ -34,7 +34,7 @@ func queryStrings(t *testing.T, q rowSource, query string) (values []string) {
 	return values
 }
 
-func TestSchemasMatch(t *testing.T) {
+func TestIntegrationSchemasMatch(t *testing.T) {
 	// tables that SQLite does not need
 	const onlyShared = "'frame_keys', 'server', 'journals', 'registrations', 'receipts', 'holds', 'partitions', " +
 		"'expired_images'"

@@ -50,7 +50,7 @@ func (s *seqCache) session(key inspection.FrameKey) *sessionSeq {
 	k := s.sessions[key]
 	if k == nil {
 		if len(s.sessions) >= s.limit {
-			s.forget()
+			s.evictOldest()
 		}
 		k = &sessionSeq{}
 		s.sessions[key] = k
@@ -59,8 +59,8 @@ func (s *seqCache) session(key inspection.FrameKey) *sessionSeq {
 	return k
 }
 
-// forget evicts the least recently used idle session, if any. The caller holds mu.
-func (s *seqCache) forget() {
+// evictOldest evicts the least recently used idle session, if any. The caller holds mu.
+func (s *seqCache) evictOldest() {
 	var oldest inspection.FrameKey
 	found := false
 	for key, k := range s.sessions {
@@ -73,8 +73,8 @@ func (s *seqCache) forget() {
 	}
 }
 
-// writing raises the marks before a transaction begins. The caller must call done when it ends, also on failure.
-func (s *seqCache) writing(items []item) (done func()) {
+// beginWrite raises the marks before a transaction begins. The caller must call done when it ends, also on failure.
+func (s *seqCache) beginWrite(items []preparedEntry) (done func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	touched := make([]*sessionSeq, 0, 4)
@@ -100,9 +100,9 @@ func (s *seqCache) writing(items []item) (done func()) {
 	}
 }
 
-// above reports whether a key is above its session's mark. If load is true, the mark is unknown, and the caller must
+// isAbove reports whether a key is above its session's mark. If load is true, the mark is unknown, and the caller must
 // read it and call finishLoad.
-func (s *seqCache) above(key inspection.FrameKey) (above, load bool) {
+func (s *seqCache) isAbove(key inspection.FrameKey) (above, load bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	k := s.session(key)
@@ -130,7 +130,7 @@ func (s *Store) isNew(ctx context.Context, key inspection.FrameKey) bool {
 	if s.cfg.shared() {
 		return false // another node may have recorded it
 	}
-	above, load := s.seqs.above(key)
+	above, load := s.seqs.isAbove(key)
 	if !load {
 		return above
 	}
@@ -140,7 +140,7 @@ func (s *Store) isNew(ctx context.Context, key inspection.FrameKey) bool {
 		return false
 	}
 	s.seqs.finishLoad(key, last, seqKnown)
-	above, _ = s.seqs.above(key)
+	above, _ = s.seqs.isAbove(key)
 	return above
 }
 

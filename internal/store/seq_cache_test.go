@@ -15,7 +15,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func seenKey(session int, seq uint64) inspection.FrameKey {
+func sessionKey(session int, seq uint64) inspection.FrameKey {
 	return inspection.FrameKey{
 		Line:    "l",
 		Station: "s",
@@ -25,7 +25,7 @@ func seenKey(session int, seq uint64) inspection.FrameKey {
 	}
 }
 
-func seenEntry(key inspection.FrameKey) inspection.Entry {
+func passEntry(key inspection.FrameKey) inspection.Entry {
 	return inspection.Entry{
 		Key:   key,
 		Frame: &inspection.Frame{Key: key},
@@ -65,11 +65,11 @@ func TestSeqCacheAgreesWithTheDatabase(t *testing.T) {
 		s := open()
 		defer func() { _ = s.Close() }()
 		for range rapid.IntRange(1, 12).Draw(rt, "steps") {
-			key := seenKey(rapid.IntRange(1, 3).Draw(rt, "session"), rapid.Uint64Range(1, 5).Draw(rt, "seq"))
+			key := sessionKey(rapid.IntRange(1, 3).Draw(rt, "session"), rapid.Uint64Range(1, 5).Draw(rt, "seq"))
 			var err error
 			switch rapid.IntRange(0, 8).Draw(rt, "what") {
 			case 0, 1:
-				err = s.Commit(t.Context(), []inspection.Entry{seenEntry(key), seenEntry(seenKey(1, 3))})
+				err = s.Commit(t.Context(), []inspection.Entry{passEntry(key), passEntry(sessionKey(1, 3))})
 			case 2:
 				err = s.Commit(
 					t.Context(),
@@ -91,7 +91,7 @@ func TestSeqCacheAgreesWithTheDatabase(t *testing.T) {
 			case 4: // nothing of it is recorded: the second entry has no result
 				err = s.Commit(
 					t.Context(),
-					[]inspection.Entry{seenEntry(key), {Key: seenKey(9, 1), Judgement: seenEntry(key).Judgement}},
+					[]inspection.Entry{passEntry(key), {Key: sessionKey(9, 1), Judgement: passEntry(key).Judgement}},
 				)
 				if errors.Is(err, inspection.ErrNotFound) {
 					err = nil
@@ -108,10 +108,10 @@ func TestSeqCacheAgreesWithTheDatabase(t *testing.T) {
 			}
 			for session := range 3 {
 				for seq := uint64(1); seq <= 8; seq++ {
-					key := seenKey(session+1, seq)
+					key := sessionKey(session+1, seq)
 					r, want := s.get(t.Context(), s.queryPool, key.ID())
 					above := false
-					if k := s.seqs.sessions[seenKey(session+1, 0)]; k != nil && k.state == seqKnown {
+					if k := s.seqs.sessions[sessionKey(session+1, 0)]; k != nil && k.state == seqKnown {
 						above = seq > k.last
 					}
 					if above && want == nil {
@@ -156,10 +156,10 @@ func TestSeqCacheWhileRecording(t *testing.T) {
 	for session := range sessions {
 		writers.Go(func() {
 			for seq := uint64(1); seq <= frames; seq++ {
-				if _, err := s.Lookup(t.Context(), seenKey(session, seq)); !errors.Is(err, inspection.ErrNotFound) {
+				if _, err := s.Lookup(t.Context(), sessionKey(session, seq)); !errors.Is(err, inspection.ErrNotFound) {
 					t.Errorf("session %d: frame %d is not recorded yet: %v", session, seq, err)
 				}
-				if err := s.Commit(t.Context(), []inspection.Entry{seenEntry(seenKey(session, seq))}); err != nil {
+				if err := s.Commit(t.Context(), []inspection.Entry{passEntry(sessionKey(session, seq))}); err != nil {
 					t.Error(err)
 					return
 				}
@@ -179,7 +179,7 @@ func TestSeqCacheWhileRecording(t *testing.T) {
 				if seq == 0 {
 					continue
 				}
-				if _, err := s.Lookup(t.Context(), seenKey(session, seq)); err != nil {
+				if _, err := s.Lookup(t.Context(), sessionKey(session, seq)); err != nil {
 					t.Errorf("session %d: frame %d was recorded: %v", session, seq, err)
 					return
 				}
@@ -195,25 +195,25 @@ func TestSeqCacheWhileRecording(t *testing.T) {
 // does not have yet what is on its way.
 func TestSeqCacheLoadsBetweenTransactions(t *testing.T) {
 	s := newSeqCache(3)
-	e := seenEntry(seenKey(1, 5))
-	done := s.writing([]item{{Entry: &e}, {Entry: &e}})
-	if above, learn := s.above(seenKey(1, 9)); above || learn {
+	e := passEntry(sessionKey(1, 5))
+	done := s.beginWrite([]preparedEntry{{Entry: &e}, {Entry: &e}})
+	if above, learn := s.isAbove(sessionKey(1, 9)); above || learn {
 		t.Errorf("during a transaction: above %v, learn %v; want neither", above, learn)
 	}
 	done()
-	if above, learn := s.above(seenKey(1, 9)); above || !learn {
+	if above, learn := s.isAbove(sessionKey(1, 9)); above || !learn {
 		t.Errorf("after it: above %v, learn %v; want it to be learnt", above, learn)
 	}
-	written := s.writing(
-		[]item{{Entry: &inspection.Entry{Drop: &inspection.Drop{Key: seenKey(1, 0), First: 6, Last: 8}}}},
+	written := s.beginWrite(
+		[]preparedEntry{{Entry: &inspection.Entry{Drop: &inspection.Drop{Key: sessionKey(1, 0), First: 6, Last: 8}}}},
 	)
 	defer written()
-	if above, learn := s.above(seenKey(1, 9)); above || learn {
+	if above, learn := s.isAbove(sessionKey(1, 9)); above || learn {
 		t.Errorf("while it is learnt: above %v, learn %v; want neither", above, learn)
 	}
-	s.finishLoad(seenKey(1, 9), 5, seqKnown)
+	s.finishLoad(sessionKey(1, 9), 5, seqKnown)
 	for seq, want := range map[uint64]bool{5: false, 8: false, 9: true} {
-		if above, learn := s.above(seenKey(1, seq)); above != want || learn {
+		if above, learn := s.isAbove(sessionKey(1, seq)); above != want || learn {
 			t.Errorf(
 				"frame %d of a session that is written up to 8: above %v, learn %v; want %v",
 				seq,

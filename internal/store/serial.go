@@ -106,7 +106,7 @@ func (t *tx) bindSerial(p *partRow, serial string) error {
 // resetKnownImageTimes clears the earliest capture time of each view whose image was already recorded under serial. An
 // old image must not count as a new measurement.
 func (t *tx) resetKnownImageTimes(p *partRow, serial string) error {
-	from, args := p.frames(t.dialect())
+	from, args := p.framesClause(t.dialect())
 	frames, err := selectResults(from+" AND r.image_xxh128 <> ''", args...).all(t.ctx, t)
 	if err != nil {
 		return err
@@ -128,7 +128,7 @@ func (t *tx) resetKnownImageTimes(p *partRow, serial string) error {
 
 // moveFrames gives the frames of a part that has no serial yet to one that has.
 func (t *tx) moveFrames(p *partRow, part int64, serial string) error {
-	from, args := p.frames(t.dialect())
+	from, args := p.framesClause(t.dialect())
 	ns, err := selectValues[int64]("SELECT r.n FROM "+from, args...).all(t.ctx, t)
 	if err != nil {
 		return err
@@ -153,7 +153,7 @@ func (t *tx) joinRun(p, into *partRow, runs []*partRow) error {
 	}
 	was, before := into.Part, p.Part
 	into.Merge(p.Part)
-	t.sums.recheck = append(t.sums.recheck, into.n)
+	t.stats.recheck = append(t.stats.recheck, into.n)
 	for _, s := range [...]struct {
 		of    *string
 		value string
@@ -207,7 +207,7 @@ func (t *tx) rewritePart(p *partRow, before inspection.Part) error {
 
 // withBoundSerial returns a frame with the serial that was bound to its run id, or the frame as it is. A binding serves
 // one part. It ends when the id expires, when a view that the recipe lists comes again, or when a new part has the id.
-func (t *tx) withBoundSerial(m member) (*inspection.Frame, error) {
+func (t *tx) withBoundSerial(m frameInfo) (*inspection.Frame, error) {
 	f, k := m.frame, m.frame.Key
 	if f.RunID == "" || f.Simulated || !inspection.IsNoRead(f.Serial, t.w.noRead) {
 		return f, nil

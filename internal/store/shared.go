@@ -23,8 +23,8 @@ const (
 
 func (c Config) shared() bool { return c.Shared.URL != "" }
 
-// holder is the image_node of this node's images. It is empty in SQLite, where all images are the node's own.
-func (c Config) holder() string {
+// imageNode is the image_node of this node's images. It is empty in SQLite, where all images are the node's own.
+func (c Config) imageNode() string {
 	if c.shared() {
 		return c.Node
 	}

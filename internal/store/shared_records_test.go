@@ -12,10 +12,10 @@ import (
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
-func TestActsKeepTheLatestVersion(t *testing.T) {
+func TestSharedRecordsKeepTheLatestVersion(t *testing.T) {
 	dir := t.TempDir()
 	s := storetest.Open(t, dir)
-	act := func(name string, count int) inspection.SharedRecord {
+	newRecord := func(name string, count int) inspection.SharedRecord {
 		return inspection.SharedRecord{
 			Kind:  "key",
 			Name:  name,
@@ -26,9 +26,9 @@ func TestActsKeepTheLatestVersion(t *testing.T) {
 		}
 	}
 	for _, step := range []struct{ give, kept []inspection.SharedRecord }{
-		{[]inspection.SharedRecord{act("top", 1), act("side", 1)}, []inspection.SharedRecord{act("top", 1), act("side", 1)}},
-		{[]inspection.SharedRecord{act("top", 3), act("side", 1)}, []inspection.SharedRecord{act("top", 3)}},
-		{[]inspection.SharedRecord{act("top", 2)}, nil}, // came late
+		{[]inspection.SharedRecord{newRecord("top", 1), newRecord("side", 1)}, []inspection.SharedRecord{newRecord("top", 1), newRecord("side", 1)}},
+		{[]inspection.SharedRecord{newRecord("top", 3), newRecord("side", 1)}, []inspection.SharedRecord{newRecord("top", 3)}},
+		{[]inspection.SharedRecord{newRecord("top", 2)}, nil}, // came late
 	} {
 		kept, err := s.SaveSharedRecords(t.Context(), step.give...)
 		if err != nil {
@@ -45,7 +45,7 @@ func TestActsKeepTheLatestVersion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff([]inspection.SharedRecord{act("side", 1), act("top", 3)}, got); d != "" {
+	if d := cmp.Diff([]inspection.SharedRecord{newRecord("side", 1), newRecord("top", 3)}, got); d != "" {
 		t.Errorf("after a restart (-want +got):\n%s", d)
 	}
 }

@@ -25,7 +25,7 @@ func noError(t *testing.T, err error) {
 	}
 }
 
-func TestSuitePostgres(t *testing.T) {
+func TestIntegrationSuite(t *testing.T) {
 	storetest.Run(t, func(t *testing.T) storetest.Store { return storetest.OpenShared(t, pgtest.Database(t), "a") })
 }
 
@@ -35,7 +35,7 @@ func record(t *testing.T, s *store.Store, entries ...inspection.Entry) {
 }
 
 // Four nodes start at once on an empty database. All record views of one part, the same frames and the same recipe.
-func TestSharedWriters(t *testing.T) {
+func TestIntegrationSharedWriters(t *testing.T) {
 	const nodes, rounds = 4, 10
 	db := pgtest.Database(t)
 	ctx := t.Context()
@@ -95,7 +95,9 @@ func TestSharedWriters(t *testing.T) {
 				}
 				own := storetest.Entry(uint64(i+1)*rounds+seq, verdict)
 				same := storetest.Entry(seq, inspection.Pass)
-				own.Frame.Serial, same.Frame.Serial, same.Judgement.Node = "ONE", "ONE", fmt.Sprint("n", i)
+				own.Frame.Serial = "ONE"
+				same.Frame.Serial = "ONE"
+				same.Judgement.Node = fmt.Sprint("n", i)
 				own.Image.XXH128, same.Image.XXH128 = fmt.Sprintf("%032x", own.Key.Seq), fmt.Sprintf("%032x", seq)
 				own.Received = same.Received // pages must order equal times too
 				if err := s.Commit(ctx, []inspection.Entry{own, same}); err != nil {
@@ -135,7 +137,7 @@ func TestSharedWriters(t *testing.T) {
 	}
 }
 
-func TestSharedLookupSeesOtherNodes(t *testing.T) {
+func TestIntegrationSharedLookupSeesOtherNodes(t *testing.T) {
 	db := pgtest.Database(t)
 	a := storetest.OpenShared(t, db, "a")
 	b := storetest.OpenShared(t, db, "b")
@@ -147,7 +149,7 @@ func TestSharedLookupSeesOtherNodes(t *testing.T) {
 	noError(t, err)
 }
 
-func TestSharedDatabaseRestarts(t *testing.T) {
+func TestIntegrationSharedDatabaseRestarts(t *testing.T) {
 	server, db := pgtest.Server(t)
 	s := storetest.OpenShared(t, db, "a")
 	ctx := t.Context()
@@ -187,7 +189,7 @@ func TestSharedDatabaseRestarts(t *testing.T) {
 	}
 }
 
-func TestSharedDirectoryDoesNotFallBackToSQLite(t *testing.T) {
+func TestIntegrationSharedDirectoryDoesNotFallBackToSQLite(t *testing.T) {
 	dir := t.TempDir()
 	s, err := storetest.TryOpenShared(t, pgtest.Database(t), "a", dir)
 	noError(t, err)
@@ -206,7 +208,7 @@ func TestSharedDirectoryDoesNotFallBackToSQLite(t *testing.T) {
 }
 
 // The first frame finds its run by id. The second finds it by serial, and must not get the state before the first.
-func TestSharedPrefetchDoesNotHideAFail(t *testing.T) {
+func TestIntegrationSharedPrefetchDoesNotHideAFail(t *testing.T) {
 	s := storetest.OpenShared(t, pgtest.Database(t), "a")
 	frame := func(seq uint64, run string, v inspection.Verdict) inspection.Entry {
 		e := storetest.Entry(seq, v)

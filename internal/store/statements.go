@@ -101,7 +101,7 @@ func (t *tx) insertIfNew(table string, columns []column) error {
 // tryInsert is insertIfNew that reports whether it added the row. That costs a round trip on PostgreSQL.
 func (t *tx) tryInsert(table string, columns []column) (inserted bool, err error) {
 	s := t.w.insertStatement(insertKind{table: table, conflict: conflictSkips}, columns)
-	n, err := t.changed(s.text, columnValues(columns)...)
+	n, err := t.execCounting(s.text, columnValues(columns)...)
 	return n > 0, err
 }
 
@@ -169,7 +169,7 @@ func (t *tx) update(table string, set []column, where ...column) error {
 // tryUpdate is update that reports whether it found a row. That costs a round trip on PostgreSQL.
 func (t *tx) tryUpdate(table string, set []column, where ...column) (found bool, err error) {
 	s := updateStatement(t.dialect(), table, set, where...)
-	n, err := t.changed(s.text, s.args...)
+	n, err := t.execCounting(s.text, s.args...)
 	return n > 0, err
 }
 

@@ -26,8 +26,8 @@ type Store struct {
 	lock *os.File
 
 	w         *writer
-	queryPool *reader // for client queries, which may be slow and numerous
-	nodePool  *reader // for frames, retention and status, so that clients cannot block them
+	queryPool *readPool // for client queries, which may be slow and numerous
+	nodePool  *readPool // for frames, retention and status, so that clients cannot block them
 
 	leases  *sql.DB    // of a shared database: for the lease and the clock, which must wait for nothing else
 	syncing sync.Mutex // held by syncClock
@@ -151,7 +151,7 @@ func (s *Store) Close() error {
 			s.stopPolling()
 		}
 		var errs []error
-		for _, r := range []*reader{s.queryPool, s.nodePool} {
+		for _, r := range []*readPool{s.queryPool, s.nodePool} {
 			if r != nil {
 				errs = append(errs, r.exists.Close(), r.db.Close())
 			}
@@ -168,8 +168,8 @@ func (s *Store) Close() error {
 	return s.err
 }
 
-// closed maps any error after Close to ErrClosed.
-func (s *Store) closed(err error) error {
+// mapClosed maps any error after Close to ErrClosed.
+func (s *Store) mapClosed(err error) error {
 	select {
 	case <-s.closing:
 		if err != nil {

@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-// TestEveryCommitIsSynced watches the system calls of a process that commits: between a group's last write to the
-// write-ahead log and the acknowledgement there is always a sync of that log that succeeded.
-func TestEveryCommitIsSynced(t *testing.T) {
+// TestIntegrationEveryCommitIsSynced watches the system calls of a process that commits: between a group's last write
+// to the write-ahead log and the acknowledgement there is always a sync of that log that succeeded.
+func TestIntegrationEveryCommitIsSynced(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}

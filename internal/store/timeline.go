@@ -23,20 +23,20 @@ type timeline struct{ atomic.Pointer[clockSync] }
 
 // clockSync is one moment by both clocks. It is never changed.
 type clockSync struct {
-	local  time.Time
-	at     inspection.Instant
-	slack  time.Duration      // at may be off by this much; 0 where the timeline is this process's own
-	wall   time.Time          // by a shared database's clock
-	epochs []epoch            // the newest first
-	first  inspection.Instant // since when this process watches a shared database's clock
+	local       time.Time
+	at          inspection.Instant
+	uncertainty time.Duration      // at may be off by this much; 0 where the timeline is this process's own
+	wall        time.Time          // by a shared database's clock
+	epochs      []epoch            // the newest first
+	first       inspection.Instant // since when this process watches a shared database's clock
 }
 
 // epoch begins where no monotonic clock connects the timeline with its past, as after a restart.
 type epoch struct {
 	start inspection.Instant
 	gap   time.Duration // the jump to start, by the wall clock; the real gap is unknown
-	// bridged: this process ran through it, and its monotonic clock agrees with the jump.
-	bridged bool
+	// continuous: this process ran through it, and its monotonic clock agrees with the jump.
+	continuous bool
 }
 
 func (c *clockSync) instant(t time.Time) inspection.Instant {
@@ -50,10 +50,10 @@ func (s *Store) Now() inspection.Instant { return s.w.timeline.now() }
 
 // CaptureTime places a capture on the store's timeline.
 func (s *Store) CaptureTime(c inspection.Capture) inspection.CaptureTime {
-	return s.w.timeline.Load().place(c)
+	return s.w.timeline.Load().captureTime(c)
 }
 
-func (c *clockSync) place(of inspection.Capture) inspection.CaptureTime {
+func (c *clockSync) captureTime(of inspection.Capture) inspection.CaptureTime {
 	received := c.instant(of.Received)
 	taken := received.Add(-of.Age)
 	at := inspection.CaptureTime{
@@ -62,7 +62,7 @@ func (c *clockSync) place(of inspection.Capture) inspection.CaptureTime {
 		Latest:   taken,
 		Received: received,
 	}
-	slack := c.slackAt(of.Received)
+	slack := c.uncertaintyAt(of.Received)
 	at.Earliest = at.Earliest.Add(-slack)
 	at.Latest = at.Latest.Add(slack)
 	if len(c.epochs) > 0 { // the interruption may have been much longer than its gap
@@ -81,17 +81,17 @@ func (c *clockSync) place(of inspection.Capture) inspection.CaptureTime {
 	return at
 }
 
-// placeEntry returns an entry's capture time. One that says nothing of it was taken when it was received.
-func (c *clockSync) placeEntry(e *inspection.Entry) inspection.CaptureTime {
+// entryCaptureTime returns an entry's capture time. One that says nothing of it was taken when it was received.
+func (c *clockSync) entryCaptureTime(e *inspection.Entry) inspection.CaptureTime {
 	switch {
 	case e.At != inspection.CaptureTime{}:
 		return e.At
 	case e.Frame != nil && !e.Frame.Capture.Received.IsZero():
-		return c.place(e.Frame.Capture)
+		return c.captureTime(e.Frame.Capture)
 	}
 	exact := *c
-	exact.slack = 0
-	return exact.place(inspection.Capture{Received: cmp.Or(e.Received, time.Now())})
+	exact.uncertainty = 0
+	return exact.captureTime(inspection.Capture{Received: cmp.Or(e.Received, time.Now())})
 }
 
 // firstInstant is the minimum start of a new timeline, so that ages can be subtracted even if the clock shows 1970.

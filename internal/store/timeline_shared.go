@@ -45,8 +45,8 @@ func (s *Store) sampleClock(ctx context.Context) (c clockSample, err error) {
 			selectValues[inspection.Instant](newestInstant).oneInto(&c.newest),
 		}.run(ctx, q)
 
-		c.slack = time.Since(before)/2 + time.Microsecond
-		c.local = before.Add(c.slack)
+		c.uncertainty = time.Since(before)/2 + time.Microsecond
+		c.local = before.Add(c.uncertainty)
 		c.at = c.server.now()
 		c.wall = c.server.clock
 		return err
@@ -68,14 +68,14 @@ func (s *Store) syncClock(ctx context.Context) (serverRow, error) {
 			return serverRow{}, fmt.Errorf("follow a step of the database's clock: %w", err)
 		}
 	}
-	c.bridge(known)
+	c.markContinuousEpochs(known)
 	if known != nil { // an earlier sample with a shorter round trip may be more precise
 		at := known.instant(c.local)
-		slack := known.slackAt(c.local)
-		if slack < c.slack && at.Sub(c.at).Abs() <= slack+c.slack {
+		slack := known.uncertaintyAt(c.local)
+		if slack < c.uncertainty && at.Sub(c.at).Abs() <= slack+c.uncertainty {
 			c.wall = c.wall.Add(at.Sub(c.at))
 			c.at = at
-			c.slack = slack
+			c.uncertainty = slack
 		}
 	}
 	s.w.timeline.Store(&c.clockSync)
@@ -94,8 +94,8 @@ func (c *clockSample) correction(known *clockSync) (raise time.Duration, begin *
 		return 0, nil
 	}
 	step := c.at.Sub(known.instant(c.local))
-	slack := known.slackAt(c.local) + c.slack
-	latest := c.at.Add(c.slack) // an epoch must begin after every frame that was taken before the sample
+	slack := known.uncertaintyAt(c.local) + c.uncertainty
+	latest := c.at.Add(c.uncertainty) // an epoch must begin after every frame that was taken before the sample
 	switch {
 	case step < -slack-stepTolerance:
 		// The step is known only to within slack. Raised by its upper bound, the timeline jumps ahead by up to twice
@@ -108,17 +108,17 @@ func (c *clockSample) correction(known *clockSync) (raise time.Duration, begin *
 	return 0, nil
 }
 
-// bridge marks the new epochs over which this process saw no step. A node that starts at the end of an outage begins
-// one, and that must not put in doubt the order of all that the other nodes journaled meanwhile.
-func (c *clockSync) bridge(known *clockSync) {
+// markContinuousEpochs marks the new epochs over which this process saw no step. A node that starts at the end of an
+// outage begins one, and that must not put in doubt the order of all that the other nodes journaled meanwhile.
+func (c *clockSync) markContinuousEpochs(known *clockSync) {
 	if c.first = c.at; known == nil {
 		return
 	}
 	c.first = known.first
-	steady := c.at.Sub(known.instant(c.local)).Abs() <= known.slackAt(c.local)+c.slack+stepTolerance
+	steady := c.at.Sub(known.instant(c.local)).Abs() <= known.uncertaintyAt(c.local)+c.uncertainty+stepTolerance
 	for i, e := range c.epochs {
-		e.bridged = true
-		c.epochs[i].bridged = slices.Contains(known.epochs, e) ||
+		e.continuous = true
+		c.epochs[i].continuous = slices.Contains(known.epochs, e) ||
 			steady && e.start > known.epoch() && e.start.Add(-e.gap) >= known.first
 	}
 }
@@ -152,12 +152,12 @@ func (s *Store) correctClock(
 	return s.sampleClock(ctx)
 }
 
-// slackAt bounds the error of instant(t). It is 0 for a store whose timeline is this process's own.
-func (c *clockSync) slackAt(t time.Time) time.Duration {
-	if c.slack == 0 {
+// uncertaintyAt bounds the error of instant(t). It is 0 for a store whose timeline is this process's own.
+func (c *clockSync) uncertaintyAt(t time.Time) time.Duration {
+	if c.uncertainty == 0 {
 		return 0
 	}
-	return c.slack + t.Sub(c.local).Abs()/driftDivisor
+	return c.uncertainty + t.Sub(c.local).Abs()/driftDivisor
 }
 
 // epoch returns the start of the newest epoch, or 0.
@@ -168,17 +168,17 @@ func (c *clockSync) epoch() inspection.Instant {
 	return c.epochs[0].start
 }
 
-// carry widens a capture time by the epochs that began after known, which its node had not seen.
-func (c *clockSync) carry(at inspection.CaptureTime, known inspection.Instant) inspection.CaptureTime {
+// widenByEpochs widens a capture time by the epochs that began after known, which its node had not seen.
+func (c *clockSync) widenByEpochs(at inspection.CaptureTime, known inspection.Instant) inspection.CaptureTime {
 	for _, e := range slices.Backward(c.epochs) {
 		// An epoch begins when the step is noticed, which is within a lease of it.
-		if e.start > known && !e.bridged && at.Received > e.start.Add(-e.gap-DefaultLease) {
+		if e.start > known && !e.continuous && at.Received > e.start.Add(-e.gap-DefaultLease) {
 			at.Earliest = min(at.Earliest, e.start)
 			at.Latest = at.Latest.Add(e.gap)
 			at.Received = at.Received.Add(e.gap)
 		}
 	}
-	now := c.instant(time.Now()).Add(c.slackAt(time.Now()))
+	now := c.instant(time.Now()).Add(c.uncertaintyAt(time.Now()))
 	return inspection.CaptureTime{
 		Earliest: min(at.Earliest, now),
 		Taken:    min(at.Taken, now),

@@ -11,14 +11,14 @@ import (
 
 // tx is a transaction that is being written.
 type tx struct {
-	w        *writer
-	ctx      context.Context // never cancelled
-	revision uint64          // last one assigned; 0: not read yet
-	changes  bool            // a revision was assigned
-	tallies  map[tallyKey]tallySum
-	sums     sumTracker
-	bounds   bounds     // only with a shared database
-	group    groupReads // only with a shared database
+	w            *writer
+	ctx          context.Context // never cancelled
+	revision     uint64          // last one assigned; 0: not read yet
+	hasChanges   bool            // a revision was assigned
+	resultCounts map[countKey]countDelta
+	stats        statsTracker
+	bounds       bounds     // only with a shared database
+	group        groupReads // only with a shared database
 
 	statements   int                 // executed so far
 	gaps         []*inspection.Entry // see readGaps
@@ -73,8 +73,8 @@ func (t *tx) exec(query string, args ...any) (res sql.Result, err error) {
 	return res, err
 }
 
-// changed runs a statement and returns how many rows it touched.
-func (t *tx) changed(query string, args ...any) (_ int64, err error) {
+// execCounting runs a statement and returns how many rows it touched.
+func (t *tx) execCounting(query string, args ...any) (_ int64, err error) {
 	var r sql.Result
 	if t.w.shared {
 		t.statements++
@@ -108,16 +108,16 @@ func (t *tx) nextRevision() (uint64, error) {
 		t.revision = last
 	}
 	t.revision++
-	t.changes = true
+	t.hasChanges = true
 	return t.revision, t.ensurePartition()
 }
 
-// flushCounters writes the revision, the tallies and the statistics that the transaction accumulated.
+// flushCounters writes the revision, the result counts and the statistics that the transaction accumulated.
 func (t *tx) flushCounters() error {
-	if err := t.flushSums(); err != nil {
+	if err := t.flushStats(); err != nil {
 		return fmt.Errorf("update statistics: %w", err)
 	}
-	if t.changes {
+	if t.hasChanges {
 		if err := t.writeEpoch(); err != nil {
 			return fmt.Errorf("write the epoch: %w", err)
 		}
@@ -130,8 +130,8 @@ func (t *tx) flushCounters() error {
 			return fmt.Errorf("write the last revision: %w", err)
 		}
 	}
-	for k, d := range t.tallies {
-		if d == (tallySum{}) {
+	for k, d := range t.resultCounts {
+		if d == (countDelta{}) {
 			continue
 		}
 		key := []column{
@@ -141,7 +141,7 @@ func (t *tx) flushCounters() error {
 			{"image_state", k.state},
 		}
 		if err := t.increment("result_counts", key, []column{{"results", d.results}, {"bytes", d.bytes}}); err != nil {
-			return fmt.Errorf("write tallies: %w", err)
+			return fmt.Errorf("write result counts: %w", err)
 		}
 	}
 	return nil

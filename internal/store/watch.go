@@ -63,7 +63,7 @@ func (s *Store) Changes(
 			inspection.ErrInvalid,
 		)
 	}
-	sel, err := newSelection(s.dialect(), q)
+	sel, err := newResultFilter(s.dialect(), q)
 	if err != nil {
 		return "", false, err
 	}
@@ -111,10 +111,10 @@ func readRevision(ctx context.Context, from rowSource) (uint64, error) {
 // changedAfter returns the next changes after a cursor, at most watchPage, and their lineage.
 func (s *Store) changedAfter(
 	ctx context.Context,
-	sel *selection,
+	sel *filterSQL,
 	after changeCursor,
-) (rs []*row, line lineage, err error) {
-	changed := sel.changes(after.revision)
+) (rs []*resultRow, line lineage, err error) {
+	changed := sel.changesQuery(after.revision)
 	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
 		if line, err = lineageAfter(ctx, q, after); err != nil {
 			return err
@@ -128,14 +128,14 @@ func (s *Store) changedAfter(
 	return rs, line, nil
 }
 
-// changes builds the query for results that changed after a revision. It merges two scans: the table for results that
-// are unchanged since their insert, and an index for the others.
-func (s *selection) changes(after uint64) query[*row] {
+// changesQuery builds the query for results that changed after a revision. It merges two scans: the table for results
+// that are unchanged since their insert, and an index for the others.
+func (s *filterSQL) changesQuery(after uint64) query[*resultRow] {
 	s = s.clone()
-	since := s.arg(after)
-	terms := append(append(s.terms, s.visible), s.within(nil, true)...)
-	if len(s.arms) > 0 {
-		terms = append(terms, "("+strings.Join(s.arms, " OR ")+")")
+	since := s.addArg(after)
+	terms := append(append(s.terms, s.visible), s.rangeTerms(nil, true)...)
+	if len(s.scans) > 0 {
+		terms = append(terms, "("+strings.Join(s.scans, " OR ")+")")
 	}
 	join := ""
 	if s.byClass {
@@ -144,7 +144,7 @@ func (s *selection) changes(after uint64) query[*row] {
 	}
 
 	scan := func(revision, table, which string) string {
-		columns := selectListWith(new(row).columns(), "r.revision", revision+" AS revision")
+		columns := selectListWith(new(resultRow).columns(), "r.revision", revision+" AS revision")
 		return "SELECT " + columns + " FROM " + table + join +
 			" WHERE " + revision + " > " + since + " AND " + which + " AND " + rowByRow(terms...)
 	}

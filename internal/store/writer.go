@@ -15,13 +15,13 @@ import (
 
 // writer is the only connection that writes, with its prepared statements.
 type writer struct {
-	lock    chan struct{} // a mutex whose wait can be cancelled: take the token to write
-	turn    chan struct{} // see transact
-	db      *sql.DB
-	noRead  []string // what stands for a serial that could not be read
-	shared  bool     // the database is PostgreSQL
-	dialect dialect
-	holder  string // see Config.holder
+	lock      chan struct{} // a mutex whose wait can be cancelled: take the token to write
+	turn      chan struct{} // see transact
+	db        *sql.DB
+	noRead    []string // what stands for a serial that could not be read
+	shared    bool     // the database is PostgreSQL
+	dialect   dialect
+	imageNode string // see Config.imageNode
 
 	maxRuns     int // this and the next two: see Config
 	retests     inspection.RetestPolicy
@@ -30,7 +30,7 @@ type writer struct {
 	timeline    *timeline
 	journal     atomic.Pointer[Journal] // takes the receipts of this writer; nil: there is none
 	unreachable atomic.Bool             // the last heartbeat did not reach the shared database
-	diskFull    atomic.Bool             // the disk refused a write of the database or the journal; see noteRefusal
+	diskFull    atomic.Bool             // the disk refused a write of the database or the journal; see trackDiskFull
 
 	// Guarded by lock.
 	metrics  *lineMetrics
@@ -46,28 +46,28 @@ type writer struct {
 
 func newWriter(db *sql.DB, cfg Config) *writer {
 	w := &writer{
-		lock:     make(chan struct{}, 1),
-		turn:     make(chan struct{}, 1),
-		db:       db,
-		noRead:   cfg.NoRead,
-		shared:   cfg.shared(),
-		dialect:  cfg.dialect(),
-		holder:   cfg.holder(),
-		maxRuns:  cfg.MaxRuns,
-		retests:  cfg.Retests,
-		carriers: cfg.Carriers,
-		wall:     cfg.Now,
-		timeline: &timeline{},
-		stmts:    map[string]*sql.Stmt{},
-		execs:    map[string]driver.Stmt{},
-		inserts:  map[insertKind]*insertStatement{},
+		lock:      make(chan struct{}, 1),
+		turn:      make(chan struct{}, 1),
+		db:        db,
+		noRead:    cfg.NoRead,
+		shared:    cfg.shared(),
+		dialect:   cfg.dialect(),
+		imageNode: cfg.imageNode(),
+		maxRuns:   cfg.MaxRuns,
+		retests:   cfg.Retests,
+		carriers:  cfg.Carriers,
+		wall:      cfg.Now,
+		timeline:  &timeline{},
+		stmts:     map[string]*sql.Stmt{},
+		execs:     map[string]driver.Stmt{},
+		inserts:   map[insertKind]*insertStatement{},
 	}
 	w.lock <- struct{}{}
 	return w
 }
 
-// unavailable fails while the shared database is unreachable, so that nobody waits for a timeout.
-func (w *writer) unavailable() error {
+// checkReachable fails while the shared database is unreachable, so that nobody waits for a timeout.
+func (w *writer) checkReachable() error {
 	if w.unreachable.Load() {
 		return fmt.Errorf(
 			"%w: this node does not reach the shared database: 'assay status' says why",
@@ -81,10 +81,10 @@ func (w *writer) unavailable() error {
 // a context error always means that nothing was recorded. After a disk error during the commit, the outcome is known
 // only at the next start.
 //
-// Its callers queue among themselves before they wait for the lock. So frames, which use transactAfter, wait for one
+// Its callers queue among themselves before they wait for the lock. So frames, which use transactFirst, wait for one
 // of them at most, however many there are.
 func (w *writer) transact(ctx context.Context, fn func(t *tx) error) error {
-	if err := w.unavailable(); err != nil {
+	if err := w.checkReachable(); err != nil {
 		return err
 	}
 	done, err := inspection.ThrottleOf(ctx).AwaitWrite(ctx)
@@ -98,13 +98,13 @@ func (w *writer) transact(ctx context.Context, fn func(t *tx) error) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	return w.transactAfter(ctx, nil, fn)
+	return w.transactFirst(ctx, nil, fn)
 }
 
-// transactAfter is transact for what a line waits for: it goes ahead of the queue. On PostgreSQL, what prefetch asks
+// transactFirst is transact for what a line waits for: it goes ahead of the queue. On PostgreSQL, what prefetch asks
 // for is read in the round trip that takes the write lock.
-func (w *writer) transactAfter(ctx context.Context, prefetch func(t *tx), fn func(t *tx) error) (err error) {
-	if err := w.unavailable(); err != nil {
+func (w *writer) transactFirst(ctx context.Context, prefetch func(t *tx), fn func(t *tx) error) (err error) {
+	if err := w.checkReachable(); err != nil {
 		return err
 	}
 	select {
@@ -117,19 +117,19 @@ func (w *writer) transactAfter(ctx context.Context, prefetch func(t *tx), fn fun
 		return fmt.Errorf("store: %w", inspection.ErrClosed)
 	}
 	t := &tx{
-		w:        w,
-		ctx:      context.WithoutCancel(ctx),
-		revision: w.revision,
-		tallies:  map[tallyKey]tallySum{},
+		w:            w,
+		ctx:          context.WithoutCancel(ctx),
+		revision:     w.revision,
+		resultCounts: map[countKey]countDelta{},
 	}
-	defer func() { w.metrics.transacted(t.statements) }()
+	defer func() { w.metrics.observeStatements(t.statements) }()
 	if err := w.connect(context.WithoutCancel(ctx)); err != nil {
 		return fmt.Errorf("connect to the database: %w", classify(err))
 	}
 	if w.shared {
 		return t.runShared(prefetch, fn)
 	}
-	defer func() { w.noteRefusal(err) }()
+	defer func() { w.trackDiskFull(err) }()
 	if _, err := t.exec("BEGIN IMMEDIATE"); err != nil {
 		w.disconnect()
 		return fmt.Errorf("begin: %w", classify(err))
@@ -151,14 +151,14 @@ func (w *writer) transactAfter(ctx context.Context, prefetch func(t *tx), fn fun
 		return fmt.Errorf("commit: %w", classify(err))
 	}
 	committed = true
-	w.newEpoch = w.newEpoch && !t.changes
-	w.metrics.committed(&t.sums)
+	w.newEpoch = w.newEpoch && !t.hasChanges
+	w.metrics.observeCommit(&t.stats)
 	return nil
 }
 
-// noteRefusal remembers that the disk refused a write. Only a frame's commit or checkRecording ends that: a smaller
+// trackDiskFull remembers that the disk refused a write. Only a frame's commit or checkRecording ends that: a smaller
 // write may still fit.
-func (w *writer) noteRefusal(err error) {
+func (w *writer) trackDiskFull(err error) {
 	if errors.Is(err, inspection.ErrDiskFull) {
 		w.diskFull.Store(true)
 	}

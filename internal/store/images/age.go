@@ -11,12 +11,13 @@ const (
 	oneDay = 24 * time.Hour
 	// checkpointEvery is how often the age clock is saved. An image may outlive its retention by that much.
 	checkpointEvery = time.Hour
-	// longestStop is the longest downtime that counts towards age: a long weekend. A longer one is indistinguishable
+	// maxDowntime is the longest downtime that counts towards age: a long weekend. A longer one is indistinguishable
 	// from a wrong clock and counts as zero.
-	longestStop = 4 * oneDay
-	// A wall clock step above doubtfulStep suspends deletion for doubtFor, so that NTP or an admin can correct it.
-	doubtfulStep = oneDay
-	doubtFor     = time.Hour
+	maxDowntime = 4 * oneDay
+	// A wall clock step above suspiciousStep suspends deletion for suspensionTime, so that NTP or an admin can correct
+	// it.
+	suspiciousStep = oneDay
+	suspensionTime = time.Hour
 	// firstYear is before any release of this program. A clock that shows an earlier year was never set.
 	firstYear = 2025
 )
@@ -37,7 +38,7 @@ func (c *ageClock) resume(wall time.Time, monotonic time.Duration) {
 	if c.wall.IsZero() {
 		c.wall = wall
 	}
-	if stop := wall.Sub(c.wall); stop >= 0 && stop <= longestStop {
+	if stop := wall.Sub(c.wall); stop >= 0 && stop <= maxDowntime {
 		c.elapsed = c.elapsed + stop
 		c.wall = wall
 	}
@@ -48,8 +49,8 @@ func (c *ageClock) resume(wall time.Time, monotonic time.Duration) {
 // tick advances the clock, and reports whether the wall clock is in doubt.
 func (c *ageClock) tick(wall time.Time, monotonic time.Duration) (doubt bool) {
 	elapsed := c.offset + monotonic
-	if wall.Sub(c.wall.Add(elapsed-c.elapsed)).Abs() > doubtfulStep {
-		c.doubtUntil = elapsed + doubtFor
+	if wall.Sub(c.wall.Add(elapsed-c.elapsed)).Abs() > suspiciousStep {
+		c.doubtUntil = elapsed + suspensionTime
 	}
 	c.elapsed = elapsed
 	c.wall = wall
@@ -147,7 +148,7 @@ func (im *Store) expire(ctx context.Context, now time.Time) error {
 		age := time.Duration(days) * oneDay
 		before := Checkpoint{Elapsed: im.clock.elapsed - age, Wall: now.Add(-age)}
 		for {
-			rows, err := im.index.ExpiredFiles(ctx, Rank(rank), before, shedBatch)
+			rows, err := im.index.ExpiredFiles(ctx, Rank(rank), before, evictionBatch)
 			if err != nil {
 				return fmt.Errorf("find images older than %d days: %w", days, err)
 			}

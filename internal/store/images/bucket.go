@@ -20,8 +20,8 @@ const (
 	bucketRetry = 10 * time.Second
 )
 
-// followBucket is the goroutine that uploads and deletes objects.
-func (im *Store) followBucket(ctx context.Context) {
+// runBucketSync is the goroutine that uploads and deletes objects.
+func (im *Store) runBucketSync(ctx context.Context) {
 	for wait := bucketEvery; ; {
 		if !syncutil.Sleep(ctx, wait) {
 			return
@@ -83,7 +83,7 @@ func (im *Store) uploadOne(ctx context.Context, o Object) error {
 	}
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, bucket.ErrChecksum) {
 		im.log.Error("an image file is gone or damaged, and is not uploaded", "result", o.ID, "error", err)
-		return im.mark(ctx, []StateChange{{
+		return im.changeStates(ctx, []StateChange{{
 			ID:   o.ID,
 			From: inspection.ImageKept,
 			To:   inspection.ImageLost,

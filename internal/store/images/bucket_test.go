@@ -123,7 +123,7 @@ func (n *agingNode) syncBucket() {
 	noError(n.t, n.im.SyncBucketForTest(n.t.Context()))
 }
 
-func TestBucketOutlivesTheNode(t *testing.T) {
+func TestIntegrationBucketOutlivesTheNode(t *testing.T) {
 	s3 := newS3Server(t)
 	db := pgtest.Database(t)
 	ctx := t.Context()

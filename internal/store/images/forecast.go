@@ -26,7 +26,7 @@ func (im *Store) Forecast(ctx context.Context) (DiskForecast, error) {
 		return DiskForecast{}, fmt.Errorf("images: read free disk space: %w", err)
 	}
 	o := DiskForecast{
-		Space:      free - im.reserve(),
+		Space:      free - im.requiredFree(),
 		BudgetLeft: math.MaxInt64,
 		FullDay:    im.rates.images.coversDay(),
 	}

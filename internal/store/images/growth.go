@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	growthSpan  = 24 * time.Hour
-	growthLeast = 10 * time.Minute
-	growthStep  = time.Minute
+	growthSpan    = 24 * time.Hour
+	minGrowthSpan = 10 * time.Minute
+	growthStep    = time.Minute
 )
 
 // growth estimates how fast a size grows from samples of the last day. Where it shrank (a write-ahead log that was
@@ -51,7 +51,7 @@ func (g *growth) perDay() (int64, bool) {
 	first := g.samples[0]
 	last := g.samples[len(g.samples)-1]
 	span := last.at.Sub(first.at)
-	if span < growthLeast {
+	if span < minGrowthSpan {
 		return 0, false
 	}
 	return int64(float64(last.total-first.total) / span.Hours() * 24), true

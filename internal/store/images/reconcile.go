@@ -36,9 +36,9 @@ func (im *Store) reconcilePending(ctx context.Context) error {
 		if len(rows) == 0 {
 			break
 		}
-		marks := make([]StateChange, len(rows))
+		changes := make([]StateChange, len(rows))
 		for i, r := range rows {
-			marks[i] = StateChange{
+			changes[i] = StateChange{
 				ID:   r.ID,
 				From: inspection.ImagePending,
 				To:   inspection.ImageLost,
@@ -47,15 +47,15 @@ func (im *Store) reconcilePending(ctx context.Context) error {
 			case err != nil:
 				return fmt.Errorf("read image of result %s: %w", r.ID, err)
 			case sha256 != "":
-				marks[i].To = inspection.ImageKept
-				marks[i].Ref = r.Ref
-				marks[i].SHA256 = sha256
+				changes[i].To = inspection.ImageKept
+				changes[i].Ref = r.Ref
+				changes[i].SHA256 = sha256
 				kept++
 			default:
 				lost++
 			}
 		}
-		if err := im.mark(ctx, marks); err != nil {
+		if err := im.changeStates(ctx, changes); err != nil {
 			return err
 		}
 	}
@@ -76,15 +76,15 @@ func (im *Store) verifyFile(r File) (string, error) {
 		return "", err
 	}
 	defer func() { _ = f.Close() }()
-	sums := newChecksums()
-	n, err := io.Copy(sums, f)
-	if err != nil || n != r.Size || sums.xxh128() != r.XXH128 {
+	hashes := newChecksums()
+	n, err := io.Copy(hashes, f)
+	if err != nil || n != r.Size || hashes.xxh128() != r.XXH128 {
 		return "", err
 	}
 	if err := f.Sync(); err != nil {
 		return "", err
 	}
-	return sums.sha256(), im.makeDayDir(path.Dir(r.Ref))
+	return hashes.sha256(), im.makeDayDir(path.Dir(r.Ref))
 }
 
 // CheckFiles compares rows and files. A kept image without a file of the right size is marked lost, and orphan files
@@ -116,23 +116,23 @@ func (im *Store) checkKept(ctx context.Context) (lost int, err error) {
 			if len(rows) == 0 {
 				break
 			}
-			var marks []StateChange
+			var changes []StateChange
 			for _, r := range rows {
 				if info, err := im.root.Lstat(r.Ref); err != nil && !errors.Is(err, fs.ErrNotExist) {
 					return lost, err
 				} else if err != nil || info.Size() != r.Size {
-					marks = append(marks, StateChange{
+					changes = append(changes, StateChange{
 						ID:   r.ID,
 						From: inspection.ImageKept,
 						To:   inspection.ImageLost,
 					})
 				}
 			}
-			if len(marks) > 0 {
-				if err := im.mark(ctx, marks); err != nil {
+			if len(changes) > 0 {
+				if err := im.changeStates(ctx, changes); err != nil {
 					return lost, err
 				}
-				lost += len(marks)
+				lost += len(changes)
 			}
 			n = rows[len(rows)-1].Number
 		}
@@ -187,7 +187,7 @@ func (im *Store) removeOrphans(ctx context.Context, names []string) (removed int
 	for i, name := range names {
 		ids[i] = idOfFile(name)
 	}
-	wanted, err := im.wantedFiles(ctx, names, ids)
+	wanted, err := im.filesToKeep(ctx, names, ids)
 	if err != nil {
 		return 0, err
 	}
@@ -203,14 +203,14 @@ func (im *Store) removeOrphans(ctx context.Context, names []string) (removed int
 	return removed, nil
 }
 
-// wantedFiles returns which of the files must stay. ids are their result ids.
-func (im *Store) wantedFiles(ctx context.Context, files []string, ids []inspection.ResultID) (map[string]bool, error) {
+// filesToKeep returns which of the files must stay. ids are their result ids.
+func (im *Store) filesToKeep(ctx context.Context, files []string, ids []inspection.ResultID) (map[string]bool, error) {
 	rows, err := im.index.Files(ctx, ids)
 	if err != nil {
 		return nil, err
 	}
 	if im.owner.Shared {
-		return im.wantedShared(ctx, files, rows)
+		return im.sharedFilesToKeep(ctx, files, rows)
 	}
 	wanted := map[string]bool{}
 	for _, r := range rows {
@@ -220,9 +220,10 @@ func (im *Store) wantedFiles(ctx context.Context, files []string, ids []inspecti
 	return wanted, nil
 }
 
-// wantedShared lets a file go only if its image was shed or is kept in another file. A missing row proves nothing: the
-// database may be a restored one, or the wrong one. Images kept under an earlier name of this node get the new name.
-func (im *Store) wantedShared(ctx context.Context, files []string, rows []File) (map[string]bool, error) {
+// sharedFilesToKeep lets a file go only if its image was shed or is kept in another file. A missing row proves nothing:
+// the database may be a restored one, or the wrong one. Images kept under an earlier name of this node get the new
+// name.
+func (im *Store) sharedFilesToKeep(ctx context.Context, files []string, rows []File) (map[string]bool, error) {
 	byID := map[inspection.ResultID]File{}
 	for _, r := range rows {
 		byID[r.ID] = r
@@ -259,5 +260,5 @@ func (im *Store) wantedShared(ctx context.Context, files []string, rows []File) 
 	if len(renamed) == 0 {
 		return wanted, nil
 	}
-	return wanted, im.mark(ctx, renamed)
+	return wanted, im.changeStates(ctx, renamed)
 }

@@ -18,11 +18,11 @@ func TestImagesReconcileAtStart(t *testing.T) {
 	dir := t.TempDir()
 	s := storetest.Open(t, dir)
 	im := storetest.OpenImages(t, s, images.Config{SyncEvery: time.Millisecond})
-	var pictures []images.Pending
+	var queued []images.Pending
 	for seq := uint64(1); seq <= 3; seq++ { // kept: 1 stays, 2 loses its file, 3 is cut short
 		p := storetest.CommitWithImage(t, s, seq, inspection.Fail, 1000, nil)
 		im.Keep(p)
-		pictures = append(pictures, p)
+		queued = append(queued, p)
 		storetest.WaitUntil(
 			t,
 			"image to be kept",
@@ -30,7 +30,7 @@ func TestImagesReconcileAtStart(t *testing.T) {
 		)
 	}
 	for seq := uint64(4); seq <= 6; seq++ { // pending: 4 has its file, 5 a damaged one, 6 none
-		pictures = append(pictures, storetest.CommitWithImage(t, s, seq, inspection.Fail, 1000, nil))
+		queued = append(queued, storetest.CommitWithImage(t, s, seq, inspection.Fail, 1000, nil))
 	}
 	if err := im.Close(); err != nil {
 		t.Fatal(err)
@@ -40,7 +40,7 @@ func TestImagesReconcileAtStart(t *testing.T) {
 	}
 
 	name := func(seq uint64) string {
-		return filepath.Join(dir, "images/2026/11/22", string(pictures[seq-1].ID)+".jpeg")
+		return filepath.Join(dir, "images/2026/11/22", string(queued[seq-1].ID)+".jpeg")
 	}
 	damaged := storetest.ImageBytes(5, 1000)
 	damaged[500] ^= 1
@@ -63,7 +63,7 @@ func TestImagesReconcileAtStart(t *testing.T) {
 	}
 	if r, err := s.Get(
 		t.Context(),
-		pictures[3].ID,
+		queued[3].ID,
 	); err != nil ||
 		r.Image.SHA256 != storetest.SHA256(storetest.ImageBytes(4, 1000)) {
 		t.Errorf("the pending image that is kept now has SHA-256 %q, %v; want its file's", r.Image.SHA256, err)
@@ -84,7 +84,7 @@ func TestImagesReconcileAtStart(t *testing.T) {
 	storetest.CheckKeptImages(t, s, im)
 }
 
-// A frame whose key was announced before midnight and that came after it lies in the folder of its own day, and is
+// A frame whose key was announced before midnight and that came after it is in the folder of its own day, and is
 // found there after a restart, kept or pending.
 func TestImagesOfAFrameAnnouncedTheDayBefore(t *testing.T) {
 	dir := t.TempDir()

@@ -12,9 +12,9 @@ import (
 	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
-// ballast is a file that reserves disk space. On a full disk the database cannot even record an eviction, so the
-// ballast is deleted first.
-type ballast struct {
+// reserveFile is a file that reserves disk space. On a full disk the database cannot even record an eviction, so the
+// file is deleted first.
+type reserveFile struct {
 	path string
 	size int64
 
@@ -23,8 +23,8 @@ type ballast struct {
 }
 
 // allocate creates the file if it is missing and enough space beyond reserve is free.
-func (b *ballast) allocate(dir string, reserve int64) error {
-	if b.isHeld() {
+func (b *reserveFile) allocate(dir string, reserve int64) error {
+	if b.exists() {
 		return nil
 	}
 	if info, err := os.Stat(b.path); err != nil || info.Size() != b.size {
@@ -42,43 +42,43 @@ func (b *ballast) allocate(dir string, reserve int64) error {
 	return nil
 }
 
-// isHeld reports whether the ballast exists. While it does not, only the database may use the free space.
-func (b *ballast) isHeld() bool {
+// exists reports whether the reserve file exists. While it does not, only the database may use the free space.
+func (b *reserveFile) exists() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.held
 }
 
 // release removes the file and reports whether that freed space.
-func (b *ballast) release() bool {
+func (b *reserveFile) release() bool {
 	b.mu.Lock()
 	b.held = false
 	b.mu.Unlock()
 	return os.Remove(b.path) == nil
 }
 
-// mark updates image states, and releases the ballast if the disk is too full for that.
-func (im *Store) mark(ctx context.Context, marks []StateChange) error {
-	err := im.index.ChangeStates(ctx, marks)
-	if errors.Is(err, inspection.ErrDiskFull) && im.ballast.release() {
+// changeStates updates image states, and releases the reserve file if the disk is too full for that.
+func (im *Store) changeStates(ctx context.Context, changes []StateChange) error {
+	err := im.index.ChangeStates(ctx, changes)
+	if errors.Is(err, inspection.ErrDiskFull) && im.reserveFile.release() {
 		im.log.Warn(
-			"the data disk is full: the ballast file was removed so that images can be evicted; free disk space",
+			"the data disk is full: the reserve file was removed so that images can be evicted; free disk space",
 			"bytes",
-			im.ballast.size,
+			im.reserveFile.size,
 		)
 		im.triggerRetention()
-		err = im.index.ChangeStates(ctx, marks)
+		err = im.index.ChangeStates(ctx, changes)
 	}
 	return err
 }
 
-// restoreBallast makes the ballast again when there is space for it.
-func (im *Store) restoreBallast() {
-	if err := im.ballast.allocate(im.dir, im.cfg.MinFree); err != nil {
-		im.log.Warn("the ballast could not be written", "file", im.ballast.path, "error", err)
+// recreateReserveFile makes the reserve file again when there is space for it.
+func (im *Store) recreateReserveFile() {
+	if err := im.reserveFile.allocate(im.dir, im.cfg.MinFree); err != nil {
+		im.log.Warn("the reserve file could not be written", "file", im.reserveFile.path, "error", err)
 	}
 }
 
-func newBallast(dataDir string, size int64) *ballast {
-	return &ballast{path: filepath.Join(dataDir, datadir.ReserveFile), size: size}
+func newReserveFile(dataDir string, size int64) *reserveFile {
+	return &reserveFile{path: filepath.Join(dataDir, datadir.ReserveFile), size: size}
 }

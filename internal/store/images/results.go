@@ -9,8 +9,8 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
-// retainResults is the goroutine of expireResults. That may take minutes, for which a full disk cannot wait.
-func (im *Store) retainResults(ctx context.Context) {
+// runResultRetention is the goroutine of expireResults. That may take minutes, for which a full disk cannot wait.
+func (im *Store) runResultRetention(ctx context.Context) {
 	for wait := im.cfg.RetainEvery; ; {
 		if !syncutil.Sleep(ctx, wait) {
 			return
@@ -43,7 +43,7 @@ func (im *Store) expireResults(ctx context.Context) error {
 
 func (im *Store) removeFilesOfDeletedResults(ctx context.Context, node string) error {
 	for {
-		refs, err := im.index.FilesOfDeletedResults(ctx, node, shedBatch)
+		refs, err := im.index.FilesOfDeletedResults(ctx, node, evictionBatch)
 		if err != nil || len(refs) == 0 {
 			return err
 		}

@@ -50,7 +50,7 @@ func (n *agingNode) left(results int64) {
 	)
 }
 
-func TestRetentionDropsWholeParts(t *testing.T) {
+func TestIntegrationRetentionDropsWholeParts(t *testing.T) {
 	s3 := newS3Server(t)
 	db := pgtest.Database(t)
 	ctx := t.Context()

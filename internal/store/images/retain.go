@@ -13,11 +13,11 @@ import (
 	"github.com/assay-vision/assay/internal/store/datadir"
 )
 
-// shedBatch is how many images are evicted in one transaction.
-const shedBatch = 200
+// evictionBatch is how many images are evicted in one transaction.
+const evictionBatch = 200
 
-// retain is the goroutine that evicts images by age and for space.
-func (im *Store) retain(ctx context.Context) {
+// runRetention is the goroutine that evicts images by age and for space.
+func (im *Store) runRetention(ctx context.Context) {
 	tick := time.NewTicker(im.cfg.RetainEvery)
 	defer tick.Stop()
 	for {
@@ -37,8 +37,8 @@ func (im *Store) retain(ctx context.Context) {
 	}
 }
 
-// Retain evicts expired images, then further ones until Budget is met and there is space for MinFree, the ballast and
-// recently refused images. The order is by rank, and the oldest first in each. It also runs periodically.
+// Retain evicts expired images, then further ones until Budget is met and there is space for MinFree, the reserve file
+// and recently refused images. The order is by rank, and the oldest first in each. It also runs periodically.
 func (im *Store) Retain(ctx context.Context) error {
 	select { // concurrent runs would evict twice as much
 	case im.retaining <- struct{}{}:
@@ -51,20 +51,20 @@ func (im *Store) Retain(ctx context.Context) error {
 	if err := im.freeSpace(ctx); err != nil {
 		return errors.Join(expireErr, err)
 	}
-	im.restoreBallast()
-	im.sample(now)
+	im.recreateReserveFile()
+	im.sampleGrowth(now)
 	return expireErr
 }
 
 // freeSpace evicts images until the budget and the free space are met, or none are left.
 func (im *Store) freeSpace(ctx context.Context) error {
-	wanted := im.space.wanted(im.cfg.QueueBytes)
+	wanted := im.space.takeRefusedBytes(im.cfg.QueueBytes)
 	for {
 		over, cause, err := im.bytesToFree(ctx, wanted)
 		if err != nil || over <= 0 {
 			return err
 		}
-		rows, err := im.index.EvictableFiles(ctx, shedBatch)
+		rows, err := im.index.EvictableFiles(ctx, evictionBatch)
 		if err != nil {
 			return fmt.Errorf("find images to evict: %w", err)
 		}
@@ -101,7 +101,7 @@ func (im *Store) bytesToFree(ctx context.Context, wanted int64) (int64, string, 
 			return over, causeBudget, nil
 		}
 	}
-	if reserve := im.reserve(); reserve > 0 {
+	if reserve := im.requiredFree(); reserve > 0 {
 		free, err := datadir.FreeBytes(im.dir)
 		if err != nil {
 			return 0, "", fmt.Errorf("read free disk space: %w", err)
@@ -116,15 +116,15 @@ func (im *Store) bytesToFree(ctx context.Context, wanted int64) (int64, string, 
 // evict marks images as shed and then removes their files, so a crash can leave an orphan file but no wrong row. It
 // returns an error if any file cannot be removed, so that the caller stops evicting without gaining space.
 func (im *Store) evict(ctx context.Context, rows []File, cause string) error {
-	marks := make([]StateChange, len(rows))
+	changes := make([]StateChange, len(rows))
 	for i, r := range rows {
-		marks[i] = StateChange{
+		changes[i] = StateChange{
 			ID:   r.ID,
 			From: inspection.ImageKept,
 			To:   inspection.ImageShed,
 		}
 	}
-	if err := im.mark(ctx, marks); err != nil {
+	if err := im.changeStates(ctx, changes); err != nil {
 		return fmt.Errorf("evict images for %s: %w", cause, err)
 	}
 	im.m.discarded.WithLabelValues(inspection.ImageShed.String(), cause).Add(float64(len(rows)))

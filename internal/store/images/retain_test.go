@@ -12,7 +12,7 @@ import (
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
-func TestImagesBudgetShedsWhatMattersLeastFirst(t *testing.T) {
+func TestBudgetEvictsByRank(t *testing.T) {
 	dir := t.TempDir()
 	s := storetest.Open(t, dir)
 	im := storetest.OpenImages(t, s, images.Config{SyncEvery: time.Millisecond})
@@ -114,7 +114,7 @@ func TestImagesBudgetHoldsBetweenRetentionRuns(t *testing.T) {
 		storetest.WaitUntil(t, "images to be within their budget", func() bool { return kept() <= budget })
 	}
 	if got := kept(); got < budget-size {
-		t.Errorf("%d bytes are kept of a budget of %d: more was given up than that takes", got, budget)
+		t.Errorf("%d bytes are kept of a budget of %d: more was evicted than that takes", got, budget)
 	}
 }
 

@@ -16,8 +16,8 @@ type spaceState struct {
 	refusing bool  // a write failed despite free space; false if an image was kept since
 }
 
-// refuse records a refused image, and reports whether it is the first since one was kept.
-func (r *spaceState) refuse(size int64, refusing bool) (first bool) {
+// recordRefused records a refused image, and reports whether it is the first since one was kept.
+func (r *spaceState) recordRefused(size int64, refusing bool) (first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	first = r.size == 0
@@ -27,8 +27,8 @@ func (r *spaceState) refuse(size int64, refusing bool) (first bool) {
 	return first
 }
 
-// keep records a stored image, and reports whether it is the first since one was refused.
-func (r *spaceState) keep() (first bool) {
+// recordStored records a stored image, and reports whether it is the first since one was refused.
+func (r *spaceState) recordStored() (first bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	first = r.size > 0
@@ -37,8 +37,8 @@ func (r *spaceState) keep() (first bool) {
 	return first
 }
 
-// wanted returns the bytes refused since the last call, capped at limit or one image, whichever is larger.
-func (r *spaceState) wanted(limit int64) int64 {
+// takeRefusedBytes returns the bytes refused since the last call, capped at limit or one image, whichever is larger.
+func (r *spaceState) takeRefusedBytes(limit int64) int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	n := min(r.refused, max(limit, r.size))
@@ -49,7 +49,7 @@ func (r *spaceState) wanted(limit int64) int64 {
 // noSpaceCause says why there is no space for an image of size bytes, empty where there is.
 func (im *Store) noSpaceCause(free, size int64) (cause string) {
 	switch {
-	case !im.ballast.isHeld(): // the database needs the remaining space
+	case !im.reserveFile.exists(): // the database needs the remaining space
 		return causeDisk
 	case im.cfg.MinFree > 0 && free-size < im.cfg.MinFree:
 		return causeMinFree
@@ -57,16 +57,17 @@ func (im *Store) noSpaceCause(free, size int64) (cause string) {
 	return ""
 }
 
-// reserve is what must be free before images are kept: MinFree, and twice the ballast while it is still to be made.
-func (im *Store) reserve() int64 {
-	if im.ballast.isHeld() {
+// requiredFree is what must be free before images are kept: MinFree, and twice the reserve file while it is still to be
+// made.
+func (im *Store) requiredFree() int64 {
+	if im.reserveFile.exists() {
 		return im.cfg.MinFree
 	}
-	return im.cfg.MinFree + 2*im.ballast.size
+	return im.cfg.MinFree + 2*im.reserveFile.size
 }
 
-// notKept says what to do so that images are kept again, empty while they are.
-func (im *Store) notKept(free int64) (remedy string) {
+// notKeptRemedy says what to do so that images are kept again, empty while they are.
+func (im *Store) notKeptRemedy(free int64) (remedy string) {
 	im.space.mu.Lock()
 	size := im.space.size
 	refusing := im.space.refusing
@@ -80,7 +81,7 @@ func (im *Store) notKept(free int64) (remedy string) {
 // remedy is the next step if there is no space for an image of size bytes.
 func (im *Store) remedy(free, size int64) string {
 	const mib = 1 << 20
-	missing := im.reserve() + size - free
+	missing := im.requiredFree() + size - free
 	mibs := (missing + mib - 1) / mib
 	switch {
 	case missing <= 0:
@@ -96,7 +97,7 @@ func (im *Store) remedy(free, size int64) string {
 func (g *writeGroup) refuse(p Pending, cause string, refusing bool) {
 	im := g.im
 	g.discard(p, inspection.ImageShed, cause)
-	if im.space.refuse(p.Info.Size, refusing) {
+	if im.space.recordRefused(p.Info.Size, refusing) {
 		free, _ := datadir.FreeBytes(im.dir)
 		im.log.Warn(
 			"no images are kept",

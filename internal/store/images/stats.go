@@ -49,7 +49,7 @@ func (im *Store) Stats(ctx context.Context) (Stats, error) {
 	if st.FreeBytes, err = datadir.FreeBytes(im.dir); err != nil {
 		return Stats{}, fmt.Errorf("images: read free disk space: %w", err)
 	}
-	st.NotKept = im.notKept(st.FreeBytes)
+	st.NotKept = im.notKeptRemedy(st.FreeBytes)
 	if perDay, ok := im.growth.perDay(); ok {
 		st.GrowthPerDay = &perDay
 		if perDay > 0 {
@@ -64,8 +64,8 @@ func (im *Store) Stats(ctx context.Context) (Stats, error) {
 	return st, nil
 }
 
-// sample adds a growth sample. It counts all bytes written, including those evicted since.
-func (im *Store) sample(now time.Time) {
+// sampleGrowth adds a growth sample. It counts all bytes written, including those evicted since.
+func (im *Store) sampleGrowth(now time.Time) {
 	im.growth.add(now, im.keptBytes.Load()+im.databaseBytes())
 	im.rates.images.add(time.Now(), im.keptBytes.Load()) // monotonic: a clock step must not change an alarm
 	im.rates.database.add(time.Now(), im.databaseBytes())

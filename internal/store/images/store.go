@@ -30,8 +30,8 @@ type Config struct {
 	Days       int           // days to keep all other images; 0 means no limit
 	Budget     int64         // bytes that images may take; 0 means no limit
 	MinFree    int64         // bytes to leave free on the disk, so that the database can go on; 0 means none
-	// Ballast is the size in bytes of the file that is deleted to recover from a full disk. 0 means 8 MiB.
-	Ballast     int64
+	// ReserveSize is the size in bytes of the file that is deleted to recover from a full disk. 0 means 8 MiB.
+	ReserveSize int64
 	RetainEvery time.Duration // how often retention runs; 0 means a minute
 
 	ResultDays int           // days to keep results in a shared database, and so their images at most; 0 means no limit
@@ -47,8 +47,8 @@ func (c Config) withDefaults() Config {
 	if c.SyncEvery == 0 {
 		c.SyncEvery = 50 * time.Millisecond
 	}
-	if c.Ballast == 0 {
-		c.Ballast = 8 << 20
+	if c.ReserveSize == 0 {
+		c.ReserveSize = 8 << 20
 	}
 	if c.RetainEvery == 0 {
 		c.RetainEvery = time.Minute
@@ -68,7 +68,7 @@ func (c Config) Validate() error {
 		"pass days":          int64(c.PassDays),
 		"days":               int64(c.Days),
 		"budget":             c.Budget,
-		"ballast":            c.Ballast,
+		"reserve size":       c.ReserveSize,
 		"min free":           c.MinFree,
 		"retention interval": int64(c.RetainEvery),
 		"result days":        int64(c.ResultDays),
@@ -104,14 +104,14 @@ func (p Pending) highPriority() bool {
 // Store stores frame bytes unchanged as files, in the background. Files are synced in groups, and only then marked as
 // kept in their result rows, with their SHA-256. It is safe for concurrent use.
 type Store struct {
-	cfg     Config
-	index   Index
-	owner   Owner
-	log     *slog.Logger
-	m       *metrics
-	root    *os.Root // the images folder
-	ballast *ballast
-	dir     string
+	cfg         Config
+	index       Index
+	owner       Owner
+	log         *slog.Logger
+	m           *metrics
+	root        *os.Root // the images folder
+	reserveFile *reserveFile
+	dir         string
 
 	mu     sync.Mutex
 	queue  queue
@@ -177,24 +177,24 @@ func New(
 	if im.root, err = os.OpenRoot(im.dir); err != nil {
 		return nil, fmt.Errorf("images: open folder: %w", err)
 	}
-	im.ballast = newBallast(owner.DataDir, im.cfg.Ballast)
+	im.reserveFile = newReserveFile(owner.DataDir, im.cfg.ReserveSize)
 	started := time.Now()
 	if err := im.reconcilePending(ctx); err != nil {
 		_ = im.root.Close()
 		return nil, fmt.Errorf("images: reconcile: %w", err)
 	}
-	im.restoreBallast()
+	im.recreateReserveFile()
 	im.m = newMetrics(reg, im)
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	im.stop = stop
-	im.wg.Go(im.write)
-	im.wg.Go(func() { im.retain(background) })
+	im.wg.Go(im.runWriter)
+	im.wg.Go(func() { im.runRetention(background) })
 	im.wg.Go(func() { im.CheckFiles(background, started) })
 	if owner.Shared {
-		im.wg.Go(func() { im.retainResults(background) })
+		im.wg.Go(func() { im.runResultRetention(background) })
 	}
 	if im.bucket != nil {
-		im.wg.Go(func() { im.followBucket(background) })
+		im.wg.Go(func() { im.runBucketSync(background) })
 	}
 	return im, nil
 }
@@ -283,7 +283,7 @@ func (im *Store) openKept(
 			"file",
 			info.Ref,
 		)
-		if err := im.mark(
+		if err := im.changeStates(
 			ctx,
 			[]StateChange{{ID: id, From: inspection.ImageKept, To: inspection.ImageLost}},
 		); err != nil {

@@ -95,15 +95,15 @@ func TestImagesWrongBytesAreLost(t *testing.T) {
 
 func TestImagesBackPressureShedsPassFirst(t *testing.T) {
 	s := storetest.Open(t, t.TempDir())
-	var pictures []images.Pending
+	var queued []images.Pending
 	for seq := uint64(1); seq <= 4; seq++ {
-		pictures = append(pictures, storetest.CommitWithImage(t, s, seq, inspection.Pass, 1000, nil))
+		queued = append(queued, storetest.CommitWithImage(t, s, seq, inspection.Pass, 1000, nil))
 	}
 	for seq := uint64(5); seq <= 8; seq++ {
-		pictures = append(pictures, storetest.CommitWithImage(t, s, seq, inspection.Fail, 1000, nil))
+		queued = append(queued, storetest.CommitWithImage(t, s, seq, inspection.Fail, 1000, nil))
 	}
 	q := images.NewQueueForTest(5000)
-	for _, p := range pictures {
+	for _, p := range queued {
 		q.Add(p)
 	}
 	// Five fit. The four that failed stay, of PASS the newest, and the three before it were shed for them.
@@ -122,7 +122,7 @@ func TestImagesBackPressureShedsPassFirst(t *testing.T) {
 		t.Errorf("got %d bytes on the account, want 4000", got)
 	}
 	full := images.NewQueueForTest(2000)
-	for _, p := range pictures[:3] {
+	for _, p := range queued[:3] {
 		full.Add(p) // PASS does not push PASS out
 	}
 	if got := full.Shed(); !slices.Equal(got, []uint64{3}) {
@@ -148,7 +148,7 @@ func TestImagesShedOnesAreMarked(t *testing.T) {
 	)
 }
 
-// A kept image whose file somebody removed is lost from the first look on, and the row says so; one given up is no
+// A kept image whose file somebody removed is lost from the first look on, and the row says so; one evicted is no
 // loss.
 func TestImagesOpenSaysWhyThereIsNone(t *testing.T) {
 	dir := t.TempDir()
@@ -202,7 +202,7 @@ func TestImagesOpenSaysWhyThereIsNone(t *testing.T) {
 	}
 }
 
-func TestSharedImagesBelongToTheirNode(t *testing.T) {
+func TestIntegrationSharedImagesBelongToTheirNode(t *testing.T) {
 	db := pgtest.Database(t)
 	dir := t.TempDir()
 	ctx := t.Context()

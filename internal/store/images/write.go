@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	groupFiles      = 64          // files that are open at the same time, waiting for their sync
-	maxPendingMarks = 100_000     // further state changes are left to the reconciliation at the next start
-	markRetryEvery  = time.Second // how often marks that failed are tried again
+	groupFiles        = 64          // files that are open at the same time, waiting for their sync
+	maxPendingChanges = 100_000     // further state changes are left to the reconciliation at the next start
+	changeRetryEvery  = time.Second // how often state changes that failed are tried again
 )
 
 // Values of the metric label for why an image was not kept.
@@ -43,8 +43,8 @@ type unsyncedFile struct {
 	sha256 string
 }
 
-// write is the writer goroutine. It writes files as they arrive, and syncs and marks them in groups.
-func (im *Store) write() {
+// runWriter is the writer goroutine. It writes files as they arrive, and syncs and marks them in groups.
+func (im *Store) runWriter() {
 	g := writeGroup{im: im}
 	timer := time.NewTimer(time.Hour)
 	timer.Stop()
@@ -54,41 +54,41 @@ func (im *Store) write() {
 		case <-timer.C:
 			g.finish()
 		case <-im.done:
-			for g.next() {
+			for g.writeNext() {
 			}
 			g.finish()
 			return
 		}
-		for g.next() {
+		for g.writeNext() {
 			if len(g.files) >= groupFiles || time.Since(g.began) >= im.cfg.SyncEvery {
 				g.finish()
 			}
 		}
 		switch {
-		case len(g.files) > 0 || len(g.fresh) > 0:
+		case len(g.files) > 0 || len(g.newChanges) > 0:
 			timer.Reset(max(0, im.cfg.SyncEvery-time.Since(g.began)))
-		case len(g.marks) > 0:
-			timer.Reset(markRetryEvery)
+		case len(g.changes) > 0:
+			timer.Reset(changeRetryEvery)
 		}
 	}
 }
 
 // writeGroup is what is written and marked together.
 type writeGroup struct {
-	im    *Store
-	files []unsyncedFile
-	began time.Time     // when its first file was written
-	fresh []StateChange // of this group
-	marks []StateChange // all that wait for the database, the fresh ones after finish
+	im         *Store
+	files      []unsyncedFile
+	began      time.Time     // when its first file was written
+	newChanges []StateChange // of this group
+	changes    []StateChange // all that wait for the database, the fresh ones after finish
 }
 
-// next writes one queued image. It returns false if the queue is empty.
-func (g *writeGroup) next() bool {
+// writeNext writes one queued image. It returns false if the queue is empty.
+func (g *writeGroup) writeNext() bool {
 	im := g.im
 	im.mu.Lock()
 	p, ok, shed := im.queue.take()
 	im.mu.Unlock()
-	if len(g.files) == 0 && len(g.fresh) == 0 {
+	if len(g.files) == 0 && len(g.newChanges) == 0 {
 		g.began = time.Now()
 	}
 	for _, s := range shed {
@@ -109,7 +109,7 @@ func (g *writeGroup) next() bool {
 // discard records that an image is not kept.
 func (g *writeGroup) discard(p Pending, to inspection.ImageState, cause string) {
 	g.im.m.discarded.WithLabelValues(to.String(), cause).Inc()
-	g.fresh = append(g.fresh, StateChange{ID: p.ID, From: inspection.ImagePending, To: to})
+	g.newChanges = append(g.newChanges, StateChange{ID: p.ID, From: inspection.ImagePending, To: to})
 }
 
 // put writes an image's bytes into a temporary file.
@@ -137,15 +137,15 @@ func (g *writeGroup) put(p Pending) {
 		)
 		g.discard(p, inspection.ImageLost, causeDigest)
 	case err != nil:
-		g.failed(p, err)
+		g.handleError(p, err)
 	default:
 		w.image.Data = nil
 		g.files = append(g.files, w)
 	}
 }
 
-// failed handles a write error.
-func (g *writeGroup) failed(p Pending, err error) {
+// handleError handles a write error.
+func (g *writeGroup) handleError(p Pending, err error) {
 	if errors.Is(datadir.Classify(err), inspection.ErrDiskFull) && !errors.Is(err, fs.ErrPermission) {
 		g.refuse(p, causeDisk, true)
 		return
@@ -169,16 +169,16 @@ func (im *Store) writeFile(p Pending) (_ unsyncedFile, err error) {
 			_ = im.root.Remove(w.tmp)
 		}
 	}()
-	sums := newChecksums()
+	hashes := newChecksums()
 	for part := range slices.Chunk(p.Data.Bytes(), 256<<10) { // a chunk stays in the CPU cache
-		_, _ = sums.Write(part) // never fails
+		_, _ = hashes.Write(part) // never fails
 		n, err := w.file.Write(part)
 		w.size += int64(n)
 		if err != nil {
 			return w, err
 		}
 	}
-	if got := sums.xxh128(); w.size != p.Info.Size || got != p.Info.XXH128 {
+	if got := hashes.xxh128(); w.size != p.Info.Size || got != p.Info.XXH128 {
 		return w, fmt.Errorf(
 			"%w: %d bytes with %s, the result says %d with %s",
 			errDigest,
@@ -188,7 +188,7 @@ func (im *Store) writeFile(p Pending) (_ unsyncedFile, err error) {
 			p.Info.XXH128,
 		)
 	}
-	w.sha256 = sums.sha256()
+	w.sha256 = hashes.sha256()
 	return w, nil
 }
 
@@ -199,10 +199,10 @@ func (g *writeGroup) finish() {
 		ref := Path(w.image.ID, w.image.Received, w.image.Info.Format)
 		if err := g.im.syncAndRename(w, ref); err != nil {
 			_ = g.im.root.Remove(w.tmp)
-			g.failed(w.image, err)
+			g.handleError(w.image, err)
 			continue
 		}
-		if g.im.space.keep() {
+		if g.im.space.recordStored() {
 			g.im.log.Info("images are kept again")
 		}
 		dir := path.Dir(ref)
@@ -216,39 +216,39 @@ func (g *writeGroup) finish() {
 			XXH128: w.image.Info.XXH128,
 		})
 	}
-	for dir, marks := range dirs {
+	for dir, changes := range dirs {
 		if err := atomicfile.SyncDir(filepath.Join(g.im.dir, dir)); err != nil {
 			// The names may not outlive a crash: the rows stay pending, and the next start finds out.
 			g.im.log.Error("an image folder could not be synced", "folder", dir, "error", err)
 			continue
 		}
-		g.fresh = append(g.fresh, marks...)
+		g.newChanges = append(g.newChanges, changes...)
 	}
 	g.files = g.files[:0]
-	if space := maxPendingMarks - len(g.marks); len(g.fresh) > space {
+	if space := maxPendingChanges - len(g.changes); len(g.newChanges) > space {
 		g.im.log.Error(
 			"image state changes are dropped: the rows stay pending until the next start",
 			"images",
-			len(g.fresh)-space,
+			len(g.newChanges)-space,
 		)
-		g.fresh = g.fresh[:space]
+		g.newChanges = g.newChanges[:space]
 	}
-	g.marks = append(g.marks, g.fresh...)
-	g.fresh = g.fresh[:0]
-	if len(g.marks) == 0 {
+	g.changes = append(g.changes, g.newChanges...)
+	g.newChanges = g.newChanges[:0]
+	if len(g.changes) == 0 {
 		return
 	}
-	if err := g.im.recordWritten(context.Background(), g.marks); err != nil {
-		g.im.log.Warn("images are written and not marked yet", "images", len(g.marks), "error", err)
+	if err := g.im.recordWritten(context.Background(), g.changes); err != nil {
+		g.im.log.Warn("images are written and not marked yet", "images", len(g.changes), "error", err)
 		return
 	}
-	for _, m := range g.marks {
+	for _, m := range g.changes {
 		if m.To == inspection.ImageKept {
 			g.im.m.kept.Inc()
 			g.im.keptBytes.Add(m.Size)
 		}
 	}
-	g.marks = g.marks[:0]
+	g.changes = g.changes[:0]
 	if g.im.keptBytes.Load() > g.im.budgetEnd.Load() {
 		g.im.triggerRetention()
 	}
@@ -297,9 +297,9 @@ func (im *Store) triggerRetention() {
 }
 
 // recordWritten records what became of pending images, through the journal if the node has one.
-func (im *Store) recordWritten(ctx context.Context, marks []StateChange) error {
-	if journaled, err := im.index.JournalStates(ctx, marks); journaled {
+func (im *Store) recordWritten(ctx context.Context, changes []StateChange) error {
+	if journaled, err := im.index.JournalStates(ctx, changes); journaled {
 		return err
 	}
-	return im.mark(ctx, marks)
+	return im.changeStates(ctx, changes)
 }

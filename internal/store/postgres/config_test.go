@@ -45,7 +45,7 @@ func TestValidate(t *testing.T) {
 	}
 }
 
-func TestConnect(t *testing.T) {
+func TestIntegrationConnect(t *testing.T) {
 	server, db := pgtest.Server(t)
 	must := func(err error) {
 		t.Helper()

@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	// headStart is how long a host may take to connect before the next one is tried beside it.
-	headStart = 100 * time.Millisecond
-	// silenceLimit ends a connection whose machine acknowledges nothing. A slow query does not count as silence.
-	silenceLimit = 3 * time.Second
+	// fallbackDelay is how long a host may take to connect before the next one is tried beside it.
+	fallbackDelay = 100 * time.Millisecond
+	// ackTimeout ends a connection whose machine acknowledges nothing. A slow query does not count as silence.
+	ackTimeout = 3 * time.Second
 )
 
 // dial opens a socket that notices a dead machine, also while it is idle in a pool.
@@ -28,7 +28,7 @@ func dial(ctx context.Context, network, addr string) (net.Conn, error) {
 			Interval: time.Second,
 			Count:    2,
 		},
-		Control: limitSilence,
+		Control: setAckTimeout,
 	}
 	return d.DialContext(ctx, network, addr)
 }
@@ -46,7 +46,7 @@ func connect(ctx context.Context, cfg *pgx.ConnConfig) (conn *pgx.Conn, err erro
 	attempts := make(chan attempt)
 	for i, host := range hosts {
 		go func() {
-			syncutil.Sleep(ctx, time.Duration(i)*headStart)
+			syncutil.Sleep(ctx, time.Duration(i)*fallbackDelay)
 			c, err := pgx.ConnectConfig(ctx, host)
 			attempts <- attempt{c, err}
 		}()

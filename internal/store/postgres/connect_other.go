@@ -4,5 +4,5 @@ package postgres
 
 import "syscall"
 
-// limitSilence has no socket option here. The timeout of a round trip ends the wait.
-func limitSilence(string, string, syscall.RawConn) error { return nil }
+// setAckTimeout has no socket option here. The timeout of a round trip ends the wait.
+func setAckTimeout(string, string, syscall.RawConn) error { return nil }

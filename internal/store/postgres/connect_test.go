@@ -12,7 +12,7 @@ import (
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
-func TestAPromotedReplicaIsFoundBehindASilentHost(t *testing.T) {
+func TestIntegrationAPromotedReplicaIsFoundBehindASilentHost(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs PostgreSQL")
 	}

@@ -180,8 +180,8 @@ func dispositionsOfOneCall(t *testing.T, s Store) {
 	}
 }
 
-// whatIsOpen: a reviewed result leaves the review queue, and returns when the disposition is withdrawn.
-func whatIsOpen(t *testing.T, s Store) {
+// openResults: a reviewed result leaves the review queue, and returns when the disposition is withdrawn.
+func openResults(t *testing.T, s Store) {
 	commit(
 		t,
 		s,

@@ -11,9 +11,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// assorted commits 24 results that differ in everything that a query can ask for, two of each time of receipt, every
-// fourth simulated.
-func assorted(t *testing.T, s Store) []inspection.Entry {
+// assortedEntries commits 24 results that differ in everything that a query can ask for, two of each time of receipt,
+// every fourth simulated.
+func assortedEntries(t *testing.T, s Store) []inspection.Entry {
 	t.Helper()
 	var out []inspection.Entry
 	verdicts := []inspection.Verdict{inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined}
@@ -174,7 +174,7 @@ func filterCases() map[string]filterCase {
 }
 
 func filters(t *testing.T, s Store) {
-	entries := assorted(t, s)
+	entries := assortedEntries(t, s)
 	for name, c := range filterCases() {
 		for side, in := range map[inspection.SimulatedFilter]func(bool) bool{
 			inspection.SimulatedExclude: func(sim bool) bool { return !sim },
@@ -299,7 +299,7 @@ func pagingWhileRecording(t *testing.T, s Store) {
 }
 
 func cursors(t *testing.T, s Store) {
-	assorted(t, s)
+	assortedEntries(t, s)
 	q := inspection.Query{Limit: 5, Line: "L0"}
 	p, err := s.List(t.Context(), q)
 	if err != nil || p.Next == "" {

@@ -23,8 +23,8 @@ type shot struct {
 
 var shots uint64
 
-// of makes the entry of a shot, each with a key of its own.
-func of(sh shot) inspection.Entry {
+// inPart makes the entry of a shot, each with a key of its own.
+func inPart(sh shot) inspection.Entry {
 	shots++
 	e := Entry(shots, sh.verdict)
 	e.Key.Station = sh.station
@@ -49,13 +49,13 @@ func latest(t *testing.T, s Store, station, serial string) inspection.Part {
 
 // partsOfStations: a part that failed at one station and passed the next one has not passed the first.
 func partsOfStations(t *testing.T, s Store) {
-	commit(t, s, of(shot{
+	commit(t, s, inPart(shot{
 		station: "S1",
 		serial:  "A",
 		run:     "r1",
 		verdict: inspection.Fail,
 	}))
-	commit(t, s, of(shot{
+	commit(t, s, inPart(shot{
 		station: "S2",
 		serial:  "A",
 		run:     "r2",
@@ -135,7 +135,7 @@ func runsOfParts(t *testing.T, s Store) {
 		for _, sh := range c.shots {
 			sh.station = "S1"
 			sh.serial = serial
-			commit(t, s, of(sh))
+			commit(t, s, inPart(sh))
 		}
 		page, err := s.ListParts(t.Context(), inspection.PartQuery{Serial: serial})
 		if err != nil {
@@ -151,17 +151,17 @@ func runsOfParts(t *testing.T, s Store) {
 	}
 }
 
-// partsInTheirOrder: a camera that sends a frame again after it had measured the part once more does not make the older
+// partOrder: a camera that sends a frame again after it had measured the part once more does not make the older
 // run the latest.
-func partsInTheirOrder(t *testing.T, s Store) {
-	first := of(shot{
+func partOrder(t *testing.T, s Store) {
+	first := inPart(shot{
 		station: "S1",
 		serial:  "A",
 		run:     "1",
 		second:  2,
 		verdict: inspection.Pass,
 	})
-	second := of(shot{
+	second := inPart(shot{
 		station: "S1",
 		serial:  "A",
 		run:     "2",
@@ -175,16 +175,16 @@ func partsInTheirOrder(t *testing.T, s Store) {
 	}
 }
 
-func whatIsNoPart(t *testing.T, s Store) {
-	simulated := of(shot{station: "S1", serial: "SIM", verdict: inspection.Pass})
+func framesWithoutPart(t *testing.T, s Store) {
+	simulated := inPart(shot{station: "S1", serial: "SIM", verdict: inspection.Pass})
 	simulated.Frame.Simulated = true
 	simulated.Simulated = true
 	commit(t, s, simulated)
 	if _, err := s.LatestRun(t.Context(), "L1", "S1", "SIM"); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("a simulated frame makes a part: %v", err)
 	}
-	one := of(shot{station: "S1", verdict: inspection.Fail})
-	other := of(shot{station: "S1", verdict: inspection.Pass})
+	one := inPart(shot{station: "S1", verdict: inspection.Fail})
+	other := inPart(shot{station: "S1", verdict: inspection.Pass})
 	commit(t, s, one, other)
 	for _, e := range []inspection.Entry{one, other} {
 		p, err := s.Part(t.Context(), e.Key.ID())
@@ -202,13 +202,13 @@ func whatIsNoPart(t *testing.T, s Store) {
 
 // partsOfEvidence: whatever changes a frame's verdict changes its part.
 func partsOfEvidence(t *testing.T, s Store) {
-	a := of(shot{
+	a := inPart(shot{
 		station: "S1",
 		serial:  "A",
 		view:    "top",
 		verdict: inspection.Pass,
 	})
-	b := of(shot{
+	b := inPart(shot{
 		station: "S1",
 		serial:  "A",
 		view:    "bottom",
@@ -273,7 +273,7 @@ func partsOfEvidence(t *testing.T, s Store) {
 		t.Errorf("the lost frame finds part %s of %d frames, %v; want %s of 3", got.ID, p.Frames(), err, a.Key.ID())
 	}
 	// The frame arrives after all: its view becomes known, and the earlier evidence stays.
-	came := of(shot{
+	came := inPart(shot{
 		station: "S1",
 		serial:  "A",
 		view:    "side",
@@ -292,7 +292,7 @@ func partsOfEvidence(t *testing.T, s Store) {
 
 // announcedParts: a camera's announcement arrives before the frame, and does not create a part by itself.
 func announcedParts(t *testing.T, s Store) {
-	e := of(shot{station: "S1", serial: "A", verdict: inspection.Pass})
+	e := inPart(shot{station: "S1", serial: "A", verdict: inspection.Pass})
 	commit(
 		t,
 		s,
@@ -313,7 +313,7 @@ func announcedParts(t *testing.T, s Store) {
 
 func closedParts(t *testing.T, s Store) {
 	both := []string{"top", "bottom"}
-	top := of(shot{
+	top := inPart(shot{
 		station: "S1",
 		serial:  "A",
 		run:     "r",
@@ -321,7 +321,7 @@ func closedParts(t *testing.T, s Store) {
 		views:   both,
 		verdict: inspection.Pass,
 	})
-	commit(t, s, top, of(shot{station: "S1", serial: "B", verdict: inspection.Pass}))
+	commit(t, s, top, inPart(shot{station: "S1", serial: "B", verdict: inspection.Pass}))
 	notified := func() (ids []string) {
 		page, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: "0", Events: true}, inspection.PartQuery{})
 		if err != nil {
@@ -353,7 +353,7 @@ func closedParts(t *testing.T, s Store) {
 	if got := notified(); !slices.Equal(got, []string{"B PASS", "A UNDETERMINED"}) {
 		t.Errorf("consumers are notified of %v, want the closed part too", got)
 	}
-	commit(t, s, of(shot{
+	commit(t, s, inPart(shot{
 		station: "S1",
 		serial:  "A",
 		run:     "r",
@@ -384,13 +384,13 @@ func allParts(t *rapid.T, s Store, q inspection.PartQuery) (out []inspection.Par
 // partChanges: each change comes once in its order, a part that changes again comes again, and one may wait for the
 // next.
 func partChanges(t *testing.T, s Store) {
-	a := of(shot{station: "S1", serial: "A", verdict: inspection.Pass})
+	a := inPart(shot{station: "S1", serial: "A", verdict: inspection.Pass})
 	commit(
 		t,
 		s,
 		a,
-		of(shot{station: "S1", serial: "B", verdict: inspection.Fail}),
-		of(shot{station: "S1", serial: "C", verdict: inspection.Pass}),
+		inPart(shot{station: "S1", serial: "B", verdict: inspection.Fail}),
+		inPart(shot{station: "S1", serial: "C", verdict: inspection.Pass}),
 	)
 	next := "0"
 	take := func(limit int, want ...string) {
@@ -427,8 +427,8 @@ func partChanges(t *testing.T, s Store) {
 		}
 		came <- err
 	}()
-	commit(t, s, of(shot{station: "S1", serial: "D", verdict: inspection.Pass}))
-	commit(t, s, of(shot{station: "S1", serial: "E", verdict: inspection.Review}))
+	commit(t, s, inPart(shot{station: "S1", serial: "D", verdict: inspection.Pass}))
+	commit(t, s, inPart(shot{station: "S1", serial: "E", verdict: inspection.Review}))
 	if err := <-came; err != nil {
 		t.Error(err)
 	}

@@ -63,7 +63,7 @@ func recordRandomLot(ctx context.Context, rt *rapid.T, s Store, lot string) []in
 			}
 			continue
 		}
-		e := of(shot{
+		e := inPart(shot{
 			station: rapid.SampledFrom([]string{"S1", "S2"}).Draw(rt, "station"),
 			serial:  lot + rapid.SampledFrom([]string{"A", "B"}).Draw(rt, "serial"),
 			run:     rapid.SampledFrom([]string{"", "", lot + "1", lot + "2"}).Draw(rt, "run"),

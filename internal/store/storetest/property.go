@@ -280,7 +280,7 @@ func disposeDrawn(t *rapid.T, s Store, known map[inspection.FrameKey]inspection.
 
 // listsAgree: a list under any filter holds exactly the results that pass it when all are read and filtered here.
 func listsAgree(t *testing.T, s Store) {
-	assorted(t, s)
+	assortedEntries(t, s)
 	whole := all(t, s, inspection.Query{Simulated: inspection.SimulatedInclude, Ascending: true})
 	rapid.Check(t, func(rt *rapid.T) {
 		maybe := func(name string, values ...string) string {

@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func picture(key, data string) inspection.Template {
+func templateImage(key, data string) inspection.Template {
 	sum := sha256.Sum256([]byte(data))
 	return inspection.Template{
 		Key:    key,
@@ -23,8 +23,8 @@ func picture(key, data string) inspection.Template {
 }
 
 func recipeRevisions(t *testing.T, s Store) {
-	first := []inspection.Template{picture("bottom", "same"), picture("top", "old")}
-	second := []inspection.Template{picture("bottom", "same"), picture("top", "new")}
+	first := []inspection.Template{templateImage("bottom", "same"), templateImage("top", "old")}
+	second := []inspection.Template{templateImage("bottom", "same"), templateImage("top", "new")}
 	for i, c := range []struct {
 		digest    string
 		templates []inspection.Template
@@ -81,7 +81,7 @@ func recipeLists(t *testing.T, s Store) {
 	if _, err := s.RecipeRevision(t.Context(), "board", 9); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("unknown revision: got %v, want ErrNotFound", err)
 	}
-	wrong := picture("top", "new")
+	wrong := templateImage("top", "new")
 	wrong.Data = []byte("tampered")
 	if _, err := s.ImportRecipe(
 		t.Context(),

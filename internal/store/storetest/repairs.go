@@ -26,7 +26,7 @@ func TakenNow(e inspection.Entry, stores ...Store) inspection.Entry {
 	return e
 }
 
-func takenAfter(s Store, sh shot) inspection.Entry { return TakenNow(of(sh), s) }
+func takenAfter(s Store, sh shot) inspection.Entry { return TakenNow(inPart(sh), s) }
 
 // repairs: a repair reaches the stations at which the part failed, consumers hear of it, and a passing run after it
 // ends the defect.

@@ -19,7 +19,7 @@ func setSerial(t *testing.T, s Store, e inspection.Entry, serial string) inspect
 
 // laterSerials: the serial that is read later is the part's, its frame's, and the only one.
 func laterSerials(t *testing.T, s Store) {
-	alone := of(shot{station: "S1", verdict: inspection.Pass})
+	alone := inPart(shot{station: "S1", verdict: inspection.Pass})
 	commit(t, s, alone)
 	before, err := s.Part(t.Context(), alone.Key.ID())
 	if err != nil {
@@ -60,8 +60,8 @@ func laterRuns(t *testing.T, s Store) {
 		c.known.station = "S1"
 		c.known.serial = name
 		c.later.station = "S1"
-		known := of(c.known)
-		later := of(c.later)
+		known := inPart(c.known)
+		later := inPart(c.later)
 		// so that their numbers say nothing
 		later.Key.Session = "other"
 		later.Frame.Key.Session = "other"
@@ -103,7 +103,7 @@ func laterRuns(t *testing.T, s Store) {
 // serial.
 func serialsOfRuns(t *testing.T, s Store) {
 	both := []string{"top", "bottom"}
-	top := of(shot{
+	top := inPart(shot{
 		station: "S1",
 		run:     "r",
 		view:    "top",
@@ -112,7 +112,7 @@ func serialsOfRuns(t *testing.T, s Store) {
 	})
 	commit(t, s, top)
 	setSerial(t, s, top, "A")
-	bottom := of(shot{
+	bottom := inPart(shot{
 		station: "S1",
 		run:     "r",
 		view:    "bottom",
@@ -133,7 +133,7 @@ func serialsOfRuns(t *testing.T, s Store) {
 // missing.
 func partDispositions(t *testing.T, s Store) {
 	both := []string{"top", "bottom"}
-	top := of(shot{
+	top := inPart(shot{
 		station: "S1",
 		serial:  "A",
 		run:     "r",
@@ -162,7 +162,7 @@ func partDispositions(t *testing.T, s Store) {
 			err,
 		)
 	}
-	commit(t, s, of(shot{
+	commit(t, s, inPart(shot{
 		station: "S1",
 		serial:  "A",
 		run:     "r",

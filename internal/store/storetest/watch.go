@@ -149,7 +149,7 @@ func watchResumes(t *testing.T, s Store) {
 }
 
 func watchFilter(t *testing.T, s Store) {
-	entries := assorted(t, s)
+	entries := assortedEntries(t, s)
 	for name, c := range map[string]struct {
 		q    inspection.Query
 		want func(e inspection.Entry) bool

@@ -14,7 +14,7 @@ const (
 	otherLabel      = "(other)"
 )
 
-// lineMetrics count what this node commits. They only rise, so unlike the sums they never take anything back. The
+// lineMetrics count what this node commits. They only rise, so unlike the statistics they never take anything back. The
 // writer's lock guards them.
 type lineMetrics struct {
 	parts, firstRuns, firstPass, called, decided *prometheus.CounterVec
@@ -89,13 +89,13 @@ func (m *lineMetrics) defectCounters(l labelSet) []prometheus.Counter {
 }
 
 // committed counts a transaction. m is nil while the store opens.
-func (m *lineMetrics) transacted(statements int) {
+func (m *lineMetrics) observeStatements(statements int) {
 	if m != nil {
 		m.statements.Observe(float64(statements))
 	}
 }
 
-func (m *lineMetrics) committed(s *sumTracker) {
+func (m *lineMetrics) observeCommit(s *statsTracker) {
 	if m == nil {
 		return
 	}
@@ -106,7 +106,7 @@ func (m *lineMetrics) committed(s *sumTracker) {
 		}
 	}
 	for k, d := range s.deltas {
-		if class, _ := k.keys[0].(string); k.table == defectSums {
+		if class, _ := k.keys[0].(string); k.table == defectStats {
 			m.ofDefects.add(labelSet{k.line, k.station, k.recipe, class}, maxDefectLabels, m.defectCounters,
 				d[stats.Undecided]+d[stats.FalseCall]+d[stats.Real], d[stats.Real], d[stats.FalseCall], d[stats.Missed])
 		}

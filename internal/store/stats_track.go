@@ -9,18 +9,18 @@ import (
 	"github.com/assay-vision/assay/inspection/stats"
 )
 
-// sumTracker remembers what the rows of a transaction counted as before it. flushSums writes the difference to what
+// statsTracker remembers what the rows of a transaction counted as before it. flushStats writes the difference to what
 // they count as at its end, so the code that changes a row need not know the statistics.
-type sumTracker struct {
-	deltas  sumDeltas
-	results map[int64]sumDeltas
+type statsTracker struct {
+	deltas  statsDeltas
+	results map[int64]statsDeltas
 	parts   map[int64]partChange
 	recheck []int64 // parts whose column overruled may be out of date
 }
 
 // partCount is what a part counts as, and where.
 type partCount struct {
-	sumScope
+	statsScope
 	stats.Parts
 }
 
@@ -28,26 +28,26 @@ type partChange struct{ before, after partCount }
 
 func (p *partRow) count() partCount {
 	return partCount{
-		sumScope{stepOf(p.First), p.Line, p.Station, p.Recipe, p.Lot},
+		statsScope{stepOf(p.First), p.Line, p.Station, p.Recipe, p.Lot},
 		stats.CountPart(&p.Part, p.overruled),
 	}
 }
 
-func (ds *sumDeltas) addPart(c partCount, sign int64) {
+func (ds *statsDeltas) addPart(c partCount, sign int64) {
 	if c.Total() == 0 {
 		return
 	}
-	var d sumDelta
+	var d statsDelta
 	for i, counter := range partCounters(&c.Parts) {
 		d[i] = *counter.value.(*int64)
 	}
-	ds.add(sumKey{table: partSums, sumScope: c.sumScope}, sign, d)
+	ds.add(statsKey{table: partStats, statsScope: c.statsScope}, sign, d)
 }
 
-// newFrame counts a result that is inserted with one judgement. Unlike a tracked one, it is not read again.
-func (s *sumTracker) newFrame(it *item, received int64, duplicate bool) {
+// countNewFrame counts a result that is inserted with one judgement. Unlike a tracked one, it is not read again.
+func (s *statsTracker) countNewFrame(it *preparedEntry, received int64, duplicate bool) {
 	if it.Judgement != nil {
-		s.deltas.addDefects(&row{
+		s.deltas.addDefects(&resultRow{
 			duplicate: duplicate,
 			Result: inspection.Result{
 				Frame:      *it.Frame,
@@ -60,20 +60,20 @@ func (s *sumTracker) newFrame(it *item, received int64, duplicate bool) {
 }
 
 // trackResult must see a fully loaded result before the transaction first changes it.
-func (s *sumTracker) trackResult(r *row) {
+func (s *statsTracker) trackResult(r *resultRow) {
 	if _, known := s.results[r.n]; known {
 		return
 	}
 	if s.results == nil {
-		s.results = map[int64]sumDeltas{}
+		s.results = map[int64]statsDeltas{}
 	}
-	var before sumDeltas
+	var before statsDeltas
 	before.addDefects(r)
 	s.results[r.n] = before
 }
 
 // trackPart must see a part each time that it is written.
-func (s *sumTracker) trackPart(p *partRow) {
+func (s *statsTracker) trackPart(p *partRow) {
 	if s.parts == nil {
 		s.parts = map[int64]partChange{}
 	}
@@ -85,9 +85,9 @@ func (s *sumTracker) trackPart(p *partRow) {
 	s.parts[p.n] = c
 }
 
-// flushSums brings the statistics up to date with the transaction.
-func (t *tx) flushSums() error {
-	s := &t.sums
+// flushStats brings the statistics up to date with the transaction.
+func (t *tx) flushStats() error {
+	s := &t.stats
 	if err := t.recountResults(); err != nil {
 		return err
 	}
@@ -101,11 +101,11 @@ func (t *tx) flushSums() error {
 		s.deltas.addPart(c.before, -1)
 		s.deltas.addPart(c.after, +1)
 	}
-	return t.writeSums(s.deltas)
+	return t.writeStats(s.deltas)
 }
 
 func (t *tx) recountResults() error {
-	s := &t.sums
+	s := &t.stats
 	if len(s.results) == 0 {
 		return nil
 	}
@@ -131,7 +131,7 @@ func (t *tx) updateOverruled(n int64) error {
 	if err != nil || p == nil { // retention may have deleted it
 		return err
 	}
-	from, args := p.frames(t.dialect())
+	from, args := p.framesClause(t.dialect())
 	rs, err := readWithEvidence(t.ctx, t, selectResults(from+" AND "+rowByRow("r.reviewed = 1"), args...))
 	if err != nil {
 		return err
@@ -144,7 +144,7 @@ func (t *tx) updateOverruled(n int64) error {
 		return nil
 	}
 	p.overruled = overruled
-	t.sums.trackPart(p)
+	t.stats.trackPart(p)
 	_, err = t.exec("UPDATE parts SET overruled = $2 WHERE n = $1", n, overruled)
 	return err
 }

@@ -28,7 +28,7 @@ var lateReasons = []inspection.Reason{
 // answerTimes are measured after a frame's commit, so they cannot be part of it.
 type answerTimes struct {
 	mu      sync.Mutex
-	unsaved sumDeltas
+	unsaved statsDeltas
 	dropped int
 }
 
@@ -46,8 +46,8 @@ func (s *Store) ObserveAnswer(job inspection.Job, a inspection.Answer) {
 			late = 1
 		}
 	}
-	k := sumKey{
-		answerSums,
+	k := statsKey{
+		answerStats,
 		frameScope(&job.Frame, s.WallClock().Add(-took)),
 		[4]any{stats.TimeBin(took), stats.TimeBin(budget)},
 	}
@@ -57,14 +57,14 @@ func (s *Store) ObserveAnswer(job inspection.Job, a inspection.Answer) {
 		s.answers.dropped++
 		return
 	}
-	s.answers.unsaved.add(k, 1, sumDelta{
+	s.answers.unsaved.add(k, 1, statsDelta{
 		answerCount:  1,
 		answerLate:   late,
 		answerBudget: budget.Microseconds(),
 	})
 }
 
-// FlushAnswerTimes writes what Answered has counted. What it cannot write waits for the next call.
+// FlushAnswerTimes writes what ObserveAnswer has counted. What it cannot write waits for the next call.
 func (s *Store) FlushAnswerTimes(ctx context.Context) error {
 	for more := true; more; {
 		batch, dropped := s.answers.take()
@@ -79,7 +79,7 @@ func (s *Store) FlushAnswerTimes(ctx context.Context) error {
 			break
 		}
 		if err := s.w.transact(ctx, func(t *tx) error {
-			return t.writeSums(batch)
+			return t.writeStats(batch)
 		}); err != nil {
 			s.answers.putBack(batch)
 			return fmt.Errorf("store: save answer times: %w", err)
@@ -89,7 +89,7 @@ func (s *Store) FlushAnswerTimes(ctx context.Context) error {
 	return nil
 }
 
-func (a *answerTimes) take() (batch sumDeltas, dropped int) {
+func (a *answerTimes) take() (batch statsDeltas, dropped int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for k, d := range a.unsaved {
@@ -103,7 +103,7 @@ func (a *answerTimes) take() (batch sumDeltas, dropped int) {
 	return batch, dropped
 }
 
-func (a *answerTimes) putBack(batch sumDeltas) {
+func (a *answerTimes) putBack(batch statsDeltas) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.unsaved.merge(batch, 1)

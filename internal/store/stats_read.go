@@ -12,24 +12,24 @@ import (
 )
 
 const (
-	// maxSums bounds the rows that one table gives to a report. A year has 35,136 steps.
-	maxSums = 40_000
+	// maxStatsRows bounds the rows that one table gives to a report. A year has 35,136 steps.
+	maxStatsRows = 40_000
 	// maxLocations is how many of the most frequent locations a report has.
 	maxLocations = 500
 )
 
 // groupColumns returns the columns by which a report groups a table. With none, the table only adds to the total.
-func (table *sumTable) groupColumns(by stats.Dimension) []string {
+func (table *statsTable) groupColumns(by stats.Dimension) []string {
 	switch {
-	case table == locationSums:
+	case table == locationStats:
 		return append([]string{"line", "station", "recipe"}, table.keys...)
-	case by == stats.ByClass && table == defectSums:
+	case by == stats.ByClass && table == defectStats:
 		return table.keys
-	case by == stats.ByLine, by == stats.ByRecipe, by == stats.ByLot && table != answerSums:
+	case by == stats.ByLine, by == stats.ByRecipe, by == stats.ByLot && table != answerStats:
 		return []string{string(by)}
 	case by == stats.ByStation:
 		return []string{"line", "station"}
-	case by == stats.ByHour && table != answerSums:
+	case by == stats.ByHour && table != answerStats:
 		return []string{"step"}
 	}
 	return nil
@@ -41,16 +41,16 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 	if err := q.Validate(); err != nil {
 		return sums, err
 	}
-	tables := []*sumTable{partSums, defectSums, answerSums}
+	tables := []*statsTable{partStats, defectStats, answerStats}
 	if q.By == stats.ByLocation {
-		tables = append(tables, locationSums)
+		tables = append(tables, locationStats)
 	}
 	var reads readBatch
 	tooMany := false
 	for _, table := range tables {
 		reads = append(reads, table.query(q).cancellable(s.dialect()).then(func(rows []stats.Sum) {
 			sums.Rows = append(sums.Rows, rows...)
-			tooMany = tooMany || len(rows) > maxSums
+			tooMany = tooMany || len(rows) > maxStatsRows
 		}))
 	}
 	err = s.withQueryTimeout(ctx, func(ctx context.Context) error {
@@ -72,10 +72,10 @@ func (s *Store) ReadStatistics(ctx context.Context, q stats.Query) (sums stats.S
 }
 
 // query selects the table's sums for a report.
-func (table *sumTable) query(q stats.Query) query[stats.Sum] {
+func (table *statsTable) query(q stats.Query) query[stats.Sum] {
 	groups := table.groupColumns(q.By)
-	blank := stats.Sum{OnlyTotal: groups == nil, OnlyGroup: table == locationSums}
-	if table == answerSums {
+	blank := stats.Sum{OnlyTotal: groups == nil, OnlyGroup: table == locationStats}
+	if table == answerStats {
 		groups = append(groups, table.keys...)
 	}
 
@@ -98,18 +98,18 @@ func (table *sumTable) query(q stats.Query) query[stats.Sum] {
 	}
 	total := "sum(" + strings.Join(table.counterNames, " + ") + ")"
 	text += " HAVING " + total + " <> 0" // what a group had may have moved to another
-	limit := maxSums + 1
-	if table == locationSums {
+	limit := maxStatsRows + 1
+	if table == locationStats {
 		text += " ORDER BY " + total + " DESC, " + strings.Join(groups, ", ")
 		limit = maxLocations
 	}
 	return newQuery(scan, fmt.Sprint(text, " LIMIT ", limit), filter.args...)
 }
 
-func statsFilter(q stats.Query) (s selection) {
+func statsFilter(q stats.Query) (s filterSQL) {
 	from, to := q.Range()
-	s.term("step >= %s", from.Unix())
-	s.term("step < %s", to.Unix())
+	s.addTerm("step >= %s", from.Unix())
+	s.addTerm("step < %s", to.Unix())
 	for _, f := range [...]struct{ column, value string }{
 		{"line", q.Line},
 		{"station", q.Station},
@@ -117,15 +117,15 @@ func statsFilter(q stats.Query) (s selection) {
 		{"lot", q.Lot},
 	} {
 		if f.value != "" {
-			s.term(f.column+" = %s", keyText(f.value))
+			s.addTerm(f.column+" = %s", keyText(f.value))
 		}
 	}
-	s.ofLines("line", q.Lines)
+	s.restrictToLines("line", q.Lines)
 	return s
 }
 
 // columns pairs the group columns and the sums of the counters with their fields.
-func (table *sumTable) columns(s *stats.Sum, groups []string) (columns []column) {
+func (table *statsTable) columns(s *stats.Sum, groups []string) (columns []column) {
 	byName := map[string]any{
 		"step":       new(int64),
 		"line":       &s.Line,

@@ -28,7 +28,7 @@ type original struct {
 // originalQuery finds the part that has a frame's image already. Such a frame is no new measurement. It counts all
 // the same as another view of the same run, and where a model now finds a defect that none found then. ok is false
 // where the frame cannot have an original.
-func originalQuery(d dialect, m member, p *partRow) (_ query[original], ok bool) {
+func originalQuery(d dialect, m frameInfo, p *partRow) (_ query[original], ok bool) {
 	// A carrier's frozen image stands for a new part, which must not pass by the one before it.
 	if p.Serial == "" || m.xxh128 == "" || p.Carrier && m.judged.Frozen() {
 		return query[original]{}, false
@@ -46,7 +46,7 @@ func originalQuery(d dialect, m member, p *partRow) (_ query[original], ok bool)
 }
 
 // originalOf runs originalQuery.
-func (t *tx) originalOf(m member, p *partRow) (original, error) {
+func (t *tx) originalOf(m frameInfo, p *partRow) (original, error) {
 	q, ok := originalQuery(t.dialect(), m, p)
 	if !ok {
 		return original{}, nil
@@ -60,7 +60,7 @@ func (t *tx) originalOf(m member, p *partRow) (original, error) {
 
 // placeCopy places a frame whose image its serial has already. If this is the image's first judgement by a model, the
 // frame takes the place of the one that counts so far, in that one's run. others are the runs that none supersedes.
-func (t *tx) placeCopy(m member, of original, others []*partRow) (placement, error) {
+func (t *tx) placeCopy(m frameInfo, of original, others []*partRow) (placement, error) {
 	asCopy := placement{copyOf: of.part}
 	if of.modelJudgements > 0 || m.judged.Source != inspection.SourceModel {
 		return asCopy, nil
@@ -77,18 +77,18 @@ func (t *tx) placeCopy(m member, of original, others []*partRow) (placement, err
 }
 
 // readCounted returns the frames of f's serial and view that have an image and are no copies.
-func readCounted(ctx context.Context, q querier, f *inspection.Frame, xxh128 string) ([]*row, error) {
+func readCounted(ctx context.Context, q querier, f *inspection.Frame, xxh128 string) ([]*resultRow, error) {
 	from := "results r WHERE r.n IN (SELECT r.n FROM " + sameImage(
 		q.dialect(),
 	) + " AND r.view = $5) AND r.duplicate = 0"
 	return readWithEvidence(ctx, q, selectResults(from, f.Serial, f.Key.Line, f.Key.Station, xxh128, f.View))
 }
 
-func resendOf(counted []*row) inspection.Resend {
+func resendOf(counted []*resultRow) inspection.Resend {
 	switch {
 	case len(counted) == 1 && counted[0].Unjudged():
 		return inspection.ResentUnjudged
-	case slices.ContainsFunc(counted, func(r *row) bool { return !r.Frozen() }):
+	case slices.ContainsFunc(counted, func(r *resultRow) bool { return !r.Frozen() }):
 		return inspection.ResentJudged
 	}
 	return inspection.NotResent
@@ -100,7 +100,7 @@ func (s *Store) Resend(ctx context.Context, f *inspection.Frame, xxh128 string) 
 	if inspection.IsNoRead(f.Serial, s.cfg.NoRead) || s.w.hasCarriers(f.Key) {
 		return inspection.NotResent
 	}
-	var counted []*row
+	var counted []*resultRow
 	err := s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
 		counted, err = readCounted(ctx, q, f, xxh128)
 		return err
@@ -111,9 +111,9 @@ func (s *Store) Resend(ctx context.Context, f *inspection.Frame, xxh128 string) 
 	return resendOf(counted)
 }
 
-// discount turns a frame of p into a copy, which counts for nothing and needs no review.
-func (t *tx) discount(r *row, p *partRow) error {
-	t.sums.trackResult(r)
+// markAsDuplicate turns a frame of p into a copy, which counts for nothing and needs no review.
+func (t *tx) markAsDuplicate(r *resultRow, p *partRow) error {
+	t.stats.trackResult(r)
 	revision, err := t.nextRevision()
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func (t *tx) discount(r *row, p *partRow) error {
 
 // copyCounts reports whether the second copy of an image now counts in its part. A person who finds a defect need not
 // know that the image came twice, and a model may find a new one only after the deadline.
-func (t *tx) copyCounts(r *row) (bool, error) {
+func (t *tx) copyCounts(r *resultRow) (bool, error) {
 	switch {
 	case !r.duplicate || r.Effective.Verdict == inspection.Pass:
 		return false, nil

@@ -234,8 +234,8 @@ func randomChange(ctx context.Context, rt *rapid.T, s *store.Store, e inspection
 	return err
 }
 
-// sumsMatchRecount gives each round a line.
-func sumsMatchRecount(t *testing.T, nodes ...*store.Store) {
+// statisticsMatchRecount gives each round a line.
+func statisticsMatchRecount(t *testing.T, nodes ...*store.Store) {
 	ctx := t.Context()
 	round := 0
 	s := nodes[0]
@@ -256,9 +256,11 @@ func sumsMatchRecount(t *testing.T, nodes ...*store.Store) {
 	wantRecount(ctx, t, s, "")
 }
 
-func TestSumsMatchRecount(t *testing.T) { sumsMatchRecount(t, storetest.Open(t, t.TempDir())) }
+func TestStatisticsMatchRecount(t *testing.T) {
+	statisticsMatchRecount(t, storetest.Open(t, t.TempDir()))
+}
 
-func TestSumsMatchRecountPostgres(t *testing.T) {
+func TestIntegrationStatisticsMatchRecount(t *testing.T) {
 	db := pgtest.Database(t)
-	sumsMatchRecount(t, storetest.OpenShared(t, db, "a"), storetest.OpenShared(t, db, "b"))
+	statisticsMatchRecount(t, storetest.OpenShared(t, db, "a"), storetest.OpenShared(t, db, "b"))
 }

@@ -32,7 +32,7 @@ func (t *tx) syncQueue(p *partRow) error {
 	if left {
 		moving = "r.open = 1"
 	}
-	from, args := p.frames(t.dialect())
+	from, args := p.framesClause(t.dialect())
 	from += " AND " + rowByRow(moving)
 	most := p.Frames() // saves the usual case a read, for which all nodes would wait
 	if left == was {
@@ -50,8 +50,8 @@ func (t *tx) syncQueue(p *partRow) error {
 		return err
 	}
 	t.revision += uint64(most - 1)
-	sel := selection{args: args}
-	base := sel.arg(int64(first - 1))
+	sel := filterSQL{args: args}
+	base := sel.addArg(int64(first - 1))
 	update := "UPDATE results SET open = superseded, superseded = open, revision = moved.place + " + base +
 		" FROM (SELECT r.n, row_number() OVER () AS place FROM " + from + ") moved WHERE results.n = moved.n"
 	if _, err := t.exec(update, sel.args...); err != nil {
@@ -73,11 +73,11 @@ func reviewFlags(q inspection.Query) (columns []string) {
 	return columns
 }
 
-// leadByFlags scans the index of the first of reviewFlags, once for each value of simulated.
-func (s *selection) leadByFlags(flags, simulated []string) {
+// scanFlagIndex scans the index of the first of reviewFlags, once for each value of simulated.
+func (s *filterSQL) scanFlagIndex(flags, simulated []string) {
 	s.from = s.dialect.indexed("results r", "results_"+flags[0])
 	for _, sim := range simulated {
-		s.arms = append(s.arms, "r.simulated = "+sim+" AND r."+flags[0]+" = 1")
+		s.scans = append(s.scans, "r.simulated = "+sim+" AND r."+flags[0]+" = 1")
 	}
 	for _, flag := range flags[1:] {
 		s.terms = append(s.terms, rowByRow("r."+flag+" = 1"))
@@ -91,18 +91,18 @@ const flaggedResult = "(r.effective_verdict <> 'PASS' OR r.revision <> r.n AND (
 // lastGoodQuery looks at a camera's 5,000 frames before a time, which bounds its cost where no PASS image is retained.
 // An image that the recipe refused may show anything, and nobody has checked one that passed in bulk.
 func lastGoodQuery(d dialect, like inspection.Result, before int64) query[inspection.ResultID] {
-	var recent, match selection
-	recent.term("line = %s", like.Frame.Key.Line)
-	recent.term("station = %s", like.Frame.Key.Station)
-	recent.term("camera = %s", like.Frame.Key.Camera)
-	recent.term("received < %s", before)
+	var recent, match filterSQL
+	recent.addTerm("line = %s", like.Frame.Key.Line)
+	recent.addTerm("station = %s", like.Frame.Key.Station)
+	recent.addTerm("camera = %s", like.Frame.Key.Camera)
+	recent.addTerm("received < %s", before)
 
 	match.args = recent.args
-	match.term("r.recipe = %s", like.Frame.Recipe)
-	match.term("r.view = %s", like.Frame.View)
-	match.term("r.width = %s", like.Image.Width)
-	match.term("r.height = %s", like.Image.Height)
-	match.term("r.id <> %s", like.ID)
+	match.addTerm("r.recipe = %s", like.Frame.Recipe)
+	match.addTerm("r.view = %s", like.Frame.View)
+	match.addTerm("r.width = %s", like.Image.Width)
+	match.addTerm("r.height = %s", like.Image.Height)
+	match.addTerm("r.id <> %s", like.ID)
 
 	text := `SELECT r.id FROM (
 			SELECT n, id, received, effective_verdict, image_state, recipe, view, width, height, simulated

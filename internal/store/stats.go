@@ -10,26 +10,26 @@ import (
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
-// sumTable is a table of the statistics. Its key is that of sumScope, the node, and its own keys.
-type sumTable struct {
+// statsTable is a table of the statistics. Its key is that of statsScope, the node, and its own keys.
+type statsTable struct {
 	name string
 	keys []string
-	// counters pairs the counter columns with their fields. A sumDelta has the same order.
+	// counters pairs the counter columns with their fields. A statsDelta has the same order.
 	counters     func(s *stats.Sum) []column
 	counterNames []string
 }
 
-func newSumTable(name string, keys []string, counters func(*stats.Sum) []column) *sumTable {
-	return &sumTable{name, keys, counters, columnNames(counters(new(stats.Sum)))}
+func newStatsTable(name string, keys []string, counters func(*stats.Sum) []column) *statsTable {
+	return &statsTable{name, keys, counters, columnNames(counters(new(stats.Sum)))}
 }
 
 var (
-	partSums = newSumTable("stats_parts", nil, func(s *stats.Sum) []column {
+	partStats = newStatsTable("stats_parts", nil, func(s *stats.Sum) []column {
 		return partCounters(&s.Parts)
 	})
-	defectSums   = newSumTable("stats_defects", []string{"class", "code"}, outcomeCounters)
-	locationSums = newSumTable("stats_locations", []string{"class", "view", "reference", "cell"}, outcomeCounters)
-	answerSums   = newSumTable("stats_answers", []string{"time_bin", "budget_bin"}, answerCounters)
+	defectStats   = newStatsTable("stats_defects", []string{"class", "code"}, outcomeCounters)
+	locationStats = newStatsTable("stats_locations", []string{"class", "view", "reference", "cell"}, outcomeCounters)
+	answerStats   = newStatsTable("stats_answers", []string{"time_bin", "budget_bin"}, answerCounters)
 )
 
 func partCounters(p *stats.Parts) []column {
@@ -71,34 +71,34 @@ func answerCounters(s *stats.Sum) []column {
 	}
 }
 
-// sumScope is the part of the key that all tables share.
-type sumScope struct {
+// statsScope is the part of the key that all tables share.
+type statsScope struct {
 	step                       int64
 	line, station, recipe, lot string
 }
 
 func stepOf(t time.Time) int64 { return t.Truncate(stats.Step).Unix() }
 
-func frameScope(f *inspection.Frame, received time.Time) sumScope {
-	return sumScope{stepOf(received), f.Key.Line, f.Key.Station, f.Recipe, f.Lot}
+func frameScope(f *inspection.Frame, received time.Time) statsScope {
+	return statsScope{stepOf(received), f.Key.Line, f.Key.Station, f.Recipe, f.Lot}
 }
 
-// sumKey is a row of a sumTable.
-type sumKey struct {
-	table *sumTable
-	sumScope
+// statsKey is a row of a statsTable.
+type statsKey struct {
+	table *statsTable
+	statsScope
 	keys [4]any // strings and ints, as many as the table has
 }
 
-// sumDelta holds a value for each counter of a table.
-type sumDelta [9]int64
+// statsDelta holds a value for each counter of a table.
+type statsDelta [9]int64
 
-// sumDeltas are changes of rows that are not written yet. The zero value is empty.
-type sumDeltas map[sumKey]sumDelta
+// statsDeltas are changes of rows that are not written yet. The zero value is empty.
+type statsDeltas map[statsKey]statsDelta
 
-func (ds *sumDeltas) add(k sumKey, sign int64, d sumDelta) {
+func (ds *statsDeltas) add(k statsKey, sign int64, d statsDelta) {
 	if *ds == nil {
-		*ds = sumDeltas{}
+		*ds = statsDeltas{}
 	}
 	sum := (*ds)[k]
 	for i, n := range d {
@@ -107,26 +107,26 @@ func (ds *sumDeltas) add(k sumKey, sign int64, d sumDelta) {
 	(*ds)[k] = sum
 }
 
-func (ds *sumDeltas) merge(other sumDeltas, sign int64) {
+func (ds *statsDeltas) merge(other statsDeltas, sign int64) {
 	for k, d := range other {
 		ds.add(k, sign, d)
 	}
 }
 
 // addDefects counts the defects of a fully loaded result.
-func (ds *sumDeltas) addDefects(r *row) {
+func (ds *statsDeltas) addDefects(r *resultRow) {
 	if r.Frame.Simulated || r.duplicate {
 		return
 	}
 	for _, d := range stats.Defects(&r.Result) {
-		var delta sumDelta
+		var delta statsDelta
 		delta[d.Outcome] = 1
 		scope := frameScope(&r.Frame, r.Received)
 		class := keyText(d.Class)
-		ds.add(sumKey{defectSums, scope, [4]any{class, keyText(d.Code)}}, 1, delta)
+		ds.add(statsKey{defectStats, scope, [4]any{class, keyText(d.Code)}}, 1, delta)
 		if cell, ok := d.Cell(r.Image); ok {
 			ds.add(
-				sumKey{locationSums, scope, [4]any{class, keyText(r.Frame.View), keyText(r.Frame.Reference), cell}},
+				statsKey{locationStats, scope, [4]any{class, keyText(r.Frame.View), keyText(r.Frame.Reference), cell}},
 				1,
 				delta,
 			)
@@ -147,9 +147,9 @@ func keyText(s string) string {
 	return strings.ToValidUTF8(s[:min(len(s), limit)], "")
 }
 
-func (t *tx) writeSums(ds sumDeltas) error {
+func (t *tx) writeStats(ds statsDeltas) error {
 	for k, d := range ds {
-		if d == (sumDelta{}) {
+		if d == (statsDelta{}) {
 			continue
 		}
 		key := []column{
@@ -158,7 +158,7 @@ func (t *tx) writeSums(ds sumDeltas) error {
 			{"station", keyText(k.station)},
 			{"recipe", keyText(k.recipe)},
 			{"lot", keyText(k.lot)},
-			{"node", t.w.holder},
+			{"node", t.w.imageNode},
 		}
 		for i, name := range k.table.keys {
 			key = append(key, column{name, k.keys[i]})

@@ -18,24 +18,31 @@ func TestAnEpochWidensJournaledTimesOnlyWhereTheClockMayHaveStepped(t *testing.T
 		"this node started late": {startedAfter: outage / 2, widened: true},
 	} {
 		known := &clockSync{
-			local: time.Now().Add(c.startedAfter - outage),
-			at:    firstInstant.Add(c.startedAfter),
-			slack: time.Millisecond,
+			local:       time.Now().Add(c.startedAfter - outage),
+			at:          firstInstant.Add(c.startedAfter),
+			uncertainty: time.Millisecond,
 		}
-		known.bridge(nil)
+		known.markContinuousEpochs(nil)
 		back := firstInstant.Add(outage + c.step)
 		local := known.local.Add(outage - c.startedAfter)
-		at := known.place(inspection.Capture{Received: local.Add(-time.Second)})
+		at := known.captureTime(inspection.Capture{Received: local.Add(-time.Second)})
 		for look := range 2 {
 			next := &clockSync{
-				local:  local,
-				at:     back,
-				slack:  time.Millisecond,
-				epochs: []epoch{{start: back, gap: outage + c.step}},
+				local:       local,
+				at:          back,
+				uncertainty: time.Millisecond,
+				epochs:      []epoch{{start: back, gap: outage + c.step}},
 			}
-			next.bridge(known)
-			if known = next; (next.carry(at, 0) != at) != c.widened {
-				t.Errorf("%s, look %d: %+v became %+v, want widened %v", name, look, at, next.carry(at, 0), c.widened)
+			next.markContinuousEpochs(known)
+			if known = next; (next.widenByEpochs(at, 0) != at) != c.widened {
+				t.Errorf(
+					"%s, look %d: %+v became %+v, want widened %v",
+					name,
+					look,
+					at,
+					next.widenByEpochs(at, 0),
+					c.widened,
+				)
 			}
 		}
 	}

@@ -70,7 +70,7 @@ func TestReviewedFrameThatJoinsARunIsNoFirstPass(t *testing.T) {
 	}
 }
 
-func TestSumsFilters(t *testing.T) {
+func TestStatisticsFilters(t *testing.T) {
 	s := storetest.Open(t, t.TempDir())
 	recordShift(t, s)
 	step := storetest.Entry(0, inspection.Pass).Received
@@ -93,7 +93,7 @@ func TestSumsFilters(t *testing.T) {
 }
 
 // A class comes from a model's manifest, which does not bound it as a frame's names are.
-func TestSumsTakeLongNames(t *testing.T) {
+func TestIntegrationStatisticsTakeLongNames(t *testing.T) {
 	s := storetest.OpenShared(t, pgtest.Database(t), "a")
 	e := storetest.Entry(1, inspection.Fail)
 	d := &e.Judgement.Defects[0]

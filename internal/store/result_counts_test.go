@@ -14,9 +14,9 @@ import (
 	"github.com/assay-vision/assay/internal/store/images"
 )
 
-// TestTalliesFollowTheRows: whatever happens to results and images, the sums that statistics read are those of the
+// TestResultCountsFollowTheRows: whatever happens to results and images, the sums that statistics read are those of the
 // rows.
-func TestTalliesFollowTheRows(t *testing.T) {
+func TestResultCountsFollowTheRows(t *testing.T) {
 	s, err := Open(t.Context(), Config{Dir: t.TempDir()}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)

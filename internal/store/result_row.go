@@ -27,8 +27,8 @@ func judgementsOf(result string) string {
 	return fmt.Sprintf("BETWEEN %[1]s AND %[1]s + %d", first, 1<<judgementBits-1)
 }
 
-// row is a row of results with its evidence.
-type row struct {
+// resultRow is a row of results with its evidence.
+type resultRow struct {
 	n          int64
 	stub       bool
 	imageState string
@@ -39,7 +39,7 @@ type row struct {
 }
 
 // columns are those of results, under the alias r, that a row is read from.
-func (r *row) columns() []column {
+func (r *resultRow) columns() []column {
 	f := &r.Frame
 	im := &r.Image
 	return []column{
@@ -88,10 +88,10 @@ func (r *row) columns() []column {
 }
 
 // resultColumns is the select list for scanResult.
-var resultColumns = selectList(new(row).columns())
+var resultColumns = selectList(new(resultRow).columns())
 
-func scanResult(rows *sql.Rows) (*row, error) {
-	var r row
+func scanResult(rows *sql.Rows) (*resultRow, error) {
+	var r resultRow
 	if err := scanColumns(rows, r.columns()); err != nil {
 		return nil, fmt.Errorf("read a result: %w", err)
 	}
@@ -117,10 +117,10 @@ func scanResult(rows *sql.Rows) (*row, error) {
 }
 
 // selectResults is a query for results without their evidence. from is all that follows FROM.
-func selectResults(from string, args ...any) query[*row] {
+func selectResults(from string, args ...any) query[*resultRow] {
 	return newQuery(scanResult, "SELECT "+resultColumns+" FROM "+from, args...)
 }
 
-func resultByID(id inspection.ResultID) query[*row] {
+func resultByID(id inspection.ResultID) query[*resultRow] {
 	return selectResults("results r WHERE r.id = $1", id)
 }

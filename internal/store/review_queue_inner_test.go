@@ -1,0 +1,239 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+// reviewFixture records frames a minute apart. Each step is a serial, a verdict and dispositions, of which a withdrawal
+// cancels the one before it.
+type reviewFixture struct {
+	*Store
+	t   *testing.T
+	seq uint64
+}
+
+func reviewOnSQLite(t *testing.T, test func(f *reviewFixture)) {
+	test(&reviewFixture{Store: openOn(t, postgres.Config{}), t: t})
+}
+
+func reviewOnPostgres(t *testing.T, test func(f *reviewFixture)) {
+	test(&reviewFixture{Store: openOn(t, pgtest.Database(t)), t: t})
+}
+
+func (f *reviewFixture) must(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func (f *reviewFixture) exec(statement string) {
+	f.must(f.w.transact(f.t.Context(), func(t *tx) error {
+		_, err := t.exec(statement)
+		return err
+	}))
+}
+
+func (f *reviewFixture) add(
+	serial string,
+	v inspection.Verdict,
+	kinds ...inspection.DispositionKind,
+) inspection.Result {
+	f.seq++
+	key := inspection.FrameKey{Line: "L", Station: "S", Camera: "C", Session: "s", Seq: f.seq}
+	f.must(f.Commit(f.t.Context(), []inspection.Entry{
+		{
+			Key:      key,
+			Frame:    &inspection.Frame{Key: key, Serial: serial, Recipe: "r"},
+			Received: time.Now().Add(time.Duration(f.seq)*time.Minute - time.Hour),
+			Image:    inspection.ImageInfo{Size: 1, State: inspection.ImageShed},
+			Judgement: &inspection.Judgement{
+				Verdict: v,
+				Source:  inspection.SourceModel,
+				Model:   inspection.ModelRef{Name: "m", Version: "1", Digest: "d"},
+			},
+		},
+	}))
+	var ds []inspection.Disposition
+	for i, kind := range kinds {
+		ds = append(ds, inspection.Disposition{ID: fmt.Sprint(i), Kind: kind, Operator: "Li"})
+		if kind == inspection.Withdrawn {
+			ds[i].Of = ds[i-1].ID
+		}
+	}
+	r, err := f.Dispose(f.t.Context(), key.ID(), ds...)
+	f.must(err)
+	return r
+}
+
+func TestQueueLastGood(t *testing.T) { reviewOnSQLite(t, testQueueLastGood) }
+
+func TestIntegrationQueueLastGood(t *testing.T) { reviewOnPostgres(t, testQueueLastGood) }
+
+func testQueueLastGood(f *reviewFixture) {
+	first := f.add("first", inspection.Fail)
+	for _, serial := range []string{"older", "wanted", "no image", "other view", "other recipe"} {
+		f.add(serial, inspection.Pass)
+	}
+	bulk := f.add("bulk", inspection.Review)
+	part := f.add("part", inspection.Review)
+	f.add("newest", inspection.Pass)
+	_, err := f.DisposeBulk(
+		f.t.Context(),
+		inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
+		[]inspection.BulkTarget{{ID: bulk.ID, Revision: bulk.Revision}},
+		false,
+	)
+	f.must(err)
+	if _, err := f.LastGood(f.t.Context(), part); !errors.Is(err, inspection.ErrNotFound) {
+		f.t.Errorf("without images: got %v, want ErrNotFound", err)
+	}
+	f.exec(
+		"UPDATE results SET image_state = 'kept', image_ref = 'x', image_sha256 = 'x' WHERE serial <> 'no image'",
+	)
+	f.exec("UPDATE results SET view = 'x' WHERE serial = 'other view'")
+	f.exec("UPDATE results SET recipe = 'x' WHERE serial = 'other recipe'")
+	for want, of := range map[string]inspection.Result{"wanted": part, "newest": first} {
+		if got, err := f.LastGood(f.t.Context(), of); err != nil || got.Frame.Serial != want {
+			f.t.Errorf("got %q, %v; want %q", got.Frame.Serial, err, want)
+		}
+	}
+}
+
+func TestQueueKeepsAllPartsOfASerialInDoubt(t *testing.T) {
+	reviewOnSQLite(t, testQueueKeepsAllPartsOfASerialInDoubt)
+}
+
+func TestIntegrationQueueKeepsAllPartsOfASerialInDoubt(t *testing.T) {
+	reviewOnPostgres(t, testQueueKeepsAllPartsOfASerialInDoubt)
+}
+
+func testQueueKeepsAllPartsOfASerialInDoubt(f *reviewFixture) {
+	f.w.maxRuns = 3
+	for i, want := range []int{1, 2, 3, 4, 5} {
+		f.add("E-17", inspection.Review)
+		if page, err := f.List(f.t.Context(), inspection.Query{Open: true}); err != nil || page.Left != want {
+			f.t.Fatalf("after %d parts: got %d waiting, %v; want %d", i+1, page.Left, err, want)
+		}
+	}
+}
+
+func TestQueueBulkGoodYieldsToALateFail(t *testing.T) {
+	reviewOnSQLite(t, testQueueBulkGoodYieldsToALateFail)
+}
+
+func TestIntegrationQueueBulkGoodYieldsToALateFail(t *testing.T) {
+	reviewOnPostgres(t, testQueueBulkGoodYieldsToALateFail)
+}
+
+func testQueueBulkGoodYieldsToALateFail(f *reviewFixture) {
+	ctx := f.t.Context()
+	r := f.add("a", inspection.Review)
+	passInBulk := func() {
+		_, err := f.DisposeBulk(ctx, inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
+			[]inspection.BulkTarget{{ID: r.ID, Revision: r.Revision}}, false)
+		f.must(err)
+	}
+	passInBulk()
+	for waiting, v := range []inspection.Verdict{inspection.Pass, inspection.Fail} {
+		late := r.Primary()
+		late.Role = inspection.RoleLate
+		late.Verdict = v
+		late.Node = v.String()
+		f.must(f.Append(ctx, r.Frame.Key, late))
+		passInBulk() // a retry changes nothing
+		p, err := f.Part(ctx, r.ID)
+		f.must(err)
+		if page, err := f.List(
+			ctx,
+			inspection.Query{Open: true},
+		); err != nil || p.Verdict != v ||
+			page.Left != waiting {
+			f.t.Fatalf("after a late %v: got %v, %d waiting, %v", v, p.Verdict, page.Left, err)
+		}
+	}
+	_, err := f.WithdrawBulk(ctx, "x", "Li", nil)
+	f.must(err)
+}
+
+func TestQueueKeepsTheImagesOfPartsHeldInBulk(t *testing.T) {
+	reviewOnSQLite(t, testQueueKeepsTheImagesOfPartsHeldInBulk)
+}
+
+func TestIntegrationQueueKeepsTheImagesOfPartsHeldInBulk(t *testing.T) {
+	reviewOnPostgres(t, testQueueKeepsTheImagesOfPartsHeldInBulk)
+}
+
+func testQueueKeepsTheImagesOfPartsHeldInBulk(f *reviewFixture) {
+	for _, kind := range []inspection.DispositionKind{inspection.Inconclusive, inspection.JudgedBad} {
+		r := f.add(string(kind), inspection.Review)
+		_, err := f.DisposeBulk(
+			f.t.Context(),
+			inspection.Disposition{Bulk: string(kind), Kind: kind, Operator: "Li"},
+			[]inspection.BulkTarget{{ID: r.ID, Revision: r.Revision}},
+			false,
+		)
+		f.must(err)
+	}
+	f.add("waiting", inspection.Review)
+	got := queryStrings(f.t, f.queryPool.db, "SELECT serial FROM results ORDER BY "+evictionRank+", n")
+	if want := []string{"judged_bad", "waiting", "inconclusive"}; !slices.Equal(got, want) {
+		f.t.Errorf("evicted in the order %v, want %v", got, want)
+	}
+}
+
+func TestQueueBulkGoodSkipsFramesWithoutAnImage(t *testing.T) {
+	reviewOnSQLite(t, testQueueBulkGoodSkipsFramesWithoutAnImage)
+}
+
+func TestIntegrationQueueBulkGoodSkipsFramesWithoutAnImage(t *testing.T) {
+	reviewOnPostgres(t, testQueueBulkGoodSkipsFramesWithoutAnImage)
+}
+
+func testQueueBulkGoodSkipsFramesWithoutAnImage(f *reviewFixture) {
+	ctx := f.t.Context()
+	shed := f.add("shed", inspection.Review)
+	key := shed.Frame.Key
+	key.Seq++
+	f.must(
+		f.Commit(
+			ctx,
+			[]inspection.Entry{
+				{
+					Key:      key,
+					Received: time.Now(),
+					Drop:     &inspection.Drop{Key: key, First: key.Seq, Last: key.Seq, Reason: "lost"},
+				},
+			},
+		),
+	)
+	gap, err := f.Get(ctx, key.ID())
+	f.must(err)
+	targets := []inspection.BulkTarget{{ID: gap.ID, Revision: gap.Revision}, {ID: shed.ID, Revision: shed.Revision}}
+	out, err := f.DisposeBulk(
+		ctx,
+		inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
+		targets,
+		true,
+	)
+	if err != nil || !slices.Equal(out.Skipped, []inspection.ResultID{gap.ID}) {
+		f.t.Errorf("Good: got %+v, %v; want only the gap skipped", out, err)
+	}
+	out, err = f.DisposeBulk(
+		ctx,
+		inspection.Disposition{Bulk: "y", Kind: inspection.JudgedBad, Operator: "Li"},
+		targets[:1],
+		false,
+	)
+	if err != nil || out.Recorded != 1 {
+		f.t.Errorf("Bad: got %+v, %v; want it recorded", out, err)
+	}
+}
