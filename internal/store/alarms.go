@@ -46,7 +46,11 @@ func (s *Store) readAlarmEvents(
 	limit int,
 ) ([]inspection.Alarm, error) {
 	raised := selectRows(raisedColumns, "alarms WHERE raised "+operator+" $1")
-	cleared := selectRows(clearedColumns, "alarms WHERE cleared "+operator+" $1 AND cleared > 0")
+	isCleared := "cleared " + operator + " $1"
+	if operator == "<" {
+		isCleared += " AND cleared > 0" // only here: a second lower bound could become the start of the scan
+	}
+	cleared := selectRows(clearedColumns, "alarms WHERE "+isCleared)
 	text := s.dialect().mergeScans([]string{raised.text, cleared.text}, order, "$2")
 
 	events, err := readAll(ctx, s, s.queryPool, newQuery(raised.scan, text, int64(cursor), limit))

@@ -82,7 +82,7 @@ func TestARowThatCannotBeScannedIsAnError(t *testing.T) {
 	s, readers := listReaders(t)
 	if err := s.w.transact(t.Context(), func(t *tx) error {
 		_, parts := t.exec("UPDATE parts SET views = '{}' WHERE n = (SELECT max(n) FROM parts)")
-		_, results := t.exec("UPDATE results SET image_format = 'unknown word' WHERE n = (SELECT max(n) FROM results)")
+		_, results := t.exec("UPDATE results SET image_format = 'no format' WHERE n = (SELECT max(n) FROM results)")
 		return errors.Join(parts, results)
 	}); err != nil {
 		t.Fatal(err)

@@ -30,7 +30,7 @@ func (s *Store) AddDeadLetter(ctx context.Context, a inspection.RefusedPart) err
 	return nil
 }
 
-// RemoveDeadLetter forgets a part that was delivered after all. A later revision that was set aside meanwhile stays.
+// RemoveDeadLetter forgets a part that was delivered after all. A later revision that was refused meanwhile stays.
 func (s *Store) RemoveDeadLetter(ctx context.Context, a inspection.RefusedPart) error {
 	if err := s.w.transact(ctx, func(t *tx) error {
 		return t.deleteDeadLetters(a)

@@ -262,12 +262,12 @@ func leave(t *testing.T, disk string, bytes int64) {
 // TestImagesAreKeptAgainOnADiskDownToItsReserve: with free bytes between the reserve and what the reserve file needs,
 // and with fewer beyond the reserve than an image has, older images go, the reserve file is made and new ones are kept.
 func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
-	const size, ballast, minFree, many = 300_000, 1 << 20, 2 << 20, 20
+	const size, reserve, minFree, many = 300_000, 1 << 20, 2 << 20, 20
 	for name, c := range map[string]struct {
-		ballast bool // is there
+		reserve bool // is there
 		free    int64
 	}{
-		"without a reserve file": {false, minFree + ballast},
+		"without a reserve file": {false, minFree + reserve},
 		"no space for one image": {true, minFree + size/2},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -277,7 +277,7 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 			cfg := images.Config{
 				SyncEvery:   time.Millisecond,
 				RetainEvery: time.Hour,
-				ReserveSize: ballast,
+				ReserveSize: reserve,
 				MinFree:     minFree,
 			}
 			im := storetest.OpenImages(t, s, cfg)
@@ -292,7 +292,7 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 			if err := im.Close(); err != nil {
 				t.Fatal(err)
 			}
-			if !c.ballast {
+			if !c.reserve {
 				if err := os.Remove(filepath.Join(dir, datadir.ReserveFile)); err != nil {
 					t.Fatal(err)
 				}
@@ -340,15 +340,15 @@ func TestImagesAreKeptAgainOnADiskDownToItsReserve(t *testing.T) {
 // TestImagesThatCannotBeKeptAreReported: where nothing is left to be evicted for the reserve file, the status has the
 // remedy, and following it is enough.
 func TestImagesThatCannotBeKeptAreReported(t *testing.T) {
-	const size, ballast, minFree = 300_000, 1 << 20, 4 << 20
+	const size, reserve, minFree = 300_000, 1 << 20, 4 << 20
 	disk := smallDisk(t, "24m")
 	dir := filepath.Join(disk, "data")
 	s := storetest.Open(t, dir)
-	leave(t, disk, minFree+ballast/2)
+	leave(t, disk, minFree+reserve/2)
 	im := storetest.OpenImages(
 		t,
 		s,
-		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, ReserveSize: ballast, MinFree: minFree},
+		images.Config{SyncEvery: time.Millisecond, RetainEvery: time.Hour, ReserveSize: reserve, MinFree: minFree},
 	)
 	im.Keep(storetest.CommitWithImage(t, s, 1, inspection.Fail, size, nil))
 	storetest.WaitUntil(

@@ -122,7 +122,7 @@ func TestIntegrationSharedWriters(t *testing.T) {
 	}
 	st, err := storetest.OpenImages(t, watcher, images.Config{}).Stats(ctx)
 	if err != nil || st.Results[inspection.Pass] != frames-1 || st.Results[inspection.Fail] != 1 {
-		t.Errorf("got tallies %v, %v; want %d PASS and 1 FAIL", st.Results, err, frames-1)
+		t.Errorf("got counts %v, %v; want %d PASS and 1 FAIL", st.Results, err, frames-1)
 	}
 	listed := 0
 	q := inspection.Query{Limit: 3}

@@ -125,7 +125,7 @@ func (t *tx) flushCounters() error {
 			{"revision", t.revision},
 			{"instant", int64(t.w.timeline.now())},
 			{"wall", t.w.wall().UnixMicro()},
-		}, column{"one", compute("1")})
+		}, column{"one", 1})
 		if err != nil {
 			return fmt.Errorf("write the last revision: %w", err)
 		}

@@ -99,12 +99,12 @@ func Open(c Config) (*Bucket, error) {
 // Close closes idle connections.
 func (b *Bucket) Close() { b.closeIdle() }
 
-// limit bounds a request: ten seconds, and the transfer at 250 kB/s.
-func limit(ctx context.Context, size int64) (context.Context, context.CancelFunc) {
+// withTimeout bounds a request: ten seconds, and the transfer at 250 kB/s.
+func withTimeout(ctx context.Context, size int64) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, 10*time.Second+time.Duration(size)*4*time.Microsecond)
 }
 
-func check(data []byte, want string) error {
+func verifySHA256(data []byte, want string) error {
 	if sum := sha256.Sum256(data); hex.EncodeToString(sum[:]) != want {
 		return ErrChecksum
 	}
@@ -113,10 +113,10 @@ func check(data []byte, want string) error {
 
 // Put stores data, or returns ErrChecksum unless it has the hexadecimal SHA-256 sum.
 func (b *Bucket) Put(ctx context.Context, name string, data []byte, sum string) error {
-	if err := check(data, sum); err != nil {
+	if err := verifySHA256(data, sum); err != nil {
 		return err
 	}
-	ctx, cancel := limit(ctx, int64(len(data)))
+	ctx, cancel := withTimeout(ctx, int64(len(data)))
 	defer cancel()
 	_, err := b.client.PutObject(ctx, b.name, path.Join(b.prefix, name), bytes.NewReader(data), int64(len(data)),
 		minio.PutObjectOptions{SendContentMd5: true, DisableMultipart: true}) // an aborted upload leaves nothing
@@ -125,23 +125,17 @@ func (b *Bucket) Put(ctx context.Context, name string, data []byte, sum string) 
 
 // Get returns an object of size bytes, or ErrChecksum unless it has the hexadecimal SHA-256 sum.
 func (b *Bucket) Get(ctx context.Context, name string, size int64, sum string) ([]byte, error) {
-	ctx, cancel := limit(ctx, size)
+	ctx, cancel := withTimeout(ctx, size)
 	defer cancel()
-	body, _, _, err := minio.Core{
-		Client: b.client,
-	}.GetObject(
-		ctx,
-		b.name,
-		path.Join(b.prefix, name),
-		minio.GetObjectOptions{},
-	)
+	core := minio.Core{Client: b.client}
+	body, _, _, err := core.GetObject(ctx, b.name, path.Join(b.prefix, name), minio.GetObjectOptions{})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = body.Close() }()
 	data, err := io.ReadAll(io.LimitReader(body, size+1))
 	if err == nil {
-		err = check(data, sum)
+		err = verifySHA256(data, sum)
 	}
 	if err != nil {
 		return nil, err
@@ -151,7 +145,7 @@ func (b *Bucket) Get(ctx context.Context, name string, size int64, sum string) (
 
 // Remove deletes an object. A missing one is no error.
 func (b *Bucket) Remove(ctx context.Context, name string) error {
-	ctx, cancel := limit(ctx, 0)
+	ctx, cancel := withTimeout(ctx, 0)
 	defer cancel()
 	return b.client.RemoveObject(ctx, b.name, path.Join(b.prefix, name), minio.RemoveObjectOptions{})
 }

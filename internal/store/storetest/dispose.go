@@ -42,23 +42,25 @@ func disposition(t *testing.T, s Store) {
 		disposition inspection.Disposition
 		want        inspection.Verdict
 	}{{falseCall, inspection.Pass}, {escape, inspection.Fail}, {undo, inspection.Pass}} {
-		said, err := s.Dispose(t.Context(), id, c.disposition)
-		if err != nil || said.Effective.Verdict != c.want {
-			t.Fatalf("%s: got %s, %v; want %s", c.disposition.Kind, said.Effective.Verdict, err, c.want)
+		returned, err := s.Dispose(t.Context(), id, c.disposition)
+		if err != nil || returned.Effective.Verdict != c.want {
+			t.Fatalf("%s: got %s, %v; want %s", c.disposition.Kind, returned.Effective.Verdict, err, c.want)
 		}
-		if got := get(
-			t,
-			s,
-			Key(1),
-		); got.Effective != said.Effective || got.Revision != said.Revision ||
-			!slices.Equal(got.Dispositions, said.Dispositions) {
-			t.Errorf("%s: the call gave %+v, the record is %+v", c.disposition.Kind, said, got)
+		got := get(t, s, Key(1))
+		if got.Effective != returned.Effective || got.Revision != returned.Revision ||
+			!slices.Equal(got.Dispositions, returned.Dispositions) {
+			t.Errorf("%s: the call gave %+v, the record is %+v", c.disposition.Kind, returned, got)
 		}
 	}
 	before := get(t, s, Key(1))
 	if want := []inspection.Disposition{falseCall, escape, undo}; !slices.Equal(before.Dispositions, want) {
 		t.Errorf("got %+v, want every disposition as it was given: %+v", before.Dispositions, want)
 	}
+	checkRefusedDispositions(t, s, before, falseCall)
+}
+
+// checkRefusedDispositions checks that invalid dispositions leave the result before, which has falseCall, unchanged.
+func checkRefusedDispositions(t *testing.T, s Store, before inspection.Result, falseCall inspection.Disposition) {
 	other := falseCall
 	other.Kind = inspection.RealDefect
 	for name, c := range map[string]struct {
@@ -94,19 +96,12 @@ func disposition(t *testing.T, s Store) {
 		"another disposition by that id": {other, inspection.ErrExists},
 	} {
 		// The valid disposition in the same call must not be recorded either.
-		if _, err := s.Dispose(
-			t.Context(),
-			id,
-			inspection.Disposition{
-				ID:       "y",
-				Kind:     inspection.JudgedBad,
-				Operator: "op-1",
-			},
-			c.disposition,
-		); !errors.Is(
-			err,
-			c.want,
-		) {
+		valid := inspection.Disposition{
+			ID:       "y",
+			Kind:     inspection.JudgedBad,
+			Operator: "op-1",
+		}
+		if _, err := s.Dispose(t.Context(), before.ID, valid, c.disposition); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", name, err, c.want)
 		}
 	}

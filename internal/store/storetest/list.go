@@ -3,6 +3,7 @@ package storetest
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"testing"
@@ -51,11 +52,12 @@ type filterCase struct {
 }
 
 func filterCases() map[string]filterCase {
-	called := func(e inspection.Entry, class string) bool {
-		return slices.ContainsFunc(e.Judgement.Called(), func(d inspection.Defect) bool {
-			return d.Class == class
-		})
-	}
+	cases := frameFilterCases()
+	maps.Copy(cases, furtherFilterCases())
+	return cases
+}
+
+func frameFilterCases() map[string]filterCase {
 	return map[string]filterCase{
 		"all": {inspection.Query{}, func(inspection.Entry) bool { return true }},
 		"serial": {
@@ -103,6 +105,16 @@ func filterCases() map[string]filterCase {
 			inspection.Query{ModelVersion: "2"},
 			func(e inspection.Entry) bool { return e.Judgement.Model.Version == "2" },
 		},
+	}
+}
+
+func furtherFilterCases() map[string]filterCase {
+	called := func(e inspection.Entry, class string) bool {
+		return slices.ContainsFunc(e.Judgement.Called(), func(d inspection.Defect) bool {
+			return d.Class == class
+		})
+	}
+	return map[string]filterCase{
 		"one verdict": {
 			inspection.Query{Verdicts: []inspection.Verdict{inspection.Fail}},
 			func(e inspection.Entry) bool {

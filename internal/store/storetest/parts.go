@@ -127,7 +127,11 @@ func runsOfParts(t *testing.T, s Store) {
 			[]state{{1, inspection.Undetermined, false, false, 1}},
 		},
 		"a late good view of the earlier run does not bring it back": {
-			[]shot{{run: "1", view: "top", views: both, verdict: inspection.Pass}, {run: "2", second: 1, verdict: inspection.Fail}, {run: "1", view: "bottom", second: 2, verdict: inspection.Pass}},
+			[]shot{
+				{run: "1", view: "top", views: both, verdict: inspection.Pass},
+				{run: "2", second: 1, verdict: inspection.Fail},
+				{run: "1", view: "bottom", second: 2, verdict: inspection.Pass},
+			},
 			[]state{{2, inspection.Fail, true, false, 1}, {1, inspection.Pass, true, true, 2}},
 		},
 	} {
@@ -242,14 +246,8 @@ func partsOfEvidence(t *testing.T, s Store) {
 		t.Fatal(err)
 	}
 	step("a false call", inspection.Pass)
-	commit(
-		t,
-		s,
-		inspection.Entry{
-			Key:          a.Key,
-			Announcement: &inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera},
-		},
-	)
+	review := inspection.Announcement{Verdict: inspection.Review, Source: inspection.SourceCamera}
+	commit(t, s, inspection.Entry{Key: a.Key, Announcement: &review})
 	step("the camera said REVIEW", inspection.Review)
 	gap := a.Key
 	gap.Seq = 1_000_000
@@ -265,11 +263,8 @@ func partsOfEvidence(t *testing.T, s Store) {
 		},
 	})
 	p := step("a frame was lost", inspection.Undetermined)
-	if got, err := s.Part(
-		t.Context(),
-		gap.ID(),
-	); err != nil || got.ID != p.ID || p.ID != a.Key.ID() ||
-		p.Frames() != 3 {
+	got, err := s.Part(t.Context(), gap.ID())
+	if err != nil || got.ID != p.ID || p.ID != a.Key.ID() || p.Frames() != 3 {
 		t.Errorf("the lost frame finds part %s of %d frames, %v; want %s of 3", got.ID, p.Frames(), err, a.Key.ID())
 	}
 	// The frame arrives after all: its view becomes known, and the earlier evidence stays.

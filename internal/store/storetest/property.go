@@ -15,7 +15,12 @@ import (
 // drawEntry draws something that may happen to one of a few keys of a session.
 func drawEntry(t *rapid.T, session string) inspection.Entry {
 	seq := rapid.Uint64Range(1, 6).Draw(t, "seq")
-	v := rapid.SampledFrom([]inspection.Verdict{inspection.Pass, inspection.Review, inspection.Fail, inspection.Undetermined}).
+	v := rapid.SampledFrom([]inspection.Verdict{
+		inspection.Pass,
+		inspection.Review,
+		inspection.Fail,
+		inspection.Undetermined,
+	}).
 		Draw(t, "verdict")
 	e := Entry(seq, v)
 	e.Key.Session = session
@@ -250,8 +255,14 @@ func disposeDrawn(t *rapid.T, s Store, known map[inspection.FrameKey]inspection.
 	r := known[rapid.SampledFrom(keys).Draw(t, "result")]
 	d := inspection.Disposition{
 		ID: strconv.Itoa(len(r.Dispositions)),
-		Kind: rapid.SampledFrom([]inspection.DispositionKind{inspection.FalseCall, inspection.JudgedGood, inspection.JudgedBad, inspection.Inconclusive, inspection.Withdrawn}).
-			Draw(t, "word"),
+		Kind: rapid.SampledFrom([]inspection.DispositionKind{
+			inspection.FalseCall,
+			inspection.JudgedGood,
+			inspection.JudgedBad,
+			inspection.Inconclusive,
+			inspection.Withdrawn,
+		}).
+			Draw(t, "kind"),
 		Operator: "op",
 		At:       epoch.Add(time.Hour),
 		Revision: r.Revision,
@@ -298,7 +309,12 @@ func listsAgree(t *testing.T, s Store) {
 			Model:       maybe("model", "model-0"),
 			DefectClass: maybe("class", "short", "open"),
 			Recipe:      maybe("recipe", "recipe-1"),
-			Verdicts: rapid.SliceOfN(rapid.SampledFrom([]inspection.Verdict{inspection.Pass, inspection.Fail, inspection.Review, inspection.Undetermined}), 0, 2).
+			Verdicts: rapid.SliceOfN(rapid.SampledFrom([]inspection.Verdict{
+				inspection.Pass,
+				inspection.Fail,
+				inspection.Review,
+				inspection.Undetermined,
+			}), 0, 2).
 				Draw(rt, "verdicts"),
 			Simulated: rapid.SampledFrom([]inspection.SimulatedFilter{0, 1, 2}).Draw(rt, "side"),
 			Ascending: true,

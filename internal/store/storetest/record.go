@@ -99,12 +99,15 @@ func allOrNone(t *testing.T, s Store) {
 	}
 }
 
-func refusals(t *testing.T, s Store) {
+// invalidEntry is an entry that Commit refuses, with a part of the error.
+type invalidEntry struct {
+	name, says string
+	entry      func() inspection.Entry
+}
+
+func invalidEntries() []invalidEntry {
 	base := func() inspection.Entry { return Entry(1, inspection.Pass) }
-	for _, c := range []struct {
-		name, says string
-		entry      func() inspection.Entry
-	}{
+	return []invalidEntry{
 		{"PASS without a model digest", "model digest", func() inspection.Entry {
 			e := base()
 			e.Judgement.Model.Digest = ""
@@ -177,7 +180,11 @@ func refusals(t *testing.T, s Store) {
 		{"a drop of the whole range", "split", func() inspection.Entry {
 			return inspection.Entry{Drop: &inspection.Drop{Key: Key(0), First: 1, Last: math.MaxUint64}}
 		}},
-	} {
+	}
+}
+
+func refusals(t *testing.T, s Store) {
+	for _, c := range invalidEntries() {
 		err := s.Commit(t.Context(), []inspection.Entry{Entry(2, inspection.Pass), c.entry()})
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: got %v, want ErrInvalid that says %q", c.name, err, c.says)
@@ -368,14 +375,14 @@ func drop(t *testing.T, s Store) {
 			return &one
 		}(),
 	})
-	if r := get(
-		t,
-		s,
-		Key(9),
-	); r.Frame.Serial != "S-9" || r.Frame.Recipe != "board" ||
-		r.Judgements[0].Detail != "NO_IMAGE: 9.png is empty" {
+	r := get(t, s, Key(9))
+	if r.Frame.Serial != "S-9" || r.Frame.Recipe != "board" || r.Judgements[0].Detail != "NO_IMAGE: 9.png is empty" {
 		t.Errorf("a gap of one frame is %+v with %+v, want its serial, recipe and detail", r.Frame, r.Judgements)
 	}
+	checkGapAroundAFrame(t, s)
+}
+
+func checkGapAroundAFrame(t *testing.T, s Store) {
 	commit(t, s, Entry(3, inspection.Pass))
 	d := inspection.Entry{
 		Received: epoch,

@@ -49,13 +49,41 @@ func laterRuns(t *testing.T, s Store) {
 		frames, run  int
 		verdict      inspection.Verdict // of the run that counts
 	}{
-		"a FAIL just before a PASS stays with the part":          {shot{second: 5, verdict: inspection.Pass}, shot{verdict: inspection.Fail}, 2, 1, inspection.Fail},
-		"a PASS just after a FAIL washes nothing away":           {shot{verdict: inspection.Fail}, shot{second: 5, verdict: inspection.Pass}, 2, 1, inspection.Fail},
-		"a run id tells them apart":                              {shot{verdict: inspection.Fail}, shot{run: "two", second: 5, verdict: inspection.Pass}, 1, 2, inspection.Fail},
-		"an older run counts no more":                            {shot{second: 60, verdict: inspection.Pass}, shot{verdict: inspection.Undetermined}, 1, 2, inspection.Pass},
-		"an older FAIL stands":                                   {shot{second: 60, verdict: inspection.Pass}, shot{verdict: inspection.Fail}, 1, 2, inspection.Fail},
-		"a newer run counts":                                     {shot{verdict: inspection.Pass}, shot{second: 60, verdict: inspection.Fail}, 1, 2, inspection.Fail},
-		"a frame without a run id joins the run that it follows": {shot{second: 5, verdict: inspection.Pass}, shot{run: "r", verdict: inspection.Fail}, 2, 1, inspection.Fail},
+		"a FAIL just before a PASS stays with the part": {
+			shot{second: 5, verdict: inspection.Pass},
+			shot{verdict: inspection.Fail},
+			2, 1, inspection.Fail,
+		},
+		"a PASS just after a FAIL clears nothing": {
+			shot{verdict: inspection.Fail},
+			shot{second: 5, verdict: inspection.Pass},
+			2, 1, inspection.Fail,
+		},
+		"a run id tells them apart": {
+			shot{verdict: inspection.Fail},
+			shot{run: "two", second: 5, verdict: inspection.Pass},
+			1, 2, inspection.Fail,
+		},
+		"an older run counts no more": {
+			shot{second: 60, verdict: inspection.Pass},
+			shot{verdict: inspection.Undetermined},
+			1, 2, inspection.Pass,
+		},
+		"an older FAIL stands": {
+			shot{second: 60, verdict: inspection.Pass},
+			shot{verdict: inspection.Fail},
+			1, 2, inspection.Fail,
+		},
+		"a newer run counts": {
+			shot{verdict: inspection.Pass},
+			shot{second: 60, verdict: inspection.Fail},
+			1, 2, inspection.Fail,
+		},
+		"a frame without a run id joins the run that it follows": {
+			shot{second: 5, verdict: inspection.Pass},
+			shot{run: "r", verdict: inspection.Fail},
+			2, 1, inspection.Fail,
+		},
 	} {
 		c.known.station = "S1"
 		c.known.serial = name
@@ -148,10 +176,10 @@ func partDispositions(t *testing.T, s Store) {
 		Code:     "FC-7",
 		Operator: "op",
 	}
-	say := func(d inspection.Disposition) (inspection.Part, error) {
+	dispose := func(d inspection.Disposition) (inspection.Part, error) {
 		return s.DisposePart(t.Context(), top.Key.ID(), d)
 	}
-	if p, err := say(
+	if p, err := dispose(
 		good,
 	); err != nil || p.Verdict != inspection.Undetermined ||
 		!slices.Equal(p.Missing(), []string{"bottom"}) {
@@ -174,12 +202,12 @@ func partDispositions(t *testing.T, s Store) {
 	if before.Verdict != inspection.Fail {
 		t.Errorf("a frame that came after the disposition: got %s, want FAIL", before.Verdict)
 	}
-	if p, err := say(good); err != nil || p.Verdict != inspection.Fail {
+	if p, err := dispose(good); err != nil || p.Verdict != inspection.Fail {
 		t.Errorf("sent again after a frame that its author never saw: got %s, %v; want FAIL", p.Verdict, err)
 	}
 	good.ID = "both"
 	good.Revision = before.Revision
-	p, err := say(good)
+	p, err := dispose(good)
 	if err != nil || p.Verdict != inspection.Pass || p.Event <= before.Event {
 		t.Errorf("both are there: got %s, %v; want PASS, and consumers notified", p.Verdict, err)
 	}
@@ -190,7 +218,7 @@ func partDispositions(t *testing.T, s Store) {
 	if err != nil || len(page.Parts) != 1 {
 		t.Errorf("consumers are notified of %d states, %v; want 1", len(page.Parts), err)
 	}
-	if p, err := say(
+	if p, err := dispose(
 		inspection.Disposition{
 			ID:       "2",
 			Kind:     inspection.Withdrawn,
@@ -201,24 +229,30 @@ func partDispositions(t *testing.T, s Store) {
 		p.Verdict != inspection.Fail {
 		t.Errorf("the disposition is withdrawn: got %s, %v; want FAIL", p.Verdict, err)
 	}
+	checkInvalidPartDispositions(t, s, top.Key.ID())
+	checkNoDispositionOfAGap(t, s, good)
+}
+
+func checkInvalidPartDispositions(t *testing.T, s Store, id inspection.ResultID) {
 	for _, d := range []inspection.Disposition{
 		{
 			ID:       "3",
 			Kind:     inspection.FalseCall,
 			DefectID: 1,
 			Operator: "op",
-		}, {
+		},
+		{
 			ID:       "3",
 			Kind:     inspection.Withdrawn,
 			Of:       "none",
 			Operator: "op",
-		}, {ID: "3", Kind: inspection.JudgedGood},
+		},
+		{ID: "3", Kind: inspection.JudgedGood},
 	} {
-		if _, err := say(d); !errors.Is(err, inspection.ErrInvalid) {
+		if _, err := s.DisposePart(t.Context(), id, d); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("%+v: got %v, want ErrInvalid", d, err)
 		}
 	}
-	checkNoDispositionOfAGap(t, s, good)
 }
 
 func checkNoDispositionOfAGap(t *testing.T, s Store, good inspection.Disposition) {
