@@ -132,7 +132,11 @@ func TestIntegrationImportCopiesEveryTable(t *testing.T) {
 			WHERE type = 'table' AND name NOT IN ('sqlite_sequence', 'schema_versions', 'database_file')`
 		for _, table := range dump(t, source, tables) {
 			columns := dump(t, source, "SELECT name FROM pragma_table_info('"+table+"')")
-			got := dump(t, target, "SELECT "+strings.Join(columns, ", ")+" FROM "+table)
+			from := table
+			if table == "epochs" { // the import begins one
+				from += " WHERE start < (SELECT max(start) FROM epochs)"
+			}
+			got := dump(t, target, "SELECT "+strings.Join(columns, ", ")+" FROM "+from)
 
 			for i, c := range columns {
 				if c == "image_node" || c == "node" && table != "alarms" && table != "judgements" {
@@ -140,9 +144,6 @@ func TestIntegrationImportCopiesEveryTable(t *testing.T) {
 				}
 			}
 			want := dump(t, source, "SELECT "+strings.Join(columns, ", ")+" FROM "+table)
-			if table == "epochs" && len(got) > 0 {
-				got = got[:len(got)-1] // the import begins one
-			}
 
 			if len(want) == 0 {
 				t.Errorf("table %s is empty in the source: give it a row in fillEveryTable", table)
