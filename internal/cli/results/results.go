@@ -21,6 +21,7 @@ type options struct {
 	all           bool
 	watch         bool
 	ascending     bool
+	pageToken     string
 	cursor        string
 	imageFile     string
 	heatmapFile   string
@@ -54,7 +55,8 @@ func Command(a *cli.App) *cobra.Command {
 	f.BoolVar(&o.all, "all", false, "show all that match")
 	f.BoolVar(&o.ascending, "ascending", false, "oldest first")
 	f.BoolVar(&o.watch, "watch", false, "follow changes until interrupted")
-	f.StringVar(&o.cursor, "cursor", "", "resume after this cursor")
+	f.StringVar(&o.pageToken, "page-token", "", "continue a list with this token of the previous page")
+	f.StringVar(&o.cursor, "cursor", "", "with --watch: resume after this cursor")
 	f.StringVar(&o.imageFile, "image", "", "write the result's annotated image to this PNG file")
 	f.StringVar(&o.falseCallsDir, "false-calls", "", "export the images of false calls to this folder")
 	f.StringVar(&o.heatmapFile, "heatmap", "", "write the heatmap of the result with this id to a file, as PNG")
@@ -72,7 +74,7 @@ func (o *options) validate(hasID, hasLimit bool) error {
 	case writesFile && !hasID:
 		return fmt.Errorf("%w: --heatmap and --image need the id of one result", usage.Err)
 	}
-	return nil
+	return cli.CheckPosition(o.watch, o.pageToken, o.cursor)
 }
 
 func (o *options) run(ctx context.Context, a *cli.App, args []string) error {
@@ -104,7 +106,7 @@ func (o *options) run(ctx context.Context, a *cli.App, args []string) error {
 	}
 	req := &assayv1.ListResultsRequest{
 		Filter:    filter,
-		PageToken: o.cursor,
+		PageToken: o.pageToken,
 		Ascending: o.ascending,
 	}
 	return listResults(ctx, a, client, req, o.limit, o.all)
