@@ -55,7 +55,7 @@ type sleeping struct {
 	each atomic.Int64 // nanoseconds for a sample
 }
 
-func (s *sleeping) Open(ctx context.Context, m *models.Model, o inference.Opening) (inference.Session, error) {
+func (s *sleeping) Open(ctx context.Context, m *models.Model, o inference.OpenOptions) (inference.Session, error) {
 	session, err := s.Runtime.Open(ctx, m, o)
 	if err != nil {
 		return nil, err
