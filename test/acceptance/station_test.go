@@ -58,7 +58,8 @@ func TestAcceptanceStation(t *testing.T) {
 	a := testutil.NewCameraAgent(t, fmt.Sprintf(`nodes: [%q]
 line: line-3
 cameras:
-  top: {<<: &board {recipe: demo-board, reference: %s}, station: top, genicam: {device: %s, trigger: Line1, frame_timeout: 1m}}
+  top: {<<: &board {recipe: demo-board, reference: %s}, station: top,
+    genicam: {device: %s, trigger: Line1, frame_timeout: 1m}}
   side: {<<: *board, station: side, genicam: {device: %s, trigger: Line1, frame_timeout: 1m}}
   wrong: {<<: *board, station: wrong, genicam: {device: %s, features: {ExposureTime: -1}}}
   folder: {<<: *board, station: folder, watch: {dir: in}}

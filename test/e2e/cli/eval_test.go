@@ -257,7 +257,8 @@ func TestEvalRejectsUnknownClassesBeforeSending(t *testing.T) {
 	t.Parallel()
 	n := testutil.StartDemoNode(t)
 	set := filepath.Join(t.TempDir(), "set.json")
-	text := `{"images": [{"id": 1, "file_name": "missing.png", "width": 9, "height": 9}], "categories": [{"id": 1, "name": "teapot"}],
+	text := `{"images": [{"id": 1, "file_name": "missing.png", "width": 9, "height": 9}],
+"categories": [{"id": 1, "name": "teapot"}],
 		"annotations": [{"image_id": 1, "category_id": 1, "bbox": [1, 2, 3, 4]}]}`
 	testutil.WriteFile(t, set, text)
 	_, errs, status := n.Assay("eval", "-r", "demo-board", "--report-at", "0.05", set)

@@ -27,7 +27,8 @@ func recordForExport(t *testing.T) string {
 	dir := t.TempDir()
 	s, err := store.Open(t.Context(), store.Config{Dir: dir}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	testutil.NoError(t, err)
-	for i, v := range []inspection.Verdict{inspection.Fail, inspection.Review, inspection.Pass, inspection.Undetermined} {
+	verdicts := []inspection.Verdict{inspection.Fail, inspection.Review, inspection.Pass, inspection.Undetermined}
+	for i, v := range verdicts {
 		e := storetest.Entry(uint64(i+1), v)
 		e.Frame.Serial = []string{"007", "=1+1", "板-3", ""}[i]
 		e.Frame.RunID = fmt.Sprint("run-", i)

@@ -149,7 +149,8 @@ func TestLateSerialAndDispositionReachInterlockAndWebhook(t *testing.T) {
 	}
 	interlock(http.StatusConflict)
 	testutil.WaitFor(t, "the MES was told that the part failed", func() bool { return len(delivered("SN9")) > 0 })
-	disposition := `{"operator": "Li", "dispositions": [{"id": "7f3a", "kind": "DISPOSITION_KIND_JUDGED_GOOD", "code": "FC-7"}]}`
+	disposition := `{"operator": "Li",
+		"dispositions": [{"id": "7f3a", "kind": "DISPOSITION_KIND_JUDGED_GOOD", "code": "FC-7"}]}`
 	for range 2 { // sent again, it is the same disposition
 		if status := n.Call("POST", "/v1/parts/"+id+"/dispositions", disposition, nil); status != http.StatusOK {
 			t.Errorf("the disposition: got %d, want 200", status)

@@ -249,8 +249,10 @@ func checkWatch(t *testing.T, n *testutil.Node, all []sentFrame) {
 	}
 	ctx, cancel := context.WithCancel(n.Context())
 	defer cancel()
-	live, err := n.Results().
-		WatchResults(ctx, &assayv1.WatchResultsRequest{Cursor: first[len(first)-1].GetCursor(), Filter: &assayv1.ResultFilter{Camera: "cam-late"}})
+	live, err := n.Results().WatchResults(ctx, &assayv1.WatchResultsRequest{
+		Cursor: first[len(first)-1].GetCursor(),
+		Filter: &assayv1.ResultFilter{Camera: "cam-late"},
+	})
 	testutil.NoError(t, err)
 	o := n.Judge(n.NewCamera("cam-late"), n.Board(0, inspection.FormatJPEG))
 	if m, err := live.Recv(); err != nil || m.GetResult().GetId() != string(o.Answer.ID) {

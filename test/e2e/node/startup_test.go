@@ -132,7 +132,8 @@ func TestReflectionListsTheServices(t *testing.T) {
 		got = append(got, s.GetName())
 	}
 	for _, want := range []string{
-		"assay.v1.InspectionService", "assay.v1.ResultService", "assay.v1.ModelService", "assay.v1.RecipeService", "assay.v1.NodeService", "grpc.health.v1.Health",
+		"assay.v1.InspectionService", "assay.v1.ResultService", "assay.v1.ModelService",
+		"assay.v1.RecipeService", "assay.v1.NodeService", "grpc.health.v1.Health",
 	} {
 		if !slices.Contains(got, want) {
 			t.Errorf("reflection lists %q, want %s among them", got, want)

@@ -74,7 +74,7 @@ func alarmHistory(n *testutil.Node) []alarmEvent {
 		kinds[e.Kind] = true
 	}
 	for condition, got := range states {
-		if got != "raised cleared " {
+		if got != "ALARM_STATE_RAISED ALARM_STATE_CLEARED " {
 			n.T.Errorf("%s: got %q, want it raised once and cleared once", condition, got)
 		}
 	}

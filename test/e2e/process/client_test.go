@@ -18,7 +18,8 @@ import (
 const pythonCamera = `
 import sys, assay_camera
 image = open(sys.argv[1], "rb").read()
-camera = assay_camera.connect(*sys.argv[2:], line="line-1", station="aoi", camera="cam-py", recipe="` + testutil.Boards + `", timeout=60)
+camera = assay_camera.connect(*sys.argv[2:], line="line-1", station="aoi", camera="cam-py",
+    recipe="` + testutil.Boards + `", timeout=60)
 `
 
 // imagePath writes the first part's image.

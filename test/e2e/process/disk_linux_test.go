@@ -97,7 +97,8 @@ func TestFullDiskAcknowledgesOnlyCommittedResults(t *testing.T) {
 			sum.rows, sum.judged, len(tickets), late, sum.unjudged)
 	}
 	t.Logf("%d frames, %d of them refused on the full disk, %d by the node in time; "+
-		"in the end %d recorded once and judged; images %d kept, %d shed, %d lost", len(tickets), len(refused), byNode, sum.rows, sum.kept, sum.shed, sum.lost)
+		"in the end %d recorded once and judged; images %d kept, %d shed, %d lost",
+		len(tickets), len(refused), byNode, sum.rows, sum.kept, sum.shed, sum.lost)
 }
 
 // waitVerdict waits for something to act on.

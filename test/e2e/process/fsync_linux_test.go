@@ -217,12 +217,18 @@ func TestTraceCheckDetectsEveryFault(t *testing.T) {
 	}{
 		{"in order", "", []string{write, sync, answer}},
 		{"interleaved", "", []string{
-			`7 pwrite64(9</d/assay.db-wal>, "` + id + `", 4096, 56 <unfinished ...>`, `8 write(2<pipe:[1]>, "x", 1) = 1`, `7 <... pwrite64 resumed>) = 4096`,
-			`7 fdatasync(9</d/assay.db-wal> <unfinished ...>`, `8 write(11<socket:[42]>, "x", 1) = 1`, `7 <... fdatasync resumed>) = 0`, answer,
+			`7 pwrite64(9</d/assay.db-wal>, "` + id + `", 4096, 56 <unfinished ...>`,
+			`8 write(2<pipe:[1]>, "x", 1) = 1`,
+			`7 <... pwrite64 resumed>) = 4096`,
+			`7 fdatasync(9</d/assay.db-wal> <unfinished ...>`,
+			`8 write(11<socket:[42]>, "x", 1) = 1`,
+			`7 <... fdatasync resumed>) = 0`,
+			answer,
 		}},
 		{"an id across two writes", "", []string{
 			write, sync,
-			`8 write(11<socket:[42]>, "\22 ` + id[:10] + `", 90) = 90`, `8 write(11<socket:[42]>, "` + id[10:] + `", 90) = 90`,
+			`8 write(11<socket:[42]>, "\22 ` + id[:10] + `", 90) = 90`,
+			`8 write(11<socket:[42]>, "` + id[10:] + `", 90) = 90`,
 		}},
 		{
 			"an id after a quote",

@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/testutil"
+	"github.com/assay-vision/assay/internal/testutil/programtest"
 )
 
 // The node is killed four times under 500 frames: at random moments while frames are in flight, and between a commit
@@ -24,6 +25,7 @@ func TestKilledNodeRecordsEveryFrameExactlyOnce(t *testing.T) {
 	t.Log("seed", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
 
+	programtest.Program(t, "cmd/assayd", programtest.Failpoints) // link it before any frame waits
 	n := testutil.NewChildNode(t)
 	src := testutil.NewPartSource(t, frames)
 	n.Start().WaitReady()

@@ -55,7 +55,8 @@ func newArmedLine(n *testutil.Node) *armedLine {
 		boards:  map[inspection.Verdict][]inspection.Frame{},
 		mayBeOK: map[int]bool{},
 	}
-	for src := testutil.NewPartSource(n.T, testutil.DistinctBoards); len(l.boards[inspection.Pass]) < 2 || len(l.boards[inspection.Fail]) < 2; {
+	src := testutil.NewPartSource(n.T, testutil.DistinctBoards)
+	for len(l.boards[inspection.Pass]) < 2 || len(l.boards[inspection.Fail]) < 2 {
 		shot, err := src.Next(n.T.Context())
 		testutil.NoError(l.T, err)
 		shot.Frame.Serial = ""

@@ -42,17 +42,22 @@ func TestRecordCheckDetectsEveryFault(t *testing.T) {
 		},
 		{"a frame is recorded twice", "recorded twice", executeSQL(`DROP INDEX results_id`, copyRow)},
 		{"a frame is judged twice", "2 primary judgements", executeSQL(
-			`INSERT INTO judgements SELECT n + 1, result, role, verdict, source, reason, detail, defects, facts, timings, model_name,
-				model_version, model_digest, recipe_name, recipe_revision, recipe_digest, node, at, heatmap, heatmap_png FROM judgements WHERE result = 3`)},
+			`INSERT INTO judgements SELECT n + 1, result, role, verdict, source, reason, detail,
+			defects, facts, timings, model_name,
+				model_version, model_digest, recipe_name, recipe_revision, recipe_digest,
+			node, at, heatmap, heatmap_png FROM judgements WHERE result = 3`)},
 		{"a frame is not judged", "0 primary judgements", executeSQL(`DELETE FROM judgements WHERE result = 3`)},
 		{"a fallback says PASS", "nothing was inferred", executeSQL(`PRAGMA ignore_check_constraints = ON`,
-			`DROP TRIGGER judgements_no_update`, `UPDATE judgements SET verdict = 'PASS', source = 'fallback' WHERE result = 3`)},
+			`DROP TRIGGER judgements_no_update`,
+			`UPDATE judgements SET verdict = 'PASS', source = 'fallback' WHERE result = 3`)},
 		{"a PASS names no model", "nothing was inferred", executeSQL(`PRAGMA ignore_check_constraints = ON`,
-			`DROP TRIGGER judgements_no_update`, `UPDATE judgements SET verdict = 'PASS', model_digest = '' WHERE result = 3`)},
+			`DROP TRIGGER judgements_no_update`,
+			`UPDATE judgements SET verdict = 'PASS', model_digest = '' WHERE result = 3`)},
 		{"PASS is written over FAIL", "PASS without inference", executeSQL(
 			`UPDATE results SET effective_verdict = 'PASS' WHERE effective_verdict = 'FAIL'`)},
 		{"an announcement is ignored", "its evidence says FAIL", executeSQL(
-			`INSERT INTO announced SELECT 1000, n, 'FAIL', 'camera', 'DEADLINE', 1 FROM results WHERE effective_verdict = 'PASS' LIMIT 1`)},
+			`INSERT INTO announced SELECT 1000, n, 'FAIL', 'camera', 'DEADLINE', 1
+			FROM results WHERE effective_verdict = 'PASS' LIMIT 1`)},
 		{
 			"a result has another frame's id",
 			"has id",
@@ -89,7 +94,7 @@ func TestRecordCheckDetectsEveryFault(t *testing.T) {
 			"the camera was not told so",
 			withOutcome(func(o *camera.Outcome) { o.Recorded = false }),
 		},
-		{"there is a result of a frame that nobody sent", "nobody sent", func(_ *testing.T, _ string, want *cameraView) {
+		{"a result has no frame", "nobody sent", func(_ *testing.T, _ string, want *cameraView) {
 			delete(want.outcomes, frames)
 		}},
 	} {
@@ -110,8 +115,10 @@ func TestRecordCheckDetectsEveryFault(t *testing.T) {
 }
 
 // copyRow makes a second result of a frame.
-const copyRow = `INSERT INTO results (n, id, line, station, camera, session, seq, effective_verdict, effective_source, received, recorded, revision, open)
-	SELECT 1000, id, line, station, camera, session, seq, effective_verdict, effective_source, received, recorded, 1000, open FROM results WHERE n = 3`
+const copyRow = `INSERT INTO results (n, id, line, station, camera, session, seq,
+			effective_verdict, effective_source, received, recorded, revision, open)
+	SELECT 1000, id, line, station, camera, session, seq,
+			effective_verdict, effective_source, received, recorded, 1000, open FROM results WHERE n = 3`
 
 // executeSQL corrupts a database, in one connection.
 func executeSQL(list ...string) func(*testing.T, string, *cameraView) {

@@ -50,7 +50,8 @@ func readRecord(data string) (rows []*resultRow, err error) {
 	byNumber := map[int64]*resultRow{}
 	err = forEachRow(
 		tx,
-		`SELECT n, id, line, station, camera, session, seq, stub, effective_verdict, image_state, image_ref, image_size, image_sha256
+		`SELECT n, id, line, station, camera, session, seq, stub, effective_verdict,
+		image_state, image_ref, image_size, image_sha256
 		FROM results ORDER BY n`,
 		func(scan func(...any) error) error {
 			r := &resultRow{}
