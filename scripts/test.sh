@@ -123,7 +123,7 @@ e2e() {
   stage page scripts/web.sh
   stage programs build_into test-programs # internal/testutil finds them there
   mapfile -t packages < <(integration_packages)
-  stage "integration tests" go_test integration -run '^TestIntegration' "${packages[@]}"
+  stage "integration tests" go_test integration -parallel 8 -run '^TestIntegration' "${packages[@]}"
   stage "end-to-end tests" go_test e2e ./test/e2e/...
 }
 
