@@ -185,7 +185,7 @@ func measureStores(b *testing.B, dbs ...postgres.Config) (f storeFigures) {
 	f.rate = writeRate(b, stores)
 	f.interlock = medianTime(b, 300, func(i int) error {
 		p, err := stores[0].LatestRun(ctx, "L1", "S1", fmt.Sprintf("SN%04d", 100*i+1))
-		if passage := inspection.MayPass(&p, inspection.InterlockTerms{}); err == nil && !passage.Yes {
+		if passage := inspection.MayPass(&p, inspection.InterlockConditions{}); err == nil && !passage.Yes {
 			return fmt.Errorf("a good part was refused: %s", passage.Why)
 		}
 		return err

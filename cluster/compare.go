@@ -30,7 +30,7 @@ func (p *Peers) RecipeStates(ctx context.Context) map[string][]RecipeState {
 	var wg sync.WaitGroup
 	for _, peer := range p.liveMembers() {
 		wg.Go(func() {
-			_ = inspection.Guard(func() error {
+			_ = inspection.CatchPanic(func() error {
 				conn, err := p.conns.get(peer)
 				if err != nil {
 					return err

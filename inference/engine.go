@@ -179,17 +179,17 @@ func (e *Engine) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 	facts := s.facts // copied, so that the judgement does not keep the frame alive
 	facts.Repeated = job.Repeated
 	ruling := job.Recipe.Judge(inspection.Observation{
-		Completed:     true,
-		View:          job.Frame.View,
-		Facts:         &facts,
-		Compared:      in.usesReference,
-		Unlike:        s.outOfDomain,
-		Candidates:    s.answer.Candidates,
-		OnePerPlace:   in.model.agnosticIoU,
-		Unlisted:      s.answer.TruncatedAt,
-		Heatmap:       heatmap,
-		Lighting:      s.lighting,
-		Distributions: s.distributions,
+		Completed:       true,
+		View:            job.Frame.View,
+		Facts:           &facts,
+		Compared:        in.usesReference,
+		InputMismatch:   s.outOfDomain,
+		Candidates:      s.answer.Candidates,
+		CrossClassIoU:   in.model.agnosticIoU,
+		TruncationScore: s.answer.TruncatedAt,
+		Heatmap:         heatmap,
+		Lighting:        s.lighting,
+		Distributions:   s.distributions,
 	})
 	if in.model.lighting.IsSet() {
 		in.model.lightingMonitor.observe(&job.Frame, s.lighting, start)

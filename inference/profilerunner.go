@@ -29,7 +29,7 @@ func (x profileRunner) Run(ctx context.Context, s plan.Setting) ([]time.Duration
 	var callers sync.WaitGroup
 	for i := range s.Callers {
 		callers.Go(func() {
-			errs[i] = inspection.Guard(func() (err error) {
+			errs[i] = inspection.CatchPanic(func() (err error) {
 				took[i], err = x.runOnce(ctx, s)
 				return err
 			})

@@ -156,7 +156,7 @@ func (*Engine) Infer(ctx context.Context, s *TensorModel, inputs []inspection.Te
 	all, ctx := errgroup.WithContext(ctx)
 	for i := range tasks {
 		all.Go(func() error {
-			return inspection.Guard(func() error { return s.run(ctx, &tasks[i]) })
+			return inspection.CatchPanic(func() error { return s.run(ctx, &tasks[i]) })
 		})
 	}
 	if err := all.Wait(); err != nil {

@@ -150,7 +150,7 @@ func (f *tiledFrame) runRemainingTiles(ctx context.Context) error {
 				if at >= len(f.grid.Tiles) {
 					return
 				}
-				if err := inspection.Guard(func() error {
+				if err := inspection.CatchPanic(func() error {
 					return f.runTile(ctx, at)
 				}); err != nil {
 					once.Do(func() { failed = err })

@@ -176,15 +176,15 @@ func (p *Part) addFindings(more ViewFinding) {
 	})
 }
 
-// Stands reports whether the run has a finding that nothing has ended.
-func (p *Part) Stands() bool {
+// HasOpenFindings reports whether the run has a finding that nothing has ended.
+func (p *Part) HasOpenFindings() bool {
 	return slices.ContainsFunc(p.Findings, func(f ViewFinding) bool {
 		return f.ClearedBy == 0
 	})
 }
 
-// StandingFinding is a finding that keeps a serial from passing at a station.
-type StandingFinding struct {
+// OpenFinding is a finding that keeps a serial from passing at a station.
+type OpenFinding struct {
 	Part     ResultID `json:"part"` // the run that has it
 	Run      int      `json:"run"`
 	View     string   `json:"view,omitempty"`
@@ -194,8 +194,8 @@ type StandingFinding struct {
 	Repaired bool     `json:"repaired,omitempty"` // a passing run of its view will end it, unless it is a hold
 }
 
-// ownStanding returns the standing findings of the run's own frames, the strongest of each view.
-func (p *Part) ownStanding() (standing []StandingFinding) {
+// ownOpenFindings returns the standing findings of the run's own frames, the strongest of each view.
+func (p *Part) ownOpenFindings() (standing []OpenFinding) {
 	for _, f := range p.Findings {
 		outranked := slices.ContainsFunc(p.Findings, func(other ViewFinding) bool {
 			return other.sameSide(f) && other.Kind > f.Kind && other.ClearedBy == 0
@@ -209,7 +209,7 @@ func (p *Part) ownStanding() (standing []StandingFinding) {
 		}) {
 			verdict = Fail
 		}
-		standing = append(standing, StandingFinding{
+		standing = append(standing, OpenFinding{
 			Part:     p.ID,
 			Run:      p.Run,
 			View:     f.View,
@@ -222,7 +222,7 @@ func (p *Part) ownStanding() (standing []StandingFinding) {
 	return standing
 }
 
-// Standing returns the findings that keep the run from passing: its own, then those of the serial's other runs.
-func (p *Part) Standing() []StandingFinding {
-	return append(p.ownStanding(), p.Inherited...)
+// OpenFindings returns the findings that keep the run from passing: its own, then those of the serial's other runs.
+func (p *Part) OpenFindings() []OpenFinding {
+	return append(p.ownOpenFindings(), p.Inherited...)
 }

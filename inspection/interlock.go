@@ -30,8 +30,8 @@ type InterlockResult struct {
 	Why     string  // one sentence for a person
 }
 
-// InterlockTerms are the caller's conditions in addition to PASS. Zero fields impose none.
-type InterlockTerms struct {
+// InterlockConditions are the caller's conditions in addition to PASS. Zero fields impose none.
+type InterlockConditions struct {
 	Recipe string    // judged by this recipe alone
 	Since  time.Time // in a run that began after it
 }
@@ -39,7 +39,7 @@ type InterlockTerms struct {
 // MayPass decides whether a part may move on from a station. latest is its last run there, nil if there is none. Yes
 // needs a run that is complete, was replaced by no other, and has the verdict PASS, which no finding of an earlier
 // run may stand against.
-func MayPass(latest *Part, terms InterlockTerms) InterlockResult {
+func MayPass(latest *Part, terms InterlockConditions) InterlockResult {
 	switch {
 	case latest == nil:
 		return refuse(
@@ -115,10 +115,10 @@ func resultByVerdict(latest *Part) InterlockResult {
 			bad = append(bad, name+" is "+verdict.String())
 		}
 	}
-	switch standing := latest.Standing(); {
+	switch standing := latest.OpenFindings(); {
 	case len(standing) > 0:
 		// The finding that takes the most to end names the next step.
-		next := slices.MaxFunc(standing, func(a, b StandingFinding) int {
+		next := slices.MaxFunc(standing, func(a, b OpenFinding) int {
 			return cmp.Compare(a.effort(), b.effort())
 		})
 		if next.Part != latest.ID || next.Kind != FindingCalled {
@@ -144,14 +144,14 @@ func resultByVerdict(latest *Part) InterlockResult {
 }
 
 // effort ranks findings by the steps that it takes to end them.
-func (f StandingFinding) effort() int {
+func (f OpenFinding) effort() int {
 	if f.Repaired && f.Kind != FindingHeld {
 		return 0
 	}
 	return int(f.Kind)
 }
 
-func (f StandingFinding) describe() string {
+func (f OpenFinding) describe() string {
 	where := fmt.Sprintf("run %d", f.Run)
 	if f.View != "" {
 		where = fmt.Sprintf("view %s of run %d", f.View, f.Run)
@@ -166,7 +166,7 @@ func (f StandingFinding) describe() string {
 	}
 }
 
-func (f StandingFinding) remedy() string {
+func (f OpenFinding) remedy() string {
 	switch {
 	case f.Kind == FindingHeld:
 		return "decide it on the review page"

@@ -39,7 +39,7 @@ import (
 // it touches none. A minimum size in mm counts as reached if the view has no scale. Regions move with the measured
 // shift; boxes stay in pixels of the frame.
 //
-// With cross-class suppression (Observation.OnePerPlace), the called defect with the strictest verdict survives, then
+// With cross-class suppression (Observation.CrossClassIoU), the called defect with the strictest verdict survives, then
 // the one with the highest score. max_count applies before suppression, max_defects after it.
 //
 // Defects lists every called defect, FAIL before REVIEW, each by descending score. The best MaxCandidates other
@@ -68,18 +68,18 @@ func (r *Recipe) Judge(o Observation) Ruling {
 		lighting: o.Lighting,
 	}
 	c.checkImageFacts(o.Facts)
-	if o.Unlike != "" {
-		c.refuse(ReasonReference, "%s", o.Unlike)
+	if o.InputMismatch != "" {
+		c.refuse(ReasonReference, "%s", o.InputMismatch)
 	}
-	if c.geometryValid = c.checkSize(o) && o.Unlike == ""; !c.geometryValid {
+	if c.geometryValid = c.checkSize(o) && o.InputMismatch == ""; !c.geometryValid {
 		c.scale = 0
 	}
 	for i := range o.Candidates {
 		c.evaluateCandidate(i, o.Candidates[i])
 	}
-	c.checkTruncation(o.Unlisted)
+	c.checkTruncation(o.TruncationScore)
 	c.checkMaxCounts()
-	c.suppressOverlaps(o.OnePerPlace)
+	c.suppressOverlaps(o.CrossClassIoU)
 	c.checkMaxDefects()
 	for _, distribution := range o.Distributions {
 		c.checkIgnoredScore(distribution)

@@ -51,16 +51,17 @@ func TestJudgeCallsWhatReachesALimitEverywhere(t *testing.T) {
 	}
 }
 
-func TestNothingIsCalledAgainstAWrongTemplate(t *testing.T) {
+func TestJudgeCallsNothingAgainstAWrongTemplate(t *testing.T) {
 	r := boardRecipe()
 	o := seen(at("short", 0.9, 10, 10, 30, 30), at("short", 0.9, 50, 50, 70, 70))
 	r.MaxDefects = 1
 	if got := r.Judge(o); got.Verdict != Fail {
 		t.Errorf("the right template: got %+v, want FAIL", got)
 	}
-	o.Unlike = "79 % of the image differs"
+	o.InputMismatch = "79 % of the image differs"
 	got := r.Judge(o)
-	if got.Verdict != Undetermined || got.Reason != ReasonReference || got.Detail != o.Unlike || got.Defects[0].Called {
+	if got.Verdict != Undetermined || got.Reason != ReasonReference || got.Detail != o.InputMismatch ||
+		got.Defects[0].Called {
 		t.Errorf("a wrong template: got %+v, want UNDETERMINED and nothing called", got)
 	}
 }

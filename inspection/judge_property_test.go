@@ -68,7 +68,7 @@ func TestJudgePassMeansNothingCalled(t *testing.T) {
 	})
 }
 
-func TestJudgeHardensWithScoreAndCandidates(t *testing.T) {
+func TestJudgeIsMonotonicInScoreAndCandidates(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := genRecipe().Draw(t, "recipe")
 		o := genObservation().Draw(t, "observation")

@@ -67,7 +67,7 @@ func TestTheUnitsOfAPanelMoveWithIt(t *testing.T) {
 	frame.Effective = Effective(frame.Judgements, nil, nil)
 	var part Part
 	part.Add(r.PartSpec(), o.View, j.Verdict)
-	if got := r.UnitsMayPass(&part, InterlockTerms{}, []Result{frame}); got[0].Good || !got[1].Good {
+	if got := r.UnitsMayPass(&part, InterlockConditions{}, []Result{frame}); got[0].Good || !got[1].Good {
 		t.Errorf("got %+v, want unit 1 bad and unit 2 good", got)
 	}
 }

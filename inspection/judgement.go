@@ -177,23 +177,23 @@ type ImageFacts struct {
 // Observation is an engine's output for one frame, and the input of Recipe.Judge. The zero value is judged
 // UNDETERMINED.
 type Observation struct {
-	Completed bool        // inference finished and all outputs were decoded
-	View      string      // the frame's view, for px_per_mm and regions
-	Facts     *ImageFacts // nil: never measured, which no image limit can pass
-	Compared  bool        // the frame was compared with its template, so their sizes match
-	Unlike    string      // why the image does not suit the model; empty: it does
+	Completed     bool        // inference finished and all outputs were decoded
+	View          string      // the frame's view, for px_per_mm and regions
+	Facts         *ImageFacts // nil: never measured, which no image limit can pass
+	Compared      bool        // the frame was compared with its template, so their sizes match
+	InputMismatch string      // why the image does not suit the model; empty: it does
 	// how the lighting differs from the training images; noted in Detail, no effect on the verdict
 	Lighting   string
 	Candidates []Candidate // everything at or above the decoder's floor, which is never above the recipe's report_at
 	// Distributions has the scores of all classes of a softmax classifier, however low: one list for the frame, or one
 	// for each tile. Other models have no lists, or empty ones.
 	Distributions [][]Candidate
-	// OnePerPlace is the IoU threshold of cross-class non-maximum suppression, which runs after the class rules. 0: no
-	// suppression.
-	OnePerPlace float64
-	// Unlisted is the score up to which a full output list may have omitted detections; 0: the list is complete.
-	Unlisted float64
-	Heatmap  *Heatmap // where the model saw an anomaly, if it says; kept as evidence, no effect on the verdict
+	// CrossClassIoU is the IoU threshold of cross-class non-maximum suppression, which runs after the class rules. 0:
+	// no suppression.
+	CrossClassIoU float64
+	// TruncationScore is the score up to which a full output list may have omitted detections; 0: the list is complete.
+	TruncationScore float64
+	Heatmap         *Heatmap // where the model saw an anomaly, if it says; kept as evidence, no effect on the verdict
 }
 
 // Ruling is the result of Recipe.Judge.

@@ -44,16 +44,16 @@ func ValidName(field, s string) error {
 		return fmt.Errorf("%w: %s is not valid UTF-8", ErrInvalid, field)
 	}
 	for _, r := range s {
-		if breaksText(r) {
+		if isUnsafeRune(r) {
 			return fmt.Errorf("%w: %s %q holds a control character (%U)", ErrInvalid, field, s, r)
 		}
 	}
 	return nil
 }
 
-// breaksText reports whether a character would break the line or change the text direction. Characters newer than this
-// program's Unicode tables are allowed.
-func breaksText(r rune) bool {
+// isUnsafeRune reports whether a character would break the line or change the text direction. Characters newer than
+// this program's Unicode tables are allowed.
+func isUnsafeRune(r rune) bool {
 	return unicode.IsControl(r) || unicode.In(r, unicode.Zl, unicode.Zp) || '\u202a' <= r && r <= '\u202e' ||
 		'\u2066' <= r && r <= '\u2069'
 }

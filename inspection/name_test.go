@@ -43,7 +43,7 @@ func TestNamesThatWouldBreakTextAreRefused(t *testing.T) {
 }
 
 // What a query is asked with passes through CleanName once more than what it looks for.
-func TestCleaningTwiceChangesNothing(t *testing.T) {
+func TestCleanNameIsIdempotent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := rapid.String().Draw(t, "name")
 		once := CleanName(s)

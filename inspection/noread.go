@@ -7,8 +7,8 @@ import (
 	"unicode"
 )
 
-// noReadWords are what code readers, and the programs behind them, send in place of a code: capitals and digits only.
-var noReadWords = []string{
+// noReadMarkers are what code readers, and the programs behind them, send in place of a code: capitals and digits only.
+var noReadMarkers = []string{
 	"NOREAD", "NOCODE", "NOBARCODE", "NOSCAN", "NODATA", "NOSERIAL", "NOTREAD", "UNREAD", "BADREAD", "NR", "BR",
 	"ERROR", "ERR", "READERROR", "READFAIL", "FAIL", "NG", "TIMEOUT", "UNKNOWN", "UNDEFINED", "NONE", "NULL", "NA",
 }
@@ -17,7 +17,7 @@ var noReadWords = []string{
 // its case and punctuation, or it has no letter and no digit at all.
 func IsNoRead(serial string, extra []string) bool {
 	word := lettersAndDigits(serial)
-	return word == "" || slices.Contains(noReadWords, word) ||
+	return word == "" || slices.Contains(noReadMarkers, word) ||
 		slices.ContainsFunc(extra, func(e string) bool {
 			return lettersAndDigits(e) == word
 		})

@@ -9,8 +9,8 @@ import (
 // labelling tools and trainers apply it, so boxes refer to the upright image. 0 (no tag) and 1 mean no change.
 type Orientation uint8
 
-// Turned reports whether the stored pixels must be moved.
-func (o Orientation) Turned() bool { return o >= 2 && o <= 8 }
+// NeedsTransform reports whether the stored pixels must be moved.
+func (o Orientation) NeedsTransform() bool { return o >= 2 && o <= 8 }
 
 // Size returns the upright image's size for the stored one's, and the other way round.
 func (o Orientation) Size(width, height int) (int, int) {

@@ -69,7 +69,7 @@ func TestOrientationOf(t *testing.T) {
 }
 
 // What Pillow 9.4's exif_transpose makes of the pixels 1 2 3 / 4 5 6.
-func TestOrientationStandsUpAsInPillow(t *testing.T) {
+func TestOrientationMatchesPillow(t *testing.T) {
 	for o, want := range [][]int{
 		{1, 2, 3, 4, 5, 6},
 		{1, 2, 3, 4, 5, 6},
@@ -91,8 +91,8 @@ func TestOrientationStandsUpAsInPillow(t *testing.T) {
 				got = append(got, 1+sx+3*sy)
 			}
 		}
-		if !slices.Equal(got, want) || o.Turned() == slices.Equal(want, []int{1, 2, 3, 4, 5, 6}) {
-			t.Errorf("orientation %d: got %v (turned %v), want %v", o, got, o.Turned(), want)
+		if !slices.Equal(got, want) || o.NeedsTransform() == slices.Equal(want, []int{1, 2, 3, 4, 5, 6}) {
+			t.Errorf("orientation %d: got %v (turned %v), want %v", o, got, o.NeedsTransform(), want)
 		}
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestNothingHidesWhatTheRecipeCalls(t *testing.T) {
+func TestJudgeNeverSuppressesCalledDefects(t *testing.T) {
 	logo := Candidate{Class: "logo", Score: 0.9, Box: Box{10, 10, 50, 50}}
 	scratch := Candidate{Class: "scratch", Score: 0.85, Box: Box{10, 10, 50, 48}}
 	for _, c := range []struct {
@@ -28,10 +28,10 @@ func TestNothingHidesWhatTheRecipeCalls(t *testing.T) {
 		}
 		got := r.Judge(
 			Observation{
-				Completed:   true,
-				Facts:       &ImageFacts{},
-				Candidates:  []Candidate{logo, scratch},
-				OnePerPlace: 0.45,
+				Completed:     true,
+				Facts:         &ImageFacts{},
+				Candidates:    []Candidate{logo, scratch},
+				CrossClassIoU: 0.45,
 			},
 		)
 		if got.Verdict != c.want || got.Reason != ReasonDefect || len(got.Defects) != 1 ||
@@ -50,7 +50,7 @@ func TestNothingHidesWhatTheRecipeCalls(t *testing.T) {
 	}
 }
 
-func TestAFullListIsNoPassWhereMoreWouldBeCalled(t *testing.T) {
+func TestJudgeDoesNotPassATruncatedCandidateList(t *testing.T) {
 	r := Recipe{Classes: map[string]ClassRule{"logo": {Ignore: true}, "scratch": {ReviewAt: 0.5, RejectAt: 0.7}}}
 	for _, c := range []struct {
 		unlisted float64
@@ -58,10 +58,10 @@ func TestAFullListIsNoPassWhereMoreWouldBeCalled(t *testing.T) {
 	}{{0, Pass}, {0.4, Pass}, {0.5, Undetermined}, {0.8, Undetermined}} {
 		got := r.Judge(
 			Observation{
-				Completed:  true,
-				Facts:      &ImageFacts{},
-				Candidates: []Candidate{{Class: "logo", Score: 0.9, Box: Box{0, 0, 9, 9}}},
-				Unlisted:   c.unlisted,
+				Completed:       true,
+				Facts:           &ImageFacts{},
+				Candidates:      []Candidate{{Class: "logo", Score: 0.9, Box: Box{0, 0, 9, 9}}},
+				TruncationScore: c.unlisted,
 			},
 		)
 		if got.Verdict != c.want ||

@@ -14,9 +14,9 @@ type PanicError struct {
 
 func (e *PanicError) Error() string { return fmt.Sprintf("panic: %v", e.Value) }
 
-// Guard returns the error of f, or a *PanicError if f panics. Goroutines that work for one call run under it: a panic
-// that nobody recovers ends the node, and with it every line.
-func Guard(f func() error) (err error) {
+// CatchPanic returns the error of f, or a *PanicError if f panics. Goroutines that work for one call run under it: a
+// panic that nobody recovers ends the node, and with it every line.
+func CatchPanic(f func() error) (err error) {
 	defer func() {
 		if v := recover(); v != nil {
 			err = &PanicError{Value: v, Stack: string(debug.Stack())}

@@ -95,8 +95,9 @@ func TestMoreViewsThanTheLimit(t *testing.T) {
 
 // Nothing but a complete run of good frames that no other replaced may pass, and what is asked besides never makes a
 // yes of a no.
-func TestMayPassSaysYesToGoodPartsAlone(t *testing.T) {
-	if (InterlockResult{}).Yes || MayPass(nil, InterlockTerms{}).Yes || MayPass(&Part{}, InterlockTerms{}).Yes {
+func TestMayPassAcceptsOnlyGoodParts(t *testing.T) {
+	if (InterlockResult{}).Yes || MayPass(nil, InterlockConditions{}).Yes ||
+		MayPass(&Part{}, InterlockConditions{}).Yes {
 		t.Fatal("nothing is known, and the part may pass")
 	}
 	yes := 0
@@ -115,7 +116,7 @@ func TestMayPassSaysYesToGoodPartsAlone(t *testing.T) {
 		p := joined(spec, frames)
 		p.Recipe, p.OtherRecipe, p.First = "a", name.Draw(t, "other"), at("first")
 		p.Replaced = rapid.IntRange(0, 3).Draw(t, "replaced") == 0
-		terms := InterlockTerms{Recipe: name.Draw(t, "recipe")}
+		terms := InterlockConditions{Recipe: name.Draw(t, "recipe")}
 		if rapid.Bool().Draw(t, "since") {
 			terms.Since = at("after")
 		}
@@ -135,7 +136,7 @@ func TestMayPassSaysYesToGoodPartsAlone(t *testing.T) {
 	}
 }
 
-func TestWhyAPartMayNotPass(t *testing.T) {
+func TestMayPassExplainsRefusals(t *testing.T) {
 	spec := PartSpec{Views: []string{"top", "bottom"}}
 	part := func(change func(*Part), frames ...Verdict) *Part {
 		p := &Part{Recipe: "board", First: epoch}
@@ -148,22 +149,22 @@ func TestWhyAPartMayNotPass(t *testing.T) {
 	same := func(*Part) {}
 	for _, c := range []struct {
 		part  *Part
-		terms InterlockTerms
+		terms InterlockConditions
 		want  InterlockResult
 	}{
-		{nil, InterlockTerms{}, InterlockResult{
+		{nil, InterlockConditions{}, InterlockResult{
 			Refusal: RefusalNotInspected,
 			Why: "the part was not inspected at " +
 				"this station: inspect it, or check that the serial was read correctly",
 		}},
-		{part(same, Pass), InterlockTerms{}, InterlockResult{Refusal: RefusalIncomplete, Why: "the part is not complete: view bottom is missing: send it, or measure the part again"}},
-		{part(same, Fail), InterlockTerms{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is FAIL: view top is FAIL: measure it again"}},
-		{part(same, Pass, Review), InterlockTerms{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is REVIEW: view bottom is REVIEW: measure it again"}},
-		{part(same, Pass, Pass), InterlockTerms{Recipe: "boards"}, InterlockResult{Refusal: RefusalRecipe, Why: `the part was judged by recipe "board", not by "boards": ` + recipeRemedy}},
-		{part(func(p *Part) { p.OtherRecipe = "x" }, Pass, Pass), InterlockTerms{Recipe: "board"}, InterlockResult{Refusal: RefusalRecipe, Why: `a frame of the part was judged by recipe "x", not by "board": ` + recipeRemedy}},
-		{part(same, Pass, Pass), InterlockTerms{Since: epoch}, InterlockResult{Refusal: RefusalOld, Why: "the part was last inspected at 2026-01-02T03:04:05Z, not after 2026-01-02T03:04:05Z: measure it again"}},
-		{part(func(p *Part) { p.ClockSet = time.Hour }, Pass, Pass), InterlockTerms{Since: epoch.Add(-time.Minute)}, InterlockResult{Refusal: RefusalOld, Why: "the part was last inspected at 2026-01-02T03:04:05Z, by a clock that was set by 1h0m0s since: measure it again"}},
-		{part(same, Pass, Pass), InterlockTerms{Recipe: "board"}, InterlockResult{Yes: true, Why: "the part is PASS"}},
+		{part(same, Pass), InterlockConditions{}, InterlockResult{Refusal: RefusalIncomplete, Why: "the part is not complete: view bottom is missing: send it, or measure the part again"}},
+		{part(same, Fail), InterlockConditions{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is FAIL: view top is FAIL: measure it again"}},
+		{part(same, Pass, Review), InterlockConditions{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is REVIEW: view bottom is REVIEW: measure it again"}},
+		{part(same, Pass, Pass), InterlockConditions{Recipe: "boards"}, InterlockResult{Refusal: RefusalRecipe, Why: `the part was judged by recipe "board", not by "boards": ` + recipeRemedy}},
+		{part(func(p *Part) { p.OtherRecipe = "x" }, Pass, Pass), InterlockConditions{Recipe: "board"}, InterlockResult{Refusal: RefusalRecipe, Why: `a frame of the part was judged by recipe "x", not by "board": ` + recipeRemedy}},
+		{part(same, Pass, Pass), InterlockConditions{Since: epoch}, InterlockResult{Refusal: RefusalOld, Why: "the part was last inspected at 2026-01-02T03:04:05Z, not after 2026-01-02T03:04:05Z: measure it again"}},
+		{part(func(p *Part) { p.ClockSet = time.Hour }, Pass, Pass), InterlockConditions{Since: epoch.Add(-time.Minute)}, InterlockResult{Refusal: RefusalOld, Why: "the part was last inspected at 2026-01-02T03:04:05Z, by a clock that was set by 1h0m0s since: measure it again"}},
+		{part(same, Pass, Pass), InterlockConditions{Recipe: "board"}, InterlockResult{Yes: true, Why: "the part is PASS"}},
 	} {
 		if got := MayPass(c.part, c.terms); got != c.want {
 			t.Errorf("got %+v, want %+v", got, c.want)

@@ -11,9 +11,9 @@ const (
 	// RetestSpacing is the least time between a finding or a retest, and a retest that clears the finding. A PLC that
 	// still holds the last serial sends the next part sooner.
 	RetestSpacing = 10 * time.Second
-	// MaxStanding bounds the runs with standing findings that one change of a serial looks at, and Part.Inherited.
+	// MaxOpenFindings bounds the runs with standing findings that one change of a serial looks at, and Part.Inherited.
 	// Further ones keep standing.
-	MaxStanding = 32
+	MaxOpenFindings = 32
 	// maxRepairs bounds Part.Repairs. A new run takes over half as many, so that there is room for its own.
 	maxRepairs = 32
 )
@@ -61,9 +61,9 @@ type Rework struct {
 	Findings []ViewFinding `json:"findings,omitempty"` // of its own frames, cleared ones included
 	// Inherited are the standing findings of the serial's other runs, the strictest first. They count in Part.Verdict.
 	// A run keeps those that it had when it was replaced.
-	Inherited []StandingFinding `json:"inherited,omitempty"`
-	Cleared   []Clearance       `json:"cleared,omitempty"` // the runs whose findings this one ended
-	Repairs   []Repair          `json:"repairs,omitempty"` // of the serial at the station so far, the oldest first
+	Inherited []OpenFinding `json:"inherited,omitempty"`
+	Cleared   []Clearance   `json:"cleared,omitempty"` // the runs whose findings this one ended
+	Repairs   []Repair      `json:"repairs,omitempty"` // of the serial at the station so far, the oldest first
 }
 
 // Clearance names a run whose finding was ended by another.
@@ -145,7 +145,7 @@ func (p *Part) RepairedBefore(taken Instant) bool {
 
 // RepairedSince reports whether the run was taken after a repair that was recorded after the given instant.
 func (p *Part) RepairedSince(at Instant) bool {
-	taken, _ := p.Order.Began()
+	taken, _ := p.Order.StartTimes()
 	return slices.ContainsFunc(p.Repairs, func(r Repair) bool {
 		return at < r.Instant && r.Instant < taken
 	})
@@ -232,12 +232,12 @@ func (policy RetestPolicy) clears(run, old *Part, f *ViewFinding) bool {
 	if retest > 0 {
 		previous = f.Retests[retest-1].Taken
 	}
-	taken, _ := run.Order.Began()
+	taken, _ := run.Order.StartTimes()
 	return taken.Sub(previous) >= RetestSpacing
 }
 
 func (f *ViewFinding) repairedBefore(run *Part) bool {
-	taken, _ := run.Order.Began()
+	taken, _ := run.Order.StartTimes()
 	return f.Repaired != 0 && f.Repaired < taken
 }
 
@@ -251,19 +251,19 @@ func (p *Part) shows(old *Part, f *ViewFinding) bool {
 
 // Inherit sets Inherited from the serial's runs, which may include p, and updates the verdict.
 func (p *Part) Inherit(runs []*Part) {
-	var standing []StandingFinding
+	var standing []OpenFinding
 	for _, other := range runs {
 		if other != p {
-			standing = append(standing, other.ownStanding()...)
+			standing = append(standing, other.ownOpenFindings()...)
 		}
 	}
-	slices.SortStableFunc(standing, func(a, b StandingFinding) int {
+	slices.SortStableFunc(standing, func(a, b OpenFinding) int {
 		return cmp.Or(
 			cmp.Compare(b.Verdict.rank(), a.Verdict.rank()),
 			cmp.Compare(b.Kind, a.Kind),
 			cmp.Compare(b.Run, a.Run),
 		)
 	})
-	p.Inherited = standing[:min(len(standing), MaxStanding)]
+	p.Inherited = standing[:min(len(standing), MaxOpenFindings)]
 	p.recompute()
 }

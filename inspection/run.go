@@ -109,9 +109,9 @@ func (o *RunOrder) merge(other RunOrder) {
 	}
 }
 
-// Began returns the instant after which each view of the run was surely taken, and the first receipt of those images.
-// Both are 0 for a run without an image.
-func (o *RunOrder) Began() (taken, received Instant) {
+// StartTimes returns the instant after which each view of the run was surely taken, and the first receipt of those
+// images. Both are 0 for a run without an image.
+func (o *RunOrder) StartTimes() (taken, received Instant) {
 	if len(o.Sources) == 0 {
 		return 0, 0
 	}
@@ -130,14 +130,14 @@ func (o *RunOrder) Began() (taken, received Instant) {
 
 // delay returns how long before its receipt the run may have been taken.
 func (o *RunOrder) delay() time.Duration {
-	taken, received := o.Began()
+	taken, received := o.StartTimes()
 	return received.Sub(taken)
 }
 
 // Supersedes reports whether p surely is a later measurement of the same part than old. In doubt it is not, and both
 // runs count. The findings of a superseded run still stand; see RetestPolicy.Apply.
 func (p *Part) Supersedes(old *Part) bool {
-	taken, received := p.Order.Began()
+	taken, received := p.Order.StartTimes()
 	switch {
 	case taken <= old.Order.Latest, p.Order.NumberedBefore(&old.Order):
 		return false
@@ -184,8 +184,8 @@ func (p *Part) Outranks(other *Part) bool {
 	if mine, theirs := p.OwnVerdict(), other.OwnVerdict(); mine != theirs {
 		return mine.StricterThan(theirs)
 	}
-	mine, _ := p.Order.Began()
-	theirs, _ := other.Order.Began()
+	mine, _ := p.Order.StartTimes()
+	theirs, _ := other.Order.StartTimes()
 	return cmp.Or(cmp.Compare(mine, theirs), cmp.Compare(p.Run, other.Run)) > 0
 }
 

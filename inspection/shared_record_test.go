@@ -7,7 +7,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestActSupersedes(t *testing.T) {
+func TestSharedRecordSupersedes(t *testing.T) {
 	first := inspection.SharedRecord{
 		Kind:  "key",
 		Name:  "top",

@@ -28,7 +28,7 @@ func (r *Recipe) Units() []string {
 //
 // A unit of a refused part is good only if every reason for the refusal lies in other units. A reason without a place,
 // such as a blurred image, counts against all units of its view.
-func (r *Recipe) UnitsMayPass(p *Part, terms InterlockTerms, frames []Result) []UnitResult {
+func (r *Recipe) UnitsMayPass(p *Part, terms InterlockConditions, frames []Result) []UnitResult {
 	whole := MayPass(p, terms)
 	separable := (whole.Refusal == RefusalVerdict || whole.Refusal == RefusalIncomplete) &&
 		p.InDoubt == "" && len(p.Inherited) == 0 &&

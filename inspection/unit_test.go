@@ -13,7 +13,7 @@ func TestUnitsMayPass(t *testing.T) {
 	}
 	inFirst := seen(at("short", 0.9))
 	truncated := inFirst
-	truncated.Unlisted = 0.8
+	truncated.TruncationScore = 0.8
 	for name, c := range map[string]struct {
 		top, third Observation
 		ds         []Disposition // on top
@@ -59,7 +59,7 @@ func TestUnitsMayPass(t *testing.T) {
 			c.change(&p, frames)
 		}
 		good := ""
-		for _, u := range r.UnitsMayPass(&p, InterlockTerms{}, frames) {
+		for _, u := range r.UnitsMayPass(&p, InterlockConditions{}, frames) {
 			if u.Good {
 				good += u.Unit
 			}

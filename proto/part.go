@@ -36,7 +36,7 @@ func FromPart(p inspection.Part) *assayv1.Part {
 		OpenUntil:      FromTime(p.Until),
 		Number:         p.Number,
 		SerialInDoubt:  p.SerialInDoubt,
-		Standing:       mapSlice(p.Standing(), fromStanding),
+		Standing:       mapSlice(p.OpenFindings(), fromStanding),
 		Repairs:        mapSlice(p.Repairs, fromRepair),
 		Retested:       p.Retested(),
 		Carrier:        p.Carrier,
@@ -49,8 +49,8 @@ var findingKinds = map[inspection.Finding]assayv1.FindingKind{
 	inspection.FindingHeld:   assayv1.FindingKind_FINDING_KIND_HELD,
 }
 
-func fromStanding(f inspection.StandingFinding) *assayv1.StandingFinding {
-	return &assayv1.StandingFinding{
+func fromStanding(f inspection.OpenFinding) *assayv1.OpenFinding {
+	return &assayv1.OpenFinding{
 		PartId:   string(f.Part),
 		Run:      fromInt(f.Run),
 		View:     f.View,

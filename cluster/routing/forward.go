@@ -38,7 +38,7 @@ func (r *Router) forward(ctx context.Context, job inspection.Job, t *route) (ins
 		hedging = true
 		launch(func() attemptResult {
 			var j inspection.Judgement
-			err := inspection.Guard(func() (err error) {
+			err := inspection.CatchPanic(func() (err error) {
 				j, err = r.local.Inspect(ctx, job)
 				return err
 			})
@@ -150,7 +150,7 @@ func (r *Router) judgeGuarded(
 	reserve time.Duration,
 	probeOnly bool,
 ) (answer reply, err error) {
-	err = inspection.Guard(func() (err error) {
+	err = inspection.CatchPanic(func() (err error) {
 		answer, err = p.judge(ctx, job, reserve, probeOnly)
 		return err
 	})

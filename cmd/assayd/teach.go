@@ -150,7 +150,7 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 	}
 
 	hasNewDefects := len(model.Defects) > len(t.base.defects)
-	hasNewImages := slices.ContainsFunc(model.Pictures, func(p teach.ScoredImage) bool {
+	hasNewImages := slices.ContainsFunc(model.Images, func(p teach.ScoredImage) bool {
 		return filepath.Dir(p.Name) != previous
 	})
 	if t.add && t.grade == "" && !hasNewDefects && !hasNewImages {
@@ -189,8 +189,8 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 func warnAboutTrainingSet(out io.Writer, model *teach.Model) {
 	learned := 0
 	passing := 0
-	for _, p := range model.Pictures {
-		if !p.Odd {
+	for _, p := range model.Images {
+		if !p.Excluded {
 			learned++
 		} else if p.Score < reviewScore {
 			passing++

@@ -10,14 +10,14 @@ import (
 
 // drawHeatmap draws a good image, and beside it a grey copy in which anomalous regions are red.
 func drawHeatmap(p teach.ScoredImage) image.Image {
-	w := p.Seen.Rect.Dx()
-	h := p.Seen.Rect.Dy()
+	w := p.Resized.Rect.Dx()
+	h := p.Resized.Rect.Dy()
 	out := image.NewNRGBA(image.Rect(0, 0, 2*w+8, h))
 	draw.Draw(out, out.Rect, image.White, image.Point{}, draw.Src)
-	draw.Draw(out, p.Seen.Rect, p.Seen, image.Point{}, draw.Src)
+	draw.Draw(out, p.Resized.Rect, p.Resized, image.Point{}, draw.Src)
 	for y := range h {
 		for x := range w {
-			c := p.Seen.NRGBAAt(x, y)
+			c := p.Resized.NRGBAAt(x, y)
 			grey := (int(c.R) + int(c.G) + int(c.B)) / 3
 			red := min(max(p.HeatAt(x, y)-0.3, 0)/0.4, 1) // from a score of 0.3 on, full at 0.7
 			fade := func(to int) uint8 {

@@ -90,9 +90,9 @@ func (g goodImages) all(ctx context.Context) iter.Seq2[teach.GoodImage, error] {
 					err = bad.Err // the image is named beside it
 				}
 				p := teach.GoodImage{
-					Name:   filepath.Join(cfg.Dir, acquisition.Name),
-					Image:  acquisition.Frame.Image,
-					Before: g.previous && i == 0,
+					Name:     filepath.Join(cfg.Dir, acquisition.Name),
+					Image:    acquisition.Frame.Image,
+					FromBase: g.previous && i == 0,
 				}
 				if !yield(p, err) || ctx.Err() != nil {
 					return
@@ -124,6 +124,6 @@ func (g goodImages) printWarnings(out io.Writer, l *teach.Model) {
 		fmt.Fprintf(out, "  %s: %s\n", o.Name, o.Why)
 	}
 	for _, u := range l.Skipped {
-		fmt.Fprintf(out, "  %s: %v\n", u.Name, u.Why)
+		fmt.Fprintf(out, "  %s: %v\n", u.Name, u.Err)
 	}
 }

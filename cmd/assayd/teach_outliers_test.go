@@ -78,7 +78,7 @@ func TestTeachWarnsWhenAnOutlierWouldStillPass(t *testing.T) {
 	var out strings.Builder
 	warnAboutTrainingSet(
 		&out,
-		&teach.Model{Pictures: []teach.ScoredImage{{Odd: true, Score: 0.48}, {Odd: true, Score: 0.9}, {}}},
+		&teach.Model{Images: []teach.ScoredImage{{Excluded: true, Score: 0.48}, {Excluded: true, Score: 0.9}, {}}},
 	)
 	if !strings.Contains(out.String(), "1 of the images that were left out score below 0.5") {
 		t.Errorf("got %q, want a warning", out.String())

@@ -64,9 +64,9 @@ func (t teachFlags) reportOutliers(out io.Writer, version int, model *teach.Mode
 		return fmt.Errorf("draw the outliers: %w", err)
 	}
 	called := slices.DeleteFunc(
-		slices.Clone(model.Pictures),
+		slices.Clone(model.Images),
 		func(p teach.ScoredImage) bool {
-			return p.Score < reviewScore && !p.Odd && !p.Suspect
+			return p.Score < reviewScore && !p.Excluded && !p.KeptOutlier
 		},
 	)
 	if len(called) == 0 {
@@ -86,7 +86,7 @@ func (t teachFlags) reportOutliers(out io.Writer, version int, model *teach.Mode
 			return fmt.Errorf("draw the outliers: %w", err)
 		}
 		line := fmt.Sprintf("  %.2f  %s\n", p.Score, p.Name)
-		if p.Odd {
+		if p.Excluded {
 			outliers = append(outliers, line)
 			names = append(names, shellQuote(p.Name))
 		} else {

@@ -95,7 +95,7 @@ func (h Header) check(im inspection.Image, limits Limits) error {
 	}
 	if im.Width != 0 && im.Width != h.Width || im.Height != 0 && im.Height != h.Height {
 		turned := ""
-		if h.Orientation.Turned() {
+		if h.Orientation.NeedsTransform() {
 			turned = " as its orientation tag turns it"
 		}
 		return fmt.Errorf(

@@ -23,7 +23,7 @@ func (w *Worker) decodeLenient(data []byte, dst *Image) error {
 		read = decodePNGLenient
 	}
 	orientation := inspection.OrientationOf(data)
-	if !orientation.Turned() {
+	if !orientation.NeedsTransform() {
 		return read(data, dst)
 	}
 	defer w.stored.Clear()

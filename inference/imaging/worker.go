@@ -77,7 +77,7 @@ func (w *Worker) decodeInto(im inspection.Image, colour Colour, specs []Spec, ma
 	if im.Format == inspection.FormatJPEG {
 		scale = scaleFor(specs, h.Width, h.Height)
 	}
-	if !h.Orientation.Turned() {
+	if !h.Orientation.NeedsTransform() {
 		return decodeStored(im.Format, data, h, scale, colour, dst)
 	}
 	defer w.stored.Clear()

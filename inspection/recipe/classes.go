@@ -11,7 +11,7 @@ import (
 // languageTag is the shape of the BCP 47 tags that a page asks for: a language, then subtags.
 var languageTag = regexp.MustCompile(`^[A-Za-z]{2,3}(-[A-Za-z0-9]{2,8})*$`)
 
-func (d *draft) classes() {
+func (d *recipeParser) classes() {
 	if !d.root.require("classes", `give each of the model's labels a rule, or all of them one under "*"`) {
 		return
 	}
@@ -34,7 +34,7 @@ func (d *draft) classes() {
 	}
 }
 
-func (d *draft) class(n *yaml.Node, path string) inspection.ClassRule {
+func (d *recipeParser) class(n *yaml.Node, path string) inspection.ClassRule {
 	o := d.object(
 		n,
 		path,
@@ -76,7 +76,7 @@ func (d *draft) class(n *yaml.Node, path string) inspection.ClassRule {
 }
 
 // thresholds reads review_at and reject_at. An ignored class needs neither. Without review_at there is no REVIEW band.
-func (d *draft) thresholds(o object, c *inspection.ClassRule) {
+func (d *recipeParser) thresholds(o object, c *inspection.ClassRule) {
 	if o.node.Kind != yaml.MappingNode || (c.Ignore && !o.has("review_at") && !o.has("reject_at")) {
 		return
 	}
@@ -120,7 +120,7 @@ func (d *draft) thresholds(o object, c *inspection.ClassRule) {
 }
 
 // needScale reports the views that lack the px_per_mm which min_size_mm needs.
-func (d *draft) needScale(o object) {
+func (d *recipeParser) needScale(o object) {
 	const remedy = "state px_per_mm, or use min_size_px"
 	if len(d.recipe.PxPerMM) == 0 {
 		d.fail(o.at("min_size_mm"), o.name("min_size_mm"), remedy, "the recipe states no px_per_mm")
@@ -133,7 +133,7 @@ func (d *draft) needScale(o object) {
 	}
 }
 
-func (d *draft) labels(o object) map[string]string {
+func (d *recipeParser) labels(o object) map[string]string {
 	out := map[string]string{}
 	for _, tag := range o.keys {
 		if !languageTag.MatchString(tag) {

@@ -22,15 +22,15 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// memory keeps revisions as the store does.
-type memory struct {
+// memoryRevisions keeps revisions as the store does.
+type memoryRevisions struct {
 	mu      sync.Mutex
 	digests map[string][]string // by name, the revisions' digests
 	imports int
 	err     error
 }
 
-func (m *memory) Import(
+func (m *memoryRevisions) Import(
 	_ context.Context,
 	name, digest string,
 	yaml []byte,
@@ -53,17 +53,22 @@ func (m *memory) Import(
 	return len(revisions) + 1, nil
 }
 
-// bench matches evidenceer under test, its store and its log.
-type bench struct {
+// folderFixture matches evidenceer under test, its store and its log.
+type folderFixture struct {
 	*testing.T
 	dir    string
-	store  *memory
+	store  *memoryRevisions
 	log    *bytes.Buffer
 	folder *Folder
 }
 
-func newBench(t *testing.T) *bench {
-	b := &bench{T: t, dir: t.TempDir(), store: &memory{digests: map[string][]string{}}, log: &bytes.Buffer{}}
+func newFolderFixture(t *testing.T) *folderFixture {
+	b := &folderFixture{
+		T:     t,
+		dir:   t.TempDir(),
+		store: &memoryRevisions{digests: map[string][]string{}},
+		log:   &bytes.Buffer{},
+	}
 	f, err := OpenFolder(b.dir, b.store, slog.New(slog.NewTextHandler(b.log, nil)))
 	if err != nil {
 		t.Fatal(err)
@@ -72,12 +77,12 @@ func newBench(t *testing.T) *bench {
 	return b
 }
 
-func (b *bench) put(name, content string) {
+func (b *folderFixture) put(name, content string) {
 	b.Helper()
 	put(b.T, b.dir, name, content)
 }
 
-func (b *bench) remove(name string) {
+func (b *folderFixture) remove(name string) {
 	b.Helper()
 	if err := os.Remove(filepath.Join(b.dir, name)); err != nil {
 		b.Fatal(err)
@@ -85,7 +90,7 @@ func (b *bench) remove(name string) {
 }
 
 // scan wants these changes, each "file name@revision".
-func (b *bench) scan(want ...string) {
+func (b *folderFixture) scan(want ...string) {
 	b.Helper()
 	changes, err := b.folder.Scan(context.Background())
 	if err != nil {
@@ -104,7 +109,7 @@ func (b *bench) scan(want ...string) {
 }
 
 // status wants these rows, each "file name@revision[ removed][ !part of the error]".
-func (b *bench) status(want ...string) {
+func (b *folderFixture) status(want ...string) {
 	b.Helper()
 	rows := b.folder.Status()
 	ok := len(rows) == len(want)
@@ -126,7 +131,7 @@ func named(name string, more ...string) string {
 }
 
 func TestFolderLoadsAtFirstScan(t *testing.T) {
-	b := newBench(t)
+	b := newFolderFixture(t)
 	b.put("b.yml", named("bee"))
 	b.put("a.yaml", named("ay"))
 	b.put("t/top.png", png)
@@ -148,8 +153,8 @@ func TestFolderLoadsAtFirstScan(t *testing.T) {
 	b.status("a.yaml ay@1", "b.yml bee@1")
 }
 
-func TestFolderTakesAChangeOnceItIsQuiet(t *testing.T) {
-	b := newBench(t)
+func TestFolderDebouncesChanges(t *testing.T) {
+	b := newFolderFixture(t)
 	b.put("a.yaml", named("ay"))
 	b.scan("a.yaml ay@1")
 	b.scan()
@@ -182,7 +187,7 @@ func touch(t *testing.T, path string) {
 }
 
 func TestFolderReadsAgainWhatItReadAtOnce(t *testing.T) {
-	b := newBench(t)
+	b := newFolderFixture(t)
 	b.put("a.yaml", named("ay", "max_defects: 3"))
 	path := filepath.Join(b.dir, "a.yaml")
 	info, err := os.Stat(path)
@@ -205,7 +210,7 @@ func TestFolderReadsAgainWhatItReadAtOnce(t *testing.T) {
 }
 
 func TestFolderKeepsTheOldWhenAFileBreaks(t *testing.T) {
-	b := newBench(t)
+	b := newFolderFixture(t)
 	b.put("a.yaml", named("ay"))
 	b.put("b.yaml", "name: [")
 	b.scan("a.yaml ay@1")
@@ -228,7 +233,7 @@ func TestFolderKeepsTheOldWhenAFileBreaks(t *testing.T) {
 }
 
 func TestFolderFollowsTemplates(t *testing.T) {
-	b := newBench(t)
+	b := newFolderFixture(t)
 	b.put("a.yaml", named("ay", "reference: {folder: t}"))
 	b.put("t/top.png", png)
 	b.scan("a.yaml ay@1")
@@ -258,7 +263,7 @@ func TestFolderFollowsTemplates(t *testing.T) {
 }
 
 func TestFolderKeepsARemovedRecipe(t *testing.T) {
-	b := newBench(t)
+	b := newFolderFixture(t)
 	b.put("a.yaml", named("ay"))
 	b.scan("a.yaml ay@1")
 	b.remove("a.yaml")
@@ -281,7 +286,7 @@ func TestFolderKeepsARemovedRecipe(t *testing.T) {
 }
 
 func TestFolderRefusesANameOfAnotherFile(t *testing.T) {
-	b := newBench(t)
+	b := newFolderFixture(t)
 	b.put("a.yaml", named("ay"))
 	b.put("b.yaml", named("ay", "max_defects: 3"))
 	b.scan("a.yaml ay@1")
@@ -292,8 +297,8 @@ func TestFolderRefusesANameOfAnotherFile(t *testing.T) {
 	b.status("b.yaml ay@2")
 }
 
-func TestFolderTriesAFailedImportAgain(t *testing.T) {
-	b := newBench(t)
+func TestFolderRetriesAFailedImport(t *testing.T) {
+	b := newFolderFixture(t)
 	b.put("a.yaml", named("ay"))
 	b.store.err = inspection.ErrDiskFull
 	b.scan()
@@ -309,16 +314,30 @@ func TestFolderTriesAFailedImportAgain(t *testing.T) {
 
 func TestFolderErrors(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
-	if _, err := OpenFolder(filepath.Join(t.TempDir(), "none"), &memory{}, log); !errors.Is(err, os.ErrNotExist) {
+	if _, err := OpenFolder(
+		filepath.Join(t.TempDir(), "none"),
+		&memoryRevisions{},
+		log,
+	); !errors.Is(
+		err,
+		os.ErrNotExist,
+	) {
 		t.Errorf("no directory: got %v", err)
 	}
-	if _, err := OpenFolder(put(t, t.TempDir(), "f", ""), &memory{}, log); !errors.Is(err, inspection.ErrInvalid) {
+	if _, err := OpenFolder(
+		put(t, t.TempDir(), "f", ""),
+		&memoryRevisions{},
+		log,
+	); !errors.Is(
+		err,
+		inspection.ErrInvalid,
+	) {
 		t.Errorf("a file: got %v", err)
 	}
 	if _, err := OpenFolder(t.TempDir(), nil, log); !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("no revisions: got %v", err)
 	}
-	b := newBench(t)
+	b := newFolderFixture(t)
 	b.put("a.yaml", named("ay"))
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -336,7 +355,7 @@ func TestFolderErrors(t *testing.T) {
 }
 
 func TestFolderWatch(t *testing.T) {
-	b := newBench(t)
+	b := newFolderFixture(t)
 	b.put("a.yaml", named("ay"))
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -376,7 +395,7 @@ func TestFolderWatch(t *testing.T) {
 
 // TestFolderTakesAChangeThatKeepsSizeAndTime: Nix, OSTree and image layers give every file one date.
 func TestFolderTakesAChangeThatKeepsSizeAndTime(t *testing.T) {
-	b := newBench(t)
+	b := newFolderFixture(t)
 	fixed := time.Unix(1, 0)
 	put := func(name, content string) {
 		t.Helper()

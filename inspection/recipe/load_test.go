@@ -29,11 +29,13 @@ const (
 	jpeg = "\xff\xd8\xff\xe0"
 )
 
-func referring(folder string) string { return minimal + "reference: {folder: " + folder + "}\n" }
+func recipeWithReference(folder string) string {
+	return minimal + "reference: {folder: " + folder + "}\n"
+}
 
 func TestLoad(t *testing.T) {
 	dir := t.TempDir()
-	path := put(t, dir, "board.yaml", referring("pictures/board"))
+	path := put(t, dir, "board.yaml", recipeWithReference("pictures/board"))
 	put(t, dir, "pictures/board/top.png", png+"1")
 	put(t, dir, "pictures/board/board.rev2.JPG", jpeg+"2")
 	put(t, dir, "pictures/board/side.jpeg", jpeg+"3")
@@ -48,7 +50,7 @@ func TestLoad(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if string(data) != referring("pictures/board") {
+	if string(data) != recipeWithReference("pictures/board") {
 		t.Errorf("got other YAML: %q", data)
 	}
 	var got []string
@@ -102,7 +104,7 @@ func TestLoadFaults(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := t.TempDir()
-			path := put(t, dir, "board.yaml", referring(tt.folder))
+			path := put(t, dir, "board.yaml", recipeWithReference(tt.folder))
 			if tt.prepare != nil {
 				tt.prepare(t, dir)
 			}
@@ -114,7 +116,7 @@ func TestLoadFaults(t *testing.T) {
 				!strings.Contains(err.Error(), tt.want) {
 				t.Errorf("got %v, want %q and %q", err, want, tt.want)
 			}
-			if string(data) != referring(tt.folder) {
+			if string(data) != recipeWithReference(tt.folder) {
 				t.Errorf("got YAML %q", data)
 			}
 		})

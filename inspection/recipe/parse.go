@@ -35,8 +35,8 @@ func Parse(source string, yaml []byte, templates []inspection.Template) (*inspec
 	return d.finish(yaml)
 }
 
-// draft is a recipe while it is read.
-type draft struct {
+// recipeParser is a recipe while it is read.
+type recipeParser struct {
 	*reader
 	recipe inspection.Recipe
 	folder string // reference.folder, empty without one
@@ -45,7 +45,7 @@ type draft struct {
 }
 
 // finish returns the recipe, or everything that is wrong with it.
-func (d *draft) finish(yaml []byte) (*inspection.Recipe, error) {
+func (d *recipeParser) finish(yaml []byte) (*inspection.Recipe, error) {
 	if len(d.errs) > 0 {
 		d.errs.sort()
 		if d.more > 0 {
@@ -65,8 +65,8 @@ func (d *draft) finish(yaml []byte) (*inspection.Recipe, error) {
 }
 
 // read parses everything but the templates.
-func read(source string, data []byte) *draft {
-	d := &draft{reader: &reader{source: source}}
+func read(source string, data []byte) *recipeParser {
+	d := &recipeParser{reader: &reader{source: source}}
 	if len(data) > MaxYAML {
 		d.fail(
 			nil,
@@ -122,7 +122,7 @@ func read(source string, data []byte) *draft {
 	return d
 }
 
-func (d *draft) names() {
+func (d *recipeParser) names() {
 	if d.root.require("name", "name the recipe as the frames will, as in name: board-top") {
 		d.recipe.Name = d.root.text("name")
 		if strings.ContainsAny(d.recipe.Name, `/\`) {
@@ -148,7 +148,7 @@ func (d *draft) names() {
 	d.recipe.Model = inspection.ModelSelector{Name: name, Version: version}
 }
 
-func (d *draft) reference() {
+func (d *recipeParser) reference() {
 	n := d.root.fields["reference"]
 	if n == nil {
 		return
@@ -178,7 +178,7 @@ func (d *draft) reference() {
 	}
 }
 
-func (d *draft) image() {
+func (d *recipeParser) image() {
 	n := d.root.fields["image"]
 	if n == nil {
 		return
@@ -213,7 +213,7 @@ func (d *draft) image() {
 	l.RefuseRepeated = o.flag("refuse_repeated")
 }
 
-func (d *draft) views() {
+func (d *recipeParser) views() {
 	d.recipe.PartTimeout = inspection.DefaultPartTimeout
 	if d.root.has("part_timeout") {
 		d.recipe.PartTimeout = d.root.duration("part_timeout", minPartTimeout, maxPartTimeout)
@@ -236,7 +236,7 @@ func (d *draft) views() {
 	}
 }
 
-func (d *draft) viewUnits() {
+func (d *recipeParser) viewUnits() {
 	n := d.root.fields["view_units"]
 	if n == nil || !d.root.require("views", "list the views that view_units names, so that a missing one is noticed") {
 		return
@@ -252,7 +252,7 @@ func (d *draft) viewUnits() {
 }
 
 // knownView reports a view that is not in the recipe's list. A typo would otherwise disable its settings silently.
-func (d *draft) knownView(n *yaml.Node, field, view string) {
+func (d *recipeParser) knownView(n *yaml.Node, field, view string) {
 	if len(d.recipe.Views) == 0 {
 		return
 	}
@@ -264,7 +264,7 @@ func (d *draft) knownView(n *yaml.Node, field, view string) {
 	d.fail(n, field, suggest(view, d.recipe.Views)+", or add it to views", "%q is not among the recipe's views", view)
 }
 
-func (d *draft) scale() {
+func (d *recipeParser) scale() {
 	n := d.root.fields["px_per_mm"]
 	if n == nil {
 		return
@@ -289,7 +289,7 @@ func (d *draft) scale() {
 	}
 }
 
-func (d *draft) regions() {
+func (d *recipeParser) regions() {
 	seen := map[string]bool{}
 	for i, n := range d.root.list("regions") {
 		path := "regions[" + strconv.Itoa(i) + "]"
@@ -315,7 +315,7 @@ func (d *draft) regions() {
 	}
 }
 
-func (d *draft) polygon(n *yaml.Node, field string) []inspection.Point {
+func (d *recipeParser) polygon(n *yaml.Node, field string) []inspection.Point {
 	nodes := d.elements(n, field)
 	before := len(d.errs)
 	if n.Kind == yaml.SequenceNode && (len(nodes) < 3 || len(nodes) > maxPoints) {
@@ -351,7 +351,7 @@ func (d *draft) polygon(n *yaml.Node, field string) []inspection.Point {
 	return points
 }
 
-func (d *draft) report() {
+func (d *recipeParser) report() {
 	d.recipe.ReportAt = d.root.number("report_at", 0, 1, DefaultReportAt)
 	d.recipe.MinIgnoredScore = d.root.number("min_ignored_score", 0, 1, DefaultMinIgnoredScore)
 	d.recipe.MaxCandidates = d.root.integer("max_candidates", 0, 10_000, DefaultMaxCandidates, "write 0 to 10000")
@@ -364,7 +364,7 @@ func (d *draft) report() {
 	)
 }
 
-func (d *draft) policies() {
+func (d *recipeParser) policies() {
 	if d.root.require("budget", "state the time from receipt to verdict, as in budget: 150ms") {
 		d.recipe.Budget = d.root.duration("budget", minBudget, maxBudget)
 	}
@@ -386,7 +386,7 @@ func (d *draft) policies() {
 	}
 }
 
-func (d *draft) keep(o object) {
+func (d *recipeParser) keep(o object) {
 	n := o.scalar("pass", "none, all or 1/N", "write none, all, or 1/10 for every tenth", "!!str")
 	if n == nil {
 		return

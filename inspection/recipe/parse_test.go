@@ -46,7 +46,7 @@ keep: {pass: 1/20}
 `
 
 // image is a template of n different bytes that begin as a PNG does.
-func picture(key string, n int) inspection.Template {
+func testTemplate(key string, n int) inspection.Template {
 	data := append([]byte("\x89PNG\r\n\x1a\n"), make([]byte, n)...)
 	return inspection.Template{Key: key, Format: inspection.FormatPNG, Data: data}
 }
@@ -54,8 +54,8 @@ func picture(key string, n int) inspection.Template {
 func ptr(x float64) *float64 { return &x }
 
 func TestParseFull(t *testing.T) {
-	top := picture("top", 1)
-	bottom := picture("bottom", 2)
+	top := testTemplate("top", 1)
+	bottom := testTemplate("bottom", 2)
 	got, err := Parse("board.yaml", []byte(full), []inspection.Template{top, bottom})
 	if err != nil {
 		t.Fatal(err)
@@ -447,13 +447,13 @@ fallback: PASS
 	}
 }
 
-func TestParseBoundsTheFaults(t *testing.T) {
+func TestParseLimitsErrorCount(t *testing.T) {
 	_, err := Parse("x.yaml", []byte(minimal+strings.Repeat(strings.Repeat("k", 1000)+": 1\n", 500)), nil)
 	var all Errors
-	if !errors.As(err, &all) || len(all) != maxFaults+1 || len(err.Error()) > 50_000 {
-		t.Fatalf("got %d faults in %d bytes, want %d in less than 50000", len(all), len(err.Error()), maxFaults+1)
+	if !errors.As(err, &all) || len(all) != maxParseErrors+1 || len(err.Error()) > 50_000 {
+		t.Fatalf("got %d faults in %d bytes, want %d in less than 50000", len(all), len(err.Error()), maxParseErrors+1)
 	}
-	if got, want := all[maxFaults].Error(), "x.yaml: 400 more faults: fix these first"; got != want {
+	if got, want := all[maxParseErrors].Error(), "x.yaml: 400 more faults: fix these first"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -468,7 +468,7 @@ func TestParseTooLong(t *testing.T) {
 func TestParseTemplateFaults(t *testing.T) {
 	withFolder := minimal + "reference: {folder: t}\n"
 	change := func(f func(*inspection.Template)) []inspection.Template {
-		p := picture("a", 1)
+		p := testTemplate("a", 1)
 		f(&p)
 		return []inspection.Template{p}
 	}
@@ -480,10 +480,15 @@ func TestParseTemplateFaults(t *testing.T) {
 		{
 			"no reference",
 			minimal,
-			[]inspection.Template{picture("a", 1)},
+			[]inspection.Template{testTemplate("a", 1)},
 			"1 template images were given to a recipe without a reference",
 		},
-		{"one key twice", withFolder, []inspection.Template{picture("a", 1), picture("a", 2)}, `both have the key "a"`},
+		{
+			"one key twice",
+			withFolder,
+			[]inspection.Template{testTemplate("a", 1), testTemplate("a", 2)},
+			`both have the key "a"`,
+		},
 		{"no key", withFolder, change(func(p *inspection.Template) { p.Key = "" }), "no name that a frame can send"},
 		{
 			"control character",
@@ -528,23 +533,23 @@ func TestDigest(t *testing.T) {
 		return r.Digest
 	}
 	withFolder := minimal + "reference: {folder: t}\n"
-	moved := picture("a", 1)
+	moved := testTemplate("a", 1)
 	moved.Path = "/elsewhere/a.png"
-	base := parse(withFolder, picture("a", 1), picture("b", 2))
-	if got := parse(withFolder, picture("b", 2), moved); got != base {
+	base := parse(withFolder, testTemplate("a", 1), testTemplate("b", 2))
+	if got := parse(withFolder, testTemplate("b", 2), moved); got != base {
 		t.Error("order and path of templates change the digest")
 	}
-	r, err := Parse("x", []byte(withFolder), []inspection.Template{picture("b", 2), picture("a", 1)})
+	r, err := Parse("x", []byte(withFolder), []inspection.Template{testTemplate("b", 2), testTemplate("a", 1)})
 	if err != nil || parse(withFolder, Templates(r)...) != base {
 		t.Errorf("Templates do not parse again to the same digest: %v", err)
 	}
 	seen := map[string]string{base: "base"}
 	for name, d := range map[string]string{
-		"a comment":     parse(withFolder+"#\n", picture("a", 1), picture("b", 2)),
-		"another image": parse(withFolder, picture("a", 1), picture("b", 3)),
-		"another key":   parse(withFolder, picture("a", 1), picture("c", 2)),
-		"swapped keys":  parse(withFolder, picture("b", 1), picture("a", 2)),
-		"one image":     parse(withFolder, picture("a", 1)),
+		"a comment":     parse(withFolder+"#\n", testTemplate("a", 1), testTemplate("b", 2)),
+		"another image": parse(withFolder, testTemplate("a", 1), testTemplate("b", 3)),
+		"another key":   parse(withFolder, testTemplate("a", 1), testTemplate("c", 2)),
+		"swapped keys":  parse(withFolder, testTemplate("b", 1), testTemplate("a", 2)),
+		"one image":     parse(withFolder, testTemplate("a", 1)),
 		"no reference":  parse(minimal),
 	} {
 		if other, ok := seen[d]; ok {
@@ -584,7 +589,7 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte, withTemplate bool) {
 		var ts []inspection.Template
 		if withTemplate {
-			ts = []inspection.Template{picture("top", 1)}
+			ts = []inspection.Template{testTemplate("top", 1)}
 		}
 		r, err := Parse("fuzz.yaml", data, ts)
 		if err != nil {
@@ -593,7 +598,7 @@ func FuzzParse(f *testing.F) {
 			}
 			return
 		}
-		sound(t, r)
+		validRecipe(t, r)
 		again, err := Parse("other", data, Templates(r))
 		if err != nil || again.Digest != r.Digest || !reflect.DeepEqual(again, r) {
 			t.Fatalf("parsed again: %v, %+v, before %+v", err, again, r)
@@ -601,8 +606,8 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// sound checks what every rule relies on in a recipe that was accepted.
-func sound(t *testing.T, r *inspection.Recipe) {
+// validRecipe checks what every rule relies on in a recipe that was accepted.
+func validRecipe(t *testing.T, r *inspection.Recipe) {
 	t.Helper()
 	if r.Name == "" || r.Model.Name == "" || r.Digest == "" || len(r.Classes) == 0 || r.Budget <= 0 || r.Revision != 0 {
 		t.Fatalf("something is missing in %+v", r)

@@ -20,14 +20,14 @@ import (
 type reader struct {
 	source string
 	errs   Errors
-	more   int // faults beyond maxFaults
+	more   int // faults beyond maxParseErrors
 }
 
-// maxFaults bounds the list: a file that is no recipe at all can have a fault a line.
-const maxFaults = 100
+// maxParseErrors bounds the list: a file that is no recipe at all can have a fault a line.
+const maxParseErrors = 100
 
 func (r *reader) fail(n *yaml.Node, field, remedy, format string, args ...any) {
-	if len(r.errs) == maxFaults {
+	if len(r.errs) == maxParseErrors {
 		r.more++
 		return
 	}

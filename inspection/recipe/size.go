@@ -10,7 +10,7 @@ import (
 const maxSide = 1 << 20
 
 // sizes reads image.size: one size for all views, or one for each.
-func (d *draft) sizes(n *yaml.Node) map[string]inspection.Size {
+func (d *recipeParser) sizes(n *yaml.Node) map[string]inspection.Size {
 	const field = "image.size"
 	if n.Kind != yaml.MappingNode {
 		return map[string]inspection.Size{"*": d.size(n, field)}
@@ -30,7 +30,7 @@ func (d *draft) sizes(n *yaml.Node) map[string]inspection.Size {
 }
 
 // size reads the size of an image; zero stands for any.
-func (d *draft) size(n *yaml.Node, field string) inspection.Size {
+func (d *recipeParser) size(n *yaml.Node, field string) inspection.Size {
 	if n.Kind == yaml.ScalarNode && n.ShortTag() == "!!str" {
 		if n.Value != "any" {
 			d.fail(n, field, "write [width, height] in pixels, or any", "%q is not allowed", clip(n.Value))

@@ -45,8 +45,8 @@ func write(h hash.Hash, s string) {
 	h.Write([]byte(s))
 }
 
-// sniff detects an image's format from its magic bytes.
-func sniff(data []byte) inspection.ImageFormat {
+// sniffFormat detects an image's format from its magic bytes.
+func sniffFormat(data []byte) inspection.ImageFormat {
 	switch {
 	case bytes.HasPrefix(data, []byte("\x89PNG\r\n\x1a\n")):
 		return inspection.FormatPNG
@@ -57,7 +57,7 @@ func sniff(data []byte) inspection.ImageFormat {
 }
 
 // addTemplates checks the images and adds them to the draft.
-func (d *draft) addTemplates(templates []inspection.Template) {
+func (d *recipeParser) addTemplates(templates []inspection.Template) {
 	node := d.ref.node
 	field := "reference.folder"
 	if node != nil {
@@ -105,7 +105,7 @@ func (d *draft) addTemplates(templates []inspection.Template) {
 				clip(name),
 				t.Key,
 			)
-		case sniff(t.Data) == inspection.FormatUnknown || sniff(t.Data) != t.Format:
+		case sniffFormat(t.Data) == inspection.FormatUnknown || sniffFormat(t.Data) != t.Format:
 			d.fail(
 				node,
 				field,

@@ -15,7 +15,7 @@ const (
 
 // tiling reads the tiling settings. An overlap above half a tile is refused, because pixels would be processed three or
 // more times per axis.
-func (d *draft) tiling() {
+func (d *recipeParser) tiling() {
 	n := d.root.fields["tiling"]
 	if n == nil {
 		return
@@ -54,7 +54,7 @@ func (d *draft) tiling() {
 }
 
 // sides reads one side for both, or [width, height], in whole px; zeros where it was refused.
-func (d *draft) sides(n *yaml.Node, field string, least, most float64) (w, h int) {
+func (d *recipeParser) sides(n *yaml.Node, field string, least, most float64) (w, h int) {
 	nodes := []*yaml.Node{n, n}
 	if n.Kind == yaml.SequenceNode {
 		nodes = d.elements(n, field)

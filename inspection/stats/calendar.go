@@ -38,17 +38,17 @@ func NewCalendar(zone string, shifts []string) (c Calendar, err error) {
 
 func (c Calendar) local(t time.Time) time.Time { return t.In(cmp.Or(c.zone, time.UTC)) }
 
-// wall returns the reading of the plant's clock at t, as a time in UTC.
-func (c Calendar) wall(t time.Time) time.Time {
+// wallClock returns the reading of the plant's clock at t, as a time in UTC.
+func (c Calendar) wallClock(t time.Time) time.Time {
 	_, offset := c.local(t).Zone()
 	return t.UTC().Add(time.Duration(offset) * time.Second)
 }
 
-// reaches returns when the plant's clock first shows a reading or a later one. time.Date leaves open what becomes of a
-// reading that daylight saving skips or repeats.
-func (c Calendar) reaches(reading time.Time) time.Time {
+// firstInstantAt returns when the plant's clock first shows a reading or a later one. time.Date leaves open what
+// becomes of a reading that daylight saving skips or repeats.
+func (c Calendar) firstInstantAt(reading time.Time) time.Time {
 	t := reading.Add(-15 * time.Hour) // no zone is further ahead
-	for c.wall(t).Before(reading) {
+	for c.wallClock(t).Before(reading) {
 		t = t.Add(Step)
 	}
 	return c.local(t)
@@ -59,9 +59,9 @@ func (c Calendar) span(t time.Time, starts []time.Duration) (from, to time.Time)
 	if len(starts) == 0 {
 		starts = []time.Duration{0}
 	}
-	for day := c.wall(t).Truncate(24*time.Hour).AddDate(0, 0, -1); ; day = day.AddDate(0, 0, 1) {
+	for day := c.wallClock(t).Truncate(24*time.Hour).AddDate(0, 0, -1); ; day = day.AddDate(0, 0, 1) {
 		for _, start := range starts {
-			if from, to = to, c.reaches(day.Add(start)); to.After(t) {
+			if from, to = to, c.firstInstantAt(day.Add(start)); to.After(t) {
 				return from, to
 			}
 		}
@@ -79,7 +79,7 @@ func (c Calendar) Period(name string, now time.Time) (from, to time.Time, err er
 		from, to = c.span(now, nil)
 	case "week":
 		from, to = c.span(now, nil)
-		from = c.reaches(c.wall(from).Truncate(24*time.Hour).AddDate(0, 0, -6))
+		from = c.firstInstantAt(c.wallClock(from).Truncate(24*time.Hour).AddDate(0, 0, -6))
 	default:
 		return from, to, fmt.Errorf(
 			"%w: period %q: use shift, day, week, last_shift, last_day or last_week",
@@ -95,9 +95,9 @@ func (c Calendar) Period(name string, now time.Time) (from, to time.Time, err er
 
 // hour returns the bounds of the plant's hour around a step. An hour that daylight saving repeats is two hours.
 func (c Calendar) hour(step time.Time) (from, to time.Time) {
-	reading := c.wall(step)
+	reading := c.wallClock(step)
 	within := func(t time.Time) bool {
-		return c.wall(t).Hour() == reading.Hour() && c.wall(t).Sub(reading) == t.Sub(step)
+		return c.wallClock(t).Hour() == reading.Hour() && c.wallClock(t).Sub(reading) == t.Sub(step)
 	}
 	for from = step; within(from.Add(-Step)); {
 		from = from.Add(-Step)

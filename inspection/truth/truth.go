@@ -38,24 +38,24 @@ func Of(r inspection.Result) Frame {
 // Defects returns Frame.Defects alone.
 func Defects(r *inspection.Result) []Defect {
 	var f Frame
-	whole, standing := lastOnFrame(inspection.IndividualDispositions(r.Dispositions))
+	whole, uncancelled := lastFrameDisposition(inspection.IndividualDispositions(r.Dispositions))
 	for i, j := range r.Judgements {
 		for _, d := range j.Defects {
-			if !d.Called && len(standing) == 0 { // the usual case, in every commit
+			if !d.Called && len(uncancelled) == 0 { // the usual case, in every commit
 				continue
 			}
 			if found := decide(
 				i,
 				d,
 				whole,
-				standing,
+				uncancelled,
 			); j.Role != inspection.RoleShadow &&
 				(d.Called || found.Decision != "") {
 				f.add(found)
 			}
 		}
 	}
-	for _, d := range standing {
+	for _, d := range uncancelled {
 		if d.Kind == inspection.Escape {
 			f.Defects = append(
 				f.Defects,
@@ -71,15 +71,15 @@ func Defects(r *inspection.Result) []Defect {
 	return f.Defects
 }
 
-// sameDefect is the IoU from which two judgements of an image found the same defect.
-const sameDefect = 0.5
+// sameDefectIoU is the IoU from which two judgements of an image found the same defect.
+const sameDefectIoU = 0.5
 
 // add appends d unless an earlier judgement found it too. Then a decision on the defect itself outweighs one on the
 // frame, and "real" outweighs "false call".
 func (f *Frame) add(d Defect) {
 	i := slices.IndexFunc(f.Defects, func(k Defect) bool {
 		return k.Judgement < d.Judgement && k.Class == d.Class && k.Called == d.Called &&
-			(k.Box == d.Box || k.Box.Overlap(d.Box) >= sameDefect)
+			(k.Box == d.Box || k.Box.Overlap(d.Box) >= sameDefectIoU)
 	})
 	switch {
 	case i < 0:
@@ -91,8 +91,10 @@ func (f *Frame) add(d Defect) {
 	}
 }
 
-// lastOnFrame returns the last disposition on the whole frame, and those that it does not cancel.
-func lastOnFrame(all []inspection.Disposition) (whole inspection.Disposition, standing []inspection.Disposition) {
+// lastFrameDisposition returns the last disposition on the whole frame, and those that it does not cancel.
+func lastFrameDisposition(
+	all []inspection.Disposition,
+) (whole inspection.Disposition, uncancelled []inspection.Disposition) {
 	for i, d := range slices.Backward(all) {
 		if d.Kind == inspection.JudgedGood {
 			return d, all[i:]
@@ -108,7 +110,7 @@ func decide(
 	judgement int,
 	d inspection.Defect,
 	whole inspection.Disposition,
-	standing []inspection.Disposition,
+	uncancelled []inspection.Disposition,
 ) Defect {
 	out := Defect{Defect: d, Judgement: judgement}
 	switch {
@@ -119,7 +121,7 @@ func decide(
 		out.Decision = inspection.RealDefect
 		out.By = whole
 	}
-	for _, s := range standing {
+	for _, s := range uncancelled {
 		if (s.Kind == inspection.RealDefect || s.Kind == inspection.FalseCall) && s.Judgement == judgement &&
 			s.DefectID == d.ID {
 			out.Decision = s.Kind
@@ -150,8 +152,9 @@ func OfPart(p inspection.Part, frames []inspection.Result) inspection.Truth {
 	return inspection.TruthUndecided
 }
 
-// Scored returns the index of the first judgement that counts and in which a model judged a valid image, or -1.
-func Scored(r inspection.Result) int {
+// ScoredJudgementIndex returns the index of the first judgement that counts and in which a model judged a valid image,
+// or -1.
+func ScoredJudgementIndex(r inspection.Result) int {
 	return slices.IndexFunc(r.Judgements, func(j inspection.Judgement) bool {
 		return j.Source == inspection.SourceModel && j.Role != inspection.RoleShadow
 	})

@@ -129,7 +129,7 @@ func (m *Monitor) Run(ctx context.Context) {
 }
 
 func (m *Monitor) step(ctx context.Context, elapsed time.Duration) {
-	err := inspection.Guard(func() (err error) {
+	err := inspection.CatchPanic(func() (err error) {
 		if !m.disk.off() {
 			err = m.disk.step(ctx, elapsed)
 		}

@@ -98,7 +98,7 @@ func (s *cfxSink) sendPart(ctx context.Context, p inspection.Part, l link) error
 
 func (s *cfxSink) sendRun(ctx context.Context, p inspection.Part) error {
 	// These holds end without an event, so the part is set aside until then.
-	refusal := inspection.MayPass(&p, inspection.InterlockTerms{}).Refusal
+	refusal := inspection.MayPass(&p, inspection.InterlockConditions{}).Refusal
 	if p.Verdict == inspection.Pass && !p.Replaced &&
 		(refusal == inspection.RefusalRestored || refusal == inspection.RefusalInDoubt) {
 		return refusalError{

@@ -99,7 +99,7 @@ func (c *consumer) save(ctx context.Context) error {
 // run delivers until ctx ends.
 func (c *consumer) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		err := inspection.Guard(func() error { return c.deliver(ctx) })
+		err := inspection.CatchPanic(func() error { return c.deliver(ctx) })
 		if ctx.Err() != nil {
 			break
 		}
@@ -226,7 +226,7 @@ func (c *consumer) recordSuccess(events int) {
 
 // send delivers one part to a receiver that takes them singly.
 func (c *consumer) send(ctx context.Context, p inspection.Part, l link) error {
-	err := inspection.Guard(func() error { return c.sender.sendPart(ctx, p, l) })
+	err := inspection.CatchPanic(func() error { return c.sender.sendPart(ctx, p, l) })
 	if err == nil {
 		c.recordSuccess(1)
 	}
@@ -240,7 +240,7 @@ func (c *consumer) runSink(ctx context.Context) {
 		defer c.mu.Unlock()
 		c.fault = err
 	}
-	if err := inspection.Guard(func() error {
+	if err := inspection.CatchPanic(func() error {
 		c.sink.run(ctx, report)
 		return nil
 	}); err != nil {

@@ -63,7 +63,7 @@ func (f *folder) use(ctx context.Context, work func(context.Context) error) erro
 			acquire = nil
 			go func() {
 				defer func() { <-f.busy }()
-				done <- inspection.Guard(func() error {
+				done <- inspection.CatchPanic(func() error {
 					if err := f.check(); err != nil {
 						return err
 					}

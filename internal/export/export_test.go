@@ -110,7 +110,7 @@ func TestMemoryIsBoundedAndAFailureLeavesNoFooter(t *testing.T) {
 	}
 }
 
-func TestRefusalsComeBeforeTheFirstByte(t *testing.T) {
+func TestExportValidatesBeforeWriting(t *testing.T) {
 	e := New(onePage(), nil)
 	for _, req := range []inspection.ExportRequest{
 		{Table: "lots", Format: "csv"},
@@ -168,8 +168,8 @@ func (b byCalledClass) List(ctx context.Context, q inspection.Query) (inspection
 func TestDefectsOfAClassIncludeItsEscapes(t *testing.T) {
 	r := decided(
 		"r",
-		said{ID: "a", Kind: inspection.Escape, Class: "spur"},
-		said{ID: "b", Kind: inspection.Escape, Class: "short"},
+		dispositionJSON{ID: "a", Kind: inspection.Escape, Class: "spur"},
+		dispositionJSON{ID: "b", Kind: inspection.Escape, Class: "short"},
 	)
 	r.Judgements = r.Judgements[:1]
 	for class, want := range map[string]int{"spur": 1, "short": 2, "open": 1, "other": 0} {

@@ -21,10 +21,10 @@ const maxEntries = 200_000
 
 // Why a result with a disposition is no training data.
 const (
-	leftUndecided = "undecided"
-	leftNoBox     = "defect_not_located"
-	leftNotJudged = "not_judged"
-	leftNoImage   = "no_image"
+	skippedUndecided = "undecided"
+	skippedNoBox     = "defect_not_located"
+	skippedNotJudged = "not_judged"
+	skippedNoImage   = "no_image"
 )
 
 type label struct {
@@ -47,24 +47,24 @@ func labelsOf(r inspection.Result) (labels []label, leftOut string) {
 	f := truth.Of(r)
 	switch {
 	case f.Truth == inspection.TruthUndecided, inspection.IsHeld(r.Dispositions):
-		return nil, leftUndecided
-	case truth.Scored(r) < 0: // the operator vouched for the part, and the image may show anything
-		return nil, leftNotJudged
+		return nil, skippedUndecided
+	case truth.ScoredJudgementIndex(r) < 0: // the operator vouched for the part, and the image may show anything
+		return nil, skippedNotJudged
 	}
 	for _, d := range f.Defects {
 		l := label{cmp.Or(d.By.Class, d.Class), d.Box}
 		switch {
 		case d.Decision == "":
-			return nil, leftUndecided
+			return nil, skippedUndecided
 		case d.Decision == inspection.FalseCall:
 		case d.By.AppliesToWholeFrame(), l.class == "", l.box == inspection.Box{}:
-			return nil, leftNoBox
+			return nil, skippedNoBox
 		default:
 			labels = append(labels, l)
 		}
 	}
 	if f.Truth == inspection.TruthDefective && len(labels) == 0 {
-		return nil, leftNoBox
+		return nil, skippedNoBox
 	}
 	return labels, ""
 }
@@ -111,7 +111,7 @@ func (e *Exporter) addExample(ctx context.Context, set *dataset, r inspection.Re
 	}
 	im, err := e.readImage(ctx, r.ID)
 	if errors.Is(err, inspection.ErrNotFound) {
-		return leftNoImage, nil
+		return skippedNoImage, nil
 	}
 	if err != nil {
 		return "", err
@@ -128,7 +128,7 @@ func (e *Exporter) addExample(ctx context.Context, set *dataset, r inspection.Re
 			Y2: min(l.box.Y2, float64(h.Height)),
 		}
 		if labels[i].box = b; b.W() <= 0 || b.H() <= 0 {
-			return leftNoBox, nil
+			return skippedNoBox, nil
 		}
 	}
 	if set.entries += 1 + len(labels); set.entries > maxEntries {
@@ -149,7 +149,7 @@ func (e *Exporter) addExample(ctx context.Context, set *dataset, r inspection.Re
 		labels:    labels,
 	}
 	// Boxes refer to the upright image, and not every loader applies the EXIF orientation.
-	convert := im.Format == inspection.FormatRaw || h.Orientation.Turned()
+	convert := im.Format == inspection.FormatRaw || h.Orientation.NeedsTransform()
 	if im.Format == inspection.FormatJPEG && !convert {
 		ex.extension = ".jpg"
 	}

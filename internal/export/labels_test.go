@@ -34,9 +34,9 @@ func (rawImages) Open(_ context.Context, id inspection.ResultID) (io.ReadSeekClo
 	return rawImages{bytes.NewReader(bytes.Repeat([]byte{200, 100, 10}, 100*50))}, info, err
 }
 
-type said = inspection.Disposition
+type dispositionJSON = inspection.Disposition
 
-func decided(id inspection.ResultID, ds ...said) inspection.Result {
+func decided(id inspection.ResultID, ds ...dispositionJSON) inspection.Result {
 	js := []inspection.Judgement{{
 		Source:  inspection.SourceModel,
 		Verdict: inspection.Review,
@@ -62,14 +62,14 @@ func decided(id inspection.ResultID, ds ...said) inspection.Result {
 }
 
 func TestLabels(t *testing.T) {
-	good := said{Kind: inspection.JudgedGood}
-	spur := said{Kind: inspection.RealDefect, DefectID: 1, Class: "spur"}
+	good := dispositionJSON{Kind: inspection.JudgedGood}
+	spur := dispositionJSON{Kind: inspection.RealDefect, DefectID: 1, Class: "spur"}
 	records := onePage(
 		decided(
 			"bad",
 			spur,
-			said{Kind: inspection.FalseCall, DefectID: 2},
-			said{Kind: inspection.Escape, Class: "no", Box: inspection.Box{X1: 80, X2: 120, Y2: 10}},
+			dispositionJSON{Kind: inspection.FalseCall, DefectID: 2},
+			dispositionJSON{Kind: inspection.Escape, Class: "no", Box: inspection.Box{X1: 80, X2: 120, Y2: 10}},
 		),
 		decided(
 			"good",
@@ -77,12 +77,12 @@ func TestLabels(t *testing.T) {
 		),
 		decided("evicted", good),
 		decided("half", spur),
-		decided("bulk", said{Kind: inspection.JudgedGood, Bulk: "b"}),
+		decided("bulk", dispositionJSON{Kind: inspection.JudgedGood, Bulk: "b"}),
 		decided(
 			"somewhere",
-			said{Kind: inspection.JudgedBad},
+			dispositionJSON{Kind: inspection.JudgedBad},
 		),
-		decided("no box", good, said{Kind: inspection.Escape, Class: "no"}),
+		decided("no box", good, dispositionJSON{Kind: inspection.Escape, Class: "no"}),
 	)
 	for _, c := range [][3]string{
 		{"yolo", "labels/bad.txt", "1 0.2000000 0.5000000 0.2000000 0.6000000\n" +

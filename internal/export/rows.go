@@ -65,8 +65,8 @@ func newPartRow(p inspection.Part, frames []inspection.Result) partRow {
 		verdicts = append(verdicts, inspection.Undetermined)
 	}
 	for _, r := range frames {
-		verdicts = append(verdicts, automatic(r))
-		row.Score = highest(row.Score, judgementOf(r))
+		verdicts = append(verdicts, automaticVerdict(r))
+		row.Score = highestScore(row.Score, judgementOf(r))
 		if at := lastDisposition(r).At; at.After(row.DecidedAt) {
 			row.DecidedAt = at
 		}
@@ -140,9 +140,9 @@ func newResultRow(r inspection.Result) resultRow {
 		Captured:    r.Frame.CapturedAt,
 		Verdict:     r.Effective.Verdict.String(),
 		Reason:      string(r.Effective.Reason),
-		Automatic:   automatic(r).String(),
+		Automatic:   automaticVerdict(r).String(),
 		Decision:    string(truth.Of(r).Truth),
-		Score:       highest(nil, j),
+		Score:       highestScore(nil, j),
 		Bulk:        last.Bulk,
 		author:      author{last.Operator, last.At, last.Comment},
 	}
@@ -219,17 +219,17 @@ func eachDefect(r inspection.Result, class string, write func(defectRow) error) 
 
 // judgementOf prefers a model's late judgement to the fallback before it.
 func judgementOf(r inspection.Result) inspection.Judgement {
-	if i := truth.Scored(r); i >= 0 {
+	if i := truth.ScoredJudgementIndex(r); i >= 0 {
 		return r.Judgements[i]
 	}
 	return r.Primary()
 }
 
-func automatic(r inspection.Result) inspection.Verdict {
+func automaticVerdict(r inspection.Result) inspection.Verdict {
 	return inspection.Effective(r.Judgements, r.Announced, nil).Verdict
 }
 
-func highest(score *float64, j inspection.Judgement) *float64 {
+func highestScore(score *float64, j inspection.Judgement) *float64 {
 	for _, d := range j.Defects {
 		if score == nil || d.Score > *score {
 			score = new(d.Score)

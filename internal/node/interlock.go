@@ -28,7 +28,7 @@ func (p receivedParts) LatestRun(ctx context.Context, line, station, serial stri
 	if err != nil || received.IsZero() || run.InDoubt != "" {
 		return run, err
 	}
-	taken, _ := run.Order.Began()
+	taken, _ := run.Order.StartTimes()
 	if taken < p.node.store.CaptureTime(inspection.Capture{Received: received}).Latest.Add(resendTime) {
 		run.InDoubt = "an image of the part is not recorded yet: ask again, and if its camera is gone, " +
 			"measure the part again in a minute"

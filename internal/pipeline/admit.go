@@ -64,7 +64,7 @@ func (c *Coordinator) findOrAdd(job inspection.Job, checksum string) (f *inFligh
 func (c *Coordinator) supervise(f *inFlightFrame, steps func()) {
 	defer c.work.Done()
 	defer c.release(f)
-	err := inspection.Guard(func() error {
+	err := inspection.CatchPanic(func() error {
 		steps()
 		return nil
 	})

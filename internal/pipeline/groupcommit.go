@@ -209,7 +209,7 @@ func (w *groupCommitter) commitOnce(ctx context.Context, batch []*write) error {
 	defer clear(entries) // let the garbage collector free the frames
 	began := time.Now()
 	w.began = began
-	err := inspection.Guard(func() error {
+	err := inspection.CatchPanic(func() error {
 		return w.store.Commit(ctx, entries)
 	}) // the store rolls back
 	if err != nil {

@@ -101,7 +101,7 @@ func (c *Coordinator) startInspect(f *inFlightFrame, deadline time.Time) <-chan 
 	f.engineDone = answered
 	go func() {
 		defer close(answered)
-		f.engineResult.err = inspection.Guard(func() error {
+		f.engineResult.err = inspection.CatchPanic(func() error {
 			job := f.job
 			job.Deadline = deadline
 			job.Frame.Image.Data = f.image

@@ -55,7 +55,7 @@ func (rec recovery) wrapTap(admit tap.ServerInHandle) tap.ServerInHandle {
 func (rec recovery) wrapHTTP(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		tracked := &trackedResponse{ResponseWriter: w}
-		err := inspection.Guard(func() error {
+		err := inspection.CatchPanic(func() error {
 			next.ServeHTTP(tracked, r)
 			return nil
 		})

@@ -125,7 +125,7 @@ func (s *Store) readRun(
 		return nil, inspection.ErrNotFound
 	}
 
-	began, _ := p.Order.Began()
+	began, _ := p.Order.StartTimes()
 	// What was lost may be a finding, if the serial had a run here before.
 	if held.since != 0 && (began <= held.since || p.Run > 1 && !p.RepairedSince(held.since)) {
 		p.InDoubt = held.reason + ": check the part, record that with 'assay parts repair', and measure it again"

@@ -134,7 +134,7 @@ func (n *journalNode) ask(station, serial string) string {
 	if err != nil {
 		return err.Error()
 	}
-	return inspection.MayPass(&p, inspection.InterlockTerms{}).Why
+	return inspection.MayPass(&p, inspection.InterlockConditions{}).Why
 }
 
 // answers waits for an answer. Unless that is yes, no yes may come before it.

@@ -141,7 +141,7 @@ func TestAFindingStandsUntilItsRepair(t *testing.T) {
 			s.want(true, "one repair covers all")
 		},
 		"more FAILs than one change looks at": func(s *station) {
-			for range inspection.MaxStanding + 5 {
+			for range inspection.MaxOpenFindings + 5 {
 				s.run("", bad)
 			}
 			s.repair()
@@ -343,7 +343,7 @@ func TestEachRunOfACarrierIsANewPart(t *testing.T) {
 		s.want(false, "the camera is frozen, and the carrier has a new part")
 		earlier, err := s.store.NamedRun(background, "L1", "S1", "6")
 		s.must(err)
-		if got := inspection.MayPass(&earlier, inspection.InterlockTerms{}); !got.Yes {
+		if got := inspection.MayPass(&earlier, inspection.InterlockConditions{}); !got.Yes {
 			s.t.Errorf("the part before, on its way to the gate: %s", got.Why)
 		}
 	})

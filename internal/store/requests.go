@@ -49,7 +49,7 @@ func (t *tx) closeRequest(runID string) error {
 func readNewerRequest(p *partRow) batchedRead {
 	const query = `SELECT run_id FROM open_requests
 		WHERE serial = $1 AND line = $2 AND station = $3 AND requested >= $4 AND run_id <> $5 LIMIT 1`
-	began, _ := p.Order.Began()
+	began, _ := p.Order.StartTimes()
 	return selectValues[string](query, p.Serial, p.Line, p.Station, int64(began), p.RunID).then(func(newer []string) {
 		if len(newer) > 0 {
 			p.InDoubt = "the part was requested again, and no image of that is recorded yet: " +

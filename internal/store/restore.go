@@ -47,7 +47,7 @@ const unreleased = `restores r WHERE r.revision = (SELECT max(revision) FROM res
 // released since.
 func readRestoreHold(p *partRow) batchedRead {
 	const query = "SELECT 1 FROM " + unreleased + " AND (r.revision >= $2 OR r.instant > $3)"
-	taken, _ := p.Order.Began()
+	taken, _ := p.Order.StartTimes()
 	return selectValues[int](query, p.Serial, p.Number, int64(taken)).then(func(restores []int) {
 		p.Restored = len(restores) > 0
 	})

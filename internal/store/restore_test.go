@@ -35,7 +35,7 @@ func wantRefusal(t *testing.T, s *store.Store, serial string, want inspection.Re
 	t.Helper()
 	p, err := s.LatestRun(t.Context(), "L1", "S1", serial)
 	noError(t, err)
-	if got := inspection.MayPass(&p, inspection.InterlockTerms{}); got.Refusal != want || got.Yes != (want == "") {
+	if got := inspection.MayPass(&p, inspection.InterlockConditions{}); got.Refusal != want || got.Yes != (want == "") {
 		t.Errorf("part %s: got %+v, want refusal %q", serial, got, want)
 	}
 	return p

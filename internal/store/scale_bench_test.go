@@ -135,7 +135,7 @@ var scaleQueries = []struct {
 }{
 	{"MayPass", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {
 		p, err := s.LatestRun(ctx, scaleLine(day, part), "S1", fmt.Sprintf("%03d-%04d", day, part))
-		return inspection.MayPass(&p, inspection.InterlockTerms{}).Yes == (part%25 != 0), err
+		return inspection.MayPass(&p, inspection.InterlockConditions{}).Yes == (part%25 != 0), err
 	}},
 	{"ListParts by lot", func(ctx context.Context, s scaleStore, day, part int) (bool, error) {
 		page, err := s.ListParts(ctx, inspection.PartQuery{Lot: fmt.Sprintf("%03d-%02d", day, 2*part/lotResults)})

@@ -213,10 +213,10 @@ func (s *station) ask(serial string) inspection.InterlockResult {
 	key := storetest.Key(1)
 	p, err := s.store.LatestRun(background, key.Line, key.Station, serial)
 	if errors.Is(err, inspection.ErrNotFound) {
-		return inspection.MayPass(nil, inspection.InterlockTerms{})
+		return inspection.MayPass(nil, inspection.InterlockConditions{})
 	}
 	s.must(err)
-	return inspection.MayPass(&p, inspection.InterlockTerms{})
+	return inspection.MayPass(&p, inspection.InterlockConditions{})
 }
 
 func (s *station) want(yes bool, when string) {

@@ -45,28 +45,32 @@ func (f features) sample(images []int, size int) (indices []int) {
 }
 
 // compare gives see each image's cosines with these patches: [patches, len(indices)].
-func (f features) compare(ctx context.Context, indices []int, see func(image int, cosines []float32)) error {
+func (f features) compare(ctx context.Context, indices []int, visit func(image int, cosines []float32)) error {
 	file, err := taught.Similarity(f.patches, f.width, f.gather(indices))
 	if err != nil {
 		return err
 	}
 	input := func(i int) []float32 { return f.images[i] }
-	return tensorGraph{file, 1, f.patches, f.width}.run(ctx, f.rt, len(f.images), input, see)
+	return tensorGraph{file, 1, f.patches, f.width}.run(ctx, f.rt, len(f.images), input, visit)
 }
 
-// bank is a memory bank under construction. It tracks the distance of every training patch to it.
-type bank struct {
+// memoryBank is a memory bank under construction. It tracks the distance of every training patch to it.
+type memoryBank struct {
 	features
-	members []int
-	gap     []float64 // to the nearest member; negative for a member
-	heldOut []float64 // to the nearest member from another image
+	members         []int
+	nearestDistance []float64 // to the nearest member; negative for a member
+	heldOut         []float64 // to the nearest member from another image
 }
 
 // coreset selects a bank of up to size patches of these images. So many of them are random. The rest are those that the
 // bank covers worst, so the few patches that caused a false call are kept however many images there are.
-func (f features) coreset(ctx context.Context, images []int, size, random int) (*bank, error) {
+func (f features) coreset(ctx context.Context, images []int, size, random int) (*memoryBank, error) {
 	far := slices.Repeat([]float64{math.Inf(1)}, len(f.images)*f.patches)
-	b := &bank{features: f, gap: far, heldOut: slices.Clone(far)}
+	b := &memoryBank{
+		features:        f,
+		nearestDistance: far,
+		heldOut:         slices.Clone(far),
+	}
 	if len(images)*f.patches <= size {
 		random = size
 	}
@@ -77,7 +81,7 @@ func (f features) coreset(ctx context.Context, images []int, size, random int) (
 }
 
 // grow adds up to count patches of these images: those that the bank covers worst.
-func (b *bank) grow(ctx context.Context, images []int, count int) (err error) {
+func (b *memoryBank) grow(ctx context.Context, images []int, count int) (err error) {
 	step := count / coresetRounds
 	if step == 0 {
 		return nil
@@ -85,18 +89,18 @@ func (b *bank) grow(ctx context.Context, images []int, count int) (err error) {
 	candidates := b.sample(images, math.MaxInt)
 	for round := 0; round < coresetRounds && err == nil; round++ {
 		slices.SortFunc(candidates, func(i, j int) int {
-			return cmp.Or(cmp.Compare(b.gap[j], b.gap[i]), i-j)
+			return cmp.Or(cmp.Compare(b.nearestDistance[j], b.nearestDistance[i]), i-j)
 		})
 		err = b.add(ctx, candidates[:step])
 	}
 	return err
 }
 
-func (b *bank) add(ctx context.Context, indices []int) error {
+func (b *memoryBank) add(ctx context.Context, indices []int) error {
 	indices = slices.Sorted(slices.Values(indices)) // so that each image's own patches are one range
 	b.members = append(b.members, indices...)
 	for _, index := range indices {
-		b.gap[index] = -1
+		b.nearestDistance[index] = -1
 	}
 	return b.compare(ctx, indices, func(image int, cosines []float32) {
 		at := image * b.patches
@@ -104,18 +108,18 @@ func (b *bank) add(ctx context.Context, indices []int) error {
 		to, _ := slices.BinarySearch(indices, at+b.patches)
 		for row := range slices.Chunk(cosines, len(indices)) {
 			b.heldOut[at] = min(b.heldOut[at], distanceTo(row[:from]), distanceTo(row[to:]))
-			b.gap[at] = min(b.gap[at], b.heldOut[at], distanceTo(row[from:to]))
+			b.nearestDistance[at] = min(b.nearestDistance[at], b.heldOut[at], distanceTo(row[from:to]))
 			at++
 		}
 	})
 }
 
 func distanceTo(cosines []float32) float64 {
-	return max(1-float64(highest(cosines)), 0)
+	return max(1-float64(maxCosine(cosines)), 0)
 }
 
-// highest is -1 for no cosines. It avoids the built-in max, whose handling of NaN is slow in this hot loop.
-func highest(cosines []float32) float32 {
+// maxCosine is -1 for no cosines. It avoids the built-in max, whose handling of NaN is slow in this hot loop.
+func maxCosine(cosines []float32) float32 {
 	best := float32(-1)
 	for _, c := range cosines {
 		if c > best {

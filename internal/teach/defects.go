@@ -18,10 +18,10 @@ type DefectImage struct {
 
 // LearnedDefect is a DefectImage at the size of the model's input. The next version takes it as a DefectImage again.
 type LearnedDefect struct {
-	Name  string
-	Seen  *image.NRGBA
-	Boxes []inspection.Box // px of Seen
-	Score float64          // below 0.5 the model passes this image, although it learned from it
+	Name    string
+	Resized *image.NRGBA
+	Boxes   []inspection.Box // px of Seen
+	Score   float64          // below 0.5 the model passes this image, although it learned from it
 }
 
 // loadDefects puts each image into m.Defects or m.Skipped.
@@ -45,7 +45,7 @@ func (m *Model) loadDefects(ctx context.Context, l *loader, images []DefectImage
 func (m *Model) loadDefect(l *loader, d DefectImage) (LearnedDefect, error) {
 	im, err := l.load(d.Image)
 	if err == nil {
-		err = l.claim(d.Name, im.seen)
+		err = l.claim(d.Name, im.resized)
 	}
 	if err != nil {
 		return LearnedDefect{}, err
@@ -53,7 +53,7 @@ func (m *Model) loadDefect(l *loader, d DefectImage) (LearnedDefect, error) {
 	if m.Grade != taught.Fine {
 		return LearnedDefect{}, errors.New("only grade fine learns from defects")
 	}
-	out := LearnedDefect{Name: d.Name, Seen: im.seen}
+	out := LearnedDefect{Name: d.Name, Resized: im.resized}
 	w := float64(m.Size.Width)
 	h := float64(m.Size.Height)
 	x := w / float64(im.facts.Width)

@@ -72,7 +72,7 @@ func withoutPlate(t *testing.T, number int, boxes ...inspection.Box) DefectImage
 var middle = inspection.Box{X1: parts.Side / 4, Y1: parts.Side / 4, X2: parts.Side * 3 / 4, Y2: parts.Side * 3 / 4}
 
 // Training computes the threshold in Go, and the graph applies it. An image that was left out is scored by both.
-func TestANodeScoresAsTrainingDid(t *testing.T) {
+func TestInferenceScoresMatchTrainingScores(t *testing.T) {
 	images := append(covers(t, 9), cover(t, 50, parts.MissingPlate))
 	backbone := taughttest.Backbone(t)
 	scores := map[string]float64{}
@@ -84,8 +84,8 @@ func TestANodeScoresAsTrainingDid(t *testing.T) {
 		req.Good = readable(images)
 		m := must(trainSmall(t.Context(), req))
 		scores[name] = engineScore(t, m, images[9])
-		if p := m.Pictures[9]; !p.Odd || p.Score < 0.6 || math.Abs(scores[name]-p.Score) > 5e-4 {
-			t.Errorf("%s: a node scores %.4f, training %.4f (left out: %v)", name, scores[name], p.Score, p.Odd)
+		if p := m.Images[9]; !p.Excluded || p.Score < 0.6 || math.Abs(scores[name]-p.Score) > 5e-4 {
+			t.Errorf("%s: a node scores %.4f, training %.4f (left out: %v)", name, scores[name], p.Score, p.Excluded)
 		}
 	}
 	if scores["standard"] == scores["fine"] || scores["fine"] == scores["head"] {
@@ -93,7 +93,7 @@ func TestANodeScoresAsTrainingDid(t *testing.T) {
 	}
 }
 
-func TestAFineModelHoldsAllThatRebuildsIt(t *testing.T) {
+func TestTrainRebuildsAFineModelFromItsFiles(t *testing.T) {
 	var progress []int
 	first := must(trainSmall(t.Context(), Request{
 		Grade:    taught.Fine,
@@ -106,8 +106,8 @@ func TestAFineModelHoldsAllThatRebuildsIt(t *testing.T) {
 		t.Errorf("steps left: %v", progress)
 	}
 	var kept []GoodImage
-	for _, p := range first.Pictures {
-		kept = append(kept, GoodImage{Image: asPNG(t, "", p.Seen).Image, Before: true})
+	for _, p := range first.Images {
+		kept = append(kept, GoodImage{Image: asPNG(t, "", p.Resized).Image, FromBase: true})
 	}
 	d := first.Defects[0]
 	if want := (inspection.Box{X1: 32, Y1: 32, X2: 96, Y2: 96}); d.Boxes[0] != want {
@@ -117,14 +117,14 @@ func TestAFineModelHoldsAllThatRebuildsIt(t *testing.T) {
 		Grade:    taught.GradeOf(first.Graph),
 		Backbone: first.Graph,
 		Good:     readable(kept),
-		Defects:  []DefectImage{{d.Name, asPNG(t, "", d.Seen).Image, d.Boxes}},
+		Defects:  []DefectImage{{d.Name, asPNG(t, "", d.Resized).Image, d.Boxes}},
 	}, slog.New(slog.DiscardHandler)))
 	if !bytes.Equal(first.Graph, second.Graph) {
 		t.Error("the kept images and backbone give another graph")
 	}
 }
 
-func TestUnusableDefectsAreNamed(t *testing.T) {
+func TestTrainReportsUnusableDefects(t *testing.T) {
 	req := Request{
 		Backbone: taughttest.Backbone(t),
 		Good:     readable(append(covers(t, 3), cover(t, 53, parts.MissingPlate))),
@@ -143,9 +143,9 @@ func TestUnusableDefectsAreNamed(t *testing.T) {
 	} {
 		req.Grade = grade
 		m := must(trainSmall(t.Context(), req))
-		says := func(s SkippedImage, want string) bool { return strings.Contains(s.Why.Error(), want) }
-		if !slices.EqualFunc(m.Skipped, want, says) || len(m.Pictures) != 3 {
-			t.Errorf("%s: %d good images, skipped %v; want 3 and %q", grade, len(m.Pictures), m.Skipped, want)
+		says := func(s SkippedImage, want string) bool { return strings.Contains(s.Err.Error(), want) }
+		if !slices.EqualFunc(m.Skipped, want, says) || len(m.Images) != 3 {
+			t.Errorf("%s: %d good images, skipped %v; want 3 and %q", grade, len(m.Images), m.Skipped, want)
 		}
 	}
 }
@@ -190,7 +190,7 @@ func TestTheBankKeepsOneRarePatchAmongManyImages(t *testing.T) {
 	}
 	const rare = 7777
 	copy(f.patch(rare), []float32{-1, 0})
-	b := must(f.coreset(t.Context(), unmarked(make([]bool, 200)), 400, 200))
+	b := must(f.coreset(t.Context(), falseIndices(make([]bool, 200)), 400, 200))
 	if !slices.Contains(b.members, rare) || len(b.members) != 400 || b.heldOut[rare] < 1 {
 		t.Errorf(
 			"%d members, the rare one: %v, at %v from other images",

@@ -44,7 +44,7 @@ func RecordGolden(
 	cfg Config,
 	dir string,
 	reportAt float64,
-	pictures []GoldenImage,
+	inputImages []GoldenImage,
 	log *slog.Logger,
 ) (*GoldenSet, error) {
 	v, err := openFolder(dir)
@@ -63,22 +63,25 @@ func RecordGolden(
 	}
 	set.ReportAt = max(reportAt, v.manifest.Output.ScoreFloor+set.Tolerance.Score)
 	set.Images = nil
-	answers, err := v.infer(ctx, cfg, set.ReportAt, pictures, log)
+	answers, err := v.infer(ctx, cfg, set.ReportAt, inputImages, log)
 	if err != nil {
 		return nil, err
 	}
 	v.manifest.Training = models.Training{} // its images stay
 	out := &GoldenSet{Files: map[string][]byte{}, stale: v.manifest.Files()}
 	for i, a := range answers {
-		p := models.GoldenImage{Image: inference.GoldenFile(pictures[i].Name, pictures[i].Image), Expect: a.Expect}
-		out.Files[p.Image] = pictures[i].Image
-		if r := pictures[i].Reference; r != nil {
-			p.Reference = inference.GoldenFile(pictures[i].Name+"-reference", r)
+		p := models.GoldenImage{
+			Image:  inference.GoldenFile(inputImages[i].Name, inputImages[i].Image),
+			Expect: a.Expect,
+		}
+		out.Files[p.Image] = inputImages[i].Image
+		if r := inputImages[i].Reference; r != nil {
+			p.Reference = inference.GoldenFile(inputImages[i].Name+"-reference", r)
 			out.Files[p.Reference] = r
 		}
 		if a.Heatmap != nil {
 			p.Heatmap = models.GoldenHeatmap{
-				File: inference.GoldenFile(pictures[i].Name+"-heatmap", a.Heatmap),
+				File: inference.GoldenFile(inputImages[i].Name+"-heatmap", a.Heatmap),
 				Low:  a.Low,
 				High: a.High,
 			}
@@ -177,7 +180,7 @@ func (v versionFolder) infer(
 	ctx context.Context,
 	cfg Config,
 	reportAt float64,
-	pictures []GoldenImage,
+	inputImages []GoldenImage,
 	log *slog.Logger,
 ) (answers []inference.GoldenRecord, err error) {
 	repo, err := models.Open(models.Dir(v.copy))
@@ -197,8 +200,8 @@ func (v versionFolder) infer(
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, e.Close()) }()
-	inputs := make([]inference.GoldenInput, len(pictures))
-	for i, p := range pictures {
+	inputs := make([]inference.GoldenInput, len(inputImages))
+	for i, p := range inputImages {
 		inputs[i] = inference.GoldenInput{
 			Name:      p.Name,
 			Image:     p.Image,

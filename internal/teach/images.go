@@ -41,7 +41,7 @@ func chooseInputSize(
 		h, err := imaging.ReadHeader(p.Image, imaging.Limits{})
 		switch {
 		case err != nil:
-		case p.Before:
+		case p.FromBase:
 			before = taught.Size{Width: h.Width, Height: h.Height}
 		default:
 			ratios = append(ratios, float64(h.Width)/float64(h.Height))
@@ -60,17 +60,17 @@ func chooseInputSize(
 
 // trainingSet holds good images at the size of the input: all that training needs of them.
 type trainingSet struct {
-	names   []string
-	images  []*image.NRGBA
-	colours [][3]float64 // means of red, green and blue
-	facts   []inspection.ImageFacts
-	before  []bool // which are of the version before
-	added   []bool // see GoodImage.Added
+	names    []string
+	images   []*image.NRGBA
+	colours  [][3]float64 // means of red, green and blue
+	facts    []inspection.ImageFacts
+	fromBase []bool // which are of the version before
+	added    []bool // see GoodImage.Added
 }
 
 // wasAdded reports whether an image came after the first version.
 func (s trainingSet) wasAdded(i int) bool {
-	return s.added[i] || !s.before[i] && slices.Contains(s.before, true)
+	return s.added[i] || !s.fromBase[i] && slices.Contains(s.fromBase, true)
 }
 
 // loadImages brings each image to the size of the input, and notes those that show nothing new.
@@ -85,7 +85,7 @@ func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[Good
 			im, err = l.load(p.Image)
 		}
 		if err == nil {
-			err = l.claim(p.Name, im.seen)
+			err = l.claim(p.Name, im.resized)
 		}
 		if errors.Is(err, inspection.ErrUnavailable) {
 			return set, err
@@ -94,12 +94,12 @@ func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[Good
 			m.Skipped = append(m.Skipped, SkippedImage{p.Name, err})
 			continue
 		}
-		set.before = append(set.before, p.Before)
+		set.fromBase = append(set.fromBase, p.FromBase)
 		set.added = append(set.added, p.Added)
 		set.colours = append(set.colours, im.colour)
 		set.facts = append(set.facts, im.facts)
 		set.names = append(set.names, p.Name)
-		set.images = append(set.images, im.seen)
+		set.images = append(set.images, im.resized)
 	}
 	return set, nil
 }
@@ -133,9 +133,9 @@ type loader struct {
 }
 
 type loadedImage struct {
-	seen   *image.NRGBA
-	facts  inspection.ImageFacts
-	colour [3]float64
+	resized *image.NRGBA
+	facts   inspection.ImageFacts
+	colour  [3]float64
 }
 
 func (l *loader) load(im inspection.Image) (loadedImage, error) {
@@ -190,7 +190,7 @@ func (l *loader) claim(name string, im *image.NRGBA) error {
 func (m *Model) skipReasons() string {
 	var text strings.Builder
 	for _, u := range m.Skipped {
-		fmt.Fprintf(&text, "\n  %s: %v", u.Name, u.Why)
+		fmt.Fprintf(&text, "\n  %s: %v", u.Name, u.Err)
 	}
 	return text.String()
 }

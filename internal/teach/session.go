@@ -20,7 +20,7 @@ type tensorGraph struct {
 // run runs the graph on count inputs, one at a time, with the session options of a node. An output is valid until see
 // returns.
 func (g tensorGraph) run(
-	ctx context.Context, rt inference.Runtime, count int, input func(i int) []float32, see func(i int, out []float32),
+	ctx context.Context, rt inference.Runtime, count int, input func(i int) []float32, visit func(i int, out []float32),
 ) (err error) {
 	repo, err := models.Open(models.Root{
 		Name: "training",
@@ -57,7 +57,7 @@ func (g tensorGraph) run(
 		if err != nil {
 			return err
 		}
-		see(i, outs[0].Data)
+		visit(i, outs[0].Data)
 	}
 	return nil
 }

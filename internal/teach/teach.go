@@ -33,9 +33,9 @@ type Config struct {
 type GoodImage struct {
 	Name  string
 	Image inspection.Image
-	// Before: the version before learned from it. It has the size of that version's input, which stays.
-	Before bool
-	Added  bool // with Before: its ScoredImage.Added in that version
+	// FromBase: the version before learned from it. It has the size of that version's input, which stays.
+	FromBase bool
+	Added    bool // with Before: its ScoredImage.Added in that version
 }
 
 // Request says what to learn. The next version of a model is trained anew, from the images that the last one kept and
@@ -88,7 +88,7 @@ type Model struct {
 	Size      taught.Size
 	Threshold float64           // distance that scores 0.5
 	Frames    []inspection.Size // of the new images, the commonest first
-	Pictures  []ScoredImage     // all that could be seen
+	Images    []ScoredImage     // all that could be seen
 	Defects   []LearnedDefect   // what the linear head learned from
 	Skipped   []SkippedImage    // the others
 	// NearDuplicates is how many of the remembered images seem to show the same part as another one.
@@ -104,25 +104,25 @@ type Model struct {
 type ScoredImage struct {
 	Name  string
 	Score float64 // 0.5 and more: it would be called
-	// Odd: it is so unlike the others that the model does not remember it. If its part were bad, all that are bad alike
-	// would pass.
-	Odd bool
-	// Suspect: it is unlike most others, and is remembered only because a person added it to a version.
-	Suspect bool
-	Added   bool         // it came after the first version
-	Seen    *image.NRGBA // at the size of the input
-	heat    []float64    // score of each patch, row by row
+	// Excluded: it is so unlike the others that the model does not remember it. If its part were bad, all that are bad
+	// alike would pass.
+	Excluded bool
+	// KeptOutlier: it is unlike most others, and is remembered only because a person added it to a version.
+	KeptOutlier bool
+	Added       bool         // it came after the first version
+	Resized     *image.NRGBA // at the size of the input
+	heat        []float64    // score of each patch, row by row
 }
 
 // SkippedImage is one from which there was nothing to learn.
 type SkippedImage struct {
 	Name string
-	Why  error
+	Err  error
 }
 
 // HeatAt is the score of the patch at a pixel of Seen.
 func (p ScoredImage) HeatAt(x, y int) float64 {
-	return p.heat[y/taught.Stride*(p.Seen.Rect.Dx()/taught.Stride)+x/taught.Stride]
+	return p.heat[y/taught.Stride*(p.Resized.Rect.Dx()/taught.Stride)+x/taught.Stride]
 }
 
 // Train makes a model from at least 3 good images of one product and view. Each is scored against the others, and the
@@ -179,38 +179,38 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 
 // fit makes graph and manifest from all images that are not odd.
 func (m *Model) fit(ctx context.Context, t *trainer) error {
-	odd, outliers, err := t.screen(ctx)
+	excluded, outliers, err := t.screen(ctx)
 	if err != nil {
 		return err
 	}
-	good := unmarked(odd)
+	good := falseIndices(excluded)
 	scorer, maps, err := t.fit(ctx, good)
 	if err != nil {
 		return err
 	}
 	m.Threshold = scorer.Threshold
 	m.facts = map[string]inspection.ImageFacts{}
-	m.Hidden = t.extractor.Mask.Hidden(pick(t.set.images, good))
+	m.Hidden = t.extractor.Mask.HiddenFraction(pick(t.set.images, good))
 	var lighting models.Lighting
 	for i, seen := range t.set.images {
 		p := ScoredImage{
-			Name:  t.set.names[i],
-			Score: taught.ScoreOf(taught.Distance(maps[i]), m.Threshold),
-			Odd:   odd[i],
-			Seen:  seen,
+			Name:     t.set.names[i],
+			Score:    taught.ScoreOf(taught.Distance(maps[i]), m.Threshold),
+			Excluded: excluded[i],
+			Resized:  seen,
 		}
 		for _, d := range maps[i] {
 			p.heat = append(p.heat, taught.ScoreOf(d, m.Threshold))
 		}
-		if !p.Odd {
-			p.Suspect = outliers[i] && !t.set.before[i]
+		if !p.Excluded {
+			p.KeptOutlier = outliers[i] && !t.set.fromBase[i]
 			p.Added = t.set.wasAdded(i)
 			lighting.Include(t.set.colours[i])
 		}
-		if !p.Odd && !t.set.before[i] { // the images of the version before were resized
+		if !p.Excluded && !t.set.fromBase[i] { // the images of the version before were resized
 			m.facts[p.Name] = t.set.facts[i]
 		}
-		m.Pictures = append(m.Pictures, p)
+		m.Images = append(m.Images, p)
 	}
 	for k, distances := range maps[len(t.set.images):] {
 		m.Defects[k].Score = taught.ScoreOf(taught.Distance(distances), m.Threshold)

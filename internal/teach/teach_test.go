@@ -22,17 +22,17 @@ import (
 
 func cover(t *testing.T, number int, d parts.Defect) GoodImage {
 	t.Helper()
-	picture, err := parts.Draw(number, d)
+	rendered, err := parts.Draw(number, d)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return asPNG(t, fmt.Sprintf("%d, %s", number, d), picture)
+	return asPNG(t, fmt.Sprintf("%d, %s", number, d), rendered)
 }
 
-func asPNG(t *testing.T, name string, picture image.Image) GoodImage {
+func asPNG(t *testing.T, name string, rendered image.Image) GoodImage {
 	t.Helper()
 	var data bytes.Buffer
-	if err := png.Encode(&data, picture); err != nil {
+	if err := png.Encode(&data, rendered); err != nil {
 		t.Fatal(err)
 	}
 	return GoodImage{
@@ -50,9 +50,9 @@ func covers(t *testing.T, n int) []GoodImage {
 	return good
 }
 
-func readable(pictures []GoodImage) iter.Seq2[GoodImage, error] {
+func readable(inputImages []GoodImage) iter.Seq2[GoodImage, error] {
 	return func(yield func(GoodImage, error) bool) {
-		for _, p := range pictures {
+		for _, p := range inputImages {
 			if !yield(p, nil) {
 				return
 			}
@@ -60,9 +60,14 @@ func readable(pictures []GoodImage) iter.Seq2[GoodImage, error] {
 	}
 }
 
-func train(t *testing.T, pictures []GoodImage) *Model {
+func train(t *testing.T, inputImages []GoodImage) *Model {
 	t.Helper()
-	m, err := Train(t.Context(), Config{}, Request{Good: readable(pictures), Side: 256}, slog.New(slog.DiscardHandler))
+	m, err := Train(
+		t.Context(),
+		Config{},
+		Request{Good: readable(inputImages), Side: 256},
+		slog.New(slog.DiscardHandler),
+	)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,31 +75,31 @@ func train(t *testing.T, pictures []GoodImage) *Model {
 }
 
 // One bad part among the good ones must not make all that are bad alike pass.
-func TestABadPartAmongTheGoodOnesIsNotRemembered(t *testing.T) {
+func TestTrainExcludesADefectiveImage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	pictures := append(covers(t, 14), cover(t, 50, parts.MissingPlate))
-	m := train(t, pictures)
-	for i, p := range m.Pictures {
-		if p.Odd != (i == 14) {
-			t.Errorf("%s: score %.2f, odd %v", p.Name, p.Score, p.Odd)
+	inputImages := append(covers(t, 14), cover(t, 50, parts.MissingPlate))
+	m := train(t, inputImages)
+	for i, p := range m.Images {
+		if p.Excluded != (i == 14) {
+			t.Errorf("%s: score %.2f, odd %v", p.Name, p.Score, p.Excluded)
 		}
 	}
 	if !strings.Contains(string(m.Manifest), "from 14 good images") {
 		t.Errorf("the manifest does not say that 14 images were learned from:\n%s", m.Manifest)
 	}
-	for i := range pictures[:14] {
-		seen := m.Pictures[i].Seen
-		pictures[i] = asPNG(t, pictures[i].Name, seen)
-		pictures[i].Before = true
+	for i := range inputImages[:14] {
+		seen := m.Images[i].Resized
+		inputImages[i] = asPNG(t, inputImages[i].Name, seen)
+		inputImages[i].FromBase = true
 	}
-	if m = train(t, pictures); m.Pictures[14].Odd {
+	if m = train(t, inputImages); m.Images[14].Excluded {
 		t.Error("an image that a person added to a version is not remembered")
 	}
 }
 
-func TestTeachSaysWhatItCouldNotUse(t *testing.T) {
+func TestTrainReportsSkippedImages(t *testing.T) {
 	broken := GoodImage{
 		Name:  "torn",
 		Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte("\x89PNG"))},
@@ -105,21 +110,21 @@ func TestTeachSaysWhatItCouldNotUse(t *testing.T) {
 	again := good[1]
 	again.Name = "again"
 	m := train(t, slices.Concat(good, []GoodImage{broken, asPNG(t, "black", black), again}))
-	if len(m.Pictures) != 3 || len(m.Skipped) != 3 {
-		t.Fatalf("%d images were seen, %d not: want 3 and 3", len(m.Pictures), len(m.Skipped))
+	if len(m.Images) != 3 || len(m.Skipped) != 3 {
+		t.Fatalf("%d images were seen, %d not: want 3 and 3", len(m.Images), len(m.Skipped))
 	}
 	for i, want := range []string{"torn: bad image", "black: invalid: it shows nothing", "again: the same image as " + good[1].Name} {
-		if got := fmt.Sprintf("%s: %v", m.Skipped[i].Name, m.Skipped[i].Why); !strings.HasPrefix(got, want) {
+		if got := fmt.Sprintf("%s: %v", m.Skipped[i].Name, m.Skipped[i].Err); !strings.HasPrefix(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	for name, pictures := range map[string][]GoodImage{
+	for name, inputImages := range map[string][]GoodImage{
 		"none":      nil,
 		"too few":   good[:2],
 		"all torn":  {broken, broken, broken},
 		"all alike": {good[0], good[0], good[0]},
 	} {
-		_, err := Train(t.Context(), Config{}, Request{Good: readable(pictures)}, slog.New(slog.DiscardHandler))
+		_, err := Train(t.Context(), Config{}, Request{Good: readable(inputImages)}, slog.New(slog.DiscardHandler))
 		if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "at least 3") {
 			t.Errorf("%s: %v, want to be told how many are needed", name, err)
 		}

@@ -41,7 +41,7 @@ func (t *trainer) extract(ctx context.Context, rt inference.Runtime) error {
 	size := t.extractor.Size
 	images := slices.Clone(t.set.images)
 	for _, d := range t.defects {
-		images = append(images, d.Seen)
+		images = append(images, d.Resized)
 	}
 	for _, width := range t.extractor.Widths() {
 		t.backbones = append(t.backbones, features{rt: rt, patches: size.Patches(), width: width})
@@ -61,19 +61,19 @@ func (t *trainer) extract(ctx context.Context, rt inference.Runtime) error {
 
 // screen finds the good images to leave out, by the small backbone. Where a person adds to a version, none is left
 // out, and outliers are only reported.
-func (t *trainer) screen(ctx context.Context) (odd, outliers []bool, err error) {
+func (t *trainer) screen(ctx context.Context) (excluded, outliers []bool, err error) {
 	f := t.backbones[0]
 	n := len(t.set.images)
 	f.images = f.images[:n]
-	odd = make([]bool, n)
+	excluded = make([]bool, n)
 	distances := make([]float64, n)
 	robust := make([]float64, n)
 	embeddings := make([]taught.Embedding, n)
-	sample := f.sample(unmarked(odd), screeningPatches)
+	sample := f.sample(falseIndices(excluded), screeningPatches)
 	err = f.compare(ctx, sample, func(i int, cosines []float32) {
 		nearest := make([]float32, 0, f.patches*n)
 		for ofOneImage := range slices.Chunk(cosines, len(sample)/n) {
-			nearest = append(nearest, highest(ofOneImage))
+			nearest = append(nearest, maxCosine(ofOneImage))
 		}
 		distances[i] = taught.Distance(taught.Distances(nearest, n, i))
 		robust[i] = taught.RobustDistance(nearest, n)
@@ -83,18 +83,18 @@ func (t *trainer) screen(ctx context.Context) (odd, outliers []bool, err error) 
 		return nil, nil, err
 	}
 	outliers = taught.Outliers(robust, embeddings)
-	if slices.Contains(t.set.before, true) {
-		return odd, outliers, nil
+	if slices.Contains(t.set.fromBase, true) {
+		return excluded, outliers, nil
 	}
-	threshold := taught.Threshold(pick(distances, unmarked(outliers)))
+	threshold := taught.Threshold(pick(distances, falseIndices(outliers)))
 	for i, d := range distances {
-		odd[i] = outliers[i] || taught.ScoreOf(d, threshold) > outlierScore
+		excluded[i] = outliers[i] || taught.ScoreOf(d, threshold) > outlierScore
 	}
-	if n := len(unmarked(odd)); n < minImages {
+	if n := len(falseIndices(excluded)); n < minImages {
 		return nil, nil, fmt.Errorf("%w: only %d of the images are alike: give at least %d of one product and view",
 			inspection.ErrInvalid, n, minImages)
 	}
-	return odd, outliers, nil
+	return excluded, outliers, nil
 }
 
 // fit learns from these good images and all defects. It also returns the patch distances of every image, each without
@@ -175,7 +175,7 @@ func (t *trainer) fitHead(f features, good []int, maps [][]float64) *taught.Head
 			}
 		}
 	}
-	return taught.FitHead(normal, defective, taught.Spread(slices.Concat(pick(maps, good)...)))
+	return taught.FitHead(normal, defective, taught.StdDev(slices.Concat(pick(maps, good)...)))
 }
 
 func imageDistances(maps [][]float64) (out []float64) {
@@ -185,7 +185,7 @@ func imageDistances(maps [][]float64) (out []float64) {
 	return out
 }
 
-func unmarked(marks []bool) (indices []int) {
+func falseIndices(marks []bool) (indices []int) {
 	for i, marked := range marks {
 		if !marked {
 			indices = append(indices, i)

@@ -38,13 +38,13 @@ func (m *Model) Version(
 		files[file] = data.Bytes()
 		t.Images = append(t.Images, entry)
 	}
-	for i, p := range m.Pictures {
-		if !p.Odd {
-			keep(fmt.Sprintf("good/%04d.png", i+1), p.Name, p.Seen, nil, p.Added)
+	for i, p := range m.Images {
+		if !p.Excluded {
+			keep(fmt.Sprintf("good/%04d.png", i+1), p.Name, p.Resized, nil, p.Added)
 		}
 	}
 	for i, d := range m.Defects {
-		keep(fmt.Sprintf("defects/%04d.png", i+1), d.Name, d.Seen, d.Boxes, false)
+		keep(fmt.Sprintf("defects/%04d.png", i+1), d.Name, d.Resized, d.Boxes, false)
 	}
 	if err != nil {
 		return nil, t, err
@@ -88,10 +88,10 @@ func Kept(
 		im := inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, files[t.File])}
 		if len(t.Defects) == 0 {
 			good = append(good, GoodImage{
-				Name:   t.File,
-				Image:  im,
-				Before: true,
-				Added:  t.Added,
+				Name:     t.File,
+				Image:    im,
+				FromBase: true,
+				Added:    t.Added,
 			})
 		} else {
 			defects = append(defects, DefectImage{

@@ -21,7 +21,7 @@ func (s *Service) weakestConfirmed(ctx context.Context, r *replay) (map[string]*
 	}
 	weakest := map[string]*inspection.ConfirmedDefect{}
 	for _, result := range results {
-		scored := truth.Scored(result)
+		scored := truth.ScoredJudgementIndex(result)
 		if scored < 0 || result.Judgements[scored].Model.Name != r.recipe.Model.Name {
 			continue
 		}

@@ -60,7 +60,7 @@ func (c candidate) isDefect() bool {
 
 // frame reports false if the recipe in force would refuse the result's image. then is the revision that judged it.
 func (r *replay) frame(result inspection.Result, then *inspection.Recipe) (frame, bool) {
-	j := result.Judgements[truth.Scored(result)]
+	j := result.Judgements[truth.ScoredJudgementIndex(result)]
 	o := inspection.Observation{
 		Completed: true,
 		View:      result.Frame.View,

@@ -17,16 +17,16 @@ import (
 )
 
 const (
-	historyMark  = "thresholds: " // begins the comment that records a change
-	inForceWait  = 20 * time.Second
-	pollInterval = 100 * time.Millisecond
+	historyMark       = "thresholds: " // begins the comment that records a change
+	activationTimeout = 20 * time.Second
+	pollInterval      = 100 * time.Millisecond
 )
 
-// obstacle is why a valid change cannot be written here. Its author gets the lines to write by hand.
-type obstacle string
+// saveBlockedError is why a valid change cannot be written here. Its author gets the lines to write by hand.
+type saveBlockedError string
 
-func (o obstacle) Error() string { return string(o) }
-func (obstacle) Unwrap() error   { return inspection.ErrRefused }
+func (o saveBlockedError) Error() string { return string(o) }
+func (saveBlockedError) Unwrap() error   { return inspection.ErrRefused }
 
 // Save writes a change into the recipe's file on every running node that has the recipe, and waits until it is in
 // force here. It writes nothing unless all of them can. Errors wrap inspection.ErrInvalid, ErrUnknownRecipe, or
@@ -36,7 +36,7 @@ func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (out i
 	before, after, err := s.edit(ctx, c)
 	out.File = s.deps.Catalog.File(c.Recipe)
 	out.Lines = newLines(before, after)
-	if o, ok := errors.AsType[obstacle](err); ok {
+	if o, ok := errors.AsType[saveBlockedError](err); ok {
 		out.Lines = describe(c.To) + "\n"
 		out.Problems = []string{o.Error()}
 		return out, nil
@@ -69,7 +69,7 @@ func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (out i
 		out.Written = append(out.Written, node)
 	}
 	if slices.Contains(out.Written, s.deps.Node) {
-		out.Revision = s.waitInForce(ctx, c)
+		out.Revision = s.waitUntilActive(ctx, c)
 	}
 	return out, nil
 }
@@ -86,7 +86,7 @@ func (s *Service) check(
 		if err == nil {
 			continue
 		}
-		if node == s.deps.Node && !errors.As(err, new(obstacle)) {
+		if node == s.deps.Node && !errors.As(err, new(saveBlockedError)) {
 			return nil, err
 		}
 		problems = append(problems, fmt.Sprintf("node %s: %v", node, err))
@@ -135,9 +135,11 @@ func (s *Service) Apply(ctx context.Context, c inspection.ThresholdChange) error
 	file := s.deps.Catalog.File(c.Recipe)
 	switch {
 	case s.deps.RecipesDir == "":
-		return obstacle("recipes.scan_every is 0, so no change would be read: edit the file, and restart the node")
+		return saveBlockedError(
+			"recipes.scan_every is 0, so no change would be read: edit the file, and restart the node",
+		)
 	case file == "":
-		return obstacle("no file in recipes.dir defines the recipe now: see 'assay recipes'")
+		return saveBlockedError("no file in recipes.dir defines the recipe now: see 'assay recipes'")
 	}
 	path := filepath.Join(s.deps.RecipesDir, file)
 	s.writing.Lock()
@@ -175,7 +177,7 @@ func (s *Service) Apply(ctx context.Context, c inspection.ThresholdChange) error
 // unwritable gives the system's reason without its paths, which are not for clients.
 func unwritable(file string, err error) error {
 	text := err.Error()
-	return obstacle(
+	return saveBlockedError(
 		fmt.Sprintf(
 			"%s cannot be written (%s): edit it at its source, or let the node's user write to it and its directory",
 			file,
@@ -209,13 +211,13 @@ func (s *Service) edit(ctx context.Context, c inspection.ThresholdChange) (befor
 	comment := fmt.Sprintf("%s%s (was %s)", historyMark, record(c), describe(thresholdsOf(now.Recipe, c.Class)))
 	edited, err := recipe.SetThresholds([]byte(before), c.Class, c.To, comment)
 	if errors.Is(err, recipe.ErrLayout) {
-		err = obstacle(fmt.Sprintf("%v: give class %s these thresholds by hand", err, c.Class))
+		err = saveBlockedError(fmt.Sprintf("%v: give class %s these thresholds by hand", err, c.Class))
 	}
 	return before, string(edited), err
 }
 
-func (s *Service) waitInForce(ctx context.Context, c inspection.ThresholdChange) (revision int) {
-	ctx, cancel := context.WithTimeout(ctx, inForceWait)
+func (s *Service) waitUntilActive(ctx context.Context, c inspection.ThresholdChange) (revision int) {
+	ctx, cancel := context.WithTimeout(ctx, activationTimeout)
 	defer cancel()
 	for {
 		if r, _, err := s.deps.Catalog.Resolve(c.Recipe); err == nil && thresholdsOf(r, c.Class) == c.To {

@@ -104,7 +104,7 @@ var (
 )
 
 // The forecast from what was recorded equals the verdict of the new recipe on everything that the model found.
-func TestForecastIsWhatTheRecipeWouldDo(t *testing.T) {
+func TestForecastMatchesRecipeJudge(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := func(from, to int) int { return rapid.IntRange(from, to).Draw(t, "n") }
 		text := fmt.Sprintf(`max_candidates: %d
@@ -175,7 +175,7 @@ func TestTruthAndDefectScore(t *testing.T) {
 	check("other class", "other_defect -1 false", l.judge(candidates{at("b", 0.6, 0)}, bad))
 }
 
-func TestWhatIsLeftOut(t *testing.T) {
+func TestScoresCountsSkippedParts(t *testing.T) {
 	l := new(line).revise("classes: {a: {review_at: 0.5}}")
 	l.add(l.judge(nil))
 	l.model.Digest = "next"

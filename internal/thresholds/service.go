@@ -157,13 +157,13 @@ type collector struct {
 func (c *collector) frames(ctx context.Context, p inspection.Part, results []inspection.Result) (frames []frame) {
 	if !p.Complete || len(results) < p.Frames() ||
 		slices.ContainsFunc(results, func(r inspection.Result) bool {
-			return truth.Scored(r) < 0
+			return truth.ScoredJudgementIndex(r) < 0
 		}) {
 		c.report.NotJudged++
 		return nil
 	}
 	for _, r := range results {
-		j := r.Judgements[truth.Scored(r)]
+		j := r.Judgements[truth.ScoredJudgementIndex(r)]
 		if j.Model.Digest != c.report.Model.Digest {
 			c.report.OtherModel++
 			return nil

@@ -45,7 +45,7 @@ func NewReconnecting(queue *Queue, session func(context.Context) error) *Reconne
 func (r *Reconnecting) run(ctx context.Context, session func(context.Context) error) {
 	defer close(r.done)
 	for ctx.Err() == nil {
-		err := inspection.Guard(func() error { return session(ctx) })
+		err := inspection.CatchPanic(func() error { return session(ctx) })
 		if ctx.Err() != nil {
 			return
 		}

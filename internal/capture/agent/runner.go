@@ -143,7 +143,7 @@ func (r *runner) Next(ctx context.Context) (shot camera.Shot, err error) {
 	unhook := context.AfterFunc(r.retired, cancel) //nolint:contextcheck // either context ends the wait
 	defer unhook()
 	for r.ready(ctx) {
-		err = inspection.Guard(func() (err error) {
+		err = inspection.CatchPanic(func() (err error) {
 			shot, err = r.input.Load().Next(ctx)
 			return err
 		})
@@ -192,7 +192,7 @@ func (r *runner) ready(ctx context.Context) bool {
 				r.setState(Failed, fmt.Errorf("camera %s still reads this source: correct its entry", other.cam.Name))
 			}
 			syncutil.Sleep(ctx, 20*time.Millisecond)
-		} else if err := inspection.Guard(r.openSource); permanent(err) {
+		} else if err := inspection.CatchPanic(r.openSource); permanent(err) {
 			r.setState(Failed, err)
 			syncutil.Sleep(ctx, retryInvalid)
 		} else if err != nil {
@@ -230,7 +230,7 @@ func (r *runner) openSource() error {
 // Settle implements camera.Settler.
 func (r *runner) Settle(shot camera.Shot, recorded bool) error {
 	if s, ok := r.input.Load().Source.(camera.Settler); ok {
-		if err := inspection.Guard(func() error {
+		if err := inspection.CatchPanic(func() error {
 			return s.Settle(shot, recorded)
 		}); err != nil {
 			r.log.Warn("an image could not be marked as sent", "name", shot.Name, "error", err)
@@ -243,7 +243,7 @@ func (r *runner) Settle(shot camera.Shot, recorded bool) error {
 func (r *runner) Close() error {
 	if r.open {
 		r.open = false
-		if err := inspection.Guard(r.input.Load().Close); err != nil {
+		if err := inspection.CatchPanic(r.input.Load().Close); err != nil {
 			r.log.Warn("the source did not close cleanly", "error", err)
 		}
 	}

@@ -126,7 +126,7 @@ func fromDeep(pix []byte, stride int, size image.Point, samples int, levels Leve
 
 // turn stands the pixels upright.
 func (p pixels) turn(o inspection.Orientation) pixels {
-	if !o.Turned() {
+	if !o.NeedsTransform() {
 		return p
 	}
 	width, height := o.Size(p.width, p.height)

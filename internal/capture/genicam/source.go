@@ -69,7 +69,7 @@ func Open(cfg Config, log *slog.Logger) (*Source, error) {
 	s.announce(first)
 	go func() {
 		defer close(s.done)
-		if err := inspection.Guard(func() error {
+		if err := inspection.CatchPanic(func() error {
 			s.run(ctx, first)
 			return nil
 		}); err != nil {
@@ -150,7 +150,7 @@ func (s *Source) acquire(ctx context.Context, r *receiver) {
 	watch := func(ctx context.Context) error { return r.watch(ctx, &s.asked) }
 	for _, task := range []func(context.Context) error{r.receive, watch, r.serveTriggers} {
 		group.Go(func() error {
-			return inspection.Guard(func() error { return task(ctx) })
+			return inspection.CatchPanic(func() error { return task(ctx) })
 		})
 	}
 	err := group.Wait()

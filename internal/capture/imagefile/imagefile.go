@@ -75,7 +75,7 @@ func Decode(data []byte) (im image.Image, lossy bool, err error) {
 }
 
 func upright(stored image.Image, o inspection.Orientation) image.Image {
-	if !o.Turned() {
+	if !o.NeedsTransform() {
 		return stored
 	}
 	from := stored.Bounds()

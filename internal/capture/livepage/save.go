@@ -109,7 +109,7 @@ func (s *saves) start(ctx context.Context, name string, job *progress, saveOne f
 	s.work.Go(func() {
 		defer job.cancel()
 		for job.Active {
-			err := inspection.Guard(func() error { return saveOne(ctx) })
+			err := inspection.CatchPanic(func() error { return saveOne(ctx) })
 			s.mu.Lock()
 			if err == nil {
 				job.Saved++

@@ -83,7 +83,7 @@ func startH26x(ctx context.Context, r *receiver, codec format.Format) (*h26x, er
 		}
 	})
 	h.workers.Go(func() {
-		err := inspection.Guard(func() error { return h.collect(ctx) })
+		err := inspection.CatchPanic(func() error { return h.collect(ctx) })
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.failed = err

@@ -86,7 +86,7 @@ func (r *receiver) packet(p *rtp.Packet, now time.Time) {
 	}
 	r.ssrc = p.SSRC
 	r.lastPacket = now
-	r.failed = inspection.Guard(func() error {
+	r.failed = inspection.CatchPanic(func() error {
 		at := r.clock.stamp(p.Timestamp, now)
 		if r.config.IgnoreTimestamps {
 			at.due = now

@@ -99,7 +99,7 @@ func (s *Source) session(ctx context.Context) error {
 	context.AfterFunc(running, client.Close) // Wait ends running at the latest
 	group.Go(func() error { return s.explain(client.Wait()) })
 	group.Go(func() error {
-		return inspection.Guard(func() error { return r.watch(running) })
+		return inspection.CatchPanic(func() error { return r.watch(running) })
 	})
 	return group.Wait()
 }

@@ -91,7 +91,7 @@ func UnitsInspected(source string, p inspection.Part, results []inspection.Resul
 		addStep(name, failed, "a defect, rejection or hold of that run still stands")
 	}
 	u.OverallResult = testResult(verdict)
-	if may := inspection.MayPass(&p, inspection.InterlockTerms{}); !may.Yes && verdict == inspection.Pass {
+	if may := inspection.MayPass(&p, inspection.InterlockConditions{}); !may.Yes && verdict == inspection.Pass {
 		if u.OverallResult = errored; p.Replaced {
 			u.OverallResult = aborted
 		}

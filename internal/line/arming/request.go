@@ -150,7 +150,7 @@ func (s *Station) decide(
 			p.serial,
 		)
 	}
-	answer := inspection.MayPass(part, inspection.InterlockTerms{})
+	answer := inspection.MayPass(part, inspection.InterlockConditions{})
 	state := inspection.ArmState{
 		Phase:   inspection.ArmDecided,
 		OK:      answer.Yes,

@@ -193,7 +193,7 @@ func (s *Station) covers(p *inspection.Part, r *request) bool {
 	if p.RunID == r.runID {
 		return p.Frames() >= r.frames
 	}
-	taken, _ := p.Order.Began()
+	taken, _ := p.Order.StartTimes()
 	return !r.closed.IsZero() && taken > s.store.CaptureTime(inspection.Capture{Received: r.closed}).Taken
 }
 
@@ -318,7 +318,7 @@ func (s *Station) keepRecording(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		err := inspection.Guard(func() error { return s.recordPending(ctx) })
+		err := inspection.CatchPanic(func() error { return s.recordPending(ctx) })
 		if err != nil && retry == nil && ctx.Err() == nil {
 			s.log.Error("requests cannot be recorded, so the station is not armed; retrying", "error", err)
 		}

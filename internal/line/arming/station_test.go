@@ -76,7 +76,7 @@ func (l line) wantStored(serial string, v inspection.Verdict) {
 func (l line) wantStopped(serial string) {
 	l.t.Helper()
 	p, err := l.Station.LatestRun(l.t.Context(), serial)
-	if l.must(err); inspection.MayPass(&p, inspection.InterlockTerms{}).Yes {
+	if l.must(err); inspection.MayPass(&p, inspection.InterlockConditions{}).Yes {
 		l.t.Fatalf("the interlock passes %s", serial)
 	}
 }
@@ -349,7 +349,7 @@ func (l line) mayPass(serial string) bool {
 	synctest.Wait()
 	p, err := l.LatestRun(l.t.Context(), "l", "s", serial)
 	l.must(err)
-	return inspection.MayPass(&p, inspection.InterlockTerms{}).Yes
+	return inspection.MayPass(&p, inspection.InterlockConditions{}).Yes
 }
 
 func TestAnArmedRequestOutlivesItsNode(t *testing.T) {

@@ -161,7 +161,7 @@ func (s *Server) spawn(f func()) bool {
 
 // guard is inspection.Guard, and logs a panic.
 func (s *Server) guard(f func() error) error {
-	err := inspection.Guard(f)
+	err := inspection.CatchPanic(f)
 	if stack := inspection.PanicStack(err); stack != "" {
 		s.log.Error("a PLC request caused a panic; please report it", "err", err, "stack", stack)
 	}

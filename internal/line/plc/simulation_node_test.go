@@ -129,7 +129,7 @@ func (n *simulatedNode) interlockSaysYes(serial string) bool {
 		if !errors.Is(err, inspection.ErrNotFound) {
 			must(n.t, err)
 		}
-		return err == nil && inspection.MayPass(&p, inspection.InterlockTerms{}).Yes
+		return err == nil && inspection.MayPass(&p, inspection.InterlockConditions{}).Yes
 	}
 	ctx := n.t.Context()
 	return n.up() && (yes(n.station.LatestRun(ctx, serial)) ||

@@ -152,9 +152,9 @@ func (c *session) ask(ctx context.Context, serial string) {
 	answer := inspection.InterlockResult{Refusal: "UNAVAILABLE"}
 	switch latest, err := c.station.LatestRun(ctx, serial); {
 	case err == nil:
-		answer = inspection.MayPass(&latest, inspection.InterlockTerms{})
+		answer = inspection.MayPass(&latest, inspection.InterlockConditions{})
 	case errors.Is(err, inspection.ErrNotFound):
-		answer = inspection.MayPass(nil, inspection.InterlockTerms{})
+		answer = inspection.MayPass(nil, inspection.InterlockConditions{})
 	default:
 		c.server.warn("PLC of "+c.station.Name().String(), err.Error())
 	}

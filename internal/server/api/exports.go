@@ -95,7 +95,7 @@ func (s *ExportService) Export(
 		m := &assayv1.ExportResponse{Message: &assayv1.ExportResponse_Chunk{Chunk: slices.Clone(chunk)}}
 		sent := make(chan error, 1)
 		s.Drain.Go(func() {
-			sent <- inspection.Guard(func() error { return stream.Send(m) })
+			sent <- inspection.CatchPanic(func() error { return stream.Send(m) })
 		})
 		select {
 		case err := <-sent:

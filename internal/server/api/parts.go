@@ -247,7 +247,7 @@ func (s *PartService) checkInterlock(
 			)
 		}
 	}
-	terms := inspection.InterlockTerms{Recipe: q.Recipe, Since: proto.ToTime(r.GetSince())}
+	terms := inspection.InterlockConditions{Recipe: q.Recipe, Since: proto.ToTime(r.GetSince())}
 	latest, err := s.Parts.LatestRun(ctx, q.Line, q.Station, q.Serial)
 	switch {
 	case errors.Is(err, inspection.ErrNotFound):

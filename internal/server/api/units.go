@@ -12,7 +12,7 @@ import (
 func (s *PartService) checkUnits(
 	ctx context.Context,
 	p *inspection.Part,
-	terms inspection.InterlockTerms,
+	terms inspection.InterlockConditions,
 ) ([]*assayv1.UnitResult, error) {
 	if p.RecipeRevision == 0 { // no recipe judged it
 		return nil, nil

@@ -256,7 +256,7 @@ func (v *Viewer) run() {
 				got.err = workerErr
 			}
 			if got.err == nil {
-				got.err = inspection.Guard(func() error {
+				got.err = inspection.CatchPanic(func() error {
 					got = cache.crop(worker, j)
 					return got.err
 				})

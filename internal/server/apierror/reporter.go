@@ -71,7 +71,7 @@ func (rep *Reporter) Log(ctx context.Context, call string, err error) {
 
 // Recover runs a part of a gRPC call. A panic in it is logged, counted, and returned as the status INTERNAL.
 func (rep *Reporter) Recover(ctx context.Context, call string, f func() error) error {
-	err := inspection.Guard(f)
+	err := inspection.CatchPanic(f)
 	if inspection.PanicStack(err) != "" {
 		return rep.Status(ctx, call, err)
 	}

@@ -203,7 +203,7 @@ func WantPassage(t *testing.T, s *store.Store, want bool, serials ...string) {
 	t.Helper()
 	for _, serial := range serials {
 		p, err := s.LatestRun(t.Context(), "L1", "S1", serial)
-		if got := inspection.MayPass(&p, inspection.InterlockTerms{}); err != nil || got.Yes != want {
+		if got := inspection.MayPass(&p, inspection.InterlockConditions{}); err != nil || got.Yes != want {
 			t.Errorf("%s: got %+v, %v; want yes: %v", serial, got, err, want)
 		}
 	}

@@ -68,7 +68,7 @@ func partsOfStations(t *testing.T, s Store) {
 		"S1",
 		"A",
 	); p.Verdict != inspection.Fail ||
-		inspection.MayPass(&p, inspection.InterlockTerms{}).Yes {
+		inspection.MayPass(&p, inspection.InterlockConditions{}).Yes {
 		t.Errorf("station 1: got %s, want FAIL, and no way on", p.Verdict)
 	}
 	if p := latest(
@@ -77,7 +77,7 @@ func partsOfStations(t *testing.T, s Store) {
 		"S2",
 		"A",
 	); p.Verdict != inspection.Pass ||
-		!inspection.MayPass(&p, inspection.InterlockTerms{}).Yes {
+		!inspection.MayPass(&p, inspection.InterlockConditions{}).Yes {
 		t.Errorf("station 2: got %s, want PASS", p.Verdict)
 	}
 	if _, err := s.LatestRun(t.Context(), "L1", "S3", "A"); !errors.Is(err, inspection.ErrNotFound) {

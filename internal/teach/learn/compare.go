@@ -9,15 +9,15 @@ import (
 // a version that calls every part would win.
 const maxCallRateRise = 0.05
 
-// control stands for the frames that operators never see. They decide mostly on called frames, so their decisions alone
-// cannot show a candidate that trades old false calls for new ones.
-type control struct {
+// controlSet stands for the frames that operators never see. They decide mostly on called frames, so their decisions
+// alone cannot show a candidate that trades old false calls for new ones.
+type controlSet struct {
 	passed   []frame
 	callRate float64 // of the active version, on its recent frames without a confirmed defect
 }
 
 // compare fills in a report from what both versions said of the same frames.
-func compare(r *inspection.LearningReport, p *plan, c control, active, candidate worker.Calls) {
+func compare(r *inspection.LearningReport, p *plan, c controlSet, active, candidate worker.Calls) {
 	unusable := map[inspection.ResultID]bool{}
 	// tally counts the frames that both versions judged, and how many of them each one called.
 	tally := func(frames []frame, l label) (n, byActive, byCandidate int) {

@@ -38,7 +38,7 @@ func (s *Service) WatchContradictions(ctx context.Context) {
 	failing := false
 	for {
 		start := time.Now()
-		err := inspection.Guard(func() error { return s.checkContradictions(ctx) })
+		err := inspection.CatchPanic(func() error { return s.checkContradictions(ctx) })
 		if err != nil && !failing && ctx.Err() == nil {
 			s.deps.Log.WarnContext(ctx, "training images cannot be checked against later decisions", "error", err)
 		}
@@ -112,7 +112,7 @@ func (s *Service) contradictionWarning(ctx context.Context, v watchedVersion, im
 		}
 	}
 	text := fmt.Sprintf("model %s@%s learned %s as good, and that was since withdrawn or contradicted. ",
-		ref.Name, ref.Version, nameSome(sources))
+		ref.Name, ref.Version, abbreviatedList(sources))
 	if v.inUse {
 		text += fmt.Sprintf("It may pass such defects: roll it back, or run 'assayd learn %s --activate'. ", ref.Name)
 	} else {
@@ -124,9 +124,9 @@ func (s *Service) contradictionWarning(ctx context.Context, v watchedVersion, im
 		return text + "Check the parts that it passed: " + list + " lists them"
 	case !complete:
 		return text + fmt.Sprintf("Check the parts that it passed, the last being %s; %s lists all",
-			nameSome(passed), list)
+			abbreviatedList(passed), list)
 	case len(passed) > 0:
-		return text + fmt.Sprintf("Check the parts that it passed: %s; %s lists them", nameSome(passed), list)
+		return text + fmt.Sprintf("Check the parts that it passed: %s; %s lists them", abbreviatedList(passed), list)
 	}
 	return text + "No part that it passed is waiting for a check"
 }
@@ -151,8 +151,8 @@ func (s *Service) passedParts(
 	return serials, page.Next == "", err
 }
 
-// nameSome joins the first names, and counts the others.
-func nameSome(names []string) string {
+// abbreviatedList joins the first names, and counts the others.
+func abbreviatedList(names []string) string {
 	if len(names) <= maxNamed {
 		return strings.Join(names, ", ")
 	}

@@ -21,10 +21,10 @@ import (
 )
 
 const (
-	maxNewImages  = 200
-	maxRegions    = 32
-	maxNameLength = 64
-	inForceWait   = 5 * time.Minute
+	maxNewImages      = 200
+	maxRegions        = 32
+	maxNameLength     = 64
+	activationTimeout = 5 * time.Minute
 	// maxHidden is the share of the images that regions may hide without an override. More is usually a slip of the
 	// hand, or a box around the part that was meant to be inspected.
 	maxHidden = 0.5
@@ -41,7 +41,7 @@ func (s *Service) CanCreate() error {
 // Create teaches a model, activates it, writes its recipe, and waits until that is in force. Errors wrap
 // inspection.ErrInvalid, ErrExists if the name is in use, or ErrRefused, also for warnings that were not accepted.
 func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out inspection.TaughtProduct, err error) {
-	done, err := s.takeTurn(ctx)
+	done, err := s.acquireTrainingSlot(ctx)
 	if err != nil {
 		return out, err
 	}
@@ -77,7 +77,7 @@ func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out in
 	if out.Model, err = s.publish(ctx, req, trained, out.Recipe); err != nil {
 		return out, err
 	}
-	if err := s.waitInForce(ctx, req.Name); err != nil {
+	if err := s.waitUntilActive(ctx, req.Name); err != nil {
 		out.Notes = append(out.Notes, "The recipe is written but not in force yet: see 'assay recipes'.")
 	}
 	if s.deps.Peers != nil {
@@ -248,8 +248,8 @@ func (s *Service) publish(
 	return ref, staged.Commit()
 }
 
-func (s *Service) waitInForce(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, inForceWait)
+func (s *Service) waitUntilActive(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, activationTimeout)
 	defer cancel()
 	for !slices.ContainsFunc(s.deps.Catalog.Recipes(), func(r inspection.RecipeStatus) bool {
 		return r.Recipe.Name == name && r.Ready

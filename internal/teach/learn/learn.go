@@ -17,7 +17,7 @@ const maxConsidered = 8000
 // is stored, and replaces an earlier proposal. Nothing is activated. Errors wrap inspection.ErrUnknownModel,
 // ErrRefused, or ErrNotReady if an image or the database cannot be reached.
 func (s *Service) Learn(ctx context.Context, name, by string) (inspection.LearningReport, error) {
-	done, err := s.takeTurn(ctx)
+	done, err := s.acquireTrainingSlot(ctx)
 	if err != nil {
 		return inspection.LearningReport{}, err
 	}

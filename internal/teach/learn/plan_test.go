@@ -193,7 +193,7 @@ func TestOutcome(t *testing.T) {
 	// a and b are good, x and y defective, z defective and learned, 0 to 9 passed.
 	bad := []frame{{id: "x", label: defective}, {id: "y", label: defective}, {id: "z", label: defective}}
 	p := &plan{heldOut: []frame{{id: "a", label: good}, {id: "b", label: good}, bad[0], bad[1]}, confirmed: bad}
-	c := control{callRate: 0.1}
+	c := controlSet{callRate: 0.1}
 	for i := range 10 {
 		c.passed = append(c.passed, frame{id: inspection.ResultID(fmt.Sprint(i))})
 	}

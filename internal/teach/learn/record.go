@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	maxDecisions  = 1000 // read for each recipe and verdict
-	recentFrames  = 500  // of each recipe, for the control
-	controlFrames = 60
-	pendingWait   = time.Minute // for an image that is still being written
-	pollInterval  = 100 * time.Millisecond
+	maxDecisions        = 1000 // read for each recipe and verdict
+	recentFrames        = 500  // of each recipe, for the control
+	controlFrames       = 60
+	pendingImageTimeout = time.Minute // for an image that is still being written
+	pollInterval        = 100 * time.Millisecond
 )
 
 // decisions returns a product's decided frames and the frames behind training images, the oldest first.
@@ -58,7 +58,7 @@ func (s *Service) decisions(ctx context.Context, p product, t models.Training) (
 }
 
 // control samples the frames that the active version judged recently.
-func (s *Service) control(ctx context.Context, p product, pl *plan) (c control, err error) {
+func (s *Service) control(ctx context.Context, p product, pl *plan) (c controlSet, err error) {
 	var passed []frame
 	all, called := 0, 0
 	for _, recipe := range slices.Sorted(maps.Keys(p.recipes)) {
@@ -94,7 +94,7 @@ func (s *Service) control(ctx context.Context, p product, pl *plan) (c control, 
 // image is the worker.Source of recorded frames. An image on a node that is away is an error and no gap: it may show
 // the one defect that a candidate passes.
 func (s *Service) image(ctx context.Context, id string) (inspection.Image, error) {
-	for start := time.Now(); time.Since(start) < pendingWait; {
+	for start := time.Now(); time.Since(start) < pendingImageTimeout; {
 		content, info, err := s.deps.Images.Open(ctx, inspection.ResultID(id))
 		if err == nil {
 			data, err := io.ReadAll(content)

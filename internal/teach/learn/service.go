@@ -66,8 +66,8 @@ type Deps struct {
 
 // Service is safe for concurrent use. Requests that compute run one after another.
 type Service struct {
-	deps Deps
-	turn chan struct{}
+	deps         Deps
+	trainingSlot chan struct{}
 
 	mu       sync.Mutex
 	warnings []string // of the last CheckContradictions
@@ -75,13 +75,13 @@ type Service struct {
 
 // New returns a service. It starts nothing.
 func New(deps Deps) *Service {
-	return &Service{deps: deps, turn: make(chan struct{}, 1)}
+	return &Service{deps: deps, trainingSlot: make(chan struct{}, 1)}
 }
 
-func (s *Service) takeTurn(ctx context.Context) (done func(), err error) {
+func (s *Service) acquireTrainingSlot(ctx context.Context) (done func(), err error) {
 	select {
-	case s.turn <- struct{}{}:
-		return func() { <-s.turn }, nil
+	case s.trainingSlot <- struct{}{}:
+		return func() { <-s.trainingSlot }, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

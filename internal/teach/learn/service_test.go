@@ -15,9 +15,9 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// plant scripts a service's neighbours, so that a test can act between two steps. The first letter of a result id is
-// what its image looks like: a version passes what looks like one of its training images. An "o" is an outlier.
-type plant struct {
+// serviceFixture scripts a service's neighbours, so that a test can act between two steps. The first letter of a result
+// id is what its image looks like: a version passes what looks like one of its training images. An "o" is an outlier.
+type serviceFixture struct {
 	*Service
 	t           *testing.T
 	results     []inspection.Result
@@ -25,10 +25,10 @@ type plant struct {
 	onCopy      func()
 }
 
-// newPlant has version 1 active, which learned the frame a1.
-func newPlant(t *testing.T) *plant {
+// newServiceFixture has version 1 active, which learned the frame a1.
+func newServiceFixture(t *testing.T) *serviceFixture {
 	t.Helper()
-	p := &plant{t: t, onCopy: func() {}}
+	p := &serviceFixture{t: t, onCopy: func() {}}
 	dir := t.TempDir()
 	repo, err := models.OpenWritable(
 		models.WritableConfig{Dir: filepath.Join(dir, "m"), Record: filepath.Join(dir, "r"), MaxBytes: 1 << 30},
@@ -36,7 +36,7 @@ func newPlant(t *testing.T) *plant {
 	p.check(err)
 	p.Service = New(Deps{
 		Results: p,
-		Catalog: plantCatalog{repo},
+		Catalog: fakeCatalog{repo},
 		Models:  repo,
 		Peers:   p,
 		Worker:  p,
@@ -54,7 +54,7 @@ func newPlant(t *testing.T) *plant {
 	return p
 }
 
-func (p *plant) check(err error) {
+func (p *serviceFixture) check(err error) {
 	p.t.Helper()
 	if err != nil {
 		p.t.Fatal(err)
@@ -62,7 +62,7 @@ func (p *plant) check(err error) {
 }
 
 // decide sets the dispositions of frames. Each id is also the serial.
-func (p *plant) decide(ids string, kinds ...inspection.DispositionKind) {
+func (p *serviceFixture) decide(ids string, kinds ...inspection.DispositionKind) {
 	for id := range strings.FieldsSeq(ids) {
 		r := decided(id, id, kinds...)
 		p.results = slices.DeleteFunc(p.results, func(old inspection.Result) bool { return old.ID == r.ID })
@@ -73,7 +73,7 @@ func (p *plant) decide(ids string, kinds ...inspection.DispositionKind) {
 	}
 }
 
-func (p *plant) learn(want inspection.LearningOutcome) inspection.LearningReport {
+func (p *serviceFixture) learn(want inspection.LearningOutcome) inspection.LearningReport {
 	p.t.Helper()
 	r, err := p.Learn(p.t.Context(), "part", "eve")
 	if err != nil || r.Outcome != want {
@@ -82,33 +82,40 @@ func (p *plant) learn(want inspection.LearningOutcome) inspection.LearningReport
 	return r
 }
 
-func (p *plant) Get(_ context.Context, id inspection.ResultID) (inspection.Result, error) {
+func (p *serviceFixture) Get(_ context.Context, id inspection.ResultID) (inspection.Result, error) {
 	return p.results[slices.IndexFunc(p.results, func(r inspection.Result) bool { return r.ID == id })], nil
 }
 
-func (*plant) List(context.Context, inspection.Query) (inspection.Page, error) {
+func (*serviceFixture) List(context.Context, inspection.Query) (inspection.Page, error) {
 	return inspection.Page{}, nil
 }
 
-func (p *plant) DecidedResults(_ context.Context, _ string, v inspection.Verdict, _ int) ([]inspection.Result, error) {
+func (p *serviceFixture) DecidedResults(
+	_ context.Context,
+	_ string,
+	v inspection.Verdict,
+	_ int,
+) ([]inspection.Result, error) {
 	return slices.DeleteFunc(
 		slices.Clone(p.results),
 		func(r inspection.Result) bool { return r.Effective.Verdict != v },
 	), nil
 }
 
-func (*plant) Versions(context.Context, string) map[string][]inspection.ModelRef {
+func (*serviceFixture) Versions(context.Context, string) map[string][]inspection.ModelRef {
 	return map[string][]inspection.ModelRef{"peer": nil}
 }
 
-func (p *plant) RecipesUsing(context.Context, inspection.ModelRef) []string { return p.peerRecipes }
+func (p *serviceFixture) RecipesUsing(context.Context, inspection.ModelRef) []string {
+	return p.peerRecipes
+}
 
-func (p *plant) CopyModel(context.Context, string, inspection.ModelRef, map[string][]byte) error {
+func (p *serviceFixture) CopyModel(context.Context, string, inspection.ModelRef, map[string][]byte) error {
 	p.onCopy()
 	return nil
 }
 
-func (*plant) Train(_ context.Context, t worker.TrainTask, _ worker.Source) (out worker.Trained, _ error) {
+func (*serviceFixture) Train(_ context.Context, t worker.TrainTask, _ worker.Source) (out worker.Trained, _ error) {
 	e := taught.Extractor{Size: taught.SizeFor(1, taught.MinSide)}
 	graph, err := e.Graph(
 		taught.Scorer{Banks: []taught.Bank{{Patches: make([]float32, taught.Channels), Weight: 1}}, Threshold: 1},
@@ -128,7 +135,7 @@ func (*plant) Train(_ context.Context, t worker.TrainTask, _ worker.Source) (out
 	return out, err
 }
 
-func (*plant) Judge(_ context.Context, t worker.JudgeTask, _ worker.Source) (worker.Calls, error) {
+func (*serviceFixture) Judge(_ context.Context, t worker.JudgeTask, _ worker.Source) (worker.Calls, error) {
 	calls := worker.Calls{}
 	for _, f := range t.Frames {
 		calls[f.ID] = worker.Called
@@ -141,23 +148,23 @@ func (*plant) Judge(_ context.Context, t worker.JudgeTask, _ worker.Source) (wor
 	return calls, nil
 }
 
-type plantCatalog struct{ repo *models.Repository }
+type fakeCatalog struct{ repo *models.Repository }
 
-func (plantCatalog) Recipes() []inspection.RecipeStatus {
+func (fakeCatalog) Recipes() []inspection.RecipeStatus {
 	return []inspection.RecipeStatus{{
 		Recipe: &inspection.Recipe{Name: "part", Model: inspection.ModelSelector{Name: "part"}},
 		Model:  inspection.ModelRef{Name: "part", Version: "1"},
 	}}
 }
 
-func (c plantCatalog) Activate(_ context.Context, a inspection.Activation) (inspection.Activation, bool, error) {
+func (c fakeCatalog) Activate(_ context.Context, a inspection.Activation) (inspection.Activation, bool, error) {
 	return c.repo.Activate(a)
 }
 
-func (plantCatalog) RemoveModel(context.Context, string, string) error { return nil }
+func (fakeCatalog) RemoveModel(context.Context, string, string) error { return nil }
 
 func TestHarmfulDecisionsDoNotHoldUpARetraction(t *testing.T) {
-	p := newPlant(t)
+	p := newServiceFixture(t)
 	p.decide("b1 b2", inspection.FalseCall)
 	p.decide("b3", inspection.RealDefect)
 	p.learn(inspection.OutcomeLosesDefects)
@@ -182,7 +189,7 @@ func TestActivationChecksAgain(t *testing.T) {
 		"another node's recipe":   {"strict", "", nil, "recipe strict of another node"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := newPlant(t)
+			p := newServiceFixture(t)
 			p.decide("b1 b2", inspection.FalseCall)
 			p.learn(inspection.OutcomeBetter)
 			p.peerRecipes, p.onCopy = []string{tc.peerRecipe}, func() { p.decide(tc.frame, tc.kinds...) }
@@ -203,7 +210,7 @@ func TestActivationChecksAgain(t *testing.T) {
 }
 
 func TestADisputeThatEndsInReviewRetractsThePart(t *testing.T) {
-	p := newPlant(t)
+	p := newServiceFixture(t)
 	again := decided("a2", "a1", inspection.RealDefect, inspection.FalseCall, inspection.Inconclusive)
 	if again.Effective.Verdict != inspection.Review {
 		t.Fatalf("got %+v, want REVIEW", again.Effective)
@@ -215,7 +222,7 @@ func TestADisputeThatEndsInReviewRetractsThePart(t *testing.T) {
 }
 
 func TestAProposalNamesItsOutliers(t *testing.T) {
-	p := newPlant(t)
+	p := newServiceFixture(t)
 	p.decide("b1 b2 o1", inspection.FalseCall)
 	p.learn(inspection.OutcomeBetter)
 	all, err := p.Products(t.Context())
@@ -226,7 +233,7 @@ func TestAProposalNamesItsOutliers(t *testing.T) {
 }
 
 func TestAContradictedTrainingImageIsAWarning(t *testing.T) {
-	p := newPlant(t)
+	p := newServiceFixture(t)
 	p.decide("b1", inspection.RealDefect)
 	p.check(p.checkContradictions(t.Context()))
 	if got := p.Warnings(); len(got) > 0 {

@@ -73,7 +73,7 @@ func (s *Service) install(name, version string, t worker.Trained, by string) (re
 // Activate activates the proposal a.To of the product a.Model. Operators have gone on deciding since it was made, so it
 // is checked again first. The error wraps inspection.ErrRefused if it is out of date.
 func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspection.Activation, error) {
-	done, err := s.takeTurn(ctx)
+	done, err := s.acquireTrainingSlot(ctx)
 	if err != nil {
 		return a, err
 	}

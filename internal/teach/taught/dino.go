@@ -145,8 +145,8 @@ func (b dinoBuilder) adapt(image string) string {
 	gain := make([]float32, 3)
 	offset := make([]float32, 3)
 	for c := range gain {
-		gain[c] = spread / 255. / std[c]
-		offset[c] = (shift/255. - mean[c]) / std[c]
+		gain[c] = inputStd / 255. / std[c]
+		offset[c] = (inputMean/255. - mean[c]) / std[c]
 	}
 	return b.op("Add", b.op("Mul", x, b.floats(gain, 3, 1, 1)), b.floats(offset, 3, 1, 1))
 }

@@ -7,25 +7,27 @@ import (
 
 const (
 	thumbnailSide = 96 // about; maxResidual was chosen at this size
-	block         = 8  // thumbnail pixels a side that are compared together
+	blockSide     = 8  // thumbnail pixels a side that are compared together
 	// maxResidual is by how many grey values (RMS) a block may differ between two images of one part: see README.md.
 	maxResidual = 0.8
-	// lookBack bounds the work. Repeated images of a part are taken close to each other.
-	lookBack = 40
+	// duplicateWindow bounds the work. Repeated images of a part are taken close to each other.
+	duplicateWindow = 40
 )
 
 // NearDuplicates counts the images that seem to show the same part as another one: they differ only by sensor noise,
 // exposure and a shift of about a pixel. All have one size. It compares pixels, for the backbone reacts to noise as
 // much as to the differences between precise parts.
-func NearDuplicates(images []*image.NRGBA) int { return len(SamePart(images)) }
+func NearDuplicates(images []*image.NRGBA) int {
+	return len(NearDuplicateIndices(images))
+}
 
-// SamePart returns the indices of the images that NearDuplicates counts.
-func SamePart(images []*image.NRGBA) map[int]bool {
+// NearDuplicateIndices returns the indices of the images that NearDuplicates counts.
+func NearDuplicateIndices(images []*image.NRGBA) map[int]bool {
 	thumbnails := make([]thumbnail, len(images))
 	duplicate := map[int]bool{}
 	for i, im := range images {
 		thumbnails[i] = newThumbnail(im)
-		for j := max(i-lookBack, 0); j < i; j++ {
+		for j := max(i-duplicateWindow, 0); j < i; j++ {
 			if (!duplicate[i] || !duplicate[j]) && thumbnails[i].matches(thumbnails[j]) {
 				duplicate[i] = true
 				duplicate[j] = true
@@ -61,8 +63,8 @@ func newThumbnail(im *image.NRGBA) thumbnail {
 
 func (t thumbnail) matches(other thumbnail) bool {
 	const border = 3 // a shift brings new content in here
-	for y := border; y+block+border <= t.h; y += block {
-		for x := border; x+block+border <= t.w; x += block {
+	for y := border; y+blockSide+border <= t.h; y += blockSide {
+		for x := border; x+blockSide+border <= t.w; x += blockSide {
 			if t.residual(other, x, y) > maxResidual {
 				return false
 			}
@@ -74,9 +76,9 @@ func (t thumbnail) matches(other thumbnail) bool {
 // residual is the RMS difference of the block at x, y after a least-squares fit of offset, gain and shift.
 func (t thumbnail) residual(other thumbnail, x, y int) float64 {
 	both := func(at int) float64 { return float64(t.pix[at] + other.pix[at]) }
-	var v [5][block * block]float64 // four regressors, then the difference
-	for i := range block * block {
-		at := (y+i/block)*t.w + x + i%block
+	var v [5][blockSide * blockSide]float64 // four regressors, then the difference
+	for i := range blockSide * blockSide {
+		at := (y+i/blockSide)*t.w + x + i%blockSide
 		v[0][i], v[1][i] = 1, both(at)
 		v[2][i], v[3][i] = both(at+1)-both(at-1), both(at+t.w)-both(at-t.w)
 		v[4][i] = float64(t.pix[at] - other.pix[at])
@@ -99,5 +101,5 @@ func (t thumbnail) residual(other thumbnail, x, y int) float64 {
 			}
 		}
 	}
-	return math.Sqrt(dot(4, 4) / (block * block))
+	return math.Sqrt(dot(4, 4) / (blockSide * blockSide))
 }

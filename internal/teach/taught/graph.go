@@ -103,7 +103,7 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 	distance := b.op("Sum", terms...)
 	b.Nodes = append(b.Nodes, onnx.Node{
 		Op:      "TopK",
-		Inputs:  []string{distance, b.ints(Worst(e.Size.Patches()))},
+		Inputs:  []string{distance, b.ints(TopK(e.Size.Patches()))},
 		Outputs: []string{"worst", "where"},
 	})
 	score := func(d string) string {

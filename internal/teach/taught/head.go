@@ -43,7 +43,7 @@ func FitHead(good, defects [][]float32, spread float64) *Head {
 	for i, x := range good {
 		scores[i] = dot(direction, x)
 	}
-	gain := spread / max(Spread(scores), 1e-12)
+	gain := spread / max(StdDev(scores), 1e-12)
 	h := &Head{Bias: -gain * dot(direction, centre)}
 	for _, w := range direction {
 		h.Weights = append(h.Weights, float32(gain*w))
@@ -56,8 +56,8 @@ func (h *Head) Term(patch []float32) float64 {
 	return max(dot(h.Weights, patch)+h.Bias, 0)
 }
 
-// Spread returns the standard deviation.
-func Spread(values []float64) float64 {
+// StdDev returns the standard deviation.
+func StdDev(values []float64) float64 {
 	n := float64(len(values))
 	mean := 0.0
 	sum := 0.0

@@ -7,8 +7,8 @@ import (
 
 // The backbone takes (pixel - shift) / spread.
 const (
-	shift  = 127
-	spread = 128
+	inputMean = 127
+	inputStd  = 128
 )
 
 // Tensor returns an image of the input's size as a node feeds it to the model: [3, height, width].
@@ -17,7 +17,7 @@ func Tensor(im *image.NRGBA) []float32 {
 	out := make([]float32, 3*pixels)
 	for i := range pixels {
 		for c := range 3 {
-			out[c*pixels+i] = (float32(im.Pix[4*i+c]) - shift) / spread
+			out[c*pixels+i] = (float32(im.Pix[4*i+c]) - inputMean) / inputStd
 		}
 	}
 	return out
@@ -66,8 +66,8 @@ func (e Extractor) Manifest(good, defective int) []byte {
 		e.Mask.input(),
 		e.Size.Width,
 		e.Size.Height,
-		shift,
-		spread,
+		inputMean,
+		inputStd,
 		tensors,
 		license,
 	)

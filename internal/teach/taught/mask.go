@@ -31,10 +31,10 @@ func NewMask(s Size, frame inspection.Size, boxes []inspection.Box) Mask {
 	return m
 }
 
-// Hidden returns the share, 0..1, of the images that the mask hides: of their area or of their edges, whichever is
-// larger. A small part on a plain belt has little of the area and most of the edges. Edges are measured as squared
+// HiddenFraction returns the share, 0..1, of the images that the mask hides: of their area or of their edges, whichever
+// is larger. A small part on a plain belt has little of the area and most of the edges. Edges are measured as squared
 // differences between adjacent pixels. The images have the size of the input.
-func (m Mask) Hidden(images []*image.NRGBA) float64 {
+func (m Mask) HiddenFraction(images []*image.NRGBA) float64 {
 	if m == nil {
 		return 0
 	}

@@ -11,8 +11,8 @@ const (
 	globalRatio = 2.5
 	// minGlobal keeps a set of nearly equal images from losing those that differ a little, such as in their light.
 	minGlobal = 0.15
-	// minForGroups is the fewest images of which a third is a group.
-	minForGroups = 6
+	// minImagesForOutliers is the fewest images of which a third is a group.
+	minImagesForOutliers = 6
 )
 
 // RobustDistance is an image's Distance when, at each patch, the third of the images that is most like it does not
@@ -45,7 +45,7 @@ func Embed(features []float32) (e Embedding) {
 // patches resembles the background of good images. Of fewer than 6 images none is marked.
 func Outliers(robust []float64, embeddings []Embedding) []bool {
 	out := make([]bool, len(robust))
-	if len(out) < minForGroups {
+	if len(out) < minImagesForOutliers {
 		return out
 	}
 	global := make([]float64, len(out))

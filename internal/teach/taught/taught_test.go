@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/models/onnx"
 )
 
-func TestSizeFollowsThePictures(t *testing.T) {
+func TestSizeForKeepsAspectRatio(t *testing.T) {
 	for _, c := range []struct{ ratio, least, most float64 }{{1, 1, 1}, {4. / 3, 1.28, 1.39}, {16. / 9, 1.7, 1.85}, {0.5, 0.47, 0.53}, {50, 7, 9}, {0.001, 0.1, 0.14}} {
 		s := SizeFor(c.ratio, 256)
 		const area = 256 * 256
@@ -29,7 +29,7 @@ func TestSizeFollowsThePictures(t *testing.T) {
 	}
 }
 
-func TestAPictureIsNotComparedWithItself(t *testing.T) {
+func TestDistancesLeaveOutOwnImage(t *testing.T) {
 	nearest := []float32{ // two patches, each beside three images
 		1, 0.9, 0.7,
 		1, 0.5, 0.6,
@@ -42,7 +42,7 @@ func TestAPictureIsNotComparedWithItself(t *testing.T) {
 	}
 }
 
-func TestThresholdLetsNineOfTenPass(t *testing.T) {
+func TestThresholdIsThe90thPercentile(t *testing.T) {
 	distances := []float64{10, 1, 2, 3, 4, 5, 6, 7, 8, 9, 1000} // the last is a bad part among the good ones
 	limit := Threshold(distances)
 	if limit != 10 {

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// usual is the share of good images that shall score below 0.5. Not all of them: one odd image among them would
-// then hide most defects.
-const usual = 0.9
+// thresholdQuantile is the share of good images that shall score below 0.5. Not all of them: one odd image among them
+// would then hide most defects.
+const thresholdQuantile = 0.9
 
 // Distances says how unlike the good images each patch of one is. nearest holds, for each patch,
 // its cosine to the most similar one of each remembered image. own is which of them is this image itself, which
@@ -28,7 +28,7 @@ func Distances(nearest []float32, images, own int) []float64 {
 
 // Distance is the image's, of those of its patches: the mean of the worst hundredth.
 func Distance(patches []float64) float64 {
-	worst := slices.Sorted(slices.Values(patches))[len(patches)-Worst(len(patches)):]
+	worst := slices.Sorted(slices.Values(patches))[len(patches)-TopK(len(patches)):]
 	sum := 0.0
 	for _, d := range worst {
 		sum += d
@@ -39,7 +39,7 @@ func Distance(patches []float64) float64 {
 // Threshold is the distance below which nine of ten good images lie, between two of them by linear interpolation.
 func Threshold(distances []float64) float64 {
 	sorted := slices.Sorted(slices.Values(distances))
-	at := usual * float64(len(sorted)-1)
+	at := thresholdQuantile * float64(len(sorted)-1)
 	low := int(math.Floor(at))
 	high := min(low+1, len(sorted)-1)
 	return sorted[low] + (at-float64(low))*(sorted[high]-sorted[low])
@@ -50,8 +50,8 @@ func ScoreOf(distance, threshold float64) float64 {
 	return distance / (distance + threshold)
 }
 
-// Worst is how many of an image's patches its score is the mean of: one in a hundred.
-func Worst(patches int) int { return max((patches+50)/100, 1) }
+// TopK is how many of an image's patches its score is the mean of: one in a hundred.
+func TopK(patches int) int { return max((patches+50)/100, 1) }
 
 // BankWeight scales a backbone's distances so that the median good image has 1. Backbones can then be averaged.
 func BankWeight(distances []float64) float64 {

@@ -97,7 +97,7 @@ func Start(ctx context.Context, request Request) (*Process, error) {
 
 func (p *Process) read(out io.Reader, maxBytes int64) {
 	defer close(p.messages)
-	err := inspection.Guard(func() error {
+	err := inspection.CatchPanic(func() error {
 		for {
 			m, err := Read(out, maxBytes)
 			if err != nil {

@@ -88,7 +88,7 @@ func (b *Bridge) Run(ctx context.Context) error {
 	b.abort = abort
 	b.spawn(func() { b.accept(running) })
 	b.spawn(func() { b.report(running) })
-	abort(inspection.Guard(func() error { return b.loop(running) }))
+	abort(inspection.CatchPanic(func() error { return b.loop(running) }))
 	_ = b.listener.Close()
 	if b.next != nil {
 		_ = b.next.Close()
@@ -108,7 +108,7 @@ func (b *Bridge) Run(ctx context.Context) error {
 
 func (b *Bridge) spawn(task func()) {
 	b.tasks.Go(func() {
-		if err := inspection.Guard(func() error {
+		if err := inspection.CatchPanic(func() error {
 			task()
 			return nil
 		}); err != nil {

@@ -45,8 +45,8 @@ type reply struct {
 	Invalid bool // the error is the caller's
 }
 
-// delivery answers reply.Want.
-type delivery struct {
+// imageMessage answers reply.Want.
+type imageMessage struct {
 	Missing               bool
 	Format                inspection.ImageFormat
 	PixelFormat           inspection.PixelFormat
@@ -123,7 +123,7 @@ func exchange(ctx context.Context, to io.Writer, from io.Reader, req request, im
 		if err != nil && !errors.Is(err, inspection.ErrNotFound) {
 			return reply{}, err
 		}
-		next = delivery{err != nil, im.Format, im.PixelFormat, im.Width, im.Height, im.Stride, im.Data.Bytes()}
+		next = imageMessage{err != nil, im.Format, im.PixelFormat, im.Width, im.Height, im.Stride, im.Data.Bytes()}
 	}
 }
 
@@ -145,7 +145,7 @@ func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 		return fmt.Errorf("read the task: %w", err)
 	}
 	images := func(_ context.Context, key string) (inspection.Image, error) {
-		var d delivery
+		var d imageMessage
 		if err := errors.Join(enc.Encode(reply{Want: key}), dec.Decode(&d)); err != nil {
 			cancel()
 			return inspection.Image{}, err

@@ -24,23 +24,23 @@ func screen(m *teach.Model, names []string, sizes map[string]inspection.Size) (o
 		byName[s.Name] = inspection.ScreenedImage{
 			Name:     s.Name,
 			Warnings: []inspection.ImageWarning{inspection.WarnUnusable},
-			Detail:   s.Why.Error(),
+			Detail:   s.Err.Error(),
 		}
 	}
 	var seen []*image.NRGBA
-	for _, p := range m.Pictures {
-		seen = append(seen, p.Seen)
+	for _, p := range m.Images {
+		seen = append(seen, p.Resized)
 	}
-	samePart := taught.SamePart(seen)
+	samePart := taught.NearDuplicateIndices(seen)
 	light := otherLight(seen)
-	for i, p := range m.Pictures {
+	for i, p := range m.Images {
 		im := inspection.ScreenedImage{
 			Name:      p.Name,
-			Learned:   !p.Odd,
+			Learned:   !p.Excluded,
 			Score:     p.Score,
-			HeatWidth: p.Seen.Rect.Dx() / heatStep,
+			HeatWidth: p.Resized.Rect.Dx() / heatStep,
 		}
-		for k := range im.HeatWidth * (p.Seen.Rect.Dy() / heatStep) {
+		for k := range im.HeatWidth * (p.Resized.Rect.Dy() / heatStep) {
 			im.Heat = append(
 				im.Heat,
 				float32(p.HeatAt(k%im.HeatWidth*heatStep+heatStep/2, k/im.HeatWidth*heatStep+heatStep/2)),
@@ -51,8 +51,8 @@ func screen(m *teach.Model, names []string, sizes map[string]inspection.Size) (o
 				im.Warnings = append(im.Warnings, w)
 			}
 		}
-		warn(inspection.WarnOutlier, p.Odd)
-		warn(inspection.WarnWouldPass, p.Odd && p.Score < 0.5)
+		warn(inspection.WarnOutlier, p.Excluded)
+		warn(inspection.WarnWouldPass, p.Excluded && p.Score < 0.5)
 		warn(inspection.WarnSamePart, samePart[i])
 		warn(inspection.WarnOtherLight, light[i])
 		warn(inspection.WarnAnotherSize, sizes[p.Name] != m.Frames[0])

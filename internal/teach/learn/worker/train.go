@@ -114,8 +114,8 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source) (o
 }
 
 func learnedOutliers(m *teach.Model, origins map[string]models.TrainingImage) (ids []inspection.ResultID) {
-	for _, p := range m.Pictures {
-		if p.Suspect {
+	for _, p := range m.Images {
+		if p.KeptOutlier {
 			ids = append(ids, origins[p.Name].Result)
 		}
 	}
