@@ -13,10 +13,10 @@ const keyHoldBack = 200
 /** Runs in the page. Reports whether a key would decide now, by the page's own clock. */
 function isDecidable(viewingTime: number): boolean {
   const clockSkew = 20 // between performance.now and the timestamp of a key event
-  const { picture, since } = document.querySelector('footer')?.dataset ?? {}
+  const { image, since } = document.querySelector('footer')?.dataset ?? {}
   const user = document.querySelector('[title="Change who decides"], [title="更换判定人"]')
   const viewed = performance.now() > Number(since) + viewingTime + clockSkew
-  return user !== null && picture !== 'loading' && viewed
+  return user !== null && image !== 'loading' && viewed
 }
 
 interface OpenOptions {
@@ -95,7 +95,7 @@ export class ReviewPage {
   }
 
   async expectImageDrawn(): Promise<void> {
-    await expect(this.footer).toHaveAttribute('data-picture', 'drawn')
+    await expect(this.footer).toHaveAttribute('data-image', 'drawn')
   }
 
   /**

@@ -19,7 +19,8 @@ const maxSamples = 170
 function shareAxis(values: number[]) {
   const min = Math.min(...values)
   const max = Math.max(...values)
-  const step = [1, 2, 5, 10, 20, 50, 100, 200].find((s) => 4 * s >= 1000 * (max - min)) ?? 250 // per mille
+  const step =
+    [1, 2, 5, 10, 20, 50, 100, 200].find((candidate) => 4 * candidate >= 1000 * (max - min)) ?? 250 // per mille
   const low = Math.min(Math.floor((1000 * min) / step) * step, 1000 - step)
   const high = Math.max(Math.ceil((1000 * max) / step) * step, low + step)
   const y = (share: number) => (100 * (1000 * share - low)) / (high - low)
@@ -68,9 +69,9 @@ function Plot({
   }
   return (
     <div className="line-plot">
-      {scale.ticks.map((v) => (
-        <span key={v} className="line-tick" style={scale.at(v)}>
-          <span>{`${+(100 * v).toFixed(1)} %`}</span>
+      {scale.ticks.map((share) => (
+        <span key={share} className="line-tick" style={scale.at(share)}>
+          <span>{`${+(100 * share).toFixed(1)} %`}</span>
         </span>
       ))}
       {samples.map((group, i) => {
@@ -118,12 +119,12 @@ export function YieldChart({ data }: { data: LineData }) {
         {...{ data, samples, scale, centre }}
         maxLabels={6}
         describe={describe}
-        draw={({ firstPassYield: v }) => (
+        draw={({ firstPassYield: share }) => (
           <i
-            className={`line-bar ${v! < centre ? 'line-real' : 'line-good'}`}
-            style={scale.between(v!, centre)}
+            className={`line-bar ${share! < centre ? 'line-real' : 'line-good'}`}
+            style={scale.between(share!, centre)}
           >
-            {samples.length <= 10 && <span>{formatPercent(v).replace(' %', '')}</span>}
+            {samples.length <= 10 && <span>{formatPercent(share).replace(' %', '')}</span>}
           </i>
         )}
       />

@@ -18,7 +18,6 @@ const defectCount = (group: StatsGroup) => group.called + group.defects.missed
 
 export function Pareto({ data }: { data: LineData }) {
   const { t } = useApp()
-  const name = useClassLabel(data.recipes)
   const max = Math.max(...data.classes.map(defectCount))
   return (
     <section className="line-card">
@@ -41,41 +40,7 @@ export function Pareto({ data }: { data: LineData }) {
           </thead>
           <tbody>
             {data.classes.map((group) => (
-              <tr key={`${group.class} ${group.code}`}>
-                <th scope="row">
-                  <a
-                    href={imagesLink(data, {
-                      class: group.class,
-                      decision: group.called ? '' : 'escape',
-                    })}
-                  >{`${name(group.class)} ${group.code ?? ''}`}</a>
-                </th>
-                <td>
-                  <div>
-                    {outcomes.map(
-                      ([outcome]) =>
-                        group.defects[outcome] > 0 && (
-                          <i
-                            key={outcome}
-                            className={`line-${outcome}`}
-                            style={{ width: `${(100 * group.defects[outcome]) / max}%` }}
-                          />
-                        ),
-                    )}
-                  </div>
-                </td>
-                {outcomes.map(([outcome, decision]) => (
-                  <td key={outcome}>
-                    {group.defects[outcome] ? (
-                      <a href={imagesLink(data, { class: group.class, decision })}>
-                        {formatCount(group.defects[outcome])}
-                      </a>
-                    ) : (
-                      '0'
-                    )}
-                  </td>
-                ))}
-              </tr>
+              <ParetoRow key={`${group.class} ${group.code}`} data={data} group={group} max={max} />
             ))}
           </tbody>
         </table>
@@ -84,14 +49,47 @@ export function Pareto({ data }: { data: LineData }) {
   )
 }
 
+/** One class: a stacked bar of its outcomes, and their counts. max is the count of the longest bar. */
+function ParetoRow({ data, group, max }: { data: LineData; group: StatsGroup; max: number }) {
+  const classLabel = useClassLabel(data.recipes)
+  const linkTo = (decision: string) => imagesLink(data, { class: group.class, decision })
+  const segments = outcomes.filter(([outcome]) => group.defects[outcome] > 0)
+  return (
+    <tr>
+      <th scope="row">
+        <a
+          href={linkTo(group.called ? '' : 'escape')}
+        >{`${classLabel(group.class)} ${group.code ?? ''}`}</a>
+      </th>
+      <td>
+        <div>
+          {segments.map(([outcome]) => (
+            <i
+              key={outcome}
+              className={`line-${outcome}`}
+              style={{ width: `${(100 * group.defects[outcome]) / max}%` }}
+            />
+          ))}
+        </div>
+      </td>
+      {outcomes.map(([outcome, decision]) => {
+        const count = group.defects[outcome]
+        return (
+          <td key={outcome}>{count ? <a href={linkTo(decision)}>{formatCount(count)}</a> : '0'}</td>
+        )
+      })}
+    </tr>
+  )
+}
+
 /** The template that a location is on, else a recent image of the same kind. */
 function backgroundURL(data: LineData, group: StatsGroup): string | undefined {
   const key = group.reference ?? group.view ?? ''
-  const recipe = data.recipes.find((r) => r.ref.name === group.recipe)
+  const recipe = data.recipes.find((candidate) => candidate.ref.name === group.recipe)
 
   if (recipe?.references.includes(key)) return `${templateURL(recipe.ref, key)}/view?width=512`
   const similar = data.stations
-    .find((s) => s.name === group.station)
+    .find((station) => station.name === group.station)
     ?.frames.find(
       ({ frame, image }) =>
         image?.state === 'IMAGE_STATE_KEPT' &&
@@ -104,9 +102,9 @@ function backgroundURL(data: LineData, group: StatsGroup): string | undefined {
 export function DefectMap({ data }: { data: LineData }) {
   const { t } = useApp()
   const name = useClassLabel(data.recipes)
-  const [chosen, choose] = useState('')
-  const all = groupByImage(data.locations)
-  if (!all.length) {
+  const [selectedImage, setSelectedImage] = useState('')
+  const locationsByImage = groupByImage(data.locations)
+  if (!locationsByImage.length) {
     return (
       <section className="line-card">
         <h2>{t.statistics.map}</h2>
@@ -114,8 +112,10 @@ export function DefectMap({ data }: { data: LineData }) {
       </section>
     )
   }
-  const [shown, groups] = all.find(([image]) => image === chosen) ?? all[0]
+  const [shown, groups] =
+    locationsByImage.find(([image]) => image === selectedImage) ?? locationsByImage[0]
   const src = backgroundURL(data, groups[0])
+  const imageNames = locationsByImage.map(([image]) => image).sort()
   const spots = groups.map((group) => {
     const { x1, y1, x2, y2 } = group.area!
     const { station, recipe, view, reference } = group
@@ -154,37 +154,34 @@ export function DefectMap({ data }: { data: LineData }) {
         <select
           aria-label={t.statistics.image}
           value={shown}
-          onChange={(event) => choose(event.target.value)}
+          onChange={(event) => setSelectedImage(event.target.value)}
         >
-          {all
-            .map(([image]) => image)
-            .sort()
-            .map((image) => (
-              <option key={image} value={image}>
-                {image}
-              </option>
-            ))}
+          {imageNames.map((image) => (
+            <option key={image} value={image}>
+              {image}
+            </option>
+          ))}
         </select>
       </div>
       <div className="line-map">
         <div>
           {src && <img alt="" src={src} />}
-          {spots.map((s) => (
+          {spots.map((spot) => (
             <a
-              key={s.link}
-              className={`line-${s.outcome}`}
-              style={s.style}
-              href={s.link}
-              title={`${s.title}: ${s.detail}`}
+              key={spot.link}
+              className={`line-${spot.outcome}`}
+              style={spot.style}
+              href={spot.link}
+              title={`${spot.title}: ${spot.detail}`}
             />
           ))}
         </div>
         <ul>
-          {spots.slice(0, 5).map((s) => (
-            <li key={s.link}>
-              <a href={s.link}>
-                <b>{s.title}</b>
-                <small className="muted">{s.detail}</small>
+          {spots.slice(0, 5).map((spot) => (
+            <li key={spot.link}>
+              <a href={spot.link}>
+                <b>{spot.title}</b>
+                <small className="muted">{spot.detail}</small>
               </a>
             </li>
           ))}

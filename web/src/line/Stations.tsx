@@ -14,8 +14,8 @@ const budgetWarningShare = 0.85
 export function Stations({ data }: { data: LineData }) {
   return (
     <ul className="line-stations" aria-label={useApp().t.statistics.stations}>
-      {data.stations.map((s) => (
-        <StationCard key={s.name} data={data} station={s} />
+      {data.stations.map((station) => (
+        <StationCard key={station.name} data={data} station={station} />
       ))}
     </ul>
   )
@@ -45,8 +45,8 @@ function StationCard({
   const { now, to } = data.samples
   // Recipes keep few PASS images, so the last image may be older than the last frame. A pending one is about to be
   // kept.
-  const last = frames.find((r) => r.image?.state !== 'IMAGE_STATE_PENDING') ?? frames.at(0)
-  const kept = frames.find((r) => r.image?.state === 'IMAGE_STATE_KEPT')
+  const last = frames.find((frame) => frame.image?.state !== 'IMAGE_STATE_PENDING') ?? frames.at(0)
+  const kept = frames.find((frame) => frame.image?.state === 'IMAGE_STATE_KEPT')
   const shown = kept ?? last
   const answers = figures?.answers
   const budgetShare = answers?.budgetMs ? answers.p99Ms / answers.budgetMs : 0

@@ -20,7 +20,7 @@ export const partCount = (figures: StatsFigures) =>
 export const formatClock = (time: string) => time.slice(11, 16)
 export const formatDateAndClock = (time: string) => `${time.slice(0, 10)} ${formatClock(time)}`
 
-export const isOver = (r: StatsReport) => Date.parse(r.to) <= Date.parse(r.now)
+export const isOver = (report: StatsReport) => Date.parse(report.to) <= Date.parse(report.now)
 
 /** The rate since the oldest of the given parts, which are newest first. It falls while a station stands still. */
 export function partsPerMinute(parts: string[], now: string): number {

@@ -35,19 +35,19 @@ export function Capture({
       setCaptured(0)
       while (!cancelled && count < framesToCapture) {
         await new Promise((done) => setTimeout(done, 500))
-        for (const r of await api.results({
+        for (const result of await api.results({
           ...camera,
           ascending: 'true',
           page_size: '50',
           ...(from ? { from } : {}),
         })) {
-          if (seen.has(r.id)) continue
-          if (count === framesToCapture || r.image?.state === 'IMAGE_STATE_PENDING') break
-          const sample = await sampleFromFrame(r).catch(() => undefined)
+          if (seen.has(result.id)) continue
+          if (count === framesToCapture || result.image?.state === 'IMAGE_STATE_PENDING') break
+          const sample = await sampleFromFrame(result).catch(() => undefined)
           if (cancelled) return
-          seen.add(r.id)
+          seen.add(result.id)
           // Frames are recorded in any order, so the list starts early. Only frames without an image could fill it.
-          if (!sample) from = r.received
+          if (!sample) from = result.received
           if (sample) {
             onSample(sample)
             setCaptured(++count)

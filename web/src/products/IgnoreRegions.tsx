@@ -25,22 +25,22 @@ export function IgnoreRegions({
   const { t } = useApp()
   const { width, height } = sample
   const [drag, setDrag] = useState<Box>()
-  const at = (event: PointerEvent) => {
-    const r = event.currentTarget.getBoundingClientRect()
+  const dragEnd = (event: PointerEvent) => {
+    const bounds = event.currentTarget.getBoundingClientRect()
     const scale = (share: number, side: number) =>
       Math.round(Math.min(Math.max(share, 0), 1) * side)
     return {
-      x2: scale((event.clientX - r.left) / r.width, width),
-      y2: scale((event.clientY - r.top) / r.height, height),
+      x2: scale((event.clientX - bounds.left) / bounds.width, width),
+      y2: scale((event.clientY - bounds.top) / bounds.height, height),
     }
   }
-  const begin = (event: PointerEvent) => {
+  const startDrag = (event: PointerEvent) => {
     event.currentTarget.setPointerCapture(event.pointerId)
-    const to = at(event)
+    const to = dragEnd(event)
     setDrag({ x1: to.x2, y1: to.y2, ...to })
   }
-  const end = (event: PointerEvent) => {
-    const box = drag && normalizeBox({ ...drag, ...at(event) })
+  const endDrag = (event: PointerEvent) => {
+    const box = drag && normalizeBox({ ...drag, ...dragEnd(event) })
     if (box && box.x2 - box.x1 > width / 100 && box.y2 - box.y1 > height / 100) {
       onChange([...boxes, box])
     } // not a tap
@@ -54,9 +54,9 @@ export function IgnoreRegions({
           viewBox={`0 0 ${width} ${height}`}
           preserveAspectRatio="none"
           aria-hidden="true"
-          onPointerDown={begin}
-          onPointerUp={end}
-          onPointerMove={(event) => drag && setDrag({ ...drag, ...at(event) })}
+          onPointerDown={startDrag}
+          onPointerUp={endDrag}
+          onPointerMove={(event) => drag && setDrag({ ...drag, ...dragEnd(event) })}
           onPointerCancel={() => setDrag(undefined)}
         >
           {[...boxes, ...(drag ? [drag] : [])].map(normalizeBox).map((box, i) => (

@@ -80,17 +80,17 @@ function LatestVerdicts({ recipe }: { recipe: string }) {
       <h2>{t.products.latestVerdicts}</h2>
       {results?.length === 0 && <p className="muted">{t.products.noFrames(recipe)}</p>}
       <ul className="tiles">
-        {results?.map((r) => {
-          const judgement = r.judgements.at(0)
+        {results?.map((result) => {
+          const judgement = result.judgements.at(0)
           return (
-            <li key={r.id} title={judgement?.detail}>
-              {r.image?.state === 'IMAGE_STATE_KEPT' ? (
-                <img src={previewURL(r.id, 320)} alt="" />
+            <li key={result.id} title={judgement?.detail}>
+              {result.image?.state === 'IMAGE_STATE_KEPT' ? (
+                <img src={previewURL(result.id, 320)} alt="" />
               ) : (
                 <i />
               )}
               <span className="caption">
-                <span>{r.frame?.serial}</span>
+                <span>{result.frame?.serial}</span>
                 <b>{judgement?.defects[0]?.score.toFixed(2)}</b>
               </span>
               <span className="caption">

@@ -28,7 +28,7 @@ export function ProductsView({ route, operator }: { route?: string; operator: st
   const drafting = selected === 'products+' || (!name && list?.products.length === 0)
   const product = drafting
     ? undefined
-    : list?.products.find((other) => !name || other.model.name === name)
+    : list?.products.find((listed) => !name || listed.model.name === name)
   return (
     <main className="products" hidden={!shown}>
       <nav aria-label={t.products.title}>
@@ -36,17 +36,17 @@ export function ProductsView({ route, operator }: { route?: string; operator: st
           <Plus size={17} />
           {t.products.newProduct}
         </a>
-        {list?.products.map((other) => (
+        {list?.products.map((listed) => (
           <a
-            key={other.model.name}
+            key={listed.model.name}
             className="list-item"
-            href={`#products/${other.model.name}`}
-            aria-current={other === product}
+            href={`#products/${listed.model.name}`}
+            aria-current={listed === product}
           >
-            <b>{other.model.name}</b>
+            <b>{listed.model.name}</b>
             <span className="item-row">
-              {t.products.version(other.model.version) +
-                (other.proposal ? ` · ${t.products.proposalWaits}` : '')}
+              {t.products.version(listed.model.version) +
+                (listed.proposal ? ` · ${t.products.proposalWaits}` : '')}
             </span>
           </a>
         ))}

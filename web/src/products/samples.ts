@@ -29,19 +29,19 @@ export async function sampleFromFile(file: File): Promise<Sample> {
   return { id: ++count, name: file.name, source: file, preview, width, height, good: true }
 }
 
-export async function sampleFromFrame(r: Result): Promise<Sample> {
+export async function sampleFromFrame(result: Result): Promise<Sample> {
   // The record of a frame that no model has seen may lack its size.
   const response = await fetch(
-    r.image?.width ? previewURL(r.id, previewWidth) : `/v1/results/${r.id}/image`,
+    result.image?.width ? previewURL(result.id, previewWidth) : `/v1/results/${result.id}/image`,
   )
   const blob = await response.blob()
   const sample = await sampleFromFile(
-    new File([blob], r.frame?.serial || r.id, { type: blob.type }),
+    new File([blob], result.frame?.serial || result.id, { type: blob.type }),
   )
   return {
     ...sample,
-    source: r.id,
-    width: r.image?.width || sample.width,
-    height: r.image?.height || sample.height,
+    source: result.id,
+    width: result.image?.width || sample.width,
+    height: result.image?.height || sample.height,
   }
 }

@@ -18,7 +18,7 @@ export function DecisionBar({ onCommand }: { onCommand(command: Command, at: num
   const disabled = !current || !canDecide
   const run = (type: PlainCommand) => (event: MouseEvent) => onCommand({ type }, event.timeStamp)
   return (
-    <footer className="decision-bar" data-picture={display?.status} data-since={display?.since}>
+    <footer className="decision-bar" data-image={display?.status} data-since={display?.since}>
       <MajorButton
         tone="good"
         shortcut="F"

@@ -12,30 +12,24 @@ interface Props {
   reportAt: number
   operator: string
   canSave: boolean
-  onSaved(s: SaveThresholdsResponse): void
+  onSaved(response: SaveThresholdsResponse): void
 }
 
 /** The draft of one class. It belongs to one revision and model version: key it by both. */
 export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) {
   const { t } = useApp()
-  const [
-    {
-      parts,
-      current: { thresholds: current },
-      proposal,
-      weakestConfirmed,
-      class: name,
-    },
-  ] = report.classes
+  const scores = report.classes[0]
+  const { parts, proposal, weakestConfirmed } = scores
+  const current = scores.current.thresholds
   const [draft, setDraft] = useState(current)
   const [reason, setReason] = useState('')
   const [accepted, setAccepted] = useState<Thresholds>()
   const { busy, error, run } = useRequest()
   const before = useMemo(() => simulate(parts, current, current), [parts, current])
   const after = useMemo(() => simulate(parts, current, draft), [parts, current, draft])
-  const regressions = risks.flatMap((r) =>
-    after[r].length > before[r].length
-      ? [`${t.thresholds.figure[r]} +${after[r].length - before[r].length}`]
+  const regressions = risks.flatMap((risk) =>
+    after[risk].length > before[risk].length
+      ? [`${t.thresholds.figure[risk]} +${after[risk].length - before[risk].length}`]
       : [],
   )
   if (after.pass.length < before.pass.length) {
@@ -50,6 +44,10 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
     !equalThresholds(draft, current) &&
     reason.trim() !== '' &&
     (regressions.length === 0 || accepted === draft)
+  const setAutoReject = (enabled: boolean) => {
+    const rejectAt = Math.max(Math.min(current.rejectAt, 1), draft.reviewAt)
+    setDraft({ ...draft, rejectAt: enabled ? rejectAt : neverReject })
+  }
   const save = (event: FormEvent) => {
     event.preventDefault()
     run(async () =>
@@ -78,14 +76,7 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
               <input
                 type="checkbox"
                 checked={draft.rejectAt !== neverReject}
-                onChange={(event) =>
-                  setDraft({
-                    ...draft,
-                    rejectAt: event.target.checked
-                      ? Math.max(Math.min(current.rejectAt, 1), draft.reviewAt)
-                      : neverReject,
-                  })
-                }
+                onChange={(event) => setAutoReject(event.target.checked)}
               />
               {t.thresholds.reject}
             </label>
@@ -164,7 +155,7 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
           </form>
         ) : (
           <section>
-            <p>{t.thresholds.cannotSave(name)}</p>
+            <p>{t.thresholds.cannotSave(scores.class)}</p>
             <pre>{toYAML(draft)}</pre>
           </section>
         )}

@@ -55,9 +55,9 @@ const Histograms = memo(({ parts }: { parts: ScoredPart[] }) => {
   const { t } = useApp()
   return truths.map((truth) => {
     const all = parts.filter((part) => shortName(part.truth, 'TRUTH_') === truth)
-    const scores = all.map(plottedScore).filter((s) => s >= 0)
+    const scores = all.map(plottedScore).filter((score) => score >= 0)
     const counts = new Array<number>(bins).fill(0)
-    for (const s of scores) counts[Math.min(Math.floor(s * bins + 1e-6), bins - 1)]++
+    for (const score of scores) counts[Math.min(Math.floor(score * bins + 1e-6), bins - 1)]++
     const top = Math.max(...counts, 4)
     const range = scores.length
       ? `${Math.min(...scores).toFixed(3)} – ${Math.max(...scores).toFixed(3)}`

@@ -3,7 +3,7 @@ import { useApp } from '../app/context.ts'
 import { navigate } from '../app/route.ts'
 import type { ViewProps } from '../app/views.ts'
 import { canChangeRecipes } from '../auth/api.ts'
-import { languageTag } from '../i18n/index.ts'
+import { languageTag, type Texts } from '../i18n/index.ts'
 import { usePolled } from '../ui/hooks.ts'
 import { api } from './api.ts'
 import { Editor } from './Editor.tsx'
@@ -16,7 +16,7 @@ export function ThresholdsView({ route, identity, operator }: ViewProps) {
   const [reloadCount, setReloadCount] = useState(0)
   const reload = () => setReloadCount((n) => n + 1)
   const { value: recipes, error } = usePolled(api.recipes, 30_000, `${reloadCount} ${operator}`)
-  const recipe = recipes?.find((r) => !route.path || r.ref.name === route.path)
+  const recipe = recipes?.find((listed) => !route.path || listed.ref.name === route.path)
   const classes = Object.entries(recipe?.classes ?? {})
     .filter(([, rule]) => !rule.ignore)
     .map(([key]) => key)
@@ -37,8 +37,8 @@ export function ThresholdsView({ route, identity, operator }: ViewProps) {
           {t.thresholds.recipe}
           <select value={recipe?.ref.name ?? ''} onChange={(event) => open(event.target.value)}>
             {!recipe && <option />}
-            {recipes?.map((r) => (
-              <option key={r.ref.name}>{r.ref.name}</option>
+            {recipes?.map((listed) => (
+              <option key={listed.ref.name}>{listed.ref.name}</option>
             ))}
           </select>
         </label>
@@ -117,8 +117,8 @@ function Scores({ recipe, name, last, reloadCount, reload, operator, canSave }: 
       cancelled = true
     }
   }, [recipe.ref.name, name, last, reloadCount, operator])
-  const leftOut = (['otherModel', 'otherSettings', 'notJudged'] as const).flatMap((why) =>
-    report?.[why] ? [t.thresholds[why](report[why])] : [],
+  const leftOut = (['otherModel', 'otherSettings', 'notJudged'] as const).flatMap((reason) =>
+    report?.[reason] ? [t.thresholds[reason](report[reason])] : [],
   )
   return (
     <>
@@ -129,13 +129,7 @@ function Scores({ recipe, name, last, reloadCount, reload, operator, canSave }: 
       )}
       {!error && (
         <p className="muted">
-          {report
-            ? t.thresholds.basis(
-                report.recipe.revision,
-                `${report.model.name}@${report.model.version}`,
-                report.parts,
-              )
-            : t.loading}
+          {report ? describeBasis(report, t) : t.loading}
           {leftOut.length > 0 && <b> {t.thresholds.leftOut(leftOut)}</b>}
         </p>
       )}
@@ -147,14 +141,18 @@ function Scores({ recipe, name, last, reloadCount, reload, operator, canSave }: 
           reportAt={recipe.reportAt}
           operator={operator}
           canSave={canSave}
-          onSaved={(s) => {
-            setSaved(s)
-            if (s.written.length) reload()
+          onSaved={(response) => {
+            setSaved(response)
+            if (response.written.length) reload()
           }}
         />
       )}
     </>
   )
+}
+
+function describeBasis({ recipe, model, parts }: GetScoresResponse, t: Texts): string {
+  return t.thresholds.basis(recipe.revision, `${model.name}@${model.version}`, parts)
 }
 
 function SaveResult({ saved }: { saved: SaveThresholdsResponse }) {
