@@ -92,11 +92,11 @@ func (e *evaluator) off() bool {
 
 // standsBy reports whether another node evaluates. A node without rules waits longer, so that one with rules is first.
 func (e *evaluator) standsBy() bool {
-	patience := takeOverAfter
+	timeout := takeOverAfter
 	if e.settings == "" {
-		patience = 40 * takeOverAfter
+		timeout = 40 * takeOverAfter
 	}
-	return e.contested && e.saved.Settings != "" && e.saved.Holder != e.m.cfg.Node && e.age < patience
+	return e.contested && e.saved.Settings != "" && e.saved.Holder != e.m.cfg.Node && e.age < timeout
 }
 
 // sync reads the active alarms. If the checkpoint is not the known one, evaluation continues from that: after a start,

@@ -15,7 +15,6 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
-	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
@@ -41,11 +40,6 @@ func must(t testing.TB, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-func onBothEngines(t *testing.T, test func(*testing.T, postgres.Config)) {
-	t.Run("sqlite", func(t *testing.T) { test(t, postgres.Config{}) })
-	t.Run("postgres", func(t *testing.T) { test(t, pgtest.Database(t)) })
 }
 
 func open(t *testing.T, rules ...Rule) *testNode { return openOn(t, postgres.Config{}, "a", rules...) }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store/images"
+	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
@@ -70,48 +71,50 @@ func TestCountingAlarms(t *testing.T) {
 }
 
 func TestOnlyNewProductionPartsCount(t *testing.T) {
-	onBothEngines(t, func(t *testing.T, db postgres.Config) {
-		n := openOn(t, db, "a")
-		review := func(entries []inspection.Entry) {
-			for _, e := range entries {
-				_, err := n.Dispose(
-					t.Context(),
-					e.Key.ID(),
-					inspection.Disposition{ID: "1", Kind: inspection.JudgedBad, Operator: "Li"},
-				)
-				must(t, err)
-			}
+	testOnlyNewProductionPartsCount(t, postgres.Config{})
+}
+
+func TestIntegrationOnlyNewProductionPartsCount(t *testing.T) {
+	testOnlyNewProductionPartsCount(t, pgtest.Database(t))
+}
+
+func testOnlyNewProductionPartsCount(t *testing.T, db postgres.Config) {
+	n := openOn(t, db, "a")
+	review := func(entries []inspection.Entry) {
+		for _, e := range entries {
+			_, err := n.Dispose(
+				t.Context(),
+				e.Key.ID(),
+				inspection.Disposition{ID: "1", Kind: inspection.JudgedBad, Operator: "Li"},
+			)
+			must(t, err)
 		}
-		old := n.record("sss")
-		n.expect("", "without rules")
-		n.cfg.Rules = Rules{series, {Kind: series.Kind, Line: "L2", Disabled: true}}
-		n.restart()
-		review(old)
-		n.expect("", "parts from before the rule")
-		n.record("sss", func(e *inspection.Entry) { e.Frame.Simulated = true })
-		n.record("sss", func(e *inspection.Entry) { e.Key.Line = "L2" })
-		n.record("sss", func(e *inspection.Entry) { e.Key.Station = fmt.Sprint(e.Key.Seq) })
-		n.record("sss", func(e *inspection.Entry) { e.Frame.Serial = "again" })
-		n.expect("", "simulated frames, an exempt line, three stations, and one part three times")
-		bad := n.record(".s.s.s....")
-		n.run(1)
-		review([]inspection.Entry{bad[1], bad[3], bad[5]})
-		n.expect("", "an operator reviews three parts in a row")
-		for i, code := range "sss..s" {
-			n.expect("", "fewer than three parts with two views")
-			n.record(string(code), func(e *inspection.Entry) {
-				e.Part = inspection.PartSpec{Views: []string{"top", "bottom"}, Timeout: time.Hour}
-				e.Frame.Serial, e.Frame.RunID, e.Frame.View = fmt.Sprint(
-					"panel",
-					i/2,
-				), fmt.Sprint(
-					"run",
-					i/2,
-				), e.Part.Views[i%2]
-			})
-		}
-		n.expect("+short", "three parts with the defect in either view")
-	})
+	}
+	old := n.record("sss")
+	n.expect("", "without rules")
+	n.cfg.Rules = Rules{series, {Kind: series.Kind, Line: "L2", Disabled: true}}
+	n.restart()
+	review(old)
+	n.expect("", "parts from before the rule")
+	n.record("sss", func(e *inspection.Entry) { e.Frame.Simulated = true })
+	n.record("sss", func(e *inspection.Entry) { e.Key.Line = "L2" })
+	n.record("sss", func(e *inspection.Entry) { e.Key.Station = fmt.Sprint(e.Key.Seq) })
+	n.record("sss", func(e *inspection.Entry) { e.Frame.Serial = "again" })
+	n.expect("", "simulated frames, an exempt line, three stations, and one part three times")
+	bad := n.record(".s.s.s....")
+	n.run(1)
+	review([]inspection.Entry{bad[1], bad[3], bad[5]})
+	n.expect("", "an operator reviews three parts in a row")
+	for i, code := range "sss..s" {
+		n.expect("", "fewer than three parts with two views")
+		n.record(string(code), func(e *inspection.Entry) {
+			e.Part = inspection.PartSpec{Views: []string{"top", "bottom"}, Timeout: time.Hour}
+			e.Frame.Serial = fmt.Sprint("panel", i/2)
+			e.Frame.RunID = fmt.Sprint("run", i/2)
+			e.Frame.View = e.Part.Views[i%2]
+		})
+	}
+	n.expect("+short", "three parts with the defect in either view")
 }
 
 func TestPlacesAreThoseOfTheTemplate(t *testing.T) {
@@ -149,39 +152,45 @@ func TestAReplacedCameraLosesItsAlarm(t *testing.T) {
 }
 
 func TestNoFrames(t *testing.T) {
-	onBothEngines(t, func(t *testing.T, db postgres.Config) {
-		n := openOn(t, db, "a", Rule{Kind: inspection.AlarmNoFrames, For: 20 * time.Second})
-		n.record(".")
-		n.run(25)
-		n.expect("", "no job order")
-		n.orders = []inspection.JobOrder{{Line: "L1", Station: "S1", Count: 1, Lot: "lot-1", Expected: 2}}
-		n.run(15)
-		n.clockStep = 48 * time.Hour
-		n.restart()
-		n.expect("", "a restart two days later")
-		n.diskFull = true
-		n.run(25)
-		n.diskFull = false
-		n.expect("", "frames could not be recorded")
-		n.run(10)
-		n.expect("+", "silence")
-		n.clockStep = -48 * time.Hour
-		n.restart()
-		n.run(25)
-		n.expect("", "a restart with the clock set back")
-		n.record(".")
-		if a := n.expect("-", "a frame")[0]; a.ClearedAt.Before(a.RaisedAt) {
-			t.Errorf("cleared at %v, before it was raised at %v", a.ClearedAt, a.RaisedAt)
-		}
-		n.run(25)
-		n.expect("", "the lot is complete")
-		n.orders[0].Count = 2
-		n.orders[0].Lot = "lot-2"
-		n.run(25)
-		n.expect("+", "the next lot does not begin")
-		n.orders[0] = inspection.JobOrder{Line: "L1", Station: "S1", Count: 3}
-		n.expect("-", "the job was ended")
-	})
+	testNoFrames(t, postgres.Config{})
+}
+
+func TestIntegrationNoFrames(t *testing.T) {
+	testNoFrames(t, pgtest.Database(t))
+}
+
+func testNoFrames(t *testing.T, db postgres.Config) {
+	n := openOn(t, db, "a", Rule{Kind: inspection.AlarmNoFrames, For: 20 * time.Second})
+	n.record(".")
+	n.run(25)
+	n.expect("", "no job order")
+	n.orders = []inspection.JobOrder{{Line: "L1", Station: "S1", Count: 1, Lot: "lot-1", Expected: 2}}
+	n.run(15)
+	n.clockStep = 48 * time.Hour
+	n.restart()
+	n.expect("", "a restart two days later")
+	n.diskFull = true
+	n.run(25)
+	n.diskFull = false
+	n.expect("", "frames could not be recorded")
+	n.run(10)
+	n.expect("+", "silence")
+	n.clockStep = -48 * time.Hour
+	n.restart()
+	n.run(25)
+	n.expect("", "a restart with the clock set back")
+	n.record(".")
+	if a := n.expect("-", "a frame")[0]; a.ClearedAt.Before(a.RaisedAt) {
+		t.Errorf("cleared at %v, before it was raised at %v", a.ClearedAt, a.RaisedAt)
+	}
+	n.run(25)
+	n.expect("", "the lot is complete")
+	n.orders[0].Count = 2
+	n.orders[0].Lot = "lot-2"
+	n.run(25)
+	n.expect("+", "the next lot does not begin")
+	n.orders[0] = inspection.JobOrder{Line: "L1", Station: "S1", Count: 3}
+	n.expect("-", "the job was ended")
 }
 
 func TestConsumerFailing(t *testing.T) {

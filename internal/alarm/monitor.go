@@ -102,7 +102,10 @@ func New(
 				return (r.Kind == inspection.AlarmDiskSpace) != (e == m.disk)
 			},
 		)
-		e.m, e.wall, e.settings, e.state = m, st.WallClock, e.rules.digest(), newState()
+		e.m = m
+		e.wall = st.WallClock
+		e.settings = e.rules.digest()
+		e.state = newState()
 		if err := e.sync(ctx); err != nil {
 			return nil, err
 		}

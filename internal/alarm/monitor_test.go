@@ -51,32 +51,38 @@ func TestRemovingARuleClearsItsAlarm(t *testing.T) {
 }
 
 func TestAFullDiskDelaysOnlyTheRecord(t *testing.T) {
-	onBothEngines(t, func(t *testing.T, db postgres.Config) {
-		n := openOn(t, db, "a", series, disk)
-		n.record("sss")
-		n.diskFull = true
-		n.disk.Space = 0
-		n.restart()
-		n.expect("", "nothing can be written")
-		if n.expectBits(1 | 1<<5); len(n.m.Warnings()) != 1 {
-			t.Errorf("got warnings %q, want one", n.m.Warnings())
-		}
-		n.diskFull = false
-		n.disk.Space = 100 << 30
-		events := n.expect("+ - +short", "space was freed")
-		n.expectBits(1)
-
-		page, err := n.AlarmHistory(t.Context(), inspection.AlarmQuery{Line: "L2", Limit: 1})
-		must(t, err)
-		rest, err := n.AlarmHistory(t.Context(), inspection.AlarmQuery{Line: "L2", Before: page[0].Event})
-		must(t, err)
-		if got, want := append(page, rest...), []inspection.Alarm{events[1], events[0]}; !slices.Equal(got, want) {
-			t.Errorf("history of another line: got %v, want %v", got, want)
-		}
-	})
+	testAFullDiskDelaysOnlyTheRecord(t, postgres.Config{})
 }
 
-func TestAnAbsentDatabase(t *testing.T) {
+func TestIntegrationAFullDiskDelaysOnlyTheRecord(t *testing.T) {
+	testAFullDiskDelaysOnlyTheRecord(t, pgtest.Database(t))
+}
+
+func testAFullDiskDelaysOnlyTheRecord(t *testing.T, db postgres.Config) {
+	n := openOn(t, db, "a", series, disk)
+	n.record("sss")
+	n.diskFull = true
+	n.disk.Space = 0
+	n.restart()
+	n.expect("", "nothing can be written")
+	if n.expectBits(1 | 1<<5); len(n.m.Warnings()) != 1 {
+		t.Errorf("got warnings %q, want one", n.m.Warnings())
+	}
+	n.diskFull = false
+	n.disk.Space = 100 << 30
+	events := n.expect("+ - +short", "space was freed")
+	n.expectBits(1)
+
+	page, err := n.AlarmHistory(t.Context(), inspection.AlarmQuery{Line: "L2", Limit: 1})
+	must(t, err)
+	rest, err := n.AlarmHistory(t.Context(), inspection.AlarmQuery{Line: "L2", Before: page[0].Event})
+	must(t, err)
+	if got, want := append(page, rest...), []inspection.Alarm{events[1], events[0]}; !slices.Equal(got, want) {
+		t.Errorf("history of another line: got %v, want %v", got, want)
+	}
+}
+
+func TestIntegrationAnAbsentDatabase(t *testing.T) {
 	db := pgtest.Database(t)
 	link := pgtest.NewLink(t, db)
 	n := openOn(t, link.Database, "a", series, disk, Rule{Kind: inspection.AlarmNoFrames, For: 30 * time.Second})
@@ -93,7 +99,7 @@ func TestAnAbsentDatabase(t *testing.T) {
 	n.expect("+ +open -short", "after the outage")
 }
 
-func TestAnotherNodeTakesOver(t *testing.T) {
+func TestIntegrationAnotherNodeTakesOver(t *testing.T) {
 	db := pgtest.Database(t)
 	a := openOn(t, db, "a", series)
 	b := openOn(t, db, "b", series)
@@ -123,7 +129,7 @@ func TestAnotherNodeTakesOver(t *testing.T) {
 }
 
 // Each node believes at each step that the others are dead. They also restart, and lose acknowledgements.
-func TestCompetingNodesRecordEachEventOnce(t *testing.T) {
+func TestIntegrationCompetingNodesRecordEachEventOnce(t *testing.T) {
 	db := pgtest.Database(t)
 	nodes := []*testNode{openOn(t, db, "a", series), openOn(t, db, "b", series), openOn(t, db, "c", series)}
 	random := rand.New(rand.NewPCG(1, 2))
@@ -143,7 +149,7 @@ func TestCompetingNodesRecordEachEventOnce(t *testing.T) {
 	}
 }
 
-func TestAlarmsAboutAnotherNode(t *testing.T) {
+func TestIntegrationAlarmsAboutAnotherNode(t *testing.T) {
 	db := pgtest.Database(t)
 	a := openOn(t, db, "a", disk)
 	b := openOn(t, db, "b", disk)

@@ -83,7 +83,13 @@ func TestLoadErrorsNameFieldAndRemedy(t *testing.T) {
 		{"a duration without a unit", "recipes:\n  scan_every: 5\n", nil, nil, []string{"scan_every", "unit"}},
 		{"a size that is none", "images:\n  budget: lots\n", nil, nil, []string{"budget", "GiB"}},
 		{"a word for a number", "pipeline:\n  in_flight: many\n", nil, nil, []string{"in_flight", "assayd config"}},
-		{"out of range", "pipeline:\n  poison_attempts: 1\nlog:\n  level: loud\n", nil, nil, []string{"pipeline.poison_attempts", "at least 2", "log.level", "debug"}},
+		{
+			"out of range",
+			"pipeline:\n  poison_attempts: 1\nlog:\n  level: loud\n",
+			nil,
+			nil,
+			[]string{"pipeline.poison_attempts", "at least 2", "log.level", "debug"},
+		},
 		{"no YAML", "listen: [", nil, nil, []string{"assay.yaml"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -61,31 +61,32 @@ func isEmpty(t *testing.T, dir string) {
 	}
 }
 
-func TestAFileForEachLotAndAnotherForChanges(t *testing.T) {
-	for name, open := range map[string]func(*testing.T) *store.Store{
-		"sqlite":   func(t *testing.T) *store.Store { return open(t, t.TempDir()) },
-		"postgres": func(t *testing.T) *store.Store { return openShared(t, pgtest.Database(t), "a") },
-	} {
-		t.Run(name, func(t *testing.T) {
-			s, d := open(t), drop(t)
-			o, _ := run(t, s, d)
-			var entries []inspection.Entry
-			var want []string
-			for i := range 150 {
-				entries = append(entries, ofLot(fmt.Sprint(i), "LOT"))
-				want = append(want, fmt.Sprint(i, " PASS"))
-			}
-			key := commit(t, s, slices.Insert(entries, 70, ofLot(`=1+1,"x"`, "../LOT.2"))...)
-			takeCSV(t, d, "LOT.csv", want...)
-			takeCSV(t, d, "%2E%2E%2FLOT%2E2.csv", `'=1+1,"x" PASS`)
-			failLater(t, s, key)
-			takeCSV(t, d, "LOT.2.csv", "0 FAIL")
-			heard(t, o)
-			isEmpty(t, d.Folder)
-			must(t, o.Replay(t.Context(), "mes", time.Unix(1, 0)))
-			takeCSV(t, d, "LOT.3.csv", append(want[1:], "0 FAIL")...)
-		})
+func TestFilesPerLotAndForChanges(t *testing.T) {
+	testFilesPerLotAndForChanges(t, open(t, t.TempDir()))
+}
+
+func TestIntegrationFilesPerLotAndForChanges(t *testing.T) {
+	testFilesPerLotAndForChanges(t, openShared(t, pgtest.Database(t), "a"))
+}
+
+func testFilesPerLotAndForChanges(t *testing.T, s *store.Store) {
+	d := drop(t)
+	o, _ := run(t, s, d)
+	var entries []inspection.Entry
+	var want []string
+	for i := range 150 {
+		entries = append(entries, ofLot(fmt.Sprint(i), "LOT"))
+		want = append(want, fmt.Sprint(i, " PASS"))
 	}
+	key := commit(t, s, slices.Insert(entries, 70, ofLot(`=1+1,"x"`, "../LOT.2"))...)
+	takeCSV(t, d, "LOT.csv", want...)
+	takeCSV(t, d, "%2E%2E%2FLOT%2E2.csv", `'=1+1,"x" PASS`)
+	failLater(t, s, key)
+	takeCSV(t, d, "LOT.2.csv", "0 FAIL")
+	heard(t, o)
+	isEmpty(t, d.Folder)
+	must(t, o.Replay(t.Context(), "mes", time.Unix(1, 0)))
+	takeCSV(t, d, "LOT.3.csv", append(want[1:], "0 FAIL")...)
 }
 
 // running is a part without a lot, whose hour does not end during the test.
@@ -173,7 +174,7 @@ func TestHoursAndAlarmsWaitForAMissingFolder(t *testing.T) {
 	}
 }
 
-func TestAFullOrUnmountedFolderGetsNoPartialFile(t *testing.T) {
+func TestIntegrationFullOrUnmountedFolderGetsNoPartialFile(t *testing.T) {
 	s := open(t, t.TempDir())
 	d := drop(t)
 	mount := func() error { return exec.Command("mount", "-t", "tmpfs", "-o", "size=8k", "tmpfs", d.Folder).Run() }

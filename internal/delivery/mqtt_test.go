@@ -28,9 +28,6 @@ type published struct {
 
 func startMosquitto(t *testing.T, conf ...string) (*mosquitto.Broker, delivery.MQTT) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs mosquitto")
-	}
 	b, err := mosquitto.Start(t.Context(), t.TempDir(), conf...)
 	must(t, err)
 	t.Cleanup(b.Kill)
@@ -75,7 +72,7 @@ func writeFile(t *testing.T, path, text string) string {
 	return path
 }
 
-func TestMQTTChainSpansFiltersOutagesAndRestarts(t *testing.T) {
+func TestIntegrationMQTTChainSpansFiltersOutagesAndRestarts(t *testing.T) {
 	b, d := startMosquitto(t)
 	d.Alarms = true
 	d.Filter.Verdicts = []inspection.Verdict{inspection.Pass, inspection.Fail}
@@ -111,7 +108,7 @@ func TestMQTTChainSpansFiltersOutagesAndRestarts(t *testing.T) {
 		t.Errorf("after the first cursor: got %+v, %v; want B", page, err)
 	}
 	raiseAndClear(t, s, "s")
-	for _, state := range []string{"raised", "cleared"} {
+	for _, state := range []string{"ALARM_STATE_RAISED", "ALARM_STATE_CLEARED"} {
 		if m := next(t, got); m.State != state || m.Topic != "assay/l/s/alarm" {
 			t.Errorf("got %+v, want the alarm %s", m, state)
 		}
@@ -120,7 +117,7 @@ func TestMQTTChainSpansFiltersOutagesAndRestarts(t *testing.T) {
 	follows(t, got, follows(t, got, published{}, "A"), "B")
 }
 
-func TestMQTTChainSpansALeaseHandover(t *testing.T) {
+func TestIntegrationMQTTChainSpansALeaseHandover(t *testing.T) {
 	broker, d := startMosquitto(t)
 	db := pgtest.Database(t)
 	a := openShared(t, db, "a")
@@ -139,7 +136,7 @@ func TestMQTTChainSpansALeaseHandover(t *testing.T) {
 	follows(t, got, first, "B")
 }
 
-func TestMQTTChainBreaksAtARestore(t *testing.T) {
+func TestIntegrationMQTTChainBreaksAtARestore(t *testing.T) {
 	b, d := startMosquitto(t)
 	dir := t.TempDir()
 	backup := t.TempDir()
@@ -172,7 +169,7 @@ func TestMQTTChainBreaksAtARestore(t *testing.T) {
 	}
 }
 
-func TestMQTTStatusIsRetainedAndEndsWithTheNode(t *testing.T) {
+func TestIntegrationMQTTStatusIsRetainedAndEndsWithTheNode(t *testing.T) {
 	b, d := startMosquitto(t)
 	live := subscribe(t, b, "assay/nodes/a")
 	_, stop := run(t, open(t, t.TempDir()), d)
@@ -194,7 +191,7 @@ func TestMQTTStatusIsRetainedAndEndsWithTheNode(t *testing.T) {
 	}
 }
 
-func TestMQTTRefusalIsAGapAndStopsNoOtherPart(t *testing.T) {
+func TestIntegrationMQTTRefusalIsAGapAndStopsNoOtherPart(t *testing.T) {
 	for want, conf := range map[string]string{"ACL": "acl_file %s", "packet size": "max_packet_size 1200\n# %s", "0x95": "message_size_limit 1200\n# %s"} {
 		t.Run(want, func(t *testing.T) {
 			acl := writeFile(
@@ -247,7 +244,7 @@ func serverCertificate(t *testing.T) (string, *x509.CertPool) {
 	return writeFile(t, filepath.Join(t.TempDir(), "pem"), string(text)), pool
 }
 
-func TestMQTTLoginOverTLS(t *testing.T) {
+func TestIntegrationMQTTLoginOverTLS(t *testing.T) {
 	t.Setenv("all_proxy", "socks5://127.0.0.1:1")
 	cert, ca := serverCertificate(t)
 	// "right"

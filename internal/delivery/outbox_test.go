@@ -81,7 +81,7 @@ func (m *mes) has(want ...string) {
 	m.t.Helper()
 	slices.Sort(want)
 	var got []string
-	for end := time.Now().Add(5 * time.Minute); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 		m.mu.Lock()
 		got = slices.Sorted(slices.Values(m.took))
 		m.mu.Unlock()
@@ -123,7 +123,7 @@ func outbox(t *testing.T, s *store.Store, m *mes, filter inspection.PartQuery) (
 func until(t *testing.T, o *delivery.Outbox, is func(d inspection.DeliveryStatus) bool) inspection.DeliveryStatus {
 	t.Helper()
 	var all []inspection.DeliveryStatus
-	for end := time.Now().Add(5 * time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) {
 		var err error
 		if all, err = o.Deliveries(t.Context()); err != nil {
 			t.Fatal(err)

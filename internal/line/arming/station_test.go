@@ -192,7 +192,10 @@ func TestAPartWaitsForEveryAssignedFrame(t *testing.T) {
 		side := l.Capture()
 		top := l.Capture()
 		recipe := &inspection.Recipe{Views: []string{"top"}}
-		side.Recipe, side.Frame.View, top.Recipe, top.Frame.View = recipe, "side", recipe, "top"
+		side.Recipe = recipe
+		side.Frame.View = "side"
+		top.Recipe = recipe
+		top.Frame.View = "top"
 		d := l.Station.Assign(l.t.Context(), &side)
 		l.must(l.Deliver(top, pass))
 		time.Sleep(time.Minute)
@@ -292,7 +295,10 @@ func TestTheInterlockWaitsForImagesThatAreNotRecorded(t *testing.T) {
 		side := l.Capture()
 		top := l.Capture()
 		recipe := &inspection.Recipe{Views: []string{"top"}}
-		side.Recipe, side.Frame.View, top.Recipe, top.Frame.View = recipe, "side", recipe, "top"
+		side.Recipe = recipe
+		side.Frame.View = "side"
+		top.Recipe = recipe
+		top.Frame.View = "top"
 		l.Station.Assign(l.t.Context(), &side)
 		l.must(l.Deliver(top, pass))
 		l.wantStopped("B")

@@ -34,7 +34,7 @@ type handover struct {
 	stopped, finished  Transfer // 0 until known
 }
 
-// offer returns the BoardAvailable that should be in force, or nil.
+// offer returns the BoardAvailable that should be active, or nil.
 func (l *Lane) offer() *Message {
 	if l.Ruling().Quality == Unknown {
 		return nil

@@ -18,7 +18,7 @@ func (s Side) String() string { return [...]string{"upstream", "downstream"}[s] 
 func (s Side) Other() Side { return 1 - s }
 
 // Handshake is the state of one connection, as the standard's state chart defines it. Each field holds the message
-// that is in force, or nil. The zero value is a new connection.
+// that is active, or nil. The zero value is a new connection.
 type Handshake struct {
 	Description    [2]*Message // by the side that sent it
 	Board, Ready   *Message
@@ -29,7 +29,7 @@ type Handshake struct {
 // Open reports whether both machines have sent their ServiceDescription.
 func (h Handshake) Open() bool { return h.Description[Upstream] != nil }
 
-// AtRest reports whether the connection is open and no transport is under way.
+// AtRest reports whether the connection is open and no transport is in progress.
 func (h Handshake) AtRest() bool { return h.Open() && h.Start == nil }
 
 // Next returns the state after one side has sent a message, or ErrProtocol. Messages that are not part of the state

@@ -29,9 +29,11 @@ func (s *Server) listenModbus() error {
 	for id, cfg := range s.cfg.Units {
 		s.units[id] = s.newUnit(cfg)
 	}
-	if err := s.listen(s.cfg.Modbus, s.serveModbus); err != nil {
+	bound, err := s.listen(s.cfg.Modbus, s.serveModbus)
+	if err != nil {
 		return fmt.Errorf("serve Modbus: %w: change plc.modbus.listen; port 502 needs CAP_NET_BIND_SERVICE", err)
 	}
+	s.modbusAddr = bound
 	return nil
 }
 

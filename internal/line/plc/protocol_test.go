@@ -27,10 +27,10 @@ func fromHex(t testing.TB, text string) []byte {
 
 // dialModbus returns a function that sends a PDU to unit 1 and checks the whole response. Both are hexadecimal.
 func (f *fixture) dialModbus() func(request, want string) {
-	conn, err := net.Dial("tcp", f.server.cfg.Modbus)
+	conn, err := net.Dial("tcp", f.server.ModbusAddr().String())
 	must(f.t, err)
 	f.t.Cleanup(func() { _ = conn.Close() })
-	must(f.t, conn.SetDeadline(time.Now().Add(patience)))
+	must(f.t, conn.SetDeadline(time.Now().Add(waitTimeout)))
 	message := func(text string) []byte {
 		pdu := fromHex(f.t, text)
 		return append([]byte{0xAB, 0xCD, 0, 0, 0, byte(1 + len(pdu)), 1}, pdu...)

@@ -64,6 +64,9 @@ type Server struct {
 	work    sync.WaitGroup
 	closers []func() error
 
+	modbusAddr net.Addr
+	textAddrs  map[*arming.Station]net.Addr
+
 	mu       sync.Mutex
 	warnings map[string]warning // the latest of each subject
 }
@@ -76,11 +79,12 @@ type warning struct {
 // Listen opens the configured ports and serves them until Close.
 func Listen(cfg Config, log *slog.Logger) (*Server, error) {
 	s := &Server{
-		cfg:      cfg,
-		log:      log,
-		started:  time.Now(),
-		units:    map[uint8]*unit{},
-		warnings: map[string]warning{},
+		cfg:       cfg,
+		log:       log,
+		started:   time.Now(),
+		units:     map[uint8]*unit{},
+		warnings:  map[string]warning{},
+		textAddrs: map[*arming.Station]net.Addr{},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	err := s.listenModbus()
@@ -91,6 +95,14 @@ func Listen(cfg Config, log *slog.Logger) (*Server, error) {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
+}
+
+// ModbusAddr returns the bound address of the Modbus interface, or nil if there is none.
+func (s *Server) ModbusAddr() net.Addr { return s.modbusAddr }
+
+// TextAddr returns a bound address of the station's text interface, or nil if it has none.
+func (s *Server) TextAddr(station *arming.Station) net.Addr {
+	return s.textAddrs[station]
 }
 
 // Close ends all connections and waits for their work. It may be called again.
@@ -108,11 +120,11 @@ func (s *Server) Close() (err error) {
 }
 
 // listen calls serve for each connection from an allowed host. The connection and its context end when serve returns,
-// or with Close.
-func (s *Server) listen(address string, serve func(context.Context, net.Conn, netip.Addr)) error {
+// or with Close. It returns the bound address.
+func (s *Server) listen(address string, serve func(context.Context, net.Conn, netip.Addr)) (net.Addr, error) {
 	listener, err := new(net.ListenConfig).Listen(s.ctx, "tcp", address)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	s.closers = append(s.closers, listener.Close)
 	open := make(chan struct{}, maxConnections)
@@ -140,7 +152,7 @@ func (s *Server) listen(address string, serve func(context.Context, net.Conn, ne
 			}
 		}
 	})
-	return nil
+	return listener.Addr(), nil
 }
 
 // spawn runs f in a goroutine that Close waits for. It returns false after Close.

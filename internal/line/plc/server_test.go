@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-const patience = 2 * time.Minute
+const waitTimeout = 2 * time.Minute
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -46,30 +46,22 @@ func start(t *testing.T, allow string, templates Templates) *fixture {
 
 func serve(t *testing.T, line *armingtest.Line, allow string, templates Templates) *fixture {
 	t.Helper()
-	free := func() string {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		must(t, err)
-		defer l.Close()
-		return l.Addr().String()
-	}
 	f := &fixture{Line: line, t: t}
 	allowed, err := ParseAllow([]string{allow})
 	must(t, err)
-	for try := 0; f.server == nil && try < 10; try++ { // another test may take a port first
-		f.text = free()
-		f.server, err = Listen(Config{
-			Allow:     allowed,
-			Modbus:    free(),
-			Units:     map[uint8]Unit{1: {Station: f.Station}},
-			Ready:     func(_, _ string) bool { return true },
-			Alarms:    func(_, _ string) uint16 { return 5 },
-			Text:      map[string]*arming.Station{f.text: f.Station},
-			Templates: templates,
-		}, slog.New(slog.DiscardHandler))
-	}
+	f.server, err = Listen(Config{
+		Allow:     allowed,
+		Modbus:    "127.0.0.1:0",
+		Units:     map[uint8]Unit{1: {Station: f.Station}},
+		Ready:     func(_, _ string) bool { return true },
+		Alarms:    func(_, _ string) uint16 { return 5 },
+		Text:      map[string]*arming.Station{"127.0.0.1:0": f.Station},
+		Templates: templates,
+	}, slog.New(slog.DiscardHandler))
 	must(t, err)
+	f.text = f.server.TextAddr(f.Station).String()
 	f.modbus, err = modbus.NewClient(
-		&modbus.ClientConfiguration{URL: "tcp://" + f.server.cfg.Modbus, Timeout: patience},
+		&modbus.ClientConfiguration{URL: "tcp://" + f.server.ModbusAddr().String(), Timeout: waitTimeout},
 	)
 	must(t, err)
 	must(t, f.modbus.Open())
@@ -82,7 +74,7 @@ func serve(t *testing.T, line *armingtest.Line, allow string, templates Template
 
 func (f *fixture) await(address uint16, want ...uint16) {
 	f.t.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(2 * time.Millisecond) {
+	for end := time.Now().Add(waitTimeout); ; time.Sleep(2 * time.Millisecond) {
 		got, err := f.modbus.ReadRegisters(address, uint16(len(want)), modbus.INPUT_REGISTER)
 		if slices.Equal(got, want) {
 			return
@@ -97,7 +89,7 @@ func (f *fixture) await(address uint16, want ...uint16) {
 func (f *fixture) dial() (func(send string, want ...string), *net.TCPConn) {
 	conn, err := net.DialTCP("tcp", nil, net.TCPAddrFromAddrPort(netip.MustParseAddrPort(f.text)))
 	must(f.t, err)
-	must(f.t, conn.SetDeadline(time.Now().Add(patience)))
+	must(f.t, conn.SetDeadline(time.Now().Add(waitTimeout)))
 	f.t.Cleanup(func() { _ = conn.Close() })
 	answers := bufio.NewReader(conn)
 	return func(send string, want ...string) {
@@ -150,7 +142,7 @@ func TestASecondPLCTakesOverOnlyFromASilentOne(t *testing.T) {
 	first := netip.MustParseAddr("127.0.0.2")
 	second := netip.MustParseAddr("127.0.0.3")
 	must(t, u.write(first, 0, append(block("A", 0), 1)))
-	u.wrote = u.wrote.Add(patience)
+	u.wrote = u.wrote.Add(waitTimeout)
 	if err := u.write(second, HoldingRequest, []uint16{1}); !errors.Is(err, errServerDeviceBusy) {
 		t.Fatalf("got %v, want busy", err)
 	}

@@ -23,10 +23,11 @@ const (
 )
 
 func (s *Server) listenText(address string, station *arming.Station) error {
-	err := s.listen(address, func(ctx context.Context, conn net.Conn, _ netip.Addr) {
+	bound, err := s.listen(address, func(ctx context.Context, conn net.Conn, _ netip.Addr) {
 		c := &session{server: s, station: station, conn: conn}
 		c.serve(ctx)
 	})
+	s.textAddrs[station] = bound
 	if err != nil {
 		return fmt.Errorf("serve text for %s: %w: change its listen in plc.text.stations", station.Name(), err)
 	}
@@ -41,7 +42,7 @@ type session struct {
 	answered chan struct{} // closed when all requests so far have their result
 }
 
-// serve leaves requests armed when the connection ends: their images may be under way, and ASK gets the verdict.
+// serve leaves requests armed when the connection ends: their images may be in flight, and ASK gets the verdict.
 func (c *session) serve(ctx context.Context) {
 	c.answered = make(chan struct{})
 	close(c.answered)

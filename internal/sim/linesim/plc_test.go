@@ -3,7 +3,6 @@ package linesim
 import (
 	"context"
 	"log/slog"
-	"net"
 	"net/netip"
 	"testing"
 	"time"
@@ -23,23 +22,16 @@ func must(t *testing.T, err error) {
 // serveModbus returns the address at which a line's station is unit 1.
 func serveModbus(t *testing.T, line *armingtest.Line) string {
 	t.Helper()
-	for try := 0; ; try++ { // another test may take the port first
-		free, err := net.Listen("tcp", "127.0.0.1:0")
-		must(t, err)
-		must(t, free.Close())
-		server, err := plc.Listen(plc.Config{
-			Allow:  []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")},
-			Modbus: free.Addr().String(),
-			Units:  map[uint8]plc.Unit{1: {Station: line.Station}},
-			Ready:  func(_, _ string) bool { return true },
-			Alarms: func(_, _ string) uint16 { return 0 },
-		}, slog.New(slog.DiscardHandler))
-		if err == nil || try == 10 {
-			must(t, err)
-			t.Cleanup(func() { must(t, server.Close()) })
-			return free.Addr().String()
-		}
-	}
+	server, err := plc.Listen(plc.Config{
+		Allow:  []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")},
+		Modbus: "127.0.0.1:0",
+		Units:  map[uint8]plc.Unit{1: {Station: line.Station}},
+		Ready:  func(_, _ string) bool { return true },
+		Alarms: func(_, _ string) uint16 { return 0 },
+	}, slog.New(slog.DiscardHandler))
+	must(t, err)
+	t.Cleanup(func() { must(t, server.Close()) })
+	return server.ModbusAddr().String()
 }
 
 func TestPLCRepeatsExpiredRequest(t *testing.T) {

@@ -117,7 +117,9 @@ func (l *line) start() {
 	done := make(chan error)
 	down := hermessim.NewDownstream(b.Addr())
 	go func() { done <- b.Run(ctx) }()
-	l.Bridge, l.down, l.stop = b, down, sync.OnceFunc(func() {
+	l.Bridge = b
+	l.down = down
+	l.stop = sync.OnceFunc(func() {
 		cancel()
 		if err := <-done; err != nil {
 			l.t.Error(err)

@@ -110,5 +110,5 @@ func Remove(ctx context.Context, stateFile string) (string, error) {
 			return board.Available.Serial(), nil
 		}
 	}
-	return "", errors.New("the machine still lists the board: check that it runs, and that no transport is under way")
+	return "", errors.New("the machine still lists the board: check that it runs, and that no transport is in progress")
 }
