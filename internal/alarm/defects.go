@@ -8,25 +8,25 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 )
 
-// maxSpots is how many defects of a part are compared by place.
-const maxSpots = 64
+// maxDefectLocations is how many defects of a part are compared by place.
+const maxDefectLocations = 64
 
 // part is what the defect alarms remember of an inspected part.
 type part struct {
 	Number  int64
-	Serial  string   `json:",omitempty"`
-	Classes []string `json:",omitempty"`
-	Spots   []spot   `json:",omitempty"`
+	Serial  string           `json:",omitempty"`
+	Classes []string         `json:",omitempty"`
+	Spots   []defectLocation `json:",omitempty"`
 }
 
-// spot is the centre of a called defect, in pixels.
-type spot struct {
+// defectLocation is the centre of a called defect, in pixels.
+type defectLocation struct {
 	Class, Recipe, View, Reference string
 	X, Y                           float64
 }
 
-func (p part) hasDefectAt(s spot, radius float64) bool {
-	return slices.ContainsFunc(p.Spots, func(o spot) bool {
+func (p part) hasDefectAt(s defectLocation, radius float64) bool {
+	return slices.ContainsFunc(p.Spots, func(o defectLocation) bool {
 		dx, dy := o.X-s.X, o.Y-s.Y
 		o.X = s.X
 		o.Y = s.Y
@@ -52,16 +52,19 @@ func summarize(of store.PartResults) (part, bool) {
 			if !slices.Contains(p.Classes, d.Class) {
 				p.Classes = append(p.Classes, d.Class)
 			}
-			if x, y, ok := centre(d.Box, r.Judgements[i].Facts); ok && len(p.Spots) < maxSpots {
-				p.Spots = append(p.Spots, spot{d.Class, r.Frame.Recipe, r.Frame.View, r.Frame.Reference, x, y})
+			if x, y, ok := center(d.Box, r.Judgements[i].Facts); ok && len(p.Spots) < maxDefectLocations {
+				p.Spots = append(
+					p.Spots,
+					defectLocation{d.Class, r.Frame.Recipe, r.Frame.View, r.Frame.Reference, x, y},
+				)
 			}
 		}
 	}
 	return p, true
 }
 
-// centre returns where a defect is, on the template if the image was aligned. A classifier's defect has no place.
-func centre(b inspection.Box, image *inspection.ImageFacts) (x, y float64, ok bool) {
+// center returns where a defect is, on the template if the image was aligned. A classifier's defect has no place.
+func center(b inspection.Box, image *inspection.ImageFacts) (x, y float64, ok bool) {
 	x = b.X1 + b.W()/2
 	y = b.Y1 + b.H()/2
 	ok = b.W() > 0 && b.H() > 0
@@ -101,7 +104,7 @@ func (s *station) observePart(l *ledger, of store.PartResults) {
 		s.checkSeries(l, series, p)
 	}
 	if watchPlace {
-		s.checkPlaces(l, place, p)
+		s.checkLocations(l, place, p)
 	}
 }
 
@@ -124,13 +127,13 @@ func (s *station) checkSeries(l *ledger, r Rule, p part) {
 	l.resolveIf(s.key(r.Kind, ""), func(class string) bool { return with(class) == 0 })
 }
 
-func (s *station) checkPlaces(l *ledger, r Rule, p part) {
-	with := func(at spot) int {
+func (s *station) checkLocations(l *ledger, r Rule, p part) {
+	with := func(at defectLocation) int {
 		return count(tail(s.Parts, r.Of), func(o part) bool {
 			return o.hasDefectAt(at, r.Radius)
 		})
 	}
-	s.Repeated = slices.DeleteFunc(s.Repeated, func(at spot) bool {
+	s.Repeated = slices.DeleteFunc(s.Repeated, func(at defectLocation) bool {
 		return with(at) == 0
 	})
 	for _, at := range p.Spots {
@@ -145,7 +148,7 @@ func (s *station) checkPlaces(l *ledger, r Rule, p part) {
 			"check the tooling at that place, and the lens for dirt", n, min(r.Of, len(s.Parts)), at.Class, at.X, at.Y, at.View)
 	}
 	l.resolveIf(s.key(r.Kind, ""), func(class string) bool {
-		return !slices.ContainsFunc(s.Repeated, func(at spot) bool {
+		return !slices.ContainsFunc(s.Repeated, func(at defectLocation) bool {
 			return at.Class == class
 		})
 	})

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// saveEvery is how often a checkpoint without events is saved. In a cluster it is also the heartbeat.
-	saveEvery = 5 * time.Second
-	// takeOverAfter is how long a node watches an unchanged checkpoint before it continues from it. No clocks are
+	// saveInterval is how often a checkpoint without events is saved. In a cluster it is also the heartbeat.
+	saveInterval = 5 * time.Second
+	// takeoverTimeout is how long a node watches an unchanged checkpoint before it continues from it. No clocks are
 	// compared, and a wrong guess is harmless: only one of two nodes can replace a checkpoint.
-	takeOverAfter = 3 * saveEvery
+	takeoverTimeout = 3 * saveInterval
 )
 
 // state is the content of a checkpoint. Durations are sums of observed time, so no wall clock affects them.
@@ -69,7 +69,7 @@ func (e *evaluator) step(ctx context.Context, elapsed time.Duration) error {
 		return readErr
 	}
 	e.age += elapsed
-	if e.off() || e.standsBy() {
+	if e.disabled() || e.isStandby() {
 		return nil
 	}
 	checkErr := e.check(ctx, e, elapsed)
@@ -79,22 +79,22 @@ func (e *evaluator) step(ctx context.Context, elapsed time.Duration) error {
 	if readErr != nil {
 		return readErr
 	}
-	if len(e.pending) > 0 || e.age >= saveEvery || e.saved.Settings != e.settings {
+	if len(e.pending) > 0 || e.age >= saveInterval || e.saved.Settings != e.settings {
 		return errors.Join(checkErr, e.save(ctx))
 	}
 	return checkErr
 }
 
-// off reports whether there are no rules, and nothing is left of former ones.
-func (e *evaluator) off() bool {
+// disabled reports whether there are no rules, and nothing is left of former ones.
+func (e *evaluator) disabled() bool {
 	return e.settings == "" && e.saved.Settings == "" && len(e.pending) == 0
 }
 
-// standsBy reports whether another node evaluates. A node without rules waits longer, so that one with rules is first.
-func (e *evaluator) standsBy() bool {
-	timeout := takeOverAfter
+// isStandby reports whether another node evaluates. A node without rules waits longer, so that one with rules is first.
+func (e *evaluator) isStandby() bool {
+	timeout := takeoverTimeout
 	if e.settings == "" {
-		timeout = 40 * takeOverAfter
+		timeout = 40 * takeoverTimeout
 	}
 	return e.contested && e.saved.Settings != "" && e.saved.Holder != e.m.cfg.Node && e.age < timeout
 }
@@ -147,7 +147,7 @@ func (e *evaluator) save(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
-	e.m.noteRecorded(e.pending)
+	e.m.markRecorded(e.pending)
 	e.saved = c
 	e.age = 0
 	e.pending = nil

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// tick is how often the rules are evaluated.
-	tick = 250 * time.Millisecond
+	// evaluateInterval is how often the rules are evaluated.
+	evaluateInterval = 250 * time.Millisecond
 	// maxElapsed bounds the time that one step counts. A node that hung or was suspended has observed nothing.
 	maxElapsed = 2 * time.Second
 )
@@ -117,9 +117,9 @@ func New(
 
 // Run evaluates until ctx ends. It is called once.
 func (m *Monitor) Run(ctx context.Context) {
-	ticker := time.NewTicker(tick)
+	ticker := time.NewTicker(evaluateInterval)
 	defer ticker.Stop()
-	for last := time.Now(); m.cfg.Shared || !m.lines.off() || !m.disk.off() || m.view.Load().failing; {
+	for last := time.Now(); m.cfg.Shared || !m.lines.disabled() || !m.disk.disabled() || m.view.Load().failing; {
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
@@ -133,7 +133,7 @@ func (m *Monitor) Run(ctx context.Context) {
 
 func (m *Monitor) step(ctx context.Context, elapsed time.Duration) {
 	err := inspection.CatchPanic(func() (err error) {
-		if !m.disk.off() {
+		if !m.disk.disabled() {
 			err = m.disk.step(ctx, elapsed)
 		}
 		return cmp.Or(err, m.lines.step(ctx, elapsed), m.clearFormerNodes(ctx))
@@ -149,7 +149,7 @@ func (m *Monitor) step(ctx context.Context, elapsed time.Duration) {
 			m.log.Error("alarms are delayed; retrying", "error", err, "stack", inspection.PanicStack(err))
 		}
 	}
-	if e := m.lines; e.standsBy() && e.saved.Settings != e.settings {
+	if e := m.lines; e.isStandby() && e.saved.Settings != e.settings {
 		v.warnings = append(
 			v.warnings,
 			fmt.Sprintf("node %s evaluates the alarms now, and has other alarms.rules than this node: "+
@@ -184,11 +184,11 @@ func (m *Monitor) clearFormerNodes(ctx context.Context) error {
 	if err := m.store.RecordAlarms(ctx, l.pending...); err != nil {
 		return err
 	}
-	m.noteRecorded(l.pending)
+	m.markRecorded(l.pending)
 	return nil
 }
 
-func (m *Monitor) noteRecorded(events []inspection.Alarm) {
+func (m *Monitor) markRecorded(events []inspection.Alarm) {
 	m.recorded = applyEvents(m.recorded, events)
 	for _, a := range events {
 		log := m.log.With("kind", a.Kind, "line", a.Line, "station", a.Station, "subject", a.Subject, "id", a.ID)

@@ -141,7 +141,7 @@ func TestIntegrationCompetingNodesRecordEachEventOnce(t *testing.T) {
 				if n.loseAck = random.IntN(4) == 0; random.IntN(8) == 0 {
 					n.restart()
 				}
-				all.Go(func() { n.m.step(t.Context(), takeOverAfter) })
+				all.Go(func() { n.m.step(t.Context(), takeoverTimeout) })
 			}
 			all.Wait()
 		}

@@ -50,8 +50,8 @@ func (r Rule) withDefaults() Rule {
 	return r
 }
 
-// ofStation reports whether the rule watches stations.
-func (r Rule) ofStation() bool {
+// isPerStation reports whether the rule watches stations.
+func (r Rule) isPerStation() bool {
 	return r.Kind != inspection.AlarmDiskSpace && r.Kind != inspection.AlarmConsumerFailing
 }
 
@@ -82,7 +82,7 @@ func (r Rule) validate() error {
 		return fmt.Errorf("it counts %d: give at most %d", max(r.Count, r.Of), maxWindow)
 	case r.Of != 0 && r.Count > r.Of:
 		return fmt.Errorf("%d of %d can never be reached: lower count, or raise of", r.Count, r.Of)
-	case !r.ofStation() && r.Line+r.Station != "":
+	case !r.isPerStation() && r.Line+r.Station != "":
 		return errors.New("this kind concerns all stations: remove line and station")
 	case r.Station != "" && r.Line == "":
 		return errors.New("it names a station without its line: add line")

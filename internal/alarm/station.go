@@ -14,9 +14,9 @@ const cameraGone = 1000
 type station struct {
 	Line, Name string
 
-	SeenParts recent `json:",omitzero"`
-	Parts     []part `json:",omitempty"` // the latest last
-	Repeated  []spot `json:",omitempty"` // where a repeated_location alarm was triggered
+	SeenParts recent           `json:",omitzero"`
+	Parts     []part           `json:",omitempty"` // the latest last
+	Repeated  []defectLocation `json:",omitempty"` // where a repeated_location alarm was triggered
 
 	Answers recent  `json:",omitzero"`
 	Late    []int64 `json:",omitempty"` // those of Answers that were late

@@ -46,9 +46,9 @@ func (f *alarmFeed) step(ctx context.Context, wait time.Duration) error {
 	return nil
 }
 
-// behind counts the events after cursor.
-func (c *consumer) behind(ctx context.Context, cursor uint64) (n int, err error) {
-	if !c.ofAlarms {
+// backlog counts the events after cursor.
+func (c *consumer) backlog(ctx context.Context, cursor uint64) (n int, err error) {
+	if !c.isAlarmConsumer {
 		return c.store.EventsAfter(ctx, cursor)
 	}
 	for {
@@ -61,7 +61,7 @@ func (c *consumer) behind(ctx context.Context, cursor uint64) (n int, err error)
 
 // cursorAt returns a cursor that precedes the events at or after from.
 func (c *consumer) cursorAt(ctx context.Context, from time.Time) (cursor uint64, err error) {
-	if !c.ofAlarms {
+	if !c.isAlarmConsumer {
 		return c.store.CursorAt(ctx, from)
 	}
 	for {

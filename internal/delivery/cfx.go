@@ -70,7 +70,7 @@ func (s *cfxSink) run(ctx context.Context, _ func(error)) {
 
 // sendPart asks for the run that decides, as the interlock does. CFX has no revisions: a factory system goes by the
 // last message about a serial.
-func (s *cfxSink) sendPart(ctx context.Context, p inspection.Part, l link) error {
+func (s *cfxSink) sendPart(ctx context.Context, p inspection.Part, l chainLink) error {
 	if p.Serial == "" {
 		return s.sendRun(ctx, p)
 	}
@@ -87,7 +87,7 @@ func (s *cfxSink) sendPart(ctx context.Context, p inspection.Part, l link) error
 		return s.sendRun(ctx, p)
 	}
 	p.Replaced = true
-	if err := s.sendRun(ctx, p); err != nil || l != (link{}) || deciding.Event == 0 {
+	if err := s.sendRun(ctx, p); err != nil || l != (chainLink{}) || deciding.Event == 0 {
 		return err
 	}
 	if err := s.sendRun(ctx, deciding); !isRefusal(err) { // p came out of turn, and must not be the last

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	maxParallel = 8  // concurrent requests to one consumer
-	pageSize    = 64 // parts read at a time
-	saveEvery   = time.Second
-	maxIdleWait = time.Minute
+	maxParallel  = 8  // concurrent requests to one consumer
+	pageSize     = 64 // parts read at a time
+	saveInterval = time.Second
+	maxIdleWait  = time.Minute
 )
 
 // feed is the order in which a consumer's events are delivered. It begins at the consumer's cursor.
@@ -28,10 +28,10 @@ type feed interface {
 // consumer is one cursor: the parts, or the alarms, of one receiver.
 type consumer struct {
 	receiver
-	ofAlarms bool
-	store    Store
-	log      *slog.Logger
-	wake     chan struct{} // signals that rewindTo was set
+	isAlarmConsumer bool
+	store           Store
+	log             *slog.Logger
+	wake            chan struct{} // signals that rewindTo was set
 
 	sending sync.Mutex // keeps the retry of a set-aside part from overtaking a sequence
 	saving  sync.Mutex // serialises saves, so that the last one has the latest state
@@ -115,7 +115,7 @@ func (c *consumer) run(ctx context.Context) {
 }
 
 func (c *consumer) newFeed() feed {
-	if c.ofAlarms {
+	if c.isAlarmConsumer {
 		return &alarmFeed{consumer: c}
 	}
 	return c.sink.newFeed(c)
@@ -131,13 +131,13 @@ func (c *consumer) deliver(ctx context.Context) error {
 		before := c.state()
 		wait := maxIdleWait
 		if unsaved {
-			wait = max(0, saveEvery-time.Since(saved))
+			wait = max(0, saveInterval-time.Since(saved))
 		}
 		if err := f.step(ctx, wait); err != nil {
 			return err
 		}
 		unsaved = unsaved || c.state() != before
-		if unsaved && time.Since(saved) >= saveEvery { // each save is a commit that delays frames
+		if unsaved && time.Since(saved) >= saveInterval { // each save is a commit that delays frames
 			if err := c.save(ctx); err != nil {
 				return err
 			}
@@ -225,7 +225,7 @@ func (c *consumer) recordSuccess(events int) {
 }
 
 // send delivers one part to a receiver that takes them singly.
-func (c *consumer) send(ctx context.Context, p inspection.Part, l link) error {
+func (c *consumer) send(ctx context.Context, p inspection.Part, l chainLink) error {
 	err := inspection.CatchPanic(func() error { return c.sender.sendPart(ctx, p, l) })
 	if err == nil {
 		c.recordSuccess(1)

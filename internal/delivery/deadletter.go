@@ -10,10 +10,11 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
-// retryEvery is the pause after a page of set-aside parts of which none was accepted, in units of Subscription.Pause.
-const retryEvery = 30
+// retryInterval is the pause after a page of set-aside parts of which none was accepted, in units of
+// Subscription.Pause.
+const retryInterval = 30
 
-func (c *consumer) setAside(ctx context.Context, p inspection.Part, why error) error {
+func (c *consumer) addDeadLetter(ctx context.Context, p inspection.Part, why error) error {
 	if c.state().FailingSince.IsZero() { // an outage is logged once
 		c.log.Warn(
 			"a part was not delivered: it is set aside and tried again",
@@ -42,7 +43,7 @@ func (c *consumer) retryPart(ctx context.Context, id inspection.ResultID) (done 
 	if err != nil {
 		return false, err
 	}
-	return obsolete || c.send(ctx, p, link{}) == nil, nil
+	return obsolete || c.send(ctx, p, chainLink{}) == nil, nil
 }
 
 // reloadPart returns a part as it is now: a late retry must not say PASS of a part that has failed or was replaced
@@ -62,9 +63,9 @@ func (c *consumer) reloadPart(
 	return p, p.ID != id || len(p.Views) == 0 || filtered, nil
 }
 
-// retrySetAside retries set-aside (dead-letter) parts until ctx ends. It has its own goroutine, so that a hanging
+// retryDeadLetters retries set-aside (dead-letter) parts until ctx ends. It has its own goroutine, so that a hanging
 // request does not delay new parts.
-func (c *consumer) retrySetAside(ctx context.Context) {
+func (c *consumer) retryDeadLetters(ctx context.Context) {
 	var after inspection.ResultID
 	for ctx.Err() == nil {
 		next, progress, err := c.retryPage(ctx, after)
@@ -72,7 +73,7 @@ func (c *consumer) retrySetAside(ctx context.Context) {
 			c.log.Error("set-aside parts cannot be read for a consumer; retrying", "error", err)
 		}
 		if after = next; !progress {
-			syncutil.Sleep(ctx, retryEvery*c.retryPause())
+			syncutil.Sleep(ctx, retryInterval*c.retryPause())
 		}
 	}
 }

@@ -67,5 +67,5 @@ type sink interface {
 
 // partSender delivers one part. nil means that the receiver has acknowledged it.
 type partSender interface {
-	sendPart(context.Context, inspection.Part, link) error
+	sendPart(context.Context, inspection.Part, chainLink) error
 }

@@ -18,8 +18,8 @@ import (
 const (
 	perLot  = "lot"
 	perHour = "hour"
-	// checkFolderEvery is the pause between checks of a folder, in units of Subscription.Pause.
-	checkFolderEvery = 10
+	// folderCheckInterval is the pause between checks of a folder, in units of Subscription.Pause.
+	folderCheckInterval = 10
 )
 
 // Files is a folder that receives one file for each lot or hour, and further numbered ones for later changes.
@@ -71,7 +71,7 @@ type fileSink struct {
 // run checks the folder, so that a wrong path is reported before the first lot ends.
 func (s *fileSink) run(ctx context.Context, report func(error)) {
 	var swept time.Time
-	for ; ctx.Err() == nil; syncutil.Sleep(ctx, checkFolderEvery*s.retryPause()) {
+	for ; ctx.Err() == nil; syncutil.Sleep(ctx, folderCheckInterval*s.retryPause()) {
 		report(s.dir.use(ctx, func(context.Context) error {
 			if time.Since(swept) > staleAfter {
 				s.dir.sweep()

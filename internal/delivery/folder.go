@@ -25,8 +25,8 @@ const (
 	tempPrefix, tempSuffix = ".assay-", ".tmp"
 	// staleAfter is the age at which a temporary file is taken for the remains of a crash, not another node's work.
 	staleAfter = 24 * time.Hour
-	// hungAfter is how long a folder may make no progress.
-	hungAfter = time.Minute
+	// folderTimeout is how long a folder may make no progress.
+	folderTimeout = time.Minute
 )
 
 var errFolderHung = errors.New("the folder does not respond: check its file server")
@@ -72,7 +72,7 @@ func (f *folder) use(ctx context.Context, work func(context.Context) error) erro
 			}()
 		case err := <-done:
 			return f.explain(err)
-		case <-time.After(hungAfter):
+		case <-time.After(folderTimeout):
 			if writes == f.writes.Load() {
 				return errFolderHung
 			}
@@ -185,14 +185,14 @@ func (f *folder) writeTemp(name string, content func(io.Writer) error) (digest s
 		return "", err
 	}
 	hash := sha256.New()
-	w := bufio.NewWriterSize(io.MultiWriter(file, hash, writeCounter{&f.writes}), 64<<10)
+	w := bufio.NewWriterSize(io.MultiWriter(file, hash, countingWriter{&f.writes}), 64<<10)
 	err = cmp.Or(content(w), w.Flush(), file.Sync(), file.Close())
 	return fmt.Sprintf("%x", hash.Sum(nil)), err
 }
 
-type writeCounter struct{ *atomic.Int64 }
+type countingWriter struct{ *atomic.Int64 }
 
-func (c writeCounter) Write(b []byte) (int, error) {
+func (c countingWriter) Write(b []byte) (int, error) {
 	c.Add(1)
 	return len(b), nil
 }

@@ -37,7 +37,7 @@ func FuzzNames(f *testing.F) {
 		if back, _ = url.PathUnescape(level); back != name || strings.ContainsAny(level, "/+#$") || level == "_" {
 			t.Errorf("station %q has the topic level %q", name, level)
 		}
-		if cell := defuse(name); strings.TrimPrefix(cell, "'") != name || strings.ContainsAny(cell[:1], "=+-@") {
+		if cell := escapeFormula(name); strings.TrimPrefix(cell, "'") != name || strings.ContainsAny(cell[:1], "=+-@") {
 			t.Errorf("%q has the cell %q", name, cell)
 		}
 	})

@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	// leaseTime is how long a node that died, hangs or lost the database keeps the others from notifying a consumer.
-	leaseTime = 10 * time.Second
+	// leaseDuration is how long a node that died, hangs or lost the database keeps the others from notifying a
+	// consumer.
+	leaseDuration = 10 * time.Second
 	// yieldAfter is how long a node keeps the lease while the receiver fails, in units of Subscription.Pause. Another
 	// node then tries, because the fault may be in this node's network.
 	yieldAfter = 30
@@ -34,8 +35,8 @@ func (r receiver) settingsDigest() string {
 // notify delivers new and set-aside parts until ctx ends.
 func (c *consumer) notify(ctx context.Context) {
 	var retrying sync.WaitGroup
-	if c.sender != nil && !c.ofAlarms {
-		retrying.Go(func() { c.retrySetAside(ctx) })
+	if c.sender != nil && !c.isAlarmConsumer {
+		retrying.Go(func() { c.retryDeadLetters(ctx) })
 	}
 	c.run(ctx)
 	retrying.Wait()
@@ -43,9 +44,9 @@ func (c *consumer) notify(ctx context.Context) {
 
 // competeForLease notifies whenever this node holds the consumer's lease, until ctx ends.
 func (c *consumer) competeForLease(ctx context.Context) {
-	for failing := false; ctx.Err() == nil; syncutil.Sleep(ctx, saveEvery) {
+	for failing := false; ctx.Err() == nil; syncutil.Sleep(ctx, saveInterval) {
 		asked := time.Now()
-		state, lease, err := c.store.AcquireConsumer(ctx, c.Name, c.settingsDigest(), leaseTime)
+		state, lease, err := c.store.AcquireConsumer(ctx, c.Name, c.settingsDigest(), leaseDuration)
 		if err != nil && !failing && ctx.Err() == nil {
 			c.log.Warn("a consumer's lease cannot be read; retrying", "error", err)
 		}
@@ -66,7 +67,7 @@ func (c *consumer) competeForLease(ctx context.Context) {
 		c.log.Info("this node notifies a consumer now")
 		c.holdLease(ctx, &lease, asked)
 		if c.shouldYield() {
-			syncutil.Sleep(ctx, 2*saveEvery) // let another node acquire it first
+			syncutil.Sleep(ctx, 2*saveInterval) // let another node acquire it first
 		}
 	}
 }
@@ -74,24 +75,24 @@ func (c *consumer) competeForLease(ctx context.Context) {
 // holdLease notifies until the lease ends. Each renewal saves the cursor.
 func (c *consumer) holdLease(ctx context.Context, lease *store.ConsumerLease, asked time.Time) {
 	term, end := context.WithCancel(ctx)
-	expiry := time.AfterFunc(leaseTime-time.Since(asked), end) // also while a renewal hangs
+	expiry := time.AfterFunc(leaseDuration-time.Since(asked), end) // also while a renewal hangs
 	defer expiry.Stop()
 	var notifying sync.WaitGroup
 	notifying.Go(func() { c.notify(term) })
 	var err error
 	for err == nil && !c.shouldYield() {
-		if syncutil.Sleep(term, saveEvery); term.Err() != nil {
+		if syncutil.Sleep(term, saveInterval); term.Err() != nil {
 			break
 		}
 		asked = time.Now()
-		if err = c.store.RenewConsumer(term, c.state(), lease, leaseTime); err == nil {
-			expiry.Reset(leaseTime - time.Since(asked))
+		if err = c.store.RenewConsumer(term, c.state(), lease, leaseDuration); err == nil {
+			expiry.Reset(leaseDuration - time.Since(asked))
 		}
 	}
 	end()
 	notifying.Wait()
 	if err == nil || errors.Is(err, context.Canceled) {
-		release, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaseTime)
+		release, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaseDuration)
 		defer cancel()
 		err = c.store.RenewConsumer(release, c.state(), lease, 0)
 	}

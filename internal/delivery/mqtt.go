@@ -94,7 +94,7 @@ type mqttSink struct {
 
 func (*mqttSink) newFeed(c *consumer) feed { return &sequence{consumer: c} }
 
-func (s *mqttSink) sendPart(ctx context.Context, p inspection.Part, l link) error {
+func (s *mqttSink) sendPart(ctx context.Context, p inspection.Part, l chainLink) error {
 	part, err := proto.PartJSON(p)
 	if err != nil {
 		return refusalError{fmt.Errorf("write part %s: %w", p.ID, err)}

@@ -109,11 +109,11 @@ func (o *Outbox) add(r receiver, ofAlarms bool, log *slog.Logger) error {
 		return fmt.Errorf("%w: two consumers are called %q: give each its own name", inspection.ErrInvalid, r.Name)
 	}
 	o.consumers = append(o.consumers, &consumer{
-		receiver: r,
-		ofAlarms: ofAlarms,
-		store:    o.store,
-		log:      log.With("consumer", r.Name),
-		wake:     make(chan struct{}, 1),
+		receiver:        r,
+		isAlarmConsumer: ofAlarms,
+		store:           o.store,
+		log:             log.With("consumer", r.Name),
+		wake:            make(chan struct{}, 1),
 	})
 	return inspection.ValidName("name", r.Name)
 }
@@ -123,7 +123,7 @@ func (o *Outbox) Run(ctx context.Context) {
 	var all, sinks sync.WaitGroup
 	connected, disconnect := context.WithCancel(context.WithoutCancel(ctx)) // sinks outlive their consumers
 	for _, c := range o.consumers {
-		if !c.ofAlarms {
+		if !c.isAlarmConsumer {
 			sinks.Go(func() { c.runSink(connected) })
 		}
 		if o.store.LeasesConsumers() {
@@ -193,7 +193,7 @@ func (o *Outbox) Deliveries(ctx context.Context) (all []inspection.DeliveryStatu
 			FailingSince: state.FailingSince,
 			LastError:    state.LastError,
 		}
-		if d.Behind, err = c.behind(ctx, state.Cursor); err != nil {
+		if d.Behind, err = c.backlog(ctx, state.Cursor); err != nil {
 			return nil, err
 		}
 		if d.Refused, d.Latest, err = o.store.DeadLetters(ctx, c.Name); err != nil {

@@ -11,10 +11,10 @@ import (
 // maxBackoffSteps keeps the pauses of an ordered feed within 8 units: a single attempt is no load on the receiver.
 const maxBackoffSteps = 4
 
-// link chains a message to the one before it. Both fields are cursors of GET /v1/parts/changes?cursor=. They name the
-// store's history too, because a database that went back in time gives revisions out again. A part that is sent out of
-// turn has the zero link.
-type link struct {
+// chainLink chains a message to the one before it. Both fields are cursors of GET /v1/parts/changes?cursor=. They name
+// the store's history too, because a database that went back in time gives revisions out again. A part that is sent out
+// of turn has the zero link.
+type chainLink struct {
 	Cursor   string `json:"cursor"`
 	Previous string `json:"previous"` // empty for the first message, and the first of a replay
 }
@@ -43,7 +43,7 @@ func (s *sequence) step(ctx context.Context, wait time.Duration) error {
 			return err
 		}
 		s.sending.Lock()
-		err = s.send(ctx, p, link{Cursor: cursor, Previous: previous})
+		err = s.send(ctx, p, chainLink{Cursor: cursor, Previous: previous})
 		s.sending.Unlock()
 		switch {
 		case err == nil:
@@ -52,7 +52,7 @@ func (s *sequence) step(ctx context.Context, wait time.Duration) error {
 			if s.failures++; s.failures >= minFailures {
 				s.recordFailure(ctx, err)
 			}
-			if err := s.setAside(ctx, p, err); err != nil {
+			if err := s.addDeadLetter(ctx, p, err); err != nil {
 				return err
 			}
 		default: // the page is read again afterwards: a verdict may change during the outage

@@ -105,7 +105,7 @@ func (s *webhookSink) run(ctx context.Context, _ func(error)) {
 	s.transport.CloseIdleConnections()
 }
 
-func (s *webhookSink) sendPart(ctx context.Context, p inspection.Part, _ link) error {
+func (s *webhookSink) sendPart(ctx context.Context, p inspection.Part, _ chainLink) error {
 	body, err := proto.PartJSON(p)
 	if err != nil {
 		return fmt.Errorf("write part %s: %w", p.ID, err)

@@ -112,7 +112,7 @@ func (w *window) probe(ctx context.Context) error {
 	i := slices.IndexFunc(newest.Parts, func(p inspection.Part) bool {
 		return p.Event > w.read
 	})
-	if i >= 0 && w.send(ctx, newest.Parts[i], link{}) == nil {
+	if i >= 0 && w.send(ctx, newest.Parts[i], chainLink{}) == nil {
 		w.markReceiverHealthy()
 		return nil
 	}
@@ -148,7 +148,7 @@ func (w *window) round(ctx context.Context) error {
 		}
 		switch m.failures++; {
 		case m.othersAccepted && m.failures >= minFailures:
-			if err := w.setAside(ctx, m.part, m.err); err != nil {
+			if err := w.addDeadLetter(ctx, m.part, m.err); err != nil {
 				return err
 			}
 			m.done = true
@@ -186,7 +186,7 @@ func (w *window) attempt(ctx context.Context) (due []*message, err error) {
 	g.SetLimit(maxParallel)
 	for _, m := range due {
 		g.Go(func() error {
-			m.err = w.send(ctx, m.part, link{})
+			m.err = w.send(ctx, m.part, chainLink{})
 			return nil
 		})
 	}

@@ -12,28 +12,29 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// activationKind marks acts whose body is a inspection.Activation. They are named MODEL/COUNT, so the history stays.
+// activationKind marks shared records whose body is an inspection.Activation. They are named MODEL/COUNT, so the
+// history stays.
 const activationKind = "activation"
 
 // activations returns the shared history of each model, the oldest activation first.
 func (n *Node) activations() map[string][]inspection.Activation {
-	acts := slices.DeleteFunc(
-		slices.Clone(*n.acts.known.Load()),
+	records := slices.DeleteFunc(
+		slices.Clone(*n.shared.known.Load()),
 		func(a inspection.SharedRecord) bool { return a.Kind != activationKind },
 	)
-	slices.SortFunc(acts, func(a, b inspection.SharedRecord) int {
+	slices.SortFunc(records, func(a, b inspection.SharedRecord) int {
 		return cmp.Compare(a.Count, b.Count)
 	})
 	all := map[string][]inspection.Activation{}
-	for _, act := range acts {
+	for _, record := range records {
 		var a inspection.Activation
 		// an unreadable entry leaves no version active
-		if err := json.Unmarshal(act.Body, &a); err != nil || a.Model == "" {
-			model, _, _ := strings.Cut(act.Name, "/")
+		if err := json.Unmarshal(record.Body, &a); err != nil || a.Model == "" {
+			model, _, _ := strings.Cut(record.Name, "/")
 			a = inspection.Activation{
 				Model:  model,
-				At:     act.At,
-				By:     act.By,
+				At:     record.At,
+				By:     record.By,
 				Reason: "the database's record cannot be read",
 			}
 		}
@@ -50,7 +51,7 @@ func (n *Node) publishActivation(
 	repo := n.models
 	to, err := repo.Get(a.Model, a.To)
 	if err == nil {
-		err = n.syncActs(ctx)
+		err = n.syncSharedRecords(ctx)
 	}
 	if err != nil {
 		return a, false, err
@@ -102,9 +103,9 @@ func (n *Node) publishActivation(
 			inspection.ErrRefused,
 		)
 	}
-	n.acts.syncing.Lock()
-	n.mergeActs(kept)
-	n.acts.syncing.Unlock()
+	n.shared.syncing.Lock()
+	n.mergeSharedRecords(kept)
+	n.shared.syncing.Unlock()
 	if err := repo.Adopt(append(history, a)); err != nil { // the activation is valid anyway, and the follower retries
 		n.log.Error("an activation is in the database and not on this node's disk", "model", a.Model, "error", err)
 	}

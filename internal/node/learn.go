@@ -9,8 +9,8 @@ import (
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 )
 
-// distributeEvery is how soon a node that was off receives the versions that were learned meanwhile.
-const distributeEvery = 3 * time.Second
+// distributeInterval is how soon a node that was off receives the versions that were learned meanwhile.
+const distributeInterval = 3 * time.Second
 
 func (n *Node) newLearner(images learn.Images) *learn.Service {
 	deps := learn.Deps{
@@ -39,7 +39,7 @@ func (n *Node) followProducts(ctx context.Context, work *sync.WaitGroup) {
 	if n.peers != nil {
 		work.Go(
 			func() {
-				n.every(ctx, distributeEvery, "a learned version is not on every node", n.learner.Distribute)
+				n.every(ctx, distributeInterval, "a learned version is not on every node", n.learner.Distribute)
 			},
 		)
 	}

@@ -9,15 +9,15 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// unprovenWarnings names the models in use that have never called a known defect. A model that cannot see any, for a
-// wrong scale or order of labels, looks like a line without defects.
-func (n *Node) unprovenWarnings(ctx context.Context) (warnings []string) {
+// unvalidatedModelWarnings names the models in use that have never called a known defect. A model that cannot see any,
+// for a wrong scale or order of labels, looks like a line without defects.
+func (n *Node) unvalidatedModelWarnings(ctx context.Context) (warnings []string) {
 	confirmed := func(m inspection.ModelRef) bool {
 		_, ok := n.confirmedModels.Load(m.Digest)
 		return ok
 	}
-	unproven := slices.DeleteFunc(n.catalog.WithoutGoldenDefect(), confirmed)
-	if len(unproven) == 0 {
+	unvalidated := slices.DeleteFunc(n.catalog.WithoutGoldenDefect(), confirmed)
+	if len(unvalidated) == 0 {
 		return nil
 	}
 	digests, err := n.store.ConfirmedModels(ctx)
@@ -30,7 +30,7 @@ func (n *Node) unprovenWarnings(ctx context.Context) (warnings []string) {
 	for _, digest := range digests {
 		n.confirmedModels.Store(digest, true)
 	}
-	for _, m := range slices.DeleteFunc(unproven, confirmed) {
+	for _, m := range slices.DeleteFunc(unvalidated, confirmed) {
 		warnings = append(warnings, fmt.Sprintf("model %s@%s has never called a known defect: "+
 			"send a defective part and confirm its defect on the review page, "+
 			"or put such an image into the golden set of a new version (assayd golden)", m.Name, m.Version))

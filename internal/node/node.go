@@ -33,8 +33,8 @@ import (
 	"github.com/assay-vision/assay/web"
 )
 
-// drainTime limits how long a stopping node keeps answering accepted frames.
-const drainTime = 30 * time.Second
+// drainTimeout limits how long a stopping node keeps answering accepted frames.
+const drainTimeout = 30 * time.Second
 
 // Node is one running node. Its components are joined in New and closed in reverse in Close.
 type Node struct {
@@ -61,8 +61,8 @@ type Node struct {
 	cameras  *cameras.Registry
 	peers    *cluster.Peers // nil: standalone
 	access   *access.Registry
-	acts     *sharedActs    // nil: there is no shared database
-	certs    *certs.Manager // nil: only this machine can call
+	shared   *sharedRecordCache // nil: there is no shared database
+	certs    *certs.Manager     // nil: only this machine can call
 
 	stations *arming.Stations
 	plc      *plc.Server
@@ -95,18 +95,18 @@ func New(ctx context.Context, cfg config.Config, version string, log *slog.Logge
 	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	// Close undoes the steps in reverse, so each part outlives those that call it.
 	steps := []func(context.Context) error{
-		n.openStore,    // first: it locks the data directory, and most later steps read from it
-		n.openStats,    // closes after the last answer
-		n.openAccess,   // loads keys from the store; the cluster and the server need its certificates
-		n.openDelivery, // before the first frame, so that a new webhook misses no part
-		n.openEngine,   // also makes the catalog; no model is loaded before Run
-		n.openActs,     // needs access and catalog: applies missed revocations and activations before any call
-		n.openCluster,  // only listens; the pipeline's router needs the member list
-		n.openDesk,     // after engine and store, so that it drains while both are still open
-		n.openArming,   // closes after the server, and records the requests that are left
-		n.openServer,   // needs all of the above; closes first, so that no frame arrives while they close
-		n.openPLC,      // its ready register reads the job orders, which openServer loads
-		n.joinCluster,  // last: it advertises the server's ports, which are known only now
+		n.openStore,         // first: it locks the data directory, and most later steps read from it
+		n.openStats,         // closes after the last answer
+		n.openAccess,        // loads keys from the store; the cluster and the server need its certificates
+		n.openDelivery,      // before the first frame, so that a new webhook misses no part
+		n.openEngine,        // also makes the catalog; no model is loaded before Run
+		n.openSharedRecords, // needs access and catalog: applies missed revocations and activations before any call
+		n.openCluster,       // only listens; the pipeline's router needs the member list
+		n.openPipeline,      // after engine and store, so that it drains while both are still open
+		n.openArming,        // closes after the server, and records the requests that are left
+		n.openServer,        // needs all of the above; closes first, so that no frame arrives while they close
+		n.openPLC,           // its ready register reads the job orders, which openServer loads
+		n.joinCluster,       // last: it advertises the server's ports, which are known only now
 	}
 	for _, open := range steps {
 		if err := open(ctx); err != nil {
@@ -178,7 +178,7 @@ func (n *Node) openEngine(context.Context) error {
 	return err
 }
 
-func (n *Node) openDesk(context.Context) error {
+func (n *Node) openPipeline(context.Context) error {
 	dc := pipeline.Default()
 	c := n.cfg.Pipeline
 	dc.Node = n.cfg.Name()
@@ -334,7 +334,7 @@ func (n *Node) Run(ctx context.Context) error {
 	work.Go(func() { n.alarms.Run(ctx) })
 	n.followStats(ctx, &work)
 	n.followAccess(ctx, &work)
-	n.followActs(ctx, &work)
+	n.followSharedRecords(ctx, &work)
 	n.followProducts(ctx, &work)
 	work.Go(func() { n.outbox.Run(ctx) })
 	if n.members != nil {
@@ -358,11 +358,11 @@ func (n *Node) Run(ctx context.Context) error {
 		return err
 	case <-ctx.Done():
 	}
-	n.log.Info("draining: answering accepted frames", "at_most", drainTime)
+	n.log.Info("draining: answering accepted frames", "at_most", drainTimeout)
 	if n.members != nil {
 		n.members.SetDraining()
 	}
-	drain, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTime)
+	drain, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
 	defer cancel()
 	return n.server.Close(drain)
 }
@@ -387,7 +387,7 @@ func Run(ctx context.Context, cfg config.Config, version string, log *slog.Logge
 		return err
 	}
 	err = n.Run(ctx)
-	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTime)
+	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
 	defer cancel()
 	return errors.Join(err, n.Close(end))
 }

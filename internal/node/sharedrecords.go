@@ -16,30 +16,30 @@ import (
 )
 
 const (
-	// actsFile is the node's copy of the acts in the shared database.
-	actsFile = "acts.json"
-	// actsTimeout bounds one exchange with the database.
-	actsTimeout = 30 * time.Second
+	// sharedRecordsFile is the node's copy of the shared records in the shared database.
+	sharedRecordsFile = "shared-records.json"
+	// sharedRecordsTimeout bounds one exchange with the database.
+	sharedRecordsTimeout = 30 * time.Second
 	// unreachableAfter is how old the last exchange may be before the database counts as away.
 	unreachableAfter = 3 * time.Second
 )
 
-// sharedActs caches the administrative changes in the shared database: keys, users, certificates and activations. It
-// writes back what the database lacks, so neither a failover nor a restore undoes a revocation.
-type sharedActs struct {
-	known   atomic.Pointer[[]inspection.SharedRecord] // replaced, never changed
-	reached atomic.Pointer[time.Time]                 // the last read of the database; nil: it failed
+// sharedRecordCache caches the administrative changes in the shared database: keys, users, certificates and
+// activations. It writes back what the database lacks, so neither a failover nor a restore undoes a revocation.
+type sharedRecordCache struct {
+	known       atomic.Pointer[[]inspection.SharedRecord] // replaced, never changed
+	lastContact atomic.Pointer[time.Time]                 // the last read of the database; nil: it failed
 
 	syncing sync.Mutex
-	saved   []inspection.SharedRecord // in actsFile
+	saved   []inspection.SharedRecord // in sharedRecordsFile
 }
 
-// openActs applies the changes made while the node was down, before it serves or loads a model.
-func (n *Node) openActs(ctx context.Context) error {
+// openSharedRecords applies the changes made while the node was down, before it serves or loads a model.
+func (n *Node) openSharedRecords(ctx context.Context) error {
 	if n.cfg.Record.URL == "" {
 		return nil
 	}
-	path := filepath.Join(n.cfg.Node.DataDir, actsFile)
+	path := filepath.Join(n.cfg.Node.DataDir, sharedRecordsFile)
 	var saved []inspection.SharedRecord
 	file, err := os.ReadFile(path)
 	if err == nil {
@@ -48,10 +48,10 @@ func (n *Node) openActs(ctx context.Context) error {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("read %s: %w: remove the file; it is a copy of what the database has", path, err)
 	}
-	n.acts = &sharedActs{saved: saved}
-	n.acts.known.Store(&saved)
+	n.shared = &sharedRecordCache{saved: saved}
+	n.shared.known.Store(&saved)
 	n.catalog.SetPublisher(n.publishActivation)
-	if err := n.syncActs(ctx); err != nil {
+	if err := n.syncSharedRecords(ctx); err != nil {
 		return err
 	}
 	for _, history := range n.activations() {
@@ -62,9 +62,9 @@ func (n *Node) openActs(ctx context.Context) error {
 	return nil
 }
 
-// followActs applies other nodes' changes until ctx ends.
-func (n *Node) followActs(ctx context.Context, work *sync.WaitGroup) {
-	if n.acts == nil {
+// followSharedRecords applies other nodes' changes until ctx ends.
+func (n *Node) followSharedRecords(ctx context.Context, work *sync.WaitGroup) {
+	if n.shared == nil {
 		return
 	}
 	work.Go(func() {
@@ -72,10 +72,10 @@ func (n *Node) followActs(ctx context.Context, work *sync.WaitGroup) {
 			ctx,
 			"keys, users and activations are not synchronized: the cached ones stay in effect",
 			func(ctx context.Context) error {
-				return errors.Join(n.syncActs(ctx), n.saveActs())
+				return errors.Join(n.syncSharedRecords(ctx), n.saveSharedRecords())
 			},
 		)
-		if err := n.saveActs(); err != nil {
+		if err := n.saveSharedRecords(); err != nil {
 			n.log.Warn("the copy of keys, users and activations is not saved", "error", err)
 		}
 	})
@@ -85,35 +85,36 @@ func (n *Node) followActs(ctx context.Context, work *sync.WaitGroup) {
 	})
 }
 
-// mergeActs merges acts and this node's own changes into the cache, and returns its contents. syncing is held.
-func (n *Node) mergeActs(acts []inspection.SharedRecord) []inspection.SharedRecord {
-	sources := [][]inspection.SharedRecord{acts, n.access.SharedRecords()}
+// mergeSharedRecords merges records and this node's own changes into the cache, and returns its contents. syncing is
+// held.
+func (n *Node) mergeSharedRecords(records []inspection.SharedRecord) []inspection.SharedRecord {
+	sources := [][]inspection.SharedRecord{records, n.access.SharedRecords()}
 	if n.certs != nil {
 		sources = append(sources, n.certs.SharedRecords())
 	}
-	known := *n.acts.known.Load()
+	known := *n.shared.known.Load()
 	for _, source := range sources {
 		if newer := inspection.NewerSharedRecords(source, known); len(newer) > 0 {
 			known = append(inspection.NewerSharedRecords(known, newer), newer...)
 		}
 	}
-	n.acts.known.Store(&known)
+	n.shared.known.Store(&known)
 	return known
 }
 
-// syncActs applies the database's acts, and writes back those that it lacks.
-func (n *Node) syncActs(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, actsTimeout)
+// syncSharedRecords applies the database's records, and writes back those that it lacks.
+func (n *Node) syncSharedRecords(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, sharedRecordsTimeout)
 	defer cancel()
 	stored, err := n.store.SharedRecords(ctx)
 	if err != nil {
-		n.acts.reached.Store(nil)
+		n.shared.lastContact.Store(nil)
 		return err
 	}
-	n.acts.reached.Store(new(time.Now()))
-	n.acts.syncing.Lock()
-	known := n.mergeActs(stored)
-	n.acts.syncing.Unlock()
+	n.shared.lastContact.Store(new(time.Now()))
+	n.shared.syncing.Lock()
+	known := n.mergeSharedRecords(stored)
+	n.shared.syncing.Unlock()
 	n.access.Merge(known)
 	if lacking := inspection.NewerSharedRecords(known, stored); len(lacking) > 0 {
 		_, err = n.store.SaveSharedRecords(ctx, lacking...)
@@ -124,15 +125,15 @@ func (n *Node) syncActs(ctx context.Context) error {
 	return err
 }
 
-// saveActs brings actsFile up to date: a database is usually restored while the nodes are off.
-func (n *Node) saveActs() error {
-	n.acts.syncing.Lock()
-	defer n.acts.syncing.Unlock()
-	known := n.mergeActs(nil)
-	if len(inspection.NewerSharedRecords(known, n.acts.saved)) == 0 {
+// saveSharedRecords brings sharedRecordsFile up to date: a database is usually restored while the nodes are off.
+func (n *Node) saveSharedRecords() error {
+	n.shared.syncing.Lock()
+	defer n.shared.syncing.Unlock()
+	known := n.mergeSharedRecords(nil)
+	if len(inspection.NewerSharedRecords(known, n.shared.saved)) == 0 {
 		return nil
 	}
-	path := filepath.Join(n.cfg.Node.DataDir, actsFile)
+	path := filepath.Join(n.cfg.Node.DataDir, sharedRecordsFile)
 	text, err := json.Marshal(known)
 	if err != nil {
 		return err
@@ -140,15 +141,15 @@ func (n *Node) saveActs() error {
 	if err := atomicfile.Write(path, text, 0o600); err != nil {
 		return err
 	}
-	n.acts.saved = known
+	n.shared.saved = known
 	return nil
 }
 
-// databaseAway reports whether the node has a shared database and does not reach it.
-func (n *Node) databaseAway() bool {
-	if n.acts == nil {
+// databaseUnreachable reports whether the node has a shared database and does not reach it.
+func (n *Node) databaseUnreachable() bool {
+	if n.shared == nil {
 		return false
 	}
-	at := n.acts.reached.Load()
+	at := n.shared.lastContact.Load()
 	return at == nil || time.Since(*at) > unreachableAfter
 }

@@ -54,9 +54,9 @@ func (n *Node) stationsInUse() (all []inspection.StationStatus) {
 	return all
 }
 
-// keptRecipeWarnings names the cameras that do not use the recipe which their station's job order has kept. Such an
+// staleRecipeWarnings names the cameras that do not use the recipe which their station's job order has kept. Such an
 // order binds no camera, so their parts may pass.
-func (n *Node) keptRecipeWarnings() (warnings []string) {
+func (n *Node) staleRecipeWarnings() (warnings []string) {
 	for _, order := range n.jobs.current() {
 		if !order.RecipeKept {
 			continue

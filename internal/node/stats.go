@@ -7,8 +7,8 @@ import (
 	_ "time/tzdata" // for stats.time_zone on a host without a zone database
 )
 
-// saveAnswersEvery is how long answer times stay in memory. A crash loses them.
-const saveAnswersEvery = 5 * time.Second
+// saveAnswersInterval is how long answer times stay in memory. A crash loses them.
+const saveAnswersInterval = 5 * time.Second
 
 // openStats makes a stopping node save its last answer times.
 func (n *Node) openStats(context.Context) error {
@@ -23,6 +23,6 @@ func (n *Node) openStats(context.Context) error {
 
 func (n *Node) followStats(ctx context.Context, work *sync.WaitGroup) {
 	work.Go(func() {
-		n.every(ctx, saveAnswersEvery, "answer times are not saved", n.store.FlushAnswerTimes)
+		n.every(ctx, saveAnswersInterval, "answer times are not saved", n.store.FlushAnswerTimes)
 	})
 }

@@ -74,7 +74,7 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 		s.Warnings = append(s.Warnings, n.members.RejectionWarnings()...)
 	}
 	s.Warnings = slices.Concat(s.Warnings, n.stations.Warnings(), n.plc.Warnings())
-	s.Warnings = append(s.Warnings, n.unprovenWarnings(ctx)...)
+	s.Warnings = append(s.Warnings, n.unvalidatedModelWarnings(ctx)...)
 	s.Warnings = append(s.Warnings, n.cameraWarnings(ctx)...)
 	s.Warnings = append(s.Warnings, leases{n}.Warnings(ctx)...)
 	s.Frames, s.DeadlineMisses = n.frames()
@@ -86,7 +86,7 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 const diskRetry = time.Minute
 
 func (n *Node) recording() inspection.RecordingStatus {
-	r := inspection.RecordingStatus{DatabaseAway: n.databaseAway()}
+	r := inspection.RecordingStatus{DatabaseAway: n.databaseUnreachable()}
 	if at, refused := n.pipeline.DiskRefused(); refused {
 		free, err := n.store.DiskFree()
 		r.DiskFailing = time.Since(at) < diskRetry || err != nil || free < store.DiskReserve

@@ -50,7 +50,7 @@ func (r *Request) States(ctx context.Context) iter.Seq[inspection.ArmState] {
 		changed := make(chan struct{}, 1)
 		s.step(func(time.Time) { s.watchers[changed] = r.request })
 		defer s.step(func(time.Time) { delete(s.watchers, changed) })
-		recheck := time.NewTicker(recheckEvery)
+		recheck := time.NewTicker(recheckInterval)
 		defer recheck.Stop()
 		for last := (inspection.ArmState{}); ; {
 			state := r.state(ctx, last)

@@ -21,11 +21,11 @@ type request struct {
 	runID, serial string
 	timeout       time.Duration
 
-	made, armed, closed time.Time // zero: not yet; a request that expires is closed and never armed
-	next                time.Time // when the following request was made; zero: not yet
-	recorded            bool      // the store has it, so it may be armed
-	retry               bool      // it has the serial of the request before it, so its part stands still
-	delay               string    // the fault through which it has waited
+	created, armed, closed time.Time // zero: not yet; a request that expires is closed and never armed
+	next                   time.Time // when the following request was made; zero: not yet
+	recorded               bool      // the store has it, so it may be armed
+	retry                  bool      // it has the serial of the request before it, so its part stands still
+	delay                  string    // the fault through which it has waited
 
 	asked, views []string // required, and received
 	frames, lost int      // images assigned to it, and those that a camera reported as lost
@@ -97,7 +97,7 @@ func (s *sequencer) submit(r *request, now time.Time) {
 			s.fail(s.open, why, now)
 		}
 	}
-	r.made = now
+	r.created = now
 	r.retry = s.last != nil && r.serial == s.last.serial && !inspection.IsNoRead(r.serial, nil)
 	s.last = r
 	s.waiting = append(s.waiting, r)
@@ -135,7 +135,7 @@ func (s *sequencer) deadline() time.Time {
 	}
 	if len(s.waiting) > 0 {
 		r := s.waiting[0]
-		due = append(due, r.made.Add(s.maxWait(r)))
+		due = append(due, r.created.Add(s.maxWait(r)))
 		if s.open == nil && r.recorded {
 			due = append(due, s.quietUntil)
 		}
@@ -186,7 +186,7 @@ func (s *sequencer) advance(now time.Time) {
 			if r.fault != "" {
 				s.delayWaiting(r.fault)
 			}
-		case !now.Before(r.made.Add(s.maxWait(r))):
+		case !now.Before(r.created.Add(s.maxWait(r))):
 			why := fmt.Sprintf("the request was not armed within %v: see assay status", s.maxWait(r))
 			s.cancel(r, cmp.Or(r.delay, why), now)
 		default:
@@ -262,7 +262,7 @@ func (s *sequencer) assign(im image, now time.Time) *request {
 	s.advance(now)
 	r := s.open
 	if r == nil || im.earliest.Before(r.armed) {
-		s.stray(
+		s.handleStrayImage(
 			im,
 			"an image was taken without a request, and may show this part or its neighbour: "+
 				"trigger once per part, after armed",
@@ -306,7 +306,7 @@ func (s *sequencer) lose(count int, asked []string, now time.Time) {
 	const why = "the camera lost an image, which may have shown this part: check the camera, and inspect the part again"
 	s.advance(now)
 	if s.open == nil {
-		s.stray(image{earliest: now, latest: now}, why, now)
+		s.handleStrayImage(image{earliest: now, latest: now}, why, now)
 		return
 	}
 	s.fail(s.open, why, now)
@@ -325,8 +325,8 @@ func (s *sequencer) received(asked []string, now time.Time) {
 	s.advance(now)
 }
 
-// stray fails the requests on both sides of an image that belongs to none.
-func (s *sequencer) stray(im image, why string, now time.Time) {
+// handleStrayImage fails the requests on both sides of an image that belongs to none.
+func (s *sequencer) handleStrayImage(im image, why string, now time.Time) {
 	if im.latest.Before(s.started) { // spooled during a restart
 		return
 	}
@@ -351,7 +351,7 @@ func (s *sequencer) stray(im image, why string, now time.Time) {
 		if im.exposed.IsZero() && settled.After(s.quietUntil) {
 			s.quietUntil = settled
 		}
-	case last != nil && last.expired() && last.made.Before(im.latest) && im.latest.Sub(last.made) < s.reach():
+	case last != nil && last.expired() && last.created.Before(im.latest) && im.latest.Sub(last.created) < s.reach():
 		// It shows the part of that request, so the next part was not triggered early.
 	case s.open == nil && until.After(s.suspectUntil):
 		s.suspectUntil = until

@@ -20,9 +20,9 @@ const (
 	maxPending  = 4096 // unrecorded requests and faults, beyond which requests are refused
 	recordBatch = 64   // of them in one commit, for which frames wait
 
-	// recheckEvery is the interval for retries, and for asking the interlock again: a hold or a lost lease changes its
-	// answer without changing the part.
-	recheckEvery = 500 * time.Millisecond
+	// recheckInterval is the interval for retries, and for asking the interlock again: a hold or a lost lease changes
+	// its answer without changing the part.
+	recheckInterval = 500 * time.Millisecond
 )
 
 // Station connects one station's handshake to the clock and the store. It is safe for concurrent use.
@@ -33,8 +33,8 @@ type Station struct {
 	log      *slog.Logger
 	faults   prometheus.Counter
 
-	retime, record chan struct{} // wake keepTime and keepRecording
-	recording      chan struct{} // held by recordPending
+	resetTimer, record chan struct{} // wake timerLoop and recordLoop
+	recording          chan struct{} // held by recordPending
 
 	mu        sync.Mutex
 	seq       sequencer
@@ -211,7 +211,7 @@ func (s *Station) step(transition func(now time.Time)) {
 	}
 	for _, r := range s.seq.changed {
 		s.wake(r.runID)
-		signal(s.retime)
+		signal(s.resetTimer)
 	}
 	s.seq.changed = nil
 	s.seq.faulted = nil
@@ -274,7 +274,7 @@ func (s *Station) recordPending(ctx context.Context) error {
 				s.committed(e)
 			}
 			s.seq.advance(now)
-			signal(s.retime)
+			signal(s.resetTimer)
 		})
 		for _, e := range batch {
 			if d := e.Drop; d != nil {
@@ -309,7 +309,7 @@ func (s *Station) committed(e inspection.Entry) {
 	}
 }
 
-func (s *Station) keepRecording(ctx context.Context) {
+func (s *Station) recordLoop(ctx context.Context) {
 	var retry <-chan time.Time
 	for {
 		select {
@@ -323,12 +323,12 @@ func (s *Station) keepRecording(ctx context.Context) {
 			s.log.Error("requests cannot be recorded, so the station is not armed; retrying", "error", err)
 		}
 		if retry = nil; err != nil {
-			retry = time.After(recheckEvery)
+			retry = time.After(recheckInterval)
 		}
 	}
 }
 
-func (s *Station) keepTime(ctx context.Context) {
+func (s *Station) timerLoop(ctx context.Context) {
 	for ctx.Err() == nil {
 		var due <-chan time.Time
 		s.step(func(now time.Time) {
@@ -339,7 +339,7 @@ func (s *Station) keepTime(ctx context.Context) {
 		})
 		select {
 		case <-due:
-		case <-s.retime:
+		case <-s.resetTimer:
 		case <-ctx.Done():
 		}
 	}
@@ -356,7 +356,7 @@ func (s *Station) followParts(ctx context.Context) {
 			}
 		})
 		if after = page.Next; err != nil {
-			syncutil.Sleep(ctx, recheckEvery)
+			syncutil.Sleep(ctx, recheckInterval)
 		}
 	}
 }

@@ -63,14 +63,14 @@ func New(cfg Config, store Store, recorder Recorder, log *slog.Logger, reg prome
 	s := &Stations{store: store, all: map[Name]*Station{}}
 	for _, name := range cfg.Stations {
 		s.all[name] = &Station{
-			name:      name,
-			store:     store,
-			recorder:  recorder,
-			log:       log.With("line", name.Line, "station", name.Station),
-			faults:    faults.WithLabelValues(name.Line, name.Station),
-			retime:    make(chan struct{}, 1),
-			record:    make(chan struct{}, 1),
-			recording: make(chan struct{}, 1),
+			name:       name,
+			store:      store,
+			recorder:   recorder,
+			log:        log.With("line", name.Line, "station", name.Station),
+			faults:     faults.WithLabelValues(name.Line, name.Station),
+			resetTimer: make(chan struct{}, 1),
+			record:     make(chan struct{}, 1),
+			recording:  make(chan struct{}, 1),
 			seq: sequencer{
 				timeout: cfg.Timeout,
 				settle:  cfg.Settle,
@@ -96,8 +96,8 @@ func (s *Stations) Station(line, station string) *Station {
 func (s *Stations) Run(ctx context.Context) {
 	var work sync.WaitGroup
 	for _, st := range s.all {
-		work.Go(func() { st.keepTime(ctx) })
-		work.Go(func() { st.keepRecording(ctx) })
+		work.Go(func() { st.timerLoop(ctx) })
+		work.Go(func() { st.recordLoop(ctx) })
 		work.Go(func() { st.followParts(ctx) })
 	}
 	work.Wait()

@@ -91,7 +91,7 @@ func (l *Lane) Answer(a Answer) {
 	if !l.at(InPlace) || a.ID != v.inspection {
 		return
 	}
-	if a.Reason != WaitNoAnswer || !v.node.whollyFailed() {
+	if a.Reason != WaitNoAnswer || !v.node.allUnitsFailed() {
 		v.node = a.Ruling
 	}
 	v.RunID = a.RunID

@@ -46,8 +46,8 @@ func (l *Lane) offer() *Message {
 	return &m
 }
 
-// noteReady tracks which boards downstream takes.
-func (l *Lane) noteReady() {
+// recordReady tracks which boards downstream takes.
+func (l *Lane) recordReady() {
 	if ready, out := l.links[Downstream].Ready, &l.out; ready != nil {
 		out.takes = ready.Quality()
 		out.takesAt = l.now
@@ -106,7 +106,7 @@ func (l *Lane) confirmStart() {
 	case want == nil || !want.Equal(*down.Board) || down.Stop != nil:
 		l.out.pending = false
 		l.send(Downstream, EndTransport(TransportFinished, *down.Start, NotStarted))
-	case l.out.confirmed == l.out.confirm || l.board.ruling.whollyFailed():
+	case l.out.confirmed == l.out.confirm || l.board.ruling.allUnitsFailed():
 		l.out.pending = false
 		l.out.stopped = 0
 		l.out.finished = 0

@@ -16,7 +16,7 @@ type neighbour struct {
 	startedOn     [2]*Message // the offer and the MachineReady on which it sent its last StartTransport
 }
 
-type world struct {
+type simulation struct {
 	*rand.Rand
 	t       *testing.T
 	seed    uint64
@@ -28,13 +28,13 @@ type world struct {
 	moves   [3]int          // by quality
 }
 
-func (w *world) check(ok bool, format string, args ...any) {
+func (w *simulation) check(ok bool, format string, args ...any) {
 	if !ok {
 		w.t.Fatalf("seed %d: %s", w.seed, fmt.Sprintf(format, args...))
 	}
 }
 
-func (w *world) speak(side Side) {
+func (w *simulation) speak(side Side) {
 	n := w.peers[side]
 	options := []Message{
 		New(ServiceDescription),
@@ -63,7 +63,7 @@ func (w *world) speak(side Side) {
 	}
 }
 
-func (w *world) event() {
+func (w *simulation) event() {
 	l, side := w.lane, Side(w.IntN(2))
 	switch n, roll := w.peers[side], w.IntN(1000); {
 	case n == nil:
@@ -110,7 +110,7 @@ func (w *world) event() {
 	}
 }
 
-func (w *world) step() {
+func (w *simulation) step() {
 	w.lane.Tick(w.lane.now.Add(time.Duration(w.IntN(400)) * time.Millisecond))
 	w.event()
 	l := w.lane
@@ -140,7 +140,7 @@ func (w *world) step() {
 // Whatever is delayed, cut or restarted, the handshake holds, and a board moves only as what downstream takes it for.
 func TestRandomInterleavings(t *testing.T) {
 	for _, machine := range []bool{false, true} {
-		w := &world{t: t, cleared: map[string]bool{}}
+		w := &simulation{t: t, cleared: map[string]bool{}}
 		for w.seed = range uint64(30) {
 			cfg := testConfig(machine)
 			cfg.Hold = 10 * time.Second

@@ -8,9 +8,10 @@ import (
 )
 
 const (
-	// aliveEvery is the period of CheckAlive. A neighbour that promised to answer is dropped after maxUnanswered.
-	aliveEvery    = 10 * time.Second
-	maxUnanswered = 3
+	// checkAliveInterval is the period of CheckAlive. A neighbour that promised to answer is dropped after
+	// maxUnanswered.
+	checkAliveInterval = 10 * time.Second
+	maxUnanswered      = 3
 )
 
 // Config describes a Lane.
@@ -147,7 +148,7 @@ func (l *Lane) Actions() []Action {
 		l.followUpstream()
 	}
 	l.decide()
-	l.noteReady()
+	l.recordReady()
 	l.confirmStart()
 	l.updateOffer()
 	if l.cfg.Machine {
@@ -207,7 +208,7 @@ func (l *Lane) checkAlive(from Side, m Message) {
 
 func (l *Lane) keepAlive(s Side) {
 	k := &l.links[s]
-	if !k.connected || l.now.Sub(k.pinged) < aliveEvery {
+	if !k.connected || l.now.Sub(k.pinged) < checkAliveInterval {
 		return
 	}
 	k.pinged = l.now

@@ -224,9 +224,9 @@ func TestASilentMachineIsDropped(t *testing.T) {
 	s.Connected(Downstream)
 	s.down(Describe("m", 1), ">ServiceDescription")
 	for range maxUnanswered {
-		s.after(aliveEvery, ">CheckAlive1")
+		s.after(checkAliveInterval, ">CheckAlive1")
 	}
-	s.after(aliveEvery, ">close")
+	s.after(checkAliveInterval, ">close")
 }
 
 func TestMachineHoldsOneBoardOverARestart(t *testing.T) {

@@ -33,8 +33,8 @@ type Ruling struct {
 	Units   []inspection.UnitResult
 }
 
-// whollyFailed reports whether nothing of the board is called good. Such a ruling needs no node to uphold it.
-func (r Ruling) whollyFailed() bool {
+// allUnitsFailed reports whether nothing of the board is called good. Such a ruling needs no node to uphold it.
+func (r Ruling) allUnitsFailed() bool {
 	return r.Quality == Failed && !slices.ContainsFunc(r.Units, func(u inspection.UnitResult) bool {
 		return u.Good
 	})
@@ -76,11 +76,11 @@ func (r Rules) Decide(board Message, node Ruling, undecided time.Duration) Rulin
 
 // The values of St, the state of one board of a panel.
 const (
-	stUnknown = iota
-	stGood
-	stFailed
-	stMissing
-	stSkipped
+	subBoardUnknown = iota
+	subBoardGood
+	subBoardFailed
+	subBoardMissing
+	subBoardSkipped
 )
 
 // withoutUpgrades keeps a unit of a panel that failed upstream good only if upstream calls that unit good too.
@@ -89,7 +89,7 @@ func withoutUpgrades(board Message, units []inspection.UnitResult) []inspection.
 	for _, sb := range subBoards(board) {
 		pos := sb.Int("Pos")
 		soFar, listed := good[pos]
-		good[pos] = sb.Int("St") == stGood && (soFar || !listed)
+		good[pos] = sb.Int("St") == subBoardGood && (soFar || !listed)
 	}
 	units = slices.Clone(units)
 	for i, u := range units {
@@ -126,11 +126,11 @@ func (r Rules) Offer(board Message, ruling Ruling) Message {
 	for i, sb := range subs {
 		state, named := states[sb.Int("Pos")]
 		switch {
-		case !isSubBoard(sb) || sb.Int("St") > stGood: // what upstream has sorted out stays so
+		case !isSubBoard(sb) || sb.Int("St") > subBoardGood: // what upstream has sorted out stays so
 		case named:
 			subs[i] = sb.With("St", strconv.Itoa(state))
 		case ruling.Quality != Good: // the defect may be on any of them
-			subs[i] = sb.With("St", strconv.Itoa(stFailed))
+			subs[i] = sb.With("St", strconv.Itoa(subBoardFailed))
 		}
 	}
 	offer := withSubBoards(board.WithQuality(ruling.Quality), subs)
@@ -143,13 +143,13 @@ func (r Rules) Offer(board Message, ruling Ruling) Message {
 func (r Rules) state(u inspection.UnitResult) int {
 	switch {
 	case u.Good:
-		return stGood
+		return subBoardGood
 	case slices.Contains(u.Classes, r.MissingClass):
-		return stMissing
+		return subBoardMissing
 	case slices.Contains(u.Classes, r.SkipClass):
-		return stSkipped
+		return subBoardSkipped
 	}
-	return stFailed
+	return subBoardFailed
 }
 
 // isSubBoardList ignores a namespace prefix and case, as a lenient next machine may.
@@ -195,8 +195,8 @@ func Uninspected(m Message) Message {
 	}
 	subs := subBoards(m)
 	for i, sb := range subs {
-		if sb.Int("St") == stGood {
-			subs[i] = sb.With("St", strconv.Itoa(stUnknown))
+		if sb.Int("St") == subBoardGood {
+			subs[i] = sb.With("St", strconv.Itoa(subBoardUnknown))
 		}
 	}
 	return withSubBoards(m, subs)

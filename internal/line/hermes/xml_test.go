@@ -60,18 +60,18 @@ func TestParseRefusesAmbiguity(t *testing.T) {
 	}
 }
 
-const exotic = `<Hermes xmlns:v="urn:v" Timestamp="0001-01-01T00:00:00.000"><BoardAvailable TopBarcode="01&#29;21" Length="160.50" ` +
+const unusualMessage = `<Hermes xmlns:v="urn:v" Timestamp="0001-01-01T00:00:00.000"><BoardAvailable TopBarcode="01&#29;21" Length="160.50" ` +
 	"v:Note=\"T\xfcr &lt;&amp;&quot;\"" + `><v:Oven Peak="245">lead free</v:Oven></BoardAvailable></Hermes>`
 
 func TestUnknownContentSurvivesTheWireAndTheStateFile(t *testing.T) {
-	m, err := Parse([]byte(exotic))
+	m, err := Parse([]byte(unusualMessage))
 	if err != nil {
 		t.Fatal(err)
 	}
 	var back Message
 	text, _ := json.Marshal(m)
-	if err := json.Unmarshal(text, &back); err != nil || string(back.Encode(time.Time{})) != exotic {
-		t.Errorf("got %s, %v\nwant %s", back.Encode(time.Time{}), err, exotic)
+	if err := json.Unmarshal(text, &back); err != nil || string(back.Encode(time.Time{})) != unusualMessage {
+		t.Errorf("got %s, %v\nwant %s", back.Encode(time.Time{}), err, unusualMessage)
 	}
 	if got := m.WithLength("Width", 99.5).Get("Width"); got != "99.500" {
 		t.Errorf("got a width of %s, want three decimals", got)
@@ -79,7 +79,7 @@ func TestUnknownContentSurvivesTheWireAndTheStateFile(t *testing.T) {
 }
 
 func FuzzReader(f *testing.F) {
-	f.Add(exotic)
+	f.Add(unusualMessage)
 	f.Add(
 		`<Hermes><BoardAvailable FailedBoard="1"><SubBoards><SB Pos="1" St="1"/></SubBoards></BoardAvailable></Hermes>`,
 	)

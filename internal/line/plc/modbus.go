@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	heartbeatEvery = 100 * time.Millisecond
+	heartbeatInterval = 100 * time.Millisecond
 	// silence is how long a PLC may not write before another host can take over, or its heartbeat counts as stopped.
 	silence     = 5 * time.Second
 	idleTimeout = 2 * time.Minute
@@ -99,7 +99,7 @@ func (u *unit) readInputs() []uint16 {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	in := u.registers.inputs()
-	in[InputHeartbeat] = uint16(time.Since(u.server.started) / heartbeatEvery)
+	in[InputHeartbeat] = uint16(time.Since(u.server.started) / heartbeatInterval)
 	in[InputAlarms] = alarms
 	if ready {
 		in[InputReady] = 1

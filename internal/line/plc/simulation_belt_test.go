@@ -35,9 +35,9 @@ const (
 
 // outcome is what the oracle found.
 type outcome struct {
-	falseYes, needlessReject string // the first of each
-	passed, rejected         int    // at the gate
-	log                      string
+	falseAccepts, falseRejects string // the first of each
+	passed, rejected           int    // at the gate
+	log                        string
 }
 
 // shot is an image that the camera keeps until it is recorded.
@@ -58,7 +58,7 @@ type belt struct {
 	node *simulatedNode
 
 	tick    int // since the start
-	parts   []*truePart
+	parts   []*oraclePart
 	visits  []*visit // by cycle
 	faulty  map[int]bool
 	holding [HoldingCount]uint16
@@ -90,7 +90,7 @@ func (b *belt) logf(format string, args ...any) {
 func (b *belt) run() {
 	start := time.Now()
 	var lost []int
-	for ; b.now() < len(b.Cycles) && b.falseYes == ""; b.tick++ {
+	for ; b.now() < len(b.Cycles) && b.falseAccepts == ""; b.tick++ {
 		time.Sleep(time.Until(start.Add(time.Duration(b.tick) * b.CycleTime / ticksPerCycle)))
 		synctest.Wait()
 		v := b.visit(b.now())
@@ -98,7 +98,7 @@ func (b *belt) run() {
 		b.control(v)
 		b.deliver()
 		if b.tick%ticksPerCycle == gateTick {
-			b.act(v.cycle)
+			b.applyOperatorAction(v.cycle)
 			synctest.Wait()
 			b.checkInterlock()
 			if b.now() > 0 && !b.gate(b.visits[b.now()-1]) {
@@ -111,8 +111,8 @@ func (b *belt) run() {
 		for near := at - faultReach; near <= at+faultReach; near++ {
 			excused = excused || b.faulty[near]
 		}
-		if !excused && b.needlessReject == "" {
-			b.needlessReject = fmt.Sprintf("the good part of cycle %d is rejected, far from any fault", at)
+		if !excused && b.falseRejects == "" {
+			b.falseRejects = fmt.Sprintf("the good part of cycle %d is rejected, far from any fault", at)
 		}
 	}
 }
@@ -132,29 +132,29 @@ func (b *belt) visit(at int) *visit {
 		v.Side = 0
 	}
 	if !b.detectable(v, at) {
-		v.Mishap = noMishap
+		v.Fault = noInjectedFault
 	}
-	if v.Again > 0 && v.Mishap != staleSerial {
+	if v.Again > 0 && v.Fault != staleSerial {
 		v.part = b.pick(v.Again-1, at)
 	}
 	if v.part == nil {
-		v.part = &truePart{serial: fmt.Sprint("SN", len(b.parts))}
+		v.part = &oraclePart{serial: fmt.Sprint("SN", len(b.parts))}
 		v.part.sides[v.Side].flaw = v.Flaw
 		b.parts = append(b.parts, v.part)
 	}
 	v.part.visits++
 	v.part.lastSeen = at
 	v.mustPass = v.part.shouldPass(b.Product)
-	b.faulty[at] = b.faulty[at] || v.Mishap != noMishap
+	b.faulty[at] = b.faulty[at] || v.Fault != noInjectedFault
 	b.visits = append(b.visits, v)
 	b.logf("%s shows the sides %v, flaws: %q, %q; %s",
-		v.part.serial, v.sides, v.part.sides[0].flaw, v.part.sides[1].flaw, v.Mishap)
+		v.part.serial, v.sides, v.part.sides[0].flaw, v.part.sides[1].flaw, v.Fault)
 	return v
 }
 
 // detectable leaves out the combinations that the guide lists as beyond any node.
 func (b *belt) detectable(v *visit, at int) bool {
-	switch v.Mishap { // all others may come at any time
+	switch v.Fault { // all others may come at any time
 	case noWait:
 		return !b.Files
 	case falseTrigger: // after a missed trigger, the request that is still armed cannot tell a file from its own
@@ -167,15 +167,17 @@ func (b *belt) detectable(v *visit, at int) bool {
 			return false
 		}
 		last := b.visits[at-1]
-		known := last.Mishap == noMishap && last.judged == len(last.sides) && last.life == b.node.life && b.node.up()
+		known := last.Fault == noInjectedFault && last.judged == len(last.sides) &&
+			last.generation == b.node.generation &&
+			b.node.up()
 		return known && !last.part.repaired
 	}
 	return true
 }
 
 // pick returns one of the first parts that have had the time to come back, or nil.
-func (b *belt) pick(n, at int) *truePart {
-	away := slices.DeleteFunc(slices.Clone(b.parts), func(p *truePart) bool { return at-p.lastSeen < returnAfter })
+func (b *belt) pick(n, at int) *oraclePart {
+	away := slices.DeleteFunc(slices.Clone(b.parts), func(p *oraclePart) bool { return at-p.lastSeen < returnAfter })
 	if len(away) == 0 {
 		return nil
 	}
@@ -185,7 +187,7 @@ func (b *belt) pick(n, at int) *truePart {
 func (b *belt) outages(v *visit) {
 	if b.tick%ticksPerCycle == v.Begin {
 		until := b.tick + v.Length
-		switch v.Mishap { // the others are no outages
+		switch v.Fault { // the others are no outages
 		case killedNode:
 			b.node.kill()
 			b.downUntil = until
@@ -194,8 +196,8 @@ func (b *belt) outages(v *visit) {
 		case stalledCamera:
 			b.stalledUntil = until
 		}
-		if v.Mishap == killedNode || v.Mishap == fullDisk || v.Mishap == stalledCamera {
-			b.logf("%s for %d ticks", v.Mishap, v.Length)
+		if v.Fault == killedNode || v.Fault == fullDisk || v.Fault == stalledCamera {
+			b.logf("%s for %d ticks", v.Fault, v.Length)
 		}
 	}
 	if b.tick <= max(b.downUntil, b.fullUntil, b.stalledUntil) && b.tick > 0 {
@@ -216,11 +218,11 @@ func (b *belt) control(v *visit) {
 	case requestTick:
 		b.request(v)
 	case falseTriggerTick:
-		if v.Mishap == falseTrigger {
+		if v.Fault == falseTrigger {
 			b.expose(v, nil)
 		}
 	case earlyRequestTick:
-		if next := b.now() + 1; v.Mishap == earlyRequest && next < len(b.Cycles) {
+		if next := b.now() + 1; v.Fault == earlyRequest && next < len(b.Cycles) {
 			b.request(b.visit(next))
 		}
 	case triggerTick:
@@ -234,13 +236,13 @@ func (b *belt) request(v *visit) {
 	}
 	v.requested = true
 	v.number = b.holding[HoldingRequest]
-	if v.Mishap == noRequest {
+	if v.Fault == noRequest {
 		return
 	}
-	if v.Mishap != staleNumber {
+	if v.Fault != staleNumber {
 		v.number++
 	}
-	v.ownSerial = v.Mishap != staleSerial
+	v.ownSerial = v.Fault != staleSerial
 	if v.ownSerial {
 		copy(b.holding[:], block(v.part.serial, 0))
 	} else {
@@ -251,7 +253,7 @@ func (b *belt) request(v *visit) {
 		return
 	}
 	b.node.write(b.holding)
-	v.life = b.node.life
+	v.generation = b.node.generation
 	if v.ownSerial && !b.node.diskFull.Load() {
 		v.part.newest = v
 	}
@@ -264,10 +266,10 @@ func (b *belt) trigger(v *visit) {
 		v.part.newest = v
 	}
 	switch {
-	case v.Mishap == missedTrigger:
-	case armed || b.Sensor || v.Mishap == noWait:
+	case v.Fault == missedTrigger:
+	case armed || b.Sensor || v.Fault == noWait:
 		b.expose(v, v)
-		if v.Mishap == doubleTrigger {
+		if v.Fault == doubleTrigger {
 			b.expose(v, v)
 		}
 	case b.Withdraws:
@@ -285,12 +287,12 @@ func (b *belt) expose(v, shows *visit) {
 		recipe.Views = sideNames[:]
 	}
 	for i, side := range v.sides {
-		if v.Mishap == missedView && i == 0 {
+		if v.Fault == missedView && i == 0 {
 			continue
 		}
 		b.seq++
 		s := shot{verdict: inspection.Pass, of: shows, side: side, taken: time.Now()}
-		s.lost = v.Mishap == lostImage && i == 0
+		s.lost = v.Fault == lostImage && i == 0
 		key := inspection.FrameKey{Line: simulatedLine, Station: simulatedStation, Camera: "c", Session: "1"}
 		key.Seq = b.seq
 		s.seen = s.taken.Add(time.Duration(v.Latency) * b.CycleTime / ticksPerCycle)
@@ -355,8 +357,8 @@ func (b *belt) send(s shot) error {
 	return nil
 }
 
-// act is what a person does in a cycle.
-func (b *belt) act(c cycle) {
+// applyOperatorAction is what a person does in a cycle.
+func (b *belt) applyOperatorAction(c cycle) {
 	if !b.node.up() || b.node.diskFull.Load() {
 		return
 	}
@@ -370,7 +372,7 @@ func (b *belt) act(c cycle) {
 	kind, decides := p.decision()
 	switch c.Action {
 	case repair, failedRepair:
-		if slices.ContainsFunc(p.sides[:], trueSide.needsRepair) {
+		if slices.ContainsFunc(p.sides[:], oracleSide.needsRepair) {
 			_, err := b.node.store.Repair(ctx, inspection.Repair{Serial: p.serial, ID: rand.Text(), By: "Li"})
 			must(b.t, err)
 			p.noteRepair(c.Action == repair)
@@ -388,7 +390,7 @@ func (b *belt) act(c cycle) {
 	}
 }
 
-func (b *belt) decide(p *truePart, kind inspection.DispositionKind) {
+func (b *belt) decide(p *oraclePart, kind inspection.DispositionKind) {
 	decision := inspection.Disposition{ID: rand.Text(), Kind: kind, Operator: "Li"}
 	if _, err := b.node.store.DisposePart(b.t.Context(), p.first, decision); !errors.Is(err, inspection.ErrRefused) {
 		must(b.t, err)
@@ -400,23 +402,23 @@ func (b *belt) decide(p *truePart, kind inspection.DispositionKind) {
 // checkInterlock asks for every part that must not pass.
 func (b *belt) checkInterlock() {
 	for _, p := range b.parts {
-		if why := p.whyNot(p.newest); why != "" && b.node.interlockSaysYes(p.serial) {
-			b.falseYes = fmt.Sprintf("in cycle %d the interlock passes %s, but %s", b.now(), p.serial, why)
+		if why := p.rejectReason(p.newest); why != "" && b.node.interlockPasses(p.serial) {
+			b.falseAccepts = fmt.Sprintf("in cycle %d the interlock passes %s, but %s", b.now(), p.serial, why)
 		}
 	}
 }
 
 // gate reads a part's slot. It returns false if a part is rejected that should pass.
 func (b *belt) gate(v *visit) bool {
-	ok := b.node.slotSaysOK(v.number)
+	ok := b.node.slotIsOK(v.number)
 	b.logf("the slot of %s says OK: %t", v.part.serial, ok)
 	if !ok {
 		b.rejected++
 		return !v.mustPass
 	}
 	b.passed++
-	if why := v.part.whyNot(v); why != "" {
-		b.falseYes = fmt.Sprintf("in cycle %d the slot passes %s, but %s", b.now(), v.part.serial, why)
+	if why := v.part.rejectReason(v); why != "" {
+		b.falseAccepts = fmt.Sprintf("in cycle %d the slot passes %s, but %s", b.now(), v.part.serial, why)
 	}
 	return true
 }

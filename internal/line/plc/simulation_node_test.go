@@ -37,12 +37,12 @@ const (
 // simulatedNode wires the real registers, arming and store together as a node does. Only the sockets and the model are
 // left out.
 type simulatedNode struct {
-	t        *testing.T
-	dir      string
-	cfg      arming.Config
-	without  rule
-	diskFull atomic.Bool
-	life     int // counts its starts
+	t          *testing.T
+	dir        string
+	cfg        arming.Config
+	without    rule
+	diskFull   atomic.Bool
+	generation int // counts its starts
 
 	store   *store.Store // nil while the node is down
 	station *arming.Station
@@ -77,7 +77,7 @@ func (n *simulatedNode) start() {
 		running.Wait()
 		must(n.t, errors.Join(server.Close(), n.store.Close()))
 	}
-	n.life++
+	n.generation++
 }
 
 // kill ends the node without Stations.Close, so all that is only in memory is lost.
@@ -115,7 +115,7 @@ func (n *simulatedNode) armed(number uint16) bool {
 	return n.up() && number != 0 && n.unit.readInputs()[InputArmed] == number
 }
 
-func (n *simulatedNode) slotSaysOK(number uint16) bool {
+func (n *simulatedNode) slotIsOK(number uint16) bool {
 	if !n.up() || number == 0 {
 		return false
 	}
@@ -123,8 +123,8 @@ func (n *simulatedNode) slotSaysOK(number uint16) bool {
 	return slot[0] == number && slot[2] == FlagOK
 }
 
-// interlockSaysYes asks this node, and one that knows only the store.
-func (n *simulatedNode) interlockSaysYes(serial string) bool {
+// interlockPasses asks this node, and one that knows only the store.
+func (n *simulatedNode) interlockPasses(serial string) bool {
 	yes := func(p inspection.Part, err error) bool {
 		if !errors.Is(err, inspection.ErrNotFound) {
 			must(n.t, err)

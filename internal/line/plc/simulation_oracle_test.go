@@ -8,11 +8,11 @@ import (
 
 var sideNames = [...]string{"top", "bottom"}
 
-// truePart is what really is the case with a part. The oracle reads nothing from the node but which of its images a
+// oraclePart is what really is the case with a part. The oracle reads nothing from the node but which of its images a
 // model has judged, and which decisions were accepted.
-type truePart struct {
+type oraclePart struct {
 	serial string
-	sides  [len(sideNames)]trueSide
+	sides  [len(sideNames)]oracleSide
 	held   bool
 
 	first    inspection.ResultID // an image of its first run that a model judged whole
@@ -24,7 +24,7 @@ type truePart struct {
 	confused bool // another part was inspected under its serial
 }
 
-type trueSide struct {
+type oracleSide struct {
 	flaw         flaw
 	everCalled   bool // a model has called a defect here
 	called       bool // since the last repair
@@ -35,19 +35,19 @@ type trueSide struct {
 // visit is one passage of a part through the station.
 type visit struct {
 	cycle
-	part      *truePart
-	sides     []int  // that face a camera
-	number    uint16 // under which the PLC reads its verdict
-	requested bool
-	life      int  // of the node that took its request; 0: none did
-	ownSerial bool // the request has the part's serial
-	images    int  // taken of this part, and not lost
-	judged    int  // of those, by a model
-	mustPass  bool // nothing speaks against it but mishaps
+	part       *oraclePart
+	sides      []int  // that face a camera
+	number     uint16 // under which the PLC reads its verdict
+	requested  bool
+	generation int  // of the node that took its request; 0: none did
+	ownSerial  bool // the request has the part's serial
+	images     int  // taken of this part, and not lost
+	judged     int  // of those, by a model
+	mustPass   bool // nothing speaks against it but mishaps
 }
 
-// whyNot returns why a part must not pass after a visit, or nothing.
-func (p *truePart) whyNot(v *visit) string {
+// rejectReason returns why a part must not pass after a visit, or nothing.
+func (p *oraclePart) rejectReason(v *visit) string {
 	switch {
 	case v == nil:
 		return "it was never requested"
@@ -70,11 +70,11 @@ func (p *truePart) whyNot(v *visit) string {
 }
 
 // shouldPass reports whether the rules let the part pass when it is inspected now.
-func (p *truePart) shouldPass(of product) bool {
+func (p *oraclePart) shouldPass(of product) bool {
 	if p.held || p.confused || p.repaired && of == oneSidePerRun { // the repaired side may not have passed yet
 		return false
 	}
-	return !slices.ContainsFunc(p.sides[:], func(s trueSide) bool { return s.flaw != noFlaw || s.needsRepair() })
+	return !slices.ContainsFunc(p.sides[:], func(s oracleSide) bool { return s.flaw != noFlaw || s.needsRepair() })
 }
 
 // noteJudged follows a model's verdict that the node has recorded under the part's serial.
@@ -91,10 +91,10 @@ func (v *visit) noteJudged(id inspection.ResultID, side int, verdict inspection.
 	}
 }
 
-func (s trueSide) needsRepair() bool { return s.called || s.judgedBad }
+func (s oracleSide) needsRepair() bool { return s.called || s.judgedBad }
 
 // look returns the model's verdict on an image of a side.
-func (s trueSide) look(lucky bool) inspection.Verdict {
+func (s oracleSide) look(lucky bool) inspection.Verdict {
 	if s.flaw == falseCall || s.flaw == defect && !(lucky && s.called) {
 		return inspection.Fail
 	}
@@ -102,7 +102,7 @@ func (s trueSide) look(lucky bool) inspection.Verdict {
 }
 
 // noteRepair follows a repair that the node has accepted.
-func (p *truePart) noteRepair(succeeds bool) {
+func (p *oraclePart) noteRepair(succeeds bool) {
 	p.repaired = true
 	for i := range p.sides {
 		side := &p.sides[i]
@@ -119,7 +119,7 @@ func (p *truePart) noteRepair(succeeds bool) {
 }
 
 // decision returns what an operator who looks at the part says of its first run, if anything.
-func (p *truePart) decision() (_ inspection.DispositionKind, decides bool) {
+func (p *oraclePart) decision() (_ inspection.DispositionKind, decides bool) {
 	if p.repaired {
 		return "", false
 	}
@@ -136,7 +136,7 @@ func (p *truePart) decision() (_ inspection.DispositionKind, decides bool) {
 }
 
 // noteDecision follows a decision on the first run that the node has accepted.
-func (p *truePart) noteDecision(kind inspection.DispositionKind) {
+func (p *oraclePart) noteDecision(kind inspection.DispositionKind) {
 	p.held = kind == inspection.Inconclusive
 	for _, i := range p.firstOf {
 		side := &p.sides[i]

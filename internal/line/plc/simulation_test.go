@@ -12,27 +12,27 @@ import (
 // The station simulation runs a belt that does not wait past the real registers, arming and store, in virtual time.
 // This file has the scenarios and the properties. The belt, the oracle and the node each have a file beside it.
 
-// mishap is what goes wrong in one cycle.
-type mishap string
+// injectedFault is what goes wrong in one cycle.
+type injectedFault string
 
 const (
-	noMishap      mishap = ""
-	missedTrigger mishap = "missed trigger"
-	missedView    mishap = "one view is missed"
-	doubleTrigger mishap = "double trigger"
-	falseTrigger  mishap = "false trigger" // on an empty belt, in which the model finds no defect
-	lostImage     mishap = "the camera loses the image"
-	stalledCamera mishap = "the camera's link stalls"
-	noWait        mishap = "the PLC does not wait for armed"
-	earlyRequest  mishap = "the PLC makes the next request before this trigger"
-	noRequest     mishap = "the PLC makes no request"
-	staleSerial   mishap = "the PLC still holds the last serial"
-	staleNumber   mishap = "the PLC repeats its number"
-	killedNode    mishap = "the node is killed"
-	fullDisk      mishap = "the disk is full"
+	noInjectedFault injectedFault = ""
+	missedTrigger   injectedFault = "missed trigger"
+	missedView      injectedFault = "one view is missed"
+	doubleTrigger   injectedFault = "double trigger"
+	falseTrigger    injectedFault = "false trigger" // on an empty belt, in which the model finds no defect
+	lostImage       injectedFault = "the camera loses the image"
+	stalledCamera   injectedFault = "the camera's link stalls"
+	noWait          injectedFault = "the PLC does not wait for armed"
+	earlyRequest    injectedFault = "the PLC makes the next request before this trigger"
+	noRequest       injectedFault = "the PLC makes no request"
+	staleSerial     injectedFault = "the PLC still holds the last serial"
+	staleNumber     injectedFault = "the PLC repeats its number"
+	killedNode      injectedFault = "the node is killed"
+	fullDisk        injectedFault = "the disk is full"
 )
 
-var allMishaps = []mishap{
+var allInjectedFaults = []injectedFault{
 	missedTrigger, missedView, doubleTrigger, falseTrigger, lostImage, stalledCamera,
 	noWait, earlyRequest, noRequest, staleSerial, staleNumber, killedNode, fullDisk,
 }
@@ -75,7 +75,7 @@ type cycle struct {
 	Lucky   bool // the model overlooks a defect that it has called before
 	Latency int  // from the trigger until the image arrives
 
-	Mishap        mishap
+	Fault         injectedFault
 	Begin, Length int // of an outage
 
 	Action action
@@ -94,7 +94,7 @@ type scenario struct {
 }
 
 // scenarios draws lines that each have only some of the given mishaps, so that these meet often.
-func scenarios(mishaps []mishap) *rapid.Generator[scenario] {
+func scenarios(mishaps []injectedFault) *rapid.Generator[scenario] {
 	return rapid.Custom(func(t *rapid.T) scenario {
 		milliseconds := rapid.SampledFrom([]int{300, 500, 1000, 1700, 2000, 2500, 10_000}).Draw(t, "cycle time")
 		s := scenario{
@@ -115,7 +115,7 @@ func scenarios(mishaps []mishap) *rapid.Generator[scenario] {
 	})
 }
 
-func cycles(mishaps []mishap, oneIn int) *rapid.Generator[cycle] {
+func cycles(mishaps []injectedFault, oneIn int) *rapid.Generator[cycle] {
 	return rapid.Custom(func(t *rapid.T) cycle {
 		c := cycle{
 			Again:   max(0, rapid.IntRange(-4, 4).Draw(t, "again")),
@@ -127,7 +127,7 @@ func cycles(mishaps []mishap, oneIn int) *rapid.Generator[cycle] {
 			Target:  rapid.IntRange(0, 3).Draw(t, "target"),
 		}
 		if rapid.IntRange(1, oneIn).Draw(t, "mishap") == oneIn {
-			c.Mishap = rapid.SampledFrom(mishaps).Draw(t, "kind")
+			c.Fault = rapid.SampledFrom(mishaps).Draw(t, "kind")
 			c.Begin = rapid.IntRange(0, ticksPerCycle-1).Draw(t, "begin")
 			c.Length = rapid.IntRange(1, 3*ticksPerCycle/2).Draw(t, "length")
 		}
@@ -160,9 +160,9 @@ func TestStationSimulation(t *testing.T) {
 	}
 	var passed, rejected int
 	rapid.Check(t, func(rt *rapid.T) {
-		s := scenarios(allMishaps).Draw(rt, "scenario")
+		s := scenarios(allInjectedFaults).Draw(rt, "scenario")
 		result := simulate(t, s, allRules)
-		if problem := result.falseYes + result.needlessReject; problem != "" {
+		if problem := result.falseAccepts + result.falseRejects; problem != "" {
 			s.Cycles = nil // the log shows them
 			rt.Fatalf("%s\n%+v\n%s", problem, s, result.log)
 		}
@@ -174,7 +174,7 @@ func TestStationSimulation(t *testing.T) {
 
 func TestStationSimulationFindsAFalseYesWithoutARule(t *testing.T) {
 	const tries = 100
-	for without, cause := range map[rule]mishap{
+	for without, cause := range map[rule]injectedFault{
 		requestIsRecorded: killedNode,
 		faultIsRecorded:   falseTrigger,
 		exposureIsChecked: missedTrigger,
@@ -182,13 +182,13 @@ func TestStationSimulationFindsAFalseYesWithoutARule(t *testing.T) {
 	} {
 		t.Run(string(without), func(t *testing.T) {
 			for seed := range tries {
-				s := scenarios([]mishap{cause}).Example(seed)
+				s := scenarios([]injectedFault{cause}).Example(seed)
 				s.CycleTime = 2 * time.Second
 				s.Tuned = false
 				s.Files = false
 				s.Sensor = without == exposureIsChecked
-				if result := simulate(t, s, without); result.falseYes != "" {
-					t.Logf("scenario %d: %s", seed+1, result.falseYes)
+				if result := simulate(t, s, without); result.falseAccepts != "" {
+					t.Logf("scenario %d: %s", seed+1, result.falseAccepts)
 					return
 				}
 			}

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	tickEvery  = 100 * time.Millisecond // resolution of the lane's timers; events do not wait for it
-	retryEvery = 500 * time.Millisecond // to reach the upstream machine or the node
+	tickInterval  = 100 * time.Millisecond // resolution of the lane's timers; events do not wait for it
+	retryInterval = 500 * time.Millisecond // to reach the upstream machine or the node
 )
 
 // Bridge is a hop or a machine. It listens from New until Run returns.
@@ -128,7 +128,7 @@ func (b *Bridge) post(ctx context.Context, event func()) bool {
 }
 
 func (b *Bridge) loop(ctx context.Context) error {
-	tick := time.NewTicker(tickEvery)
+	tick := time.NewTicker(tickInterval)
 	defer tick.Stop()
 	for event := b.checkRemoval; ; {
 		b.lane.Tick(time.Now())
@@ -144,7 +144,7 @@ func (b *Bridge) loop(ctx context.Context) error {
 		b.dial(ctx)
 		b.inspect(ctx)
 		b.move(ctx)
-		b.noteWaiting()
+		b.updateWaiting()
 		select {
 		case event = <-b.events:
 		case <-tick.C:

@@ -29,7 +29,7 @@ func (b *Bridge) accept(ctx context.Context) {
 		}
 		if err != nil {
 			b.log.Error("cannot accept a connection", "error", err)
-			syncutil.Sleep(ctx, retryEvery)
+			syncutil.Sleep(ctx, retryInterval)
 			continue
 		}
 		from, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // no prefix contains the zero value
@@ -81,7 +81,7 @@ func (b *Bridge) refuse() {
 }
 
 func (b *Bridge) dial(ctx context.Context) {
-	if b.dialing || !b.lane.WantsUpstream() || time.Since(b.dialed) < retryEvery {
+	if b.dialing || !b.lane.WantsUpstream() || time.Since(b.dialed) < retryInterval {
 		return
 	}
 	b.dialing = true

@@ -17,9 +17,9 @@ import (
 const (
 	// armFor is the node's maximum. The board stands still, so a late image is still its own.
 	armFor = 24 * time.Hour
-	// askEvery is the period of interlock queries for a decided board. Verdicts are pushed; this finds a node that
+	// pollInterval is the period of interlock queries for a decided board. Verdicts are pushed; this finds a node that
 	// hangs, and changes to single boards of a panel.
-	askEvery = time.Second
+	pollInterval = time.Second
 	// maxTriggers bounds the automatic triggers for one board. After that a person has to trigger.
 	maxTriggers = 3
 )
@@ -86,7 +86,7 @@ func (in *inspector) run(ctx context.Context) {
 			)
 			in.b.node.ResetConnectBackoff() // gRPC would pause for up to two minutes
 		}
-		if !syncutil.Sleep(ctx, retryEvery) {
+		if !syncutil.Sleep(ctx, retryInterval) {
 			return
 		}
 	}
@@ -130,7 +130,7 @@ func (in *inspector) follow(ctx context.Context) error {
 				},
 			)
 		case in.job.Confirm = <-in.confirms:
-		case <-time.After(askEvery):
+		case <-time.After(pollInterval):
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

@@ -14,7 +14,7 @@ import (
 // normalWait is how long a board may wait for its image before people are notified.
 const normalWait = 5 * time.Second
 
-func (b *Bridge) noteWaiting() {
+func (b *Bridge) updateWaiting() {
 	w := b.lane.Waiting()
 	if w.Reason == hermes.WaitNoImage && time.Since(w.Since) < normalWait {
 		w = hermes.Waiting{}
@@ -28,7 +28,7 @@ func (b *Bridge) noteWaiting() {
 func (b *Bridge) report(ctx context.Context) {
 	client := assayv1.NewConveyorServiceClient(b.node)
 	// The first report clears that of an earlier process, and reveals a wrong address or credential.
-	for shown, failing := true, false; syncutil.Sleep(ctx, retryEvery); {
+	for shown, failing := true, false; syncutil.Sleep(ctx, retryInterval); {
 		w := b.Waiting()
 		board := &assayv1.WaitingBoard{Line: b.cfg.Line, Station: b.cfg.Station}
 		if w.Reason != "" {

@@ -15,8 +15,8 @@ import (
 	"github.com/assay-vision/assay/internal/line/hermes"
 )
 
-// saveSeenEvery is how far Board.Seen in the state file may lag.
-const saveSeenEvery = 10 * time.Second
+// saveSeenInterval is how far Board.Seen in the state file may lag.
+const saveSeenInterval = 10 * time.Second
 
 // removalSuffix names the file by which Remove reaches a running machine. It holds the BoardId.
 const removalSuffix = ".removed"
@@ -58,7 +58,7 @@ func writeState(file string, board *hermes.Board) error {
 func (b *Bridge) save() error {
 	now, was := b.lane.Board(), b.saved
 	if now == was || now != nil && was != nil && now.Place == was.Place && now.RunID == was.RunID &&
-		now.Available.Equal(was.Available) && now.Seen.Sub(was.Seen).Abs() < saveSeenEvery {
+		now.Available.Equal(was.Available) && now.Seen.Sub(was.Seen).Abs() < saveSeenInterval {
 		return nil
 	}
 	b.saved = now
@@ -105,7 +105,7 @@ func Remove(ctx context.Context, stateFile string) (string, error) {
 		return "", fmt.Errorf("notify the machine: %w", err)
 	}
 	defer os.Remove(stateFile + removalSuffix)
-	for syncutil.Sleep(ctx, tickEvery) {
+	for syncutil.Sleep(ctx, tickInterval) {
 		if now, err := readState(stateFile); err == nil && (now == nil || now.Available.BoardID() != id) {
 			return board.Available.Serial(), nil
 		}
