@@ -4543,7 +4543,7 @@ components:
         standing:
           type: array
           items:
-            $ref: '#/components/schemas/OpenFinding'
+            $ref: '#/components/schemas/StandingFinding'
           description: 'The findings that keep it from passing: its own, then those of the serial''s other runs at this station. A replaced run keeps those of other runs as they were when it was replaced.'
         repairs:
           type: array
@@ -5333,7 +5333,7 @@ components:
         - SOURCE_CAMERA
         - SOURCE_OPERATOR
       type: string
-    OpenFinding:
+    StandingFinding:
       type: object
       properties:
         partId:

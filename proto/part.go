@@ -49,8 +49,8 @@ var findingKinds = map[inspection.Finding]assayv1.FindingKind{
 	inspection.FindingHeld:   assayv1.FindingKind_FINDING_KIND_HELD,
 }
 
-func fromStanding(f inspection.OpenFinding) *assayv1.OpenFinding {
-	return &assayv1.OpenFinding{
+func fromStanding(f inspection.OpenFinding) *assayv1.StandingFinding {
+	return &assayv1.StandingFinding{
 		PartId:   string(f.Part),
 		Run:      fromInt(f.Run),
 		View:     f.View,

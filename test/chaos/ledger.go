@@ -343,7 +343,7 @@ func (l *ledger) refused(q *question, a *assayv1.CheckInterlockResponse, id int)
 	p := q.part
 	p.refusal = a.GetRefusal() + " " + a.GetDetail()
 	// The verdict does not say so: it may be inherited, while the run's own defect still waits in a journal.
-	own := func(f *assayv1.OpenFinding) bool {
+	own := func(f *assayv1.StandingFinding) bool {
 		return f.GetPartId() == a.GetPart().GetId()
 	}
 	if slices.ContainsFunc(a.GetPart().GetStanding(), own) {

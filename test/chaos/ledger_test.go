@@ -44,7 +44,7 @@ func TestLedgerDemandsARepair(t *testing.T) {
 	for repaired, want := range map[bool]int{false: 1, true: 0} {
 		l := newLedger()
 		p := history(l, "b")
-		failed := &assayv1.Part{Id: "a", RunId: "1", Standing: []*assayv1.OpenFinding{{PartId: "a"}}}
+		failed := &assayv1.Part{Id: "a", RunId: "1", Standing: []*assayv1.StandingFinding{{PartId: "a"}}}
 		l.answered(p.question(), &assayv1.CheckInterlockResponse{Refusal: "VERDICT", Part: failed}, time.Now())
 		if repaired {
 			l.bench = append(l.bench, p)

@@ -1921,7 +1921,7 @@ export interface components {
             /** @description Many parts had this serial within minutes. The interlock refuses it. */
             serialInDoubt: boolean;
             /** @description The findings that keep it from passing: its own, then those of the serial's other runs at this station. A replaced run keeps those of other runs as they were when it was replaced. */
-            standing: components["schemas"]["OpenFinding"][];
+            standing: components["schemas"]["StandingFinding"][];
             /** @description The serial's last repairs at this station, up to the next run; the oldest first. */
             repairs: components["schemas"]["Repair"][];
             /** @description It cleared a called defect without a repair; see the setting parts.max_retests. */
@@ -2353,7 +2353,7 @@ export interface components {
          * @enum {string}
          */
         Source: "SOURCE_FALLBACK" | "SOURCE_MODEL" | "SOURCE_RULE" | "SOURCE_CAMERA" | "SOURCE_OPERATOR";
-        OpenFinding: {
+        StandingFinding: {
             /** @description The id of the run that has it. An operator's decision must name that run, or its frame. */
             partId: string;
             /** Format: int32 */
@@ -2784,7 +2784,7 @@ export type SetJobResponse = components['schemas']['SetJobResponse'];
 export type SetSerialRequest = components['schemas']['SetSerialRequest'];
 export type SetSerialResponse = components['schemas']['SetSerialResponse'];
 export type Source = components['schemas']['Source'];
-export type OpenFinding = components['schemas']['OpenFinding'];
+export type StandingFinding = components['schemas']['StandingFinding'];
 export type StatsFigures = components['schemas']['StatsFigures'];
 export type StatsGroup = components['schemas']['StatsGroup'];
 export type StatsReport = components['schemas']['StatsReport'];

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { partState } from '../src/details/partState.ts'
-import type { Part, OpenFinding } from '../src/wire.gen.ts'
+import type { Part, StandingFinding } from '../src/wire.gen.ts'
 import { part } from './fixtures.ts'
 
 /** A run whose frames have the ids "top 1" and "bottom 1" for the number 1. */
@@ -17,7 +17,7 @@ const run = (number: number, more: Partial<Part> = {}): Part =>
     ...more,
   })
 
-const called: OpenFinding = {
+const called: StandingFinding = {
   partId: 'top 1',
   run: 1,
   view: 'bottom',
@@ -25,9 +25,9 @@ const called: OpenFinding = {
   verdict: 'VERDICT_FAIL',
   repaired: false,
 }
-const held: OpenFinding = { ...called, view: 'top', kind: 'FINDING_KIND_HELD' }
+const held: StandingFinding = { ...called, view: 'top', kind: 'FINDING_KIND_HELD' }
 const repaired = { ...called, repaired: true }
-const retested = (...standing: OpenFinding[]) => [
+const retested = (...standing: StandingFinding[]) => [
   run(2, { standing }),
   run(1, { replaced: true }),
 ]

@@ -123,7 +123,7 @@ type Part struct {
 	SerialInDoubt bool `protobuf:"varint,25,opt,name=serial_in_doubt,json=serialInDoubt,proto3" json:"serial_in_doubt,omitempty"`
 	// The findings that keep it from passing: its own, then those of the serial's other runs at this station. A replaced
 	// run keeps those of other runs as they were when it was replaced.
-	Standing []*OpenFinding `protobuf:"bytes,26,rep,name=standing,proto3" json:"standing,omitempty"`
+	Standing []*StandingFinding `protobuf:"bytes,26,rep,name=standing,proto3" json:"standing,omitempty"`
 	// The serial's last repairs at this station, up to the next run; the oldest first.
 	Repairs []*Repair `protobuf:"bytes,27,rep,name=repairs,proto3" json:"repairs,omitempty"`
 	// It cleared a called defect without a repair; see the setting parts.max_retests.
@@ -332,7 +332,7 @@ func (x *Part) GetSerialInDoubt() bool {
 	return false
 }
 
-func (x *Part) GetStanding() []*OpenFinding {
+func (x *Part) GetStanding() []*StandingFinding {
 	if x != nil {
 		return x.Standing
 	}
@@ -360,7 +360,7 @@ func (x *Part) GetCarrier() bool {
 	return false
 }
 
-type OpenFinding struct {
+type StandingFinding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The id of the run that has it. An operator's decision must name that run, or its frame.
 	PartId string `protobuf:"bytes,1,opt,name=part_id,json=partId,proto3" json:"part_id,omitempty"`
@@ -376,20 +376,20 @@ type OpenFinding struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *OpenFinding) Reset() {
-	*x = OpenFinding{}
+func (x *StandingFinding) Reset() {
+	*x = StandingFinding{}
 	mi := &file_assay_v1_parts_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *OpenFinding) String() string {
+func (x *StandingFinding) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*OpenFinding) ProtoMessage() {}
+func (*StandingFinding) ProtoMessage() {}
 
-func (x *OpenFinding) ProtoReflect() protoreflect.Message {
+func (x *StandingFinding) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_parts_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -401,47 +401,47 @@ func (x *OpenFinding) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use OpenFinding.ProtoReflect.Descriptor instead.
-func (*OpenFinding) Descriptor() ([]byte, []int) {
+// Deprecated: Use StandingFinding.ProtoReflect.Descriptor instead.
+func (*StandingFinding) Descriptor() ([]byte, []int) {
 	return file_assay_v1_parts_proto_rawDescGZIP(), []int{1}
 }
 
-func (x *OpenFinding) GetPartId() string {
+func (x *StandingFinding) GetPartId() string {
 	if x != nil {
 		return x.PartId
 	}
 	return ""
 }
 
-func (x *OpenFinding) GetRun() int32 {
+func (x *StandingFinding) GetRun() int32 {
 	if x != nil {
 		return x.Run
 	}
 	return 0
 }
 
-func (x *OpenFinding) GetView() string {
+func (x *StandingFinding) GetView() string {
 	if x != nil {
 		return x.View
 	}
 	return ""
 }
 
-func (x *OpenFinding) GetKind() FindingKind {
+func (x *StandingFinding) GetKind() FindingKind {
 	if x != nil {
 		return x.Kind
 	}
 	return FindingKind_FINDING_KIND_UNSPECIFIED
 }
 
-func (x *OpenFinding) GetVerdict() Verdict {
+func (x *StandingFinding) GetVerdict() Verdict {
 	if x != nil {
 		return x.Verdict
 	}
 	return Verdict_VERDICT_UNDETERMINED
 }
 
-func (x *OpenFinding) GetRepaired() bool {
+func (x *StandingFinding) GetRepaired() bool {
 	if x != nil {
 		return x.Repaired
 	}
@@ -2282,7 +2282,7 @@ var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_assay_v1_parts_proto_goTypes = []any{
 	(FindingKind)(0),                       // 0: assay.v1.FindingKind
 	(*Part)(nil),                           // 1: assay.v1.Part
-	(*OpenFinding)(nil),                // 2: assay.v1.OpenFinding
+	(*StandingFinding)(nil),                // 2: assay.v1.StandingFinding
 	(*Repair)(nil),                         // 3: assay.v1.Repair
 	(*RecordRepairRequest)(nil),            // 4: assay.v1.RecordRepairRequest
 	(*RecordRepairResponse)(nil),           // 5: assay.v1.RecordRepairResponse
@@ -2319,10 +2319,10 @@ var file_assay_v1_parts_proto_depIdxs = []int32{
 	30, // 2: assay.v1.Part.first_frame_at:type_name -> google.protobuf.Timestamp
 	30, // 3: assay.v1.Part.last_frame_at:type_name -> google.protobuf.Timestamp
 	30, // 4: assay.v1.Part.open_until:type_name -> google.protobuf.Timestamp
-	2,  // 5: assay.v1.Part.standing:type_name -> assay.v1.OpenFinding
+	2,  // 5: assay.v1.Part.standing:type_name -> assay.v1.StandingFinding
 	3,  // 6: assay.v1.Part.repairs:type_name -> assay.v1.Repair
-	0,  // 7: assay.v1.OpenFinding.kind:type_name -> assay.v1.FindingKind
-	29, // 8: assay.v1.OpenFinding.verdict:type_name -> assay.v1.Verdict
+	0,  // 7: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
+	29, // 8: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
 	30, // 9: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
 	1,  // 10: assay.v1.RecordRepairResponse.parts:type_name -> assay.v1.Part
 	29, // 11: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict

@@ -1,10 +1,10 @@
 // What stands against a serial at a station. The rules are the node's: see "What stops a part" in docs/mes.md.
-import type { Part, Repair, OpenFinding } from '../wire.gen.ts'
+import type { Part, Repair, StandingFinding } from '../wire.gen.ts'
 
 /** A part as the interlock sees it now, whichever of its frames is open. */
 export interface PartState {
   /** The most severe finding of another frame, and the result id of that frame. */
-  otherFinding?: { finding: OpenFinding; resultId: string }
+  otherFinding?: { finding: StandingFinding; resultId: string }
   /** A finding stands that a repair and a passing run would end. */
   repairable: boolean
   /** Only a passing run is missing. */
@@ -12,10 +12,10 @@ export interface PartState {
   repairs: Repair[]
 }
 
-const isHold = (finding: OpenFinding) => finding.kind === 'FINDING_KIND_HELD'
+const isHold = (finding: StandingFinding) => finding.kind === 'FINDING_KIND_HELD'
 
 /** How much it takes to clear a finding: a decision, a repair, or only a passing run. */
-function severity(finding: OpenFinding): number {
+function severity(finding: StandingFinding): number {
   if (isHold(finding)) return 2
   return finding.repaired ? 0 : 1
 }

@@ -1,5 +1,5 @@
 // The English texts. They define the keys that every other language must have.
-import type { OpenFinding } from '../wire.gen.ts'
+import type { StandingFinding } from '../wire.gen.ts'
 
 const parts = (n: number) => (n === 1 ? '1 part' : `${n} parts`)
 
@@ -232,7 +232,7 @@ export const en = (part: string) => ({
     `Check the camera, and measure the ${part} again.`,
 
   goodImage: 'Good image',
-  standingFinding: ({ kind, run, view }: OpenFinding) => {
+  standingFinding: ({ kind, run, view }: StandingFinding) => {
     const texts: Partial<Record<typeof kind, string>> = {
       FINDING_KIND_HELD: 'is on hold',
       FINDING_KIND_BAD: 'was rejected',
