@@ -94,6 +94,12 @@ build_untagged() {
   GOFLAGS=-buildvcs=false build_into untagged
 }
 
+# internal/testutil finds them there. Built now, they cost no test a part of its time limit.
+build_test_programs() {
+  build_into test-programs
+  go build -ldflags='-s -w' -tags gocv_specific_modules,assay_failpoint -o build/test-programs-assay_failpoint/ ./cmd/assayd
+}
+
 static() {
   stage lint scripts/lint.sh
   stage "generated code" scripts/check-generate.sh
@@ -121,10 +127,10 @@ short() {
 e2e() {
   local packages
   stage page scripts/web.sh
-  stage programs build_into test-programs # internal/testutil finds them there
+  stage programs build_test_programs
   mapfile -t packages < <(integration_packages)
   stage "integration tests" go_test integration -parallel 8 -run '^TestIntegration' "${packages[@]}"
-  stage "end-to-end tests" go_test e2e ./test/e2e/...
+  stage "end-to-end tests" go_test e2e -parallel $(($(nproc) + 1)) ./test/e2e/...
 }
 
 browser() {
