@@ -166,11 +166,11 @@ eval-taught: build ## Accuracy and speed of taught models; fails where a bar is 
 	@build/eval-taught/venv/bin/python models/training/eval_taught.py $(if $(INSPECTION_DATA),--data "$(INSPECTION_DATA)") $(ARGS)
 
 .PHONY: bench
-bench: setup ## Measure a node against ONNX Runtime alone (BENCH=P1,P3, BENCH_QUICK=1), 35 minutes
+bench: setup ## Measure throughput and deadlines against ONNX Runtime alone (BENCH=throughput, BENCH_QUICK=1)
 	@scripts/bench.sh
 
 .PHONY: bench-cluster
-bench-cluster: setup ## Measure how four nodes share their work (BENCH=C1,C2, BENCH_QUICK=1), 10 minutes
+bench-cluster: setup ## Measure how four nodes share their work (BENCH=forwarding-latency, BENCH_QUICK=1), 10 minutes
 	@scripts/setup.sh postgres
 	@scripts/bench-cluster.sh
 
@@ -187,6 +187,10 @@ bench-line: build ## Measure the time from a part's commit to Hermes, PLC, MQTT 
 	@scripts/setup.sh mqtt
 	@scripts/setup.sh postgres
 	@. scripts/env.sh; go test -vet=off ./benchmarks -run '^$$' -bench '^BenchmarkLine$$' -benchtime 1x
+
+.PHONY: bench-engine
+bench-engine: setup ## Check the engine's bars on latency beside a large board, idle CPU and allocations
+	@. scripts/env.sh; go test -vet=off ./benchmarks/engine -run '^$$' -bench . -benchtime 1x
 
 .PHONY: bench-peers
 bench-peers: setup ## Measure a node beside mosec, pytriton, LitServe and BentoML (BENCH_PEERS=mosec, BENCH_QUICK=1), 6 minutes

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -18,11 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"google.golang.org/grpc"
-
 	"github.com/assay-vision/assay/internal/loadgen"
-	"github.com/assay-vision/assay/proto"
-	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // child is an assayd in a process of its own.
@@ -36,8 +31,6 @@ type child struct {
 
 	mu   sync.Mutex
 	tail []string // the last lines that it wrote
-	gc   time.Duration
-	gcs  int // collections
 }
 
 // childConfig says how an assayd is started.
@@ -48,7 +41,6 @@ type childConfig struct {
 	models  string
 	env     []string
 	more    []string // settings, key=value
-	secure  bool     // gRPC's port is for other machines too: TLS, and a key
 
 	profiles string        // folder for CPU profiles; empty: none
 	subject  func() string // names what is measured now
@@ -69,9 +61,6 @@ func (c childConfig) settings() []string {
 		"listen.socket=" + c.socket(),
 		"images.budget=1GiB",
 		"log.format=json",
-	}
-	if c.secure {
-		list = append(list, "listen.grpc=0.0.0.0:0")
 	}
 	if c.profiles != "" {
 		list = append(list, "listen.pprof=true")
@@ -109,27 +98,22 @@ func start(ctx context.Context, c childConfig) (*child, error) {
 	}()
 	if err := n.await(ctx, up); err != nil {
 		n.stop()
-		return nil, fmt.Errorf("%w; its last words:\n%s", err, n.lastWords())
+		return nil, fmt.Errorf("%w; the end of its log:\n%s", err, n.lastWords())
 	}
 	return n, nil
 }
 
-// follow reads what the node writes: its addresses, and what Go's collector says of itself.
+// follow reads the node's log. It takes the addresses from it, and keeps the last lines.
 func (n *child) follow(r io.Reader, up chan struct{}) {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
 		line := lines.Text()
-		if d, ok := gcTime(line); ok {
-			n.mu.Lock()
-			n.gc += d
-			n.gcs++
-			n.mu.Unlock()
-			continue
-		}
-		if entry := entryOf(line); entry.Msg == "node is up" && n.grpc == "" {
-			n.grpc = entry.GRPC
-			n.http = entry.HTTP
+		var logged entry
+		_ = json.Unmarshal([]byte(line), &logged) // other output than JSON is kept in the tail only
+		if logged.Msg == "node is up" && n.grpc == "" {
+			n.grpc = logged.GRPC
+			n.http = logged.HTTP
 			close(up)
 		}
 		n.mu.Lock()
@@ -142,15 +126,6 @@ func (n *child) follow(r io.Reader, up chan struct{}) {
 
 type entry struct{ Msg, GRPC, HTTP string }
 
-// entryOf returns what the node logs in a line. Go's collector writes its lines in pieces, and an entry may begin
-// behind one.
-func entryOf(line string) (e entry) {
-	if at := strings.IndexByte(line, '{'); at >= 0 {
-		_ = json.Unmarshal([]byte(line[at:]), &e) // it is no entry then
-	}
-	return e
-}
-
 func (n *child) lastWords() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -158,7 +133,7 @@ func (n *child) lastWords() string {
 }
 
 func (n *child) await(ctx context.Context, up <-chan struct{}) error {
-	timeout := time.After(15 * time.Minute) // where others have the processor
+	timeout := time.After(5 * time.Minute) // a node first measures each of its models
 	select {
 	case <-up:
 	case <-n.done:
@@ -229,50 +204,13 @@ func metricOf(text, name string) (sum float64, err error) {
 		if err != nil {
 			return 0, fmt.Errorf("metric %s: %w", name, err)
 		}
-		sum, found = sum+v, true
+		sum += v
+		found = true
 	}
 	if !found {
 		return 0, fmt.Errorf("the node has no metric %s", name)
 	}
 	return sum, nil
-}
-
-// gcCPU is what the collector has used by now, and how often it ran. The node must have been started with
-// GODEBUG=gctrace=1.
-func (n *child) gcCPU() (time.Duration, int) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.gc, n.gcs
-}
-
-// gcTime reads a line of Go's gctrace, whose CPU times stand as "0.1+0.2/0.3/0.4+0.5 ms cpu": pause, assists,
-// background, idle, pause. Time that nobody else wanted (idle) does not count.
-func gcTime(line string) (time.Duration, bool) {
-	if !strings.HasPrefix(line, "gc ") {
-		return 0, false
-	}
-	head, _, ok := strings.Cut(line, " ms cpu")
-	if !ok {
-		return 0, false
-	}
-	fields := strings.FieldsFunc(
-		head[strings.LastIndexByte(head, ' ')+1:],
-		func(r rune) bool { return r == '+' || r == '/' },
-	)
-	if len(fields) != 5 {
-		return 0, false
-	}
-	total := 0.0
-	for i, f := range fields {
-		v, err := strconv.ParseFloat(f, 64)
-		if err != nil {
-			return 0, false
-		}
-		if i != 3 {
-			total += v
-		}
-	}
-	return time.Duration(total * float64(time.Millisecond)), true
 }
 
 // cpu is what the node's process has used of all cores.
@@ -319,37 +257,12 @@ func (n *child) dialTCP(ctx context.Context, recipe string, streams int) (*loadg
 	return n.dialTo(ctx, n.grpc, recipe, streams)
 }
 
-// dialTLS opens cameras to the node over loopback as from another machine, with a key of their own.
-func (n *child) dialTLS(ctx context.Context, recipe string, streams int) (*loadgen.Client, error) {
-	conn, err := proto.Connect("unix:" + filepath.Join(n.config.dir, "data", "control.sock"))
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	key, err := assayv1.NewAccessServiceClient(conn).
-		CreateKey(ctx, &assayv1.CreateKeyRequest{Key: &assayv1.Key{Name: "load", Role: "camera"}})
-	if err != nil {
-		return nil, fmt.Errorf("make a key: %w", err)
-	}
-	options, err := (&proto.Credential{Key: key.GetKey(), CA: key.GetCa()}).DialOptions()
-	if err != nil {
-		return nil, err
-	}
-	_, port, err := net.SplitHostPort(n.grpc)
-	if err != nil {
-		return nil, err
-	}
-	return n.dialTo(ctx, "127.0.0.1:"+port, recipe, streams, options...)
-}
-
 func (n *child) dialTo(
 	ctx context.Context,
 	addr, recipe string,
 	streams int,
-	options ...grpc.DialOption,
 ) (*loadgen.Client, error) {
 	return loadgen.Dial(ctx, loadgen.Config{
-		DialOptions:   options,
 		Addr:          addr,
 		Recipe:        recipe,
 		Line:          "benchmark",

@@ -14,15 +14,11 @@ import (
 	"syscall"
 	"time"
 
-	"google.golang.org/grpc"
-
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/loadgen"
 	"github.com/assay-vision/assay/internal/sim/pgserver"
 	"github.com/assay-vision/assay/proto"
-	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // Nodes of these benchmarks sleep for most of a frame, so that two cores hold four of them: what is measured is who
@@ -160,7 +156,7 @@ func napOptions() loadgen.Options {
 	return loadgen.Options{Frames: paintedFrames(128, 3), Margin: time.Millisecond}
 }
 
-// oneDoor: four nodes whose frames all enter at one, beside four times what one judges.
+// oneDoor measures the frames/s of four nodes whose frames all enter at one, over four times those of one.
 func oneDoor(ctx context.Context, s *suite) error {
 	nodes, stopAll, err := s.clusterOf(ctx, nap, nap, nap, nap)
 	defer stopAll()
@@ -200,13 +196,19 @@ func oneDoor(ctx context.Context, s *suite) error {
 	j := judge(pairs, func(figure, raw float64) float64 {
 		return figure / (float64(len(nodes)) * raw)
 	})
-	row := newRow("C1", "4 nodes, all frames enter at one / 4 x one node, all busy", Bar{Limit: 0.96}, "", j)
+	row := newRow(
+		idClusterScaling,
+		"4 nodes, all frames enter at one / 4 x one node, all busy",
+		Bar{Limit: 0.96},
+		"",
+		j,
+	)
 	row.Raw = fmt.Sprintf("%.1f frames/s", j.raw.Median)
 	s.add(row)
 	return nil
 }
 
-// theWay: what it costs that another node judges, beside a gRPC call that carries the same bytes at the same pace.
+// theWay measures the latency that forwarding adds, over that of a bare gRPC call with the same bytes.
 func theWay(ctx context.Context, s *suite) error {
 	nodes, stopAll, err := s.clusterOf(ctx, 10*nap, nap) // whatever enters at the first is judged by the second
 	defer stopAll()
@@ -319,7 +321,7 @@ func (s *suite) forwardingRow(
 	}
 	j := judge(pairs, ratio)
 	row := newRow(
-		"C2",
+		idForwardingLatency,
 		"p50 more when another node judges / a bare gRPC call with the same 49 kB",
 		Bar{Limit: 2.5, AtMost: true},
 		"",
@@ -363,39 +365,14 @@ func (s *suite) bareCalls(
 		end()
 		return nil, nil, err
 	}
-	image := inspection.NewBuffer(nil, make([]byte, 3*128*128))
-	once := func() error {
-		stream, err := conn.NewStream(
-			ctx,
-			&grpc.StreamDesc{ClientStreams: true, ServerStreams: true},
-			"/benchmark/Receive",
-			grpc.WaitForReady(true),
-		)
-		if err != nil {
-			return err
-		}
-		err = stream.SendMsg(
-			&proto.Upstream{
-				Msg:   &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{}}},
-				Image: image,
-			},
-		)
-		if err == nil {
-			err = stream.CloseSend()
-		}
-		if err == nil {
-			err = stream.RecvMsg(&assayv1.InspectResponse{})
-		}
-		_ = stream.RecvMsg(&assayv1.InspectResponse{}) // its end
-		return err
-	}
+	frame := blankFrame(3 * 128 * 128)
 	return func(length time.Duration, perSecond int) (time.Duration, error) {
 		var took []time.Duration
 		tick := time.NewTicker(time.Second / time.Duration(perSecond))
 		defer tick.Stop()
 		for begin := time.Now(); time.Since(begin) < length; <-tick.C {
 			at := time.Now()
-			if err := once(); err != nil {
+			if err := bareCall(ctx, conn, frame); err != nil {
 				return 0, err
 			}
 			took = append(took, time.Since(at))
@@ -405,8 +382,7 @@ func (s *suite) bareCalls(
 	}, end, nil
 }
 
-// unequal: three nodes of different speed whose frames enter at each in turn, judged where they enter and where it is
-// done first.
+// unequal measures the goodput of three nodes of different speeds with routing, over that with round robin.
 func unequal(ctx context.Context, s *suite) error {
 	naps := []time.Duration{nap, 2 * nap, 4 * nap}
 	nodes, stopAll, err := s.clusterOf(ctx, naps...)
@@ -452,7 +428,7 @@ func unequal(ctx context.Context, s *suite) error {
 		fault = later
 	}
 	row := newRow(
-		"C3",
+		idUnequalNodes,
 		"speeds 1:2:4, load 0.9: judged in time / the same by round robin",
 		Bar{Limit: 1.1},
 		"",
@@ -499,7 +475,7 @@ func sendInTurn(
 	return r.Goodput(), late(r), err
 }
 
-// slower: one of four nodes becomes four times slower while frames come.
+// slower measures how many frames a node still gets after it became four times slower.
 func slower(ctx context.Context, s *suite) error {
 	nodes, stopAll, err := s.clusterOf(ctx, nap, nap, nap, nap)
 	defer stopAll()
@@ -531,7 +507,7 @@ func slower(ctx context.Context, s *suite) error {
 		pairs = append(pairs, p)
 	}
 	row := newRow(
-		"C4",
+		idSlowNode,
 		"one of 4 nodes 4x slower in mid-run, load 0.6: frames that it gets from 500 ms on / what it can do",
 		Bar{Limit: 1.2, AtMost: true},
 		"",

@@ -11,14 +11,14 @@ import (
 	"github.com/assay-vision/assay/internal/loadgen"
 )
 
-// P4's frames: three in ten have the tight deadline.
+// In mixed-deadlines, three frames in ten have the tight deadline.
 const (
 	tightShare = 0.3
 	tight      = 25 * time.Millisecond
 	loose      = 150 * time.Millisecond
 )
 
-// mixedDeadlines is P4: goodput over that of the best textbook policy, simulated on the same timetable with as many
+// mixedDeadlines measures goodput over that of the best textbook policy, simulated on the same timetable with as many
 // servers as there are cores, each as fast as the raw loop.
 func mixedDeadlines(ctx context.Context, s *suite) error {
 	w, n, c, err := s.deadlineNode(ctx)
@@ -30,7 +30,7 @@ func mixedDeadlines(ctx context.Context, s *suite) error {
 	if err != nil {
 		return err
 	}
-	for _, c4 := range []struct {
+	for _, pattern := range []struct {
 		name  string
 		burst int
 		load  float64
@@ -39,7 +39,7 @@ func mixedDeadlines(ctx context.Context, s *suite) error {
 		for i := range max(1, s.Pairs/2) {
 			seed := uint64(400 + i)
 			table := func(capacity float64) (loadgen.Schedule, error) {
-				t, err := loadgen.Bursts(c4.load*capacity, c4.burst, 2*s.Unit, seed)
+				t, err := loadgen.Bursts(pattern.load*capacity, pattern.burst, 2*s.Unit, seed)
 				t.AssignBudgets(tightShare, tight, loose, seed+1)
 				return t, err
 			}
@@ -47,23 +47,22 @@ func mixedDeadlines(ctx context.Context, s *suite) error {
 				return err
 			}
 		}
-		m.rows(s, c4.name, c4.load)
+		m.rows(s, pattern.name, pattern.load)
 	}
 	return nil
 }
 
-// mixed is what the pairs of one case of P4 measured: all frames, and the tight class alone.
+// mixed is what the pairs of one case of mixed-deadlines measured: all frames, and the tight class alone.
 type mixed struct {
-	all, strict      []pair
-	beside, strictly besides
-	frames           int
-	best             string // policy of the last pair
-	last             served
+	all, strict []pair
+	frames      int
+	best        string // policy of the last pair
+	last        served
 }
 
 // rows adds the case's lines to the table.
 func (m *mixed) rows(s *suite, name string, load float64) {
-	row := newRow("P4", name, Bar{Limit: 0.95}, "", judge(m.all, plain))
+	row := newRow(idMixedDeadlines, name, Bar{Limit: 0.95}, "", judge(m.all, plain))
 	row.Raw = "best of six: " + m.best
 	row.Frames = m.frames
 	row.note("%d frames; last run: %s", m.frames, summary(m.last))
@@ -72,15 +71,13 @@ func (m *mixed) rows(s *suite, name string, load float64) {
 	if load == 0.9 {
 		bar.Limit = 0.93
 	}
-	row = newRow("P4", name+" tight class", bar, "", judge(m.strict, plain))
+	row = newRow(idMixedDeadlines, name+" tight class", bar, "", judge(m.strict, plain))
 	row.Raw = "1"
 	row.Frames = m.frames
 	s.add(row)
-	s.add(m.beside.row("P4q", name))
-	s.add(m.strictly.row("P4q", name+" tight class"))
 }
 
-// mixedPair runs a timetable by the node and then by the queue, and returns the raw loop after both.
+// mixedPair runs a timetable through the node, and returns the raw loop's figures after it.
 func (s *suite) mixedPair(
 	ctx context.Context,
 	w *workload,
@@ -89,10 +86,10 @@ func (s *suite) mixedPair(
 	before raw.Figures,
 	table func(float64) (loadgen.Schedule, error),
 	m *mixed,
-) (last raw.Figures, err error) {
+) (raw.Figures, error) {
 	t, err := table(before.Rate)
 	if err != nil {
-		return last, err
+		return raw.Figures{}, err
 	}
 	var out []loadgen.Outcome
 	r, err := measure(ctx, n, t.Length(), func() ([]loadgen.Outcome, error) {
@@ -101,30 +98,20 @@ func (s *suite) mixedPair(
 		return out, err
 	})
 	if err != nil {
-		return last, err
+		return raw.Figures{}, err
 	}
 	r.drops = true
 	after, err := w.raw(ctx, raw.Fastest(w.sweep), s.Unit/2)
 	if err != nil {
-		return last, err
+		return raw.Figures{}, err
 	}
 	best, share := bestPolicy(t, cores(), time.Duration(float64(cores())/before.Rate*float64(time.Second)))
-	inQueue := best
-	// a simulated server never slows down, so it may do without; one that falls behind serves only the late then
-	inQueue.drops = true
-	good, last, err := s.queueAfter(ctx, w, inQueue, t, after)
-	if err != nil {
-		return last, err
-	}
 	m.best = fmt.Sprintf("%s, simulated %.3f", best.name, share)
 	m.last = r
 	m.frames += r.report.Frames
 	m.all = append(m.all, r.pair(r.report.Goodput()/share, before.Rate, after.Rate))
-	m.beside.add(r.pair(r.report.Goodput(), before.Rate, after.Rate), shareOf(good), last.Rate)
-	strict := r.pair(goodOf(out, tight), before.Rate, after.Rate)
-	m.strict = append(m.strict, strict)
-	m.strictly.add(strict, shareOf(only(good, t, tight)), last.Rate)
-	return last, nil
+	m.strict = append(m.strict, r.pair(goodOf(out, tight), before.Rate, after.Rate))
+	return after, nil
 }
 
 // goodOf is the goodput of the frames with one budget.
@@ -142,26 +129,16 @@ func goodOf(out []loadgen.Outcome, budget time.Duration) float64 {
 	return float64(good) / float64(n)
 }
 
-// only are those frames of a timetable that have one budget.
-func only(good []bool, s loadgen.Schedule, budget time.Duration) (out []bool) {
-	for i, a := range s {
-		if a.Budget == budget {
-			out = append(out, good[i])
-		}
-	}
-	return out
-}
-
-// inTime is the share that P6 asks for.
+// inTime is the share of frames that camera-count requires in time.
 const inTime = 0.999
 
-// cameras is P6: how many cameras of 10 frames a second can be served with 99.9 % in time, over the wall.
+// cameras measures how many cameras of 10 frames/s get 99.9 % in time, as a share of the theoretical limit.
 func cameras(ctx context.Context, s *suite) error {
 	w, err := s.load(ctx, "conv9")
 	if err != nil {
 		return err
 	}
-	n, err := s.node(ctx, true)
+	n, err := s.node(ctx)
 	if err != nil {
 		return err
 	}
@@ -171,14 +148,14 @@ func cameras(ctx context.Context, s *suite) error {
 			return err
 		}
 		name := "random phase"
-		wall := before.Rate / 10
+		limit := before.Rate / 10
 		if together {
 			name = "all together"
-			wall = min(before.Rate/10, before.Rate*deadline.Seconds())
+			limit = min(before.Rate/10, before.Rate*deadline.Seconds())
 		}
 		most, notes, fault, err := s.mostCameras(
 			together,
-			wall,
+			limit,
 			func(count int, t loadgen.Schedule) (float64, string, string, error) {
 				return s.serveCameras(ctx, w, n, count, t)
 			},
@@ -190,60 +167,32 @@ func cameras(ctx context.Context, s *suite) error {
 		if err != nil {
 			return err
 		}
-		queued, all, _, err := s.mostCameras(
-			together,
-			wall,
-			func(_ int, t loadgen.Schedule) (float64, string, string, error) {
-				good, err := w.queued(ctx, edfDrop(), t, deadline, after.Rate)
-				return shareOf(good), "", "", err
-			},
-		)
-		if err != nil {
-			return err
-		}
-		// Cameras are whole: the wall is too.
+		// Cameras are whole numbers, so the limit is rounded down.
 		p := pair{
-			figure: float64(most) / max(1, math.Floor(wall)),
+			figure: float64(most) / max(1, math.Floor(limit)),
 			before: before.Rate,
 			after:  after.Rate,
 			fault:  fault,
 		}
-		row := newRow("P6", name, Bar{Limit: 0.85}, "", judge([]pair{p}, plain))
-		row.Raw = fmt.Sprintf("wall %.1f cameras, served %d", wall, most)
+		row := newRow(idCameraCount, name, Bar{Limit: 0.85}, "", judge([]pair{p}, plain))
+		row.Raw = fmt.Sprintf("limit %.1f cameras, served %d", limit, most)
 		row.note("%s", notes)
-		s.add(row)
-		last, err := w.raw(ctx, raw.Fastest(w.sweep), s.Unit/2)
-		if err != nil {
-			return err
-		}
-		q := pair{
-			figure: float64(most) / float64(max(1, queued)),
-			before: after.Rate,
-			after:  last.Rate,
-			fault:  p.void(),
-		}
-		if queued == 0 {
-			q.fault = cmp.Or(q.fault, "the queue served none")
-		}
-		row = newRow("P6q", name+" over a queue", Bar{}, "", judge([]pair{q}, plain))
-		row.Raw = fmt.Sprintf("raw in a queue here, %d cameras", queued)
-		row.note("%s", all)
 		s.add(row)
 	}
 	return nil
 }
 
-// mostCameras looks by halving for the largest number of cameras of which try serves enough in time; try returns that
-// share, what else there is to say, and why the run says nothing.
+// mostCameras bisects for the largest number of cameras that get enough frames in time. try returns that share,
+// a note, and why the run is void.
 func (s *suite) mostCameras(
 	together bool,
-	wall float64,
+	limit float64,
 	try func(count int, t loadgen.Schedule) (share float64, note, fault string, err error),
 ) (most int, notes, fault string, err error) {
 	// low is served, high is not
 	low := 0
-	high := int(math.Ceil(1.05*wall)) + 1
-	for count := max(1, int(0.85*wall)); high-low > 1; count = (low + high) / 2 {
+	high := int(math.Ceil(1.05*limit)) + 1
+	for count := max(1, int(0.85*limit)); high-low > 1; count = (low + high) / 2 {
 		t, err := loadgen.Cameras(count, 10, together, 2*s.Unit, uint64(600+count))
 		if err != nil {
 			return 0, "", "", err

@@ -141,7 +141,7 @@ func TestPosterGoesOnWhenAConnectionBreaks(t *testing.T) {
 	}
 }
 
-func TestFamilyOfFindsWhatAChildStarted(t *testing.T) {
+func TestIntegrationProcessTreeFindsGrandchildren(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("processes are found as Linux has them")
 	}

@@ -1,11 +1,7 @@
 package benchmarks
 
 import (
-	"bytes"
-	"fmt"
 	"image"
-	"image/color"
-	"image/jpeg"
 	"math/rand/v2"
 
 	"github.com/assay-vision/assay/inspection"
@@ -93,49 +89,6 @@ func paintedFrames(size, components int) []inspection.Frame {
 		frames[i] = rawFrame(paint(size, components, i).pix, size, size, components)
 	}
 	return frames
-}
-
-// blownUp draws a painted image of the size of a network's input at w x h px.
-func blownUp(size, components, index, w, h int) []byte {
-	small := paint(size, components, index)
-	pix := make([]byte, w*h*components)
-	for y := range h {
-		from := small.pix[(y*size/h)*size*components:]
-		for x := range w {
-			copy(pix[(y*w+x)*components:][:components], from[(x*size/w)*components:])
-		}
-	}
-	return pix
-}
-
-// largeFrames are n raw grey images of w x h px.
-func largeFrames(w, h, n int) []inspection.Frame {
-	frames := make([]inspection.Frame, n)
-	for i := range frames {
-		frames[i] = rawFrame(blownUp(64, 1, i, w, h), w, h, 1)
-	}
-	return frames
-}
-
-// jpegFrames are n colour JPEGs of w x h px.
-func jpegFrames(w, h, n, quality int) ([]inspection.Frame, error) {
-	frames := make([]inspection.Frame, n)
-	for i := range frames {
-		pix := blownUp(224, 3, i+1, w, h)
-		picture := image.NewRGBA(image.Rect(0, 0, w, h))
-		for p := range w * h {
-			picture.SetRGBA(p%w, p/w, color.RGBA{pix[3*p], pix[3*p+1], pix[3*p+2], 255})
-		}
-		var b bytes.Buffer
-		if err := jpeg.Encode(&b, picture, &jpeg.Options{Quality: quality}); err != nil {
-			return nil, fmt.Errorf("draw a JPEG: %w", err)
-		}
-		frames[i] = inspection.Frame{
-			View:  "top",
-			Image: inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, b.Bytes())},
-		}
-	}
-	return frames, nil
 }
 
 // boardFrames are raw grey images of rendered boards with the templates that they are compared with.

@@ -29,16 +29,8 @@ func writeRecipes(dir string, series *synthetic.Series) error {
 			return err
 		}
 	}
-	// What boards and strip show is reported and not called, so that all of them pass and no image is kept.
+	// Defects of boards are reported but ignored, so that all boards pass and no image is kept.
 	text := fmt.Sprintf(
-		"name: steel\nmodel: steel\nreport_at: %v\nbudget: 60s\nfallback: REVIEW\nkeep: {pass: none}\nclasses:\n"+
-			"  \"*\": {ignore: true}\n",
-		reportAt,
-	)
-	if err := os.WriteFile(filepath.Join(dir, "steel.yaml"), []byte(text), 0o600); err != nil {
-		return err
-	}
-	text = fmt.Sprintf(
 		"name: pcb-pair\nmodel: pcb-pair\nreference: {folder: templates, align: none}\nreport_at: %v\nbudget: 60s\n"+
 			"fallback: REVIEW\n"+
 			"keep: {pass: none}\nclasses:\n  \"*\": {ignore: true}\n",

@@ -52,30 +52,27 @@ func BenchmarkRecord(b *testing.B) {
 	}
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "median\tSQLite\tshared\tbar\t")
-	row := func(name string, alone, shared float64, bar string, met bool) {
-		fmt.Fprintf(
-			table,
-			"%s\t%.2f\t%.2f\t%s\t%s\n",
-			name,
-			alone,
-			shared,
-			bar,
-			map[bool]string{true: "met", false: "MISSED"}[met],
-		)
+	row := func(b *testing.B, name string, alone, shared float64, bar string, met bool) {
+		state := Pass
+		if !met {
+			state = Miss
+			b.Errorf("%s: %.2f misses the bar of %s", name, shared, bar)
+		}
+		fmt.Fprintf(table, "%s\t%.2f\t%.2f\t%s\t%s\n", name, alone, shared, bar, state)
 	}
 	b.Run("answers", func(b *testing.B) {
 		alone, shared := answerTimes(b, database("answers"))
-		row("answer at 200 frames/s, ms", alone, shared, "<= SQLite + 3", shared <= alone+3)
+		row(b, "answer at 200 frames/s, ms", alone, shared, "<= SQLite + 3", shared <= alone+3)
 	})
 	b.Run("store", func(b *testing.B) {
 		alone := measureStores(b, postgres.Config{})
 		shared := measureStores(b, slices.Repeat([]postgres.Config{database("store")}, recordWriters)...)
 		unlocked := writeRate(b, openStores(b, database("a"), database("b"), database("c"), database("d")))
-		row("four writers, groups of 32, results/s", alone.rate, shared.rate, ">= 5000", shared.rate >= 5000)
+		row(b, "four writers, groups of 32, results/s", alone.rate, shared.rate, ">= 5000", shared.rate >= 5000)
 		fmt.Fprintf(table, "the same with a database each, so no shared lock\t\t%.2f\t\t\n", unlocked)
-		row("interlock at 30,000 results, ms", alone.interlock, shared.interlock, "<= 2", shared.interlock <= 2)
-		row("page of 100 parts, ms", alone.page, shared.page, "<= 10", shared.page <= 10)
-		row("page of 100 parts of a line, ms", alone.linePage, shared.linePage, "<= 10", shared.linePage <= 10)
+		row(b, "interlock at 30,000 results, ms", alone.interlock, shared.interlock, "<= 2", shared.interlock <= 2)
+		row(b, "page of 100 parts, ms", alone.page, shared.page, "<= 10", shared.page <= 10)
+		row(b, "page of 100 parts of a line, ms", alone.linePage, shared.linePage, "<= 10", shared.linePage <= 10)
 	})
 	orStop(b, table.Flush())
 }
@@ -199,7 +196,8 @@ func measureStores(b *testing.B, dbs ...postgres.Config) (f storeFigures) {
 			return err
 		})
 	}
-	f.page, f.linePage = pages(inspection.PartQuery{Limit: 100}), pages(inspection.PartQuery{Limit: 100, Line: "L1"})
+	f.page = pages(inspection.PartQuery{Limit: 100})
+	f.linePage = pages(inspection.PartQuery{Limit: 100, Line: "L1"})
 	return f
 }
 

@@ -5,8 +5,10 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -22,10 +24,11 @@ import (
 
 // The states of a row.
 const (
-	Pass = "pass"
-	Miss = "MISS"
-	Void = "VOID"
-	Info = "-" // there is no bar
+	Pass   = "pass"
+	Miss   = "MISS"
+	Void   = "VOID"
+	Failed = "FAILED" // the benchmark ended with an error
+	Info   = "-"      // there is no bar
 )
 
 // Bar is what a figure must reach. The zero value is no bar.
@@ -34,7 +37,7 @@ type Bar struct {
 	AtMost bool // else at least
 }
 
-// String is as the issue writes it.
+// String is the bar with its comparison, such as ">= 0.93".
 func (b Bar) String() string {
 	switch {
 	case b == Bar{}:
@@ -106,7 +109,7 @@ func (r *Row) note(format string, args ...any) {
 }
 
 func (r Row) figure() string {
-	if r.State == Void {
+	if r.State == Void || r.State == Failed {
 		return "-"
 	}
 	if r.N < 2 {
@@ -159,15 +162,15 @@ func newResults(cfg Config) *Results {
 		Notes: map[string]string{
 			"recording": "frames are not simulated; every verdict is recorded; PASS images are not kept (keep: " +
 				"{pass: none}); one of 16 conv images fails, and its image is kept",
-			"client": "camera/load in the benchmark's process, on the same cores, " +
-				"over the node's Unix socket (P8a: loopback TCP)",
+			"client": "internal/loadgen in the benchmark's process, on the same cores, " +
+				"over the node's Unix socket, unless the case says TCP",
 			"generator": generator(),
 			"latency":   "from when a frame was due; the frame carries what is left of its budget, less 1 ms",
 			"void": "a pair is void when the comparison before and after it differs by more than 10 % of the " +
-				"smaller, a run when the generator's p99 lag is above 1 ms or, but for P3, P4 and P6, " +
+				"smaller, a run when the generator's p99 lag is above 1 ms or, in throughput, " +
 				"an answer was not the model's right one",
 			"answers": "each is compared with what the raw loop found in the same image; " +
-				"a wrong or missing one is a miss in P3, P4 and P6",
+				"a wrong or missing one is a miss where frames have deadlines",
 		},
 	}
 }
@@ -185,8 +188,25 @@ func generator() string {
 func (r *Results) ofCluster() bool {
 	return len(r.Rows) > 0 &&
 		!slices.ContainsFunc(r.Rows, func(row Row) bool {
-			return !strings.HasPrefix(row.ID, "C")
+			return !isClusterBenchmark(row.ID)
 		})
+}
+
+// Err names each row that missed its bar or failed. A void row is no error: it says nothing about the node.
+func (r *Results) Err() error {
+	var errs []error
+	for _, row := range r.Rows {
+		switch row.State {
+		case Miss:
+			errs = append(
+				errs,
+				fmt.Errorf("%s (%s) missed its bar: %s, want %s", row.ID, row.Case, row.figure(), row.Bar),
+			)
+		case Failed:
+			errs = append(errs, fmt.Errorf("%s failed: %s", row.ID, row.Note))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // finish adds what is known at the end.
@@ -291,14 +311,14 @@ func (r *Results) Text(w io.Writer) error {
 			)
 		}
 	}
-	for _, key := range []string{"recording", "client", "generator", "latency", "void", "answers"} {
+	for _, key := range slices.Sorted(maps.Keys(r.Notes)) {
 		fmt.Fprintf(w, "# %s: %s\n", key, r.Notes[key])
 	}
 	for _, row := range r.Rows {
 		for _, v := range row.Values {
 			fmt.Fprintf(
 				w,
-				"Benchmark%s/%s %d %.6g %s\n",
+				"BenchmarkNode/%s/%s %d %.6g %s\n",
 				row.ID,
 				strings.ReplaceAll(row.Case, " ", "_"),
 				max(row.Frames, 1),

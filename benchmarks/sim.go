@@ -23,11 +23,10 @@ type waiting struct {
 	index        int
 }
 
-// waits is a frame of a timetable as it enters a queue. deadline is that of frames without a budget of their own.
-func waits(s loadgen.Schedule, index int, deadline time.Duration) waiting {
+// waits is a frame of a timetable as it enters a queue.
+func waits(s loadgen.Schedule, index int) waiting {
 	a := s[index]
-	budget := cmp.Or(a.Budget, deadline)
-	return waiting{a.At, a.At + budget, budget, index}
+	return waiting{a.At, a.At + a.Budget, a.Budget, index}
 }
 
 // pop takes the first frame out of a queue that is not empty.
@@ -83,7 +82,7 @@ func (p policy) simulate(s loadgen.Schedule, servers int, service time.Duration)
 			now = max(now, s[next].At)
 		}
 		for ; next < len(s) && s[next].At <= now; next++ {
-			queue = append(queue, waits(s, next, 0))
+			queue = append(queue, waits(s, next))
 		}
 		w := p.pop(&queue)
 		end := now + service
@@ -108,9 +107,13 @@ func bestPolicy(s loadgen.Schedule, servers int, service time.Duration) (best po
 	return best, share
 }
 
-// edfDrop runs the frame whose deadline is next and drops the hopeless: where all have one budget, in the order in
-// which they came.
-func edfDrop() policy {
-	all := policies()
-	return all[len(all)-1]
+// shareOf is the share of frames that were in time.
+func shareOf(good []bool) float64 {
+	n := 0
+	for _, ok := range good {
+		if ok {
+			n++
+		}
+	}
+	return float64(n) / float64(max(1, len(good)))
 }

@@ -3,7 +3,6 @@ package benchmarks
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,12 +12,8 @@ import (
 	"github.com/assay-vision/assay/internal/testutil/programtest"
 )
 
-// TestThroughputRunsEndToEnd runs P1 for moments against the real program. It asserts no figure: the machine is not the
-// test's alone.
-func TestThroughputRunsEndToEnd(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds and starts a node")
-	}
+// TestIntegrationThroughputRuns runs the benchmark briefly against a real node. It asserts no figure.
+func TestIntegrationThroughputRuns(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	program := programtest.Program(t, "cmd/assayd")
@@ -30,7 +25,7 @@ func TestThroughputRunsEndToEnd(t *testing.T) {
 		Program:  program,
 		Models:   models,
 		Dir:      dir,
-		Only:     []string{"P1"},
+		Only:     []string{idThroughput},
 		Pairs:    1,
 		Unit:     300 * time.Millisecond,
 		Progress: testWriter{t},
@@ -41,11 +36,11 @@ func TestThroughputRunsEndToEnd(t *testing.T) {
 	rows := map[string]Row{}
 	for _, r := range results.Rows {
 		rows[r.ID+" "+r.Case] = r
-		if strings.Contains(r.Note, "wrong") || strings.Contains(r.Note, "failed") {
+		if strings.Contains(r.Note, "wrong") || r.State == Failed {
 			t.Errorf("%s %s: %s", r.ID, r.Case, r.Note)
 		}
 	}
-	for _, want := range []string{"P1 conv9", "P1 conv1", "P1 pcb-pair", "P1c conv9"} {
+	for _, want := range []string{"throughput conv9", "throughput conv1", "throughput pcb-pair", "throughput-cpu conv9"} {
 		if r, ok := rows[want]; !ok || r.Frames == 0 {
 			t.Errorf("%s: %+v, want frames that were answered", want, r)
 		}
@@ -64,11 +59,8 @@ func TestThroughputRunsEndToEnd(t *testing.T) {
 	}
 }
 
-// TestNodesOfAClusterRunEndToEnd runs C1 and C4 for moments. It asserts no figure either.
-func TestNodesOfAClusterRunEndToEnd(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds and starts nodes")
-	}
+// TestIntegrationClusterBenchmarksRun runs two cluster benchmarks briefly. It asserts no figure.
+func TestIntegrationClusterBenchmarksRun(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	program := programtest.Program(t, "cmd/assayd", programtest.Failpoints)
@@ -81,7 +73,7 @@ func TestNodesOfAClusterRunEndToEnd(t *testing.T) {
 		Unrecorded: program,
 		Models:     models,
 		Dir:        dir,
-		Only:       []string{"C1", "C4"},
+		Only:       []string{idClusterScaling, idSlowNode},
 		Pairs:      1,
 		Unit:       time.Second,
 		Progress:   testWriter{t},
@@ -90,12 +82,12 @@ func TestNodesOfAClusterRunEndToEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, r := range results.Rows {
-		if r.Case == "" || r.Raw == "" || strings.Contains(r.Note, "failed") {
+		if r.Case == "" || r.Raw == "" || r.State == Failed {
 			t.Errorf("%+v, want a figure or why there is none", r)
 		}
 	}
 	if len(results.Rows) != 2 || !results.ofCluster() {
-		t.Errorf("got %d rows, want C1 and C4", len(results.Rows))
+		t.Errorf("got %d rows, want two of the cluster", len(results.Rows))
 	}
 }
 
@@ -166,57 +158,6 @@ func TestNetworksFindWhatWasPainted(t *testing.T) {
 				len(boxes),
 				len(frames),
 			)
-		}
-	}
-}
-
-// TestLargePicturesShowTheSameCells holds images of another size, and JPEGs, to what was painted.
-func TestLargePicturesShowTheSameCells(t *testing.T) {
-	models, err := filepath.Abs("models")
-	if err != nil {
-		t.Fatal(err)
-	}
-	jpegs, err := jpegFrames(896, 672, 3, jpegQuality)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, tc := range []struct {
-		name                    string
-		frames                  []inspection.Frame
-		size, components, first int
-		w, h                    float64
-	}{{"tiny", largeFrames(512, 384, 3), 64, 1, 0, 512, 384}, {"conv9", jpegs, 224, 3, 1, 896, 672}} {
-		m, err := raw.Open(models, tc.name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, found, err := m.Expected(tc.frames, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for i := range tc.frames {
-			p := paint(tc.size, tc.components, tc.first+i)
-			if len(found[i]) != len(p.hot)+len(p.warm) {
-				t.Errorf(
-					"%s image %d: %d cells were painted, the network found %+v",
-					tc.name,
-					i,
-					len(p.hot)+len(p.warm),
-					found[i],
-				)
-			}
-			wide := tc.w * cell / float64(tc.size)
-			high := tc.h * cell / float64(tc.size)
-			for _, at := range append(p.hot, p.warm...) {
-				x := (float64(at.X) + 0.5) * wide
-				y := (float64(at.Y) + 0.5) * high
-				if !slices.ContainsFunc(
-					found[i],
-					func(c inspection.Candidate) bool { return c.Box.X1 < x && x < c.Box.X2 && c.Box.Y1 < y && y < c.Box.Y2 },
-				) {
-					t.Errorf("%s image %d: nothing was found at %v, %v: %+v", tc.name, i, x, y, found[i])
-				}
-			}
 		}
 	}
 }

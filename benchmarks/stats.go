@@ -99,36 +99,8 @@ func judge(pairs []pair, of func(figure, raw float64) float64) judged {
 	return j
 }
 
-// single is a figure of one run. Its fault says why it is void, or "".
-func single(figure float64, fault string) judged {
-	if fault != "" {
-		return judged{figure: spreadOf(nil), voids: []string{fmt.Sprintf("void (it said %.4g): %s", figure, fault)}}
-	}
-	return judged{figure: spreadOf([]float64{figure}), valid: []float64{figure}}
-}
-
 // ratio is the figure over the comparison.
 func ratio(figure, raw float64) float64 { return figure / raw }
 
-// excess is how far the figure lies above the comparison.
-func excess(figure, raw float64) float64 { return figure - raw }
-
 // plain is the figure alone; the comparison only says whether the machine kept still.
 func plain(figure, _ float64) float64 { return figure }
-
-// slope returns the line a + b*x through points by least squares.
-func slope(x, y []float64) (a, b float64) {
-	n := float64(len(x))
-	sx := 0.0
-	sy := 0.0
-	sxx := 0.0
-	sxy := 0.0
-	for i := range x {
-		sx = sx + x[i]
-		sy = sy + y[i]
-		sxx = sxx + x[i]*x[i]
-		sxy = sxy + x[i]*y[i]
-	}
-	b = (n*sxy - sx*sy) / (n*sxx - sx*sx)
-	return (sy - b*sx) / n, b
-}

@@ -2,11 +2,11 @@ package benchmarks
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/assay-vision/assay/benchmarks/raw"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/loadgen"
 	"github.com/assay-vision/assay/proto"
@@ -64,13 +64,6 @@ func TestSpread(t *testing.T) {
 	}
 }
 
-func TestSlope(t *testing.T) {
-	a, b := slope([]float64{1, 2, 5}, []float64{2.5, 3, 4.5})
-	if math.Abs(a-2) > 1e-12 || math.Abs(b-0.5) > 1e-12 {
-		t.Errorf("line %v + %v x, want 2 + 0.5 x", a, b)
-	}
-}
-
 func TestRowsAreJudgedByTheirBar(t *testing.T) {
 	of := func(v ...float64) judged { return judged{figure: spreadOf(v), valid: v} }
 	for _, tc := range []struct {
@@ -87,7 +80,7 @@ func TestRowsAreJudgedByTheirBar(t *testing.T) {
 		{Bar{0.8, true}, of(), Void},
 		{Bar{0.8, true}, of(math.NaN()), Void},
 	} {
-		if got := newRow("P1", "x", tc.bar, "", tc.j).State; got != tc.want {
+		if got := newRow(idThroughput, "x", tc.bar, "", tc.j).State; got != tc.want {
 			t.Errorf("%+v against %v: %s, want %s", tc.j.figure, tc.bar, got, tc.want)
 		}
 	}
@@ -106,44 +99,18 @@ func TestThroughputOverTCPHasTheBarOfTheSocket(t *testing.T) {
 	}
 }
 
-// P2 is p50 served less raw p50 as performance.md has it; pairs count on both sides of nothing added.
-func TestAddedLatencyIsAboveRawThatIsCalledWithoutAPause(t *testing.T) {
-	pairs := []pair{
-		{figure: 10, before: 9.5, after: 9.5},
-		{figure: 9, before: 9.4, after: 9.6},
-		{figure: 9.7, before: 9.5, after: 9.5},
-	}
-	row := addedRow(
-		"150 kB",
-		Bar{0.3, true},
-		pairs,
-		[]float64{9.9, 9.6, 9.8},
-		raw.Setting{Callers: 1, Threads: 2, Batch: 1},
-	)
-	if math.Abs(row.Figure-0.2) > 1e-9 || math.Abs(row.Min+0.5) > 1e-9 || row.N != 3 || row.State != Pass ||
-		!strings.Contains(row.Raw, "9.500 ms") {
-		t.Errorf("%+v: want 0.2 (-0.5 to 0.5) above 9.5 ms, of three pairs", row)
-	}
-	if want := "called as often as frames come, raw has p50 9.800 ms at 1x2 b1, and served is -0.100 ms above that"; !strings.Contains(
-		row.Note,
-		want,
-	) {
-		t.Errorf("note %q, want %q", row.Note, want)
-	}
-}
-
 func TestTableAndTextShowVoidsAndMisses(t *testing.T) {
 	r := &Results{
 		CPU: "a CPU",
 		Rows: []Row{
 			newRow(
-				"P1",
+				idThroughput,
 				"conv9",
 				Bar{Limit: 0.93},
 				"",
 				judge([]pair{{figure: 95, before: 100, after: 100}, {figure: 96, before: 100, after: 100}}, ratio),
 			),
-			newRow("P2", "150 kB", Bar{0.8, true}, "ms", judge([]pair{{figure: 1, before: 9, after: 5}}, excess)),
+			newRow(idSlowNode, "150 kB", Bar{0.8, true}, "ms", judge([]pair{{figure: 1, before: 9, after: 5}}, ratio)),
 		},
 	}
 	r.Rows[0].Raw = "raw 100 frames/s"
@@ -153,16 +120,16 @@ func TestTableAndTextShowVoidsAndMisses(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"# P1  conv9   >= 0.93  0.955 (0.95-0.96)  2  raw 100 frames/s  -               pass\n",
-		"# P2  150 kB  <= 0.8   -                  0                    -               VOID\n",
-		"# P2 150 kB: pair 1 of 1 void (it said -6): the comparison moved by 80.0 %\n",
-		"BenchmarkP1/conv9 1234 0.95 ratio\nBenchmarkP1/conv9 1234 0.96 ratio\n", "cpu: a CPU\n",
+		"# throughput  conv9   >= 0.93  0.955 (0.95-0.96)  2  raw 100 frames/s  -               pass\n",
+		"# slow-node   150 kB  <= 0.8   -                  0                    -               VOID\n",
+		"# slow-node 150 kB: pair 1 of 1 void (it said 0.1429): the comparison moved by 80.0 %\n",
+		"BenchmarkNode/throughput/conv9 1234 0.95 ratio\nBenchmarkNode/throughput/conv9 1234 0.96 ratio\n", "cpu: a CPU\n",
 	} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("the text does not hold %q:\n%s", want, text.String())
 		}
 	}
-	if strings.Contains(text.String(), "BenchmarkP2") {
+	if strings.Contains(text.String(), "BenchmarkNode/slow-node") {
 		t.Error("a void figure stands among those that benchstat compares")
 	}
 }
@@ -220,7 +187,7 @@ func TestSimulatedPolicies(t *testing.T) {
 	}
 	for _, p := range policies() {
 		if w := want[p.name]; w != nil {
-			if got := p.simulate(s, 1, 10*ms); !equal(got, w) {
+			if got := p.simulate(s, 1, 10*ms); !slices.Equal(got, w) {
 				t.Errorf("%s: in time %v, want %v", p.name, got, w)
 			}
 		}
@@ -248,15 +215,6 @@ func TestSimulatedPolicies(t *testing.T) {
 			good,
 		)
 	}
-}
-
-func equal(a, b []bool) bool {
-	for i := range a {
-		if a[i] != b[i] {
-			return false
-		}
-	}
-	return len(a) == len(b)
 }
 
 func TestAnswersAreCompared(t *testing.T) {
@@ -302,16 +260,6 @@ func TestAnswersAreCompared(t *testing.T) {
 }
 
 func TestWhatANodeWritesIsRead(t *testing.T) {
-	got, ok := gcTime(
-		"gc 7 @1.234s 2%: 0.026+0.39+0.10 ms clock, 0.5+1.0/2.0/16+0.25 ms cpu, 4->5->1 MB, 5 MB goal, 0 MB stacks, " +
-			"0 MB globals, 2 P",
-	)
-	if !ok || got != 3750*time.Microsecond {
-		t.Errorf("the collector's time is %v (%v), want 3.75ms: idle time does not count", got, ok)
-	}
-	if _, ok := gcTime(`{"msg":"gc 1 ms cpu"}`); ok {
-		t.Error("a line of the log was taken for the collector's")
-	}
 	text := "# HELP x y\nx_total 5\nx 3\nx{a=\"b c\"} 4.5\n"
 	if v, err := metricOf(text, "x"); err != nil || v != 7.5 {
 		t.Errorf("metric x is %v, %v: want 7.5", v, err)
@@ -328,34 +276,18 @@ func TestConfigurationIsChecked(t *testing.T) {
 		Dir:     "c",
 		Pairs:   1,
 		Unit:    time.Second,
-		Only:    []string{"p1", "P8a"},
+		Only:    []string{"Throughput", idSlowNode},
 	}
 	if err := good.Validate(); err != nil {
 		t.Error(err)
 	}
 	for _, change := range []func(*Config){
-		func(c *Config) { c.Program = "" }, func(c *Config) { c.Pairs = 0 }, func(c *Config) { c.Unit = 0 }, func(c *Config) { c.Only = []string{"P99"} },
+		func(c *Config) { c.Program = "" }, func(c *Config) { c.Pairs = 0 }, func(c *Config) { c.Unit = 0 }, func(c *Config) { c.Only = []string{"unknown"} },
 	} {
 		c := good
 		change(&c)
 		if c.Validate() == nil {
 			t.Errorf("%+v was taken", c)
-		}
-	}
-}
-
-func TestAnEntryBehindAPieceOfTheCollectorsLineIsRead(t *testing.T) {
-	const up = `{"time":"2026-01-01T00:00:00Z","level":"INFO","msg":"node is up","grpc":"127.0.0.1:7070","http":"127.0.0.1:7071"}`
-	want := entry{"node is up", "127.0.0.1:7070", "127.0.0.1:7071"}
-	for line, want := range map[string]entry{
-		up:                 want,
-		"gc 12 @0.61" + up: want,
-		"gc 12 @0.610s 2%: 0.01+0.5+0.01 " +
-			"ms clock": {},
-		"{": {},
-	} {
-		if got := entryOf(line); got != want {
-			t.Errorf("%s: got %+v, want %+v", line, got, want)
 		}
 	}
 }

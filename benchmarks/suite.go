@@ -22,13 +22,13 @@ import (
 // Config says what to run and for how long.
 type Config struct {
 	Program string // assayd
-	// assayd built with -tags assay_failpoint, which can leave out the record; empty: what needs it is left out
+	// assayd built with -tags assay_failpoint, whose models can sleep. The cluster benchmarks need it.
 	Unrecorded string
-	// a program that calls Receive when it is given -receive and a socket; empty: P8b has nothing beside it
+	// a program that calls Receive when it is given -receive and an address; forwarding-latency needs it
 	Receiver string
 	Models   string        // folder of the benchmarks' networks
 	Dir      string        // for data; a local disk like that of a node
-	Only     []string      // ids to run, such as P1; empty: all
+	Only     []string      // ids to run, such as throughput; empty: all of one node
 	Pairs    int           // A B pairs of one figure
 	Unit     time.Duration // length of one run; some take several
 	// folder for a CPU profile of the node in each benchmark, which costs it some speed; empty: none
@@ -66,36 +66,57 @@ type benchmark struct {
 	cluster bool // of several nodes: runs only where it is asked for
 }
 
+// The names of the benchmarks, as Config.Only and the rows have them.
+const (
+	idThroughput        = "throughput"
+	idThroughputCPU     = "throughput-cpu" // further rows of throughput
+	idGoodput           = "deadline-goodput"
+	idMixedDeadlines    = "mixed-deadlines"
+	idCameraCount       = "camera-count"
+	idClusterScaling    = "cluster-scaling"
+	idForwardingLatency = "forwarding-latency"
+	idUnequalNodes      = "unequal-nodes"
+	idSlowNode          = "slow-node"
+)
+
 func benchmarks() []benchmark {
 	return []benchmark{
-		{id: "P1", run: throughput},
-		{id: "P2", run: addedLatency},
-		{id: "P3", run: goodput},
-		{id: "P3d", run: refused},
-		{id: "P4", run: mixedDeadlines},
-		{id: "P6", run: cameras},
-		{id: "P8a", run: manyStreams},
-		{id: "P8b", run: sizes},
-		{id: "P8c", run: sharedMemory},
-		{id: "P9", run: jpegs},
-		{id: "P10", run: recording},
-		{id: "P10d", run: recordingInTime},
-		{id: "P11", run: garbage},
-		{id: "C1", run: oneDoor, cluster: true},
-		{id: "C2", run: theWay, cluster: true},
-		{id: "C3", run: unequal, cluster: true},
-		{id: "C4", run: slower, cluster: true},
+		{id: idThroughput, run: throughput},
+		{id: idGoodput, run: goodput},
+		{id: idMixedDeadlines, run: mixedDeadlines},
+		{id: idCameraCount, run: cameras},
+		{id: idClusterScaling, run: oneDoor, cluster: true},
+		{id: idForwardingLatency, run: theWay, cluster: true},
+		{id: idUnequalNodes, run: unequal, cluster: true},
+		{id: idSlowNode, run: slower, cluster: true},
 	}
+}
+
+// selected reports whether a benchmark is to run.
+func (c Config) selected(b benchmark) bool {
+	if len(c.Only) == 0 {
+		return !b.cluster
+	}
+	return slices.ContainsFunc(c.Only, func(id string) bool {
+		return strings.EqualFold(b.id, id)
+	})
+}
+
+// isClusterBenchmark reports whether id names a benchmark of several nodes.
+func isClusterBenchmark(id string) bool {
+	return slices.ContainsFunc(benchmarks(), func(b benchmark) bool {
+		return b.cluster && b.id == id
+	})
 }
 
 // suite is a run of benchmarks.
 type suite struct {
 	Config
-	series *synthetic.Series
-	nodes  map[bool]*child // by recorded
-	loads  map[string]*workload
-	rows   []Row
-	id     string // of the benchmark under way
+	series  *synthetic.Series
+	running *child // nil until node starts it
+	loads   map[string]*workload
+	rows    []Row
+	id      string // of the running benchmark
 }
 
 // workload is a model with its images and right answers.
@@ -123,7 +144,6 @@ func Run(ctx context.Context, cfg Config) (*Results, error) {
 	s := &suite{
 		Config: cfg,
 		series: series,
-		nodes:  map[bool]*child{},
 		loads:  map[string]*workload{},
 	}
 	defer s.close()
@@ -133,11 +153,7 @@ func Run(ctx context.Context, cfg Config) (*Results, error) {
 	began := time.Now()
 	results := newResults(cfg)
 	for _, b := range benchmarks() {
-		if b.cluster && len(cfg.Only) == 0 ||
-			len(cfg.Only) > 0 &&
-				!slices.ContainsFunc(cfg.Only, func(id string) bool {
-					return strings.EqualFold(b.id, id)
-				}) {
+		if !cfg.selected(b) {
 			continue
 		}
 		s.say("%s ...", b.id)
@@ -147,7 +163,7 @@ func Run(ctx context.Context, cfg Config) (*Results, error) {
 			if ctx.Err() != nil {
 				return nil, ctx.Err()
 			}
-			s.rows = append(s.rows, Row{ID: b.id, State: Void, Note: "failed: " + err.Error()})
+			s.rows = append(s.rows, Row{ID: b.id, State: Failed, Note: err.Error()})
 			s.say("%s failed: %v", b.id, err)
 		}
 		s.say("%s took %v", b.id, time.Since(from).Round(time.Second))
@@ -176,43 +192,32 @@ func (s *suite) add(r Row) {
 }
 
 func (s *suite) close() {
-	for _, n := range s.nodes {
-		n.stop()
+	if s.running != nil {
+		s.running.stop()
 	}
 }
 
-// errUnrecorded says why a benchmark is left out.
-var errUnrecorded = errors.New("there is no assayd that leaves out the record: build one with -tags assay_failpoint")
+var errUnrecorded = errors.New("there is no assayd with failpoints: build one with -tags assay_failpoint")
 
-// node returns a node that records, or one that does not, started when it is first asked for.
-func (s *suite) node(ctx context.Context, recorded bool) (*child, error) {
-	if n := s.nodes[recorded]; n != nil {
-		return n, nil
+// node returns the node of the single-node benchmarks, and starts it at the first call.
+func (s *suite) node(ctx context.Context) (*child, error) {
+	if s.running != nil {
+		return s.running, nil
 	}
 	c := childConfig{
 		program:  s.Program,
-		dir:      filepath.Join(s.Dir, "recorded"),
+		dir:      filepath.Join(s.Dir, "node"),
 		recipes:  filepath.Join(s.Dir, "recipes"),
 		models:   s.Models,
-		env:      []string{"GODEBUG=gctrace=1"},
 		profiles: s.Profiles,
 		subject:  func() string { return s.id },
-	}
-	if !recorded {
-		if s.Unrecorded == "" {
-			return nil, errUnrecorded
-		}
-		c.program = s.Unrecorded
-		c.dir = filepath.Join(s.Dir, "unrecorded")
-		c.env = append(c.env, "ASSAY_FAILPOINT=no-record")
-		c.subject = func() string { return s.id + "-unrecorded" }
 	}
 	if err := os.MkdirAll(c.dir, 0o750); err != nil {
 		return nil, err
 	}
 	n, err := start(ctx, c)
 	if err == nil {
-		s.nodes[recorded] = n
+		s.running = n
 	}
 	return n, err
 }
@@ -261,9 +266,6 @@ func (s *suite) load(ctx context.Context, name string) (*workload, error) {
 	var err error
 	of, made := kinds()[name]
 	switch {
-	case name == "steel":
-		of.networks = []string{name}
-		w.frames, err = lightFrames()
 	case !made:
 		of.networks = []string{name}
 		w.frames, templates, err = boardFrames(s.series)
@@ -358,16 +360,6 @@ func (w *workload) options() loadgen.Options {
 	}
 }
 
-// other is the workload's model on other images.
-func (w *workload) other(frames []inspection.Frame) (*workload, error) {
-	o := *w
-	o.frames = frames
-	samples, found, err := w.model.Expected(frames, nil)
-	o.samples = samples
-	o.check = checker{found}
-	return &o, err
-}
-
 // raw runs the model alone at a setting.
 func (w *workload) raw(ctx context.Context, setting raw.Setting, length time.Duration) (f raw.Figures, err error) {
 	l, err := w.model.Loop(setting, w.samples)
@@ -379,20 +371,6 @@ func (w *workload) raw(ctx context.Context, setting raw.Setting, length time.Dur
 		return raw.Figures{}, err
 	}
 	return l.Run(ctx, length)
-}
-
-// paced runs the model alone, a frame at a time, by a timetable.
-func (w *workload) paced(ctx context.Context, setting raw.Setting, table loadgen.Schedule) (f raw.Figures, err error) {
-	l, err := w.model.Loop(setting, w.samples)
-	if err != nil {
-		return raw.Figures{}, err
-	}
-	defer func() { err = errors.Join(err, l.Close()) }()
-	at := make([]time.Duration, len(table))
-	for i, a := range table {
-		at[i] = a.At
-	}
-	return l.Paced(ctx, at)
 }
 
 // served is what one run over the wire measured.
@@ -434,15 +412,6 @@ func (r served) flaws() string {
 		return ""
 	}
 	return fmt.Sprintf("of %d frames %s", r.report.Frames, strings.Join(parts, ", "))
-}
-
-// notTaken says why a run whose frames all come too late says nothing, or "": the node must have taken and answered
-// each.
-func (r served) notTaken() string {
-	if r.report.Missing > 0 || strings.Contains(r.others, string(inspection.ReasonOverloaded)) {
-		return r.flaws()
-	}
-	return ""
 }
 
 // pair sets a figure of the run beside what was measured for comparison.

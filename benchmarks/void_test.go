@@ -3,7 +3,6 @@ package benchmarks
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -59,70 +58,14 @@ func TestAnswersThatAreNotTheModelsRightOnesVoidARun(t *testing.T) {
 	if p := right.against(right, right, rate); p.void() != "" || p.figure != 100 || p.raw() != 100 {
 		t.Errorf("%+v: want a pair that counts", p)
 	}
-	for others, want := range map[string]bool{"DEADLINE 100": false, "DEADLINE 98, NOT_RECORDED 2": false, "DEADLINE 98, OVERLOADED 2": true} {
-		r := served{report: loadgen.Report{Frames: 100, Answered: 100}, others: others, drops: true}
-		if why := r.notTaken(); (why != "") != want {
-			t.Errorf("all too late, %s: %q, want void %v", others, why, want)
-		}
-	}
-	if r := (served{report: loadgen.Report{Frames: 100, Answered: 99, Missing: 1}, others: "DEADLINE 99", drops: true}); r.notTaken() == "" {
-		t.Error("a frame that was never answered does not void what a refused one costs")
-	}
-	if j := single(
-		3,
-		"late",
-	); len(j.valid) != 0 || newRow("P8b", "x", Bar{4, true}, "", j).State != Void ||
-		!strings.Contains(j.voids[0], "3") {
-		t.Errorf("%+v: want a void figure that says what it was", j)
-	}
 }
 
-func TestTheCollectorsShareIsVoidWhereItDidNotRun(t *testing.T) {
-	run := served{report: loadgen.Report{Frames: 100, Answered: 100, Judged: 100}, cpu: 10 * time.Millisecond}
-	fallback := run
-	fallback.report.Judged = 99
-	fallback.others = "DEADLINE 1"
-	for _, tc := range []struct {
-		name   string
-		runs   []served
-		cycles int
-		state  string
-		want   float64
-		note   string
-	}{
-		{"two collections", []served{run}, 2, Pass, 1, "2 collections"},
-		{"none in two runs", []served{run, run}, 0, Void, 0, "no collection"},
-		{"one in two runs", []served{run, run}, 1, Pass, 0.5, "1 collections"},
-		{"a fallback", []served{run, fallback}, 1, Void, 0, "by a fallback"},
-	} {
-		g := collected{bytes: 1000, cycles: tc.cycles}
-		if tc.cycles > 0 {
-			g.gc = 10 * time.Millisecond
-		}
-		for _, r := range tc.runs {
-			g.add(r, time.Second)
-		}
-		if row := g.gcRow("x"); row.State != tc.state || row.Figure != tc.want || !strings.Contains(row.Note, tc.note) {
-			t.Errorf("%s: %s, note %q: want %s, %v and %q", tc.name, row, row.Note, tc.state, tc.want, tc.note)
-		}
-		if row := g.heapRow(
-			"x",
-		); tc.note != "by a fallback" && row.Figure != 1000/float64(100*len(tc.runs)) ||
-			(row.State == Void) != (tc.note == "by a fallback") {
-			t.Errorf("%s: %s", tc.name, row)
-		}
-	}
-}
-
-// TestNoFigureIsDividedByAnswersOfAFallback runs the benchmarks that divide by answers for moments against a node that
-// refuses nearly all frames, because its recipes ask for the impossible. None may have a figure.
-func TestNoFigureIsDividedByAnswersOfAFallback(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds and starts two nodes")
-	}
+// TestIntegrationFallbackAnswersVoidThroughput runs throughput against a node whose budget of 1 ms refuses nearly
+// all frames. Every row must be void.
+func TestIntegrationFallbackAnswersVoidThroughput(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	program := programtest.Program(t, "cmd/assayd", programtest.Failpoints)
+	program := programtest.Program(t, "cmd/assayd")
 	models, err := filepath.Abs("models")
 	if err != nil {
 		t.Fatal(err)
@@ -133,16 +76,14 @@ func TestNoFigureIsDividedByAnswersOfAFallback(t *testing.T) {
 	}
 	s := &suite{
 		Config: Config{
-			Program:    program,
-			Unrecorded: program,
-			Models:     models,
-			Dir:        dir,
-			Pairs:      1,
-			Unit:       500 * time.Millisecond,
-			Progress:   testWriter{t},
+			Program:  program,
+			Models:   models,
+			Dir:      dir,
+			Pairs:    1,
+			Unit:     200 * time.Millisecond,
+			Progress: testWriter{t},
 		},
 		series: series,
-		nodes:  map[bool]*child{},
 		loads:  map[string]*workload{},
 	}
 	defer s.close()
@@ -167,17 +108,8 @@ func TestNoFigureIsDividedByAnswersOfAFallback(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, b := range benchmarks() {
-		if !slices.Contains([]string{"P1", "P2", "P8a", "P8b", "P9", "P10", "P11"}, b.id) {
-			continue
-		}
-		from := len(s.rows)
-		if err := b.run(t.Context(), s); err != nil {
-			t.Fatalf("%s: %v", b.id, err)
-		}
-		if len(s.rows) == from {
-			t.Errorf("%s has no row", b.id)
-		}
+	if err := throughput(t.Context(), s); err != nil || len(s.rows) == 0 {
+		t.Fatalf("got %d rows, %v", len(s.rows), err)
 	}
 	for _, r := range s.rows {
 		if r.State != Void || !strings.Contains(r.Note, "by a fallback (") {

@@ -122,63 +122,6 @@ func (l *Loop) Run(ctx context.Context, length time.Duration) (Figures, error) {
 	}, nil
 }
 
-// Paced calls the runtime once at each of the times, which count from now and ascend, and between them lets the machine
-// rest: what a frame takes that comes alone. The loop must have one caller.
-func (l *Loop) Paced(ctx context.Context, at []time.Duration) (Figures, error) {
-	if len(l.lanes) != 1 || len(at) == 0 {
-		return Figures{}, fmt.Errorf(
-			"%w: a paced loop of %d callers and %d frames: give one, and at least one",
-			inspection.ErrInvalid,
-			len(l.lanes),
-			len(at),
-		)
-	}
-	var times []time.Duration
-	cpu, start := ownCPU(), time.Now()
-	for _, due := range at {
-		time.Sleep(due - time.Since(start))
-		from := time.Now()
-		if err := errors.Join(ctx.Err(), l.lanes[0].run()); err != nil {
-			return Figures{}, err
-		}
-		times = append(times, time.Since(from))
-	}
-	took := time.Since(start)
-	spent := ownCPU() - cpu
-	slices.Sort(times)
-	return Figures{
-		Setting: l.setting,
-		Rate:    float64(len(at)) / took.Seconds(),
-		Frames:  len(at),
-		P50:     stats.Quantile(times, 0.5),
-		P99:     stats.Quantile(times, 0.99),
-		CPU:     spent / time.Duration(len(at)),
-	}, nil
-}
-
-// Drive calls the runtime from all callers, each with whatever next gives it, and tells done when that call has ended.
-// next waits until there is a frame, and says that there will be none any more. Both are called by all callers at once.
-func (l *Loop) Drive(ctx context.Context, next func() (frame int, ok bool), done func(frame int)) error {
-	errs := make([]error, len(l.lanes))
-	var work sync.WaitGroup
-	for i, lane := range l.lanes {
-		work.Go(func() {
-			for ctx.Err() == nil {
-				frame, ok := next()
-				if !ok {
-					return
-				}
-				if errs[i] = lane.run(); errs[i] != nil {
-					return
-				}
-				done(frame)
-			}
-		})
-	}
-	work.Wait()
-	return errors.Join(append(errs, ctx.Err())...)
-}
-
 // Close frees the loop.
 func (l *Loop) Close() error {
 	for _, lane := range l.lanes {

@@ -1,11 +1,8 @@
 package raw
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"sync"
-	"time"
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inspection"
@@ -140,38 +137,4 @@ func (m *Model) Expected(
 		found = append(found, answer.Best())
 	}
 	return samples, found, nil
-}
-
-// Whole runs a frame's whole way (decode, resize, fill, infer) for length on so many callers with a thread each, and
-// returns frames a second: what two cores can do when nothing is served.
-func (m *Model) Whole(
-	ctx context.Context,
-	frames []inspection.Frame,
-	callers int,
-	length time.Duration,
-) (rate float64, err error) {
-	session, err := m.session(1, false)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, session.Destroy()) }()
-	counts := make([]int, callers)
-	errs := make([]error, callers)
-	var ready, work sync.WaitGroup
-	begin := make(chan struct{})
-	for c := range callers {
-		ready.Add(1)
-		work.Go(func() {
-			counts[c], errs[c] = m.whole(ctx, session, frames[c%len(frames):], &ready, begin, length)
-		})
-	}
-	ready.Wait()
-	start := time.Now()
-	close(begin)
-	work.Wait()
-	took, n := time.Since(start), 0
-	for _, c := range counts {
-		n += c
-	}
-	return float64(n) / took.Seconds(), errors.Join(append(errs, ctx.Err())...)
 }

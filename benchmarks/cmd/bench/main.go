@@ -1,11 +1,12 @@
-// Command bench measures a node against ONNX Runtime alone, prints the table and writes the results. `make bench`
-// builds the nodes and runs it.
+// Command bench measures nodes, prints the table and writes the results. It exits with 1 if a benchmark misses its bar
+// or fails. `make bench` and `make bench-cluster` build the nodes and run it.
 package main
 
 import (
 	"context"
 	"flag"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -18,55 +19,73 @@ import (
 	"github.com/assay-vision/assay/internal/node"
 )
 
-func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	if err := run(ctx); err != nil {
-		fmt.Fprintln(os.Stderr, "bench:", err)
-		stop()
-		os.Exit(1)
-	}
+// runFunc is benchmarks.Run, or a test's substitute.
+type runFunc func(context.Context, benchmarks.Config) (*benchmarks.Results, error)
+
+type options struct {
+	config  benchmarks.Config
+	only    string
+	out     string
+	commit  string
+	receive string
 }
 
-func run(ctx context.Context) error {
-	cfg := benchmarks.Config{Progress: os.Stderr}
-	var only, out, commit, receive string
-	flag.StringVar(&cfg.Program, "assayd", "bin/assayd", "the node to measure")
-	flag.StringVar(
-		&cfg.Unrecorded,
-		"unrecorded",
-		"",
-		"the node built with -tags assay_failpoint, for what is measured without the record",
-	)
-	flag.StringVar(&cfg.Models, "models", "benchmarks/models", "the benchmarks' networks")
-	flag.StringVar(&only, "only", "", "benchmarks to run, such as P1,P3 (default: all)")
-	flag.StringVar(&out, "out", "build/bench", "folder of the results")
-	flag.StringVar(&commit, "commit", "unknown", "what is measured, for the results")
-	flag.IntVar(&cfg.Pairs, "pairs", 7, "A B pairs of a figure")
-	flag.DurationVar(&cfg.Unit, "unit", 5*time.Second, "length of one run")
-	flag.StringVar(
-		&cfg.Profiles,
-		"profiles",
-		"",
-		"folder for CPU profiles of the node, for go tool pprof (default: none)",
-	)
-	flag.StringVar(
-		&receive,
-		"receive",
-		"",
-		"take frames on this Unix socket and drop them: what the benchmark starts itself for, to see what gRPC costs alone",
-	)
-	flag.Parse()
-	if receive != "" {
-		return benchmarks.Receive(ctx, receive)
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	status := execute(ctx, parseFlags(os.Args[1:]), runTuned, os.Stdout, os.Stderr)
+	stop()
+	os.Exit(status)
+}
+
+// runTuned tunes Go's scheduler as a node does, so that the raw loop runs under the same conditions.
+func runTuned(ctx context.Context, cfg benchmarks.Config) (*benchmarks.Results, error) {
+	node.TuneScheduler(0, slog.New(slog.DiscardHandler))
+	return benchmarks.Run(ctx, cfg)
+}
+
+func parseFlags(args []string) options {
+	var o options
+	flags := flag.NewFlagSet("bench", flag.ExitOnError)
+	flags.StringVar(&o.config.Program, "assayd", "bin/assayd", "the node to measure")
+	flags.StringVar(&o.config.Unrecorded, "failpoints", "", "assayd built with -tags assay_failpoint")
+	flags.StringVar(&o.config.Models, "models", "benchmarks/models", "the benchmarks' networks")
+	flags.IntVar(&o.config.Pairs, "pairs", 7, "A/B pairs for each figure")
+	flags.DurationVar(&o.config.Unit, "unit", 5*time.Second, "length of one run")
+	flags.StringVar(&o.config.Profiles, "profiles", "", "folder for CPU profiles of the node (default: none)")
+	flags.StringVar(&o.only, "only", "", "benchmarks to run, such as throughput,camera-count")
+	flags.StringVar(&o.out, "out", "build/bench", "folder of the results")
+	flags.StringVar(&o.commit, "commit", "unknown", "what is measured, for the results")
+	flags.StringVar(&o.receive, "receive", "", "internal: receive frames at this address and discard them")
+	_ = flags.Parse(args) // exits on an error
+	return o
+}
+
+// execute returns the exit status.
+func execute(ctx context.Context, o options, run runFunc, stdout, stderr io.Writer) int {
+	var err error
+	if o.receive != "" {
+		err = benchmarks.Receive(ctx, o.receive)
+	} else {
+		o.config.Progress = stderr
+		err = measure(ctx, o, run, stdout)
 	}
+	if err != nil {
+		fmt.Fprintln(stderr, "bench:", err)
+		return 1
+	}
+	return 0
+}
+
+// measure runs the benchmarks. It prints and writes the results before it reports a missed bar.
+func measure(ctx context.Context, o options, run runFunc, stdout io.Writer) error {
+	cfg := o.config
 	if cfg.Profiles != "" {
 		if err := os.MkdirAll(cfg.Profiles, 0o755); err != nil {
 			return err
 		}
 	}
-	if only != "" {
-		cfg.Only = strings.Split(only, ",")
+	if o.only != "" {
+		cfg.Only = strings.Split(o.only, ",")
 	}
 	for _, path := range []*string{&cfg.Program, &cfg.Unrecorded, &cfg.Models} {
 		if *path == "" {
@@ -87,20 +106,20 @@ func run(ctx context.Context) error {
 	if cfg.Receiver, err = os.Executable(); err != nil {
 		return err
 	}
-	// As a node does: a goroutine that wakes up finds a free slot of Go's scheduler although others are calling C, and
-	// Go's monitor takes nothing from the raw loop.
-	node.TuneScheduler(0, slog.New(slog.DiscardHandler))
-	results, err := benchmarks.Run(ctx, cfg)
+
+	results, err := run(ctx, cfg)
 	if err != nil {
 		return err
 	}
-	results.Commit = commit
-	if err := results.Table(os.Stdout); err != nil {
+
+	results.Commit = o.commit
+	if err := results.Table(stdout); err != nil {
 		return err
 	}
-	path, err := results.Write(out)
-	if err == nil {
-		fmt.Printf("bench: kept in %s and beside it as JSON\n", path)
+	path, err := results.Write(o.out)
+	if err != nil {
+		return err
 	}
-	return err
+	fmt.Fprintf(stdout, "bench: kept in %s and beside it as JSON\n", path)
+	return results.Err()
 }
