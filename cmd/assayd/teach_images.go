@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/teach"
 )
@@ -20,10 +21,10 @@ const maxTrainingImages = 1000
 
 // goodImages are the training images: those of the previous version, then those on the command line.
 type goodImages struct {
-	folders  []camera.FolderConfig
+	folders  []files.FolderConfig
 	previous bool // the first folder is the previous version's
 	count    int
-	skipped  []camera.LeftOut
+	skipped  []files.LeftOut
 }
 
 // listImages counts the images without reading them. previous is the previous version's folder of images, or empty.
@@ -37,7 +38,7 @@ func (t teachFlags) listImages(previous string, paths []string) (goodImages, err
 		paths = append([]string{previous}, paths...)
 	}
 	for _, path := range paths {
-		cfg := camera.FolderConfig{
+		cfg := files.FolderConfig{
 			NoSerial:  true,
 			Recursive: t.recursive,
 			Levels:    levels,
@@ -47,14 +48,14 @@ func (t teachFlags) listImages(previous string, paths []string) (goodImages, err
 		} else {
 			cfg.Dir = path
 		}
-		folder, err := camera.NewFolder(cfg)
+		folder, err := files.NewFolder(cfg)
 		if err != nil {
 			return g, err
 		}
 		g.folders = append(g.folders, cfg)
 		g.count += folder.Len()
 		for _, l := range folder.LeftOut() {
-			g.skipped = append(g.skipped, camera.LeftOut{Name: filepath.Join(cfg.Dir, l.Name), Why: l.Why})
+			g.skipped = append(g.skipped, files.LeftOut{Name: filepath.Join(cfg.Dir, l.Name), Why: l.Why})
 		}
 		if err := folder.Close(); err != nil {
 			return g, err
@@ -75,7 +76,7 @@ func (t teachFlags) listImages(previous string, paths []string) (goodImages, err
 func (g goodImages) all(ctx context.Context) iter.Seq2[teach.GoodImage, error] {
 	return func(yield func(teach.GoodImage, error) bool) {
 		for i, cfg := range g.folders {
-			folder, err := camera.NewFolder(cfg)
+			folder, err := files.NewFolder(cfg)
 			if err != nil {
 				yield(teach.GoodImage{Name: cfg.Dir}, err)
 				return

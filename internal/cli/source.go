@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/capture/video"
 	"github.com/assay-vision/assay/internal/cli/usage"
@@ -33,10 +34,10 @@ type SourceFlags struct {
 	videoCamera  videoCameraFlags
 	Labels       camera.Labels
 
-	Camera camera.Live    // the last one opened; nil for other sources
-	Folder *camera.Folder // the last one opened; nil for other sources
+	Camera camera.Live   // the last one opened; nil for other sources
+	Folder *files.Folder // the last one opened; nil for other sources
 
-	watch atomic.Pointer[camera.Watch] // the last one opened
+	watch atomic.Pointer[files.Watch] // the last one opened
 }
 
 // RegisterSourceFlags adds all source flags to cmd.
@@ -55,7 +56,7 @@ func RegisterSourceFlags(cmd *cobra.Command, src *SourceFlags) {
 		"",
 		"CSV file of frame metadata (default: frames.csv in the folder, if there is one; none with --watch)",
 	)
-	f.DurationVar(&src.rowTimeout, "row-timeout", camera.DefaultRowTimeout,
+	f.DurationVar(&src.rowTimeout, "row-timeout", files.DefaultRowTimeout,
 		"with --watch and --csv: how long a row waits for its image")
 	f.StringVar(&src.rowOrder, "row-order", "",
 		"with --watch and --csv: a row is written 'before' or 'after' its image (default: as for a name's first image)")
@@ -121,14 +122,14 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 	openOnce := func() (camera.Source, error) {
 		switch {
 		case f.Watch != "":
-			watch, err := camera.NewWatch(camera.WatchConfig{
+			watch, err := files.NewWatch(files.WatchConfig{
 				Dir:        f.Watch,
 				CSV:        f.CSV,
 				Recursive:  f.recursive,
 				NoSerial:   f.noSerial,
 				Levels:     levels,
 				RowTimeout: f.rowTimeout,
-				RowOrder:   camera.RowOrder(f.rowOrder),
+				RowOrder:   files.RowOrder(f.rowOrder),
 			}, log)
 			if err == nil {
 				f.watch.Store(watch)
@@ -139,7 +140,7 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 		case f.Boards > 0:
 			return synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, f.Boards))
 		}
-		cfg := camera.FolderConfig{
+		cfg := files.FolderConfig{
 			CSV:       f.CSV,
 			Recursive: f.recursive,
 			NoSerial:  f.noSerial,
@@ -151,7 +152,7 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 			cfg.Files = args
 		}
 		var err error
-		f.Folder, err = camera.NewFolder(cfg)
+		f.Folder, err = files.NewFolder(cfg)
 		return f.Folder, err
 	}
 	src, err := openOnce()

@@ -10,33 +10,6 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestLoopRepeatsAFolder(t *testing.T) {
-	dir := writeFiles(t, map[string][]byte{"a.jpg": aJPEG(t, 1), "b.jpg": []byte("bad"), "c.jpg": aJPEG(t, 3)})
-	l, err := NewLoop(3, func() (Source, error) { return NewFolder(FolderConfig{Dir: dir}) })
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := l.Len(); got != 9 {
-		t.Errorf("Len is %d, want 9", got)
-	}
-	shots, bad := drain(t, l)
-	wantNames(t, shots, "a.jpg", "c.jpg", "a.jpg", "c.jpg", "a.jpg", "c.jpg")
-	if len(bad) != 3 {
-		t.Errorf("%d bad shots, want 3", len(bad))
-	}
-	for i, want := range []string{"", "", "round-2", "round-2", "round-3", "round-3"} {
-		if got := shots[i].Frame; got.RunID != want || got.Serial != strings.TrimSuffix(shots[i].Name, ".jpg") {
-			t.Errorf(
-				"shot %d: run %q of serial %q, want run %q: a part that comes again is a new run",
-				i,
-				got.RunID,
-				got.Serial,
-				want,
-			)
-		}
-	}
-}
-
 func TestLoopForEver(t *testing.T) {
 	var opened []*script
 	l, err := NewLoop(0, func() (Source, error) {

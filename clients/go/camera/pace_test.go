@@ -160,26 +160,28 @@ func TestPacedChecksItsRate(t *testing.T) {
 	}
 }
 
+// sizedSource is a Source that has a length and is no Settler.
+type sizedSource struct{ Source }
+
+func (sizedSource) Len() int { return 2 }
+
 func TestWrappersPassOn(t *testing.T) {
-	folder := openFolder(
-		t,
-		FolderConfig{Dir: writeFiles(t, map[string][]byte{"a.jpg": aJPEG(t, 1), "b.jpg": aJPEG(t, 2)})},
-	)
+	sized := sizedSource{&script{}}
 	inner := &script{}
 	for _, wrap := range []func(Source) (Source, error){
 		func(s Source) (Source, error) { return NewPaced(s, 1) },
 		func(s Source) (Source, error) { return NewLabelled(s, Labels{}) },
 		func(s Source) (Source, error) { return NewLoop(1, func() (Source, error) { return s, nil }) },
 	} {
-		w, err := wrap(folder)
+		w, err := wrap(sized)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got := w.(Sized).Len(); got != 2 {
-			t.Errorf("%T of a folder has Len %d, want 2", w, got)
+			t.Errorf("%T of a sized source has Len %d, want 2", w, got)
 		}
 		if err := w.(Settler).Settle(Shot{Name: "a"}, true); err != nil {
-			t.Errorf("%T of a folder, which is no Settler: %v, want nothing done", w, err)
+			t.Errorf("%T of a sized source, which is no Settler: %v, want nothing done", w, err)
 		}
 		inner.settled = nil
 		if w, err = wrap(inner); err != nil {

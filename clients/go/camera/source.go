@@ -35,8 +35,8 @@ type Shot struct {
 	// Live marks a shot, or a gap, of a camera that cannot wait. A Stream never blocks on it, whatever its Policy.
 	Live bool
 
-	// ticket is the source's own, by which Settle knows a shot again: two shots may have one name. 0 is none.
-	mark uint64
+	// Token is set by a Settler to recognise the shot in Settle, because two shots may have one name. 0 is none.
+	Token uint64
 }
 
 // Source yields images in order. Next returns io.EOF when there are no more; any other error ends the source, unless

@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/capture/genicam"
 	"github.com/assay-vision/assay/internal/capture/rtsp"
@@ -235,18 +236,18 @@ func (v *Video) open(c Camera, _ *slog.Logger) (*input, error) {
 	return in, err
 }
 
-// Watch is a folder into which another program writes. See camera.WatchConfig.
+// Watch is a folder into which another program writes. See files.WatchConfig.
 type Watch struct {
-	Dir        string          `yaml:"dir"`
-	Recursive  bool            `yaml:"recursive"`
-	CSV        string          `yaml:"csv"`
-	RowTimeout time.Duration   `yaml:"row_timeout"`
-	RowOrder   camera.RowOrder `yaml:"row_order"`
-	NoSerial   bool            `yaml:"no_serial"`
-	Levels     string          `yaml:"levels"`
-	Poll       time.Duration   `yaml:"poll"`
-	GiveUp     time.Duration   `yaml:"give_up"`
-	MaxBytes   int64           `yaml:"max_bytes"`
+	Dir        string         `yaml:"dir"`
+	Recursive  bool           `yaml:"recursive"`
+	CSV        string         `yaml:"csv"`
+	RowTimeout time.Duration  `yaml:"row_timeout"`
+	RowOrder   files.RowOrder `yaml:"row_order"`
+	NoSerial   bool           `yaml:"no_serial"`
+	Levels     string         `yaml:"levels"`
+	Poll       time.Duration  `yaml:"poll"`
+	GiveUp     time.Duration  `yaml:"give_up"`
+	MaxBytes   int64          `yaml:"max_bytes"`
 
 	levels formats.Levels
 	claim  claim
@@ -276,7 +277,7 @@ func (w *Watch) traits() traits {
 }
 
 func (w *Watch) open(_ Camera, log *slog.Logger) (*input, error) {
-	src, err := camera.NewWatch(camera.WatchConfig{
+	src, err := files.NewWatch(files.WatchConfig{
 		Dir:        w.Dir,
 		Recursive:  w.Recursive,
 		CSV:        w.CSV,
@@ -301,7 +302,7 @@ func (w *Watch) sample(_ context.Context, c *checker) (camera.Shot, error) {
 		return camera.Shot{}, err
 	}
 	defer in.Close()
-	shot, err := in.Source.(*camera.Watch).Peek()
+	shot, err := in.Source.(*files.Watch).Peek()
 	if errors.Is(err, inspection.ErrNotFound) {
 		c.add(Warning, "%s holds no image to try: let the camera write one", w.Dir)
 		return shot, nil

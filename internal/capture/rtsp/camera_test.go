@@ -27,6 +27,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/capture/video/videotest"
 )
 
@@ -129,7 +130,7 @@ type bench struct {
 }
 
 func newBench(t testing.TB, config Config, codec format.Format, sdp string) *bench {
-	config.MaxBytes = camera.DefaultMaxBytes
+	config.MaxBytes = files.DefaultMaxBytes
 	config.Timeout = 3 * time.Second
 	b := &bench{
 		receiver: newReceiver(config, camera.NewQueue("top", 4000, nil)),

@@ -27,6 +27,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/files"
 )
 
 // Source is the live source of an IP camera.
@@ -47,7 +48,7 @@ func Open(config Config, log *slog.Logger) (*Source, error) {
 		return nil, err
 	}
 	config.Timeout = cmp.Or(config.Timeout, 3*time.Second)
-	config.MaxBytes = cmp.Or(config.MaxBytes, camera.DefaultMaxBytes)
+	config.MaxBytes = cmp.Or(config.MaxBytes, files.DefaultMaxBytes)
 	config.Name = cmp.Or(config.Name, config.Address())
 	s := &Source{config: config, queue: camera.NewQueue(config.Name, 16, log)}
 	s.Reconnecting = camera.NewReconnecting(s.queue, s.session)

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/files"
 )
 
 // Colour overrides how YUV becomes RGB, for a stream that declares it wrongly or not at all. An empty field means what
@@ -81,5 +81,5 @@ func checkPath(path string) error {
 
 // name is the n-th frame's, counted from 1.
 func (c Config) name(n int) string {
-	return fmt.Sprintf("%s-%06d", camera.FileStem(c.Path), n)
+	return fmt.Sprintf("%s-%06d", files.FileStem(c.Path), n)
 }

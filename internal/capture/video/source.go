@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/capture/video/child"
 )
 
@@ -47,7 +48,7 @@ func (s *Source) start(ctx context.Context) (err error) {
 	s.decoder, err = child.Start(ctx, child.Request{
 		Task:     child.ReadFile,
 		Path:     []byte(c.Path),
-		MaxBytes: cmp.Or(c.MaxBytes, camera.DefaultMaxBytes),
+		MaxBytes: cmp.Or(c.MaxBytes, files.DefaultMaxBytes),
 		Matrix:   c.Matrix,
 		Range:    c.Range,
 	})

@@ -16,6 +16,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/capture/video/child"
 )
 
@@ -94,7 +95,7 @@ func (u *UVC) session(ctx context.Context) error {
 	capture, err := child.Start(ctx, child.Request{
 		Task:     child.Capture,
 		Path:     []byte(c.Device),
-		MaxBytes: cmp.Or(c.MaxBytes, camera.DefaultMaxBytes),
+		MaxBytes: cmp.Or(c.MaxBytes, files.DefaultMaxBytes),
 		Matrix:   c.Matrix,
 		Range:    c.Range,
 		Format:   c.Format,

@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/childnode"
 	"github.com/assay-vision/assay/internal/cli/results"
@@ -184,7 +185,7 @@ func reviewCovers(ctx context.Context, a *cli.App, lot coverLot) error {
 
 func streamCovers(ctx context.Context, a *cli.App, lot coverLot, simulated bool) (lotScore, error) {
 	score := lotScore{called: map[string]inspection.ResultID{}}
-	source, err := camera.NewFolder(camera.FolderConfig{Dir: lot.dir})
+	source, err := files.NewFolder(files.FolderConfig{Dir: lot.dir})
 	if err != nil {
 		return score, err
 	}

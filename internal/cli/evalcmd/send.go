@@ -10,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/eval"
@@ -40,7 +41,7 @@ func (s *setSource) Next(ctx context.Context) (camera.Shot, error) {
 	if err != nil {
 		return camera.Shot{}, fmt.Errorf("image of the set: %w", err)
 	}
-	image, err := formats.Read(data, formats.Options{MaxBytes: camera.DefaultMaxBytes})
+	image, err := formats.Read(data, formats.Options{MaxBytes: files.DefaultMaxBytes})
 	if err != nil {
 		return camera.Shot{}, fmt.Errorf("image of the set: %w (%s)", err, im.File)
 	}

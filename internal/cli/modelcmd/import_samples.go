@@ -20,6 +20,7 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/capture/formats"
 	"github.com/assay-vision/assay/internal/capture/imagefile"
 	"github.com/assay-vision/assay/internal/cli"
@@ -338,7 +339,7 @@ func goldenImage(file string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	im, err := formats.Read(data, formats.Options{MaxBytes: camera.DefaultMaxBytes})
+	im, err := formats.Read(data, formats.Options{MaxBytes: files.DefaultMaxBytes})
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", file, err)
 	}

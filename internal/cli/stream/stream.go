@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/usage"
 )
@@ -256,7 +257,7 @@ func printCameraStats(live camera.Live) {
 }
 
 // printSkippedFiles lists the skipped files of a folder.
-func printSkippedFiles(left []camera.LeftOut) {
+func printSkippedFiles(left []files.LeftOut) {
 	names := map[string][]string{}
 	for _, l := range left {
 		names[l.Why] = append(names[l.Why], l.Name)

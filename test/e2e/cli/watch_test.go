@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/capture/files"
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
@@ -39,7 +39,7 @@ func TestStreamWatchesAFolder(t *testing.T) {
 	dir := boardFolder(t, 1)
 	w := startWatch(t, n, dir)
 	w.Eventually("the image is moved", func() error {
-		_, err := os.Stat(filepath.Join(dir, camera.ProcessedDir, "B-0.jpg"))
+		_, err := os.Stat(filepath.Join(dir, files.ProcessedDir, "B-0.jpg"))
 		return err
 	})
 	if status := interrupt(w); status != 0 {

@@ -1,4 +1,4 @@
-package camera
+package files
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
@@ -265,19 +266,19 @@ func (f *Folder) path(file string) string {
 func (f *Folder) Len() int { return len(f.items) }
 
 // Next reads the next image.
-func (f *Folder) Next(ctx context.Context) (Shot, error) {
+func (f *Folder) Next(ctx context.Context) (camera.Shot, error) {
 	if f.closed {
-		return Shot{}, fmt.Errorf("folder %s: %w", f.dir, inspection.ErrClosed)
+		return camera.Shot{}, fmt.Errorf("folder %s: %w", f.dir, inspection.ErrClosed)
 	}
 	if err := ctx.Err(); err != nil {
-		return Shot{}, err
+		return camera.Shot{}, err
 	}
 	if f.next == len(f.items) {
-		return Shot{}, io.EOF
+		return camera.Shot{}, io.EOF
 	}
 	item := f.items[f.next]
 	f.next++
-	shot := Shot{Name: item.file, Frame: item.frame}
+	shot := camera.Shot{Name: item.file, Frame: item.frame}
 	if item.nameSerial {
 		serial, err := serialFromName(item.file)
 		if err != nil {
@@ -303,7 +304,7 @@ func (f *Folder) Next(ctx context.Context) (Shot, error) {
 }
 
 func (f *Folder) bad(item folderItem, err error) error {
-	return &BadShot{f.path(item.file), err}
+	return &camera.BadShot{f.path(item.file), err}
 }
 
 // Close ends the source.
@@ -313,6 +314,6 @@ func (f *Folder) Close() error {
 }
 
 var (
-	_ Source = (*Folder)(nil)
-	_ Sized  = (*Folder)(nil)
+	_ camera.Source = (*Folder)(nil)
+	_ camera.Sized  = (*Folder)(nil)
 )

@@ -1,4 +1,4 @@
-package camera
+package files
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/capture/formats"
@@ -208,14 +209,14 @@ func makeWritable(dir string) error {
 }
 
 // Next waits for the next whole image.
-func (w *Watch) Next(ctx context.Context) (Shot, error) {
+func (w *Watch) Next(ctx context.Context) (camera.Shot, error) {
 	if w.closed {
-		return Shot{}, fmt.Errorf("watch %s: %w", w.cfg.Dir, inspection.ErrClosed)
+		return camera.Shot{}, fmt.Errorf("watch %s: %w", w.cfg.Dir, inspection.ErrClosed)
 	}
 	defer w.readingSince.Store(nil)
 	for {
 		if err := ctx.Err(); err != nil {
-			return Shot{}, err
+			return camera.Shot{}, err
 		}
 		if len(w.lost) > 0 {
 			return w.nextLost()
@@ -230,7 +231,7 @@ func (w *Watch) Next(ctx context.Context) (Shot, error) {
 		w.readingSince.Store(nil)
 		if !w.lastLook.IsZero() {
 			if !syncutil.Sleep(ctx, time.Until(w.lastLook.Add(w.cfg.Poll))) {
-				return Shot{}, ctx.Err()
+				return camera.Shot{}, ctx.Err()
 			}
 		}
 		w.look(w.beginReading())
@@ -309,12 +310,12 @@ func (w *Watch) follow(s sighting, now time.Time) *watched {
 }
 
 // nextLost reports an image that was overwritten as a gap.
-func (w *Watch) nextLost() (Shot, error) {
+func (w *Watch) nextLost() (camera.Shot, error) {
 	name := w.lost[0]
 	w.lost = w.lost[1:]
 	err := fmt.Errorf("%w: the image was overwritten before the table of frames had a row for it: "+
 		"write a new row for each image", inspection.ErrInvalid)
-	return Shot{Name: name}, &BadShot{filepath.Join(w.cfg.Dir, filepath.FromSlash(name)), err}
+	return camera.Shot{Name: name}, &camera.BadShot{filepath.Join(w.cfg.Dir, filepath.FromSlash(name)), err}
 }
 
 // forget forgets the recorded images that somebody else took away.
@@ -358,6 +359,6 @@ func (w *Watch) Close() error {
 }
 
 var (
-	_ Source  = (*Watch)(nil)
-	_ Settler = (*Watch)(nil)
+	_ camera.Source  = (*Watch)(nil)
+	_ camera.Settler = (*Watch)(nil)
 )

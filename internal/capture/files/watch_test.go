@@ -1,4 +1,4 @@
-package camera
+package files
 
 import (
 	"bytes"
@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -57,7 +58,7 @@ func (b *watchBench) write(name string, data []byte, age time.Duration) {
 }
 
 // step is one look, a second after the one before, and what it brings.
-func (b *watchBench) step() (shots []Shot, bad []error) {
+func (b *watchBench) step() (shots []camera.Shot, bad []error) {
 	b.Helper()
 	b.now = b.now.Add(time.Second)
 	b.look(b.now)
@@ -78,7 +79,7 @@ func (b *watchBench) step() (shots []Shot, bad []error) {
 	return shots, bad
 }
 
-func (b *watchBench) want(names ...string) []Shot {
+func (b *watchBench) want(names ...string) []camera.Shot {
 	b.Helper()
 	shots, bad := b.step()
 	wantNames(b, shots, names...)
@@ -114,7 +115,7 @@ func (b *watchBench) wantThere(sub, want string) {
 	}
 }
 
-func (b *watchBench) settle(shot Shot, recorded bool) {
+func (b *watchBench) settle(shot camera.Shot, recorded bool) {
 	b.Helper()
 	if err := b.Settle(shot, recorded); err != nil {
 		b.Fatal(err)
@@ -283,7 +284,7 @@ func TestWatchFollowsItsTable(t *testing.T) {
 	if len(bad) != 1 {
 		t.Fatalf("errors %v, want one about c.jpg", bad)
 	}
-	wantError(t, bad[0], ErrShot, "no row", "c.jpg")
+	wantError(t, bad[0], camera.ErrShot, "no row", "c.jpg")
 	if got := strings.Count(b.log.String(), "rows of before hold"); got != 1 {
 		t.Errorf("the log speaks %d times of the damaged table, want once:\n%s", got, &b.log)
 	}
@@ -365,7 +366,7 @@ func TestWatchGivesUpAndSaysWhy(t *testing.T) {
 	if len(bad) != 1 {
 		t.Fatalf("errors %v, want one: a file over the limit fails as soon as it is stable", bad)
 	}
-	wantError(t, bad[0], ErrShot, "large.jpg", "2001 bytes", "MaxBytes")
+	wantError(t, bad[0], camera.ErrShot, "large.jpg", "2001 bytes", "MaxBytes")
 	_, bad = b.step() // text.png since 5 s
 	if len(bad) != 1 {
 		t.Fatalf("errors %v, want one about text.png", bad)
@@ -377,7 +378,7 @@ func TestWatchGivesUpAndSaysWhy(t *testing.T) {
 	if len(bad) != 1 {
 		t.Fatalf("errors %v, want one about cut.jpg", bad)
 	}
-	wantError(t, bad[0], ErrShot, "cut.jpg", "no end mark")
+	wantError(t, bad[0], camera.ErrShot, "cut.jpg", "no end mark")
 	b.wantThere("", "")
 	b.wantThere(FailedDir, "cut.jpg cut.jpg.txt large.jpg large.jpg.txt text.png text.png.txt")
 	why, err := os.ReadFile(filepath.Join(b.dir, FailedDir, "cut.jpg.txt"))
@@ -600,7 +601,7 @@ func TestWatchNextWaitsAndEndsWithItsContext(t *testing.T) {
 			t.Errorf("a file written at 2.5 s was taken at %v, want at the second look, 4s", got)
 		}
 		shot, err = b.Next(t.Context())
-		if !errors.Is(err, ErrShot) || shot.Name != "b.jpg" || shot.Frame.Serial != "b" {
+		if !errors.Is(err, camera.ErrShot) || shot.Name != "b.jpg" || shot.Frame.Serial != "b" {
 			t.Errorf("Next gives %q of serial %q, %v; want b.jpg of b and ErrShot", shot.Name, shot.Frame.Serial, err)
 		}
 		if got := time.Since(start); got != 13*time.Second {

@@ -1,4 +1,4 @@
-package camera
+package files
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
@@ -16,19 +17,25 @@ import (
 const hangsAfter = 3 * time.Second
 
 // LiveStats has the state Away while the folder cannot be read, and no counts. It may be called from any goroutine.
-func (w *Watch) LiveStats() LiveStats {
+func (w *Watch) LiveStats() camera.LiveStats {
 	if since := w.readingSince.Load(); since != nil && time.Since(*since) > hangsAfter {
-		return LiveStats{State: Away, Detail: fmt.Sprintf("folder %s does not answer: check the share", w.cfg.Dir)}
+		return camera.LiveStats{
+			State:  camera.Away,
+			Detail: fmt.Sprintf("folder %s does not answer: check the share", w.cfg.Dir),
+		}
 	}
 	if err := w.listErr.Load(); err != nil && *err != nil {
-		return LiveStats{State: Away, Detail: fmt.Sprintf("folder %s cannot be read: %v", w.cfg.Dir, *err)}
+		return camera.LiveStats{
+			State:  camera.Away,
+			Detail: fmt.Sprintf("folder %s cannot be read: %v", w.cfg.Dir, *err),
+		}
 	}
-	return LiveStats{State: Streaming}
+	return camera.LiveStats{State: camera.Streaming}
 }
 
 // Peek reads the newest image of the folder, those in processed/ and failed/ included, and moves nothing. The shot has
 // no serial of the file's name and is not settled. Without any image the error is inspection.ErrNotFound.
-func (w *Watch) Peek() (Shot, error) {
+func (w *Watch) Peek() (camera.Shot, error) {
 	var name, file string
 	var newest time.Time
 	for _, sub := range []string{"", ProcessedDir, FailedDir} {
@@ -40,16 +47,16 @@ func (w *Watch) Peek() (Shot, error) {
 		}
 	}
 	if name == "" {
-		return Shot{}, fmt.Errorf("image in %s: %w", w.cfg.Dir, inspection.ErrNotFound)
+		return camera.Shot{}, fmt.Errorf("image in %s: %w", w.cfg.Dir, inspection.ErrNotFound)
 	}
 	row := w.table.rows[name].FrameRow
-	shot := Shot{Name: name, Frame: row.Frame}
+	shot := camera.Shot{Name: name, Frame: row.Frame}
 	data, _, err := readPicture(file, w.cfg.MaxBytes)
 	if err == nil {
 		shot.Frame.Image, err = w.image(data, row)
 	}
 	if err != nil {
-		return shot, &BadShot{file, err}
+		return shot, &camera.BadShot{file, err}
 	}
 	return shot, nil
 }

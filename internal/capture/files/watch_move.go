@@ -1,4 +1,4 @@
-package camera
+package files
 
 import (
 	"errors"
@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -25,15 +26,15 @@ func (w *Watch) giveUp(name string, f *watched, why error) error {
 	if err != nil {
 		why = fmt.Errorf("%w; and it cannot be moved to %s: %w", why, FailedDir, err)
 	}
-	return &BadShot{filepath.Join(w.cfg.Dir, filepath.FromSlash(name)), why}
+	return &camera.BadShot{filepath.Join(w.cfg.Dir, filepath.FromSlash(name)), why}
 }
 
 // Settle moves a recorded shot's file to processed/. Where that fails, as with a share that is away, the log says so,
 // and later looks try again. One that is not recorded stays where it is, for the next start.
-func (w *Watch) Settle(shot Shot, recorded bool) error {
+func (w *Watch) Settle(shot camera.Shot, recorded bool) error {
 	w.mu.Lock()
-	f, ok := w.flights[shot.mark]
-	delete(w.flights, shot.mark)
+	f, ok := w.flights[shot.Token]
+	delete(w.flights, shot.Token)
 	if ok {
 		f.recorded = recorded
 		if !recorded && w.last[f.name] == f { // written anew, the same bytes are offered again

@@ -1,4 +1,4 @@
-package camera
+package files
 
 import (
 	"bytes"
@@ -10,26 +10,27 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
 // take reads a file that may be whole. It is not taken where it is not whole yet, has changed or is gone: later looks
 // see to it.
-func (w *Watch) take(name string, now time.Time) (shot Shot, taken bool, err error) {
+func (w *Watch) take(name string, now time.Time) (shot camera.Shot, taken bool, err error) {
 	f := w.files[name]
 	late := now.Sub(f.since) >= w.cfg.GiveUp
 	if f.awaitsRow && !late && !w.table.mayServe(name, f) {
-		return Shot{}, false, nil // it need not be read again
+		return camera.Shot{}, false, nil // it need not be read again
 	}
 	f.awaitsRow = false
 	data, info, readErr := w.read(name, f)
 	if errors.Is(readErr, fs.ErrNotExist) || errors.Is(readErr, errChanged) ||
 		readErr == nil && w.again(name, f, data) {
-		return Shot{}, false, nil
+		return camera.Shot{}, false, nil
 	}
 	row, rowErr := w.table.rowFor(name, f, data)
-	shot = Shot{Name: name, Frame: row.Frame}
+	shot = camera.Shot{Name: name, Frame: row.Frame}
 	var serialErr error
 	if !w.cfg.NoSerial && !w.table.serials {
 		shot.Frame.Serial, serialErr = serialFromName(name)
@@ -53,7 +54,7 @@ func (w *Watch) take(name string, now time.Time) (shot Shot, taken bool, err err
 	shot.Frame.CapturedAt = cmp.Or(shot.Frame.CapturedAt, info.ModTime())
 	shot.Frame.Image = image
 	shot.Frame.Age = time.Since(f.since)
-	shot.mark = w.out(name, f, data)
+	shot.Token = w.out(name, f, data)
 	return shot, true, nil
 }
 

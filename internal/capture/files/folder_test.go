@@ -1,4 +1,4 @@
-package camera
+package files
 
 import (
 	"bytes"
@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
@@ -79,12 +80,12 @@ func openFolder(t testing.TB, cfg FolderConfig) *Folder {
 }
 
 // drain reads a source to its end: the good shots, and the errors about single ones.
-func drain(t testing.TB, s Source) (shots []Shot, bad []error) {
+func drain(t testing.TB, s camera.Source) (shots []camera.Shot, bad []error) {
 	t.Helper()
 	for {
 		shot, err := s.Next(t.Context())
 		switch {
-		case errors.Is(err, ErrShot):
+		case errors.Is(err, camera.ErrShot):
 			if shot.Frame.Image.Data != nil || shot.Name == "" {
 				t.Errorf(
 					"a bad shot came with name %q and %d bytes, want a name and no image",
@@ -103,7 +104,7 @@ func drain(t testing.TB, s Source) (shots []Shot, bad []error) {
 	}
 }
 
-func names(shots []Shot) []string {
+func names(shots []camera.Shot) []string {
 	var out []string
 	for _, s := range shots {
 		out = append(out, s.Name)
@@ -111,7 +112,7 @@ func names(shots []Shot) []string {
 	return out
 }
 
-func wantNames(t testing.TB, shots []Shot, want ...string) {
+func wantNames(t testing.TB, shots []camera.Shot, want ...string) {
 	t.Helper()
 	if got := names(shots); !slices.Equal(got, want) {
 		t.Errorf("shots are %q, want %q", got, want)
@@ -222,7 +223,7 @@ func TestFolderNamesABadFileAndGoesOn(t *testing.T) {
 		{inspection.ErrImage, []string{"2.jpg", "empty"}},
 		{inspection.ErrImageTooLarge, []string{"3.jpg", "MaxBytes", "4000"}},
 		{fs.ErrNotExist, []string{"4.jpg"}},
-		{ErrShot, []string{"7.jpg", "not a regular file"}},
+		{camera.ErrShot, []string{"7.jpg", "not a regular file"}},
 		{inspection.ErrInvalid, []string{"xxx", "serial", "rename"}},
 	}
 	if len(bad) != len(want) {
@@ -470,5 +471,32 @@ func TestNamesOfFilesBecomeSerials(t *testing.T) {
 	slices.Sort(got)
 	if want := []string{`\xc5\xfa\xb4\xce 12`, "shot 4.42.48\u202fPM", "批次\u300012"}; !slices.Equal(got, want) {
 		t.Errorf("serials %q, want %q", got, want)
+	}
+}
+
+func TestLoopRepeatsAFolder(t *testing.T) {
+	dir := writeFiles(t, map[string][]byte{"a.jpg": aJPEG(t, 1), "b.jpg": []byte("bad"), "c.jpg": aJPEG(t, 3)})
+	l, err := camera.NewLoop(3, func() (camera.Source, error) { return NewFolder(FolderConfig{Dir: dir}) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := l.Len(); got != 9 {
+		t.Errorf("Len is %d, want 9", got)
+	}
+	shots, bad := drain(t, l)
+	wantNames(t, shots, "a.jpg", "c.jpg", "a.jpg", "c.jpg", "a.jpg", "c.jpg")
+	if len(bad) != 3 {
+		t.Errorf("%d bad shots, want 3", len(bad))
+	}
+	for i, want := range []string{"", "", "round-2", "round-2", "round-3", "round-3"} {
+		if got := shots[i].Frame; got.RunID != want || got.Serial != strings.TrimSuffix(shots[i].Name, ".jpg") {
+			t.Errorf(
+				"shot %d: run %q of serial %q, want run %q: a part that comes again is a new run",
+				i,
+				got.RunID,
+				got.Serial,
+				want,
+			)
+		}
 	}
 }
