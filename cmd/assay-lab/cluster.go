@@ -281,7 +281,7 @@ func printTrigger(
 }
 
 // nextFrames draws the next n boards, fewer at the end.
-func nextFrames(ctx context.Context, source camera.Source, n int) (acquisitions []camera.Shot, err error) {
+func nextFrames(ctx context.Context, source camera.Source, n int) (acquisitions []camera.Acquisition, err error) {
 	for len(acquisitions) < n {
 		acquisition, err := source.Next(ctx)
 		if errors.Is(err, io.EOF) {

@@ -26,9 +26,9 @@ import "C"
 
 import "errors"
 
-// symptoms are signs of damage that FFmpeg gives in its log only. The tests of internal/capture/video and
+// logFlags are signs of damage that FFmpeg gives in its log only. The tests of internal/capture/video and
 // internal/capture/rtsp fail if a new version words them differently.
-type symptoms struct {
+type logFlags struct {
 	concealed    bool // the decoder has invented blocks
 	noReference  bool // the decoder has invented a reference frame
 	badContainer bool // the demuxer has skipped data
@@ -36,10 +36,10 @@ type symptoms struct {
 
 func watchLog() { C.watch_log() }
 
-// takeSymptoms returns what was logged since the last call.
-func takeSymptoms() symptoms {
+// takeLogFlags returns what was logged since the last call.
+func takeLogFlags() logFlags {
 	s := C.take_symptoms()
-	return symptoms{s&C.CONCEALED != 0, s&C.NO_REFERENCE != 0, s&C.BAD_CONTAINER != 0}
+	return logFlags{s&C.CONCEALED != 0, s&C.NO_REFERENCE != 0, s&C.BAD_CONTAINER != 0}
 }
 
 // avError turns a negative result of FFmpeg into an error.

@@ -23,12 +23,12 @@ import (
 
 // converter makes packed 8-bit pixels of frames, by each frame's own matrix and range.
 type converter struct {
-	request child.Request
-	rgb     bool // RGB8 instead of BGR8
-	turns   int  // quarter turns clockwise
-	input   layout
-	scaler  *C.struct_SwsContext // for input
-	pixels  []byte
+	request   child.Request
+	rgb       bool // RGB8 instead of BGR8
+	rotations int  // quarter turns clockwise
+	input     layout
+	scaler    *C.struct_SwsContext // for input
+	pixels    []byte
 }
 
 type layout struct{ width, height, format, matrix, fullRange C.int }
@@ -113,14 +113,14 @@ func (c *converter) convert(f *C.AVFrame) child.Message {
 	if c.rgb {
 		m.PixelFormat = inspection.RGB8
 	}
-	for range c.turns {
-		m.Data, m.Width, m.Height = turnClockwise(m.Data, m.Width, m.Height), m.Height, m.Width
+	for range c.rotations {
+		m.Data, m.Width, m.Height = rotateClockwise(m.Data, m.Width, m.Height), m.Height, m.Width
 	}
 	m.Stride = 3 * m.Width
 	return m
 }
 
-func turnClockwise(pixels []byte, width, height int) []byte {
+func rotateClockwise(pixels []byte, width, height int) []byte {
 	out := make([]byte, len(pixels))
 	for y := range height {
 		for x := range width {

@@ -117,7 +117,7 @@ func (d *decoder) decode(id int64, packet *C.AVPacket) {
 	}
 	for len(d.pending) > d.mayHold() {
 		oldest := d.pending[0]
-		d.lose(errNoReference, func(e entry) bool { return e == oldest })
+		d.reportLoss(errNoReference, func(e entry) bool { return e == oldest })
 	}
 }
 
@@ -125,9 +125,9 @@ func (d *decoder) feed(id int64, packet *C.AVPacket) {
 	// the codec hands pts on to the frame
 	packet.pts = C.int64_t(id)
 	packet.dts = noPTS
-	takeSymptoms()
+	takeLogFlags()
 	err := avError(C.avcodec_send_packet(d.codec, packet))
-	switch seen := takeSymptoms(); {
+	switch seen := takeLogFlags(); {
 	case seen.noReference && (d.fed || !d.isH264()), err != nil && !d.fed && d.isH264():
 		d.reset(errNoReference)
 	case err != nil, seen.concealed:
@@ -169,7 +169,7 @@ func (d *decoder) emit() {
 		d.pending = slices.Delete(d.pending, i, i+1)
 	}
 	// Images come in display order, so the codec has skipped what should have come before.
-	d.lose(errNoReference, func(e entry) bool {
+	d.reportLoss(errNoReference, func(e entry) bool {
 		switch {
 		case d.codec.has_b_frames == 0:
 			return e.id < this.id
@@ -184,8 +184,8 @@ func (d *decoder) emit() {
 	send(m)
 }
 
-// lose answers the pending frames that match as lost.
-func (d *decoder) lose(why error, match func(entry) bool) {
+// reportLoss answers the pending frames that match as lost.
+func (d *decoder) reportLoss(why error, match func(entry) bool) {
 	d.pending = slices.DeleteFunc(d.pending, func(e entry) bool {
 		if !match(e) {
 			return false
@@ -209,5 +209,5 @@ func (d *decoder) reset(why error) {
 	C.avcodec_flush_buffers(d.codec)
 	d.fed = false
 	d.recovered = false
-	d.lose(why, func(entry) bool { return true })
+	d.reportLoss(why, func(entry) bool { return true })
 }

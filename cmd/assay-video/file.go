@@ -60,11 +60,11 @@ func readFile(r child.Request) error {
 	if err := checkSize(int(f.video.codecpar.width), int(f.video.codecpar.height), r.MaxBytes); err != nil {
 		return err
 	}
-	d.converter.turns = int(math.Round(-float64(C.rotation(f.video))/90)) & 3
+	d.converter.rotations = int(math.Round(-float64(C.rotation(f.video))/90)) & 3
 	send(child.Message{Kind: child.Ready, Count: int(math.Round(f.duration() * f.rate()))})
 	for packet := C.av_packet_alloc(); ; C.av_packet_unref(packet) {
 		code := C.av_read_frame(f.format, packet)
-		if skipped := takeSymptoms().badContainer; skipped || code < 0 {
+		if skipped := takeLogFlags().badContainer; skipped || code < 0 {
 			f.damaged = f.damaged || skipped || code != C.AVERROR_EOF
 			d.drain()
 		}

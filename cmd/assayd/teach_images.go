@@ -24,7 +24,7 @@ type goodImages struct {
 	folders  []files.FolderConfig
 	previous bool // the first folder is the previous version's
 	count    int
-	skipped  []files.LeftOut
+	skipped  []files.SkippedFile
 }
 
 // listImages counts the images without reading them. previous is the previous version's folder of images, or empty.
@@ -54,8 +54,8 @@ func (t teachFlags) listImages(previous string, paths []string) (goodImages, err
 		}
 		g.folders = append(g.folders, cfg)
 		g.count += folder.Len()
-		for _, l := range folder.LeftOut() {
-			g.skipped = append(g.skipped, files.LeftOut{Name: filepath.Join(cfg.Dir, l.Name), Why: l.Why})
+		for _, l := range folder.Skipped() {
+			g.skipped = append(g.skipped, files.SkippedFile{Name: filepath.Join(cfg.Dir, l.Name), Reason: l.Reason})
 		}
 		if err := folder.Close(); err != nil {
 			return g, err
@@ -86,7 +86,7 @@ func (g goodImages) all(ctx context.Context) iter.Seq2[teach.GoodImage, error] {
 				if errors.Is(err, io.EOF) {
 					break
 				}
-				var bad *camera.BadShot
+				var bad *camera.AcquisitionError
 				if errors.As(err, &bad) {
 					err = bad.Err // the image is named beside it
 				}
@@ -122,7 +122,7 @@ func (g goodImages) printWarnings(out io.Writer, l *teach.Model) {
 	}
 	fmt.Fprintln(out, "\nNothing was learned from these:")
 	for _, o := range g.skipped {
-		fmt.Fprintf(out, "  %s: %s\n", o.Name, o.Why)
+		fmt.Fprintf(out, "  %s: %s\n", o.Name, o.Reason)
 	}
 	for _, u := range l.Skipped {
 		fmt.Fprintf(out, "  %s: %v\n", u.Name, u.Err)

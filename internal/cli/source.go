@@ -195,7 +195,7 @@ func (f *SourceFlags) Live() bool {
 
 // NeedsRecipe reports whether some images may name no recipe of their own.
 func (f *SourceFlags) NeedsRecipe() bool {
-	return f.Folder == nil || f.Folder.Unnamed()
+	return f.Folder == nil || f.Folder.NeedsRecipe()
 }
 
 // OverrideSource wraps a source, and overrides the budget and the simulated flag of its frames.
@@ -206,7 +206,7 @@ type OverrideSource struct {
 }
 
 // Next implements camera.Source.
-func (s OverrideSource) Next(ctx context.Context) (camera.Shot, error) {
+func (s OverrideSource) Next(ctx context.Context) (camera.Acquisition, error) {
 	acquisition, err := s.Source.Next(ctx)
 	if s.Budget > 0 {
 		acquisition.Frame.Budget = s.Budget
@@ -216,7 +216,7 @@ func (s OverrideSource) Next(ctx context.Context) (camera.Shot, error) {
 }
 
 // Settle passes the outcome on to the wrapped source.
-func (s OverrideSource) Settle(acquisition camera.Shot, recorded bool) error {
+func (s OverrideSource) Settle(acquisition camera.Acquisition, recorded bool) error {
 	if settler, ok := s.Source.(camera.Settler); ok {
 		return settler.Settle(acquisition, recorded)
 	}

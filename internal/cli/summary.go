@@ -61,9 +61,9 @@ func (s *Summary) Add(o camera.Outcome) {
 	} else {
 		reason := VerdictSummary(false, nil, string(o.Reason), OutcomeDetail(o))
 		s.countUnjudged(reason)
-		var bad *camera.BadShot
+		var bad *camera.AcquisitionError
 		if errors.As(o.Err, &bad) && len(s.files[reason]) < maxListedNames {
-			s.files[reason] = append(s.files[reason], filepath.Base(bad.Place))
+			s.files[reason] = append(s.files[reason], filepath.Base(bad.Location))
 		}
 	}
 
@@ -176,7 +176,7 @@ func Classes(defects []inspection.Defect) []string {
 
 // OutcomeDetail explains a verdict. The text may span lines, and may be empty if a model judged the frame.
 func OutcomeDetail(o camera.Outcome) string {
-	var bad *camera.BadShot
+	var bad *camera.AcquisitionError
 	switch {
 	case errors.As(o.Err, &bad):
 		return bad.Err.Error() // the image is named beside it

@@ -90,30 +90,30 @@ func (s *Source) Series() *Series { return s.series }
 func (s *Source) Len() int { return s.config.Boards }
 
 // Next draws the next board.
-func (s *Source) Next(ctx context.Context) (camera.Shot, error) {
+func (s *Source) Next(ctx context.Context) (camera.Acquisition, error) {
 	if s.closed {
-		return camera.Shot{}, fmt.Errorf("synthetic boards: %w", inspection.ErrClosed)
+		return camera.Acquisition{}, fmt.Errorf("synthetic boards: %w", inspection.ErrClosed)
 	}
 	if err := ctx.Err(); err != nil {
-		return camera.Shot{}, err
+		return camera.Acquisition{}, err
 	}
 	if s.next == s.config.Boards {
-		return camera.Shot{}, io.EOF
+		return camera.Acquisition{}, io.EOF
 	}
 	board, err := s.series.Board(s.config.First + s.next)
 	if err != nil {
-		return camera.Shot{}, err
+		return camera.Acquisition{}, err
 	}
 	data, err := s.encode(board)
 	if err != nil {
-		return camera.Shot{}, err
+		return camera.Acquisition{}, err
 	}
 	s.next++
 	s.mu.Lock()
 	s.truth[board.Serial] = Pair{Defects: board.Defects, Marks: board.Marks}
 	s.mu.Unlock()
 	size := board.Test.Rect.Size()
-	return camera.Shot{
+	return camera.Acquisition{
 		Name: board.Serial + "." + s.config.Format.String(),
 		Frame: inspection.Frame{
 			Serial:    board.Serial,

@@ -159,16 +159,16 @@ func (s *PartSource) Image(i int) []byte {
 }
 
 // Next implements camera.Source.
-func (s *PartSource) Next(ctx context.Context) (camera.Shot, error) {
+func (s *PartSource) Next(ctx context.Context) (camera.Acquisition, error) {
 	if err := ctx.Err(); err != nil {
-		return camera.Shot{}, err
+		return camera.Acquisition{}, err
 	}
 	if s.next == s.count {
-		return camera.Shot{}, io.EOF
+		return camera.Acquisition{}, io.EOF
 	}
 	f := s.Frame(s.next)
 	s.next++
-	return camera.Shot{Name: f.Serial, Frame: f}, nil
+	return camera.Acquisition{Name: f.Serial, Frame: f}, nil
 }
 
 // Close implements camera.Source.

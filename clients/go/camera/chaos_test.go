@@ -50,8 +50,9 @@ func (l *ledger) record(seq uint64, image string) inspection.Verdict {
 	return v
 }
 
-// moody answers late, twice, not at all, without a record, or breaks the stream, before or after it has recorded.
-func (l *ledger) moody(n *fakeNode) {
+// injectFaults answers late, twice, not at all, without a record, or breaks the stream, before or after it has
+// recorded.
+func (l *ledger) injectFaults(n *fakeNode) {
 	n.credits = uint32(1 + l.n(4))
 	n.budget = 20 * time.Millisecond
 	n.hello = func(*assayv1.Hello) error {
@@ -113,8 +114,8 @@ func chaos(t *testing.T, seed uint64) Stats {
 		images:   map[uint64]string{},
 		verdicts: map[uint64]inspection.Verdict{},
 	}
-	home := newNode(t, l.moody)
-	other := newNode(t, l.moody)
+	home := newNode(t, l.injectFaults)
+	other := newNode(t, l.injectFaults)
 	s := testStream(t, func(c *StreamConfig) {
 		c.Policy = Policy(l.n(3))
 		c.MaxFrames = 1 + l.n(20)
@@ -127,7 +128,7 @@ func chaos(t *testing.T, seed uint64) Stats {
 	tickets := make([]*Ticket, frames)
 	for i := range tickets {
 		image := fmt.Sprint("image ", i+1)
-		f := picture(image)
+		f := testFrame(image)
 		f.Image.Data = inspection.NewBuffer(func() { freed.Add(1) }, []byte(image))
 		f.Budget = time.Duration(1+l.n(30)) * time.Millisecond
 		tickets[i] = send(t, s, f)
@@ -195,12 +196,12 @@ func chaos(t *testing.T, seed uint64) Stats {
 	return st
 }
 
-func TestNotes(t *testing.T) {
-	ns := newNotes()
-	drop := func(first, last uint64, reason string) *note {
+func TestReportQueue(t *testing.T) {
+	ns := newReportQueue()
+	drop := func(first, last uint64, reason string) *pendingReport {
 		return ns.drop(inspection.Drop{First: first, Last: last, Reason: reason})
 	}
-	told := func(seq uint64) *note {
+	told := func(seq uint64) *pendingReport {
 		ticket := &Ticket{}
 		ticket.outcome.Frame.Key.Seq = seq
 		return ns.announce(ticket, inspection.Announcement{Verdict: inspection.Fail})
@@ -215,7 +216,7 @@ func TestNotes(t *testing.T) {
 	}
 	ns.next()
 	ns.next()
-	ns.again(0) // the connection was lost
+	ns.requeueOlderThan(0) // the connection was lost
 	if got := ns.len(); got != 3 || len(ns.waiting) != 3 {
 		t.Errorf("%d notes, %d waiting, want 3 to be sent again", got, len(ns.waiting))
 	}
@@ -230,27 +231,27 @@ func TestNotes(t *testing.T) {
 		t.Errorf("%d notes left, want none", ns.len())
 	}
 
-	for seq := uint64(1); seq <= maxNotesSent+5; seq++ {
+	for seq := uint64(1); seq <= maxReportsInFlight+5; seq++ {
 		told(seq)
 	}
 	sent := 0
 	for ns.next() != nil {
 		sent++
 	}
-	if sent != maxNotesSent {
-		t.Errorf("%d notes on their way, want %d", sent, maxNotesSent)
+	if sent != maxReportsInFlight {
+		t.Errorf("%d notes on their way, want %d", sent, maxReportsInFlight)
 	}
 	if done := ns.acknowledge(&assayv1.Recorded{Announced: []uint64{1, 2, 1}}); len(done) != 2 {
 		t.Errorf("%d announcements acknowledged, want 2", len(done))
 	}
-	var discarded *note
+	var discarded *pendingReport
 	for seq := uint64(1000); discarded == nil; seq++ {
 		discarded = told(seq)
 	}
-	if ns.len() != maxNotes || len(ns.open) != maxNotes {
-		t.Errorf("%d notes, %d open, want %d", ns.len(), len(ns.open), maxNotes)
+	if ns.len() != maxReports || len(ns.open) != maxReports {
+		t.Errorf("%d notes, %d open, want %d", ns.len(), len(ns.open), maxReports)
 	}
-	ns = newNotes()
+	ns = newReportQueue()
 	for seq := uint64(1); seq <= inspection.MaxDrop+1; seq++ {
 		drop(seq, seq, "A")
 	}

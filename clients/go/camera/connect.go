@@ -19,10 +19,10 @@ import (
 
 // run keeps the stream connected until it is closed.
 func (s *Stream) run() {
-	defer close(s.gone)
-	defer s.old.Wait()
+	defer close(s.done)
+	defer s.retiringLinks.Wait()
 	backoff := s.cfg.BackoffMin
-	for s.wanted() {
+	for s.hasWork() {
 		useful := false
 		for l := s.connect(); l != nil; {
 			l, useful = s.serve(l)
@@ -39,8 +39,8 @@ func (s *Stream) run() {
 	}
 }
 
-// wanted reports whether there is, or may come, anything to do.
-func (s *Stream) wanted() bool {
+// hasWork reports whether there is, or may come, anything to do.
+func (s *Stream) hasWork() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.ctx.Err() == nil && !(s.closed && s.drained())
@@ -53,7 +53,7 @@ func (s *Stream) connect() *link {
 	addrs := s.addresses()
 	for _, addr := range addrs {
 		l, err := s.dial(s.ctx, addr)
-		if err == nil && !s.ready(l) {
+		if err == nil && !s.acceptLink(l) {
 			err = fmt.Errorf("connect to %s: recipe %s: %w", addr, s.cfg.Recipe, inspection.ErrNotReady)
 			l.close(err)
 		}
@@ -64,7 +64,7 @@ func (s *Stream) connect() *link {
 			return nil
 		}
 		errs = append(errs, err)
-		if lastingRefusal(err) {
+		if isPermanentRefusal(err) {
 			lasting++
 		}
 	}
@@ -79,13 +79,13 @@ func (s *Stream) connect() *link {
 		"kept",
 		len(s.frames),
 	)
-	s.ring()
+	s.broadcast()
 	return nil
 }
 
-// warm reports whether a node says that it will judge the stream's frames. A recipe that it does not know will not
-// become ready: the node records that.
-func (s *Stream) warm(l *link) bool {
+// modelReady reports whether a node says that it will judge the stream's frames. A recipe that it does not know will
+// not become ready: the node records that.
+func (s *Stream) modelReady(l *link) bool {
 	recipe := cmp.Or(s.cfg.Recipe, l.welcome.GetAssigned().GetRecipe().GetName())
 	for _, r := range l.welcome.GetRecipes() {
 		if r.GetName() == recipe && !r.GetReady() {
@@ -95,18 +95,18 @@ func (s *Stream) warm(l *link) bool {
 	return true
 }
 
-// ready reports whether a node is warm, or nodes that are not were passed over for long enough.
-func (s *Stream) ready(l *link) bool {
-	warm := s.warm(l)
+// acceptLink reports whether a node is warm, or nodes that are not were passed over for long enough.
+func (s *Stream) acceptLink(l *link) bool {
+	warm := s.modelReady(l)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case warm:
 		return true
-	case s.unready.IsZero():
-		s.unready = time.Now()
+	case s.notReadySince.IsZero():
+		s.notReadySince = time.Now()
 	}
-	return time.Since(s.unready) >= s.cfg.ReadyWait
+	return time.Since(s.notReadySince) >= s.cfg.ReadyWait
 }
 
 // addresses returns the configured nodes, then the peers that a node named. One that hangs comes last: it takes the
@@ -120,14 +120,14 @@ func (s *Stream) addresses() []string {
 			addrs = append(addrs, p)
 		}
 	}
-	if i := slices.Index(addrs, s.hangs); i >= 0 {
-		addrs = append(slices.Delete(addrs, i, i+1), s.hangs)
+	if i := slices.Index(addrs, s.unresponsiveAddr); i >= 0 {
+		addrs = append(slices.Delete(addrs, i, i+1), s.unresponsiveAddr)
 	}
 	return addrs
 }
 
-// lastingRefusal reports whether a node said no in a way that waiting does not mend.
-func lastingRefusal(err error) bool {
+// isPermanentRefusal reports whether a node said no in a way that waiting does not mend.
+func isPermanentRefusal(err error) bool {
 	var s interface{ GRPCStatus() *status.Status }
 	if !errors.As(err, &s) {
 		return false
@@ -147,7 +147,7 @@ func lastingRefusal(err error) bool {
 // serve works on one link until it ends, or until there is a link to home that takes its place; the old one then brings
 // its last answers beside the new one. useful says that it has brought an answer.
 func (s *Stream) serve(l *link) (next *link, useful bool) {
-	s.begin(l)
+	s.attachLink(l)
 	l.work.Go(func() { s.write(l) })
 	if s.cfg.Fault != nil {
 		l.work.Go(func() { s.reportState(l) })
@@ -155,19 +155,19 @@ func (s *Stream) serve(l *link) (next *link, useful bool) {
 	l.ended = make(chan error, 1)
 	l.work.Go(func() { l.ended <- s.read(l) })
 
-	home := s.homeward(l)
-	next = s.tend(l, home.found)
+	home := s.startFailback(l)
+	next = s.monitor(l, home.found)
 	home.stop()
 	if next != nil {
 		s.retire(l)
-		s.old.Go(func() { s.tend(l, nil) })
+		s.retiringLinks.Go(func() { s.monitor(l, nil) })
 		return next, true
 	}
-	return home.late(), l.useful
+	return home.takePending(), l.answered
 }
 
-// tend looks after a link until it ends, and puts it away then, or until the way home is found.
-func (s *Stream) tend(l *link, found <-chan *link) (home *link) {
+// monitor looks after a link until it ends, and puts it away then, or until the way home is found.
+func (s *Stream) monitor(l *link, found <-chan *link) (home *link) {
 	every := min(s.cfg.Stall/4, time.Second)
 	if promised := proto.ToDuration(l.welcome.GetHeartbeatInterval()); promised > 0 {
 		every = min(every, promised/2)
@@ -180,50 +180,50 @@ func (s *Stream) tend(l *link, found <-chan *link) (home *link) {
 		case err := <-l.ended:
 			l.close(err)
 			l.work.Wait()
-			s.end(l, err)
+			s.detachLink(l, err)
 			return nil
 		case <-look.C:
-			s.lookAfter(l, every)
+			s.checkLiveness(l, every)
 		case home = <-found:
 			return home
 		}
 	}
 }
 
-// begin makes l the stream's link.
-func (s *Stream) begin(l *link) {
+// attachLink makes l the stream's link.
+func (s *Stream) attachLink(l *link) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.link = l
 	s.refused = false
 	s.lastErr = nil
-	s.unready = time.Time{}
-	s.hangs = ""
+	s.notReadySince = time.Time{}
+	s.unresponsiveAddr = ""
 	s.stats.Connects++
-	s.learn(l.welcome)
+	s.applyWelcome(l.welcome)
 	s.log.Info("connected", "node", l.welcome.GetNode(), "addr", l.addr, "credits", l.credits)
-	s.ring()
+	s.broadcast()
 }
 
-// end takes back what is without an answer.
-func (s *Stream) end(l *link, err error) {
+// detachLink takes back what is without an answer.
+func (s *Stream) detachLink(l *link, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := 0
 	for _, k := range s.frames {
 		if k.link == l {
-			s.unanswered(k)
+			s.requeue(k)
 			n++
 		}
 	}
 	if s.link == l {
 		s.link = nil
-		s.notes.again(0)
+		s.reports.requeueOlderThan(0)
 	}
 	if errors.Is(err, errSilent) || errors.Is(err, errStalled) {
-		s.hangs = l.addr
+		s.unresponsiveAddr = l.addr
 	}
-	if !(s.closed && s.drained()) && !errors.Is(err, errGoingHome) {
+	if !(s.closed && s.drained()) && !errors.Is(err, errFailback) {
 		s.lastErr = fmt.Errorf("connection to %s: %w", l.addr, err)
 		s.log.Warn(
 			"connection lost",
@@ -237,38 +237,38 @@ func (s *Stream) end(l *link, err error) {
 			n,
 		)
 	}
-	s.ring()
+	s.broadcast()
 }
 
 var (
-	errStalled   = errors.New("a frame had no answer long after its deadline")
-	errSilent    = errors.New("the node sent no heartbeat")
-	errGoingHome = errors.New("going home")
+	errStalled  = errors.New("a frame had no answer long after its deadline")
+	errSilent   = errors.New("the node sent no heartbeat")
+	errFailback = errors.New("going home")
 )
 
-// maxQuiet is how many of the times within which a node promised to say something it may be silent.
-const maxQuiet = 4
+// maxMissedHeartbeats is how many of the times within which a node promised to say something it may be silent.
+const maxMissedHeartbeats = 4
 
-// lookAfter ends a link that does not answer, and sends notes again that were not acknowledged. It is called every so
-// often.
-func (s *Stream) lookAfter(l *link, every time.Duration) {
+// checkLiveness ends a link that does not answer, and sends notes again that were not acknowledged. It is called every
+// so often.
+func (s *Stream) checkLiveness(l *link, every time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.notes.again(noteRetry)
-	if len(s.notes.waiting) > 0 {
-		s.ring()
+	s.reports.requeueOlderThan(reportRetry)
+	if len(s.reports.waiting) > 0 {
+		s.broadcast()
 	}
 	// Looks are counted, and no time is measured: a camera that stood still itself heard nothing for that reason.
-	l.quiet++
+	l.silentChecks++
 	if promised := proto.ToDuration(
 		l.welcome.GetHeartbeatInterval(),
 	); promised > 0 &&
-		time.Duration(l.quiet)*every > maxQuiet*promised {
+		time.Duration(l.silentChecks)*every > maxMissedHeartbeats*promised {
 		l.cancel(errSilent)
 		return
 	}
 	now := time.Now()
-	for _, overdue := range l.flying {
+	for _, overdue := range l.inFlight {
 		if now.After(overdue) {
 			l.cancel(errStalled)
 			return
@@ -281,19 +281,19 @@ func (s *Stream) retire(l *link) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l.retiring = true
-	l.leave()
-	s.ring()
+	l.closeIfDrained()
+	s.broadcast()
 }
 
-// leave ends a retiring link once nothing is without an answer on it. The caller holds the stream's mu.
-func (l *link) leave() {
-	if l.retiring && len(l.flying) == 0 {
-		l.cancel(errGoingHome)
+// closeIfDrained ends a retiring link once nothing is without an answer on it. The caller holds the stream's mu.
+func (l *link) closeIfDrained() {
+	if l.retiring && len(l.inFlight) == 0 {
+		l.cancel(errFailback)
 	}
 }
 
-// homeward is the way home while another node serves: found brings the link.
-type homeward struct {
+// failback is the way home while another node serves: found brings the link.
+type failback struct {
 	found chan *link
 	stop  func()        // ends the looking, and a dial that is on its way
 	done  chan struct{} // closed when it has ended
@@ -302,12 +302,12 @@ type homeward struct {
 // How often a stream looks whether its node still records, and how often it then tries the others.
 const (
 	recordingCheck = 100 * time.Millisecond
-	leaveRetry     = time.Second
+	failoverRetry  = time.Second
 )
 
-// homeward tries home every HomeRetry while l leads elsewhere, and all other nodes while l's cannot record.
-func (s *Stream) homeward(l *link) homeward {
-	h := homeward{found: make(chan *link, 1), done: make(chan struct{})}
+// startFailback tries home every HomeRetry while l leads elsewhere, and all other nodes while l's cannot record.
+func (s *Stream) startFailback(l *link) failback {
+	h := failback{found: make(chan *link, 1), done: make(chan struct{})}
 	ctx, stop := context.WithCancel(s.ctx)
 	h.stop = stop
 	homeDue := func() <-chan time.Time {
@@ -331,7 +331,7 @@ func (s *Stream) homeward(l *link) homeward {
 						return addr == l.addr
 					})
 					next = s.firstHealthy(ctx, others)
-					check = time.After(leaveRetry)
+					check = time.After(failoverRetry)
 				}
 			}
 		}
@@ -348,7 +348,7 @@ func (s *Stream) firstHealthy(ctx context.Context, addrs []string) *link {
 		if err != nil {
 			continue
 		}
-		if s.warm(l) && !l.welcome.GetCannotRecord() && !l.welcome.GetDatabaseUnreachable() {
+		if s.modelReady(l) && !l.welcome.GetCannotRecord() && !l.welcome.GetDatabaseUnreachable() {
 			return l
 		}
 		l.close(inspection.ErrNotReady)
@@ -356,8 +356,8 @@ func (s *Stream) firstHealthy(ctx context.Context, addrs []string) *link {
 	return nil
 }
 
-// late returns a link that was found in the moment in which the old one ended.
-func (h homeward) late() *link {
+// takePending returns a link that was found in the moment in which the old one ended.
+func (h failback) takePending() *link {
 	<-h.done
 	select {
 	case l := <-h.found:

@@ -11,12 +11,12 @@ import (
 
 // What a fault of the frame itself decides is UNDETERMINED, whatever the recipe's fallback; the node hears what the
 // gate was told, whose part it was and why.
-func TestABadPictureIsUndeterminedAndSaysWhy(t *testing.T) {
+func TestBadImageIsUndeterminedWithReason(t *testing.T) {
 	node := newNode(t, nil)
 	s := connected(t, testStream(t, nil, node.addr))
-	why := fmt.Errorf("%w: a.png is empty", ErrShot)
+	why := fmt.Errorf("%w: a.png is empty", ErrAcquisition)
 	o := s.Skip(inspection.Frame{Serial: "S-1"}, reasonNoImage, why)
-	if o.Verdict != inspection.Undetermined || !o.Dropped || !errors.Is(o.Err, ErrShot) {
+	if o.Verdict != inspection.Undetermined || !o.Dropped || !errors.Is(o.Err, ErrAcquisition) {
 		t.Errorf("outcome %+v, want dropped and UNDETERMINED", o)
 	}
 	closeDrained(t, s)

@@ -268,20 +268,20 @@ func testStream(t *testing.T, change func(*StreamConfig), nodes ...string) *Stre
 
 func connected(t *testing.T, s *Stream) *Stream {
 	t.Helper()
-	if err := s.Connect(patient(t)); err != nil {
+	if err := s.Connect(testContext(t)); err != nil {
 		t.Fatal(err)
 	}
 	return s
 }
 
-// patient bounds what a test waits for something that must come.
-func patient(t *testing.T) context.Context {
+// testContext bounds what a test waits for something that must come.
+func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-func picture(bytes string) inspection.Frame {
+func testFrame(bytes string) inspection.Frame {
 	return inspection.Frame{
 		Image: inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, []byte(bytes))},
 	}
@@ -289,7 +289,7 @@ func picture(bytes string) inspection.Frame {
 
 func send(t *testing.T, s *Stream, f inspection.Frame) *Ticket {
 	t.Helper()
-	ticket, err := s.Send(patient(t), f)
+	ticket, err := s.Send(testContext(t), f)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -298,7 +298,7 @@ func send(t *testing.T, s *Stream, f inspection.Frame) *Ticket {
 
 func verdict(t *testing.T, ticket *Ticket) Outcome {
 	t.Helper()
-	o, err := ticket.Verdict(patient(t))
+	o, err := ticket.Verdict(testContext(t))
 	if err != nil {
 		t.Fatalf("no verdict: %v", err)
 	}
@@ -307,7 +307,7 @@ func verdict(t *testing.T, ticket *Ticket) Outcome {
 
 func settled(t *testing.T, ticket *Ticket) Outcome {
 	t.Helper()
-	o, err := ticket.Settled(patient(t))
+	o, err := ticket.Settled(testContext(t))
 	if err != nil {
 		t.Fatalf("not settled: %v", err)
 	}
@@ -316,7 +316,7 @@ func settled(t *testing.T, ticket *Ticket) Outcome {
 
 func closeDrained(t *testing.T, s *Stream) {
 	t.Helper()
-	if err := s.Close(patient(t)); err != nil {
+	if err := s.Close(testContext(t)); err != nil {
 		t.Errorf("Close: %v", err)
 	}
 }

@@ -9,41 +9,41 @@ import (
 )
 
 // drain reads a source to its end: the good shots, and the errors about single ones.
-func drain(t testing.TB, s Source) (shots []Shot, bad []error) {
+func drain(t testing.TB, s Source) (acqs []Acquisition, bad []error) {
 	t.Helper()
 	for {
-		shot, err := s.Next(t.Context())
+		acq, err := s.Next(t.Context())
 		switch {
-		case errors.Is(err, ErrShot):
-			if shot.Frame.Image.Data != nil || shot.Name == "" {
+		case errors.Is(err, ErrAcquisition):
+			if acq.Frame.Image.Data != nil || acq.Name == "" {
 				t.Errorf(
 					"a bad shot came with name %q and %d bytes, want a name and no image",
-					shot.Name,
-					shot.Frame.Image.Data.Len(),
+					acq.Name,
+					acq.Frame.Image.Data.Len(),
 				)
 			}
 			bad = append(bad, err)
 		case errors.Is(err, io.EOF):
-			return shots, bad
+			return acqs, bad
 		case err != nil:
-			t.Fatalf("after %d shots: %v", len(shots), err)
+			t.Fatalf("after %d shots: %v", len(acqs), err)
 		default:
-			shots = append(shots, shot)
+			acqs = append(acqs, acq)
 		}
 	}
 }
 
-func names(shots []Shot) []string {
+func names(acqs []Acquisition) []string {
 	var out []string
-	for _, s := range shots {
+	for _, s := range acqs {
 		out = append(out, s.Name)
 	}
 	return out
 }
 
-func wantNames(t testing.TB, shots []Shot, want ...string) {
+func wantNames(t testing.TB, acqs []Acquisition, want ...string) {
 	t.Helper()
-	if got := names(shots); !slices.Equal(got, want) {
+	if got := names(acqs); !slices.Equal(got, want) {
 		t.Errorf("shots are %q, want %q", got, want)
 	}
 }

@@ -45,7 +45,7 @@ func (l Labels) fields(f *inspection.Frame) []labelField {
 
 // Labelled is a Source that fills in what the source inside leaves empty.
 type Labelled struct {
-	wrapped
+	sourceWrapper
 	labels Labels
 }
 
@@ -54,21 +54,21 @@ func NewLabelled(source Source, labels Labels) (*Labelled, error) {
 	if err := labels.Validate(); err != nil {
 		return nil, fmt.Errorf("labels of a source: %w", err)
 	}
-	return &Labelled{wrapped{source}, labels}, nil
+	return &Labelled{sourceWrapper{source}, labels}, nil
 }
 
-// Next is the next shot of the source inside, labelled; so is one that comes with an ErrShot.
-func (l *Labelled) Next(ctx context.Context) (Shot, error) {
-	shot, err := l.source.Next(ctx)
-	for _, x := range l.labels.fields(&shot.Frame) {
+// Next is the next shot of the source inside, labelled; so is one that comes with an ErrAcquisition.
+func (l *Labelled) Next(ctx context.Context) (Acquisition, error) {
+	acq, err := l.source.Next(ctx)
+	for _, x := range l.labels.fields(&acq.Frame) {
 		if *x.field == "" {
 			*x.field = inspection.CleanName(x.label)
 		}
 	}
-	if shot.Frame.Budget == 0 {
-		shot.Frame.Budget = l.labels.Budget
+	if acq.Frame.Budget == 0 {
+		acq.Frame.Budget = l.labels.Budget
 	}
-	return shot, err
+	return acq, err
 }
 
 var (

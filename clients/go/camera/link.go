@@ -35,12 +35,12 @@ type link struct {
 	cannotRecord atomic.Bool // by the node's last Welcome
 
 	// Guarded by the Stream's mu.
-	credits  int
-	flying   map[uint64]time.Time // seqs without an answer on this link, and when that says that it is dead
-	quiet    int                  // looks since the node said anything
-	retiring bool                 // takes no more frames
-	useful   bool                 // has brought an answer
-	state    *assayv1.CameraState // to be sent; nil: none
+	credits      int
+	inFlight     map[uint64]time.Time // seqs without an answer on this link, and when that says that it is dead
+	silentChecks int                  // looks since the node said anything
+	retiring     bool                 // takes no more frames
+	answered     bool                 // has brought an answer
+	state        *assayv1.CameraState // to be sent; nil: none
 }
 
 // errNoWelcome says that a node took the connection and kept silent.
@@ -48,21 +48,21 @@ var errNoWelcome = errors.New("no welcome in time")
 
 // dial opens a link to a node and waits for its Welcome, until ctx ends; the link outlives that.
 func (s *Stream) dial(ctx context.Context, addr string) (*link, error) {
-	ctx, enough := context.WithTimeoutCause(ctx, s.cfg.ConnectTimeout, errNoWelcome)
-	defer enough()
+	ctx, cancelTimeout := context.WithTimeoutCause(ctx, s.cfg.ConnectTimeout, errNoWelcome)
+	defer cancelTimeout()
 	conn, err := proto.Connect(addr, append(proto.DialOptions(), s.cfg.DialOptions...)...)
 	if err != nil {
 		return nil, err
 	}
 	l := &link{
-		addr:   addr,
-		conn:   conn,
-		shared: shm.NewPool(addr),
-		flying: map[uint64]time.Time{},
+		addr:     addr,
+		conn:     conn,
+		shared:   shm.NewPool(addr),
+		inFlight: map[uint64]time.Time{},
 	}
 	l.ctx, l.cancel = context.WithCancelCause(s.ctx)
 	welcomed := context.AfterFunc(ctx, func() { l.cancel(context.Cause(ctx)) })
-	err = l.greet(s.began, &assayv1.Hello{
+	err = l.handshake(s.startedAt, &assayv1.Hello{
 		Line:      s.cfg.Line,
 		Station:   s.cfg.Station,
 		Camera:    s.cfg.Camera,
@@ -89,7 +89,7 @@ func (s *Stream) dial(ctx context.Context, addr string) (*link, error) {
 	return l, nil
 }
 
-func (l *link) greet(began time.Time, hello *assayv1.Hello) error {
+func (l *link) handshake(began time.Time, hello *assayv1.Hello) error {
 	rpc, err := assayv1.NewInspectionServiceClient(l.conn).Inspect(l.ctx)
 	if err != nil {
 		return err
@@ -135,7 +135,7 @@ func (l *link) close(cause error) {
 // write sends what is to be sent until the link ends, or the stream is closed and all is recorded.
 func (s *Stream) write(l *link) {
 	for {
-		msg, image, ok := s.next(l)
+		msg, image, ok := s.nextMessage(l)
 		if !ok {
 			_ = l.rpc.CloseSend() // the reader learns how the stream ended
 			return
@@ -152,8 +152,8 @@ func (s *Stream) write(l *link) {
 	}
 }
 
-// next waits for the next message of a link; image comes with a reference. False: there will be none.
-func (s *Stream) next(l *link) (msg *assayv1.InspectRequest, image *inspection.Buffer, ok bool) {
+// nextMessage waits for the next message of a link; image comes with a reference. False: there will be none.
+func (s *Stream) nextMessage(l *link) (msg *assayv1.InspectRequest, image *inspection.Buffer, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {
@@ -165,15 +165,15 @@ func (s *Stream) next(l *link) (msg *assayv1.InspectRequest, image *inspection.B
 			return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_State{State: state}}, nil, true
 		}
 		if !l.retiring {
-			if n := s.notes.next(); n != nil {
+			if n := s.reports.next(); n != nil {
 				return n.request(), nil, true
 			}
 		}
 		var pause time.Duration
 		if !l.retiring && l.credits > 0 {
-			var k *kept
-			if k, pause = s.pick(); k != nil {
-				if request := s.request(l, k); request != nil {
+			var k *pendingFrame
+			if k, pause = s.selectFrame(); k != nil {
+				if request := s.buildRequest(l, k); request != nil {
 					return request, k.frame.Image.Data.Ref(), true
 				}
 				continue // it was given up
@@ -185,16 +185,16 @@ func (s *Stream) next(l *link) (msg *assayv1.InspectRequest, image *inspection.B
 	}
 }
 
-// pick chooses the frame to send: one that still waits for its verdict before one that only has to be recorded, the
-// oldest first. Without one it says when to look again; 0 is when something changes.
-func (s *Stream) pick() (k *kept, pause time.Duration) {
-	var settled *kept
+// selectFrame chooses the frame to send: one that still waits for its verdict before one that only has to be recorded,
+// the oldest first. Without one it says when to look again; 0 is when something changes.
+func (s *Stream) selectFrame() (k *pendingFrame, pause time.Duration) {
+	var settled *pendingFrame
 	now := time.Now()
 	for _, k := range s.frames {
 		switch {
 		case k.link != nil:
-		case k.resend.After(now):
-			if d := k.resend.Sub(now); pause == 0 || d < pause {
+		case k.resendAt.After(now):
+			if d := k.resendAt.Sub(now); pause == 0 || d < pause {
 				pause = d
 			}
 		case !k.hasVerdict():
@@ -206,14 +206,14 @@ func (s *Stream) pick() (k *kept, pause time.Duration) {
 	return settled, pause
 }
 
-// request makes the message of a frame that goes out now, stamped with what is left of its budget. It returns nil where
-// the node would not take the message; the frame is given up then.
-func (s *Stream) request(l *link, k *kept) *assayv1.InspectRequest {
+// buildRequest makes the message of a frame that goes out now, stamped with what is left of its budget. It returns nil
+// where the node would not take the message; the frame is given up then.
+func (s *Stream) buildRequest(l *link, k *pendingFrame) *assayv1.InspectRequest {
 	header := proto.FromFrame(k.frame)
 	now := time.Now()
-	header.Age = durationpb.New(max(now.Sub(k.taken), time.Nanosecond))
-	header.Sent = sendTime(s.began, now)
-	budget := s.termsOf(k.frame.Recipe).budget
+	header.Age = durationpb.New(max(now.Sub(k.capturedAt), time.Nanosecond))
+	header.Sent = sendTime(s.startedAt, now)
+	budget := s.limitsFor(k.frame.Recipe).budget
 	left := time.Until(k.deadline)
 	switch {
 	case k.deadline.IsZero():
@@ -233,7 +233,7 @@ func (s *Stream) request(l *link, k *kept) *assayv1.InspectRequest {
 		k.size,
 	) + tags; l.welcome.GetMaxMessageBytes() > 0 &&
 		size > l.welcome.GetMaxMessageBytes() {
-		s.giveUp(
+		s.dropPending(
 			k,
 			reasonTooLarge,
 			fmt.Errorf(
@@ -250,7 +250,7 @@ func (s *Stream) request(l *link, k *kept) *assayv1.InspectRequest {
 	k.outcome.Sends++
 	s.stats.Sends++
 	l.credits--
-	l.flying[k.frame.Key.Seq] = time.Now().Add(max(budget, 0) + s.cfg.Stall)
+	l.inFlight[k.frame.Key.Seq] = time.Now().Add(max(budget, 0) + s.cfg.Stall)
 	return msg
 }
 
@@ -264,65 +264,65 @@ func (s *Stream) read(l *link) error {
 			}
 			return err
 		}
-		s.heard(l, resp)
+		s.handleResponse(l, resp)
 	}
 }
 
-// heard takes one message of a node.
-func (s *Stream) heard(l *link, resp *assayv1.InspectResponse) {
+// handleResponse takes one message of a node.
+func (s *Stream) handleResponse(l *link, resp *assayv1.InspectResponse) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	l.quiet = 0
+	l.silentChecks = 0
 	switch m := resp.GetMessage().(type) {
 	case *assayv1.InspectResponse_Heartbeat:
 		return
 	case *assayv1.InspectResponse_Answer:
 		seq := m.Answer.GetSeq()
-		if _, ok := l.flying[seq]; !ok {
+		if _, ok := l.inFlight[seq]; !ok {
 			s.log.Warn("a node answered a frame that it was not sent", "node", l.addr, "seq", seq)
 			return
 		}
-		delete(l.flying, seq)
+		delete(l.inFlight, seq)
 		l.credits++
-		l.useful = true
-		defer l.leave()
+		l.answered = true
+		defer l.closeIfDrained()
 		if i, ok := s.find(seq); ok { // else it was given up meanwhile
-			s.answered(s.frames[i], proto.ToAnswer(s.key, m.Answer))
+			s.handleAnswer(s.frames[i], proto.ToAnswer(s.key, m.Answer))
 		}
 	case *assayv1.InspectResponse_Credit:
 		l.credits += int(m.Credit.GetFrames())
 	case *assayv1.InspectResponse_Recorded:
-		for _, n := range s.notes.acknowledge(m.Recorded) {
+		for _, n := range s.reports.acknowledge(m.Recorded) {
 			n.ticket.outcome.Announced = true
 			s.settle(n.ticket)
 		}
 	case *assayv1.InspectResponse_Assigned:
-		s.assign(m.Assigned)
+		s.applyAssignment(m.Assigned)
 	case *assayv1.InspectResponse_Welcome:
 		l.cannotRecord.Store(m.Welcome.GetCannotRecord())
-		s.learn(m.Welcome)
+		s.applyWelcome(m.Welcome)
 	}
-	s.ring()
+	s.broadcast()
 }
 
-// learn takes a node's terms.
-func (s *Stream) learn(w *assayv1.Welcome) {
+// applyWelcome takes a node's terms.
+func (s *Stream) applyWelcome(w *assayv1.Welcome) {
 	s.peers = w.GetPeers()
-	s.assign(w.GetAssigned())
+	s.applyAssignment(w.GetAssigned())
 	for _, r := range w.GetRecipes() {
-		s.terms[r.GetName()] = s.termsIn(r)
+		s.limits[r.GetName()] = s.parseLimits(r)
 	}
 }
 
-// assign takes the terms of frames that nobody names a recipe for.
-func (s *Stream) assign(a *assayv1.RecipeAssignment) {
-	if delete(s.terms, ""); a.GetRecipe() != nil {
-		s.terms[""] = s.termsIn(a.GetRecipe())
+// applyAssignment takes the terms of frames that nobody names a recipe for.
+func (s *Stream) applyAssignment(a *assayv1.RecipeAssignment) {
+	if delete(s.limits, ""); a.GetRecipe() != nil {
+		s.limits[""] = s.parseLimits(a.GetRecipe())
 	}
 }
 
-func (s *Stream) termsIn(r *assayv1.RecipeSummary) terms {
-	t := terms{fallback: proto.ToVerdict(r.GetFallback()), budget: proto.ToDuration(r.GetBudget())}
+func (s *Stream) parseLimits(r *assayv1.RecipeSummary) recipeLimits {
+	t := recipeLimits{fallback: proto.ToVerdict(r.GetFallback()), budget: proto.ToDuration(r.GetBudget())}
 	if !t.fallback.FallbackVerdict() {
 		t.fallback = inspection.Undetermined
 	}

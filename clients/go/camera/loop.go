@@ -18,7 +18,7 @@ type Loop struct {
 	rounds int
 	round  int // from 1
 	length int // of one round; -1 unknown
-	shots  int // of this round, bad ones included
+	acqs   int // of this round, bad ones included
 	closed bool
 
 	mu     sync.Mutex // Settle comes from any goroutine
@@ -54,31 +54,31 @@ func (l *Loop) Len() int {
 
 // Next is the next shot of this round, or the first of the next one. A round without any shot ends the source, so that
 // an empty one does not spin.
-func (l *Loop) Next(ctx context.Context) (Shot, error) {
+func (l *Loop) Next(ctx context.Context) (Acquisition, error) {
 	if l.closed {
-		return Shot{}, fmt.Errorf("loop: %w", inspection.ErrClosed)
+		return Acquisition{}, fmt.Errorf("loop: %w", inspection.ErrClosed)
 	}
 	for {
-		shot, err := l.source.Next(ctx)
+		acq, err := l.source.Next(ctx)
 		switch {
 		case err == nil:
-			l.shots++
-			return l.mark(shot)
-		case errors.Is(err, ErrShot):
-			l.shots++
-			return shot, err
+			l.acqs++
+			return l.setRunID(acq)
+		case errors.Is(err, ErrAcquisition):
+			l.acqs++
+			return acq, err
 		case !errors.Is(err, io.EOF):
-			return shot, err
-		case l.shots == 0 || l.round == l.rounds:
-			return Shot{}, io.EOF
+			return acq, err
+		case l.acqs == 0 || l.round == l.rounds:
+			return Acquisition{}, io.EOF
 		}
-		if err := l.again(); err != nil {
-			return Shot{}, err
+		if err := l.nextRound(); err != nil {
+			return Acquisition{}, err
 		}
 	}
 }
 
-func (l *Loop) again() error {
+func (l *Loop) nextRound() error {
 	if err := l.source.Close(); err != nil {
 		return fmt.Errorf("end round %d: %w", l.round, err)
 	}
@@ -89,34 +89,34 @@ func (l *Loop) again() error {
 	l.mu.Lock()
 	l.source = source
 	l.mu.Unlock()
-	l.shots = 0
+	l.acqs = 0
 	l.round++
 	return nil
 }
 
-func (l *Loop) mark(shot Shot) (Shot, error) {
+func (l *Loop) setRunID(acq Acquisition) (Acquisition, error) {
 	if l.round == 1 {
-		return shot, nil
+		return acq, nil
 	}
 	mark := fmt.Sprintf("round-%d", l.round)
-	if shot.Frame.RunID != "" {
-		mark = shot.Frame.RunID + "/" + mark
+	if acq.Frame.RunID != "" {
+		mark = acq.Frame.RunID + "/" + mark
 	}
 	if err := inspection.ValidName("run_id", mark); err != nil {
-		shot.Frame.Image.Data.Release()
-		shot.Frame.Image = inspection.Image{}
-		return shot, fmt.Errorf("%w: %s: %w: give shorter run ids", ErrShot, shot.Name, err)
+		acq.Frame.Image.Data.Release()
+		acq.Frame.Image = inspection.Image{}
+		return acq, fmt.Errorf("%w: %s: %w: give shorter run ids", ErrAcquisition, acq.Name, err)
 	}
-	shot.Frame.RunID = mark
-	return shot, nil
+	acq.Frame.RunID = mark
+	return acq, nil
 }
 
 // Settle passes on to the round that is open.
-func (l *Loop) Settle(shot Shot, recorded bool) error {
+func (l *Loop) Settle(acq Acquisition, recorded bool) error {
 	l.mu.Lock()
-	inside := wrapped{l.source}
+	inside := sourceWrapper{l.source}
 	l.mu.Unlock()
-	return inside.Settle(shot, recorded)
+	return inside.Settle(acq, recorded)
 }
 
 // Close closes the round that is open.

@@ -11,9 +11,9 @@ import (
 )
 
 func TestLoopForEver(t *testing.T) {
-	var opened []*script
+	var opened []*scriptedSource
 	l, err := NewLoop(0, func() (Source, error) {
-		opened = append(opened, &script{names: []string{"a"}, frame: inspection.Frame{RunID: "r"}})
+		opened = append(opened, &scriptedSource{names: []string{"a"}, frame: inspection.Frame{RunID: "r"}})
 		return opened[len(opened)-1], nil
 	})
 	if err != nil {
@@ -23,12 +23,12 @@ func TestLoopForEver(t *testing.T) {
 		t.Errorf("Len is %d, want -1", got)
 	}
 	for i := 1; i <= 1000; i++ {
-		shot, err := l.Next(t.Context())
+		acq, err := l.Next(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if want := fmt.Sprintf("r/round-%d", i); i > 1 && shot.Frame.RunID != want {
-			t.Fatalf("run id is %q, want %q", shot.Frame.RunID, want)
+		if want := fmt.Sprintf("r/round-%d", i); i > 1 && acq.Frame.RunID != want {
+			t.Fatalf("run id is %q, want %q", acq.Frame.RunID, want)
 		}
 	}
 	for range 2 {
@@ -47,7 +47,7 @@ func TestLoopForEver(t *testing.T) {
 }
 
 func TestLoopEnds(t *testing.T) {
-	l, err := NewLoop(0, func() (Source, error) { return &script{}, nil })
+	l, err := NewLoop(0, func() (Source, error) { return &scriptedSource{}, nil })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,15 +57,15 @@ func TestLoopEnds(t *testing.T) {
 
 	given := []string{"a"}
 	l, err = NewLoop(0, func() (Source, error) {
-		s := &script{names: given}
+		s := &scriptedSource{names: given}
 		given = nil // the folder was emptied meanwhile
 		return s, nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	shots, _ := drain(t, l)
-	wantNames(t, shots, "a")
+	acqs, _ := drain(t, l)
+	wantNames(t, acqs, "a")
 
 	broken := errors.New("broken")
 	rounds := 0
@@ -73,7 +73,7 @@ func TestLoopEnds(t *testing.T) {
 		if rounds++; rounds == 2 {
 			return nil, broken
 		}
-		return &script{names: []string{"a"}}, nil
+		return &scriptedSource{names: []string{"a"}}, nil
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -89,19 +89,22 @@ func TestLoopEnds(t *testing.T) {
 }
 
 func TestLoopRefusesARunIDThatGrowsTooLong(t *testing.T) {
-	var opened []*script
+	var opened []*scriptedSource
 	l, err := NewLoop(2, func() (Source, error) {
 		opened = append(
 			opened,
-			&script{names: []string{"a"}, frame: inspection.Frame{RunID: strings.Repeat("r", inspection.MaxName)}},
+			&scriptedSource{
+				names: []string{"a"},
+				frame: inspection.Frame{RunID: strings.Repeat("r", inspection.MaxName)},
+			},
 		)
 		return opened[len(opened)-1], nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	shots, bad := drain(t, l)
-	wantNames(t, shots, "a")
+	acqs, bad := drain(t, l)
+	wantNames(t, acqs, "a")
 	if len(bad) != 1 {
 		t.Fatalf("bad shots %v, want one", bad)
 	}

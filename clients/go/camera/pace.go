@@ -12,18 +12,18 @@ import (
 
 // Paced is a Source that keeps the time of a line: the i-th shot is due at start + i/rate, whatever became of those
 // before. It is an open loop: a shot that is asked for too late comes at once, and the next is not put off, so the rate
-// holds over any time and a slow receiver sees how far behind it is (Shot.Due). The start is the first Next.
+// holds over any time and a slow receiver sees how far behind it is (Acquisition.Due). The start is the first Next.
 type Paced struct {
-	wrapped
+	sourceWrapper
 	rate  float64
 	start time.Time
-	shots int
-	held  *pacedShot // read from the source and not due yet when ctx ended
+	acqs  int
+	held  *pacedResult // read from the source and not due yet when ctx ended
 }
 
-type pacedShot struct {
-	shot Shot
-	err  error
+type pacedResult struct {
+	acq Acquisition
+	err error
 }
 
 // NewPaced wraps source, which it closes with itself. rate is in frames per second.
@@ -31,31 +31,31 @@ func NewPaced(source Source, rate float64) (*Paced, error) {
 	if !(rate >= 1e-6 && rate <= 1e6) { // also refuses NaN
 		return nil, fmt.Errorf("%w: rate is %v frames/s: use 0.000001 to 1000000", inspection.ErrInvalid, rate)
 	}
-	return &Paced{wrapped: wrapped{source}, rate: rate}, nil
+	return &Paced{sourceWrapper: sourceWrapper{source}, rate: rate}, nil
 }
 
 // Next reads the next shot and waits until it is due. A bad shot takes its turn like a good one; the source's end comes
 // at once.
-func (p *Paced) Next(ctx context.Context) (Shot, error) {
+func (p *Paced) Next(ctx context.Context) (Acquisition, error) {
 	if p.start.IsZero() {
 		p.start = time.Now()
 	}
 	if p.held == nil {
 		// Before the wait, so that the time it takes to read a file is not added to the time of the line.
-		shot, err := p.source.Next(ctx)
-		if err != nil && !errors.Is(err, ErrShot) {
-			return shot, err
+		acq, err := p.source.Next(ctx)
+		if err != nil && !errors.Is(err, ErrAcquisition) {
+			return acq, err
 		}
-		shot.Due = p.start.Add(time.Duration(float64(p.shots) / p.rate * float64(time.Second)))
-		p.held = &pacedShot{shot, err}
-		p.shots++
+		acq.Due = p.start.Add(time.Duration(float64(p.acqs) / p.rate * float64(time.Second)))
+		p.held = &pacedResult{acq, err}
+		p.acqs++
 	}
-	if !syncutil.Sleep(ctx, time.Until(p.held.shot.Due)) {
-		return Shot{}, ctx.Err()
+	if !syncutil.Sleep(ctx, time.Until(p.held.acq.Due)) {
+		return Acquisition{}, ctx.Err()
 	}
 	r := *p.held
 	p.held = nil
-	return r.shot, r.err
+	return r.acq, r.err
 }
 
 // Close closes the source inside; a shot that nobody came for is settled as not recorded.
@@ -63,11 +63,11 @@ func (p *Paced) Close() error {
 	if r := p.held; r != nil {
 		p.held = nil
 		if r.err == nil {
-			r.shot.Frame.Image.Data.Release()
-			return errors.Join(p.Settle(r.shot, false), p.wrapped.Close())
+			r.acq.Frame.Image.Data.Release()
+			return errors.Join(p.Settle(r.acq, false), p.sourceWrapper.Close())
 		}
 	}
-	return p.wrapped.Close()
+	return p.sourceWrapper.Close()
 }
 
 var (

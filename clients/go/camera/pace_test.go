@@ -14,8 +14,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// script is a Source that yields what it is told to: a name, or an ErrShot for "bad". It counts what is done to it.
-type script struct {
+// scriptedSource is a Source that yields what it is told to: a name, or an ErrAcquisition for "bad". It counts what is
+// done to it.
+type scriptedSource struct {
 	names   []string
 	frame   inspection.Frame
 	settled []string
@@ -23,29 +24,29 @@ type script struct {
 	freed   int
 }
 
-func (s *script) Next(ctx context.Context) (Shot, error) {
+func (s *scriptedSource) Next(ctx context.Context) (Acquisition, error) {
 	if err := ctx.Err(); err != nil {
-		return Shot{}, err
+		return Acquisition{}, err
 	}
 	if len(s.names) == 0 {
-		return Shot{}, io.EOF
+		return Acquisition{}, io.EOF
 	}
 	name := s.names[0]
 	s.names = s.names[1:]
-	shot := Shot{Name: name, Frame: s.frame}
+	acq := Acquisition{Name: name, Frame: s.frame}
 	if name == "bad" {
-		return shot, fmt.Errorf("%w: bad", ErrShot)
+		return acq, fmt.Errorf("%w: bad", ErrAcquisition)
 	}
-	shot.Frame.Image.Data = inspection.NewBuffer(func() { s.freed++ }, []byte(name))
-	return shot, nil
+	acq.Frame.Image.Data = inspection.NewBuffer(func() { s.freed++ }, []byte(name))
+	return acq, nil
 }
 
-func (s *script) Settle(shot Shot, recorded bool) error {
-	s.settled = append(s.settled, fmt.Sprint(shot.Name, " ", recorded))
+func (s *scriptedSource) Settle(acq Acquisition, recorded bool) error {
+	s.settled = append(s.settled, fmt.Sprint(acq.Name, " ", recorded))
 	return nil
 }
 
-func (s *script) Close() error {
+func (s *scriptedSource) Close() error {
 	s.closed++
 	return nil
 }
@@ -53,7 +54,7 @@ func (s *script) Close() error {
 func TestPacedNeverDrifts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const rate = 30.0
-		inner := &script{}
+		inner := &scriptedSource{}
 		for i := range 1000 {
 			inner.names = append(inner.names, fmt.Sprint(i))
 		}
@@ -64,7 +65,7 @@ func TestPacedNeverDrifts(t *testing.T) {
 		time.Sleep(time.Hour) // in the bubble: the start is the first Next
 		start := time.Now()
 		for i := range 1000 {
-			shot, err := p.Next(t.Context())
+			acq, err := p.Next(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -74,11 +75,11 @@ func TestPacedNeverDrifts(t *testing.T) {
 				// a receiver that slept from the 300th shot on: what is overdue comes at once
 				at = start.Add(15 * time.Second)
 			}
-			if !shot.Due.Equal(due) || !time.Now().Equal(at) {
+			if !acq.Due.Equal(due) || !time.Now().Equal(at) {
 				t.Fatalf(
 					"shot %d is due at %v and came at %v, want %v and %v",
 					i,
-					shot.Due.Sub(start),
+					acq.Due.Sub(start),
 					time.Since(start),
 					due.Sub(start),
 					at.Sub(start),
@@ -94,19 +95,19 @@ func TestPacedNeverDrifts(t *testing.T) {
 	})
 }
 
-func TestPacedLosesNoShotWhenItsContextEnds(t *testing.T) {
+func TestPacedKeepsAcquisitionOnCancel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		inner := &script{names: []string{"a", "b", "bad", "c"}}
+		inner := &scriptedSource{names: []string{"a", "b", "bad", "c"}}
 		p, err := NewPaced(inner, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
 		start := time.Now()
-		next := func(patience time.Duration) (string, error) {
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+		next := func(timeout time.Duration) (string, error) {
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
-			shot, err := p.Next(ctx)
-			return shot.Name, err
+			acq, err := p.Next(ctx)
+			return acq.Name, err
 		}
 		for _, want := range []struct {
 			name string
@@ -116,14 +117,14 @@ func TestPacedLosesNoShotWhenItsContextEnds(t *testing.T) {
 			{"a", nil, 0},
 			{"", context.DeadlineExceeded, 100 * time.Millisecond},
 			{"b", nil, time.Second},
-			{"bad", ErrShot, 2 * time.Second},
+			{"bad", ErrAcquisition, 2 * time.Second},
 			{"", context.DeadlineExceeded, 2100 * time.Millisecond},
 		} {
-			patience := 10 * time.Second
+			timeout := 10 * time.Second
 			if errors.Is(want.err, context.DeadlineExceeded) {
-				patience = 100 * time.Millisecond
+				timeout = 100 * time.Millisecond
 			}
-			name, err := next(patience)
+			name, err := next(timeout)
 			if name != want.name || !errors.Is(err, want.err) || time.Since(start) != want.at {
 				t.Fatalf(
 					"got %q, %v at %v; want %q, %v at %v",
@@ -155,7 +156,7 @@ func TestPacedLosesNoShotWhenItsContextEnds(t *testing.T) {
 
 func TestPacedChecksItsRate(t *testing.T) {
 	for _, rate := range []float64{0, -1, math.NaN(), math.Inf(1), 1e7} {
-		_, err := NewPaced(&script{}, rate)
+		_, err := NewPaced(&scriptedSource{}, rate)
 		wantError(t, err, inspection.ErrInvalid, "rate", "frames/s")
 	}
 }
@@ -165,9 +166,9 @@ type sizedSource struct{ Source }
 
 func (sizedSource) Len() int { return 2 }
 
-func TestWrappersPassOn(t *testing.T) {
-	sized := sizedSource{&script{}}
-	inner := &script{}
+func TestWrappersForwardLenAndSettle(t *testing.T) {
+	sized := sizedSource{&scriptedSource{}}
+	inner := &scriptedSource{}
 	for _, wrap := range []func(Source) (Source, error){
 		func(s Source) (Source, error) { return NewPaced(s, 1) },
 		func(s Source) (Source, error) { return NewLabelled(s, Labels{}) },
@@ -180,7 +181,7 @@ func TestWrappersPassOn(t *testing.T) {
 		if got := w.(Sized).Len(); got != 2 {
 			t.Errorf("%T of a sized source has Len %d, want 2", w, got)
 		}
-		if err := w.(Settler).Settle(Shot{Name: "a"}, true); err != nil {
+		if err := w.(Settler).Settle(Acquisition{Name: "a"}, true); err != nil {
 			t.Errorf("%T of a sized source, which is no Settler: %v, want nothing done", w, err)
 		}
 		inner.settled = nil
@@ -190,14 +191,18 @@ func TestWrappersPassOn(t *testing.T) {
 		if got := w.(Sized).Len(); got != -1 {
 			t.Errorf("%T of a source without Len has Len %d, want -1", w, got)
 		}
-		if err := w.(Settler).Settle(Shot{Name: "a"}, true); err != nil || fmt.Sprint(inner.settled) != "[a true]" {
+		if err := w.(Settler).Settle(
+			Acquisition{Name: "a"},
+			true,
+		); err != nil ||
+			fmt.Sprint(inner.settled) != "[a true]" {
 			t.Errorf("%T: the source inside heard %v, error %v; want [a true]", w, inner.settled, err)
 		}
 	}
 }
 
 func TestLabelledFillsInWhatIsEmpty(t *testing.T) {
-	inner := &script{names: []string{"a", "bad"}, frame: inspection.Frame{View: "bottom", Serial: "S1"}}
+	inner := &scriptedSource{names: []string{"a", "bad"}, frame: inspection.Frame{View: "bottom", Serial: "S1"}}
 	l, err := NewLabelled(inner, Labels{
 		View:      "top",
 		Reference: "t",
@@ -220,14 +225,14 @@ func TestLabelledFillsInWhatIsEmpty(t *testing.T) {
 		Product:   "p",
 		Recipe:    "x",
 	}
-	for _, kind := range []error{nil, ErrShot} {
-		shot, err := l.Next(t.Context())
+	for _, kind := range []error{nil, ErrAcquisition} {
+		acq, err := l.Next(t.Context())
 		if !errors.Is(err, kind) {
 			t.Fatalf("error is %v, want %v", err, kind)
 		}
-		shot.Frame.Image = inspection.Image{}
-		if !reflect.DeepEqual(shot.Frame, want) {
-			t.Errorf("frame is %+v\nwant %+v", shot.Frame, want)
+		acq.Frame.Image = inspection.Image{}
+		if !reflect.DeepEqual(acq.Frame, want) {
+			t.Errorf("frame is %+v\nwant %+v", acq.Frame, want)
 		}
 	}
 	_, err = NewLabelled(inner, Labels{WorkOrder: "a\u2028b"})

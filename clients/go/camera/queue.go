@@ -11,15 +11,15 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// ErrOverflow is the reason of an ErrShot for a frame that a full Queue dropped.
+// ErrOverflow is the reason of an ErrAcquisition for a frame that a full Queue dropped.
 var ErrOverflow = errors.New("frame queue overflowed: lower the frame rate or the load of this computer")
 
 // maxQueued bounds the entries of a Queue, gaps included. Of older ones only the number is kept.
 const maxQueued = 4096
 
 // Queue stands between a live camera and whoever calls Next. The camera's side never waits. When the queue is full, the
-// oldest image becomes an ErrShot in its place, so Next yields one shot for every frame, in order. It is safe for
-// concurrent use.
+// oldest image becomes an ErrAcquisition in its place, so Next yields one shot for every frame, in order. It is safe
+// for concurrent use.
 type Queue struct {
 	*Monitor
 	name  string
@@ -27,15 +27,15 @@ type Queue struct {
 	wake  chan struct{}
 
 	mu      sync.Mutex
-	entries []queued
+	entries []queueEntry
 	images  int    // entries that hold an image
 	unnamed uint64 // gaps before entries[0]
 	closed  bool
 }
 
-// queued is an image, or count gaps with one reason.
-type queued struct {
-	shot   Shot
+// queueEntry is an image, or count gaps with one reason.
+type queueEntry struct {
+	acq    Acquisition
 	reason error
 	count  uint64
 }
@@ -50,41 +50,41 @@ func NewQueue(name string, images int, log *slog.Logger) *Queue {
 	}
 }
 
-// Put adds a whole frame and takes over the reference to its image. A zero Shot.Due means now.
-func (q *Queue) Put(shot Shot) {
+// Put adds a whole frame and takes over the reference to its image. A zero Acquisition.Due means now.
+func (q *Queue) Put(acq Acquisition) {
 	q.Count(LiveStats{Whole: 1})
-	q.add(queued{shot: shot, count: 1})
+	q.add(queueEntry{acq: acq, count: 1})
 }
 
 // PutIncomplete adds a gap for a frame that arrived cut or damaged. It releases the shot's image, if there is one.
-func (q *Queue) PutIncomplete(shot Shot, reason error) {
+func (q *Queue) PutIncomplete(acq Acquisition, reason error) {
 	q.Count(LiveStats{Incomplete: 1})
-	q.add(gaps(shot, 1, reason))
+	q.add(gaps(acq, 1, reason))
 }
 
 // PutMissing adds n gaps for frames that never arrived. shot holds what is known of all of them.
-func (q *Queue) PutMissing(shot Shot, n uint64, reason error) {
+func (q *Queue) PutMissing(acq Acquisition, n uint64, reason error) {
 	if n > 0 {
 		q.Count(LiveStats{Missing: n})
-		q.add(gaps(shot, n, reason))
+		q.add(gaps(acq, n, reason))
 	}
 }
 
-func gaps(shot Shot, n uint64, reason error) queued {
-	shot.Frame.Image.Data.Release()
-	shot.Frame.Image = inspection.Image{}
-	return queued{shot, reason, n}
+func gaps(acq Acquisition, n uint64, reason error) queueEntry {
+	acq.Frame.Image.Data.Release()
+	acq.Frame.Image = inspection.Image{}
+	return queueEntry{acq, reason, n}
 }
 
-func (q *Queue) add(e queued) {
-	e.shot.Live = true
-	if e.shot.Due.IsZero() {
-		e.shot.Due = time.Now()
+func (q *Queue) add(e queueEntry) {
+	e.acq.Live = true
+	if e.acq.Due.IsZero() {
+		e.acq.Due = time.Now()
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.closed {
-		e.shot.Frame.Image.Data.Release()
+		e.acq.Frame.Image.Data.Release()
 		return
 	}
 	q.entries = append(q.entries, e)
@@ -108,52 +108,52 @@ func (q *Queue) add(e queued) {
 // overflow turns entry i into a gap, unless it is one.
 func (q *Queue) overflow(i int) {
 	if q.entries[i].reason == nil {
-		q.entries[i] = gaps(q.entries[i].shot, 1, ErrOverflow)
+		q.entries[i] = gaps(q.entries[i].acq, 1, ErrOverflow)
 		q.images--
 		q.Count(LiveStats{Overflowed: 1})
 	}
 }
 
 // Next implements Source. What is queued comes first, even when ctx has ended: a caller that stops can drain the queue.
-func (q *Queue) Next(ctx context.Context) (Shot, error) {
+func (q *Queue) Next(ctx context.Context) (Acquisition, error) {
 	for {
 		e, err := q.pop()
 		switch {
 		case err != nil:
-			return Shot{}, err
+			return Acquisition{}, err
 		case e.reason != nil:
 			// The place is the camera and not the frame, so that a run of gaps travels as one message.
-			return e.shot, &BadShot{Place: "camera " + q.name, Err: e.reason}
+			return e.acq, &AcquisitionError{Location: "camera " + q.name, Err: e.reason}
 		case e.count > 0:
-			return e.shot, nil
+			return e.acq, nil
 		}
 		select {
 		case <-q.wake:
 		case <-ctx.Done():
-			return Shot{}, ctx.Err()
+			return Acquisition{}, ctx.Err()
 		}
 	}
 }
 
 // pop returns the next entry, or a zero one.
-func (q *Queue) pop() (queued, error) {
+func (q *Queue) pop() (queueEntry, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch {
 	case q.closed:
-		return queued{}, fmt.Errorf("camera %s: %w", q.name, inspection.ErrClosed)
+		return queueEntry{}, fmt.Errorf("camera %s: %w", q.name, inspection.ErrClosed)
 	case q.unnamed > 0:
 		q.unnamed--
-		return gaps(Shot{Name: q.name, Due: time.Now(), Live: true}, 1, ErrOverflow), nil
+		return gaps(Acquisition{Name: q.name, Due: time.Now(), Live: true}, 1, ErrOverflow), nil
 	case len(q.entries) == 0:
-		return queued{}, nil
+		return queueEntry{}, nil
 	}
 	e := q.entries[0]
 	if e.reason == nil {
 		q.images--
 	}
 	if q.entries[0].count--; q.entries[0].count == 0 {
-		q.entries[0] = queued{}
+		q.entries[0] = queueEntry{}
 		q.entries = q.entries[1:]
 	}
 	return e, nil
@@ -165,7 +165,7 @@ func (q *Queue) Close() error {
 	defer q.mu.Unlock()
 	if !q.closed {
 		for _, e := range q.entries {
-			e.shot.Frame.Image.Data.Release()
+			e.acq.Frame.Image.Data.Release()
 		}
 		q.entries = nil
 		q.closed = true

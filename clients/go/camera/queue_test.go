@@ -15,8 +15,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func liveShot(i int, free func()) camera.Shot {
-	return camera.Shot{
+func liveAcquisition(i int, free func()) camera.Acquisition {
+	return camera.Acquisition{
 		Name: strconv.Itoa(i),
 		Frame: inspection.Frame{Image: inspection.Image{
 			Format:      inspection.FormatRaw,
@@ -29,23 +29,23 @@ func liveShot(i int, free func()) camera.Shot {
 	}
 }
 
-func TestQueueYieldsOneShotForEveryFrame(t *testing.T) {
+func TestQueueYieldsOneAcquisitionPerFrame(t *testing.T) {
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	for _, frames := range []int{2, 5, 5000} { // the last is more than the queue keeps names of
 		q := camera.NewQueue("top", 2, nil)
 		freed := 0
-		q.PutMissing(camera.Shot{}, 3, errors.New("missing"))
-		q.PutIncomplete(liveShot(-1, func() { freed++ }), errors.New("cut"))
+		q.PutMissing(camera.Acquisition{}, 3, errors.New("missing"))
+		q.PutIncomplete(liveAcquisition(-1, func() { freed++ }), errors.New("cut"))
 		for i := range frames {
-			q.Put(liveShot(i, func() { freed++ }))
+			q.Put(liveAcquisition(i, func() { freed++ }))
 		}
 		for i := -4; i < frames; i++ {
-			shot, err := q.Next(stopped)
+			acq, err := q.Next(stopped)
 			whole := i >= frames-2
-			if errors.Is(err, camera.ErrShot) == whole || (shot.Frame.Image.Data != nil) != whole ||
-				!shot.Live || shot.Due.IsZero() || whole && shot.Name != strconv.Itoa(i) {
-				t.Fatalf("frame %d of %d: got %+v, %v", i, frames, shot, err)
+			if errors.Is(err, camera.ErrAcquisition) == whole || (acq.Frame.Image.Data != nil) != whole ||
+				!acq.Live || acq.Due.IsZero() || whole && acq.Name != strconv.Itoa(i) {
+				t.Fatalf("frame %d of %d: got %+v, %v", i, frames, acq, err)
 			}
 		}
 		if _, err := q.Next(stopped); !errors.Is(err, context.Canceled) {
@@ -75,9 +75,9 @@ func TestLiveCameraDoesNotWaitForANode(t *testing.T) {
 	const frames = 10
 	q := camera.NewQueue("top", frames, nil)
 	for i := range frames - 1 {
-		q.Put(liveShot(i, nil))
+		q.Put(liveAcquisition(i, nil))
 	}
-	q.PutMissing(camera.Shot{}, 1, errors.New("missing"))
+	q.PutMissing(camera.Acquisition{}, 1, errors.New("missing"))
 	var verdicts sync.WaitGroup
 	verdicts.Add(frames)
 	cfg := camera.DefaultStream()
@@ -89,9 +89,9 @@ func TestLiveCameraDoesNotWaitForANode(t *testing.T) {
 	cfg.Budget = time.Millisecond
 	cfg.Fallback = inspection.Fail
 	cfg.CloseWait = 0
-	cfg.OnVerdict = func(shot camera.Shot, o camera.Outcome) {
+	cfg.OnVerdict = func(acq camera.Acquisition, o camera.Outcome) {
 		if o.Verdict != inspection.Fail {
-			t.Errorf("shot %q: got %v, want the fallback", shot.Name, o.Verdict)
+			t.Errorf("shot %q: got %v, want the fallback", acq.Name, o.Verdict)
 		}
 		verdicts.Done()
 	}
@@ -105,7 +105,14 @@ func TestLiveCameraDoesNotWaitForANode(t *testing.T) {
 		verdicts.Wait()
 		stop()
 	}()
-	if err := s.Run(ctx, q, func(camera.Shot, camera.Outcome) error { return nil }); !errors.Is(err, context.Canceled) {
+	if err := s.Run(
+		ctx,
+		q,
+		func(camera.Acquisition, camera.Outcome) error { return nil },
+	); !errors.Is(
+		err,
+		context.Canceled,
+	) {
 		t.Errorf("not every frame had a verdict: %v", err)
 	}
 	if n := strings.Count(log.String(), "frames are dropped"); n != 1 {

@@ -53,7 +53,7 @@ func (r *Reconnecting) run(ctx context.Context, session func(context.Context) er
 		r.queue.Down(fmt.Errorf("%w (camera %s)", err, r.queue.name))
 		if streamed {
 			// As text: an io.EOF of the connection would end the source.
-			r.queue.PutMissing(Shot{Name: r.queue.name}, 1, fmt.Errorf("%w: %s", ErrInterrupted, err.Error()))
+			r.queue.PutMissing(Acquisition{Name: r.queue.name}, 1, fmt.Errorf("%w: %s", ErrInterrupted, err.Error()))
 		}
 		later, _ := errors.AsType[RetryLater](err)
 		syncutil.Sleep(ctx, max(later.After, time.Second/2))
@@ -61,7 +61,7 @@ func (r *Reconnecting) run(ctx context.Context, session func(context.Context) er
 }
 
 // Next implements Source.
-func (r *Reconnecting) Next(ctx context.Context) (Shot, error) {
+func (r *Reconnecting) Next(ctx context.Context) (Acquisition, error) {
 	return r.queue.Next(ctx)
 }
 

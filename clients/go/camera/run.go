@@ -12,16 +12,16 @@ import (
 )
 
 // Run sends every shot of src and calls each once for every one of them, as soon as it is settled, one call at a time.
-// It returns when src is at its end and all its shots are settled. A source that keeps time (Shot.Due) is followed, and
-// latency and deadline count from when the image was due; of any other, a shot is sent when the node has a credit
-// free for it, so that no clock runs while images queue.
+// It returns when src is at its end and all its shots are settled. A source that keeps time (Acquisition.Due) is
+// followed, and latency and deadline count from when the image was due; of any other, a shot is sent when the node has
+// a credit free for it, so that no clock runs while images queue.
 //
-// A bad image (ErrShot) is reported as dropped and given to each like the others.
+// A bad image (ErrAcquisition) is reported as dropped and given to each like the others.
 //
 // Run ends early with the first error of src, each or Settle, or with ctx's. It then sends no more and closes the
 // stream, which waits StreamConfig.CloseWait at most until what was sent is recorded; each is told what became of it. A
 // shot that was not sent is settled as not recorded and is not given to each.
-func (s *Stream) Run(ctx context.Context, src Source, each func(Shot, Outcome) error) error {
+func (s *Stream) Run(ctx context.Context, src Source, each func(Acquisition, Outcome) error) error {
 	running, stop := context.WithCancel(ctx)
 	defer stop()
 	var (
@@ -29,27 +29,27 @@ func (s *Stream) Run(ctx context.Context, src Source, each func(Shot, Outcome) e
 		failed error      // the first of each and Settle
 		work   sync.WaitGroup
 	)
-	report := func(shot Shot, o Outcome, waits bool) {
+	report := func(acq Acquisition, o Outcome, waits bool) {
 		mu.Lock()
 		defer mu.Unlock()
-		shot.Frame.Image.Data, o.Frame.Image.Data = nil, nil // given back already
-		err := each(shot, o)
+		acq.Frame.Image.Data, o.Frame.Image.Data = nil, nil // given back already
+		err := each(acq, o)
 		if waits {
-			err = errors.Join(err, settle(src, shot, o.Recorded))
+			err = errors.Join(err, settle(src, acq, o.Recorded))
 		}
 		if err != nil && failed == nil {
 			failed = err
 			stop()
 		}
 	}
-	err := s.feed(running, src, func(shot Shot, t *Ticket) {
+	err := s.feed(running, src, func(acq Acquisition, t *Ticket) {
 		work.Go(func() {
 			if s.cfg.OnVerdict != nil {
 				o, _ := t.Verdict(context.WithoutCancel(ctx))
-				s.notify(shot, o)
+				s.notify(acq, o)
 			}
 			o, _ := t.Settled(context.WithoutCancel(ctx)) // it comes, at the latest when the stream is closed
-			report(shot, o, true)
+			report(acq, o, true)
 		})
 	}, report)
 	if err != nil {
@@ -66,9 +66,9 @@ func (s *Stream) Run(ctx context.Context, src Source, each func(Shot, Outcome) e
 	}
 	var unclosed error
 	if running.Err() != nil {
-		closing, enough := context.WithTimeout(context.WithoutCancel(ctx), s.cfg.CloseWait)
+		closing, cancelTimeout := context.WithTimeout(context.WithoutCancel(ctx), s.cfg.CloseWait)
 		unclosed = s.Close(closing)
-		enough()
+		cancelTimeout()
 		<-settled
 	}
 	if err = errors.Join(err, failed); err == nil {
@@ -78,10 +78,10 @@ func (s *Stream) Run(ctx context.Context, src Source, each func(Shot, Outcome) e
 }
 
 // settle tells the source what became of a shot, where it wants to know.
-func settle(src Source, shot Shot, recorded bool) error {
+func settle(src Source, acq Acquisition, recorded bool) error {
 	if settler, ok := src.(Settler); ok {
-		if err := settler.Settle(shot, recorded); err != nil {
-			return fmt.Errorf("settle %s: %w", shot.Name, err)
+		if err := settler.Settle(acq, recorded); err != nil {
+			return fmt.Errorf("settle %s: %w", acq.Name, err)
 		}
 	}
 	return nil
@@ -92,69 +92,69 @@ func settle(src Source, shot Shot, recorded bool) error {
 func (s *Stream) feed(
 	ctx context.Context,
 	src Source,
-	sent func(Shot, *Ticket),
-	skipped func(Shot, Outcome, bool),
+	sent func(Acquisition, *Ticket),
+	skipped func(Acquisition, Outcome, bool),
 ) error {
 	// A live source hands out what it has queued even after ctx has ended. The limit is for one that never runs empty.
 	for late := 0; late < maxQueued; {
 		if ctx.Err() != nil {
 			late++
 		}
-		shot, err := src.Next(ctx)
+		acq, err := src.Next(ctx)
 		switch {
 		case errors.Is(err, io.EOF):
 			return nil
-		case errors.Is(err, ErrShot):
-			if shot.Live {
+		case errors.Is(err, ErrAcquisition):
+			if acq.Live {
 				err = lostFrame{err}
 			}
-			skipped(shot, s.notify(shot, s.Skip(shot.Frame, reasonNoImage, err)), false)
+			skipped(acq, s.notify(acq, s.Skip(acq.Frame, reasonNoImage, err)), false)
 			continue
 		case err != nil && ctx.Err() != nil:
 			return nil
 		case err != nil:
 			return fmt.Errorf("next image: %w", err)
 		}
-		ticket, err := s.take(ctx, shot)
-		shot.Frame.Image.Data.Release()
+		ticket, err := s.sendAcquisition(ctx, acq)
+		acq.Frame.Image.Data.Release()
 		switch {
 		case errors.Is(err, inspection.ErrInvalid):
-			skipped(shot, s.notify(shot, s.Skip(shot.Frame, reasonInvalid, err)), true)
+			skipped(acq, s.notify(acq, s.Skip(acq.Frame, reasonInvalid, err)), true)
 		case err != nil && ctx.Err() != nil:
-			return settle(src, shot, false)
+			return settle(src, acq, false)
 		case err != nil:
-			return errors.Join(err, settle(src, shot, false))
+			return errors.Join(err, settle(src, acq, false))
 		default:
-			sent(shot, ticket)
+			sent(acq, ticket)
 		}
 	}
 	return nil
 }
 
-// take sends a shot, in its time or in the node's.
-func (s *Stream) take(ctx context.Context, shot Shot) (*Ticket, error) {
-	taken := time.Now().Add(-shot.Frame.Age) // before any wait: the image ages meanwhile
-	if !shot.Due.IsZero() && shot.Due.Before(taken) {
-		taken = shot.Due
+// sendAcquisition sends a shot, in its time or in the node's.
+func (s *Stream) sendAcquisition(ctx context.Context, acq Acquisition) (*Ticket, error) {
+	taken := time.Now().Add(-acq.Frame.Age) // before any wait: the image ages meanwhile
+	if !acq.Due.IsZero() && acq.Due.Before(taken) {
+		taken = acq.Due
 	}
-	if shot.Due.IsZero() && !shot.Live {
-		if err := s.turn(ctx); err != nil {
+	if acq.Due.IsZero() && !acq.Live {
+		if err := s.waitForCredit(ctx); err != nil {
 			return nil, err
 		}
 	}
-	if shot.Live {
-		s.alarm(shot.Frame.Image.Data.Len())
+	if acq.Live {
+		s.logLiveAlarms(acq.Frame.Image.Data.Len())
 	}
 	policy := s.cfg.Policy
-	if shot.Live && policy == Block {
+	if acq.Live && policy == Block {
 		policy = DropOldest // waiting would delay the verdicts of all later parts, the fallback too
 	}
-	return s.send(ctx, shot.Frame, taken, shot.Due, policy)
+	return s.send(ctx, acq.Frame, taken, acq.Due, policy)
 }
 
-// turn waits until a frame that is sent now would go out now: the stream is connected, has a credit, and no frame waits
-// before it.
-func (s *Stream) turn(ctx context.Context) error {
+// waitForCredit waits until a frame that is sent now would go out now: the stream is connected, has a credit, and no
+// frame waits before it.
+func (s *Stream) waitForCredit(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {

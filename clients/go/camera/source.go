@@ -9,24 +9,27 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// ErrShot marks an error about one image: the message names it and the remedy, and the source goes on.
-var ErrShot = errors.New("bad image")
+// ErrAcquisition marks an error about one image: the message names it and the remedy, and the source goes on.
+var ErrAcquisition = errors.New("bad image")
 
-// BadShot is an ErrShot that keeps its reason apart from its place, so that equal reasons can be counted together.
-type BadShot struct {
-	Place string // the file or the frame of a video
-	Err   error  // the reason, with the remedy
+// AcquisitionError is an ErrAcquisition that keeps its reason apart from its place, so that equal reasons can be
+// counted together.
+type AcquisitionError struct {
+	Location string // the file or the frame of a video
+	Err      error  // the reason, with the remedy
 }
 
 // Error begins with the reason: it is what a narrow screen shows.
-func (b *BadShot) Error() string { return fmt.Sprintf("%v (%s)", b.Err, b.Place) }
+func (b *AcquisitionError) Error() string {
+	return fmt.Sprintf("%v (%s)", b.Err, b.Location)
+}
 
-// Unwrap returns ErrShot and the reason.
-func (b *BadShot) Unwrap() []error { return []error{ErrShot, b.Err} }
+// Unwrap returns ErrAcquisition and the reason.
+func (b *AcquisitionError) Unwrap() []error { return []error{ErrAcquisition, b.Err} }
 
-// Shot is one image from a source, with what the source knows of it. Frame.Key and Frame.Attempt are not set: the
-// stream numbers frames. The receiver owns one reference to Frame.Image.Data.
-type Shot struct {
+// Acquisition is one image from a source, with what the source knows of it. Frame.Key and Frame.Attempt are not set:
+// the stream numbers frames. The receiver owns one reference to Frame.Image.Data.
+type Acquisition struct {
 	Name  string    // the file's name, or the place in a video: for people
 	Due   time.Time // when a paced source meant the image to be there; zero where nothing keeps time
 	Frame inspection.Frame
@@ -40,20 +43,20 @@ type Shot struct {
 }
 
 // Source yields images in order. Next returns io.EOF when there are no more; any other error ends the source, unless
-// it wraps ErrShot: then only this image is bad, the shot that comes with the error holds its Name, what is known of
-// the frame and no image, and Next may be called again. Where ctx ends first, Next returns its error and loses no
-// image. One goroutine at a time calls Next and Close; after Close, which may be called twice, Next fails with
+// it wraps ErrAcquisition: then only this image is bad, the shot that comes with the error holds its Name, what is
+// known of the frame and no image, and Next may be called again. Where ctx ends first, Next returns its error and loses
+// no image. One goroutine at a time calls Next and Close; after Close, which may be called twice, Next fails with
 // inspection.ErrClosed.
 type Source interface {
-	Next(ctx context.Context) (Shot, error)
+	Next(ctx context.Context) (Acquisition, error)
 	Close() error
 }
 
 // Settler is a Source that wants to know what became of each shot, in any order and from any goroutine, also after
-// Close: recorded says that a node has the frame on disk. A shot of Next is settled once; one that came with ErrShot is
-// settled already. Settle may be called again after an error.
+// Close: recorded says that a node has the frame on disk. A shot of Next is settled once; one that came with
+// ErrAcquisition is settled already. Settle may be called again after an error.
 type Settler interface {
-	Settle(shot Shot, recorded bool) error
+	Settle(acq Acquisition, recorded bool) error
 }
 
 // Sized is a Source that knows beforehand how many shots it yields in all, bad ones included: for progress bars. -1
@@ -62,22 +65,22 @@ type Sized interface {
 	Len() int
 }
 
-// wrapped is what every wrapper passes on to the source inside.
-type wrapped struct{ source Source }
+// sourceWrapper is what every wrapper passes on to the source inside.
+type sourceWrapper struct{ source Source }
 
 // Settle passes on to the source inside; where that does not want to know, it does nothing.
-func (w wrapped) Settle(shot Shot, recorded bool) error {
+func (w sourceWrapper) Settle(acq Acquisition, recorded bool) error {
 	if s, ok := w.source.(Settler); ok {
-		return s.Settle(shot, recorded)
+		return s.Settle(acq, recorded)
 	}
 	return nil
 }
 
 // Len is the number of shots of the source inside, and -1 where that cannot tell.
-func (w wrapped) Len() int { return lenOf(w.source) }
+func (w sourceWrapper) Len() int { return lenOf(w.source) }
 
 // Close closes the source inside.
-func (w wrapped) Close() error { return w.source.Close() }
+func (w sourceWrapper) Close() error { return w.source.Close() }
 
 func lenOf(s Source) int {
 	if sized, ok := s.(Sized); ok {

@@ -43,7 +43,7 @@ func (s *Stream) reportState(l *link) {
 		sentAt = time.Now()
 		s.mu.Lock()
 		l.state = state
-		s.ring()
+		s.broadcast()
 		s.mu.Unlock()
 	}
 }

@@ -20,32 +20,33 @@ import (
 // same key, to any node, until then. Every frame has a verdict by its deadline, the node's or the camera's own
 // fallback. It is safe for concurrent use.
 type Stream struct {
-	cfg    StreamConfig
-	log    *slog.Logger
-	key    inspection.FrameKey // of every frame, without Seq
-	began  time.Time           // origin of the monotonic clock that nodes are shown
-	ctx    context.Context     // ends with the connection's work
-	cancel context.CancelFunc
-	gone   chan struct{}  // closed when the connection's work has ended
-	old    sync.WaitGroup // links that bring their last answers
+	cfg           StreamConfig
+	log           *slog.Logger
+	key           inspection.FrameKey // of every frame, without Seq
+	startedAt     time.Time           // origin of the monotonic clock that nodes are shown
+	ctx           context.Context     // ends with the connection's work
+	cancel        context.CancelFunc
+	done          chan struct{}  // closed when the connection's work has ended
+	retiringLinks sync.WaitGroup // links that bring their last answers
 
 	mu      sync.Mutex
 	changed syncutil.Broadcast
-	closed  bool    // takes no more frames
-	seq     uint64  // of the last frame
-	frames  []*kept // by seq: not recorded yet
-	bytes   int64   // of their images
-	notes   notes
-	link    *link            // nil while there is no connection
-	terms   map[string]terms // by recipe; "": the one of the station's job order, which holds where nobody names any
+	closed  bool            // takes no more frames
+	seq     uint64          // of the last frame
+	frames  []*pendingFrame // by seq: not recorded yet
+	bytes   int64           // of their images
+	reports reportQueue
+	link    *link // nil while there is no connection
+	// by recipe; "": the one of the station's job order, which holds where nobody names any
+	limits  map[string]recipeLimits
 	peers   []string
 	refused bool  // every address of the last round said no in a way that waiting does not mend
 	lastErr error // of the last connection
 	// address of the node that was left because it said nothing; empty: none was, or it has been connected since
-	hangs   string
-	unready time.Time // since when nodes were passed over because their model is not warm; zero: none was
-	stats   Stats
-	alarms  liveAlarms
+	unresponsiveAddr string
+	notReadySince    time.Time // since when nodes were passed over because their model is not warm; zero: none was
+	stats            Stats
+	alarms           liveAlarms
 }
 
 // Stats counts since the start.
@@ -63,24 +64,24 @@ type Stats struct {
 	Unrecorded int    // announcements and drops that wait now
 }
 
-// terms is what a camera must know of a recipe to keep time by itself.
-type terms struct {
+// recipeLimits is what a camera must know of a recipe to keep time by itself.
+type recipeLimits struct {
 	fallback inspection.Verdict
 	budget   time.Duration
 }
 
-// kept is a frame in the stream's care. The stream's mu guards it; frame's image is held by one reference.
-type kept struct {
+// pendingFrame is a frame in the stream's care. The stream's mu guards it; frame's image is held by one reference.
+type pendingFrame struct {
 	*Ticket
-	frame    inspection.Frame
-	taken    time.Time // when the image was, by the monotonic clock
-	size     int64
-	deadline time.Time   // zero: never
-	timer    *time.Timer // rings at the deadline; nil where there is none
-	link     *link       // on which it is without an answer; nil: to be sent
-	resend   time.Time   // not before
-	refusals int         // answers with recorded=false
-	given    bool        // no longer in frames
+	frame      inspection.Frame
+	capturedAt time.Time // when the image was, by the monotonic clock
+	size       int64
+	deadline   time.Time   // zero: never
+	timer      *time.Timer // rings at the deadline; nil where there is none
+	link       *link       // on which it is without an answer; nil: to be sent
+	resendAt   time.Time   // not before
+	refusals   int         // answers with recorded=false
+	removed    bool        // no longer in frames
 }
 
 // NewStream validates cfg and begins to connect. Close ends it. A nil log discards.
@@ -98,18 +99,18 @@ func NewStream(cfg StreamConfig, log *slog.Logger) (*Stream, error) {
 		log = slog.New(slog.DiscardHandler)
 	}
 	s := &Stream{
-		cfg:   cfg,
-		began: time.Now(),
-		log:   log.With("line", cfg.Line, "station", cfg.Station, "camera", cfg.Camera),
+		cfg:       cfg,
+		startedAt: time.Now(),
+		log:       log.With("line", cfg.Line, "station", cfg.Station, "camera", cfg.Camera),
 		key: inspection.FrameKey{
 			Line:    cfg.Line,
 			Station: cfg.Station,
 			Camera:  cfg.Camera,
 			Session: cfg.Session,
 		},
-		gone:  make(chan struct{}),
-		notes: newNotes(),
-		terms: map[string]terms{},
+		done:    make(chan struct{}),
+		reports: newReportQueue(),
+		limits:  map[string]recipeLimits{},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	go s.run()
@@ -126,7 +127,7 @@ func (s *Stream) Stats() Stats {
 	st := s.stats
 	st.Kept = len(s.frames)
 	st.KeptBytes = s.bytes
-	st.Unrecorded = s.notes.len()
+	st.Unrecorded = s.reports.len()
 	return st
 }
 
@@ -134,7 +135,7 @@ func (s *Stream) Stats() Stats {
 func (s *Stream) Recipes() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.terms)), func(name string) bool {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.limits)), func(name string) bool {
 		return name == ""
 	})
 }
@@ -175,7 +176,7 @@ func (s *Stream) send(
 	taken, since time.Time,
 	policy Policy,
 ) (*Ticket, error) {
-	frame, err := s.named(frame)
+	frame, err := s.prepareFrame(frame)
 	if err != nil {
 		return nil, err
 	}
@@ -188,7 +189,7 @@ func (s *Stream) send(
 		case s.closed:
 			return nil, fmt.Errorf("send frame: %w", inspection.ErrClosed)
 		case size > s.cfg.MaxBytes:
-			return s.never(
+			return s.reject(
 				frame,
 				since,
 				reasonTooLarge,
@@ -200,11 +201,11 @@ func (s *Stream) send(
 				),
 			), nil
 		case !full:
-			return s.keep(frame, size, taken, since), nil
+			return s.enqueue(frame, size, taken, since), nil
 		case policy == DropNewest:
-			return s.never(frame, since, reasonNewest, errFull), nil
+			return s.reject(frame, since, reasonNewest, errFull), nil
 		case policy == DropOldest:
-			s.giveUp(s.oldest(), reasonOldest, errFull)
+			s.dropPending(s.oldest(), reasonOldest, errFull)
 		default:
 			if err := s.wait(ctx, 0); err != nil {
 				return nil, fmt.Errorf("send frame: %w", err)
@@ -216,18 +217,18 @@ func (s *Stream) send(
 // Skip gives a number to a frame that there is no image of and reports it as dropped, so that an image that could
 // not be had becomes a row and not a silence. reason is one word in capitals, err why.
 func (s *Stream) Skip(frame inspection.Frame, reason string, err error) Outcome {
-	if named, invalid := s.named(frame); invalid == nil {
+	if named, invalid := s.prepareFrame(frame); invalid == nil {
 		frame = named
 	} else {
 		frame = inspection.Frame{Recipe: s.cfg.Recipe, Simulated: frame.Simulated}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.never(frame, time.Time{}, reason, err).outcome
+	return s.reject(frame, time.Time{}, reason, err).outcome
 }
 
-// named fills in what is the stream's to say of a frame and checks the rest.
-func (s *Stream) named(frame inspection.Frame) (inspection.Frame, error) {
+// prepareFrame fills in what is the stream's to say of a frame and checks the rest.
+func (s *Stream) prepareFrame(frame inspection.Frame) (inspection.Frame, error) {
 	frame.Key = s.key
 	frame.Attempt = 1
 	frame.Key.Seq = 1 // for the check; its own comes when it is taken
@@ -245,8 +246,8 @@ func (s *Stream) named(frame inspection.Frame) (inspection.Frame, error) {
 	return frame, nil // a bad image has an identity: the node records it as such
 }
 
-// ticket numbers a frame.
-func (s *Stream) ticket(frame *inspection.Frame, since time.Time) *Ticket {
+// newTicket numbers a frame.
+func (s *Stream) newTicket(frame *inspection.Frame, since time.Time) *Ticket {
 	if since.IsZero() {
 		since = time.Now()
 	}
@@ -256,7 +257,7 @@ func (s *Stream) ticket(frame *inspection.Frame, since time.Time) *Ticket {
 	t := &Ticket{
 		s:       s,
 		since:   since,
-		acted:   make(chan struct{}),
+		decided: make(chan struct{}),
 		settled: make(chan struct{}),
 	}
 	t.outcome.Frame = *frame
@@ -264,18 +265,18 @@ func (s *Stream) ticket(frame *inspection.Frame, since time.Time) *Ticket {
 	return t
 }
 
-// keep takes a frame into care and starts its clock.
-func (s *Stream) keep(frame inspection.Frame, size int64, taken, since time.Time) *Ticket {
-	k := &kept{
-		Ticket: s.ticket(&frame, since),
-		frame:  frame,
-		taken:  taken,
-		size:   size,
+// enqueue takes a frame into care and starts its clock.
+func (s *Stream) enqueue(frame inspection.Frame, size int64, taken, since time.Time) *Ticket {
+	k := &pendingFrame{
+		Ticket:     s.newTicket(&frame, since),
+		frame:      frame,
+		capturedAt: taken,
+		size:       size,
 	}
 	k.frame.Image.Data.Ref()
 	budget := frame.Budget
 	if budget == 0 {
-		budget = s.termsOf(frame.Recipe).budget
+		budget = s.limitsFor(frame.Recipe).budget
 	}
 	if budget > 0 {
 		k.deadline = k.since.Add(budget)
@@ -283,27 +284,27 @@ func (s *Stream) keep(frame inspection.Frame, size int64, taken, since time.Time
 	}
 	s.frames = append(s.frames, k)
 	s.bytes += size
-	s.ring()
+	s.broadcast()
 	return k.Ticket
 }
 
-// never settles a frame that is not taken into care.
-func (s *Stream) never(frame inspection.Frame, since time.Time, reason string, err error) *Ticket {
-	t := s.ticket(&frame, since)
-	s.dropped(t, reason, err)
+// reject settles a frame that is not taken into care.
+func (s *Stream) reject(frame inspection.Frame, since time.Time, reason string, err error) *Ticket {
+	t := s.newTicket(&frame, since)
+	s.recordDrop(t, reason, err)
 	return t
 }
 
-// termsOf returns a recipe's terms as far as they are known.
-func (s *Stream) termsOf(recipe string) terms {
-	if t, ok := s.terms[recipe]; ok {
+// limitsFor returns a recipe's terms as far as they are known.
+func (s *Stream) limitsFor(recipe string) recipeLimits {
+	if t, ok := s.limits[recipe]; ok {
 		return t
 	}
-	return terms{fallback: s.cfg.Fallback, budget: s.cfg.Budget}
+	return recipeLimits{fallback: s.cfg.Fallback, budget: s.cfg.Budget}
 }
 
-// ring wakes all who wait for a change.
-func (s *Stream) ring() {
+// broadcast wakes all who wait for a change.
+func (s *Stream) broadcast() {
 	s.changed.Notify()
 }
 
@@ -333,30 +334,30 @@ func (s *Stream) wait(ctx context.Context, atMost time.Duration) error {
 func (s *Stream) Close(ctx context.Context) error {
 	s.mu.Lock()
 	s.closed = true
-	s.ring()
+	s.broadcast()
 	var err error
 	for err == nil && !s.drained() {
 		err = s.wait(ctx, 0)
 	}
 	frames := len(s.frames)
-	notes := s.notes.len()
+	notes := s.reports.len()
 	for len(s.frames) > 0 {
-		s.giveUp(s.frames[0], reasonClosed, inspection.ErrClosed)
+		s.dropPending(s.frames[0], reasonClosed, inspection.ErrClosed)
 	}
-	s.abandonNotes()
+	s.abandonReports()
 	linked := s.link != nil
-	s.ring()
+	s.broadcast()
 	s.mu.Unlock()
 	if err == nil && linked {
 		// The writer says that nothing more comes, and the node ends the stream.
 		select {
-		case <-s.gone:
+		case <-s.done:
 		case <-time.After(s.cfg.ConnectTimeout):
 		case <-ctx.Done():
 		}
 	}
 	s.cancel()
-	<-s.gone
+	<-s.done
 	if err != nil {
 		return fmt.Errorf(
 			"close camera stream: %d frames and %d announcements or drops are not recorded: %w",
@@ -369,4 +370,4 @@ func (s *Stream) Close(ctx context.Context) error {
 }
 
 // drained reports whether nothing is left to do.
-func (s *Stream) drained() bool { return len(s.frames) == 0 && s.notes.len() == 0 }
+func (s *Stream) drained() bool { return len(s.frames) == 0 && s.reports.len() == 0 }

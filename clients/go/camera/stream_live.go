@@ -8,8 +8,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// lostFrame marks the ErrShot of a live camera. Unlike a bad file, the frame cannot be sent again and its part is on
-// the line, so it gets the recipe's fallback.
+// lostFrame marks the ErrAcquisition of a live camera. Unlike a bad file, the frame cannot be sent again and its part
+// is on the line, so it gets the recipe's fallback.
 type lostFrame struct{ error }
 
 func (l lostFrame) Unwrap() error { return l.error }
@@ -31,15 +31,15 @@ func (s *Stream) Connected() error {
 func (s *Stream) Budget(recipe string) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.termsOf(recipe).budget
+	return s.limitsFor(recipe).budget
 }
 
 // liveAlarms are the conditions that were logged and have not ended.
 type liveAlarms struct{ offline, dropping bool }
 
-// alarm is called before a live frame of size bytes is sent. It logs the start of an outage, and of dropping: the
-// outcomes of the frames show either only when they are settled.
-func (s *Stream) alarm(size int) {
+// logLiveAlarms is called before a live frame of size bytes is sent. It logs the start of an outage, and of dropping:
+// the outcomes of the frames show either only when they are settled.
+func (s *Stream) logLiveAlarms(size int) {
 	s.mu.Lock()
 	was := s.alarms
 	kept := len(s.frames)
@@ -59,10 +59,10 @@ func (s *Stream) alarm(size int) {
 func isLostFrame(err error) bool { return errors.As(err, new(lostFrame)) }
 
 // notify calls OnVerdict and returns o.
-func (s *Stream) notify(shot Shot, o Outcome) Outcome {
+func (s *Stream) notify(acq Acquisition, o Outcome) Outcome {
 	if s.cfg.OnVerdict != nil {
-		shot.Frame.Image.Data = nil
-		s.cfg.OnVerdict(shot, o)
+		acq.Frame.Image.Data = nil
+		s.cfg.OnVerdict(acq, o)
 	}
 	return o
 }

@@ -23,7 +23,7 @@ func TestFrameIsAnsweredAndRecorded(t *testing.T) {
 	node := newNode(t, nil)
 	s := connected(t, testStream(t, nil, node.addr))
 	encoder := int64(7)
-	f := picture("bytes")
+	f := testFrame("bytes")
 	f.View = "top"
 	f.Reference = "ref"
 	f.Serial = "SN1"
@@ -80,8 +80,8 @@ func TestLostConnectionSendsAgainUnderTheSameKey(t *testing.T) {
 		}
 	})
 	s := connected(t, testStream(t, nil, node.addr))
-	settled(t, send(t, s, picture("one")))
-	o := settled(t, send(t, s, picture("two")))
+	settled(t, send(t, s, testFrame("one")))
+	o := settled(t, send(t, s, testFrame("two")))
 	if o.Verdict != inspection.Pass || o.Sends != 3 {
 		t.Errorf("outcome %+v, want PASS at the third delivery", o)
 	}
@@ -127,7 +127,7 @@ func TestNotRecordedIsSentAgain(t *testing.T) {
 				}
 			})
 			s := connected(t, testStream(t, nil, node.addr))
-			o := settled(t, send(t, s, picture("a")))
+			o := settled(t, send(t, s, testFrame("a")))
 			if o.Verdict != c.first || o.FellBack || !o.Recorded || o.Sends != 4 || o.Answer.Verdict != c.then ||
 				o.Announced != c.announced {
 				t.Errorf("outcome %+v with answer %+v", o, o.Answer)
@@ -159,7 +159,7 @@ func TestUnrecordedPassIsNotBelieved(t *testing.T) {
 	s := connected(t, testStream(t, nil, node.addr))
 	if o := settled(
 		t,
-		send(t, s, picture("a")),
+		send(t, s, testFrame("a")),
 	); o.Verdict != inspection.Review || !o.FellBack || !o.Recorded ||
 		!o.Announced {
 		t.Errorf("outcome %+v, want the camera's REVIEW, announced", o)
@@ -175,7 +175,7 @@ func TestOwnFallbackByTheDeadline(t *testing.T) {
 		}
 	})
 	s := connected(t, testStream(t, nil, node.addr))
-	f := picture("a")
+	f := testFrame("a")
 	f.Budget = 30 * time.Millisecond
 	f.Simulated = true
 	ticket := send(t, s, f)
@@ -205,14 +205,14 @@ func TestOwnFallbackByTheDeadline(t *testing.T) {
 	}
 }
 
-func TestNoNodeThenOne(t *testing.T) {
+func TestStreamBuffersUntilANodeIsUp(t *testing.T) {
 	node := newNode(t, nil)
 	node.srv.Stop()
 	s := testStream(t, func(c *StreamConfig) {
 		c.Budget = 20 * time.Millisecond
 		c.Fallback = inspection.Fail
 	}, node.addr)
-	ticket := send(t, s, picture("a"))
+	ticket := send(t, s, testFrame("a"))
 	if o := verdict(t, ticket); o.Verdict != inspection.Fail || !o.FellBack {
 		t.Errorf("outcome %+v, want the configured FAIL", o)
 	}
@@ -256,7 +256,7 @@ func TestCreditsAreNeverExceeded(t *testing.T) {
 	s := connected(t, testStream(t, nil, node.addr))
 	var tickets []*Ticket
 	for i := range 60 {
-		tickets = append(tickets, send(t, s, picture(fmt.Sprint("image ", i))))
+		tickets = append(tickets, send(t, s, testFrame(fmt.Sprint("image ", i))))
 	}
 	for i, ticket := range tickets {
 		if o := settled(t, ticket); o.Verdict != inspection.Pass || o.Frame.Key.Seq != uint64(i+1) {
@@ -269,8 +269,8 @@ func TestCreditsAreNeverExceeded(t *testing.T) {
 	}
 }
 
-// full is a stream to a node that answers nothing until it is let go, with room for two frames.
-func full(t *testing.T, policy Policy, bytes int64) (s *Stream, node *fakeNode, letGo func()) {
+// fullStream is a stream to a node that answers nothing until it is let go, with room for two frames.
+func fullStream(t *testing.T, policy Policy, bytes int64) (s *Stream, node *fakeNode, letGo func()) {
 	t.Helper()
 	gate := make(chan struct{})
 	node = newNode(t, func(n *fakeNode) {
@@ -290,17 +290,17 @@ func full(t *testing.T, policy Policy, bytes int64) (s *Stream, node *fakeNode, 
 	return s, node, letGo
 }
 
-func TestBlock(t *testing.T) {
-	s, _, letGo := full(t, Block, 1000)
-	first := send(t, s, picture("a"))
-	send(t, s, picture("b"))
+func TestBlockPolicyWaitsForSpace(t *testing.T) {
+	s, _, letGo := fullStream(t, Block, 1000)
+	first := send(t, s, testFrame("a"))
+	send(t, s, testFrame("b"))
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
-	if _, err := s.Send(ctx, picture("c")); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := s.Send(ctx, testFrame("c")); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("Send to a full stream: %v, want ctx's error", err)
 	}
 	letGo()
-	third := send(t, s, picture("c"))
+	third := send(t, s, testFrame("c"))
 	if o := settled(t, third); o.Verdict != inspection.Pass || o.Frame.Key.Seq != 3 {
 		t.Errorf("outcome %+v, want PASS of frame 3: a Send that gave up takes no number", o)
 	}
@@ -308,10 +308,10 @@ func TestBlock(t *testing.T) {
 }
 
 func TestDropNewest(t *testing.T) {
-	s, node, letGo := full(t, DropNewest, 1000)
-	tickets := []*Ticket{send(t, s, picture("a")), send(t, s, picture("b"))}
+	s, node, letGo := fullStream(t, DropNewest, 1000)
+	tickets := []*Ticket{send(t, s, testFrame("a")), send(t, s, testFrame("b"))}
 	for range 3 {
-		o := settled(t, send(t, s, picture("c")))
+		o := settled(t, send(t, s, testFrame("c")))
 		if !o.Dropped || !errors.Is(o.Err, inspection.ErrOverloaded) || o.Verdict != inspection.Review || !o.FellBack ||
 			o.Reason != inspection.ReasonOverloaded {
 			t.Errorf("outcome %+v, want dropped with the fallback REVIEW", o)
@@ -341,11 +341,11 @@ func TestDropNewest(t *testing.T) {
 }
 
 func TestDropOldest(t *testing.T) {
-	s, node, letGo := full(t, DropOldest, 1000)
-	onTheWay := send(t, s, picture("a"))
+	s, node, letGo := fullStream(t, DropOldest, 1000)
+	onTheWay := send(t, s, testFrame("a"))
 	eventually(t, "frame 1 on its way", func() bool { return len(node.deliveries()) == 1 })
-	waiting := send(t, s, picture("b"))
-	third := send(t, s, picture("c"))
+	waiting := send(t, s, testFrame("b"))
+	third := send(t, s, testFrame("c"))
 	if o := settled(t, waiting); !o.Dropped || o.Frame.Key.Seq != 2 {
 		t.Errorf("outcome %+v, want frame 2 dropped: frame 1 is on its way", o)
 	}
@@ -362,11 +362,11 @@ func TestDropOldest(t *testing.T) {
 	}
 }
 
-func TestDropOldestOnItsWay(t *testing.T) {
-	s, node, letGo := full(t, DropOldest, 4)
-	first := send(t, s, picture("aaa"))
+func TestDropOldestInFlight(t *testing.T) {
+	s, node, letGo := fullStream(t, DropOldest, 4)
+	first := send(t, s, testFrame("aaa"))
 	eventually(t, "frame 1 on its way", func() bool { return len(node.deliveries()) == 1 })
-	second := send(t, s, picture("bbb")) // has no room beside it
+	second := send(t, s, testFrame("bbb")) // has no room beside it
 	if o := settled(t, first); !o.Dropped {
 		t.Errorf("outcome %+v, want dropped", o)
 	}
@@ -380,17 +380,17 @@ func TestDropOldestOnItsWay(t *testing.T) {
 	}
 }
 
-func TestTooLarge(t *testing.T) {
+func TestStreamDropsOversizedFrames(t *testing.T) {
 	node := newNode(t, func(n *fakeNode) { n.limit = 1000 })
 	s := connected(t, testStream(t, func(c *StreamConfig) { c.MaxBytes = 5000 }, node.addr))
 	for name, size := range map[string]int{"for the node": 1000, "for the stream": 5001} {
-		o := settled(t, send(t, s, picture(strings.Repeat("x", size))))
+		o := settled(t, send(t, s, testFrame(strings.Repeat("x", size))))
 		if !o.Dropped || !errors.Is(o.Err, inspection.ErrImageTooLarge) || o.Reason != inspection.ReasonImageTooLarge ||
 			o.Verdict != inspection.Undetermined {
 			t.Errorf("%s: outcome %+v, want dropped as too large, UNDETERMINED whatever the fallback", name, o)
 		}
 	}
-	if o := settled(t, send(t, s, picture(strings.Repeat("x", 900)))); !o.Recorded {
+	if o := settled(t, send(t, s, testFrame(strings.Repeat("x", 900)))); !o.Recorded {
 		t.Errorf("outcome %+v, want recorded", o)
 	}
 	closeDrained(t, s)
@@ -399,7 +399,7 @@ func TestTooLarge(t *testing.T) {
 	}
 }
 
-func TestInvalid(t *testing.T) {
+func TestStreamRejectsInvalidFrames(t *testing.T) {
 	node := newNode(t, func(n *fakeNode) {
 		n.frame = func(c *call, h *assayv1.FrameHeader) error {
 			return c.answerWith(inspection.Answer{
@@ -410,14 +410,14 @@ func TestInvalid(t *testing.T) {
 		}
 	})
 	s := connected(t, testStream(t, nil, node.addr))
-	o := settled(t, send(t, s, picture("a")))
+	o := settled(t, send(t, s, testFrame("a")))
 	if !o.Dropped || o.Recorded || !errors.Is(o.Err, inspection.ErrInvalid) ||
 		!strings.Contains(o.Err.Error(), "lot is too lucky") ||
 		o.Verdict != inspection.Undetermined ||
 		o.Sends != 1 {
 		t.Errorf("outcome %+v, want given up with the node's words", o)
 	}
-	f := picture("b")
+	f := testFrame("b")
 	f.Lot = "a\u2028b"
 	if _, err := s.Send(
 		t.Context(),
@@ -432,7 +432,7 @@ func TestInvalid(t *testing.T) {
 	}
 }
 
-func TestFailoverAndHome(t *testing.T) {
+func TestFailoverAndFailback(t *testing.T) {
 	home := newNode(t, nil)
 	peer := newNode(t, nil)
 	other := newNode(t, func(n *fakeNode) { n.peers = []string{peer.addr} })
@@ -441,18 +441,18 @@ func TestFailoverAndHome(t *testing.T) {
 		t,
 		testStream(t, func(c *StreamConfig) { c.HomeRetry = 4 * time.Millisecond }, home.addr, other.addr),
 	)
-	settled(t, send(t, s, picture("a")))
+	settled(t, send(t, s, testFrame("a")))
 	if len(other.deliveries()) != 1 {
 		t.Fatalf("the second address got %d frames, want 1", len(other.deliveries()))
 	}
 	other.srv.Stop()
-	settled(t, send(t, s, picture("b")))
+	settled(t, send(t, s, testFrame("b")))
 	if len(peer.deliveries()) != 1 {
 		t.Fatalf("the peer that the second node named got %d frames, want 1", len(peer.deliveries()))
 	}
 	home.start(t, home.addr)
 	eventually(t, "a frame at home", func() bool {
-		settled(t, send(t, s, picture("c")))
+		settled(t, send(t, s, testFrame("c")))
 		return len(home.deliveries()) > 0
 	})
 	closeDrained(t, s)
@@ -464,7 +464,7 @@ func TestFailoverAndHome(t *testing.T) {
 }
 
 // The way home is taken at once; the other node brings the answers that it owes beside it.
-func TestGoingHomeWaitsForNobody(t *testing.T) {
+func TestFailbackDoesNotWaitForAnswers(t *testing.T) {
 	gate := make(chan struct{})
 	home := newNode(t, nil)
 	other := newNode(t, func(n *fakeNode) {
@@ -478,11 +478,11 @@ func TestGoingHomeWaitsForNobody(t *testing.T) {
 		t,
 		testStream(t, func(c *StreamConfig) { c.HomeRetry = 4 * time.Millisecond }, home.addr, other.addr),
 	)
-	owed := send(t, s, picture("a"))
+	owed := send(t, s, testFrame("a"))
 	eventually(t, "a frame at the other node", func() bool { return len(other.deliveries()) == 1 })
 	home.start(t, home.addr)
 	eventually(t, "the way home", func() bool { return s.Stats().Connects == 2 })
-	settled(t, send(t, s, picture("b")))
+	settled(t, send(t, s, testFrame("b")))
 	if len(home.deliveries()) != 1 {
 		t.Errorf("%d frames at home, want the second", len(home.deliveries()))
 	}
@@ -494,7 +494,7 @@ func TestGoingHomeWaitsForNobody(t *testing.T) {
 }
 
 // A way home that is being looked for, and hangs, is not waited for when the other node goes.
-func TestFailoverWaitsForNoWayHome(t *testing.T) {
+func TestFailoverDoesNotWaitForFailbackDial(t *testing.T) {
 	home := newNode(t, nil)
 	other := newNode(t, nil)
 	home.srv.Stop()
@@ -516,7 +516,7 @@ func TestFailoverWaitsForNoWayHome(t *testing.T) {
 	home.start(t, home.addr)
 	<-asked
 	other.srv.Stop()
-	settled(t, send(t, s, picture("a")))
+	settled(t, send(t, s, testFrame("a")))
 	if len(home.deliveries()) != 1 {
 		t.Errorf("%d frames at home, want 1", len(home.deliveries()))
 	}
@@ -527,11 +527,11 @@ func TestFramesInTimeGoFirst(t *testing.T) {
 	node := newNode(t, func(n *fakeNode) { n.credits = 1 })
 	node.srv.Stop()
 	s := testStream(t, nil, node.addr)
-	late := picture("late")
+	late := testFrame("late")
 	late.Budget = time.Millisecond
 	first := send(t, s, late)
 	verdict(t, first)
-	second := send(t, s, picture("in time"))
+	second := send(t, s, testFrame("in time"))
 	node.start(t, node.addr)
 	if o := settled(t, second); o.FellBack {
 		t.Errorf("outcome %+v, want the node's", o)
@@ -572,10 +572,10 @@ func TestAssignedRecipe(t *testing.T) {
 		}
 	})
 	s := testStream(t, func(c *StreamConfig) { c.Recipe = "" }, node.addr)
-	if o := settled(t, send(t, s, picture("a"))); o.Verdict != inspection.Pass || hellos.Load() != 3 {
+	if o := settled(t, send(t, s, testFrame("a"))); o.Verdict != inspection.Pass || hellos.Load() != 3 {
 		t.Errorf("outcome %+v after %d hellos, want PASS at the third", o, hellos.Load())
 	}
-	if o := verdict(t, send(t, s, picture("b"))); o.Verdict != inspection.Fail || !o.FellBack {
+	if o := verdict(t, send(t, s, testFrame("b"))); o.Verdict != inspection.Fail || !o.FellBack {
 		t.Errorf("outcome %+v, want the new recipe's FAIL by its budget", o)
 	}
 	for _, d := range node.deliveries() {
@@ -586,7 +586,7 @@ func TestAssignedRecipe(t *testing.T) {
 }
 
 // A node that would only fall back is passed over, for a warm one, for its own warm-up, but not for ever.
-func TestColdNode(t *testing.T) {
+func TestStreamSkipsNodeThatIsNotReady(t *testing.T) {
 	cold := func(n *fakeNode) { n.cold = func() bool { return true } }
 	t.Run("another is warm", func(t *testing.T) {
 		home := newNode(t, cold)
@@ -596,7 +596,7 @@ func TestColdNode(t *testing.T) {
 			testStream(t, func(c *StreamConfig) { c.HomeRetry = 2 * time.Millisecond }, home.addr, other.addr),
 		)
 		for range 20 {
-			settled(t, send(t, s, picture("a")))
+			settled(t, send(t, s, testFrame("a")))
 		}
 		eventually(t, "a look at home", func() bool {
 			home.mu.Lock()
@@ -615,7 +615,7 @@ func TestColdNode(t *testing.T) {
 			c.ReadyWait = time.Millisecond
 		}, home.addr, other.addr))
 		eventually(t, "many looks at home", func() bool {
-			settled(t, send(t, s, picture("a")))
+			settled(t, send(t, s, testFrame("a")))
 			home.mu.Lock()
 			defer home.mu.Unlock()
 			return len(home.hellos) > 8 || len(home.got) > 0
@@ -630,7 +630,7 @@ func TestColdNode(t *testing.T) {
 		s := testStream(t, nil, node.addr)
 		if o := settled(
 			t,
-			send(t, s, picture("a")),
+			send(t, s, testFrame("a")),
 		); o.Verdict != inspection.Pass || o.Sends != 1 ||
 			hellos.Load() != 4 {
 			t.Errorf("outcome %+v after %d hellos, want PASS, sent once, at the fourth", o, hellos.Load())
@@ -639,7 +639,7 @@ func TestColdNode(t *testing.T) {
 	t.Run("it stays cold", func(t *testing.T) {
 		node := newNode(t, cold)
 		s := testStream(t, func(c *StreamConfig) { c.ReadyWait = 10 * time.Millisecond }, node.addr)
-		if o := settled(t, send(t, s, picture("a"))); !o.Recorded {
+		if o := settled(t, send(t, s, testFrame("a"))); !o.Recorded {
 			t.Errorf("outcome %+v, want recorded: nothing is withheld for ever", o)
 		}
 	})
@@ -656,7 +656,7 @@ func TestSilentNodeIsLeft(t *testing.T) {
 		}
 	})
 	s := connected(t, testStream(t, func(c *StreamConfig) { c.Stall = 20 * time.Millisecond }, node.addr))
-	f := picture("a")
+	f := testFrame("a")
 	f.Budget = 20 * time.Millisecond
 	if o := settled(t, send(t, s, f)); !o.FellBack || !o.Recorded || o.Sends != 2 {
 		t.Errorf("outcome %+v, want the fallback, recorded at the second delivery", o)
@@ -674,7 +674,7 @@ func TestHangingNodeIsLeft(t *testing.T) {
 		n.frame = func(*call, *assayv1.FrameHeader) error { return nil }
 	})
 	s := connected(t, testStream(t, nil, home.addr, other.addr))
-	f := picture("a")
+	f := testFrame("a")
 	f.Budget = time.Hour
 	if o := settled(
 		t,
@@ -697,10 +697,10 @@ func TestBusyNodeIsKept(t *testing.T) {
 	l.ctx, l.cancel = context.WithCancelCause(t.Context())
 	const every = time.Second / 2
 	for range 100 {
-		for range 2 * maxQuiet {
-			s.lookAfter(l, every)
+		for range 2 * maxMissedHeartbeats {
+			s.checkLiveness(l, every)
 		}
-		s.heard(
+		s.handleResponse(
 			l,
 			&assayv1.InspectResponse{Message: &assayv1.InspectResponse_Heartbeat{Heartbeat: &assayv1.Heartbeat{}}},
 		)
@@ -708,11 +708,11 @@ func TestBusyNodeIsKept(t *testing.T) {
 	if l.ctx.Err() != nil {
 		t.Fatalf("the node was left although it spoke: %v", context.Cause(l.ctx))
 	}
-	for range 2*maxQuiet + 1 {
-		s.lookAfter(l, every)
+	for range 2*maxMissedHeartbeats + 1 {
+		s.checkLiveness(l, every)
 	}
 	if cause := context.Cause(l.ctx); !errors.Is(cause, errSilent) {
-		t.Errorf("got %v after %d silent seconds, want that it is left", cause, maxQuiet)
+		t.Errorf("got %v after %d silent seconds, want that it is left", cause, maxMissedHeartbeats)
 	}
 }
 
@@ -722,17 +722,17 @@ func TestRefusedCamera(t *testing.T) {
 	})
 	s := testStream(t, nil, node.addr)
 	if err := s.Connect(
-		patient(t),
+		testContext(t),
 	); err == nil || !strings.Contains(err.Error(), "no such line") ||
 		errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("Connect: %v, want the node's refusal at once", err)
 	}
 }
 
-func TestClose(t *testing.T) {
+func TestStreamClose(t *testing.T) {
 	t.Run("gives up what is left", func(t *testing.T) {
-		s, _, _ := full(t, Block, 1000)
-		ticket := send(t, s, picture("a"))
+		s, _, _ := fullStream(t, Block, 1000)
+		ticket := send(t, s, testFrame("a"))
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()
 		if err := s.Close(
@@ -748,7 +748,7 @@ func TestClose(t *testing.T) {
 			o.Verdict != inspection.Review {
 			t.Errorf("outcome %+v, want given up with the fallback", o)
 		}
-		if _, err := s.Send(t.Context(), picture("b")); !errors.Is(err, inspection.ErrClosed) {
+		if _, err := s.Send(t.Context(), testFrame("b")); !errors.Is(err, inspection.ErrClosed) {
 			t.Errorf("Send after Close: %v, want ErrClosed", err)
 		}
 		closeDrained(t, s) // twice is no harm
@@ -762,7 +762,7 @@ func TestClose(t *testing.T) {
 			}
 		})
 		s := connected(t, testStream(t, nil, node.addr))
-		f := picture("a")
+		f := testFrame("a")
 		f.Budget = 10 * time.Millisecond
 		ticket := send(t, s, f)
 		eventually(t, "the record", func() bool { return s.Stats().Recorded == 1 })
@@ -777,7 +777,7 @@ func TestClose(t *testing.T) {
 	})
 }
 
-func TestConfig(t *testing.T) {
+func TestStreamConfigValidate(t *testing.T) {
 	cfg := DefaultStream()
 	cfg.Session = "no ulid"
 	cfg.Fallback = inspection.Pass
@@ -798,9 +798,9 @@ func TestConfig(t *testing.T) {
 	}
 }
 
-// list is a source of prepared shots; a nil image is a bad image.
-type list struct {
-	shots   []Shot
+// sliceSource is a source of prepared shots; a nil image is a bad image.
+type sliceSource struct {
+	acqs    []Acquisition
 	next    int
 	mu      sync.Mutex
 	settled map[string]bool
@@ -809,27 +809,27 @@ type list struct {
 
 var errFails = errors.New("cannot settle")
 
-func (l *list) Next(context.Context) (Shot, error) {
-	if l.next == len(l.shots) {
-		return Shot{}, io.EOF
+func (l *sliceSource) Next(context.Context) (Acquisition, error) {
+	if l.next == len(l.acqs) {
+		return Acquisition{}, io.EOF
 	}
 	l.next++
-	shot := l.shots[l.next-1]
-	if shot.Frame.Image.Data == nil {
-		return shot, fmt.Errorf("%w: %s cannot be read", ErrShot, shot.Name)
+	acq := l.acqs[l.next-1]
+	if acq.Frame.Image.Data == nil {
+		return acq, fmt.Errorf("%w: %s cannot be read", ErrAcquisition, acq.Name)
 	}
-	return shot, nil
+	return acq, nil
 }
 
-func (l *list) Close() error { return nil }
+func (l *sliceSource) Close() error { return nil }
 
-func (l *list) Settle(shot Shot, recorded bool) error {
+func (l *sliceSource) Settle(acq Acquisition, recorded bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if _, twice := l.settled[shot.Name]; twice {
-		return fmt.Errorf("%s settled twice", shot.Name)
+	if _, twice := l.settled[acq.Name]; twice {
+		return fmt.Errorf("%s settled twice", acq.Name)
 	}
-	l.settled[shot.Name] = recorded
+	l.settled[acq.Name] = recorded
 	if l.fails {
 		return errFails
 	}
@@ -839,23 +839,23 @@ func (l *list) Settle(shot Shot, recorded bool) error {
 func TestRun(t *testing.T) {
 	node := newNode(t, func(n *fakeNode) { n.credits = 2 })
 	s := connected(t, testStream(t, nil, node.addr))
-	src := &list{settled: map[string]bool{}}
+	src := &sliceSource{settled: map[string]bool{}}
 	for i := range 20 {
-		shot := Shot{Name: fmt.Sprint("shot ", i), Frame: picture("x")}
+		acq := Acquisition{Name: fmt.Sprint("shot ", i), Frame: testFrame("x")}
 		switch i {
 		case 3:
-			shot.Frame.Image.Data = nil
+			acq.Frame.Image.Data = nil
 		case 5:
-			shot.Frame.Lot = "a\u2028b"
+			acq.Frame.Lot = "a\u2028b"
 		}
-		src.shots = append(src.shots, shot)
+		src.acqs = append(src.acqs, acq)
 	}
 	seen := map[string]Outcome{}
-	err := s.Run(patient(t), src, func(shot Shot, o Outcome) error {
-		if _, twice := seen[shot.Name]; twice {
-			t.Errorf("%s reported twice", shot.Name)
+	err := s.Run(testContext(t), src, func(acq Acquisition, o Outcome) error {
+		if _, twice := seen[acq.Name]; twice {
+			t.Errorf("%s reported twice", acq.Name)
 		}
-		seen[shot.Name] = o
+		seen[acq.Name] = o
 		return nil
 	})
 	if err != nil {
@@ -867,7 +867,7 @@ func TestRun(t *testing.T) {
 		recorded, told := src.settled[name]
 		switch i {
 		case 3:
-			if !o.Dropped || !errors.Is(o.Err, ErrShot) || o.Reason != inspection.ReasonSourceGap ||
+			if !o.Dropped || !errors.Is(o.Err, ErrAcquisition) || o.Reason != inspection.ReasonSourceGap ||
 				o.Frame.Key.Seq != 4 ||
 				told {
 				t.Errorf("%s: outcome %+v, settled %v: want dropped as frame 4 and not settled again", name, o, told)
@@ -888,24 +888,24 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// shots is a source of n good images.
-func shots(n int) *list {
-	src := &list{settled: map[string]bool{}}
+// acqs is a source of n good images.
+func acqs(n int) *sliceSource {
+	src := &sliceSource{settled: map[string]bool{}}
 	for i := range n {
-		src.shots = append(src.shots, Shot{Name: fmt.Sprint(i), Frame: picture("x")})
+		src.acqs = append(src.acqs, Acquisition{Name: fmt.Sprint(i), Frame: testFrame("x")})
 	}
 	return src
 }
 
 func TestRunEndsWithItsCaller(t *testing.T) {
-	s, _, _ := full(t, Block, 1000)
+	s, _, _ := fullStream(t, Block, 1000)
 	s.cfg.CloseWait = 10 * time.Millisecond
-	src := shots(5)
+	src := acqs(5)
 	ctx, cancel := context.WithCancel(t.Context())
 	stop := time.AfterFunc(30*time.Millisecond, cancel)
 	defer stop.Stop()
 	n := 0
-	err := s.Run(ctx, src, func(_ Shot, o Outcome) error {
+	err := s.Run(ctx, src, func(_ Acquisition, o Outcome) error {
 		n++
 		if o.Recorded || !o.Dropped || !errors.Is(o.Err, inspection.ErrClosed) {
 			t.Errorf("outcome %+v, want given up by the closed stream", o)
@@ -927,7 +927,7 @@ func TestRunEndsWithItsCaller(t *testing.T) {
 	}
 	boom := errors.New("boom")
 	s = connected(t, testStream(t, nil, newNode(t, nil).addr))
-	if err := s.Run(patient(t), shots(2), func(Shot, Outcome) error { return boom }); !errors.Is(err, boom) {
+	if err := s.Run(testContext(t), acqs(2), func(Acquisition, Outcome) error { return boom }); !errors.Is(err, boom) {
 		t.Errorf("Run: %v, want the error of each", err)
 	}
 }
@@ -944,13 +944,13 @@ func TestRunTellsWhatWasRecordedAfterItsCallerEnded(t *testing.T) {
 			}
 		})
 		s := connected(t, testStream(t, nil, node.addr))
-		src := shots(5)
+		src := acqs(5)
 		src.fails = failing
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error, 1)
 		var outcomes []Outcome
 		go func() {
-			ended <- s.Run(ctx, src, func(_ Shot, o Outcome) error {
+			ended <- s.Run(ctx, src, func(_ Acquisition, o Outcome) error {
 				outcomes = append(outcomes, o)
 				return nil
 			})

@@ -68,7 +68,7 @@ type StreamConfig struct {
 
 	// OnVerdict, if set, is called by Run as soon as a shot has its verdict, which during an outage is long before it
 	// is settled. Calls are concurrent and must not block. The shot has no image bytes.
-	OnVerdict func(Shot, Outcome)
+	OnVerdict func(Acquisition, Outcome)
 
 	// DialOptions are gRPC's. Without transport credentials among them: plaintext.
 	DialOptions []grpc.DialOption

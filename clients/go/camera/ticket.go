@@ -37,7 +37,7 @@ type Outcome struct {
 type Ticket struct {
 	s       *Stream
 	since   time.Time
-	acted   chan struct{} // closed when there is a verdict
+	decided chan struct{} // closed when there is a verdict
 	settled chan struct{} // closed when the stream has nothing more to do for the frame
 	outcome Outcome       // guarded by s.mu
 }
@@ -45,7 +45,7 @@ type Ticket struct {
 // Verdict waits until there is something to act on: the node's answer, or the camera's own fallback at the deadline.
 // The error is ctx's.
 func (t *Ticket) Verdict(ctx context.Context) (Outcome, error) {
-	return t.wait(ctx, t.acted)
+	return t.wait(ctx, t.decided)
 }
 
 // Settled waits until the frame is recorded or given up. The error is ctx's; the stream goes on with the frame.
@@ -65,10 +65,10 @@ func (t *Ticket) wait(ctx context.Context, c <-chan struct{}) (Outcome, error) {
 	return t.outcome, err
 }
 
-// act makes v the verdict, unless there is one. The caller holds s.mu.
-func (t *Ticket) act(v inspection.Verdict, src inspection.Source, r inspection.Reason) bool {
+// setVerdict makes v the verdict, unless there is one. The caller holds s.mu.
+func (t *Ticket) setVerdict(v inspection.Verdict, src inspection.Source, r inspection.Reason) bool {
 	select {
-	case <-t.acted:
+	case <-t.decided:
 		return false
 	default:
 	}
@@ -77,13 +77,13 @@ func (t *Ticket) act(v inspection.Verdict, src inspection.Source, r inspection.R
 	t.outcome.Reason = r
 	t.outcome.FellBack = src == inspection.SourceCamera
 	t.outcome.Latency = time.Since(t.since)
-	close(t.acted)
+	close(t.decided)
 	return true
 }
 
 func (t *Ticket) hasVerdict() bool {
 	select {
-	case <-t.acted:
+	case <-t.decided:
 		return true
 	default:
 		return false

@@ -63,13 +63,13 @@ func Check(ctx context.Context, cam Camera, options CheckOptions) []Finding {
 		c.add(Error, "%v", cam.Err)
 		return c.findings
 	}
-	shot, err := c.image(ctx)
-	defer shot.Frame.Image.Data.Release()
+	acq, err := c.image(ctx)
+	defer acq.Frame.Image.Data.Release()
 	if err != nil {
 		c.add(Error, "%v", err)
-		shot = camera.Shot{}
+		acq = camera.Acquisition{}
 	}
-	if err := c.node(ctx, shot.Frame); err != nil {
+	if err := c.node(ctx, acq.Frame); err != nil {
 		c.add(Error, "%v", err)
 	}
 	return c.findings
@@ -82,36 +82,36 @@ func (c *checker) add(level Level, format string, args ...any) {
 }
 
 // image returns a shot that a node can decode. It has no image if a warning says why.
-func (c *checker) image(ctx context.Context) (shot camera.Shot, err error) {
+func (c *checker) image(ctx context.Context) (acq camera.Acquisition, err error) {
 	_, k := c.cam.kind()
 	if t := k.traits(); c.Running && t.live && t.claim != (claim{}) {
 		c.add(Warning, "the running agent streams this camera, so no image was taken: see its live page, or stop it")
 	} else if s, ok := k.(sampler); ok {
-		shot, err = s.sample(ctx, c)
+		acq, err = s.sample(ctx, c)
 	} else {
-		shot, err = c.take(ctx, k)
+		acq, err = c.take(ctx, k)
 	}
-	im := shot.Frame.Image
+	im := acq.Frame.Image
 	if err != nil || im.Data == nil {
-		return shot, err
+		return acq, err
 	}
 	// Without assay-video, the node's verdict is the only test of decoding.
 	if err := video.CheckImage(ctx, im); err != nil && !errors.Is(err, inspection.ErrUnavailable) {
-		return shot, err
+		return acq, err
 	}
 	size := ""
 	if im.Width > 0 {
 		size = fmt.Sprintf("%dx%d px, ", im.Width, im.Height)
 	}
 	c.add(OK, "image: %s%s, %d bytes", size, im.Format, im.Data.Len())
-	return shot, nil
+	return acq, nil
 }
 
 // take opens a source and returns its first whole image.
-func (c *checker) take(ctx context.Context, k kind) (camera.Shot, error) {
+func (c *checker) take(ctx context.Context, k kind) (camera.Acquisition, error) {
 	in, err := c.cam.openLabelled(k, c.log)
 	if err != nil {
-		return camera.Shot{}, err
+		return camera.Acquisition{}, err
 	}
 	defer in.Close()
 	for _, note := range in.notes {
@@ -121,36 +121,36 @@ func (c *checker) take(ctx context.Context, k kind) (camera.Shot, error) {
 	defer cancel()
 	var lastGap error
 	for gaps := 0; ctx.Err() == nil; gaps++ {
-		shot, err := in.grab(ctx)
+		acq, err := in.grab(ctx)
 		switch {
 		case err == nil && gaps > 1: // the first frame after opening is often cut
 			c.add(Warning, "%d frames were lost before a whole one came: %v", gaps, lastGap)
-			return shot, nil
-		case errors.Is(err, camera.ErrShot):
+			return acq, nil
+		case errors.Is(err, camera.ErrAcquisition):
 			lastGap = err
 		case err == nil || ctx.Err() == nil:
-			return shot, err
+			return acq, err
 		}
 	}
 	switch {
 	case in.stats != nil && in.stats().State != camera.Streaming:
-		return camera.Shot{}, errors.New(
+		return camera.Acquisition{}, errors.New(
 			cmp.Or(in.stats().Detail, "the camera did not answer in time: check its address"),
 		)
 	case lastGap != nil:
-		return camera.Shot{}, fmt.Errorf("no frame arrived whole: %w", lastGap)
+		return camera.Acquisition{}, fmt.Errorf("no frame arrived whole: %w", lastGap)
 	}
-	return camera.Shot{}, fmt.Errorf(
+	return camera.Acquisition{}, fmt.Errorf(
 		"%w within %v: check the trigger and the firewall, or raise --wait",
 		errSilent,
 		c.Wait,
 	)
 }
 
-func (in *input) grab(ctx context.Context) (camera.Shot, error) {
+func (in *input) grab(ctx context.Context) (camera.Acquisition, error) {
 	if in.trigger != nil {
 		if err := in.trigger(ctx); err != nil {
-			return camera.Shot{}, err
+			return camera.Acquisition{}, err
 		}
 	}
 	return in.Next(ctx)

@@ -26,28 +26,28 @@ func (d document) parse(text []byte) (*yaml.Node, error) {
 	if err := decoder.Decode(&root); errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("%s is empty: write one with 'assay cameras init --force'", d)
 	} else if err != nil {
-		return nil, d.reword(err)
+		return nil, d.rewriteError(err)
 	}
 	if err := decoder.Decode(&second); err == nil {
 		return nil, d.at(&second, errors.New("a second document begins: remove the ---"))
 	} else if !errors.Is(err, io.EOF) {
-		return nil, d.reword(err)
+		return nil, d.rewriteError(err)
 	}
 	// Refuses recursive and explosive aliases before checkKeys follows them.
 	if err := root.Decode(new(any)); err != nil {
-		return nil, d.reword(err)
+		return nil, d.rewriteError(err)
 	}
 	return root.Content[0], nil
 }
 
 func (d document) decode(n *yaml.Node, into any) error {
-	return errors.Join(d.checkKeys(n, reflect.TypeOf(into)), d.reword(n.Decode(into)))
+	return errors.Join(d.checkKeys(n, reflect.TypeOf(into)), d.rewriteError(n.Decode(into)))
 }
 
 var wrongType = regexp.MustCompile(`cannot unmarshal !!\w+ (.*)into (.+)$`)
 
-// reword puts the library's errors into our form and takes Go's type names out.
-func (d document) reword(err error) error {
+// rewriteError puts the library's errors into our form and takes Go's type names out.
+func (d document) rewriteError(err error) error {
 	if err == nil {
 		return nil
 	}

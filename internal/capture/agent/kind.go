@@ -19,7 +19,7 @@ type kind interface {
 
 // sampler is a kind of which Check cannot simply take the next image.
 type sampler interface {
-	sample(ctx context.Context, c *checker) (camera.Shot, error)
+	sample(ctx context.Context, c *checker) (camera.Acquisition, error)
 }
 
 // traits are what is known of a source before it is open.

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// retryAway and retryInvalid are the pauses after a source could not be opened. Settings that a camera refused are
-	// tried again too, because it may be replaced or a share may be mounted.
-	retryAway    = time.Second
+	// retryOffline and retryInvalid are the pauses after a source could not be opened. Settings that a camera refused
+	// are tried again too, because it may be replaced or a share may be mounted.
+	retryOffline = time.Second
 	retryInvalid = 10 * time.Second
 	// retireWait is how long the frames of a live camera wait for a node after a reload has stopped the camera.
 	retireWait = 5 * time.Minute
@@ -137,22 +137,22 @@ func (r *runner) supervise(ctx context.Context, cancel context.CancelFunc) {
 }
 
 // Next implements camera.Source. Whatever ends the camera is io.EOF, so that the stream records what it holds.
-func (r *runner) Next(ctx context.Context) (shot camera.Shot, err error) {
+func (r *runner) Next(ctx context.Context) (acq camera.Acquisition, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	unhook := context.AfterFunc(r.retired, cancel) //nolint:contextcheck // either context ends the wait
 	defer unhook()
 	for r.ready(ctx) {
 		err = inspection.CatchPanic(func() (err error) {
-			shot, err = r.input.Load().Next(ctx)
+			acq, err = r.input.Load().Next(ctx)
 			return err
 		})
-		if err == nil || errors.Is(err, camera.ErrShot) {
-			shot.Frame.Simulated = r.simulated
+		if err == nil || errors.Is(err, camera.ErrAcquisition) {
+			acq.Frame.Simulated = r.simulated
 			if err == nil {
-				r.tap.offer(shot.Frame)
+				r.tap.publish(acq.Frame)
 			}
-			return shot, err
+			return acq, err
 		}
 		if ctx.Err() != nil || !r.recoverFrom(ctx, err) {
 			break
@@ -162,7 +162,7 @@ func (r *runner) Next(ctx context.Context) (shot camera.Shot, err error) {
 	if r.traits.live { // a folder is free only when its files are settled
 		r.claims.release(r)
 	}
-	return camera.Shot{}, io.EOF
+	return camera.Acquisition{}, io.EOF
 }
 
 // recoverFrom handles the end of a source and reports whether to open it again. A file is not: it would start over.
@@ -174,7 +174,7 @@ func (r *runner) recoverFrom(ctx context.Context, err error) bool {
 		syncutil.Sleep(ctx, retryInvalid)
 	case r.traits.live:
 		r.setState(camera.Away, err)
-		syncutil.Sleep(ctx, retryAway)
+		syncutil.Sleep(ctx, retryOffline)
 	case errors.Is(err, io.EOF):
 		r.setState(Ended, nil)
 	default:
@@ -197,7 +197,7 @@ func (r *runner) ready(ctx context.Context) bool {
 			syncutil.Sleep(ctx, retryInvalid)
 		} else if err != nil {
 			r.setState(camera.Away, err)
-			syncutil.Sleep(ctx, retryAway)
+			syncutil.Sleep(ctx, retryOffline)
 		}
 	}
 	if !stopped() {
@@ -228,12 +228,12 @@ func (r *runner) openSource() error {
 }
 
 // Settle implements camera.Settler.
-func (r *runner) Settle(shot camera.Shot, recorded bool) error {
+func (r *runner) Settle(acq camera.Acquisition, recorded bool) error {
 	if s, ok := r.input.Load().Source.(camera.Settler); ok {
 		if err := inspection.CatchPanic(func() error {
-			return s.Settle(shot, recorded)
+			return s.Settle(acq, recorded)
 		}); err != nil {
-			r.log.Warn("an image could not be marked as sent", "name", shot.Name, "error", err)
+			r.log.Warn("an image could not be marked as sent", "name", acq.Name, "error", err)
 		}
 	}
 	return nil

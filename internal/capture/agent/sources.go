@@ -134,10 +134,10 @@ func (g *GenICam) open(c Camera, log *slog.Logger) (*input, error) {
 }
 
 // sample triggers by software if the input line stays silent, as it does while the line stands still.
-func (g *GenICam) sample(ctx context.Context, c *checker) (camera.Shot, error) {
-	shot, err := c.take(ctx, g)
+func (g *GenICam) sample(ctx context.Context, c *checker) (camera.Acquisition, error) {
+	acq, err := c.take(ctx, g)
 	if !errors.Is(err, errSilent) || g.LineScan != nil || !strings.HasPrefix(g.Trigger, "Line") {
-		return shot, err
+		return acq, err
 	}
 	c.add(
 		Warning,
@@ -296,18 +296,18 @@ func (w *Watch) open(_ Camera, log *slog.Logger) (*input, error) {
 }
 
 // sample reads a file and leaves it in place: it belongs to a part.
-func (w *Watch) sample(_ context.Context, c *checker) (camera.Shot, error) {
+func (w *Watch) sample(_ context.Context, c *checker) (camera.Acquisition, error) {
 	in, err := w.open(c.cam, c.log)
 	if err != nil {
-		return camera.Shot{}, err
+		return camera.Acquisition{}, err
 	}
 	defer in.Close()
-	shot, err := in.Source.(*files.Watch).Peek()
+	acq, err := in.Source.(*files.Watch).Peek()
 	if errors.Is(err, inspection.ErrNotFound) {
 		c.add(Warning, "%s holds no image to try: let the camera write one", w.Dir)
-		return shot, nil
+		return acq, nil
 	}
-	return shot, err
+	return acq, err
 }
 
 // realPath gives one name to the spellings of a path, as far as it exists.

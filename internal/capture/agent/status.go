@@ -196,7 +196,7 @@ func (r *runner) fault() string {
 }
 
 // verdict notes a verdict as soon as it is known.
-func (r *runner) verdict(_ camera.Shot, o camera.Outcome) {
+func (r *runner) verdict(_ camera.Acquisition, o camera.Outcome) {
 	v := Verdict{o.Frame.Key.Seq, time.Now(), o.Frame.Serial, o.Verdict, explain(o), o.Latency.Seconds() * 1000}
 	r.log.Debug("verdict", "seq", v.Seq, "serial", v.Serial, "verdict", v.Verdict, "detail", v.Detail)
 	r.mu.Lock()
@@ -213,7 +213,7 @@ func (r *runner) verdict(_ camera.Shot, o camera.Outcome) {
 	h.recent = h.recent[:min(len(h.recent), recentVerdicts)]
 }
 
-func (r *runner) settled(_ camera.Shot, o camera.Outcome) error {
+func (r *runner) settled(_ camera.Acquisition, o camera.Outcome) error {
 	if o.Dropped {
 		r.mu.Lock()
 		defer r.mu.Unlock()

@@ -38,7 +38,7 @@ func (a *Agent) Image(ctx context.Context, name string, after time.Time) (Image,
 		return Image{}, err
 	}
 	for {
-		im, changed := r.tap.look(after)
+		im, changed := r.tap.waitForImage(after)
 		switch {
 		case im.Data != nil:
 			return im, nil
@@ -53,8 +53,8 @@ func (a *Agent) Image(ctx context.Context, name string, after time.Time) (Image,
 	}
 }
 
-// look returns an image, or a channel to wait on, or neither if the tap is closed.
-func (t *tap) look(after time.Time) (Image, <-chan struct{}) {
+// waitForImage returns an image, or a channel to wait on, or neither if the tap is closed.
+func (t *tap) waitForImage(after time.Time) (Image, <-chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.latest.At.After(after) {
@@ -67,7 +67,7 @@ func (t *tap) look(after time.Time) (Image, <-chan struct{}) {
 	return Image{}, t.changed.Next()
 }
 
-func (t *tap) offer(frame inspection.Frame) {
+func (t *tap) publish(frame inspection.Frame) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := time.Now()

@@ -34,22 +34,22 @@ type FolderConfig struct {
 	// is the serial, unless the CSV has a column serial.
 	NoSerial bool
 	// MaxBytes is the largest file that is read, and the most raw pixels that are made of one; a larger one is an
-	// ErrShot. 0 means 64 MiB.
+	// ErrAcquisition. 0 means 64 MiB.
 	MaxBytes int64
 	// Levels maps samples of more than 8 bits to 8; a CSV may give each image its own. Without them such an image is
-	// an ErrShot.
+	// an ErrAcquisition.
 	Levels formats.Levels
 }
 
 // Folder is a Source of the image files of a folder, hidden ones left out: in natural order (board2 before board10)
 // or that of a frames.csv. A file's bytes tell its format, see package formats; one that cannot be read, is too large
-// or gone is an ErrShot. A file that neither is an image nor is called one is left out, see LeftOut.
+// or gone is an ErrAcquisition. A file that neither is an image nor is called one is left out, see Skipped.
 type Folder struct {
 	dir      string
 	maxBytes int64
 	levels   formats.Levels
 	items    []folderItem
-	leftOut  []LeftOut
+	skipped  []SkippedFile
 	next     int
 	closed   bool
 }
@@ -61,8 +61,8 @@ type folderItem struct {
 	levels     formats.Levels
 }
 
-// LeftOut is something in a folder that no shot stands for.
-type LeftOut struct{ Name, Why string }
+// Skipped is something in a folder that no shot stands for.
+type SkippedFile struct{ Name, Reason string }
 
 // NewFolder lists the images. It fails where there are none, and where the CSV has a fault: then the error lists all
 // of them with their lines, rows that name a file that is not there or not in the folder among them.
@@ -73,7 +73,7 @@ func NewFolder(cfg FolderConfig) (*Folder, error) {
 	}
 	f := &Folder{dir: cfg.Dir, maxBytes: maxBytes, levels: cfg.Levels}
 	if len(cfg.Files) > 0 {
-		if err := f.take(cfg); err != nil {
+		if err := f.addFiles(cfg); err != nil {
 			return nil, err
 		}
 		return f, nil
@@ -111,8 +111,8 @@ func NewFolder(cfg FolderConfig) (*Folder, error) {
 	return f, nil
 }
 
-// take makes single files the folder's images.
-func (f *Folder) take(cfg FolderConfig) error {
+// addFiles makes single files the folder's images.
+func (f *Folder) addFiles(cfg FolderConfig) error {
 	if cfg.Dir != "" || cfg.CSV != "" {
 		return fmt.Errorf(
 			"%w: a table of frames does not apply to single files: name a folder to use a table of frames",
@@ -139,18 +139,18 @@ func (f *Folder) list(recursive bool) ([]string, error) {
 		case err != nil:
 			return err
 		case name == ".", name == FramesCSV:
-		case hidden(entry.Name()):
+		case isHidden(entry.Name()):
 			if entry.IsDir() {
 				return fs.SkipDir
 			}
 		case entry.IsDir() && !recursive:
-			f.leftOut = append(f.leftOut, LeftOut{name + "/", "a sub-folder, which --recursive takes"})
+			f.skipped = append(f.skipped, SkippedFile{name + "/", "a sub-folder, which --recursive takes"})
 			return fs.SkipDir
 		case entry.IsDir():
-		case formats.HasName(name) || entry.Type().IsRegular() && holdsPicture(f.path(name)):
+		case formats.HasName(name) || entry.Type().IsRegular() && hasImageSignature(f.path(name)):
 			found = append(found, name)
 		default:
-			f.leftOut = append(f.leftOut, LeftOut{name, "not an image"})
+			f.skipped = append(f.skipped, SkippedFile{name, "not an image"})
 		}
 		return nil
 	})
@@ -161,8 +161,8 @@ func (f *Folder) list(recursive bool) ([]string, error) {
 	return found, nil
 }
 
-// holdsPicture looks at a file's first bytes.
-func holdsPicture(path string) bool {
+// hasImageSignature looks at a file's first bytes.
+func hasImageSignature(path string) bool {
 	file, err := os.Open(path)
 	if err != nil {
 		return false
@@ -173,18 +173,18 @@ func holdsPicture(path string) bool {
 	return formats.KindOf(head[:n]) != formats.Unknown
 }
 
-// LeftOut lists what lies in the folder and is not among the shots.
-func (f *Folder) LeftOut() []LeftOut { return f.leftOut }
+// Skipped lists what lies in the folder and is not among the shots.
+func (f *Folder) Skipped() []SkippedFile { return f.skipped }
 
-// Unnamed says whether an image has no recipe of its own.
-func (f *Folder) Unnamed() bool {
+// NeedsRecipe says whether an image has no recipe of its own.
+func (f *Folder) NeedsRecipe() bool {
 	return slices.ContainsFunc(f.items, func(i folderItem) bool {
 		return i.frame.Recipe == ""
 	})
 }
 
 // readTable makes the rows of a table the shots. found are the folder's images.
-func (f *Folder) readTable(table string, noSerial bool, pictures []string) error {
+func (f *Folder) readTable(table string, noSerial bool, imageNames []string) error {
 	file, err := os.Open(table)
 	if err != nil {
 		return fmt.Errorf("open the table of frames: %w", err)
@@ -203,7 +203,7 @@ func (f *Folder) readTable(table string, noSerial bool, pictures []string) error
 		)
 	}
 	fromName := !noSerial && !slices.Contains(columns, "serial")
-	var found faults
+	var found errorList
 	listed := map[string]bool{}
 	for _, row := range rows {
 		if err := f.checkRow(row); err != nil {
@@ -223,9 +223,9 @@ func (f *Folder) readTable(table string, noSerial bool, pictures []string) error
 	if err := found.err(); err != nil {
 		return fmt.Errorf("table of frames %s: %w", table, err)
 	}
-	for _, name := range pictures {
+	for _, name := range imageNames {
 		if !listed[name] {
-			f.leftOut = append(f.leftOut, LeftOut{name, "no row in the table of frames"})
+			f.skipped = append(f.skipped, SkippedFile{name, "no row in the table of frames"})
 		}
 	}
 	return nil
@@ -266,45 +266,45 @@ func (f *Folder) path(file string) string {
 func (f *Folder) Len() int { return len(f.items) }
 
 // Next reads the next image.
-func (f *Folder) Next(ctx context.Context) (camera.Shot, error) {
+func (f *Folder) Next(ctx context.Context) (camera.Acquisition, error) {
 	if f.closed {
-		return camera.Shot{}, fmt.Errorf("folder %s: %w", f.dir, inspection.ErrClosed)
+		return camera.Acquisition{}, fmt.Errorf("folder %s: %w", f.dir, inspection.ErrClosed)
 	}
 	if err := ctx.Err(); err != nil {
-		return camera.Shot{}, err
+		return camera.Acquisition{}, err
 	}
 	if f.next == len(f.items) {
-		return camera.Shot{}, io.EOF
+		return camera.Acquisition{}, io.EOF
 	}
 	item := f.items[f.next]
 	f.next++
-	shot := camera.Shot{Name: item.file, Frame: item.frame}
+	acq := camera.Acquisition{Name: item.file, Frame: item.frame}
 	if item.nameSerial {
 		serial, err := serialFromName(item.file)
 		if err != nil {
-			return shot, f.bad(item, err)
+			return acq, f.itemError(item, err)
 		}
-		shot.Frame.Serial = serial
+		acq.Frame.Serial = serial
 	}
-	data, info, err := readPicture(f.path(item.file), f.maxBytes)
+	data, info, err := readImageFile(f.path(item.file), f.maxBytes)
 	if err != nil {
-		return shot, f.bad(item, err)
+		return acq, f.itemError(item, err)
 	}
 	// an old file must not pass for a new measurement
-	shot.Frame.CapturedAt = cmp.Or(shot.Frame.CapturedAt, info.ModTime())
-	shot.Frame.Image, err = formats.Read(
+	acq.Frame.CapturedAt = cmp.Or(acq.Frame.CapturedAt, info.ModTime())
+	acq.Frame.Image, err = formats.Read(
 		data,
 		formats.Options{Levels: cmp.Or(item.levels, f.levels), MaxBytes: f.maxBytes},
 	)
 	if err != nil {
-		shot.Frame.Image = inspection.Image{}
-		return shot, f.bad(item, err)
+		acq.Frame.Image = inspection.Image{}
+		return acq, f.itemError(item, err)
 	}
-	return shot, nil
+	return acq, nil
 }
 
-func (f *Folder) bad(item folderItem, err error) error {
-	return &camera.BadShot{f.path(item.file), err}
+func (f *Folder) itemError(item folderItem, err error) error {
+	return &camera.AcquisitionError{f.path(item.file), err}
 }
 
 // Close ends the source.

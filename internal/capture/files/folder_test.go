@@ -25,8 +25,8 @@ import (
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
-// aJPEG and aPNG are whole images; another seed makes other bytes.
-func aJPEG(t testing.TB, seed uint64) []byte {
+// testJPEG and testPNG are whole images; another seed makes other bytes.
+func testJPEG(t testing.TB, seed uint64) []byte {
 	t.Helper()
 	var out bytes.Buffer
 	if err := jpeg.Encode(&out, noise(seed), nil); err != nil {
@@ -35,7 +35,7 @@ func aJPEG(t testing.TB, seed uint64) []byte {
 	return out.Bytes()
 }
 
-func aPNG(t testing.TB, seed uint64) []byte {
+func testPNG(t testing.TB, seed uint64) []byte {
 	t.Helper()
 	var out bytes.Buffer
 	if err := png.Encode(&out, noise(seed)); err != nil {
@@ -80,41 +80,41 @@ func openFolder(t testing.TB, cfg FolderConfig) *Folder {
 }
 
 // drain reads a source to its end: the good shots, and the errors about single ones.
-func drain(t testing.TB, s camera.Source) (shots []camera.Shot, bad []error) {
+func drain(t testing.TB, s camera.Source) (acqs []camera.Acquisition, bad []error) {
 	t.Helper()
 	for {
-		shot, err := s.Next(t.Context())
+		acq, err := s.Next(t.Context())
 		switch {
-		case errors.Is(err, camera.ErrShot):
-			if shot.Frame.Image.Data != nil || shot.Name == "" {
+		case errors.Is(err, camera.ErrAcquisition):
+			if acq.Frame.Image.Data != nil || acq.Name == "" {
 				t.Errorf(
 					"a bad shot came with name %q and %d bytes, want a name and no image",
-					shot.Name,
-					shot.Frame.Image.Data.Len(),
+					acq.Name,
+					acq.Frame.Image.Data.Len(),
 				)
 			}
 			bad = append(bad, err)
 		case errors.Is(err, io.EOF):
-			return shots, bad
+			return acqs, bad
 		case err != nil:
-			t.Fatalf("after %d shots: %v", len(shots), err)
+			t.Fatalf("after %d shots: %v", len(acqs), err)
 		default:
-			shots = append(shots, shot)
+			acqs = append(acqs, acq)
 		}
 	}
 }
 
-func names(shots []camera.Shot) []string {
+func names(acqs []camera.Acquisition) []string {
 	var out []string
-	for _, s := range shots {
+	for _, s := range acqs {
 		out = append(out, s.Name)
 	}
 	return out
 }
 
-func wantNames(t testing.TB, shots []camera.Shot, want ...string) {
+func wantNames(t testing.TB, acqs []camera.Acquisition, want ...string) {
 	t.Helper()
-	if got := names(shots); !slices.Equal(got, want) {
+	if got := names(acqs); !slices.Equal(got, want) {
 		t.Errorf("shots are %q, want %q", got, want)
 	}
 }
@@ -134,20 +134,20 @@ func wantError(t testing.TB, err, kind error, words ...string) {
 
 func TestFolderYieldsFilesAsTheyAreInNaturalOrder(t *testing.T) {
 	files := map[string][]byte{
-		"board10.jpg":    aJPEG(t, 1),
-		"board2.PNG":     aPNG(t, 2),
-		"board1.jpeg":    aJPEG(t, 3),
-		"Board3.JPG":     aJPEG(t, 4),
+		"board10.jpg":    testJPEG(t, 1),
+		"board2.PNG":     testPNG(t, 2),
+		"board1.jpeg":    testJPEG(t, 3),
+		"Board3.JPG":     testJPEG(t, 4),
 		"notes.txt":      []byte("not an image"),
-		".hidden.jpg":    aJPEG(t, 5),
-		"sub/board0.jpg": aJPEG(t, 6),
+		".hidden.jpg":    testJPEG(t, 5),
+		"sub/board0.jpg": testJPEG(t, 6),
 	}
 	f := openFolder(t, FolderConfig{Dir: writeFiles(t, files)})
 	if got := f.Len(); got != 4 {
 		t.Errorf("Len is %d, want 4", got)
 	}
-	shots, bad := drain(t, f)
-	wantNames(t, shots, "Board3.JPG", "board1.jpeg", "board2.PNG", "board10.jpg")
+	acqs, bad := drain(t, f)
+	wantNames(t, acqs, "Board3.JPG", "board1.jpeg", "board2.PNG", "board10.jpg")
 	if bad != nil {
 		t.Errorf("bad shots: %v", bad)
 	}
@@ -155,7 +155,7 @@ func TestFolderYieldsFilesAsTheyAreInNaturalOrder(t *testing.T) {
 		serial string
 		format inspection.ImageFormat
 	}{{"Board3", inspection.FormatJPEG}, {"board1", inspection.FormatJPEG}, {"board2", inspection.FormatPNG}, {"board10", inspection.FormatJPEG}} {
-		s := shots[i]
+		s := acqs[i]
 		if s.Frame.Serial != want.serial || s.Frame.Image.Format != want.format {
 			t.Errorf(
 				"%s: serial %q, format %s; want %q, %s",
@@ -179,20 +179,23 @@ func TestFolderYieldsFilesAsTheyAreInNaturalOrder(t *testing.T) {
 }
 
 func TestFolderOptions(t *testing.T) {
-	dir := writeFiles(t, map[string][]byte{"b.jpg": aJPEG(t, 1), "a/2.jpg": aJPEG(t, 2), "a/.cache/3.jpg": aJPEG(t, 3)})
-	shots, _ := drain(t, openFolder(t, FolderConfig{Dir: dir, Recursive: true, NoSerial: true}))
-	wantNames(t, shots, "a/2.jpg", "b.jpg")
-	if got := shots[0].Frame.Serial; got != "" {
+	dir := writeFiles(
+		t,
+		map[string][]byte{"b.jpg": testJPEG(t, 1), "a/2.jpg": testJPEG(t, 2), "a/.cache/3.jpg": testJPEG(t, 3)},
+	)
+	acqs, _ := drain(t, openFolder(t, FolderConfig{Dir: dir, Recursive: true, NoSerial: true}))
+	wantNames(t, acqs, "a/2.jpg", "b.jpg")
+	if got := acqs[0].Frame.Serial; got != "" {
 		t.Errorf("serial is %q with NoSerial, want none", got)
 	}
-	shots, _ = drain(t, openFolder(t, FolderConfig{Dir: dir, Recursive: true}))
-	if got := shots[0].Frame.Serial; got != "2" {
+	acqs, _ = drain(t, openFolder(t, FolderConfig{Dir: dir, Recursive: true}))
+	if got := acqs[0].Frame.Serial; got != "2" {
 		t.Errorf("serial of a/2.jpg is %q, want 2", got)
 	}
 }
 
 func TestFolderNamesABadFileAndGoesOn(t *testing.T) {
-	whole := aJPEG(t, 1)
+	whole := testJPEG(t, 1)
 	broken := "xxx\u2028x"
 	dir := writeFiles(t, map[string][]byte{
 		"1.jpg":         []byte("GIF89a..."),
@@ -209,10 +212,10 @@ func TestFolderNamesABadFileAndGoesOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := openFolder(t, FolderConfig{Dir: dir, MaxBytes: 4000})
-	shots, bad := drain(t, f)
+	acqs, bad := drain(t, f)
 	// The bytes rule, not the ending: a JPEG that is called PNG is a whole image.
-	wantNames(t, shots, "5.jpg", "6.png")
-	if got := shots[1].Frame.Image.Format; got != inspection.FormatJPEG {
+	wantNames(t, acqs, "5.jpg", "6.png")
+	if got := acqs[1].Frame.Image.Format; got != inspection.FormatJPEG {
 		t.Errorf("a JPEG called 6.png has format %s, want jpeg", got)
 	}
 	want := []struct {
@@ -223,7 +226,7 @@ func TestFolderNamesABadFileAndGoesOn(t *testing.T) {
 		{inspection.ErrImage, []string{"2.jpg", "empty"}},
 		{inspection.ErrImageTooLarge, []string{"3.jpg", "MaxBytes", "4000"}},
 		{fs.ErrNotExist, []string{"4.jpg"}},
-		{camera.ErrShot, []string{"7.jpg", "not a regular file"}},
+		{camera.ErrAcquisition, []string{"7.jpg", "not a regular file"}},
 		{inspection.ErrInvalid, []string{"xxx", "serial", "rename"}},
 	}
 	if len(bad) != len(want) {
@@ -232,7 +235,7 @@ func TestFolderNamesABadFileAndGoesOn(t *testing.T) {
 	for i, w := range want {
 		wantError(t, bad[i], w.kind, w.words...)
 	}
-	if got := len(shots) + len(bad); got != f.Len() {
+	if got := len(acqs) + len(bad); got != f.Len() {
 		t.Errorf("%d shots came, Len said %d", got, f.Len())
 	}
 }
@@ -264,19 +267,19 @@ func TestFolderFollowsItsTable(t *testing.T) {
 	dir := writeFiles(
 		t,
 		map[string][]byte{
-			"a.jpg":     aJPEG(t, 1),
-			"b.jpg":     aJPEG(t, 2),
-			"sub/a.png": aPNG(t, 3),
+			"a.jpg":     testJPEG(t, 1),
+			"b.jpg":     testJPEG(t, 2),
+			"sub/a.png": testPNG(t, 3),
 			FramesCSV:   []byte(table),
 		},
 	)
 	f := openFolder(t, FolderConfig{Dir: dir})
-	shots, bad := drain(t, f)
-	wantNames(t, shots, "b.jpg", "sub/a.png", "b.jpg")
+	acqs, bad := drain(t, f)
+	wantNames(t, acqs, "b.jpg", "sub/a.png", "b.jpg")
 	if bad != nil || f.Len() != 3 {
 		t.Fatalf("bad shots %v, Len %d; want none, 3", bad, f.Len())
 	}
-	got := shots[0].Frame
+	got := acqs[0].Frame
 	if got.Encoder == nil || *got.Encoder != -12 {
 		t.Errorf("encoder is %v, want -12", got.Encoder)
 	}
@@ -300,14 +303,14 @@ func TestFolderFollowsItsTable(t *testing.T) {
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("frame is %+v\nwant %+v", got, want)
 	}
-	if got, again := shots[1].Frame.Serial, shots[2].Frame.Serial; got != "S,2" || again != "" {
+	if got, again := acqs[1].Frame.Serial, acqs[2].Frame.Serial; got != "S,2" || again != "" {
 		t.Errorf(
 			"serials are %q and %q, want S,2 and none: with a column serial an empty cell is no serial",
 			got,
 			again,
 		)
 	}
-	shots, _ = drain(
+	acqs, _ = drain(
 		t,
 		openFolder(
 			t,
@@ -320,8 +323,8 @@ func TestFolderFollowsItsTable(t *testing.T) {
 			},
 		),
 	)
-	wantNames(t, shots, "a.jpg")
-	if got := shots[0].Frame; got.Serial != "a" || got.View != "top" {
+	wantNames(t, acqs, "a.jpg")
+	if got := acqs[0].Frame; got.Serial != "a" || got.View != "top" {
 		t.Errorf(
 			"serial %q, view %q; want a (from the name, for there is no column serial) and top",
 			got.Serial,
@@ -331,7 +334,7 @@ func TestFolderFollowsItsTable(t *testing.T) {
 }
 
 func TestFolderChecksAllRowsAtOnce(t *testing.T) {
-	dir := writeFiles(t, map[string][]byte{"a.jpg": aJPEG(t, 1), "sub/b.jpg": aJPEG(t, 1)})
+	dir := writeFiles(t, map[string][]byte{"a.jpg": testJPEG(t, 1), "sub/b.jpg": testJPEG(t, 1)})
 	table := func(rows string) error {
 		t.Helper()
 		path := filepath.Join(dir, FramesCSV)
@@ -370,24 +373,24 @@ func TestFolderChecksAllRowsAtOnce(t *testing.T) {
 }
 
 // Beside JPEGs there may be all that a vision PC writes. Nothing of it is left out silently.
-func TestFolderLosesNoPicture(t *testing.T) {
+func TestFolderLosesNoImage(t *testing.T) {
 	pgm := []byte("P5 2 1 255\n\x01\x02")
 	files := map[string][]byte{
-		"1.jpg":     aJPEG(t, 1),
-		"2.jfif":    aJPEG(t, 2),
+		"1.jpg":     testJPEG(t, 1),
+		"2.jfif":    testJPEG(t, 2),
 		"3.pgm":     pgm,
 		"4.jpg":     pgm,
 		"5":         pgm,
 		"6.webp":    []byte("RIFF....WEBPVP8 "),
 		"7.pgm":     []byte("P5 2 1 4095\n\x0F\xFF\x00\x00"),
 		"notes.txt": []byte("P"),
-		"sub/8.jpg": aJPEG(t, 1),
+		"sub/8.jpg": testJPEG(t, 1),
 		".9.jpg":    pgm,
 	}
 	dir := writeFiles(t, files)
 	f := openFolder(t, FolderConfig{Dir: dir})
-	shots, bad := drain(t, f)
-	wantNames(t, shots, "1.jpg", "2.jfif", "3.pgm", "4.jpg", "5")
+	acqs, bad := drain(t, f)
+	wantNames(t, acqs, "1.jpg", "2.jfif", "3.pgm", "4.jpg", "5")
 	if len(bad) != 2 {
 		t.Fatalf("bad shots: %v, want two", bad)
 	}
@@ -397,7 +400,7 @@ func TestFolderLosesNoPicture(t *testing.T) {
 		t.Errorf("%q: the place comes before the reason", bad[0])
 	}
 	if got, want := fmt.Sprint(
-		f.LeftOut(),
+		f.Skipped(),
 	), "[{notes.txt not an image} {sub/ a sub-folder, which --recursive takes}]"; got != want {
 		t.Errorf("left out: %s\nwant %s", got, want)
 	}
@@ -407,26 +410,26 @@ func TestFolderLosesNoPicture(t *testing.T) {
 	}
 	table := writeFiles(t, map[string][]byte{"t.csv": []byte("file,levels,recipe\n7.pgm,0:4095,r\n")})
 	f = openFolder(t, FolderConfig{Dir: dir, CSV: filepath.Join(table, "t.csv")})
-	if shots, bad = drain(
+	if acqs, bad = drain(
 		t,
 		f,
-	); bad != nil || !bytes.Equal(shots[0].Frame.Image.Data.Bytes(), []byte{255, 0}) ||
-		f.Unnamed() {
-		t.Errorf("with levels in the table: %v, %v, an image without recipe: %t", shots, bad, f.Unnamed())
+	); bad != nil || !bytes.Equal(acqs[0].Frame.Image.Data.Bytes(), []byte{255, 0}) ||
+		f.NeedsRecipe() {
+		t.Errorf("with levels in the table: %v, %v, an image without recipe: %t", acqs, bad, f.NeedsRecipe())
 	}
-	if got := len(f.LeftOut()); got != 8 {
-		t.Errorf("%d things are left out, want 8: six images without a row, a text and a folder: %v", got, f.LeftOut())
+	if got := len(f.Skipped()); got != 8 {
+		t.Errorf("%d things are left out, want 8: six images without a row, a text and a folder: %v", got, f.Skipped())
 	}
 }
 
 func TestFolderOfSingleFiles(t *testing.T) {
-	dir := writeFiles(t, map[string][]byte{"b.jpg": aJPEG(t, 1), "a/c.png": aPNG(t, 1)})
+	dir := writeFiles(t, map[string][]byte{"b.jpg": testJPEG(t, 1), "a/c.png": testPNG(t, 1)})
 	b := filepath.Join(dir, "b.jpg")
 	c := filepath.Join(dir, "a", "c.png")
-	shots, bad := drain(t, openFolder(t, FolderConfig{Files: []string{b, c}}))
-	wantNames(t, shots, b, c)
-	if bad != nil || shots[1].Frame.Serial != "c" {
-		t.Errorf("bad shots %v, the second's serial %q; want none and c", bad, shots[1].Frame.Serial)
+	acqs, bad := drain(t, openFolder(t, FolderConfig{Files: []string{b, c}}))
+	wantNames(t, acqs, b, c)
+	if bad != nil || acqs[1].Frame.Serial != "c" {
+		t.Errorf("bad shots %v, the second's serial %q; want none and c", bad, acqs[1].Frame.Serial)
 	}
 	_, err := NewFolder(FolderConfig{Files: []string{b, dir}})
 	wantError(t, err, inspection.ErrInvalid, "is a folder")
@@ -435,14 +438,14 @@ func TestFolderOfSingleFiles(t *testing.T) {
 }
 
 func TestFolderStopsWhenToldTo(t *testing.T) {
-	f := openFolder(t, FolderConfig{Dir: writeFiles(t, map[string][]byte{"a.jpg": aJPEG(t, 1)})})
+	f := openFolder(t, FolderConfig{Dir: writeFiles(t, map[string][]byte{"a.jpg": testJPEG(t, 1)})})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := f.Next(ctx); !errors.Is(err, context.Canceled) {
 		t.Errorf("Next with an ended context: %v, want context.Canceled", err)
 	}
-	if shot, err := f.Next(t.Context()); err != nil || shot.Name != "a.jpg" {
-		t.Errorf("then %q, %v; want a.jpg: the end of a context loses no image", shot.Name, err)
+	if acq, err := f.Next(t.Context()); err != nil || acq.Name != "a.jpg" {
+		t.Errorf("then %q, %v; want a.jpg: the end of a context loses no image", acq.Name, err)
 	}
 	for range 2 {
 		if err := f.Close(); err != nil {
@@ -455,17 +458,17 @@ func TestFolderStopsWhenToldTo(t *testing.T) {
 }
 
 func TestNamesOfFilesBecomeSerials(t *testing.T) {
-	whole := aJPEG(t, 1)
+	whole := testJPEG(t, 1)
 	dir := writeFiles(
 		t,
 		map[string][]byte{"批次\u300012.jpg": whole, "shot 4.42.48\u202fPM.jpg": whole, "\xc5\xfa\xb4\xce 12.jpg": whole},
 	)
-	shots, bad := drain(t, openFolder(t, FolderConfig{Dir: dir}))
+	acqs, bad := drain(t, openFolder(t, FolderConfig{Dir: dir}))
 	if len(bad) > 0 {
 		t.Fatal(bad)
 	}
 	var got []string
-	for _, s := range shots {
+	for _, s := range acqs {
 		got = append(got, s.Frame.Serial)
 	}
 	slices.Sort(got)
@@ -475,7 +478,7 @@ func TestNamesOfFilesBecomeSerials(t *testing.T) {
 }
 
 func TestLoopRepeatsAFolder(t *testing.T) {
-	dir := writeFiles(t, map[string][]byte{"a.jpg": aJPEG(t, 1), "b.jpg": []byte("bad"), "c.jpg": aJPEG(t, 3)})
+	dir := writeFiles(t, map[string][]byte{"a.jpg": testJPEG(t, 1), "b.jpg": []byte("bad"), "c.jpg": testJPEG(t, 3)})
 	l, err := camera.NewLoop(3, func() (camera.Source, error) { return NewFolder(FolderConfig{Dir: dir}) })
 	if err != nil {
 		t.Fatal(err)
@@ -483,13 +486,13 @@ func TestLoopRepeatsAFolder(t *testing.T) {
 	if got := l.Len(); got != 9 {
 		t.Errorf("Len is %d, want 9", got)
 	}
-	shots, bad := drain(t, l)
-	wantNames(t, shots, "a.jpg", "c.jpg", "a.jpg", "c.jpg", "a.jpg", "c.jpg")
+	acqs, bad := drain(t, l)
+	wantNames(t, acqs, "a.jpg", "c.jpg", "a.jpg", "c.jpg", "a.jpg", "c.jpg")
 	if len(bad) != 3 {
 		t.Errorf("%d bad shots, want 3", len(bad))
 	}
 	for i, want := range []string{"", "", "round-2", "round-2", "round-3", "round-3"} {
-		if got := shots[i].Frame; got.RunID != want || got.Serial != strings.TrimSuffix(shots[i].Name, ".jpg") {
+		if got := acqs[i].Frame; got.RunID != want || got.Serial != strings.TrimSuffix(acqs[i].Name, ".jpg") {
 			t.Errorf(
 				"shot %d: run %q of serial %q, want run %q: a part that comes again is a new run",
 				i,

@@ -141,7 +141,7 @@ func ReadFramesCSV(r io.Reader) (rows []FrameRow, columns []string, err error) {
 	for _, k := range indices {
 		columns = append(columns, frameColumns[k].name)
 	}
-	var found faults
+	var found errorList
 	for {
 		cells, err := table.Read()
 		if errors.Is(err, io.EOF) {
@@ -251,24 +251,24 @@ func csvError(err error) error {
 	return fmt.Errorf("read: %w", err)
 }
 
-// maxFaults bounds a list of faults: whoever has more made one mistake many times.
-const maxFaults = 20
+// maxListedErrors bounds a list of faults: whoever has more made one mistake many times.
+const maxListedErrors = 20
 
-// faults collects what is wrong with a file, so that it is put right in one go.
-type faults struct {
+// errorList collects what is wrong with a file, so that it is put right in one go.
+type errorList struct {
 	kept []error
 	more int
 }
 
-func (f *faults) add(err error) {
-	if len(f.kept) == maxFaults {
+func (f *errorList) add(err error) {
+	if len(f.kept) == maxListedErrors {
 		f.more++
 		return
 	}
 	f.kept = append(f.kept, err)
 }
 
-func (f *faults) err() error {
+func (f *errorList) err() error {
 	if f.more > 0 {
 		return fmt.Errorf("%w\nand %d more", errors.Join(f.kept...), f.more)
 	}

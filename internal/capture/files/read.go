@@ -18,9 +18,9 @@ import (
 // default.
 const DefaultMaxBytes = 64 << 20
 
-// hidden says whether a file's name, not its path, is hidden. Programs write so before they rename, and some systems
+// isHidden says whether a file's name, not its path, is hidden. Programs write so before they rename, and some systems
 // keep attributes so.
-func hidden(name string) bool { return strings.HasPrefix(name, ".") }
+func isHidden(name string) bool { return strings.HasPrefix(name, ".") }
 
 // FileStem is a file's name without folder and ending, fit to identify a part. Bytes that are no UTF-8 are written as
 // \xNN: file names of other encodings (GBK, Shift JIS) do not say which one it is, and one common sign in their place
@@ -53,9 +53,9 @@ func serialFromName(name string) (string, error) {
 	return serial, nil
 }
 
-// readPicture reads a whole regular file of 1 to limit bytes and says which file it was: the one that was open,
+// readImageFile reads a whole regular file of 1 to limit bytes and says which file it was: the one that was open,
 // whatever has its name by now. It neither waits for a pipe nor reads more than limit.
-func readPicture(file string, limit int64) ([]byte, fs.FileInfo, error) {
+func readImageFile(file string, limit int64) ([]byte, fs.FileInfo, error) {
 	if info, err := os.Stat(file); err != nil {
 		return nil, nil, withoutPath(err)
 	} else if !info.Mode().IsRegular() {

@@ -67,9 +67,9 @@ type WatchConfig struct {
 // at a look, each content once, and leaves the file in its place until the writer stops. The log says so once.
 //
 // A file stays where it is until its shot is settled as recorded; then it moves to processed/. A file that does not
-// become whole, is too large or no image moves to failed/ with a text beside it that says why, and is an ErrShot. A
-// name that is taken there already gets the file's time added. A shot settled as not recorded stays where it is, and
-// this Watch does not offer it again.
+// become whole, is too large or no image moves to failed/ with a text beside it that says why, and is an
+// ErrAcquisition. A name that is taken there already gets the file's time added. A shot settled as not recorded stays
+// where it is, and this Watch does not offer it again.
 //
 // A folder that is away, as a network share may be, ends nothing: the log says when it goes and when it is back.
 //
@@ -80,7 +80,7 @@ type WatchConfig struct {
 type Watch struct {
 	cfg      WatchConfig
 	log      *slog.Logger
-	lastLook time.Time
+	lastScan time.Time
 	lastSeen time.Time // the last look that did not fail
 	blind    bool      // the last look failed
 	closed   bool
@@ -88,21 +88,22 @@ type Watch struct {
 	listErr      atomic.Pointer[error]     // of the last poll
 	readingSince atomic.Pointer[time.Time] // nil while Next does not wait for the folder
 
-	files map[string]*watched // by name: what the last look saw; only Next touches it
-	ready []string            // names to take, in order; only Next touches it
-	lost  []string            // images that were overwritten while they waited for a row; only Next touches it
-	table *table              // only Next touches it
+	files map[string]*watchedFile // by name: what the last look saw; only Next touches it
+	ready []string                // names to take, in order; only Next touches it
+	lost  []string                // images that were overwritten while they waited for a row; only Next touches it
+	table *table                  // only Next touches it
 
-	mu      sync.Mutex
-	flights map[uint64]*flight // shots that are not settled
-	last    map[string]*flight // by name: the last shot of a file that is, as far as is known, still in its place
-	marks   uint64
+	mu       sync.Mutex
+	inFlight map[uint64]*inFlightFile // shots that are not settled
+	// by name: the last shot of a file that is, as far as is known, still in its place
+	last      map[string]*inFlightFile
+	lastToken uint64
 
 	moving sync.Mutex // one move at a time, so that no two choose one name; held over file work, by nobody who takes mu
 }
 
-// watched is a file of the folder.
-type watched struct {
+// watchedFile is a file of the folder.
+type watchedFile struct {
 	info  fs.FileInfo
 	since time.Time // by our clock: when it was first seen as info says
 	state watchState
@@ -113,13 +114,13 @@ type watched struct {
 	// reads that found another file than the listing
 	mismatches int
 	// looks since it was last at rest that found another file under the name, or one that did not only grow
-	anew     int
-	restless bool // it was taken without being at rest
-	named    bool // the log says that it is left alone
+	rewrites int
+	volatile bool // it was taken without being at rest
+	warned   bool // the log says that it is left alone
 }
 
-// restlessLooks is how many looks must find a name written anew before it is taken although it is not at rest.
-const restlessLooks = 3
+// volatileScans is how many looks must find a name written anew before it is taken although it is not at rest.
+const volatileScans = 3
 
 type watchState uint8
 
@@ -130,12 +131,12 @@ const (
 	fileDone                         // handed out, or given up
 )
 
-// flight is a file whose shot is out, or recorded and not moved yet.
-type flight struct {
+// inFlightFile is a file whose shot is out, or recorded and not moved yet.
+type inFlightFile struct {
 	name     string
 	info     fs.FileInfo
 	sum      uint64 // of its bytes
-	restless bool
+	volatile bool
 	recorded bool
 	stuck    bool // the log says that it cannot be moved
 }
@@ -167,11 +168,11 @@ func NewWatch(cfg WatchConfig, log *slog.Logger) (*Watch, error) {
 		return nil, err
 	}
 	w := &Watch{
-		cfg:     cfg,
-		log:     log,
-		files:   map[string]*watched{},
-		flights: map[uint64]*flight{},
-		last:    map[string]*flight{},
+		cfg:      cfg,
+		log:      log,
+		files:    map[string]*watchedFile{},
+		inFlight: map[uint64]*inFlightFile{},
+		last:     map[string]*inFlightFile{},
 	}
 	if err := w.makeFolders(); err != nil {
 		return nil, err
@@ -209,14 +210,14 @@ func makeWritable(dir string) error {
 }
 
 // Next waits for the next whole image.
-func (w *Watch) Next(ctx context.Context) (camera.Shot, error) {
+func (w *Watch) Next(ctx context.Context) (camera.Acquisition, error) {
 	if w.closed {
-		return camera.Shot{}, fmt.Errorf("watch %s: %w", w.cfg.Dir, inspection.ErrClosed)
+		return camera.Acquisition{}, fmt.Errorf("watch %s: %w", w.cfg.Dir, inspection.ErrClosed)
 	}
 	defer w.readingSince.Store(nil)
 	for {
 		if err := ctx.Err(); err != nil {
-			return camera.Shot{}, err
+			return camera.Acquisition{}, err
 		}
 		if len(w.lost) > 0 {
 			return w.nextLost()
@@ -224,17 +225,17 @@ func (w *Watch) Next(ctx context.Context) (camera.Shot, error) {
 		for len(w.ready) > 0 {
 			name := w.ready[0]
 			w.ready = w.ready[1:]
-			if shot, taken, err := w.take(name, w.beginReading()); taken || err != nil {
-				return shot, err
+			if acq, taken, err := w.acquire(name, w.beginReading()); taken || err != nil {
+				return acq, err
 			}
 		}
 		w.readingSince.Store(nil)
-		if !w.lastLook.IsZero() {
-			if !syncutil.Sleep(ctx, time.Until(w.lastLook.Add(w.cfg.Poll))) {
-				return camera.Shot{}, ctx.Err()
+		if !w.lastScan.IsZero() {
+			if !syncutil.Sleep(ctx, time.Until(w.lastScan.Add(w.cfg.Poll))) {
+				return camera.Acquisition{}, ctx.Err()
 			}
 		}
-		w.look(w.beginReading())
+		w.scan(w.beginReading())
 	}
 }
 
@@ -245,10 +246,10 @@ func (w *Watch) beginReading() time.Time {
 	return now
 }
 
-// look compares the folder with the look before and lists what may be taken. A folder that cannot be read (a network
+// scan compares the folder with the look before and lists what may be taken. A folder that cannot be read (a network
 // share that is away) ends nothing: its files wait there.
-func (w *Watch) look(now time.Time) {
-	w.lastLook = now
+func (w *Watch) scan(now time.Time) {
+	w.lastScan = now
 	seen, err := w.list()
 	w.listErr.Store(&err)
 	if err != nil {
@@ -270,16 +271,16 @@ func (w *Watch) look(now time.Time) {
 		w.blind = false
 	}
 	w.table.refresh(now)
-	files := make(map[string]*watched, len(seen))
+	files := make(map[string]*watchedFile, len(seen))
 	w.ready = nil
 	for _, s := range seen {
-		f := w.follow(s, now)
+		f := w.track(s, now)
 		files[s.name] = f
 		if s.foreign != "" {
 			continue
 		}
 		w.tidy(s.name, f, now)
-		if f.state == fileStable || f.state == fileNew && f.anew >= restlessLooks ||
+		if f.state == fileStable || f.state == fileNew && f.rewrites >= volatileScans ||
 			f.state == fileUnfinished && now.Sub(f.since) >= w.cfg.GiveUp {
 			w.ready = append(w.ready, s.name)
 		}
@@ -287,7 +288,7 @@ func (w *Watch) look(now time.Time) {
 	w.files = files
 	w.lastSeen = now
 	w.forget()
-	w.nameForeign(seen, now)
+	w.logIgnored(seen, now)
 	slices.SortFunc(w.ready, func(a, b string) int {
 		if c := files[a].info.ModTime().Compare(files[b].info.ModTime()); c != 0 {
 			return c
@@ -296,12 +297,12 @@ func (w *Watch) look(now time.Time) {
 	})
 }
 
-// follow returns what a look knows of a file that it sees.
-func (w *Watch) follow(s sighting, now time.Time) *watched {
+// track returns what a look knows of a file that it sees.
+func (w *Watch) track(s dirEntry, now time.Time) *watchedFile {
 	before := w.files[s.name]
 	f := before.next(s.info, now)
 	if f != before {
-		f.arrived = arrival(s.info.ModTime(), w.lastSeen, now)
+		f.arrived = estimateArrival(s.info.ModTime(), w.lastSeen, now)
 		if before != nil && before.awaitsRow {
 			w.lost = append(w.lost, s.name)
 		}
@@ -310,44 +311,49 @@ func (w *Watch) follow(s sighting, now time.Time) *watched {
 }
 
 // nextLost reports an image that was overwritten as a gap.
-func (w *Watch) nextLost() (camera.Shot, error) {
+func (w *Watch) nextLost() (camera.Acquisition, error) {
 	name := w.lost[0]
 	w.lost = w.lost[1:]
 	err := fmt.Errorf("%w: the image was overwritten before the table of frames had a row for it: "+
 		"write a new row for each image", inspection.ErrInvalid)
-	return camera.Shot{Name: name}, &camera.BadShot{filepath.Join(w.cfg.Dir, filepath.FromSlash(name)), err}
+	return camera.Acquisition{
+		Name: name,
+	}, &camera.AcquisitionError{
+		filepath.Join(w.cfg.Dir, filepath.FromSlash(name)),
+		err,
+	}
 }
 
 // forget forgets the recorded images that somebody else took away.
 func (w *Watch) forget() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	maps.DeleteFunc(w.last, func(name string, f *flight) bool {
+	maps.DeleteFunc(w.last, func(name string, f *inFlightFile) bool {
 		return w.files[name] == nil && f.recorded && !f.stuck
 	})
 }
 
 // next is what a look makes of a file that the look before saw as f, or did not see (nil).
-func (f *watched) next(info fs.FileInfo, now time.Time) *watched {
+func (f *watchedFile) next(info fs.FileInfo, now time.Time) *watchedFile {
 	switch {
 	case f == nil:
-		return &watched{info: info, since: now}
+		return &watchedFile{info: info, since: now}
 	case sameFile(f.info, info):
 		if f.state == fileNew {
 			f.state = fileStable
 		}
-		f.anew = 0
+		f.rewrites = 0
 		return f
 	}
-	n := &watched{
+	n := &watchedFile{
 		info:     info,
 		since:    now,
-		anew:     f.anew,
-		restless: f.restless,
-		named:    f.named,
+		rewrites: f.rewrites,
+		volatile: f.volatile,
+		warned:   f.warned,
 	}
 	if !os.SameFile(f.info, info) || info.Size() <= f.info.Size() { // else it may be one image that grows
-		n.anew++
+		n.rewrites++
 	}
 	return n
 }

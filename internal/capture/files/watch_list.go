@@ -14,8 +14,8 @@ import (
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
-// sighting is a file or folder that a look sees.
-type sighting struct {
+// dirEntry is a file or folder that a look sees.
+type dirEntry struct {
 	name    string // from the watched folder, with slashes
 	info    fs.FileInfo
 	foreign string // why it is left alone; empty for an image
@@ -23,20 +23,20 @@ type sighting struct {
 
 // list lists the watched folder. Where processed/ is gone and there is no image, the folder is not the one that was
 // opened: it is what lies under a share that is away.
-func (w *Watch) list() ([]sighting, error) {
-	var seen []sighting
-	pictures := 0
+func (w *Watch) list() ([]dirEntry, error) {
+	var seen []dirEntry
+	imageNames := 0
 	err := fs.WalkDir(os.DirFS(w.cfg.Dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case name == ".":
 			return err
-		case hidden(entry.Name()), name == ProcessedDir, name == FailedDir:
+		case isHidden(entry.Name()), name == ProcessedDir, name == FailedDir:
 			if entry.IsDir() {
 				return fs.SkipDir
 			}
 			return nil
 		}
-		s := sighting{name: name}
+		s := dirEntry{name: name}
 		switch {
 		case errors.Is(err, fs.ErrNotExist): // it went away since
 			return nil
@@ -49,7 +49,7 @@ func (w *Watch) list() ([]sighting, error) {
 		case !formats.HasName(name) || !entry.Type().IsRegular():
 			s.foreign = "not called an image"
 		default:
-			pictures++
+			imageNames++
 		}
 		if s.info, err = identify(filepath.Join(w.cfg.Dir, name)); err == nil { // else it went away since
 			seen = append(seen, s)
@@ -63,7 +63,7 @@ func (w *Watch) list() ([]sighting, error) {
 		return nil, err
 	}
 	if _, err := os.Stat(filepath.Join(w.cfg.Dir, ProcessedDir)); errors.Is(err, fs.ErrNotExist) {
-		if pictures == 0 {
+		if imageNames == 0 {
 			return nil, fmt.Errorf("it is empty, without its %s: is the share mounted?", ProcessedDir)
 		}
 		w.log.Warn(
@@ -89,9 +89,9 @@ func identify(file string) (fs.FileInfo, error) {
 // unfinished are endings that programs give a file until it is whole.
 var unfinished = []string{".tmp", ".temp", ".part", ".partial", ".filepart", ".crdownload", ".writing", ".upload"}
 
-// nameForeign says once of each file that is left alone that it is. One with the ending of an unfinished file has
+// logIgnored says once of each file that is left alone that it is. One with the ending of an unfinished file has
 // GiveUp to be renamed.
-func (w *Watch) nameForeign(seen []sighting, now time.Time) {
+func (w *Watch) logIgnored(seen []dirEntry, now time.Time) {
 	why := map[string][]string{}
 	for _, s := range seen {
 		f := w.files[s.name]
@@ -99,10 +99,10 @@ func (w *Watch) nameForeign(seen []sighting, now time.Time) {
 		if slices.Contains(unfinished, strings.ToLower(path.Ext(s.name))) {
 			rests = now.Sub(f.since) >= w.cfg.GiveUp
 		}
-		if s.foreign == "" || f.named || !rests || filepath.Join(w.cfg.Dir, s.name) == filepath.Clean(w.cfg.CSV) {
+		if s.foreign == "" || f.warned || !rests || filepath.Join(w.cfg.Dir, s.name) == filepath.Clean(w.cfg.CSV) {
 			continue
 		}
-		f.named = true
+		f.warned = true
 		why[s.foreign] = append(why[s.foreign], s.name)
 	}
 	for reason, names := range why {

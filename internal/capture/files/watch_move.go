@@ -13,10 +13,10 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// giveUp moves a file to failed/ and says why there; it is not looked at again unless it changes.
-func (w *Watch) giveUp(name string, f *watched, why error) error {
+// reject moves a file to failed/ and says why there; it is not looked at again unless it changes.
+func (w *Watch) reject(name string, f *watchedFile, why error) error {
 	f.state = fileDone
-	moved, err := w.move(FailedDir, &flight{name: name, info: f.info})
+	moved, err := w.move(FailedDir, &inFlightFile{name: name, info: f.info})
 	switch {
 	case errors.Is(err, errReplaced):
 		err = nil
@@ -26,15 +26,15 @@ func (w *Watch) giveUp(name string, f *watched, why error) error {
 	if err != nil {
 		why = fmt.Errorf("%w; and it cannot be moved to %s: %w", why, FailedDir, err)
 	}
-	return &camera.BadShot{filepath.Join(w.cfg.Dir, filepath.FromSlash(name)), why}
+	return &camera.AcquisitionError{filepath.Join(w.cfg.Dir, filepath.FromSlash(name)), why}
 }
 
 // Settle moves a recorded shot's file to processed/. Where that fails, as with a share that is away, the log says so,
 // and later looks try again. One that is not recorded stays where it is, for the next start.
-func (w *Watch) Settle(shot camera.Shot, recorded bool) error {
+func (w *Watch) Settle(acq camera.Acquisition, recorded bool) error {
 	w.mu.Lock()
-	f, ok := w.flights[shot.Token]
-	delete(w.flights, shot.Token)
+	f, ok := w.inFlight[acq.Token]
+	delete(w.inFlight, acq.Token)
 	if ok {
 		f.recorded = recorded
 		if !recorded && w.last[f.name] == f { // written anew, the same bytes are offered again
@@ -46,10 +46,10 @@ func (w *Watch) Settle(shot camera.Shot, recorded bool) error {
 		return fmt.Errorf(
 			"%w: shot %q is no shot of this watch, or is settled already",
 			inspection.ErrInvalid,
-			shot.Name,
+			acq.Name,
 		)
 	}
-	if recorded && !f.restless {
+	if recorded && !f.volatile {
 		w.put(f)
 	}
 	return nil
@@ -57,11 +57,11 @@ func (w *Watch) Settle(shot camera.Shot, recorded bool) error {
 
 // tidy moves what is recorded and still in its place, such as after a share was away. A file that was always written
 // anew is left to its writer until that has stopped.
-func (w *Watch) tidy(name string, f *watched, now time.Time) {
+func (w *Watch) tidy(name string, f *watchedFile, now time.Time) {
 	w.mu.Lock()
 	last := w.last[name]
 	due := last != nil && last.recorded && sameFile(last.info, f.info) &&
-		(!last.restless || now.Sub(f.since) >= w.cfg.GiveUp)
+		(!last.volatile || now.Sub(f.since) >= w.cfg.GiveUp)
 	w.mu.Unlock()
 	if due {
 		w.put(last)
@@ -69,7 +69,7 @@ func (w *Watch) tidy(name string, f *watched, now time.Time) {
 }
 
 // put moves a recorded file to processed/, and forgets it once it is no longer in its place.
-func (w *Watch) put(f *flight) {
+func (w *Watch) put(f *inFlightFile) {
 	w.mu.Lock()
 	moving := *f
 	w.mu.Unlock()
@@ -101,7 +101,7 @@ var (
 )
 
 // move moves a file to a sub-folder and returns its new path; "" where the file is gone.
-func (w *Watch) move(sub string, f *flight) (string, error) {
+func (w *Watch) move(sub string, f *inFlightFile) (string, error) {
 	w.moving.Lock()
 	defer w.moving.Unlock()
 	from := filepath.Join(w.cfg.Dir, filepath.FromSlash(f.name))
@@ -137,7 +137,7 @@ func (w *Watch) move(sub string, f *flight) (string, error) {
 
 // verify looks at what was moved. A writer may have put a new image under the name just before: nobody has seen that
 // one yet, so it goes back, under another name if its own is taken again.
-func (w *Watch) verify(to string, f *flight) (string, error) {
+func (w *Watch) verify(to string, f *inFlightFile) (string, error) {
 	info, err := os.Lstat(to)
 	if err != nil || sameFile(f.info, info) {
 		return to, err

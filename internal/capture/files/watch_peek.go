@@ -12,13 +12,13 @@ import (
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
-// hangsAfter is how long a folder may take to answer before it counts as away. A network share that is cut off blocks
+// readTimeout is how long a folder may take to answer before it counts as away. A network share that is cut off blocks
 // its reader, and gives no error.
-const hangsAfter = 3 * time.Second
+const readTimeout = 3 * time.Second
 
 // LiveStats has the state Away while the folder cannot be read, and no counts. It may be called from any goroutine.
 func (w *Watch) LiveStats() camera.LiveStats {
-	if since := w.readingSince.Load(); since != nil && time.Since(*since) > hangsAfter {
+	if since := w.readingSince.Load(); since != nil && time.Since(*since) > readTimeout {
 		return camera.LiveStats{
 			State:  camera.Away,
 			Detail: fmt.Sprintf("folder %s does not answer: check the share", w.cfg.Dir),
@@ -35,7 +35,7 @@ func (w *Watch) LiveStats() camera.LiveStats {
 
 // Peek reads the newest image of the folder, those in processed/ and failed/ included, and moves nothing. The shot has
 // no serial of the file's name and is not settled. Without any image the error is inspection.ErrNotFound.
-func (w *Watch) Peek() (camera.Shot, error) {
+func (w *Watch) Peek() (camera.Acquisition, error) {
 	var name, file string
 	var newest time.Time
 	for _, sub := range []string{"", ProcessedDir, FailedDir} {
@@ -47,27 +47,27 @@ func (w *Watch) Peek() (camera.Shot, error) {
 		}
 	}
 	if name == "" {
-		return camera.Shot{}, fmt.Errorf("image in %s: %w", w.cfg.Dir, inspection.ErrNotFound)
+		return camera.Acquisition{}, fmt.Errorf("image in %s: %w", w.cfg.Dir, inspection.ErrNotFound)
 	}
 	row := w.table.rows[name].FrameRow
-	shot := camera.Shot{Name: name, Frame: row.Frame}
-	data, _, err := readPicture(file, w.cfg.MaxBytes)
+	acq := camera.Acquisition{Name: name, Frame: row.Frame}
+	data, _, err := readImageFile(file, w.cfg.MaxBytes)
 	if err == nil {
-		shot.Frame.Image, err = w.image(data, row)
+		acq.Frame.Image, err = w.parseImage(data, row)
 	}
 	if err != nil {
-		return shot, &camera.BadShot{file, err}
+		return acq, &camera.AcquisitionError{file, err}
 	}
-	return shot, nil
+	return acq, nil
 }
 
 func (w *Watch) newestIn(dir string) (newest string, at time.Time) {
 	_ = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil || name == ".":
-		case entry.IsDir() && (!w.cfg.Recursive || hidden(entry.Name()) || name == ProcessedDir || name == FailedDir):
+		case entry.IsDir() && (!w.cfg.Recursive || isHidden(entry.Name()) || name == ProcessedDir || name == FailedDir):
 			return fs.SkipDir
-		case entry.Type().IsRegular() && formats.HasName(name) && !hidden(entry.Name()):
+		case entry.Type().IsRegular() && formats.HasName(name) && !isHidden(entry.Name()):
 			if info, err := entry.Info(); err == nil && info.ModTime().After(at) {
 				newest, at = name, info.ModTime()
 			}

@@ -15,58 +15,64 @@ import (
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
-// take reads a file that may be whole. It is not taken where it is not whole yet, has changed or is gone: later looks
-// see to it.
-func (w *Watch) take(name string, now time.Time) (shot camera.Shot, taken bool, err error) {
+// acquire reads a file that may be whole. It is not taken where it is not whole yet, has changed or is gone: later
+// looks see to it.
+func (w *Watch) acquire(name string, now time.Time) (acq camera.Acquisition, taken bool, err error) {
 	f := w.files[name]
 	late := now.Sub(f.since) >= w.cfg.GiveUp
 	if f.awaitsRow && !late && !w.table.mayServe(name, f) {
-		return camera.Shot{}, false, nil // it need not be read again
+		return camera.Acquisition{}, false, nil // it need not be read again
 	}
 	f.awaitsRow = false
 	data, info, readErr := w.read(name, f)
 	if errors.Is(readErr, fs.ErrNotExist) || errors.Is(readErr, errChanged) ||
-		readErr == nil && w.again(name, f, data) {
-		return camera.Shot{}, false, nil
+		readErr == nil && w.isDuplicate(name, f, data) {
+		return camera.Acquisition{}, false, nil
 	}
 	row, rowErr := w.table.rowFor(name, f, data)
-	shot = camera.Shot{Name: name, Frame: row.Frame}
+	acq = camera.Acquisition{Name: name, Frame: row.Frame}
 	var serialErr error
 	if !w.cfg.NoSerial && !w.table.serials {
-		shot.Frame.Serial, serialErr = serialFromName(name)
+		acq.Frame.Serial, serialErr = serialFromName(name)
 	}
 	if rowErr != nil {
-		return shot, false, w.awaitRow(name, f, data, rowErr, late)
+		return acq, false, w.awaitRow(name, f, data, rowErr, late)
 	}
 	image, err := w.decode(f, data, readErr, row, now)
 	switch {
 	case err != nil:
-		if err = w.unreadable(name, f, err, late); err != nil {
+		if err = w.handleUnreadable(name, f, err, late); err != nil {
 			_ = w.table.use(name, f, data) // the gap has the row's serial; a failure to save that is logged
 		}
-		return shot, false, err
+		return acq, false, err
 	case serialErr != nil:
-		return shot, false, w.giveUp(name, f, serialErr)
+		return acq, false, w.reject(name, f, serialErr)
 	}
 	if err := w.table.use(name, f, data); err != nil {
-		return shot, false, w.awaitRow(name, f, data, err, late)
+		return acq, false, w.awaitRow(name, f, data, err, late)
 	}
-	shot.Frame.CapturedAt = cmp.Or(shot.Frame.CapturedAt, info.ModTime())
-	shot.Frame.Image = image
-	shot.Frame.Age = time.Since(f.since)
-	shot.Token = w.out(name, f, data)
-	return shot, true, nil
+	acq.Frame.CapturedAt = cmp.Or(acq.Frame.CapturedAt, info.ModTime())
+	acq.Frame.Image = image
+	acq.Frame.Age = time.Since(f.since)
+	acq.Token = w.markInFlight(name, f, data)
+	return acq, true, nil
 }
 
 // decode returns the image of a file that was read with readErr, if it is whole.
-func (w *Watch) decode(f *watched, data []byte, readErr error, row FrameRow, now time.Time) (inspection.Image, error) {
+func (w *Watch) decode(
+	f *watchedFile,
+	data []byte,
+	readErr error,
+	row FrameRow,
+	now time.Time,
+) (inspection.Image, error) {
 	switch {
 	case errors.Is(readErr, inspection.ErrImageTooLarge):
 		return inspection.Image{}, &finalError{readErr}
 	case readErr != nil: // perhaps its writer holds it
 		return inspection.Image{}, readErr
 	}
-	image, err := w.image(data, row)
+	image, err := w.parseImage(data, row)
 	if err == nil && endsInZeros(data) && now.Sub(f.since) < w.cfg.GiveUp/10 {
 		return inspection.Image{}, errZeros
 	}
@@ -74,22 +80,23 @@ func (w *Watch) decode(f *watched, data []byte, readErr error, row FrameRow, now
 }
 
 // awaitRow leaves an image without a usable row for the next look, or gives it up.
-func (w *Watch) awaitRow(name string, f *watched, data []byte, why error, late bool) error {
+func (w *Watch) awaitRow(name string, f *watchedFile, data []byte, why error, late bool) error {
 	if late {
-		return w.giveUp(name, f, why)
+		return w.reject(name, f, why)
 	}
 	f.awaitsRow = len(data) > 0 && formats.Incomplete(data) == "" && !endsInZeros(data)
 	return nil
 }
 
-// unreadable gives up a file that holds no image, or leaves it for the next look while its writer may still finish.
-func (w *Watch) unreadable(name string, f *watched, err error, late bool) error {
+// handleUnreadable gives up a file that holds no image, or leaves it for the next look while its writer may still
+// finish.
+func (w *Watch) handleUnreadable(name string, f *watchedFile, err error, late bool) error {
 	switch {
 	case errors.Is(err, errFinal):
-		return w.giveUp(name, f, err)
+		return w.reject(name, f, err)
 	case errors.Is(err, errZeros):
-		if f.anew >= restlessLooks && !f.named {
-			f.named = true
+		if f.rewrites >= volatileScans && !f.warned {
+			f.warned = true
 			w.log.Warn(
 				"an image that is rewritten between all scans is not judged: "+
 					"it ends in zeros, so it may be incomplete; write it as PNG, or rename it into place",
@@ -104,7 +111,7 @@ func (w *Watch) unreadable(name string, f *watched, err error, late bool) error 
 		}
 		return nil
 	default:
-		return w.giveUp(
+		return w.reject(
 			name,
 			f,
 			fmt.Errorf(
@@ -116,14 +123,14 @@ func (w *Watch) unreadable(name string, f *watched, err error, late bool) error 
 	}
 }
 
-// out notes a shot that is handed out.
-func (w *Watch) out(name string, f *watched, data []byte) (mark uint64) {
+// markInFlight notes a shot that is handed out.
+func (w *Watch) markInFlight(name string, f *watchedFile, data []byte) (mark uint64) {
 	f.state = fileDone
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.marks++
-	if f.anew >= restlessLooks && !f.restless {
-		f.restless = true
+	w.lastToken++
+	if f.rewrites >= volatileScans && !f.volatile {
+		f.volatile = true
 		w.log.Warn(
 			"an image is rewritten between all scans: what is there at a scan is judged, "+
 				"what comes and goes in between is not; have each image written under a name of its own",
@@ -133,24 +140,24 @@ func (w *Watch) out(name string, f *watched, data []byte) (mark uint64) {
 			w.cfg.Poll,
 		)
 	}
-	out := &flight{
+	out := &inFlightFile{
 		name:     name,
 		info:     f.info,
-		sum:      sumOf(data),
-		restless: f.restless,
+		sum:      contentHash(data),
+		volatile: f.volatile,
 	}
-	w.flights[w.marks] = out
+	w.inFlight[w.lastToken] = out
 	w.last[name] = out
-	return w.marks
+	return w.lastToken
 }
 
-// again says whether a file holds the image that was last taken under its name: then it stands for that shot from now
-// on.
-func (w *Watch) again(name string, f *watched, data []byte) bool {
+// isDuplicate says whether a file holds the image that was last taken under its name: then it stands for that shot from
+// now on.
+func (w *Watch) isDuplicate(name string, f *watchedFile, data []byte) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	last := w.last[name]
-	if last == nil || last.sum != sumOf(data) {
+	if last == nil || last.sum != contentHash(data) {
 		return false
 	}
 	// the next look moves it, if it is recorded
@@ -159,19 +166,19 @@ func (w *Watch) again(name string, f *watched, data []byte) bool {
 	return true
 }
 
-var sumSeed = maphash.MakeSeed()
+var hashSeed = maphash.MakeSeed()
 
-func sumOf(data []byte) uint64 { return maphash.Bytes(sumSeed, data) }
+func contentHash(data []byte) uint64 { return maphash.Bytes(hashSeed, data) }
 
-// stillFor is how long a file that is always written anew must have been the same for a copy of it to count: a writer
-// that does not empty the file first leaves an image of two halves meanwhile.
-const stillFor = 10 * time.Millisecond
+// stableInterval is how long a file that is always written anew must have been the same for a copy of it to count: a
+// writer that does not empty the file first leaves an image of two halves meanwhile.
+const stableInterval = 10 * time.Millisecond
 
 // read reads the file that the look saw, or, of one that is never at rest, what is there now.
-func (w *Watch) read(name string, f *watched) ([]byte, fs.FileInfo, error) {
+func (w *Watch) read(name string, f *watchedFile) ([]byte, fs.FileInfo, error) {
 	path := filepath.Join(w.cfg.Dir, filepath.FromSlash(name))
-	data, info, err := readPicture(path, w.cfg.MaxBytes)
-	if f.anew < restlessLooks {
+	data, info, err := readImageFile(path, w.cfg.MaxBytes)
+	if f.rewrites < volatileScans {
 		if info != nil && !sameFile(f.info, info) {
 			err = errChanged
 			if f.mismatches++; f.mismatches == 3 { // a file that really changes starts at 0 again
@@ -187,8 +194,8 @@ func (w *Watch) read(name string, f *watched) ([]byte, fs.FileInfo, error) {
 	if err != nil {
 		return data, info, err
 	}
-	time.Sleep(stillFor)
-	again, after, err := readPicture(path, w.cfg.MaxBytes)
+	time.Sleep(stableInterval)
+	again, after, err := readImageFile(path, w.cfg.MaxBytes)
 	if err == nil && (!sameFile(info, after) || !bytes.Equal(data, again)) {
 		err = errChanged
 	}
@@ -211,8 +218,8 @@ func endsInZeros(data []byte) bool {
 // errFinal marks what waiting does not mend.
 var errFinal = errors.New("final")
 
-// image reads a file's bytes. An error that a writer may still mend is no errFinal.
-func (w *Watch) image(data []byte, row FrameRow) (inspection.Image, error) {
+// parseImage reads a file's bytes. An error that a writer may still mend is no errFinal.
+func (w *Watch) parseImage(data []byte, row FrameRow) (inspection.Image, error) {
 	if why := formats.Incomplete(data); why != "" {
 		return inspection.Image{}, fmt.Errorf("%w: %s", inspection.ErrImage, why)
 	}

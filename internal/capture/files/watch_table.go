@@ -99,7 +99,7 @@ func openTable(cfg WatchConfig, log *slog.Logger) (*table, error) {
 }
 
 func (t *table) read() (text []byte, err error) {
-	text, t.info, err = readPicture(t.cfg.CSV, DefaultMaxBytes)
+	text, t.info, err = readImageFile(t.cfg.CSV, DefaultMaxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("table of frames %s: %w", t.cfg.CSV, err)
 	}
@@ -138,7 +138,7 @@ func (t *table) refresh(now time.Time) {
 			t.log.Warn("the table of frames cannot be read: the rows of before hold until it can", "error", err)
 		case !bytes.HasPrefix(t.text, text): // else it was cut short, or is being written again
 			t.text = text
-			t.noteRows(arrival(t.info.ModTime(), t.checked, now), now)
+			t.addNewRows(estimateArrival(t.info.ModTime(), t.checked, now), now)
 		}
 	}
 	if !t.faulty {
@@ -146,9 +146,9 @@ func (t *table) refresh(now time.Time) {
 	}
 }
 
-// arrival estimates when a file was written that a look at before did not see and the look at now does. The file's own
-// time may be that of another computer's clock.
-func arrival(written, before, now time.Time) time.Time {
+// estimateArrival estimates when a file was written that a look at before did not see and the look at now does. The
+// file's own time may be that of another computer's clock.
+func estimateArrival(written, before, now time.Time) time.Time {
 	switch {
 	case written.Before(before):
 		return before
@@ -158,9 +158,9 @@ func arrival(written, before, now time.Time) time.Time {
 	return now.Add(written.Sub(now)) // with now's monotonic reading
 }
 
-// noteRows enters the rows that are new. A row that is written again with the same text is not, unless the table holds
-// it once more.
-func (t *table) noteRows(arrived, now time.Time) {
+// addNewRows enters the rows that are new. A row that is written again with the same text is not, unless the table
+// holds it once more.
+func (t *table) addNewRows(arrived, now time.Time) {
 	var fresh []*rowState
 	for name, row := range t.rows {
 		if !row.identifies() {
@@ -206,7 +206,7 @@ func (t *table) save(states ...*rowState) error {
 }
 
 // mayServe reports whether rowFor may have a row for a file that had none.
-func (t *table) mayServe(name string, f *watched) bool {
+func (t *table) mayServe(name string, f *watchedFile) bool {
 	row, listed := t.rows[name]
 	if !row.identifies() {
 		return listed
@@ -216,7 +216,7 @@ func (t *table) mayServe(name string, f *watched) bool {
 }
 
 // rowFor returns the row of a file with these bytes, or why it has none so far.
-func (t *table) rowFor(name string, f *watched, data []byte) (FrameRow, error) {
+func (t *table) rowFor(name string, f *watchedFile, data []byte) (FrameRow, error) {
 	row, listed := t.rows[name]
 	switch {
 	case t.cfg.CSV == "" || listed && !row.identifies():
@@ -240,7 +240,7 @@ func (t *table) rowFor(name string, f *watched, data []byte) (FrameRow, error) {
 }
 
 // check returns why an unused row is not that of a file.
-func (t *table) check(state *rowState, f *watched) error {
+func (t *table) check(state *rowState, f *watchedFile) error {
 	order := t.orderOf(state, f)
 	usual := cmp.Or(t.cfg.RowOrder, state.Order)
 	switch lead := f.arrived.Sub(state.Latest); {
@@ -258,7 +258,7 @@ func (t *table) check(state *rowState, f *watched) error {
 }
 
 // orderOf is empty for a row and a file that came too close together to tell.
-func (t *table) orderOf(state *rowState, f *watched) RowOrder {
+func (t *table) orderOf(state *rowState, f *watchedFile) RowOrder {
 	switch {
 	case f.arrived.Sub(state.Latest) > t.cfg.Poll:
 		return RowBefore
@@ -270,7 +270,7 @@ func (t *table) orderOf(state *rowState, f *watched) RowOrder {
 
 // use gives the row that rowFor returned to the file for good. After an error the image must not be sent, because the
 // next start would give the row to another one.
-func (t *table) use(name string, f *watched, data []byte) error {
+func (t *table) use(name string, f *watchedFile, data []byte) error {
 	if !t.rows[name].identifies() {
 		return nil
 	}
@@ -288,6 +288,6 @@ func (t *table) use(name string, f *watched, data []byte) error {
 }
 
 // imageID knows a file again after a restart.
-func imageID(f *watched, data []byte) string {
+func imageID(f *watchedFile, data []byte) string {
 	return fmt.Sprintf("%d/%08x", f.info.ModTime().UnixNano(), crc32.ChecksumIEEE(data))
 }

@@ -16,7 +16,7 @@ import (
 
 // visionPC writes images and rows into a watched folder, and dates them by the bench's clock.
 type visionPC struct {
-	*watchBench
+	*watchFixture
 	config WatchConfig
 	table  string   // its text
 	paused bool     // the watch does not look
@@ -31,7 +31,7 @@ func newVisionPC(t *testing.T, cfg WatchConfig) *visionPC {
 	if err := os.WriteFile(cfg.CSV, []byte(pc.table), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	pc.watchBench = newWatchBench(t, cfg)
+	pc.watchFixture = newWatchFixture(t, cfg)
 	return pc
 }
 
@@ -57,13 +57,13 @@ func (pc *visionPC) wait(seconds int, recorded bool) {
 			pc.now = pc.now.Add(time.Second)
 			continue
 		}
-		shots, bad := pc.step()
+		acqs, bad := pc.step()
 		for range bad {
 			pc.got = append(pc.got, "gap")
 		}
-		for _, shot := range shots {
-			pc.got = append(pc.got, pc.images[string(shot.Frame.Image.Data.Bytes())]+"="+shot.Frame.Serial)
-			pc.settle(shot, recorded)
+		for _, acq := range acqs {
+			pc.got = append(pc.got, pc.images[string(acq.Frame.Image.Data.Bytes())]+"="+acq.Frame.Serial)
+			pc.settle(acq, recorded)
 		}
 	}
 }
@@ -89,7 +89,7 @@ func (pc *visionPC) act(action string) {
 		pc.paused = true
 	case "start":
 		now := pc.now
-		pc.watchBench = newWatchBench(pc.T, pc.config)
+		pc.watchFixture = newWatchFixture(pc.T, pc.config)
 		pc.now = now
 		pc.paused = false
 	case "minute":
@@ -118,7 +118,7 @@ func (pc *visionPC) writePart(kind byte, n string) {
 	case 'a', 'A':
 		pc.writeTable(pc.table + row)
 	default:
-		data := aJPEG(pc.T, uint64(n[0]))
+		data := testJPEG(pc.T, uint64(n[0]))
 		pc.images[string(data)] = n
 		pc.put(filepath.Join(pc.dir, name), data)
 	}
@@ -230,12 +230,12 @@ func TestWatchRefusesAnUnknownRowOrder(t *testing.T) {
 
 func TestWatchIsAwayWhileItsFolderHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newWatchBench(t, WatchConfig{})
+		b := newWatchFixture(t, WatchConfig{})
 		b.beginReading()
 		if fault := b.LiveStats().Fault(); fault != "" {
 			t.Errorf("got %q at the start of a look", fault)
 		}
-		<-time.After(hangsAfter + time.Millisecond)
+		<-time.After(readTimeout + time.Millisecond)
 		if fault := b.LiveStats().Fault(); !strings.Contains(fault, "does not answer") {
 			t.Errorf("got %q, want the folder away", fault)
 		}

@@ -20,8 +20,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// watchBench is a Watch, a hand on its folder and a clock that moves one second a look.
-type watchBench struct {
+// watchFixture is a Watch, a hand on its folder and a clock that moves one second a look.
+type watchFixture struct {
 	*testing.T
 	*Watch
 	dir string
@@ -29,9 +29,9 @@ type watchBench struct {
 	log bytes.Buffer
 }
 
-func newWatchBench(t *testing.T, cfg WatchConfig) *watchBench {
+func newWatchFixture(t *testing.T, cfg WatchConfig) *watchFixture {
 	t.Helper()
-	b := &watchBench{T: t, dir: cfg.Dir, now: time.Unix(1_000_000, 0)}
+	b := &watchFixture{T: t, dir: cfg.Dir, now: time.Unix(1_000_000, 0)}
 	if b.dir == "" {
 		b.dir = t.TempDir()
 		cfg.Dir = b.dir
@@ -45,7 +45,7 @@ func newWatchBench(t *testing.T, cfg WatchConfig) *watchBench {
 }
 
 // write writes a file; age is how long ago it was changed, so that no test hangs on the file system's clock.
-func (b *watchBench) write(name string, data []byte, age time.Duration) {
+func (b *watchFixture) write(name string, data []byte, age time.Duration) {
 	b.Helper()
 	path := filepath.Join(b.dir, name)
 	if err := os.WriteFile(path, data, 0o644); err != nil {
@@ -58,42 +58,42 @@ func (b *watchBench) write(name string, data []byte, age time.Duration) {
 }
 
 // step is one look, a second after the one before, and what it brings.
-func (b *watchBench) step() (shots []camera.Shot, bad []error) {
+func (b *watchFixture) step() (acqs []camera.Acquisition, bad []error) {
 	b.Helper()
 	b.now = b.now.Add(time.Second)
-	b.look(b.now)
+	b.scan(b.now)
 	for len(b.ready) > 0 {
 		name := b.ready[0]
 		b.ready = b.ready[1:]
-		shot, taken, err := b.take(name, b.now)
+		acq, taken, err := b.acquire(name, b.now)
 		if err != nil {
 			bad = append(bad, err)
 		} else if taken {
-			shots = append(shots, shot)
+			acqs = append(acqs, acq)
 		}
 	}
 	for len(b.lost) > 0 {
 		_, err := b.nextLost()
 		bad = append(bad, err)
 	}
-	return shots, bad
+	return acqs, bad
 }
 
-func (b *watchBench) want(names ...string) []camera.Shot {
+func (b *watchFixture) want(names ...string) []camera.Acquisition {
 	b.Helper()
-	shots, bad := b.step()
-	wantNames(b, shots, names...)
+	acqs, bad := b.step()
+	wantNames(b, acqs, names...)
 	if bad != nil {
 		b.Errorf("bad shots: %v, want none", bad)
 	}
-	if len(shots) != len(names) {
+	if len(acqs) != len(names) {
 		b.FailNow()
 	}
-	return shots
+	return acqs
 }
 
-// there lists the files under a sub-folder ("" is the folder itself).
-func (b *watchBench) there(sub string) string {
+// listFiles lists the files under a sub-folder ("" is the folder itself).
+func (b *watchFixture) listFiles(sub string) string {
 	b.Helper()
 	entries, err := os.ReadDir(filepath.Join(b.dir, sub))
 	if err != nil {
@@ -108,48 +108,48 @@ func (b *watchBench) there(sub string) string {
 	return strings.Join(out, " ")
 }
 
-func (b *watchBench) wantThere(sub, want string) {
+func (b *watchFixture) wantFiles(sub, want string) {
 	b.Helper()
-	if got := b.there(sub); got != want {
+	if got := b.listFiles(sub); got != want {
 		b.Errorf("folder %q holds %q, want %q", sub, got, want)
 	}
 }
 
-func (b *watchBench) settle(shot camera.Shot, recorded bool) {
+func (b *watchFixture) settle(acq camera.Acquisition, recorded bool) {
 	b.Helper()
-	if err := b.Settle(shot, recorded); err != nil {
+	if err := b.Settle(acq, recorded); err != nil {
 		b.Fatal(err)
 	}
 }
 
-func TestWatchTakesAWholeFileAtTheSecondLook(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{})
-	data := aJPEG(t, 1)
+func TestWatchReadsCompleteFileAtSecondScan(t *testing.T) {
+	b := newWatchFixture(t, WatchConfig{})
+	data := testJPEG(t, 1)
 	b.write("P-17.jpg", data, time.Hour)
 	b.write("a.txt", data, 0)
 	b.write(".P-18.jpg", data, 0)
 	b.want()
-	shot := b.want("P-17.jpg")[0]
-	if got := shot.Frame.Image.Data.Bytes(); !bytes.Equal(got, data) {
+	acq := b.want("P-17.jpg")[0]
+	if got := acq.Frame.Image.Data.Bytes(); !bytes.Equal(got, data) {
 		t.Errorf("%d bytes that are not the file's %d", len(got), len(data))
 	}
 	if want := time.Unix(2_000_000, 0).
-		Add(-time.Hour); shot.Frame.Serial != "P-17" ||
-		!shot.Frame.CapturedAt.Equal(want) {
-		t.Errorf("serial %q, captured at %v; want P-17, %v", shot.Frame.Serial, shot.Frame.CapturedAt, want)
+		Add(-time.Hour); acq.Frame.Serial != "P-17" ||
+		!acq.Frame.CapturedAt.Equal(want) {
+		t.Errorf("serial %q, captured at %v; want P-17, %v", acq.Frame.Serial, acq.Frame.CapturedAt, want)
 	}
 	b.want() // a shot that is out is not offered again
-	b.wantThere("", ".P-18.jpg P-17.jpg a.txt")
-	b.settle(shot, true)
-	b.wantThere("", ".P-18.jpg a.txt")
-	b.wantThere(ProcessedDir, "P-17.jpg")
+	b.wantFiles("", ".P-18.jpg P-17.jpg a.txt")
+	b.settle(acq, true)
+	b.wantFiles("", ".P-18.jpg a.txt")
+	b.wantFiles(ProcessedDir, "P-17.jpg")
 	b.want()
-	wantError(t, b.Settle(shot, true), inspection.ErrInvalid, "P-17.jpg", "settled already")
+	wantError(t, b.Settle(acq, true), inspection.ErrInvalid, "P-17.jpg", "settled already")
 }
 
 func TestWatchWaitsForAWriter(t *testing.T) {
-	for name, data := range map[string][]byte{"a.jpg": aJPEG(t, 1), "a.png": aPNG(t, 1)} {
-		b := newWatchBench(t, WatchConfig{GiveUp: time.Hour})
+	for name, data := range map[string][]byte{"a.jpg": testJPEG(t, 1), "a.png": testPNG(t, 1)} {
+		b := newWatchFixture(t, WatchConfig{GiveUp: time.Hour})
 		for cut := 0; cut < len(data); cut += 1 + len(data)/40 {
 			b.write(name, data[:cut], 0)
 			b.want()
@@ -166,30 +166,30 @@ func TestWatchWaitsForAWriter(t *testing.T) {
 	}
 }
 
-func TestWatchNeedsTwoLooksThatAgree(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{})
-	for i := range restlessLooks { // whole each time, and each time written anew
-		b.write("a.jpg", aJPEG(t, uint64(i)), time.Duration(i)*time.Minute)
+func TestWatchNeedsTwoEqualScans(t *testing.T) {
+	b := newWatchFixture(t, WatchConfig{})
+	for i := range volatileScans { // whole each time, and each time written anew
+		b.write("a.jpg", testJPEG(t, uint64(i)), time.Duration(i)*time.Minute)
 		b.want()
 	}
 	b.want("a.jpg")
 }
 
 // One name that is rewritten between all scans would never be at rest.
-func TestWatchJudgesANameThatIsNeverAtRest(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{GiveUp: 5 * time.Second})
-	picture := func(i int) []byte { return aJPEG(t, uint64(i/2)) } // each twice
+func TestWatchReadsContinuouslyRewrittenFile(t *testing.T) {
+	b := newWatchFixture(t, WatchConfig{GiveUp: 5 * time.Second})
+	picture := func(i int) []byte { return testJPEG(t, uint64(i/2)) } // each twice
 	taken := map[string]int{}
 	for i := range 40 {
 		b.write("latest.jpg", picture(i), time.Duration(100-i)*time.Second)
-		shots, bad := b.step()
+		acqs, bad := b.step()
 		if bad != nil {
 			t.Fatal(bad)
 		}
-		for _, s := range shots {
+		for _, s := range acqs {
 			taken[string(s.Frame.Image.Data.Bytes())]++
 			b.settle(s, true)
-			b.wantThere("", "latest.jpg") // its readers find it
+			b.wantFiles("", "latest.jpg") // its readers find it
 		}
 	}
 	if len(taken) < 10 {
@@ -206,13 +206,13 @@ func TestWatchJudgesANameThatIsNeverAtRest(t *testing.T) {
 	for range 8 { // the writer has stopped
 		b.step()
 	}
-	b.wantThere("", "")
-	b.wantThere(ProcessedDir, "latest.jpg")
+	b.wantFiles("", "")
+	b.wantFiles(ProcessedDir, "latest.jpg")
 }
 
 // A program that sets a file's size first fills it with zeros, and a BMP has no end mark.
 func TestWatchWaitsForAWriterOfPixels(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{GiveUp: time.Minute})
+	b := newWatchFixture(t, WatchConfig{GiveUp: time.Minute})
 	pgm := append([]byte("P5 64 32 255\n"), bytes.Repeat([]byte{7}, 64*32)...)
 	half := bytes.Clone(pgm)
 	clear(half[len(half)/2:])
@@ -231,27 +231,27 @@ func TestWatchWaitsForAWriterOfPixels(t *testing.T) {
 }
 
 func TestWatchTakesSubFolders(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{Recursive: true})
+	b := newWatchFixture(t, WatchConfig{Recursive: true})
 	for _, dir := range []string{"2026-12-18", "2026-12-18/.cache"} {
 		if err := os.Mkdir(filepath.Join(b.dir, dir), 0o755); err != nil {
 			t.Fatal(err)
 		}
 	}
-	b.write("2026-12-18/a.jpg", aJPEG(t, 1), time.Hour)
-	b.write("2026-12-18/bad.jpg", aJPEG(t, 1)[:300], 0)
-	b.write("2026-12-18/.cache/c.jpg", aJPEG(t, 1), time.Hour)
+	b.write("2026-12-18/a.jpg", testJPEG(t, 1), time.Hour)
+	b.write("2026-12-18/bad.jpg", testJPEG(t, 1)[:300], 0)
+	b.write("2026-12-18/.cache/c.jpg", testJPEG(t, 1), time.Hour)
 	b.want()
-	shot := b.want("2026-12-18/a.jpg")[0]
-	if shot.Frame.Serial != "a" {
-		t.Errorf("serial %q, want a", shot.Frame.Serial)
+	acq := b.want("2026-12-18/a.jpg")[0]
+	if acq.Frame.Serial != "a" {
+		t.Errorf("serial %q, want a", acq.Frame.Serial)
 	}
-	b.settle(shot, true)
-	b.wantThere(ProcessedDir+"/2026-12-18", "a.jpg")
+	b.settle(acq, true)
+	b.wantFiles(ProcessedDir+"/2026-12-18", "a.jpg")
 	for range 40 {
 		b.step()
 	}
-	b.wantThere(FailedDir+"/2026-12-18", "bad.jpg bad.jpg.txt")
-	b.wantThere("2026-12-18", "")
+	b.wantFiles(FailedDir+"/2026-12-18", "bad.jpg bad.jpg.txt")
+	b.wantFiles("2026-12-18", "")
 	b.want() // what is in processed/ and failed/ is no news
 }
 
@@ -265,10 +265,10 @@ func TestWatchFollowsItsTable(t *testing.T) {
 		}
 	}
 	write("a.jpg,S-1,top\n")
-	b := newWatchBench(t, WatchConfig{CSV: table, GiveUp: 5 * time.Second})
-	b.write("a.jpg", aJPEG(t, 1), 0)
-	b.write("b.jpg", aJPEG(t, 2), 0)
-	b.write("c.jpg", aJPEG(t, 3), 0)
+	b := newWatchFixture(t, WatchConfig{CSV: table, GiveUp: 5 * time.Second})
+	b.write("a.jpg", testJPEG(t, 1), 0)
+	b.write("b.jpg", testJPEG(t, 2), 0)
+	b.write("c.jpg", testJPEG(t, 3), 0)
 	b.want()
 	if f := b.want("a.jpg")[0].Frame; f.Serial != "S-1" || f.View != "top" {
 		t.Errorf("serial %q, view %q; want the row's", f.Serial, f.View)
@@ -284,7 +284,7 @@ func TestWatchFollowsItsTable(t *testing.T) {
 	if len(bad) != 1 {
 		t.Fatalf("errors %v, want one about c.jpg", bad)
 	}
-	wantError(t, bad[0], camera.ErrShot, "no row", "c.jpg")
+	wantError(t, bad[0], camera.ErrAcquisition, "no row", "c.jpg")
 	if got := strings.Count(b.log.String(), "rows of before hold"); got != 1 {
 		t.Errorf("the log speaks %d times of the damaged table, want once:\n%s", got, &b.log)
 	}
@@ -292,10 +292,10 @@ func TestWatchFollowsItsTable(t *testing.T) {
 	wantError(t, err, fs.ErrNotExist, "no.csv")
 }
 
-func TestWatchNamesOnceWhatItLeavesAlone(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{GiveUp: 4 * time.Second})
+func TestWatchLogsIgnoredFilesOnce(t *testing.T) {
+	b := newWatchFixture(t, WatchConfig{GiveUp: 4 * time.Second})
 	b.write("notes.txt", []byte("x"), 0)
-	b.write("a.jpg.tmp", aJPEG(t, 1), 0)
+	b.write("a.jpg.tmp", testJPEG(t, 1), 0)
 	if err := os.Mkdir(filepath.Join(b.dir, "today"), 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -317,18 +317,18 @@ func TestWatchNamesOnceWhatItLeavesAlone(t *testing.T) {
 	}
 }
 
-func TestWatchTakesNothingThatChangedSinceTheLook(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{})
-	b.write("a.jpg", aJPEG(t, 1), time.Hour)
-	b.write("b.jpg", aJPEG(t, 1), time.Hour)
+func TestWatchSkipsFileChangedSinceScan(t *testing.T) {
+	b := newWatchFixture(t, WatchConfig{})
+	b.write("a.jpg", testJPEG(t, 1), time.Hour)
+	b.write("b.jpg", testJPEG(t, 1), time.Hour)
 	b.want()
-	b.look(b.now)
-	b.write("a.jpg", aJPEG(t, 2), 0)
+	b.scan(b.now)
+	b.write("a.jpg", testJPEG(t, 2), 0)
 	if err := os.Remove(filepath.Join(b.dir, "b.jpg")); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"a.jpg", "b.jpg"} {
-		if _, taken, err := b.take(name, b.now); taken || err != nil {
+		if _, taken, err := b.acquire(name, b.now); taken || err != nil {
 			t.Errorf("%s was taken: %t, error %v; want it left to later looks", name, taken, err)
 		}
 	}
@@ -337,36 +337,36 @@ func TestWatchTakesNothingThatChangedSinceTheLook(t *testing.T) {
 }
 
 func TestWatchTakesPaddedJPEG(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{})
-	b.write("a.jpg", append(aJPEG(t, 1), 0, 0, 0), 0)
+	b := newWatchFixture(t, WatchConfig{})
+	b.write("a.jpg", append(testJPEG(t, 1), 0, 0, 0), 0)
 	b.want()
 	b.want("a.jpg")
 }
 
 func TestWatchTakesTheOldestFirst(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{})
+	b := newWatchFixture(t, WatchConfig{})
 	for name, age := range map[string]time.Duration{"c.jpg": 3 * time.Hour, "a10.jpg": time.Hour, "a9.jpg": time.Hour, "b.jpg": 2 * time.Hour} {
-		b.write(name, aJPEG(t, 1), age)
+		b.write(name, testJPEG(t, 1), age)
 	}
 	b.want()
 	b.want("c.jpg", "b.jpg", "a9.jpg", "a10.jpg")
 }
 
 func TestWatchGivesUpAndSaysWhy(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{GiveUp: 5 * time.Second, MaxBytes: 2000})
-	b.write("cut.jpg", aJPEG(t, 1)[:200], 0)
+	b := newWatchFixture(t, WatchConfig{GiveUp: 5 * time.Second, MaxBytes: 2000})
+	b.write("cut.jpg", testJPEG(t, 1)[:200], 0)
 	b.write("text.png", []byte("no image at all"), 0)
 	for range 3 {
 		b.want()
 	}
-	b.write("cut.jpg", aJPEG(t, 1)[:300], 0) // it goes on: the time counts from here
+	b.write("cut.jpg", testJPEG(t, 1)[:300], 0) // it goes on: the time counts from here
 	b.write("large.jpg", make([]byte, 2001), 0)
 	b.want()
 	_, bad := b.step()
 	if len(bad) != 1 {
 		t.Fatalf("errors %v, want one: a file over the limit fails as soon as it is stable", bad)
 	}
-	wantError(t, bad[0], camera.ErrShot, "large.jpg", "2001 bytes", "MaxBytes")
+	wantError(t, bad[0], camera.ErrAcquisition, "large.jpg", "2001 bytes", "MaxBytes")
 	_, bad = b.step() // text.png since 5 s
 	if len(bad) != 1 {
 		t.Fatalf("errors %v, want one about text.png", bad)
@@ -378,9 +378,9 @@ func TestWatchGivesUpAndSaysWhy(t *testing.T) {
 	if len(bad) != 1 {
 		t.Fatalf("errors %v, want one about cut.jpg", bad)
 	}
-	wantError(t, bad[0], camera.ErrShot, "cut.jpg", "no end mark")
-	b.wantThere("", "")
-	b.wantThere(FailedDir, "cut.jpg cut.jpg.txt large.jpg large.jpg.txt text.png text.png.txt")
+	wantError(t, bad[0], camera.ErrAcquisition, "cut.jpg", "no end mark")
+	b.wantFiles("", "")
+	b.wantFiles(FailedDir, "cut.jpg cut.jpg.txt large.jpg large.jpg.txt text.png text.png.txt")
 	why, err := os.ReadFile(filepath.Join(b.dir, FailedDir, "cut.jpg.txt"))
 	if err != nil || !strings.Contains(string(why), "no end mark") {
 		t.Errorf("cut.jpg.txt says %q, error %v; want why it failed", why, err)
@@ -389,13 +389,13 @@ func TestWatchGivesUpAndSaysWhy(t *testing.T) {
 }
 
 func TestWatchKeepsFilesOfOneNameApart(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{GiveUp: time.Second})
+	b := newWatchFixture(t, WatchConfig{GiveUp: time.Second})
 	for i := range 4 {
-		b.write("latest.jpg", aJPEG(t, uint64(i)), time.Duration(min(i, 2))*time.Hour) // the last two have one time
+		b.write("latest.jpg", testJPEG(t, uint64(i)), time.Duration(min(i, 2))*time.Hour) // the last two have one time
 		b.want()
 		b.settle(b.want("latest.jpg")[0], true)
 	}
-	b.wantThere(
+	b.wantFiles(
 		ProcessedDir,
 		"latest.19700124T013320.000000Z-2.jpg latest.19700124T013320.000000Z.jpg latest.19700124T023320.000000Z.jpg "+
 			"latest.jpg",
@@ -404,7 +404,7 @@ func TestWatchKeepsFilesOfOneNameApart(t *testing.T) {
 		if got, err := os.ReadFile(
 			filepath.Join(b.dir, ProcessedDir, name),
 		); err != nil ||
-			!bytes.Equal(got, aJPEG(t, uint64(i))) {
+			!bytes.Equal(got, testJPEG(t, uint64(i))) {
 			t.Errorf("%s does not hold image %d (error %v)", name, i, err)
 		}
 	}
@@ -413,7 +413,7 @@ func TestWatchKeepsFilesOfOneNameApart(t *testing.T) {
 		b.step()
 		b.step()
 	}
-	b.wantThere(FailedDir, "bad.19700124T033320.000000Z.jpg bad.19700124T033320.000000Z.jpg.txt bad.jpg bad.jpg.txt")
+	b.wantFiles(FailedDir, "bad.19700124T033320.000000Z.jpg bad.19700124T033320.000000Z.jpg.txt bad.jpg bad.jpg.txt")
 	// A text whose image somebody took away is not written over.
 	b.write(FailedDir+"/gone.jpg.txt", []byte("kept"), 0)
 	b.write("gone.jpg", []byte("bad"), 0)
@@ -424,34 +424,34 @@ func TestWatchKeepsFilesOfOneNameApart(t *testing.T) {
 	}
 }
 
-func TestWatchLosesNoPictureThatIsWrittenOver(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{})
-	b.write("latest.jpg", aJPEG(t, 1), time.Hour)
+func TestWatchLosesNoOverwrittenImage(t *testing.T) {
+	b := newWatchFixture(t, WatchConfig{})
+	b.write("latest.jpg", testJPEG(t, 1), time.Hour)
 	b.want()
 	first := b.want("latest.jpg")[0]
-	b.write("latest.jpg", aJPEG(t, 2), 0) // while the first is with a node
+	b.write("latest.jpg", testJPEG(t, 2), 0) // while the first is with a node
 	b.settle(first, true)
-	b.wantThere("", "latest.jpg") // nobody has seen this one
+	b.wantFiles("", "latest.jpg") // nobody has seen this one
 	if !strings.Contains(b.log.String(), "written over") {
 		t.Errorf("the log does not say that a file was written over:\n%s", &b.log)
 	}
 	b.want()
 	second := b.want("latest.jpg")[0]
-	if got := second.Frame.Image.Data.Bytes(); !bytes.Equal(got, aJPEG(t, 2)) {
+	if got := second.Frame.Image.Data.Bytes(); !bytes.Equal(got, testJPEG(t, 2)) {
 		t.Error("the second shot does not hold the second image")
 	}
 	b.settle(second, true)
-	b.wantThere(ProcessedDir, "latest.jpg")
+	b.wantFiles(ProcessedDir, "latest.jpg")
 }
 
 // A writer may rename a new image into place between the last look at a file and its move.
 func TestWatchPutsBackWhatItMovedUnseen(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{})
-	b.write("latest.jpg", aJPEG(t, 1), time.Hour)
+	b := newWatchFixture(t, WatchConfig{})
+	b.write("latest.jpg", testJPEG(t, 1), time.Hour)
 	b.want()
 	b.want("latest.jpg")
-	old := b.flights[1]
-	b.write("latest.jpg", aJPEG(t, 2), 0)
+	old := b.inFlight[1]
+	b.write("latest.jpg", testJPEG(t, 2), 0)
 	moved := filepath.Join(b.dir, ProcessedDir, "latest.jpg")
 	if err := os.Rename(filepath.Join(b.dir, "latest.jpg"), moved); err != nil {
 		t.Fatal(err)
@@ -459,93 +459,93 @@ func TestWatchPutsBackWhatItMovedUnseen(t *testing.T) {
 	if to, err := b.verify(moved, old); err != nil || to != "" {
 		t.Errorf("verify gives %q, %v; want no place: the image went back", to, err)
 	}
-	b.wantThere(ProcessedDir, "")
+	b.wantFiles(ProcessedDir, "")
 	b.want()
 	b.want("latest.jpg")
 }
 
 func TestWatchFindsAgainWhatWasNotSettled(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{})
+	b := newWatchFixture(t, WatchConfig{})
 	for i, name := range []string{"a.jpg", "b.jpg", "c.jpg"} {
-		b.write(name, aJPEG(t, uint64(i)), time.Hour)
+		b.write(name, testJPEG(t, uint64(i)), time.Hour)
 	}
 	b.want()
-	shots := b.want("a.jpg", "b.jpg", "c.jpg")
-	b.settle(shots[0], true)
-	b.settle(shots[1], false) // given up by the stream: it stays, and this watch does not offer it again
+	acqs := b.want("a.jpg", "b.jpg", "c.jpg")
+	b.settle(acqs[0], true)
+	b.settle(acqs[1], false) // given up by the stream: it stays, and this watch does not offer it again
 	b.want()
 	if err := b.Close(); err != nil {
 		t.Fatal(err)
 	}
-	again := newWatchBench(t, WatchConfig{Dir: b.dir})
+	again := newWatchFixture(t, WatchConfig{Dir: b.dir})
 	again.want()
 	again.want("b.jpg", "c.jpg")
-	b.settle(shots[2], true) // settling goes on after Close
-	b.wantThere(ProcessedDir, "a.jpg c.jpg")
-	b.wantThere("", "b.jpg")
+	b.settle(acqs[2], true) // settling goes on after Close
+	b.wantFiles(ProcessedDir, "a.jpg c.jpg")
+	b.wantFiles("", "b.jpg")
 }
 
 // A share goes away with an image on its way, and comes back under another device number: a copy stands for that.
 func TestWatchGoesOnWhenItsShareIsBack(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{})
-	b.write("a.jpg", aJPEG(t, 1), time.Hour)
-	b.write("b.jpg", aJPEG(t, 2), time.Minute)
+	b := newWatchFixture(t, WatchConfig{})
+	b.write("a.jpg", testJPEG(t, 1), time.Hour)
+	b.write("b.jpg", testJPEG(t, 2), time.Minute)
 	b.want()
-	shots := b.want("a.jpg", "b.jpg")
+	acqs := b.want("a.jpg", "b.jpg")
 	away := b.dir + ".away"
 	if err := errors.Join(os.Rename(b.dir, away), os.Mkdir(b.dir, 0o755)); err != nil { // what lies under the share
 		t.Fatal(err)
 	}
-	b.settle(shots[0], true)
+	b.settle(acqs[0], true)
 	b.want()
 	b.want()
-	b.wantThere("", "")
+	b.wantFiles("", "")
 	if got := strings.Count(b.log.String(), "is the share mounted?"); got != 1 {
 		t.Errorf("the log says %d times that the folder is away, want once:\n%s", got, &b.log)
 	}
 	if err := errors.Join(os.Remove(b.dir), os.CopyFS(b.dir, os.DirFS(away))); err != nil {
 		t.Fatal(err)
 	}
-	b.write("c.jpg", aJPEG(t, 3), 0)
+	b.write("c.jpg", testJPEG(t, 3), 0)
 	b.want()
-	b.settle(shots[1], true)
+	b.settle(acqs[1], true)
 	b.want("c.jpg") // and not what is recorded
 	b.want()
 	b.want()
-	b.wantThere(ProcessedDir, "a.jpg b.jpg")
+	b.wantFiles(ProcessedDir, "a.jpg b.jpg")
 	if !strings.Contains(b.log.String(), "can be read again") {
 		t.Errorf("the log does not say that the folder is back:\n%s", &b.log)
 	}
 }
 
 // A folder that somebody emptied and made anew is watched like the old one.
-func TestWatchMakesItsFoldersAnew(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{})
-	b.write("a.jpg", aJPEG(t, 1), 0)
+func TestWatchRecreatesItsFolders(t *testing.T) {
+	b := newWatchFixture(t, WatchConfig{})
+	b.write("a.jpg", testJPEG(t, 1), 0)
 	b.want()
-	shot := b.want("a.jpg")[0]
+	acq := b.want("a.jpg")[0]
 	for _, sub := range []string{ProcessedDir, FailedDir} {
 		if err := os.Remove(filepath.Join(b.dir, sub)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	b.settle(shot, true)
-	b.wantThere(ProcessedDir, "a.jpg")
+	b.settle(acq, true)
+	b.wantFiles(ProcessedDir, "a.jpg")
 }
 
 func TestWatchSettlesFromManyGoroutines(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{})
+	b := newWatchFixture(t, WatchConfig{})
 	const n = 50
 	var out sync.WaitGroup
 	for i := range n {
-		b.write(fmt.Sprintf("%d.jpg", i%5), aJPEG(t, uint64(i)), time.Hour)
+		b.write(fmt.Sprintf("%d.jpg", i%5), testJPEG(t, uint64(i)), time.Hour)
 		if i%5 < 4 {
 			continue
 		}
 		b.want()
-		for _, shot := range b.want("0.jpg", "1.jpg", "2.jpg", "3.jpg", "4.jpg") {
+		for _, acq := range b.want("0.jpg", "1.jpg", "2.jpg", "3.jpg", "4.jpg") {
 			out.Go(func() {
-				if err := b.Settle(shot, true); err != nil {
+				if err := b.Settle(acq, true); err != nil {
 					t.Error(err)
 				}
 			})
@@ -554,17 +554,17 @@ func TestWatchSettlesFromManyGoroutines(t *testing.T) {
 			out.Wait()
 			continue
 		}
-		b.look(b.now)
+		b.scan(b.now)
 		out.Wait()
 	}
-	if got := len(strings.Fields(b.there(ProcessedDir))); got != n {
+	if got := len(strings.Fields(b.listFiles(ProcessedDir))); got != n {
 		t.Errorf("%d files in processed/, want all %d", got, n)
 	}
 }
 
 func TestWatchOutlivesItsFolder(t *testing.T) {
-	b := newWatchBench(t, WatchConfig{})
-	b.write("a.jpg", aJPEG(t, 1), 0)
+	b := newWatchFixture(t, WatchConfig{})
+	b.write("a.jpg", testJPEG(t, 1), 0)
 	b.want()
 	away := b.dir + ".away"
 	if err := os.Rename(b.dir, away); err != nil {
@@ -587,22 +587,27 @@ func TestWatchOutlivesItsFolder(t *testing.T) {
 func TestWatchNextWaitsAndEndsWithItsContext(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		b := newWatchBench(t, WatchConfig{Dir: dir, Poll: time.Second, GiveUp: 10 * time.Second})
+		b := newWatchFixture(t, WatchConfig{Dir: dir, Poll: time.Second, GiveUp: 10 * time.Second})
 		start := time.Now()
 		time.AfterFunc(2500*time.Millisecond, func() {
-			b.write("a.jpg", aJPEG(t, 1), 0)
-			b.write("b.jpg", aJPEG(t, 1)[:100], 0)
+			b.write("a.jpg", testJPEG(t, 1), 0)
+			b.write("b.jpg", testJPEG(t, 1)[:100], 0)
 		})
-		shot, err := b.Next(t.Context())
-		if err != nil || shot.Name != "a.jpg" {
-			t.Fatalf("Next gives %q, %v; want a.jpg", shot.Name, err)
+		acq, err := b.Next(t.Context())
+		if err != nil || acq.Name != "a.jpg" {
+			t.Fatalf("Next gives %q, %v; want a.jpg", acq.Name, err)
 		}
 		if got := time.Since(start); got != 4*time.Second {
 			t.Errorf("a file written at 2.5 s was taken at %v, want at the second look, 4s", got)
 		}
-		shot, err = b.Next(t.Context())
-		if !errors.Is(err, camera.ErrShot) || shot.Name != "b.jpg" || shot.Frame.Serial != "b" {
-			t.Errorf("Next gives %q of serial %q, %v; want b.jpg of b and ErrShot", shot.Name, shot.Frame.Serial, err)
+		acq, err = b.Next(t.Context())
+		if !errors.Is(err, camera.ErrAcquisition) || acq.Name != "b.jpg" || acq.Frame.Serial != "b" {
+			t.Errorf(
+				"Next gives %q of serial %q, %v; want b.jpg of b and ErrAcquisition",
+				acq.Name,
+				acq.Frame.Serial,
+				err,
+			)
 		}
 		if got := time.Since(start); got != 13*time.Second {
 			t.Errorf("the watch gave up at %v, want 10 s after it saw the file at 3 s", got)

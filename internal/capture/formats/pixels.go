@@ -49,11 +49,11 @@ func flatten(m image.Image, levels Levels) (pixels, error) {
 	case *image.NRGBA:
 		return fromRGBA(m.Pix, m.Stride, m.Rect.Size())
 	case *image.Gray16:
-		return fromDeep(m.Pix, m.Stride, m.Rect.Size(), 1, levels)
+		return from16Bit(m.Pix, m.Stride, m.Rect.Size(), 1, levels)
 	case *image.RGBA64:
-		return fromDeep(m.Pix, m.Stride, m.Rect.Size(), 4, levels)
+		return from16Bit(m.Pix, m.Stride, m.Rect.Size(), 4, levels)
 	case *image.NRGBA64:
-		return fromDeep(m.Pix, m.Stride, m.Rect.Size(), 4, levels)
+		return from16Bit(m.Pix, m.Stride, m.Rect.Size(), 4, levels)
 	}
 	return pixels{}, fmt.Errorf("%w: pixels of type %T are not read: %s", inspection.ErrImage, m, remedy)
 }
@@ -101,8 +101,8 @@ func fromRGBA(pix []byte, stride int, size image.Point) (pixels, error) {
 	return p, nil
 }
 
-// fromDeep takes big-endian samples of 16 bits, one or four (RGBA) a pixel, to 8 by the stated levels.
-func fromDeep(pix []byte, stride int, size image.Point, samples int, levels Levels) (pixels, error) {
+// from16Bit takes big-endian samples of 16 bits, one or four (RGBA) a pixel, to 8 by the stated levels.
+func from16Bit(pix []byte, stride int, size image.Point, samples int, levels Levels) (pixels, error) {
 	table, err := levels.table("16")
 	if err != nil {
 		return pixels{}, err
@@ -124,8 +124,8 @@ func fromDeep(pix []byte, stride int, size image.Point, samples int, levels Leve
 	return p, nil
 }
 
-// turn stands the pixels upright.
-func (p pixels) turn(o inspection.Orientation) pixels {
+// orient stands the pixels upright.
+func (p pixels) orient(o inspection.Orientation) pixels {
 	if !o.NeedsTransform() {
 		return p
 	}

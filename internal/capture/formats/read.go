@@ -101,7 +101,7 @@ func decode(
 	if err != nil {
 		return inspection.Image{}, err
 	}
-	return p.turn(turned).image(), nil
+	return p.orient(turned).image(), nil
 }
 
 // undecodable tells what a decoder does not know from what is damaged.

@@ -67,7 +67,7 @@ func asDeflated(b *bytes.Buffer, m image.Image) error {
 	return tiff.Encode(b, m, &tiff.Options{Compression: tiff.Deflate, Predictor: true})
 }
 
-func TestWhatVisionPCsWriteBecomesItsOwnPixels(t *testing.T) {
+func TestReadDecodesVisionPCFormats(t *testing.T) {
 	grey, rgb := gray(), colours()
 	opaque := image.NewPaletted(frame, color.Palette{color.NRGBA{10, 10, 10, 255}, color.NRGBA{200, 0, 0, 255}})
 	opaque.Pix[3] = 1
@@ -130,7 +130,7 @@ func rgbOf(m image.Image) []byte {
 	return out
 }
 
-func TestPicturesThatANodeTakesAreSentAsTheyAre(t *testing.T) {
+func TestSupportedImagesPassThroughUnchanged(t *testing.T) {
 	for format, data := range map[inspection.ImageFormat][]byte{
 		inspection.FormatJPEG: encode(t, colours(), asJPEG),
 		inspection.FormatPNG:  encode(t, gray(), asPNG),
@@ -181,7 +181,7 @@ func secondPage(data []byte) []byte {
 	return append(append(out, out[first:link]...), 0, 0, 0, 0)
 }
 
-func TestWhatCannotBeReadSaysWhyAndWhatToDo(t *testing.T) {
+func TestReadErrorsGiveReasonAndRemedy(t *testing.T) {
 	two := secondPage(encode(t, gray(), asTIFF))
 	grey := encode(t, gray(), asBMP)
 	for name, c := range map[string]struct {
@@ -222,7 +222,7 @@ func TestWhatCannotBeReadSaysWhyAndWhatToDo(t *testing.T) {
 }
 
 // No file that was cut short is read, unless its pixels are all there: a TIFF may end with its resolution.
-func TestNoCutFileIsRead(t *testing.T) {
+func TestReadRejectsTruncatedFiles(t *testing.T) {
 	for name, data := range map[string][]byte{
 		"BMP":           encode(t, colours(), asBMP),
 		"TIFF":          encode(t, gray(), asTIFF),

@@ -74,7 +74,7 @@ func newChunkReader(device object, cfg Config) *chunkReader {
 }
 
 // read adds a whole frame's chunks to shot. Only the encoder is required.
-func (r *chunkReader) read(buffer object, lines int, shot *camera.Shot) error {
+func (r *chunkReader) read(buffer object, lines int, acq *camera.Acquisition) error {
 	if arv.HasChunks(buffer) == 0 {
 		return errors.New("frame without readable chunk data: turn chunks and encoder off, or update Aravis")
 	}
@@ -82,7 +82,7 @@ func (r *chunkReader) read(buffer object, lines int, shot *camera.Shot) error {
 	if r.scanLine.kind != kindInteger {
 		lines = 1
 	}
-	c := shot.Chunks
+	c := acq.Chunks
 	c.Inputs, _ = r.perLine(r.inputs, lines)
 	c.Timestamp, _ = r.timestamp.int()
 	if microseconds, err := r.exposure.float(); err == nil {
@@ -95,7 +95,7 @@ func (r *chunkReader) read(buffer object, lines int, shot *camera.Shot) error {
 	if err != nil {
 		return fmt.Errorf("frame without encoder value (%w): enable its chunk with ChunkSelector and ChunkEnable", err)
 	}
-	shot.Frame.Encoder = &positions[0]
+	acq.Frame.Encoder = &positions[0]
 	if len(positions) > 1 {
 		c.Positions = positions
 	}

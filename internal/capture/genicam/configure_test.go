@@ -22,7 +22,7 @@ func set(list string) (s genicam.Settings) {
 	return s
 }
 
-func says(t *testing.T, got any, wants ...string) {
+func wantMessage(t *testing.T, got any, wants ...string) {
 	t.Helper()
 	for _, want := range wants {
 		if !strings.Contains(fmt.Sprint(got), want) {
@@ -58,7 +58,7 @@ func TestWrongSettingsFailAtTheStart(t *testing.T) {
 		if err == nil {
 			src.Close()
 		}
-		if says(t, err, want, cam.Address()); !errors.Is(err, inspection.ErrInvalid) {
+		if wantMessage(t, err, want, cam.Address()); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("%v is not ErrInvalid", err)
 		}
 	}
@@ -70,8 +70,8 @@ func TestRoundedValueIsSaid(t *testing.T) {
 		gvtest.Start(t, gvtest.Config{}),
 		genicam.Config{UserSet: "Default", Features: set("ExposureTime=805 Height=010")},
 	)
-	says(t, src.Notes(), "rounded ExposureTime from 805 to 800 us")
-	says(t, src, "64x10+0+0", "socket")
+	wantMessage(t, src.Notes(), "rounded ExposureTime from 805 to 800 us")
+	wantMessage(t, src, "64x10+0+0", "socket")
 }
 
 func TestSettingsOfTheLastUserAreOverwritten(t *testing.T) {
@@ -110,7 +110,7 @@ func TestFormatAndOffsetReachTheImage(t *testing.T) {
 		t,
 		gvtest.Config{Width: 2, Height: 1, Frames: play(gvtest.Frame{Pixels: []byte{0x23, 0x41, 0x15}})},
 	)
-	says(
+	wantMessage(
 		t,
 		image(t, open(t, cam, genicam.Config{PixelFormat: "Mono12p", Levels: "256:511"})).Frame.Image.Data.Bytes(),
 		"[35 84]",
@@ -161,7 +161,7 @@ func TestDiscovery(t *testing.T) {
 		src, err := genicam.Open(genicam.Config{Device: "21334455"}, nil)
 		if err == nil {
 			t.Cleanup(func() { src.Close() })
-			says(t, src, "Assay-gvtest-21334455 at "+first.Address())
+			wantMessage(t, src, "Assay-gvtest-21334455 at "+first.Address())
 		}
 		return err == nil
 	})
@@ -170,7 +170,7 @@ func TestDiscovery(t *testing.T) {
 		return len(d) == 2 && d[0].Busy && !d[1].Busy && d[1].Name == "top"
 	})
 	_, err := genicam.Open(genicam.Config{Device: "top"}, nil)
-	says(t, err, "2 cameras have this name")
+	wantMessage(t, err, "2 cameras have this name")
 	if _, err = genicam.Open(genicam.Config{Device: "127.0.0.9"}, nil); !errors.Is(err, genicam.ErrAway) {
 		t.Errorf("got %v, want ErrAway", err)
 	}
@@ -185,5 +185,5 @@ func TestSettingsKeepTheirOrderInYAML(t *testing.T) {
 			t.Errorf("%s: got %v, %v", text, got, err)
 		}
 	}
-	says(t, yaml.Unmarshal([]byte("\nA: [1]"), new(genicam.Settings)), "line 2")
+	wantMessage(t, yaml.Unmarshal([]byte("\nA: [1]"), new(genicam.Settings)), "line 2")
 }

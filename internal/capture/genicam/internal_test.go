@@ -47,7 +47,7 @@ func TestPixelFormatsOnKnownBytes(t *testing.T) {
 		if im, err := l.convert([]byte(c.in), c.padding); string(im.Data.Bytes()) != c.want || im.Validate() != nil {
 			t.Errorf("%s: got % x, %v; want % x", c.name, im.Data.Bytes(), err, c.want)
 		}
-		if _, err := l.convert([]byte(c.in[1:]), c.padding); !errors.Is(err, errCut) {
+		if _, err := l.convert([]byte(c.in[1:]), c.padding); !errors.Is(err, errTruncated) {
 			t.Errorf("%s, one byte short: %v", c.name, err)
 		}
 	}
@@ -187,7 +187,7 @@ func TestACameraIsAwayBeforeAravisGivesUp(t *testing.T) {
 	if fault := s.LiveStats().Fault(); fault != "" {
 		t.Errorf("got %q without an open question", fault)
 	}
-	asked := time.Now().Add(-silentFor - time.Millisecond)
+	asked := time.Now().Add(-silenceDuration - time.Millisecond)
 	s.asked.Store(&asked)
 	if fault := s.LiveStats().Fault(); !strings.Contains(fault, "does not answer") {
 		t.Errorf("got %q, want the camera away", fault)

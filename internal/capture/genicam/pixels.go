@@ -8,8 +8,8 @@ import (
 )
 
 var (
-	errFormat = errors.New("unsupported pixel format")
-	errCut    = errors.New("frame is shorter than its image: check the camera's packet size and bandwidth limit")
+	errFormat    = errors.New("unsupported pixel format")
+	errTruncated = errors.New("frame is shorter than its image: check the camera's packet size and bandwidth limit")
 )
 
 // packing is the arrangement of samples in a frame's bytes.
@@ -126,10 +126,10 @@ func (l layout) size(padding int) int {
 	return (l.bytes(l.width) + padding) * l.height
 }
 
-// convert returns a copy of a frame in a format that a node takes, or errCut.
+// convert returns a copy of a frame in a format that a node takes, or errTruncated.
 func (l layout) convert(data []byte, padding int) (inspection.Image, error) {
 	if len(data) < l.size(padding) {
-		return inspection.Image{}, errCut
+		return inspection.Image{}, errTruncated
 	}
 	stride := l.width * l.output.BytesPerPixel()
 	out := make([]byte, stride*l.height)

@@ -34,9 +34,9 @@ var (
 )
 
 const (
-	popWait     = 100 * time.Millisecond
-	triggerWait = 2 * time.Second // besides exposure time and frame timeout
-	silence     = 10 * time.Second
+	popWait        = 100 * time.Millisecond
+	triggerWait    = 2 * time.Second // besides exposure time and frame timeout
+	silenceTimeout = 10 * time.Second
 )
 
 // receiver turns the buffers of one session into shots.
@@ -70,7 +70,7 @@ func (r *receiver) receive(ctx context.Context) error {
 		} else if now-ignored >= uint64(r.layout.size(0)) {
 			return errDiscarded
 		}
-		if idle == silence && r.cfg.freeRunning() && !r.lineScan && (r.cfg.Rate == 0 || r.cfg.Rate > 0.2) {
+		if idle == silenceTimeout && r.cfg.freeRunning() && !r.lineScan && (r.cfg.Rate == 0 || r.cfg.Rate > 0.2) {
 			r.source.log.Warn(
 				"the free-running camera sends no frames: check the firewall, and its packet size against the MTU",
 			)
@@ -101,9 +101,9 @@ func (r *receiver) counter(name string) uint64 {
 func (r *receiver) take(buffer object) error {
 	id := arv.FrameID(buffer)
 	queue := r.source.queue
-	shot, err := r.read(buffer)
+	acq, err := r.read(buffer)
 	r.recycle(buffer)
-	shot.Name = frameName(id)
+	acq.Name = frameName(id)
 	resent := r.counter("n_resent_packets")
 	queue.Count(camera.LiveStats{Resent: resent - r.resent})
 	r.resent = resent
@@ -111,14 +111,14 @@ func (r *receiver) take(buffer object) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	lost, inOrder := r.sequence.next(id)
-	queue.PutMissing(camera.Shot{Name: "before " + shot.Name}, lost, errMissing)
+	queue.PutMissing(camera.Acquisition{Name: "before " + acq.Name}, lost, errMissing)
 	if err == nil && !inOrder {
 		err = errOutOfOrder
 	}
 	if err != nil {
-		queue.PutIncomplete(shot, err)
+		queue.PutIncomplete(acq, err)
 	} else {
-		queue.Put(shot)
+		queue.Put(acq)
 	}
 	select {
 	case r.answered <- struct{}{}:
@@ -136,16 +136,16 @@ func frameName(id uint64) string {
 
 // read copies the image out of a buffer. Aravis reports success also for a frame that ended early or did not fit, and
 // the rest of such a buffer shows an older part.
-func (r *receiver) read(buffer object) (shot camera.Shot, err error) {
+func (r *receiver) read(buffer object) (acq camera.Acquisition, err error) {
 	if arv.Status(buffer) != statusSuccess || arv.FrameID(buffer) == noID {
-		return shot, errIncomplete
+		return acq, errIncomplete
 	}
 	kind := arv.PayloadType(buffer)
 	if kind != payloadImage && kind != payloadExtendedChunk {
-		return shot, errNoImage
+		return acq, errNoImage
 	}
 	if !r.unchanged(buffer) {
-		return shot, errChanged
+		return acq, errChanged
 	}
 	var received uintptr
 	var rowPadding, endPadding int32
@@ -160,25 +160,25 @@ func (r *receiver) read(buffer object) (shot camera.Shot, err error) {
 		}
 		data = imageChunk(data, r.layout.size(padding), order)
 	}
-	if shot.Frame.Image, err = r.layout.convert(data, padding); err != nil {
-		return shot, err
+	if acq.Frame.Image, err = r.layout.convert(data, padding); err != nil {
+		return acq, err
 	}
-	shot.Chunks = &camera.Chunks{Connection: r.connection}
+	acq.Chunks = &camera.Chunks{Connection: r.connection}
 	if r.reader != nil {
-		err = r.reader.read(buffer, r.layout.height, &shot)
+		err = r.reader.read(buffer, r.layout.height, &acq)
 	}
-	exposure := cmp.Or(shot.Chunks.Exposure, r.exposure)
+	exposure := cmp.Or(acq.Chunks.Exposure, r.exposure)
 	var stamped bool
-	shot.Due, stamped = r.due(buffer, exposure)
+	acq.Due, stamped = r.due(buffer, exposure)
 	if stamped && !r.cfg.freeRunning() && !r.cfg.software() { // only a wire starts the exposure at once
-		shot.Frame.Exposure = exposure
+		acq.Frame.Exposure = exposure
 	}
-	if r.started.Sub(shot.Due) > time.Second { // left in the camera's memory; a younger one is dated correctly
-		shot.Due = time.Time{}
-		return shot, errStale
+	if r.started.Sub(acq.Due) > time.Second { // left in the camera's memory; a younger one is dated correctly
+		acq.Due = time.Time{}
+		return acq, errStale
 	}
-	shot.Frame.CapturedAt = time.Now().Add(-time.Since(shot.Due)) // Due's own wall clock may predate a step
-	return shot, err
+	acq.Frame.CapturedAt = time.Now().Add(-time.Since(acq.Due)) // Due's own wall clock may predate a step
+	return acq, err
 }
 
 // unchanged compares offsets with the first frame's, since cameras state them differently when they mirror or bin.
@@ -217,7 +217,7 @@ func (r *receiver) serveTriggers(ctx context.Context) error {
 		case <-tick:
 			period := time.Duration(float64(time.Second) / r.cfg.Rate)
 			skipped := time.Since(next) / period
-			r.source.queue.PutMissing(camera.Shot{Name: "software trigger"}, uint64(skipped), errTooFast)
+			r.source.queue.PutMissing(camera.Acquisition{Name: "software trigger"}, uint64(skipped), errTooFast)
 			next = next.Add((skipped + 1) * period)
 			r.fire(ctx)
 		}
@@ -241,6 +241,6 @@ func (r *receiver) fire(ctx context.Context) {
 	defer r.mu.Unlock()
 	if len(r.answered) == 0 {
 		r.sequence.next(noID)
-		r.source.queue.PutMissing(camera.Shot{Name: "software trigger"}, 1, cmp.Or(err, errNoAnswer))
+		r.source.queue.PutMissing(camera.Acquisition{Name: "software trigger"}, 1, cmp.Or(err, errNoAnswer))
 	}
 }

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	watchEvery = 250 * time.Millisecond
-	maxPayload = 1 << 30
+	watchdogInterval = 250 * time.Millisecond
+	maxPayload       = 1 << 30
 )
 
 // session is one connection to a camera. After an outage only a new Aravis object streams, so nothing is reused.
@@ -131,7 +131,7 @@ func (s *session) recycle(buffer object) {
 // watch returns when the camera is lost. To the receiver, a lost camera looks like one that waits for a trigger.
 // asked holds the start of a question that the camera has not answered, or nil.
 func (s *session) watch(ctx context.Context, asked *atomic.Pointer[time.Time]) error {
-	for syncutil.Sleep(ctx, watchEvery) {
+	for syncutil.Sleep(ctx, watchdogInterval) {
 		now := time.Now()
 		asked.Store(&now)
 		if err := s.alive(); err != nil {

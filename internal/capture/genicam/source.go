@@ -16,11 +16,11 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
-const retryEvery = 250 * time.Millisecond
+const retryInterval = 250 * time.Millisecond
 
-// silentFor is how long a camera may leave a question unanswered before it counts as away. Aravis gives up after 2.5 s,
-// but after twice that where the question waits behind its own heartbeat.
-const silentFor = 3 * time.Second
+// silenceDuration is how long a camera may leave a question unanswered before it counts as away. Aravis gives up after
+// 2.5 s, but after twice that where the question waits behind its own heartbeat.
+const silenceDuration = 3 * time.Second
 
 // Source is a streaming camera. It receives frames whether or not Next is called, and reconnects by itself.
 type Source struct {
@@ -81,16 +81,17 @@ func Open(cfg Config, log *slog.Logger) (*Source, error) {
 }
 
 // Next implements camera.Source. A shot is named by its frame ID.
-func (s *Source) Next(ctx context.Context) (camera.Shot, error) {
+func (s *Source) Next(ctx context.Context) (camera.Acquisition, error) {
 	return s.queue.Next(ctx)
 }
 
 // LiveStats implements camera.Live. Each outage counts as one missing frame.
 func (s *Source) LiveStats() camera.LiveStats {
 	stats := s.queue.LiveStats()
-	if asked := s.asked.Load(); stats.State == camera.Streaming && asked != nil && time.Since(*asked) > silentFor {
+	if asked := s.asked.Load(); stats.State == camera.Streaming && asked != nil &&
+		time.Since(*asked) > silenceDuration {
 		stats.State = camera.Away
-		stats.Detail = away("silent for " + silentFor.String()).Error()
+		stats.Detail = away("silent for " + silenceDuration.String()).Error()
 	}
 	return stats
 }
@@ -115,7 +116,7 @@ func (s *Source) Trigger(ctx context.Context) error {
 		select {
 		case s.triggers <- struct{}{}:
 			return nil
-		case <-time.After(retryEvery / 5):
+		case <-time.After(retryInterval / 5):
 		case <-s.done:
 			return named(s.cfg.Device, inspection.ErrClosed)
 		case <-ctx.Done():
@@ -157,7 +158,11 @@ func (s *Source) acquire(ctx context.Context, r *receiver) {
 	if err != nil {
 		r.drain()
 		s.queue.Down(err)
-		s.queue.PutMissing(camera.Shot{Name: "outage"}, 1, fmt.Errorf("an unknown number of frames is lost: %w", err))
+		s.queue.PutMissing(
+			camera.Acquisition{Name: "outage"},
+			1,
+			fmt.Errorf("an unknown number of frames is lost: %w", err),
+		)
 	}
 	r.close(!isAway(err))
 }
@@ -165,7 +170,7 @@ func (s *Source) acquire(ctx context.Context, r *receiver) {
 // reconnect returns nil when ctx ends.
 func (s *Source) reconnect(ctx context.Context) *session {
 	var said string
-	for wait := retryEvery; syncutil.Sleep(ctx, wait); {
+	for wait := retryInterval; syncutil.Sleep(ctx, wait); {
 		next, err := connect(s.cfg)
 		if err == nil {
 			s.announce(next)
@@ -176,7 +181,7 @@ func (s *Source) reconnect(ctx context.Context) *session {
 			said = err.Error()
 			s.log.Warn("the camera answers but cannot be used", "error", err)
 		}
-		if wait = retryEvery; errors.Is(err, inspection.ErrInvalid) {
+		if wait = retryInterval; errors.Is(err, inspection.ErrInvalid) {
 			wait *= 8 // each attempt rewrites the camera's settings
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/assay-vision/assay/internal/capture/genicam/gvtest"
 )
 
-const patience = 2 * time.Minute
+const testTimeout = 2 * time.Minute
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
@@ -28,7 +28,7 @@ func open(t *testing.T, cam *gvtest.Camera, cfg genicam.Config) *genicam.Source 
 	t.Helper()
 	cfg.Device = cam.Address()
 	if !strings.EqualFold(cfg.Trigger, "software") && cfg.FrameTimeout == 0 {
-		cfg.FrameTimeout = patience
+		cfg.FrameTimeout = testTimeout
 	}
 	src, err := genicam.Open(cfg, nil)
 	if err != nil {
@@ -38,34 +38,34 @@ func open(t *testing.T, cam *gvtest.Camera, cfg genicam.Config) *genicam.Source 
 	return src
 }
 
-func next(t *testing.T, src camera.Source) (camera.Shot, error) {
+func next(t *testing.T, src camera.Source) (camera.Acquisition, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
-	shot, err := src.Next(ctx)
-	if err != nil && (!errors.Is(err, camera.ErrShot) || shot.Frame.Image.Data != nil) || !shot.Live ||
-		shot.Due.IsZero() {
-		t.Fatalf("got %+v, %v; want a live image or gap", shot, err)
+	acq, err := src.Next(ctx)
+	if err != nil && (!errors.Is(err, camera.ErrAcquisition) || acq.Frame.Image.Data != nil) || !acq.Live ||
+		acq.Due.IsZero() {
+		t.Fatalf("got %+v, %v; want a live image or gap", acq, err)
 	}
-	return shot, err
+	return acq, err
 }
 
-func image(t *testing.T, src camera.Source) camera.Shot {
+func image(t *testing.T, src camera.Source) camera.Acquisition {
 	t.Helper()
-	shot, err := next(t, src)
+	acq, err := next(t, src)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return shot
+	return acq
 }
 
 // expect reads one shot for each word of want: the number of a frame, or - for a gap.
 func expect(t *testing.T, src camera.Source, want string) {
 	t.Helper()
 	for i, word := range strings.Fields(want) {
-		shot, err := next(t, src)
+		acq, err := next(t, src)
 		got := "-"
-		if pixels := shot.Frame.Image.Data.Bytes(); err == nil {
+		if pixels := acq.Frame.Image.Data.Bytes(); err == nil {
 			if got = fmt.Sprint(pixels[0]); bytes.Count(pixels, pixels[:1]) != len(pixels) {
 				got = "a mixed image"
 			}
@@ -78,7 +78,7 @@ func expect(t *testing.T, src camera.Source, want string) {
 
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	for end := time.Now().Add(patience); !ok(); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(testTimeout); !ok(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("never: %s", what)
 		}
@@ -90,11 +90,11 @@ func play(frames ...gvtest.Frame) func(int) (gvtest.Frame, bool) {
 }
 
 var (
-	whole     = gvtest.Frame{}
-	vanished  = gvtest.Frame{Lose: func(_, _ int) bool { return true }}
-	noLeader  = gvtest.Frame{Lose: func(p, _ int) bool { return p == 0 }}
-	holed     = gvtest.Frame{Lose: func(p, _ int) bool { return p == 2 }}
-	noTrailer = gvtest.Frame{Lose: func(p, last int) bool { return p == last }}
+	whole             = gvtest.Frame{}
+	vanished          = gvtest.Frame{Lose: func(_, _ int) bool { return true }}
+	noLeader          = gvtest.Frame{Lose: func(p, _ int) bool { return p == 0 }}
+	withMissingPacket = gvtest.Frame{Lose: func(p, _ int) bool { return p == 2 }}
+	noTrailer         = gvtest.Frame{Lose: func(p, last int) bool { return p == last }}
 )
 
 func TestEachFrameIDHasOneOutcome(t *testing.T) {
@@ -105,7 +105,18 @@ func TestEachFrameIDHasOneOutcome(t *testing.T) {
 				FirstID:     first,
 				ExtendedIDs: extended,
 				Frames: play(
-					whole, vanished, vanished, whole, noLeader, vanished, holed, whole, noTrailer, noLeader, whole),
+					whole,
+					vanished,
+					vanished,
+					whole,
+					noLeader,
+					vanished,
+					withMissingPacket,
+					whole,
+					noTrailer,
+					noLeader,
+					whole,
+				),
 			})
 			src := open(t, cam, genicam.Config{})
 			expect(t, src, "0 - - 3 - - - 7 - - 10")
@@ -132,7 +143,7 @@ func TestUsedBuffersLendNeitherIDNorPixels(t *testing.T) {
 }
 
 func TestIncompleteFrameIsReportedWithoutAnother(t *testing.T) {
-	cam := gvtest.Start(t, gvtest.Config{Frames: play(holed)})
+	cam := gvtest.Start(t, gvtest.Config{Frames: play(withMissingPacket)})
 	expect(t, open(t, cam, genicam.Config{FrameTimeout: 50 * time.Millisecond}), "-")
 }
 
@@ -150,7 +161,7 @@ func TestFramesThatAravisDiscardsAreReported(t *testing.T) {
 	src := open(t, cam, genicam.Config{})
 	expect(t, src, "0")
 	_, err := next(t, src)
-	says(t, err, "old IDs")
+	wantMessage(t, err, "old IDs")
 }
 
 func TestResendRepairsFrames(t *testing.T) {
@@ -212,7 +223,7 @@ func TestOutageIsSaidOnceAndEndsNothing(t *testing.T) {
 	t.Parallel()
 	cam := gvtest.Start(t, gvtest.Config{})
 	var log bytes.Buffer
-	cfg := genicam.Config{Device: cam.Address(), Trigger: "software", Region: "32x16", FrameTimeout: patience}
+	cfg := genicam.Config{Device: cam.Address(), Trigger: "software", Region: "32x16", FrameTimeout: testTimeout}
 	src, err := genicam.Open(cfg, slog.New(slog.NewTextHandler(&log, nil)))
 	if err != nil {
 		t.Fatal(err)
@@ -220,7 +231,7 @@ func TestOutageIsSaidOnceAndEndsNothing(t *testing.T) {
 	defer src.Close()
 	cam.Unplug()
 	_, err = next(t, src)
-	says(t, err, cam.Address(), "does not answer", "check its power")
+	wantMessage(t, err, cam.Address(), "does not answer", "check its power")
 	if err := src.Trigger(t.Context()); !errors.Is(err, genicam.ErrAway) {
 		t.Errorf("trigger during the outage: %v", err)
 	}
@@ -230,8 +241,8 @@ func TestOutageIsSaidOnceAndEndsNothing(t *testing.T) {
 	}
 	src.Trigger(t.Context())
 	expect(t, src, "-")
-	if shot := image(t, src); shot.Frame.Image.Width != 32 || shot.Chunks.Connection != 3 {
-		t.Errorf("got %+v, %+v", shot.Frame.Image, shot.Chunks)
+	if acq := image(t, src); acq.Frame.Image.Width != 32 || acq.Chunks.Connection != 3 {
+		t.Errorf("got %+v, %+v", acq.Frame.Image, acq.Chunks)
 	}
 	src.Close()
 	if n := strings.Count(log.String(), "camera is away"); n != 2 {
@@ -244,7 +255,7 @@ func TestSimultaneousSoftwareTriggersGiveAFrameEach(t *testing.T) {
 	src := open(
 		t,
 		cam,
-		genicam.Config{Trigger: "software", FrameTimeout: patience, Features: set("ExposureTime=20000")},
+		genicam.Config{Trigger: "software", FrameTimeout: testTimeout, Features: set("ExposureTime=20000")},
 	)
 	var callers sync.WaitGroup
 	for range 5 {
@@ -265,7 +276,7 @@ func TestUnansweredSoftwareTriggerIsAGap(t *testing.T) {
 		genicam.Config{Trigger: "software", Rate: 0.01},
 	)
 	_, err := next(t, src)
-	says(t, err, "no frame followed the software trigger")
+	wantMessage(t, err, "no frame followed the software trigger")
 }
 
 func TestChunksBelongToTheirFrame(t *testing.T) {
@@ -280,12 +291,12 @@ func TestChunksBelongToTheirFrame(t *testing.T) {
 	var stamp int64
 	for n := range int64(3) {
 		cam.Pulse()
-		shot := image(t, src)
-		c := shot.Chunks
-		if *shot.Frame.Encoder != n-1 || !slices.Equal(c.Inputs, []int64{n + 4}) ||
+		acq := image(t, src)
+		c := acq.Chunks
+		if *acq.Frame.Encoder != n-1 || !slices.Equal(c.Inputs, []int64{n + 4}) ||
 			c.Exposure != 800*time.Microsecond ||
 			c.Timestamp <= stamp {
-			t.Errorf("frame %d: encoder %d, %+v", n, *shot.Frame.Encoder, c)
+			t.Errorf("frame %d: encoder %d, %+v", n, *acq.Frame.Encoder, c)
 		}
 		stamp = c.Timestamp
 	}
@@ -296,7 +307,7 @@ func TestChunksBelongToTheirFrame(t *testing.T) {
 		genicam.Config{Encoder: "ChunkEncoderValue", Features: set("ChunkSelector=EncoderValue ChunkEnable=false")},
 	)
 	_, err := next(t, src)
-	says(t, err, "without encoder value")
+	wantMessage(t, err, "without encoder value")
 }
 
 // A busy machine blurs single clock readings, so one frame of many has to show it.
@@ -310,10 +321,10 @@ func TestImageThatWaitedInTheCameraIsOld(t *testing.T) {
 	eventually(t, "Due at the end of the exposure", func() bool {
 		triggered := time.Now()
 		cam.Pulse()
-		shot := image(t, src)
-		after := shot.Due.Sub(triggered)
+		acq := image(t, src)
+		after := acq.Due.Sub(triggered)
 		return after >= 100*time.Millisecond && after < 590*time.Millisecond &&
-			shot.Frame.Exposure == 100*time.Millisecond
+			acq.Frame.Exposure == 100*time.Millisecond
 	})
 }
 
@@ -337,7 +348,11 @@ func TestPacketSocket(t *testing.T) {
 	if !gvtest.Isolate(t) { // which grants CAP_NET_RAW
 		return
 	}
-	src := open(t, gvtest.Start(t, gvtest.Config{Frames: play(whole, holed, whole)}), genicam.Config{Socket: "packet"})
-	says(t, src, "packet socket")
+	src := open(
+		t,
+		gvtest.Start(t, gvtest.Config{Frames: play(whole, withMissingPacket, whole)}),
+		genicam.Config{Socket: "packet"},
+	)
+	wantMessage(t, src, "packet socket")
 	expect(t, src, "0 - 2")
 }

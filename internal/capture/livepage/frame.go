@@ -21,9 +21,9 @@ import (
 const (
 	longPoll = 5 * time.Second
 	maxZoom  = 2048 // px of a side of the unscaled cut-out
-	// restFactor is the rest after rendering, in multiples of its duration. All viewers together then take at most a
+	// idleFactor is the rest after rendering, in multiples of its duration. All viewers together then take at most a
 	// third of one core from the cameras.
-	restFactor = 2
+	idleFactor = 2
 )
 
 // frame is one image with the figures measured on it. Rectangles are x, y, width and height in pixels of the image.
@@ -70,7 +70,7 @@ func (p *Page) frame(r *http.Request) (any, error) {
 	}
 	start := time.Now()
 	defer func() {
-		time.AfterFunc(restFactor*time.Since(start), func() { <-p.rendering })
+		time.AfterFunc(idleFactor*time.Since(start), func() { <-p.rendering })
 	}()
 	f, err := render(im.Image, region, zoom)
 	if err != nil {
@@ -105,14 +105,14 @@ func render(im inspection.Image, region, zoom image.Rectangle) (frame, error) {
 		Width:    all.Dx(),
 		Height:   all.Dy(),
 		Region:   xywh(region),
-		Focus:    focus(view, region),
-		exposure: expose(view),
+		Focus:    measureFocus(view, region),
+		exposure: measureExposure(view),
 	}
 	var out bytes.Buffer
 	if zoom.Empty() {
 		f.Shown = xywh(all)
 		f.Type = "image/jpeg"
-		err = jpeg.Encode(&out, shrink(view), &jpeg.Options{Quality: 85})
+		err = jpeg.Encode(&out, downscale(view), &jpeg.Options{Quality: 85})
 	} else {
 		cut := image.NewRGBA(image.Rect(0, 0, min(zoom.Dx(), maxZoom, all.Dx()), min(zoom.Dy(), maxZoom, all.Dy())))
 		room := all.Max.Sub(cut.Rect.Max)

@@ -28,7 +28,7 @@ func rowStep(r image.Rectangle) int {
 	return (r.Dx()*r.Dy()+maxSamples-1)/maxSamples | 1
 }
 
-func expose(im image.RGBA64Image) (e exposure) {
+func measureExposure(im image.RGBA64Image) (e exposure) {
 	all, n := im.Bounds(), 0.0
 	for y := 0; y < all.Dy(); y += rowStep(all) {
 		for x := range all.Dx() {
@@ -52,9 +52,9 @@ func expose(im image.RGBA64Image) (e exposure) {
 	return e
 }
 
-// focus is the variance of the 4-neighbour Laplacian at full resolution, in grey values squared: the unit of a recipe's
-// min_sharpness.
-func focus(im image.RGBA64Image, region image.Rectangle) float64 {
+// measureFocus is the variance of the 4-neighbour Laplacian at full resolution, in grey values squared: the unit of a
+// recipe's min_sharpness.
+func measureFocus(im image.RGBA64Image, region image.Rectangle) float64 {
 	if region = region.Intersect(im.Bounds().Inset(1)); region.Empty() {
 		return 0
 	}
@@ -75,9 +75,9 @@ func focus(im image.RGBA64Image, region image.Rectangle) float64 {
 	return squares/n - sum/n*sum/n
 }
 
-// shrink reduces an image to previewSide at most. It averages two samples a pixel, so its cost does not grow with the
-// sensor.
-func shrink(im image.RGBA64Image) image.Image {
+// downscale reduces an image to previewSide at most. It averages two samples a pixel, so its cost does not grow with
+// the sensor.
+func downscale(im image.RGBA64Image) image.Image {
 	size := im.Bounds().Size()
 	step := (max(size.X, size.Y) + previewSide - 1) / previewSide
 	if step <= 1 {

@@ -34,7 +34,7 @@ type Page struct {
 	mux       *http.ServeMux
 	began     time.Time     // images are identified by their arrival since then, on the monotonic clock
 	rendering chan struct{} // holds a token while an image is rendered, and for a rest after it
-	saves     saves
+	saves     saveJobs
 }
 
 // New returns a page that also serves metrics at /metrics. Close it after its server.

@@ -38,7 +38,7 @@ type progress struct {
 	cancel  context.CancelFunc
 }
 
-type saves struct {
+type saveJobs struct {
 	work sync.WaitGroup
 
 	mu       sync.Mutex
@@ -93,7 +93,7 @@ func (p *Page) save(r *http.Request) (any, error) {
 }
 
 // start calls saveOne in the background until the job is done.
-func (s *saves) start(ctx context.Context, name string, job *progress, saveOne func(context.Context) error) error {
+func (s *saveJobs) start(ctx context.Context, name string, job *progress, saveOne func(context.Context) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch last := s.byCamera[name]; {
@@ -123,7 +123,7 @@ func (s *saves) start(ctx context.Context, name string, job *progress, saveOne f
 	return nil
 }
 
-func (s *saves) stop(name string) {
+func (s *saveJobs) stop(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if job := s.byCamera[name]; job != nil {
@@ -131,7 +131,7 @@ func (s *saves) stop(name string) {
 	}
 }
 
-func (s *saves) close() {
+func (s *saveJobs) close() {
 	s.mu.Lock()
 	s.closed = true
 	for _, job := range s.byCamera {
@@ -141,7 +141,7 @@ func (s *saves) close() {
 	s.work.Wait()
 }
 
-func (s *saves) snapshot() map[string]progress {
+func (s *saveJobs) snapshot() map[string]progress {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := map[string]progress{}

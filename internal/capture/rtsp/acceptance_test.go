@@ -61,9 +61,9 @@ func TestAcceptanceRTSPWithPacketLoss(t *testing.T) {
 			cam.start(t)
 			s := must(Open(Config{URL: "rtsp://" + cam.address + "/live", Transport: "udp"}, nil))
 			defer s.Close()
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 			defer cancel()
-			var images []camera.Shot
+			var images []camera.Acquisition
 			outcomes := 0
 			// read ends on a run of images, when no gap is on its way any more.
 			read := func(shots, imagesInARow int) {
@@ -72,7 +72,7 @@ func TestAcceptanceRTSPWithPacketLoss(t *testing.T) {
 					if outcomes++; err == nil {
 						images = append(images, shot)
 						row = row + 1
-					} else if row = 0; !errors.Is(err, camera.ErrShot) || errors.Is(err, camera.ErrInterrupted) {
+					} else if row = 0; !errors.Is(err, camera.ErrAcquisition) || errors.Is(err, camera.ErrInterrupted) {
 						t.Fatal(err, s.LiveStats())
 					}
 				}

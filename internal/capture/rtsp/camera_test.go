@@ -38,11 +38,11 @@ const (
 	ticks      = 3600 // of one period
 	codecError = 40   // a wrong block differs by 50 or more
 
-	x264     = "-c:v libx264 -pix_fmt yuv420p -preset veryfast -qp 14 -x264-params keyint=10:scenecut=0:b-adapt=0:"
-	x265     = "-c:v libx265 -pix_fmt yuv420p -preset ultrafast -x265-params log-level=0:pools=none:qp=12:keyint=10:"
-	asMJPEG  = "-c:v mjpeg -pix_fmt yuvj420p -q:v 3 -huffman default"
-	asH264   = x264 + "bframes=0"
-	patience = 5 * time.Minute
+	x264        = "-c:v libx264 -pix_fmt yuv420p -preset veryfast -qp 14 -x264-params keyint=10:scenecut=0:b-adapt=0:"
+	x265        = "-c:v libx265 -pix_fmt yuv420p -preset ultrafast -x265-params log-level=0:pools=none:qp=12:keyint=10:"
+	asMJPEG     = "-c:v mjpeg -pix_fmt yuvj420p -q:v 3 -huffman default"
+	asH264      = x264 + "bframes=0"
+	testTimeout = 5 * time.Minute
 )
 
 func must[T any](v T, err error) T {
@@ -113,15 +113,15 @@ func decodeJPEG(data []byte) (pixels []byte) {
 
 func eventually(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(2 * time.Millisecond) {
+	for deadline := time.Now().Add(testTimeout); !holds(); time.Sleep(2 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("waited in vain for", what)
 		}
 	}
 }
 
-// bench is a receiver without network, on a clock of the test.
-type bench struct {
+// receiverFixture is a receiver without network, on a clock of the test.
+type receiverFixture struct {
 	*receiver
 	t        testing.TB
 	now      time.Time
@@ -129,10 +129,10 @@ type bench struct {
 	close    func()
 }
 
-func newBench(t testing.TB, config Config, codec format.Format, sdp string) *bench {
+func newReceiverFixture(t testing.TB, config Config, codec format.Format, sdp string) *receiverFixture {
 	config.MaxBytes = files.DefaultMaxBytes
 	config.Timeout = 3 * time.Second
-	b := &bench{
+	b := &receiverFixture{
 		receiver: newReceiver(config, camera.NewQueue("top", 4000, nil)),
 		t:        t,
 		now:      time.Now(),
@@ -145,7 +145,7 @@ func newBench(t testing.TB, config Config, codec format.Format, sdp string) *ben
 }
 
 // send sends a frame without the packets that lose names, and lets one period pass.
-func (b *bench) send(packets []*rtp.Packet, lose func(packet int) bool) {
+func (b *receiverFixture) send(packets []*rtp.Packet, lose func(packet int) bool) {
 	for i, p := range packets {
 		p = p.Clone()
 		p.SequenceNumber = b.sequence
@@ -158,7 +158,7 @@ func (b *bench) send(packets []*rtp.Packet, lose func(packet int) bool) {
 }
 
 // decoded waits until the decoder owes at most n frames.
-func (b *bench) decoded(n int) {
+func (b *receiverFixture) decoded(n int) {
 	eventually(b.t, "the decoder", func() bool {
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -168,15 +168,15 @@ func (b *bench) decoded(n int) {
 	})
 }
 
-// shots empties the queue.
-func (b *bench) shots() (images []camera.Shot, gaps []error) {
+// acquisitions empties the queue.
+func (b *receiverFixture) acquisitions() (images []camera.Acquisition, gaps []error) {
 	ended, cancel := context.WithCancel(b.t.Context())
 	cancel()
 	for {
 		switch shot, err := b.queue.Next(ended); {
 		case err == nil:
 			images = append(images, shot)
-		case errors.Is(err, camera.ErrShot):
+		case errors.Is(err, camera.ErrAcquisition):
 			gaps = append(gaps, err)
 		default:
 			return images, gaps

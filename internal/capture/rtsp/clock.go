@@ -53,9 +53,9 @@ const (
 	maxSkipped   = 1 << 12 // frames; a longer step is one of the camera's clock
 )
 
-// cadence counts frames of which nothing arrived. RTP numbers packets and not frames, so it compares the steps between
-// timestamps with the usual one.
-type cadence struct {
+// frameIntervalEstimator counts frames of which nothing arrived. RTP numbers packets and not frames, so it compares the
+// steps between timestamps with the usual one.
+type frameIntervalEstimator struct {
 	fps     float64 // Config.FPS
 	depth   int     // 0 until a frame comes out of display order
 	window  []int64 // the latest timestamps, sorted
@@ -65,7 +65,7 @@ type cadence struct {
 }
 
 // add notes a frame and the packets missing before it. It returns how many more frames are now known to be missing.
-func (c *cadence) add(pts int64, lost int) (missing int) {
+func (c *frameIntervalEstimator) add(pts int64, lost int) (missing int) {
 	at, known := slices.BinarySearch(c.window, pts)
 	if at < len(c.window) && !known {
 		c.depth = reorderDepth

@@ -112,8 +112,8 @@ func (c Config) Address() string {
 // String returns Address, so that a printed Config shows no credentials.
 func (c Config) String() string { return c.Address() }
 
-// patience is the time that a camera gets to answer, and to send a key frame.
-func (c Config) patience() time.Duration { return 4 * c.Timeout }
+// timeout is the time that a camera gets to answer, and to send a key frame.
+func (c Config) timeout() time.Duration { return 4 * c.Timeout }
 
 // target returns the URL with its credentials, and whom to trust.
 func (c Config) target() (*base.URL, *tls.Config, error) {

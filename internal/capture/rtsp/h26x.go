@@ -169,7 +169,7 @@ func (h *h26x) answer(m child.Message) {
 }
 
 func (h *h26x) check(now time.Time) error {
-	if len(h.pending) > 0 && now.Sub(h.waiting) > h.receiver.config.patience() {
+	if len(h.pending) > 0 && now.Sub(h.waiting) > h.receiver.config.timeout() {
 		return errHungDecoder
 	}
 	return nil

@@ -27,7 +27,7 @@ var structures = map[string]string{
 
 // play sends a clip and returns the images by frame number, and the number of gaps.
 func play(t *testing.T, c clip, lose func(frame int) bool) (map[int][]byte, int) {
-	b := newBench(t, Config{IgnoreTimestamps: true}, c.codec, "")
+	b := newReceiverFixture(t, Config{IgnoreTimestamps: true}, c.codec, "")
 	for i, packets := range c.frames {
 		b.send(packets, func(int) bool { return lose != nil && lose(i) })
 		if i == 9 {
@@ -37,7 +37,7 @@ func play(t *testing.T, c clip, lose func(frame int) bool) (map[int][]byte, int)
 	}
 	b.decoded(2) // what waits for its turn becomes a gap
 	b.close()
-	shots, gaps := b.shots()
+	shots, gaps := b.acquisitions()
 	images := map[int][]byte{}
 	for _, shot := range shots {
 		n, difference := identify(shot.Frame.Image)
@@ -90,12 +90,12 @@ func TestLossGivesGapsAndNoDamagedImage(t *testing.T) {
 
 func TestWithFPSARelayMayDropAWholeCycleOfFrameNumbers(t *testing.T) {
 	c := encode(t, 30, asH264+":keyint=100")
-	b := newBench(t, Config{FPS: 25, IgnoreTimestamps: true}, c.codec, "")
+	b := newReceiverFixture(t, Config{FPS: 25, IgnoreTimestamps: true}, c.codec, "")
 	for _, packets := range slices.Delete(c.frames, 5, 5+16) {
 		b.send(packets, nil)
 		b.decoded(0)
 	}
-	if images, gaps := b.shots(); len(images) != 5 || len(gaps) != 25 {
+	if images, gaps := b.acquisitions(); len(images) != 5 || len(gaps) != 25 {
 		t.Errorf("%d images and %d gaps, want 5 and 25", len(images), len(gaps))
 	}
 }
@@ -103,7 +103,7 @@ func TestWithFPSARelayMayDropAWholeCycleOfFrameNumbers(t *testing.T) {
 func TestCamerasThatMisuseTheMarker(t *testing.T) {
 	c := encode(t, 30, asH264+":slice-max-size=1000")
 	for _, marker := range []bool{false, true} {
-		b := newBench(t, Config{}, c.codec, "")
+		b := newReceiverFixture(t, Config{}, c.codec, "")
 		for _, packets := range c.frames {
 			for _, p := range packets {
 				p.Marker = marker
@@ -111,7 +111,7 @@ func TestCamerasThatMisuseTheMarker(t *testing.T) {
 			b.send(packets, nil)
 		}
 		b.decoded(0)
-		images, _ := b.shots()
+		images, _ := b.acquisitions()
 		for _, shot := range images {
 			if n, difference := identify(shot.Frame.Image); difference > codecError {
 				t.Errorf("marker always %v: frame %d differs by %d", marker, n, difference)
@@ -126,7 +126,7 @@ func TestCamerasThatMisuseTheMarker(t *testing.T) {
 func TestAHungDecoderBlocksNothingAndEachFrameIsAGap(t *testing.T) {
 	const frames = 400
 	c := encode(t, 1, asH264)
-	b := newBench(t, Config{IgnoreTimestamps: true}, c.codec, "")
+	b := newReceiverFixture(t, Config{IgnoreTimestamps: true}, c.codec, "")
 	b.send(c.frames[0], nil)
 	b.decoded(0)
 	videotest.Signal(t, syscall.SIGSTOP)
@@ -139,7 +139,7 @@ func TestAHungDecoderBlocksNothingAndEachFrameIsAGap(t *testing.T) {
 	}
 	b.mu.Unlock()
 	b.close()
-	images, gaps := b.shots()
+	images, gaps := b.acquisitions()
 	if len(images)+len(gaps) != frames || !errors.Is(errors.Join(gaps...), errSlowDecoder) {
 		t.Errorf("%d images and %d gaps, want %d in all and an overflow", len(images), len(gaps), frames)
 	}

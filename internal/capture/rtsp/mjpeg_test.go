@@ -70,15 +70,15 @@ func at(n int, packets []*rtp.Packet) []*rtp.Packet {
 	return packets
 }
 
-func mjpegBench(t testing.TB, config Config, sdp string) *bench {
+func newMJPEGFixture(t testing.TB, config Config, sdp string) *receiverFixture {
 	config.IgnoreTimestamps = true
-	return newBench(t, config, &format.MJPEG{}, sdp)
+	return newReceiverFixture(t, config, &format.MJPEG{}, sdp)
 }
 
 // want checks that the queue holds that many gaps, and the pixels of these files.
-func (b *bench) want(gaps int, files ...[]byte) {
+func (b *receiverFixture) want(gaps int, files ...[]byte) {
 	b.t.Helper()
-	images, got := b.shots()
+	images, got := b.acquisitions()
 	if len(images) != len(files) || len(got) != gaps {
 		b.t.Fatalf("%d images and gaps %v, want %d and %d", len(images), got, len(files), gaps)
 	}
@@ -96,7 +96,7 @@ func TestMJPEGBurstOfOneFrameJoinsNoHalves(t *testing.T) {
 	bottom := rfc2435(other, 255, true)
 	for cut := 1; cut < min(len(top), len(bottom)); cut++ {
 		for step := range 2 { // with 0, the camera's timestamps stand still
-			b := mjpegBench(t, Config{}, "")
+			b := newMJPEGFixture(t, Config{}, "")
 			b.send(at(0, top), nil)
 			b.send(at(step, top), func(i int) bool { return i >= cut })
 			b.send(at(2*step, bottom), func(i int) bool { return i < cut })
@@ -108,7 +108,7 @@ func TestMJPEGBurstOfOneFrameJoinsNoHalves(t *testing.T) {
 
 func TestMJPEGRestartMarkers(t *testing.T) {
 	file := cjpeg(t, 1, 160, 128, "-restart", "3B")
-	b := mjpegBench(t, Config{}, "")
+	b := newMJPEGFixture(t, Config{}, "")
 	b.send(rfc2435(file, 255, true), nil)
 	b.want(0, file)
 }
@@ -116,7 +116,7 @@ func TestMJPEGRestartMarkers(t *testing.T) {
 func TestMJPEGTablesSentOnce(t *testing.T) {
 	fine := cjpeg(t, 1, 160, 128, "-quality", "90")
 	coarse := cjpeg(t, 2, 160, 128, "-quality", "50")
-	b := mjpegBench(t, Config{}, "")
+	b := newMJPEGFixture(t, Config{}, "")
 	b.send(at(0, rfc2435(fine, 128, true)), nil)
 	b.send(at(1, rfc2435(coarse, 129, true)), nil)
 	b.send(at(2, rfc2435(fine, 128, false)), func(i int) bool { return i == 1 })
@@ -140,16 +140,16 @@ func TestMJPEGBeyond2040Pixels(t *testing.T) {
 		p.Payload[jpegWidth] = 0
 		p.Payload[jpegHeight] = 0
 	}
-	for _, b := range []*bench{
-		mjpegBench(t, Config{Width: 2592, Height: 24}, ""),
-		mjpegBench(t, Config{}, "m=video 0 RTP/AVP 26\r\na=x-dimensions:2592,24\r\n"),
+	for _, b := range []*receiverFixture{
+		newMJPEGFixture(t, Config{Width: 2592, Height: 24}, ""),
+		newMJPEGFixture(t, Config{}, "m=video 0 RTP/AVP 26\r\na=x-dimensions:2592,24\r\n"),
 	} {
 		b.send(at(0, modulo), nil)
 		b.send(at(1, zero), nil)
 		b.send(at(2, rfc2435(cjpeg(t, 1, 160, 128), 255, true)), nil) // somebody has changed the resolution
 		b.want(1, file, file)
 	}
-	b := mjpegBench(t, Config{}, "")
+	b := newMJPEGFixture(t, Config{}, "")
 	b.send(zero, nil)
 	b.want(1)
 }
@@ -172,9 +172,9 @@ func TestMJPEGThatASenderGarbledFailsTheCheck(t *testing.T) {
 			rfc2435(bytes.Replace(restarts, []byte{0xFF, 0xDD}, []byte{0xFF, 0xFE}, 1), 255, true), inspection.ErrImage,
 		},
 	} {
-		b := mjpegBench(t, Config{}, "")
+		b := newMJPEGFixture(t, Config{}, "")
 		b.send(c.packets, nil)
-		images, _ := b.shots()
+		images, _ := b.acquisitions()
 		if err := video.CheckImage(t.Context(), images[0].Frame.Image); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
 		}
@@ -185,7 +185,7 @@ func FuzzMJPEG(f *testing.F) {
 	packets := rfc2435(cjpeg(f, 1, 160, 128, "-restart", "1"), 128, true)
 	f.Add(packets[0].Payload, packets[1].Payload, "a=x-dimensions:160,128", 0, false)
 	f.Fuzz(func(t *testing.T, first, second []byte, sdp string, n int, marker bool) {
-		b := mjpegBench(t, Config{}, sdp)
+		b := newMJPEGFixture(t, Config{}, sdp)
 		b.send([]*rtp.Packet{{Header: rtp.Header{Marker: marker}, Payload: first}}, nil)
 		b.send(at(n, []*rtp.Packet{{Header: rtp.Header{Marker: true}, Payload: second}}), nil)
 		if b.failed != nil {

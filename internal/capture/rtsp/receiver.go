@@ -57,7 +57,7 @@ type receiver struct {
 	mu         sync.Mutex
 	assembler  assembler
 	clock      clock
-	cadence    cadence
+	cadence    frameIntervalEstimator
 	ssrc       uint32
 	lastPacket time.Time
 	lastImage  time.Time
@@ -69,7 +69,7 @@ func newReceiver(config Config, queue *camera.Queue) *receiver {
 	return &receiver{
 		config:  config,
 		queue:   queue,
-		cadence: cadence{fps: config.FPS},
+		cadence: frameIntervalEstimator{fps: config.FPS},
 		lastGap: errPacketLoss,
 	}
 }
@@ -103,7 +103,7 @@ func (r *receiver) packet(p *rtp.Packet, now time.Time) {
 func (r *receiver) countMissing(f *frame, atLeast int) int {
 	n := max(r.cadence.add(f.pts, f.lostBefore), atLeast)
 	if !r.joining() {
-		r.queue.PutMissing(f.shot(), uint64(n), errFrameLoss)
+		r.queue.PutMissing(f.acquisition(), uint64(n), errFrameLoss)
 	}
 	return n
 }
@@ -112,8 +112,8 @@ func (r *receiver) countMissing(f *frame, atLeast int) int {
 // are no gaps. If no image comes at all, watch says why.
 func (r *receiver) joining() bool { return r.queue.LiveStats().Whole == 0 }
 
-func (s stamp) shot() camera.Shot {
-	return camera.Shot{Name: s.due.Format("15:04:05.000"), Due: s.due}
+func (s stamp) acquisition() camera.Acquisition {
+	return camera.Acquisition{Name: s.due.Format("15:04:05.000"), Due: s.due}
 }
 
 func (r *receiver) deliver(at stamp, im inspection.Image) {
@@ -121,7 +121,7 @@ func (r *receiver) deliver(at stamp, im inspection.Image) {
 		r.gap(at, errUnsettled)
 		return
 	}
-	shot := at.shot()
+	shot := at.acquisition()
 	shot.Frame.Image = im
 	r.lastImage = time.Now()
 	r.queue.Up()
@@ -132,7 +132,7 @@ func (r *receiver) deliver(at stamp, im inspection.Image) {
 func (r *receiver) gap(at stamp, why error) {
 	r.lastGap = why
 	if !r.joining() || errors.Is(why, inspection.ErrImageTooLarge) || errors.Is(why, errSize) {
-		r.queue.PutIncomplete(at.shot(), why)
+		r.queue.PutIncomplete(at.acquisition(), why)
 	}
 }
 
@@ -155,7 +155,7 @@ func (r *receiver) check(began, now time.Time) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	timeout := r.config.Timeout
-	patience := r.config.patience()
+	patience := r.config.timeout()
 	switch {
 	case r.failed != nil:
 		return r.failed

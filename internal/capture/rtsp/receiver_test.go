@@ -20,13 +20,13 @@ func TestFramesOfWhichNothingArrivesAreCounted(t *testing.T) {
 		sent bool
 		want int
 	}{"lost": {0, true, 5}, "variable rate": {0, false, 0}, "skipped at a constant rate": {25, false, 5}} {
-		b := mjpegBench(t, Config{FPS: c.fps}, "")
+		b := newMJPEGFixture(t, Config{FPS: c.fps}, "")
 		for n := range 20 {
 			if absent := n == 1 || n >= 10 && n < 14; !absent || c.sent {
 				b.send(at(n, packets), func(int) bool { return absent })
 			}
 		}
-		if images, gaps := b.shots(); len(images) != 15 || len(gaps) != c.want {
+		if images, gaps := b.acquisitions(); len(images) != 15 || len(gaps) != c.want {
 			t.Errorf("%s: %d images and %d gaps, want 15 and %d", name, len(images), len(gaps), c.want)
 		}
 	}
@@ -34,7 +34,7 @@ func TestFramesOfWhichNothingArrivesAreCounted(t *testing.T) {
 
 func TestAFrameThatWaitedKeepsItsAge(t *testing.T) {
 	packets := rfc2435(cjpeg(t, 1, 16, 16), 255, true)
-	b := newBench(t, Config{}, &format.MJPEG{}, "")
+	b := newReceiverFixture(t, Config{}, &format.MJPEG{}, "")
 	began := b.now
 	for n := -50; n <= 0; n++ { // from the server's cache
 		b.now = began
@@ -46,7 +46,7 @@ func TestAFrameThatWaitedKeepsItsAge(t *testing.T) {
 			b.now = b.now.Add(time.Second) // congestion
 		}
 		b.send(at(n, packets), nil)
-		images, _ := b.shots()
+		images, _ := b.acquisitions()
 		if off := images[0].Due.Sub(began) - time.Duration(n)*period; off.Abs() > 10*time.Millisecond {
 			t.Fatalf("frame %d is dated %v off", n, off)
 		}
@@ -71,7 +71,7 @@ func TestClockDriftDoesNotAgeFrames(t *testing.T) {
 
 func TestACameraWithoutImagesIsAway(t *testing.T) {
 	packets := rfc2435(cjpeg(t, 1, 160, 128), 255, true)
-	b := mjpegBench(t, Config{}, "")
+	b := newMJPEGFixture(t, Config{}, "")
 	began := b.now
 	for n := range 400 {
 		b.send(at(n, packets), func(i int) bool { return i == 1 })

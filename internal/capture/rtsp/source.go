@@ -117,8 +117,8 @@ func (s *Source) newClient(target *base.URL, trust *tls.Config, login *digestLog
 		Protocol:              &protocol,
 		TLSConfig:             trust,
 		UserAgent:             "assay",
-		ReadTimeout:           s.config.patience(),
-		InitialUDPReadTimeout: s.config.patience(),
+		ReadTimeout:           s.config.timeout(),
+		InitialUDPReadTimeout: s.config.timeout(),
 		DialContext:           (&net.Dialer{Timeout: s.config.Timeout}).DialContext,
 		ListenPacket:          listenUDP,
 		// The defaults log. Both events leave a hole in the sequence numbers, which the assembler finds in its place.

@@ -22,13 +22,13 @@ import (
 )
 
 // until reads shots up to the first with that error; nil stands for an image.
-func until(t *testing.T, s *Source, want error) camera.Shot {
+func until(t *testing.T, s *Source, want error) camera.Acquisition {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	for {
 		shot, err := s.Next(ctx)
-		if err != nil && (!errors.Is(err, camera.ErrShot) || errors.Is(err, io.EOF)) {
+		if err != nil && (!errors.Is(err, camera.ErrAcquisition) || errors.Is(err, io.EOF)) {
 			t.Fatalf("%v while waiting for %v: %+v", err, want, s.LiveStats())
 		}
 		if err == nil {
@@ -59,7 +59,7 @@ func TestTheSourceOutlivesCameraAndDecoder(t *testing.T) {
 	s := must(Open(Config{
 		URL:          "rtsp://admin@" + cam.address + "/live",
 		PasswordFile: write(t, []byte("\ufeffp@ss/#1\r\n")),
-		Timeout:      patience,
+		Timeout:      testTimeout,
 	}, slog.New(slog.NewTextHandler(&log, nil))))
 	defer s.Close()
 	until(t, s, nil)
@@ -84,7 +84,7 @@ func TestTheSourceOutlivesCameraAndDecoder(t *testing.T) {
 // refusal returns all that is said of a camera that cannot be used.
 func refusal(t *testing.T, config Config) string {
 	var log bytes.Buffer
-	config.Timeout = patience
+	config.Timeout = testTimeout
 	s, err := Open(config, slog.New(slog.NewTextHandler(&log, nil)))
 	if err == nil {
 		eventually(t, "the first attempt", func() bool { return s.LiveStats().State != camera.Connecting })

@@ -1,7 +1,7 @@
 // Package strips assembles the strips of a line-scan camera into one image for each part.
 //
 // Encoder positions decide, never time. Lines that a stopped or reversing belt repeats are cut out. A part with a line
-// that is missing, or whose position is in doubt, is one camera.ErrShot; its neighbours are not affected.
+// that is missing, or whose position is in doubt, is one camera.ErrAcquisition; its neighbours are not affected.
 //
 // With a position for each line (camera.Chunks.Positions) this is exact for any movement. With only the position of a
 // strip's first line (Frame.Encoder), a strip counts once the next position confirms it, and repeated lines are cut

@@ -136,18 +136,18 @@ func (l *line) frame(n int) (f gvtest.Frame, ok bool) {
 }
 
 // recording is a source of prepared shots. One without an image is a lost strip.
-type recording []camera.Shot
+type recording []camera.Acquisition
 
 func (r *recording) Close() error { return nil }
 
-func (r *recording) Next(context.Context) (shot camera.Shot, err error) {
+func (r *recording) Next(context.Context) (acq camera.Acquisition, err error) {
 	if len(*r) == 0 {
-		return shot, io.EOF
+		return acq, io.EOF
 	}
-	if shot, *r = (*r)[0], (*r)[1:]; shot.Frame.Image.Data == nil {
-		err = &camera.BadShot{Place: "camera top", Err: errors.New("packets were lost")}
+	if acq, *r = (*r)[0], (*r)[1:]; acq.Frame.Image.Data == nil {
+		err = &camera.AcquisitionError{Location: "camera top", Err: errors.New("packets were lost")}
 	}
-	return shot, err
+	return acq, err
 }
 
 func (l *line) record() *recording {
@@ -158,7 +158,7 @@ func (l *line) record() *recording {
 			continue
 		}
 		width := len(l.rows[0])
-		shots[n] = camera.Shot{
+		shots[n] = camera.Acquisition{
 			Live:   true,
 			Chunks: &camera.Chunks{Inputs: f.Inputs[:1]},
 			Frame: inspection.Frame{
@@ -187,7 +187,7 @@ type paced struct {
 	cam *gvtest.Camera
 }
 
-func (p paced) Next(ctx context.Context) (camera.Shot, error) {
+func (p paced) Next(ctx context.Context) (camera.Acquisition, error) {
 	p.cam.Pulse()
 	return p.Source.Next(ctx)
 }
@@ -240,10 +240,10 @@ func (l *line) verify(t *testing.T, from camera.Source) (gaps int) {
 	for i, start := range l.starts {
 		// An edge needs the line before it.
 		touched := slices.Contains(arrived[start:start+l.cfg.Length], false) || l.input && !arrived[start-1]
-		switch shot, err := src.Next(ctx); {
-		case touched && errors.Is(err, camera.ErrShot) && shot.Frame.Image.Data == nil:
+		switch acq, err := src.Next(ctx); {
+		case touched && errors.Is(err, camera.ErrAcquisition) && acq.Frame.Image.Data == nil:
 			gaps++
-		case touched || err != nil || !shot.Live || !bytes.Equal(shot.Frame.Image.Data.Bytes(), l.parts[i]):
+		case touched || err != nil || !acq.Live || !bytes.Equal(acq.Frame.Image.Data.Bytes(), l.parts[i]):
 			t.Fatalf("%s: part %d at line %d, touched %v: got other pixels, or %v", l.name, i, start, touched, err)
 		}
 	}

@@ -15,8 +15,8 @@ type part struct {
 	fault    error // why it gets no image, whatever its lines
 }
 
-// finder finds where parts begin.
-type finder struct {
+// partDetector finds where parts begin.
+type partDetector struct {
 	cfg     Config
 	pending []*part // in order
 
@@ -31,9 +31,9 @@ type finder struct {
 	shortest int64 // pulse so far, in lines; 0: none yet
 }
 
-// newFinder starts at line 0, whose encoder value is given. The unseen lines before it passed the camera too.
-func newFinder(cfg Config, encoder, unseen int64) *finder {
-	f := &finder{
+// newPartDetector starts at line 0, whose encoder value is given. The unseen lines before it passed the camera too.
+func newPartDetector(cfg Config, encoder, unseen int64) *partDetector {
+	f := &partDetector{
 		cfg:     cfg,
 		sampled: -unseen - 1,
 		edge:    math.MinInt32,
@@ -47,7 +47,7 @@ func newFinder(cfg Config, encoder, unseen int64) *finder {
 }
 
 // advance adds the parts of a fixed pitch that begin before head.
-func (f *finder) advance(head int64) {
+func (f *partDetector) advance(head int64) {
 	for ; f.cfg.Input == nil; f.index++ {
 		from := int64(math.Round(f.origin + f.index*f.cfg.Pitch))
 		if from >= head {
@@ -58,7 +58,7 @@ func (f *finder) advance(head int64) {
 }
 
 // sample takes the input levels at a line. Samples are every lines apart unless strips were lost.
-func (f *finder) sample(line, inputs, every int64) {
+func (f *partDetector) sample(line, inputs, every int64) {
 	if line <= f.sampled {
 		return
 	}
@@ -91,7 +91,7 @@ func (f *finder) sample(line, inputs, every int64) {
 }
 
 // bridge reports a part if one can have begun between the last sample and line.
-func (f *finder) bridge(line int64, high bool) {
+func (f *partDetector) bridge(line int64, high bool) {
 	earliest := max(f.sampled+1, f.armed, f.edge+f.shortest)
 	if f.shortest == 0 && f.high {
 		earliest = max(earliest, f.edge+int64(f.cfg.Length))
@@ -112,7 +112,7 @@ func (f *finder) bridge(line int64, high bool) {
 	}
 }
 
-func (f *finder) begin(edge int64, fault error) *part {
+func (f *partDetector) begin(edge int64, fault error) *part {
 	from := edge + int64(f.cfg.Offset)
 	p := &part{from, from + int64(f.cfg.Length), fault}
 	f.pending = append(f.pending, p)
@@ -122,7 +122,7 @@ func (f *finder) begin(edge int64, fault error) *part {
 }
 
 // take removes and returns the first part if all is known about it, else nil.
-func (f *finder) take(settled int64) *part {
+func (f *partDetector) take(settled int64) *part {
 	if f.cfg.Input != nil && f.high {
 		settled = min(settled, f.sampled) // the next sample may show that the part is too long
 	}

@@ -27,22 +27,23 @@ var (
 	errEnded = errors.New("the scan ended: inspect the part again")
 )
 
-// Source yields the parts in the strips of another source. That source must yield an ErrShot for each lost strip.
+// Source yields the parts in the strips of another source. That source must yield an ErrAcquisition for each lost
+// strip.
 type Source struct {
 	strips camera.Source
 	cfg    Config
 	log    *slog.Logger
 
-	odometer odometer
-	anchor   int64 // the encoder value of line 0
-	belt     *belt // nil before the first strip
-	finder   *finder
+	odometer encoderTracker
+	anchor   int64       // the encoder value of line 0
+	belt     *lineBuffer // nil before the first strip
+	finder   *partDetector
 	geometry geometry
-	height   int64       // of the last strip
-	last     camera.Shot // the last strip without its image: parts take their labels and time from it
-	lost     int64       // strips since the last whole one
-	cause    error       // of the last loss
-	causeEnd int64       // the line at which that loss ended
+	height   int64              // of the last strip
+	last     camera.Acquisition // the last strip without its image: parts take their labels and time from it
+	lost     int64              // strips since the last whole one
+	cause    error              // of the last loss
+	causeEnd int64              // the line at which that loss ended
 	parts    int
 	ready    []result
 	end      error // what Next returns once ready is empty
@@ -58,8 +59,8 @@ type geometry struct {
 }
 
 type result struct {
-	shot camera.Shot
-	err  error
+	acq camera.Acquisition
+	err error
 }
 
 // New wraps strips, which it closes with itself. Label the strips, not the result: the views of a large part are named
@@ -76,23 +77,23 @@ func New(strips camera.Source, cfg Config, log *slog.Logger) (*Source, error) {
 }
 
 // Next implements camera.Source. Frame.Encoder is the position of the image's first line, continued past overflows.
-// Shot.Due is that of the strip that completed the part. Strips that can never be joined, such as those without an
-// encoder value, end the source with inspection.ErrInvalid.
-func (s *Source) Next(ctx context.Context) (camera.Shot, error) {
+// Acquisition.Due is that of the strip that completed the part. Strips that can never be joined, such as those without
+// an encoder value, end the source with inspection.ErrInvalid.
+func (s *Source) Next(ctx context.Context) (camera.Acquisition, error) {
 	for len(s.ready) == 0 {
 		if s.end != nil {
-			return camera.Shot{}, s.end
+			return camera.Acquisition{}, s.end
 		}
 		strip, err := s.strips.Next(ctx)
 		switch {
 		case err == nil:
 			err = s.add(strip)
 			strip.Frame.Image.Data.Release()
-		case errors.Is(err, camera.ErrShot):
-			s.lose(strip, err)
+		case errors.Is(err, camera.ErrAcquisition):
+			s.recordLoss(strip, err)
 			continue
 		case ctx.Err() != nil:
-			return camera.Shot{}, err
+			return camera.Acquisition{}, err
 		}
 		if err != nil {
 			s.finish(err)
@@ -100,7 +101,7 @@ func (s *Source) Next(ctx context.Context) (camera.Shot, error) {
 	}
 	next := s.ready[0]
 	s.ready = slices.Delete(s.ready, 0, 1)
-	return next.shot, next.err
+	return next.acq, next.err
 }
 
 // LiveStats returns the counts of the source inside, which are of strips. They are zero if that is not live.
@@ -129,8 +130,9 @@ func (s *Source) finish(err error) {
 	s.end = err
 }
 
-// lose notes a lost strip. The next position tells which parts it touched; if none comes, that must not be silent.
-func (s *Source) lose(strip camera.Shot, err error) {
+// recordLoss notes a lost strip. The next position tells which parts it touched; if none comes, that must not be
+// silent.
+func (s *Source) recordLoss(strip camera.Acquisition, err error) {
 	s.last = strip
 	s.cause = err
 	s.lost++
@@ -139,11 +141,11 @@ func (s *Source) lose(strip camera.Shot, err error) {
 		every = max(every, int64(s.cfg.Length)/s.height)
 	}
 	if s.lost%every == 0 {
-		s.gap(s.newShot(), fmt.Errorf("%d strips in a row are lost: %w", every, err))
+		s.gap(s.newAcquisition(), fmt.Errorf("%d strips in a row are lost: %w", every, err))
 	}
 }
 
-func (s *Source) check(strip camera.Shot, chunks *camera.Chunks) error {
+func (s *Source) check(strip camera.Acquisition, chunks *camera.Chunks) error {
 	im := strip.Frame.Image
 	var problem string
 	switch {
@@ -163,7 +165,7 @@ func (s *Source) check(strip camera.Shot, chunks *camera.Chunks) error {
 	return fmt.Errorf("%w: line scan: %s %s", inspection.ErrInvalid, cmp.Or(strip.Name, "a strip"), problem)
 }
 
-func (s *Source) add(strip camera.Shot) error {
+func (s *Source) add(strip camera.Acquisition) error {
 	im := strip.Frame.Image
 	chunks := cmp.Or(strip.Chunks, &camera.Chunks{})
 	if err := s.check(strip, chunks); err != nil {
@@ -171,7 +173,7 @@ func (s *Source) add(strip camera.Shot) error {
 	}
 	strip.Frame.Image = inspection.Image{}
 	if err := im.Validate(); err != nil {
-		s.lose(strip, err)
+		s.recordLoss(strip, err)
 		return nil
 	}
 	s.last = strip
@@ -211,9 +213,9 @@ func (s *Source) locate(encoder int64) (line, lost int64) {
 		}
 	}
 	if s.belt == nil {
-		s.odometer = odometer{cfg: s.cfg, value: encoder}
-		s.belt = &belt{tolerance: s.cfg.Tolerance, rows: map[int64]row{}}
-		s.finder = newFinder(s.cfg, encoder, lost)
+		s.odometer = encoderTracker{cfg: s.cfg, value: encoder}
+		s.belt = &lineBuffer{tolerance: s.cfg.Tolerance, rows: map[int64]row{}}
+		s.finder = newPartDetector(s.cfg, encoder, lost)
 		s.anchor = encoder
 		s.causeEnd = math.MinInt64
 		line = 0
@@ -251,7 +253,7 @@ func (s *Source) collect() {
 // restart gives up all positions, so that lines from before and after are never joined.
 func (s *Source) restart(why error) {
 	s.flush(why)
-	s.gap(s.newShot(), why)
+	s.gap(s.newAcquisition(), why)
 	s.lost = 0
 }
 

@@ -37,12 +37,12 @@ func (l *line) drive(runs ...int) *line {
 // outcomes returns a word for each shot: the part's index, - for a gap, ? for any other image.
 func (l *line) outcomes(t *testing.T, from camera.Source) (words, reasons string) {
 	for src := l.open(t, from); ; {
-		shot, err := src.Next(t.Context())
-		i := slices.IndexFunc(l.parts, func(p []byte) bool { return bytes.Contains(shot.Frame.Image.Data.Bytes(), p) })
+		acq, err := src.Next(t.Context())
+		i := slices.IndexFunc(l.parts, func(p []byte) bool { return bytes.Contains(acq.Frame.Image.Data.Bytes(), p) })
 		switch {
 		case errors.Is(err, io.EOF):
 			return strings.TrimSpace(words), reasons
-		case errors.Is(err, camera.ErrShot):
+		case errors.Is(err, camera.ErrAcquisition):
 			words = words + " -"
 			reasons = reasons + err.Error() + "\n"
 		case err != nil:
@@ -116,8 +116,8 @@ func TestPositionsAreGivenUpAfterAResetOrReconnect(t *testing.T) {
 	l.cfg.MaxReverse = 50
 	l.expect(t, l.drive(0, 192, 0, 144).record(), "0 - - 0", "encoder jumped")
 	shots := l.drive(0, 384).record()
-	for _, shot := range (*shots)[12:] {
-		shot.Chunks.Connection++
+	for _, acq := range (*shots)[12:] {
+		acq.Chunks.Connection++
 	}
 	l.expect(t, shots, "0 - - - 2", "reconnected")
 	l.expect(t, new(make(recording, 32)), "- -", "16 strips in a row are lost")
@@ -128,8 +128,8 @@ func TestEncoderThatCountsDownWithJitter(t *testing.T) {
 	l.cfg.CountsPerLine = -2.5
 	l.cfg.Origin = -58
 	shots := l.record()
-	for n, shot := range *shots {
-		*shot.Frame.Encoder = int64(n%2-40*n) & 0xffff
+	for n, acq := range *shots {
+		*acq.Frame.Encoder = int64(n%2-40*n) & 0xffff
 	}
 	l.expect(t, shots, "0 1 2", "")
 }
@@ -165,8 +165,8 @@ func TestLargePartBecomesOverlappingViews(t *testing.T) {
 		runs := map[string]bool{"": true}
 		for i, part := range l.parts {
 			for view, end := 1, 10; end < length; view++ {
-				shot, err := src.Next(t.Context())
-				f := shot.Frame
+				acq, err := src.Next(t.Context())
+				f := acq.Frame
 				from := bytes.Index(part, f.Image.Data.Bytes())
 				runs[f.RunID] = true
 				if err != nil || from < 0 || from/width > end-10 || f.Image.Height > limit || len(runs) != i+2 ||

@@ -10,22 +10,22 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// newShot begins the shot of the next part.
-func (s *Source) newShot() camera.Shot {
+// newAcquisition begins the shot of the next part.
+func (s *Source) newAcquisition() camera.Acquisition {
 	s.parts++
-	shot := camera.Shot{
+	acq := camera.Acquisition{
 		Name:  fmt.Sprintf("part %d", s.parts),
 		Due:   s.last.Due,
 		Live:  s.last.Live,
 		Frame: s.last.Frame,
 	}
-	shot.Frame.Encoder = nil
-	shot.Frame.Exposure = 0 // the last strip was exposed long after the part's trigger
-	return shot
+	acq.Frame.Encoder = nil
+	acq.Frame.Exposure = 0 // the last strip was exposed long after the part's trigger
+	return acq
 }
 
-func (s *Source) gap(shot camera.Shot, why error) {
-	s.ready = append(s.ready, result{shot, &camera.BadShot{Place: "line scan, " + shot.Name, Err: why}})
+func (s *Source) gap(acq camera.Acquisition, why error) {
+	s.ready = append(s.ready, result{acq, &camera.AcquisitionError{Location: "line scan, " + acq.Name, Err: why}})
 }
 
 func (s *Source) position(line int64) *int64 {
@@ -43,7 +43,7 @@ func (s *Source) fault(p *part, why error) error {
 		}
 		return fmt.Errorf("lines %s of %d are missing: %w", lines, p.to-p.from, why)
 	}
-	if lines := s.belt.doubtful(p); lines != "" {
+	if lines := s.belt.uncertain(p); lines != "" {
 		return fmt.Errorf("lines %s of %d have no certain position, the belt turned or slipped within a strip: "+
 			"check counts_per_line, and set the camera's EncoderOutputMode to PositionUp", lines, p.to-p.from)
 	}
@@ -52,36 +52,36 @@ func (s *Source) fault(p *part, why error) error {
 
 // emit queues a part as a gap, as one image, or as views of one size.
 func (s *Source) emit(p *part, why error) {
-	shot := s.newShot()
-	shot.Frame.Encoder = s.position(p.from)
+	acq := s.newAcquisition()
+	acq.Frame.Encoder = s.position(p.from)
 	if err := s.fault(p, why); err != nil {
-		s.gap(shot, err)
+		s.gap(acq, err)
 		return
 	}
 	length := p.to - p.from
 	overlap := int64(s.cfg.Overlap)
 	limit := int64(s.cfg.MaxBytes / len(s.belt.rows[p.from].pixels))
 	if length <= limit {
-		shot.Frame.Image = s.image(p.from, length)
-		s.ready = append(s.ready, result{shot: shot})
+		acq.Frame.Image = s.image(p.from, length)
+		s.ready = append(s.ready, result{acq: acq})
 		return
 	}
 	views := ceilDiv(length-overlap, max(limit-overlap, 1))
 	height := ceilDiv(length-overlap, views) + overlap
-	shot.Frame.RunID = cmp.Or(shot.Frame.RunID, rand.Text()) // the node joins the views by it
-	shot.Frame.Segments = uint32(views)
+	acq.Frame.RunID = cmp.Or(acq.Frame.RunID, rand.Text()) // the node joins the views by it
+	acq.Frame.Segments = uint32(views)
 	for i := range views {
-		view := shot
+		view := acq
 		from := p.from + i*(length-height)/(views-1)
 		suffix := fmt.Sprintf("-%d", i+1)
 		view.Name += suffix
-		view.Frame.View = cmp.Or(shot.Frame.View, "view") + suffix
+		view.Frame.View = cmp.Or(acq.Frame.View, "view") + suffix
 		if view.Frame.Reference != "" {
 			view.Frame.Reference += suffix
 		}
 		view.Frame.Encoder = s.position(from)
 		view.Frame.Image = s.image(from, height)
-		s.ready = append(s.ready, result{shot: view})
+		s.ready = append(s.ready, result{acq: view})
 	}
 }
 

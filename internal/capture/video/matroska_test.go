@@ -122,7 +122,7 @@ func count(t *testing.T, s *Source) (good int, bad []error) {
 		switch _, err := s.Next(t.Context()); {
 		case errors.Is(err, io.EOF):
 			return good, bad
-		case errors.Is(err, camera.ErrShot):
+		case errors.Is(err, camera.ErrAcquisition):
 			bad = append(bad, err)
 		case err != nil:
 			t.Fatal(err)

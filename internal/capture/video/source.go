@@ -58,21 +58,21 @@ func (s *Source) start(ctx context.Context) (err error) {
 // Len is the number of frames by the file's duration and frame rate; -1 if it declares none.
 func (s *Source) Len() int { return cmp.Or(s.declared, -1) }
 
-// Next returns the next frame. A damaged frame is an ErrShot, and so is each that depends on it. If a part of the file
-// is missing, one more ErrShot without a serial says so before io.EOF.
-func (s *Source) Next(ctx context.Context) (camera.Shot, error) {
+// Next returns the next frame. A damaged frame is an ErrAcquisition, and so is each that depends on it. If a part of
+// the file is missing, one more ErrAcquisition without a serial says so before io.EOF.
+func (s *Source) Next(ctx context.Context) (camera.Acquisition, error) {
 	switch {
 	case s.closed:
-		return camera.Shot{}, fmt.Errorf("video %s: %w", s.config.Path, inspection.ErrClosed)
+		return camera.Acquisition{}, fmt.Errorf("video %s: %w", s.config.Path, inspection.ErrClosed)
 	case ctx.Err() != nil:
-		return camera.Shot{}, ctx.Err()
+		return camera.Acquisition{}, ctx.Err()
 	case s.ended:
-		return camera.Shot{}, io.EOF
+		return camera.Acquisition{}, io.EOF
 	}
 	m, err := s.receive(ctx)
 	if err != nil {
 		if ctx.Err() != nil {
-			return camera.Shot{}, ctx.Err()
+			return camera.Acquisition{}, ctx.Err()
 		}
 		m = child.Message{
 			Kind: child.End,
@@ -80,18 +80,18 @@ func (s *Source) Next(ctx context.Context) (camera.Shot, error) {
 		}
 	}
 	if s.ended = m.Kind == child.End; s.ended && m.Text == "" {
-		return camera.Shot{}, io.EOF
+		return camera.Acquisition{}, io.EOF
 	}
 	s.read++
-	shot := camera.Shot{Name: s.config.name(s.read)}
+	acq := camera.Acquisition{Name: s.config.name(s.read)}
 	if !s.config.NoSerial && !s.ended {
-		shot.Frame.Serial = shot.Name
+		acq.Frame.Serial = acq.Name
 	}
 	if m.Kind != child.Image {
-		return shot, &camera.BadShot{Place: s.config.Path, Err: m.Err()}
+		return acq, &camera.AcquisitionError{Location: s.config.Path, Err: m.Err()}
 	}
-	shot.Frame.Image = m.Image()
-	return shot, nil
+	acq.Frame.Image = m.Image()
+	return acq, nil
 }
 
 // receive restarts a decoder that has crashed, unless it crashes at the same frame again.

@@ -52,20 +52,20 @@ func write(t *testing.T, name string, data []byte) string {
 func readAll(t *testing.T, s *Source, inPlace bool) (images int, gaps []error) {
 	t.Helper()
 	for {
-		shot, err := s.Next(t.Context())
+		acq, err := s.Next(t.Context())
 		switch {
 		case errors.Is(err, io.EOF):
 			return images, gaps
-		case errors.Is(err, camera.ErrShot) && shot.Frame.Image.Data == nil:
+		case errors.Is(err, camera.ErrAcquisition) && acq.Frame.Image.Data == nil:
 			gaps = append(gaps, err)
 			continue
-		case err != nil || shot.Frame.Image.Validate() != nil || shot.Frame.Image.PixelFormat != inspection.BGR8:
-			t.Fatalf("%+v: %v", shot, err)
+		case err != nil || acq.Frame.Image.Validate() != nil || acq.Frame.Image.PixelFormat != inspection.BGR8:
+			t.Fatalf("%+v: %v", acq, err)
 		}
 		images++
-		n, difference := videotest.Identify(shot.Frame.Image.Data.Bytes())
-		if difference > codecError || inPlace && shot.Frame.Serial != fmt.Sprintf("line 3-%06d", n+1) {
-			t.Errorf("%s shows frame %d and differs from it by %d", shot.Frame.Serial, n+1, difference)
+		n, difference := videotest.Identify(acq.Frame.Image.Data.Bytes())
+		if difference > codecError || inPlace && acq.Frame.Serial != fmt.Sprintf("line 3-%06d", n+1) {
+			t.Errorf("%s shows frame %d and differs from it by %d", acq.Frame.Serial, n+1, difference)
 		}
 	}
 }
@@ -121,7 +121,7 @@ func TestColoursFollowTheMatrixAndRange(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "colour.mp4")
 		options := strings.Fields("-f rawvideo -s 32x32 -i - -c:v libx264 -qp 0 " + c.declared)
 		videotest.FFmpeg(t, yuv, append(options, path)...)
-		shot, err := open(t, Config{Path: path, Colour: c.override}).Next(t.Context())
+		acq, err := open(t, Config{Path: path, Colour: c.override}).Next(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -133,7 +133,7 @@ func TestColoursFollowTheMatrixAndRange(t *testing.T) {
 		r := luma + 2*(1-c.kr)*(v-128)*gain
 		b := luma + 2*(1-c.kb)*(u-128)*gain
 		want := [3]float64{b, (luma - c.kr*r - c.kb*b) / (1 - c.kr - c.kb), r}
-		for i, got := range shot.Frame.Image.Data.Bytes() {
+		for i, got := range acq.Frame.Image.Data.Bytes() {
 			if math.Abs(float64(got)-want[i%3]) > 1 {
 				t.Fatalf("%+v: sample %d is %d, want BGR %.1f", c, i, got, want)
 			}
@@ -146,8 +146,8 @@ func TestARotatedVideoStandsAsInAPlayer(t *testing.T) {
 	plain := videotest.Encode(t, "plain.mp4", 1, "-c:v libx264rgb -qp 0")
 	videotest.FFmpeg(t, nil, "-i", plain, "-c", "copy", "-metadata:s:v", "rotate=90", path)
 	want := videotest.FFmpeg(t, nil, "-i", path, "-f", "rawvideo", "-pix_fmt", "bgr24", "-")
-	shot, err := open(t, Config{Path: path}).Next(t.Context())
-	if im := shot.Frame.Image; err != nil || im.Width != videotest.Height || !bytes.Equal(im.Data.Bytes(), want) {
+	acq, err := open(t, Config{Path: path}).Next(t.Context())
+	if im := acq.Frame.Image; err != nil || im.Width != videotest.Height || !bytes.Equal(im.Data.Bytes(), want) {
 		t.Errorf("%d x %d pixels, %v; want those of ffmpeg", im.Width, im.Height, err)
 	}
 }
@@ -198,9 +198,9 @@ func TestFilesThatCannotBeRead(t *testing.T) {
 	path := videotest.Encode(t, "GBK \xb0\xe5.avi", 1, mjpeg)
 	size := int64(3 * videotest.Width * videotest.Height)
 	refused(Config{Path: path, MaxBytes: size - 1}, inspection.ErrImageTooLarge, "160 x 128")
-	shot, err := open(t, Config{Path: path, MaxBytes: size, NoSerial: true}).Next(t.Context())
-	if err != nil || shot.Frame.Serial != "" {
-		t.Errorf("serial %q, %v; want an image without serial", shot.Frame.Serial, err)
+	acq, err := open(t, Config{Path: path, MaxBytes: size, NoSerial: true}).Next(t.Context())
+	if err != nil || acq.Frame.Serial != "" {
+		t.Errorf("serial %q, %v; want an image without serial", acq.Frame.Serial, err)
 	}
 	t.Setenv(child.PathVariable, "/no/assay-video")
 	refused(Config{Path: path}, inspection.ErrUnavailable, "make build")

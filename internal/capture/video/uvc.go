@@ -126,18 +126,18 @@ func (u *UVC) session(ctx context.Context) error {
 func (u *UVC) put(m child.Message) {
 	u.queue.Up()
 	u.frames++
-	shot := camera.Shot{Name: fmt.Sprintf("frame %d", u.frames)}
+	acq := camera.Acquisition{Name: fmt.Sprintf("frame %d", u.frames)}
 	if now := time.Now(); !m.Captured.IsZero() {
-		shot.Due = now.Add(min(0, m.Captured.Sub(now))) // on this process's monotonic clock
+		acq.Due = now.Add(min(0, m.Captured.Sub(now))) // on this process's monotonic clock
 	}
 	switch {
 	case m.Kind == child.Image:
-		shot.Frame.Image = m.Image()
-		u.queue.Put(shot)
+		acq.Frame.Image = m.Image()
+		u.queue.Put(acq)
 	case m.Missing:
-		u.queue.PutMissing(shot, 1, m.Err())
+		u.queue.PutMissing(acq, 1, m.Err())
 	default:
-		u.queue.PutIncomplete(shot, m.Err())
+		u.queue.PutIncomplete(acq, m.Err())
 	}
 }
 

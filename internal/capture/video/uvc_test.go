@@ -68,20 +68,20 @@ func TestUVCReportsEveryFrameAndComesBack(t *testing.T) {
 	} {
 		u := openUVC(t, UVCConfig{Device: write(t, "device", c.buffer), Format: format, FPS: 30})
 		for i, gap := range []string{"", "incomplete", "incomplete", "dropped", "dropped", "", "interrupted", ""} {
-			shot, err := u.Next(ctx)
-			switch got := shot.Frame.Image.Data.Bytes(); {
+			acq, err := u.Next(ctx)
+			switch got := acq.Frame.Image.Data.Bytes(); {
 			case gap != "":
-				if !errors.Is(err, camera.ErrShot) || !strings.Contains(err.Error(), gap) || got != nil {
+				if !errors.Is(err, camera.ErrAcquisition) || !strings.Contains(err.Error(), gap) || got != nil {
 					t.Fatalf("%s, shot %d: %v, want a gap: %s", format, i, err, gap)
 				}
-			case err != nil || !bytes.Equal(got, c.want) || time.Since(shot.Due) < 4*time.Second:
+			case err != nil || !bytes.Equal(got, c.want) || time.Since(acq.Due) < 4*time.Second:
 				t.Fatalf(
 					"%s, shot %d: %v, bytes %.6x, due %v; want %.6x of 5 s ago",
 					format,
 					i,
 					err,
 					got,
-					shot.Due,
+					acq.Due,
 					c.want,
 				)
 			}

@@ -104,8 +104,8 @@ const benchHelp = "Send simulated frames from memory, and report throughput and 
 	"frames were not judged or recorded."
 
 // loadFrames reads at most n frames into memory.
-func loadFrames(ctx context.Context, src camera.Source, n int) ([]camera.Shot, error) {
-	var frames []camera.Shot
+func loadFrames(ctx context.Context, src camera.Source, n int) ([]camera.Acquisition, error) {
+	var frames []camera.Acquisition
 	for len(frames) < n {
 		acquisition, err := src.Next(ctx)
 		if errors.Is(err, io.EOF) {
@@ -124,7 +124,7 @@ func loadFrames(ctx context.Context, src camera.Source, n int) ([]camera.Shot, e
 
 // memorySource yields frames in a loop for a duration. That starts with the first frame, not with connecting.
 type memorySource struct {
-	frames   []camera.Shot
+	frames   []camera.Acquisition
 	next     int
 	duration time.Duration
 	until    time.Time
@@ -132,11 +132,11 @@ type memorySource struct {
 
 func (m *memorySource) Close() error { return nil }
 
-func (m *memorySource) Next(ctx context.Context) (camera.Shot, error) {
+func (m *memorySource) Next(ctx context.Context) (camera.Acquisition, error) {
 	if m.until.IsZero() {
 		m.until = time.Now().Add(m.duration)
 	} else if time.Now().After(m.until) {
-		return camera.Shot{}, io.EOF
+		return camera.Acquisition{}, io.EOF
 	}
 	acquisition := m.frames[m.next%len(m.frames)]
 	m.next++
@@ -149,7 +149,7 @@ func runBench(
 	ctx context.Context,
 	a *cli.App,
 	cam cli.CameraFlags,
-	frames []camera.Shot,
+	frames []camera.Acquisition,
 	streams int,
 	rate float64,
 	duration time.Duration,
@@ -189,7 +189,7 @@ func runBench(
 					Budget:    cam.Budget,
 					Simulated: true,
 				},
-				func(_ camera.Shot, o camera.Outcome) error {
+				func(_ camera.Acquisition, o camera.Outcome) error {
 					mu.Lock()
 					defer mu.Unlock()
 					_ = bar.Add(1)
@@ -209,7 +209,7 @@ func runBench(
 	return errors.Join(printBench(a, sum, frames, streams, rate), sum.Check())
 }
 
-func printBench(a *cli.App, sum *cli.Summary, frames []camera.Shot, streams int, rate float64) error {
+func printBench(a *cli.App, sum *cli.Summary, frames []camera.Acquisition, streams int, rate float64) error {
 	size := int64(0)
 	for _, s := range frames {
 		size += int64(s.Frame.Image.Data.Len())

@@ -124,7 +124,7 @@ func runSweep(
 	ctx context.Context,
 	a *cli.App,
 	cam cli.CameraFlags,
-	frames []camera.Shot,
+	frames []camera.Acquisition,
 	streams int,
 	duration time.Duration,
 	f sweepFlags,

@@ -163,7 +163,7 @@ func streamBoards(ctx context.Context, a *cli.App, source *synthetic.Source) (fa
 	err = s.Run(
 		ctx,
 		cli.OverrideSource{Source: source, Budget: FrameTimeout},
-		func(_ camera.Shot, o camera.Outcome) error {
+		func(_ camera.Acquisition, o camera.Outcome) error {
 			truth, _ := source.Truth(o.Frame.Serial)
 			marks := source.Marks(o.Frame.Serial)
 			sum.Add(o)

@@ -92,7 +92,7 @@ func produce(ctx context.Context, a *cli.App, station string, boards synthetic.S
 	results := assayv1.NewResultServiceClient(conn)
 	called := 0
 	belt := &conveyor{Source: source}
-	return s.Run(ctx, belt, func(_ camera.Shot, o camera.Outcome) error {
+	return s.Run(ctx, belt, func(_ camera.Acquisition, o camera.Outcome) error {
 		if !cli.JudgedByModel(o) {
 			belt.unjudged.Add(1)
 			return nil
@@ -141,7 +141,7 @@ type conveyor struct {
 }
 
 // Next implements camera.Source.
-func (c *conveyor) Next(ctx context.Context) (camera.Shot, error) {
+func (c *conveyor) Next(ctx context.Context) (camera.Acquisition, error) {
 	Wait(ctx, max(0, time.Until(c.due).Seconds()))
 	c.due = time.Now().Add(productionCycleTime)
 	acquisition, err := c.Source.Next(ctx)

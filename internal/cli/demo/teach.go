@@ -210,7 +210,7 @@ func streamCovers(ctx context.Context, a *cli.App, lot coverLot, simulated bool)
 			Budget:    FrameTimeout,
 			Simulated: simulated,
 		},
-		func(_ camera.Shot, o camera.Outcome) error {
+		func(_ camera.Acquisition, o camera.Outcome) error {
 			if !cli.JudgedByModel(o) {
 				return &cli.CheckError{Reason: "no model judged " + o.Frame.Serial}
 			}

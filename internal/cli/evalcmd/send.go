@@ -31,26 +31,26 @@ func NewSetSource(set eval.Set) camera.Source { return &setSource{set: set} }
 func (s *setSource) Len() int     { return len(s.set.Images) }
 func (s *setSource) Close() error { return nil }
 
-func (s *setSource) Next(ctx context.Context) (camera.Shot, error) {
+func (s *setSource) Next(ctx context.Context) (camera.Acquisition, error) {
 	if s.next == len(s.set.Images) {
-		return camera.Shot{}, io.EOF
+		return camera.Acquisition{}, io.EOF
 	}
 	im := s.set.Images[s.next]
 	s.next++
 	data, err := os.ReadFile(s.set.Path(im.File))
 	if err != nil {
-		return camera.Shot{}, fmt.Errorf("image of the set: %w", err)
+		return camera.Acquisition{}, fmt.Errorf("image of the set: %w", err)
 	}
 	image, err := formats.Read(data, formats.Options{MaxBytes: files.DefaultMaxBytes})
 	if err != nil {
-		return camera.Shot{}, fmt.Errorf("image of the set: %w (%s)", err, im.File)
+		return camera.Acquisition{}, fmt.Errorf("image of the set: %w (%s)", err, im.File)
 	}
 	switch {
 	case image.Format != inspection.FormatRaw: // the node checks them against the image
 		image.Width = im.Width
 		image.Height = im.Height
 	case im.Width != 0 && im.Width != image.Width || im.Height != 0 && im.Height != image.Height:
-		return camera.Shot{}, fmt.Errorf(
+		return camera.Acquisition{}, fmt.Errorf(
 			"%w: the set says %d x %d px, the image has %d x %d (%s)",
 			inspection.ErrImage,
 			im.Width,
@@ -68,7 +68,7 @@ func (s *setSource) Next(ctx context.Context) (camera.Shot, error) {
 		Simulated: true,
 		Image:     image,
 	}
-	return camera.Shot{Name: im.File, Frame: frame}, ctx.Err()
+	return camera.Acquisition{Name: im.File, Frame: frame}, ctx.Err()
 }
 
 // sendSet streams the set and returns the image index of each sent seq.
@@ -89,7 +89,7 @@ func sendSet(
 			reference: o.reference,
 			budget:    o.timeout,
 		},
-		func(acquisition camera.Shot, o camera.Outcome) error {
+		func(acquisition camera.Acquisition, o camera.Outcome) error {
 			_ = bar.Add(1)
 			sum.Add(o)
 			var image int

@@ -254,7 +254,7 @@ func (r *sampleReport) judge(ctx context.Context, s *camera.Stream, dir string, 
 	defer func() { _ = bar.Finish() }()
 	for _, im := range set.Images {
 		one := evalcmd.NewSetSource(eval.Set{Dir: dir, Images: []eval.Image{im}})
-		err := s.Run(ctx, one, func(_ camera.Shot, o camera.Outcome) error {
+		err := s.Run(ctx, one, func(_ camera.Acquisition, o camera.Outcome) error {
 			r.count(counts, set.Path(im.File), o)
 			return nil
 		})

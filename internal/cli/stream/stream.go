@@ -72,7 +72,7 @@ func Command(a *cli.App) *cobra.Command {
 			)
 			printCameraStats(src.Camera)
 			if src.Folder != nil {
-				printSkippedFiles(src.Folder.LeftOut())
+				printSkippedFiles(src.Folder.Skipped())
 			}
 			if errors.Is(err, cli.ErrNoFrame) && src.Live() {
 				return nil // it ends when it is interrupted, and there need not have been an image by then
@@ -126,7 +126,7 @@ func runSource(ctx context.Context, a *cli.App, s *camera.Stream, src cli.Overri
 			return err
 		}
 	}
-	err := s.Run(ctx, src, func(acquisition camera.Shot, o camera.Outcome) error {
+	err := s.Run(ctx, src, func(acquisition camera.Acquisition, o camera.Outcome) error {
 		_ = bar.Add(1)
 		sum.Add(o)
 		if quiet {
@@ -194,7 +194,7 @@ func newOutcomeGrid(a *cli.App) *cli.Grid {
 	)
 }
 
-func printOutcome(a *cli.App, rows *cli.Grid, acquisition camera.Shot, o camera.Outcome) error {
+func printOutcome(a *cli.App, rows *cli.Grid, acquisition camera.Acquisition, o camera.Outcome) error {
 	if a.JSON {
 		return printOutcomeJSON(a, acquisition, o)
 	}
@@ -214,7 +214,7 @@ func printOutcome(a *cli.App, rows *cli.Grid, acquisition camera.Shot, o camera.
 	)
 }
 
-func printOutcomeJSON(a *cli.App, acquisition camera.Shot, o camera.Outcome) error {
+func printOutcomeJSON(a *cli.App, acquisition camera.Acquisition, o camera.Outcome) error {
 	line := map[string]any{
 		"name":       acquisition.Name,
 		"seq":        o.Frame.Key.Seq,
@@ -257,10 +257,10 @@ func printCameraStats(live camera.Live) {
 }
 
 // printSkippedFiles lists the skipped files of a folder.
-func printSkippedFiles(left []files.LeftOut) {
+func printSkippedFiles(left []files.SkippedFile) {
 	names := map[string][]string{}
 	for _, l := range left {
-		names[l.Why] = append(names[l.Why], l.Name)
+		names[l.Reason] = append(names[l.Reason], l.Name)
 	}
 	for _, why := range slices.Sorted(maps.Keys(names)) {
 		fmt.Fprintf(os.Stderr, "assay: not sent (%s): %s\n", why, cli.ListFirst(names[why], len(names[why])))

@@ -40,7 +40,7 @@ func TestKilledNodeRecordsEveryFrameExactlyOnce(t *testing.T) {
 		<-streamed
 	}()
 	go func() {
-		err := stream.Run(running, src, func(_ camera.Shot, o camera.Outcome) error {
+		err := stream.Run(running, src, func(_ camera.Acquisition, o camera.Outcome) error {
 			outcomes[o.Frame.Key.Seq] = o
 			if o.Answer != nil && o.Answer.Repeated {
 				repeats.Add(1)

@@ -30,7 +30,7 @@ func TestCAAndKeyRotationLosesNoFrame(t *testing.T) {
 		stream := n.ConnectCamera(name, withCredential(t, credential))
 		src := testutil.NewPartSource(t, frames)
 		go func() {
-			ended <- stream.Run(t.Context(), src, func(_ camera.Shot, o camera.Outcome) error {
+			ended <- stream.Run(t.Context(), src, func(_ camera.Acquisition, o camera.Outcome) error {
 				outcomes <- o
 				answered.Add(1)
 				return nil

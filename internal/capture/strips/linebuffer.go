@@ -10,15 +10,15 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// odometer turns encoder values into line numbers. Line 0 is the first that it saw.
-type odometer struct {
+// encoderTracker turns encoder values into line numbers. Line 0 is the first that it saw.
+type encoderTracker struct {
 	cfg       Config
 	value     int64
 	travelled int64 // counts
 }
 
 // line returns the number of the line at an encoder value. Jitter below a line does not move it from expected.
-func (o *odometer) line(value, expected int64) int64 {
+func (o *encoderTracker) line(value, expected int64) int64 {
 	o.travelled += o.cfg.counts(o.value, value)
 	o.value = value
 	exact := float64(o.travelled) / o.cfg.CountsPerLine
@@ -30,9 +30,9 @@ func (o *odometer) line(value, expected int64) int64 {
 
 // span holds the new lines [from, to) of a strip that has only the position of its first line.
 type span struct {
-	from, to int64
-	repeated int64 // lines at its end that the belt passed again
-	doubtful bool
+	from, to  int64
+	repeated  int64 // lines at its end that the belt passed again
+	uncertain bool
 }
 
 type row struct {
@@ -40,8 +40,8 @@ type row struct {
 	span   *span // nil if the line had a position of its own
 }
 
-// belt holds the scanned lines by number.
-type belt struct {
+// lineBuffer holds the scanned lines by number.
+type lineBuffer struct {
 	tolerance int
 	rows      map[int64]row
 	tail      int64   // no row lies before it
@@ -55,17 +55,17 @@ func pixelsOf(im inspection.Image, y int) []byte {
 }
 
 // put keeps a line, unless the belt has been there before.
-func (b *belt) put(line int64, pixels []byte, s *span) {
+func (b *lineBuffer) put(line int64, pixels []byte, s *span) {
 	b.next = line + 1
 	if line >= b.head {
 		b.rows[line], b.head = row{bytes.Clone(pixels), s}, line+1
 	} else if kept := b.rows[line]; slices.Contains(b.open, kept.span) && !b.alike(kept.pixels, pixels) {
-		kept.span.doubtful = true
+		kept.span.uncertain = true
 	}
 }
 
 // putStrip adds consecutive lines from first on. lost is the number of lines in the strips that were lost before it.
-func (b *belt) putStrip(first int64, im inspection.Image, lost int64) {
+func (b *lineBuffer) putStrip(first int64, im inspection.Image, lost int64) {
 	b.rewind(first)
 	b.confirm(first, lost)
 	s := &span{from: max(first, b.head), to: first + int64(im.Height)}
@@ -78,7 +78,7 @@ func (b *belt) putStrip(first int64, im inspection.Image, lost int64) {
 }
 
 // rewind drops the open strips that are scanned again in full, except one that an earlier strip's check rests on.
-func (b *belt) rewind(first int64) {
+func (b *lineBuffer) rewind(first int64) {
 	for n := len(b.open); n > 0; n-- {
 		from := b.open[n-1].from
 		if from < first || from == first && n > 1 {
@@ -93,17 +93,17 @@ func (b *belt) rewind(first int64) {
 
 // confirm checks the open strips against the position of the next. They stand or fall together: each is compared with
 // its successor, and two strips that both show a standing belt agree although neither is right.
-func (b *belt) confirm(first, lost int64) {
+func (b *lineBuffer) confirm(first, lost int64) {
 	const maxOpen = 8 // so many overlapping strips in a row are no reversal but a wrong counts_per_line
 	endless := len(b.open) >= maxOpen
-	doubtful := endless || first > b.next+lost // the camera missed line triggers, nobody knows where
+	uncertain := endless || first > b.next+lost // the camera missed line triggers, nobody knows where
 	for _, s := range b.open {
 		unchecked := lost > 0 && (first != b.next+lost || s.repeated > 0)
-		doubtful = doubtful || s.doubtful || unchecked
+		uncertain = uncertain || s.uncertain || unchecked
 		s.repeated = max(s.repeated, s.to-first)
 	}
 	for _, s := range b.open {
-		s.doubtful = doubtful
+		s.uncertain = uncertain
 	}
 	if first >= b.head || endless {
 		b.open = nil
@@ -111,27 +111,27 @@ func (b *belt) confirm(first, lost int64) {
 }
 
 // settled returns the line before which nothing changes any more.
-func (b *belt) settled() int64 {
+func (b *lineBuffer) settled() int64 {
 	if len(b.open) > 0 {
 		return b.open[0].from
 	}
 	return b.head
 }
 
-func (b *belt) forget(before int64) {
+func (b *lineBuffer) forget(before int64) {
 	for ; b.tail < before; b.tail++ {
 		delete(b.rows, b.tail)
 	}
 }
 
-func (b *belt) alike(x, y []byte) bool {
+func (b *lineBuffer) alike(x, y []byte) bool {
 	return slices.EqualFunc(x, y, func(p, q byte) bool {
 		return int(max(p, q)-min(p, q)) <= b.tolerance
 	})
 }
 
 // plain reports whether the lines [from, to) all look the same.
-func (b *belt) plain(from, to int64) bool {
+func (b *lineBuffer) plain(from, to int64) bool {
 	for line := from + 1; line < to; line++ {
 		if !b.alike(b.rows[from].pixels, b.rows[line].pixels) {
 			return false
@@ -141,23 +141,23 @@ func (b *belt) plain(from, to int64) bool {
 }
 
 // missing names the part's lines that were not scanned, or returns "".
-func (b *belt) missing(p *part) string {
+func (b *lineBuffer) missing(p *part) string {
 	return b.name(p, func(r row) bool { return r.pixels == nil })
 }
 
-// doubtful names the part's lines that may be misplaced, or returns "".
-func (b *belt) doubtful(p *part) string {
+// uncertain names the part's lines that may be misplaced, or returns "".
+func (b *lineBuffer) uncertain(p *part) string {
 	// Plain repeated lines match wherever the belt turned. The end of the part may then lie behind its image.
 	last := b.rows[p.to-1].span
 	displaced := last != nil && last.repeated > 0 && b.plain(last.to-last.repeated, last.to) &&
 		!b.plain(p.to-1, min(p.to+last.repeated, last.to))
 	return b.name(p, func(r row) bool {
-		return r.span != nil && (r.span.doubtful || displaced && r.span == last || slices.Contains(b.open, r.span))
+		return r.span != nil && (r.span.uncertain || displaced && r.span == last || slices.Contains(b.open, r.span))
 	})
 }
 
 // name lists the ranges of lines that match, counted from the part's first line.
-func (b *belt) name(p *part, match func(row) bool) string {
+func (b *lineBuffer) name(p *part, match func(row) bool) string {
 	var ranges []string
 	for line := p.from; line < p.to; line++ {
 		first := line

@@ -28,8 +28,9 @@ const (
 	faultyAudioSDP = "m=audio 0 RTP/AVP 100\r\na=rtpmap:100 MPEG4-GENERIC/16000\r\na=fmtp:98 config=1408\r\n"
 )
 
-// habits are the ways in which a scripted camera differs from a plain one. It serves one MJPEG frame at /live/main.
-type habits struct {
+// cameraQuirks are the ways in which a scripted camera differs from a plain one. It serves one MJPEG frame at
+// /live/main.
+type cameraQuirks struct {
 	sdp, contentBase string // HOST stands for the camera's address
 	noContentType    bool
 	challenge        string // the digest parameters besides realm and nonce; empty: no login
@@ -49,7 +50,7 @@ func digestParameters(header string) map[string]string {
 }
 
 // loggedIn checks a request by RFC 7616, section 3.4, without the client's library.
-func (h *habits) loggedIn(r *base.Request) bool {
+func (h *cameraQuirks) loggedIn(r *base.Request) bool {
 	asked := digestParameters(h.challenge)
 	got := digestParameters(strings.Join(r.Header["Authorization"], ""))
 	hash := func(words ...string) string {
@@ -70,7 +71,7 @@ func (h *habits) loggedIn(r *base.Request) bool {
 	return got["response"] == want && got["opaque"] == asked["opaque"]
 }
 
-func (h *habits) respond(r *base.Request, host string) base.Response {
+func (h *cameraQuirks) respond(r *base.Request, host string) base.Response {
 	response := base.Response{StatusCode: base.StatusOK, Header: base.Header{"CSeq": r.Header["CSeq"]}}
 	set := func(name, value string) { response.Header[name] = base.HeaderValue{value} }
 	if h.challenge != "" && r.Method != base.Options {
@@ -103,7 +104,7 @@ func (h *habits) respond(r *base.Request, host string) base.Response {
 }
 
 // serve answers one connection, and sends the clip after PLAY.
-func (h *habits) serve(conn net.Conn, c clip) {
+func (h *cameraQuirks) serve(conn net.Conn, c clip) {
 	defer conn.Close()
 	for requests := bufio.NewReader(conn); ; {
 		var r base.Request
@@ -132,9 +133,9 @@ func (h *habits) serve(conn net.Conn, c clip) {
 	}
 }
 
-func TestOtherMakersHabitsDoNotStopTheVideo(t *testing.T) {
+func TestVendorQuirksDoNotStopTheVideo(t *testing.T) {
 	c := encode(t, 1, asMJPEG)
-	for name, h := range map[string]habits{
+	for name, h := range map[string]cameraQuirks{
 		"plain":                 {},
 		"MD5":                   {challenge: "algorithm=MD5"},
 		"MD5 with qop":          {challenge: `qop="auth"`},
@@ -165,7 +166,7 @@ func TestOtherMakersHabitsDoNotStopTheVideo(t *testing.T) {
 				}
 			})
 			url := "rtsp://viewer:secret@" + listener.Addr().String() + "/live/main"
-			s := must(Open(Config{URL: url, Timeout: patience, IgnoreTimestamps: true}, nil))
+			s := must(Open(Config{URL: url, Timeout: testTimeout, IgnoreTimestamps: true}, nil))
 			defer s.Close()
 			eventually(t, "the first attempt", func() bool { return s.LiveStats().State != camera.Connecting })
 			if detail := s.LiveStats().Detail; detail != "" {

@@ -28,7 +28,7 @@ func TestACameraLeavesAFullNodeOnlyForOneThatRecords(t *testing.T) {
 	})
 	other := newNode(t, func(n *fakeNode) { n.away.Store(true) })
 	s := connected(t, testStream(t, func(c *StreamConfig) { c.HomeRetry = time.Millisecond }, home.addr, other.addr))
-	ticket := send(t, s, picture("a"))
+	ticket := send(t, s, testFrame("a"))
 	if o := verdict(t, ticket); o.Verdict != inspection.Review {
 		t.Errorf("got %v, want the node's fallback", o.Verdict)
 	}
@@ -67,7 +67,7 @@ func TestACameraStaysWhileOnlyTheDatabaseIsAway(t *testing.T) {
 	})
 	other := newNode(t, nil)
 	s := connected(t, testStream(t, nil, home.addr, other.addr))
-	if o := settled(t, send(t, s, picture("a"))); !o.Recorded || other.greetings() != 0 {
+	if o := settled(t, send(t, s, testFrame("a"))); !o.Recorded || other.greetings() != 0 {
 		t.Errorf("got %+v and %d streams to the other node, want it recorded at home", o, other.greetings())
 	}
 }
@@ -82,12 +82,12 @@ func TestRefusedFramesStopWaitingWhenOneOfThemIsRecorded(t *testing.T) {
 		c.ResendMin = time.Hour
 		c.ResendMax = time.Hour
 	}, home.addr))
-	old := send(t, s, picture("a"))
+	old := send(t, s, testFrame("a"))
 	verdict(t, old)
 	s.mu.Lock()
 	s.cfg.ResendMin = time.Millisecond
 	s.mu.Unlock()
-	send(t, s, picture("b"))
+	send(t, s, testFrame("b"))
 	if o := settled(t, old); !o.Recorded {
 		t.Errorf("got %+v, want it recorded", o)
 	}
