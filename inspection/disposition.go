@@ -103,7 +103,7 @@ func (d Disposition) AppliesToWholeFrame() bool {
 // disposition with its Of id. Withdrawing a withdrawal restores that disposition.
 func ActiveDispositions(ds []Disposition) []Disposition {
 	withdrawn := make([]bool, len(ds))
-	var targets map[string]bool // of the withdrawals after i that are in force
+	var targets map[string]bool // of the withdrawals after i that are active
 	for i, d := range slices.Backward(ds) {
 		withdrawn[i] = targets[d.ID]
 		if d.Kind != Withdrawn {

@@ -114,7 +114,9 @@ func TestMayPassAcceptsOnlyGoodParts(t *testing.T) {
 			}
 		}
 		p := joined(spec, frames)
-		p.Recipe, p.OtherRecipe, p.First = "a", name.Draw(t, "other"), at("first")
+		p.Recipe = "a"
+		p.OtherRecipe = name.Draw(t, "other")
+		p.First = at("first")
 		p.Replaced = rapid.IntRange(0, 3).Draw(t, "replaced") == 0
 		terms := InterlockConditions{Recipe: name.Draw(t, "recipe")}
 		if rapid.Bool().Draw(t, "since") {
@@ -157,13 +159,64 @@ func TestMayPassExplainsRefusals(t *testing.T) {
 			Why: "the part was not inspected at " +
 				"this station: inspect it, or check that the serial was read correctly",
 		}},
-		{part(same, Pass), InterlockConditions{}, InterlockResult{Refusal: RefusalIncomplete, Why: "the part is not complete: view bottom is missing: send it, or measure the part again"}},
-		{part(same, Fail), InterlockConditions{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is FAIL: view top is FAIL: measure it again"}},
-		{part(same, Pass, Review), InterlockConditions{}, InterlockResult{Refusal: RefusalVerdict, Why: "the part is REVIEW: view bottom is REVIEW: measure it again"}},
-		{part(same, Pass, Pass), InterlockConditions{Recipe: "boards"}, InterlockResult{Refusal: RefusalRecipe, Why: `the part was judged by recipe "board", not by "boards": ` + recipeRemedy}},
-		{part(func(p *Part) { p.OtherRecipe = "x" }, Pass, Pass), InterlockConditions{Recipe: "board"}, InterlockResult{Refusal: RefusalRecipe, Why: `a frame of the part was judged by recipe "x", not by "board": ` + recipeRemedy}},
-		{part(same, Pass, Pass), InterlockConditions{Since: epoch}, InterlockResult{Refusal: RefusalOld, Why: "the part was last inspected at 2026-01-02T03:04:05Z, not after 2026-01-02T03:04:05Z: measure it again"}},
-		{part(func(p *Part) { p.ClockSet = time.Hour }, Pass, Pass), InterlockConditions{Since: epoch.Add(-time.Minute)}, InterlockResult{Refusal: RefusalOld, Why: "the part was last inspected at 2026-01-02T03:04:05Z, by a clock that was set by 1h0m0s since: measure it again"}},
+		{
+			part(same, Pass),
+			InterlockConditions{},
+			InterlockResult{
+				Refusal: RefusalIncomplete,
+				Why:     "the part is not complete: view bottom is missing: send it, or measure the part again",
+			},
+		},
+		{
+			part(same, Fail),
+			InterlockConditions{},
+			InterlockResult{
+				Refusal: RefusalVerdict,
+				Why:     "the part is FAIL: view top is FAIL: measure it again",
+			},
+		},
+		{
+			part(same, Pass, Review),
+			InterlockConditions{},
+			InterlockResult{
+				Refusal: RefusalVerdict,
+				Why:     "the part is REVIEW: view bottom is REVIEW: measure it again",
+			},
+		},
+		{
+			part(same, Pass, Pass),
+			InterlockConditions{Recipe: "boards"},
+			InterlockResult{
+				Refusal: RefusalRecipe,
+				Why:     `the part was judged by recipe "board", not by "boards": ` + recipeRemedy,
+			},
+		},
+		{
+			part(func(p *Part) { p.OtherRecipe = "x" }, Pass, Pass),
+			InterlockConditions{Recipe: "board"},
+			InterlockResult{
+				Refusal: RefusalRecipe,
+				Why:     `a frame of the part was judged by recipe "x", not by "board": ` + recipeRemedy,
+			},
+		},
+		{
+			part(same, Pass, Pass),
+			InterlockConditions{Since: epoch},
+			InterlockResult{
+				Refusal: RefusalOld,
+				Why: "the part was last inspected at 2026-01-02T03:04:05Z, not after 2026-01-02T03:04:05Z: " +
+					"measure it again",
+			},
+		},
+		{
+			part(func(p *Part) { p.ClockSet = time.Hour }, Pass, Pass),
+			InterlockConditions{Since: epoch.Add(-time.Minute)},
+			InterlockResult{
+				Refusal: RefusalOld,
+				Why: "the part was last inspected at 2026-01-02T03:04:05Z, " +
+					"by a clock that was set by 1h0m0s since: measure it again",
+			},
+		},
 		{part(same, Pass, Pass), InterlockConditions{Recipe: "board"}, InterlockResult{Yes: true, Why: "the part is PASS"}},
 	} {
 		if got := MayPass(c.part, c.terms); got != c.want {

@@ -1,6 +1,6 @@
 package inspection
 
-// Placement is the transform from frame to model input, used to map boxes back. A frame point p, in pixels, lies at
+// Placement is the transform from frame to model input, used to map boxes back. A frame point p, in pixels, is at
 // p*Scale+Offset in the input. Width and Height are the frame's.
 type Placement struct {
 	ScaleX, ScaleY   float64

@@ -33,11 +33,25 @@ func TestJudgeAnotherSize(t *testing.T) {
 		{"binned, with a template of that size", stated, "top", Size{320, 240}, true, 100, Undetermined, []string{"640 x 480 px"}},
 		{"binned, without a view", stated, "", Size{320, 240}, false, 100, Undetermined, []string{"write size: [320, 240] into"}},
 		{"turned", stated, "top", Size{480, 640}, false, 100, Undetermined, []string{"480 x 640 px"}},
-		{"of another view", map[string]Size{"top": {320, 240}, "side": {640, 480}}, "side", Size{320, 240}, false, 100, Undetermined, []string{"is for 640 x 480 px"}},
+		{
+			"of another view",
+			map[string]Size{"top": {320, 240}, "side": {640, 480}},
+			"side",
+			Size{320, 240},
+			false, 100, Undetermined,
+			[]string{"is for 640 x 480 px"},
+		},
 		{"any, in so many words", map[string]Size{"*": {}}, "top", Size{320, 240}, false, 400, Fail, nil},
 		{"not stated", nil, "top", Size{320, 240}, false, 100, Undetermined, []string{"320 x 240 px", "regions, px_per_mm", "write image: {size: [320, 240]}"}},
 		{"not stated, a defect beside the label", nil, "top", Size{320, 240}, false, 400, Fail, nil},
-		{"not stated for this view", map[string]Size{"top": {640, 480}}, "side", Size{320, 240}, false, 100, Undetermined, []string{"size: {side: [320, 240], top: [640, 480]}"}},
+		{
+			"not stated for this view",
+			map[string]Size{"top": {640, 480}},
+			"side",
+			Size{320, 240},
+			false, 100, Undetermined,
+			[]string{"size: {side: [320, 240], top: [640, 480]}"},
+		},
 		{"not stated, the template's", nil, "top", Size{320, 240}, true, 400, Fail, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -70,7 +84,9 @@ func TestJudgeAnotherSize(t *testing.T) {
 func TestPixelSettings(t *testing.T) {
 	for want, change := range map[string]func(*Recipe){
 		"": func(r *Recipe) {
-			r.Image.MinMean, r.MaxDefects, r.Classes["x"] = ptr(3), 4, ClassRule{Ignore: true, MinSizePx: 3}
+			r.Image.MinMean = ptr(3)
+			r.MaxDefects = 4
+			r.Classes["x"] = ClassRule{Ignore: true, MinSizePx: 3}
 		},
 		"regions":       func(r *Recipe) { r.Regions = []Region{{View: "top"}} },
 		"px_per_mm":     func(r *Recipe) { r.PxPerMM = map[string]float64{"top": 4} },

@@ -118,5 +118,5 @@ type ThresholdsSaved struct {
 	Lines    string   // the lines of the file that are new or changed
 	Written  []string // the nodes whose file has the change
 	Problems []string // why other nodes lack it, each with its remedy
-	Revision int      // that is in force with the change on this node; 0: none
+	Revision int      // that is active with the change on this node; 0: none
 }

@@ -100,7 +100,7 @@ func (b *folderFixture) scan(want ...string) {
 	for _, c := range changes {
 		got = append(got, fmt.Sprintf("%s %s@%d", c.File, c.Recipe.Name, c.Recipe.Revision))
 		if held, ok := b.folder.Recipe(c.Recipe.Name); !ok || held != c.Recipe {
-			b.Errorf("%s was yielded and is not in force", c.Recipe.Name)
+			b.Errorf("%s was yielded and is not active", c.Recipe.Name)
 		}
 	}
 	if !slices.Equal(got, want) {
@@ -221,7 +221,7 @@ func TestFolderKeepsTheOldWhenAFileBreaks(t *testing.T) {
 	b.scan()
 	b.status("a.yaml ay@1 !a.yaml:6:11: fallback: PASS is refused", "b.yaml @0 !fix the YAML")
 	if r, ok := b.folder.Recipe("ay"); !ok || r.Revision != 1 {
-		t.Errorf("got %+v, want revision 1 in force", r)
+		t.Errorf("got %+v, want revision 1 active", r)
 	}
 	if n := strings.Count(b.log.String(), "PASS is refused"); n != 1 {
 		t.Errorf("the fault was logged %d times, want 1:\n%s", n, b.log)

@@ -35,22 +35,22 @@ func recipeWithReference(folder string) string {
 
 func TestLoad(t *testing.T) {
 	dir := t.TempDir()
-	path := put(t, dir, "board.yaml", recipeWithReference("pictures/board"))
-	put(t, dir, "pictures/board/top.png", png+"1")
-	put(t, dir, "pictures/board/board.rev2.JPG", jpeg+"2")
-	put(t, dir, "pictures/board/side.jpeg", jpeg+"3")
-	put(t, dir, "pictures/board/notes.txt", "x")
-	put(t, dir, "pictures/board/._top.png", "not an image")
-	put(t, dir, "pictures/board/old/gone.png", png)
+	path := put(t, dir, "board.yaml", recipeWithReference("images/board"))
+	put(t, dir, "images/board/top.png", png+"1")
+	put(t, dir, "images/board/board.rev2.JPG", jpeg+"2")
+	put(t, dir, "images/board/side.jpeg", jpeg+"3")
+	put(t, dir, "images/board/notes.txt", "x")
+	put(t, dir, "images/board/._top.png", "not an image")
+	put(t, dir, "images/board/old/gone.png", png)
 	put(t, dir, "shared.png", png+"4")
-	if err := os.Symlink("../../shared.png", filepath.Join(dir, "pictures/board/linked.png")); err != nil {
+	if err := os.Symlink("../../shared.png", filepath.Join(dir, "images/board/linked.png")); err != nil {
 		t.Fatal(err)
 	}
 	r, data, err := Load(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if string(data) != recipeWithReference("pictures/board") {
+	if string(data) != recipeWithReference("images/board") {
 		t.Errorf("got other YAML: %q", data)
 	}
 	var got []string

@@ -44,13 +44,8 @@ func Defects(r *inspection.Result) []Defect {
 			if !d.Called && len(uncancelled) == 0 { // the usual case, in every commit
 				continue
 			}
-			if found := decide(
-				i,
-				d,
-				whole,
-				uncancelled,
-			); j.Role != inspection.RoleShadow &&
-				(d.Called || found.Decision != "") {
+			found := decide(i, d, whole, uncancelled)
+			if j.Role != inspection.RoleShadow && (d.Called || found.Decision != "") {
 				f.add(found)
 			}
 		}
@@ -142,7 +137,8 @@ func OfPart(p inspection.Part, frames []inspection.Result) inspection.Truth {
 			return t
 		case t == inspection.TruthGood:
 			seen = true
-		case r.Effective.Verdict != inspection.Pass || inspection.Effective(r.Judgements, r.Announced, nil).Verdict != inspection.Pass:
+		case r.Effective.Verdict != inspection.Pass,
+			inspection.Effective(r.Judgements, r.Announced, nil).Verdict != inspection.Pass:
 			open = true
 		}
 	}

@@ -78,35 +78,61 @@ func TestCSVHasNoFormulas(t *testing.T) {
 	}
 }
 
-func TestMemoryIsBoundedAndAFailureLeavesNoFooter(t *testing.T) {
+// exportUntilFailure exports Parquet to a file until the store fails, after so many row groups. It calls atGroup before
+// each row group is read, and returns the file's content.
+func exportUntilFailure(tb testing.TB, groups int, atGroup func(group int, file *os.File)) ([]byte, error) {
+	tb.Helper()
+	const pagesPerGroup = rowGroupRows / pageSize
+	file := must(os.Create(tb.TempDir() + "/out"))
+	defer file.Close()
+
+	records := pages(func(n int) ([]inspection.Result, error) {
+		if n%pagesPerGroup == 0 {
+			atGroup(n/pagesPerGroup, file)
+		}
+		if n == groups*pagesPerGroup {
+			return nil, inspection.ErrNotReady
+		}
+		return fullPage(n), nil
+	})
+	request := inspection.ExportRequest{Table: "results", Format: "parquet"}
+	_, err := New(records, nil).Export(tb.Context(), request, file)
+	return must(os.ReadFile(file.Name())), err
+}
+
+func TestParquetIsStreamedAndAFailureLeavesNoFooter(t *testing.T) {
 	if testing.Short() {
 		t.Skip("writes 160,000 rows")
 	}
-	const group = rowGroupRows / pageSize
-	heap := map[int]int64{}
-	file := must(os.Create(t.TempDir() + "/out"))
-	defer file.Close()
-	_, err := New(pages(func(n int) ([]inspection.Result, error) {
-		if n%group == 0 {
+	written := map[int]int64{}
+	data, err := exportUntilFailure(t, 8, func(group int, file *os.File) {
+		written[group] = must(file.Stat()).Size()
+	})
+	if written[8] <= written[2] {
+		t.Errorf("bytes written by row group: %v, want them to grow during the export", written)
+	}
+	if !errors.Is(err, inspection.ErrNotReady) || len(data) == 0 || bytes.HasSuffix(data, []byte("PAR1")) {
+		t.Errorf("got %v and %d bytes, want the error and no footer", err, len(data))
+	}
+}
+
+// BenchmarkParquetMemory fails if the live heap grows with the number of rows.
+func BenchmarkParquetMemory(b *testing.B) {
+	for b.Loop() {
+		heap := map[int]int64{}
+		_, err := exportUntilFailure(b, 8, func(group int, _ *os.File) {
 			var m runtime.MemStats
 			runtime.GC()
 			runtime.GC() // empties sync.Pools
 			runtime.ReadMemStats(&m)
-			heap[n/group] = int64(m.HeapAlloc)
+			heap[group] = int64(m.HeapAlloc)
+		})
+		if !errors.Is(err, inspection.ErrNotReady) {
+			b.Fatalf("got %v, want the store's error", err)
 		}
-		if n == 8*group {
-			return nil, inspection.ErrNotReady
+		if heap[8]-heap[2] > 2<<20 {
+			b.Errorf("memory grows with the rows; live bytes by row group: %v", heap)
 		}
-		return fullPage(n), nil
-	}), nil).Export(t.Context(), inspection.ExportRequest{Table: "results", Format: "parquet"}, file)
-	if t.Log("live bytes by row groups:", heap); heap[8]-heap[2] > 2<<20 {
-		t.Error("memory grows with the rows")
-	}
-	if data := must(
-		os.ReadFile(file.Name()),
-	); !errors.Is(err, inspection.ErrNotReady) || len(data) == 0 ||
-		bytes.HasSuffix(data, []byte("PAR1")) {
-		t.Errorf("got %v and %d bytes, want the error and no footer", err, len(data))
 	}
 }
 

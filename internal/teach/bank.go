@@ -44,7 +44,7 @@ func (f features) sample(images []int, size int) (indices []int) {
 	return indices
 }
 
-// compare gives see each image's cosines with these patches: [patches, len(indices)].
+// compare gives visit each image's cosines with these patches: [patches, len(indices)].
 func (f features) compare(ctx context.Context, indices []int, visit func(image int, cosines []float32)) error {
 	file, err := taught.Similarity(f.patches, f.width, f.gather(indices))
 	if err != nil {
@@ -62,8 +62,8 @@ type memoryBank struct {
 	heldOut         []float64 // to the nearest member from another image
 }
 
-// coreset selects a bank of up to size patches of these images. So many of them are random. The rest are those that the
-// bank covers worst, so the few patches that caused a false call are kept however many images there are.
+// coreset selects a bank of up to size patches of these images, `random` of them at random. The rest are chosen by
+// batched greedy k-center selection, so the few patches of a false call are kept however many images there are.
 func (f features) coreset(ctx context.Context, images []int, size, random int) (*memoryBank, error) {
 	far := slices.Repeat([]float64{math.Inf(1)}, len(f.images)*f.patches)
 	b := &memoryBank{

@@ -17,7 +17,7 @@ type tensorGraph struct {
 	channels, height, width int
 }
 
-// run runs the graph on count inputs, one at a time, with the session options of a node. An output is valid until see
+// run runs the graph on count inputs, one at a time, with the session options of a node. An output is valid until visit
 // returns.
 func (g tensorGraph) run(
 	ctx context.Context, rt inference.Runtime, count int, input func(i int) []float32, visit func(i int, out []float32),

@@ -33,9 +33,9 @@ type Config struct {
 type GoodImage struct {
 	Name  string
 	Image inspection.Image
-	// FromBase: the version before learned from it. It has the size of that version's input, which stays.
+	// FromBase: the base version learned from it. It has the size of that version's input, which stays.
 	FromBase bool
-	Added    bool // with Before: its ScoredImage.Added in that version
+	Added    bool // with FromBase: its ScoredImage.Added in that version
 }
 
 // Request says what to learn. The next version of a model is trained anew, from the images that the last one kept and
@@ -50,7 +50,7 @@ type Request struct {
 	// Ignore lists regions that the model is blind to, in px of Frame. A zero Frame is the size of the new images.
 	Ignore []inspection.Box
 	Frame  inspection.Size
-	// Side is that of a square with the area of the model's input, px. 0: the grade's default. GoodImage.Before
+	// Side is that of a square with the area of the model's input, px. 0: the grade's default. GoodImage.FromBase
 	// overrides it.
 	Side int
 	// RandomBank replaces the coreset by so many random patches. It is the baseline of evaluations. 0: the coreset.
@@ -88,7 +88,7 @@ type Model struct {
 	Size      taught.Size
 	Threshold float64           // distance that scores 0.5
 	Frames    []inspection.Size // of the new images, the commonest first
-	Images    []ScoredImage     // all that could be seen
+	Images    []ScoredImage     // the good images that could be decoded
 	Defects   []LearnedDefect   // what the linear head learned from
 	Skipped   []SkippedImage    // the others
 	// NearDuplicates is how many of the remembered images seem to show the same part as another one.
@@ -100,14 +100,14 @@ type Model struct {
 	facts map[string]inspection.ImageFacts // of the new images that were learned, by name
 }
 
-// ScoredImage is a good image as the model sees it without having seen it before.
+// ScoredImage is a good image with its leave-one-out score.
 type ScoredImage struct {
 	Name  string
 	Score float64 // 0.5 and more: it would be called
-	// Excluded: it is so unlike the others that the model does not remember it. If its part were bad, all that are bad
-	// alike would pass.
+	// Excluded: it is an outlier and is not in the memory bank. If its part were defective, similar defects would
+	// otherwise pass.
 	Excluded bool
-	// KeptOutlier: it is unlike most others, and is remembered only because a person added it to a version.
+	// KeptOutlier: it is an outlier, and is in the memory bank only because a person added it to a version.
 	KeptOutlier bool
 	Added       bool         // it came after the first version
 	Resized     *image.NRGBA // at the size of the input

@@ -8,7 +8,7 @@ import (
 	"github.com/assay-vision/assay/inspection/truth"
 )
 
-// replay applies the recipe in force to recorded candidates.
+// replay applies the active recipe to recorded candidates.
 type replay struct {
 	recipe  *inspection.Recipe
 	open    inspection.Recipe // the same with thresholds of 0: it calls all that regions and sizes admit
@@ -58,7 +58,7 @@ func (c candidate) isDefect() bool {
 	return c.decision == inspection.RealDefect || c.decision == inspection.Escape
 }
 
-// frame reports false if the recipe in force would refuse the result's image. then is the revision that judged it.
+// frame reports false if the active recipe would refuse the result's image. then is the revision that judged it.
 func (r *replay) frame(result inspection.Result, then *inspection.Recipe) (frame, bool) {
 	j := result.Judgements[truth.ScoredJudgementIndex(result)]
 	o := inspection.Observation{

@@ -159,7 +159,7 @@ func (s *Service) Apply(ctx context.Context, c inspection.ThresholdChange) error
 	// Editors take no lock, so the comparison comes as late as it can.
 	if text, err := os.ReadFile(path); err != nil || string(text) != before {
 		return fmt.Errorf(
-			"%w: %s was edited and is not in force yet: reload, and see 'assay recipes' if this lasts",
+			"%w: %s was edited and is not active yet: reload, and see 'assay recipes' if this lasts",
 			inspection.ErrRefused,
 			file,
 		)
@@ -186,7 +186,7 @@ func unwritable(file string, err error) error {
 	)
 }
 
-// edit returns the text of the revision in force, and that text with the change.
+// edit returns the text of the active revision, and that text with the change.
 func (s *Service) edit(ctx context.Context, c inspection.ThresholdChange) (before, after string, _ error) {
 	if oneLine(c.By) == "" || oneLine(c.Reason) == "" || c.Digest == "" {
 		return "", "", fmt.Errorf(
@@ -200,7 +200,7 @@ func (s *Service) edit(ctx context.Context, c inspection.ThresholdChange) (befor
 		return "", "", err
 	case now.Recipe.Digest != c.Digest:
 		return "", "", fmt.Errorf(
-			"%w: revision %d is in force, which is not the one that you saw: reload, and in a cluster see 'assay cluster'",
+			"%w: revision %d is active, which is not the one that you saw: reload, and in a cluster see 'assay cluster'",
 			inspection.ErrRefused,
 			now.Recipe.Revision,
 		)

@@ -31,9 +31,9 @@ type Parts interface {
 
 // Catalog knows recipes. catalog.Catalog implements it.
 type Catalog interface {
-	// Recipe returns a revision and its text; 0 is the one in force.
+	// Recipe returns a revision and its text; 0 is the active one.
 	Recipe(ctx context.Context, name string, revision int) (inspection.RecipeStatus, string, error)
-	// Resolve returns the revision in force without reading the store.
+	// Resolve returns the active revision without reading the store.
 	Resolve(name string) (*inspection.Recipe, inspection.ModelRef, error)
 	// File names the file within the recipe directory that defines a recipe, or is empty.
 	File(recipe string) string
@@ -144,7 +144,7 @@ func refOf(r *inspection.Recipe) inspection.RecipeRef {
 	}
 }
 
-// collector selects the parts whose scores the recipe in force would give too, and counts the others.
+// collector selects the parts whose scores the active recipe would give too, and counts the others.
 type collector struct {
 	catalog   Catalog
 	replay    *replay

@@ -38,7 +38,7 @@ func (s *Service) CanCreate() error {
 	return nil
 }
 
-// Create teaches a model, activates it, writes its recipe, and waits until that is in force. Errors wrap
+// Create teaches a model, activates it, writes its recipe, and waits until that is active. Errors wrap
 // inspection.ErrInvalid, ErrExists if the name is in use, or ErrRefused, also for warnings that were not accepted.
 func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out inspection.TaughtProduct, err error) {
 	done, err := s.acquireTrainingSlot(ctx)
@@ -78,7 +78,7 @@ func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out in
 		return out, err
 	}
 	if err := s.waitUntilActive(ctx, req.Name); err != nil {
-		out.Notes = append(out.Notes, "The recipe is written but not in force yet: see 'assay recipes'.")
+		out.Notes = append(out.Notes, "The recipe is written but not active yet: see 'assay recipes'.")
 	}
 	if s.deps.Peers != nil {
 		out.Notes = append(out.Notes, fmt.Sprintf("Only node %s has the recipe. Copy %s.yaml from its recipes.dir "+

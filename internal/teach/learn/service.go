@@ -26,7 +26,7 @@ type Images interface {
 	Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error)
 }
 
-// Catalog knows the recipes in force, and activates versions. catalog.Catalog implements it.
+// Catalog knows the active recipes, and activates versions. catalog.Catalog implements it.
 type Catalog interface {
 	Recipes() []inspection.RecipeStatus
 	Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error)

@@ -5,7 +5,7 @@ import (
 	"image"
 )
 
-// The backbone takes (pixel - shift) / spread.
+// The backbone takes (pixel - inputMean) / inputStd.
 const (
 	inputMean = 127
 	inputStd  = 128

@@ -12,7 +12,14 @@ import (
 )
 
 func TestSizeForKeepsAspectRatio(t *testing.T) {
-	for _, c := range []struct{ ratio, least, most float64 }{{1, 1, 1}, {4. / 3, 1.28, 1.39}, {16. / 9, 1.7, 1.85}, {0.5, 0.47, 0.53}, {50, 7, 9}, {0.001, 0.1, 0.14}} {
+	for _, c := range []struct{ ratio, least, most float64 }{
+		{1, 1, 1},
+		{4. / 3, 1.28, 1.39},
+		{16. / 9, 1.7, 1.85},
+		{0.5, 0.47, 0.53},
+		{50, 7, 9},
+		{0.001, 0.1, 0.14},
+	} {
 		s := SizeFor(c.ratio, 256)
 		const area = 256 * 256
 		if got := float64(

@@ -9,7 +9,7 @@ import (
 // would then hide most defects.
 const thresholdQuantile = 0.9
 
-// Distances says how unlike the good images each patch of one is. nearest holds, for each patch,
+// Distances returns the nearest-neighbour cosine distance of each patch of an image. nearest holds, for each patch,
 // its cosine to the most similar one of each remembered image. own is which of them is this image itself, which
 // does not count.
 func Distances(nearest []float32, images, own int) []float64 {
@@ -26,7 +26,7 @@ func Distances(nearest []float32, images, own int) []float64 {
 	return out
 }
 
-// Distance is the image's, of those of its patches: the mean of the worst hundredth.
+// Distance returns an image's distance: the mean of the top 1 % of its patch distances.
 func Distance(patches []float64) float64 {
 	worst := slices.Sorted(slices.Values(patches))[len(patches)-TopK(len(patches)):]
 	sum := 0.0
@@ -36,7 +36,7 @@ func Distance(patches []float64) float64 {
 	return sum / float64(len(worst))
 }
 
-// Threshold is the distance below which nine of ten good images lie, between two of them by linear interpolation.
+// Threshold returns the 90th percentile of the good images' distances, with linear interpolation.
 func Threshold(distances []float64) float64 {
 	sorted := slices.Sorted(slices.Values(distances))
 	at := thresholdQuantile * float64(len(sorted)-1)
@@ -50,7 +50,7 @@ func ScoreOf(distance, threshold float64) float64 {
 	return distance / (distance + threshold)
 }
 
-// TopK is how many of an image's patches its score is the mean of: one in a hundred.
+// TopK returns how many of the highest patch distances are averaged for an image's score: 1 %, at least one.
 func TopK(patches int) int { return max((patches+50)/100, 1) }
 
 // BankWeight scales a backbone's distances so that the median good image has 1. Backbones can then be averaged.

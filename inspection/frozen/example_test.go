@@ -1,0 +1,32 @@
+package frozen_test
+
+import (
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/frozen"
+)
+
+// The camera freezes after its second frame.
+func ExampleHistory() {
+	history := frozen.NewHistory()
+	key := inspection.FrameKey{Line: "smt-1", Station: "aoi", Camera: "top", Session: "s1"}
+
+	for _, pixels := range [][]byte{{10, 20}, {11, 19}, {11, 19}} {
+		key.Seq++
+		image := inspection.Image{
+			Format:      inspection.FormatRaw,
+			PixelFormat: inspection.Mono8,
+			Width:       2,
+			Height:      1,
+			Stride:      2,
+			Data:        inspection.NewBuffer(nil, pixels),
+		}
+		fmt.Println("frame", key.Seq, "repeated:", history.Observe(key, frozen.FingerprintOf(image)))
+		image.Data.Release()
+	}
+	// Output:
+	// frame 1 repeated: false
+	// frame 2 repeated: false
+	// frame 3 repeated: true
+}
