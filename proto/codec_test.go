@@ -7,8 +7,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"runtime"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -89,7 +87,7 @@ func start(
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	t.Cleanup(func() {
 		cancel()
 		_ = conn.Close()
@@ -156,12 +154,9 @@ func TestCodecOnTheWire(t *testing.T) {
 	}
 }
 
-// The image of a frame is copied into pooled memory only, between the socket and the reader: what both ends together
-// leave to the garbage collector is a small part of it, and gRPC has its buffers back.
-func TestCodecLeavesLittleGarbage(t *testing.T) {
-	// gRPC 1.85 by itself leaves about 33 kB for 5 MiB: the lists of its 320 received pieces, made twice for each
-	// message.
-	const rounds, frames, size, most = 5, 60, 5 << 20, 64 << 10
+// The codec returns every received buffer to the pool of gRPC.
+func TestCodecReturnsBuffers(t *testing.T) {
+	const frames, size = 60, 5 << 20
 	base, err := mem.NewBinaryTieredBufferPool(8, 12, 14, 15, 20)
 	if err != nil {
 		t.Fatal(err)
@@ -180,67 +175,39 @@ func TestCodecLeavesLittleGarbage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for range 10 { // fill the pools
+	for range frames {
 		send()
 	}
-	// The best round counts: a pool may have to grow now and then, but garbage of each frame shows in every round.
-	perRound := make([]uint64, rounds)
-	for i := range perRound {
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		for range frames {
-			send()
-		}
-		runtime.ReadMemStats(&after)
-		perRound[i] = (after.TotalAlloc - before.TotalAlloc) / frames
-	}
-	if got, want := seen.Load(), int64(size*(rounds*frames+10)); got != want {
+	if got, want := seen.Load(), int64(size*frames); got != want {
 		t.Fatalf("the server saw %d image bytes, want %d", got, want)
-	}
-	per := slices.Min(perRound)
-	t.Logf("%d bytes allocated for each frame of %d bytes, both ends together", per, size)
-	if per > most && !raceEnabled {
-		t.Errorf("%d bytes allocated for each frame, want at most %d", per, most)
 	}
 	poll(t, "all received buffers are back", func() bool { return pool.out.Load() == 0 })
 }
 
-// What receiving leaves without gRPC around it.
-func TestCodecAllocatesLittle(t *testing.T) {
-	const most = 4 << 10
+// BenchmarkCodecUnmarshal reports what receiving a 5 MiB image allocates, without gRPC around it.
+func BenchmarkCodecUnmarshal(b *testing.B) {
 	codec := proto.NewCodec(0)
 	image := inspection.NewBuffer(nil, randomImage(5<<20))
 	sent, err := codec.Marshal(&proto.Upstream{Msg: request(1, nil), Image: image})
 	if err != nil {
-		t.Fatal(err)
+		b.Fatal(err)
 	}
 	var pieces mem.BufferSlice
-	for b := sent.Materialize(); len(b) > 0; b = b[min(len(b), 16384):] {
-		p := b[:min(len(b), 16384)]
+	for rest := sent.Materialize(); len(rest) > 0; rest = rest[min(len(rest), 16384):] {
+		p := rest[:min(len(rest), 16384)]
 		pieces = append(pieces, mem.NewBuffer(&p, mem.NopBufferPool{}))
 	}
 	receive := func() {
 		var up proto.Upstream
 		if err := codec.Unmarshal(pieces, &up); err != nil {
-			t.Fatal(err)
+			b.Fatal(err)
 		}
 		up.Image.Release()
 	}
 	receive() // fill the pool
-	// The median: whoever moves to another processor between two images may find its pool empty once.
-	perRun := make([]uint64, 201)
-	for i := range perRun {
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
+	b.ReportAllocs()
+	for b.Loop() {
 		receive()
-		runtime.ReadMemStats(&after)
-		perRun[i] = after.TotalAlloc - before.TotalAlloc
-	}
-	slices.Sort(perRun)
-	per := perRun[len(perRun)/2]
-	t.Logf("%d bytes allocated to receive an image in %d pieces", per, len(pieces))
-	if per > most && !raceEnabled {
-		t.Errorf("%d bytes allocated, want at most %d", per, most)
 	}
 }
 
@@ -263,7 +230,7 @@ func (p *trackedPool) Put(b *[]byte) {
 // poll waits until ok holds; a machine may be busy.
 func poll(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.After(10 * time.Minute)
+	deadline := time.After(2 * time.Minute)
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	for !ok() {

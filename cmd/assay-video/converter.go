@@ -114,7 +114,8 @@ func (c *converter) convert(f *C.AVFrame) child.Message {
 		m.PixelFormat = inspection.RGB8
 	}
 	for range c.rotations {
-		m.Data, m.Width, m.Height = rotateClockwise(m.Data, m.Width, m.Height), m.Height, m.Width
+		m.Data = rotateClockwise(m.Data, m.Width, m.Height)
+		m.Width, m.Height = m.Height, m.Width
 	}
 	m.Stride = 3 * m.Width
 	return m

@@ -191,7 +191,9 @@ func (d *device) setRate(fps float64) error {
 
 func (d *device) describeFrame() {
 	f := C.av_frame_alloc()
-	f.format, f.width, f.height = C.AV_PIX_FMT_YUYV422, C.int(d.format.width), C.int(d.format.height)
+	f.format = C.AV_PIX_FMT_YUYV422
+	f.width = C.int(d.format.width)
+	f.height = C.int(d.format.height)
 	f.linesize[0] = max(C.int(d.format.bytesperline), 2*f.width)
 	switch C.encoding(d.format) {
 	case C.V4L2_YCBCR_ENC_709, C.V4L2_YCBCR_ENC_XV709:

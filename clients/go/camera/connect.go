@@ -126,7 +126,7 @@ func (s *Stream) addresses() []string {
 	return addrs
 }
 
-// isPermanentRefusal reports whether a node said no in a way that waiting does not mend.
+// isPermanentRefusal reports whether a node said no in a way that waiting does not fix.
 func isPermanentRefusal(err error) bool {
 	var s interface{ GRPCStatus() *status.Status }
 	if !errors.As(err, &s) {

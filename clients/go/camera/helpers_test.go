@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// drain reads a source to its end: the good shots, and the errors about single ones.
+// drain reads a source to its end: the good acquisitions, and the errors about single ones.
 func drain(t testing.TB, s Source) (acqs []Acquisition, bad []error) {
 	t.Helper()
 	for {

@@ -57,7 +57,7 @@ func NewLabelled(source Source, labels Labels) (*Labelled, error) {
 	return &Labelled{sourceWrapper{source}, labels}, nil
 }
 
-// Next is the next shot of the source inside, labelled; so is one that comes with an ErrAcquisition.
+// Next is the next acquisition of the source inside, labelled; so is one that comes with an ErrAcquisition.
 func (l *Labelled) Next(ctx context.Context) (Acquisition, error) {
 	acq, err := l.source.Next(ctx)
 	for _, x := range l.labels.fields(&acq.Frame) {

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// Live is a Source that follows a camera, which waits for nobody. Its shots have Acquisition.Live and Acquisition.Due
-// set. It does not end when the camera is away, and goes on when the camera is back.
+// Live is a Source that follows a camera, which waits for nobody. Its acquisitions have Acquisition.Live and
+// Acquisition.Due set. It does not end when the camera is away, and goes on when the camera is back.
 type Live interface {
 	Source
 	// LiveStats may be called from any goroutine, also after Close.

@@ -44,7 +44,7 @@ func NewLoop(rounds int, open func() (Source, error)) (*Loop, error) {
 	}, nil
 }
 
-// Len is the number of shots of all rounds, -1 for ever or where the source cannot tell.
+// Len is the number of acquisitions of all rounds, -1 for ever or where the source cannot tell.
 func (l *Loop) Len() int {
 	if l.rounds == 0 || l.length < 0 {
 		return -1
@@ -52,8 +52,8 @@ func (l *Loop) Len() int {
 	return l.rounds * l.length
 }
 
-// Next is the next shot of this round, or the first of the next one. A round without any shot ends the source, so that
-// an empty one does not spin.
+// Next is the next acquisition of this round, or the first of the next one. A round without any acquisition ends the
+// source, so that an empty one does not spin.
 func (l *Loop) Next(ctx context.Context) (Acquisition, error) {
 	if l.closed {
 		return Acquisition{}, fmt.Errorf("loop: %w", inspection.ErrClosed)

@@ -10,9 +10,10 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
-// Paced is a Source that keeps the time of a line: the i-th shot is due at start + i/rate, whatever became of those
-// before. It is an open loop: a shot that is asked for too late comes at once, and the next is not put off, so the rate
-// holds over any time and a slow receiver sees how far behind it is (Acquisition.Due). The start is the first Next.
+// Paced is a Source that keeps the time of a line: the i-th acquisition is due at start + i/rate, whatever became of
+// those before. It is an open loop: an acquisition that is asked for too late comes at once, and the next is not put
+// off, so the rate holds over any time and a slow receiver sees how far behind it is (Acquisition.Due). The start is
+// the first Next.
 type Paced struct {
 	sourceWrapper
 	rate  float64
@@ -34,8 +35,8 @@ func NewPaced(source Source, rate float64) (*Paced, error) {
 	return &Paced{sourceWrapper: sourceWrapper{source}, rate: rate}, nil
 }
 
-// Next reads the next shot and waits until it is due. A bad shot takes its turn like a good one; the source's end comes
-// at once.
+// Next reads the next acquisition and waits until it is due. A bad acquisition takes its turn like a good one; the
+// source's end comes at once.
 func (p *Paced) Next(ctx context.Context) (Acquisition, error) {
 	if p.start.IsZero() {
 		p.start = time.Now()
@@ -58,7 +59,7 @@ func (p *Paced) Next(ctx context.Context) (Acquisition, error) {
 	return r.acq, r.err
 }
 
-// Close closes the source inside; a shot that nobody came for is settled as not recorded.
+// Close closes the source inside; an acquisition that nobody came for is settled as not recorded.
 func (p *Paced) Close() error {
 	if r := p.held; r != nil {
 		p.held = nil

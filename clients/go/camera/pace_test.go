@@ -72,7 +72,7 @@ func TestPacedNeverDrifts(t *testing.T) {
 			due := start.Add(time.Duration(float64(i) / rate * 1e9))
 			at := due
 			if i >= 300 && i < 450 {
-				// a receiver that slept from the 300th shot on: what is overdue comes at once
+				// a receiver that slept from the 300th acquisition on: what is overdue comes at once
 				at = start.Add(15 * time.Second)
 			}
 			if !acq.Due.Equal(due) || !time.Now().Equal(at) {

@@ -169,7 +169,7 @@ func (s *Stream) settle(t *Ticket) {
 	s.broadcast()
 }
 
-// remove takes a frame out of care.
+// remove takes a frame out of the send buffer.
 func (s *Stream) remove(k *pendingFrame) {
 	k.removed = true
 	if k.timer != nil {
@@ -182,7 +182,7 @@ func (s *Stream) remove(k *pendingFrame) {
 	k.frame.Image.Data = nil
 }
 
-// find returns the place of a frame among those in care.
+// find returns the place of a frame among the pending ones.
 func (s *Stream) find(seq uint64) (int, bool) {
 	return slices.BinarySearchFunc(s.frames, seq, func(k *pendingFrame, seq uint64) int {
 		switch {
@@ -195,7 +195,7 @@ func (s *Stream) find(seq uint64) (int, bool) {
 	})
 }
 
-// oldest returns the frame that was kept longest, one that is not on its way before one that is. There is at least one.
+// oldest returns the frame that was kept longest, one that is not in flight before one that is. There is at least one.
 func (s *Stream) oldest() *pendingFrame {
 	for _, k := range s.frames {
 		if k.link == nil {

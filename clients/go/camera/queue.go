@@ -18,8 +18,8 @@ var ErrOverflow = errors.New("frame queue overflowed: lower the frame rate or th
 const maxQueued = 4096
 
 // Queue stands between a live camera and whoever calls Next. The camera's side never waits. When the queue is full, the
-// oldest image becomes an ErrAcquisition in its place, so Next yields one shot for every frame, in order. It is safe
-// for concurrent use.
+// oldest image becomes an ErrAcquisition in its place, so Next yields one acquisition for every frame, in order. It is
+// safe for concurrent use.
 type Queue struct {
 	*Monitor
 	name  string
@@ -56,13 +56,14 @@ func (q *Queue) Put(acq Acquisition) {
 	q.add(queueEntry{acq: acq, count: 1})
 }
 
-// PutIncomplete adds a gap for a frame that arrived cut or damaged. It releases the shot's image, if there is one.
+// PutIncomplete adds a gap for a frame that arrived cut or damaged. It releases the acquisition's image, if there is
+// one.
 func (q *Queue) PutIncomplete(acq Acquisition, reason error) {
 	q.Count(LiveStats{Incomplete: 1})
 	q.add(gaps(acq, 1, reason))
 }
 
-// PutMissing adds n gaps for frames that never arrived. shot holds what is known of all of them.
+// PutMissing adds n gaps for frames that never arrived. acquisition holds what is known of all of them.
 func (q *Queue) PutMissing(acq Acquisition, n uint64, reason error) {
 	if n > 0 {
 		q.Count(LiveStats{Missing: n})

@@ -14,7 +14,7 @@ const (
 	// maxReports bounds the announcements and drops that are kept until a node has them; the oldest are discarded
 	// first.
 	maxReports = 1 << 16
-	// maxReportsInFlight is how many may be on their way, so that the node goes on reading frames.
+	// maxReportsInFlight is how many may be in flight, so that the node goes on reading frames.
 	maxReportsInFlight = 32
 	// reportRetry is when a note that was not acknowledged is sent again.
 	reportRetry = 5 * time.Second
@@ -68,7 +68,7 @@ func (ns *reportQueue) announce(t *Ticket, a inspection.Announcement) *pendingRe
 }
 
 func (ns *reportQueue) drop(d inspection.Drop) *pendingReport {
-	// Only a drop that never was on its way may grow: an acknowledgement names it by its first frame alone.
+	// Only a drop that never was in flight may grow: an acknowledgement names it by its first frame alone.
 	if last := ns.lastDrop; last != nil && last.sent.IsZero() && canMergeDrops(d, *last.drop) {
 		last.drop.Last = d.Last
 		return nil

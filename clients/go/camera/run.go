@@ -11,16 +11,16 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Run sends every shot of src and calls each once for every one of them, as soon as it is settled, one call at a time.
-// It returns when src is at its end and all its shots are settled. A source that keeps time (Acquisition.Due) is
-// followed, and latency and deadline count from when the image was due; of any other, a shot is sent when the node has
-// a credit free for it, so that no clock runs while images queue.
+// Run sends every acquisition of src and calls each once for every one of them, as soon as it is settled, one call at a
+// time. It returns when src is at its end and all its acquisitions are settled. A source that keeps time
+// (Acquisition.Due) is followed, and latency and deadline count from when the image was due; of any other, an
+// acquisition is sent when the node has a credit free for it, so that no clock runs while images queue.
 //
 // A bad image (ErrAcquisition) is reported as dropped and given to each like the others.
 //
 // Run ends early with the first error of src, each or Settle, or with ctx's. It then sends no more and closes the
 // stream, which waits StreamConfig.CloseWait at most until what was sent is recorded; each is told what became of it. A
-// shot that was not sent is settled as not recorded and is not given to each.
+// acquisition that was not sent is settled as not recorded and is not given to each.
 func (s *Stream) Run(ctx context.Context, src Source, each func(Acquisition, Outcome) error) error {
 	running, stop := context.WithCancel(ctx)
 	defer stop()
@@ -77,7 +77,7 @@ func (s *Stream) Run(ctx context.Context, src Source, each func(Acquisition, Out
 	return errors.Join(err, unclosed)
 }
 
-// settle tells the source what became of a shot, where it wants to know.
+// settle tells the source what became of an acquisition, where it wants to know.
 func settle(src Source, acq Acquisition, recorded bool) error {
 	if settler, ok := src.(Settler); ok {
 		if err := settler.Settle(acq, recorded); err != nil {
@@ -87,8 +87,8 @@ func settle(src Source, acq Acquisition, recorded bool) error {
 	return nil
 }
 
-// feed gives the shots of src to the stream until its end or ctx's: sent gets each that was taken, skipped each that
-// was not, and whether the source waits to hear of it.
+// feed gives the acquisitions of src to the stream until its end or ctx's: sent gets each that was taken, skipped each
+// that was not, and whether the source waits to hear of it.
 func (s *Stream) feed(
 	ctx context.Context,
 	src Source,
@@ -131,7 +131,7 @@ func (s *Stream) feed(
 	return nil
 }
 
-// sendAcquisition sends a shot, in its time or in the node's.
+// sendAcquisition sends an acquisition, in its time or in the node's.
 func (s *Stream) sendAcquisition(ctx context.Context, acq Acquisition) (*Ticket, error) {
 	taken := time.Now().Add(-acq.Frame.Age) // before any wait: the image ages meanwhile
 	if !acq.Due.IsZero() && acq.Due.Before(taken) {

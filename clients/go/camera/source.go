@@ -33,17 +33,19 @@ type Acquisition struct {
 	Name  string    // the file's name, or the place in a video: for people
 	Due   time.Time // when a paced source meant the image to be there; zero where nothing keeps time
 	Frame inspection.Frame
-	// Chunks is nil unless the shot comes from a GenICam camera.
+	// Chunks is nil unless the acquisition comes from a GenICam camera.
 	Chunks *Chunks
-	// Live marks a shot, or a gap, of a camera that cannot wait. A Stream never blocks on it, whatever its Policy.
+	// Live marks an acquisition, or a gap, of a camera that cannot wait. A Stream never blocks on it, whatever its
+	// Policy.
 	Live bool
 
-	// Token is set by a Settler to recognise the shot in Settle, because two shots may have one name. 0 is none.
+	// Token is set by a Settler to recognise the acquisition in Settle, because two acquisitions may have one name. 0
+	// is none.
 	Token uint64
 }
 
-// Source yields images in order. Next returns io.EOF when there are no more; any other error ends the source, unless
-// it wraps ErrAcquisition: then only this image is bad, the shot that comes with the error holds its Name, what is
+// Source yields images in order. Next returns io.EOF when there are no more; any other error ends the source, unless it
+// wraps ErrAcquisition: then only this image is bad, the acquisition that comes with the error holds its Name, what is
 // known of the frame and no image, and Next may be called again. Where ctx ends first, Next returns its error and loses
 // no image. One goroutine at a time calls Next and Close; after Close, which may be called twice, Next fails with
 // inspection.ErrClosed.
@@ -52,15 +54,15 @@ type Source interface {
 	Close() error
 }
 
-// Settler is a Source that wants to know what became of each shot, in any order and from any goroutine, also after
-// Close: recorded says that a node has the frame on disk. A shot of Next is settled once; one that came with
-// ErrAcquisition is settled already. Settle may be called again after an error.
+// Settler is a Source that wants to know what became of each acquisition, in any order and from any goroutine, also
+// after Close: recorded says that a node has the frame on disk. An acquisition of Next is settled once; one that came
+// with ErrAcquisition is settled already. Settle may be called again after an error.
 type Settler interface {
 	Settle(acq Acquisition, recorded bool) error
 }
 
-// Sized is a Source that knows beforehand how many shots it yields in all, bad ones included: for progress bars. -1
-// means that nobody can tell.
+// Sized is a Source that knows beforehand how many acquisitions it yields in all, bad ones included: for progress bars.
+// -1 means that nobody can tell.
 type Sized interface {
 	Len() int
 }
@@ -76,7 +78,7 @@ func (w sourceWrapper) Settle(acq Acquisition, recorded bool) error {
 	return nil
 }
 
-// Len is the number of shots of the source inside, and -1 where that cannot tell.
+// Len is the number of acquisitions of the source inside, and -1 where that cannot tell.
 func (w sourceWrapper) Len() int { return lenOf(w.source) }
 
 // Close closes the source inside.

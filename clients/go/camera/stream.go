@@ -70,7 +70,7 @@ type recipeLimits struct {
 	budget   time.Duration
 }
 
-// pendingFrame is a frame in the stream's care. The stream's mu guards it; frame's image is held by one reference.
+// pendingFrame is a frame that is not recorded yet. The stream's mu guards it; frame's image is held by one reference.
 type pendingFrame struct {
 	*Ticket
 	frame      inspection.Frame
@@ -141,7 +141,7 @@ func (s *Stream) Recipes() []string {
 }
 
 // Connect waits for the first Welcome. It fails with the last connection's error when ctx ends before, and at once when
-// every node refuses the camera in a way that waiting does not mend. The stream goes on trying all the same.
+// every node refuses the camera in a way that waiting does not fix. The stream goes on trying all the same.
 func (s *Stream) Connect(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -159,9 +159,9 @@ func (s *Stream) Connect(ctx context.Context) error {
 	return nil
 }
 
-// Send takes a frame into care and returns its ticket. Frame.Key and Frame.Attempt are the stream's to set; the recipe
-// is the stream's where the frame names none; Budget counts from now on, and Age is how old the image is now. The
-// stream takes its own reference to the image.
+// Send takes a frame into the send buffer and returns its ticket. Frame.Key and Frame.Attempt are the stream's to set;
+// the recipe is the stream's where the frame names none; Budget counts from now on, and Age is how old the image is
+// now. The stream takes its own reference to the image.
 //
 // Under Block, Send waits while as many frames are kept as may be. ErrInvalid: the frame's metadata is invalid, and it
 // was not taken. ErrClosed: the stream was closed. Else the error is ctx's.
@@ -265,7 +265,7 @@ func (s *Stream) newTicket(frame *inspection.Frame, since time.Time) *Ticket {
 	return t
 }
 
-// enqueue takes a frame into care and starts its clock.
+// enqueue takes a frame into the send buffer and starts its clock.
 func (s *Stream) enqueue(frame inspection.Frame, size int64, taken, since time.Time) *Ticket {
 	k := &pendingFrame{
 		Ticket:     s.newTicket(&frame, since),
@@ -288,7 +288,7 @@ func (s *Stream) enqueue(frame inspection.Frame, size int64, taken, since time.T
 	return k.Ticket
 }
 
-// reject settles a frame that is not taken into care.
+// reject settles a frame that is not buffered.
 func (s *Stream) reject(frame inspection.Frame, since time.Time, reason string, err error) *Ticket {
 	t := s.newTicket(&frame, since)
 	s.recordDrop(t, reason, err)
@@ -303,7 +303,7 @@ func (s *Stream) limitsFor(recipe string) recipeLimits {
 	return recipeLimits{fallback: s.cfg.Fallback, budget: s.cfg.Budget}
 }
 
-// broadcast wakes all who wait for a change.
+// broadcast wakes all goroutines that wait for a change.
 func (s *Stream) broadcast() {
 	s.changed.Notify()
 }

@@ -798,7 +798,7 @@ func TestStreamConfigValidate(t *testing.T) {
 	}
 }
 
-// sliceSource is a source of prepared shots; a nil image is a bad image.
+// sliceSource is a source of prepared acquisitions; a nil image is a bad image.
 type sliceSource struct {
 	acqs    []Acquisition
 	next    int

@@ -66,8 +66,8 @@ type StreamConfig struct {
 	// not at all.
 	CloseWait time.Duration
 
-	// OnVerdict, if set, is called by Run as soon as a shot has its verdict, which during an outage is long before it
-	// is settled. Calls are concurrent and must not block. The shot has no image bytes.
+	// OnVerdict, if set, is called by Run as soon as an acquisition has its verdict, which during an outage is long
+	// before it is settled. Calls are concurrent and must not block. The acquisition has no image bytes.
 	OnVerdict func(Acquisition, Outcome)
 
 	// DialOptions are gRPC's. Without transport credentials among them: plaintext.

@@ -33,7 +33,7 @@ type Outcome struct {
 	Latency time.Duration
 }
 
-// Ticket stands for one frame in a Stream's care.
+// Ticket stands for one frame that is not recorded yet.
 type Ticket struct {
 	s       *Stream
 	since   time.Time

@@ -81,7 +81,7 @@ func (c *checker) add(level Level, format string, args ...any) {
 	}
 }
 
-// image returns a shot that a node can decode. It has no image if a warning says why.
+// image returns an acquisition that a node can decode. It has no image if a warning says why.
 func (c *checker) image(ctx context.Context) (acq camera.Acquisition, err error) {
 	_, k := c.cam.kind()
 	if t := k.traits(); c.Running && t.live && t.claim != (claim{}) {

@@ -61,7 +61,7 @@ type folderItem struct {
 	levels     formats.Levels
 }
 
-// Skipped is something in a folder that no shot stands for.
+// Skipped is something in a folder that no acquisition stands for.
 type SkippedFile struct{ Name, Reason string }
 
 // NewFolder lists the images. It fails where there are none, and where the CSV has a fault: then the error lists all
@@ -173,7 +173,7 @@ func hasImageSignature(path string) bool {
 	return formats.KindOf(head[:n]) != formats.Unknown
 }
 
-// Skipped lists what lies in the folder and is not among the shots.
+// Skipped lists what is in the folder and is not among the acquisitions.
 func (f *Folder) Skipped() []SkippedFile { return f.skipped }
 
 // NeedsRecipe says whether an image has no recipe of its own.
@@ -183,7 +183,7 @@ func (f *Folder) NeedsRecipe() bool {
 	})
 }
 
-// readTable makes the rows of a table the shots. found are the folder's images.
+// readTable makes the rows of a table the acquisitions. found are the folder's images.
 func (f *Folder) readTable(table string, noSerial bool, imageNames []string) error {
 	file, err := os.Open(table)
 	if err != nil {

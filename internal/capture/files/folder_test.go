@@ -79,7 +79,7 @@ func openFolder(t testing.TB, cfg FolderConfig) *Folder {
 	return f
 }
 
-// drain reads a source to its end: the good shots, and the errors about single ones.
+// drain reads a source to its end: the good acquisitions, and the errors about single ones.
 func drain(t testing.TB, s camera.Source) (acqs []camera.Acquisition, bad []error) {
 	t.Helper()
 	for {

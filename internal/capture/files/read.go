@@ -97,7 +97,7 @@ func tooLarge(size, limit int64) error {
 	)
 }
 
-// sameFile says whether nothing was written between two looks, as far as a file system tells.
+// sameFile says whether nothing was written between two scans, as far as a file system tells.
 func sameFile(a, b fs.FileInfo) bool {
 	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
 }

@@ -40,7 +40,7 @@ type WatchConfig struct {
 	RowTimeout time.Duration
 	// RowOrder says whether such a row is written before or after its image. Empty: as for the first image of a name.
 	RowOrder RowOrder
-	// Poll is the time between two looks at Dir. An image is taken one to two of them after it is whole. 0 means 200
+	// Poll is the time between two scans at Dir. An image is taken one to two of them after it is whole. 0 means 200
 	// ms.
 	Poll time.Duration
 	// GiveUp is how long a file may stay incomplete since it last changed; then it goes to failed/. 0 means 30 s.
@@ -59,17 +59,17 @@ type WatchConfig struct {
 // program may write to one and rename it. What is not called an image is left alone too, and named once in the log. A
 // Watch never ends by itself.
 //
-// A file is taken when it is whole: its size and time of change are those of the look before, and its bytes end as its
+// A file is taken when it is whole: its size and time of change are those of the scan before, and its bytes end as its
 // format ends. Of the files that are whole, the oldest comes first, then by name. Its time of change is
-// Frame.CapturedAt, and Frame.Age counts from the look that first saw it so.
+// Frame.CapturedAt, and Frame.Age counts from the scan that first saw it so.
 //
 // A name that is rewritten between all scans, such as latest.jpg, is never at rest: of it the Watch takes what is there
-// at a look, each content once, and leaves the file in its place until the writer stops. The log says so once.
+// at a scan, each content once, and leaves the file in its place until the writer stops. The log says so once.
 //
-// A file stays where it is until its shot is settled as recorded; then it moves to processed/. A file that does not
-// become whole, is too large or no image moves to failed/ with a text beside it that says why, and is an
-// ErrAcquisition. A name that is taken there already gets the file's time added. A shot settled as not recorded stays
-// where it is, and this Watch does not offer it again.
+// A file stays where it is until its acquisition is settled as recorded; then it moves to processed/. A file that does
+// not become whole, is too large or no image moves to failed/ with a text beside it that says why, and is an
+// ErrAcquisition. A name that is taken there already gets the file's time added. An acquisition settled as not recorded
+// stays where it is, and this Watch does not offer it again.
 //
 // A folder that is away, as a network share may be, ends nothing: the log says when it goes and when it is back.
 //
@@ -95,7 +95,7 @@ type Watch struct {
 
 	mu       sync.Mutex
 	inFlight map[uint64]*inFlightFile // shots that are not settled
-	// by name: the last shot of a file that is, as far as is known, still in its place
+	// by name: the last acquisition of a file that is, as far as is known, still in its place
 	last      map[string]*inFlightFile
 	lastToken uint64
 
@@ -131,7 +131,7 @@ const (
 	fileDone                         // handed out, or given up
 )
 
-// inFlightFile is a file whose shot is out, or recorded and not moved yet.
+// inFlightFile is a file whose acquisition is out, or recorded and not moved yet.
 type inFlightFile struct {
 	name     string
 	info     fs.FileInfo
@@ -246,7 +246,7 @@ func (w *Watch) beginReading() time.Time {
 	return now
 }
 
-// scan compares the folder with the look before and lists what may be taken. A folder that cannot be read (a network
+// scan compares the folder with the scan before and lists what may be taken. A folder that cannot be read (a network
 // share that is away) ends nothing: its files wait there.
 func (w *Watch) scan(now time.Time) {
 	w.lastScan = now
@@ -297,7 +297,7 @@ func (w *Watch) scan(now time.Time) {
 	})
 }
 
-// track returns what a look knows of a file that it sees.
+// track returns what a scan knows of a file that it sees.
 func (w *Watch) track(s dirEntry, now time.Time) *watchedFile {
 	before := w.files[s.name]
 	f := before.next(s.info, now)
@@ -333,7 +333,7 @@ func (w *Watch) forget() {
 	})
 }
 
-// next is what a look makes of a file that the look before saw as f, or did not see (nil).
+// next is what a scan makes of a file that the scan before saw as f, or did not see (nil).
 func (f *watchedFile) next(info fs.FileInfo, now time.Time) *watchedFile {
 	switch {
 	case f == nil:

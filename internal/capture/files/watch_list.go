@@ -14,7 +14,7 @@ import (
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
-// dirEntry is a file or folder that a look sees.
+// dirEntry is a file or folder that a scan sees.
 type dirEntry struct {
 	name    string // from the watched folder, with slashes
 	info    fs.FileInfo

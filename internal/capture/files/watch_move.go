@@ -29,8 +29,8 @@ func (w *Watch) reject(name string, f *watchedFile, why error) error {
 	return &camera.AcquisitionError{filepath.Join(w.cfg.Dir, filepath.FromSlash(name)), why}
 }
 
-// Settle moves a recorded shot's file to processed/. Where that fails, as with a share that is away, the log says so,
-// and later looks try again. One that is not recorded stays where it is, for the next start.
+// Settle moves a recorded acquisition's file to processed/. Where that fails, as with a share that is away, the log
+// says so, and later scans try again. One that is not recorded stays where it is, for the next start.
 func (w *Watch) Settle(acq camera.Acquisition, recorded bool) error {
 	w.mu.Lock()
 	f, ok := w.inFlight[acq.Token]

@@ -33,8 +33,9 @@ func (w *Watch) LiveStats() camera.LiveStats {
 	return camera.LiveStats{State: camera.Streaming}
 }
 
-// Peek reads the newest image of the folder, those in processed/ and failed/ included, and moves nothing. The shot has
-// no serial of the file's name and is not settled. Without any image the error is inspection.ErrNotFound.
+// Peek reads the newest image of the folder, those in processed/ and failed/ included, and moves nothing. The
+// acquisition has no serial of the file's name and is not settled. Without any image the error is
+// inspection.ErrNotFound.
 func (w *Watch) Peek() (camera.Acquisition, error) {
 	var name, file string
 	var newest time.Time

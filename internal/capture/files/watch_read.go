@@ -79,7 +79,7 @@ func (w *Watch) decode(
 	return image, err
 }
 
-// awaitRow leaves an image without a usable row for the next look, or gives it up.
+// awaitRow leaves an image without a usable row for the next scan, or gives it up.
 func (w *Watch) awaitRow(name string, f *watchedFile, data []byte, why error, late bool) error {
 	if late {
 		return w.reject(name, f, why)
@@ -88,7 +88,7 @@ func (w *Watch) awaitRow(name string, f *watchedFile, data []byte, why error, la
 	return nil
 }
 
-// handleUnreadable gives up a file that holds no image, or leaves it for the next look while its writer may still
+// handleUnreadable gives up a file that holds no image, or leaves it for the next scan while its writer may still
 // finish.
 func (w *Watch) handleUnreadable(name string, f *watchedFile, err error, late bool) error {
 	switch {
@@ -123,7 +123,7 @@ func (w *Watch) handleUnreadable(name string, f *watchedFile, err error, late bo
 	}
 }
 
-// markInFlight notes a shot that is handed out.
+// markInFlight notes an acquisition that is handed out.
 func (w *Watch) markInFlight(name string, f *watchedFile, data []byte) (mark uint64) {
 	f.state = fileDone
 	w.mu.Lock()
@@ -151,8 +151,8 @@ func (w *Watch) markInFlight(name string, f *watchedFile, data []byte) (mark uin
 	return w.lastToken
 }
 
-// isDuplicate says whether a file holds the image that was last taken under its name: then it stands for that shot from
-// now on.
+// isDuplicate says whether a file holds the image that was last taken under its name: then it stands for that
+// acquisition from now on.
 func (w *Watch) isDuplicate(name string, f *watchedFile, data []byte) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -160,7 +160,7 @@ func (w *Watch) isDuplicate(name string, f *watchedFile, data []byte) bool {
 	if last == nil || last.sum != contentHash(data) {
 		return false
 	}
-	// the next look moves it, if it is recorded
+	// the next scan moves it, if it is recorded
 	last.info = f.info
 	f.state = fileDone
 	return true
@@ -174,7 +174,7 @@ func contentHash(data []byte) uint64 { return maphash.Bytes(hashSeed, data) }
 // writer that does not empty the file first leaves an image of two halves meanwhile.
 const stableInterval = 10 * time.Millisecond
 
-// read reads the file that the look saw, or, of one that is never at rest, what is there now.
+// read reads the file that the scan saw, or, of one that is never at rest, what is there now.
 func (w *Watch) read(name string, f *watchedFile) ([]byte, fs.FileInfo, error) {
 	path := filepath.Join(w.cfg.Dir, filepath.FromSlash(name))
 	data, info, err := readImageFile(path, w.cfg.MaxBytes)
@@ -215,7 +215,7 @@ func endsInZeros(data []byte) bool {
 	return len(data) > tail && bytes.Count(data[len(data)-tail:], []byte{0}) == tail
 }
 
-// errFinal marks what waiting does not mend.
+// errFinal marks what waiting does not fix.
 var errFinal = errors.New("final")
 
 // parseImage reads a file's bytes. An error that a writer may still mend is no errFinal.

@@ -146,7 +146,7 @@ func (t *table) refresh(now time.Time) {
 	}
 }
 
-// estimateArrival estimates when a file was written that a look at before did not see and the look at now does. The
+// estimateArrival estimates when a file was written that a scan at before did not see and the scan at now does. The
 // file's own time may be that of another computer's clock.
 func estimateArrival(written, before, now time.Time) time.Time {
 	switch {

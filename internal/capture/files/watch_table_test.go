@@ -50,7 +50,7 @@ func (pc *visionPC) writeTable(text string) {
 	pc.put(pc.config.CSV, []byte(text))
 }
 
-// wait lets so many seconds pass, with a look in each.
+// wait lets so many seconds pass, with a scan in each.
 func (pc *visionPC) wait(seconds int, recorded bool) {
 	for range seconds {
 		if pc.paused {

@@ -20,7 +20,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// watchFixture is a Watch, a hand on its folder and a clock that moves one second a look.
+// watchFixture is a Watch, a hand on its folder and a clock that moves one second a scan.
 type watchFixture struct {
 	*testing.T
 	*Watch
@@ -57,7 +57,7 @@ func (b *watchFixture) write(name string, data []byte, age time.Duration) {
 	}
 }
 
-// step is one look, a second after the one before, and what it brings.
+// step is one scan, a second after the one before, and what it brings.
 func (b *watchFixture) step() (acqs []camera.Acquisition, bad []error) {
 	b.Helper()
 	b.now = b.now.Add(time.Second)
@@ -444,7 +444,7 @@ func TestWatchLosesNoOverwrittenImage(t *testing.T) {
 	b.wantFiles(ProcessedDir, "latest.jpg")
 }
 
-// A writer may rename a new image into place between the last look at a file and its move.
+// A writer may rename a new image into place between the last scan at a file and its move.
 func TestWatchPutsBackWhatItMovedUnseen(t *testing.T) {
 	b := newWatchFixture(t, WatchConfig{})
 	b.write("latest.jpg", testJPEG(t, 1), time.Hour)
@@ -485,7 +485,7 @@ func TestWatchFindsAgainWhatWasNotSettled(t *testing.T) {
 	b.wantFiles("", "b.jpg")
 }
 
-// A share goes away with an image on its way, and comes back under another device number: a copy stands for that.
+// A share goes away with an image in flight, and comes back under another device number: a copy stands for that.
 func TestWatchGoesOnWhenItsShareIsBack(t *testing.T) {
 	b := newWatchFixture(t, WatchConfig{})
 	b.write("a.jpg", testJPEG(t, 1), time.Hour)

@@ -148,7 +148,7 @@ func TestCameraInUseIsNamedAndCanBeRead(t *testing.T) {
 	expect(t, src, "0")
 }
 
-func TestDiscovery(t *testing.T) {
+func TestIntegrationDiscovery(t *testing.T) {
 	if testing.Short() {
 		t.Skip("each discovery takes a second")
 	}

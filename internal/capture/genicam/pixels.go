@@ -207,6 +207,8 @@ func (l layout) unpackYUV(out, in []byte, luma, chroma int) {
 		y := (int(in[2*i+luma]) - black) * gain
 		u := int(in[i/2*4+chroma]) - 128
 		v := int(in[i/2*4+chroma+2]) - 128
-		out[3*i], out[3*i+1], out[3*i+2] = clip(y+rv*v), clip(y-gu*u-gv*v), clip(y+bu*u)
+		out[3*i] = clip(y + rv*v)
+		out[3*i+1] = clip(y - gu*u - gv*v)
+		out[3*i+2] = clip(y + bu*u)
 	}
 }

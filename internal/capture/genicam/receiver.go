@@ -39,7 +39,7 @@ const (
 	silenceTimeout = 10 * time.Second
 )
 
-// receiver turns the buffers of one session into shots.
+// receiver turns the buffers of one session into acquisitions.
 type receiver struct {
 	*session
 	source     *Source

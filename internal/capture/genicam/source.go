@@ -80,7 +80,7 @@ func Open(cfg Config, log *slog.Logger) (*Source, error) {
 	return s, nil
 }
 
-// Next implements camera.Source. A shot is named by its frame ID.
+// Next implements camera.Source. An acquisition is named by its frame ID.
 func (s *Source) Next(ctx context.Context) (camera.Acquisition, error) {
 	return s.queue.Next(ctx)
 }

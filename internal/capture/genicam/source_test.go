@@ -59,7 +59,7 @@ func image(t *testing.T, src camera.Source) camera.Acquisition {
 	return acq
 }
 
-// expect reads one shot for each word of want: the number of a frame, or - for a gap.
+// expect reads one acquisition for each word of want: the number of a frame, or - for a gap.
 func expect(t *testing.T, src camera.Source, want string) {
 	t.Helper()
 	for i, word := range strings.Fields(want) {
@@ -344,7 +344,7 @@ func TestFrameLeftInTheCameraIsNoImage(t *testing.T) {
 	expect(t, open(t, gvtest.Start(t, left), genicam.Config{IgnoreTimestamps: true}), "0 1")
 }
 
-func TestPacketSocket(t *testing.T) {
+func TestIntegrationPacketSocket(t *testing.T) {
 	if !gvtest.Isolate(t) { // which grants CAP_NET_RAW
 		return
 	}

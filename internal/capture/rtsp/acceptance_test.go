@@ -13,12 +13,17 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/capture/video/videotest"
 )
 
-func TestAcceptanceLossInEveryGOPStructure(t *testing.T) { checkLoss(t, 1000, 3) }
+func TestAcceptanceLossInEveryGOPStructure(t *testing.T) {
+	videotest.UseDecoder(t)
+	checkLoss(t, 1000, 3)
+}
 
-// Each block of 50 frames lacks one, at another place of its group of pictures.
+// Each block of 50 frames lacks one, at another place of its group of images.
 func TestAcceptanceARelayDropsFrames(t *testing.T) {
+	videotest.UseDecoder(t)
 	for name, options := range structures {
 		t.Run(name, func(t *testing.T) {
 			c := encode(t, 600, options)
@@ -43,6 +48,7 @@ func run(t *testing.T, command ...string) []byte {
 }
 
 func TestAcceptanceRTSPWithPacketLoss(t *testing.T) {
+	videotest.UseDecoder(t)
 	if os.Getenv("IN_TEST_NAMESPACE") == "" {
 		t.Setenv("IN_TEST_NAMESPACE", "1")
 		t.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin")
@@ -65,7 +71,7 @@ func TestAcceptanceRTSPWithPacketLoss(t *testing.T) {
 			defer cancel()
 			var images []camera.Acquisition
 			outcomes := 0
-			// read ends on a run of images, when no gap is on its way any more.
+			// read ends on a run of images, when no gap is in flight any more.
 			read := func(shots, imagesInARow int) {
 				for row := 0; shots > 0 || row < imagesInARow; shots-- {
 					shot, err := s.Next(ctx)

@@ -31,8 +31,6 @@ import (
 	"github.com/assay-vision/assay/internal/capture/video/videotest"
 )
 
-func TestMain(m *testing.M) { videotest.Main(m) }
-
 const (
 	period     = 40 * time.Millisecond
 	ticks      = 3600 // of one period
@@ -42,7 +40,7 @@ const (
 	x265        = "-c:v libx265 -pix_fmt yuv420p -preset ultrafast -x265-params log-level=0:pools=none:qp=12:keyint=10:"
 	asMJPEG     = "-c:v mjpeg -pix_fmt yuvj420p -q:v 3 -huffman default"
 	asH264      = x264 + "bframes=0"
-	testTimeout = 5 * time.Minute
+	testTimeout = 2 * time.Minute
 )
 
 func must[T any](v T, err error) T {

@@ -42,7 +42,7 @@ type Config struct {
 	// Timeout is the time without video after which the camera counts as away; 0 means 3 s.
 	Timeout time.Duration `yaml:"timeout,omitempty"`
 	// IgnoreTimestamps dates frames by their arrival, for a camera whose timestamps do not follow real time. A frame
-	// that was delayed on its way then looks fresh.
+	// that was delayed in flight then looks fresh.
 	IgnoreTimestamps bool `yaml:"ignore_timestamps,omitempty"`
 	// MaxBytes is the largest decoded frame (3 x width x height); 0 means 64 MiB.
 	MaxBytes     int64 `yaml:"max_bytes,omitempty"`

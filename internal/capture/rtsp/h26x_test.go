@@ -81,14 +81,16 @@ func checkLoss(t *testing.T, frames, rounds int) {
 	}
 }
 
-func TestLossGivesGapsAndNoDamagedImage(t *testing.T) {
+func TestIntegrationLossGivesGapsAndNoDamagedImage(t *testing.T) {
+	videotest.UseDecoder(t)
 	if testing.Short() {
 		t.Skip("encodes six clips")
 	}
 	checkLoss(t, 110, 1)
 }
 
-func TestWithFPSARelayMayDropAWholeCycleOfFrameNumbers(t *testing.T) {
+func TestIntegrationWithFPSARelayMayDropAWholeCycleOfFrameNumbers(t *testing.T) {
+	videotest.UseDecoder(t)
 	c := encode(t, 30, asH264+":keyint=100")
 	b := newReceiverFixture(t, Config{FPS: 25, IgnoreTimestamps: true}, c.codec, "")
 	for _, packets := range slices.Delete(c.frames, 5, 5+16) {
@@ -100,7 +102,8 @@ func TestWithFPSARelayMayDropAWholeCycleOfFrameNumbers(t *testing.T) {
 	}
 }
 
-func TestCamerasThatMisuseTheMarker(t *testing.T) {
+func TestIntegrationCamerasThatMisuseTheMarker(t *testing.T) {
+	videotest.UseDecoder(t)
 	c := encode(t, 30, asH264+":slice-max-size=1000")
 	for _, marker := range []bool{false, true} {
 		b := newReceiverFixture(t, Config{}, c.codec, "")
@@ -123,7 +126,8 @@ func TestCamerasThatMisuseTheMarker(t *testing.T) {
 	}
 }
 
-func TestAHungDecoderBlocksNothingAndEachFrameIsAGap(t *testing.T) {
+func TestIntegrationAHungDecoderBlocksNothingAndEachFrameIsAGap(t *testing.T) {
+	videotest.UseDecoder(t)
 	const frames = 400
 	c := encode(t, 1, asH264)
 	b := newReceiverFixture(t, Config{IgnoreTimestamps: true}, c.codec, "")

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"testing"
@@ -89,7 +90,8 @@ func (b *receiverFixture) want(gaps int, files ...[]byte) {
 	}
 }
 
-func TestMJPEGBurstOfOneFrameJoinsNoHalves(t *testing.T) {
+func TestIntegrationMJPEGBurstOfOneFrameJoinsNoHalves(t *testing.T) {
+	videotest.UseDecoder(t)
 	one := cjpeg(t, 1, 160, 128)
 	other := cjpeg(t, 2, 160, 128)
 	top := rfc2435(one, 255, true)
@@ -106,14 +108,16 @@ func TestMJPEGBurstOfOneFrameJoinsNoHalves(t *testing.T) {
 	}
 }
 
-func TestMJPEGRestartMarkers(t *testing.T) {
+func TestIntegrationMJPEGRestartMarkers(t *testing.T) {
+	videotest.UseDecoder(t)
 	file := cjpeg(t, 1, 160, 128, "-restart", "3B")
 	b := newMJPEGFixture(t, Config{}, "")
 	b.send(rfc2435(file, 255, true), nil)
 	b.want(0, file)
 }
 
-func TestMJPEGTablesSentOnce(t *testing.T) {
+func TestIntegrationMJPEGTablesSentOnce(t *testing.T) {
+	videotest.UseDecoder(t)
 	fine := cjpeg(t, 1, 160, 128, "-quality", "90")
 	coarse := cjpeg(t, 2, 160, 128, "-quality", "50")
 	b := newMJPEGFixture(t, Config{}, "")
@@ -132,7 +136,8 @@ func TestMJPEGTablesSentOnce(t *testing.T) {
 	}
 }
 
-func TestMJPEGBeyond2040Pixels(t *testing.T) {
+func TestIntegrationMJPEGBeyond2040Pixels(t *testing.T) {
+	videotest.UseDecoder(t)
 	file := cjpeg(t, 1, 2592, 24)
 	modulo := rfc2435(file, 255, true)
 	zero := rfc2435(file, 255, true)
@@ -154,7 +159,8 @@ func TestMJPEGBeyond2040Pixels(t *testing.T) {
 	b.want(1)
 }
 
-func TestMJPEGThatASenderGarbledFailsTheCheck(t *testing.T) {
+func TestIntegrationMJPEGThatASenderGarbledFailsTheCheck(t *testing.T) {
+	videotest.UseDecoder(t)
 	if testing.Short() {
 		t.Skip("starts several processes")
 	}
@@ -182,7 +188,8 @@ func TestMJPEGThatASenderGarbledFailsTheCheck(t *testing.T) {
 }
 
 func FuzzMJPEG(f *testing.F) {
-	packets := rfc2435(cjpeg(f, 1, 160, 128, "-restart", "1"), 128, true)
+	// A 160 x 128 gradient from cjpeg -restart 1.
+	packets := rfc2435(must(os.ReadFile("testdata/restart.jpg")), 128, true)
 	f.Add(packets[0].Payload, packets[1].Payload, "a=x-dimensions:160,128", 0, false)
 	f.Fuzz(func(t *testing.T, first, second []byte, sdp string, n int, marker bool) {
 		b := newMJPEGFixture(t, Config{}, sdp)

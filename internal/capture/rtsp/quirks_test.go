@@ -19,6 +19,7 @@ import (
 	"github.com/bluenviron/gortsplib/v5/pkg/base"
 
 	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/capture/video/videotest"
 )
 
 const (
@@ -133,7 +134,8 @@ func (h *cameraQuirks) serve(conn net.Conn, c clip) {
 	}
 }
 
-func TestVendorQuirksDoNotStopTheVideo(t *testing.T) {
+func TestIntegrationVendorQuirksDoNotStopTheVideo(t *testing.T) {
+	videotest.UseDecoder(t)
 	c := encode(t, 1, asMJPEG)
 	for name, h := range map[string]cameraQuirks{
 		"plain":                 {},

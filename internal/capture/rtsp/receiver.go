@@ -48,7 +48,7 @@ func newPayload(ctx context.Context, r *receiver, codec format.Format, sdp []byt
 	}, nil
 }
 
-// receiver turns the packets of one session into shots.
+// receiver turns the packets of one session into acquisitions.
 type receiver struct {
 	config  Config
 	queue   *camera.Queue

@@ -11,9 +11,11 @@ import (
 	"github.com/bluenviron/gortsplib/v5/pkg/format"
 
 	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/capture/video/videotest"
 )
 
-func TestFramesOfWhichNothingArrivesAreCounted(t *testing.T) {
+func TestIntegrationFramesOfWhichNothingArrivesAreCounted(t *testing.T) {
+	videotest.UseDecoder(t)
 	packets := rfc2435(cjpeg(t, 1, 160, 128), 255, true)
 	for name, c := range map[string]struct {
 		fps  float64
@@ -32,7 +34,8 @@ func TestFramesOfWhichNothingArrivesAreCounted(t *testing.T) {
 	}
 }
 
-func TestAFrameThatWaitedKeepsItsAge(t *testing.T) {
+func TestIntegrationAFrameThatWaitedKeepsItsAge(t *testing.T) {
+	videotest.UseDecoder(t)
 	packets := rfc2435(cjpeg(t, 1, 16, 16), 255, true)
 	b := newReceiverFixture(t, Config{}, &format.MJPEG{}, "")
 	began := b.now
@@ -69,7 +72,8 @@ func TestClockDriftDoesNotAgeFrames(t *testing.T) {
 	}
 }
 
-func TestACameraWithoutImagesIsAway(t *testing.T) {
+func TestIntegrationACameraWithoutImagesIsAway(t *testing.T) {
+	videotest.UseDecoder(t)
 	packets := rfc2435(cjpeg(t, 1, 160, 128), 255, true)
 	b := newMJPEGFixture(t, Config{}, "")
 	began := b.now

@@ -21,7 +21,7 @@ import (
 	"github.com/assay-vision/assay/internal/capture/video/videotest"
 )
 
-// until reads shots up to the first with that error; nil stands for an image.
+// until reads acquisitions up to the first with that error; nil stands for an image.
 func until(t *testing.T, s *Source, want error) camera.Acquisition {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
@@ -48,7 +48,8 @@ func write(t *testing.T, data []byte) string {
 	return path
 }
 
-func TestTheSourceOutlivesCameraAndDecoder(t *testing.T) {
+func TestIntegrationTheSourceOutlivesCameraAndDecoder(t *testing.T) {
+	videotest.UseDecoder(t)
 	if testing.Short() {
 		t.Skip("runs in real time")
 	}
@@ -93,7 +94,8 @@ func refusal(t *testing.T, config Config) string {
 	return fmt.Sprintf("%v %+v %s", err, config, &log)
 }
 
-func TestErrorsGiveTheRemedyAndNoCredentials(t *testing.T) {
+func TestIntegrationErrorsGiveTheRemedyAndNoCredentials(t *testing.T) {
+	videotest.UseDecoder(t)
 	cam := &server{clip: encode(t, 1, asMJPEG), address: "127.0.0.1:0", password: "987654"}
 	cam.start(t)
 	for url, want := range map[string]string{
@@ -115,7 +117,8 @@ func TestErrorsGiveTheRemedyAndNoCredentials(t *testing.T) {
 	}
 }
 
-func TestTLSTrustsOnlyTheGivenCA(t *testing.T) {
+func TestIntegrationTLSTrustsOnlyTheGivenCA(t *testing.T) {
+	videotest.UseDecoder(t)
 	issuer := httptest.NewTLSServer(nil)
 	issuer.Close()
 	cam := &server{clip: encode(t, 1, asMJPEG), address: "127.0.0.1:0", tls: issuer.TLS}

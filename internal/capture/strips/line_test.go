@@ -135,7 +135,7 @@ func (l *line) frame(n int) (f gvtest.Frame, ok bool) {
 	return f, true
 }
 
-// recording is a source of prepared shots. One without an image is a lost strip.
+// recording is a source of prepared acquisitions. One without an image is a lost strip.
 type recording []camera.Acquisition
 
 func (r *recording) Close() error { return nil }
@@ -234,7 +234,7 @@ func (l *line) verify(t *testing.T, from camera.Source) (gaps int) {
 			}
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	src := l.open(t, from)
 	for i, start := range l.starts {

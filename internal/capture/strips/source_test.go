@@ -34,7 +34,7 @@ func (l *line) drive(runs ...int) *line {
 	return l
 }
 
-// outcomes returns a word for each shot: the part's index, - for a gap, ? for any other image.
+// outcomes returns a word for each acquisition: the part's index, - for a gap, ? for any other image.
 func (l *line) outcomes(t *testing.T, from camera.Source) (words, reasons string) {
 	for src := l.open(t, from); ; {
 		acq, err := src.Next(t.Context())

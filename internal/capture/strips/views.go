@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// newAcquisition begins the shot of the next part.
+// newAcquisition begins the acquisition of the next part.
 func (s *Source) newAcquisition() camera.Acquisition {
 	s.parts++
 	acq := camera.Acquisition{

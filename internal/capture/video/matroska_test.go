@@ -80,7 +80,8 @@ func triggered(t *testing.T, times []time.Duration) (file []byte, ends []int) {
 }
 
 // Only a file that lacks something has a gap in the record, however unevenly its camera was triggered.
-func TestAVideoOfATriggeredCameraIsWhole(t *testing.T) {
+func TestIntegrationAVideoOfATriggeredCameraIsWhole(t *testing.T) {
+	videotest.UseDecoder(t)
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}

@@ -20,8 +20,6 @@ import (
 	"github.com/assay-vision/assay/internal/capture/video/videotest"
 )
 
-func TestMain(m *testing.M) { videotest.Main(m) }
-
 const (
 	frames     = 40
 	codecError = 40 // a wrong block differs by 50 or more
@@ -70,7 +68,8 @@ func readAll(t *testing.T, s *Source, inPlace bool) (images int, gaps []error) {
 	}
 }
 
-func TestWholeTruncatedAndDamagedFiles(t *testing.T) {
+func TestIntegrationWholeTruncatedAndDamagedFiles(t *testing.T) {
+	videotest.UseDecoder(t)
 	if testing.Short() {
 		t.Skip("starts many processes")
 	}
@@ -98,7 +97,8 @@ func TestWholeTruncatedAndDamagedFiles(t *testing.T) {
 	}
 }
 
-func TestColoursFollowTheMatrixAndRange(t *testing.T) {
+func TestIntegrationColoursFollowTheMatrixAndRange(t *testing.T) {
+	videotest.UseDecoder(t)
 	if testing.Short() {
 		t.Skip("starts many processes")
 	}
@@ -141,7 +141,8 @@ func TestColoursFollowTheMatrixAndRange(t *testing.T) {
 	}
 }
 
-func TestARotatedVideoStandsAsInAPlayer(t *testing.T) {
+func TestIntegrationARotatedVideoStandsAsInAPlayer(t *testing.T) {
+	videotest.UseDecoder(t)
 	path := filepath.Join(t.TempDir(), "phone.mp4")
 	plain := videotest.Encode(t, "plain.mp4", 1, "-c:v libx264rgb -qp 0")
 	videotest.FFmpeg(t, nil, "-i", plain, "-c", "copy", "-metadata:s:v", "rotate=90", path)
@@ -152,7 +153,8 @@ func TestARotatedVideoStandsAsInAPlayer(t *testing.T) {
 	}
 }
 
-func TestAKilledDecoderAndAnEndedContextLoseNoFrame(t *testing.T) {
+func TestIntegrationAKilledDecoderAndAnEndedContextLoseNoFrame(t *testing.T) {
+	videotest.UseDecoder(t)
 	s := open(t, Config{Path: videotest.Encode(t, "line 3.avi", frames, mjpeg)}) // more than the pipe holds
 	if _, err := s.Next(t.Context()); err != nil {
 		t.Fatal(err)
@@ -172,7 +174,8 @@ func TestAKilledDecoderAndAnEndedContextLoseNoFrame(t *testing.T) {
 	}
 }
 
-func TestADecoderThatAlwaysCrashesEndsTheFileWithAGap(t *testing.T) {
+func TestIntegrationADecoderThatAlwaysCrashesEndsTheFileWithAGap(t *testing.T) {
+	videotest.UseDecoder(t)
 	var ready bytes.Buffer
 	child.Write(&ready, child.Message{Kind: child.Ready})
 	path := write(t, "ready", ready.Bytes())
@@ -187,7 +190,8 @@ func TestADecoderThatAlwaysCrashesEndsTheFileWithAGap(t *testing.T) {
 	}
 }
 
-func TestFilesThatCannotBeRead(t *testing.T) {
+func TestIntegrationFilesThatCannotBeRead(t *testing.T) {
+	videotest.UseDecoder(t)
 	refused := func(config Config, kind error, text string) {
 		t.Helper()
 		if _, err := Open(config); !errors.Is(err, kind) || !strings.Contains(err.Error(), text) {

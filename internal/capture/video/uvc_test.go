@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/capture/video/videotest"
 )
 
 func openUVC(t *testing.T, config UVCConfig) *UVC {
@@ -41,12 +42,14 @@ func wantAway(t *testing.T, config UVCConfig, text string) {
 	}
 }
 
-func TestUVCSaysWhyItCannotOpen(t *testing.T) {
+func TestIntegrationUVCSaysWhyItCannotOpen(t *testing.T) {
+	videotest.UseDecoder(t)
 	wantAway(t, UVCConfig{Device: "/dev/video-none"}, "plug it in")
 	wantAway(t, UVCConfig{Device: os.DevNull}, "not a V4L2 capture device")
 }
 
-func TestUVCReportsEveryFrameAndComesBack(t *testing.T) {
+func TestIntegrationUVCReportsEveryFrameAndComesBack(t *testing.T) {
+	videotest.UseDecoder(t)
 	if testing.Short() {
 		t.Skip("compiles a fake driver")
 	}
@@ -59,7 +62,7 @@ func TestUVCReportsEveryFrameAndComesBack(t *testing.T) {
 	wantAway(t, UVCConfig{Device: os.DevNull, Width: 64, Height: 48}, "offers YUYV 32 x 16")
 	wantAway(t, UVCConfig{Device: os.DevNull, FPS: 25}, "offers 30 frames/s")
 
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	jpeg := slices.Concat([]byte{0xFF, 0xD8}, make([]byte, 1020), []byte{0xFF, 0xD9})
 	for format, c := range map[string]struct{ buffer, want []byte }{

@@ -30,14 +30,17 @@ func build() (string, error) {
 	return filepath.Join(dir, "assay-video"), err
 }
 
-// Main runs the tests of a package with assay-video in place. Call it in TestMain.
-func Main(m *testing.M) {
+// UseDecoder builds assay-video, once per process, and makes the video sources start that build.
+func UseDecoder(t testing.TB) {
+	t.Helper()
 	path, err := build()
 	if err != nil {
-		panic(err)
+		t.Fatal(err)
 	}
-	_ = os.Setenv(child.PathVariable, path) // fails for invalid names only
-	m.Run()
+	// Not t.Setenv, which parallel tests cannot use. Every caller sets the same value.
+	if err := os.Setenv(child.PathVariable, path); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // Signal sends a signal to the assay-video processes that this process has started.
