@@ -8,10 +8,10 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// How far a served answer may lie from the raw one: a batch of another size adds up floats in another order.
+// How far a served answer may differ from the raw one: a batch of another size adds up floats in another order.
 const (
-	scoreSlack = 0.01
-	boxSlack   = 1.0 // px of the frame, or a hundredth of the box where that is more
+	scoreTolerance = 0.01
+	boxTolerance   = 1.0 // px of the frame, or a hundredth of the box where that is more
 )
 
 // reportAt is the recipes' floor of what is reported.
@@ -21,12 +21,12 @@ const reportAt = 0.05
 // them a node runs is its own choice.
 type checker [][][]inspection.Candidate // by graph, then image
 
-// right reports whether an answer names what was expected of an image, all of it and nothing else. What lies at the
+// isCorrect reports whether an answer names what was expected of an image, all of it and nothing else. What is at the
 // floor may be there or not.
-func (c checker) right(picture int, a *assayv1.Answer) bool {
+func (c checker) isCorrect(img int, a *assayv1.Answer) bool {
 	j := proto.ToJudgement(a.GetJudgement())
 	for _, found := range c {
-		if agrees(j, found[picture%len(found)]) {
+		if agrees(j, found[img%len(found)]) {
 			return true
 		}
 	}
@@ -37,13 +37,13 @@ func agrees(j inspection.Judgement, expected []inspection.Candidate) bool {
 	taken := make([]bool, len(expected))
 	fails := false
 	for _, d := range j.Defects {
-		if !match(d, expected, taken) && d.Score > reportAt+scoreSlack {
+		if !match(d, expected, taken) && d.Score > reportAt+scoreTolerance {
 			return false
 		}
 		fails = fails || d.Called
 	}
 	for i, e := range expected {
-		if !taken[i] && e.Score > reportAt+scoreSlack {
+		if !taken[i] && e.Score > reportAt+scoreTolerance {
 			return false
 		}
 	}
@@ -56,7 +56,7 @@ func agrees(j inspection.Judgement, expected []inspection.Candidate) bool {
 // match takes the first expected candidate that a defect can be.
 func match(d inspection.Defect, expected []inspection.Candidate, taken []bool) bool {
 	for i, e := range expected {
-		if !taken[i] && e.Class == d.Class && math.Abs(e.Score-d.Score) <= scoreSlack && near(e.Box, d.Box) {
+		if !taken[i] && e.Class == d.Class && math.Abs(e.Score-d.Score) <= scoreTolerance && near(e.Box, d.Box) {
 			taken[i] = true
 			return true
 		}
@@ -65,7 +65,7 @@ func match(d inspection.Defect, expected []inspection.Candidate, taken []bool) b
 }
 
 func near(a, b inspection.Box) bool {
-	slack := max(boxSlack, 0.01*max(a.W(), a.H()))
+	slack := max(boxTolerance, 0.01*max(a.W(), a.H()))
 	for _, d := range [...]float64{a.X1 - b.X1, a.Y1 - b.Y1, a.X2 - b.X2, a.Y2 - b.Y2} {
 		if !(math.Abs(d) <= slack) {
 			return false

@@ -24,22 +24,22 @@ import (
 // Nodes of these benchmarks sleep for most of a frame, so that two cores hold four of them: what is measured is who
 // gets which frame.
 const (
-	nap          = 40 * time.Millisecond // of a sample, on the fastest node
+	sampleDelay  = 40 * time.Millisecond // of a sample, on the fastest node
 	nodeThreads  = 2
 	clusterModel = "conv1"      // 128 x 128 px in colour, raw: 49 kB a frame
-	stayRecipe   = "conv1-stay" // the same for frames that stay at the node where they enter
+	localRecipe  = "conv1-stay" // the same for frames that stay at the node where they enter
 )
 
-// napLag is how late the generator may be, at the 99th percentile, before a run is void: a quarter of the shortest
-// frame. Of frames that take 40 ms and more, loadgen.LagLimit would void runs that it cannot have changed.
-const napLag = nap / 4
+// maxClusterLag is how late the generator may be, at the 99th percentile, before a run is void: a quarter of the
+// shortest frame. Of frames that take 40 ms and more, loadgen.LagLimit would void runs that it cannot have changed.
+const maxClusterLag = sampleDelay / 4
 
-// late says that the generator was late, or "".
-func late(r loadgen.Report) string {
-	if r.LagP99 <= napLag {
+// lagFault says that the generator was late, or "".
+func lagFault(r loadgen.Report) string {
+	if r.LagP99 <= maxClusterLag {
 		return ""
 	}
-	return fmt.Sprintf("the generator was late: p99 %.1f ms, at most %.0f", ms(r.LagP99), ms(napLag))
+	return fmt.Sprintf("the generator was late: p99 %.1f ms, at most %.0f", ms(r.LagP99), ms(maxClusterLag))
 }
 
 func clusterNotes() map[string]string {
@@ -47,31 +47,34 @@ func clusterNotes() map[string]string {
 		"nodes": fmt.Sprintf(
 			"each has %d threads, runs a small network and then sleeps %v a frame; the slower ones sleep longer",
 			nodeThreads,
-			nap,
+			sampleDelay,
 		),
 		"client":    "internal/loadgen in the benchmark's process, on the same cores, over loopback TCP",
-		"generator": generator(),
+		"generator": generatorNote(),
 		"void": fmt.Sprintf(
 			"a pair is void when the comparison before and after it differs by more than 10 %% of the smaller, "+
 				"or the generator's p99 lag is above %v",
-			napLag,
+			maxClusterLag,
 		),
 	}
 }
 
-// napRate is what a node judges a second whose samples sleep for so long.
-func napRate(nap time.Duration) float64 { return nodeThreads / nap.Seconds() }
+// nodeCapacity is what a node judges a second whose samples sleep for so long.
+func nodeCapacity(delay time.Duration) float64 { return nodeThreads / delay.Seconds() }
 
-// clusterOf starts a PostgreSQL and nodes that share it, each with its nap. stop ends them, also after an error.
-func (s *suite) clusterOf(ctx context.Context, naps ...time.Duration) (nodes []*child, stop func(), err error) {
-	if s.Unrecorded == "" {
-		return nil, func() {}, errUnrecorded
+// startCluster starts a PostgreSQL and nodes that share it, each with its delay. stop ends them, also after an error.
+func (s *suite) startCluster(
+	ctx context.Context,
+	delays ...time.Duration,
+) (nodes []*nodeProcess, stop func(), err error) {
+	if s.FailpointProgram == "" {
+		return nil, func() {}, errNoFailpoints
 	}
 	database, err := pgserver.Start(ctx)
 	if err != nil {
 		return nil, func() {}, err
 	}
-	nodes, err = s.startNodes(ctx, database, naps)
+	nodes, err = s.startNodes(ctx, database, delays)
 	return nodes, func() {
 		for _, n := range nodes {
 			n.stop()
@@ -80,12 +83,13 @@ func (s *suite) clusterOf(ctx context.Context, naps ...time.Duration) (nodes []*
 	}, err
 }
 
-// writeClusterRecipes writes a node's recipes. stayRecipe differs from node to node, so no other node takes its frames.
+// writeClusterRecipes writes a node's recipes. localRecipe differs from node to node, so no other node takes its
+// frames.
 func writeClusterRecipes(dir string, node int) error {
 	const text = "name: %s\nmodel: %s\nreport_at: %v\nbudget: 60s\nfallback: REVIEW\nkeep: {pass: none}\n" +
 		"classes:\n  \"*\": {ignore: true}\n%s"
 	err := os.MkdirAll(dir, 0o750)
-	for name, comment := range map[string]string{clusterModel: "", stayRecipe: fmt.Sprintf("# node %d\n", node)} {
+	for name, comment := range map[string]string{clusterModel: "", localRecipe: fmt.Sprintf("# node %d\n", node)} {
 		recipe := fmt.Appendf(nil, text, name, clusterModel, reportAt, comment)
 		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name+".yaml"), recipe, 0o600))
 	}
@@ -95,11 +99,11 @@ func writeClusterRecipes(dir string, node int) error {
 func (s *suite) startNodes(
 	ctx context.Context,
 	database *pgserver.Server,
-	naps []time.Duration,
-) (nodes []*child, err error) {
+	delays []time.Duration,
+) (nodes []*nodeProcess, err error) {
 	dir := filepath.Join(s.Dir, s.id)
 	join := ""
-	for i, nap := range naps {
+	for i, delay := range delays {
 		recipes := filepath.Join(dir, fmt.Sprint("recipes-", i))
 		if err := writeClusterRecipes(recipes, i); err != nil {
 			return nodes, err
@@ -113,13 +117,13 @@ func (s *suite) startNodes(
 		if join == "" {
 			join = gossip
 		}
-		c := childConfig{
-			program: s.Unrecorded,
+		c := nodeConfig{
+			program: s.FailpointProgram,
 			dir:     filepath.Join(dir, fmt.Sprint(i)),
 			recipes: recipes,
 			models:  s.Models,
-			env:     []string{"ASSAY_FAILPOINT=sleep:" + nap.String()},
-			more: []string{
+			env:     []string{"ASSAY_FAILPOINT=sleep:" + delay.String()},
+			overrides: []string{
 				fmt.Sprintf("node.name=node-%d", i+1),
 				"listen.cluster=" + gossip,
 				"cluster.join=" + join,
@@ -127,12 +131,12 @@ func (s *suite) startNodes(
 				"inference.measure=0",
 			},
 		}
-		c.more = append(c.more, "cluster.local_ca_file="+filepath.Join(dir, "local-ca.pem"),
+		c.overrides = append(c.overrides, "cluster.local_ca_file="+filepath.Join(dir, "local-ca.pem"),
 			"record.url="+database.URL("postgres"), "record.password_file="+database.PasswordFile())
 		if err := os.MkdirAll(c.dir, 0o750); err != nil {
 			return nodes, err
 		}
-		n, err := start(ctx, c)
+		n, err := startNodeProcess(ctx, c)
 		if err != nil {
 			return nodes, err
 		}
@@ -140,8 +144,8 @@ func (s *suite) startNodes(
 	}
 	for _, n := range nodes {
 		for {
-			others, err := n.metric(ctx, "assay_cluster_members")
-			if err == nil && int(others) == len(naps)-1 {
+			members, err := n.metric(ctx, "assay_cluster_members")
+			if err == nil && int(members) == len(delays)-1 {
 				break
 			}
 			if !syncutil.Sleep(ctx, 100*time.Millisecond) {
@@ -152,32 +156,32 @@ func (s *suite) startNodes(
 	return nodes, nil
 }
 
-func napOptions() loadgen.Options {
+func clusterOptions() loadgen.Options {
 	return loadgen.Options{Frames: paintedFrames(128, 3), Margin: time.Millisecond}
 }
 
-// oneDoor measures the frames/s of four nodes whose frames all enter at one, over four times those of one.
-func oneDoor(ctx context.Context, s *suite) error {
-	nodes, stopAll, err := s.clusterOf(ctx, nap, nap, nap, nap)
+// clusterScaling measures the frames/s of four nodes whose frames all enter at one, over four times those of one.
+func clusterScaling(ctx context.Context, s *suite) error {
+	nodes, stopAll, err := s.startCluster(ctx, sampleDelay, sampleDelay, sampleDelay, sampleDelay)
 	defer stopAll()
 	if err != nil {
 		return err
 	}
-	busy := func(recipe string, nodesBusy int) (served, error) {
+	busy := func(recipe string, nodesBusy int) (runResult, error) {
 		c, err := nodes[0].dialTCP(ctx, recipe, 8)
 		if err != nil {
-			return served{}, err
+			return runResult{}, err
 		}
 		defer c.Close()
-		o := napOptions()
+		o := clusterOptions()
 		o.Window = 3 * nodeThreads * nodesBusy
 		return measure(ctx, nodes[0], s.Unit, func() ([]loadgen.Outcome, error) {
 			return c.RunClosedLoop(ctx, s.Unit, o)
 		})
 	}
-	rate := func(r served) float64 { return r.rate }
+	rate := func(r runResult) float64 { return r.rate }
 	var pairs []pair
-	before, err := busy(stayRecipe, 1)
+	before, err := busy(localRecipe, 1)
 	for range s.Pairs {
 		if err != nil {
 			return err
@@ -186,14 +190,14 @@ func oneDoor(ctx context.Context, s *suite) error {
 		if err != nil {
 			return err
 		}
-		after, err := busy(stayRecipe, 1)
+		after, err := busy(localRecipe, 1)
 		if err != nil {
 			return err
 		}
-		pairs = append(pairs, all.against(before, after, rate))
+		pairs = append(pairs, all.pairWith(before, after, rate))
 		before = after
 	}
-	j := judge(pairs, func(figure, raw float64) float64 {
+	j := summarize(pairs, func(figure, raw float64) float64 {
 		return figure / (float64(len(nodes)) * raw)
 	})
 	row := newRow(
@@ -208,9 +212,10 @@ func oneDoor(ctx context.Context, s *suite) error {
 	return nil
 }
 
-// theWay measures the latency that forwarding adds, over that of a bare gRPC call with the same bytes.
-func theWay(ctx context.Context, s *suite) error {
-	nodes, stopAll, err := s.clusterOf(ctx, 10*nap, nap) // whatever enters at the first is judged by the second
+// forwardingLatency measures the latency that forwarding adds, over that of a bare gRPC call with the same bytes.
+func forwardingLatency(ctx context.Context, s *suite) error {
+	// whatever enters at the first is judged by the second
+	nodes, stopAll, err := s.startCluster(ctx, 10*sampleDelay, sampleDelay)
 	defer stopAll()
 	if err != nil {
 		return err
@@ -235,29 +240,29 @@ func theWay(ctx context.Context, s *suite) error {
 			tables[i] = append(tables[i], loadgen.Arrival{At: at, FrameIndex: len(tables[i])})
 		}
 	}
-	p50 := func() (there, here served, err error) {
-		var hereErr error
+	p50 := func() (forwarded, direct runResult, err error) {
+		var directErr error
 		var work sync.WaitGroup
 		work.Go(func() {
-			here, hereErr = measure(
+			direct, directErr = measure(
 				ctx,
 				nodes[1],
 				length,
 				func() ([]loadgen.Outcome, error) {
-					return cameras[1].RunOpenLoop(ctx, tables[1], napOptions())
+					return cameras[1].RunOpenLoop(ctx, tables[1], clusterOptions())
 				},
 			)
 		})
-		there, err = measure(
+		forwarded, err = measure(
 			ctx,
 			nodes[0],
 			length,
 			func() ([]loadgen.Outcome, error) {
-				return cameras[0].RunOpenLoop(ctx, tables[0], napOptions())
+				return cameras[0].RunOpenLoop(ctx, tables[0], clusterOptions())
 			},
 		)
 		work.Wait()
-		return there, here, errors.Join(err, hereErr)
+		return forwarded, direct, errors.Join(err, directErr)
 	}
 	if _, _, err := p50(); err != nil { // the first frames are judged at home: nobody knows the other one yet
 		return err
@@ -279,8 +284,8 @@ func closeClients(clients []*loadgen.Client) {
 // forwardingRow measures what forwarding to peer adds, each time between two runs of bare calls.
 func (s *suite) forwardingRow(
 	ctx context.Context,
-	peer *child,
-	p50 func() (there, here served, err error),
+	peer *nodeProcess,
+	p50 func() (forwarded, direct runResult, err error),
 	bare func() (time.Duration, error),
 ) error {
 	var pairs []pair
@@ -294,7 +299,7 @@ func (s *suite) forwardingRow(
 		if err != nil {
 			return err
 		}
-		there, here, err := p50()
+		forwarded, direct, err := p50()
 		if err != nil {
 			return err
 		}
@@ -307,19 +312,24 @@ func (s *suite) forwardingRow(
 			return err
 		}
 		p := pair{
-			figure: ms(there.report.P50 - here.report.P50),
+			figure: ms(forwarded.report.P50 - direct.report.P50),
 			before: ms(before),
 			after:  ms(after),
 		}
-		p.fault = cmp.Or(there.flaws(), here.flaws(), late(there.report), late(here.report))
-		if sent := int(now - judged); p.fault == "" && sent < there.report.Frames*9/10 {
-			p.fault = fmt.Sprintf("the other node judged %d of %d frames", sent, there.report.Frames)
+		p.fault = cmp.Or(
+			forwarded.answerFaults(),
+			direct.answerFaults(),
+			lagFault(forwarded.report),
+			lagFault(direct.report),
+		)
+		if sent := int(now - judged); p.fault == "" && sent < forwarded.report.Frames*9/10 {
+			p.fault = fmt.Sprintf("the other node judged %d of %d frames", sent, forwarded.report.Frames)
 		}
 		pairs = append(pairs, p)
 		added = append(added, p.figure)
 		before = after
 	}
-	j := judge(pairs, ratio)
+	j := summarize(pairs, ratio)
 	row := newRow(
 		idForwardingLatency,
 		"p50 more when another node judges / a bare gRPC call with the same 49 kB",
@@ -382,28 +392,28 @@ func (s *suite) bareCalls(
 	}, end, nil
 }
 
-// unequal measures the goodput of three nodes of different speeds with routing, over that with round robin.
-func unequal(ctx context.Context, s *suite) error {
-	naps := []time.Duration{nap, 2 * nap, 4 * nap}
-	nodes, stopAll, err := s.clusterOf(ctx, naps...)
+// unequalNodes measures the goodput of three nodes of different speeds with routing, over that with round robin.
+func unequalNodes(ctx context.Context, s *suite) error {
+	delays := []time.Duration{sampleDelay, 2 * sampleDelay, 4 * sampleDelay}
+	nodes, stopAll, err := s.startCluster(ctx, delays...)
 	defer stopAll()
 	if err != nil {
 		return err
 	}
 	capacity := 0.0
-	for _, nap := range naps {
-		capacity += napRate(nap)
+	for _, delay := range delays {
+		capacity += nodeCapacity(delay)
 	}
 	table, err := loadgen.Poisson(0.9*capacity, 2*s.Unit, 1)
 	if err != nil {
 		return err
 	}
 	run := func(recipe string) (good float64, fault string, err error) {
-		return sendInTurn(ctx, nodes, table, recipe)
+		return sendRoundRobin(ctx, nodes, table, recipe)
 	}
 	var pairs []pair
 	var routed, turns []float64
-	before, fault, err := run(stayRecipe)
+	before, fault, err := run(localRecipe)
 	for range s.Pairs {
 		if err != nil {
 			return err
@@ -412,7 +422,7 @@ func unequal(ctx context.Context, s *suite) error {
 		if err != nil {
 			return err
 		}
-		after, later, err := run(stayRecipe)
+		after, later, err := run(localRecipe)
 		if err != nil {
 			return err
 		}
@@ -432,18 +442,18 @@ func unequal(ctx context.Context, s *suite) error {
 		"speeds 1:2:4, load 0.9: judged in time / the same by round robin",
 		Bar{Limit: 1.1},
 		"",
-		judge(pairs, ratio),
+		summarize(pairs, ratio),
 	)
 	row.Raw = fmt.Sprintf("%.3f in time", spreadOf(turns).Median)
-	row.note("%.3f in time, within %v", spreadOf(routed).Median, 10*nap)
+	row.note("%.3f in time, within %v", spreadOf(routed).Median, 10*sampleDelay)
 	s.add(row)
 	return nil
 }
 
-// sendInTurn deals a timetable to the nodes round robin, and returns the share that was judged in time.
-func sendInTurn(
+// sendRoundRobin deals a schedule to the nodes round robin, and returns the share that was judged in time.
+func sendRoundRobin(
 	ctx context.Context,
-	nodes []*child,
+	nodes []*nodeProcess,
 	table loadgen.Schedule,
 	recipe string,
 ) (good float64, fault string, err error) {
@@ -451,9 +461,9 @@ func sendInTurn(
 	var all []loadgen.Outcome
 	var work sync.WaitGroup
 	for i, n := range nodes {
-		var turn loadgen.Schedule
+		var share loadgen.Schedule
 		for k := i; k < len(table); k += len(nodes) {
-			turn = append(turn, table[k])
+			share = append(share, table[k])
 		}
 		c, dialErr := n.dialTCP(ctx, recipe, 8)
 		if dialErr != nil {
@@ -461,9 +471,9 @@ func sendInTurn(
 		}
 		work.Go(func() {
 			defer c.Close()
-			o := napOptions()
-			o.Budget = 10 * nap
-			out, runErr := c.RunOpenLoop(ctx, turn, o)
+			o := clusterOptions()
+			o.Budget = 10 * sampleDelay
+			out, runErr := c.RunOpenLoop(ctx, share, o)
 			mu.Lock()
 			defer mu.Unlock()
 			all = append(all, out...)
@@ -472,12 +482,12 @@ func sendInTurn(
 	}
 	work.Wait()
 	r := loadgen.NewReport(all)
-	return r.Goodput(), late(r), err
+	return r.Goodput(), lagFault(r), err
 }
 
-// slower measures how many frames a node still gets after it became four times slower.
-func slower(ctx context.Context, s *suite) error {
-	nodes, stopAll, err := s.clusterOf(ctx, nap, nap, nap, nap)
+// slowNode measures how many frames a node still gets after it became four times slower.
+func slowNode(ctx context.Context, s *suite) error {
+	nodes, stopAll, err := s.startCluster(ctx, sampleDelay, sampleDelay, sampleDelay, sampleDelay)
 	defer stopAll()
 	if err != nil {
 		return err
@@ -489,21 +499,27 @@ func slower(ctx context.Context, s *suite) error {
 	defer c.Close()
 	const changed, settled = 2 * time.Second, 500 * time.Millisecond
 	slow := nodes[3]
-	can := napRate(4 * nap)
+	capacity := nodeCapacity(4 * sampleDelay)
 	var pairs []pair
 	for i := range s.Pairs {
-		table, err := loadgen.Poisson(0.6*float64(len(nodes))*napRate(nap), changed+settled+s.Unit, uint64(i+1))
+		table, err := loadgen.Poisson(
+			0.6*float64(len(nodes))*nodeCapacity(sampleDelay),
+			changed+settled+s.Unit,
+			uint64(i+1),
+		)
 		if err != nil {
 			return err
 		}
 		got := make(chan pair, 1)
-		go func() { got <- slow.slowDown(ctx, changed, settled, s.Unit-settled, can) }()
-		out, err := c.RunOpenLoop(ctx, table, napOptions())
+		go func() {
+			got <- slow.slowDown(ctx, changed, settled, s.Unit-settled, capacity)
+		}()
+		out, err := c.RunOpenLoop(ctx, table, clusterOptions())
 		p := <-got
 		if err != nil {
 			return err
 		}
-		p.fault = cmp.Or(p.fault, late(loadgen.NewReport(out)))
+		p.fault = cmp.Or(p.fault, lagFault(loadgen.NewReport(out)))
 		pairs = append(pairs, p)
 	}
 	row := newRow(
@@ -511,17 +527,17 @@ func slower(ctx context.Context, s *suite) error {
 		"one of 4 nodes 4x slower in mid-run, load 0.6: frames that it gets from 500 ms on / what it can do",
 		Bar{Limit: 1.2, AtMost: true},
 		"",
-		judge(pairs, ratio),
+		summarize(pairs, ratio),
 	)
-	row.Raw = fmt.Sprintf("%.1f frames/s", can)
+	row.Raw = fmt.Sprintf("%.1f frames/s", capacity)
 	s.add(row)
 	return nil
 }
 
 // slowDown makes a node slower after a while, and counts the frames that other nodes send it for so long once that has
 // settled.
-func (n *child) slowDown(ctx context.Context, after, settled, length time.Duration, can float64) pair {
-	p := pair{before: can, after: can}
+func (n *nodeProcess) slowDown(ctx context.Context, after, settled, length time.Duration, capacity float64) pair {
+	p := pair{before: capacity, after: capacity}
 	count := func(wait time.Duration) float64 {
 		syncutil.Sleep(ctx, wait)
 		v, err := n.metric(ctx, "assay_server_peer_frames_total")

@@ -23,9 +23,9 @@ func processCPU(pid int) (time.Duration, error) {
 	return time.Duration(ts.Nano()), nil
 }
 
-// sleeps sums up how often the threads of a process went to sleep, each of which somebody had to wake up again. Threads
-// that ended do not count.
-func sleeps(pid int) (n int) {
+// contextSwitches sums up how often the threads of a process went to sleep, each of which somebody had to wake up
+// again. Threads that ended do not count.
+func contextSwitches(pid int) (n int) {
 	tasks, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
 	if err != nil {
 		return 0
@@ -43,8 +43,9 @@ func sleeps(pid int) (n int) {
 	return n
 }
 
-// familyOf returns a process, whatever it started, and what those did; also those that were left behind in its session.
-func familyOf(root int) []int {
+// processTree returns a process, whatever it started, and what those did; also those that were left behind in its
+// session.
+func processTree(root int) []int {
 	stats, err := filepath.Glob("/proc/[0-9]*/stat")
 	if err != nil {
 		return []int{root}

@@ -11,8 +11,8 @@ func processCPU(int) (time.Duration, error) {
 	return 0, errors.New("the benchmarks read the CPU clock of another process as Linux has it; run them there")
 }
 
-func sleeps(int) int { return 0 }
+func contextSwitches(int) int { return 0 }
 
-func familyOf(root int) []int { return []int{root} }
+func processTree(root int) []int { return []int{root} }
 
 func memoryOf([]int) int64 { return 0 }

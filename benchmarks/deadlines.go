@@ -18,7 +18,7 @@ const (
 	loose      = 150 * time.Millisecond
 )
 
-// mixedDeadlines measures goodput over that of the best textbook policy, simulated on the same timetable with as many
+// mixedDeadlines measures goodput over that of the best textbook policy, simulated on the same schedule with as many
 // servers as there are cores, each as fast as the raw loop.
 func mixedDeadlines(ctx context.Context, s *suite) error {
 	w, n, c, err := s.deadlineNode(ctx)
@@ -26,7 +26,7 @@ func mixedDeadlines(ctx context.Context, s *suite) error {
 		return err
 	}
 	defer func() { _ = c.Close() }()
-	before, err := w.raw(ctx, raw.Fastest(w.sweep), s.Unit/2)
+	before, err := w.raw(ctx, raw.HighestThroughput(w.sweep), s.Unit/2)
 	if err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func mixedDeadlines(ctx context.Context, s *suite) error {
 		burst int
 		load  float64
 	}{{"Poisson 0.9", 1, 0.9}, {"Poisson 1.1", 1, 1.1}, {"bursts of 6 0.9", 6, 0.9}, {"bursts of 6 1.1", 6, 1.1}} {
-		var m mixed
+		var m mixedResults
 		for i := range max(1, s.Pairs/2) {
 			seed := uint64(400 + i)
 			table := func(capacity float64) (loadgen.Schedule, error) {
@@ -52,40 +52,40 @@ func mixedDeadlines(ctx context.Context, s *suite) error {
 	return nil
 }
 
-// mixed is what the pairs of one case of mixed-deadlines measured: all frames, and the tight class alone.
-type mixed struct {
-	all, strict []pair
-	frames      int
-	best        string // policy of the last pair
-	last        served
+// mixedResults is what the pairs of one case of mixed-deadlines measured: all frames, and the tight class alone.
+type mixedResults struct {
+	all, tightClass []pair
+	frames          int
+	best            string // policy of the last pair
+	last            runResult
 }
 
 // rows adds the case's lines to the table.
-func (m *mixed) rows(s *suite, name string, load float64) {
-	row := newRow(idMixedDeadlines, name, Bar{Limit: 0.95}, "", judge(m.all, plain))
+func (m *mixedResults) rows(s *suite, name string, load float64) {
+	row := newRow(idMixedDeadlines, name, Bar{Limit: 0.95}, "", summarize(m.all, figureOnly))
 	row.Raw = "best of six: " + m.best
 	row.Frames = m.frames
-	row.note("%d frames; last run: %s", m.frames, summary(m.last))
+	row.note("%d frames; last run: %s", m.frames, describeRun(m.last))
 	s.add(row)
 	bar := Bar{}
 	if load == 0.9 {
 		bar.Limit = 0.93
 	}
-	row = newRow(idMixedDeadlines, name+" tight class", bar, "", judge(m.strict, plain))
+	row = newRow(idMixedDeadlines, name+" tight class", bar, "", summarize(m.tightClass, figureOnly))
 	row.Raw = "1"
 	row.Frames = m.frames
 	s.add(row)
 }
 
-// mixedPair runs a timetable through the node, and returns the raw loop's figures after it.
+// mixedPair runs a schedule through the node, and returns the raw loop's figures after it.
 func (s *suite) mixedPair(
 	ctx context.Context,
 	w *workload,
-	n *child,
+	n *nodeProcess,
 	c *loadgen.Client,
 	before raw.Figures,
 	table func(float64) (loadgen.Schedule, error),
-	m *mixed,
+	m *mixedResults,
 ) (raw.Figures, error) {
 	t, err := table(before.Rate)
 	if err != nil {
@@ -100,8 +100,8 @@ func (s *suite) mixedPair(
 	if err != nil {
 		return raw.Figures{}, err
 	}
-	r.drops = true
-	after, err := w.raw(ctx, raw.Fastest(w.sweep), s.Unit/2)
+	r.dropsLate = true
+	after, err := w.raw(ctx, raw.HighestThroughput(w.sweep), s.Unit/2)
 	if err != nil {
 		return raw.Figures{}, err
 	}
@@ -110,12 +110,12 @@ func (s *suite) mixedPair(
 	m.last = r
 	m.frames += r.report.Frames
 	m.all = append(m.all, r.pair(r.report.Goodput()/share, before.Rate, after.Rate))
-	m.strict = append(m.strict, r.pair(goodOf(out, tight), before.Rate, after.Rate))
+	m.tightClass = append(m.tightClass, r.pair(goodputOf(out, tight), before.Rate, after.Rate))
 	return after, nil
 }
 
-// goodOf is the goodput of the frames with one budget.
-func goodOf(out []loadgen.Outcome, budget time.Duration) float64 {
+// goodputOf is the goodput of the frames with one budget.
+func goodputOf(out []loadgen.Outcome, budget time.Duration) float64 {
 	n, good := 0, 0
 	for _, o := range out {
 		if o.Budget != budget {
@@ -129,11 +129,11 @@ func goodOf(out []loadgen.Outcome, budget time.Duration) float64 {
 	return float64(good) / float64(n)
 }
 
-// inTime is the share of frames that camera-count requires in time.
-const inTime = 0.999
+// requiredGoodput is the share of frames that camera-count requires in time.
+const requiredGoodput = 0.999
 
-// cameras measures how many cameras of 10 frames/s get 99.9 % in time, as a share of the theoretical limit.
-func cameras(ctx context.Context, s *suite) error {
+// cameraCount measures how many cameras of 10 frames/s get 99.9 % in time, as a share of the theoretical limit.
+func cameraCount(ctx context.Context, s *suite) error {
 	w, err := s.load(ctx, "conv9")
 	if err != nil {
 		return err
@@ -143,7 +143,7 @@ func cameras(ctx context.Context, s *suite) error {
 		return err
 	}
 	for _, together := range []bool{false, true} {
-		before, err := w.raw(ctx, raw.Fastest(w.sweep), s.Unit/2)
+		before, err := w.raw(ctx, raw.HighestThroughput(w.sweep), s.Unit/2)
 		if err != nil {
 			return err
 		}
@@ -163,7 +163,7 @@ func cameras(ctx context.Context, s *suite) error {
 		if err != nil {
 			return err
 		}
-		after, err := w.raw(ctx, raw.Fastest(w.sweep), s.Unit/2)
+		after, err := w.raw(ctx, raw.HighestThroughput(w.sweep), s.Unit/2)
 		if err != nil {
 			return err
 		}
@@ -174,7 +174,7 @@ func cameras(ctx context.Context, s *suite) error {
 			after:  after.Rate,
 			fault:  fault,
 		}
-		row := newRow(idCameraCount, name, Bar{Limit: 0.85}, "", judge([]pair{p}, plain))
+		row := newRow(idCameraCount, name, Bar{Limit: 0.85}, "", summarize([]pair{p}, figureOnly))
 		row.Raw = fmt.Sprintf("limit %.1f cameras, served %d", limit, most)
 		row.note("%s", notes)
 		s.add(row)
@@ -197,15 +197,15 @@ func (s *suite) mostCameras(
 		if err != nil {
 			return 0, "", "", err
 		}
-		share, note, void, err := try(count, t)
+		share, note, voidReason, err := try(count, t)
 		if err != nil {
 			return 0, "", "", err
 		}
-		if void != "" {
-			fault = fmt.Sprintf("%d cameras: %s", count, void)
+		if voidReason != "" {
+			fault = fmt.Sprintf("%d cameras: %s", count, voidReason)
 		}
 		notes += fmt.Sprintf("%d: %.4f of %d%s, ", count, share, len(t), note)
-		if share >= inTime {
+		if share >= requiredGoodput {
 			low = count
 		} else {
 			high = count
@@ -218,7 +218,7 @@ func (s *suite) mostCameras(
 func (s *suite) serveCameras(
 	ctx context.Context,
 	w *workload,
-	n *child,
+	n *nodeProcess,
 	count int,
 	t loadgen.Schedule,
 ) (share float64, note, fault string, err error) {
@@ -226,16 +226,16 @@ func (s *suite) serveCameras(
 	if err != nil {
 		return 0, "", "", err
 	}
-	r, err := w.follow(ctx, n, c, t, deadline)
+	r, err := w.runSchedule(ctx, n, c, t, deadline)
 	_ = c.Close()
 	if err != nil {
 		return 0, "", "", err
 	}
 	note = fmt.Sprintf(
 		" (%s; p99 %.1f max %.1f ms)",
-		cmp.Or(r.others, "all judged"),
+		cmp.Or(r.fallbackReasons, "all judged"),
 		ms(r.report.P99),
 		ms(r.report.Max),
 	)
-	return r.report.Goodput(), note, r.void(), nil
+	return r.report.Goodput(), note, r.voidReason(), nil
 }

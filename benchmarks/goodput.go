@@ -13,28 +13,28 @@ import (
 const deadline = 50 * time.Millisecond
 
 // deadlineNode returns the network of 9 ms, the node, and a client that the caller must close.
-func (s *suite) deadlineNode(ctx context.Context) (w *workload, n *child, c *loadgen.Client, err error) {
+func (s *suite) deadlineNode(ctx context.Context) (w *workload, n *nodeProcess, c *loadgen.Client, err error) {
 	if w, err = s.load(ctx, "conv9"); err != nil {
 		return nil, nil, nil, err
 	}
 	if n, err = s.node(ctx); err != nil {
 		return nil, nil, nil, err
 	}
-	c, err = n.dial(ctx, w.network, 4*camerasAtOnce)
+	c, err = n.dial(ctx, w.network, 4*defaultStreams)
 	return w, n, c, err
 }
 
-// goodput measures the share of frames that the model judged within 50 ms, over what is possible.
-func goodput(ctx context.Context, s *suite) error {
+// deadlineGoodput measures the share of frames that the model judged within 50 ms, over what is possible.
+func deadlineGoodput(ctx context.Context, s *suite) error {
 	w, n, c, err := s.deadlineNode(ctx)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = c.Close() }()
-	if _, err := w.saturate(ctx, n, c, s.Unit/2, 0); err != nil { // warm
+	if _, err := w.saturate(ctx, n, c, s.Unit/2, 0); err != nil { // warm-up
 		return err
 	}
-	before, err := w.raw(ctx, raw.Fastest(w.sweep), s.Unit/2)
+	before, err := w.raw(ctx, raw.HighestThroughput(w.sweep), s.Unit/2)
 	if err != nil {
 		return err
 	}
@@ -43,17 +43,17 @@ func goodput(ctx context.Context, s *suite) error {
 		bar  float64
 	}{{0.8, 0.99}, {0.9, 0.95}, {1.25, 0.92}, {2, 0.92}} {
 		var pairs []pair
-		frames, last := 0, served{}
+		frames, last := 0, runResult{}
 		for i := range max(1, s.Pairs/2) {
 			schedule, err := loadgen.Poisson(level.load*before.Rate, 4*s.Unit, uint64(300+10*at+i))
 			if err != nil {
 				return err
 			}
-			r, err := w.follow(ctx, n, c, schedule, deadline)
+			r, err := w.runSchedule(ctx, n, c, schedule, deadline)
 			if err != nil {
 				return err
 			}
-			after, err := w.raw(ctx, raw.Fastest(w.sweep), s.Unit/2)
+			after, err := w.raw(ctx, raw.HighestThroughput(w.sweep), s.Unit/2)
 			if err != nil {
 				return err
 			}
@@ -62,22 +62,22 @@ func goodput(ctx context.Context, s *suite) error {
 			pairs = append(pairs, r.pair(r.report.Goodput()/min(1, 1/level.load), before.Rate, after.Rate))
 			before = after
 		}
-		j := judge(pairs, plain)
+		j := summarize(pairs, figureOnly)
 		row := newRow(idGoodput, fmt.Sprintf("load %g", level.load), Bar{Limit: level.bar}, "", j)
 		row.Raw = fmt.Sprintf("ideal %.2f, raw %.1f frames/s", min(1, 1/level.load), j.raw.Median)
 		row.Frames = frames
-		row.note("%d frames; last run: %s", frames, summary(last))
+		row.note("%d frames; last run: %s", frames, describeRun(last))
 		s.add(row)
 	}
 	return nil
 }
 
-// summary is a report in half a line.
-func summary(s served) string {
+// describeRun is a report in half a line.
+func describeRun(s runResult) string {
 	r := s.report
-	others := s.others
-	if others == "" {
-		others = "none otherwise"
+	fallbackReasons := s.fallbackReasons
+	if fallbackReasons == "" {
+		fallbackReasons = "none otherwise"
 	}
 	return fmt.Sprintf(
 		"%d due, p50 %.1f p99 %.1f p99.9 %.1f max %.1f ms, judged %d (%s), wrong %d, missing %d, unsent %d, "+
@@ -88,7 +88,7 @@ func summary(s served) string {
 		ms(r.P999),
 		ms(r.Max),
 		r.Judged,
-		others,
+		fallbackReasons,
 		r.Wrong,
 		r.Missing,
 		r.Unsent,

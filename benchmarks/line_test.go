@@ -49,8 +49,8 @@ func BenchmarkLine(b *testing.B) {
 	b.Run("SQLite", func(b *testing.B) { measureLine(b) })
 	b.Run("PostgreSQL", func(b *testing.B) {
 		server, err := pgserver.Start(b.Context())
-		orStop(b, err)
-		b.Cleanup(func() { orStop(b, server.Close()) })
+		must(b, err)
+		b.Cleanup(func() { must(b, server.Close()) })
 		measureLine(b, "record.url="+server.URL("postgres"), "record.password_file="+server.PasswordFile())
 	})
 }
@@ -104,13 +104,13 @@ func measureLine(b *testing.B, settings ...string) {
 	var answers, equipment, mqtt, webhook arrivals
 	n, modbus := startLine(b, &mqtt, &webhook, settings)
 	conn, err := proto.Connect(n.grpc)
-	orStop(b, err)
+	must(b, err)
 	defer conn.Close()
 	conveyor, err := linesim.NewConveyor(b.Context(), conn, "line", "hermes", lineCamera(b, n, "hermes", &answers))
-	orStop(b, err)
+	must(b, err)
 	defer conveyor.Close()
 	plc, err := linesim.DialPLC(modbus, lineCamera(b, n, "plc", &answers))
-	orStop(b, err)
+	must(b, err)
 	defer plc.Close()
 
 	var rate float64
@@ -124,7 +124,7 @@ func measureLine(b *testing.B, settings ...string) {
 			func() error { return feed(ctx, conveyor.Inspect, round.prefix+"hermes-", round.parts, &equipment) },
 		)
 		stations.Go(func() error { return feed(ctx, plc.Inspect, round.prefix+"plc-", round.parts, &equipment) })
-		orStop(b, stations.Wait())
+		must(b, stations.Wait())
 		rate = float64(round.parts) / time.Since(began).Seconds()
 	}
 
@@ -151,12 +151,12 @@ func measureLine(b *testing.B, settings ...string) {
 }
 
 // startLine starts a node with its consumers, and returns its Modbus address.
-func startLine(b *testing.B, mqtt, webhook *arrivals, settings []string) (*child, string) {
+func startLine(b *testing.B, mqtt, webhook *arrivals, settings []string) (*nodeProcess, string) {
 	broker, err := mosquitto.Start(b.Context(), b.TempDir())
-	orStop(b, err)
+	must(b, err)
 	b.Cleanup(broker.Stop)
 	unsubscribe, err := mosquitto.Subscribe(b.Context(), broker.URL(), "assay/+/+/part", mqtt.addJSON)
-	orStop(b, err)
+	must(b, err)
 	b.Cleanup(unsubscribe)
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
@@ -165,16 +165,16 @@ func startLine(b *testing.B, mqtt, webhook *arrivals, settings []string) (*child
 	b.Cleanup(receiver.Close)
 	recipes := b.TempDir()
 	secret := filepath.Join(b.TempDir(), "secret")
-	orStop(b, os.WriteFile(filepath.Join(recipes, "tiny.yaml"), []byte(lineRecipe), 0o600))
-	orStop(b, os.WriteFile(secret, []byte(strings.Repeat("abcd", 8)), 0o600))
+	must(b, os.WriteFile(filepath.Join(recipes, "tiny.yaml"), []byte(lineRecipe), 0o600))
+	must(b, os.WriteFile(secret, []byte(strings.Repeat("abcd", 8)), 0o600))
 	modbus, err := childnode.FreeAddrs(1)
-	orStop(b, err)
-	n, err := start(b.Context(), childConfig{
+	must(b, err)
+	n, err := startNodeProcess(b.Context(), nodeConfig{
 		program: *recordProgram,
 		dir:     b.TempDir(),
 		recipes: recipes,
 		models:  "models",
-		more: append(
+		overrides: append(
 			settings,
 			"arming.stations=line/hermes",
 			"plc.allow=127.0.0.1",
@@ -190,13 +190,13 @@ func startLine(b *testing.B, mqtt, webhook *arrivals, settings []string) (*child
 			"inference.measure=0",
 		),
 	})
-	orStop(b, err)
+	must(b, err)
 	b.Cleanup(n.stop)
 	return n, modbus[0]
 }
 
 // lineCamera returns a trigger that sends two views, and notes when both are answered.
-func lineCamera(b *testing.B, n *child, station string, answers *arrivals) linesim.Trigger {
+func lineCamera(b *testing.B, n *nodeProcess, station string, answers *arrivals) linesim.Trigger {
 	cfg := camera.DefaultStream()
 	cfg.Addrs = []string{n.grpc}
 	cfg.Line = "line"
@@ -204,7 +204,7 @@ func lineCamera(b *testing.B, n *child, station string, answers *arrivals) lines
 	cfg.Camera = "camera"
 	cfg.Recipe = "tiny"
 	s, err := camera.NewStream(cfg, nil)
-	orStop(b, err)
+	must(b, err)
 	var waiting sync.WaitGroup
 	b.Cleanup(func() {
 		waiting.Wait()
@@ -232,7 +232,7 @@ func lineCamera(b *testing.B, n *child, station string, answers *arrivals) lines
 	}
 }
 
-// feed inspects parts on a timetable. The jitter keeps the stations from running in step.
+// feed inspects parts on a schedule. The jitter keeps the stations from running in step.
 func feed(
 	ctx context.Context,
 	inspect func(context.Context, string) (linesim.Outcome, error),
@@ -263,7 +263,7 @@ func commitTimes(b *testing.B, conn *grpc.ClientConn) map[string]time.Time {
 	commits := map[string]time.Time{}
 	for req := (&assayv1.ListResultsRequest{PageSize: 500}); ; {
 		page, err := assayv1.NewResultServiceClient(conn).ListResults(b.Context(), req)
-		orStop(b, err)
+		must(b, err)
 		for _, m := range page.GetResults() {
 			if r := proto.ToResult(
 				m,

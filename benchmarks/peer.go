@@ -18,11 +18,11 @@ import (
 	"time"
 )
 
-// peer is a server that a user could pick instead of a node. Its program lies in benchmarks/peers, its packages in an
+// peer is a server that a user could pick instead of a node. Its program is in benchmarks/peers, its packages in an
 // environment of its own.
 type peer struct {
 	name, version string
-	packaged      string   // its name on PyPI
+	pypiName      string   // its name on PyPI
 	command       []string // in its environment's bin
 	path          string   // where images are posted
 	settings      []string // that are tried, each some of WORKERS, BATCH and WAIT_MS
@@ -35,7 +35,7 @@ func peers() []peer {
 		{
 			name:     "mosec",
 			version:  "0.9.8",
-			packaged: "mosec",
+			pypiName: "mosec",
 			command:  []string{"python", "mosec_server.py"},
 			path:     "/inference",
 			settings: []string{"WORKERS=2", "WORKERS=3", "WORKERS=2 BATCH=8 WAIT_MS=1"},
@@ -43,7 +43,7 @@ func peers() []peer {
 		{
 			name:     "pytriton",
 			version:  "0.7.0",
-			packaged: "nvidia-pytriton",
+			pypiName: "nvidia-pytriton",
 			command:  []string{"python", "pytriton_server.py"},
 			path:     "/v2/models/steel/infer",
 			triton:   true,
@@ -52,7 +52,7 @@ func peers() []peer {
 		{
 			name:     "LitServe",
 			version:  "0.2.19",
-			packaged: "litserve",
+			pypiName: "litserve",
 			command:  []string{"python", "litserve_server.py"},
 			path:     "/predict",
 			settings: []string{"WORKERS=2", "WORKERS=2 BATCH=8"},
@@ -60,7 +60,7 @@ func peers() []peer {
 		{
 			name:     "BentoML",
 			version:  "1.4.40",
-			packaged: "bentoml",
+			pypiName: "bentoml",
 			command:  []string{"bentoml", "serve", "bentoml_server:Steel"},
 			path:     "/classify",
 			settings: []string{"WORKERS=2", "WORKERS=3"},
@@ -71,7 +71,7 @@ func peers() []peer {
 // PeerPackages lists for each peer the folder of its environment, and what to install there.
 func PeerPackages(installed string) (lines []string) {
 	for _, p := range peers() {
-		lines = append(lines, fmt.Sprintf("%s %s==%s", p.environment(installed), p.packaged, p.version))
+		lines = append(lines, fmt.Sprintf("%s %s==%s", p.environment(installed), p.pypiName, p.version))
 	}
 	return lines
 }
@@ -143,8 +143,8 @@ func classOf(answer []byte) (int, error) {
 	return class, nil
 }
 
-// server is a peer at work, with all the processes that it started.
-type server struct {
+// peerProcess is a peer at work, with all the processes that it started.
+type peerProcess struct {
 	peer
 	setting string
 	cmd     *exec.Cmd
@@ -153,8 +153,8 @@ type server struct {
 	done    chan struct{}
 }
 
-// starts is how often a peer may try to start: pytriton's processes sometimes miss each other.
-const starts = 3
+// maxPeerStarts is how often a peer may try to start: pytriton's processes sometimes miss each other.
+const maxPeerStarts = 3
 
 // serve starts a peer with a setting and waits until it answers an image.
 func (p peer) serve(
@@ -162,22 +162,22 @@ func (p peer) serve(
 	c PeersConfig,
 	setting string,
 	scaled bool,
-	picture []byte,
-) (s *server, err error) {
-	for range starts {
-		if s, err = p.try(ctx, c, setting, scaled, picture); err == nil || ctx.Err() != nil {
+	img []byte,
+) (s *peerProcess, err error) {
+	for range maxPeerStarts {
+		if s, err = p.try(ctx, c, setting, scaled, img); err == nil || ctx.Err() != nil {
 			return s, err
 		}
 	}
 	return nil, err
 }
 
-func (p peer) try(ctx context.Context, c PeersConfig, setting string, scaled bool, picture []byte) (*server, error) {
+func (p peer) try(ctx context.Context, c PeersConfig, setting string, scaled bool, img []byte) (*peerProcess, error) {
 	port, err := freePort()
 	if err != nil {
 		return nil, err
 	}
-	s := &server{
+	s := &peerProcess{
 		peer:    p,
 		setting: setting,
 		port:    port,
@@ -228,20 +228,20 @@ func (p peer) try(ctx context.Context, c PeersConfig, setting string, scaled boo
 		_ = s.cmd.Wait()
 		close(s.done)
 	}()
-	if err := s.await(ctx, picture); err != nil {
+	if err := s.await(ctx, img); err != nil {
 		s.stop()
 		return nil, fmt.Errorf("it does not start with %s: %w: %s", setting, err, lastError(s.log))
 	}
 	return s, nil
 }
 
-// patience is how long a peer may take until it answers.
-const patience = 2 * time.Minute
+// peerStartTimeout is how long a peer may take until it answers.
+const peerStartTimeout = 2 * time.Minute
 
-func (s *server) await(ctx context.Context, picture []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func (s *peerProcess) await(ctx context.Context, img []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, peerStartTimeout)
 	defer cancel()
-	post := s.poster([][]byte{picture}, []int{0}, 1)
+	post := s.newLoadClient([][]byte{img}, []int{0}, 1)
 	defer post.client.CloseIdleConnections()
 	for {
 		_, _, err := post.post(ctx, 0)
@@ -258,9 +258,9 @@ func (s *server) await(ctx context.Context, picture []byte) error {
 	}
 }
 
-// poster returns what loads the server.
-func (s *server) poster(pictures [][]byte, right []int, window int) *poster {
-	p := &poster{
+// newLoadClient returns a client that loads the server.
+func (s *peerProcess) newLoadClient(images [][]byte, right []int, window int) *httpLoadClient {
+	p := &httpLoadClient{
 		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: window, DisableCompression: true}},
 		url:    fmt.Sprintf("http://127.0.0.1:%d%s", s.port, s.path),
 		header: s.header(),
@@ -268,7 +268,7 @@ func (s *server) poster(pictures [][]byte, right []int, window int) *poster {
 		read:   classOf,
 		window: window,
 	}
-	for _, jpeg := range pictures {
+	for _, jpeg := range images {
 		p.bodies = append(p.bodies, s.body(jpeg))
 	}
 	return p
@@ -282,8 +282,8 @@ func signal(pids []int, sig syscall.Signal) {
 }
 
 // stop ends the server with all that it started, also what does not end by itself.
-func (s *server) stop() {
-	family := familyOf(s.cmd.Process.Pid)
+func (s *peerProcess) stop() {
+	family := processTree(s.cmd.Process.Pid)
 	signal(family, syscall.SIGCONT)
 	_ = s.cmd.Process.Signal(syscall.SIGTERM)
 	select {

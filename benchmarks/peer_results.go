@@ -21,30 +21,30 @@ type PeerColumn struct {
 	Rates   []float64 `json:"frames_per_s"`      // right answers, with 16 images in flight
 	Scaled  []float64 `json:"frames_per_s_scaled,omitempty"`
 	CPU     []float64 `json:"cpu_ms_per_frame"`
-	InTime  []float64 `json:"right_in_time"` // share of all images of a timetable
+	InTime  []float64 `json:"right_in_time"` // share of all images of a schedule
 	Memory  int64     `json:"memory_bytes"`
 	Wrong   int       `json:"wrong,omitempty"` // answered wrong or never, with 16 in flight
-	Late    int       `json:"late,omitempty"`  // timetables that the generator itself was late with
+	Late    int       `json:"late,omitempty"`  // schedules that the generator itself was late with
 }
 
 // PeerResults is a node beside its peers.
 type PeerResults struct {
-	Date    string       `json:"date"`
-	Commit  string       `json:"commit"`
-	CPU     string       `json:"cpu"`
-	Cores   int          `json:"cores"`
-	Kernel  string       `json:"kernel"`
-	Runtime string       `json:"onnxruntime"`
-	LoadBy  [2]string    `json:"loadavg"`
-	Rounds  int          `json:"rounds"`
-	Unit    string       `json:"unit"`
-	Took    string       `json:"took"`
-	Picture int          `json:"picture_bytes"` // mean
-	Columns []PeerColumn `json:"columns"`
-	began   time.Time
+	Date        string       `json:"date"`
+	Commit      string       `json:"commit"`
+	CPU         string       `json:"cpu"`
+	Cores       int          `json:"cores"`
+	Kernel      string       `json:"kernel"`
+	Runtime     string       `json:"onnxruntime"`
+	LoadAverage [2]string    `json:"loadavg"`
+	Rounds      int          `json:"rounds"`
+	Unit        string       `json:"unit"`
+	Took        string       `json:"took"`
+	ImageBytes  int          `json:"image_bytes"` // mean
+	Columns     []PeerColumn `json:"columns"`
+	began       time.Time
 }
 
-func newPeerResults(c PeersConfig, w *steelWork) *PeerResults {
+func newPeerResults(c PeersConfig, w *steelWorkload) *PeerResults {
 	r := &PeerResults{
 		began:   time.Now(),
 		Date:    time.Now().UTC().Format(time.RFC3339),
@@ -55,19 +55,19 @@ func newPeerResults(c PeersConfig, w *steelWork) *PeerResults {
 		Rounds:  c.Rounds,
 		Unit:    c.Unit.String(),
 	}
-	r.LoadBy[0] = firstLine("/proc/loadavg")
+	r.LoadAverage[0] = firstLine("/proc/loadavg")
 	for _, jpeg := range w.jpegs {
-		r.Picture += len(jpeg) / len(w.jpegs)
+		r.ImageBytes += len(jpeg) / len(w.jpegs)
 	}
 	return r
 }
 
 func (r *PeerResults) finish() {
-	r.LoadBy[1], r.Took = firstLine("/proc/loadavg"), time.Since(r.began).Round(time.Second).String()
+	r.LoadAverage[1], r.Took = firstLine("/proc/loadavg"), time.Since(r.began).Round(time.Second).String()
 }
 
-// over is ours over it, round by round.
-func over(ours, it []float64) (out []float64) {
+// ratios divides the node's values by a peer's, round by round.
+func ratios(ours, it []float64) (out []float64) {
 	for i := range min(len(ours), len(it)) {
 		out = append(out, ours[i]/it[i])
 	}
@@ -87,10 +87,10 @@ func (r *PeerResults) Table(w io.Writer) {
 			return median("%.0f", c.Rates)
 		}},
 		{"ours / it, same round", func(c PeerColumn) string {
-			return median("%.2f", over(ours.Rates, c.Rates))
+			return median("%.2f", ratios(ours.Rates, c.Rates))
 		}},
 		{"its 90 % confidence interval", func(c PeerColumn) string {
-			low, high, ok := medianInterval(over(ours.Rates, c.Rates))
+			low, high, ok := medianInterval(ratios(ours.Rates, c.Rates))
 			if !ok || c.Name == ours.Name {
 				return "-"
 			}
@@ -99,7 +99,7 @@ func (r *PeerResults) Table(w io.Writer) {
 		{
 			"ours / it, it with scaled decoding too",
 			func(c PeerColumn) string {
-				return median("%.2f", over(ours.Rates, c.Scaled))
+				return median("%.2f", ratios(ours.Rates, c.Scaled))
 			},
 		},
 		{"server CPU, ms a frame", func(c PeerColumn) string {
@@ -152,7 +152,7 @@ func (r *PeerResults) Notes() (notes []string) {
 			notes = append(
 				notes,
 				fmt.Sprintf(
-					"%s: in %d of %d timetables the generator itself was late (p99 above 1 ms)",
+					"%s: in %d of %d schedules the generator itself was late (p99 above 1 ms)",
 					c.Name,
 					c.Late,
 					r.Rounds,
@@ -167,7 +167,7 @@ func (r *PeerResults) Notes() (notes []string) {
 				"ONNX Runtime %s on one thread a run, grey JPEGs of 640x640 px and %d kB, loopback TCP, "+
 				"the client on the same %d cores",
 			r.Runtime,
-			r.Picture/1000,
+			r.ImageBytes/1000,
 			r.Cores,
 		),
 		"against ours: it writes each verdict to disk before it answers, and the peers write nothing (ours, "+
@@ -196,8 +196,8 @@ func (r *PeerResults) Text(w io.Writer) {
 	fmt.Fprintf(
 		w,
 		"# load average of the machine before %s, after %s\n# medians of %d rounds, each run %s; took %s\n",
-		r.LoadBy[0],
-		r.LoadBy[1],
+		r.LoadAverage[0],
+		r.LoadAverage[1],
 		r.Rounds,
 		r.Unit,
 		r.Took,

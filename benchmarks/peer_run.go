@@ -32,30 +32,29 @@ type PeersConfig struct {
 // models is a folder without models: what ships is known.
 func (c PeersConfig) models() string { return filepath.Join(c.Dir, "models") }
 
-// graph is where the classifier lies for the peers.
+// graph is where the classifier is for the peers.
 func (c PeersConfig) graph() string { return filepath.Join(c.Dir, steelModel+".onnx") }
 
 const (
-	// peerBudget is the deadline of the images that come by a timetable, and peerLoad their rate as a share of what
+	// peerBudget is the deadline of the images that come by a schedule, and peerLoad their rate as a share of what
 	// ours can do.
 	peerBudget = 50 * time.Millisecond
 	peerLoad   = 0.9
-	// warmUp is how long a server is at work before it is looked at: BentoML takes two seconds until it is at its
-	// speed.
+	// warmUp is how long a server runs before it is measured. BentoML needs two seconds to reach its speed.
 	warmUp = 2 * time.Second
 )
 
 // contender is one column of the table.
 type contender struct {
 	PeerColumn
-	subject
-	scaled subject // the same with scaled decoding; nil: it has no other
+	target
+	scaled target // the same with scaled decoding; nil: it has no other
 }
 
 // comparison is a run of `make bench-peers`.
 type comparison struct {
 	PeersConfig
-	work *steelWork
+	work *steelWorkload
 	all  []*contender // ours first
 }
 
@@ -73,7 +72,7 @@ func RunPeers(ctx context.Context, c PeersConfig) (*PeerResults, error) {
 	if err := os.MkdirAll(c.models(), 0o750); err != nil {
 		return nil, err
 	}
-	work, err := newSteelWork(ctx, c.models())
+	work, err := newSteelWorkload(ctx, c.models())
 	if err != nil {
 		return nil, err
 	}
@@ -83,15 +82,15 @@ func RunPeers(ctx context.Context, c PeersConfig) (*PeerResults, error) {
 	r := &comparison{PeersConfig: c, work: work}
 	defer func() {
 		for _, s := range r.all {
-			s.end()
+			s.stopAll()
 		}
 	}()
 	results := newPeerResults(c, work)
-	if err := r.begin(ctx); err != nil {
+	if err := r.startAll(ctx); err != nil {
 		return nil, err
 	}
 	for round := range c.Rounds {
-		r.say("round %d of %d", round+1, c.Rounds)
+		r.logf("round %d of %d", round+1, c.Rounds)
 		if err := r.round(ctx, round); err != nil {
 			return nil, err
 		}
@@ -103,14 +102,14 @@ func RunPeers(ctx context.Context, c PeersConfig) (*PeerResults, error) {
 	return results, nil
 }
 
-func (r *comparison) say(format string, args ...any) {
+func (r *comparison) logf(format string, args ...any) {
 	if r.Progress != nil {
 		fmt.Fprintf(r.Progress, format+"\n", args...)
 	}
 }
 
-func (s *contender) end() {
-	for _, one := range []subject{s.subject, s.scaled} {
+func (s *contender) stopAll() {
+	for _, one := range []target{s.target, s.scaled} {
 		if one != nil {
 			one.stop()
 		}
@@ -118,8 +117,8 @@ func (s *contender) end() {
 }
 
 // nodes are the columns that are nodes.
-func (r *comparison) nodes() (out []node) {
-	for _, n := range []node{
+func (r *comparison) nodes() (out []nodeVariant) {
+	for _, n := range []nodeVariant{
 		{name: "ours", program: r.Program, dir: "ours"},
 		{
 			name:    "ours, not recording",
@@ -136,16 +135,16 @@ func (r *comparison) nodes() (out []node) {
 	return out
 }
 
-// node is a program that is measured as a node.
-type node struct {
+// nodeVariant is a program that is measured as a node.
+type nodeVariant struct {
 	name, program string
 	dir           string // within that of the run, for its data
 	env           []string
 }
 
-// begin starts all. Each node first runs alone, for its memory: what nodes share, such as libraries, is counted in
+// startAll starts all. Each node first runs alone, for its memory: what nodes share, such as libraries, is counted in
 // parts.
-func (r *comparison) begin(ctx context.Context) error {
+func (r *comparison) startAll(ctx context.Context) error {
 	memory := map[string]int64{}
 	for _, n := range r.nodes() {
 		o, alone, err := r.startNode(ctx, n)
@@ -154,14 +153,14 @@ func (r *comparison) begin(ctx context.Context) error {
 		}
 		o.stop()
 		memory[n.name] = alone.memory
-		r.say("%s: %.0f frames/s", n.name, alone.rate)
+		r.logf("%s: %.0f frames/s", n.name, alone.rate)
 	}
 	for _, n := range r.nodes() {
 		o, _, err := r.startNode(ctx, n)
 		if err != nil {
 			return err
 		}
-		r.all = append(r.all, &contender{PeerColumn: PeerColumn{Name: n.name, Memory: memory[n.name]}, subject: o})
+		r.all = append(r.all, &contender{PeerColumn: PeerColumn{Name: n.name, Memory: memory[n.name]}, target: o})
 	}
 	for _, p := range peers() {
 		if len(r.Only) > 0 &&
@@ -173,12 +172,12 @@ func (r *comparison) begin(ctx context.Context) error {
 		s := &contender{PeerColumn: PeerColumn{Name: p.name + " " + p.version, Missing: p.missing(r.Installed)}}
 		r.all = append(r.all, s)
 		if s.Missing == "" {
-			if err := r.introduce(ctx, p, s); err != nil {
+			if err := r.tunePeer(ctx, p, s); err != nil {
 				s.Missing = err.Error()
 			}
 		}
 		if s.Missing != "" {
-			r.say("%s is left out: %s", s.Name, s.Missing)
+			r.logf("%s is left out: %s", s.Name, s.Missing)
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -187,9 +186,9 @@ func (r *comparison) begin(ctx context.Context) error {
 	return nil
 }
 
-// startNode starts a node, runs it until it is at its speed, and looks at it once.
-func (r *comparison) startNode(ctx context.Context, n node) (*ours, look, error) {
-	child, err := start(ctx, childConfig{
+// startNode starts a node, warms it up, and measures it once.
+func (r *comparison) startNode(ctx context.Context, n nodeVariant) (*nodeTarget, observation, error) {
+	child, err := startNodeProcess(ctx, nodeConfig{
 		program: n.program,
 		dir:     filepath.Join(r.Dir, n.dir),
 		recipes: filepath.Join(r.Dir, "recipes"),
@@ -197,32 +196,32 @@ func (r *comparison) startNode(ctx context.Context, n node) (*ours, look, error)
 		env:     n.env,
 	})
 	if err != nil {
-		return nil, look{}, err
+		return nil, observation{}, err
 	}
-	o, err := newOurs(ctx, child, r.work)
+	o, err := newNodeTarget(ctx, child, r.work)
 	if err != nil {
 		child.stop()
-		return nil, look{}, err
+		return nil, observation{}, err
 	}
-	if _, err = o.closed(ctx, warmUp); err == nil {
-		var l look
+	if _, err = o.runClosedLoop(ctx, warmUp); err == nil {
+		var l observation
 		if l, err = observe(o, r.Unit, func() ([]loadgen.Outcome, error) {
-			return o.closed(ctx, r.Unit)
+			return o.runClosedLoop(ctx, r.Unit)
 		}); err == nil {
 			return o, l, nil
 		}
 	}
 	o.stop()
-	return nil, look{}, err
+	return nil, observation{}, err
 }
 
-// introduce finds a peer's best setting, and starts it once more with that and scaled decoding.
-func (r *comparison) introduce(ctx context.Context, p peer, s *contender) (err error) {
+// tunePeer finds a peer's best setting, and starts it once more with that and scaled decoding.
+func (r *comparison) tunePeer(ctx context.Context, p peer, s *contender) (err error) {
 	settings := p.settings
 	if r.Quick {
 		settings = settings[:1]
 	}
-	tried := make([]subject, len(settings))
+	tried := make([]target, len(settings))
 	best := 0
 	defer func() {
 		for i, one := range tried {
@@ -245,8 +244,8 @@ func (r *comparison) introduce(ctx context.Context, p peer, s *contender) (err e
 			tried[i] = nil
 		}
 	}
-	l, err := r.turn(tried[best], func() ([]loadgen.Outcome, error) {
-		return tried[best].closed(ctx, r.Unit)
+	l, err := r.observeAwake(tried[best], func() ([]loadgen.Outcome, error) {
+		return tried[best].runClosedLoop(ctx, r.Unit)
 	})
 	if err != nil {
 		return err
@@ -257,27 +256,27 @@ func (r *comparison) introduce(ctx context.Context, p peer, s *contender) (err e
 	}
 	s.Setting = settings[best]
 	s.Memory = l.memory
-	s.subject = tried[best]
+	s.target = tried[best]
 	s.scaled = scaled
 	return nil
 }
 
 const (
 	sweepRounds = 3
-	// simpler is the share of the best rate from which on an earlier setting is taken: it is the simpler one.
-	simpler = 0.97
+	// sweepTolerance is the share of the best rate from which on an earlier setting is taken: it is the simpler one.
+	sweepTolerance = 0.97
 )
 
 // sweep gives each setting its turn in some rounds and returns the best by its median rate.
-func (r *comparison) sweep(ctx context.Context, name string, settings []string, tried []subject) (best int, err error) {
+func (r *comparison) sweep(ctx context.Context, name string, settings []string, tried []target) (best int, err error) {
 	if len(tried) == 1 {
 		return 0, nil
 	}
 	rates := make([][]float64, len(tried))
 	for range sweepRounds {
 		for i, one := range tried {
-			l, err := r.turn(one, func() ([]loadgen.Outcome, error) {
-				return one.closed(ctx, r.Unit)
+			l, err := r.observeAwake(one, func() ([]loadgen.Outcome, error) {
+				return one.runClosedLoop(ctx, r.Unit)
 			})
 			if err != nil {
 				return 0, fmt.Errorf("%s: %w", settings[i], err)
@@ -287,38 +286,38 @@ func (r *comparison) sweep(ctx context.Context, name string, settings []string, 
 	}
 	most := 0.0
 	for i, setting := range settings {
-		r.say("%s with %s: %.0f frames/s", name, setting, spreadOf(rates[i]).Median)
+		r.logf("%s with %s: %.0f frames/s", name, setting, spreadOf(rates[i]).Median)
 		most = max(most, spreadOf(rates[i]).Median)
 	}
 	return slices.IndexFunc(rates, func(of []float64) bool {
-		return spreadOf(of).Median >= simpler*most
+		return spreadOf(of).Median >= sweepTolerance*most
 	}), nil
 }
 
-// start starts a peer, lets it come to its speed, and puts it to rest.
-func (r *comparison) start(ctx context.Context, p peer, setting string, scaled bool) (subject, error) {
+// start starts a peer, warms it up, and suspends it.
+func (r *comparison) start(ctx context.Context, p peer, setting string, scaled bool) (target, error) {
 	one, err := r.serve(ctx, p, setting, scaled)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := one.closed(ctx, warmUp); err != nil {
+	if _, err := one.runClosedLoop(ctx, warmUp); err != nil {
 		one.stop()
 		return nil, fmt.Errorf("%s: %w", setting, err)
 	}
-	one.rest()
+	one.suspend()
 	return one, nil
 }
 
-func (r *comparison) serve(ctx context.Context, p peer, setting string, scaled bool) (subject, error) {
+func (r *comparison) serve(ctx context.Context, p peer, setting string, scaled bool) (target, error) {
 	s, err := p.serve(ctx, r.PeersConfig, setting, scaled, r.work.jpegs[0])
 	if err != nil {
 		return nil, err
 	}
-	return &theirs{s, s.poster(r.work.jpegs, r.work.right, inFlight)}, nil
+	return &peerTarget{s, s.newLoadClient(r.work.jpegs, r.work.right, inFlight)}, nil
 }
 
-// round gives everyone a turn with all images in flight, then everyone one by the same timetable. Every other round
-// goes backwards.
+// round measures every target in a closed loop, then in an open loop on one schedule. Every other round
+// reverses the order.
 func (r *comparison) round(ctx context.Context, number int) error {
 	order := slices.Clone(r.all)
 	if number%2 == 1 {
@@ -328,8 +327,8 @@ func (r *comparison) round(ctx context.Context, number int) error {
 		if s.Missing != "" {
 			continue
 		}
-		l, err := r.turn(s.subject, func() ([]loadgen.Outcome, error) {
-			return s.closed(ctx, r.Unit)
+		l, err := r.observeAwake(s.target, func() ([]loadgen.Outcome, error) {
+			return s.runClosedLoop(ctx, r.Unit)
 		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.Name, err)
@@ -340,8 +339,8 @@ func (r *comparison) round(ctx context.Context, number int) error {
 		if s.scaled == nil {
 			continue
 		}
-		l, err = r.turn(s.scaled, func() ([]loadgen.Outcome, error) {
-			return s.scaled.closed(ctx, r.Unit)
+		l, err = r.observeAwake(s.scaled, func() ([]loadgen.Outcome, error) {
+			return s.scaled.runClosedLoop(ctx, r.Unit)
 		})
 		if err != nil {
 			return fmt.Errorf("%s, scaled: %w", s.Name, err)
@@ -357,8 +356,8 @@ func (r *comparison) round(ctx context.Context, number int) error {
 		if s.Missing != "" {
 			continue
 		}
-		l, err := r.turn(s.subject, func() ([]loadgen.Outcome, error) {
-			return s.open(ctx, table, peerBudget)
+		l, err := r.observeAwake(s.target, func() ([]loadgen.Outcome, error) {
+			return s.runOpenLoop(ctx, table, peerBudget)
 		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.Name, err)
@@ -371,8 +370,8 @@ func (r *comparison) round(ctx context.Context, number int) error {
 	return nil
 }
 
-func (r *comparison) turn(s subject, f func() ([]loadgen.Outcome, error)) (look, error) {
-	s.wake()
-	defer s.rest()
+func (r *comparison) observeAwake(s target, f func() ([]loadgen.Outcome, error)) (observation, error) {
+	s.resume()
+	defer s.suspend()
 	return observe(s, r.Unit, f)
 }

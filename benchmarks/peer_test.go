@@ -37,7 +37,7 @@ func TestClassOfReadsWhatEachPeerAnswers(t *testing.T) {
 
 // KServe's protocol wants the exact length of the JSON that stands before the bytes, and of these with their own
 // length.
-func TestTritonsRequestSaysHowLongItsPartsAre(t *testing.T) {
+func TestTritonRequestHasCorrectLengths(t *testing.T) {
 	p := peer{triton: true}
 	jpeg := bytes.Repeat([]byte{7}, 57_000)
 	body := p.body(jpeg)
@@ -55,14 +55,14 @@ func TestTritonsRequestSaysHowLongItsPartsAre(t *testing.T) {
 }
 
 // answering returns a poster to a server that says the first byte of an image, after wait.
-func answering(t *testing.T, wait func(), window int) *poster {
+func answering(t *testing.T, wait func(), window int) *httpLoadClient {
 	t.Helper()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		wait()
 		fmt.Fprintf(w, `{"class":%d}`, body[0])
 	}))
-	p := &poster{
+	p := &httpLoadClient{
 		client: s.Client(),
 		url:    s.URL,
 		bodies: [][]byte{{3}, {4}},
@@ -74,7 +74,7 @@ func answering(t *testing.T, wait func(), window int) *poster {
 	return p
 }
 
-func TestPosterKeepsItsWindowFull(t *testing.T) {
+func TestHTTPLoadClientKeepsWindowFull(t *testing.T) {
 	const window = 3
 	var now, most atomic.Int64
 	all := make(chan struct{}, window) // the first answer comes when all are there
@@ -93,7 +93,7 @@ func TestPosterKeepsItsWindowFull(t *testing.T) {
 		}
 		now.Add(-1)
 	}, window)
-	out, err := p.closed(t.Context(), 20*time.Millisecond)
+	out, err := p.runClosedLoop(t.Context(), 20*time.Millisecond)
 	if err != nil || most.Load() != window {
 		t.Fatalf("got %d requests at once, %v; want %d", most.Load(), err, window)
 	}
@@ -105,10 +105,10 @@ func TestPosterKeepsItsWindowFull(t *testing.T) {
 }
 
 // One connection, held by the first image until the others are too late: they are not sent.
-func TestPosterDoesNotSendWhatIsTooLate(t *testing.T) {
+func TestHTTPLoadClientSkipsExpiredImages(t *testing.T) {
 	const budget = 5 * time.Millisecond
 	p := answering(t, func() { <-time.After(4 * budget) }, 1)
-	out, err := p.open(
+	out, err := p.runOpenLoop(
 		t.Context(),
 		loadgen.Schedule{{At: 0}, {At: time.Microsecond}, {At: 2 * time.Microsecond}},
 		budget,
@@ -123,7 +123,7 @@ func TestPosterDoesNotSendWhatIsTooLate(t *testing.T) {
 }
 
 // A connection that breaks costs its image and not the run; a server that answers nothing is an error.
-func TestPosterGoesOnWhenAConnectionBreaks(t *testing.T) {
+func TestHTTPLoadClientSurvivesBrokenConnection(t *testing.T) {
 	var n atomic.Int64
 	p := answering(t, func() {
 		if n.Add(1) == 2 {
@@ -131,12 +131,12 @@ func TestPosterGoesOnWhenAConnectionBreaks(t *testing.T) {
 		}
 	}, 1)
 	table := loadgen.Schedule{{At: 0}, {At: 1}, {At: 2}}
-	out, err := p.open(t.Context(), table, time.Minute)
+	out, err := p.runOpenLoop(t.Context(), table, time.Minute)
 	if r := loadgen.NewReport(out); err != nil || r.Answered != 2 || r.Missing != 1 {
 		t.Errorf("got %+v, %v; want two answers and one image without", r, err)
 	}
 	p = answering(t, func() { panic(http.ErrAbortHandler) }, 1)
-	if _, err := p.open(t.Context(), table, time.Minute); err == nil {
+	if _, err := p.runOpenLoop(t.Context(), table, time.Minute); err == nil {
 		t.Error("a server that answers nothing gave no error")
 	}
 }
@@ -160,7 +160,7 @@ func TestIntegrationProcessTreeFindsGrandchildren(t *testing.T) {
 	line := make([]byte, 20)
 	n, err := out.Read(line)
 	grandchild, _ := strconv.Atoi(strings.TrimSpace(string(line[:n])))
-	family := familyOf(cmd.Process.Pid)
+	family := processTree(cmd.Process.Pid)
 	if err != nil || !slices.Contains(family, cmd.Process.Pid) || !slices.Contains(family, grandchild) {
 		t.Errorf("got %v, %v; want %d and %d among them", family, err, cmd.Process.Pid, grandchild)
 	}
@@ -174,7 +174,7 @@ func TestIntegrationProcessTreeFindsGrandchildren(t *testing.T) {
 
 // What a peer is held to must not hang on how it decodes, and one class alone would be guessed.
 func TestDrawnStripsHaveSeveralClasses(t *testing.T) {
-	w, err := newSteelWork(t.Context(), t.TempDir())
+	w, err := newSteelWorkload(t.Context(), t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -183,14 +183,14 @@ func TestDrawnStripsHaveSeveralClasses(t *testing.T) {
 		kinds[class]++
 		size += len(w.jpegs[i]) / len(w.jpegs)
 	}
-	if len(w.right) != picturesOfEach || len(kinds) < 3 {
-		t.Errorf("got %d images of classes %v, want %d of three or more", len(w.right), kinds, picturesOfEach)
+	if len(w.right) != imageCount || len(kinds) < 3 {
+		t.Errorf("got %d images of classes %v, want %d of three or more", len(w.right), kinds, imageCount)
 	}
 	t.Logf("%d bytes an image, classes %v", size, kinds)
 }
 
 // A peer that is not there is named, and the others are compared.
-func TestResultsNameWhatIsMissing(t *testing.T) {
+func TestPeerResultsNameMissingPeers(t *testing.T) {
 	r := PeerResults{
 		Date: "2026-01-02T00:00:00Z",
 		CPU:  "Some CPU",

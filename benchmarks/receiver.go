@@ -27,7 +27,7 @@ func Receive(ctx context.Context, address string) error {
 	}
 	options := append(
 		proto.ServerOptions(64<<20, 1<<20),
-		grpc.ForceServerCodecV2(dropping{encoding.GetCodecV2(standard.Name)}),
+		grpc.ForceServerCodecV2(discardCodec{encoding.GetCodecV2(standard.Name)}),
 		grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
 			for {
 				err := stream.RecvMsg(nil)
@@ -46,10 +46,10 @@ func Receive(ctx context.Context, address string) error {
 	return server.Serve(listener)
 }
 
-// dropping is a codec that does not look at what it receives.
-type dropping struct{ encoding.CodecV2 }
+// discardCodec is a codec that does not look at what it receives.
+type discardCodec struct{ encoding.CodecV2 }
 
-func (dropping) Unmarshal(mem.BufferSlice, any) error { return nil }
+func (discardCodec) Unmarshal(mem.BufferSlice, any) error { return nil }
 
 // bareCall sends one image to Receive on a new stream, and waits for the answer.
 func bareCall(ctx context.Context, conn *grpc.ClientConn, frame *proto.Upstream) error {

@@ -10,7 +10,7 @@ import (
 
 // networks are those that were made for benchmarks.
 func networks() (all []string) {
-	for _, k := range kinds() {
+	for _, k := range networkFamilies() {
 		all = append(all, k.networks...)
 	}
 	return all

@@ -33,7 +33,7 @@ const (
 	recordGroups  = 47 // of a writer in a round, which makes 30,080 results
 )
 
-func orStop(b *testing.B, err error) {
+func must(b *testing.B, err error) {
 	b.Helper()
 	if err != nil {
 		b.Fatal(err)
@@ -44,10 +44,10 @@ func orStop(b *testing.B, err error) {
 // default settings, so both wait for the disk.
 func BenchmarkRecord(b *testing.B) {
 	server, err := pgserver.Start(b.Context())
-	orStop(b, err)
-	defer func() { orStop(b, server.Close()) }()
+	must(b, err)
+	defer func() { must(b, server.Close()) }()
 	database := func(name string) postgres.Config {
-		orStop(b, server.Exec(b.Context(), "postgres", "CREATE DATABASE "+name))
+		must(b, server.Exec(b.Context(), "postgres", "CREATE DATABASE "+name))
 		return postgres.Config{URL: server.URL(name), PasswordFile: server.PasswordFile()}
 	}
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
@@ -74,40 +74,40 @@ func BenchmarkRecord(b *testing.B) {
 		row(b, "page of 100 parts, ms", alone.page, shared.page, "<= 10", shared.page <= 10)
 		row(b, "page of 100 parts of a line, ms", alone.linePage, shared.linePage, "<= 10", shared.linePage <= 10)
 	})
-	orStop(b, table.Flush())
+	must(b, table.Flush())
 }
 
-// answerTimes sends the same timetables to two nodes in turn, and returns their median answer times in ms.
+// answerTimes sends the same schedules to two nodes in turn, and returns their median answer times in ms.
 func answerTimes(b *testing.B, db postgres.Config) (alone, shared float64) {
 	ctx := b.Context()
 	recipes := b.TempDir()
 	series, err := synthetic.NewSeries(synthetic.DefaultSeries(synthetic.SetTest))
-	orStop(b, err)
-	orStop(b, writeRecipes(recipes, series))
+	must(b, err)
+	must(b, writeRecipes(recipes, series))
 	only := b.TempDir() // a node loads the model of each recipe
-	orStop(b, os.Rename(filepath.Join(recipes, "tiny.yaml"), filepath.Join(only, "tiny.yaml")))
+	must(b, os.Rename(filepath.Join(recipes, "tiny.yaml"), filepath.Join(only, "tiny.yaml")))
 	var cameras [2]*loadgen.Client
 	for i, settings := range [...][]string{nil, {"record.url=" + db.URL, "record.password_file=" + db.PasswordFile}} {
-		n, err := start(ctx, childConfig{
-			program: *recordProgram,
-			dir:     b.TempDir(),
-			recipes: only,
-			models:  "models",
-			more:    settings,
+		n, err := startNodeProcess(ctx, nodeConfig{
+			program:   *recordProgram,
+			dir:       b.TempDir(),
+			recipes:   only,
+			models:    "models",
+			overrides: settings,
 		})
-		orStop(b, err)
+		must(b, err)
 		b.Cleanup(n.stop)
-		cameras[i], err = n.dialTCP(ctx, "tiny", camerasAtOnce)
-		orStop(b, err)
+		cameras[i], err = n.dialTCP(ctx, "tiny", defaultStreams)
+		must(b, err)
 		b.Cleanup(func() { _ = cameras[i].Close() })
 	}
 	var times [2][]float64
 	for round := range recordRounds + 1 { // the first one warms up
 		table, err := loadgen.Poisson(200, 3*time.Second, uint64(round))
-		orStop(b, err)
+		must(b, err)
 		for i, c := range cameras {
 			outcomes, err := c.RunOpenLoop(ctx, table, loadgen.Options{Frames: paintedFrames(64, 1)})
-			orStop(b, err)
+			must(b, err)
 			for _, o := range outcomes {
 				if !o.Judged || !o.Recorded {
 					b.Fatalf("a frame was not judged and recorded: %+v", o)
@@ -151,8 +151,8 @@ func openStores(b *testing.B, dbs ...postgres.Config) (stores []*store.Store) {
 			slog.New(slog.DiscardHandler),
 			prometheus.NewRegistry(),
 		)
-		orStop(b, err)
-		b.Cleanup(func() { orStop(b, s.Close()) })
+		must(b, err)
+		b.Cleanup(func() { must(b, s.Close()) })
 		stores = append(stores, s)
 	}
 	return stores
@@ -206,7 +206,7 @@ func medianTime(b *testing.B, n int, fn func(i int) error) float64 {
 	times := make([]float64, n)
 	for i := range times {
 		began := time.Now()
-		orStop(b, fn(i))
+		must(b, fn(i))
 		times[i] = time.Since(began).Seconds() * 1000
 	}
 	return spreadOf(times).Median

@@ -69,7 +69,7 @@ type Row struct {
 }
 
 // newRow judges a spread by a bar.
-func newRow(id, what string, bar Bar, unit string, j judged) Row {
+func newRow(id, what string, bar Bar, unit string, j pairSummary) Row {
 	r := Row{
 		ID:     id,
 		Case:   what,
@@ -131,40 +131,40 @@ type Sweep struct {
 
 // Results are one run of benchmarks on one machine.
 type Results struct {
-	Date     string            `json:"date"`
-	CPU      string            `json:"cpu"`
-	Cores    int               `json:"cores"`
-	Kernel   string            `json:"kernel"`
-	Go       string            `json:"go"`
-	Runtime  string            `json:"onnxruntime"`
-	Commit   string            `json:"commit"`
-	LoadBy   [2]string         `json:"load_average_before_after"` // of the machine: who else was there
-	Pairs    int               `json:"pairs"`
-	Unit     string            `json:"unit"`
-	Took     string            `json:"took"`
-	Settings []string          `json:"settings"` // of the node, beside its defaults
-	Config   string            `json:"effective_configuration"`
-	Notes    map[string]string `json:"notes"`
-	Sweeps   []Sweep           `json:"raw_sweeps"`
-	Rows     []Row             `json:"rows"`
+	Date        string            `json:"date"`
+	CPU         string            `json:"cpu"`
+	Cores       int               `json:"cores"`
+	Kernel      string            `json:"kernel"`
+	Go          string            `json:"go"`
+	Runtime     string            `json:"onnxruntime"`
+	Commit      string            `json:"commit"`
+	LoadAverage [2]string         `json:"load_average_before_after"` // of the machine: who else was there
+	Pairs       int               `json:"pairs"`
+	Unit        string            `json:"unit"`
+	Took        string            `json:"took"`
+	Settings    []string          `json:"settings"` // of the node, beside its defaults
+	Config      string            `json:"effective_configuration"`
+	Notes       map[string]string `json:"notes"`
+	Sweeps      []Sweep           `json:"raw_sweeps"`
+	Rows        []Row             `json:"rows"`
 }
 
 func newResults(cfg Config) *Results {
 	return &Results{
-		Date:   time.Now().UTC().Format(time.RFC3339),
-		CPU:    hostCPU(),
-		Cores:  cores(),
-		Kernel: firstLine("/proc/sys/kernel/osrelease"),
-		Go:     runtime.Version(),
-		LoadBy: [2]string{firstLine("/proc/loadavg")},
-		Pairs:  cfg.Pairs,
-		Unit:   cfg.Unit.String(),
+		Date:        time.Now().UTC().Format(time.RFC3339),
+		CPU:         hostCPU(),
+		Cores:       cores(),
+		Kernel:      firstLine("/proc/sys/kernel/osrelease"),
+		Go:          runtime.Version(),
+		LoadAverage: [2]string{firstLine("/proc/loadavg")},
+		Pairs:       cfg.Pairs,
+		Unit:        cfg.Unit.String(),
 		Notes: map[string]string{
 			"recording": "frames are not simulated; every verdict is recorded; PASS images are not kept (keep: " +
 				"{pass: none}); one of 16 conv images fails, and its image is kept",
 			"client": "internal/loadgen in the benchmark's process, on the same cores, " +
 				"over the node's Unix socket, unless the case says TCP",
-			"generator": generator(),
+			"generator": generatorNote(),
 			"latency":   "from when a frame was due; the frame carries what is left of its budget, less 1 ms",
 			"void": "a pair is void when the comparison before and after it differs by more than 10 % of the " +
 				"smaller, a run when the generator's p99 lag is above 1 ms or, in throughput, " +
@@ -175,8 +175,8 @@ func newResults(cfg Config) *Results {
 	}
 }
 
-// generator says how the generator of load runs here.
-func generator() string {
+// generatorNote says how the generator of load runs here.
+func generatorNote() string {
 	if loadgen.HasRealtimePriority() {
 		return "its thread has real-time priority, as a trigger from outside has"
 	}
@@ -184,8 +184,8 @@ func generator() string {
 		"so its lag is larger and more runs are void"
 }
 
-// ofCluster reports whether these are results of several nodes alone.
-func (r *Results) ofCluster() bool {
+// isCluster reports whether these are results of several nodes alone.
+func (r *Results) isCluster() bool {
 	return len(r.Rows) > 0 &&
 		!slices.ContainsFunc(r.Rows, func(row Row) bool {
 			return !isClusterBenchmark(row.ID)
@@ -211,18 +211,18 @@ func (r *Results) Err() error {
 
 // finish adds what is known at the end.
 func (r *Results) finish(ctx context.Context, s *suite) {
-	r.LoadBy[1] = firstLine("/proc/loadavg")
+	r.LoadAverage[1] = firstLine("/proc/loadavg")
 	r.Runtime = raw.Version()
-	if r.ofCluster() {
+	if r.isCluster() {
 		r.Notes = clusterNotes()
 	}
-	c := childConfig{
+	c := nodeConfig{
 		dir:     "DIR",
 		recipes: "RECIPES",
 		models:  "benchmarks/models",
 	}
 	r.Settings = c.settings()
-	if text, err := effective(ctx, s.Program, r.Settings); err == nil {
+	if text, err := effectiveConfig(ctx, s.Program, r.Settings); err == nil {
 		r.Config = text
 	} else {
 		r.Config = "could not be asked for: " + err.Error()
@@ -288,7 +288,7 @@ func (r *Results) Text(w io.Writer) error {
 		r.Cores,
 		r.Kernel,
 	)
-	fmt.Fprintf(w, "# load average of the machine before %s, after %s\n", r.LoadBy[0], r.LoadBy[1])
+	fmt.Fprintf(w, "# load average of the machine before %s, after %s\n", r.LoadAverage[0], r.LoadAverage[1])
 	fmt.Fprintf(w, "# at most %d pairs of %s a figure; took %s\n", r.Pairs, r.Unit, r.Took)
 	var table strings.Builder
 	if err := r.Table(&table); err != nil {
@@ -374,7 +374,7 @@ func (r *Results) Write(dir string) (string, error) {
 		return "", err
 	}
 	path := filepath.Join(dir, r.Date[:len("2006-01-02")]+"-"+fileName(r.CPU))
-	if r.ofCluster() {
+	if r.isCluster() {
 		path += "-cluster"
 	}
 	for _, f := range []struct {

@@ -69,14 +69,14 @@ func TestIntegrationClusterBenchmarksRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	results, err := Run(t.Context(), Config{
-		Program:    program,
-		Unrecorded: program,
-		Models:     models,
-		Dir:        dir,
-		Only:       []string{idClusterScaling, idSlowNode},
-		Pairs:      1,
-		Unit:       time.Second,
-		Progress:   testWriter{t},
+		Program:          program,
+		FailpointProgram: program,
+		Models:           models,
+		Dir:              dir,
+		Only:             []string{idClusterScaling, idSlowNode},
+		Pairs:            1,
+		Unit:             time.Second,
+		Progress:         testWriter{t},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -86,7 +86,7 @@ func TestIntegrationClusterBenchmarksRun(t *testing.T) {
 			t.Errorf("%+v, want a figure or why there is none", r)
 		}
 	}
-	if len(results.Rows) != 2 || !results.ofCluster() {
+	if len(results.Rows) != 2 || !results.isCluster() {
 		t.Errorf("got %d rows, want two of the cluster", len(results.Rows))
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// drift is how far the raw figures before and after a run may lie apart, as a share of the smaller one.
-const drift = 0.10
+// maxDrift is how far the raw figures before and after a run may differ, as a share of the smaller one.
+const maxDrift = 0.10
 
 // pair is one served figure beside what was measured for comparison right before and after it.
 type pair struct {
@@ -16,15 +16,15 @@ type pair struct {
 	fault         string // why it is void whatever the comparison says
 }
 
-// void says why a pair says nothing, or "".
-func (p pair) void() string {
+// voidReason says why a pair is invalid, or "".
+func (p pair) voidReason() string {
 	smaller := min(p.before, p.after)
 	switch {
 	case p.fault != "":
 		return p.fault
 	case !(smaller > 0) || math.IsInf(max(p.before, p.after), 0):
 		return "the comparison measured nothing"
-	case math.Abs(p.before-p.after) > drift*smaller:
+	case math.Abs(p.before-p.after) > maxDrift*smaller:
 		return fmt.Sprintf("the comparison moved by %.1f %%", 100*math.Abs(p.before-p.after)/smaller)
 	}
 	return ""
@@ -71,21 +71,21 @@ func medianInterval(values []float64) (low, high float64, ok bool) {
 	return low, high, ok
 }
 
-// judged is what a list of pairs comes to.
-type judged struct {
+// pairSummary is the figure of a list of pairs, and why some of them were void.
+type pairSummary struct {
 	figure spread // of the pairs that are not void
 	raw    spread // of all
 	valid  []float64
 	voids  []string
 }
 
-// judge takes the pairs that are not void; of gives a pair's figure from its own and the comparison's.
-func judge(pairs []pair, of func(figure, raw float64) float64) judged {
-	var j judged
+// summarize summarizes the pairs that are not void. of computes a pair's figure from its measurement and its baseline.
+func summarize(pairs []pair, of func(figure, raw float64) float64) pairSummary {
+	var j pairSummary
 	var raws []float64
 	for i, p := range pairs {
 		raws = append(raws, p.raw())
-		if why := p.void(); why != "" {
+		if why := p.voidReason(); why != "" {
 			j.voids = append(
 				j.voids,
 				fmt.Sprintf("pair %d of %d void (it said %.4g): %s", i+1, len(pairs), of(p.figure, p.raw()), why),
@@ -102,5 +102,5 @@ func judge(pairs []pair, of func(figure, raw float64) float64) judged {
 // ratio is the figure over the comparison.
 func ratio(figure, raw float64) float64 { return figure / raw }
 
-// plain is the figure alone; the comparison only says whether the machine kept still.
-func plain(figure, _ float64) float64 { return figure }
+// figureOnly ignores the baseline, which then only shows whether the machine was steady.
+func figureOnly(figure, _ float64) float64 { return figure }

@@ -13,7 +13,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func TestAPairIsVoidWhenTheComparisonMoved(t *testing.T) {
+func TestPairIsVoidWhenBaselineDrifts(t *testing.T) {
 	for _, tc := range []struct {
 		name string
 		pair pair
@@ -28,14 +28,14 @@ func TestAPairIsVoidWhenTheComparisonMoved(t *testing.T) {
 		{"not a number after", pair{figure: 90, before: 100, after: math.NaN()}, "nothing"},
 		{"late generator", pair{figure: 90, before: 100, after: 100, fault: "the generator was late"}, "late"},
 	} {
-		if got := tc.pair.void(); (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
+		if got := tc.pair.voidReason(); (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
 			t.Errorf("%s: void %q, want %q", tc.name, got, tc.want)
 		}
 	}
 }
 
-func TestOnlyPairsThatCountMakeTheFigure(t *testing.T) {
-	j := judge([]pair{
+func TestSummarizeSkipsVoidPairs(t *testing.T) {
+	j := summarize([]pair{
 		{
 			figure: 90,
 			before: 100,
@@ -65,10 +65,10 @@ func TestSpread(t *testing.T) {
 }
 
 func TestRowsAreJudgedByTheirBar(t *testing.T) {
-	of := func(v ...float64) judged { return judged{figure: spreadOf(v), valid: v} }
+	of := func(v ...float64) pairSummary { return pairSummary{figure: spreadOf(v), valid: v} }
 	for _, tc := range []struct {
 		bar  Bar
-		j    judged
+		j    pairSummary
 		want string
 	}{
 		{Bar{Limit: 0.93}, of(0.93), Pass},
@@ -94,7 +94,7 @@ func TestThroughputOverTCPHasTheBarOfTheSocket(t *testing.T) {
 		}
 	}
 	if tcp, socket := cases[true], cases[false]; socket.bar != (Bar{Limit: 0.93}) || tcp.bar != socket.bar ||
-		tcp.most != socket.most {
+		tcp.pairs != socket.pairs {
 		t.Errorf("over TCP %+v, over the socket %+v: want the bar of 0.93 and as many pairs for both", tcp, socket)
 	}
 }
@@ -108,9 +108,15 @@ func TestTableAndTextShowVoidsAndMisses(t *testing.T) {
 				"conv9",
 				Bar{Limit: 0.93},
 				"",
-				judge([]pair{{figure: 95, before: 100, after: 100}, {figure: 96, before: 100, after: 100}}, ratio),
+				summarize([]pair{{figure: 95, before: 100, after: 100}, {figure: 96, before: 100, after: 100}}, ratio),
 			),
-			newRow(idSlowNode, "150 kB", Bar{0.8, true}, "ms", judge([]pair{{figure: 1, before: 9, after: 5}}, ratio)),
+			newRow(
+				idSlowNode,
+				"150 kB",
+				Bar{0.8, true},
+				"ms",
+				summarize([]pair{{figure: 1, before: 9, after: 5}}, ratio),
+			),
 		},
 	}
 	r.Rows[0].Raw = "raw 100 frames/s"
@@ -135,8 +141,8 @@ func TestTableAndTextShowVoidsAndMisses(t *testing.T) {
 }
 
 // The networks' times are those measured on one core, as shares of conv9-large's.
-func TestAMachineGetsANetworkOfTheRange(t *testing.T) {
-	of := kinds()["conv9"]
+func TestNetworkFamilyCoversItsTimeRange(t *testing.T) {
+	of := networkFamilies()["conv9"]
 	shares := []float64{0.65, 1, 1.27, 1.6}
 	if len(shares) != len(of.networks) {
 		t.Fatalf("networks %v, and %d times", of.networks, len(shares))
@@ -144,11 +150,11 @@ func TestAMachineGetsANetworkOfTheRange(t *testing.T) {
 	for large := 5050 * time.Microsecond; large < 11*time.Millisecond; large += 50 * time.Microsecond {
 		best := time.Duration(0)
 		for _, share := range shares {
-			if one := time.Duration(share * float64(large)); of.off(one) < of.off(best) {
+			if one := time.Duration(share * float64(large)); of.distance(one) < of.distance(best) {
 				best = one
 			}
 		}
-		if why := of.outside(best); why != "" {
+		if why := of.rangeNote(best); why != "" {
 			t.Errorf("where conv9-large takes %v: %s", large, why)
 		}
 	}
@@ -158,11 +164,11 @@ func TestAMachineGetsANetworkOfTheRange(t *testing.T) {
 		11 * time.Millisecond:   "",
 		12 * time.Millisecond:   "12.00 ms",
 	} {
-		if got := of.outside(one); (got == "") != (want == "") || !strings.Contains(got, want) {
+		if got := of.rangeNote(one); (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("%v: %q, want %q", one, got, want)
 		}
 	}
-	if why := kinds()["tiny"].outside(time.Hour); why != "" {
+	if why := networkFamilies()["tiny"].rangeNote(time.Hour); why != "" {
 		t.Errorf("a network without a range: %s", why)
 	}
 }
@@ -210,14 +216,14 @@ func TestSimulatedPolicies(t *testing.T) {
 	}
 	if good["FIFO"] > 10 || good["FIFO+drop"] < 95 || good["EDF+drop"] < 95 {
 		t.Errorf(
-			"in time of 200 frames at twice the capacity: %v, want next to none by FIFO and 100 where the hopeless "+
+			"in time of 200 frames at twice the capacity: %v, want next to none by FIFO and 100 where late frames "+
 				"are dropped",
 			good,
 		)
 	}
 }
 
-func TestAnswersAreCompared(t *testing.T) {
+func TestCheckerComparesAnswers(t *testing.T) {
 	box := inspection.Box{X1: 10, Y1: 10, X2: 40, Y2: 40}
 	c := checker{
 		{{{Class: "warm", Score: 0.9, Box: box}, {Class: "warm", Score: 0.051, Box: box}}},
@@ -236,7 +242,7 @@ func TestAnswersAreCompared(t *testing.T) {
 		want    bool
 	}{
 		{"as expected", inspection.Pass, []inspection.Defect{good}, true},
-		{"with what lies at the floor", inspection.Pass, []inspection.Defect{good, {Class: "warm", Score: 0.055, Box: box}}, true},
+		{"with what is at the floor", inspection.Pass, []inspection.Defect{good, {Class: "warm", Score: 0.055, Box: box}}, true},
 		{"nothing", inspection.Pass, nil, false},
 		{"one too many", inspection.Pass, []inspection.Defect{good, good}, false},
 		{"another class", inspection.Pass, []inspection.Defect{with(func(d *inspection.Defect) { d.Class = "hot" })}, false},
@@ -253,13 +259,13 @@ func TestAnswersAreCompared(t *testing.T) {
 				inspection.Judgement{Verdict: tc.verdict, Source: inspection.SourceModel, Defects: tc.defects},
 			),
 		}
-		if got := c.right(0, a); got != tc.want {
+		if got := c.isCorrect(0, a); got != tc.want {
 			t.Errorf("%s: right is %v, want %v", tc.name, got, tc.want)
 		}
 	}
 }
 
-func TestWhatANodeWritesIsRead(t *testing.T) {
+func TestMetricOfSumsLabels(t *testing.T) {
 	text := "# HELP x y\nx_total 5\nx 3\nx{a=\"b c\"} 4.5\n"
 	if v, err := metricOf(text, "x"); err != nil || v != 7.5 {
 		t.Errorf("metric x is %v, %v: want 7.5", v, err)
@@ -269,7 +275,7 @@ func TestWhatANodeWritesIsRead(t *testing.T) {
 	}
 }
 
-func TestConfigurationIsChecked(t *testing.T) {
+func TestConfigValidate(t *testing.T) {
 	good := Config{
 		Program: "a",
 		Models:  "b",

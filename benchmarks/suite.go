@@ -23,7 +23,7 @@ import (
 type Config struct {
 	Program string // assayd
 	// assayd built with -tags assay_failpoint, whose models can sleep. The cluster benchmarks need it.
-	Unrecorded string
+	FailpointProgram string
 	// a program that calls Receive when it is given -receive and an address; forwarding-latency needs it
 	Receiver string
 	Models   string        // folder of the benchmarks' networks
@@ -82,13 +82,17 @@ const (
 func benchmarks() []benchmark {
 	return []benchmark{
 		{id: idThroughput, run: throughput},
-		{id: idGoodput, run: goodput},
+		{id: idGoodput, run: deadlineGoodput},
 		{id: idMixedDeadlines, run: mixedDeadlines},
-		{id: idCameraCount, run: cameras},
-		{id: idClusterScaling, run: oneDoor, cluster: true},
-		{id: idForwardingLatency, run: theWay, cluster: true},
-		{id: idUnequalNodes, run: unequal, cluster: true},
-		{id: idSlowNode, run: slower, cluster: true},
+		{id: idCameraCount, run: cameraCount},
+		{id: idClusterScaling, run: clusterScaling, cluster: true},
+		{
+			id:      idForwardingLatency,
+			run:     forwardingLatency,
+			cluster: true,
+		},
+		{id: idUnequalNodes, run: unequalNodes, cluster: true},
+		{id: idSlowNode, run: slowNode, cluster: true},
 	}
 }
 
@@ -109,11 +113,11 @@ func isClusterBenchmark(id string) bool {
 	})
 }
 
-// suite is a run of benchmarks.
+// suite is one run of benchmarks, with the node and the workloads that they share.
 type suite struct {
 	Config
 	series  *synthetic.Series
-	running *child // nil until node starts it
+	running *nodeProcess // nil until node starts it
 	loads   map[string]*workload
 	rows    []Row
 	id      string // of the running benchmark
@@ -121,15 +125,15 @@ type suite struct {
 
 // workload is a model with its images and right answers.
 type workload struct {
-	name    string
-	network string // the model, and the recipe that names it
-	model   *raw.Model
-	frames  []inspection.Frame
-	samples [][]byte
-	check   checker
-	sweep   []raw.Figures
-	one     time.Duration // a frame by one thread
-	outside string        // how that lies outside of what the network should take, or ""
+	name      string
+	network   string // the model, and the recipe that names it
+	model     *raw.Model
+	frames    []inspection.Frame
+	samples   [][]byte
+	check     checker
+	sweep     []raw.Figures
+	frameTime time.Duration // a frame by one thread
+	rangeNote string        // how that is outside of what the network should take, or ""
 }
 
 // Run measures what is asked for. A benchmark that fails becomes a row that says so; the error is of what stops all.
@@ -156,7 +160,7 @@ func Run(ctx context.Context, cfg Config) (*Results, error) {
 		if !cfg.selected(b) {
 			continue
 		}
-		s.say("%s ...", b.id)
+		s.logf("%s ...", b.id)
 		s.id = b.id
 		from := time.Now()
 		if err := b.run(ctx, s); err != nil {
@@ -164,9 +168,9 @@ func Run(ctx context.Context, cfg Config) (*Results, error) {
 				return nil, ctx.Err()
 			}
 			s.rows = append(s.rows, Row{ID: b.id, State: Failed, Note: err.Error()})
-			s.say("%s failed: %v", b.id, err)
+			s.logf("%s failed: %v", b.id, err)
 		}
-		s.say("%s took %v", b.id, time.Since(from).Round(time.Second))
+		s.logf("%s took %v", b.id, time.Since(from).Round(time.Second))
 	}
 	results.Rows = s.rows
 	results.Took = time.Since(began).Round(time.Second).String()
@@ -180,7 +184,7 @@ func Run(ctx context.Context, cfg Config) (*Results, error) {
 	return results, nil
 }
 
-func (s *suite) say(format string, args ...any) {
+func (s *suite) logf(format string, args ...any) {
 	if s.Progress != nil {
 		fmt.Fprintf(s.Progress, format+"\n", args...)
 	}
@@ -188,7 +192,7 @@ func (s *suite) say(format string, args ...any) {
 
 func (s *suite) add(r Row) {
 	s.rows = append(s.rows, r)
-	s.say("  %s", r)
+	s.logf("  %s", r)
 }
 
 func (s *suite) close() {
@@ -197,55 +201,55 @@ func (s *suite) close() {
 	}
 }
 
-var errUnrecorded = errors.New("there is no assayd with failpoints: build one with -tags assay_failpoint")
+var errNoFailpoints = errors.New("there is no assayd with failpoints: build one with -tags assay_failpoint")
 
 // node returns the node of the single-node benchmarks, and starts it at the first call.
-func (s *suite) node(ctx context.Context) (*child, error) {
+func (s *suite) node(ctx context.Context) (*nodeProcess, error) {
 	if s.running != nil {
 		return s.running, nil
 	}
-	c := childConfig{
-		program:  s.Program,
-		dir:      filepath.Join(s.Dir, "node"),
-		recipes:  filepath.Join(s.Dir, "recipes"),
-		models:   s.Models,
-		profiles: s.Profiles,
-		subject:  func() string { return s.id },
+	c := nodeConfig{
+		program:     s.Program,
+		dir:         filepath.Join(s.Dir, "node"),
+		recipes:     filepath.Join(s.Dir, "recipes"),
+		models:      s.Models,
+		profiles:    s.Profiles,
+		benchmarkID: func() string { return s.id },
 	}
 	if err := os.MkdirAll(c.dir, 0o750); err != nil {
 		return nil, err
 	}
-	n, err := start(ctx, c)
+	n, err := startNodeProcess(ctx, c)
 	if err == nil {
 		s.running = n
 	}
 	return n, err
 }
 
-// kind is networks of one kind, small to large, of which a machine is given the one that comes nearest to the middle of
-// a range. Without a range there is one network.
-type kind struct {
+// networkFamily is networks of one architecture, small to large. A machine gets the one whose time per frame
+// is nearest to the middle of a range. Without a range there is one network.
+type networkFamily struct {
 	networks    []string
 	least, most time.Duration // of one frame by one thread
 }
 
-// off is how far a time lies from the middle of the range.
-func (k kind) off(one time.Duration) time.Duration {
+// distance is how far a time is from the middle of the range.
+func (k networkFamily) distance(one time.Duration) time.Duration {
 	return (one - (k.least+k.most)/2).Abs()
 }
 
-// outside says how a time lies outside of the range, or "".
-func (k kind) outside(one time.Duration) string {
+// rangeNote says how a time is outside of the range, or "".
+func (k networkFamily) rangeNote(one time.Duration) string {
 	if k.most == 0 || k.least <= one && one <= k.most {
 		return ""
 	}
 	return fmt.Sprintf("no network takes %v to %v here: a frame takes %.2f ms by one thread", k.least, k.most, ms(one))
 }
 
-// kinds are the networks that were made for benchmarks, by workload. A bar is for networks that take 8 to 11 ms, or
-// about 1 ms, a frame on one core of the machine at hand.
-func kinds() map[string]kind {
-	return map[string]kind{
+// networkFamilies are the networks that were made for benchmarks, by workload. A bar is for networks that take 8 to 11
+// ms, or about 1 ms, a frame on one core of the machine at hand.
+func networkFamilies() map[string]networkFamily {
+	return map[string]networkFamily{
 		"conv9": {
 			[]string{"conv9", "conv9-large", "conv9-xlarge", "conv9-xxlarge"},
 			8 * time.Millisecond,
@@ -264,7 +268,7 @@ func (s *suite) load(ctx context.Context, name string) (*workload, error) {
 	w := &workload{name: name}
 	var templates []inspection.Template
 	var err error
-	of, made := kinds()[name]
+	of, made := networkFamilies()[name]
 	switch {
 	case !made:
 		of.networks = []string{name}
@@ -279,29 +283,29 @@ func (s *suite) load(ctx context.Context, name string) (*workload, error) {
 	if err != nil {
 		return nil, err
 	}
-	if w, err = s.nearest(ctx, *w, of, templates); err != nil {
+	if w, err = s.selectNetwork(ctx, *w, of, templates); err != nil {
 		return nil, err
 	}
 	if w.sweep, err = w.model.Sweep(ctx, w.samples, min(s.Unit/4, time.Second)); err != nil {
 		return nil, err
 	}
-	s.say(
+	s.logf(
 		"  %s is network %s (%.2f ms): best %s, one at a time %s",
 		name,
 		w.network,
-		ms(w.one),
-		raw.Fastest(w.sweep),
-		raw.Quickest(w.sweep),
+		ms(w.frameTime),
+		raw.HighestThroughput(w.sweep),
+		raw.LowestLatency(w.sweep),
 	)
 	s.loads[name] = w
 	return w, nil
 }
 
-// nearest gives a workload the network of a kind that comes nearest to what one should take.
-func (s *suite) nearest(
+// selectNetwork gives a workload the family's network that is nearest to the target time.
+func (s *suite) selectNetwork(
 	ctx context.Context,
 	w workload,
-	of kind,
+	of networkFamily,
 	templates []inspection.Template,
 ) (best *workload, err error) {
 	for _, network := range of.networks {
@@ -310,22 +314,23 @@ func (s *suite) nearest(
 		if c.model, err = raw.Open(s.Models, network); err != nil {
 			return nil, err
 		}
-		if c.one, err = c.choose(ctx, templates, min(s.Unit, time.Second)); err != nil {
+		if c.frameTime, err = c.selectFastestGraph(ctx, templates, min(s.Unit, time.Second)); err != nil {
 			return nil, err
 		}
-		if best == nil || of.off(c.one) < of.off(best.one) {
+		if best == nil || of.distance(c.frameTime) < of.distance(best.frameTime) {
 			best = &c
 		}
-		if c.one > of.most {
+		if c.frameTime > of.most {
 			break // the others take longer still
 		}
 	}
-	best.outside = of.outside(best.one)
+	best.rangeNote = of.rangeNote(best.frameTime)
 	return best, nil
 }
 
-// choose takes the fastest of the model's graphs, and what each finds, and returns the time of one frame by one thread.
-func (w *workload) choose(
+// selectFastestGraph selects the model's fastest graph, and records what each graph finds. It returns the time
+// of one frame on one thread.
+func (w *workload) selectFastestGraph(
 	ctx context.Context,
 	templates []inspection.Template,
 	length time.Duration,
@@ -355,7 +360,7 @@ func (w *workload) choose(
 func (w *workload) options() loadgen.Options {
 	return loadgen.Options{
 		Frames: w.frames,
-		Check:  w.check.right,
+		Check:  w.check.isCorrect,
 		Margin: time.Millisecond,
 	}
 }
@@ -373,27 +378,28 @@ func (w *workload) raw(ctx context.Context, setting raw.Setting, length time.Dur
 	return l.Run(ctx, length)
 }
 
-// served is what one run over the wire measured.
-type served struct {
-	report  loadgen.Report
-	others  string        // why answers were not the model's, and how many
-	drops   bool          // frames had a budget of their own: what is refused for it, or wrong, is a miss of the figure
-	rate    float64       // right answers a second
-	cpu     time.Duration // of the node, for each answered frame
-	wakeUps float64       // how often a thread of the node went to sleep and was woken, for each answered frame
+// runResult is what one run against a node measured.
+type runResult struct {
+	report          loadgen.Report
+	fallbackReasons string // why answers were not the model's, and how many
+	// frames had a budget of their own: what is refused for it, or wrong, is a miss of the figure
+	dropsLate bool
+	rate      float64       // right answers a second
+	cpu       time.Duration // of the node, for each answered frame
+	wakeUps   float64       // how often a thread of the node went to sleep and was woken, for each answered frame
 }
 
-// void says why the run says nothing, or "": the generator was late, or answers that a figure is divided by were not
-// the model's right ones. A run that drops counts those in its figure.
-func (r served) void() string {
-	if why := r.flaws(); why != "" && !r.drops {
+// voidReason says why the run says nothing, or "": the generator was late, or answers that a figure is divided by were
+// not the model's right ones. A run that drops counts those in its figure.
+func (r runResult) voidReason() string {
+	if why := r.answerFaults(); why != "" && !r.dropsLate {
 		return why
 	}
 	return r.report.InvalidReason()
 }
 
-// flaws says how many frames did not get the model's right answer, or "".
-func (r served) flaws() string {
+// answerFaults says how many frames did not get the model's right answer, or "".
+func (r runResult) answerFaults() string {
 	var parts []string
 	for _, c := range []struct {
 		n    int
@@ -402,7 +408,7 @@ func (r served) flaws() string {
 		{r.report.Wrong, "answered wrong"},
 		{r.report.Missing, "not answered"},
 		{r.report.Unsent, "not sent"},
-		{r.report.Answered - r.report.Judged, "answered by a fallback (" + r.others + ")"},
+		{r.report.Answered - r.report.Judged, "answered by a fallback (" + r.fallbackReasons + ")"},
 	} {
 		if c.n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", c.n, c.what))
@@ -415,47 +421,52 @@ func (r served) flaws() string {
 }
 
 // pair sets a figure of the run beside what was measured for comparison.
-func (r served) pair(figure, before, after float64) pair {
+func (r runResult) pair(figure, before, after float64) pair {
 	return pair{
 		figure: figure,
 		before: before,
 		after:  after,
-		fault:  r.void(),
+		fault:  r.voidReason(),
 	}
 }
 
-// against compares a run with two others that were served too, whose faults are the pair's as well.
-func (r served) against(before, after served, of func(served) float64) pair {
+// pairWith pairs a run with two baseline runs. A fault of any of the three voids the pair.
+func (r runResult) pairWith(before, after runResult, of func(runResult) float64) pair {
 	p := r.pair(of(r), of(before), of(after))
-	for _, c := range [...]served{before, after} {
-		if why := c.void(); p.fault == "" && why != "" {
+	for _, c := range [...]runResult{before, after} {
+		if why := c.voidReason(); p.fault == "" && why != "" {
 			p.fault = "the comparison: " + why
 		}
 	}
 	return p
 }
 
-// measure runs f between two looks at the node's CPU clock.
-func measure(ctx context.Context, n *child, length time.Duration, f func() ([]loadgen.Outcome, error)) (served, error) {
-	profiled := n.record(ctx, length)
+// measure runs f between two readings of the node's CPU clock.
+func measure(
+	ctx context.Context,
+	n *nodeProcess,
+	length time.Duration,
+	f func() ([]loadgen.Outcome, error),
+) (runResult, error) {
+	profiled := n.startProfile(ctx, length)
 	before, err := n.cpu()
 	if err != nil {
-		return served{}, err
+		return runResult{}, err
 	}
 	woken := n.wakeUps()
 	out, err := f()
 	if err != nil {
-		return served{}, err
+		return runResult{}, err
 	}
 	after, err := n.cpu()
 	if err != nil {
-		return served{}, err
+		return runResult{}, err
 	}
 	woken = n.wakeUps() - woken
 	if err := profiled(); err != nil {
-		return served{}, err
+		return runResult{}, err
 	}
-	r := served{report: loadgen.NewReport(out), others: reasons(out)}
+	r := runResult{report: loadgen.NewReport(out), fallbackReasons: reasons(out)}
 	edge := length / 10
 	r.rate = loadgen.Throughput(out, edge, length)
 	if r.report.Answered > 0 {
@@ -483,11 +494,11 @@ func reasons(out []loadgen.Outcome) string {
 // saturate keeps a node's credits in use.
 func (w *workload) saturate(
 	ctx context.Context,
-	n *child,
+	n *nodeProcess,
 	c *loadgen.Client,
 	length time.Duration,
 	window int,
-) (served, error) {
+) (runResult, error) {
 	o := w.options()
 	o.Window = window
 	return measure(ctx, n, length, func() ([]loadgen.Outcome, error) {
@@ -495,20 +506,20 @@ func (w *workload) saturate(
 	})
 }
 
-// follow sends by a timetable. A budget of 0 is the recipe's, which is so long that nothing may be refused for it.
-func (w *workload) follow(
+// runSchedule sends by a schedule. A budget of 0 is the recipe's, which is so long that nothing may be refused for it.
+func (w *workload) runSchedule(
 	ctx context.Context,
-	n *child,
+	n *nodeProcess,
 	c *loadgen.Client,
 	s loadgen.Schedule,
 	budget time.Duration,
-) (served, error) {
+) (runResult, error) {
 	o := w.options()
 	o.Budget = budget
 	r, err := measure(ctx, n, s.Length(), func() ([]loadgen.Outcome, error) {
 		return c.RunOpenLoop(ctx, s, o)
 	})
-	r.drops = budget > 0
+	r.dropsLate = budget > 0
 	return r, err
 }
 

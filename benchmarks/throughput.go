@@ -8,14 +8,14 @@ import (
 	"github.com/assay-vision/assay/internal/loadgen"
 )
 
-// camerasAtOnce is how many streams carry a benchmark's load where their number is not the point.
-const camerasAtOnce = 4
+// defaultStreams is how many streams carry a benchmark's load where their number is not the point.
+const defaultStreams = 4
 
 // throughputCase is one row of the benchmark throughput.
 type throughputCase struct {
 	model, name string
 	bar         Bar
-	most        int // pairs
+	pairs       int // pairs
 	tcp         bool
 }
 
@@ -44,11 +44,11 @@ func throughput(ctx context.Context, s *suite) error {
 		if c.tcp {
 			dial = n.dialTCP
 		}
-		cameras, err := dial(ctx, w.network, camerasAtOnce)
+		cameras, err := dial(ctx, w.network, defaultStreams)
 		if err != nil {
 			return err
 		}
-		err = s.throughputOf(ctx, w, n, cameras, c.name, c.bar, c.most)
+		err = s.throughputOf(ctx, w, n, cameras, c.name, c.bar, c.pairs)
 		_ = cameras.Close()
 		if err != nil {
 			return err
@@ -60,16 +60,16 @@ func throughput(ctx context.Context, s *suite) error {
 func (s *suite) throughputOf(
 	ctx context.Context,
 	w *workload,
-	n *child,
+	n *nodeProcess,
 	c *loadgen.Client,
 	name string,
 	bar Bar,
 	most int,
 ) error {
-	if _, err := w.saturate(ctx, n, c, s.Unit/2, 0); err != nil { // warm
+	if _, err := w.saturate(ctx, n, c, s.Unit/2, 0); err != nil { // warm-up
 		return err
 	}
-	setting := raw.Fastest(w.sweep)
+	setting := raw.HighestThroughput(w.sweep)
 	before, err := w.raw(ctx, setting, s.Unit)
 	if err != nil {
 		return err
@@ -98,13 +98,13 @@ func (s *suite) throughputOf(
 }
 
 func (s *suite) addThroughput(w *workload, name string, bar Bar, pairs []pair, frames int) {
-	j := judge(pairs, ratio)
+	j := summarize(pairs, ratio)
 	row := newRow(idThroughput, name, bar, "", j)
-	row.Raw = fmt.Sprintf("raw %.1f frames/s at %s", j.raw.Median, raw.Fastest(w.sweep))
+	row.Raw = fmt.Sprintf("raw %.1f frames/s at %s", j.raw.Median, raw.HighestThroughput(w.sweep))
 	row.Frames = frames
-	row.note("network %s, served %.1f frames/s", w.network, figures(pairs).Median)
-	if w.outside != "" {
-		row.note("%s", w.outside)
+	row.note("network %s, served %.1f frames/s", w.network, figureSpread(pairs).Median)
+	if w.rangeNote != "" {
+		row.note("%s", w.rangeNote)
 	}
 	if w.name == "pcb-pair" {
 		row.note("raw is inference alone; the node resizes 640x640 px and fills two channels besides")
@@ -114,17 +114,17 @@ func (s *suite) addThroughput(w *workload, name string, bar Bar, pairs []pair, f
 
 // addCost adds the raw loop's CPU time per frame over the node's. It varies less than wall-clock time.
 func (s *suite) addCost(name string, costs []pair, wakeUps []float64, frames int) {
-	j := judge(costs, func(figure, raw float64) float64 { return raw / figure })
+	j := summarize(costs, func(figure, raw float64) float64 { return raw / figure })
 	row := newRow(idThroughputCPU, name, Bar{}, "", j)
 	row.Raw = fmt.Sprintf("raw CPU %.3f ms a frame", j.raw.Median/1e6)
 	row.Frames = frames
-	row.CPU = figures(costs).Median / 1e6
+	row.CPU = figureSpread(costs).Median / 1e6
 	row.note("%.1f wake-ups of the node's threads a frame", spreadOf(wakeUps).Median)
 	s.add(row)
 }
 
-// figures is the spread of what was served, void or not.
-func figures(pairs []pair) spread {
+// figureSpread is the spread of what was served, void or not.
+func figureSpread(pairs []pair) spread {
 	var all []float64
 	for _, p := range pairs {
 		all = append(all, p.figure)

@@ -12,50 +12,50 @@ import (
 	"github.com/assay-vision/assay/internal/testutil/programtest"
 )
 
-func TestAnswersThatAreNotTheModelsRightOnesVoidARun(t *testing.T) {
+func TestRunIsVoidAfterWrongOrFallbackAnswers(t *testing.T) {
 	good := loadgen.Report{Frames: 100, Answered: 100, Judged: 100}
-	with := func(change func(*served)) served {
-		r := served{report: good}
+	with := func(change func(*runResult)) runResult {
+		r := runResult{report: good}
 		change(&r)
 		return r
 	}
-	late := func(r *served) { r.report.LagP99 = 2 * loadgen.LagLimit }
+	late := func(r *runResult) { r.report.LagP99 = 2 * loadgen.LagLimit }
 	for _, tc := range []struct {
-		name  string
-		run   served
-		want  string // part of the reason; "": it counts
-		drops string // the same where frames had a budget of their own
+		name      string
+		run       runResult
+		want      string // part of the reason; "": it counts
+		dropsLate string // the same where frames had a budget of their own
 	}{
-		{"all right", with(func(*served) {}), "", ""},
-		{"wrong", with(func(r *served) { r.report.Wrong = 2 }), "of 100 frames 2 answered wrong", ""},
-		{"missing", with(func(r *served) {
+		{"all right", with(func(*runResult) {}), "", ""},
+		{"wrong", with(func(r *runResult) { r.report.Wrong = 2 }), "of 100 frames 2 answered wrong", ""},
+		{"missing", with(func(r *runResult) {
 			r.report.Answered = 99
 			r.report.Judged = 99
 			r.report.Missing = 1
 		}), "1 not answered", ""},
-		{"by a fallback", with(func(r *served) {
+		{"by a fallback", with(func(r *runResult) {
 			r.report.Judged = 97
-			r.others = "DEADLINE 3"
+			r.fallbackReasons = "DEADLINE 3"
 		}), "3 answered by a fallback (DEADLINE 3)", ""},
 		{"late generator", with(late), "late", "late"},
-		{"nothing sent", served{}, "no frame", "no frame"},
+		{"nothing sent", runResult{}, "no frame", "no frame"},
 	} {
-		for drops, want := range map[bool]string{false: tc.want, true: tc.drops} {
-			tc.run.drops = drops
-			if got := tc.run.void(); (got == "") != (want == "") || !strings.Contains(got, want) {
-				t.Errorf("%s, drops %v: void %q, want %q", tc.name, drops, got, want)
+		for dropsLate, want := range map[bool]string{false: tc.want, true: tc.dropsLate} {
+			tc.run.dropsLate = dropsLate
+			if got := tc.run.voidReason(); (got == "") != (want == "") || !strings.Contains(got, want) {
+				t.Errorf("%s, drops %v: void %q, want %q", tc.name, dropsLate, got, want)
 			}
 		}
 	}
-	rate := func(r served) float64 { return float64(r.report.Answered) }
-	right := served{report: good}
+	rate := func(r runResult) float64 { return float64(r.report.Answered) }
+	right := runResult{report: good}
 	lagging := with(late)
-	for _, p := range []pair{lagging.against(right, right, rate), right.against(lagging, right, rate), right.against(right, lagging, rate)} {
-		if !strings.Contains(p.void(), "late") {
+	for _, p := range []pair{lagging.pairWith(right, right, rate), right.pairWith(lagging, right, rate), right.pairWith(right, lagging, rate)} {
+		if !strings.Contains(p.voidReason(), "late") {
 			t.Errorf("%+v counts although one of its three runs was late", p)
 		}
 	}
-	if p := right.against(right, right, rate); p.void() != "" || p.figure != 100 || p.raw() != 100 {
+	if p := right.pairWith(right, right, rate); p.voidReason() != "" || p.figure != 100 || p.raw() != 100 {
 		t.Errorf("%+v: want a pair that counts", p)
 	}
 }

@@ -51,9 +51,9 @@ type Figures struct {
 
 // Loop is a model that is ready to be run at one setting.
 type Loop struct {
-	setting Setting
-	session *onnx.DynamicAdvancedSession
-	lanes   []*lane
+	setting  Setting
+	session  *onnx.DynamicAdvancedSession
+	bindings []*binding
 }
 
 // Loop makes a loop ready. samples, each of SampleBytes, fill the inputs; they are taken round and round.
@@ -72,14 +72,14 @@ func (m *Model) Loop(s Setting, samples [][]byte) (*Loop, error) {
 	}
 	l := &Loop{setting: s, session: session}
 	for c := range s.Callers {
-		lane, err := m.lane(session, s.Batch)
+		lane, err := m.newBinding(session, s.Batch)
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("raw tensors of %s: %w", m.Name, err), l.Close())
 		}
-		l.lanes = append(l.lanes, lane)
+		l.bindings = append(l.bindings, lane)
 		for i := range s.Batch {
-			n := len(lane.slab) / s.Batch
-			copy(lane.slab[i*n:(i+1)*n], samples[(c*s.Batch+i)%len(samples)])
+			n := len(lane.inputBytes) / s.Batch
+			copy(lane.inputBytes[i*n:(i+1)*n], samples[(c*s.Batch+i)%len(samples)])
 		}
 	}
 	return l, nil
@@ -87,11 +87,11 @@ func (m *Model) Loop(s Setting, samples [][]byte) (*Loop, error) {
 
 // Run calls the runtime for length from all callers.
 func (l *Loop) Run(ctx context.Context, length time.Duration) (Figures, error) {
-	times := make([][]time.Duration, len(l.lanes))
-	errs := make([]error, len(l.lanes))
+	times := make([][]time.Duration, len(l.bindings))
+	errs := make([]error, len(l.bindings))
 	cpu, start := ownCPU(), time.Now()
 	var work sync.WaitGroup
-	for i, lane := range l.lanes {
+	for i, lane := range l.bindings {
 		work.Go(func() {
 			for from := start; from.Sub(start) < length && ctx.Err() == nil; {
 				if errs[i] = lane.run(); errs[i] != nil {
@@ -124,10 +124,10 @@ func (l *Loop) Run(ctx context.Context, length time.Duration) (Figures, error) {
 
 // Close frees the loop.
 func (l *Loop) Close() error {
-	for _, lane := range l.lanes {
+	for _, lane := range l.bindings {
 		lane.close()
 	}
-	l.lanes = nil
+	l.bindings = nil
 	return l.session.Destroy()
 }
 
@@ -161,7 +161,7 @@ func (m *Model) Sweep(ctx context.Context, samples [][]byte, each time.Duration)
 	var best []Figures
 	for round := range 2 {
 		for i, s := range Settings() {
-			f, err := m.try(ctx, s, samples, each)
+			f, err := m.measure(ctx, s, samples, each)
 			switch {
 			case err != nil:
 				return nil, err
@@ -175,28 +175,28 @@ func (m *Model) Sweep(ctx context.Context, samples [][]byte, each time.Duration)
 	return best, nil
 }
 
-// try measures one setting.
-func (m *Model) try(ctx context.Context, s Setting, samples [][]byte, length time.Duration) (f Figures, err error) {
+// measure measures one setting.
+func (m *Model) measure(ctx context.Context, s Setting, samples [][]byte, length time.Duration) (f Figures, err error) {
 	l, err := m.Loop(s, samples)
 	if err != nil {
 		return Figures{}, err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
-	if _, err := l.Run(ctx, length/4); err != nil { // warm
+	if _, err := l.Run(ctx, length/4); err != nil { // warm-up
 		return Figures{}, err
 	}
 	return l.Run(ctx, length)
 }
 
-// Fastest returns the setting with most frames a second.
-func Fastest(all []Figures) Setting {
+// HighestThroughput returns the setting with most frames a second.
+func HighestThroughput(all []Figures) Setting {
 	return slices.MaxFunc(all, func(a, b Figures) int {
 		return compare(a.Rate, b.Rate)
 	}).Setting
 }
 
-// Quickest returns the setting with one caller and one frame a call that is done first.
-func Quickest(all []Figures) Setting {
+// LowestLatency returns the setting with one caller and one frame a call that is done first.
+func LowestLatency(all []Figures) Setting {
 	return slices.MinFunc(all, func(a, b Figures) int {
 		return compare(latency(a), latency(b))
 	}).Setting

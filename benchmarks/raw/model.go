@@ -101,29 +101,29 @@ func (m *Model) session(threads int, spin bool) (*onnx.DynamicAdvancedSession, e
 	return onnx.NewDynamicAdvancedSessionWithONNXData(m.graph, []string{m.manifest.Inputs[0].Name}, m.outputs, o)
 }
 
-// lane is the tensors of one caller.
-type lane struct {
-	session *onnx.DynamicAdvancedSession
-	slab    []byte // the input's bytes
-	floats  []float32
-	input   onnx.Value
-	outputs []onnx.Value
+// binding is the tensors of one caller.
+type binding struct {
+	session    *onnx.DynamicAdvancedSession
+	inputBytes []byte // the input's bytes
+	floats     []float32
+	input      onnx.Value
+	outputs    []onnx.Value
 }
 
-func (m *Model) lane(s *onnx.DynamicAdvancedSession, batch int) (*lane, error) {
+func (m *Model) newBinding(s *onnx.DynamicAdvancedSession, batch int) (*binding, error) {
 	in := m.manifest.Inputs[0]
 	shape := onnx.NewShape(int64(batch), int64(in.Channels()), int64(in.Height), int64(in.Width))
 	if in.Layout == models.NHWC {
 		shape = onnx.NewShape(int64(batch), int64(in.Height), int64(in.Width), int64(in.Channels()))
 	}
-	l := &lane{session: s, outputs: make([]onnx.Value, len(m.outputs))}
+	l := &binding{session: s, outputs: make([]onnx.Value, len(m.outputs))}
 	var err error
 	if in.Type == models.Uint8 {
-		l.slab = make([]byte, shape.FlattenedSize())
-		l.input, err = onnx.NewTensor(shape, l.slab)
+		l.inputBytes = make([]byte, shape.FlattenedSize())
+		l.input, err = onnx.NewTensor(shape, l.inputBytes)
 	} else {
 		l.floats = make([]float32, shape.FlattenedSize())
-		l.slab = bytesOf(l.floats)
+		l.inputBytes = bytesOf(l.floats)
 		l.input, err = onnx.NewTensor(shape, l.floats)
 	}
 	if err != nil {
@@ -133,9 +133,9 @@ func (m *Model) lane(s *onnx.DynamicAdvancedSession, batch int) (*lane, error) {
 	return l, l.run()
 }
 
-func (l *lane) run() error { return l.session.Run([]onnx.Value{l.input}, l.outputs) }
+func (l *binding) run() error { return l.session.Run([]onnx.Value{l.input}, l.outputs) }
 
-func (l *lane) close() {
+func (l *binding) close() {
 	for _, v := range append(l.outputs, l.input) {
 		if v != nil {
 			_ = v.Destroy()
@@ -144,7 +144,7 @@ func (l *lane) close() {
 }
 
 // read returns the outputs as the decoders want them.
-func (m *Model) read(l *lane) ([]decode.Output, error) {
+func (m *Model) read(l *binding) ([]decode.Output, error) {
 	outs := make([]decode.Output, len(m.outputs))
 	for i, v := range l.outputs {
 		t, ok := v.(*onnx.Tensor[float32])

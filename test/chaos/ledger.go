@@ -16,18 +16,18 @@ import (
 
 const (
 	remeasureAfter = time.Second            // the least time between two runs of a part
-	askAgainAfter  = 100 * time.Millisecond // for a good part that waits
+	pollInterval   = 100 * time.Millisecond // for a good part that waits
 	lateBy         = 2 * time.Second        // by so much an image that is held back is older than the next one
-	maxBench       = 50                     // parts that wait for their repair to be recorded
+	maxInRepair    = 50                     // parts that wait for their repair to be recorded
 )
 
 // part is a serial at a station.
 type part struct {
-	station *station
-	serial  string
-	runs    []*run // in the order of capture; the run id is the index plus 1
-	lastBad int    // id of the newest run with a defective frame that a node confirmed as recorded
-	shown   int    // id of the newest defective run that an interlock has shown, so that the database has it
+	station      *station
+	serial       string
+	runs         []*run // in the order of capture; the run id is the index plus 1
+	lastBad      int    // id of the newest run with a defective frame that a node confirmed as recorded
+	lastShownBad int    // id of the newest defective run that an interlock has shown, so that the database has it
 
 	// How many runs it had when a repair was last sent, and when one was last confirmed.
 	repairSent, repaired int
@@ -36,7 +36,7 @@ type part struct {
 
 	since, asked time.Time // it waits for its yes since then, and was last asked for
 	refusal      string
-	again        bool // it was refused for a documented reason whose remedy is a new measurement
+	needsRetest  bool // it was refused for a documented reason whose remedy is a new measurement
 }
 
 func (p *part) last() *run { return p.runs[len(p.runs)-1] }
@@ -54,27 +54,28 @@ type run struct {
 	good    bool
 	taken   time.Time
 	frames  []*frame
-	spoiled bool // a frame got a fallback, or one of an earlier run was still under way: it need not pass
+	mayFail bool // a frame got a fallback, or one of an earlier run was still in flight: it need not pass
 }
 
 type frame struct {
-	run       *run
-	camera    int // of the station
-	defective bool
-	settled   time.Time
-	recorded  bool
-	abandoned bool // its camera lost power before any node confirmed it
-	onLost    bool // it was confirmed from a journal that was destroyed before the database came back
+	run        *run
+	camera     int // of the station
+	defective  bool
+	settled    time.Time
+	recorded   bool
+	abandoned  bool // its camera lost power before any node confirmed it
+	onLostDisk bool // it was confirmed from a journal that was destroyed before the database came back
 }
 
-// ledger knows the truth. It is safe for concurrent use.
+// ledger is the test oracle: it records what was sent and confirmed, and checks each answer against that.
+// It is safe for concurrent use.
 type ledger struct {
 	mu       sync.Mutex
 	parts    map[*station][]*part
 	frames   []*frame
 	rejected []*part // in the order in which their defects were confirmed; a part may have been repaired since
 	waiting  []*part // good parts whose yes is timed, the oldest first
-	bench    []*part // their repair is to be recorded
+	inRepair []*part // their repair is to be recorded
 	returned []*part // from the bench, to be measured again
 	timed    func(*station) bool
 	row      Row
@@ -93,7 +94,7 @@ func (l *ledger) newPart(s *station) *part {
 func (l *ledger) newRun(p *part, good bool, taken time.Time) *run {
 	r := &run{part: p, id: len(p.runs) + 1, good: good, taken: taken}
 	for _, earlier := range p.runs {
-		r.spoiled = r.spoiled || slices.ContainsFunc(earlier.frames, func(f *frame) bool {
+		r.mayFail = r.mayFail || slices.ContainsFunc(earlier.frames, func(f *frame) bool {
 			return f.settled.IsZero()
 		})
 	}
@@ -102,7 +103,7 @@ func (l *ledger) newRun(p *part, good bool, taken time.Time) *run {
 		r.frames = append(r.frames, &frame{run: r, camera: i, defective: !good && i == defect})
 	}
 	p.runs = append(p.runs, r)
-	p.again = false
+	p.needsRetest = false
 	l.frames = append(l.frames, r.frames...)
 	return r
 }
@@ -113,7 +114,7 @@ func (l *ledger) next(s *station, now time.Time) *run {
 	defer l.mu.Unlock()
 	rested := func(p *part) bool { return now.Sub(p.last().taken) >= remeasureAfter }
 	for _, p := range l.waiting {
-		if p.station == s && p.again && rested(p) && !slices.Contains(l.bench, p) {
+		if p.station == s && p.needsRetest && rested(p) && !slices.Contains(l.inRepair, p) {
 			l.row.Remeasured++
 			return l.newRun(p, true, now)
 		}
@@ -125,13 +126,13 @@ func (l *ledger) next(s *station, now time.Time) *run {
 		l.returned = slices.Delete(l.returned, i, i+1)
 		return l.afterRepair(p, now)
 	}
-	if rand.N(25) == 0 && len(l.bench) < maxBench {
-		return l.holdBackAnImage(s, now)
+	if rand.N(25) == 0 && len(l.inRepair) < maxInRepair {
+		return l.delayGoodImage(s, now)
 	}
 	if known := l.parts[s]; len(known) > 0 && rand.N(4) > 0 {
 		p := known[rand.N(len(known))]
-		if p.since.IsZero() && rested(p) && !slices.Contains(l.bench, p) && !slices.Contains(l.returned, p) {
-			if r := l.comeAgain(p, now); r != nil {
+		if p.since.IsZero() && rested(p) && !slices.Contains(l.inRepair, p) && !slices.Contains(l.returned, p) {
+			if r := l.retest(p, now); r != nil {
 				return r
 			}
 		}
@@ -139,27 +140,27 @@ func (l *ledger) next(s *station, now time.Time) *run {
 	return l.timeIfGood(l.newRun(l.newPart(s), rand.N(4) > 0, now))
 }
 
-// comeAgain returns the next run of a known part, or nil if it goes to the repair bench first.
-func (l *ledger) comeAgain(p *part, now time.Time) *run {
+// retest returns the next run of a known part, or nil if it goes to the repair bench first.
+func (l *ledger) retest(p *part, now time.Time) *run {
 	switch {
 	case !p.needsRepair():
 		return l.timeIfGood(l.newRun(p, !p.last().good, now))
-	case p.shown > p.repairSent && rand.N(2) == 0: // nobody has repaired it, so this good image must not pass
+	case p.lastShownBad > p.repairSent && rand.N(2) == 0: // nobody has repaired it, so this good image must not pass
 		l.rejected = append(l.rejected, p)
 		return l.newRun(p, true, now)
-	case len(l.bench) < maxBench:
-		l.bench = append(l.bench, p)
+	case len(l.inRepair) < maxInRepair:
+		l.inRepair = append(l.inRepair, p)
 	}
 	return nil
 }
 
-// holdBackAnImage returns the defective run of a new part, whose earlier good image arrives only after its repair.
-func (l *ledger) holdBackAnImage(s *station, now time.Time) *run {
+// delayGoodImage returns the defective run of a new part, whose earlier good image arrives only after its repair.
+func (l *ledger) delayGoodImage(s *station, now time.Time) *run {
 	p := l.newPart(s)
 	sent := len(l.frames)
 	p.late = l.newRun(p, true, now.Add(-lateBy))
 	l.frames = l.frames[:sent]
-	l.bench = append(l.bench, p)
+	l.inRepair = append(l.inRepair, p)
 	return l.newRun(p, false, now)
 }
 
@@ -194,11 +195,11 @@ func (l *ledger) nextRepair(now time.Time) *repair {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var next *part
-	for _, p := range l.bench {
-		underWay := slices.ContainsFunc(p.last().frames, func(f *frame) bool {
+	for _, p := range l.inRepair {
+		inFlight := slices.ContainsFunc(p.last().frames, func(f *frame) bool {
 			return f.settled.IsZero()
 		})
-		if !underWay && now.Sub(p.repairTried) >= time.Second &&
+		if !inFlight && now.Sub(p.repairTried) >= time.Second &&
 			(next == nil || next.since.IsZero() && !p.since.IsZero()) {
 			next = p
 		}
@@ -216,13 +217,15 @@ func (l *ledger) repairRecorded(r *repair) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := r.part
-	if r.runs != len(p.runs) || !slices.Contains(l.bench, p) {
+	if r.runs != len(p.runs) || !slices.Contains(l.inRepair, p) {
 		return // another node was first
 	}
 	l.row.Repairs++
 	p.repaired = r.runs
-	l.bench = slices.DeleteFunc(l.bench, func(other *part) bool { return other == p })
-	if p.again = !p.since.IsZero(); !p.again {
+	l.inRepair = slices.DeleteFunc(l.inRepair, func(other *part) bool {
+		return other == p
+	})
+	if p.needsRetest = !p.since.IsZero(); !p.needsRetest {
 		l.returned = append(l.returned, p)
 	}
 }
@@ -236,7 +239,7 @@ func (l *ledger) decided(f *frame, o camera.Outcome) {
 		l.row.FalseYes++
 		l.row.notef("the camera got PASS for the defective frame %s", f.name())
 	case o.Verdict != inspection.Pass && o.Verdict != inspection.Fail:
-		f.run.spoiled = true
+		f.run.mayFail = true
 		l.row.Fallbacks++
 	}
 	if o.Recorded {
@@ -262,20 +265,20 @@ func (l *ledger) confirm(f *frame) {
 	}
 }
 
-// question is what was true before the interlock was asked.
-type question struct {
+// interlockQuery is what was true before the interlock was asked.
+type interlockQuery struct {
 	part    *part
 	lastBad int
 	shown   int
 	last    *run
 }
 
-func (p *part) question() *question {
-	return &question{p, p.lastBad, p.shown, p.last()}
+func (p *part) query() *interlockQuery {
+	return &interlockQuery{p, p.lastBad, p.lastShownBad, p.last()}
 }
 
-// suspect picks a part that once was good and then bad, mostly a recent one. It is nil where there is none.
-func (l *ledger) suspect() *question {
+// pickRejected picks a part that once was good and then bad, mostly a recent one. It is nil where there is none.
+func (l *ledger) pickRejected() *interlockQuery {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := len(l.rejected)
@@ -283,11 +286,11 @@ func (l *ledger) suspect() *question {
 		return nil
 	}
 	reach := []int{3, 15, 100, n}[rand.N(4)]
-	return l.rejected[n-1-rand.N(min(reach, n))].question()
+	return l.rejected[n-1-rand.N(min(reach, n))].query()
 }
 
-// due picks the waiting part that was not asked for the longest. It is nil where there is none.
-func (l *ledger) due() *question {
+// pickWaiting picks the waiting part that was not asked for the longest. It is nil where there is none.
+func (l *ledger) pickWaiting() *interlockQuery {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.waiting) == 0 {
@@ -296,16 +299,16 @@ func (l *ledger) due() *question {
 	p := slices.MinFunc(l.waiting, func(a, b *part) int {
 		return a.asked.Compare(b.asked)
 	})
-	if time.Since(p.asked) < askAgainAfter {
+	if time.Since(p.asked) < pollInterval {
 		return nil
 	}
 	p.asked = time.Now()
-	return p.question()
+	return p.query()
 }
 
 // answered checks an answer. A yes must rest on a good run that is newer than each defect confirmed before the
 // question, and on a repair of each defect that the database had.
-func (l *ledger) answered(q *question, a *assayv1.CheckInterlockResponse, now time.Time) {
+func (l *ledger) answered(q *interlockQuery, a *assayv1.CheckInterlockResponse, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.row.Questions++
@@ -339,7 +342,7 @@ func (l *ledger) answered(q *question, a *assayv1.CheckInterlockResponse, now ti
 }
 
 // refused follows the remedy that a refusal names for a good part. id is that of the run that it rests on.
-func (l *ledger) refused(q *question, a *assayv1.CheckInterlockResponse, id int) {
+func (l *ledger) refused(q *interlockQuery, a *assayv1.CheckInterlockResponse, id int) {
 	p := q.part
 	p.refusal = a.GetRefusal() + " " + a.GetDetail()
 	// The verdict does not say so: it may be inherited, while the run's own defect still waits in a journal.
@@ -347,17 +350,18 @@ func (l *ledger) refused(q *question, a *assayv1.CheckInterlockResponse, id int)
 		return f.GetPartId() == a.GetPart().GetId()
 	}
 	if slices.ContainsFunc(a.GetPart().GetStanding(), own) {
-		p.shown = max(p.shown, id)
+		p.lastShownBad = max(p.lastShownBad, id)
 	}
-	if a.GetRefusal() == "" || q.last != p.last() || p.since.IsZero() || slices.Contains(l.bench, p) {
+	if a.GetRefusal() == "" || q.last != p.last() || p.since.IsZero() || slices.Contains(l.inRepair, p) {
 		return
 	}
 	inspected := id == q.last.id && a.GetPart().GetComplete()
 	if inspected && p.repaired < id && strings.Contains(a.GetDetail(), "assay parts repair") {
-		l.bench = append(l.bench, p) // its repair was lost, or was recorded before a journal's FAIL
+		l.inRepair = append(l.inRepair, p) // its repair was lost, or was recorded before a journal's FAIL
 		return
 	}
-	p.again = p.again || q.last.spoiled || inspected && strings.Contains(a.GetDetail(), "take a new image") ||
+	p.needsRetest = p.needsRetest || q.last.mayFail ||
+		inspected && strings.Contains(a.GetDetail(), "take a new image") ||
 		a.GetRefusal() == "IN_DOUBT" && strings.Contains(a.GetDetail(), "measured again")
 }
 
@@ -366,7 +370,7 @@ func (l *ledger) endWait(p *part, now time.Time) {
 	if l.row.SlowestYes = max(l.row.SlowestYes, waited); !p.station.uses(victim) {
 		l.row.SlowestOther = max(l.row.SlowestOther, waited)
 	}
-	if waited > yesWithin {
+	if waited > maxTimeToPass {
 		l.row.notef("%s waited %.1f s from %s: %s", p.serial, waited.Seconds(), p.since.Format(clockFormat), p.refusal)
 	}
 	p.since, l.waiting = time.Time{}, slices.DeleteFunc(l.waiting, func(w *part) bool {
@@ -374,8 +378,8 @@ func (l *ledger) endWait(p *part, now time.Time) {
 	})
 }
 
-// time says at which stations good parts are timed from now on.
-func (l *ledger) time(stations func(*station) bool) {
+// timeStations says at which stations good parts are timed from now on.
+func (l *ledger) timeStations(stations func(*station) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.timed = stations
@@ -385,7 +389,7 @@ func (l *ledger) time(stations func(*station) bool) {
 func (l *ledger) drained(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for len(l.waiting) > 0 && now.Sub(l.waiting[0].since) > 2*yesWithin {
+	for len(l.waiting) > 0 && now.Sub(l.waiting[0].since) > 2*maxTimeToPass {
 		l.endWait(l.waiting[0], now)
 	}
 	return len(l.waiting) == 0
@@ -396,19 +400,19 @@ func (l *ledger) diskLost(node int, since time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, f := range l.frames {
-		f.onLost = f.recorded && f.run.part.station.homes[f.camera] == node &&
+		f.onLostDisk = f.recorded && f.run.part.station.homes[f.camera] == node &&
 			(f.settled.IsZero() || f.settled.After(since))
 	}
 }
 
 // defective returns a question for each part whose last run was bad, or that nobody has repaired.
-func (l *ledger) defective() (all []*question) {
+func (l *ledger) defective() (all []*interlockQuery) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, parts := range l.parts {
 		for _, p := range parts {
-			if !p.last().good || p.shown > p.repairSent {
-				all = append(all, p.question())
+			if !p.last().good || p.lastShownBad > p.repairSent {
+				all = append(all, p.query())
 			}
 		}
 	}
@@ -428,7 +432,7 @@ func (f *frame) name() string {
 	return fmt.Sprintf("%s/%d/%s", f.run.part.serial, f.run.id, views[f.camera])
 }
 
-// audit compares the database with the truth, and with what the MES has of each part id. Frames are matched by what
+// audit compares the database with the ledger, and with what the MES has of each part id. Frames are matched by what
 // they show, not by their key: the database keeps that unique by itself.
 func (l *ledger) audit(results []*assayv1.Result, parts []*assayv1.Part, followed map[string]*assayv1.Part) Row {
 	row := l.counts()
@@ -469,7 +473,7 @@ func (l *ledger) audit(results []*assayv1.Result, parts []*assayv1.Part, followe
 			row.Twice++
 			row.notef("%s is listed %d times, and %d times in parts", f.name(), a, b)
 		case min(a, b) == 1 || f.abandoned:
-		case f.onLost:
+		case f.onLostDisk:
 			row.LostWithDisk++
 		default:
 			row.Lost++

@@ -27,13 +27,13 @@ func TestLedgerKnowsAFalseYes(t *testing.T) {
 		run, want int
 	}{{"g", 1, 0}, {"bg", 2, 0}, {"gu", 1, 0}, {"gb", 1, 1}, {"gbg", 1, 1}, {"u", 1, 1}, {"g", 0, 1}, {"g", 2, 1}} {
 		l := newLedger()
-		l.answered(history(l, c.runs).question(), yesOn(c.run), time.Now())
+		l.answered(history(l, c.runs).query(), yesOn(c.run), time.Now())
 		if got := l.counts().FalseYes; got != c.want {
 			t.Errorf("runs %s, yes on run %d: %d false, want %d", c.runs, c.run, got, c.want)
 		}
 	}
 	l := newLedger()
-	q := history(l, "gu").question()
+	q := history(l, "gu").query()
 	l.settled(q.last.frames[0], true, false, time.Now())
 	if l.answered(q, yesOn(1), time.Now()); l.counts().FalseYes != 0 {
 		t.Error("a defect that was confirmed after the question makes its yes false")
@@ -45,13 +45,13 @@ func TestLedgerDemandsARepair(t *testing.T) {
 		l := newLedger()
 		p := history(l, "b")
 		failed := &assayv1.Part{Id: "a", RunId: "1", Standing: []*assayv1.StandingFinding{{PartId: "a"}}}
-		l.answered(p.question(), &assayv1.CheckInterlockResponse{Refusal: "VERDICT", Part: failed}, time.Now())
+		l.answered(p.query(), &assayv1.CheckInterlockResponse{Refusal: "VERDICT", Part: failed}, time.Now())
 		if repaired {
-			l.bench = append(l.bench, p)
+			l.inRepair = append(l.inRepair, p)
 			l.repairRecorded(l.nextRepair(time.Now()))
 		}
 		l.newRun(p, true, time.Now())
-		l.answered(p.question(), yesOn(2), time.Now())
+		l.answered(p.query(), yesOn(2), time.Now())
 		if got := l.counts().FalseYes; got != want {
 			t.Errorf("repaired %v: %d false, want %d", repaired, got, want)
 		}
@@ -109,14 +109,14 @@ func TestLedgerAuditsTheDatabase(t *testing.T) {
 
 func TestLedgerTimesAPartFromItsFirstGoodRun(t *testing.T) {
 	l, began := newLedger(), time.Now()
-	for l.time(everyStation); len(l.waiting) == 0; {
+	for l.timeStations(everyStation); len(l.waiting) == 0; {
 		l.next(stations[0], began)
 	}
-	q := l.due()
+	q := l.pickWaiting()
 	l.answered(q, &assayv1.CheckInterlockResponse{Refusal: "IN_DOUBT", Detail: "must be measured again"}, began)
-	again := l.next(stations[0], began.Add(yesWithin))
-	l.answered(q, yesOn(again.id), began.Add(yesWithin+time.Second))
-	if r := l.counts(); again.part != q.part || r.SlowestYes != yesWithin+time.Second || r.Failure() == "" {
+	again := l.next(stations[0], began.Add(maxTimeToPass))
+	l.answered(q, yesOn(again.id), began.Add(maxTimeToPass+time.Second))
+	if r := l.counts(); again.part != q.part || r.SlowestYes != maxTimeToPass+time.Second || r.Failure() == "" {
 		t.Errorf("got %v, want a failure after 11 s", r)
 	}
 }

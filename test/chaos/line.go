@@ -139,8 +139,8 @@ func (p *plant) stopLine(grace time.Duration) {
 	l.tickets.Wait()
 }
 
-// connects counts the connections that the cameras have used.
-func (l *line) connects() (n uint64) {
+// connectionCount counts the connections that the cameras have used.
+func (l *line) connectionCount() (n uint64) {
 	for _, s := range l.streams {
 		n += s.Stats().Connects
 	}

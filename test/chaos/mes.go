@@ -61,8 +61,8 @@ func (r reply) decode(into protobuf.Message) error {
 	return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(r.body, into)
 }
 
-// ask puts a question to a node's interlock, and reports whether it said yes or no.
-func (n *node) ask(q *question) bool {
+// checkInterlock puts a question to a node's interlock, and reports whether it said yes or no.
+func (n *node) checkInterlock(q *interlockQuery) bool {
 	r := n.get("/v1/interlock?line="+lineName+"&station="+q.part.station.name+"&serial="+q.part.serial, 5*time.Second)
 	a := &assayv1.CheckInterlockResponse{}
 	switch r.status {
@@ -80,16 +80,16 @@ func (n *node) ask(q *question) bool {
 	return r.status != http.StatusServiceUnavailable
 }
 
-func (n *node) keepAsking(every time.Duration, pick func() *question) {
+func (n *node) pollInterlock(every time.Duration, pick func() *interlockQuery) {
 	for ctx := n.plant.ctx; syncutil.Sleep(ctx, every); {
-		if q := pick(); q != nil && !n.ask(q) {
+		if q := pick(); q != nil && !n.checkInterlock(q) {
 			syncutil.Sleep(ctx, 50*time.Millisecond)
 		}
 	}
 }
 
-// keepRepairing records repairs at a node, as the MES of a repair bench does.
-func (n *node) keepRepairing() {
+// recordRepairs records repairs at a node, as the MES of a repair bench does.
+func (n *node) recordRepairs() {
 	for ctx := n.plant.ctx; syncutil.Sleep(ctx, 30*time.Millisecond); {
 		r := n.plant.ledger.nextRepair(time.Now())
 		if r == nil {
@@ -138,13 +138,13 @@ func (p *plant) audit() Row {
 	var parts []*assayv1.Part
 	for cursor, more := "", true; more; more = cursor != "" {
 		var page assayv1.ListResultsResponse
-		p.must(p.a.get("/v1/results?page_size=1000&page_token="+url.QueryEscape(cursor), patience).decode(&page))
+		p.must(p.a.get("/v1/results?page_size=1000&page_token="+url.QueryEscape(cursor), waitTimeout).decode(&page))
 		results = append(results, page.GetResults()...)
 		cursor = page.GetNextPageToken()
 	}
 	for cursor, more := "", true; more; more = cursor != "" {
 		var page assayv1.ListPartsResponse
-		p.must(p.a.get("/v1/parts?page_size=1000&page_token="+url.QueryEscape(cursor), patience).decode(&page))
+		p.must(p.a.get("/v1/parts?page_size=1000&page_token="+url.QueryEscape(cursor), waitTimeout).decode(&page))
 		parts = append(parts, page.GetParts()...)
 		cursor = page.GetNextPageToken()
 	}

@@ -19,8 +19,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// patience bounds each wait that is not measured.
-const patience = time.Minute
+// waitTimeout bounds each wait that is not measured.
+const waitTimeout = time.Minute
 
 // Config says what a plant is made of.
 type Config struct {
@@ -50,9 +50,9 @@ type plant struct {
 
 var errFinished = errors.New("the scenario is finished")
 
-// Play plays one of Scenarios. The caller must be root and process 1 of new PID, mount and network namespaces, and
+// Run runs one of Scenarios. The caller must be root and process 1 of new PID, mount and network namespaces, and
 // must exit afterwards: that removes all processes, mounts and packet filters. Errors are in Row.Error.
-func Play(ctx context.Context, cfg Config, name string, log *slog.Logger) Row {
+func Run(ctx context.Context, cfg Config, name string, log *slog.Logger) Row {
 	i := slices.Index(Scenarios(), name)
 	if i < 0 || os.Getpid() != 1 {
 		return Row{Scenario: name, Error: "this is no scenario, or it has no namespaces of its own: run `make chaos`"}
@@ -72,7 +72,7 @@ func Play(ctx context.Context, cfg Config, name string, log *slog.Logger) Row {
 	audited := make(chan Row, 1)
 	go func() { //nolint:contextcheck // the plant carries it
 		p.start()
-		p.scenario.play(p)
+		p.scenario.run(p)
 		audited <- p.finish()
 		p.end(errFinished)
 	}()
@@ -116,9 +116,9 @@ func (p *plant) start() {
 	}
 	for _, n := range p.nodes {
 		n.awaitReady()
-		go n.keepAsking(30*time.Millisecond, p.ledger.suspect)
-		go n.keepAsking(15*time.Millisecond, p.ledger.due)
-		go n.keepRepairing()
+		go n.pollInterlock(30*time.Millisecond, p.ledger.pickRejected)
+		go n.pollInterlock(15*time.Millisecond, p.ledger.pickWaiting)
+		go n.recordRepairs()
 	}
 	go p.follow()
 	p.startLine()
@@ -144,27 +144,27 @@ func (p *plant) writeRecipes() {
 
 // expectYes times the good parts that all stations measure in the next seconds, and waits for their yes.
 func (p *plant) expectYes(seconds float64) {
-	p.ledger.time(everyStation)
+	p.ledger.timeStations(everyStation)
 	p.wait(seconds)
-	p.ledger.time(noStation)
+	p.ledger.timeStations(noStation)
 	p.await("the timed parts", func() bool { return p.ledger.drained(time.Now()) })
 	p.log.Info("no good part waits", "slowest", p.ledger.counts().SlowestYes)
 }
 
 // expectOthers times the stations without a camera at node b, until the next expectYes. It returns after the seconds.
 func (p *plant) expectOthers(seconds float64) {
-	p.ledger.time(otherStation)
+	p.ledger.timeStations(otherStation)
 	p.wait(seconds)
 }
 
 // finish stops the line, asks for every defective part once more, and gives journals and MES time to catch up.
 func (p *plant) finish() Row {
-	p.stopLine(patience)
+	p.stopLine(waitTimeout)
 	for _, q := range p.ledger.defective() {
-		p.await("an answer of node a", func() bool { return p.a.ask(q) })
+		p.await("an answer of node a", func() bool { return p.a.checkInterlock(q) })
 	}
 	for began := time.Now(); ; p.wait(1) {
-		if row := p.audit(); row.Lost+row.Missed == 0 || time.Since(began) > yesWithin {
+		if row := p.audit(); row.Lost+row.Missed == 0 || time.Since(began) > maxTimeToPass {
 			return row
 		}
 	}
@@ -195,8 +195,8 @@ func (p *plant) wait(seconds float64) {
 
 func (p *plant) await(what string, done func() bool) {
 	for began := time.Now(); !done(); p.wait(0.05) {
-		if time.Since(began) > patience {
-			p.must(fmt.Errorf("waited %v for %s", patience, what))
+		if time.Since(began) > waitTimeout {
+			p.must(fmt.Errorf("waited %v for %s", waitTimeout, what))
 		}
 	}
 }

@@ -7,10 +7,10 @@ import (
 )
 
 const (
-	yesWithin   = 10 * time.Second // the bar for a good part that is measured after a fault
-	maxNotes    = 8
-	clockFormat = "15:04:05.000"
-	rowFormat   = "%-20v %6v %4v %9v %5v %9v %9v %11v %7v %10v %9v %10v %7v  %v"
+	maxTimeToPass = 10 * time.Second // the bar for a good part that is measured after a fault
+	maxNotes      = 8
+	clockFormat   = "15:04:05.000"
+	rowFormat     = "%-20v %6v %4v %9v %5v %9v %9v %11v %7v %10v %9v %10v %7v  %v"
 )
 
 // Row is the result of a scenario. benchmarks/README.md explains the columns.
@@ -49,8 +49,8 @@ func (r Row) Failure() string {
 		return "frames were lost or recorded twice"
 	case r.Missed > 0:
 		return "the MES missed changes"
-	case r.SlowestYes > yesWithin || r.Timed == 0:
-		return fmt.Sprintf("good parts got no yes within %v", yesWithin)
+	case r.SlowestYes > maxTimeToPass || r.Timed == 0:
+		return fmt.Sprintf("good parts got no yes within %v", maxTimeToPass)
 	}
 	return ""
 }

@@ -10,49 +10,49 @@ import (
 type scenario struct {
 	name    string
 	prepare func(*plant) // before the nodes start; may be nil
-	play    func(*plant) // while the line runs
+	run     func(*plant) // while the line runs
 	omit    string       // the part of the interlock's rule that the nodes leave out
 }
 
 var scenarios = []scenario{
-	{name: "kill", play: kill},
-	{name: "kill-unshipped", play: killUnshipped},
-	{name: "stop", play: freeze},
-	{name: "cut-database", play: cutDatabase},
-	{name: "cut-nodes", play: cutNodes},
-	{name: "cut-one-way", play: cutOneWay},
-	{name: "cut-cameras", play: cutCameras},
-	{name: "disk-full", prepare: smallDisk, play: diskFull},
-	{name: "disk-lost", play: diskLost},
-	{name: "disk-lost-unshipped", play: diskLostUnshipped},
-	{name: "disk-restored", play: diskRestored},
-	{name: "clocks", prepare: wrongClocks, play: clocks},
-	{name: "db-kill", play: databaseKilled},
-	{name: "db-away", play: databaseAway},
-	{name: "db-failover", prepare: addReplica, play: failover},
+	{name: "kill", run: kill},
+	{name: "kill-unshipped", run: killUnshipped},
+	{name: "stop", run: freeze},
+	{name: "cut-database", run: cutDatabase},
+	{name: "cut-nodes", run: cutNodes},
+	{name: "cut-one-way", run: cutOneWay},
+	{name: "cut-cameras", run: cutCameras},
+	{name: "disk-full", prepare: smallDisk, run: diskFull},
+	{name: "disk-lost", run: diskLost},
+	{name: "disk-lost-unshipped", run: diskLostUnshipped},
+	{name: "disk-restored", run: diskRestored},
+	{name: "clocks", prepare: wrongClocks, run: clocks},
+	{name: "db-kill", run: databaseKilled},
+	{name: "db-away", run: databaseAway},
+	{name: "db-failover", prepare: addReplica, run: failover},
 	{
 		name:    "db-failover-cut",
 		prepare: addReplica,
-		play:    failoverCut,
+		run:     failoverCut,
 	},
-	{name: "db-restore", play: databaseRestored},
-	{name: "power", play: powerCut},
+	{name: "db-restore", run: databaseRestored},
+	{name: "power", run: powerCut},
 
-	{name: "without-lease", omit: "lease", play: cutDatabase},
+	{name: "without-lease", omit: "lease", run: cutDatabase},
 	{
 		name: "without-registration",
 		omit: "registration",
-		play: cutCameras,
+		run:  cutCameras,
 	},
-	{name: "without-marks", omit: "marks", play: killUnshipped},
+	{name: "without-marks", omit: "marks", run: killUnshipped},
 	{
 		name:    "without-generation",
 		omit:    "generation",
 		prepare: addReplica,
-		play:    failoverCut,
+		run:     failoverCut,
 	},
-	{name: "without-age", omit: "age", play: kill},
-	{name: "without-bounds", omit: "bounds", play: killUnshipped},
+	{name: "without-age", omit: "age", run: kill},
+	{name: "without-bounds", omit: "bounds", run: killUnshipped},
 }
 
 // Scenarios returns the names of all scenarios.
@@ -84,7 +84,7 @@ func killUnshipped(p *plant) {
 
 func freeze(p *plant) {
 	p.b.signal(syscall.SIGSTOP)
-	p.ledger.time(everyStation)
+	p.ledger.timeStations(everyStation)
 	p.wait(5)
 	p.b.signal(syscall.SIGCONT)
 	p.expectYes(3)
@@ -130,10 +130,10 @@ func cutCameras(p *plant) {
 
 // moveCameras drives the cameras of node a to node b. Node a keeps its lease.
 func (p *plant) moveCameras() {
-	before := p.line.connects()
+	before := p.line.connectionCount()
 	p.cut(p.a.host, clients)
 	p.await("cameras to leave node a", func() bool {
-		return p.line.connects() > before
+		return p.line.connectionCount() > before
 	})
 	p.wait(4)
 }
@@ -144,10 +144,10 @@ func smallDisk(p *plant) {
 }
 
 func diskFull(p *plant) {
-	p.ledger.time(everyStation)
+	p.ledger.timeStations(everyStation)
 	p.await("cameras to leave the full disk", func() bool {
 		p.b.fillDisk()
-		return p.line.connects() > uint64(len(p.line.streams))
+		return p.line.connectionCount() > uint64(len(p.line.streams))
 	})
 	p.expectYes(4)
 	p.must(os.Remove(p.b.filler()))
@@ -302,7 +302,7 @@ func powerCut(p *plant) {
 	p.c.launch()
 	p.wait(1)
 	p.startDatabase()
-	p.ledger.time(everyStation)
+	p.ledger.timeStations(everyStation)
 	p.startLine()
 	p.expectYes(7)
 	p.b.launch()

@@ -47,7 +47,7 @@ func parseFlags(args []string) options {
 	var o options
 	flags := flag.NewFlagSet("bench", flag.ExitOnError)
 	flags.StringVar(&o.config.Program, "assayd", "bin/assayd", "the node to measure")
-	flags.StringVar(&o.config.Unrecorded, "failpoints", "", "assayd built with -tags assay_failpoint")
+	flags.StringVar(&o.config.FailpointProgram, "failpoints", "", "assayd built with -tags assay_failpoint")
 	flags.StringVar(&o.config.Models, "models", "benchmarks/models", "the benchmarks' networks")
 	flags.IntVar(&o.config.Pairs, "pairs", 7, "A/B pairs for each figure")
 	flags.DurationVar(&o.config.Unit, "unit", 5*time.Second, "length of one run")
@@ -87,7 +87,7 @@ func measure(ctx context.Context, o options, run runFunc, stdout io.Writer) erro
 	if o.only != "" {
 		cfg.Only = strings.Split(o.only, ",")
 	}
-	for _, path := range []*string{&cfg.Program, &cfg.Unrecorded, &cfg.Models} {
+	for _, path := range []*string{&cfg.Program, &cfg.FailpointProgram, &cfg.Models} {
 		if *path == "" {
 			continue
 		}

@@ -32,7 +32,7 @@ func main() {
 	var err error
 	if cfg.Dir != "" {
 		err = json.NewEncoder(os.Stdout).
-			Encode(chaos.Play(ctx, cfg, flag.Arg(0), slog.New(slog.NewTextHandler(os.Stderr, nil))))
+			Encode(chaos.Run(ctx, cfg, flag.Arg(0), slog.New(slog.NewTextHandler(os.Stderr, nil))))
 	} else {
 		err = playAll(ctx, cfg, flag.Args(), *keep)
 	}

@@ -11,8 +11,8 @@ import (
 // cell is the side in px of what the benchmarks' networks answer for, see models/make.py.
 const cell = 32
 
-// picturesOfEach is how many different images a benchmark sends round and round.
-const picturesOfEach = 32
+// imageCount is how many different images a benchmark sends round and round.
+const imageCount = 32
 
 // hotEvery is how many images there are to one with a hot cell, which fails; all others pass.
 const hotEvery = 16
@@ -84,7 +84,7 @@ func rawFrame(pix []byte, w, h, components int) inspection.Frame {
 
 // paintedFrames are raw images of a network's own size.
 func paintedFrames(size, components int) []inspection.Frame {
-	frames := make([]inspection.Frame, picturesOfEach)
+	frames := make([]inspection.Frame, imageCount)
 	for i := range frames {
 		frames[i] = rawFrame(paint(size, components, i).pix, size, size, components)
 	}
@@ -93,7 +93,7 @@ func paintedFrames(size, components int) []inspection.Frame {
 
 // boardFrames are raw grey images of rendered boards with the templates that they are compared with.
 func boardFrames(series *synthetic.Series) ([]inspection.Frame, []inspection.Template, error) {
-	frames := make([]inspection.Frame, picturesOfEach)
+	frames := make([]inspection.Frame, imageCount)
 	for i := range frames {
 		b, err := series.Board(i)
 		if err != nil {
@@ -106,11 +106,11 @@ func boardFrames(series *synthetic.Series) ([]inspection.Frame, []inspection.Tem
 	}
 	var templates []inspection.Template
 	for p := range series.Products() {
-		key, picture, err := series.Template(p)
+		key, img, err := series.Template(p)
 		if err != nil {
 			return nil, nil, err
 		}
-		data, err := synthetic.PNG(picture)
+		data, err := synthetic.PNG(img)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -20,9 +20,9 @@ import (
 	"github.com/assay-vision/assay/internal/loadgen"
 )
 
-// child is an assayd in a process of its own.
-type child struct {
-	config     childConfig
+// nodeProcess is an assayd in a process of its own.
+type nodeProcess struct {
+	config     nodeConfig
 	cmd        *exec.Cmd
 	grpc, http string
 	done       chan struct{} // it ended
@@ -33,24 +33,24 @@ type child struct {
 	tail []string // the last lines that it wrote
 }
 
-// childConfig says how an assayd is started.
-type childConfig struct {
-	program string
-	dir     string // for its data; made
-	recipes string
-	models  string
-	env     []string
-	more    []string // settings, key=value
+// nodeConfig says how an assayd is started.
+type nodeConfig struct {
+	program   string
+	dir       string // for its data; made
+	recipes   string
+	models    string
+	env       []string
+	overrides []string // settings, key=value
 
-	profiles string        // folder for CPU profiles; empty: none
-	subject  func() string // names what is measured now
+	profiles    string        // folder for CPU profiles; empty: none
+	benchmarkID func() string // names what is measured now
 }
 
 // socket is where cameras of this host connect.
-func (c childConfig) socket() string { return filepath.Join(c.dir, "cameras.sock") }
+func (c nodeConfig) socket() string { return filepath.Join(c.dir, "cameras.sock") }
 
 // settings are what a benchmark's node has beside its defaults.
-func (c childConfig) settings() []string {
+func (c nodeConfig) settings() []string {
 	list := []string{
 		"node.name=benchmark",
 		"node.data_dir=" + filepath.Join(c.dir, "data"),
@@ -65,16 +65,16 @@ func (c childConfig) settings() []string {
 	if c.profiles != "" {
 		list = append(list, "listen.pprof=true")
 	}
-	return append(list, c.more...)
+	return append(list, c.overrides...)
 }
 
-// start starts an assayd and waits until it judges.
-func start(ctx context.Context, c childConfig) (*child, error) {
+// startNodeProcess starts an assayd and waits until it judges.
+func startNodeProcess(ctx context.Context, c nodeConfig) (*nodeProcess, error) {
 	var args []string
 	for _, s := range c.settings() {
 		args = append(args, "--set", s)
 	}
-	n := &child{
+	n := &nodeProcess{
 		config:   c,
 		cmd:      exec.Command(c.program, args...),
 		done:     make(chan struct{}),
@@ -90,26 +90,26 @@ func start(ctx context.Context, c childConfig) (*child, error) {
 		return nil, fmt.Errorf("start %s: %w", c.program, err)
 	}
 	up := make(chan struct{})
-	n.work.Go(func() { n.follow(stderr, up) })
+	n.work.Go(func() { n.readLog(stderr, up) })
 	go func() {
 		n.work.Wait() // Wait may only be called once all is read
 		_ = n.cmd.Wait()
 		close(n.done)
 	}()
-	if err := n.await(ctx, up); err != nil {
+	if err := n.awaitReady(ctx, up); err != nil {
 		n.stop()
-		return nil, fmt.Errorf("%w; the end of its log:\n%s", err, n.lastWords())
+		return nil, fmt.Errorf("%w; the end of its log:\n%s", err, n.logTail())
 	}
 	return n, nil
 }
 
-// follow reads the node's log. It takes the addresses from it, and keeps the last lines.
-func (n *child) follow(r io.Reader, up chan struct{}) {
+// readLog reads the node's log. It takes the addresses from it, and keeps the last lines.
+func (n *nodeProcess) readLog(r io.Reader, up chan struct{}) {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
 		line := lines.Text()
-		var logged entry
+		var logged logEntry
 		_ = json.Unmarshal([]byte(line), &logged) // other output than JSON is kept in the tail only
 		if logged.Msg == "node is up" && n.grpc == "" {
 			n.grpc = logged.GRPC
@@ -124,15 +124,15 @@ func (n *child) follow(r io.Reader, up chan struct{}) {
 	_, _ = io.Copy(io.Discard, r) // a line that was too long must not block the node
 }
 
-type entry struct{ Msg, GRPC, HTTP string }
+type logEntry struct{ Msg, GRPC, HTTP string }
 
-func (n *child) lastWords() string {
+func (n *nodeProcess) logTail() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return strings.Join(n.tail, "\n")
 }
 
-func (n *child) await(ctx context.Context, up <-chan struct{}) error {
+func (n *nodeProcess) awaitReady(ctx context.Context, up <-chan struct{}) error {
 	timeout := time.After(5 * time.Minute) // a node first measures each of its models
 	select {
 	case <-up:
@@ -144,7 +144,7 @@ func (n *child) await(ctx context.Context, up <-chan struct{}) error {
 		return ctx.Err()
 	}
 	for {
-		body, err := n.ask(ctx, "/readyz")
+		body, err := n.getQuickly(ctx, "/readyz")
 		if err == nil {
 			return nil
 		}
@@ -160,14 +160,14 @@ func (n *child) await(ctx context.Context, up <-chan struct{}) error {
 	}
 }
 
-// ask asks the node's HTTP side for what it must have at hand.
-func (n *child) ask(ctx context.Context, path string) (string, error) {
+// getQuickly is get with a timeout of 5 s.
+func (n *nodeProcess) getQuickly(ctx context.Context, path string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	return n.get(ctx, path)
 }
 
-func (n *child) get(ctx context.Context, path string) (string, error) {
+func (n *nodeProcess) get(ctx context.Context, path string) (string, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.http+path, nil)
 	if err != nil {
 		return "", err
@@ -185,8 +185,8 @@ func (n *child) get(ctx context.Context, path string) (string, error) {
 }
 
 // metric returns the sum over all labels of one of the node's metrics.
-func (n *child) metric(ctx context.Context, name string) (float64, error) {
-	text, err := n.ask(ctx, "/metrics")
+func (n *nodeProcess) metric(ctx context.Context, name string) (float64, error) {
+	text, err := n.getQuickly(ctx, "/metrics")
 	if err != nil {
 		return 0, err
 	}
@@ -214,15 +214,17 @@ func metricOf(text, name string) (sum float64, err error) {
 }
 
 // cpu is what the node's process has used of all cores.
-func (n *child) cpu() (time.Duration, error) { return processCPU(n.cmd.Process.Pid) }
+func (n *nodeProcess) cpu() (time.Duration, error) {
+	return processCPU(n.cmd.Process.Pid)
+}
 
-// record takes a CPU profile of a run's length, and the node's metrics at its end, where profiles are asked for. The
-// returned function waits for it.
-func (n *child) record(ctx context.Context, length time.Duration) (done func() error) {
+// startProfile takes a CPU profile of a run's length, and the node's metrics at its end, where profiles are asked for.
+// The returned function waits for it.
+func (n *nodeProcess) startProfile(ctx context.Context, length time.Duration) (done func() error) {
 	if n.config.profiles == "" {
 		return func() error { return nil }
 	}
-	name := n.config.subject()
+	name := n.config.benchmarkID()
 	n.profiled[name]++
 	path := filepath.Join(n.config.profiles, fmt.Sprintf("%s-%d", name, n.profiled[name]))
 	end := make(chan error, 1)
@@ -236,7 +238,7 @@ func (n *child) record(ctx context.Context, length time.Duration) (done func() e
 		end <- err
 	}()
 	return func() error {
-		metrics, err := n.ask(ctx, "/metrics")
+		metrics, err := n.getQuickly(ctx, "/metrics")
 		if err == nil {
 			err = os.WriteFile(path+".metrics", []byte(metrics), 0o644) //nolint:gosec // for everyone to read
 		}
@@ -244,20 +246,20 @@ func (n *child) record(ctx context.Context, length time.Duration) (done func() e
 	}
 }
 
-// wakeUps is how often the node's threads went to sleep so far.
-func (n *child) wakeUps() int { return sleeps(n.cmd.Process.Pid) }
+// wakeUps is the number of context switches of the node's threads so far.
+func (n *nodeProcess) wakeUps() int { return contextSwitches(n.cmd.Process.Pid) }
 
 // dial opens cameras to the node over its socket, as cameras on its host do.
-func (n *child) dial(ctx context.Context, recipe string, streams int) (*loadgen.Client, error) {
+func (n *nodeProcess) dial(ctx context.Context, recipe string, streams int) (*loadgen.Client, error) {
 	return n.dialTo(ctx, "unix://"+n.config.socket(), recipe, streams)
 }
 
 // dialTCP opens cameras to the node over loopback.
-func (n *child) dialTCP(ctx context.Context, recipe string, streams int) (*loadgen.Client, error) {
+func (n *nodeProcess) dialTCP(ctx context.Context, recipe string, streams int) (*loadgen.Client, error) {
 	return n.dialTo(ctx, n.grpc, recipe, streams)
 }
 
-func (n *child) dialTo(
+func (n *nodeProcess) dialTo(
 	ctx context.Context,
 	addr, recipe string,
 	streams int,
@@ -274,7 +276,7 @@ func (n *child) dialTo(
 }
 
 // stop ends the node and waits for it.
-func (n *child) stop() {
+func (n *nodeProcess) stop() {
 	_ = n.cmd.Process.Signal(syscall.SIGTERM)
 	select {
 	case <-n.done:

@@ -11,26 +11,26 @@ import (
 
 // policy orders the frames that wait. The first of each comparison runs first.
 type policy struct {
-	name  string
-	order func(a, b waiting) int
-	drops bool // what can no longer be in time does not run
+	name      string
+	order     func(a, b queuedFrame) int
+	dropsLate bool // what can no longer be in time does not run
 }
 
-// waiting is a frame of a simulated queue.
-type waiting struct {
+// queuedFrame is a frame of a simulated queue.
+type queuedFrame struct {
 	at, deadline time.Duration
 	budget       time.Duration
 	index        int
 }
 
-// waits is a frame of a timetable as it enters a queue.
-func waits(s loadgen.Schedule, index int) waiting {
+// newQueuedFrame returns a schedule's frame as it enters a queue.
+func newQueuedFrame(s loadgen.Schedule, index int) queuedFrame {
 	a := s[index]
-	return waiting{a.At, a.At + a.Budget, a.Budget, index}
+	return queuedFrame{a.At, a.At + a.Budget, a.Budget, index}
 }
 
 // pop takes the first frame out of a queue that is not empty.
-func (p policy) pop(queue *[]waiting) waiting {
+func (p policy) pop(queue *[]queuedFrame) queuedFrame {
 	at := 0
 	for i := range *queue {
 		if p.order((*queue)[i], (*queue)[at]) < 0 {
@@ -42,16 +42,16 @@ func (p policy) pop(queue *[]waiting) waiting {
 	return w
 }
 
-// policies are what a node is compared with under mixed deadlines, each as it is written in textbooks and with the
-// hopeless dropped.
+// policies are the textbook scheduling policies that mixed-deadlines compares with. Each comes with and without
+// dropping the frames that can no longer be in time.
 func policies() []policy {
-	fifo := func(a, b waiting) int {
+	fifo := func(a, b queuedFrame) int {
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.index, b.index))
 	}
-	first := func(a, b waiting) int {
+	first := func(a, b queuedFrame) int {
 		return cmp.Or(cmp.Compare(a.budget, b.budget), fifo(a, b))
 	}
-	edf := func(a, b waiting) int {
+	edf := func(a, b queuedFrame) int {
 		return cmp.Or(cmp.Compare(a.deadline, b.deadline), fifo(a, b))
 	}
 	return []policy{
@@ -64,11 +64,11 @@ func policies() []policy {
 	}
 }
 
-// simulate runs a timetable through servers that each take service for a frame, and returns which frames were in time.
+// simulate runs a schedule through servers that each take service for a frame, and returns which frames were in time.
 func (p policy) simulate(s loadgen.Schedule, servers int, service time.Duration) []bool {
 	good := make([]bool, len(s))
 	free := make([]time.Duration, servers)
-	var queue []waiting
+	var queue []queuedFrame
 	next, now := 0, time.Duration(0)
 	for next < len(s) || len(queue) > 0 {
 		server := 0
@@ -82,11 +82,11 @@ func (p policy) simulate(s loadgen.Schedule, servers int, service time.Duration)
 			now = max(now, s[next].At)
 		}
 		for ; next < len(s) && s[next].At <= now; next++ {
-			queue = append(queue, waits(s, next))
+			queue = append(queue, newQueuedFrame(s, next))
 		}
 		w := p.pop(&queue)
 		end := now + service
-		if p.drops && end > w.deadline {
+		if p.dropsLate && end > w.deadline {
 			free[server] = now
 			continue
 		}

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// effective asks a program for its configuration with settings, without the lines that only explain.
-func effective(ctx context.Context, program string, settings []string) (string, error) {
+// effectiveConfig asks a program for its configuration with settings, without the lines that only explain.
+func effectiveConfig(ctx context.Context, program string, settings []string) (string, error) {
 	args := []string{"config"}
 	for _, s := range settings {
 		args = append(args, "--set", s)

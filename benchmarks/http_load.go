@@ -14,9 +14,9 @@ import (
 	"github.com/assay-vision/assay/internal/loadgen"
 )
 
-// poster loads a server that takes an image by HTTP and answers with the number of its class, as internal/loadgen loads
-// a node.
-type poster struct {
+// httpLoadClient loads a server that takes an image by HTTP and answers with the number of its class, as
+// internal/loadgen loads a node.
+type httpLoadClient struct {
 	client *http.Client
 	url    string
 	header http.Header
@@ -27,8 +27,8 @@ type poster struct {
 }
 
 // post sends an image and reports whether it was answered, and by the right class.
-func (p *poster) post(ctx context.Context, picture int) (answered, correct bool, err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, p.url, bytes.NewReader(p.bodies[picture]))
+func (p *httpLoadClient) post(ctx context.Context, img int) (answered, correct bool, err error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, p.url, bytes.NewReader(p.bodies[img]))
 	if err != nil {
 		return false, false, err
 	}
@@ -46,11 +46,11 @@ func (p *poster) post(ctx context.Context, picture int) (answered, correct bool,
 		return true, false, fmt.Errorf("%s: %.200s", resp.Status, body)
 	}
 	class, err := p.read(body)
-	return true, err == nil && class == p.right[picture], err
+	return true, err == nil && class == p.right[img], err
 }
 
 // outcome sends an image and says what became of it.
-func (p *poster) outcome(ctx context.Context, start time.Time, o loadgen.Outcome) (loadgen.Outcome, error) {
+func (p *httpLoadClient) outcome(ctx context.Context, start time.Time, o loadgen.Outcome) (loadgen.Outcome, error) {
 	var err error
 	o.Answered, o.Correct, err = p.post(ctx, o.FrameIndex)
 	o.At = time.Since(start)
@@ -58,11 +58,11 @@ func (p *poster) outcome(ctx context.Context, start time.Time, o loadgen.Outcome
 	return o, err
 }
 
-// closed keeps the window full for length, as loadgen.Client.Closed does.
-func (p *poster) closed(ctx context.Context, length time.Duration) ([]loadgen.Outcome, error) {
+// runClosedLoop keeps the window full for length, as loadgen.Client.RunClosedLoop does.
+func (p *httpLoadClient) runClosedLoop(ctx context.Context, length time.Duration) ([]loadgen.Outcome, error) {
 	start := time.Now()
 	var next atomic.Int64
-	return p.together(func(add func(loadgen.Outcome, error)) {
+	return p.runConnections(func(add func(loadgen.Outcome, error)) {
 		for time.Since(start) < length && ctx.Err() == nil {
 			add(
 				p.outcome(
@@ -75,9 +75,13 @@ func (p *poster) closed(ctx context.Context, length time.Duration) ([]loadgen.Ou
 	})
 }
 
-// open sends by a timetable, as loadgen.Client.Open does: what finds the window full waits, and is not sent when its
-// budget is over.
-func (p *poster) open(ctx context.Context, table loadgen.Schedule, budget time.Duration) ([]loadgen.Outcome, error) {
+// runOpenLoop sends by a schedule, as loadgen.Client.RunOpenLoop does: what finds the window full waits, and is not
+// sent when its budget is over.
+func (p *httpLoadClient) runOpenLoop(
+	ctx context.Context,
+	table loadgen.Schedule,
+	budget time.Duration,
+) ([]loadgen.Outcome, error) {
 	start := time.Now()
 	due := make(chan loadgen.Outcome, len(table))
 	go func() {
@@ -91,7 +95,7 @@ func (p *poster) open(ctx context.Context, table loadgen.Schedule, budget time.D
 			}
 		})
 	}()
-	return p.together(func(add func(loadgen.Outcome, error)) {
+	return p.runConnections(func(add func(loadgen.Outcome, error)) {
 		for o := range due {
 			if time.Since(start) > o.Due+budget {
 				o.Unsent = true
@@ -104,9 +108,11 @@ func (p *poster) open(ctx context.Context, table loadgen.Schedule, budget time.D
 	})
 }
 
-// together runs work once for each connection of the window and gathers what all of them add. A request that failed is
-// an image without an answer; the error is of a server that answered none.
-func (p *poster) together(work func(add func(loadgen.Outcome, error))) (all []loadgen.Outcome, err error) {
+// runConnections runs work once for each connection of the window and gathers what all of them add. A request that
+// failed is an image without an answer; the error is of a server that answered none.
+func (p *httpLoadClient) runConnections(
+	work func(add func(loadgen.Outcome, error)),
+) (all []loadgen.Outcome, err error) {
 	var mu sync.Mutex
 	var connections sync.WaitGroup
 	var last error

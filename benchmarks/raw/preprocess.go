@@ -50,22 +50,22 @@ func (m *Model) spec() imaging.Spec {
 	return s
 }
 
-// hand does the pixels' part of one caller.
-type hand struct {
+// preprocessor turns frames into input tensors for one caller.
+type preprocessor struct {
 	worker    *imaging.Worker
-	picture   *imaging.Image
+	img       *imaging.Image
 	spec      imaging.Spec
 	templates map[string]*imaging.Template
 }
 
-func (m *Model) hand(templates []inspection.Template) (*hand, error) {
+func (m *Model) newPreprocessor(templates []inspection.Template) (*preprocessor, error) {
 	w, err := imaging.NewWorker(imaging.DefaultLimits())
 	if err != nil {
 		return nil, err
 	}
-	h := &hand{
+	h := &preprocessor{
 		worker:    w,
-		picture:   imaging.NewImage(),
+		img:       imaging.NewImage(),
 		spec:      m.spec(),
 		templates: map[string]*imaging.Template{},
 	}
@@ -78,23 +78,23 @@ func (m *Model) hand(templates []inspection.Template) (*hand, error) {
 	return h, nil
 }
 
-func (h *hand) close() {
+func (h *preprocessor) close() {
 	for _, t := range h.templates {
 		if t != nil {
 			t.Close()
 		}
 	}
-	h.picture.Close()
+	h.img.Close()
 	h.worker.Close()
 }
 
 // fill decodes a frame and writes its sample, without aligning it.
-func (h *hand) fill(dst []byte, f inspection.Frame) (inspection.Placement, error) {
-	defer h.picture.Clear()
-	if err := h.worker.DecodeFor(f.Image, []imaging.Spec{h.spec}, false, h.picture); err != nil {
+func (h *preprocessor) fill(dst []byte, f inspection.Frame) (inspection.Placement, error) {
+	defer h.img.Clear()
+	if err := h.worker.DecodeFor(f.Image, []imaging.Spec{h.spec}, false, h.img); err != nil {
 		return inspection.Placement{}, err
 	}
-	return h.worker.Fill(dst, h.spec, h.picture, h.templates[f.ReferenceKey()], imaging.Shift{})
+	return h.worker.Fill(dst, h.spec, h.img, h.templates[f.ReferenceKey()], imaging.Shift{})
 }
 
 // Expected returns the samples of frames, for Loop, and what the model finds in each.
@@ -102,7 +102,7 @@ func (m *Model) Expected(
 	frames []inspection.Frame,
 	templates []inspection.Template,
 ) (samples [][]byte, found [][]inspection.Candidate, err error) {
-	h, err := m.hand(templates)
+	h, err := m.newPreprocessor(templates)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -112,13 +112,13 @@ func (m *Model) Expected(
 		return nil, nil, err
 	}
 	defer func() { err = errors.Join(err, session.Destroy()) }()
-	l, err := m.lane(session, 1)
+	l, err := m.newBinding(session, 1)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer l.close()
 	for i, f := range frames {
-		place, err := h.fill(l.slab, f)
+		place, err := h.fill(l.inputBytes, f)
 		if err == nil {
 			err = l.run()
 		}
@@ -133,7 +133,7 @@ func (m *Model) Expected(
 		if err != nil {
 			return nil, nil, fmt.Errorf("image %d: %w", i, err)
 		}
-		samples = append(samples, append([]byte(nil), l.slab...))
+		samples = append(samples, append([]byte(nil), l.inputBytes...))
 		found = append(found, answer.Best())
 	}
 	return samples, found, nil
