@@ -30,7 +30,7 @@ func bodyOf(t *testing.T, resp *httptest.ResponseRecorder) string {
 	return string(body)
 }
 
-func TestTheFilesOfAPage(t *testing.T) {
+func TestHandlerServesPageFiles(t *testing.T) {
 	script := strings.Repeat("console.log('one');", 100)
 	h, err := serve(fstest.MapFS{
 		"index.html":         {Data: []byte("<!doctype html><title>Assay</title>")},
@@ -88,8 +88,8 @@ func TestTheFilesOfAPage(t *testing.T) {
 	}
 }
 
-// TestAPageThatWasNotBuilt: a clone without dist serves what to run. One with it serves the page.
-func TestAPageThatWasNotBuilt(t *testing.T) {
+// TestHandlerWithoutBuiltPage: a clone without dist serves what to run. One with it serves the page.
+func TestHandlerWithoutBuiltPage(t *testing.T) {
 	resp := ask(Handler(), "/", "Accept", "text/html")
 	text := bodyOf(t, resp)
 	if _, err := fs.Stat(built, "dist/index.html"); err == nil {

@@ -117,7 +117,7 @@ func testOnlyNewProductionPartsCount(t *testing.T, db postgres.Config) {
 	n.expect("+short", "three parts with the defect in either view")
 }
 
-func TestPlacesAreThoseOfTheTemplate(t *testing.T) {
+func TestDefectLocationsUseReferenceCoordinates(t *testing.T) {
 	n := open(t, place)
 	n.record("sss", func(e *inspection.Entry) { e.Frame.View = fmt.Sprint(e.Key.Seq) })
 	n.expect("", "three views")
@@ -126,7 +126,7 @@ func TestPlacesAreThoseOfTheTemplate(t *testing.T) {
 	n.expect("+short", "a part that lies 30 px to the right")
 }
 
-func TestACamerasFallbackIsALateAnswer(t *testing.T) {
+func TestCameraFallbackCountsAsLateAnswer(t *testing.T) {
 	n := open(t, Rule{Kind: inspection.AlarmLateAnswers, Count: 2})
 	for _, e := range n.record("..") {
 		n.expect("", "before the second report")
@@ -140,7 +140,7 @@ func TestACamerasFallbackIsALateAnswer(t *testing.T) {
 	n.expect("+", "the camera reported two fallbacks")
 }
 
-func TestAReplacedCameraLosesItsAlarm(t *testing.T) {
+func TestReplacedCameraLosesItsAlarm(t *testing.T) {
 	n := open(t, Rule{Kind: inspection.AlarmFrozenCamera})
 	n.record("====")
 	other := func(e *inspection.Entry) { e.Key.Camera = "C2" }

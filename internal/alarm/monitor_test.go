@@ -17,7 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
-func TestTroubleThatComesAndGoesIsOneAlarm(t *testing.T) {
+func TestFlappingConditionIsOneAlarm(t *testing.T) {
 	n := open(t, series)
 	n.m.cfg.ClearAfter = 30 * time.Second
 	for range 10 {
@@ -50,15 +50,15 @@ func TestRemovingARuleClearsItsAlarm(t *testing.T) {
 	n.expect("", "parts from the time without rules")
 }
 
-func TestAFullDiskDelaysOnlyTheRecord(t *testing.T) {
-	testAFullDiskDelaysOnlyTheRecord(t, postgres.Config{})
+func TestFullDiskDelaysOnlyAlarmRecording(t *testing.T) {
+	testFullDiskDelaysOnlyAlarmRecording(t, postgres.Config{})
 }
 
-func TestIntegrationAFullDiskDelaysOnlyTheRecord(t *testing.T) {
-	testAFullDiskDelaysOnlyTheRecord(t, pgtest.Database(t))
+func TestIntegrationFullDiskDelaysOnlyAlarmRecording(t *testing.T) {
+	testFullDiskDelaysOnlyAlarmRecording(t, pgtest.Database(t))
 }
 
-func testAFullDiskDelaysOnlyTheRecord(t *testing.T, db postgres.Config) {
+func testFullDiskDelaysOnlyAlarmRecording(t *testing.T, db postgres.Config) {
 	n := openOn(t, db, "a", series, disk)
 	n.record("sss")
 	n.diskFull = true
@@ -82,7 +82,7 @@ func testAFullDiskDelaysOnlyTheRecord(t *testing.T, db postgres.Config) {
 	}
 }
 
-func TestIntegrationAnAbsentDatabase(t *testing.T) {
+func TestIntegrationMonitorSurvivesDatabaseOutage(t *testing.T) {
 	db := pgtest.Database(t)
 	link := pgtest.NewLink(t, db)
 	n := openOn(t, link.Database, "a", series, disk, Rule{Kind: inspection.AlarmNoFrames, For: 30 * time.Second})
@@ -99,7 +99,7 @@ func TestIntegrationAnAbsentDatabase(t *testing.T) {
 	n.expect("+ +open -short", "after the outage")
 }
 
-func TestIntegrationAnotherNodeTakesOver(t *testing.T) {
+func TestIntegrationMonitorFailsOverToAnotherNode(t *testing.T) {
 	db := pgtest.Database(t)
 	a := openOn(t, db, "a", series)
 	b := openOn(t, db, "b", series)

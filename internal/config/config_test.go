@@ -19,7 +19,7 @@ func write(t *testing.T, text string) string {
 	return path
 }
 
-func TestLoadLaysFileEnvironmentAndSetOverDefaults(t *testing.T) {
+func TestLoadOverridesDefaultsWithFileEnvironmentAndSet(t *testing.T) {
 	path := write(
 		t,
 		"listen:\n  grpc: 127.0.0.1:1111\n  http: 127.0.0.1:2222\nlimits:\n  frame_bytes: 8MiB\nrecipes:\n"+
@@ -47,7 +47,7 @@ func TestLoadLaysFileEnvironmentAndSetOverDefaults(t *testing.T) {
 }
 
 // Kubernetes describes each service of a pod's namespace by variables that begin with its name.
-func TestAServiceCalledAssaydIsNoSetting(t *testing.T) {
+func TestServiceCalledAssaydIsNoSetting(t *testing.T) {
 	for _, service := range []string{"ASSAYD", "ASSAYD_NODE", "ASSAYD_LISTEN_GRPC"} {
 		environ := []string{
 			service + "_SERVICE_HOST=10.96.4.17",
@@ -150,7 +150,7 @@ func TestEveryFieldIsDocumented(t *testing.T) {
 	check(reflect.TypeFor[Config](), "")
 }
 
-func TestAnEmptySectionMeansItsDefaults(t *testing.T) {
+func TestEmptySectionMeansItsDefaults(t *testing.T) {
 	cfg, err := Load(write(t, "listen:\nlog:\n  # level: debug\n"), nil, nil)
 	if err != nil || !reflect.DeepEqual(cfg, Default()) {
 		t.Errorf("Load = %+v, %v", cfg, err)

@@ -50,7 +50,7 @@ func TestListsOfMappingsHaveTheSameSyntax(t *testing.T) {
 	}
 }
 
-func TestAnEmptyListOverridesTheFile(t *testing.T) {
+func TestEmptyListOverridesTheFile(t *testing.T) {
 	path := write(t, "stats: {shifts: ['06:00']}\nalarms: {rules: [{kind: no_frames}]}\n")
 	for _, empty := range []string{"", "[]"} {
 		cfg, err := read(path, nil, []string{"stats.shifts=" + empty, "alarms.rules=" + empty})
@@ -60,7 +60,7 @@ func TestAnEmptyListOverridesTheFile(t *testing.T) {
 	}
 }
 
-func TestAMalformedListIsRefused(t *testing.T) {
+func TestMalformedListIsRefused(t *testing.T) {
 	for _, set := range []string{"parts.no_read=[a, b", "parts.no_read=[{a: b}]", "alarms.rules=no_frames"} {
 		if _, err := read("", nil, []string{set}); err == nil || !strings.Contains(err.Error(), "is not a list") {
 			t.Errorf("%s: got %v, want a refusal", set, err)

@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"net"
 	"regexp"
@@ -21,6 +20,7 @@ import (
 	"github.com/assay-vision/assay/internal/delivery"
 	"github.com/assay-vision/assay/internal/sim/rabbitmq"
 	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/testutil"
 )
 
 const rabbitDefinitions = `{
@@ -33,17 +33,12 @@ const rabbitDefinitions = `{
   "bindings": [{"source": "cfx", "vhost": "plant", "destination": "mes", "destination_type": "queue", "routing_key": ""}]
 }`
 
-func freePort(t *testing.T) string {
-	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	defer lis.Close()
-	return fmt.Sprint(lis.Addr().(*net.TCPAddr).Port)
-}
-
 // startRabbitMQ returns a destination with TLS, and the reader of its queue.
 func startRabbitMQ(t *testing.T) (delivery.CFX, *amqp.Receiver) {
-	addr := "127.0.0.1:" + freePort(t)
-	cert, ca := serverCertificate(t)
+	addr := testutil.PrivateAddr(t)
+	host, _, err := net.SplitHostPort(addr)
+	must(t, err)
+	cert, ca := serverCertificate(t, host)
 	broker, err := rabbitmq.Start(t.TempDir(), rabbitDefinitions, "listeners.tcp = none", "listeners.ssl.1 = "+addr,
 		"ssl_options.certfile = "+cert, "ssl_options.keyfile = "+cert, "max_message_size = 8192")
 	must(t, err)
@@ -57,7 +52,7 @@ func startRabbitMQ(t *testing.T) (delivery.CFX, *amqp.Receiver) {
 	conn, err := broker.Dial(t.Context(), d.URL, &amqp.ConnOptions{
 		HostName:  "vhost:plant",
 		SASLType:  amqp.SASLTypePlain(d.User, d.Password),
-		TLSConfig: &tls.Config{RootCAs: ca, ServerName: "127.0.0.1"},
+		TLSConfig: &tls.Config{RootCAs: ca, ServerName: host},
 	})
 	must(t, err)
 	t.Cleanup(func() { conn.Close() })

@@ -175,7 +175,7 @@ func TestDestinationsAreRefusedWithTheReason(t *testing.T) {
 	}
 }
 
-func TestAWebhookGetsItsAlarmsInOrderAfterAnOutage(t *testing.T) {
+func TestWebhookGetsItsAlarmsInOrderAfterAnOutage(t *testing.T) {
 	s := open(t, t.TempDir())
 	got := make(chan string, 100)
 	var up atomic.Bool

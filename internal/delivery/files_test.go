@@ -96,7 +96,7 @@ func running(serial string) inspection.Entry {
 	return e
 }
 
-func TestAnOpenBatchOutlivesARestartAndRepeatsNoOtherLot(t *testing.T) {
+func TestOpenBatchSurvivesRestartAndRepeatsNoOtherLot(t *testing.T) {
 	s := open(t, t.TempDir())
 	d := drop(t)
 	_, stop := run(t, s, d)
@@ -124,7 +124,7 @@ type crashing struct{ *store.Store }
 
 func (crashing) SaveConsumer(context.Context, store.Consumer) error { return nil }
 
-func TestACrashAfterTheRenameGivesNoNameTwoContents(t *testing.T) {
+func TestFileNameIsNotReusedAfterCrash(t *testing.T) {
 	s := open(t, t.TempDir())
 	d := drop(t)
 	crash := func() {

@@ -43,7 +43,7 @@ func FuzzNames(f *testing.F) {
 	})
 }
 
-func TestAShareThatWasNeverMountedIsRefused(t *testing.T) {
+func TestShareThatWasNeverMountedIsRefused(t *testing.T) {
 	dir, _ := filepath.EvalSymlinks(t.TempDir())
 	f := newFolder(dir)
 	f.fstab = filepath.Join(dir, "fstab")
@@ -55,7 +55,7 @@ func TestAShareThatWasNeverMountedIsRefused(t *testing.T) {
 	}
 }
 
-func TestAHungFolderIsReportedAndEnteredOnce(t *testing.T) {
+func TestHungFolderIsReportedAndAccessedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFolder(t.TempDir())
 		release := make(chan struct{})
@@ -74,7 +74,7 @@ func TestAHungFolderIsReportedAndEnteredOnce(t *testing.T) {
 	})
 }
 
-func TestALotIsDueWhenItIsQuietOrOld(t *testing.T) {
+func TestBatchIsDueWhenIdleOrOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := (&fileSink{Files: Files{Per: perLot, Quiet: 2 * time.Hour}}).newFeed(&consumer{}).(*batches)
 		start := time.Now()

@@ -52,7 +52,7 @@ func (m *mes) receives(serial string, times int) {
 	m.t.Fatalf("the receiver did not get %s %d times", serial, times)
 }
 
-func TestIntegrationOneNodeNotifiesAndAnotherTakesOver(t *testing.T) {
+func TestIntegrationConsumerFailsOverToAnotherNode(t *testing.T) {
 	db := pgtest.Database(t)
 	a := openShared(t, db, "a")
 	b := openShared(t, db, "b")
@@ -76,7 +76,7 @@ func TestIntegrationOneNodeNotifiesAndAnotherTakesOver(t *testing.T) {
 	viaB.receives("3", 1)
 }
 
-func TestIntegrationAHungHolderIsReplacedAndCannotMoveTheCursor(t *testing.T) {
+func TestIntegrationHungLeaseHolderIsReplacedAndFenced(t *testing.T) {
 	db := pgtest.Database(t)
 	a := openShared(t, db, "a")
 	b := openShared(t, db, "b")
@@ -94,7 +94,7 @@ func TestIntegrationAHungHolderIsReplacedAndCannotMoveTheCursor(t *testing.T) {
 }
 
 // The restored database gives the revisions of the lost parts out again.
-func TestIntegrationNoPartIsSkippedAfterTheDatabaseWentBack(t *testing.T) {
+func TestIntegrationConsumerSkipsNoPartAfterDatabaseRestore(t *testing.T) {
 	server, db := pgtest.Server(t)
 	a := openShared(t, db, "a")
 	m := newMES(t)

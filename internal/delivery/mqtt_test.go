@@ -1,12 +1,16 @@
 package delivery_test
 
 import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/json"
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"net/http/httptest"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -230,23 +234,33 @@ func TestIntegrationMQTTRefusalIsAGapAndStopsNoOtherPart(t *testing.T) {
 	}
 }
 
-// serverCertificate writes a certificate for 127.0.0.1 and its key into one file.
-func serverCertificate(t *testing.T) (string, *x509.CertPool) {
-	srv := httptest.NewTLSServer(nil)
-	srv.Close()
-	key, err := x509.MarshalPKCS8PrivateKey(srv.TLS.Certificates[0].PrivateKey)
+// serverCertificate returns a PEM file with a self-signed certificate for the IP address and its key, and a pool that
+// trusts it.
+func serverCertificate(t *testing.T, ip string) (string, *x509.CertPool) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	must(t, err)
+	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
+	must(t, err)
+
+	template := &x509.Certificate{
+		Subject:     pkix.Name{CommonName: "broker"},
+		IPAddresses: []net.IP{net.ParseIP(ip)},
+		NotBefore:   time.Now().Add(-time.Hour),
+		NotAfter:    time.Now().Add(24 * time.Hour),
+	}
+	certDER, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	must(t, err)
+
+	certPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certDER})
+	keyPEM := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})
 	pool := x509.NewCertPool()
-	pool.AddCert(srv.Certificate())
-	text := append(
-		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: srv.Certificate().Raw}),
-		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
-	return writeFile(t, filepath.Join(t.TempDir(), "pem"), string(text)), pool
+	pool.AppendCertsFromPEM(certPEM)
+	return writeFile(t, filepath.Join(t.TempDir(), "pem"), string(certPEM)+string(keyPEM)), pool
 }
 
 func TestIntegrationMQTTLoginOverTLS(t *testing.T) {
 	t.Setenv("all_proxy", "socks5://127.0.0.1:1")
-	cert, ca := serverCertificate(t)
+	cert, ca := serverCertificate(t, "127.0.0.1")
 	// "right"
 	users := writeFile(
 		t,

@@ -173,7 +173,7 @@ func record(t *testing.T, s *store.Store, serial string, v inspection.Verdict) i
 	return key
 }
 
-func TestPartsArriveOnceTheReceiverIsBack(t *testing.T) {
+func TestOutboxDeliversAfterReceiverOutage(t *testing.T) {
 	s := open(t, t.TempDir())
 	m := newMES(t)
 	m.set(func(string) int { return http.StatusServiceUnavailable })
@@ -209,8 +209,8 @@ func TestPartsArriveOnceTheReceiverIsBack(t *testing.T) {
 	}
 }
 
-// TestAReplaySkipsNothingAndOutlivesTheNode: the receiver is away, and the node stops before it is back.
-func TestAReplaySkipsNothingAndOutlivesTheNode(t *testing.T) {
+// TestReplaySkipsNothingAndSurvivesRestart: the receiver is away, and the node stops before it is back.
+func TestReplaySkipsNothingAndSurvivesRestart(t *testing.T) {
 	s := open(t, t.TempDir())
 	m := newMES(t)
 	o, stop := outbox(t, s, m, inspection.PartQuery{})
@@ -239,7 +239,7 @@ func TestAReplaySkipsNothingAndOutlivesTheNode(t *testing.T) {
 	m.has("A PASS", "B PASS", "A PASS", "B PASS", "C PASS")
 }
 
-func TestAFailingReceiverIsNamedAfterARestart(t *testing.T) {
+func TestFailingReceiverIsNamedAfterARestart(t *testing.T) {
 	s := open(t, t.TempDir())
 	for name, since := range map[string]time.Duration{"long": time.Hour, "short": time.Minute} {
 		at, err := s.Consumer(t.Context(), name)
@@ -297,7 +297,7 @@ func TestAFailingReceiverIsNamedAfterARestart(t *testing.T) {
 	t.Error("no metric tells who fails")
 }
 
-func TestAConsumerResumesAtItsCursor(t *testing.T) {
+func TestConsumerResumesAtItsCursor(t *testing.T) {
 	dir, m := t.TempDir(), newMES(t)
 	s := open(t, dir)
 	defects := inspection.PartQuery{Verdicts: []inspection.Verdict{inspection.Fail}}

@@ -61,7 +61,7 @@ func TestPartsWaitForAReceiverThatRefusesAll(t *testing.T) {
 	}
 }
 
-func TestAPartThatAloneFailsIsSetAsideAndTriedAgain(t *testing.T) {
+func TestFailingPartIsDeadLetteredAndRetried(t *testing.T) {
 	for _, status := range []int{http.StatusFound, http.StatusNotFound, http.StatusUnprocessableEntity, http.StatusInternalServerError} {
 		s := open(t, t.TempDir())
 		m := newMES(t)
@@ -86,7 +86,7 @@ func TestAPartThatAloneFailsIsSetAsideAndTriedAgain(t *testing.T) {
 	}
 }
 
-func TestARefusedLotDoesNotHoldTheNext(t *testing.T) {
+func TestRefusedLotDoesNotHoldTheNext(t *testing.T) {
 	const lot = 250 // more than are read ahead
 	s := open(t, t.TempDir())
 	m := newMES(t)
@@ -144,7 +144,7 @@ func sendOne(t *testing.T, w delivery.Webhook, reg prometheus.Registerer) *deliv
 	return o
 }
 
-func TestAReceiverWithThePlantsCA(t *testing.T) {
+func TestWebhookTrustsCustomCA(t *testing.T) {
 	m := newMES(t)
 	srv := httptest.NewTLSServer(m)
 	t.Cleanup(srv.Close)
@@ -164,7 +164,7 @@ func TestAReceiverWithThePlantsCA(t *testing.T) {
 	m.has("A PASS")
 }
 
-func TestAWebhookIgnoresTheProxy(t *testing.T) {
+func TestWebhookIgnoresTheProxy(t *testing.T) {
 	m := newMES(t)
 	srv := httptest.NewServer(m)
 	t.Cleanup(srv.Close)
@@ -179,7 +179,7 @@ func TestAWebhookIgnoresTheProxy(t *testing.T) {
 	}
 }
 
-func TestNothingShowsAWebhooksPath(t *testing.T) {
+func TestWebhookPathIsRedacted(t *testing.T) {
 	for _, answer := range []string{"", "HTTP/1.1 404 No /hooks/t0ken here\r\n\r\n", "unknown /hooks/t0ken\r\n\r\n"} {
 		srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			io.Copy(io.Discard, r.Body)

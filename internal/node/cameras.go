@@ -41,5 +41,5 @@ func (n *Node) cameraWarnings(ctx context.Context) []string {
 	if err != nil && !errors.Is(err, inspection.ErrNotReady) { // the journal warns of that
 		serials = []string{err.Error()}
 	}
-	return slices.Concat(n.cameras.Warnings(), n.staleRecipeWarnings(), serials)
+	return slices.Concat(n.cameras.Warnings(), n.recipeMismatchWarnings(), serials)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // Not parallel: it changes the process.
-func TestSlotsAreForThreadsThatInferAndHalfTheCores(t *testing.T) {
+func TestSchedulerSlotsCoverInferenceThreadsAndHalfTheCores(t *testing.T) {
 	before := runtime.GOMAXPROCS(0)
 	had := cores
 	defer func() {

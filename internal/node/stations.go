@@ -54,9 +54,9 @@ func (n *Node) stationsInUse() (all []inspection.StationStatus) {
 	return all
 }
 
-// staleRecipeWarnings names the cameras that do not use the recipe which their station's job order has kept. Such an
+// recipeMismatchWarnings names the cameras that do not use the recipe which their station's job order has kept. Such an
 // order binds no camera, so their parts may pass.
-func (n *Node) staleRecipeWarnings() (warnings []string) {
+func (n *Node) recipeMismatchWarnings() (warnings []string) {
 	for _, order := range n.jobs.current() {
 		if !order.RecipeKept {
 			continue

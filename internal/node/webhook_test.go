@@ -13,7 +13,7 @@ import (
 	"github.com/assay-vision/assay/internal/delivery"
 )
 
-func TestAWebhooksCAFile(t *testing.T) {
+func TestWebhookCAFile(t *testing.T) {
 	srv := httptest.NewTLSServer(nil)
 	srv.Close()
 	dir := t.TempDir()

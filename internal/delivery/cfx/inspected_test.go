@@ -77,7 +77,7 @@ func TestDefectsAreCountedAsInTheStatistics(t *testing.T) {
 	}
 }
 
-func TestARepairIsSentWithTheRunThatItFollowed(t *testing.T) {
+func TestRepairIsSentWithTheRunThatItFollowed(t *testing.T) {
 	p := inspection.Part{ID: "p2", Number: 2, Serial: "SN1"}
 	p.Repairs = []inspection.Repair{{ID: "old", After: 1}, {ID: "new", By: "Li", Code: "RESOLDER", After: 2}}
 	messages := UnitsRepaired("", p)

@@ -275,7 +275,7 @@ func belt(t *rapid.T, s *sequencer, cycle time.Duration) (lost int) {
 	return lost
 }
 
-func TestAMissedTriggerDoesNotStopAMovingBelt(t *testing.T) {
+func TestMissedTriggerDoesNotStopAMovingBelt(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		cycle := time.Duration(rapid.IntRange(3, 100).Draw(t, "cycle")) * 100 * time.Millisecond
 		if lost := belt(t, newSequencer(), cycle); time.Duration(lost-2)*cycle > 11*time.Second {
@@ -288,7 +288,7 @@ func TestAMissedTriggerDoesNotStopAMovingBelt(t *testing.T) {
 	})
 }
 
-func TestTheGuidesTableOfLostParts(t *testing.T) {
+func TestLostPartsMatchDocumentedTable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		for _, c := range []struct {
 			cycle time.Duration

@@ -81,7 +81,7 @@ func (l line) wantStopped(serial string) {
 	}
 }
 
-func TestAStateFollowsOperatorDecisionsWithoutPolling(t *testing.T) {
+func TestStateFollowsOperatorDecisionsWithoutPolling(t *testing.T) {
 	onLine(t, func(l line) {
 		a := l.arm("A")
 		id := l.Trigger(fail)
@@ -93,7 +93,7 @@ func TestAStateFollowsOperatorDecisionsWithoutPolling(t *testing.T) {
 	})
 }
 
-func TestAnOKLastsOnlyWhileTheInterlockRepeatsIt(t *testing.T) {
+func TestOKLastsOnlyWhileInterlockConfirmsIt(t *testing.T) {
 	onLine(t, func(l line) {
 		a := l.arm("A")
 		l.Trigger(pass)
@@ -105,7 +105,7 @@ func TestAnOKLastsOnlyWhileTheInterlockRepeatsIt(t *testing.T) {
 	})
 }
 
-func TestASerialThatComesAgainDoesNotPassOnItsOldRun(t *testing.T) {
+func TestRepeatedSerialDoesNotPassOnOldRun(t *testing.T) {
 	onLine(t, func(l line) {
 		first := l.arm("A")
 		l.Trigger(pass)
@@ -124,7 +124,7 @@ func TestASerialThatComesAgainDoesNotPassOnItsOldRun(t *testing.T) {
 	})
 }
 
-func TestAnExtraImageStopsThePartEvenWhileTheDiskIsFull(t *testing.T) {
+func TestExtraImageStopsThePartEvenWhileTheDiskIsFull(t *testing.T) {
 	onLine(t, func(l line) {
 		a := l.arm("A")
 		l.Trigger(pass)
@@ -146,7 +146,7 @@ func TestAnExtraImageStopsThePartEvenWhileTheDiskIsFull(t *testing.T) {
 	})
 }
 
-func TestARedeliveryKeepsItsRequest(t *testing.T) {
+func TestRedeliveryKeepsItsRequest(t *testing.T) {
 	onLine(t, func(l line) {
 		a, frame := l.arm("A"), l.Capture()
 		l.DiskFull.Store(true)
@@ -167,7 +167,7 @@ func TestARedeliveryKeepsItsRequest(t *testing.T) {
 	})
 }
 
-func TestAnExtraImageAcrossARestart(t *testing.T) {
+func TestExtraImageAcrossARestart(t *testing.T) {
 	onLine(t, func(l line) {
 		a := l.arm("A")
 		l.Trigger(pass)
@@ -186,7 +186,7 @@ func TestAnExtraImageAcrossARestart(t *testing.T) {
 	})
 }
 
-func TestAPartWaitsForEveryAssignedFrame(t *testing.T) {
+func TestPartWaitsForEveryAssignedFrame(t *testing.T) {
 	onLine(t, func(l line) {
 		a := l.arm("A")
 		side := l.Capture()
@@ -208,7 +208,7 @@ func TestAPartWaitsForEveryAssignedFrame(t *testing.T) {
 	})
 }
 
-func TestACameraGapCountsOnce(t *testing.T) {
+func TestCameraGapCountsOnce(t *testing.T) {
 	onLine(t, func(l line) {
 		a := l.arm("A")
 		drop := inspection.Drop{Key: l.Capture().Frame.Key, First: 1, Last: 1}
@@ -221,7 +221,7 @@ func TestACameraGapCountsOnce(t *testing.T) {
 	})
 }
 
-func TestAPartWithoutASerialPassesAndAnUnreadOneDoesNot(t *testing.T) {
+func TestPartWithoutASerialPassesAndAnUnreadOneDoesNot(t *testing.T) {
 	onLine(t, func(l line) {
 		none := l.arm("")
 		l.Trigger(pass)
@@ -235,7 +235,7 @@ func TestAPartWithoutASerialPassesAndAnUnreadOneDoesNot(t *testing.T) {
 	})
 }
 
-func TestWhichFramesARequestTakes(t *testing.T) {
+func TestRequestFrameSelection(t *testing.T) {
 	onLine(t, func(l line) {
 		for name, c := range map[string]struct {
 			change func(f *inspection.Frame)
@@ -266,7 +266,7 @@ func TestWhichFramesARequestTakes(t *testing.T) {
 }
 
 // Nobody watches these requests, as after a text connection has ended.
-func TestTheInterlockWaitsForImagesThatAreNotRecorded(t *testing.T) {
+func TestInterlockWaitsForImagesThatAreNotRecorded(t *testing.T) {
 	onLine(t, func(l line) {
 		arm := func(serial string) {
 			time.Sleep(time.Second)
@@ -305,7 +305,7 @@ func TestTheInterlockWaitsForImagesThatAreNotRecorded(t *testing.T) {
 	})
 }
 
-func TestAnUnrecordedFaultStopsAPartWhoseSerialWasBound(t *testing.T) {
+func TestUnrecordedFaultStopsAPartWhoseSerialWasBound(t *testing.T) {
 	onLine(t, func(l line) {
 		l.arm("")
 		_, err := l.SetSerial(l.t.Context(), l.Trigger(pass), "A")
@@ -316,7 +316,7 @@ func TestAnUnrecordedFaultStopsAPartWhoseSerialWasBound(t *testing.T) {
 	})
 }
 
-func TestAnOperatorCannotPassAPartOnItsNeighboursImage(t *testing.T) {
+func TestOperatorCannotPassAPartOnItsNeighboursImage(t *testing.T) {
 	onLine(t, func(l line) {
 		ctx, a := l.t.Context(), l.arm("A")
 		id := l.Trigger(pass) // a false trigger
@@ -358,7 +358,7 @@ func (l line) mayPass(serial string) bool {
 	return inspection.MayPass(&p, inspection.InterlockConditions{}).Yes
 }
 
-func TestAnArmedRequestOutlivesItsNode(t *testing.T) {
+func TestArmedRequestSurvivesRestart(t *testing.T) {
 	onLine(t, func(l line) {
 		l.arm("A")
 		l.Trigger(pass)
@@ -377,7 +377,7 @@ func TestAnArmedRequestOutlivesItsNode(t *testing.T) {
 	})
 }
 
-func TestARequestThatAKillLeftOpenYieldsToTheNextInspection(t *testing.T) {
+func TestRequestLeftOpenByCrashYieldsToNextInspection(t *testing.T) {
 	onLine(t, func(l line) {
 		l.arm("A")
 		l.Restart(5 * time.Second)
@@ -396,7 +396,7 @@ func TestARequestThatAKillLeftOpenYieldsToTheNextInspection(t *testing.T) {
 	})
 }
 
-func TestARequestThatCannotBeRecordedIsNeverArmed(t *testing.T) {
+func TestRequestThatCannotBeRecordedIsNeverArmed(t *testing.T) {
 	onLine(t, func(l line) {
 		l.arm("A")
 		l.Trigger(pass)
@@ -419,7 +419,7 @@ func TestARequestThatCannotBeRecordedIsNeverArmed(t *testing.T) {
 	})
 }
 
-func TestAnExpiredOrWithdrawnRequestLeavesItsSerialUndetermined(t *testing.T) {
+func TestExpiredOrWithdrawnRequestLeavesItsSerialUndetermined(t *testing.T) {
 	onLine(t, func(l line) {
 		for _, serial := range []string{"expires", "withdrawn"} {
 			l.arm(serial)
@@ -461,7 +461,7 @@ func TestOnlyAnExposureAfterTheNextRequestIsAFault(t *testing.T) {
 	}
 }
 
-func TestARequestIsNotDisplacedWhileItIsBeingRecorded(t *testing.T) {
+func TestRequestIsNotDisplacedWhileItIsBeingRecorded(t *testing.T) {
 	onLine(t, func(l line) {
 		var states []func() inspection.ArmState
 		for _, serial := range []string{"A", "B"} {

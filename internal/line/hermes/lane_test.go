@@ -137,7 +137,7 @@ func TestHoldBeginsWhenTheVerdictIsLost(t *testing.T) {
 	s.after(time.Second, "")
 }
 
-func TestAGoodOnlyMachineIsOfferedNoFailedBoard(t *testing.T) {
+func TestGoodOnlyMachineIsOfferedNoFailedBoard(t *testing.T) {
 	s := open(t, testConfig(false), epoch, nil)
 	s.down(ready(Good), "<MachineReady1")
 	s.up(board("a"), "")
@@ -151,7 +151,7 @@ func TestAGoodOnlyMachineIsOfferedNoFailedBoard(t *testing.T) {
 	s.waits(WaitFailedOnly)
 }
 
-func TestAFailedBoardWaitsBrieflyForTheFirstMachineReady(t *testing.T) {
+func TestFailedBoardWaitsBrieflyForTheFirstMachineReady(t *testing.T) {
 	s := open(t, testConfig(false), epoch, nil)
 	s.up(board("a"), "")
 	s.node(fail, "")
@@ -160,7 +160,7 @@ func TestAFailedBoardWaitsBrieflyForTheFirstMachineReady(t *testing.T) {
 	s.down(start, ">TransportFinished1")
 }
 
-func TestWhichBoardKeepsItsInspection(t *testing.T) {
+func TestBoardIdentityKeepsInspection(t *testing.T) {
 	revoke := func(s *script) { s.up(New(RevokeBoardAvailable), ">RevokeBoardAvailable") }
 	leave := func(s *script) {
 		s.down(start, "")
@@ -219,7 +219,7 @@ func TestHopPassesOtherMessagesOn(t *testing.T) {
 	s.down(start, ">Notification >close <close")
 }
 
-func TestASilentMachineIsDropped(t *testing.T) {
+func TestSilentMachineIsDropped(t *testing.T) {
 	s := &script{Lane: NewLane(testConfig(true), epoch, nil), t: t}
 	s.Connected(Downstream)
 	s.down(Describe("m", 1), ">ServiceDescription")

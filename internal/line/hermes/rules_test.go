@@ -142,7 +142,7 @@ func TestSubBoardsOfAnyNameFollowTheVerdict(t *testing.T) {
 	}
 }
 
-func TestAPositionThatUpstreamListsAsGoodAndFailedIsFailed(t *testing.T) {
+func TestPositionThatUpstreamListsAsGoodAndFailedIsFailed(t *testing.T) {
 	subs := []Message{New("SB", "Pos", "1", "St", "2"), New("SubBoard", "Pos", "1", "St", "1"), New("Vendor")}
 	panel := withSubBoards(board("a").WithQuality(Failed), subs)
 	node := Ruling{Quality: Good, Units: []inspection.UnitResult{{Unit: "1", Good: true}}}

@@ -73,7 +73,7 @@ func TestVerdictsCanBeReadAsHoldingRegisters(t *testing.T) {
 	exchange("17 0020 0002 0021 0001 02 0065", "17 04 0001 0065")
 }
 
-func TestARefusedCallChangesNothing(t *testing.T) {
+func TestRefusedCallChangesNothing(t *testing.T) {
 	exchange := start(t, "127.0.0.1", DefaultTemplates()).dialModbus()
 	for request, want := range map[string]string{
 		"06 0078 0001":                   "86 02", // answers are read-only

@@ -25,7 +25,7 @@ func (r *registers) slot(n uint16) [SlotSize]uint16 {
 }
 
 // Numbers repeat, jump and reset, and states arrive in any order, also for requests that have lost their slot.
-func TestASlotSaysOKOnlyForTheOnePartWithItsNumber(t *testing.T) {
+func TestSlotIsOKOnlyForPartWithItsNumber(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var r registers
 		var all, sinceReset []*part
@@ -86,7 +86,7 @@ func TestNumbersWrapAndCountersCarry(t *testing.T) {
 	}
 }
 
-func TestANumberWhoseSerialWasLostInARestartIsAnError(t *testing.T) {
+func TestNumberWhoseSerialWasLostInARestartIsAnError(t *testing.T) {
 	var r registers
 	r.update(r.write(HoldingRequest, []uint16{5}), passed, true)
 	if got := r.slot(5); got != [SlotSize]uint16{5, 0, FlagNG | FlagError} {

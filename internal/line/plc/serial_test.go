@@ -45,7 +45,7 @@ func TestSerialsAreReadInTheStationsFormat(t *testing.T) {
 	}
 }
 
-func TestAWrongStringFormatIsNamed(t *testing.T) {
+func TestWrongStringFormatIsNamed(t *testing.T) {
 	count := func(pattern string) (serials []string) {
 		for i := range 120 {
 			serials = append(serials, fmt.Sprintf(pattern, i))

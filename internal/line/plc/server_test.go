@@ -136,7 +136,7 @@ func TestRegisterMap(t *testing.T) {
 	}
 }
 
-func TestASecondPLCTakesOverOnlyFromASilentOne(t *testing.T) {
+func TestSecondPLCTakesOverOnlyFromASilentOne(t *testing.T) {
 	f := start(t, "127.0.0.0/8", DefaultTemplates())
 	u := f.server.units[1]
 	first := netip.MustParseAddr("127.0.0.2")
@@ -234,7 +234,7 @@ func FuzzCommands(f *testing.F) {
 	})
 }
 
-func TestAWebPageCannotArmAStation(t *testing.T) {
+func TestWebPageCannotArmAStation(t *testing.T) {
 	say, conn := start(t, "127.0.0.1", DefaultTemplates()).dial()
 	say("POST / HTTP/1.1\r\nHost: node\r\n\r\nTRIG A\n")
 	if n, _ := conn.Read(make([]byte, 1)); n > 0 {
@@ -242,7 +242,7 @@ func TestAWebPageCannotArmAStation(t *testing.T) {
 	}
 }
 
-func TestAPLCWithdrawsARequestByItsNumber(t *testing.T) {
+func TestPLCWithdrawsARequestByItsNumber(t *testing.T) {
 	f := start(t, "127.0.0.1", DefaultTemplates())
 	must(t, f.modbus.WriteRegisters(0, append(block("A", 1), 0, 2)))
 	f.await(InputArmed, 1)
@@ -255,7 +255,7 @@ func TestAPLCWithdrawsARequestByItsNumber(t *testing.T) {
 	f.await(20, 1, 0, FlagNG|FlagError, 0, 2, 1, FlagOK, 0)
 }
 
-func TestAPLCWithdrawsARequestByText(t *testing.T) {
+func TestPLCWithdrawsARequestByText(t *testing.T) {
 	f := start(t, "127.0.0.1", DefaultTemplates())
 	say, _ := f.dial()
 	say("WITHDRAW A\nTRIG A\n", "ERROR this node has no request", "ARMED A\r\n")
@@ -264,7 +264,7 @@ func TestAPLCWithdrawsARequestByText(t *testing.T) {
 	say("", "RESULT A PASS\r\n", "RESULT B UNDETERMINED\r\n")
 }
 
-func TestACyclicWriteAfterARestartIsNoNewRequest(t *testing.T) {
+func TestCyclicWriteAfterARestartIsNoNewRequest(t *testing.T) {
 	f := start(t, "127.0.0.1", DefaultTemplates())
 	must(t, f.modbus.WriteRegisters(0, block("A", 1)))
 	f.await(InputArmed, 1)

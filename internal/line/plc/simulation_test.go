@@ -172,7 +172,7 @@ func TestStationSimulation(t *testing.T) {
 	t.Logf("%d parts passed the gate, and %d were rejected", passed, rejected)
 }
 
-func TestStationSimulationFindsAFalseYesWithoutARule(t *testing.T) {
+func TestStationSimulationFindsFalseAcceptWithoutRule(t *testing.T) {
 	const tries = 100
 	for without, cause := range map[rule]injectedFault{
 		requestIsRecorded: killedNode,

@@ -149,7 +149,7 @@ func (l *line) connect() (net.Conn, *hermes.Reader) {
 	return c, hermes.NewReader(c)
 }
 
-func TestTheInterlockIsAskedAtStartTransport(t *testing.T) {
+func TestInterlockIsAskedAtStartTransport(t *testing.T) {
 	l := newLine(t)
 	l.start()
 	l.expect(l.down.Offer, "SN-1", hermes.Good)
@@ -157,7 +157,7 @@ func TestTheInterlockIsAskedAtStartTransport(t *testing.T) {
 	l.expect(l.down.Take, "SN-1", hermes.Failed)
 }
 
-func TestANodeThatHangsLosesItsOffer(t *testing.T) {
+func TestNodeThatHangsLosesItsOffer(t *testing.T) {
 	l := newLine(t)
 	l.cfg.NodeTimeout = time.Second
 	l.start()
@@ -170,7 +170,7 @@ func TestANodeThatHangsLosesItsOffer(t *testing.T) {
 	l.expect(l.down.Take, "SN-1", hermes.Good)
 }
 
-func TestARestartNeedsNoNewImage(t *testing.T) {
+func TestRestartNeedsNoNewImage(t *testing.T) {
 	for _, machine := range []bool{false, true} {
 		t.Run(fmt.Sprint("machine ", machine), func(t *testing.T) {
 			l := newLine(t)
@@ -201,7 +201,7 @@ func TestRejectDivertsBoardsWithoutANode(t *testing.T) {
 	l.expect(l.down.Take, "SN-2", hermes.Failed)
 }
 
-func TestAFaultIsInspectedAgain(t *testing.T) {
+func TestFaultIsInspectedAgain(t *testing.T) {
 	l := newLine(t)
 	var triggers atomic.Int64
 	l.cfg.Trigger = func(context.Context, string) error {
@@ -229,7 +229,7 @@ func TestOnlyTheBoardsOwnRunIsGood(t *testing.T) {
 	}
 }
 
-func TestAnUnlistedAddressGetsNothing(t *testing.T) {
+func TestUnlistedAddressGetsNothing(t *testing.T) {
 	l := newLine(t)
 	l.cfg.Allow = []string{"127.0.0.2"}
 	l.start()
@@ -240,7 +240,7 @@ func TestAnUnlistedAddressGetsNothing(t *testing.T) {
 	}
 }
 
-func TestANewConnectionWaitsForTheOldOne(t *testing.T) {
+func TestNewConnectionWaitsForTheOldOne(t *testing.T) {
 	l := newLine(t)
 	l.start()
 	old, probes := l.connect()
@@ -251,7 +251,7 @@ func TestANewConnectionWaitsForTheOldOne(t *testing.T) {
 	l.expect(l.down.Take, "SN-1", hermes.Good)
 }
 
-func TestASecondMachineIsRefusedWhileTheFirstLives(t *testing.T) {
+func TestSecondMachineIsRefusedWhileFirstIsConnected(t *testing.T) {
 	l := newLine(t)
 	l.cfg.Takeover = time.Millisecond
 	l.start()
