@@ -11,7 +11,7 @@ every 32x32 px cell of its input in the layout that the ssd decoder reads:
   scores [N, cells, 2]  hot and warm: how much the cell's red (green) stands out, moved a little by the convolutions
   boxes  [N, cells, 4]  the cell's middle, the edges moved by up to 6 px by the convolutions, 0..1 of the input
 
-So an answer depends on the picture through every layer, and what must be found is known from what was painted.
+So an answer depends on the image through every layer, and what must be found is known from what was painted.
 """
 
 import pathlib
@@ -125,7 +125,7 @@ def net(name, size, channels, layers):
     )
 
     means = g.add("AveragePool", x, kernel_shape=[CELL, CELL], strides=[CELL, CELL])
-    if channels == 3:  # red over the others, green over the others; about 0 where the picture is grey
+    if channels == 3:  # red over the others, green over the others; about 0 where the image is grey
         pick, bias = [[30, -15, -15], [-15, 30, -15]], [-9, -9]
     else:
         pick, bias = [[0], [30]], [-9, -16.5]

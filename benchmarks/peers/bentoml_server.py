@@ -1,4 +1,5 @@
-"""BentoML, as its guide has it: a service class, a worker process for each core, adaptive batches where BATCH is above 1."""
+"""BentoML, as its guide has it: a service class, a worker process for each core, adaptive batches where BATCH is above
+1."""
 
 from pathlib import Path
 from typing import Annotated
@@ -18,10 +19,10 @@ class Steel:
     if steel.BATCH > 1:
 
         @bentoml.api(batchable=True, max_batch_size=steel.BATCH, max_latency_ms=1000)
-        def classify(self, pictures: list[Jpeg], /) -> list[int]:
-            return steel.classify(self.network, [steel.decode(p.read_bytes()) for p in pictures])
+        def classify(self, images: list[Jpeg], /) -> list[int]:
+            return steel.classify(self.network, [steel.decode(p.read_bytes()) for p in images])
     else:
 
         @bentoml.api
-        def classify(self, picture: Jpeg, /) -> int:
-            return steel.classify(self.network, [steel.decode(picture.read_bytes())])[0]
+        def classify(self, image: Jpeg, /) -> int:
+            return steel.classify(self.network, [steel.decode(image.read_bytes())])[0]

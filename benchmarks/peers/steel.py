@@ -1,7 +1,8 @@
-"""What every server beside ours does with a request: a JPEG in, the number of its class out, by the classifier that ships.
+"""What every server beside ours does with a request: a JPEG in, the number of its class out, by the classifier that
+ships.
 
-The settings come from the environment, so that a sweep can try some: WORKERS processes, batches of up to BATCH pictures that wait for
-WAIT_MS. SCALED=1 decodes JPEGs at a quarter of their size, as ours does.
+The settings come from the environment, so that a sweep can try some: WORKERS processes, batches of up to BATCH images
+that wait for WAIT_MS. SCALED=1 decodes JPEGs at a quarter of their size, as ours does.
 """
 
 import os
@@ -15,7 +16,7 @@ WORKERS, BATCH, WAIT_MS = (
     int(os.environ.get(name, default)) for name, default in (("WORKERS", 2), ("BATCH", 1), ("WAIT_MS", 1))
 )
 SIDE = 128
-HOW = cv2.IMREAD_REDUCED_GRAYSCALE_4 if os.environ.get("SCALED") else cv2.IMREAD_GRAYSCALE
+IMREAD_FLAG = cv2.IMREAD_REDUCED_GRAYSCALE_4 if os.environ.get("SCALED") else cv2.IMREAD_GRAYSCALE
 
 cv2.setNumThreads(1)
 
@@ -28,11 +29,11 @@ def session():
 
 
 def decode(jpeg):
-    """The picture as the network takes it, uint8 [1,128,128]."""
-    grey = cv2.imdecode(np.frombuffer(jpeg, np.uint8), HOW)
+    """The image as the network takes it, uint8 [1,128,128]."""
+    grey = cv2.imdecode(np.frombuffer(jpeg, np.uint8), IMREAD_FLAG)
     return cv2.resize(grey, (SIDE, SIDE), interpolation=cv2.INTER_LINEAR)[None]
 
 
-def classify(network, pictures):
-    """The number of each picture's class."""
-    return network.run(["scores"], {"image": np.stack(pictures)})[0].argmax(1).tolist()
+def classify(network, images):
+    """The number of each image's class."""
+    return network.run(["scores"], {"image": np.stack(images)})[0].argmax(1).tolist()

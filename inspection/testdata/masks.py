@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Masks as pycocotools writes them: what package inspection's codec is compared with. To make masks.json again, from this folder:
+"""Masks as pycocotools writes them: what package inspection's codec is compared with. To make masks.json again, from
+this folder:
 
     python3 -m venv /tmp/masks
     /tmp/masks/bin/pip install numpy==2.4.6 pycocotools==2.0.11

@@ -21,7 +21,7 @@ func TestIntegrationPythonClientReportsImageAge(t *testing.T) {
 	})
 	const script = `
 import sys, time, assay_camera
-assay_camera._client.WELCOME = assay_camera._client.MAX_QUIET = 300  # a slow node is no dead one
+assay_camera._client.HELLO_TIMEOUT = assay_camera._client.MAX_QUIET = 300  # a slow node is no dead one
 camera = assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe="pcb", timeout=300)
 say = lambda serial, **about: camera.inspect(b"\xff\xd8\xff", serial=serial, budget=300, **about)
 say("fresh")

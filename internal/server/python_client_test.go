@@ -120,7 +120,7 @@ func TestIntegrationPythonClientKeepsCreditsAtSecondWelcome(t *testing.T) {
 	})
 	const script = `
 import os, sys, threading, assay_camera
-assay_camera._client.WELCOME = assay_camera._client.MAX_QUIET = 300  # a slow node is no dead one
+assay_camera._client.HELLO_TIMEOUT = assay_camera._client.MAX_QUIET = 300  # a slow node is no dead one
 camera = assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe="pcb", timeout=300)
 threading.Thread(target=camera.inspect, args=[b"\xff\xd8\xff"], kwargs={"budget": 300}).start()
 with camera._changed:
@@ -249,7 +249,7 @@ func (s *failoverScenario) check(t *testing.T, pipelines ...*fakePipeline) {
 
 // clientOutput is one line that the client prints.
 type clientOutput struct {
-	Picture, Verdict, By string
+	Image, Verdict, By string
 }
 
 // runClient runs the client's command line, wants an exit status, and returns its lines by image.
@@ -270,7 +270,7 @@ func runClient(t *testing.T, status int, args ...string) map[string]clientOutput
 		if err := json.Unmarshal(sc.Bytes(), &l); err != nil {
 			t.Fatalf("the client printed %q: %v", sc.Text(), err)
 		}
-		got[l.Picture] = l
+		got[l.Image] = l
 	}
 	return got
 }
@@ -470,7 +470,7 @@ func TestIntegrationPythonClientSurvivesLongOutage(t *testing.T) {
 	})
 	const script = `
 import os, sys, threading, assay_camera
-assay_camera._client.RESEND = (0.0, 0.0)
+assay_camera._client.RESEND_BACKOFF = (0.0, 0.0)
 threading.excepthook = lambda e: (print(repr(e.exc_value), flush=True), os._exit(1))
 camera = assay_camera.connect(sys.argv[1], line="l", station="s", camera="c", recipe="pcb", timeout=300)
 camera.inspect(b"\xff\xd8\xff", budget=300)

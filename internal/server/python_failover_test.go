@@ -30,7 +30,7 @@ func TestIntegrationPythonClientFailsOverOnlyToRecordingNode(t *testing.T) {
 	healthy := startServer(t, nil)
 	const script = `
 import sys, assay_camera
-assay_camera._client.WELCOME = assay_camera._client.MAX_QUIET = 300  # a slow node is no dead one
+assay_camera._client.HELLO_TIMEOUT = assay_camera._client.MAX_QUIET = 300  # a slow node is no dead one
 camera = assay_camera.connect(*sys.argv[1:], line="l", station="s", camera="c", recipe="pcb", timeout=300)
 print(camera.inspect(b"\xff\xd8\xff...", budget=300))
 camera.close(120)

@@ -1,4 +1,4 @@
-"""The networks of a board model as it was exported, to train on from: its model.onnx (float32) holds all that they have learnt."""
+"""Loads the weights of an exported board model (model.onnx in float32) into PyTorch, to continue training."""
 
 import copy
 import sys
@@ -9,15 +9,16 @@ from onnxfile import convolutions
 
 
 def load(path, net, part, device):
-    """Bring net to the weights of a file: the state that a run wrote (weights.pt), or a graph (.onnx), of which part is "net", the
-    first network, or "look", the second."""
+    """Bring net to the weights of a file: the state that a run wrote (weights.pt), or a graph (.onnx), of which part is
+    "net", the first network, or "look", the second."""
     if path.suffix != ".onnx":
         return net.load_state_dict(torch.load(path, map_location=device))
     held = [(w, b) for name, w, b in convolutions(path) if name.startswith(f"/{part}/")]
     layers = layers_of(net)
     if len(held) != len(layers):
         sys.exit(
-            f"{path}: has {len(held)} convolutions of /{part}/, want {len(layers)}: name a model.onnx in float32 that train_look.py wrote, of the same widths and depths"
+            f"{path}: has {len(held)} convolutions of /{part}/, want {len(layers)}: name a model.onnx in float32 that "
+            "train_refiner.py wrote, of the same widths and depths"
         )
     for k, ((layer, norm), (weight, bias)) in enumerate(zip(layers, held)):
         weight = torch.from_numpy(weight.copy())
@@ -25,13 +26,15 @@ def load(path, net, part, device):
             weight = weight.reshape(-1, 2, 4, 4).permute(0, 1, 3, 2)
         if weight.shape != layer.weight.shape:
             sys.exit(
-                f"{path}: convolution {k} of /{part}/ is {tuple(weight.shape)}, want {tuple(layer.weight.shape)}: give the widths and depths that it was trained with"
+                f"{path}: convolution {k} of /{part}/ is {tuple(weight.shape)}, want {tuple(layer.weight.shape)}: "
+                "give the widths and depths that it was trained with"
             )
         put(layer, norm, weight, torch.from_numpy(bias.copy()))
 
 
 def layers_of(net):
-    """The convolutions of net in turn, each with the normalisation behind it, or None where it has a bias of its own."""
+    """The convolutions of net in turn, each with the normalisation behind it, or None where it has a bias of its
+    own."""
     modules = list(net.modules())
     behind = [*modules[1:], None]
     return [(m, None if m.bias is not None else norm) for m, norm in zip(modules, behind) if isinstance(m, nn.Conv2d)]
@@ -67,7 +70,8 @@ def folded(layer, norm):
 
 @torch.no_grad()
 def normalise(net, x):
-    """Give the normalisations of a net that load took from a graph the statistics of a batch x, so that it says the same in training."""
+    """Give the normalisations of a net that load took from a graph the statistics of a batch x, so that it says the
+    same in training."""
 
     def measure(norm, inputs):
         mean, variance = inputs[0].mean((0, 2, 3)), inputs[0].var((0, 2, 3), unbiased=False)

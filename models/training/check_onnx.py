@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Hold a steel-strip classifier's ONNX file against what PyTorch said of the same pictures, and time it on one core.
+"""Hold a steel-strip classifier's ONNX file against what PyTorch said of the same images, and time it on one core.
 
     python3 -m venv venv && venv/bin/pip install numpy onnx==1.23.2 onnxruntime==1.27.0
     venv/bin/python models/training/check_onnx.py --out build/steel --data-pack build/steel.npz
@@ -25,7 +25,7 @@ def session(path):
 
 
 def milliseconds(run, image, rounds):
-    """The fastest and the middle run of one picture."""
+    """The fastest and the middle run of one image."""
     times = []
     for _ in range(rounds):
         start = time.perf_counter()
@@ -54,12 +54,13 @@ def main():
     apart = max(np.abs(got - want).max(), np.abs(one_by_one - want).max())
     best, middle = milliseconds(run, images[:1], args.rounds)
     print(
-        f"{path}: {len(want)} pictures, scores within {apart:.1e} of PyTorch's; "
-        f"one picture on one core: {best:.2f} ms at best, {middle:.2f} ms median (ONNX Runtime {onnxruntime.__version__})"
+        f"{path}: {len(want)} images, scores within {apart:.1e} of PyTorch's; "
+        f"one image on one core: {best:.2f} ms at best, {middle:.2f} ms median (ONNX Runtime {onnxruntime.__version__})"
     )
     if not apart <= args.tolerance:
         sys.exit(
-            f"{path}: scores differ by {apart:.1e}, more than {args.tolerance:.1e}: the graph is not the network that was trained"
+            f"{path}: scores differ by {apart:.1e}, more than {args.tolerance:.1e}: the graph is not the network that "
+            "was trained"
         )
 
 

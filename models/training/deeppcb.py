@@ -4,9 +4,9 @@
     models/training/deeppcb.py --data ../shared/data/deeppcb --split test --out build/deeppcb-test
 
 writes into --out:
-    images/NAME.jpg          the tested pictures, as they are
+    images/NAME.jpg          the tested images, as they are
     images/frames.csv        serial, view and reference of each, for `assay stream`
-    images/coco.json         the boxes, and each picture's reference, for `assay eval`
+    images/coco.json         the boxes, and each image's reference, for `assay eval`
     recipes/deeppcb.yaml     a recipe for the shipped model pcb-pair
     recipes/deeppcb/NAME.png the templates, its reference set
 
@@ -112,7 +112,7 @@ def main() -> None:
     (args.out / "recipes" / "deeppcb.yaml").write_text(
         RECIPE.format(budget=args.budget, report_at=args.report_at, review_at=args.review_at, reject_at=args.reject_at)
     )
-    print(f"{args.out}: {len(rows)} pictures, {len(coco['annotations'])} boxes, their templates and a recipe")
+    print(f"{args.out}: {len(rows)} images, {len(coco['annotations'])} boxes, their templates and a recipe")
 
 
 if __name__ == "__main__":

@@ -1,7 +1,8 @@
-"""Writes an ONNX file, and reads a file's convolutions, without the onnx package, which a machine that only trains may lack.
+"""Writes an ONNX file, and reads a file's convolutions, without the onnx package, which a machine that only trains may
+lack.
 
-An ONNX file is one protobuf message, and protobuf is a list of (field number, wire type, value). The field numbers below
-are those of onnx.proto3 (IR version 8).
+An ONNX file is one protobuf message, and protobuf is a list of (field number, wire type, value). The field numbers
+below are those of onnx.proto3 (IR version 8).
 """
 
 import struct
@@ -110,7 +111,8 @@ def _fields(data):
 
 
 def convolutions(path):
-    """(name, weight, bias) of every Conv node of a file, in the order of the graph, as float32 arrays; bias None where there is none."""
+    """(name, weight, bias) of every Conv node of a file, in the order of the graph, as float32 arrays; bias None where
+    there is none."""
     graph = next(value for number, value in _fields(path.read_bytes()) if number == 7)
     tensors, nodes = {}, []
     for number, value in _fields(graph):

@@ -5,10 +5,11 @@
     build/venv/bin/python models/training/quantize.py --of board build/pcb-pair/1/model.onnx
     build/venv/bin/python models/training/quantize.py --of steel build/steel/1/model.onnx
 
-Static, weights per channel, ranges from --pictures pictures of the training part. What makes scores of the last layer stays in float32, so that
-they keep their digits; the bytes of the input are taken as they are. Writes model.int8.onnx.
+Static, weights per channel, ranges from --images of the training images. What makes scores of the last layer stays
+in float32, so that they keep their digits; the bytes of the input are taken as they are. Writes model.int8.onnx.
 
-Weights have 7 bits: x86 processors without VNNI add two products of 8 bits by 8 in 16 bits, and cut off what does not fit.
+Weights have 7 bits: x86 processors without VNNI add two products of 8 bits by 8 in 16 bits, and cut off what does not
+fit.
 """
 
 import argparse
@@ -27,14 +28,14 @@ SHARED = pathlib.Path("../shared/data")
 
 def grey(path, side):
     """uint8 [side, side]."""
-    picture = Image.open(path).convert("L")
-    return np.asarray(picture if picture.size == (side, side) else picture.resize((side, side), Image.BILINEAR))
+    image = Image.open(path).convert("L")
+    return np.asarray(image if image.size == (side, side) else image.resize((side, side), Image.BILINEAR))
 
 
 class Board:
     """Pairs of DeepPCB as the node feeds them: grey bytes, black or white."""
 
-    data, pictures, quantised = SHARED / "deeppcb", 150, ["Conv", "Relu", "Add", "Resize"]
+    data, images, quantised = SHARED / "deeppcb", 150, ["Conv", "Relu", "Add", "Resize"]
 
     @staticmethod
     def feed(data, name):
@@ -49,7 +50,7 @@ class Board:
         second = {n.name for n in graph.node if n.name.startswith("/look/")}
         return [
             producer.name,
-            *(n for n in after(graph, producer.output[0]) if n not in second or n.startswith("/look/out/")),
+            *(n for n in downstream_nodes(graph, producer.output[0]) if n not in second or n.startswith("/look/out/")),
         ]
 
     @staticmethod
@@ -58,9 +59,9 @@ class Board:
 
 
 class Steel:
-    """Pictures of X-SDD. Behind its convolutions the graph is in float32 anyway."""
+    """Images of X-SDD. Behind its convolutions the graph is in float32 anyway."""
 
-    data, pictures, quantised = SHARED / "x_sdd", 320, ["Conv", "Relu", "Add"]
+    data, images, quantised = SHARED / "x_sdd", 320, ["Conv", "Relu", "Add"]
 
     @staticmethod
     def feed(data, name):
@@ -72,8 +73,8 @@ class Steel:
 
     @staticmethod
     def ready(model):
-        """Take the identity out of the convolutions that it was merged into (RepVGG), and add it behind them. A weight of 1 in the middle of
-        weights of .03 leaves these 2 of the 63 steps that a channel has."""
+        """Take the identity out of the convolutions that it was merged into (RepVGG), and add it behind them. A weight
+        of 1 in the middle of weights of .03 leaves these 2 of the 63 steps that a channel has."""
         graph = model.graph
         weights = {t.name: t for t in graph.initializer}
         for node in [n for n in graph.node if n.op_type == "Conv"]:
@@ -90,10 +91,10 @@ class Steel:
             )
 
 
-OF = {"board": Board, "steel": Steel}
+MODELS = {"board": Board, "steel": Steel}
 
 
-class Pictures(CalibrationDataReader):
+class CalibrationReader(CalibrationDataReader):
     """Some of a set's training part, evenly spread."""
 
     def __init__(self, of, data, count):
@@ -105,7 +106,7 @@ class Pictures(CalibrationDataReader):
         return next(self.fed, None)
 
 
-def after(graph, name):
+def downstream_nodes(graph, name):
     """The nodes behind a tensor, to the end of the graph."""
     reached, found = {name}, []
     for node in graph.node:
@@ -115,9 +116,9 @@ def after(graph, name):
     return found
 
 
-def take_bytes(model):
-    """Let the first layers dequantise the input's bytes themselves: a Cast with the Mul by 1/255 or the Sub behind it, QuantizeLinear and
-    DequantizeLinear become one node."""
+def fuse_input_dequantization(model):
+    """Let the first layers dequantise the input's bytes themselves: a Cast with the Mul by 1/255 or the Sub behind it,
+    QuantizeLinear and DequantizeLinear become one node."""
     graph = model.graph
     known = {t.name: numpy_helper.to_array(t) for t in graph.initializer}
     known.update(
@@ -171,20 +172,18 @@ def take_bytes(model):
 def main():
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("model", type=pathlib.Path)
-    p.add_argument("--of", choices=sorted(OF), required=True, help="what it judges")
+    p.add_argument("--of", choices=sorted(MODELS), required=True, help="what it judges")
     p.add_argument(
         "--data",
         type=pathlib.Path,
         help="folder of the set that it was trained on (default: deeppcb or x_sdd in ../shared/data)",
     )
-    p.add_argument(
-        "--pictures", type=int, help="how many to take the ranges from (default: 150 of board, 320 of steel)"
-    )
+    p.add_argument("--images", type=int, help="how many to take the ranges from (default: 150 of board, 320 of steel)")
     p.add_argument(
         "--method", choices=["MinMax", "Entropy", "Percentile"], default="MinMax", help="how ranges are chosen"
     )
     args = p.parse_args()
-    of = OF[args.of]
+    of = MODELS[args.of]
     with tempfile.TemporaryDirectory() as folder:
         ready = pathlib.Path(folder) / "ready.onnx"
         quant_pre_process(str(args.model), str(ready), skip_symbolic_shape=True)
@@ -195,7 +194,7 @@ def main():
         quantize_static(
             str(ready),
             str(out),
-            Pictures(of, args.data or of.data, args.pictures or of.pictures),
+            CalibrationReader(of, args.data or of.data, args.images or of.images),
             quant_format=QuantFormat.QDQ,
             per_channel=True,
             reduce_range=True,
@@ -206,7 +205,7 @@ def main():
             calibrate_method=CalibrationMethod[args.method],
         )
         model = onnx.load(out)
-        take_bytes(model)
+        fuse_input_dequantization(model)
         onnx.checker.check_model(model)
         onnx.save(model, out)
     print(f"{out}: {out.stat().st_size / 1e6:.2f} MB")

@@ -5,10 +5,10 @@
     bin/assay render build/boards/test --set test --boards 100 --products 100 --good 10 --png
     models/training/train_board.py --data ../shared/data/deeppcb --boards build/boards --out build/pcb-pair
 
-One command from data to model: it packs the pictures, plants further defects on the templates, trains, measures on the
-validation part and writes OUT/1/model.onnx. The same command goes on where it was stopped (a checkpoint every ten minutes
-in OUT/checkpoint.pt). Seeded; on a CPU it trains for --epochs, on a GPU (--device cuda) --minutes bounds the run instead.
-The graph in int8 is made from it by quantize.py. Needs torch 1.13 or newer, numpy and OpenCV.
+One command from data to model: it packs the images, plants further defects on the templates, trains, measures on the
+validation part and writes OUT/1/model.onnx. The same command goes on where it was stopped (a checkpoint every ten
+minutes in OUT/checkpoint.pt). Seeded; on a CPU it trains for --epochs, on a GPU (--device cuda) --minutes bounds the
+run instead. The graph in int8 is made from it by quantize.py. Needs torch 1.13 or newer, numpy and OpenCV.
 
 The set's licence restricts its use to research: do not commit the pack.
 """
@@ -33,21 +33,21 @@ from board_graph import load, normalise
 from processor import has_bfloat16
 
 CLASSES = ["open", "short", "mousebite", "spur", "copper", "pin-hole"]
-SIDE, STRIDE = 640, 8  # px of a picture and of the input, px of a cell
+SIDE, STRIDE = 640, 8  # px of an image and of the input, px of a cell
 GRID = SIDE // STRIDE
-MOST = 32  # boxes a picture
+MAX_BOXES = 32  # boxes an image
 MARGIN = 10  # px that annotators leave around a defect
-ANNOTATED = 0.08  # share of the pictures into which frames and names are drawn
+ANNOTATED = 0.08  # share of the images into which frames and names are drawn
 REAL, VAL, DRAWN, DRAWN_TEST = range(4)
 
 
-# ---- the pack: every picture as bits (1 is copper), every box, in one file -------------------------------------------
+# ---- the pack: every image as bits (1 is copper), every box, in one file -------------------------------------------
 
 
 def copper(path):
     grey = cv2.imread(str(path), cv2.IMREAD_GRAYSCALE)
     if grey is None or grey.shape != (SIDE, SIDE):
-        sys.exit(f"{path}: want a picture of {SIDE}x{SIDE}")
+        sys.exit(f"{path}: want an image of {SIDE}x{SIDE}")
     return grey <= 127
 
 
@@ -129,7 +129,8 @@ def blob(rng, radius):
 
 
 def stroke(rng):
-    """One to three thin lines that wander from the middle, as a pen draws them: arcs that cut a corner off, scratches, scribbles."""
+    """One to three thin lines that wander from the middle, as a pen draws them: arcs that cut a corner off, scratches,
+    scribbles."""
     half = 72
     mask = np.zeros((2 * half + 1, 2 * half + 1), np.uint8)
     x, y, turn = float(half), float(half), rng.uniform(-0.25, 0.25)
@@ -148,8 +149,9 @@ def stroke(rng):
     return mask, half
 
 
-def proposal(rng, wanted, inside, outside):
-    """A place and a radius at which a blob may become a defect of the class. inside and outside are distances to the edge."""
+def propose_defect(rng, wanted, inside, outside):
+    """A place and a radius at which a blob may become a defect of the class. inside and outside are distances to the
+    edge."""
     free = rng.lognormal(math.log(6.5), 0.45)
     field = inside if wanted in (0, 2, 5) else outside
     y, x = rng.integers(24, SIDE - 24, 2)
@@ -165,9 +167,9 @@ def proposal(rng, wanted, inside, outside):
     return None
 
 
-def what(before, mask, value, drawn=False):
-    """The class that a change makes of it, None where it is not clear. before is the copper around, mask the change; drawn
-    changes may enclose ground and lie on both sides of a conductor, as those of the set do."""
+def defect_class(before, mask, value, drawn=False):
+    """The class that a change makes of it, None where it is not clear. before is the copper around, mask the change;
+    drawn changes may enclose ground and lie on both sides of a conductor, as those of the set do."""
     near = cv2.dilate(mask, np.ones((3, 3), np.uint8))
     copper_count, copper_of = cv2.connectedComponents(before, connectivity=8)
     ground_count, ground_of = cv2.connectedComponents(1 - before, connectivity=4)
@@ -189,14 +191,14 @@ def what(before, mask, value, drawn=False):
     return 2 if copper_after == copper_count and (drawn or touched == 1) else None
 
 
-def scan(rng, mask):
+def jitter_edges(rng, mask):
     """The copper with edges that wander by about a pixel, as two scans of one board differ."""
     soft = cv2.GaussianBlur(mask.astype(np.float32), (0, 0), 1.0)
     noise = cv2.GaussianBlur(rng.normal(0, 1, mask.shape).astype(np.float32), (0, 0), 1.6)
     return (soft + noise * (rng.uniform(0.02, 0.14) / max(float(noise.std()), 1e-6)) > 0.5).astype(np.uint8)
 
 
-def plant(job):
+def synthesize_defects(job):
     template, seed = job
     rng = np.random.default_rng(seed)
     test = template.copy()
@@ -206,7 +208,7 @@ def plant(job):
     for _ in range(int(rng.integers(4, 13)) if rng.random() > 0.1 else 0):
         wanted = int(rng.integers(6))
         for _ in range(25):
-            place = proposal(rng, wanted, inside, outside)
+            place = propose_defect(rng, wanted, inside, outside)
             if place is None:
                 break
             x, y, radius = place
@@ -226,7 +228,7 @@ def plant(job):
             if (
                 mask.sum() < 30
                 or cv2.connectedComponents(mask)[0] > (6 if drawn else 2)
-                or what(before, mask, value, drawn) != wanted
+                or defect_class(before, mask, value, drawn) != wanted
             ):
                 continue
             ys, xs = np.nonzero(mask)
@@ -243,16 +245,15 @@ def plant(job):
             test[y0:y1, x0:x1][mask > 0] = value
             boxes.append(box)
             break
-    return np.packbits(scan(rng, test)), boxes
+    return np.packbits(jitter_edges(rng, test)), boxes
 
 
-# ---- the data, and what is made of it for a step
-# -----------------------------------------------------------------------
+# ---- the data, and what is made of it for a step ----
 
 
-class Data(torch.utils.data.Dataset):
-    """Step k's batch: bytes [n,2,SIDE,SIDE], 0 copper and 255 ground, boxes [n,MOST,5] in px, and which pictures are annotated [n];
-    class -1 is none, -2 is not asked for. The same seed and k give the same batch in any process."""
+class BoardData(torch.utils.data.Dataset):
+    """Step k's batch: bytes [n,2,SIDE,SIDE], 0 copper and 255 ground, boxes [n,MAX_BOXES,5] in px, and which images are
+    annotated [n]; class -1 is none, -2 is not asked for. The same seed and k give the same batch in any process."""
 
     def __init__(self, args):
         z = np.load(args.pack)
@@ -272,9 +273,10 @@ class Data(torch.utils.data.Dataset):
             for k in range(args.planted)
         ]
         with multiprocessing.Pool(min(args.workers, max(1, len(jobs)))) as pool:
-            planted = pool.map(plant, jobs, chunksize=16)
+            planted = pool.map(synthesize_defects, jobs, chunksize=16)
         print(
-            f"{len(real)} real pairs, {len(drawn)} drawn, {len(planted)} planted with {sum(len(b) for _, b in planted)} defects in {time.time() - began:.0f} s",
+            f"{len(real)} real pairs, {len(drawn)} drawn, {len(planted)} planted with "
+            f"{sum(len(b) for _, b in planted)} defects in {time.time() - began:.0f} s",
             flush=True,
         )
         self.template_of = [*range(len(kinds)), *(int(i) for i in real for _ in range(args.planted))]
@@ -282,9 +284,9 @@ class Data(torch.utils.data.Dataset):
             self.tests = np.concatenate([self.tests, np.array([p for p, _ in planted])])
             boxes += [b for _, b in planted]
         self.truth = boxes
-        self.boxes = np.full((len(boxes), MOST, 5), -1, np.float32)
+        self.boxes = np.full((len(boxes), MAX_BOXES, 5), -1, np.float32)
         for i, b in enumerate(boxes):
-            self.boxes[i, : min(len(b), MOST)] = np.array(b[:MOST], np.float32).reshape(-1, 5)
+            self.boxes[i, : min(len(b), MAX_BOXES)] = np.array(b[:MAX_BOXES], np.float32).reshape(-1, 5)
         self.pools = [real, np.arange(len(kinds), len(boxes)), drawn]
         shares = np.array([s if len(p) else 0 for s, p in zip((0.55, 0.25, 0.2), self.pools)])
         self.counts = [0, *np.rint(self.size * shares / shares.sum())[1:].astype(int)]
@@ -307,8 +309,9 @@ class Data(torch.utils.data.Dataset):
         return tuple(torch.from_numpy(np.stack(v)) for v in zip(*(self.varied(i, rng) for i in chosen)))
 
     def varied(self, i, rng):
-        """A pair turned, mirrored, scaled and shifted, its template a little differently, with the edges and noise of a scan."""
-        # A point q of the input, in px from its centre, shows the point m @ q + t of the picture.
+        """A pair turned, mirrored, scaled and shifted, its template a little differently, with the edges and noise of a
+        scan."""
+        # A point q of the input, in px from its centre, shows the point m @ q + t of the image.
         zoom = (
             math.exp(rng.uniform(-0.26, 0.26)) * np.exp(rng.uniform(-0.05, 0.05, 2))
             if rng.random() < 0.7
@@ -321,7 +324,7 @@ class Data(torch.utils.data.Dataset):
         turn = np.array([[0, -1], [1, 0]]) * rng.normal() * 0.0015
         jitter = np.clip(rng.normal(size=2) * 1.3, -4, 4)
         test, template = self.tests[i], self.templates[self.template_of[i]]
-        boxes, annotated = moved(self.boxes[i], m, t), np.array(rng.random() < ANNOTATED)
+        boxes, annotated = transform_boxes(self.boxes[i], m, t), np.array(rng.random() < ANNOTATED)
         frames = frames_of(boxes[boxes[:, 4] >= 0, :4], SIDE, rng) if annotated else ()
         return (
             np.stack(
@@ -334,11 +337,11 @@ class Data(torch.utils.data.Dataset):
     def scanned(self, bits, m, t, rng, jpeg, frames=()):
         centre = np.full(2, (SIDE - 1) / 2)
         move = np.column_stack([m, centre + t - m @ centre])
-        return self.scan(picture(bits), move, SIDE, rng, jpeg, frames)
+        return self.scan(to_pixels(bits), move, SIDE, rng, jpeg, frames)
 
     def scan(self, x, move, side, rng, jpeg, frames=()):
-        """A square of x, in bytes, as a scanner sees it, with frames drawn into it. What is outside is ground; jpeg is how often it
-        goes through that format."""
+        """A square of x, in bytes, as a scanner sees it, with frames drawn into it. What is outside is ground; jpeg is
+        how often it goes through that format."""
         x = cv2.warpAffine(x, move, (side, side), flags=cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP, borderValue=255)
         if rng.random() < 0.5:
             x = cv2.GaussianBlur(x, (0, 0), rng.uniform(0.3, 1.5))
@@ -359,17 +362,17 @@ class Data(torch.utils.data.Dataset):
     def plain(self, indices):
         return torch.from_numpy(
             np.stack(
-                [np.stack([picture(self.tests[i]), picture(self.templates[self.template_of[i]])]) for i in indices]
+                [np.stack([to_pixels(self.tests[i]), to_pixels(self.templates[self.template_of[i]])]) for i in indices]
             )
         )
 
 
-def picture(bits):
+def to_pixels(bits):
     return (1 - unpack(bits)) * np.uint8(255)
 
 
 def frames_of(boxes, side, rng):
-    """What somebody may have framed in a picture: most of its defects, and a few places that are none, [k,4] in px."""
+    """What somebody may have framed in an image: most of its defects, and a few places that are none, [k,4] in px."""
     found = boxes[rng.random(len(boxes)) < rng.choice([0.5, 1])] + rng.uniform(-6, 6, 4)
     others = int(rng.integers(4))
     middle, size = rng.uniform(0, side, (others, 2)), np.exp(rng.uniform(math.log(18), math.log(90), (others, 2)))
@@ -377,8 +380,8 @@ def frames_of(boxes, side, rng):
 
 
 def annotate(x, frames, rng):
-    """Draw frames into a picture, with names above them, as people and programs do to show what they found. No answer can be read
-    from them: the names are drawn by lot."""
+    """Draw frames into an image, with names above them, as people and programs do to show what they found. No answer
+    can be read from them: the names are drawn by lot."""
     grey, thickness, named, scale = (
         int(rng.integers(70, 200)),
         int(rng.integers(1, 4)),
@@ -401,8 +404,8 @@ def annotate(x, frames, rng):
             cv2.putText(x, name, (x0, y0 - 10), cv2.FONT_HERSHEY_SIMPLEX, scale, 0, 1, cv2.LINE_AA)
 
 
-def moved(boxes, m, t):
-    """Boxes of the picture as boxes of the input. What is cut to less than 0.6 of its area is not asked for."""
+def transform_boxes(boxes, m, t):
+    """Boxes of the image as boxes of the input. What is cut to less than 0.6 of its area is not asked for."""
     b = boxes[:, :4] - SIDE / 2
     corners = np.stack([b[:, [0, 1]], b[:, [2, 1]], b[:, [2, 3]], b[:, [0, 3]]], 1)
     q = (corners - t) @ np.linalg.inv(m).T + SIDE / 2
@@ -418,12 +421,12 @@ def batches(data, args, first):
     """The batches of all steps from the first on, made by other processes in time."""
     return iter(
         torch.utils.data.DataLoader(
-            data, batch_size=None, sampler=Steps(first), num_workers=args.workers, prefetch_factor=4
+            data, batch_size=None, sampler=StepSampler(first), num_workers=args.workers, prefetch_factor=4
         )
     )
 
 
-class Steps(torch.utils.data.Sampler):
+class StepSampler(torch.utils.data.Sampler):
     def __init__(self, first):
         self.first = first
 
@@ -431,8 +434,7 @@ class Steps(torch.utils.data.Sampler):
         return itertools.count(self.first)
 
 
-# ---- the network
-# -------------------------------------------------------------------------------------------------------
+# ---- the network ----
 
 
 def conv(i, o, k=3, s=1, p=None, relu=True):
@@ -474,9 +476,10 @@ class Net(nn.Module):
         return y[:, : len(CLASSES)], y[:, len(CLASSES) :]
 
 
-def whole(state, net):
-    """Weights to start net from. Those of this program when it halved the pictures (up to commit 30af679) are carried over: eight
-    channels of the first layer take the means of 2x2 px that the 8x8 convolution saw, the others start unheard."""
+def upgrade_weights(state, net):
+    """Weights to start net from. Those of this program when it halved the images (up to commit 30af679) are carried
+    over: eight channels of the first layer take the means of 2x2 px that the 8x8 convolution saw, the others start
+    unheard."""
     if "s32.0.0.weight" in state:
         return state
     stages = {"s4": "s8", "s8": "s16", "s16": "s32", "from8": "from16", "from16": "from32"}
@@ -492,16 +495,16 @@ def whole(state, net):
     return {**out, "s4.0.weight": first, "s4.0.bias": bias, "s8.0.0.weight": second}
 
 
-def turned(x, view):
+def dihedral(x, view):
     """One of the eight ways to mirror and turn a square map: bits of view are columns, rows and the diagonal."""
     dims = [d for bit, d in ((1, -1), (2, -2)) if view & bit]
     x = x.transpose(-1, -2) if view & 4 else x
     return x.flip(dims) if dims else x
 
 
-def seen(net, x, view):
+def predict_view(net, x, view):
     """What net says of x when it is shown turned, turned back."""
-    logits, distances = net(turned(x, view))
+    logits, distances = net(dihedral(x, view))
     dims = [d for bit, d in ((1, -1), (2, -2)) if view & bit]
     logits, distances = (v.flip(dims).transpose(-1, -2) if view & 4 else v.flip(dims) for v in (logits, distances))
     sides = [0, 1, 2, 3]  # left, top, right, bottom
@@ -518,50 +521,49 @@ def boxes_of(distances):
     return torch.stack([x - d[:, 0], y - d[:, 1], x + d[:, 2], y + d[:, 3]], 1)
 
 
-def fours_of(images):
+def pack_pixels(images):
     """Bytes [N,2,SIDE,SIDE] as [N,SIDE,SIDE/4,8]: four px in a row of one plane, then of the other."""
     return images.reshape(-1, 2, SIDE, SIDE // 4, 4).permute(0, 2, 3, 1, 4).reshape(-1, SIDE, SIDE // 4, 8)
 
 
-def rows_of(first):
-    """A convolution of 4x4 px and stride 4 over two planes, as one over fours of px: the same sum, which int8 kernels read in
-    fewer pieces."""
+def packed_conv(first):
+    """A convolution of 4x4 px and stride 4 over two planes, as one over fours of px: the same sum, which int8 kernels
+    read in fewer pieces."""
     rows = nn.Conv2d(8, first.out_channels, (4, 1), (4, 1)).to(first.weight.device)
     rows.weight.data = first.weight.data.permute(0, 1, 3, 2).reshape(-1, 8, 4, 1).contiguous()
     rows.bias = first.bias
     return rows
 
 
-def stems(fours):
+def stem_input(fours):
     """Fours of px as what the first layer takes."""
     return fours.permute(0, 3, 1, 2).float() * (1 / 255)
 
 
-class Served(nn.Module):
-    """What is exported: bytes in, peaks and boxes out. A defect is of one class: a peak beside which another class is surer
-    keeps as much of its score as that one leaves."""
+class ExportedDetector(nn.Module):
+    """What is exported: bytes in, peaks and boxes out. A defect is of one class: a peak beside which another class is
+    surer keeps as much of its score as that one leaves."""
 
     def __init__(self, net):
         super().__init__()
         self.net = copy.deepcopy(net)
-        self.net.s4[0] = rows_of(self.net.s4[0])
+        self.net.s4[0] = packed_conv(self.net.s4[0])
 
     def forward(self, images):
-        return self.of(fours_of(images))
+        return self.of(pack_pixels(images))
 
     def of(self, fours):
-        logits, distances = self.net(stems(fours))
+        logits, distances = self.net(stem_input(fours))
         top = F.max_pool2d(logits, 3, 1, 1)
         surest = top.amax(1, keepdim=True)
         left = torch.where(surest > logits, 1 - torch.sigmoid(surest), torch.ones_like(logits))
         return torch.sigmoid(logits) * (logits == top).float() * left, boxes_of(distances)
 
 
-# ---- what is learnt
-# ----------------------------------------------------------------------------------------------------
+# ---- what is learnt ----
 
 
-def loss_of(logits, distances, boxes):
+def detection_loss(logits, distances, boxes):
     """Focal loss on Gaussian peaks, and GIoU of the nine cells around each centre."""
     n, device = boxes.shape[0], boxes.device
     kind = boxes[..., 4]
@@ -576,9 +578,10 @@ def loss_of(logits, distances, boxes):
     hot = (gy[..., :, None] * gx[..., None, :]) * here[..., None, None]
     target = torch.stack([(hot * (kind == c)[..., None, None]).amax(1) for c in range(len(CLASSES))], 1)
     ignored = kind == -2
-    inside = lambda low, high: (
-        ((at[None, None] + 0.5) * STRIDE > low[..., None]) & ((at[None, None] + 0.5) * STRIDE < high[..., None])
-    )
+
+    def inside(low, high):
+        return ((at[None, None] + 0.5) * STRIDE > low[..., None]) & ((at[None, None] + 0.5) * STRIDE < high[..., None])
+
     hidden = (
         inside(boxes[..., 1], boxes[..., 3])[..., :, None]
         & inside(boxes[..., 0], boxes[..., 2])[..., None, :]
@@ -602,16 +605,16 @@ def loss_of(logits, distances, boxes):
         .flatten(2)
         .gather(2, flat[:, None].expand(-1, 4, -1))
         .permute(0, 2, 1)
-        .reshape(n, MOST, 9, 4)
+        .reshape(n, MAX_BOXES, 9, 4)
     )
     overlap = giou(guess, boxes[..., None, :4])
     fit = ((1 - overlap).mean(-1) * here).sum() / count
     return heat + 2 * fit, heat.detach(), fit.detach()
 
 
-def likeness(logits, distances, taught):
-    """How far the network is from its teacher where either sees something: divergence of the scores an object, and of the
-    logarithms of its sides."""
+def distillation_loss(logits, distances, taught):
+    """How far the network is from its teacher where either sees something: divergence of the scores an object, and of
+    the logarithms of its sides."""
     taught_logits, taught_distances = (v.float() for v in taught)
     p = torch.sigmoid(taught_logits)
     divergence = F.binary_cross_entropy_with_logits(
@@ -629,24 +632,27 @@ def likeness(logits, distances, taught):
 
 def giou(a, b):
     inter = (torch.minimum(a[..., 2:], b[..., 2:]) - torch.maximum(a[..., :2], b[..., :2])).clamp(min=0).prod(-1)
-    area = lambda v: (v[..., 2:4] - v[..., :2]).clamp(min=0).prod(-1)
+
+    def area(v):
+        return (v[..., 2:4] - v[..., :2]).clamp(min=0).prod(-1)
+
     union = area(a) + area(b) - inter
     hull = (torch.maximum(a[..., 2:], b[..., 2:]) - torch.minimum(a[..., :2], b[..., :2])).clamp(min=0).prod(-1)
     return inter / union.clamp(min=1e-6) - (hull - union) / hull.clamp(min=1e-6)
 
 
-# ---- how good it is
-# ----------------------------------------------------------------------------------------------------
+# ---- how good it is ----
 
 
 def detections(served, data, indices, floor=0.01, batch=50):
-    """(picture, class, score, box in picture px) of every peak that class-wise suppression at 0.45 leaves. served is what is exported."""
+    """(image, class, score, box in image px) of every peak that class-wise suppression at 0.45 leaves. served is what
+    is exported."""
     out = []
     for k in range(0, len(indices), batch):
         part = indices[k : k + batch]
         x = data.plain(part).to(next(served.parameters()).device)
         scores, boxes = (v.float().cpu().numpy() for v in served(x))
-        for j, picture in enumerate(part):
+        for j, image in enumerate(part):
             found = []
             for c, y, x_ in zip(*np.nonzero(scores[j] >= floor)):
                 found.append((scores[j, c, y, x_], c, boxes[j, :, y, x_].clip(0, SIDE)))
@@ -654,7 +660,7 @@ def detections(served, data, indices, floor=0.01, batch=50):
             for s, c, b in sorted(found, key=lambda f: -f[0])[:300]:
                 if not any(k_ == c and iou(b, o) > 0.45 for _, k_, o in kept):
                     kept.append((s, c, b))
-            out += [(int(picture), int(c), float(s), b) for s, c, b in kept]
+            out += [(int(image), int(c), float(s), b) for s, c, b in kept]
     return out
 
 
@@ -672,13 +678,11 @@ def measure(found, truth, indices, limit=0.33):
         wanted = {int(i): [b[:4] for b in truth[i] if b[4] == c] for i in indices}
         used = {i: [False] * len(b) for i, b in wanted.items()}
         hits = []
-        for picture, _, s, box in sorted((f for f in found if f[1] == c), key=lambda f: -f[2]):
-            best = max(
-                ((iou(box, b), k) for k, b in enumerate(wanted[picture]) if not used[picture][k]), default=(0, -1)
-            )
+        for image, _, s, box in sorted((f for f in found if f[1] == c), key=lambda f: -f[2]):
+            best = max(((iou(box, b), k) for k, b in enumerate(wanted[image]) if not used[image][k]), default=(0, -1))
             hit = best[0] > limit
             if hit:
-                used[picture][best[1]] = True
+                used[image][best[1]] = True
             hits.append((s, hit))
         total = sum(len(b) for b in wanted.values())
         ranked += hits
@@ -702,7 +706,7 @@ def f_at(ranked, total, threshold):
     return 200 * tp / max(called + total, 1)
 
 
-def judge(served, data, report=print):
+def evaluate(served, data, report=print):
     threshold, figures = None, {}
     with torch.no_grad():
         for name, indices in data.judged.items():
@@ -721,13 +725,14 @@ def judge(served, data, report=print):
                 at=at,
             )
             report(
-                f"  {name}: {len(indices)} pictures, mAP {np.nanmean(aps):.2f} ({' '.join(f'{a:.1f}' for a in aps)}), @0.5 {strict:.2f}, F {f_at(ranked, total, threshold):.2f} at {threshold:.3f} (best {f:.2f} at {at:.3f})"
+                f"  {name}: {len(indices)} images, mAP {np.nanmean(aps):.2f} ({' '.join(f'{a:.1f}' for a in aps)}), "
+                f"@0.5 {strict:.2f}, F {f_at(ranked, total, threshold):.2f} at {threshold:.3f} (best {f:.2f} at "
+                f"{at:.3f})"
             )
     return figures
 
 
-# ---- the run
-# -----------------------------------------------------------------------------------------------------------
+# ---- the run ----
 
 
 def train(args):
@@ -742,15 +747,15 @@ def train(args):
         torch.backends.cuda.matmul.allow_tf32 = torch.backends.cudnn.allow_tf32 = True
         torch.backends.cudnn.benchmark = bfloat16 = True
     started = time.time()
-    data = Data(args)
+    data = BoardData(args)
     widths = tuple(int(v) for v in args.widths.split(","))
     depths = tuple(int(v) for v in args.depths.split(","))
     net = Net(args.fine, widths, depths, args.head).to(device, memory_format=torch.channels_last)
     if args.start and args.start.suffix == ".onnx":
         load(args.start, net, "net", device)
-        normalise(net, floats(data.plain(data.pools[0][:50]), device))
+        normalise(net, to_float(data.plain(data.pools[0][:50]), device))
     elif args.start:
-        net.load_state_dict(whole(torch.load(args.start, map_location=device), net))
+        net.load_state_dict(upgrade_weights(torch.load(args.start, map_location=device), net))
     ema = copy.deepcopy(net).eval()
     teacher = None
     if args.teacher:
@@ -767,7 +772,7 @@ def train(args):
     checkpoint = args.out / "checkpoint.pt"
     parts = {"net": net, "ema": ema, "opt": opt}
     if checkpoint.exists():
-        step, spent = restore(checkpoint, parts, device)
+        step, spent = load_checkpoint(checkpoint, parts, device)
 
     made = batches(data, args, step)
     began = time.time()
@@ -785,16 +790,16 @@ def train(args):
             g["lr"] = rate
         x, boxes, annotated = next(made)
         with torch.autocast(device.type, dtype=torch.bfloat16, enabled=bfloat16):
-            images = floats(x, device)
+            images = to_float(x, device)
             logits, distances = net(images)
             if teacher:
                 with torch.no_grad():
                     views = np.random.default_rng([args.seed, step, 1]).choice(8, args.views, replace=False)
-                    taught = [sum(v) / args.views for v in zip(*(seen(teacher, images, int(v)) for v in views))]
-        loss, heat, fit = loss_of(logits, distances, boxes.to(device))
+                    taught = [sum(v) / args.views for v in zip(*(predict_view(teacher, images, int(v)) for v in views))]
+        loss, heat, fit = detection_loss(logits, distances, boxes.to(device))
         if teacher:
             clear = ~annotated.to(device)  # the teacher may know nothing of frames
-            alike = likeness(logits[clear], distances[clear], [v[clear] for v in taught])
+            alike = distillation_loss(logits[clear], distances[clear], [v[clear] for v in taught])
             loss = loss + args.lesson * alike
         opt.zero_grad(set_to_none=True)
         loss.backward()
@@ -810,20 +815,22 @@ def train(args):
                 a.copy_(b)
         if time.time() - shown > args.report:
             print(
-                f"step {step}, {done:.1%}, {step * args.batch / (spent + time.time() - began):.0f} pictures/s, rate {rate:.5f}, loss {loss.item():.3f} (heat {heat.item():.3f}, fit {fit.item():.3f}{f', teacher {alike.item():.3f}' if teacher else ''})",
+                f"step {step}, {done:.1%}, {step * args.batch / (spent + time.time() - began):.0f} images/s, rate "
+                f"{rate:.5f}, loss {loss.item():.3f} (heat {heat.item():.3f}, fit "
+                f"{fit.item():.3f}{f', teacher {alike.item():.3f}' if teacher else ''})",
                 flush=True,
             )
             shown = time.time()
         if time.time() - saved > 600:
             spent, began = spent + time.time() - began, time.time()
-            keep(checkpoint, parts, step, spent)
+            save_checkpoint(checkpoint, parts, step, spent)
             saved = time.time()
     spent += time.time() - began
-    settle(ema, made, max(20, 3000 // args.batch), device)
-    keep(checkpoint, parts, step, spent)
+    recalibrate_batch_norm(ema, made, max(20, 3000 // args.batch), device)
+    save_checkpoint(checkpoint, parts, step, spent)
     print(f"{step} steps of {args.batch} in {spent:.0f} s", flush=True)
-    served = Served(ema).eval()
-    figures = judge(served, data, lambda line: print(line, flush=True))
+    served = ExportedDetector(ema).eval()
+    figures = evaluate(served, data, lambda line: print(line, flush=True))
     (args.out / "figures.json").write_text(
         json.dumps(
             {
@@ -840,7 +847,7 @@ def train(args):
         export(served, args.out / "1" / "model.onnx")
 
 
-def keep(checkpoint, parts, step, spent):
+def save_checkpoint(checkpoint, parts, step, spent):
     """Write a checkpoint: the states of parts, a dictionary of networks and optimiser, and how far the run is."""
     torch.save(
         {**{name: part.state_dict() for name, part in parts.items()}, "step": step, "spent": spent},
@@ -849,7 +856,7 @@ def keep(checkpoint, parts, step, spent):
     os.replace(checkpoint.with_suffix(".tmp"), checkpoint)
 
 
-def restore(checkpoint, parts, device):
+def load_checkpoint(checkpoint, parts, device):
     """Bring parts to where a checkpoint was written; returns the step and the seconds spent."""
     held = torch.load(checkpoint, map_location=device)
     for name, part in parts.items():
@@ -858,11 +865,11 @@ def restore(checkpoint, parts, device):
     return held["step"], held["spent"]
 
 
-def floats(x, device):
+def to_float(x, device):
     return (x.to(device).float() / 255).contiguous(memory_format=torch.channels_last)
 
 
-def settle(ema, made, batches, device):
+def recalibrate_batch_norm(ema, made, batches, device):
     """Batch normalisation's means for the averaged weights, from what they are trained on."""
     norms = [m for m in ema.modules() if isinstance(m, nn.BatchNorm2d)]
     for m in norms:
@@ -871,7 +878,7 @@ def settle(ema, made, batches, device):
         m.train()
     with torch.no_grad():
         for _ in range(batches):
-            ema(floats(next(made)[0], device))
+            ema(to_float(next(made)[0], device))
     ema.eval()
 
 
@@ -909,7 +916,7 @@ def main():
         "--pack",
         type=pathlib.Path,
         default=pathlib.Path("build/boards/pack.npz"),
-        help="all pictures in one file; made where it is missing",
+        help="all images in one file; made where it is missing",
     )
     p.add_argument(
         "--out",
@@ -926,7 +933,7 @@ def main():
     p.add_argument("--rate", type=float, default=2e-3, help="highest learning rate")
     p.add_argument("--decay", type=float, default=0.02, help="weight decay")
     p.add_argument("--ema", type=float, default=0.9995, help="share that the averaged weights keep at each step")
-    p.add_argument("--planted", type=int, default=3, help="pictures with planted defects for each template")
+    p.add_argument("--planted", type=int, default=3, help="images with planted defects for each template")
     p.add_argument("--widths", default="32,64,128")
     p.add_argument("--depths", default="1,3,2")
     p.add_argument("--head", type=int, default=64)
@@ -934,18 +941,20 @@ def main():
     p.add_argument(
         "--start",
         type=pathlib.Path,
-        help="weights.pt of another run, or a model.onnx that train_look.py wrote, to go on from (with a lower --rate)",
+        help="weights.pt of another run, or a model.onnx that train_refiner.py wrote, to go on from (with a lower "
+        "--rate)",
     )
     p.add_argument(
         "--teacher",
         type=pathlib.Path,
-        help="weights.pt of a trained network, or such a model.onnx: learn also what it says on the mean of --views turned pictures",
+        help="weights.pt of a trained network, or such a model.onnx: learn also what it says on the mean of --views "
+        "turned images",
     )
     p.add_argument(
         "--views",
         type=int,
         default=2,
-        help="views of a picture that the teacher sees at each step, of the eight that there are",
+        help="views of an image that the teacher sees at each step, of the eight that there are",
     )
     p.add_argument("--lesson", type=float, default=2, help="weight of the teacher's part in the loss")
     p.add_argument("--seed", type=int, default=1)

@@ -1,23 +1,23 @@
 #!/usr/bin/env python3
 """Train the classifier of hot-rolled steel strip (X-SDD, seven kinds of defect) and write it as a model version.
 
-    python3 models/training/train_steel.py --data ../shared/data/x_sdd --out build/steel
-    python3 models/training/train_steel.py --data ../shared/data/x_sdd --pack build/steel.npz       # the set as one small file
+    python3 models/training/train_steel.py --data X_SDD --out build/steel
+    python3 models/training/train_steel.py --data X_SDD --pack build/steel.npz  # the set as one small file
     python3 models/training/train_steel.py --data-pack build/steel.npz --device cuda --minutes 7 --out build/steel
 
 writes into --out:
     1/model.onnx, 1/model.yaml   the model version
-    report.json                  cross-validated figures, each fold's, the confusion matrix, the pictures that were missed
+    report.json                  cross-validated figures, each fold's, the confusion matrix, the images that were missed
 
-How: the training pictures are split into folds, pictures that look alike on one side. In each fold a large network, the
-teacher, learns from the other folds, and a small one, the student, learns the teacher's answers; the student's answers on the fold
-that neither has seen are the cross-validated figures. The student that ships learns from all pictures and the mean answer of
-all folds' teachers. Each step's pictures are new: flipped, turned a little, scaled, moved, lit otherwise, with noise, blur and JPEG
-blocks, some blended with another picture.
+How: the training images are split into folds, images that look alike on one side. In each fold a large network, the
+teacher, learns from the other folds, and a small one, the student, learns the teacher's answers; the student's answers
+on the fold that neither has seen are the cross-validated figures. The student that ships learns from all images and the
+mean answer of all folds' teachers. Each step's images are new: flipped, turned a little, scaled, moved, lit otherwise,
+with noise, blur and JPEG blocks, some blended with another image.
 
-On the CPU every stage has a fixed number of steps, so that a seed gives the same network again. With --minutes each stage
-has a share of that time instead. The same command goes on where an interrupted one stopped (a checkpoint every ten minutes,
-in --work). PyTorch 1.13 or later and NumPy; OpenCV to read pictures from a folder.
+On the CPU every stage has a fixed number of steps, so that a seed gives the same network again. With --minutes each
+stage has a share of that time instead. The same command goes on where an interrupted one stopped (a checkpoint every
+ten minutes, in --work). PyTorch 1.13 or later and NumPy; OpenCV to read images from a folder.
 """
 
 import argparse
@@ -45,7 +45,7 @@ CLASSES = [
     "slag inclusion",
     "surface scratch",
 ]
-SIZE = 128  # px, of the pictures and of the network's input
+SIZE = 128  # px, of the images and of the network's input
 GREY, SPAN = 128.0, 32.0  # pixel values become (v - GREY) / SPAN
 
 TEACHER = {"widths": (32, 64, 128, 192), "depths": (1, 3, 4, 2)}  # 260 MMAC
@@ -87,7 +87,7 @@ batch_sizes: [1, 2, 4, 8]
 
 
 def read_folder(folder):
-    """Returns names and pictures uint8 [n, SIZE, SIZE] and class numbers of train.txt, made as the service makes them."""
+    """Returns names and images uint8 [n, SIZE, SIZE] and class numbers of train.txt, made as the service makes them."""
     import cv2
 
     split = folder / "train.txt"
@@ -96,21 +96,21 @@ def read_folder(folder):
     names = [line for line in split.read_text().splitlines() if line.strip()]
     images, classes = [], []
     for name in names:
-        picture = cv2.imread(str(folder / name), cv2.IMREAD_GRAYSCALE)
-        if picture is None:
-            sys.exit(f"{folder / name}: not a picture that OpenCV reads")
+        image = cv2.imread(str(folder / name), cv2.IMREAD_GRAYSCALE)
+        if image is None:
+            sys.exit(f"{folder / name}: not an image that OpenCV reads")
         kind = pathlib.PurePosixPath(name).parent.name
         if kind not in CLASSES:
             sys.exit(f"{split}: {name!r} is in no folder of {', '.join(CLASSES)}")
-        if picture.shape != (SIZE, SIZE):
-            picture = cv2.resize(picture, (SIZE, SIZE), interpolation=cv2.INTER_LINEAR)
-        images.append(picture)
+        if image.shape != (SIZE, SIZE):
+            image = cv2.resize(image, (SIZE, SIZE), interpolation=cv2.INTER_LINEAR)
+        images.append(image)
         classes.append(CLASSES.index(kind))
     return names, np.stack(images), np.array(classes)
 
 
 def shift_windows(n, reach):
-    """Pairs of windows of an n x n thumbnail that lie on each other when one picture is moved by up to reach cells."""
+    """Pairs of windows of an n x n thumbnail that lie on each other when one image is moved by up to reach cells."""
     for dy in range(-reach, reach + 1):
         for dx in range(-reach, reach + 1):
             yield (
@@ -127,10 +127,10 @@ def standardised(windows):
     return np.where(length > 0.5 * rows.shape[1] ** 0.5, rows / np.maximum(length, 1e-6), 0).astype(np.float32)
 
 
-def look_alikes(images, alike=0.92, cells=16, reach=5):
-    """Returns a group number for each picture. Two are in one group if their thumbnails correlate by alike or more, one of
-    them moved by up to reach cells (a third of the picture) and mirrored: the same mark cut out twice, or a roll's mark
-    on its next turn."""
+def near_duplicate_groups(images, alike=0.92, cells=16, reach=5):
+    """Returns a group number for each image. Two are in one group if their thumbnails correlate by alike or more, one
+    of them moved by up to reach cells (a third of the image) and mirrored: the same mark cut out twice, or a roll's
+    mark on its next turn."""
     step = SIZE // cells
     thumbs = images.reshape(len(images), cells, step, cells, step).mean((2, 4)).astype(np.float32)
     group = np.arange(len(images))
@@ -148,11 +148,11 @@ def load(args):
         pack = np.load(args.data_pack)
         return [str(n) for n in pack["names"]], pack["images"], pack["classes"].astype(np.int64), pack["groups"]
     names, images, classes = read_folder(args.data)
-    return names, images, classes, look_alikes(images)
+    return names, images, classes, near_duplicate_groups(images)
 
 
 def split_folds(classes, groups, folds, seed):
-    """Returns a fold number for each picture: groups stay whole, classes are spread evenly."""
+    """Returns a fold number for each image: groups stay whole, classes are spread evenly."""
     rng = np.random.RandomState(seed)
     members = [np.flatnonzero(groups == g) for g in rng.permutation(groups.max() + 1)]
     members.sort(key=len, reverse=True)
@@ -167,14 +167,14 @@ def split_folds(classes, groups, folds, seed):
     return fold
 
 
-# Pictures as a camera might have seen them otherwise. All take and give float [b, 1, SIZE, SIZE], 0..255.
+# Images as a camera might have seen them otherwise. All take and give float [b, 1, SIZE, SIZE], 0..255.
 
 
 def uniform(n, low, high, device):
     return low + (high - low) * torch.rand(n, 1, 1, 1, device=device)
 
 
-def move(x):
+def random_affine(x):
     """Flips, turns by up to 8 degrees, scales and moves. No quarter turns: the rolling direction tells kinds apart."""
     b, device = len(x), x.device
     turn = uniform(b, -0.14, 0.14, device).view(b)
@@ -187,8 +187,8 @@ def move(x):
     return F.grid_sample(x, grid, mode="bilinear", padding_mode="reflection", align_corners=False)
 
 
-def relight(x):
-    """Changes contrast and brightness, as a whole and slowly across the picture."""
+def jitter_lighting(x):
+    """Changes contrast and brightness, as a whole and slowly across the image."""
     b, device = len(x), x.device
     slope = F.interpolate(
         torch.randn(b, 1, 2, 2, device=device), size=x.shape[-2:], mode="bilinear", align_corners=True
@@ -197,7 +197,7 @@ def relight(x):
     return (x - GREY) * contrast + GREY + slope * uniform(b, 0, 8, device) + uniform(b, -10, 10, device)
 
 
-def roughen(x):
+def blur_and_noise(x):
     """Blurs a third a little and adds a little noise to all."""
     b, device = len(x), x.device
     blurred = F.avg_pool2d(F.pad(x, (1, 1, 1, 1), mode="reflect"), 3, 1)
@@ -206,8 +206,8 @@ def roughen(x):
 
 
 class Jpeg(nn.Module):
-    """Rounds the 8x8 blocks' cosines as a JPEG file of quality 50 to 98 does. Only one class of the set has PNG files: without
-    this their missing blocks would tell the class."""
+    """Rounds the 8x8 blocks' cosines as a JPEG file of quality 50 to 98 does. Only one class of the set has PNG files:
+    without this their missing blocks would tell the class."""
 
     LUMINANCE = [
         16,
@@ -294,12 +294,12 @@ class Jpeg(nn.Module):
 
 
 def augment(x, jpeg):
-    x = roughen(relight(move(x))).clamp(0, 255)
+    x = blur_and_noise(jitter_lighting(random_affine(x))).clamp(0, 255)
     return torch.where(uniform(len(x), 0, 1, x.device) < 0.5, jpeg(x), x).clamp(0, 255)
 
 
-def blend(x, targets, share):
-    """Blends a share of the pictures, and their targets, with the next picture's."""
+def mixup(x, targets, share):
+    """Blends a share of the images, and their targets, with the next image's."""
     b = len(x)
     lam = torch.where(
         uniform(b, 0, 1, x.device) < share, uniform(b, 0.5, 1, x.device), torch.ones(b, 1, 1, 1, device=x.device)
@@ -312,8 +312,8 @@ def blend(x, targets, share):
 
 
 class Block(nn.Module):
-    """A 3x3 and a 1x1 convolution and, where shapes allow, the identity, each normalised, summed: one 3x3 convolution once it
-    is trained (RepVGG)."""
+    """A 3x3 and a 1x1 convolution and, where shapes allow, the identity, each normalised, summed: one 3x3 convolution
+    once it is trained (RepVGG)."""
 
     def __init__(self, wide_in, wide_out, stride):
         super().__init__()
@@ -343,7 +343,7 @@ class Block(nn.Module):
 
 
 class Net(nn.Module):
-    """Pictures float [b, 1, SIZE, SIZE], 0..255, to logits [b, classes]. Each stage halves the size."""
+    """Images float [b, 1, SIZE, SIZE], 0..255, to logits [b, classes]. Each stage halves the size."""
 
     def __init__(self, widths, depths):
         super().__init__()
@@ -361,7 +361,7 @@ class Net(nn.Module):
         return self.head(self.drop(torch.cat([x.mean((2, 3)), x.amax((2, 3))], 1)))
 
 
-class Plain(nn.Module):
+class MergedNet(nn.Module):
     """A trained Net with each block merged into one convolution, for answers only."""
 
     def __init__(self, layers, head):
@@ -378,7 +378,7 @@ class Plain(nn.Module):
         moved = [
             (w.to(device).contiguous(memory_format=torch.channels_last), b.to(device), s) for w, b, s in self.layers
         ]
-        return Plain(moved, tuple(t.to(device) for t in self.head))
+        return MergedNet(moved, tuple(t.to(device) for t in self.head))
 
     def forward(self, x):
         x = ((x - GREY) / SPAN).contiguous(memory_format=torch.channels_last)
@@ -454,7 +454,8 @@ def save(path, state):
 
 
 class Stage:
-    """Trains one network on some of the pictures. Its file in --work is a checkpoint until it is done, then the merged network."""
+    """Trains one network on some of the images. Its file in --work is a checkpoint until it is done, then the merged
+    network."""
 
     def __init__(self, args, name, spec, indices, seed):
         self.args, self.name, self.spec, self.indices, self.seed = args, name, spec, indices, seed
@@ -462,11 +463,11 @@ class Stage:
         self.saved = torch.load(self.path, map_location="cpu") if self.path.exists() else None
 
     def plain(self):
-        return Plain(*self.saved["plain"]).on(self.args.device)
+        return MergedNet(*self.saved["plain"]).on(self.args.device)
 
     def run(self, data, progress, teachers):
-        """data: images uint8 [n, 1, SIZE, SIZE] and class numbers [n], on the device. teachers: networks whose mean answer makes half of
-        the target; none: the classes alone, smoothed. Returns the merged network."""
+        """data: images uint8 [n, 1, SIZE, SIZE] and class numbers [n], on the device. teachers: networks whose mean
+        answer makes half of the target; none: the classes alone, smoothed. Returns the merged network."""
         if self.saved and "plain" in self.saved:
             return self.plain()
         torch.manual_seed(self.seed)
@@ -492,7 +493,7 @@ class Stage:
             if progress.done % 50 == 0:  # reading the loss waits for the device, so that the clock means something
                 value = loss.item()
                 mean = value if mean is None else 0.8 * mean + 0.2 * value
-                end_if_alone()
+                exit_if_orphaned()
             if progress.done % 500 == 0:
                 print(f"{self.name}: step {progress.done}, {100 * at:.0f} %, loss {mean:.3f}", flush=True)
             if time.time() - last > args.checkpoint:
@@ -503,7 +504,7 @@ class Stage:
     def step(self, net, optimiser, images, classes, teachers, jpeg):
         x = augment(images.float(), jpeg)
         targets = F.one_hot(classes, len(CLASSES)).float()
-        x, targets = blend(x, targets, 0.5 if teachers else 0.3)
+        x, targets = mixup(x, targets, 0.5 if teachers else 0.3)
         with torch.autocast(self.args.device, dtype=torch.bfloat16, enabled=self.args.device == "cuda"):
             if teachers:
                 with torch.no_grad():
@@ -541,12 +542,13 @@ class Stage:
         )
 
     def finish(self, net, progress, loss):
-        plain = Plain.of(net).on("cpu")
+        plain = MergedNet.of(net).on("cpu")
         seconds = time.time() - progress.begun
         self.saved = {"plain": (plain.layers, plain.head), "done": progress.done, "seconds": seconds}
         save(self.path, self.saved)
         print(
-            f"{self.name}: done, {progress.done} steps in {seconds:.0f} s, loss {loss if loss is not None else math.nan:.3f}",
+            f"{self.name}: done, {progress.done} steps in {seconds:.0f} s, loss "
+            f"{loss if loss is not None else math.nan:.3f}",
             flush=True,
         )
         return self.plain()
@@ -559,7 +561,7 @@ def prepare(args):
     torch.backends.cudnn.allow_tf32 = False  # what is not trained in bfloat16 is to be exact
 
 
-def end_if_alone():
+def exit_if_orphaned():
     """Ends this fold's process if the one that started it was killed: its successor trains the same stage."""
     parent = multiprocessing.parent_process()
     if parent is not None and not parent.is_alive():
@@ -570,26 +572,28 @@ def on_device(args, images, classes):
     return torch.from_numpy(images)[:, None].to(args.device), torch.from_numpy(classes).to(args.device)
 
 
-def until(args, share):
+def stage_deadline(args, share):
     return None if args.minutes is None else args.begun + 60 * args.minutes * share
 
 
 def run_fold(args, fold, images, classes, folds):
-    """Trains the fold's teacher and student on the other folds. Returns the fold's number and what both say of its own pictures."""
+    """Trains the fold's teacher and student on the other folds. Returns the fold's number and what both say of its own
+    images."""
     prepare(args)
     rest, own = torch.from_numpy(np.flatnonzero(folds != fold)).to(args.device), folds == fold
     data = on_device(args, images, classes)
     teacher = Stage(args, f"teacher{fold}", TEACHER, rest, args.seed + 100 + fold).run(
-        data, Progress(args.teacher_steps, until(args, TEACHER_UNTIL)), []
+        data, Progress(args.teacher_steps, stage_deadline(args, TEACHER_UNTIL)), []
     )
     student = Stage(args, f"student{fold}", STUDENT, rest, args.seed + 200 + fold).run(
-        data, Progress(args.student_steps, until(args, FOLDS_UNTIL)), [teacher]
+        data, Progress(args.student_steps, stage_deadline(args, FOLDS_UNTIL)), [teacher]
     )
     return fold, scores_of(teacher, images[own], args.device), scores_of(student, images[own], args.device)
 
 
 def run_folds(args, images, classes, folds):
-    """Returns what the folds' teachers and students say of all pictures that they have not seen: two of float [n, classes]."""
+    """Returns what the folds' teachers and students say of all images that they have not seen: two of float [n,
+    classes]."""
     by_teacher, by_student = np.zeros((2, len(classes), len(CLASSES)), np.float32)
     for fold, teacher, student in answers_by_fold(args, images, classes, folds):
         own = folds == fold
@@ -602,8 +606,8 @@ def run_folds(args, images, classes, folds):
 
 
 def answers_by_fold(args, images, classes, folds):
-    """Yields what run_fold returns, for each fold. With --jobs in processes of their own: one process alone leaves a GPU idle
-    while it prepares the next small step."""
+    """Yields what run_fold returns, for each fold. With --jobs in processes of their own: one process alone leaves a
+    GPU idle while it prepares the next small step."""
     if args.jobs == 1:
         for fold in range(args.folds):
             yield run_fold(args, fold, images, classes, folds)
@@ -637,7 +641,7 @@ def figures(scores, classes):
 
 
 def spread(scores, classes, folds):
-    """Figures over all pictures, and each fold's with mean and standard deviation."""
+    """Figures over all images, and each fold's with mean and standard deviation."""
     each = [figures(scores[folds == f], classes[folds == f]) for f in range(folds.max() + 1)]
     across = {
         k: {
@@ -649,8 +653,8 @@ def spread(scores, classes, folds):
     return {**figures(scores, classes), "across_folds": across, "folds": each}
 
 
-def resampled(scores, classes, rounds=2000):
-    """The middle 95 % of both figures when the pictures are drawn again with replacement."""
+def bootstrap_interval(scores, classes, rounds=2000):
+    """The middle 95 % of both figures when the images are drawn again with replacement."""
     rng, drawn = np.random.RandomState(0), []
     for _ in range(rounds):
         i = rng.randint(0, len(classes), len(classes))
@@ -663,7 +667,7 @@ def report(args, names, classes, groups, folds, by_teacher, by_student, steps):
     matrix, answers = confusion(by_student, classes), by_student.argmax(1)
     sure = by_student.max(1) >= 0.9
     return {
-        "pictures": len(names),
+        "images": len(names),
         "groups_of_look_alikes": int((np.bincount(groups) > 1).sum()),
         "in_them": int(np.isin(groups, np.flatnonzero(np.bincount(groups) > 1)).sum()),
         "seed": args.seed,
@@ -672,7 +676,7 @@ def report(args, names, classes, groups, folds, by_teacher, by_student, steps):
         "minutes": round((time.time() - args.begun) / 60, 1),
         "steps": steps,
         "student": spread(by_student, classes, folds),
-        "student_interval_95": resampled(by_student, classes),
+        "student_interval_95": bootstrap_interval(by_student, classes),
         "teacher": spread(by_teacher, classes, folds),
         "class_f1": dict(zip(CLASSES, np.round(class_f1(matrix), 2).tolist())),
         "confusion": {"rows_are_classes": matrix.tolist(), "labels": CLASSES},
@@ -681,31 +685,35 @@ def report(args, names, classes, groups, folds, by_teacher, by_student, steps):
             "accuracy": round(100 * float((answers == classes)[sure].mean()), 2) if sure.any() else None,
         },
         "missed": [
-            {"picture": names[i], "answer": CLASSES[answers[i]], "score": round(float(by_student[i].max()), 3)}
+            {"image": names[i], "answer": CLASSES[answers[i]], "score": round(float(by_student[i].max()), 3)}
             for i in np.flatnonzero(answers != classes)
         ],
     }
 
 
-def show(r):
+def print_report(r):
     for who in ("teacher", "student"):
         f, across = r[who], r[who]["across_folds"]
         print(
-            f"{who}, cross-validated over {r['pictures']} pictures: accuracy {f['accuracy']} % (folds {across['accuracy']['mean']} +- {across['accuracy']['sd']}), "
+            f"{who}, cross-validated over {r['images']} images: accuracy {f['accuracy']} % (folds "
+            f"{across['accuracy']['mean']} +- {across['accuracy']['sd']}), "
             f"macro-F1 {f['macro_f1']} (folds {across['macro_f1']['mean']} +- {across['macro_f1']['sd']})"
         )
     low = r["student_interval_95"]
     print(
-        f"the shipped model's held-out estimate is its folds' students': accuracy {r['student']['accuracy']} % (95 %: {low['accuracy'][0]} to {low['accuracy'][1]}), "
-        f"macro-F1 {r['student']['macro_f1']} (95 %: {low['macro_f1'][0]} to {low['macro_f1'][1]}); it has learnt from all pictures and {len(r['student']['folds'])} teachers, they from {len(r['student']['folds']) - 1} folds and one teacher"
+        f"the shipped model's held-out estimate is its folds' students': accuracy {r['student']['accuracy']} % (95 %: "
+        f"{low['accuracy'][0]} to {low['accuracy'][1]}), "
+        f"macro-F1 {r['student']['macro_f1']} (95 %: {low['macro_f1'][0]} to {low['macro_f1'][1]}); it has learnt "
+        f"from all images and {len(r['student']['folds'])} teachers, they from {len(r['student']['folds']) - 1} folds "
+        "and one teacher"
     )
     for name, row, f1 in zip(CLASSES, r["confusion"]["rows_are_classes"], r["class_f1"].values()):
         print(f"  {name:36s} F1 {f1:6.2f}  " + " ".join(f"{n:4d}" for n in row))
 
 
-def arguments():
+def parse_arguments():
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--data", type=pathlib.Path, default=pathlib.Path("../shared/data/x_sdd"), help="folder of the set")
+    p.add_argument("--data", type=pathlib.Path, default=pathlib.Path("X_SDD"), help="folder of the set")
     p.add_argument("--data-pack", type=pathlib.Path, help="the set as --pack wrote it, instead of --data")
     p.add_argument("--pack", type=pathlib.Path, help="only write the set into this file (.npz), then stop")
     p.add_argument("--out", type=pathlib.Path, help="folder of the model to write")
@@ -723,10 +731,10 @@ def arguments():
         "--final-steps", type=int, default=3000, help="without --minutes, of the student that ships (default: 3000)"
     )
     p.add_argument("--folds", type=int, default=5)
-    p.add_argument("--batch", type=int, help="pictures a step (default: 64, cuda: 128)")
+    p.add_argument("--batch", type=int, help="images a step (default: 64, cuda: 128)")
     p.add_argument("--rate", type=float, default=0.002, help="highest learning rate (default: 0.002)")
     p.add_argument(
-        "--balance", type=float, default=0.5, help="0: pictures are drawn evenly; 1: classes are (default: 0.5)"
+        "--balance", type=float, default=0.5, help="0: images are drawn evenly; 1: classes are (default: 0.5)"
     )
     p.add_argument("--jobs", type=int, help="folds trained at once (default: 1, cuda: all)")
     p.add_argument("--threads", type=int, help="CPU threads of a process (default: all cores, cuda: 2)")
@@ -746,7 +754,7 @@ def arguments():
 
 
 def main():
-    args = arguments()
+    args = parse_arguments()
     names, images, classes, groups = load(args)
     if args.pack:
         args.pack.parent.mkdir(parents=True, exist_ok=True)
@@ -757,7 +765,7 @@ def main():
             classes=classes.astype(np.uint8),
             groups=groups.astype(np.int32),
         )
-        print(f"{args.pack}: {len(names)} pictures, {args.pack.stat().st_size / 1e6:.1f} MB")
+        print(f"{args.pack}: {len(names)} images, {args.pack.stat().st_size / 1e6:.1f} MB")
         return
     (args.out / "1").mkdir(parents=True, exist_ok=True)
     args.work.mkdir(parents=True, exist_ok=True)
@@ -769,7 +777,7 @@ def main():
     everything = torch.arange(len(classes), device=args.device)
     final = Stage(args, "final", STUDENT, everything, args.seed + 300)
     plain = final.run(
-        on_device(args, images, classes), Progress(args.final_steps, until(args, FINAL_UNTIL)), teachers
+        on_device(args, images, classes), Progress(args.final_steps, stage_deadline(args, FINAL_UNTIL)), teachers
     ).on("cpu")
 
     plain.write(args.out / "1" / "model.onnx")
@@ -779,9 +787,9 @@ def main():
     steps = {name: Stage(args, name, None, None, 0).saved["done"] for name in ("teacher0", "student0", "final")}
     r = report(args, names, classes, groups, folds, by_teacher, by_student, steps)
     r["check_scores"] = scores_of(plain, images[:16], "cpu").tolist()
-    r["final_on_its_own_training_pictures"] = figures(scores_of(plain, images, "cpu"), classes)
+    r["final_on_its_own_training_images"] = figures(scores_of(plain, images, "cpu"), classes)
     (args.out / "report.json").write_text(json.dumps(r, indent=1))
-    show(r)
+    print_report(r)
     print(f"{args.out}: model version and report.json, {r['minutes']} minutes")
 
 

@@ -4,11 +4,12 @@
     models/training/x_sdd.py --data ../shared/data/x_sdd --split val --out build/x-sdd-val
 
 writes into --out:
-    images/CLASS/NAME.png    the pictures, as they are; a class is named as the set names it
+    images/CLASS/NAME.png    the images, as they are; a class is named as the set names it
     recipes/x-sdd.yaml       a recipe for the model steel
 
-The set's folder holds train.txt, and may hold test.txt. From train.txt `--split val` takes a fifth of each class, drawn by
---seed, and `--split train` the rest; `--split all` takes both. A model that was trained on all of train.txt has seen val.
+The set's folder holds train.txt, and may hold test.txt. From train.txt `--split val` takes a fifth of each class, drawn
+by --seed, and `--split train` the rest; `--split all` takes both. A model that was trained on all of train.txt has seen
+val.
 
 Standard library only. The set's licence is Apache-2.0.
 """
@@ -20,11 +21,11 @@ import shutil
 import sys
 from collections import defaultdict
 
-# One in so many pictures of a class is for validation.
+# One in so many images of a class is for validation.
 VAL_EVERY = 5
 
 RECIPE = """\
-# Written by models/training/x_sdd.py: one of seven kinds of defect on each picture of hot-rolled strip.
+# Written by models/training/x_sdd.py: one of seven kinds of defect on each image of hot-rolled strip.
 name: x-sdd
 model: {model}
 report_at: {report_at}
@@ -89,7 +90,7 @@ def main() -> None:
         )
     )
     print(
-        f"{args.out}: {len(lines)} pictures and a recipe; "
+        f"{args.out}: {len(lines)} images and a recipe; "
         + ", ".join(f"{n} {name}" for name, n in sorted(counts.items()))
     )
 

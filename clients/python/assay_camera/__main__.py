@@ -1,4 +1,4 @@
-"""The command line: sends pictures to a node and prints one line of JSON for each."""
+"""The command line: sends images to a node and prints one line of JSON for each."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from ._verdict import Verdict
 def main() -> int:
     p = argparse.ArgumentParser(
         prog="assay-camera",
-        description="Send pictures to a node and print one line of JSON for each.",
-        epilog="Exit status: 0 every picture was judged by a model and is recorded, 1 an error, 2 wrong usage, "
+        description="Send images to a node and print one line of JSON for each.",
+        epilog="Exit status: 0 every image was judged by a model and is recorded, 1 an error, 2 wrong usage, "
         "3 it ran to the end, but not all was judged or recorded.",
     )
     p.add_argument(
@@ -35,9 +35,9 @@ def main() -> int:
     p.add_argument("--reference", default="", help="key of the template in the recipe")
     p.add_argument("--budget", type=float, help="seconds until the verdict must be there (the recipe's)")
     p.add_argument("--at-once", type=int, default=4, help="parts on their way at the same time (4)")
-    p.add_argument("pictures", nargs="+", type=pathlib.Path, help="JPEG or PNG files; a file's name is the serial")
+    p.add_argument("images", nargs="+", type=pathlib.Path, help="JPEG or PNG files; a file's name is the serial")
     args = p.parse_args()
-    if missing := [str(path) for path in args.pictures if not path.is_file()]:
+    if missing := [str(path) for path in args.images if not path.is_file()]:
         p.error(f"not a file: {', '.join(missing)}")
     logging.basicConfig(level=logging.WARNING, format="%(message)s")
 
@@ -64,9 +64,9 @@ def main() -> int:
         return 1
     unjudged = 0
     with concurrent.futures.ThreadPoolExecutor(args.at_once) as pool:
-        for path, verdict, ms in pool.map(inspect, args.pictures):
+        for path, verdict, ms in pool.map(inspect, args.images):
             line = {
-                "picture": path.name,
+                "image": path.name,
                 "seq": verdict.seq,
                 "verdict": verdict.name,
                 "by": verdict.by,
@@ -79,7 +79,7 @@ def main() -> int:
     left = camera.close()
     if unjudged or left:
         print(
-            f"assay-camera: {unjudged} of {len(args.pictures)} pictures were not judged by a model in time, "
+            f"assay-camera: {unjudged} of {len(args.images)} images were not judged by a model in time, "
             f"{left} frames or notes are not recorded",
             file=sys.stderr,
         )

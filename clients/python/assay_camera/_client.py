@@ -27,13 +27,13 @@ log = logging.getLogger("assay_camera")
 # All times are in seconds.
 BUDGET = 2.0  # for a verdict, until a node has told the recipe's
 MARGIN = 0.005  # taken off a frame's budget for the way to the node and back
-WELCOME = 3.0  # how long a node may take to answer Hello
-LOOK = 0.25  # between two looks at whether the node lives
+HELLO_TIMEOUT = 3.0  # how long a node may take to answer Hello
+WATCHDOG_INTERVAL = 0.25  # between two checks that the node is alive
 MAX_QUIET = 4  # a node that was silent for so many times what it promised hangs
 BACKOFF = (0.05, 5.0)  # between two connections that failed
-RESEND = (0.2, 10.0)  # until a frame that was not recorded is sent again
-LEAVE = 1.0  # between two searches for another node, while this one cannot record
-NOTE_AGAIN = 5.0  # until a note that was not acknowledged is sent again
+RESEND_BACKOFF = (0.2, 10.0)  # until a frame that was not recorded is sent again
+FAILOVER_INTERVAL = 1.0  # between two searches for another node, while this one cannot record
+NOTE_RESEND_INTERVAL = 5.0  # until a note that was not acknowledged is sent again
 
 # The proxy of the environment is the office's way to the Internet: frames go straight to the node. A pool of its own,
 # for a new stream must not take the connection of one that hangs.
@@ -59,7 +59,7 @@ class _Frame:
     def __init__(self, header: pb.FrameHeader, image: bytes, taken: float, deadline: float) -> None:
         self.header, self.image, self.taken, self.deadline = header, image, taken, deadline
         self.attempt = 1  # deliveries that ended without an answer, plus one
-        self.pause = RESEND[0]  # after the next answer that was not recorded
+        self.pause = RESEND_BACKOFF[0]  # after the next answer that was not recorded
         self.not_before = 0.0
         self.sent = False  # on the stream of now, and without an answer
         self.verdict: Verdict | None = None
@@ -96,8 +96,9 @@ class _Link:
 class Camera:
     """A camera with one or more nodes, tried in their order. It connects by itself, again and again; see connect().
 
-    addresses: host:port of each node; empty: those in the credential. credential: the file that an admin made for this camera
-    with `assay keys create`; None: the nodes run on this machine. line, station, camera: who is calling; no two cameras may share all three.
+    addresses: host:port of each node; empty: those in the credential. credential: the file that an admin made for this
+    camera with `assay keys create`; None: the nodes run on this machine. line, station, camera: who is calling; no two
+    cameras may share all three.
     recipe: of frames that name none. max_kept: how many frames are kept in memory until a node has recorded them.
     """
 
@@ -157,14 +158,15 @@ class Camera:
         pixels: str = "",
         size: tuple[int, int] = (0, 0),
     ) -> Verdict:
-        """Sends a picture and returns the verdict by the deadline, whatever happens to node and network.
+        """Sends an image and returns the verdict by the deadline, whatever happens to node and network.
 
-        image: the bytes of a JPEG or PNG file; or raw pixels of 8 bits a channel, whose order `pixels` names (Mono8, RGB8,
-        BGR8 as in OpenCV, BayerRG8, ...), as an array of height x width or as bytes with size=(width, height).
+        image: the bytes of a JPEG or PNG file; or raw pixels of 8 bits a channel, whose order `pixels` names (Mono8,
+        RGB8, BGR8 as in OpenCV, BayerRG8, ...), as an array of height x width or as bytes with size=(width, height).
         budget: seconds until the verdict must be there; None: the recipe's. reference: key of the template to compare
         with; empty: the view. simulated: a trial, recorded apart from production.
-        age: seconds since the image was taken. captured_at: when that was by the camera's own clock, in seconds since 1970,
-        such as a file's st_mtime. State one of them for an image that has waited: it must not count as a new measurement.
+        age: seconds since the image was taken. captured_at: when that was by the camera's own clock, in seconds since
+        1970, such as a file's st_mtime. State one of them for an image that has waited: it must not count as a new
+        measurement.
         exposure: the exposure time in seconds. State it only if age counts from the end of the exposure: an armed
         station then detects an image that was triggered after the next request.
 
@@ -203,17 +205,18 @@ class Camera:
             return frame.verdict or self._fall_back(frame, "DEADLINE", "no answer came in time")
 
     def close(self, timeout: float = 10.0) -> int:
-        """Waits until all is recorded, for `timeout` seconds at most. Returns how many frames and notes are not: they are lost."""
+        """Waits until all is recorded, for `timeout` seconds at most. Returns how many frames and notes are not: they
+        are lost."""
         with self._changed:
             drained = self._changed.wait_for(lambda: not self._kept and not self._notes, timeout)
             self._closed, link = True, self._link
             self._changed.notify_all()
         if drained and link and link.welcome:  # the node ends the stream when it hears that nothing more comes
-            self._threads[0].join(WELCOME)
+            self._threads[0].join(HELLO_TIMEOUT)
         if link:
             link.cancel()
         for thread in self._threads:
-            thread.join(WELCOME)
+            thread.join(HELLO_TIMEOUT)
         return len(self._kept) + len(self._notes)
 
     def __enter__(self) -> Camera:
@@ -231,7 +234,8 @@ class Camera:
         with self._changed:
             if not self._changed.wait_for(lambda: bool(self._link and self._link.welcome), timeout):
                 raise NotConnected(
-                    f"no node takes frames at {', '.join(self._addresses)}: start one, or give another address (its gRPC port, not that of its page): {self._error}"
+                    f"no node takes frames at {', '.join(self._addresses)}: start one, or give another address (its "
+                    f"gRPC port, not that of its page): {self._error}"
                 )
             if recipe not in self._terms:
                 has = ", ".join(self._terms) or "none"
@@ -262,21 +266,28 @@ class Camera:
         header = frame.header
         self._kept.pop(header.seq, None)
         gap = pb.Dropped(
-            first_seq=header.seq, last_seq=header.seq, reason=reason, detail=why.encode()[:512].decode(errors="ignore"),
-            simulated=header.simulated, serial=header.serial, run_id=header.run_id, recipe=header.recipe or self._hello.recipe,
-        )  # fmt: skip
+            first_seq=header.seq,
+            last_seq=header.seq,
+            reason=reason,
+            detail=why.encode()[:512].decode(errors="ignore"),
+            simulated=header.simulated,
+            serial=header.serial,
+            run_id=header.run_id,
+            recipe=header.recipe or self._hello.recipe,
+        )
         gap.at.GetCurrentTime()
         self._notes["dropped", header.seq] = pb.InspectRequest(dropped=gap)
         if frame.verdict is None:
             self._fall_back(frame, reason, why)
 
     def _next(self, link: _Link) -> pb.InspectRequest | None:
-        """The next thing to send, or None: notes first, then the oldest frame whose part still waits, then the late ones."""
+        """The next thing to send, or None: notes first, then the oldest frame whose part still waits, then the late
+        ones."""
         now = time.monotonic()
         if link.welcome is None or link.over or self._closed:
             return None
         for key, note in self._notes.items():
-            if now - link.notes_sent.get(key, -NOTE_AGAIN) >= NOTE_AGAIN:
+            if now - link.notes_sent.get(key, -NOTE_RESEND_INTERVAL) >= NOTE_RESEND_INTERVAL:
                 link.notes_sent[key] = now
                 return note
         ready = [f for f in self._kept.values() if not f.sent and f.not_before <= now] if link.credits else []
@@ -316,7 +327,7 @@ class Camera:
             self._drop(frame, "INVALID", answer.judgement.detail)
         else:
             frame.not_before = time.monotonic() + frame.pause
-            frame.pause = min(2 * frame.pause, RESEND[1])
+            frame.pause = min(2 * frame.pause, RESEND_BACKOFF[1])
 
     def _receive(self, link: _Link, message: pb.InspectResponse) -> None:
         link.quiet = 0
@@ -379,23 +390,24 @@ class Camera:
         return grpc.insecure_channel(address, OPTIONS)
 
     def _watch(self) -> None:
-        """Ends a stream whose node hangs. Looks are counted, and no time: a PC that stood still itself heard nothing."""
+        """Ends a stream whose node hangs. It counts checks instead of time, so that a pause of this PC is no
+        timeout."""
         with self._changed:
-            while not self._changed.wait_for(lambda: self._closed, LOOK):
+            while not self._changed.wait_for(lambda: self._closed, WATCHDOG_INTERVAL):
                 if (link := self._link) is None:
                     continue
-                patience = WELCOME
+                timeout = HELLO_TIMEOUT
                 if link.welcome:
-                    patience = MAX_QUIET * link.welcome.heartbeat_interval.ToNanoseconds() / 1e9
+                    timeout = MAX_QUIET * link.welcome.heartbeat_interval.ToNanoseconds() / 1e9
                 link.quiet += 1
-                if 0 < patience < link.quiet * LOOK:
+                if 0 < timeout < link.quiet * WATCHDOG_INTERVAL:
                     link.cancel()
 
     def _leave(self) -> None:
         """Ends a stream whose node cannot record, once another node is found that can."""
         while True:
             with self._changed:
-                if self._changed.wait_for(lambda: self._closed, LEAVE):
+                if self._changed.wait_for(lambda: self._closed, FAILOVER_INTERVAL):
                     return
                 link = self._link
                 if not (link and link.welcome and link.welcome.cannot_record):
@@ -412,7 +424,7 @@ class Camera:
         _stamp(hello.hello.sent, time.monotonic())
         try:
             with self._channel(address) as channel:
-                for message in _inspect(channel)(iter([hello]), timeout=WELCOME):
+                for message in _inspect(channel)(iter([hello]), timeout=HELLO_TIMEOUT):
                     welcome = message.welcome
                     cold = any(r.name == self._hello.recipe and not r.ready for r in welcome.recipes)
                     return not (cold or welcome.cannot_record or welcome.database_unreachable)
@@ -429,7 +441,7 @@ class Camera:
                 while (message := self._next(link)) is None:  # gRPC may ask once more after the stream has ended
                     if self._closed or link.over:
                         return
-                    self._changed.wait(LOOK)
+                    self._changed.wait(WATCHDOG_INTERVAL)
             yield message
 
 
@@ -445,8 +457,8 @@ def connect(
 ) -> Camera:
     """Returns a Camera once a node has answered, and only where it knows the recipe. To be used in a `with` statement.
 
-    The arguments are Camera's; timeout is in seconds. NotConnected: no node answered in time. UnknownRecipe: the node does
-    not have it.
+    The arguments are Camera's; timeout is in seconds. NotConnected: no node answered in time. UnknownRecipe: the node
+    does not have it.
     """
     connected = Camera(
         list(addresses),

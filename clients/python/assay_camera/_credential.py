@@ -29,7 +29,8 @@ class Credential:
         self._plain: bool = content.get("plain", False)
 
     def channel(self, address: str, options: list[tuple[str, int]]) -> grpc.Channel:
-        """A channel over TLS that sends the key with each call. Where the address speaks no TLS it is of this machine, and no key is needed."""
+        """A channel over TLS that sends the key with each call. Where the address speaks no TLS it is of this machine,
+        and no key is needed."""
         if self._plain:
             return grpc.insecure_channel(address, options)
         tls = grpc.ssl_channel_credentials(self._ca.encode())

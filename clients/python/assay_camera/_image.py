@@ -1,4 +1,4 @@
-"""What a picture's bytes are."""
+"""What an image's bytes are."""
 
 from __future__ import annotations
 
@@ -33,9 +33,9 @@ class Array(Protocol):
 
 
 def describe(image: ReadableBuffer | Array, pixels: str, size: tuple[int, int]) -> tuple[pb.FrameHeader, bytes]:
-    """Returns a header that says what the picture is, and its bytes.
+    """Returns a header that says what the image is, and its bytes.
 
-    A file's format is told by its first bytes. What cannot be a picture goes to the node all the same, which records it
+    A file's format is told by its first bytes. What cannot be an image goes to the node all the same, which records it
     as UNDETERMINED with the reason: the part was there. ValueError: pixels is missing or unknown.
     """
     view = memoryview(cast("ReadableBuffer", image))

@@ -21,7 +21,7 @@ class Defect:
 
     name: str  # its class, by the model's labels
     score: float  # the model's, 0 to 1
-    box: tuple[float, float, float, float]  # x1, y1, x2, y2 in pixels of the picture
+    box: tuple[float, float, float, float]  # x1, y1, x2, y2 in pixels of the image
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,7 +33,7 @@ class Verdict:
     seq: int  # the frame's number since this camera was started
     reason: str = ""  # one word in capitals, such as DEFECT or DEADLINE; empty for a plain PASS
     detail: str = ""  # a sentence for a person
-    judged: bool = False  # a model looked at the picture
+    judged: bool = False  # a model looked at the image
     result_id: str = ""  # of the node's record: `assay results ID`
     defects: tuple[Defect, ...] = ()
 

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""What numpy and scipy make of made-up outputs of classifiers, segmentations and anomaly models: reference_evidence.json.
+"""What numpy and scipy make of made-up outputs of classifiers, segmentations and anomaly models:
+reference_evidence.json.
 
-It shares no code with the Go side: regions are scipy.ndimage's, and a mask is looked up pixel by pixel. To make it again,
-from this folder:
+It shares no code with the Go side: regions are scipy.ndimage's, and a mask is looked up pixel by pixel. To make it
+again, from this folder:
 
     python3 -m venv /tmp/reference
     /tmp/reference/bin/pip install numpy==2.4.6 scipy==1.17.1
@@ -70,10 +71,11 @@ def whole(label, score, p):
 
 def case(name, task, output, labels, outs, p, candidates, heat=None):
     text = (
-        f"task: {task}\ninputs:\n  - {{name: x, layout: NCHW, width: {W}, height: {H}, color: gray, resize: letterbox}}\n"
+        f"task: {task}\ninputs:\n  - "
+        f"{{name: x, layout: NCHW, width: {W}, height: {H}, color: gray, resize: letterbox}}\n"
         f"output: {output}\nlabels: [{', '.join(labels)}]\nbatch_sizes: [2]\n"
     )
-    order = {l: i for i, l in enumerate(labels)}
+    order = {label: i for i, label in enumerate(labels)}
     candidates = sorted(candidates, key=lambda c: (-c["score"], order[c["class"]]))
     for _, a in outs:
         if a.size > 100:
@@ -93,7 +95,10 @@ def case(name, task, output, labels, outs, p, candidates, heat=None):
         m, g = heat
         ys, xs = np.nonzero(g.shown)
         part = m[ys.min() : ys.max() + 1, xs.min() : xs.max() + 1]
-        back = lambda n, of, side, k: float((n * side / of - p["offset_" + k]) / p["scale_" + k])
+
+        def back(n, of, side, k):
+            return float((n * side / of - p["offset_" + k]) / p["scale_" + k])
+
         case["heatmap"] = {
             "width": part.shape[1],
             "height": part.shape[0],
@@ -183,11 +188,13 @@ def segmentation():
         if activation == "none":
             raw = f32(softmax(raw, axis=1))
         value = raw[1].astype(float)
-        value = {"softmax": lambda: softmax(value, axis=0), "sigmoid": lambda: expit(value), "none": lambda: value}[
-            activation
-        ]()
+        if activation == "softmax":
+            value = softmax(value, axis=0)
+        elif activation == "sigmoid":
+            value = expit(value)
         winner, best = value.argmax(axis=0), value.max(axis=0)
-        out = f"{{decoder: segmentation, tensors: {{scores: s}}, activation: {activation}, min_region: {least}, score_floor: 0.3"
+        out = f"{{decoder: segmentation, tensors: {{scores: s}}, activation: {activation}, "
+        out += f"min_region: {least}, score_floor: 0.3"
         out += ", region_at: 0" if activation == "none" else ""
         out += "}" if background is None else f", background: {background}}}"
         case(
@@ -229,15 +236,15 @@ def segmentation():
 # Anomaly.
 
 
-def anomalies(member, value, picture, g, p, least, floor):
-    """The strongest region gets the picture's score, none a higher one; without regions the picture as a whole gets it."""
+def anomalies(member, value, image_score, g, p, least, floor):
+    """The strongest region gets the image's score, none a higher one; without regions the image as a whole gets it."""
     regions = [m for m in connected(member & g.shown) if m.sum() >= least]
     if not regions:
-        return [whole("odd", picture, p)] if picture >= floor else []
+        return [whole("odd", image_score, p)] if image_score >= floor else []
     tops = [float(value[m].max()) for m in regions]
     found = []
     for i, m in enumerate(regions):
-        score = picture if i == int(np.argmax(tops)) else min(tops[i], picture)
+        score = image_score if i == int(np.argmax(tops)) else min(tops[i], image_score)
         if score >= floor:
             box, mask = g.outline(m)
             found.append({"class": "odd", "score": float(score), "box": box, "runs": mask})
@@ -255,10 +262,10 @@ def anomaly():
         places = m[1].reshape(m.shape[-2:]).astype(float)
         g = Geometry(*places.shape, p)
         outs, tensors, member = [("m", m)], "map: m", places >= 0.6
-        picture = places[g.shown].max()
+        image_score = places[g.shown].max()
         if scored:
             s = f32(np.array([0.2, 0.83])).reshape(scored)
-            picture = float(s[1].item())
+            image_score = float(s[1].item())
             outs.append(("s", s))
             tensors += ", score: s"
         extra = ", region_at: 0.6"
@@ -273,7 +280,7 @@ def anomaly():
             ["odd"],
             outs,
             p,
-            anomalies(member, places, picture, g, p, 2, 0.01),
+            anomalies(member, places, image_score, g, p, 2, 0.01),
             (m[1].reshape(places.shape), g),
         )
 
@@ -307,14 +314,17 @@ def anomaly():
         "anomaly_maps.min": 4.5,
         "anomaly_maps.max": 61.5,
     }
-    normal = lambda v, threshold, of: np.clip((v - threshold) / (meta[of + ".max"] - meta[of + ".min"]) + 0.5, 0, 1)
+
+    def normal(v, threshold, of):
+        return np.clip((v - threshold) / (meta[of + ".max"] - meta[of + ".min"]) + 0.5, 0, 1)
+
     image = ", ".join(f"{k}: {v}" for k, v in meta.items() if k[0] in "ip" and k != "pixel_threshold")
     both = ", ".join(f"{k}: {v}" for k, v in meta.items())
     raw = f32(blobs((2, 1, 8, 16)) * 15 + 25)
     g = Geometry(8, 16, LARGE)
     places = normal(raw[1, 0].astype(float), meta["pixel_threshold"], "anomaly_maps")
     for scored in [False, True]:
-        picture = 44.125 if scored else float(raw[1, 0][g.shown].max())
+        image_score = 44.125 if scored else float(raw[1, 0][g.shown].max())
         outs = [("m", raw)] + ([("s", np.array([0, 44.125], dtype=np.float32))] if scored else [])
         case(
             f"anomaly, anomalib 1, {'map and score' if scored else 'map'}",
@@ -324,7 +334,13 @@ def anomaly():
             outs,
             LARGE,
             anomalies(
-                places >= 0.5, places, float(normal(picture, meta["image_threshold"], "pred_scores")), g, LARGE, 1, 0.01
+                places >= 0.5,
+                places,
+                float(normal(image_score, meta["image_threshold"], "pred_scores")),
+                g,
+                LARGE,
+                1,
+                0.01,
             ),
             (raw[1, 0], g),
         )

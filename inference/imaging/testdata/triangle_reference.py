@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""Reference pictures for the filter `antialias`, from Pillow and torchvision on small seeded pictures:
+"""Reference images for the filter `antialias`, from Pillow and torchvision on small seeded images:
 
     apt-get install python3-pil python3-torchvision     # Debian 12: Pillow 9.4.0, torch 1.13.1, torchvision 0.14.1
     python3 triangle_reference.py > triangle_reference.json
 
-Each case is a picture, what Pillow's Image.resize(BILINEAR) makes of it, and what torchvision's resize of a tensor with
-antialias=True does. letterbox: the same within a border of 114. crop: Resize and CenterCrop of torchvision. Bytes are in base64,
-rows without gaps, colour as R, G, B.
+Each case is an image, what Pillow's Image.resize(BILINEAR) makes of it, and what torchvision's resize of a tensor with
+antialias=True does. letterbox: the same within a border of 114. crop: Resize and CenterCrop of torchvision. Bytes are
+in base64, rows without gaps, colour as R, G, B.
 """
 
 import base64
@@ -21,7 +21,7 @@ from torchvision.transforms import InterpolationMode
 from torchvision.transforms import functional as F
 
 
-def picture(rng, w, h, channels):
+def image(rng, w, h, channels):
     """Noise, a ramp, and lines of one pixel: what filters differ in."""
     y, x = np.mgrid[:h, :w]
     a = np.stack([(x * (3 + c) + y * 5) % 256 for c in range(channels)], axis=-1)
@@ -85,14 +85,21 @@ def main():
         ("crop", 71, 37, 16, 16, 3),
         ("crop", 45, 77, 20, 20, 1),
     ]:
-        a = picture(rng, w, h, channels)
+        a = image(rng, w, h, channels)
         size = (to_w, to_h)
         cases.append(
             {
-                "resize": way, "width": w, "height": h, "to_width": to_w, "to_height": to_h, "channels": channels, "picture": text(a),
-                "pillow": text(ways[way](by_pillow, a, size)), "torchvision": text(ways[way](by_torchvision, a, size)),
+                "resize": way,
+                "width": w,
+                "height": h,
+                "to_width": to_w,
+                "to_height": to_h,
+                "channels": channels,
+                "picture": text(a),
+                "pillow": text(ways[way](by_pillow, a, size)),
+                "torchvision": text(ways[way](by_torchvision, a, size)),
             }
-        )  # fmt: skip
+        )
     versions = {"pillow": PIL.__version__, "torch": torch.__version__, "torchvision": torchvision.__version__}
     print(json.dumps({"versions": versions, "cases": cases}, indent=1))
 

@@ -36,7 +36,9 @@ class Graph:
         return out
 
     def save(self, name, inputs, outputs, initialisers=()):
-        info = lambda t: helper.make_tensor_value_info(*t)
+        def info(t):
+            return helper.make_tensor_value_info(*t)
+
         graph = helper.make_graph(
             self.nodes, name, [info(t) for t in inputs], [info(t) for t in outputs], self.constants + list(initialisers)
         )
@@ -49,8 +51,8 @@ class Graph:
 
 
 def found(name="found", squeezed=False):
-    """As torchvision: no batch, and as many rows as pixels below 0.5, the darker the surer. Their boxes are the pixels, their
-    labels 1 and 2 in turn. squeezed: where there is one row the axis of rows is lost."""
+    """As torchvision: no batch, and as many rows as pixels below 0.5, the darker the surer. Their boxes are the pixels,
+    their labels 1 and 2 in turn. squeezed: where there is one row the axis of rows is lost."""
     g = Graph()
     flat = g("Sub", g.floats(1), g("Reshape", "image", g.ints(16)))
     at = g("Squeeze", g("NonZero", g("Greater", flat, g.floats(0.5))), *([] if squeezed else [g.ints(0)]))
@@ -74,7 +76,10 @@ def types(name, score, box, label, count):
     """The four values of a sample as outputs of these types: a score, a box of all, a label, a count."""
     g = Graph()
     flat = g("Reshape", "x", g.ints(0, 4))
-    pick = lambda i: g("Slice", flat, g.ints(i), g.ints(i + 1), g.ints(1))
+
+    def pick(i):
+        return g("Slice", flat, g.ints(i), g.ints(i + 1), g.ints(1))
+
     g("Cast", pick(0), to=score, out="scores")
     g("Cast", g("Unsqueeze", flat, g.ints(1)), to=box, out="boxes")
     g("Cast", pick(1), to=label, out="labels")
@@ -92,7 +97,8 @@ def types(name, score, box, label, count):
 
 
 def columns(name, declared_in, declared_out, shape):
-    """yolov8 of two labels that reads the six numbers of a place off the picture's columns. shape is what it reshapes to."""
+    """yolov8 of two labels that reads the six numbers of a place off the image's columns. shape is what it reshapes
+    to."""
     g = Graph()
     g("Reshape", "x", g.ints(*shape), out="output")
     g.save(name, [("x", T.FLOAT, [declared_in, 1, 6, 2])], [("output", T.FLOAT, [declared_out, 6, 2])])
@@ -116,7 +122,8 @@ def columns_by_the_batch():
 
 
 def columns_of_one_scale():
-    """As columns, beside numbers that quantize_dynamic would make: their steps are as large as the brightest sample asks for."""
+    """As columns, beside numbers that quantize_dynamic would make: their steps are as large as the brightest sample
+    asks for."""
     g = Graph()
     g.nodes.append(helper.make_node("DynamicQuantizeLinear", ["x"], ["bytes", "scale", "zero"]))
     nothing = g("Mul", g("DequantizeLinear", "bytes", "scale", "zero"), g.floats(0))
@@ -125,7 +132,8 @@ def columns_of_one_scale():
 
 
 def scalar(name, declared, squeeze):
-    """As some anomaly models: a map, and a score that has lost its axes. declared is what the graph says of the score."""
+    """As some anomaly models: a map, and a score that has lost its axes. declared is what the graph says of the
+    score."""
     g = Graph()
     g("Identity", "x", out="map")
     if squeeze:  # of a batch of 1 without axes, of 2 with one
@@ -140,8 +148,8 @@ def scalar(name, declared, squeeze):
 
 
 def sizes():
-    """As RT-DETR: boxes of 0..1 times the size that each sample is fed, scores plus what all samples are fed, and an input that
-    has a value of its own."""
+    """As RT-DETR: boxes of 0..1 times the size that each sample is fed, scores plus what all samples are fed, and an
+    input that has a value of its own."""
     g = Graph()
     size = g("Cast", "orig_target_sizes", to=T.FLOAT)
     flat = g("Reshape", "images", g.ints(0, 1, 4))

@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
-"""What ONNX Runtime in Python makes of real pictures: the reference that package inference is compared with.
+"""What ONNX Runtime in Python makes of real images: the reference that package inference is compared with.
 
 Everything here is written from the models' own documents with numpy alone: it reads none of our manifests and shares no
 code with the Go side. To make the files again, from this folder:
 
     python3 -m venv /tmp/reference
     /tmp/reference/bin/pip install numpy==2.4.6 pillow==13.0.0 onnxruntime==1.24.3 pycocotools==2.0.11
-    /tmp/reference/bin/python reference.py run --data ../../../../shared/data    # pcb-pair.json, yolox-nano.json, ultraface.json
-    /tmp/reference/bin/python reference.py tensors                                # ../../decode/testdata/reference_decode.json
+    /tmp/reference/bin/python reference.py run --data DATA  # pcb-pair.json, yolox-nano.json, ultraface.json
+    /tmp/reference/bin/python reference.py tensors          # ../../decode/testdata/reference_decode.json
 
-The pictures in pictures/ were made once, from the files that scikit-image 0.26.0 ships (pictures/README.md says whose
+The images in pictures/ were made once, from the files that scikit-image 0.26.0 ships (pictures/README.md says whose
 they are):
 
     /tmp/reference/bin/pip install --no-deps scikit-image==0.26.0
@@ -17,12 +17,13 @@ they are):
 
 README.md says what the JSON files hold.
 
-How pictures are brought to an input, because that is where two programs differ most:
+How images are brought to an input, because that is where two programs differ most:
   * decoding: Pillow, which is libjpeg-turbo with its defaults (accurate integer DCT, fancy upsampling);
-  * linear: pixel centres are aligned, an output pixel x looks at (x + 0.5) * w / w' - 0.5 in the picture, edges repeat,
-    no smoothing when shrinking (OpenCV's INTER_LINEAR, PyTorch's align_corners=False; NOT Pillow's BILINEAR); rounded to 8 bit;
-  * letterbox: one ratio min(W/w, H/h); the picture's sides are the ratio times w and h, rounded to whole pixels; boxes go
-    back by the ratio that each side really got.
+  * linear: pixel centres are aligned, so output pixel x samples the image at (x + 0.5) * w / w' - 0.5. Edges repeat.
+    There is no antialiasing (OpenCV's INTER_LINEAR, PyTorch's align_corners=False; NOT Pillow's BILINEAR). Values are
+    rounded to 8 bits;
+  * letterbox: one ratio min(W/w, H/h); the image's sides are the ratio times w and h, rounded to whole pixels; boxes
+    are mapped back by the ratio that each side really got.
 """
 
 import argparse
@@ -36,7 +37,7 @@ import numpy as np
 HERE = pathlib.Path(__file__).resolve().parent
 
 
-# Pictures.
+# Images.
 
 
 def load(path, mode):
@@ -70,12 +71,16 @@ def iou(one, many):
     w = np.minimum(one[2], many[:, 2]) - np.maximum(one[0], many[:, 0])
     h = np.minimum(one[3], many[:, 3]) - np.maximum(one[1], many[:, 1])
     shared = np.maximum(w, 0) * np.maximum(h, 0)
-    size = lambda b: (b[..., 2] - b[..., 0]) * (b[..., 3] - b[..., 1])
+
+    def size(b):
+        return (b[..., 2] - b[..., 0]) * (b[..., 3] - b[..., 1])
+
     return shared / (size(one) + size(many) - shared)
 
 
 def finish(classes, scores, boxes, labels, limit, to_frame, width, height, agnostic=False, mask=None):
-    """Suppression, back to the frame, clipped; a list of candidates by falling score. mask(i, box) makes that of detection i."""
+    """Suppression, back to the frame, clipped; a list of candidates by falling score. mask(i, box) makes that of
+    detection i."""
     boxes = to_frame(np.asarray(boxes, dtype=np.float64).reshape(-1, 4))
     clipped = boxes.clip(0, [width, height, width, height])
     inside = (clipped[:, 2] > clipped[:, 0]) & (clipped[:, 3] > clipped[:, 1])
@@ -155,7 +160,8 @@ def cxcywh(b):
 
 
 def many(scores, boxes, floor, *more):
-    """scores [A,C], boxes [A,4]: a detection for each class of a row at or above the floor. more are taken along by row."""
+    """scores [A,C], boxes [A,4]: a detection for each class of a row at or above the floor. more are taken along by
+    row."""
     a, c = np.nonzero(scores >= floor)
     return (c, scores[a, c].astype(np.float64), boxes[a], *(m[a] for m in more))
 
@@ -263,11 +269,15 @@ def run_ultraface(session, frame, _, floor):
     ), (w, h)
 
 
-COCO = """person;bicycle;car;motorcycle;airplane;bus;train;truck;boat;traffic light;fire hydrant;stop sign;parking meter;bench;bird;cat;dog;horse;
-sheep;cow;elephant;bear;zebra;giraffe;backpack;umbrella;handbag;tie;suitcase;frisbee;skis;snowboard;sports ball;kite;baseball bat;baseball glove;
-skateboard;surfboard;tennis racket;bottle;wine glass;cup;fork;knife;spoon;bowl;banana;apple;sandwich;orange;broccoli;carrot;hot dog;pizza;donut;
-cake;chair;couch;potted plant;bed;dining table;toilet;tv;laptop;mouse;remote;keyboard;cell phone;microwave;oven;toaster;sink;refrigerator;book;
-clock;vase;scissors;teddy bear;hair drier;toothbrush""".replace("\n", "").split(";")
+COCO = """\
+person;bicycle;car;motorcycle;airplane;bus;train;truck;boat;traffic light;fire hydrant;
+stop sign;parking meter;bench;bird;cat;dog;horse;sheep;cow;elephant;bear;zebra;giraffe;
+backpack;umbrella;handbag;tie;suitcase;frisbee;skis;snowboard;sports ball;kite;
+baseball bat;baseball glove;skateboard;surfboard;tennis racket;bottle;wine glass;cup;fork;
+knife;spoon;bowl;banana;apple;sandwich;orange;broccoli;carrot;hot dog;pizza;donut;cake;
+chair;couch;potted plant;bed;dining table;toilet;tv;laptop;mouse;remote;keyboard;
+cell phone;microwave;oven;toaster;sink;refrigerator;book;clock;vase;scissors;teddy bear;
+hair drier;toothbrush""".replace("\n", "").split(";")
 
 
 def sha256(path):
@@ -283,11 +293,11 @@ def run(data):
     for b in boards:
         stem = "deeppcb/PCBData/" + b
         pairs.append(("data", stem + "_test.jpg", stem + "_temp.png"))
-    pictures = [("here", "pictures/" + p.name, None) for p in sorted((HERE / "pictures").glob("*.jpg"))]
+    images = [("here", "pictures/" + p.name, None) for p in sorted((HERE / "pictures").glob("*.jpg"))]
     for name, graph, limit, floor, judge, frames in [
         ("pcb-pair", "pcb-pair/1/model.onnx", 0.45, 0.05, run_pcb_pair, pairs),
-        ("yolox-nano", "models/yolox_nano/yolox_nano_coco80_416.onnx", 0.45, 0.05, run_yolox_nano, pictures),
-        ("ultraface", "models/ultraface/ultraface_version-RFB-320.onnx", 0.3, 0.1, run_ultraface, pictures),
+        ("yolox-nano", "models/yolox_nano/yolox_nano_coco80_416.onnx", 0.45, 0.05, run_yolox_nano, images),
+        ("ultraface", "models/ultraface/ultraface_version-RFB-320.onnx", 0.3, 0.1, run_ultraface, images),
     ]:
         options = onnxruntime.SessionOptions()
         options.intra_op_num_threads = 1
@@ -349,14 +359,18 @@ def make_pictures():
 
 def manifest(output, labels, width=64, height=32, nms="{iou: 0.4}"):
     return (
-        f"task: detect\ninputs:\n  - {{name: x, layout: NCHW, width: {width}, height: {height}, color: gray, resize: letterbox}}\n"
+        "task: detect\ninputs:\n  - "
+        f"{{name: x, layout: NCHW, width: {width}, height: {height}, color: gray, resize: letterbox}}\n"
         f"output: {output}\nlabels: [{', '.join(labels)}]\nnms: {nms}\nbatch_sizes: [2]\n"
     )
 
 
 def tensors():
     rng = np.random.default_rng(20250)
-    f32 = lambda a: np.round(a, 4).astype(np.float32)
+
+    def f32(a):
+        return np.round(a, 4).astype(np.float32)
+
     floor, W, H = 0.3, 64, 32
     place = {"scale_x": 0.2, "scale_y": 0.2, "offset_x": 6.0, "offset_y": 2.0, "width": 260, "height": 140}
     back = affine(place["scale_x"], place["scale_y"], place["offset_x"], place["offset_y"])
@@ -434,8 +448,12 @@ def tensors():
 
 def tensors_of_exports(case, rng, f32, labels, floor, W, H, place):
     """The layouts of the usual exports."""
-    yaml = lambda text, nms="{iou: 0.4}": manifest("{" + text + f", score_floor: {floor}}}", labels, nms=nms)
-    few = lambda *shape: np.where(rng.random(shape) < 0.4, rng.random(shape), 0)
+
+    def yaml(text, nms="{iou: 0.4}"):
+        return manifest("{" + text + f", score_floor: {floor}}}", labels, nms=nms)
+
+    def few(*shape):
+        return np.where(rng.random(shape) < 0.4, rng.random(shape), 0)
 
     def centred(*shape):
         return np.concatenate([rng.uniform(-0.1, 1.1, (*shape, 2)), rng.uniform(0.1, 0.6, (*shape, 2))], axis=-1)

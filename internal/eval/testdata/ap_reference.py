@@ -45,7 +45,7 @@ def box(rng):
     return [x, y, x + rng.randrange(5, 30), y + rng.randrange(5, 30)]
 
 
-def shaken(rng, b):
+def jittered(rng, b):
     x1, y1, x2, y2 = (v + rng.randrange(-4, 5) for v in b)
     return [x1, y1, max(x2, x1 + 1), max(y2, y1 + 1)]
 
@@ -64,7 +64,7 @@ def case(seed):
                     "image": t["image"],
                     "class": rng.choice([t["class"]] * 5 + classes),
                     "score": rng.randrange(100) / 100,
-                    "box": shaken(rng, t["box"]),
+                    "box": jittered(rng, t["box"]),
                 }
             )
     for _ in range(rng.randrange(10)):

@@ -149,7 +149,7 @@ def png(grey):
     )
 
 
-def laid_over(grey, low, high, area, width, height):
+def overlay(grey, low, high, area, width, height):
     """The map at the centres of the frame's pixels: scipy's order-1 spline, its border repeated."""
     x1, y1, x2, y2 = area
     xs = (np.arange(width) + 0.5 - x1) / (x2 - x1) * grey.shape[1] - 0.5
@@ -184,7 +184,7 @@ def pixels(seed):
         w, h = int(rng.integers(3, 8)), int(rng.integers(3, 8))
         grey = rng.integers(0, 256, (h, w)).astype(np.uint8)
         low, high = float(rng.uniform(-1, 0)), float(rng.uniform(1, 2))
-        s = laid_over(grey, low, high, (0, 0, width, height), width, height)
+        s = overlay(grey, low, high, (0, 0, width, height), width, height)
         mask = np.zeros((height, width), bool)
         if i > 0:  # the first is normal
             mask = (s + rng.normal(0, 0.4, s.shape) > 1) | (rng.random(s.shape) < 0.02)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Makes the .onnx files of this folder: for each family of exports one graph with the names, types, shapes and metadata that
-its exporter writes, and next to nothing inside. Inputs are small, with the true relations (64x64 px has 64 + 16 + 4 = 84
-cells); every graph runs. To make them again, from this folder:
+"""Makes the .onnx files of this folder: for each family of exports one graph with the names, types, shapes and metadata
+that its exporter writes, and next to nothing inside. Inputs are small, with the true relations (64x64 px has 64 + 16 +
+4 = 84 cells); every graph runs. To make them again, from this folder:
 
     python3 -m venv /tmp/fixtures
     /tmp/fixtures/bin/pip install numpy==2.4.6 onnx==1.20.1 onnxruntime==1.24.3
@@ -24,17 +24,17 @@ NUMPY = {F: np.float32, U8: np.uint8, I64: np.int64, I32: np.int32, B: np.bool_}
 
 
 def graph(inputs, outputs, metadata=None, opset=17, within=(), sizes=None):
-    """inputs: (name, type, shape); outputs: (name, type, shape, last operator or ""). An axis is a number or a name. sizes: what
-    a named axis of an output really is. within: operators that the graph has besides."""
+    """inputs: (name, type, shape); outputs: (name, type, shape, last operator or ""). An axis is a number or a name.
+    sizes: what a named axis of an output really is. within: operators that the graph has besides."""
     nodes, weights = [], []
 
     def const(name, values, dtype=np.int64):
         weights.append(numpy_helper.from_array(np.asarray(values, dtype), name))
         return name
 
-    picture = inputs[0][0]
+    image = inputs[0][0]
     unbatched = len(inputs[0][2]) == 3
-    nodes.append(h.make_node("Cast", [picture], ["float"], to=F))
+    nodes.append(h.make_node("Cast", [image], ["float"], to=F))
     axes = [0, 1, 2] if unbatched else [1, 2, 3]
     nodes.append(h.make_node("ReduceMean", ["float"], ["mean0"], keepdims=1, axes=axes))
     last = "mean0"
@@ -123,7 +123,7 @@ FIXTURES = {
         [("output0", F, [1, 300, 6], "")],
         ultralytics("YOLOv8n", "detect", THREE, args="{'batch': 1, 'nms': True}", end2end="False"),
     ),
-    # The loop over the pictures is unrolled for the batch that it was exported for.
+    # The loop over the images is unrolled for the batch that it was exported for.
     "yolov8-nms-dynamic": graph(
         [("images", F, ["batch", 3, "height", "width"])],
         [("output0", F, ["batch", 300, 6], "")],

@@ -1,4 +1,5 @@
-"""Asks a node with tritonclient, and compares with ONNX Runtime. Arguments: gRPC address, HTTP address, file to write."""
+"""Asks a node with tritonclient, and compares with ONNX Runtime. Arguments: gRPC address, HTTP address, file to
+write."""
 
 import sys
 
@@ -39,7 +40,7 @@ for name, api, address, form in [
 ]:
     client = api.InferenceServerClient(address)
 
-    def infer(array, model="pcb-pair", **more):
+    def infer(array, model="pcb-pair", api=api, form=form, client=client, **more):
         tensor = api.InferInput("images", list(array.shape), "UINT8")
         tensor.set_data_from_numpy(array, **form)
         return client.infer(model, [tensor], **more)
@@ -62,7 +63,8 @@ for name, api, address, form in [
     for output, values in want.items():
         np.testing.assert_allclose(got.as_numpy(output), values, rtol=1e-4, atol=1e-4, strict=True)
     print(
-        f"tritonclient, {name}: largest difference of a score {np.abs(got.as_numpy('scores') - want['scores']).max():.1e}"
+        f"tritonclient, {name}: largest difference of a score "
+        f"{np.abs(got.as_numpy('scores') - want['scores']).max():.1e}"
     )
     refused(lambda: infer(images[:1], "steel"), "models.serve")
     refused(lambda: infer(images[:1, :1]), "send UINT8 [-1 2 640 640]")

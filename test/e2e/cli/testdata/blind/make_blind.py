@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Makes pcb-pair/2/model.onnx: a network of pcb-pair's shape that never finds anything. `pip install onnx`, then run it here.
+"""Makes pcb-pair/2/model.onnx: a network of pcb-pair's shape that never finds anything. `pip install onnx`, then run it
+here.
 
 The demo must fail with it: its agreement with the truth is measured, not assumed.
 """

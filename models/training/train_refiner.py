@@ -1,15 +1,17 @@
 #!/usr/bin/env python3
-"""Train the second look of the board detector (models/pcb-pair), and export both looks as one graph.
+"""Train the second stage of the board detector (models/pcb-pair), and export both stages as one graph.
 
-    models/training/train_look.py --stage build/pcb-pair/weights.pt --out build/look
+    models/training/train_refiner.py --stage build/pcb-pair/weights.pt --out build/look
 
-What train_board.py trained marks places at which a defect may be. The second network sees SEEN px around each such place, as fine as
-the picture is, and says which class has its middle there, or none. In the graph both have a say (Twice).
+The first stage, from train_board.py, proposes locations of defects. The second stage, the refiner, classifies a crop
+of CROP px around each at full resolution: a defect class, or background. TwoStageDetector combines both scores. In the
+graph the refiner's nodes are named /look/.
 
-It learns from defects of the same pack as the first, real, planted and drawn, from the places that the first marks on the
-training pictures and that are none, and from places at which nothing is. One command, seeded; the same command goes on where it was
-stopped (a checkpoint every ten minutes in OUT/checkpoint.pt). The graph in int8 is made from OUT/1/model.onnx by quantize.py.
-Needs what train_board.py needs.
+The refiner learns from the first stage's data (real, synthesized and rendered defects), from the first stage's false
+positives on the training images (hard negatives), and from random background.
+
+Training is seeded. The same command resumes from OUT/checkpoint.pt, which is written every ten minutes. quantize.py
+makes the int8 graph from OUT/1/model.onnx. It needs the same packages as train_board.py.
 """
 
 import argparse
@@ -30,23 +32,22 @@ from board_graph import load, mean_of, normalise
 from processor import has_bfloat16
 from train_board import CLASSES, GRID, SIDE, STRIDE
 
-SEEN = 96  # px of a place that the second network sees, square
-NONE = len(CLASSES)
-FLOOR, SURE = 0.05, 0.7  # between these the first network's score is in doubt, and its place is looked at again
-MOST = 40  # such places of a picture, the likeliest first
-UNSEEN = 0.3  # what the scores of a place below keep: most of those that are looked at and are none lose more
-TRUSTED = 0.98  # what the second network would say of a score above
-TAUGHT = 0.03  # a place that the first network marks on a training picture with this score is learnt from
-EDGE = (SEEN - STRIDE) // 2  # px that a place at the border needs beyond the picture: ground
-WIDE = SIDE + 2 * EDGE
+CROP = 96  # side of the square that the refiner sees, in px
+BACKGROUND = len(CLASSES)
+FLOOR, CONFIDENT = 0.05, 0.7  # a first-stage score between these is refined
+MAX_CROPS = 40  # refined locations per image, the highest scores first
+LOW_SCORE_FACTOR = 0.3  # scales scores below FLOOR; most refined false positives lose more
+ASSUMED_REFINER_SCORE = 0.98  # stands in for the refiner's score above CONFIDENT
+HARD_NEGATIVE_SCORE = 0.03  # first-stage detections from this score on become training crops
+PADDING = (CROP - STRIDE) // 2  # px of ground around the image, for crops at its border
+PADDED_SIDE = SIDE + 2 * PADDING
 
 
-# ---- the network
-# -------------------------------------------------------------------------------------------------------
+# ---- the network ----
 
 
-class Look(nn.Module):
-    """Places [M,2,SEEN,SEEN], 0 copper and 1 ground, tested and template, to logits [M,7]: the classes, and none."""
+class Refiner(nn.Module):
+    """Crops [M,2,CROP,CROP], 0 copper and 1 ground, tested and template, to logits [M,7]: the classes, and none."""
 
     def __init__(self, widths=(32, 64, 128), depths=(2, 2, 2), drop=0.2):
         super().__init__()
@@ -57,7 +58,7 @@ class Look(nn.Module):
         self.s8 = nn.Sequential(board.conv(a, b, 3, 2), *[board.Residual(b) for _ in range(depths[1])])
         self.s16 = nn.Sequential(board.conv(b, c, 3, 2), *[board.Residual(c) for _ in range(depths[2])])
         self.drop = nn.Dropout(drop)
-        self.out = nn.Conv2d(c, NONE + 1, SEEN // 16)
+        self.out = nn.Conv2d(c, BACKGROUND + 1, CROP // 16)
         nn.init.normal_(self.out.weight, std=0.01)
         nn.init.zeros_(self.out.bias)
 
@@ -65,52 +66,58 @@ class Look(nn.Module):
         return self.out(self.drop(self.s16(self.s8(self.s4(x))))).flatten(1)
 
 
-class Twice(nn.Module):
-    """What is exported: board.Served, whose doubtful peaks are looked at again. The log odds of such a peak become the mean of what
-    both networks give its class; a peak that is sure counts as if the second were, too."""
+class TwoStageDetector(nn.Module):
+    """The exported graph: the first stage, whose uncertain peaks the refiner scores again.
+
+    Such a peak gets the mean of both stages' log odds for its class. A confident peak is scored as if the refiner
+    agreed.
+    """
 
     def __init__(self, first, look):
         super().__init__()
         self.first, self.look = (
-            board.Served(first),
+            board.ExportedDetector(first),
             copy.deepcopy(look).to(memory_format=torch.contiguous_format),
-        )  # else no place at all fails it
-        self.look.s4[0] = board.rows_of(look.s4[0])
-        self.register_buffer("window", torch.arange(SEEN)[:, None] * (WIDE // 4) + torch.arange(SEEN // 4))
+        )  # in channels_last, an image without crops fails
+        self.look.s4[0] = board.packed_conv(look.s4[0])
+        self.register_buffer("window", torch.arange(CROP)[:, None] * (PADDED_SIDE // 4) + torch.arange(CROP // 4))
 
     def forward(self, images):
-        fours = board.fours_of(images)
+        fours = board.pack_pixels(images)
         scores, boxes = self.first.of(fours)
         surest = scores.amax(1)
-        doubt = surest * ((surest > FLOOR) & (surest < SURE)).float()
-        least = doubt.flatten(1).topk(MOST)[0][:, -1].clamp(min=FLOOR)
+        doubt = surest * ((surest > FLOOR) & (surest < CONFIDENT)).float()
+        least = doubt.flatten(1).topk(MAX_CROPS)[0][:, -1].clamp(min=FLOOR)
         n, y, x = torch.nonzero(doubt >= least[:, None, None]).unbind(1)
-        padded = F.pad(fours, (0, 0, EDGE // 4, EDGE // 4, EDGE, EDGE), value=255).reshape(-1, 8)
-        corner = (n * WIDE + y * STRIDE) * (WIDE // 4) + x * (STRIDE // 4)
-        logits = self.look(board.stems(padded[corner[:, None, None] + self.window]))
-        keep = UNSEEN + (1 - UNSEEN) * (surest > FLOOR).float()
-        rested = torch.where(scores < SURE, scores * keep[:, None], agreed(scores, torch.full_like(scores, TRUSTED)))
-        at = ((n * (NONE * GRID) + y) * GRID + x)[:, None] + torch.arange(
-            NONE
+        padded = F.pad(fours, (0, 0, PADDING // 4, PADDING // 4, PADDING, PADDING), value=255).reshape(-1, 8)
+        corner = (n * PADDED_SIDE + y * STRIDE) * (PADDED_SIDE // 4) + x * (STRIDE // 4)
+        logits = self.look(board.stem_input(padded[corner[:, None, None] + self.window]))
+        keep = LOW_SCORE_FACTOR + (1 - LOW_SCORE_FACTOR) * (surest > FLOOR).float()
+        rested = torch.where(
+            scores < CONFIDENT,
+            scores * keep[:, None],
+            mean_log_odds(scores, torch.full_like(scores, ASSUMED_REFINER_SCORE)),
+        )
+        at = ((n * (BACKGROUND * GRID) + y) * GRID + x)[:, None] + torch.arange(
+            BACKGROUND
         ) * GRID**2  # of a place's scores, in all of them
-        both = agreed(scores.flatten()[at], torch.softmax(logits, 1)[:, :NONE])
+        both = mean_log_odds(scores.flatten()[at], torch.softmax(logits, 1)[:, :BACKGROUND])
         return rested.flatten().index_put((at.flatten(),), both.flatten()).reshape(scores.shape), boxes
 
 
-def agreed(p, q):
+def mean_log_odds(p, q):
     """The probability whose log odds are the mean of those of p and q."""
     yes, no = torch.sqrt(p * q), torch.sqrt((1 - p) * (1 - q))
     return yes / (yes + no)
 
 
-# ---- the data
-# ----------------------------------------------------------------------------------------------------------
+# ---- the data ----
 
-ANYWHERE = -1  # as a class: somewhere in the picture where nothing is
+RANDOM_BACKGROUND = -1  # as a class: somewhere in the image where nothing is
 
 
-class Places(torch.utils.data.Dataset):
-    """Step k's batch: bytes [n,2,SEEN,SEEN] and classes [n]. The same seed and k give the same batch in any process."""
+class CropDataset(torch.utils.data.Dataset):
+    """Step k's batch: bytes [n,2,CROP,CROP] and classes [n]. The same seed and k give the same batch in any process."""
 
     def __init__(self, data, first, seed, size):
         self.data, self.seed = data, seed
@@ -125,13 +132,13 @@ class Places(torch.utils.data.Dataset):
         ]
         false = []
         for found, pool in zip(defects, (real, planted)):
-            for i, box, x, y in marked(first, data, pool):
-                overlap, kind = max(((board.iou(box, b[:4]), b[4]) for b in data.truth[i]), default=(0, NONE))
+            for i, box, x, y in first_stage_detections(first, data, pool):
+                overlap, kind = max(((board.iou(box, b[:4]), b[4]) for b in data.truth[i]), default=(0, BACKGROUND))
                 if overlap > 0.33:
                     found.append((i, x, y, 0, 0, kind))
                 elif overlap <= 0.2:
-                    false.append((i, x, y, 0, 0, NONE))
-        anywhere = [(i, 0, 0, 0, 0, ANYWHERE) for i in np.concatenate([real, real, planted, drawn])]
+                    false.append((i, x, y, 0, 0, BACKGROUND))
+        anywhere = [(i, 0, 0, 0, 0, RANDOM_BACKGROUND) for i in np.concatenate([real, real, planted, drawn])]
         shares = [0.4, 0.15, 0.1, 0.15]
         counts = [int(size * s) for s in shares]
         pools = [np.array(p, np.float32).reshape(-1, 6) for p in (*defects, false, anywhere)]
@@ -148,11 +155,11 @@ class Places(torch.utils.data.Dataset):
         for pool, count in self.pools:
             for k in rng.integers(0, len(pool), count):
                 i, x, y, w, h, kind = pool[k]
-                if kind == ANYWHERE:
-                    x, y, kind = *self.anywhere(int(i), rng), NONE
+                if kind == RANDOM_BACKGROUND:
+                    x, y, kind = *self.anywhere(int(i), rng), BACKGROUND
                 else:
                     x, y = np.array([x, y]) + np.clip(rng.normal(size=2), -2, 2) * (0.05 * np.array([w, h]) + 3)
-                seen.append(self.varied(int(i), x, y, kind == NONE, rng))
+                seen.append(self.varied(int(i), x, y, kind == BACKGROUND, rng))
                 kinds.append(int(kind))
         return torch.from_numpy(np.stack(seen)), torch.tensor(kinds)
 
@@ -174,7 +181,8 @@ class Places(torch.utils.data.Dataset):
         return x, y
 
     def varied(self, i, x, y, none, rng):
-        """A place turned, mirrored, scaled, its template a little differently, with the edges and noise of a scan: as Data.varied does."""
+        """A place turned, mirrored, scaled, its template a little differently, with the edges and noise of a scan: as
+        Data.varied does."""
         zoom = (
             math.exp(rng.uniform(-0.26, 0.26)) * np.exp(rng.uniform(-0.05, 0.05, 2))
             if rng.random() < 0.7
@@ -188,25 +196,25 @@ class Places(torch.utils.data.Dataset):
         jitter = np.clip(rng.normal(size=2) * 1.3, -4, 4) + turn @ (t - SIDE / 2)
         frames = ()
         if rng.random() < board.ANNOTATED:
-            half, middle = np.exp(rng.uniform(math.log(10), math.log(40), 2)), np.full(2, SEEN / 2)
+            half, middle = np.exp(rng.uniform(math.log(10), math.log(40), 2)), np.full(2, CROP / 2)
             if none and rng.random() < 0.5:  # the name is what hides the copper here
                 middle += half + [rng.uniform(-60, 0), rng.uniform(10, 24)]
-            frames = board.frames_of(np.array([[*(middle - half), *(middle + half)]]), SEEN, rng)
+            frames = board.frames_of(np.array([[*(middle - half), *(middle + half)]]), CROP, rng)
         test, template = self.data.tests[i], self.data.templates[self.data.template_of[i]]
         return np.stack(
             [self.scanned(test, m, t, rng, 0.3, frames), self.scanned(template, m + turn @ m, t + jitter, rng, 0)]
         )
 
     def scanned(self, bits, m, t, rng, jpeg, frames=()):
-        reach = int(np.abs(m).sum(1).max() * SEEN / 2) + 6
+        reach = int(np.abs(m).sum(1).max() * CROP / 2) + 6
         left, top = int(t[0]) - reach, int(t[1]) - reach
-        centre = np.full(2, (SEEN - 1) / 2)
+        centre = np.full(2, (CROP - 1) / 2)
         move = np.column_stack([m, t - [left, top] - m @ centre])
-        return self.data.scan(cut(bits, left, top, 2 * reach + 1), move, SEEN, rng, jpeg, frames)
+        return self.data.scan(cut(bits, left, top, 2 * reach + 1), move, CROP, rng, jpeg, frames)
 
 
 def cut(bits, left, top, side):
-    """A square of a picture in bytes, 0 copper and 255 ground; what is outside of the picture is ground."""
+    """A square of an image in bytes, 0 copper and 255 ground; what is outside of the image is ground."""
     right, bottom = min(left + side, SIDE), min(top + side, SIDE)
     out = np.full((side, side), 255, np.uint8)
     x, y = max(left, 0), max(top, 0)
@@ -218,19 +226,18 @@ def cut(bits, left, top, side):
     return out
 
 
-def marked(first, data, indices, batch=50):
-    """(picture, box, x, y) of every peak of TAUGHT and more, x and y being the middle of its cell in px."""
-    served = board.Served(first)
+def first_stage_detections(first, data, indices, batch=50):
+    """(image, box, x, y) of every peak of HARD_NEGATIVE_SCORE and more, x and y being the middle of its cell in px."""
+    served = board.ExportedDetector(first)
     for k in range(0, len(indices), batch):
         part = indices[k : k + batch]
         scores, boxes = (v.float().cpu().numpy() for v in served(data.plain(part).to(next(first.parameters()).device)))
-        for j, picture in enumerate(part):
-            for _, y, x in zip(*np.nonzero(scores[j] >= TAUGHT)):
-                yield int(picture), boxes[j, :, y, x].clip(0, SIDE), x * STRIDE + STRIDE // 2, y * STRIDE + STRIDE // 2
+        for j, image in enumerate(part):
+            for _, y, x in zip(*np.nonzero(scores[j] >= HARD_NEGATIVE_SCORE)):
+                yield int(image), boxes[j, :, y, x].clip(0, SIDE), x * STRIDE + STRIDE // 2, y * STRIDE + STRIDE // 2
 
 
-# ---- the run
-# -----------------------------------------------------------------------------------------------------------
+# ---- the run ----
 
 
 def train(args):
@@ -241,22 +248,22 @@ def train(args):
     torch.backends.cudnn.benchmark = True
     if args.weights:
         args.planted = 0
-    data = board.Data(args)
+    data = board.BoardData(args)
     first = board.Net().to(device)
     load(args.stage, first, "net", device)
     first.eval()
     if args.weights:
-        looks = [Look().to(device) for _ in args.weights]
+        looks = [Refiner().to(device) for _ in args.weights]
         for path, look in zip(args.weights, looks):
             load(path, look, "look", device)
         return finish(args, first, mean_of(looks).eval(), data, {})
     with torch.no_grad():
-        places = Places(data, first, args.seed, args.batch)
-    net = Look().to(device, memory_format=torch.channels_last)
+        places = CropDataset(data, first, args.seed, args.batch)
+    net = Refiner().to(device, memory_format=torch.channels_last)
     if args.start:
         load(args.start, net, "look", device)
         if args.start.suffix == ".onnx":
-            normalise(net, board.floats(places[0][0], device))
+            normalise(net, board.to_float(places[0][0], device))
     ema = copy.deepcopy(net).eval()
     heavy, plain = ([p for p in net.parameters() if (p.ndim >= 2) == h] for h in (True, False))
     opt = torch.optim.AdamW(
@@ -266,7 +273,7 @@ def train(args):
     args.out.mkdir(parents=True, exist_ok=True)
     parts = {"net": net, "ema": ema, "opt": opt}
     if checkpoint.exists():
-        step, spent = board.restore(checkpoint, parts, device)
+        step, spent = board.load_checkpoint(checkpoint, parts, device)
     made = board.batches(places, args, step)
     began = saved = shown = time.time()
     shadow, live, right = list(ema.parameters()), list(net.parameters()), []
@@ -279,7 +286,7 @@ def train(args):
         x, kinds = next(made)
         kinds = kinds.to(device)
         with torch.autocast(device.type, dtype=torch.bfloat16, enabled=device.type == "cuda" or has_bfloat16()):
-            logits = net(board.floats(x, device))
+            logits = net(board.to_float(x, device))
         loss = F.cross_entropy(logits.float(), kinds, label_smoothing=args.smooth)
         opt.zero_grad(set_to_none=True)
         loss.backward()
@@ -293,17 +300,18 @@ def train(args):
             torch._foreach_add_(shadow, live, alpha=1 - kept)
         if time.time() - shown > args.report:
             print(
-                f"step {step}, {done:.1%}, {spent + time.time() - began:.0f} s, loss {loss.item():.3f}, right {np.mean(right[-100:]):.2%}",
+                f"step {step}, {done:.1%}, {spent + time.time() - began:.0f} s, loss {loss.item():.3f}, right "
+                f"{np.mean(right[-100:]):.2%}",
                 flush=True,
             )
             shown = time.time()
         if time.time() - saved > 600:
             spent, began = spent + time.time() - began, time.time()
-            board.keep(checkpoint, parts, step, spent)
+            board.save_checkpoint(checkpoint, parts, step, spent)
             saved = time.time()
     spent += time.time() - began
-    board.settle(ema, made, 40, device)
-    board.keep(checkpoint, parts, step, spent)
+    board.recalibrate_batch_norm(ema, made, 40, device)
+    board.save_checkpoint(checkpoint, parts, step, spent)
     print(f"{step} steps of {args.batch} in {spent:.0f} s", flush=True)
     torch.save(ema.state_dict(), args.out / "weights.pt")
     finish(args, first, ema, data, {"steps": step, "seconds": spent})
@@ -311,9 +319,9 @@ def train(args):
 
 def finish(args, first, look, data, spent):
     """Measure both networks as one, and export them."""
-    served = Twice(first, look).to(args.device).eval()
+    served = TwoStageDetector(first, look).to(args.device).eval()
     args.out.mkdir(parents=True, exist_ok=True)
-    figures = board.judge(served, data, lambda line: print(line, flush=True))
+    figures = board.evaluate(served, data, lambda line: print(line, flush=True))
     (args.out / "figures.json").write_text(
         json.dumps({"figures": figures, **spent, "arguments": {k: str(v) for k, v in vars(args).items()}}, indent=1)
     )
@@ -332,7 +340,7 @@ def main():
         "--pack",
         type=pathlib.Path,
         default=pathlib.Path("build/boards/pack.npz"),
-        help="all pictures in one file, as train_board.py makes it",
+        help="all images in one file, as train_board.py makes it",
     )
     p.add_argument(
         "--out", type=pathlib.Path, default=pathlib.Path("build/look"), help="folder for checkpoint, figures and model"
@@ -346,7 +354,8 @@ def main():
         "--weights",
         type=pathlib.Path,
         nargs="+",
-        help="do not train: measure and export this run's weights.pt, or a model.onnx, with the network of --stage; of several, one trained from the other, the mean",
+        help="do not train: measure and export this run's weights.pt, or a model.onnx, with the network of --stage; "
+        "of several, one trained from the other, the mean",
     )
     p.add_argument("--device", default="cpu", help="cpu or cuda")
     p.add_argument("--threads", type=int, default=2)
@@ -358,7 +367,7 @@ def main():
     p.add_argument("--decay", type=float, default=0.05, help="weight decay")
     p.add_argument("--smooth", type=float, default=0.02, help="share of a label that goes to all classes")
     p.add_argument("--ema", type=float, default=0.999, help="share that the averaged weights keep at each step")
-    p.add_argument("--planted", type=int, default=3, help="pictures with planted defects for each template")
+    p.add_argument("--planted", type=int, default=3, help="images with planted defects for each template")
     p.add_argument("--seed", type=int, default=1)
     p.add_argument(
         "--hold-out", default="", help="groups of boards to leave out and measure on, such as group92000,group44000"
