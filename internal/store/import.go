@@ -81,6 +81,10 @@ func Import(ctx context.Context, cfg Config, dir string) (ImportReport, error) {
 	if err := im.run(ctx); err != nil {
 		return ImportReport{}, fmt.Errorf("import %s: %w", dir, err)
 	}
+	// Otherwise a start without record.url would record results that the shared database never gets.
+	if _, err := datadir.MarkShared(cfg.Dir, cfg.Node); err != nil {
+		return im.report, fmt.Errorf("the import is complete, but %s is not marked as shared: %w", cfg.Dir, err)
+	}
 	return im.report, nil
 }
 

@@ -27,6 +27,9 @@ func importInto(t *testing.T, db postgres.Config, from, to string) *store.Store 
 	t.Helper()
 	_, err := store.Import(t.Context(), store.Config{Dir: to, Node: "a", Shared: db}, from)
 	noError(t, err)
+	if !datadir.IsShared(to) {
+		t.Error("after the import, the directory can still be opened without record.url")
+	}
 	s, err := storetest.TryOpenShared(t, db, "a", to)
 	noError(t, err)
 	return s
