@@ -1,6 +1,7 @@
 // An operator releases a board that blocks an SMT line.
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
+import { utimesSync } from 'node:fs'
 import { createServer as createHttpServer } from 'node:http'
 import { connect, createServer, type AddressInfo, type Server } from 'node:net'
 import { calledDefects } from './support/api.ts'
@@ -67,6 +68,8 @@ test('the page shows the board that blocks the line, and false calls release it 
   })
   await triggered
   const [{ file, reference }] = readBoards(node)
+  // A file's time is its capture time, which must follow the trigger.
+  utimesSync(file, new Date(), new Date())
   const camera = { recipe, line: 'demo', station: 'aoi', view: 'top', 'no-serial': true }
   await node.stream([file], { ...camera, reference })
 

@@ -37,7 +37,8 @@ export class Program {
   /** Waits for the program to end with the given status, and returns its standard output. */
   async output(status = 0): Promise<string> {
     const actual = await this.exited
-    expect(actual, `${this.child.spawnargs.join(' ')}\n${this.stderr}`).toBe(status)
+    const report = [this.child.spawnargs.join(' '), this.stdout, this.stderr].join('\n')
+    expect(actual, report).toBe(status)
     return this.stdout
   }
 
