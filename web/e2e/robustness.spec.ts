@@ -1,7 +1,7 @@
 // The review page with failing requests, touch input, hostile text and a very long queue.
 import type { Page } from '@playwright/test'
 import type { Result } from '../src/wire.gen.ts'
-import { Kind } from './support/api.ts'
+import { calledDefects, Kind } from './support/api.ts'
 import { expect, test } from './support/fixtures.ts'
 import {
   disposition,
@@ -149,19 +149,27 @@ test('text from outside never becomes markup', async ({ node, page, review }) =>
   await mockJson(page, '**/recipes/*/revisions/*', { recipe })
   await mockNotReady(page, markupTexts)
   await review.open(node)
+  await expect(review.serial).toHaveText(markupTexts[0])
 
-  for (const text of markupTexts) {
-    await expect(review.serial).toHaveText(text)
-    const marked = await page.evaluate(
-      () => document.querySelector('[data-marked]') !== null || 'marked' in window,
-    )
-    expect(marked, text).toBe(false)
-    await page.keyboard.press('ArrowDown')
-  }
+  // The loop runs in the page: a hundred traced steps would take several times as long.
+  const firstUnescaped = await page.evaluate(async (texts) => {
+    const serial = () => document.querySelector('[data-testid=serial]')?.textContent
+    const isMarked = () => document.querySelector('[data-marked]') !== null || 'marked' in window
+    const arrowDown = { key: 'ArrowDown', code: 'ArrowDown', bubbles: true }
+    for (const text of texts) {
+      while (serial() !== text && !isMarked()) await new Promise(requestAnimationFrame)
+      if (isMarked()) return text
+      document.body.dispatchEvent(new KeyboardEvent('keydown', arrowDown))
+    }
+  }, markupTexts)
+  expect(firstUnescaped).toBeUndefined()
 })
 
 test('a queue of ten thousand boards renders only a screenful', async ({ node, page, review }) => {
-  await mockResults(page, repeatResults(await node.openResults(), 10_000))
+  const results = await node.openResults()
+  // One defect each keeps the response, and with it the trace, small.
+  for (const result of results) result.judgements[0].defects = calledDefects(result).slice(0, 1)
+  await mockResults(page, repeatResults(results, 10_000))
   await review.open(node)
   await expect(review.queueItems.first()).toBeVisible()
 
