@@ -53,7 +53,6 @@ linters:
             - go.yaml.in/yaml/v3
           deny:
             - pkg: database/sql
-            - pkg: log/slog
             - pkg: net/http
         # The public packages do not depend on the service.
         public:

@@ -98,12 +98,8 @@ func (n *Node) recording() inspection.RecordingStatus {
 func (n *Node) storage(ctx context.Context) (_ inspection.StorageStatus, notKept string, _ error) {
 	st, err := n.images.Stats(ctx)
 	if err != nil {
-		return inspection.StorageStatus{
-			Directory: n.cfg.Node.DataDir,
-		}, "", fmt.Errorf(
-			"read the data directory: %w",
-			err,
-		)
+		empty := inspection.StorageStatus{Directory: n.cfg.Node.DataDir}
+		return empty, "", fmt.Errorf("read the data directory: %w", err)
 	}
 	kept := st.Images[inspection.ImageKept]
 	s := inspection.StorageStatus{

@@ -146,8 +146,16 @@ func TestRefusedWithoutJudging(t *testing.T) {
 		want   answer
 		kept   bool
 	}{
-		"unknown recipe": {func(j *inspection.Job) { j.Recipe = nil }, answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonUnknownRecipe, true, false}, true},
-		"poison":         {func(j *inspection.Job) { j.Frame.Attempt = 3 }, answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonPoison, true, false}, true},
+		"unknown recipe": {
+			func(j *inspection.Job) { j.Recipe = nil },
+			answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonUnknownRecipe, true, false},
+			true,
+		},
+		"poison": {
+			func(j *inspection.Job) { j.Frame.Attempt = 3 },
+			answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonPoison, true, false},
+			true,
+		},
 		"simulated poison": {
 			func(j *inspection.Job) {
 				j.Frame.Attempt = 4
@@ -156,8 +164,16 @@ func TestRefusedWithoutJudging(t *testing.T) {
 			answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonPoison, true, false},
 			true,
 		},
-		"empty image":    {func(j *inspection.Job) { j.Frame.Image.Data = nil }, answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonImage, true, false}, false},
-		"unknown format": {func(j *inspection.Job) { j.Frame.Image.Format = inspection.FormatUnknown }, answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonImage, true, false}, true},
+		"empty image": {
+			func(j *inspection.Job) { j.Frame.Image.Data = nil },
+			answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonImage, true, false},
+			false,
+		},
+		"unknown format": {
+			func(j *inspection.Job) { j.Frame.Image.Format = inspection.FormatUnknown },
+			answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonImage, true, false},
+			true,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, after(0, inspection.Pass), nil, func(t *testing.T, b *fixture) {

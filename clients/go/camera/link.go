@@ -77,9 +77,8 @@ func (s *Stream) dial(ctx context.Context, addr string) (*link, error) {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		if cause := context.Cause(
-			l.ctx,
-		); cause != nil { //nolint:contextcheck // the link's own, which outlives the dial
+		cause := context.Cause(l.ctx) //nolint:contextcheck // the link's own, which outlives the dial
+		if cause != nil {
 			err = cause
 		}
 		l.close(err)

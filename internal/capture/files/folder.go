@@ -304,7 +304,7 @@ func (f *Folder) Next(ctx context.Context) (camera.Acquisition, error) {
 }
 
 func (f *Folder) itemError(item folderItem, err error) error {
-	return &camera.AcquisitionError{f.path(item.file), err}
+	return &camera.AcquisitionError{Location: f.path(item.file), Err: err}
 }
 
 // Close ends the source.

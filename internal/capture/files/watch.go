@@ -316,12 +316,8 @@ func (w *Watch) nextLost() (camera.Acquisition, error) {
 	w.lost = w.lost[1:]
 	err := fmt.Errorf("%w: the image was overwritten before the table of frames had a row for it: "+
 		"write a new row for each image", inspection.ErrInvalid)
-	return camera.Acquisition{
-		Name: name,
-	}, &camera.AcquisitionError{
-		filepath.Join(w.cfg.Dir, filepath.FromSlash(name)),
-		err,
-	}
+	location := filepath.Join(w.cfg.Dir, filepath.FromSlash(name))
+	return camera.Acquisition{Name: name}, &camera.AcquisitionError{Location: location, Err: err}
 }
 
 // forget forgets the recorded images that somebody else took away.

@@ -26,7 +26,7 @@ func (w *Watch) reject(name string, f *watchedFile, why error) error {
 	if err != nil {
 		why = fmt.Errorf("%w; and it cannot be moved to %s: %w", why, FailedDir, err)
 	}
-	return &camera.AcquisitionError{filepath.Join(w.cfg.Dir, filepath.FromSlash(name)), why}
+	return &camera.AcquisitionError{Location: filepath.Join(w.cfg.Dir, filepath.FromSlash(name)), Err: why}
 }
 
 // Settle moves a recorded acquisition's file to processed/. Where that fails, as with a share that is away, the log

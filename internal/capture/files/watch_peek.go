@@ -57,7 +57,7 @@ func (w *Watch) Peek() (camera.Acquisition, error) {
 		acq.Frame.Image, err = w.parseImage(data, row)
 	}
 	if err != nil {
-		return acq, &camera.AcquisitionError{file, err}
+		return acq, &camera.AcquisitionError{Location: file, Err: err}
 	}
 	return acq, nil
 }
