@@ -28,7 +28,7 @@ func BenchmarkEvaluate(b *testing.B) {
 	}
 	must(b, st.Commit(b.Context(), entries))
 	m := &Monitor{store: st}
-	e := &evaluator{ledger: ledger{wall: time.Now}}
+	e := &evaluator{tracker: tracker{wallClock: time.Now}}
 	for _, kind := range inspection.AlarmKinds() {
 		e.rules = append(e.rules, Rule{Kind: kind}.withDefaults())
 	}

@@ -34,14 +34,14 @@ func (p part) hasDefectAt(s defectLocation, radius float64) bool {
 	})
 }
 
-// summarize returns a part's called defects, or false unless a model has inspected all its frames. Operator decisions
-// do not count: a series of false calls, as from dust on the lens, is trouble too.
-func summarize(of store.PartResults) (part, bool) {
-	p := part{Number: of.Number, Serial: of.Serial}
-	if of.SerialInDoubt || of.Carrier { // different parts share a reader's error text, and a carrier's id
+// summarize returns a part's called defects. It returns false unless a model has inspected all its frames. Operator
+// decisions are ignored: a series of false calls, such as from dust on the lens, needs an alarm too.
+func summarize(recorded store.PartResults) (part, bool) {
+	p := part{Number: recorded.Number, Serial: recorded.Serial}
+	if recorded.SerialInDoubt || recorded.Carrier { // different parts share a reader's error text, and a carrier's id
 		p.Serial = ""
 	}
-	for _, r := range of.Results {
+	for _, r := range recorded.Results {
 		i := slices.IndexFunc(r.Judgements, func(j inspection.Judgement) bool {
 			return j.Source == inspection.SourceModel && j.Role != inspection.RoleShadow
 		})
@@ -69,17 +69,17 @@ func center(b inspection.Box, image *inspection.ImageFacts) (x, y float64, ok bo
 	y = b.Y1 + b.H()/2
 	ok = b.W() > 0 && b.H() > 0
 	if image != nil {
-		x = x - image.ShiftX
-		y = y - image.ShiftY
+		x -= image.ShiftX
+		y -= image.ShiftY
 		ok = ok && (b.W() < float64(image.Width) || b.H() < float64(image.Height))
 	}
 	return math.Round(x), math.Round(y), ok
 }
 
-func (s *station) observePart(l *ledger, of store.PartResults) {
-	series, watchSeries := l.rules.find(s.key(inspection.AlarmConsecutiveDefects, ""))
-	place, watchPlace := l.rules.find(s.key(inspection.AlarmRepeatedLocation, ""))
-	p, inspected := summarize(of)
+func (s *station) observePart(tr *tracker, recorded store.PartResults) {
+	series, watchSeries := tr.rules.find(s.key(inspection.AlarmConsecutiveDefects, ""))
+	place, watchPlace := tr.rules.find(s.key(inspection.AlarmRepeatedLocation, ""))
+	p, inspected := summarize(recorded)
 	if !inspected || !watchSeries && !watchPlace {
 		return
 	}
@@ -101,22 +101,22 @@ func (s *station) observePart(l *ledger, of store.PartResults) {
 		return
 	}
 	if watchSeries {
-		s.checkSeries(l, series, p)
+		s.checkSeries(tr, series, p)
 	}
 	if watchPlace {
-		s.checkLocations(l, place, p)
+		s.checkLocations(tr, place, p)
 	}
 }
 
-func (s *station) checkSeries(l *ledger, r Rule, p part) {
-	with := func(class string) int {
+func (s *station) checkSeries(tr *tracker, r Rule, p part) {
+	countParts := func(class string) int {
 		return count(tail(s.Parts, r.Count), func(o part) bool {
 			return slices.Contains(o.Classes, class)
 		})
 	}
 	for _, class := range p.Classes {
-		if with(class) == r.Count {
-			l.trigger(
+		if countParts(class) == r.Count {
+			tr.trigger(
 				s.key(r.Kind, class),
 				"%d parts in a row have defect %q: check the process before this station",
 				r.Count,
@@ -124,30 +124,32 @@ func (s *station) checkSeries(l *ledger, r Rule, p part) {
 			)
 		}
 	}
-	l.resolveIf(s.key(r.Kind, ""), func(class string) bool { return with(class) == 0 })
+	tr.resolveIf(s.key(r.Kind, ""), func(class string) bool {
+		return countParts(class) == 0
+	})
 }
 
-func (s *station) checkLocations(l *ledger, r Rule, p part) {
-	with := func(at defectLocation) int {
+func (s *station) checkLocations(tr *tracker, r Rule, p part) {
+	countParts := func(at defectLocation) int {
 		return count(tail(s.Parts, r.Of), func(o part) bool {
 			return o.hasDefectAt(at, r.Radius)
 		})
 	}
 	s.Repeated = slices.DeleteFunc(s.Repeated, func(at defectLocation) bool {
-		return with(at) == 0
+		return countParts(at) == 0
 	})
 	for _, at := range p.Spots {
-		n := with(at)
+		n := countParts(at)
 		if n < r.Count {
 			continue
 		}
 		if !(part{Spots: s.Repeated}).hasDefectAt(at, r.Radius) {
 			s.Repeated = append(s.Repeated, at)
 		}
-		l.trigger(s.key(r.Kind, at.Class), "%d of the last %d parts have defect %q at x %.0f, y %.0f px of view %q: "+
+		tr.trigger(s.key(r.Kind, at.Class), "%d of the last %d parts have defect %q at x %.0f, y %.0f px of view %q: "+
 			"check the tooling at that place, and the lens for dirt", n, min(r.Of, len(s.Parts)), at.Class, at.X, at.Y, at.View)
 	}
-	l.resolveIf(s.key(r.Kind, ""), func(class string) bool {
+	tr.resolveIf(s.key(r.Kind, ""), func(class string) bool {
 		return !slices.ContainsFunc(s.Repeated, func(at defectLocation) bool {
 			return at.Class == class
 		})

@@ -10,14 +10,15 @@ import (
 )
 
 const (
-	// diskHysteresis is by which factor the forecast must exceed the limit to clear the alarm.
+	// diskHysteresis is the factor by which the forecast must exceed the limit to clear the alarm.
 	diskHysteresis = 1.25
-	// diskMargin is the space above the reserve that counts as none. Deleting images keeps a full disk just above it.
+	// diskMargin is subtracted from the space above the reserve. Image deletion keeps a full disk just above the
+	// reserve, and such a disk must count as full.
 	diskMargin = 128 << 20
 )
 
-// daysLeft forecasts when the disk is down to its reserve. A used-up image budget is no trouble: from then on new
-// images replace old ones, and only the database grows.
+// daysLeft extrapolates linearly when the disk reaches its reserve. Once the image budget is used up, new images
+// replace old ones, and only the database grows.
 func daysLeft(o images.DiskForecast, margin int64) float64 {
 	space := float64(o.Space - margin)
 	switch {
@@ -44,7 +45,8 @@ func (m *Monitor) checkDisk(ctx context.Context, e *evaluator, _ time.Duration) 
 	if err != nil {
 		return err
 	}
-	// A restart forgets the rates, and a pause lowers them. Neither makes room.
+	// A restart resets the growth rates, and a production pause lowers them. Neither frees space, so an active alarm
+	// keeps its earlier rates until a full day was measured.
 	if e.index(key) >= 0 && !o.FullDay {
 		o.ImagesPerDay = max(o.ImagesPerDay, e.state.ImagesPerDay)
 		o.DatabasePerDay = max(o.DatabasePerDay, e.state.DatabasePerDay)

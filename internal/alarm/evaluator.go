@@ -14,8 +14,8 @@ import (
 const (
 	// saveInterval is how often a checkpoint without events is saved. In a cluster it is also the heartbeat.
 	saveInterval = 5 * time.Second
-	// takeoverTimeout is how long a node watches an unchanged checkpoint before it continues from it. No clocks are
-	// compared, and a wrong guess is harmless: only one of two nodes can replace a checkpoint.
+	// takeoverTimeout is how long a checkpoint must stay unchanged before a standby node takes over. It is measured on
+	// the local clock. A premature takeover is harmless, because checkpoints are saved by compare-and-swap.
 	takeoverTimeout = 3 * saveInterval
 )
 
@@ -26,7 +26,7 @@ type state struct {
 	Cursor   uint64 // changes up to this revision were evaluated
 	Stations map[string]*station
 	Failing  map[string]time.Duration // by consumer
-	Resolved map[string]time.Duration // see ledger
+	Resolved map[string]time.Duration // see tracker.resolved
 
 	ImagesPerDay, DatabasePerDay int64 // bytes, when the disk alarm was last triggered
 }
@@ -49,12 +49,12 @@ func (s *state) station(line, name string) *station {
 
 // evaluator evaluates the rules of one checkpoint: those of this node's disk, or all others.
 type evaluator struct {
-	ledger
-	m         *Monitor
-	node      string // the Node of its alarms
-	settings  string // digest of the rules
-	contested bool   // other nodes use the same checkpoint
-	check     func(ctx context.Context, e *evaluator, elapsed time.Duration) error
+	tracker
+	m        *Monitor
+	node     string // the Node of its alarms
+	settings string // digest of the rules
+	shared   bool   // other nodes use the same checkpoint
+	check    func(ctx context.Context, e *evaluator, elapsed time.Duration) error
 
 	saved store.AlarmCheckpoint
 	age   time.Duration // for how long saved was seen unchanged
@@ -96,11 +96,11 @@ func (e *evaluator) isStandby() bool {
 	if e.settings == "" {
 		timeout = 40 * takeoverTimeout
 	}
-	return e.contested && e.saved.Settings != "" && e.saved.Holder != e.m.cfg.Node && e.age < timeout
+	return e.shared && e.saved.Settings != "" && e.saved.Holder != e.m.cfg.Node && e.age < timeout
 }
 
-// sync reads the active alarms. If the checkpoint is not the known one, evaluation continues from that: after a start,
-// another node's save, a restore, or a commit whose acknowledgement was lost.
+// sync reads the active alarms. If the stored checkpoint differs from the known one, evaluation continues from the
+// stored one. That happens after a start, another node's save, a restore, or a commit whose acknowledgement was lost.
 func (e *evaluator) sync(ctx context.Context) error {
 	c, active, err := e.m.store.AlarmState(ctx, e.saved.Scope, e.saved.Token)
 	if err != nil {
@@ -120,7 +120,8 @@ func (e *evaluator) sync(ctx context.Context) error {
 			e.state = newState()
 		}
 	}
-	e.m.recorded, e.resolved = active, e.state.Resolved
+	e.m.recorded = active
+	e.resolved = e.state.Resolved
 	e.active = slices.DeleteFunc(
 		applyEvents(active, e.pending),
 		func(a inspection.Alarm) bool { return a.Node != e.node },
@@ -137,7 +138,7 @@ func (e *evaluator) save(ctx context.Context) error {
 	c.Holder = e.m.cfg.Node
 	c.Settings = e.settings
 	c.State = string(text)
-	if c == e.saved && len(e.pending) == 0 && !e.contested {
+	if c == e.saved && len(e.pending) == 0 && !e.shared {
 		e.age = 0
 		return nil
 	}

@@ -144,7 +144,7 @@ func TestReplacedCameraLosesItsAlarm(t *testing.T) {
 	n := open(t, Rule{Kind: inspection.AlarmFrozenCamera})
 	n.record("====")
 	other := func(e *inspection.Entry) { e.Key.Camera = "C2" }
-	n.record(strings.Repeat(".", cameraGone-1), other)
+	n.record(strings.Repeat(".", maxMissedFrames-1), other)
 	n.run(10) // several pages
 	n.expect("+C1", "another camera is healthy")
 	n.record(".", other)

@@ -43,12 +43,12 @@ func (m *Monitor) readActivity(ctx context.Context, e *evaluator) (caughtUp bool
 		}
 		for _, r := range a.Results {
 			if r.Number > s.Start {
-				s.station(r.Frame.Key.Line, r.Frame.Key.Station).observeResult(&e.ledger, r)
+				s.station(r.Frame.Key.Line, r.Frame.Key.Station).observeResult(&e.tracker, r)
 			}
 		}
 		for _, p := range a.Parts {
 			if p.Number > s.Start {
-				s.station(p.Line, p.Station).observePart(&e.ledger, p)
+				s.station(p.Line, p.Station).observePart(&e.tracker, p)
 			}
 		}
 		s.Cursor = a.Next
@@ -67,7 +67,7 @@ func (m *Monitor) checkSilence(ctx context.Context, e *evaluator, elapsed time.D
 			continue
 		}
 		if err := s.checkSilence(
-			&e.ledger,
+			&e.tracker,
 			r,
 			o,
 			elapsed,

@@ -29,7 +29,7 @@ func (collector) Describe(ch chan<- *prometheus.Desc) {
 }
 
 func (c collector) Collect(ch chan<- prometheus.Metric) {
-	v := c.m.view.Load()
+	v := c.m.snapshot.Load()
 	counts := map[[3]string]float64{}
 	for _, kind := range inspection.AlarmKinds() { // so that a sum by kind is 0, not absent
 		counts[[3]string{string(kind)}] = 0

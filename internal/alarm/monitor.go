@@ -62,11 +62,11 @@ type Monitor struct {
 	lines, disk *evaluator
 	recorded    []inspection.Alarm // active in the database, when it was last read
 
-	view atomic.Pointer[view]
+	snapshot atomic.Pointer[snapshot]
 }
 
-// view is the outcome of a step. It is never changed.
-type view struct {
+// snapshot is the immutable outcome of a step.
+type snapshot struct {
 	active   []inspection.Alarm
 	warnings []string
 	failing  bool
@@ -86,9 +86,9 @@ func New(
 	}
 	m := &Monitor{cfg: cfg, store: st, src: src, log: log}
 	m.lines = &evaluator{
-		contested: cfg.Shared,
-		check:     m.checkLines,
-		saved:     store.AlarmCheckpoint{Scope: "lines"},
+		shared: cfg.Shared,
+		check:  m.checkLines,
+		saved:  store.AlarmCheckpoint{Scope: "lines"},
 	}
 	m.disk = &evaluator{
 		node:  cfg.Node,
@@ -103,14 +103,14 @@ func New(
 			},
 		)
 		e.m = m
-		e.wall = st.WallClock
+		e.wallClock = st.WallClock
 		e.settings = e.rules.digest()
 		e.state = newState()
 		if err := e.sync(ctx); err != nil {
 			return nil, err
 		}
 	}
-	m.view.Store(&view{active: m.recorded})
+	m.snapshot.Store(&snapshot{active: m.recorded})
 	m.step(ctx, 0)
 	return m, reg.Register(collector{m})
 }
@@ -119,7 +119,7 @@ func New(
 func (m *Monitor) Run(ctx context.Context) {
 	ticker := time.NewTicker(evaluateInterval)
 	defer ticker.Stop()
-	for last := time.Now(); m.cfg.Shared || !m.lines.disabled() || !m.disk.disabled() || m.view.Load().failing; {
+	for last := time.Now(); m.cfg.Shared || !m.lines.disabled() || !m.disk.disabled() || m.snapshot.Load().failing; {
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
@@ -141,11 +141,11 @@ func (m *Monitor) step(ctx context.Context, elapsed time.Duration) {
 	if ctx.Err() != nil {
 		return
 	}
-	v := &view{active: applyEvents(m.recorded, slices.Concat(m.disk.pending, m.lines.pending))}
-	// Without rules or alarms a failed read costs nothing, and the store reports it.
+	v := &snapshot{active: applyEvents(m.recorded, slices.Concat(m.disk.pending, m.lines.pending))}
+	// Without rules or alarms, a failed read has no effect. The store reports it separately.
 	if v.failing = err != nil && len(m.cfg.Rules)+len(m.recorded) > 0; v.failing {
 		v.warnings = append(v.warnings, fmt.Sprintf("alarms are delayed until this is resolved: %v", err))
-		if !m.view.Load().failing {
+		if !m.snapshot.Load().failing {
 			m.log.Error("alarms are delayed; retrying", "error", err, "stack", inspection.PanicStack(err))
 		}
 	}
@@ -156,10 +156,10 @@ func (m *Monitor) step(ctx context.Context, elapsed time.Duration) {
 				"configure them alike on all nodes", e.saved.Holder),
 		)
 	}
-	m.view.Store(v)
+	m.snapshot.Store(v)
 }
 
-// clearFormerNodes clears the disk alarms of nodes that were renamed or forgotten, which nobody else would.
+// clearFormerNodes clears the disk alarms of nodes that were renamed or removed. Their own monitor no longer runs.
 func (m *Monitor) clearFormerNodes(ctx context.Context) error {
 	others := slices.DeleteFunc(
 		slices.Clone(m.recorded),
@@ -172,19 +172,19 @@ func (m *Monitor) clearFormerNodes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l := ledger{wall: m.store.WallClock}
+	tr := tracker{wallClock: m.store.WallClock}
 	for _, a := range others {
 		if !slices.Contains(known, a.Node) {
-			l.clear(a)
+			tr.clear(a)
 		}
 	}
-	if len(l.pending) == 0 {
+	if len(tr.pending) == 0 {
 		return nil
 	}
-	if err := m.store.RecordAlarms(ctx, l.pending...); err != nil {
+	if err := m.store.RecordAlarms(ctx, tr.pending...); err != nil {
 		return err
 	}
-	m.markRecorded(l.pending)
+	m.markRecorded(tr.pending)
 	return nil
 }
 
@@ -202,12 +202,12 @@ func (m *Monitor) markRecorded(events []inspection.Alarm) {
 
 // Active returns the active alarms of all nodes, the oldest first, including those that this node could not record yet.
 func (m *Monitor) Active() []inspection.Alarm {
-	return slices.Clone(m.view.Load().active)
+	return slices.Clone(m.snapshot.Load().active)
 }
 
 // Bits returns the active alarms that concern a station, for a PLC's alarm register.
 func (m *Monitor) Bits(line, station string) (bits uint16) {
-	for _, a := range m.view.Load().active {
+	for _, a := range m.snapshot.Load().active {
 		if a.Concerns(line, station) {
 			bits |= a.Kind.Bit()
 		}
@@ -216,4 +216,6 @@ func (m *Monitor) Bits(line, station string) (bits uint16) {
 }
 
 // Warnings says why alarms may be late, or differ from this node's rules.
-func (m *Monitor) Warnings() []string { return slices.Clone(m.view.Load().warnings) }
+func (m *Monitor) Warnings() []string {
+	return slices.Clone(m.snapshot.Load().warnings)
+}

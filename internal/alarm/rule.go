@@ -21,7 +21,7 @@ type Rule struct {
 	Disabled      bool   // exempts a line or station from a wider rule
 
 	Count  int           // parts or frames that raise the alarm
-	Of     int           // among so many of the latest
+	Of     int           // size of the sliding window in which Count is counted
 	Radius float64       // pixels between the centres of two defects at the same place
 	For    time.Duration // how long the condition must last
 	Days   float64       // until the disk is full
@@ -61,8 +61,8 @@ func (r Rule) validate() error {
 		return fmt.Errorf("the kind is unknown: give one of %v", inspection.AlarmKinds())
 	}
 	for _, limit := range [...]struct {
-		name         string
-		value, usual float64
+		name                string
+		value, defaultValue float64
 	}{
 		{"count", float64(r.Count), float64(d.Count)},
 		{"of", float64(r.Of), float64(d.Of)},
@@ -71,9 +71,9 @@ func (r Rule) validate() error {
 		{"days", r.Days, d.Days},
 	} {
 		switch positive := limit.value > 0; { // NaN is not
-		case limit.usual == 0 && limit.value != 0:
+		case limit.defaultValue == 0 && limit.value != 0:
 			return fmt.Errorf("%s does not apply to this kind: remove it", limit.name)
-		case limit.usual != 0 && !positive:
+		case limit.defaultValue != 0 && !positive:
 			return fmt.Errorf("%s is %v: give more than 0", limit.name, limit.value)
 		}
 	}

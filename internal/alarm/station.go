@@ -7,19 +7,20 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// cameraGone is after how many frames of a station's other cameras a silent one counts as removed or renamed.
-const cameraGone = 1000
+// maxMissedFrames is how many frames the other cameras of a station may send before a silent camera counts as removed
+// or renamed.
+const maxMissedFrames = 1000
 
 // station is the recent history of one station. It is part of the checkpoint.
 type station struct {
 	Line, Name string
 
-	SeenParts recent           `json:",omitzero"`
+	SeenParts recentSet        `json:",omitzero"`
 	Parts     []part           `json:",omitempty"` // the latest last
 	Repeated  []defectLocation `json:",omitempty"` // where a repeated_location alarm was triggered
 
-	Answers recent  `json:",omitzero"`
-	Late    []int64 `json:",omitempty"` // those of Answers that were late
+	Answers recentSet `json:",omitzero"`
+	Late    []int64   `json:",omitempty"` // those of Answers that were late
 
 	Cameras map[string]*camera
 	Gone    int64 // the last result of the cameras that were forgotten
@@ -33,18 +34,19 @@ type station struct {
 type camera struct {
 	Number         int64  // of its last result
 	Image          string // XXH128
-	Repeats, Fresh int    // images in a row; one of them is 0
+	Repeats, Fresh int    // consecutive repeated images, and consecutive new ones; one of them is 0
 	Missed         int    // frames of other cameras since its last
 }
 
-// recent remembers the latest numbers. A result is read again whenever it changes, and must count once.
-type recent struct {
+// recentSet is a bounded FIFO set of result numbers. It deduplicates results, which are read again whenever they
+// change.
+type recentSet struct {
 	Numbers []int64
-	Floor   int64 // the highest that was forgotten
+	Floor   int64 // the highest evicted number
 }
 
 // add reports whether n is new.
-func (r *recent) add(n int64, size int) bool {
+func (r *recentSet) add(n int64, size int) bool {
 	if n <= r.Floor || slices.Contains(r.Numbers, n) {
 		return false
 	}
@@ -63,11 +65,11 @@ func (s *station) key(kind inspection.AlarmKind, subject string) inspection.Alar
 	}
 }
 
-func (s *station) observeResult(l *ledger, r inspection.Result) {
+func (s *station) observeResult(tr *tracker, r inspection.Result) {
 	arrived := r.Image.Size > 0
 	late := wasLate(r)
-	if rule, ok := l.rules.find(s.key(inspection.AlarmLateAnswers, "")); ok && (arrived || late) {
-		s.checkLate(l, rule, r.Number, late)
+	if rule, ok := tr.rules.find(s.key(inspection.AlarmLateAnswers, "")); ok && (arrived || late) {
+		s.checkLate(tr, rule, r.Number, late)
 	}
 	name := r.Frame.Key.Camera
 	if c := s.Cameras[name]; !arrived || r.Number <= s.Gone || c != nil && r.Number <= c.Number {
@@ -75,11 +77,11 @@ func (s *station) observeResult(l *ledger, r inspection.Result) {
 	}
 	s.Silent = 0
 	s.Checked = false
-	l.resolve(s.key(inspection.AlarmNoFrames, ""))
+	tr.resolve(s.key(inspection.AlarmNoFrames, ""))
 	c := s.track(r)
-	if rule, ok := l.rules.find(s.key(inspection.AlarmFrozenCamera, "")); ok {
+	if rule, ok := tr.rules.find(s.key(inspection.AlarmFrozenCamera, "")); ok {
 		if c.Repeats >= rule.Count {
-			l.trigger(
+			tr.trigger(
 				s.key(rule.Kind, name),
 				"camera %s has repeated its image %d times: restart the camera or its driver, "+
 					"and inspect those parts again",
@@ -87,7 +89,7 @@ func (s *station) observeResult(l *ledger, r inspection.Result) {
 				c.Repeats,
 			)
 		}
-		l.resolveIf(
+		tr.resolveIf(
 			s.key(rule.Kind, ""),
 			func(name string) bool {
 				return s.Cameras[name] == nil || s.Cameras[name].Fresh >= rule.Count
@@ -103,19 +105,20 @@ func (s *station) track(r inspection.Result) *camera {
 		c = &camera{}
 		s.Cameras[r.Frame.Key.Camera] = c
 	}
-	// Facts compare pixels, where the recipe asks for it. That also finds the same image under another file header.
+	// Facts.Repeated compares decoded pixels, if the recipe enables it. It also detects a repeated image whose file
+	// header differs.
 	if facts := r.Primary().Facts; r.Image.XXH128 == c.Image || facts != nil && facts.Repeated {
-		c.Repeats = c.Repeats + 1
+		c.Repeats++
 		c.Fresh = 0
 	} else {
 		c.Repeats = 0
-		c.Fresh = c.Fresh + 1
+		c.Fresh++
 	}
 	c.Number = r.Number
 	c.Image = r.Image.XXH128
 	c.Missed = -1
 	for name, other := range s.Cameras {
-		if other.Missed++; other.Missed >= cameraGone {
+		if other.Missed++; other.Missed >= maxMissedFrames {
 			delete(s.Cameras, name)
 			s.Gone = max(s.Gone, other.Number)
 		}
@@ -138,7 +141,7 @@ func wasLate(r inspection.Result) bool {
 	})
 }
 
-func (s *station) checkLate(l *ledger, r Rule, number int64, late bool) {
+func (s *station) checkLate(tr *tracker, r Rule, number int64, late bool) {
 	s.Answers.add(number, r.Of)
 	if late && !slices.Contains(s.Late, number) { // a camera reports its fallback after the frame
 		s.Late = append(s.Late, number)
@@ -148,7 +151,7 @@ func (s *station) checkLate(l *ledger, r Rule, number int64, late bool) {
 	})
 	switch n := len(s.Late); {
 	case n >= r.Count:
-		l.trigger(
+		tr.trigger(
 			s.key(r.Kind, ""),
 			"%d of the last %d frames were not answered within their budget and got the fallback verdict: "+
 				"check the node's load and the network, or raise the recipe's budget",
@@ -156,13 +159,14 @@ func (s *station) checkLate(l *ledger, r Rule, number int64, late bool) {
 			len(s.Answers.Numbers),
 		)
 	case n == 0:
-		l.resolve(s.key(r.Kind, ""))
+		tr.resolve(s.key(r.Kind, ""))
 	}
 }
 
-// checkSilence lets time pass at a station under a job order. It calls lotIsComplete once for a silence.
+// checkSilence adds elapsed to the time without a frame, and raises the alarm at the limit unless the lot is complete.
+// It calls lotIsComplete once per period of silence.
 func (s *station) checkSilence(
-	l *ledger,
+	tr *tracker,
 	r Rule,
 	o inspection.JobOrder,
 	elapsed time.Duration,
@@ -176,7 +180,7 @@ func (s *station) checkSilence(
 	}
 	switch {
 	case o.Lot+o.WorkOrder+o.Product+o.Recipe == "":
-		l.resolve(key)
+		tr.resolve(key)
 	case s.Silent < r.For:
 		s.Silent += elapsed
 	case !s.Checked:
@@ -184,10 +188,11 @@ func (s *station) checkSilence(
 		if err != nil {
 			return err
 		}
-		if s.Checked = true; complete {
-			l.resolve(key)
+		s.Checked = true
+		if complete {
+			tr.resolve(key)
 		} else {
-			l.trigger(
+			tr.trigger(
 				key,
 				"no frame was recorded for %v, although the station has a job order: "+
 					"check the camera and its trigger, or end the job",

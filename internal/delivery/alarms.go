@@ -11,7 +11,7 @@ import (
 // alarmsSuffix names a destination's second cursor. Alarms must not wait behind a backlog of parts or an open lot.
 const alarmsSuffix = "/alarms"
 
-// alarmFeed sends alarm events one after another. None is set aside: "raised" must not arrive after "cleared".
+// alarmFeed sends alarm events one after another. It has no dead letters: "raised" must not arrive after "cleared".
 type alarmFeed struct {
 	*consumer
 	failures int // in a row
@@ -19,7 +19,7 @@ type alarmFeed struct {
 
 func (f *alarmFeed) step(ctx context.Context, wait time.Duration) error {
 	cursor := f.state().Cursor
-	alarms, next, err := untilReplay(
+	alarms, next, err := readUntilReplay(
 		ctx,
 		f.consumer,
 		cursor,
@@ -53,7 +53,9 @@ func (c *consumer) backlog(ctx context.Context, cursor uint64) (n int, err error
 	}
 	for {
 		alarms, next, err := c.store.AlarmEvents(ctx, cursor, 0, pageSize)
-		if n, cursor = n+len(alarms), next; err != nil || len(alarms) < pageSize {
+		n += len(alarms)
+		cursor = next
+		if err != nil || len(alarms) < pageSize {
 			return n, err
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// maxBatchAge is how long a lot that never pauses waits for a file.
+// maxBatchAge is the longest time until a file is written for a lot that never pauses.
 const maxBatchAge = 12 * time.Hour
 
 var errEmptyBatch = errors.New("all parts of the batch have changed again")
@@ -23,9 +23,9 @@ type batch struct {
 	opened, due time.Time
 }
 
-// batches is the feed of a folder. The cursor stays before the oldest open batch, so a restart finds its parts again.
-// Other lots may be written meanwhile: the checkpoint says how far.
-type batches struct {
+// batchFeed is the feed of a folder. The cursor stays before the oldest open batch, so a restart finds its parts again.
+// Files of other lots may be written meanwhile. The checkpoint lists their last events, so that they are not repeated.
+type batchFeed struct {
 	*consumer
 	files    *fileSink
 	read     uint64            // all events up to this one were read
@@ -36,7 +36,7 @@ type batches struct {
 
 func (s *fileSink) newFeed(c *consumer) feed {
 	at := c.state()
-	f := &batches{
+	f := &batchFeed{
 		consumer: c,
 		files:    s,
 		read:     at.Cursor,
@@ -47,7 +47,7 @@ func (s *fileSink) newFeed(c *consumer) feed {
 	return f
 }
 
-func (f *batches) step(ctx context.Context, wait time.Duration) error {
+func (f *batchFeed) step(ctx context.Context, wait time.Duration) error {
 	if _, b := f.nextDue(); b != nil {
 		wait = min(wait, max(0, time.Until(b.due)))
 	}
@@ -76,7 +76,7 @@ func (f *batches) step(ctx context.Context, wait time.Duration) error {
 	return f.save(ctx)
 }
 
-func (f *batches) add(p inspection.Part) {
+func (f *batchFeed) add(p inspection.Part) {
 	hour := p.First.UTC().Truncate(time.Hour)
 	stem := hour.Format("2006-01-02T15Z")
 	byLot := f.files.Per == perLot && p.Lot != ""
@@ -100,16 +100,17 @@ func (f *batches) add(p inspection.Part) {
 	b.events = append(b.events, p.Event)
 }
 
-func (f *batches) nextDue() (stem string, first *batch) {
+func (f *batchFeed) nextDue() (stem string, first *batch) {
 	for s, b := range f.open {
 		if first == nil || b.due.Before(first.due) {
-			stem, first = s, b
+			stem = s
+			first = b
 		}
 	}
 	return stem, first
 }
 
-func (f *batches) checkpoint() {
+func (f *batchFeed) checkpoint() {
 	cursor := f.read
 	for _, b := range f.open {
 		cursor = min(cursor, b.events[0]-1)
@@ -122,9 +123,9 @@ func (f *batches) checkpoint() {
 }
 
 // write makes the next file of a stem.
-func (f *batches) write(ctx context.Context, stem string, events []uint64) error {
+func (f *batchFeed) write(ctx context.Context, stem string, events []uint64) error {
 	var rows int
-	err := f.files.dir.use(ctx, func(ctx context.Context) error {
+	err := f.files.dir.withWatchdog(ctx, func(ctx context.Context) error {
 		return f.files.dir.write(func(w io.Writer) (err error) {
 			rows, err = f.writeRows(ctx, w, events)
 			return err
@@ -141,7 +142,7 @@ func (f *batches) write(ctx context.Context, stem string, events []uint64) error
 }
 
 // writeRows writes the parts whose last event is one of events. A part that has changed since is in a later file.
-func (f *batches) writeRows(ctx context.Context, w io.Writer, events []uint64) (rows int, err error) {
+func (f *batchFeed) writeRows(ctx context.Context, w io.Writer, events []uint64) (rows int, err error) {
 	for len(events) > 0 {
 		parts, next, err := f.store.Events(ctx, events[0]-1, 0, f.pageQuery())
 		if err != nil {

@@ -54,7 +54,7 @@ func (b Broker) endpoint(scheme, port, tlsPort string) (e endpoint, err error) {
 	return e, nil
 }
 
-// dial connects directly: a proxy of the environment leads out of the plant.
+// dial ignores the proxy environment variables: such a proxy is for the internet, and the broker is in the plant.
 func (e endpoint) dial(ctx context.Context) (conn net.Conn, err error) {
 	dialer := &net.Dialer{Timeout: requestTimeout}
 	if e.tls == nil {

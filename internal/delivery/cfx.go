@@ -16,8 +16,11 @@ import (
 	"github.com/assay-vision/assay/internal/delivery/cfx"
 )
 
-// handleReserved separates the words of an AMQP routing key, or is a wildcard in it.
+// handleReserved are the separator and the wildcards of an AMQP routing key.
 const handleReserved = ".*#"
+
+// amqpDefaultPriority is the message priority that AMQP 1.0 assumes if none is set.
+const amqpDefaultPriority = 4
 
 // CFX is an AMQP 1.0 broker that receives IPC-CFX messages, one after another.
 type CFX struct {
@@ -37,7 +40,7 @@ func (c CFX) open(_ Node, st Store) (receiver, error) {
 	if err := cmp.Or(err, stationFields("", "").check("handle", c.Handle)); err != nil {
 		return receiver{}, fmt.Errorf("%w: CFX broker %s: %w", inspection.ErrInvalid, c.Name, err)
 	}
-	s := &cfxSink{CFX: c, at: at, store: st}
+	s := &cfxSink{CFX: c, server: at, store: st}
 	return receiver{
 		Subscription: c.Subscription,
 		kind:         "CFX broker",
@@ -50,8 +53,8 @@ func (c CFX) open(_ Node, st Store) (receiver, error) {
 
 type cfxSink struct {
 	CFX
-	at    endpoint
-	store Store
+	server endpoint
+	store  Store
 
 	mu     sync.Mutex // held during a transfer, for at most requestTimeout
 	socket net.Conn   // nil: not connected
@@ -59,7 +62,7 @@ type cfxSink struct {
 	sender *amqp.Sender
 }
 
-func (*cfxSink) newFeed(c *consumer) feed { return &sequence{consumer: c} }
+func (*cfxSink) newFeed(c *consumer) feed { return &sequenceFeed{consumer: c} }
 
 func (s *cfxSink) run(ctx context.Context, _ func(error)) {
 	<-ctx.Done()
@@ -68,36 +71,36 @@ func (s *cfxSink) run(ctx context.Context, _ func(error)) {
 	s.disconnect()
 }
 
-// sendPart asks for the run that decides, as the interlock does. CFX has no revisions: a factory system goes by the
-// last message about a serial.
+// sendPart sends a run, and makes sure that the last message about a serial is that of its latest run, which the
+// interlock uses too. CFX has no revisions: a factory system keeps the last message.
 func (s *cfxSink) sendPart(ctx context.Context, p inspection.Part, l chainLink) error {
 	if p.Serial == "" {
 		return s.sendRun(ctx, p)
 	}
-	deciding, err := s.store.LatestRun(ctx, p.Line, p.Station, p.Serial)
+	latest, err := s.store.LatestRun(ctx, p.Line, p.Station, p.Serial)
 	switch {
 	case errors.Is(err, inspection.ErrNotFound): // the serial was listed in parts.no_read since
 		p.Serial = ""
 		return s.sendRun(ctx, p)
-	case err != nil: // it names the serial
+	case err != nil: // err is not passed on, because it contains the serial
 		return errors.New("the part's latest run cannot be read: check the database")
-	case deciding.ID == p.ID:
-		return s.sendRun(ctx, deciding)
+	case latest.ID == p.ID:
+		return s.sendRun(ctx, latest)
 	case p.Carrier: // the later run is another part
 		return s.sendRun(ctx, p)
 	}
 	p.Replaced = true
-	if err := s.sendRun(ctx, p); err != nil || l != (chainLink{}) || deciding.Event == 0 {
+	if err := s.sendRun(ctx, p); err != nil || l != (chainLink{}) || latest.Event == 0 {
 		return err
 	}
-	if err := s.sendRun(ctx, deciding); !isRefusal(err) { // p came out of turn, and must not be the last
+	if err := s.sendRun(ctx, latest); !isRefusal(err) { // p is a retry, and must not be the last message
 		return err
 	}
 	return nil
 }
 
 func (s *cfxSink) sendRun(ctx context.Context, p inspection.Part) error {
-	// These holds end without an event, so the part is set aside until then.
+	// These holds end without an event. Refuse the part, so that it is retried as a dead letter until then.
 	refusal := inspection.MayPass(&p, inspection.InterlockConditions{}).Refusal
 	if p.Verdict == inspection.Pass && !p.Replaced &&
 		(refusal == inspection.RefusalRestored || refusal == inspection.RefusalInDoubt) {
@@ -122,7 +125,9 @@ func (s *cfxSink) sendRun(ctx context.Context, p inspection.Part) error {
 		}
 	}
 	source := s.source(p.Line, p.Station)
-	for _, message := range append([]cfx.Envelope{cfx.UnitsInspected(source, p, results)}, cfx.UnitsRepaired(source, p)...) {
+	messages := []cfx.Envelope{cfx.UnitsInspected(source, p, results)}
+	messages = append(messages, cfx.UnitsRepaired(source, p)...)
+	for _, message := range messages {
 		if err := s.transfer(ctx, message); err != nil {
 			return err
 		}
@@ -149,7 +154,7 @@ func (s *cfxSink) transfer(ctx context.Context, e cfx.Envelope) error {
 	defer s.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	outcome, err := s.exchange(ctx, m)
+	outcome, err := s.sendWithReceipt(ctx, m)
 	if limit, ok := errors.AsType[*amqp.Error](err); ok && limit.Condition == amqp.ErrCondMessageSizeExceeded {
 		return refusalError{errors.New("the message is too large for the broker: raise its maximum message size")}
 	}
@@ -167,8 +172,9 @@ func (s *cfxSink) transfer(ctx context.Context, e cfx.Envelope) error {
 	}
 }
 
-// exchange asks for the receipt, because Send reports success for a message that reached no queue. mu is held.
-func (s *cfxSink) exchange(ctx context.Context, m *amqp.Message) (outcome amqp.DeliveryState, err error) {
+// sendWithReceipt waits for the delivery state, because Send reports success for a message that reached no queue. mu is
+// held.
+func (s *cfxSink) sendWithReceipt(ctx context.Context, m *amqp.Message) (outcome amqp.DeliveryState, err error) {
 	if s.sender == nil {
 		if err := s.connect(ctx); err != nil {
 			return nil, err
@@ -185,10 +191,10 @@ func (s *cfxSink) exchange(ctx context.Context, m *amqp.Message) (outcome amqp.D
 }
 
 func (s *cfxSink) connect(ctx context.Context) (err error) {
-	if s.socket, err = s.at.dial(ctx); err != nil {
+	if s.socket, err = s.server.dial(ctx); err != nil {
 		return err
 	}
-	options := &amqp.ConnOptions{HostName: s.at.url.Hostname(), SASLType: amqp.SASLTypeAnonymous()}
+	options := &amqp.ConnOptions{HostName: s.server.url.Hostname(), SASLType: amqp.SASLTypeAnonymous()}
 	if s.User != "" {
 		options.SASLType = amqp.SASLTypePlain(s.User, s.Password)
 	}
@@ -238,7 +244,7 @@ func amqpMessage(e cfx.Envelope) (*amqp.Message, error) {
 	}
 	return &amqp.Message{
 		Data:   [][]byte{body},
-		Header: &amqp.MessageHeader{Durable: true, Priority: 4}, // the protocol's default priority
+		Header: &amqp.MessageHeader{Durable: true, Priority: amqpDefaultPriority},
 		Properties: &amqp.MessageProperties{
 			MessageID:    e.UniqueID,
 			ReplyTo:      &e.Source,

@@ -130,7 +130,7 @@ func TestBrokersCFXThroughRabbitMQ(t *testing.T) {
 		wrong := d
 		change(&wrong)
 		o, stop := run(t, s, wrong)
-		if got := until(
+		if got := waitForStatus(
 			t,
 			o,
 			func(d inspection.DeliveryStatus) bool { return strings.Contains(d.LastError, want) || d.Behind == 0 },
@@ -172,8 +172,8 @@ func TestBrokersCFXThroughRabbitMQ(t *testing.T) {
 	})
 	must(t, err)
 	readCFX(t, queue, `"SN-1","OverallResult":"Passed","Verification":"DefectRejected"`)
-	warns(t, o, "too large")
-	heard(t, o)
+	waitForWarning(t, o, "too large")
+	waitForAcks(t, o)
 	stop()
 
 	// These may have failed after the backup, and Passed would overwrite that in the factory system.
@@ -191,6 +191,6 @@ func TestBrokersCFXThroughRabbitMQ(t *testing.T) {
 	readCFX(t, queue, `"again"`)
 	readCFX(t, queue, `"again"`)
 	readCFX(t, queue, `"again","OverallResult":"Failed"`)
-	heard(t, o)
+	waitForAcks(t, o)
 	stop()
 }

@@ -33,7 +33,7 @@ type consumer struct {
 	log             *slog.Logger
 	wake            chan struct{} // signals that rewindTo was set
 
-	sending sync.Mutex // keeps the retry of a set-aside part from overtaking a sequence
+	sending sync.Mutex // keeps the retry of a dead letter from overtaking a sequenceFeed
 	saving  sync.Mutex // serialises saves, so that the last one has the latest state
 
 	mu       sync.Mutex
@@ -43,7 +43,7 @@ type consumer struct {
 
 	failedAt         time.Time // start of the receiver's outage under this lease; zero: none
 	mismatchedHolder string    // the lease holder, if its settings differ
-	fault            error     // what the sink found by itself on this node
+	sinkErr          error     // the last error that sink.run reported on this node
 }
 
 // rewind redelivers the events after cursor. It never moves forward, so no undelivered event is skipped.
@@ -123,10 +123,12 @@ func (c *consumer) newFeed() feed {
 
 // deliver runs the feed, and saves its progress.
 func (c *consumer) deliver(ctx context.Context) error {
-	saved, unsaved := time.Now(), false
+	saved := time.Now()
+	unsaved := false
 	for f := c.newFeed(); ctx.Err() == nil; {
 		if c.applyRewind() {
-			f, unsaved = c.newFeed(), true
+			f = c.newFeed()
+			unsaved = true
 		}
 		before := c.state()
 		wait := maxIdleWait
@@ -141,7 +143,8 @@ func (c *consumer) deliver(ctx context.Context) error {
 			if err := c.save(ctx); err != nil {
 				return err
 			}
-			saved, unsaved = time.Now(), false
+			saved = time.Now()
+			unsaved = false
 		}
 	}
 	return ctx.Err()
@@ -153,13 +156,13 @@ func (c *consumer) nextParts(
 	cursor uint64,
 	wait time.Duration,
 ) ([]inspection.Part, uint64, error) {
-	return untilReplay(ctx, c, cursor, func(ctx context.Context) ([]inspection.Part, uint64, error) {
+	return readUntilReplay(ctx, c, cursor, func(ctx context.Context) ([]inspection.Part, uint64, error) {
 		return c.store.Events(ctx, cursor, wait, c.pageQuery())
 	})
 }
 
-// untilReplay returns what read returns. A replay interrupts it: then there are no events, and cursor stays.
-func untilReplay[E any](
+// readUntilReplay calls read, and cancels it if a replay is requested. It then returns no events and the same cursor.
+func readUntilReplay[E any](
 	ctx context.Context,
 	c *consumer,
 	cursor uint64,
@@ -198,7 +201,8 @@ func (c *consumer) recordFailure(ctx context.Context, why error) {
 		c.failedAt = time.Now()
 	}
 	first := c.progress.FailingSince.IsZero()
-	if c.progress.LastError = inspection.TruncateDetail(why.Error()); first {
+	c.progress.LastError = inspection.TruncateDetail(why.Error())
+	if first {
 		c.progress.FailingSince = time.Now()
 	}
 	c.mu.Unlock()
@@ -224,7 +228,7 @@ func (c *consumer) recordSuccess(events int) {
 	}
 }
 
-// send delivers one part to a receiver that takes them singly.
+// send delivers one part through the receiver's partSender.
 func (c *consumer) send(ctx context.Context, p inspection.Part, l chainLink) error {
 	err := inspection.CatchPanic(func() error { return c.sender.sendPart(ctx, p, l) })
 	if err == nil {
@@ -238,7 +242,7 @@ func (c *consumer) runSink(ctx context.Context) {
 	report := func(err error) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.fault = err
+		c.sinkErr = err
 	}
 	if err := inspection.CatchPanic(func() error {
 		c.sink.run(ctx, report)
@@ -249,8 +253,8 @@ func (c *consumer) runSink(ctx context.Context) {
 	}
 }
 
-func (c *consumer) sinkFault() error {
+func (c *consumer) sinkError() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.fault
+	return c.sinkErr
 }

@@ -10,8 +10,7 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
-// retryInterval is the pause after a page of set-aside parts of which none was accepted, in units of
-// Subscription.Pause.
+// retryInterval is the pause after a page of dead letters of which none was accepted, in units of Subscription.Pause.
 const retryInterval = 30
 
 func (c *consumer) addDeadLetter(ctx context.Context, p inspection.Part, why error) error {
@@ -35,7 +34,7 @@ func (c *consumer) addDeadLetter(ctx context.Context, p inspection.Part, why err
 	})
 }
 
-// retryPart sends a part's current state out of turn, and reports whether it needs no further attempt.
+// retryPart sends a part's current state out of order, and reports whether it needs no further attempt.
 func (c *consumer) retryPart(ctx context.Context, id inspection.ResultID) (done bool, err error) {
 	c.sending.Lock()
 	defer c.sending.Unlock()
@@ -46,8 +45,8 @@ func (c *consumer) retryPart(ctx context.Context, id inspection.ResultID) (done 
 	return obsolete || c.send(ctx, p, chainLink{}) == nil, nil
 }
 
-// reloadPart returns a part as it is now: a late retry must not say PASS of a part that has failed or was replaced
-// since. A part is obsolete when it has joined another one, or when its verdict no longer passes the filter.
+// reloadPart returns the current state of a part: a late retry must not report PASS for a part that has since failed or
+// been replaced. A part is obsolete if it was merged into another one, or if its verdict no longer matches the filter.
 func (c *consumer) reloadPart(
 	ctx context.Context,
 	id inspection.ResultID,
@@ -63,8 +62,8 @@ func (c *consumer) reloadPart(
 	return p, p.ID != id || len(p.Views) == 0 || filtered, nil
 }
 
-// retryDeadLetters retries set-aside (dead-letter) parts until ctx ends. It has its own goroutine, so that a hanging
-// request does not delay new parts.
+// retryDeadLetters retries dead letters until ctx ends. It has its own goroutine, so that a hanging request does not
+// delay new parts.
 func (c *consumer) retryDeadLetters(ctx context.Context) {
 	var after inspection.ResultID
 	for ctx.Err() == nil {
@@ -78,16 +77,16 @@ func (c *consumer) retryDeadLetters(ctx context.Context) {
 	}
 }
 
-// retryPage tries the next set-aside parts once. next is empty after the last of them.
+// retryPage tries each dead letter of the next page once. next is empty after the last page.
 func (c *consumer) retryPage(
 	ctx context.Context,
 	after inspection.ResultID,
 ) (next inspection.ResultID, progress bool, err error) {
-	asides, err := c.store.DeadLettersAfter(ctx, c.Name, after, pageSize)
+	deadLetters, err := c.store.DeadLettersAfter(ctx, c.Name, after, pageSize)
 	if err != nil {
 		return after, false, err
 	}
-	for _, a := range asides {
+	for _, a := range deadLetters {
 		done, err := c.retryPart(ctx, a.Part)
 		if err != nil {
 			return a.Part, false, err
@@ -100,8 +99,8 @@ func (c *consumer) retryPage(
 		}
 		progress = true
 	}
-	if len(asides) == pageSize {
-		next = asides[pageSize-1].Part
+	if len(deadLetters) == pageSize {
+		next = deadLetters[pageSize-1].Part
 	}
 	return next, progress, nil
 }

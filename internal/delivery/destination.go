@@ -33,7 +33,7 @@ func (s Subscription) retryPause() time.Duration {
 	return cmp.Or(s.Pause, defaultRetryPause)
 }
 
-// backoff returns the pause after the given number of failures, with jitter.
+// backoff returns the pause after the given number of failures: capped exponential backoff with jitter.
 func (s Subscription) backoff(failures int) time.Duration {
 	d := s.retryPause() * time.Duration(min(1<<min(failures-1, 16), maxBackoffFactor))
 	return d/2 + rand.N(d/2+1)
@@ -55,8 +55,8 @@ type receiver struct {
 	sender  partSender // nil where parts are delivered in batches
 }
 
-// sink speaks one receiver's protocol. It is safe for concurrent use. Its errors appear in the node's status, so they
-// name no secret and no serial.
+// sink implements one receiver's protocol. It is safe for concurrent use. Its errors appear in the node's status, so
+// they must contain no secret and no serial.
 type sink interface {
 	newFeed(*consumer) feed
 	sendAlarm(context.Context, inspection.Alarm) error

@@ -64,12 +64,12 @@ func eventually(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	for end := time.Now().Add(2 * time.Minute); !is(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatal("waited in vain for " + what)
+			t.Fatal("timed out waiting for " + what)
 		}
 	}
 }
 
-func warns(t *testing.T, o *delivery.Outbox, text string) {
+func waitForWarning(t *testing.T, o *delivery.Outbox, text string) {
 	t.Helper()
 	var last string
 	eventually(t, "the warning "+text, func() bool {
@@ -104,7 +104,7 @@ func commit(t *testing.T, s *store.Store, entries ...inspection.Entry) inspectio
 	return entries[0].Key
 }
 
-func failLater(t *testing.T, s *store.Store, key inspection.FrameKey) {
+func appendLateFail(t *testing.T, s *store.Store, key inspection.FrameKey) {
 	t.Helper()
 	late := judgement(inspection.Fail)
 	late.Role = inspection.RoleLate

@@ -3,5 +3,7 @@
 // storage. The package does not know images, cameras or models.
 //
 // A consumer is a cursor into the events, with its lease, replay and failure state. Its feed decides the order: a
-// window of parallel requests, a strict sequence, or batches for files. A sink speaks the receiver's protocol.
+// sliding window of parallel requests, a strict sequence, or batches for files. A sink implements the receiver's
+// protocol. A part that a healthy receiver refuses becomes a dead letter, and is retried in the background. Messages
+// for users call such a part "set aside".
 package delivery

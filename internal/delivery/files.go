@@ -72,9 +72,9 @@ type fileSink struct {
 func (s *fileSink) run(ctx context.Context, report func(error)) {
 	var swept time.Time
 	for ; ctx.Err() == nil; syncutil.Sleep(ctx, folderCheckInterval*s.retryPause()) {
-		report(s.dir.use(ctx, func(context.Context) error {
+		report(s.dir.withWatchdog(ctx, func(context.Context) error {
 			if time.Since(swept) > staleAfter {
-				s.dir.sweep()
+				s.dir.removeStaleTempFiles()
 				swept = time.Now()
 			}
 			return nil
@@ -84,7 +84,7 @@ func (s *fileSink) run(ctx context.Context, report func(error)) {
 
 // sendAlarm writes one file for each event, at once. They have a folder of their own, because their columns differ.
 func (s *fileSink) sendAlarm(ctx context.Context, a inspection.Alarm) error {
-	return s.dir.use(ctx, func(context.Context) error {
+	return s.dir.withWatchdog(ctx, func(context.Context) error {
 		if err := os.Mkdir(filepath.Join(s.dir.path, "alarms"), 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}

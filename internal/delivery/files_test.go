@@ -20,11 +20,11 @@ import (
 	"github.com/assay-vision/assay/internal/store/pgtest"
 )
 
-func drop(t *testing.T) delivery.Files {
+func tempFolder(t *testing.T) delivery.Files {
 	return delivery.Files{Subscription: subscription(), Folder: t.TempDir(), Quiet: time.Millisecond}
 }
 
-func ofLot(serial, lot string) inspection.Entry {
+func lotEntry(serial, lot string) inspection.Entry {
 	return entry(inspection.Frame{Serial: serial, Lot: lot}, inspection.Pass)
 }
 
@@ -54,7 +54,7 @@ func takeCSV(t *testing.T, d delivery.Files, name string, want ...string) {
 	}
 }
 
-func isEmpty(t *testing.T, dir string) {
+func expectEmpty(t *testing.T, dir string) {
 	t.Helper()
 	if rest, err := os.ReadDir(dir); err != nil || len(rest) > 0 {
 		t.Errorf("got %v, %v; want no further file", rest, err)
@@ -70,27 +70,27 @@ func TestIntegrationFilesPerLotAndForChanges(t *testing.T) {
 }
 
 func testFilesPerLotAndForChanges(t *testing.T, s *store.Store) {
-	d := drop(t)
+	d := tempFolder(t)
 	o, _ := run(t, s, d)
 	var entries []inspection.Entry
 	var want []string
 	for i := range 150 {
-		entries = append(entries, ofLot(fmt.Sprint(i), "LOT"))
+		entries = append(entries, lotEntry(fmt.Sprint(i), "LOT"))
 		want = append(want, fmt.Sprint(i, " PASS"))
 	}
-	key := commit(t, s, slices.Insert(entries, 70, ofLot(`=1+1,"x"`, "../LOT.2"))...)
+	key := commit(t, s, slices.Insert(entries, 70, lotEntry(`=1+1,"x"`, "../LOT.2"))...)
 	takeCSV(t, d, "LOT.csv", want...)
 	takeCSV(t, d, "%2E%2E%2FLOT%2E2.csv", `'=1+1,"x" PASS`)
-	failLater(t, s, key)
+	appendLateFail(t, s, key)
 	takeCSV(t, d, "LOT.2.csv", "0 FAIL")
-	heard(t, o)
-	isEmpty(t, d.Folder)
+	waitForAcks(t, o)
+	expectEmpty(t, d.Folder)
 	must(t, o.Replay(t.Context(), "mes", time.Unix(1, 0)))
 	takeCSV(t, d, "LOT.3.csv", append(want[1:], "0 FAIL")...)
 }
 
-// running is a part without a lot, whose hour does not end during the test.
-func running(serial string) inspection.Entry {
+// openBatchEntry is a part without a lot, whose hour does not end during the test.
+func openBatchEntry(serial string) inspection.Entry {
 	e := entry(inspection.Frame{Serial: serial, RunID: "r"}, inspection.Pass)
 	e.Received = e.Received.Add(time.Hour)
 	return e
@@ -98,9 +98,9 @@ func running(serial string) inspection.Entry {
 
 func TestOpenBatchSurvivesRestartAndRepeatsNoOtherLot(t *testing.T) {
 	s := open(t, t.TempDir())
-	d := drop(t)
+	d := tempFolder(t)
 	_, stop := run(t, s, d)
-	commit(t, s, running("open"), ofLot("A", "LOT"))
+	commit(t, s, openBatchEntry("open"), lotEntry("A", "LOT"))
 	takeCSV(t, d, "LOT.csv", "A PASS")
 	eventually(t, "the checkpoint", func() bool {
 		c, _ := s.Consumer(t.Context(), "mes")
@@ -108,56 +108,56 @@ func TestOpenBatchSurvivesRestartAndRepeatsNoOtherLot(t *testing.T) {
 	})
 	stop()
 	o, _ := run(t, s, d)
-	if got := until(t, o, func(inspection.DeliveryStatus) bool { return true }); got.Behind != 2 {
+	if got := waitForStatus(t, o, func(inspection.DeliveryStatus) bool { return true }); got.Behind != 2 {
 		t.Errorf("got %+v, want the cursor before the open batch", got)
 	}
-	late := running("open")
+	late := openBatchEntry("open")
 	late.Frame.Lot = "LOT"
 	late.Frame.View = "bottom"
 	commit(t, s, late)
 	takeCSV(t, d, "LOT.2.csv", "open PASS")
-	isEmpty(t, d.Folder)
+	expectEmpty(t, d.Folder)
 }
 
-// crashing loses every cursor, as a node that dies between the rename and the save.
-type crashing struct{ *store.Store }
+// cursorLosingStore loses every cursor, as a node that dies between the rename and the save.
+type cursorLosingStore struct{ *store.Store }
 
-func (crashing) SaveConsumer(context.Context, store.Consumer) error { return nil }
+func (cursorLosingStore) SaveConsumer(context.Context, store.Consumer) error { return nil }
 
 func TestFileNameIsNotReusedAfterCrash(t *testing.T) {
 	s := open(t, t.TempDir())
-	d := drop(t)
+	d := tempFolder(t)
 	crash := func() {
-		o, stop := run(t, crashing{s}, d)
-		heard(t, o)
+		o, stop := run(t, cursorLosingStore{s}, d)
+		waitForAcks(t, o)
 		stop()
 	}
 	crash()
-	commit(t, s, ofLot("A", "LOT"))
+	commit(t, s, lotEntry("A", "LOT"))
 	crash()
 	crash()
 	takeCSV(t, d, "LOT.csv", "A PASS")
-	isEmpty(t, d.Folder)
-	commit(t, s, ofLot("B", "LOT"))
+	expectEmpty(t, d.Folder)
+	commit(t, s, lotEntry("B", "LOT"))
 	writeFile(t, filepath.Join(d.Folder, "LOT.2.csv"), "from before a restore")
 	crash()
 	if got := string(take(t, d, "LOT.2.csv")); got != "from before a restore" {
 		t.Fatalf("a file was replaced by %q", got)
 	}
 	takeCSV(t, d, "LOT.3.csv", "A PASS", "B PASS")
-	isEmpty(t, d.Folder)
+	expectEmpty(t, d.Folder)
 }
 
 func TestHoursAndAlarmsWaitForAMissingFolder(t *testing.T) {
 	s := open(t, t.TempDir())
-	d := drop(t)
+	d := tempFolder(t)
 	d.Folder = filepath.Join(d.Folder, "share")
 	d.Per = "hour"
 	d.Format = "ndjson"
 	d.Alarms = true
 	o, _ := run(t, s, d)
-	warns(t, o, "no such file")
-	old := ofLot("A", "LOT")
+	waitForWarning(t, o, "no such file")
+	old := lotEntry("A", "LOT")
 	old.Received = time.Date(2020, 3, 4, 13, 59, 0, 0, time.FixedZone("", 8*3600))
 	commit(t, s, old)
 	a := raiseAndClear(t, s, "s")
@@ -176,7 +176,7 @@ func TestHoursAndAlarmsWaitForAMissingFolder(t *testing.T) {
 
 func TestIntegrationFullOrUnmountedFolderGetsNoPartialFile(t *testing.T) {
 	s := open(t, t.TempDir())
-	d := drop(t)
+	d := tempFolder(t)
 	mount := func() error { return exec.Command("mount", "-t", "tmpfs", "-o", "size=8k", "tmpfs", d.Folder).Run() }
 	unmount := func() error { return exec.Command("umount", "-l", d.Folder).Run() }
 	if mount() != nil {
@@ -185,15 +185,15 @@ func TestIntegrationFullOrUnmountedFolderGetsNoPartialFile(t *testing.T) {
 	t.Cleanup(func() { _ = unmount() })
 	writeFile(t, filepath.Join(d.Folder, "other"), strings.Repeat("x", 8192))
 	o, _ := run(t, s, d)
-	commit(t, s, ofLot("A", "LOT"))
-	warns(t, o, "no space left")
+	commit(t, s, lotEntry("A", "LOT"))
+	waitForWarning(t, o, "no space left")
 	take(t, d, "other")
 	takeCSV(t, d, "LOT.csv", "A PASS")
-	heard(t, o)
+	waitForAcks(t, o)
 	must(t, unmount())
-	commit(t, s, ofLot("B", "LOT"))
-	until(t, o, func(d inspection.DeliveryStatus) bool { return failing(d) || d.Behind == 0 })
-	isEmpty(t, d.Folder)
+	commit(t, s, lotEntry("B", "LOT"))
+	waitForStatus(t, o, func(d inspection.DeliveryStatus) bool { return failing(d) || d.Behind == 0 })
+	expectEmpty(t, d.Folder)
 	must(t, mount())
 	takeCSV(t, d, "LOT.2.csv", "B PASS")
 }

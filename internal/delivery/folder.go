@@ -23,7 +23,8 @@ import (
 
 const (
 	tempPrefix, tempSuffix = ".assay-", ".tmp"
-	// staleAfter is the age at which a temporary file is taken for the remains of a crash, not another node's work.
+	// staleAfter is the age from which a temporary file counts as left by a crash. A younger one may belong to another
+	// node.
 	staleAfter = 24 * time.Hour
 	// folderTimeout is how long a folder may make no progress.
 	folderTimeout = time.Minute
@@ -37,7 +38,7 @@ type folder struct {
 	fstab, mounts string       // paths of the mount tables
 	writes        atomic.Int64 // shows that a long write makes progress
 
-	busy       chan struct{} // held during use, so that a hung share blocks only one thread
+	busy       chan struct{} // semaphore, so that a hung share blocks only one thread
 	mountPoint string        // the deepest one that the folder was seen on
 }
 
@@ -50,9 +51,9 @@ func newFolder(path string) *folder {
 	}
 }
 
-// use checks the folder and calls work. System calls on a hung share cannot be interrupted, so work may outlive a call
-// that fails.
-func (f *folder) use(ctx context.Context, work func(context.Context) error) error {
+// withWatchdog checks the folder and calls work in a goroutine. It returns errFolderHung if nothing is written for
+// folderTimeout. System calls on a hung share cannot be interrupted, so work may still run after an error.
+func (f *folder) withWatchdog(ctx context.Context, work func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	done := make(chan error, 1)
@@ -71,7 +72,7 @@ func (f *folder) use(ctx context.Context, work func(context.Context) error) erro
 				})
 			}()
 		case err := <-done:
-			return f.explain(err)
+			return f.redactError(err)
 		case <-time.After(folderTimeout):
 			if writes == f.writes.Load() {
 				return errFolderHung
@@ -80,7 +81,7 @@ func (f *folder) use(ctx context.Context, work func(context.Context) error) erro
 			if acquire == nil {
 				select { // let it remove its temporary file
 				case err := <-done:
-					return f.explain(err)
+					return f.redactError(err)
 				case <-time.After(5 * time.Second):
 				}
 			}
@@ -89,8 +90,8 @@ func (f *folder) use(ctx context.Context, work func(context.Context) error) erro
 	}
 }
 
-// explain drops file names from an error: the right to read the status does not include lots.
-func (f *folder) explain(err error) error {
+// redactError removes file names from an error. They contain lots, which a reader of the status may not see.
+func (f *folder) redactError(err error) error {
 	if errno, ok := errors.AsType[syscall.Errno](err); ok && !errors.Is(err, inspection.ErrNotReady) {
 		return fmt.Errorf(
 			"cannot write to %s: %w: check that it exists, is mounted and writable, and has free space",
@@ -101,7 +102,7 @@ func (f *folder) explain(err error) error {
 	return err
 }
 
-// check refuses the directory that an unmounted share leaves behind: nobody would find files there.
+// check returns an error if the folder's share is not mounted. Files would otherwise go to the local mount point.
 func (f *folder) check() error {
 	path, err := filepath.EvalSymlinks(f.path)
 	if err != nil {
@@ -126,10 +127,8 @@ func mountPointOf(path, table string) (deepest string) {
 	text, _ := os.ReadFile(table) // a system without the table has nothing to check
 	for line := range strings.Lines(string(text)) {
 		if columns := strings.Fields(line); len(columns) > 1 && !strings.HasPrefix(columns[0], "#") {
-			if dir := filepath.Clean(
-				strings.ReplaceAll(columns[1], `\040`, " "),
-			); within(path, dir) &&
-				len(dir) > len(deepest) {
+			dir := filepath.Clean(strings.ReplaceAll(columns[1], `\040`, " "))
+			if within(path, dir) && len(dir) > len(deepest) {
 				deepest = dir
 			}
 		}
@@ -137,8 +136,8 @@ func mountPointOf(path, table string) (deepest string) {
 	return deepest
 }
 
-// sweep removes stale temporary files. One that stays does no harm.
-func (f *folder) sweep() {
+// removeStaleTempFiles ignores errors, because a leftover file does no harm.
+func (f *folder) removeStaleTempFiles() {
 	entries, _ := os.ReadDir(f.path)
 	for _, e := range entries {
 		if strings.HasPrefix(e.Name(), tempPrefix) && strings.HasSuffix(e.Name(), tempSuffix) {
@@ -211,13 +210,13 @@ func fileDigest(name string) string {
 	return fmt.Sprintf("%x", hash.Sum(nil))
 }
 
-func unsupported(err error) bool {
+func isUnsupported(err error) bool {
 	return errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported)
 }
 
 // renameNew gives a file a name that is not in use, or returns fs.ErrExist. The old name may remain.
 func renameNew(from, to string) error {
-	if err := renameNoReplace(from, to); !unsupported(err) {
+	if err := renameNoReplace(from, to); !isUnsupported(err) {
 		return err
 	}
 	if err := os.Link(from, to); err == nil || errors.Is(err, fs.ErrExist) { // NFS has only this atomic way

@@ -62,7 +62,7 @@ func TestHungFolderIsReportedAndAccessedOnce(t *testing.T) {
 		defer close(release)
 		var entered atomic.Int32
 		for range 2 {
-			err := f.use(t.Context(), func(context.Context) error {
+			err := f.withWatchdog(t.Context(), func(context.Context) error {
 				entered.Add(1)
 				<-release
 				return nil
@@ -76,7 +76,7 @@ func TestHungFolderIsReportedAndAccessedOnce(t *testing.T) {
 
 func TestBatchIsDueWhenIdleOrOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := (&fileSink{Files: Files{Per: perLot, Quiet: 2 * time.Hour}}).newFeed(&consumer{}).(*batches)
+		f := (&fileSink{Files: Files{Per: perLot, Quiet: 2 * time.Hour}}).newFeed(&consumer{}).(*batchFeed)
 		start := time.Now()
 		for hour := range 12 {
 			f.add(inspection.Part{Lot: "L", Event: uint64(hour + 1)})

@@ -13,8 +13,7 @@ import (
 )
 
 const (
-	// leaseDuration is how long a node that died, hangs or lost the database keeps the others from notifying a
-	// consumer.
+	// leaseDuration bounds the failover time when the lease holder dies, hangs or loses the database.
 	leaseDuration = 10 * time.Second
 	// yieldAfter is how long a node keeps the lease while the receiver fails, in units of Subscription.Pause. Another
 	// node then tries, because the fault may be in this node's network.
@@ -32,8 +31,8 @@ func (r receiver) settingsDigest() string {
 	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text)))
 }
 
-// notify delivers new and set-aside parts until ctx ends.
-func (c *consumer) notify(ctx context.Context) {
+// runWithRetries delivers new parts and retries dead letters until ctx ends.
+func (c *consumer) runWithRetries(ctx context.Context) {
 	var retrying sync.WaitGroup
 	if c.sender != nil && !c.isAlarmConsumer {
 		retrying.Go(func() { c.retryDeadLetters(ctx) })
@@ -42,10 +41,10 @@ func (c *consumer) notify(ctx context.Context) {
 	retrying.Wait()
 }
 
-// competeForLease notifies whenever this node holds the consumer's lease, until ctx ends.
+// competeForLease tries to acquire the consumer's lease, and delivers while it holds it, until ctx ends.
 func (c *consumer) competeForLease(ctx context.Context) {
 	for failing := false; ctx.Err() == nil; syncutil.Sleep(ctx, saveInterval) {
-		asked := time.Now()
+		requestedAt := time.Now()
 		state, lease, err := c.store.AcquireConsumer(ctx, c.Name, c.settingsDigest(), leaseDuration)
 		if err != nil && !failing && ctx.Err() == nil {
 			c.log.Warn("a consumer's lease cannot be read; retrying", "error", err)
@@ -65,32 +64,32 @@ func (c *consumer) competeForLease(ctx context.Context) {
 			continue
 		}
 		c.log.Info("this node notifies a consumer now")
-		c.holdLease(ctx, &lease, asked)
+		c.holdLease(ctx, &lease, requestedAt)
 		if c.shouldYield() {
 			syncutil.Sleep(ctx, 2*saveInterval) // let another node acquire it first
 		}
 	}
 }
 
-// holdLease notifies until the lease ends. Each renewal saves the cursor.
-func (c *consumer) holdLease(ctx context.Context, lease *store.ConsumerLease, asked time.Time) {
-	term, end := context.WithCancel(ctx)
-	expiry := time.AfterFunc(leaseDuration-time.Since(asked), end) // also while a renewal hangs
+// holdLease delivers and renews the lease until it is lost or given up. Each renewal saves the cursor.
+func (c *consumer) holdLease(ctx context.Context, lease *store.ConsumerLease, requestedAt time.Time) {
+	leaseCtx, end := context.WithCancel(ctx)
+	expiry := time.AfterFunc(leaseDuration-time.Since(requestedAt), end) // also while a renewal hangs
 	defer expiry.Stop()
-	var notifying sync.WaitGroup
-	notifying.Go(func() { c.notify(term) })
+	var delivering sync.WaitGroup
+	delivering.Go(func() { c.runWithRetries(leaseCtx) })
 	var err error
 	for err == nil && !c.shouldYield() {
-		if syncutil.Sleep(term, saveInterval); term.Err() != nil {
+		if syncutil.Sleep(leaseCtx, saveInterval); leaseCtx.Err() != nil {
 			break
 		}
-		asked = time.Now()
-		if err = c.store.RenewConsumer(term, c.state(), lease, leaseDuration); err == nil {
-			expiry.Reset(leaseDuration - time.Since(asked))
+		requestedAt = time.Now()
+		if err = c.store.RenewConsumer(leaseCtx, c.state(), lease, leaseDuration); err == nil {
+			expiry.Reset(leaseDuration - time.Since(requestedAt))
 		}
 	}
 	end()
-	notifying.Wait()
+	delivering.Wait()
 	if err == nil || errors.Is(err, context.Canceled) {
 		release, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaseDuration)
 		defer cancel()

@@ -38,8 +38,8 @@ func openShared(t *testing.T, db postgres.Config, node string) *store.Store {
 	return s
 }
 
-// receives waits until the receiver was sent a part at least so often.
-func (m *mes) receives(serial string, times int) {
+// waitForAttempts waits until the receiver was sent a part at least so often.
+func (m *mes) waitForAttempts(serial string, times int) {
 	m.t.Helper()
 	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); <-time.After(10 * time.Millisecond) {
 		m.mu.Lock()
@@ -58,22 +58,22 @@ func TestIntegrationConsumerFailsOverToAnotherNode(t *testing.T) {
 	b := openShared(t, db, "b")
 	viaA := newMES(t)
 	viaB := newMES(t)
-	outbox(t, a, viaA, inspection.PartQuery{})
+	startOutbox(t, a, viaA, inspection.PartQuery{})
 	record(t, b, "1", inspection.Pass)
-	viaA.receives("1", 1)
-	standby, _ := outbox(t, b, viaB, inspection.PartQuery{})
+	viaA.waitForAttempts("1", 1)
+	standby, _ := startOutbox(t, b, viaB, inspection.PartQuery{})
 	record(t, b, "2", inspection.Fail)
-	heard(t, standby)
-	viaB.has()
+	waitForAcks(t, standby)
+	viaB.waitForExactly()
 	if w := fmt.Sprint(standby.Warnings(t.Context())); !strings.Contains(w, "another destination or filter on node a") {
 		t.Errorf("got warnings %s, want the difference named", w)
 	}
 	must(t, standby.Replay(t.Context(), "mes", time.Unix(1, 0)))
-	viaA.receives("2", 2)
+	viaA.waitForAttempts("2", 2)
 
-	viaA.set(func(string) int { return http.StatusBadGateway }) // only a is cut off from the receiver
+	viaA.setAnswer(func(string) int { return http.StatusBadGateway }) // only a is cut off from the receiver
 	record(t, a, "3", inspection.Fail)
-	viaB.receives("3", 1)
+	viaB.waitForAttempts("3", 1)
 }
 
 func TestIntegrationHungLeaseHolderIsReplacedAndFenced(t *testing.T) {
@@ -85,28 +85,28 @@ func TestIntegrationHungLeaseHolderIsReplacedAndFenced(t *testing.T) {
 	if err != nil || !lease.Held {
 		t.Fatalf("got %+v, %v; want the lease", lease, err)
 	}
-	outbox(t, b, m, inspection.PartQuery{})
+	startOutbox(t, b, m, inspection.PartQuery{})
 	record(t, b, "1", inspection.Fail)
-	m.receives("1", 1)
+	m.waitForAttempts("1", 1)
 	if err := a.RenewConsumer(t.Context(), at, &lease, time.Second); !errors.Is(err, inspection.ErrStale) {
 		t.Errorf("got %v, want ErrStale", err)
 	}
 }
 
-// The restored database gives the revisions of the lost parts out again.
+// The restored database reuses the revisions of the lost parts.
 func TestIntegrationConsumerSkipsNoPartAfterDatabaseRestore(t *testing.T) {
 	server, db := pgtest.Server(t)
 	a := openShared(t, db, "a")
 	m := newMES(t)
-	outbox(t, a, m, inspection.PartQuery{})
+	startOutbox(t, a, m, inspection.PartQuery{})
 	record(t, a, "kept", inspection.Pass)
-	m.receives("kept", 1)
+	m.waitForAttempts("kept", 1)
 	backup := server.DataDir() + ".backup"
 	must(t, server.Command(t.Context(), "pg_basebackup", "-D", backup, "--checkpoint=fast", "--no-sync").Run())
 	for i := range 5 {
 		record(t, a, fmt.Sprint("lost-", i), inspection.Pass)
 	}
-	m.receives("lost-4", 1)
+	m.waitForAttempts("lost-4", 1)
 	must(
 		t,
 		errors.Join(
@@ -117,5 +117,5 @@ func TestIntegrationConsumerSkipsNoPartAfterDatabaseRestore(t *testing.T) {
 		),
 	)
 	record(t, openShared(t, db, "b"), "new", inspection.Fail)
-	m.receives("new", 1)
+	m.waitForAttempts("new", 1)
 }

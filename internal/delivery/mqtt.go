@@ -21,7 +21,8 @@ import (
 const (
 	topicReserved = "/+#$"
 	noStatus      = "none"
-	// statusRefresh repeats an unchanged status. A broker cluster may publish an old connection's will late.
+	// statusRefresh is how often an unchanged status is published again. A broker cluster may publish an old
+	// connection's last will late, which overwrites the status.
 	statusRefresh = time.Minute
 )
 
@@ -92,7 +93,7 @@ type mqttSink struct {
 	client *mqttClient
 }
 
-func (*mqttSink) newFeed(c *consumer) feed { return &sequence{consumer: c} }
+func (*mqttSink) newFeed(c *consumer) feed { return &sequenceFeed{consumer: c} }
 
 func (s *mqttSink) sendPart(ctx context.Context, p inspection.Part, l chainLink) error {
 	part, err := proto.PartJSON(p)

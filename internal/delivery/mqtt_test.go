@@ -60,8 +60,8 @@ func subscribe(t *testing.T, b *mosquitto.Broker, filter string) <-chan publishe
 	return got
 }
 
-// follows returns the next message, which must be of serial and chained to before.
-func follows(t *testing.T, got <-chan published, before published, serial string) published {
+// expectChained returns the next message, which must be of serial and chained to before.
+func expectChained(t *testing.T, got <-chan published, before published, serial string) published {
 	t.Helper()
 	m := next(t, got)
 	if m.Serial != serial || m.Previous != before.Cursor || m.Cursor == "" {
@@ -89,22 +89,22 @@ func TestIntegrationMQTTChainSpansFiltersOutagesAndRestarts(t *testing.T) {
 		s,
 		entry(inspection.Frame{Serial: "A", Key: inspection.FrameKey{Station: "a/+#\uffff 站"}}, inspection.Pass),
 	)
-	first := follows(t, got, published{}, "A")
+	first := expectChained(t, got, published{}, "A")
 	if want := "assay/l/a%2F%2B%23%EF%BF%BF 站/part"; first.Topic != want {
 		t.Errorf("got topic %s, want %s", first.Topic, want)
 	}
 	record(t, s, "filtered", inspection.Review)
-	heard(t, o)
+	waitForAcks(t, o)
 
 	b.Stop()
 	key := record(t, s, "B", inspection.Pass)
-	until(t, o, failing)
-	failLater(t, s, key)
+	waitForStatus(t, o, failing)
+	appendLateFail(t, s, key)
 	stop()
 	must(t, errors.Join(s.Close(), b.Restart(t.Context())))
 	s = open(t, dir)
 	o, _ = run(t, s, d)
-	if m := follows(t, got, first, "B"); m.Verdict != "VERDICT_FAIL" {
+	if m := expectChained(t, got, first, "B"); m.Verdict != "VERDICT_FAIL" {
 		t.Errorf("got %+v, want the current verdict", m)
 	}
 	page, err := s.PartsAfter(t.Context(), inspection.PartChanges{After: first.Cursor}, d.Filter)
@@ -118,7 +118,7 @@ func TestIntegrationMQTTChainSpansFiltersOutagesAndRestarts(t *testing.T) {
 		}
 	}
 	must(t, o.Replay(t.Context(), "mes", time.Unix(1, 0)))
-	follows(t, got, follows(t, got, published{}, "A"), "B")
+	expectChained(t, got, expectChained(t, got, published{}, "A"), "B")
 }
 
 func TestIntegrationMQTTChainSpansALeaseHandover(t *testing.T) {
@@ -129,15 +129,15 @@ func TestIntegrationMQTTChainSpansALeaseHandover(t *testing.T) {
 	got := subscribe(t, broker, "assay/+/+/part")
 	_, stop := run(t, a, d)
 	record(t, b, "A", inspection.Pass)
-	first := follows(t, got, published{}, "A")
+	first := expectChained(t, got, published{}, "A")
 	standby, _ := runAs(t, "b", b, d)
 	if m := next(t, subscribe(t, broker, "assay/nodes/b")); !m.Online {
 		t.Errorf("got %+v, want the status of the node without the lease", m)
 	}
-	heard(t, standby)
+	waitForAcks(t, standby)
 	stop()
 	record(t, b, "B", inspection.Fail)
-	follows(t, got, first, "B")
+	expectChained(t, got, first, "B")
 }
 
 func TestIntegrationMQTTChainBreaksAtARestore(t *testing.T) {
@@ -148,19 +148,19 @@ func TestIntegrationMQTTChainBreaksAtARestore(t *testing.T) {
 	got := subscribe(t, b, "assay/+/+/part")
 	o, stop := run(t, s, d)
 	record(t, s, "kept", inspection.Pass)
-	kept := follows(t, got, published{}, "kept")
-	heard(t, o)
+	kept := expectChained(t, got, published{}, "kept")
+	waitForAcks(t, o)
 	stop()
 	must(t, datadir.Copy(t.Context(), dir, backup))
 	_, stop = run(t, s, d)
 	record(t, s, "lost", inspection.Fail)
-	lost := follows(t, got, kept, "lost")
+	lost := expectChained(t, got, kept, "lost")
 	stop()
 
 	s = open(t, backup)
 	run(t, s, d)
 	record(t, s, "new", inspection.Pass)
-	follows(t, got, kept, "new")
+	expectChained(t, got, kept, "new")
 	if _, err := s.PartsAfter(
 		t.Context(),
 		inspection.PartChanges{After: lost.Cursor},
@@ -219,11 +219,11 @@ func TestIntegrationMQTTRefusalIsAGapAndStopsNoOtherPart(t *testing.T) {
 			if m := next(t, got); m.Serial != "B" || m.Previous == "" {
 				t.Errorf("got %+v, want B after a gap", m)
 			}
-			warns(t, o, want)
+			waitForWarning(t, o, want)
 			if want != "ACL" {
 				return
 			}
-			heard(t, o)
+			waitForAcks(t, o)
 			b.Stop()
 			writeFile(t, acl, "topic readwrite #\n")
 			must(t, b.Restart(t.Context()))
@@ -274,12 +274,12 @@ func TestIntegrationMQTTLoginOverTLS(t *testing.T) {
 	d.Password = "wrong"
 	for _, want := range []string{"ca_file", "password_file"} {
 		o, stop := run(t, s, d)
-		warns(t, o, want)
+		waitForWarning(t, o, want)
 		stop()
 		d.RootCAs = ca
 	}
 	d.Password = "right"
 	o, _ := run(t, s, d)
 	record(t, s, "A", inspection.Pass) // PUBACK says "no matching subscribers", which is no failure
-	until(t, o, func(d inspection.DeliveryStatus) bool { return d.Behind == 0 && d.Refused == 0 })
+	waitForStatus(t, o, func(d inspection.DeliveryStatus) bool { return d.Behind == 0 && d.Refused == 0 })
 }

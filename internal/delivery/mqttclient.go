@@ -18,7 +18,7 @@ import (
 const (
 	keepAliveSeconds = 10 // a broker publishes the will of a silent node after 1.5 times this
 	publishOverhead  = 32 // bytes of a PUBLISH packet beside topic and payload, at most
-	// packetTooLarge is no PUBACK code in the standard, but mosquitto's answer for message_size_limit.
+	// packetTooLarge is not a standard PUBACK code. mosquitto sends it when message_size_limit is exceeded.
 	packetTooLarge = 0x95
 )
 
@@ -36,7 +36,7 @@ type mqttClient struct {
 
 	mu   sync.Mutex
 	conn *mqttConn // nil while it is down
-	down error     // why
+	down error     // why conn is nil
 }
 
 // mqttConn is one established connection.

@@ -46,8 +46,8 @@ func alarmFields(a inspection.Alarm) fields {
 	}
 }
 
-// expand fills in a template. Each value stays one level: reserved and unprintable characters are percent-encoded, and
-// an empty value is "_".
+// expand fills in a template. A value never adds a topic level: reserved and unprintable characters are
+// percent-encoded, and an empty value becomes "_".
 func (f fields) expand(template, reserved string) string {
 	return placeholder.ReplaceAllStringFunc(template, func(name string) string {
 		value, known := f[name]

@@ -94,7 +94,7 @@ func New(
 	return o, reg.Register(collector{o})
 }
 
-func (o *Outbox) add(r receiver, ofAlarms bool, log *slog.Logger) error {
+func (o *Outbox) add(r receiver, isAlarmConsumer bool, log *slog.Logger) error {
 	if r.Name == "" {
 		return fmt.Errorf(
 			"%w: %s %s has no name: set one, it identifies the saved cursor",
@@ -110,7 +110,7 @@ func (o *Outbox) add(r receiver, ofAlarms bool, log *slog.Logger) error {
 	}
 	o.consumers = append(o.consumers, &consumer{
 		receiver:        r,
-		isAlarmConsumer: ofAlarms,
+		isAlarmConsumer: isAlarmConsumer,
 		store:           o.store,
 		log:             log.With("consumer", r.Name),
 		wake:            make(chan struct{}, 1),
@@ -129,7 +129,7 @@ func (o *Outbox) Run(ctx context.Context) {
 		if o.store.LeasesConsumers() {
 			all.Go(func() { c.competeForLease(ctx) })
 		} else {
-			all.Go(func() { c.notify(ctx) })
+			all.Go(func() { c.runWithRetries(ctx) })
 		}
 	}
 	all.Wait()
@@ -137,10 +137,10 @@ func (o *Outbox) Run(ctx context.Context) {
 	sinks.Wait()
 }
 
-// maxPartsInWarning limits the set-aside parts that one warning lists.
+// maxPartsInWarning limits the dead letters that one warning lists.
 const maxPartsInWarning = 3
 
-// Warnings lists failing receivers and set-aside parts. It gives ids and no serials, because the right to read the
+// Warnings lists failing receivers and dead letters. It gives ids and no serials, because the right to read the
 // status does not include the right to read parts.
 func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
 	for _, c := range o.consumers {
@@ -156,7 +156,7 @@ func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
 					state.LastError,
 				),
 			)
-		} else if err := c.sinkFault(); err != nil {
+		} else if err := c.sinkError(); err != nil {
 			warnings = append(warnings, fmt.Sprintf("%s %s: %v", c.kind, c.Name, err))
 		}
 		switch n, latest, err := o.store.DeadLetters(ctx, c.Name); {

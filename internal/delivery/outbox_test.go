@@ -31,14 +31,14 @@ func TestMain(m *testing.M) {
 
 var secrets = [][]byte{[]byte(strings.Repeat("s", 32))}
 
-// mes is a receiver. answer says what it answers to a part.
+// mes is a fake webhook receiver. answer returns the HTTP status for a part.
 type mes struct {
 	t *testing.T
 
-	mu     sync.Mutex
-	answer func(serial string) int
-	took   []string // "serial VERDICT"
-	tries  map[string]int
+	mu       sync.Mutex
+	answer   func(serial string) int
+	accepted []string // "serial VERDICT"
+	tries    map[string]int
 }
 
 func newMES(t *testing.T) *mes {
@@ -62,7 +62,7 @@ func (m *mes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	m.tries[part.Serial]++
 	status := m.answer(part.Serial)
 	if status < 300 {
-		m.took = append(m.took, part.Serial+" "+strings.TrimPrefix(part.Verdict, "VERDICT_"))
+		m.accepted = append(m.accepted, part.Serial+" "+strings.TrimPrefix(part.Verdict, "VERDICT_"))
 	}
 	if status == http.StatusFound {
 		w.Header().Set("Location", "/elsewhere")
@@ -70,20 +70,20 @@ func (m *mes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(status)
 }
 
-func (m *mes) set(answer func(serial string) int) {
+func (m *mes) setAnswer(answer func(serial string) int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.answer = answer
 }
 
-// has waits until the receiver took these, in whatever order, and nothing else.
-func (m *mes) has(want ...string) {
+// waitForExactly waits until the receiver has accepted exactly these parts, in any order.
+func (m *mes) waitForExactly(want ...string) {
 	m.t.Helper()
 	slices.Sort(want)
 	var got []string
 	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 		m.mu.Lock()
-		got = slices.Sorted(slices.Values(m.took))
+		got = slices.Sorted(slices.Values(m.accepted))
 		m.mu.Unlock()
 		if slices.Equal(got, want) {
 			return
@@ -105,8 +105,8 @@ func open(t *testing.T, dir string) *store.Store {
 	return s
 }
 
-// outbox runs until stop is called.
-func outbox(t *testing.T, s *store.Store, m *mes, filter inspection.PartQuery) (o *delivery.Outbox, stop func()) {
+// startOutbox delivers to m until stop is called.
+func startOutbox(t *testing.T, s *store.Store, m *mes, filter inspection.PartQuery) (o *delivery.Outbox, stop func()) {
 	t.Helper()
 	srv := httptest.NewServer(m)
 	t.Cleanup(srv.Close)
@@ -115,12 +115,16 @@ func outbox(t *testing.T, s *store.Store, m *mes, filter inspection.PartQuery) (
 	o, end := run(t, s, delivery.Webhook{Subscription: sub, URL: srv.URL, Secrets: secrets})
 	return o, func() {
 		end()
-		srv.Close() // what was on its way has its answer, and none that is set later
+		srv.Close() // waits for requests in flight, so that a later setAnswer does not affect them
 	}
 }
 
-// until waits for a state of the outbox's webhook.
-func until(t *testing.T, o *delivery.Outbox, is func(d inspection.DeliveryStatus) bool) inspection.DeliveryStatus {
+// waitForStatus waits for a state of the outbox's webhook.
+func waitForStatus(
+	t *testing.T,
+	o *delivery.Outbox,
+	is func(d inspection.DeliveryStatus) bool,
+) inspection.DeliveryStatus {
 	t.Helper()
 	var all []inspection.DeliveryStatus
 	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) {
@@ -132,15 +136,15 @@ func until(t *testing.T, o *delivery.Outbox, is func(d inspection.DeliveryStatus
 			return all[0]
 		}
 	}
-	t.Fatalf("waited in vain, the webhook is at %+v", all)
+	t.Fatalf("timed out; the delivery status is %+v", all)
 	return inspection.DeliveryStatus{}
 }
 
-// heard waits until the outbox knows that all was taken: what the receiver has and the outbox knows not is sent again
-// after a restart.
-func heard(t *testing.T, o *delivery.Outbox) {
+// waitForAcks waits until the outbox has processed all acknowledgements. Unacknowledged parts are sent again after a
+// restart.
+func waitForAcks(t *testing.T, o *delivery.Outbox) {
 	t.Helper()
-	until(t, o, func(d inspection.DeliveryStatus) bool { return d.Behind == 0 })
+	waitForStatus(t, o, func(d inspection.DeliveryStatus) bool { return d.Behind == 0 })
 }
 
 var seq uint64
@@ -176,11 +180,11 @@ func record(t *testing.T, s *store.Store, serial string, v inspection.Verdict) i
 func TestOutboxDeliversAfterReceiverOutage(t *testing.T) {
 	s := open(t, t.TempDir())
 	m := newMES(t)
-	m.set(func(string) int { return http.StatusServiceUnavailable })
-	o, _ := outbox(t, s, m, inspection.PartQuery{})
+	m.setAnswer(func(string) int { return http.StatusServiceUnavailable })
+	o, _ := startOutbox(t, s, m, inspection.PartQuery{})
 	a := record(t, s, "A", inspection.Pass)
 	record(t, s, "B", inspection.Fail)
-	if d := until(
+	if d := waitForStatus(
 		t,
 		o,
 		func(d inspection.DeliveryStatus) bool { return !d.FailingSince.IsZero() },
@@ -188,8 +192,8 @@ func TestOutboxDeliversAfterReceiverOutage(t *testing.T) {
 		!strings.Contains(d.LastError, "503") {
 		t.Errorf("got %+v, want it 2 behind because of 503", d)
 	}
-	m.set(func(string) int { return http.StatusOK })
-	m.has("A PASS", "B FAIL")
+	m.setAnswer(func(string) int { return http.StatusOK })
+	m.waitForExactly("A PASS", "B FAIL")
 	late := inspection.Judgement{
 		Role:    inspection.RoleLate,
 		Verdict: inspection.Fail,
@@ -199,11 +203,11 @@ func TestOutboxDeliversAfterReceiverOutage(t *testing.T) {
 	if err := s.Append(t.Context(), a, late); err != nil {
 		t.Fatal(err)
 	}
-	m.has("A PASS", "B FAIL", "A FAIL")
+	m.waitForExactly("A PASS", "B FAIL", "A FAIL")
 	if err := o.Replay(t.Context(), "mes", time.Now().Add(-time.Hour)); err != nil {
 		t.Fatal(err)
 	}
-	m.has("A PASS", "B FAIL", "A FAIL", "A FAIL", "B FAIL")
+	m.waitForExactly("A PASS", "B FAIL", "A FAIL", "A FAIL", "B FAIL")
 	if err := o.Replay(t.Context(), "nobody", time.Now()); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("a replay to nobody: got %v", err)
 	}
@@ -213,30 +217,30 @@ func TestOutboxDeliversAfterReceiverOutage(t *testing.T) {
 func TestReplaySkipsNothingAndSurvivesRestart(t *testing.T) {
 	s := open(t, t.TempDir())
 	m := newMES(t)
-	o, stop := outbox(t, s, m, inspection.PartQuery{})
+	o, stop := startOutbox(t, s, m, inspection.PartQuery{})
 	record(t, s, "A", inspection.Pass)
-	m.has("A PASS")
-	heard(t, o)
-	m.set(func(string) int { return http.StatusServiceUnavailable })
+	m.waitForExactly("A PASS")
+	waitForAcks(t, o)
+	m.setAnswer(func(string) int { return http.StatusServiceUnavailable })
 	record(t, s, "B", inspection.Pass)
-	// as late as that there is nothing to send again
+	// No event is that recent, so this replay repeats nothing.
 	if err := o.Replay(t.Context(), "mes", time.Now().Add(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	stop()
-	m.set(func(string) int { return http.StatusOK })
-	o, stop = outbox(t, s, m, inspection.PartQuery{})
-	m.has("A PASS", "B PASS")
-	heard(t, o)
-	m.set(func(string) int { return http.StatusServiceUnavailable })
+	m.setAnswer(func(string) int { return http.StatusOK })
+	o, stop = startOutbox(t, s, m, inspection.PartQuery{})
+	m.waitForExactly("A PASS", "B PASS")
+	waitForAcks(t, o)
+	m.setAnswer(func(string) int { return http.StatusServiceUnavailable })
 	record(t, s, "C", inspection.Pass)
 	if err := o.Replay(t.Context(), "mes", time.Now().Add(-time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	stop()
-	m.set(func(string) int { return http.StatusOK })
-	outbox(t, s, m, inspection.PartQuery{})
-	m.has("A PASS", "B PASS", "A PASS", "B PASS", "C PASS")
+	m.setAnswer(func(string) int { return http.StatusOK })
+	startOutbox(t, s, m, inspection.PartQuery{})
+	m.waitForExactly("A PASS", "B PASS", "A PASS", "B PASS", "C PASS")
 }
 
 func TestFailingReceiverIsNamedAfterARestart(t *testing.T) {
@@ -301,11 +305,11 @@ func TestConsumerResumesAtItsCursor(t *testing.T) {
 	dir, m := t.TempDir(), newMES(t)
 	s := open(t, dir)
 	defects := inspection.PartQuery{Verdicts: []inspection.Verdict{inspection.Fail}}
-	o, stop := outbox(t, s, m, defects)
+	o, stop := startOutbox(t, s, m, defects)
 	record(t, s, "A", inspection.Fail)
 	record(t, s, "GOOD", inspection.Pass) // the filter leaves it out
-	m.has("A FAIL")
-	heard(t, o)
+	m.waitForExactly("A FAIL")
+	waitForAcks(t, o)
 	stop()
 	for i := range 200 {
 		record(t, s, fmt.Sprint(i), inspection.Fail)
@@ -314,10 +318,10 @@ func TestConsumerResumesAtItsCursor(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = open(t, dir)
-	outbox(t, s, m, defects)
+	startOutbox(t, s, m, defects)
 	want := []string{"A FAIL"}
 	for i := range 200 {
 		want = append(want, fmt.Sprint(i)+" FAIL")
 	}
-	m.has(want...)
+	m.waitForExactly(want...)
 }

@@ -21,7 +21,7 @@ import (
 
 func failing(d inspection.DeliveryStatus) bool { return !d.FailingSince.IsZero() }
 
-func takeAll(string) int { return http.StatusOK }
+func acceptAll(string) int { return http.StatusOK }
 
 // refuseBad answers serials that begin with BAD with a status, and takes the others.
 func refuseBad(status int) func(string) int {
@@ -36,13 +36,13 @@ func refuseBad(status int) func(string) int {
 func TestPartsWaitForAReceiverThatRefusesAll(t *testing.T) {
 	s := open(t, t.TempDir())
 	m := newMES(t)
-	o, _ := outbox(t, s, m, inspection.PartQuery{})
+	o, _ := startOutbox(t, s, m, inspection.PartQuery{})
 	record(t, s, "EARLIER", inspection.Pass)
-	heard(t, o)
-	m.set(func(string) int { return http.StatusBadRequest })
+	waitForAcks(t, o)
+	m.setAnswer(func(string) int { return http.StatusBadRequest })
 	record(t, s, "A", inspection.Fail)
 	record(t, s, "B", inspection.Pass)
-	d := until(t, o, func(d inspection.DeliveryStatus) bool {
+	d := waitForStatus(t, o, func(d inspection.DeliveryStatus) bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		return d.Refused > 0 || m.tries["B"] > 6
@@ -53,9 +53,9 @@ func TestPartsWaitForAReceiverThatRefusesAll(t *testing.T) {
 		!strings.Contains(w[0], "secret") {
 		t.Fatalf("got %+v and warnings %q, want two parts that wait and a hint at the secret", d, w)
 	}
-	m.set(takeAll)
-	m.has("EARLIER PASS", "A FAIL", "B PASS")
-	heard(t, o)
+	m.setAnswer(acceptAll)
+	m.waitForExactly("EARLIER PASS", "A FAIL", "B PASS")
+	waitForAcks(t, o)
 	if w := o.Warnings(t.Context()); len(w) != 0 {
 		t.Errorf("a healthy receiver has warnings %q", w)
 	}
@@ -65,13 +65,13 @@ func TestFailingPartIsDeadLetteredAndRetried(t *testing.T) {
 	for _, status := range []int{http.StatusFound, http.StatusNotFound, http.StatusUnprocessableEntity, http.StatusInternalServerError} {
 		s := open(t, t.TempDir())
 		m := newMES(t)
-		m.set(refuseBad(status))
-		o, stop := outbox(t, s, m, inspection.PartQuery{})
+		m.setAnswer(refuseBad(status))
+		o, stop := startOutbox(t, s, m, inspection.PartQuery{})
 		bad := record(t, s, "BAD", inspection.Pass)
-		until(t, o, failing) // so far it may be the receiver
+		waitForStatus(t, o, failing) // so far it may be the receiver
 		record(t, s, "C", inspection.Pass)
-		m.has("C PASS")
-		heard(t, o)
+		m.waitForExactly("C PASS")
+		waitForAcks(t, o)
 		if w := o.Warnings(
 			t.Context(),
 		); len(w) != 1 || !strings.Contains(w[0], string(bad.ID())) ||
@@ -79,10 +79,10 @@ func TestFailingPartIsDeadLetteredAndRetried(t *testing.T) {
 			t.Errorf("got warnings %q, want one that names the part and %d", w, status)
 		}
 		stop()
-		m.set(takeAll)
-		o, _ = outbox(t, s, m, inspection.PartQuery{})
-		m.has("C PASS", "BAD PASS")
-		until(t, o, func(d inspection.DeliveryStatus) bool { return d.Refused == 0 })
+		m.setAnswer(acceptAll)
+		o, _ = startOutbox(t, s, m, inspection.PartQuery{})
+		m.waitForExactly("C PASS", "BAD PASS")
+		waitForStatus(t, o, func(d inspection.DeliveryStatus) bool { return d.Refused == 0 })
 	}
 }
 
@@ -90,24 +90,24 @@ func TestRefusedLotDoesNotHoldTheNext(t *testing.T) {
 	const lot = 250 // more than are read ahead
 	s := open(t, t.TempDir())
 	m := newMES(t)
-	m.set(refuseBad(http.StatusNotFound))
-	o, _ := outbox(t, s, m, inspection.PartQuery{})
+	m.setAnswer(refuseBad(http.StatusNotFound))
+	o, _ := startOutbox(t, s, m, inspection.PartQuery{})
 	for i := range lot {
 		record(t, s, fmt.Sprint("BAD", i), inspection.Pass)
 	}
 	next := 0
-	until(t, o, func(d inspection.DeliveryStatus) bool {
+	waitForStatus(t, o, func(d inspection.DeliveryStatus) bool {
 		next++
 		record(t, s, fmt.Sprint(next), inspection.Pass)
 		return d.Refused == lot
 	})
-	heard(t, o)
-	m.set(takeAll)
-	until(t, o, func(d inspection.DeliveryStatus) bool { return d.Refused == 0 })
+	waitForAcks(t, o)
+	m.setAnswer(acceptAll)
+	waitForStatus(t, o, func(d inspection.DeliveryStatus) bool { return d.Refused == 0 })
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	parts := map[string]bool{}
-	for _, p := range m.took {
+	for _, p := range m.accepted {
 		parts[p] = true
 	}
 	if len(parts) != lot+next {
@@ -148,7 +148,7 @@ func TestWebhookTrustsCustomCA(t *testing.T) {
 	m := newMES(t)
 	srv := httptest.NewTLSServer(m)
 	t.Cleanup(srv.Close)
-	if d := until(
+	if d := waitForStatus(
 		t,
 		sendOne(t, delivery.Webhook{URL: srv.URL}, prometheus.NewRegistry()),
 		failing,
@@ -161,7 +161,7 @@ func TestWebhookTrustsCustomCA(t *testing.T) {
 	plant := x509.NewCertPool()
 	plant.AddCert(srv.Certificate())
 	sendOne(t, delivery.Webhook{URL: srv.URL, RootCAs: plant}, prometheus.NewRegistry())
-	m.has("A PASS")
+	m.waitForExactly("A PASS")
 }
 
 func TestWebhookIgnoresTheProxy(t *testing.T) {
@@ -174,7 +174,13 @@ func TestWebhookIgnoresTheProxy(t *testing.T) {
 		delivery.Webhook{URL: strings.Replace(srv.URL, "127.0.0.1", "0.0.0.0", 1)},
 		prometheus.NewRegistry(),
 	)
-	if d := until(t, o, func(d inspection.DeliveryStatus) bool { return failing(d) || d.Behind == 0 }); failing(d) {
+	if d := waitForStatus(
+		t,
+		o,
+		func(d inspection.DeliveryStatus) bool { return failing(d) || d.Behind == 0 },
+	); failing(
+		d,
+	) {
 		t.Error(d.LastError)
 	}
 }
@@ -191,7 +197,7 @@ func TestWebhookPathIsRedacted(t *testing.T) {
 		t.Cleanup(srv.Close)
 		reg := prometheus.NewRegistry()
 		o := sendOne(t, delivery.Webhook{URL: srv.URL + "/hooks/t0ken?key=t0ken#t0ken"}, reg)
-		d := until(t, o, failing)
+		d := waitForStatus(t, o, failing)
 		metrics, err := reg.Gather()
 		if shown := fmt.Sprint(
 			d,

@@ -104,7 +104,8 @@ func writeJSONLine[T any](w io.Writer, marshal func(T) ([]byte, error), v T) err
 func writeCSV(w io.Writer, header bool, cells []cell) error {
 	rows := make([][]string, 2)
 	for _, c := range cells {
-		rows[0], rows[1] = append(rows[0], c.column), append(rows[1], escapeFormula(fmt.Sprint(c.value)))
+		rows[0] = append(rows[0], c.column)
+		rows[1] = append(rows[1], escapeFormula(fmt.Sprint(c.value)))
 	}
 	if !header {
 		rows = rows[1:]
@@ -119,8 +120,8 @@ func writeCSV(w io.Writer, header bool, cells []cell) error {
 	return err
 }
 
-// escapeFormula puts an apostrophe before text that a spreadsheet would run as a formula: anybody can print a barcode.
-// Text that begins with an apostrophe gets one too, so that an importer can always remove the first.
+// escapeFormula prevents CSV injection through a barcode. It puts an apostrophe before text that a spreadsheet would
+// run as a formula. Text that begins with an apostrophe gets one too, so that an importer can always remove the first.
 func escapeFormula(text string) string {
 	if strings.IndexAny(strings.TrimSpace(text), "=+-@'＝＋－＠") == 0 {
 		return "'" + text

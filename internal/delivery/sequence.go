@@ -8,12 +8,13 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
-// maxBackoffSteps keeps the pauses of an ordered feed within 8 units: a single attempt is no load on the receiver.
+// maxBackoffSteps caps the backoff of an ordered feed at 8 times Subscription.Pause. Such a feed has one request in
+// flight, so it cannot overload the receiver.
 const maxBackoffSteps = 4
 
-// chainLink chains a message to the one before it. Both fields are cursors of GET /v1/parts/changes?cursor=. They name
-// the store's history too, because a database that went back in time gives revisions out again. A part that is sent out
-// of turn has the zero link.
+// chainLink links a message to the previous one, so that a subscriber can detect gaps. Both fields are cursors of GET
+// /v1/parts/changes. A cursor also identifies the store's history, because a restored database reuses revisions. A part
+// that is sent out of order has the zero link.
 type chainLink struct {
 	Cursor   string `json:"cursor"`
 	Previous string `json:"previous"` // empty for the first message, and the first of a replay
@@ -24,13 +25,13 @@ type refusalError struct{ error }
 
 func isRefusal(err error) bool { return errors.As(err, new(refusalError)) }
 
-// sequence sends parts one after another, in event order. Its checkpoint is the link.Cursor of the last one.
-type sequence struct {
+// sequenceFeed sends parts one after another, in event order. Its checkpoint is the last chainLink.Cursor.
+type sequenceFeed struct {
 	*consumer
 	failures int // in a row
 }
 
-func (s *sequence) step(ctx context.Context, wait time.Duration) error {
+func (s *sequenceFeed) step(ctx context.Context, wait time.Duration) error {
 	at := s.state()
 	parts, next, err := s.nextParts(ctx, at.Cursor, wait)
 	if err != nil {
@@ -66,7 +67,7 @@ func (s *sequence) step(ctx context.Context, wait time.Duration) error {
 	return nil
 }
 
-// waitToRetry pauses an ordered feed after a failure, and reports one that lasts.
+// waitToRetry pauses an ordered feed after a failure. From minFailures on, it also records the failure.
 func (c *consumer) waitToRetry(ctx context.Context, failures int, why error) error {
 	if failures >= minFailures && ctx.Err() == nil {
 		c.recordFailure(ctx, why)

@@ -80,8 +80,8 @@ func (w Webhook) open(Node, Store) (receiver, error) {
 	}, w.validate()
 }
 
-// newTransport connects directly: a proxy of the environment leads out of the plant. A bare transport follows no
-// redirect.
+// newTransport ignores the proxy environment variables: such a proxy is for the internet, and the receiver is in the
+// plant. The transport is used without an http.Client, so no redirect is followed.
 func (w Webhook) newTransport() *http.Transport {
 	return &http.Transport{
 		DialContext:         (&net.Dialer{Timeout: requestTimeout}).DialContext,
@@ -98,7 +98,7 @@ type webhookSink struct {
 	transport *http.Transport
 }
 
-func (*webhookSink) newFeed(c *consumer) feed { return newWindow(c) }
+func (*webhookSink) newFeed(c *consumer) feed { return newWindowFeed(c) }
 
 func (s *webhookSink) run(ctx context.Context, _ func(error)) {
 	<-ctx.Done()

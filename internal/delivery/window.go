@@ -14,7 +14,7 @@ import (
 const (
 	// windowSize is the number of undelivered parts at which reading stops. It bounds the load on a failing receiver.
 	windowSize = 2 * pageSize
-	// minFailures is the minimum number of failed attempts before a part is set aside.
+	// minFailures is the minimum number of failed attempts before a part becomes a dead letter.
 	minFailures = 3
 )
 
@@ -29,12 +29,13 @@ type message struct {
 	done           bool
 }
 
-// window holds the parts that were read and are neither delivered nor set aside, in event order.
+// windowFeed is a sliding window. It holds the parts that were read and are neither delivered nor dead letters, in
+// event order.
 //
-// A status code does not distinguish a broken receiver from a bad message: a wrong secret gives 400, an unknown serial
-// 500. So reading continues past a failing part. It is set aside only if it fails again after another part was
-// accepted.
-type window struct {
+// A status code does not distinguish a broken receiver from a bad message: a wrong secret may give 400, an unknown
+// serial 500. So reading continues past a failing part. The part becomes a dead letter only if it fails again after
+// another part was accepted.
+type windowFeed struct {
 	*consumer
 	messages []*message
 	read     uint64    // all events up to this one were read
@@ -42,24 +43,24 @@ type window struct {
 	probes   int       // consecutive failed probes
 }
 
-func newWindow(c *consumer) *window {
-	return &window{consumer: c, read: c.state().Cursor}
+func newWindowFeed(c *consumer) *windowFeed {
+	return &windowFeed{consumer: c, read: c.state().Cursor}
 }
 
 // step sends one round. A round contains a part at most once, so the states of a part arrive in order.
-func (w *window) step(ctx context.Context, wait time.Duration) error {
+func (w *windowFeed) step(ctx context.Context, wait time.Duration) error {
 	if err := w.fill(ctx, min(wait, w.untilNextDue())); err != nil {
 		return err
 	}
-	if err := w.round(ctx); err != nil {
+	if err := w.sendRound(ctx); err != nil {
 		return err
 	}
 	w.advance(w.cursor(), "")
 	return nil
 }
 
-// cursor is the event up to which everything is delivered or set aside.
-func (w *window) cursor() uint64 {
+// cursor returns the event up to which every part is delivered or a dead letter.
+func (w *windowFeed) cursor() uint64 {
 	if len(w.messages) > 0 {
 		return w.messages[0].event - 1
 	}
@@ -67,7 +68,7 @@ func (w *window) cursor() uint64 {
 }
 
 // untilNextDue returns the time until a message is due.
-func (w *window) untilNextDue() time.Duration {
+func (w *windowFeed) untilNextDue() time.Duration {
 	wait := maxIdleWait
 	for _, m := range w.messages {
 		wait = min(wait, max(0, time.Until(m.due)))
@@ -76,7 +77,7 @@ func (w *window) untilNextDue() time.Duration {
 }
 
 // fill reads further parts. It blocks for at most wait if there is none.
-func (w *window) fill(ctx context.Context, wait time.Duration) error {
+func (w *windowFeed) fill(ctx context.Context, wait time.Duration) error {
 	if len(w.messages) >= windowSize {
 		syncutil.Sleep(ctx, wait)
 		return w.probe(ctx)
@@ -99,9 +100,9 @@ func (w *window) fill(ctx context.Context, wait time.Duration) error {
 	return nil
 }
 
-// probe sends the newest part out of turn. A full window may be one lot that the receiver does not know, and must not
-// hold the next lot. The part is sent again in its turn.
-func (w *window) probe(ctx context.Context) error {
+// probe sends the newest part out of order, to test the receiver while the window is full. The window may hold one lot
+// that the receiver refuses, which must not block the next lot. The part is later sent again in order.
+func (w *windowFeed) probe(ctx context.Context) error {
 	if time.Now().Before(w.probeAt) {
 		return nil
 	}
@@ -122,19 +123,20 @@ func (w *window) probe(ctx context.Context) error {
 }
 
 // markReceiverHealthy records that the receiver accepted a part. Messages on their last attempt become due immediately.
-func (w *window) markReceiverHealthy() {
+func (w *windowFeed) markReceiverHealthy() {
 	w.probes = 0
 	w.probeAt = time.Time{}
 	for _, m := range w.messages {
-		if m.othersAccepted = true; m.failures >= minFailures-1 {
+		m.othersAccepted = true
+		if m.failures >= minFailures-1 {
 			m.due = time.Time{}
 		}
 	}
 }
 
-// round tries each message that is due once. An error means that ctx ended, or that the store fails.
-func (w *window) round(ctx context.Context) error {
-	due, err := w.attempt(ctx)
+// sendRound tries each message that is due once. An error means that ctx ended, or that the store fails.
+func (w *windowFeed) sendRound(ctx context.Context) error {
+	due, err := w.sendDue(ctx)
 	if err != nil {
 		return err
 	}
@@ -167,8 +169,8 @@ func (w *window) round(ctx context.Context) error {
 	return nil
 }
 
-// attempt posts the messages that are due, and returns them with their errors.
-func (w *window) attempt(ctx context.Context) (due []*message, err error) {
+// sendDue posts the messages that are due, and returns them with their errors.
+func (w *windowFeed) sendDue(ctx context.Context) (due []*message, err error) {
 	for _, m := range w.messages {
 		if time.Now().Before(m.due) {
 			continue

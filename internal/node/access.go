@@ -40,8 +40,8 @@ func (n *Node) openAccess(ctx context.Context) error {
 	return err
 }
 
-// followAccess maintains certificates and watches the admin key file until ctx ends.
-func (n *Node) followAccess(ctx context.Context, work *sync.WaitGroup) {
+// startAccessTasks starts the goroutines that maintain certificates and watch the admin key file until ctx ends.
+func (n *Node) startAccessTasks(ctx context.Context, work *sync.WaitGroup) {
 	if n.certs != nil {
 		work.Go(func() { n.certs.Run(ctx) })
 	}

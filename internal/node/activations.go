@@ -71,13 +71,13 @@ func (n *Node) publishActivation(
 		a.FromDigest = from.Ref.Digest
 	}
 	if n.peers != nil && a.Act != inspection.ActivationRollback { // a rollback must not wait for other nodes
-		if lacking := n.peers.NodesWithoutVersion(ctx, to.Ref); len(lacking) > 0 {
+		if missing := n.peers.NodesWithoutVersion(ctx, to.Ref); len(missing) > 0 {
 			return a, false, fmt.Errorf(
 				"%w: %s@%s with these files is not on node %s, whose lines would stop: push it there first",
 				inspection.ErrRefused,
 				a.Model,
 				a.To,
-				strings.Join(lacking, ", "),
+				strings.Join(missing, ", "),
 			)
 		}
 	}
@@ -86,7 +86,7 @@ func (n *Node) publishActivation(
 		return a, false, err
 	}
 	count := len(history) + 1
-	kept, err := n.store.SaveSharedRecords(ctx, inspection.SharedRecord{
+	saved, err := n.store.SaveSharedRecords(ctx, inspection.SharedRecord{
 		Kind:  activationKind,
 		Name:  fmt.Sprintf("%s/%d", a.Model, count),
 		Count: count,
@@ -97,14 +97,14 @@ func (n *Node) publishActivation(
 	if err != nil {
 		return a, false, err
 	}
-	if len(kept) == 0 {
+	if len(saved) == 0 {
 		return a, false, fmt.Errorf(
 			"%w: somebody else activated a version at the same time: see 'assay models'",
 			inspection.ErrRefused,
 		)
 	}
 	n.shared.syncing.Lock()
-	n.mergeSharedRecords(kept)
+	n.mergeSharedRecords(saved)
 	n.shared.syncing.Unlock()
 	if err := repo.Adopt(append(history, a)); err != nil { // the activation is valid anyway, and the follower retries
 		n.log.Error("an activation is in the database and not on this node's disk", "model", a.Model, "error", err)

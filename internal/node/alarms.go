@@ -21,10 +21,12 @@ func (n *Node) openAlarms(ctx context.Context) error {
 		ClearAfter: n.cfg.Alarms.ClearAfter,
 	}
 	n.alarms, err = alarm.New(ctx, cfg, n.store, alarm.Sources{
-		Orders:    n.jobs.current,
-		Failing:   n.failingConsumers,
-		Disk:      n.images.Forecast,
-		Recording: func() bool { return n.recording() == inspection.RecordingStatus{} },
+		Orders:  n.jobs.current,
+		Failing: n.failingConsumers,
+		Disk:    n.images.Forecast,
+		Recording: func() bool {
+			return n.recordingStatus() == inspection.RecordingStatus{}
+		},
 	}, n.log, n.reg)
 	return err
 }

@@ -11,10 +11,10 @@ import (
 
 // brokerReadiness lists the stations that this node knows, for the retained MQTT status.
 func (n *Node) brokerReadiness(ctx context.Context) delivery.Readiness {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // the status must go out while the database is away
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // the status must be published even if the database hangs
 	defer cancel()
 	reasons, _ := n.catalog.Readiness()
-	if n.recording().DiskFailing {
+	if n.recordingStatus().DiskFailing {
 		reasons = append(reasons, "the data disk accepts no writes")
 	}
 	r := delivery.Readiness{Ready: len(reasons) == 0}
@@ -24,7 +24,7 @@ func (n *Node) brokerReadiness(ctx context.Context) delivery.Readiness {
 		if len(cameras.Local) > 0 {
 			connected = cameras.Local[0].Since
 		}
-		s := n.stationWork(ctx, at, connected)
+		s := n.stationJob(ctx, at, connected)
 		status := n.stationStatus(at, cameras)
 		s.Ready = status.Ready()
 		s.Reason = status.Reason
@@ -33,9 +33,9 @@ func (n *Node) brokerReadiness(ctx context.Context) delivery.Readiness {
 	return r
 }
 
-// stationWork returns the recipe and lot of the job order, or of a part that came after it: cameras may state their
-// own.
-func (n *Node) stationWork(ctx context.Context, at station, connected time.Time) delivery.Station {
+// stationJob returns a station's current recipe and lot. They come from the job order, or from a newer part, because
+// cameras may state their own.
+func (n *Node) stationJob(ctx context.Context, at station, connected time.Time) delivery.Station {
 	order := n.jobs.Order(at.line, at.name)
 	s := delivery.Station{
 		Line:    at.line,

@@ -63,7 +63,8 @@ func (n *Node) openCluster(ctx context.Context) error {
 	return nil
 }
 
-// inspector judges the frames of this node's cameras: the engine, or in a cluster a router that picks the fastest node.
+// inspector returns what judges the frames of this node's cameras: the engine, or in a cluster a router that picks the
+// fastest node.
 func (n *Node) inspector() inspection.Inspector {
 	if n.members == nil {
 		return n.engine
@@ -83,8 +84,8 @@ func (n *Node) imageSource() api.Images {
 	return n.peers
 }
 
-// peer serves other nodes.
-func (n *Node) peer() ingest.Engine {
+// peerEngine returns the engine that serves other nodes, or nil on a standalone node.
+func (n *Node) peerEngine() ingest.Engine {
 	if n.members == nil {
 		return nil
 	}

@@ -15,9 +15,9 @@ import (
 	"github.com/assay-vision/assay/internal/pipeline"
 )
 
-// withFailpoint ends the process by SIGKILL between a commit and its replies: ASSAY_FAILPOINT=after-commit:N means the
-// commit that records the N-th new result of this start, counted from 1. See docs/adr/0006. ASSAY_FAILPOINT=no-record
-// leaves out the record altogether, which the benchmarks compare with.
+// withFailpoint kills the process with SIGKILL between a commit and its replies. ASSAY_FAILPOINT=after-commit:N selects
+// the commit of the N-th new result since the start, counted from 1. See docs/adr/0006. ASSAY_FAILPOINT=no-record
+// discards all results, as a baseline for benchmarks.
 func withFailpoint(s pipeline.Store) pipeline.Store {
 	spec := os.Getenv("ASSAY_FAILPOINT")
 	if spec == "" {

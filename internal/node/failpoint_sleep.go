@@ -17,12 +17,12 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// sleepSpec begins a failpoint that makes models slow without any work, so that a machine holds more nodes than it has
-// cores.
+// sleepSpec is the prefix of the failpoint that slows models down without using the CPU. With it, a machine can run
+// more nodes than it has cores.
 const sleepSpec = "sleep:"
 
-// slowBy is the slowdown factor of SIGUSR1, which simulates thermal throttling.
-const slowBy = 4
+// throttleFactor is the slowdown factor of SIGUSR1, which simulates thermal throttling.
+const throttleFactor = 4
 
 // withSleep adds a delay to each run: ASSAY_FAILPOINT=sleep:40ms adds 40 ms per sample. SIGUSR1 quadruples the delay,
 // SIGUSR2 restores it.
@@ -35,55 +35,55 @@ func withSleep(r inference.Runtime) inference.Runtime {
 	if err != nil || d <= 0 {
 		panic(fmt.Sprintf("ASSAY_FAILPOINT=%s%s: write a duration, such as sleep:40ms", sleepSpec, text))
 	}
-	s := &sleeping{Runtime: r}
-	s.each.Store(int64(d))
+	s := &slowRuntime{Runtime: r}
+	s.perSample.Store(int64(d))
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGUSR1, syscall.SIGUSR2)
 	go func() {
 		for got := range signals {
-			s.each.Store(int64(d))
+			s.perSample.Store(int64(d))
 			if got == syscall.SIGUSR1 {
-				s.each.Store(int64(slowBy * d))
+				s.perSample.Store(int64(throttleFactor * d))
 			}
 		}
 	}()
 	return s
 }
 
-type sleeping struct {
+type slowRuntime struct {
 	inference.Runtime
-	each atomic.Int64 // nanoseconds for a sample
+	perSample atomic.Int64 // nanoseconds for a sample
 }
 
-func (s *sleeping) Open(ctx context.Context, m *models.Model, o inference.OpenOptions) (inference.Session, error) {
+func (s *slowRuntime) Open(ctx context.Context, m *models.Model, o inference.OpenOptions) (inference.Session, error) {
 	session, err := s.Runtime.Open(ctx, m, o)
 	if err != nil {
 		return nil, err
 	}
-	return sleepySession{session, s}, nil
+	return slowSession{session, s}, nil
 }
 
-type sleepySession struct {
+type slowSession struct {
 	inference.Session
-	by *sleeping
+	runtime *slowRuntime
 }
 
-func (s sleepySession) Lease(size int) (inference.Batch, error) {
+func (s slowSession) Lease(size int) (inference.Batch, error) {
 	b, err := s.Session.Lease(size)
 	if err != nil {
 		return nil, err
 	}
-	return sleepyBatch{b, s.by, size}, nil
+	return slowBatch{b, s.runtime, size}, nil
 }
 
-type sleepyBatch struct {
+type slowBatch struct {
 	inference.Batch
-	by   *sleeping
-	size int
+	runtime *slowRuntime
+	size    int
 }
 
-func (b sleepyBatch) Run() ([]outputs.Output, error) {
+func (b slowBatch) Run() ([]outputs.Output, error) {
 	out, err := b.Batch.Run()
-	time.Sleep(time.Duration(int64(b.size) * b.by.each.Load()))
+	time.Sleep(time.Duration(int64(b.size) * b.runtime.perSample.Load()))
 	return out, err
 }

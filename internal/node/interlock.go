@@ -8,18 +8,18 @@ import (
 	"github.com/assay-vision/assay/internal/server/api"
 )
 
-// resendTime is how long a camera is given to send an unrecorded frame again. After it, a new run counts without it.
-const resendTime = 30 * time.Second
+// resendTimeout is how long a camera has to resend an unrecorded frame. A run that starts later is valid without it.
+const resendTimeout = 30 * time.Second
 
-// receivedParts lets the interlock know of frames that the node has received and the store lacks.
-type receivedParts struct {
+// pipelineParts makes the interlock aware of frames that the node has received but not yet recorded.
+type pipelineParts struct {
 	api.Parts
 	node *Node
 }
 
 // LatestRun puts a run in doubt while a frame of its serial is not recorded.
-func (p receivedParts) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
-	// This comes first: a frame that is recorded between the two reads must be in one of them.
+func (p pipelineParts) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
+	// Read the pipeline before the store, so that a frame that is committed in between is seen by at least one read.
 	received, err := p.node.pipeline.Unrecorded(ctx, line, station, serial)
 	if err != nil {
 		return inspection.Part{}, err
@@ -29,7 +29,7 @@ func (p receivedParts) LatestRun(ctx context.Context, line, station, serial stri
 		return run, err
 	}
 	taken, _ := run.Order.StartTimes()
-	if taken < p.node.store.CaptureTime(inspection.Capture{Received: received}).Latest.Add(resendTime) {
+	if taken < p.node.store.CaptureTime(inspection.Capture{Received: received}).Latest.Add(resendTimeout) {
 		run.InDoubt = "an image of the part is not recorded yet: ask again, and if its camera is gone, " +
 			"measure the part again in a minute"
 	}

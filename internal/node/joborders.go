@@ -95,9 +95,9 @@ func (j *jobOrders) add(orders []inspection.JobOrder) {
 	j.changed.Notify()
 }
 
-// follow reads the orders that other nodes record, before they take effect, until ctx ends. While the database is
-// unreachable the cached ones apply; the journal reports that.
-func (j *jobOrders) follow(ctx context.Context) {
+// poll reads the orders that other nodes record, often enough to see them before they take effect, until ctx ends.
+// While the database is unreachable, the cached orders apply and the journal warns.
+func (j *jobOrders) poll(ctx context.Context) {
 	for known := ""; ; {
 		if version, err := j.store.JobOrdersVersion(ctx); err == nil && version != known {
 			if orders, err := j.store.JobOrders(ctx, orderHistory); err == nil {
@@ -118,7 +118,7 @@ func (j *jobOrders) SetOrder(ctx context.Context, o inspection.JobOrder) (inspec
 		return o, err
 	}
 	j.add([]inspection.JobOrder{o})
-	if wait := o.Since.Sub(j.store.Now()); wait > 0 { // and a little longer, for the error of the nodes' clocks
+	if wait := o.Since.Sub(j.store.Now()); wait > 0 { // wait until the order is active, plus a margin for clock skew
 		if !syncutil.Sleep(ctx, min(wait, store.JobOrderDelay)+store.JobOrderDelay/10) {
 			return o, context.Cause(ctx)
 		}

@@ -46,9 +46,9 @@ func Join(ctx context.Context, cfg config.Config, invitation string) (Joined, er
 	}
 	var resp *assayv1.JoinClusterResponse
 	for _, address := range c.Addresses {
-		conn, derr := proto.Connect(address, options...)
-		if derr != nil {
-			return Joined{}, derr
+		conn, connectErr := proto.Connect(address, options...)
+		if connectErr != nil {
+			return Joined{}, connectErr
 		}
 		resp, err = assayv1.NewAccessServiceClient(conn).JoinCluster(ctx, &assayv1.JoinClusterRequest{})
 		_ = conn.Close()

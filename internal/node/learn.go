@@ -33,13 +33,14 @@ func (n *Node) newLearner(images learn.Images) *learn.Service {
 	return learn.New(deps)
 }
 
-// followProducts watches for contradicted training images and copies learned versions to other nodes, until ctx ends.
-func (n *Node) followProducts(ctx context.Context, work *sync.WaitGroup) {
+// startLearnerTasks starts the goroutines that watch for contradicted training images and copy learned versions to
+// other nodes, until ctx ends.
+func (n *Node) startLearnerTasks(ctx context.Context, work *sync.WaitGroup) {
 	work.Go(func() { n.learner.WatchContradictions(ctx) })
 	if n.peers != nil {
 		work.Go(
 			func() {
-				n.every(ctx, distributeInterval, "a learned version is not on every node", n.learner.Distribute)
+				n.runEvery(ctx, distributeInterval, "a learned version is not on every node", n.learner.Distribute)
 			},
 		)
 	}

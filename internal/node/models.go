@@ -22,21 +22,21 @@ const (
 
 // openModels opens the repository: models.dir, what was pushed into the data directory, and the built-in models.
 func openModels(cfg config.Config) (*models.Repository, error) {
-	own := filepath.Join(cfg.Node.DataDir, pushedModels)
+	pushedDir := filepath.Join(cfg.Node.DataDir, pushedModels)
 	w := models.WritableConfig{
 		Dir:      cfg.Models.Dir,
 		Record:   filepath.Join(cfg.Node.DataDir, activationsFile),
 		MaxBytes: int64(cfg.Models.UploadBytes),
 	}
-	var behind []models.Root
+	var readOnly []models.Root
 	if w.Dir == "" {
-		w.Dir = own
-	} else if _, err := os.Stat(own); err == nil {
-		behind = append(behind, models.Dir(own))
+		w.Dir = pushedDir
+	} else if _, err := os.Stat(pushedDir); err == nil {
+		readOnly = append(readOnly, models.Dir(pushedDir))
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("open the model repository: %w", err)
 	}
-	repo, err := models.OpenWritable(w, append(behind, models.Shipped())...)
+	repo, err := models.OpenWritable(w, append(readOnly, models.Shipped())...)
 	if err != nil {
 		return nil, fmt.Errorf("open the model repository (models.dir): %w", err)
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// unvalidatedModelWarnings names the models in use that have never called a known defect. A model that cannot see any,
-// for a wrong scale or order of labels, looks like a line without defects.
+// unvalidatedModelWarnings names the models in use that have never called a known defect. A model with a wrong input
+// scale or label order may detect nothing, which looks like a line without defects.
 func (n *Node) unvalidatedModelWarnings(ctx context.Context) (warnings []string) {
 	confirmed := func(m inspection.ModelRef) bool {
 		_, ok := n.confirmedModels.Load(m.Digest)

@@ -36,7 +36,7 @@ import (
 // drainTimeout limits how long a stopping node keeps answering accepted frames.
 const drainTimeout = 30 * time.Second
 
-// Node is one running node. Its components are joined in New and closed in reverse in Close.
+// Node is one running node. New opens its components, and Close closes them in reverse order.
 type Node struct {
 	cfg     config.Config
 	version string
@@ -44,7 +44,7 @@ type Node struct {
 	reg     *prometheus.Registry
 
 	store    *store.Store
-	journal  *store.Journal // nil: the store is the node's own
+	journal  *store.Journal // nil: there is no shared database
 	images   *images.Store
 	runtime  *ort.Runtime
 	engine   *inference.Engine
@@ -62,7 +62,7 @@ type Node struct {
 	peers    *cluster.Peers // nil: standalone
 	access   *access.Registry
 	shared   *sharedRecordCache // nil: there is no shared database
-	certs    *certs.Manager     // nil: only this machine can call
+	certs    *certs.Manager     // nil: only local clients can connect
 
 	stations *arming.Stations
 	plc      *plc.Server
@@ -70,20 +70,20 @@ type Node struct {
 	// for peers on a plain loopback port; nil: the node is standalone, or certs serves its peers
 	localCerts *certs.Manager
 
-	opened  []func(context.Context) error // what Close runs, in reverse
-	closing sync.Once
-	closed  error
+	closers   []func(context.Context) error // what Close runs, in reverse
+	closeOnce sync.Once
+	closeErr  error
 
 	confirmedModels sync.Map // digests of the models that have called a confirmed defect
 }
 
-// New opens the data directory, loads ONNX Runtime and listens. Recipes are loaded by Run; the node answers once their
-// files are read, and frames wait for their models until their deadline. Errors name what to do. Close must be called.
+// New opens the data directory, loads ONNX Runtime and listens. Run loads the recipes. The node answers once their
+// files are read, and frames wait for their models until their deadline. The caller must call Close.
 func New(ctx context.Context, cfg config.Config, version string, log *slog.Logger) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(cfg.CheckDirs(), serverConfig(cfg).Validate()); err != nil { // before anything is made
+	if err := errors.Join(cfg.CheckDirs(), serverConfig(cfg).Validate()); err != nil { // before any file is created
 		return nil, err
 	}
 	n := &Node{
@@ -93,7 +93,7 @@ func New(ctx context.Context, cfg config.Config, version string, log *slog.Logge
 		reg:     prometheus.NewRegistry(),
 	}
 	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	// Close undoes the steps in reverse, so each part outlives those that call it.
+	// Close undoes the steps in reverse, so each component outlives its callers.
 	steps := []func(context.Context) error{
 		n.openStore,         // first: it locks the data directory, and most later steps read from it
 		n.openStats,         // closes after the last answer
@@ -179,16 +179,16 @@ func (n *Node) openEngine(context.Context) error {
 }
 
 func (n *Node) openPipeline(context.Context) error {
-	dc := pipeline.Default()
+	cfg := pipeline.Default()
 	c := n.cfg.Pipeline
-	dc.Node = n.cfg.Name()
-	dc.InFlight = c.InFlight
-	dc.PoisonAttempts = c.PoisonAttempts
-	dc.CommitGroup = c.CommitGroup
-	dc.KeepSimulated = n.cfg.Images.KeepSimulated
-	dc.Now = n.store.WallClock
+	cfg.Node = n.cfg.Name()
+	cfg.InFlight = c.InFlight
+	cfg.PoisonAttempts = c.PoisonAttempts
+	cfg.CommitGroup = c.CommitGroup
+	cfg.KeepSimulated = n.cfg.Images.KeepSimulated
+	cfg.Now = n.store.WallClock
 	coordinator, err := pipeline.New(
-		dc,
+		cfg,
 		n.catalog.WaitForModel(n.inspector()),
 		withFailpoint(n.recorder()),
 		imageSink{n.images},
@@ -251,7 +251,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		Page:       web.Handler(),
 		Cameras:    n.cameras,
 		Leases:     leases{n},
-		PeerEngine: n.peer(),
+		PeerEngine: n.peerEngine(),
 		Log:        n.log,
 		Registerer: n.reg,
 		Gatherer:   n.reg,
@@ -267,13 +267,13 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	if deps.Calendar, err = n.cfg.Stats.Calendar(); err != nil {
 		return err
 	}
-	deps.Recording = n.recording
+	deps.Recording = n.recordingStatus
 	deps.ReadyFlags = n.stationsInUse
 	if n.localCerts != nil {
 		deps.LocalPeers = n.localCerts
 	}
 	deps.Results = n.store
-	deps.Parts = receivedParts{armedParts{n.store, n.stations}, n}
+	deps.Parts = pipelineParts{armedParts{n.store, n.stations}, n}
 	deps.Images = n.imageSource()
 	deps.Stations = n.stations
 	deps.Queue = n.store
@@ -291,7 +291,9 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	return nil
 }
 
-func (n *Node) onClose(f func(context.Context) error) { n.opened = append(n.opened, f) }
+func (n *Node) onClose(f func(context.Context) error) {
+	n.closers = append(n.closers, f)
+}
 
 // GRPCAddr returns the address on which the node takes frames and calls.
 func (n *Node) GRPCAddr() string { return n.server.GRPCAddr() }
@@ -307,8 +309,8 @@ func (n *Node) ClusterAddr() string {
 	return n.members.Addr()
 }
 
-// Run reads the recipes, then serves until ctx ends or a listener fails; it loads their models and follows their files
-// meanwhile. It is called once, and has returned before Close is called.
+// Run reads the recipes, then serves until ctx ends or a listener fails. Meanwhile it loads their models and watches
+// their files. It is called once, and must return before Close is called.
 func (n *Node) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	var work sync.WaitGroup
@@ -319,23 +321,23 @@ func (n *Node) Run(ctx context.Context) error {
 		"grpc", n.GRPCAddr(), "http", n.HTTPAddr(), "cluster", n.ClusterAddr(), "data", n.cfg.Node.DataDir)
 	work.Go(func() { n.catalog.Run(ctx, n.cfg.Recipes.ScanEvery) })
 	work.Go(func() {
-		n.everySecond(ctx, "parts that stay incomplete cannot be closed", n.closeParts)
+		n.runEverySecond(ctx, "parts that stay incomplete cannot be closed", n.closeParts)
 	})
 	work.Go(func() {
-		n.everySecond(ctx, "clock changes are not being detected", n.store.WatchClock)
+		n.runEverySecond(ctx, "clock changes are not being detected", n.store.WatchClock)
 	})
 	work.Go(func() {
-		n.everySecond(ctx, "the clock offsets of cameras are not saved", n.saveClockOffsets)
+		n.runEverySecond(ctx, "the clock offsets of cameras are not saved", n.saveClockOffsets)
 	})
 	if n.journal != nil {
-		work.Go(func() { n.jobs.follow(ctx) })
+		work.Go(func() { n.jobs.poll(ctx) })
 	}
 	work.Go(func() { n.stations.Run(ctx) })
 	work.Go(func() { n.alarms.Run(ctx) })
-	n.followStats(ctx, &work)
-	n.followAccess(ctx, &work)
-	n.followSharedRecords(ctx, &work)
-	n.followProducts(ctx, &work)
+	n.startStatsFlush(ctx, &work)
+	n.startAccessTasks(ctx, &work)
+	n.startSharedRecordSync(ctx, &work)
+	n.startLearnerTasks(ctx, &work)
 	work.Go(func() { n.outbox.Run(ctx) })
 	if n.members != nil {
 		work.Go(func() { n.advertiseReady(ctx) })
@@ -369,14 +371,14 @@ func (n *Node) Run(ctx context.Context) error {
 
 // Close closes the components in the reverse order of their opening. It may be called again.
 func (n *Node) Close(ctx context.Context) error {
-	n.closing.Do(func() {
+	n.closeOnce.Do(func() {
 		var errs []error
-		for i := len(n.opened) - 1; i >= 0; i-- {
-			errs = append(errs, n.opened[i](ctx))
+		for i := len(n.closers) - 1; i >= 0; i-- {
+			errs = append(errs, n.closers[i](ctx))
 		}
-		n.closed = errors.Join(errs...)
+		n.closeErr = errors.Join(errs...)
 	})
-	return n.closed
+	return n.closeErr
 }
 
 // Run runs a node in a dedicated process: New, Run until ctx ends, Close.

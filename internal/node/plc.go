@@ -21,7 +21,7 @@ func (n *Node) openArming(context.Context) error {
 	return nil
 }
 
-// armedParts lets the interlock know of requests and faults that are not in the store yet.
+// armedParts makes the interlock aware of requests and faults that are not in the store yet.
 type armedParts struct {
 	api.Parts
 	stations *arming.Stations

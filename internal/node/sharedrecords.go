@@ -20,7 +20,7 @@ const (
 	sharedRecordsFile = "shared-records.json"
 	// sharedRecordsTimeout bounds one exchange with the database.
 	sharedRecordsTimeout = 30 * time.Second
-	// unreachableAfter is how old the last exchange may be before the database counts as away.
+	// unreachableAfter is how old the last successful read may be before the database counts as unreachable.
 	unreachableAfter = 3 * time.Second
 )
 
@@ -62,13 +62,13 @@ func (n *Node) openSharedRecords(ctx context.Context) error {
 	return nil
 }
 
-// followSharedRecords applies other nodes' changes until ctx ends.
-func (n *Node) followSharedRecords(ctx context.Context, work *sync.WaitGroup) {
+// startSharedRecordSync starts the goroutines that apply other nodes' changes until ctx ends.
+func (n *Node) startSharedRecordSync(ctx context.Context, work *sync.WaitGroup) {
 	if n.shared == nil {
 		return
 	}
 	work.Go(func() {
-		n.everySecond(
+		n.runEverySecond(
 			ctx,
 			"keys, users and activations are not synchronized: the cached ones stay in effect",
 			func(ctx context.Context) error {
@@ -81,7 +81,7 @@ func (n *Node) followSharedRecords(ctx context.Context, work *sync.WaitGroup) {
 	})
 	follow := n.catalog.Follower(n.activations)
 	work.Go(func() {
-		n.everySecond(ctx, "an activated model version cannot judge here", follow)
+		n.runEverySecond(ctx, "an activated model version cannot judge here", follow)
 	})
 }
 
@@ -116,8 +116,8 @@ func (n *Node) syncSharedRecords(ctx context.Context) error {
 	known := n.mergeSharedRecords(stored)
 	n.shared.syncing.Unlock()
 	n.access.Merge(known)
-	if lacking := inspection.NewerSharedRecords(known, stored); len(lacking) > 0 {
-		_, err = n.store.SaveSharedRecords(ctx, lacking...)
+	if missing := inspection.NewerSharedRecords(known, stored); len(missing) > 0 {
+		_, err = n.store.SaveSharedRecords(ctx, missing...)
 	}
 	if n.certs != nil {
 		err = errors.Join(err, n.certs.Merge(ctx, known))

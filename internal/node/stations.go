@@ -34,7 +34,7 @@ func (n *Node) stationStatus(at station, cameras inspection.StationCameras) insp
 		Order:     n.jobs.Order(at.line, at.name),
 		Cameras:   cameras,
 		Recipes:   n.catalog.Recipes(),
-		Recording: n.recording(),
+		Recording: n.recordingStatus(),
 	}.Status()
 }
 
@@ -43,8 +43,8 @@ func (n *Node) readyForPart(line, name string) bool {
 	return n.stationStatus(station{line, name}, n.cameras.ListByStation(line, name)).Ready()
 }
 
-// stationsInUse returns the ready flags that people are shown. A station that only has an old job order, or works at
-// another node, would be a false alarm for ever.
+// stationsInUse returns the ready flags to show to users. It omits stations that only have an old job order, or that
+// run at another node: they would always appear as not ready.
 func (n *Node) stationsInUse() (all []inspection.StationStatus) {
 	for _, at := range n.knownStations() {
 		if status := n.stationStatus(at, n.cameras.ListByStation(at.line, at.name)); !status.Unused {
@@ -54,8 +54,8 @@ func (n *Node) stationsInUse() (all []inspection.StationStatus) {
 	return all
 }
 
-// recipeMismatchWarnings names the cameras that do not use the recipe which their station's job order has kept. Such an
-// order binds no camera, so their parts may pass.
+// recipeMismatchWarnings names the cameras whose recipe differs from the one that their station's job order inherited
+// from an earlier order. An inherited recipe is not enforced, so their parts may pass.
 func (n *Node) recipeMismatchWarnings() (warnings []string) {
 	for _, order := range n.jobs.current() {
 		if !order.RecipeKept {

@@ -21,8 +21,8 @@ func (n *Node) openStats(context.Context) error {
 	return nil
 }
 
-func (n *Node) followStats(ctx context.Context, work *sync.WaitGroup) {
+func (n *Node) startStatsFlush(ctx context.Context, work *sync.WaitGroup) {
 	work.Go(func() {
-		n.every(ctx, saveAnswersInterval, "answer times are not saved", n.store.FlushAnswerTimes)
+		n.runEvery(ctx, saveAnswersInterval, "answer times are not saved", n.store.FlushAnswerTimes)
 	})
 }

@@ -47,7 +47,7 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	var err error
 	var notKept string
 	// An unreachable database does not affect readiness: the journal accepts frames.
-	if s.Storage, notKept, err = n.storage(ctx); err != nil && !errors.Is(err, inspection.ErrNotReady) {
+	if s.Storage, notKept, err = n.storageStatus(ctx); err != nil && !errors.Is(err, inspection.ErrNotReady) {
 		s.Reasons = append(s.Reasons, err.Error())
 	}
 	if s.Storage.Full {
@@ -77,7 +77,7 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	s.Warnings = append(s.Warnings, n.unvalidatedModelWarnings(ctx)...)
 	s.Warnings = append(s.Warnings, n.cameraWarnings(ctx)...)
 	s.Warnings = append(s.Warnings, leases{n}.Warnings(ctx)...)
-	s.Frames, s.DeadlineMisses = n.frames()
+	s.Frames, s.DeadlineMisses = n.frameCounts()
 	s.Ready = len(s.Reasons) == 0
 	return s
 }
@@ -85,7 +85,7 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 // diskRetry is how long cameras avoid a node whose write failed despite free space. Only a commit can clear it.
 const diskRetry = time.Minute
 
-func (n *Node) recording() inspection.RecordingStatus {
+func (n *Node) recordingStatus() inspection.RecordingStatus {
 	r := inspection.RecordingStatus{DatabaseAway: n.databaseUnreachable()}
 	if at, refused := n.pipeline.DiskRefused(); refused {
 		free, err := n.store.DiskFree()
@@ -94,8 +94,8 @@ func (n *Node) recording() inspection.RecordingStatus {
 	return r
 }
 
-// storage also returns the remedy if images are not being kept.
-func (n *Node) storage(ctx context.Context) (_ inspection.StorageStatus, notKept string, _ error) {
+// storageStatus describes the data directory. notKept is the remedy if images are not being kept.
+func (n *Node) storageStatus(ctx context.Context) (_ inspection.StorageStatus, notKept string, _ error) {
 	st, err := n.images.Stats(ctx)
 	if err != nil {
 		empty := inspection.StorageStatus{Directory: n.cfg.Node.DataDir}
@@ -121,8 +121,8 @@ func (n *Node) storage(ctx context.Context) (_ inspection.StorageStatus, notKept
 	return s, st.NotKept, nil
 }
 
-// frames reads the production frame counters, so that status and /metrics never disagree.
-func (n *Node) frames() (byVerdict map[string]uint64, misses uint64) {
+// frameCounts reads the production frame counters, so that status and /metrics never disagree.
+func (n *Node) frameCounts() (byVerdict map[string]uint64, misses uint64) {
 	byVerdict = map[string]uint64{}
 	families, err := n.reg.Gather()
 	if err != nil {

@@ -38,7 +38,7 @@ type unit struct {
 	Inspections                 []step
 }
 
-// step is CFX's Inspection: one frame, or a reason against the part that no frame shows.
+// step is CFX's Inspection: one frame, or a reason for rejection that belongs to no frame.
 type step struct {
 	UniqueIdentifier, InspectionName       string
 	InspectionStartTime, InspectionEndTime time.Time `json:",omitzero"`
@@ -92,7 +92,8 @@ func UnitsInspected(source string, p inspection.Part, results []inspection.Resul
 	}
 	u.OverallResult = testResult(verdict)
 	if may := inspection.MayPass(&p, inspection.InterlockConditions{}); !may.Yes && verdict == inspection.Pass {
-		if u.OverallResult = errored; p.Replaced {
+		u.OverallResult = errored
+		if p.Replaced {
 			u.OverallResult = aborted
 		}
 		addStep("interlock", u.OverallResult, may.Why)
@@ -106,7 +107,7 @@ func UnitsInspected(source string, p inspection.Part, results []inspection.Resul
 	}
 	body.SamplingInformation.SamplingMethod = "NoSampling"
 	body.Inspector.ActorType = "Robot"
-	// With the result: a database that went back in time may give a revision out again.
+	// The id includes the result, because a restored database may reuse a revision.
 	id := fmt.Sprintf("%s.%d.%s", p.ID, p.Revision, u.OverallResult)
 	return envelope("CFX.Production.TestAndInspection.UnitsInspected", source, id, body)
 }

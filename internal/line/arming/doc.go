@@ -2,5 +2,5 @@
 // station, and the next image of each view belongs to it. A fault is anything that could shift images by one part: it
 // is recorded as a gap in each part that may be affected. See ADR 0048.
 //
-// The package knows no wire protocol. Only the interlock lets a part pass.
+// The package knows no wire protocol. It reports a part as OK only if the interlock lets it pass.
 package arming

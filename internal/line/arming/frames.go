@@ -15,21 +15,21 @@ const (
 	// clockTick is the resolution of file times and of the Windows clock.
 	clockTick = 16 * time.Millisecond
 
-	noRequest = "the station was not armed at this node when the image was taken: " +
+	noRequestReason = "the station was not armed at this node when the image was taken: " +
 		"trigger after armed, and connect camera and PLC to the same node"
 )
 
-// assignment is what became of a frame at its first delivery.
+// assignment caches the request that a frame got at its first delivery, so that a redelivery gets the same one.
 type assignment struct {
 	image   image
 	request *request // nil: none
 }
 
-// Delivery is one delivery of a frame. The zero value stands for a frame that arming does not concern.
+// Delivery is one attempt to deliver a frame. The zero value stands for a frame that is not subject to arming.
 type Delivery struct {
 	station *Station
 	frame   *assignment
-	doubt   bool
+	inDoubt bool
 }
 
 // Assign gives a frame the serial and run id of its request, and sets job.ArmDoubt where it may show another part. Call
@@ -40,8 +40,8 @@ func (s *Station) Assign(ctx context.Context, job *inspection.Job) Delivery {
 	if s == nil || f.Simulated || f.RunID != "" && f.Segments == 0 {
 		return Delivery{}
 	}
-	recorded := s.recorded(ctx, f.Key)
-	job.ArmDoubt = noRequest // does not affect a frame that is answered from its record
+	recorded := s.isRecorded(ctx, f.Key)
+	job.ArmDoubt = noRequestReason // does not affect a frame that is answered from its record
 	var d Delivery
 	s.step(func(now time.Time) {
 		a := s.seen[f.Key]
@@ -51,7 +51,7 @@ func (s *Station) Assign(ctx context.Context, job *inspection.Job) Delivery {
 			}
 			a = &assignment{image: imageOf(job)}
 			s.recipe = f.Recipe
-			s.views = a.image.asked
+			s.views = a.image.requiredViews
 			a.request = s.seq.assign(a.image, now)
 			s.remember(f.Key, a)
 		}
@@ -61,16 +61,17 @@ func (s *Station) Assign(ctx context.Context, job *inspection.Job) Delivery {
 			job.ArmDoubt = r.fault
 			s.inFlight[r]++
 		} else {
-			s.warning = noRequest
+			s.warning = noRequestReason
 			s.warnedAt = now
 		}
-		d = Delivery{station: s, frame: a, doubt: job.ArmDoubt != ""}
+		d = Delivery{station: s, frame: a, inDoubt: job.ArmDoubt != ""}
 	})
 	return d
 }
 
-// recorded reports whether the store has a frame or its gap. After an error it counts as new, and its age decides.
-func (s *Station) recorded(ctx context.Context, key inspection.FrameKey) bool {
+// isRecorded reports whether the store has a frame or its gap. After a lookup error the frame counts as new, and its
+// capture time decides which request it gets.
+func (s *Station) isRecorded(ctx context.Context, key inspection.FrameKey) bool {
 	r, _ := s.recorder.Lookup(ctx, key)
 	return len(r.Judgements) > 0
 }
@@ -82,9 +83,9 @@ func imageOf(job *inspection.Job) image {
 		tick += time.Second
 	}
 	im := image{
-		view:   f.View,
-		asked:  job.Recipe.PartSpec().Views,
-		latest: f.Capture.Received.Add(-f.Capture.Age),
+		view:          f.View,
+		requiredViews: job.Recipe.PartSpec().Views,
+		latest:        f.Capture.Received.Add(-f.Capture.Age),
 	}
 	im.earliest = im.latest.Add(-max(0, f.Capture.Doubt-tick))
 	if f.Exposure > 0 {
@@ -96,20 +97,21 @@ func imageOf(job *inspection.Job) image {
 	return im
 }
 
-// remember is called under mu.
+// remember adds an assignment to a FIFO cache of maxSeen entries. It is called under mu.
 func (s *Station) remember(key inspection.FrameKey, a *assignment) {
-	s.seen[key], s.seenOrder = a, append(s.seenOrder, key)
+	s.seen[key] = a
+	s.seenOrder = append(s.seenOrder, key)
 	if len(s.seenOrder) > maxSeen {
 		delete(s.seen, s.seenOrder[0])
 		s.seenOrder = s.seenOrder[1:]
 	}
 }
 
-// Lose notes frames that a camera dropped. Call Prepare before the drop is recorded. s may be nil.
-func (s *Station) Lose(ctx context.Context, d inspection.Drop) Delivery {
+// NoteDrop accounts for frames that a camera dropped. Call Prepare before the drop is recorded. s may be nil.
+func (s *Station) NoteDrop(ctx context.Context, d inspection.Drop) Delivery {
 	key := d.Key
 	key.Seq = d.Last
-	if s == nil || d.Simulated || d.RunID != "" || s.recorded(ctx, key) {
+	if s == nil || d.Simulated || d.RunID != "" || s.isRecorded(ctx, key) {
 		return Delivery{}
 	}
 	s.step(func(now time.Time) {
@@ -121,15 +123,15 @@ func (s *Station) Lose(ctx context.Context, d inspection.Drop) Delivery {
 			s.recipe = d.Recipe
 			s.views = d.Part.Views
 		}
-		s.seq.lose(int(d.Last-d.First+1), s.views, now)
+		s.seq.noteLostImages(int(d.Last-d.First+1), s.views, now)
 	})
-	return Delivery{station: s, doubt: true}
+	return Delivery{station: s, inDoubt: true}
 }
 
 // Prepare records the faults that the frame has caused. After an error the frame must stay unrecorded: the camera then
 // keeps it, and it causes the faults again if the node dies meanwhile.
 func (d Delivery) Prepare(ctx context.Context) error {
-	if !d.doubt {
+	if !d.inDoubt {
 		return nil
 	}
 	if d.frame != nil && d.frame.request == nil {
@@ -140,9 +142,10 @@ func (d Delivery) Prepare(ctx context.Context) error {
 	return d.station.recordPending(ctx)
 }
 
-// failStoredPart fails the part before a stray image if it was requested before a restart, or at another node.
+// failStoredPart fails the part that preceded a stray image, if only the store knows its request: it was made before a
+// restart, or at another node.
 func (s *Station) failStoredPart(ctx context.Context, im image) error {
-	since := s.seq.earliest(im).Add(-s.seq.reach())
+	since := s.seq.earliest(im).Add(-s.seq.suspectWindow())
 	page, err := s.store.ListParts(ctx, inspection.PartQuery{
 		Line:    s.name.Line,
 		Station: s.name.Station,
@@ -159,8 +162,8 @@ func (s *Station) failStoredPart(ctx context.Context, im image) error {
 		}
 		s.step(func(now time.Time) {
 			known := s.find(func(r *request) bool { return r.runID == p.RunID }) != nil
-			if p.Last.After(since) && !known && p.RunID != s.voided {
-				s.voided = p.RunID
+			if p.Last.After(since) && !known && p.RunID != s.lastFailedRunID {
+				s.lastFailedRunID = p.RunID
 				s.seq.fail(
 					&request{runID: p.RunID, serial: p.Serial},
 					"an image without a request followed, across a restart or at another node, "+

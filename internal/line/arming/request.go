@@ -18,7 +18,7 @@ type Request struct {
 	request *request
 }
 
-// Armed reports whether the station is or was armed for the request. One that expires is decided without that.
+// Armed reports whether the station is or was armed for the request. An expired request is decided but never armed.
 func (r *Request) Armed() bool {
 	r.station.mu.Lock()
 	defer r.station.mu.Unlock()
@@ -74,7 +74,7 @@ func (r *Request) States(ctx context.Context) iter.Seq[inspection.ArmState] {
 type progress struct {
 	request
 	phase                inspection.ArmPhase // at most ArmInspecting
-	inFlight, unrecorded bool                // a frame has no answer; the fault is not in the store
+	inFlight, unrecorded bool                // a frame is still being processed; the fault is not in the store yet
 }
 
 func (r *Request) progress() progress {
@@ -94,7 +94,7 @@ func (r *Request) progress() progress {
 	return p
 }
 
-func faulty(why string) inspection.ArmState {
+func faultState(why string) inspection.ArmState {
 	return inspection.ArmState{
 		Phase: inspection.ArmDecided,
 		Fault: true,
@@ -108,36 +108,36 @@ func (r *Request) state(ctx context.Context, last inspection.ArmState) inspectio
 	case p.phase < inspection.ArmInspecting:
 		return inspection.ArmState{Phase: p.phase}
 	case p.unrecorded:
-		return faulty(p.fault)
+		return faultState(p.fault)
 	}
 	part, err := s.store.NamedRun(ctx, s.name.Line, s.name.Station, p.runID)
 	if fault := r.progress().fault; fault != p.fault { // it happened during the read
-		return faulty(fault)
+		return faultState(fault)
 	}
 	if err != nil && !errors.Is(err, inspection.ErrNotFound) {
 		return inspection.ArmState{Phase: inspection.ArmDecided, Why: err.Error()}
 	}
 	if p.fault == "" && (!part.Complete || part.Frames() < p.frames) {
-		return r.incomplete(p)
+		return r.incompleteState(p)
 	}
 	return s.decide(ctx, p, &part, last)
 }
 
-// incomplete returns the state of a request whose frames are not all in its part.
-func (r *Request) incomplete(p progress) inspection.ArmState {
+// incompleteState returns the state of a request whose frames are not all in its part.
+func (r *Request) incompleteState(p progress) inspection.ArmState {
 	s := r.station
 	switch {
 	case p.armed.IsZero():
-		return faulty("this node does not know the request, and its part is not complete: inspect the part again")
+		return faultState("this node does not know the request, and its part is not complete: inspect the part again")
 	case p.inFlight || time.Since(p.lastImage) < s.seq.timeout:
 		return inspection.ArmState{Phase: inspection.ArmInspecting}
 	}
 	const why = "an image was not recorded, or repeats an earlier one of this serial: check assay status and the camera"
 	s.step(func(now time.Time) { s.seq.fail(r.request, why, now) })
-	return faulty(why)
+	return faultState(why)
 }
 
-// decide asks the interlock.
+// decide builds the final state of a request from the interlock's answer.
 func (s *Station) decide(
 	ctx context.Context,
 	p progress,
@@ -185,7 +185,7 @@ func (s *Station) readEvidence(ctx context.Context, state *inspection.ArmState) 
 				return err
 			}
 			if result.Effective.Verdict != inspection.Pass {
-				state.Defects += calledDefects(result.Judgements)
+				state.Defects += countCalledDefects(result.Judgements)
 				state.Fault = state.Fault || result.Frame.Key.Camera == inspection.ArmingCamera
 			}
 		}
@@ -193,8 +193,8 @@ func (s *Station) readEvidence(ctx context.Context, state *inspection.ArmState) 
 	return nil
 }
 
-// calledDefects returns the largest count of one judgement: several judgements of a frame find the same defects.
-func calledDefects(judgements []inspection.Judgement) (most int) {
+// countCalledDefects returns the largest count of one judgement: several judgements of a frame find the same defects.
+func countCalledDefects(judgements []inspection.Judgement) (maxCount int) {
 	for _, j := range judgements {
 		n := 0
 		for _, d := range j.Defects {
@@ -202,7 +202,7 @@ func calledDefects(judgements []inspection.Judgement) (most int) {
 				n++
 			}
 		}
-		most = max(most, n)
+		maxCount = max(maxCount, n)
 	}
-	return most
+	return maxCount
 }

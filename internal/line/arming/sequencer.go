@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// maxHistory is how many requests of a station a late image can still put in doubt.
+	// maxHistory is how many past requests are kept, so that a late image can still fail them.
 	maxHistory = 1024
-	// triggerDelay is how long after a trigger its exposure may begin. A PLC may trigger and request in one scan.
+	// triggerDelay is the longest time from a trigger to the start of its exposure. A PLC may trigger one part and
+	// request the next in the same scan cycle.
 	triggerDelay = 20 * time.Millisecond
 )
 
@@ -22,16 +23,16 @@ type request struct {
 	timeout       time.Duration
 
 	created, armed, closed time.Time // zero: not yet; a request that expires is closed and never armed
-	next                   time.Time // when the following request was made; zero: not yet
+	nextRequestAt          time.Time // when the following request was made; zero: not yet
 	recorded               bool      // the store has it, so it may be armed
-	retry                  bool      // it has the serial of the request before it, so its part stands still
-	delay                  string    // the fault through which it has waited
+	retry                  bool      // same serial as the previous request, so the part has not moved
+	delayedBy              string    // the fault that kept it from being armed
 
-	asked, views []string // required, and received
-	frames, lost int      // images assigned to it, and those that a camera reported as lost
-	lastImage    time.Time
-	fault        string
-	faultAt      time.Time
+	requiredViews, views []string // by the recipe; received so far
+	frames, lost         int      // images assigned to it, and those that a camera reported as lost
+	lastImage            time.Time
+	fault                string
+	faultAt              time.Time
 }
 
 // expired reports whether the request was closed without being armed.
@@ -40,7 +41,7 @@ func (r *request) expired() bool { return r.armed.IsZero() && !r.closed.IsZero()
 // complete reports whether no further image is expected.
 func (r *request) complete() bool {
 	missing := 0
-	for _, view := range r.asked {
+	for _, view := range r.requiredViews {
 		if !slices.Contains(r.views, view) {
 			missing++
 		}
@@ -48,28 +49,29 @@ func (r *request) complete() bool {
 	return r.frames+r.lost > 0 && missing <= r.lost
 }
 
-// image is a frame at its first delivery.
+// image is what the sequencer needs to know of a frame.
 type image struct {
 	view, serial     string
-	asked            []string  // the views that its recipe requires
+	requiredViews    []string  // the views that its recipe requires
 	earliest, latest time.Time // bounds of its capture
 	exposed          time.Time // its exposure did not begin before this; zero: not known
 }
 
 // sequencer is the handshake of one station. It is a pure state machine: the caller supplies the time, calls advance
-// at deadline, and empties changed and faulted.
+// when deadline is reached, and drains changed and faulted.
 type sequencer struct {
 	timeout, settle time.Duration
 	started         time.Time
 
 	open    *request
-	waiting []*request // one; two while the first lacks only its record
+	waiting []*request // at most one; two while the first only waits for its commit
 	history []*request // those that were armed, oldest first
 	last    *request   // the newest one
 
-	// No request is armed before quietUntil, because images of an abandoned one may still come. quietFor is its fault.
-	quietUntil time.Time
-	quietFor   string
+	// No request is armed before quietUntil, because images of an abandoned request may still arrive. quietReason is
+	// that request's fault.
+	quietUntil  time.Time
+	quietReason string
 	// A request that is armed before suspectUntil may have been triggered too early, and get the next part's image.
 	suspectUntil time.Time
 
@@ -80,17 +82,17 @@ type sequencer struct {
 func (s *sequencer) submit(r *request, now time.Time) {
 	s.advance(now)
 	if s.last != nil {
-		s.last.next = now
+		s.last.nextRequestAt = now
 	}
-	room := 1
-	if s.open == nil && len(s.waiting) > 0 && s.waiting[0].delay == "" {
-		room = 2
+	capacity := 1
+	if s.open == nil && len(s.waiting) > 0 && s.waiting[0].delayedBy == "" {
+		capacity = 2
 	}
-	if len(s.waiting) >= room {
+	if len(s.waiting) >= capacity {
 		const why = "a request came before the previous one was armed: " +
 			"wait for armed, or set arming.timeout and arming.settle below the cycle time"
 		for len(s.waiting) > 0 {
-			s.cancel(s.waiting[0], cmp.Or(s.waiting[0].delay, why), now)
+			s.cancel(s.waiting[0], cmp.Or(s.waiting[0].delayedBy, why), now)
 		}
 		// Such a controller may trigger without waiting, so the next image may show any of the three parts.
 		if s.open != nil && !s.open.complete() {
@@ -120,7 +122,7 @@ func (s *sequencer) cancel(r *request, why string, now time.Time) {
 	}
 }
 
-// withdraw fails a request whose part was not triggered. Images that it has show something else.
+// withdraw fails a request whose part was not triggered. Any images assigned to it show something else.
 func (s *sequencer) withdraw(r *request, now time.Time) {
 	const why = "the controller withdrew the request: inspect the part again"
 	s.cancel(r, why, now)
@@ -146,7 +148,8 @@ func (s *sequencer) deadline() time.Time {
 	return slices.MinFunc(due, time.Time.Compare)
 }
 
-// closesAt returns when the open request is closed. After a fault it keeps the station until images have stopped.
+// closesAt returns when the open request is due to close. After a fault it stays open until no image has arrived for
+// the settle time.
 func (s *sequencer) closesAt(r *request) time.Time {
 	switch {
 	case !r.complete():
@@ -157,7 +160,7 @@ func (s *sequencer) closesAt(r *request) time.Time {
 	return r.lastImage.Add(s.settle)
 }
 
-// maxWait is how long a request may wait: as long as a missed trigger just before it keeps the station.
+// maxWait is how long a request may wait to be armed. It equals the time for which a missed trigger blocks the station.
 func (s *sequencer) maxWait(r *request) time.Duration {
 	return max(r.timeout, s.timeout) + s.timeout + s.settle
 }
@@ -172,15 +175,16 @@ func (s *sequencer) advance(now time.Time) {
 	}
 	quiet := now.Before(s.quietUntil)
 	if quiet {
-		s.delayWaiting(s.quietFor)
+		s.delayWaiting(s.quietReason)
 	}
 	for len(s.waiting) > 0 {
 		r := s.waiting[0]
 		free := s.open == nil && !quiet && r.recorded
 		switch {
-		// On a moving belt its part has gone by. To arm it would be the next missed trigger, and so on for ever.
-		case free && r.delay != "" && !r.retry:
-			s.cancel(r, r.delay, now)
+		// On a moving belt, a delayed request's part has already passed the camera. Arming it would cause another
+		// missed trigger, which would delay the next request, and so on.
+		case free && r.delayedBy != "" && !r.retry:
+			s.cancel(r, r.delayedBy, now)
 		case free:
 			s.arm(now)
 			if r.fault != "" {
@@ -188,7 +192,7 @@ func (s *sequencer) advance(now time.Time) {
 			}
 		case !now.Before(r.created.Add(s.maxWait(r))):
 			why := fmt.Sprintf("the request was not armed within %v: see assay status", s.maxWait(r))
-			s.cancel(r, cmp.Or(r.delay, why), now)
+			s.cancel(r, cmp.Or(r.delayedBy, why), now)
 		default:
 			return
 		}
@@ -198,11 +202,11 @@ func (s *sequencer) advance(now time.Time) {
 // delayWaiting notes that a fault keeps the waiting requests from being armed.
 func (s *sequencer) delayWaiting(fault string) {
 	for _, r := range s.waiting {
-		r.delay = cmp.Or(r.delay, "the request expired unarmed, during this fault: "+fault)
+		r.delayedBy = cmp.Or(r.delayedBy, "the request expired unarmed, during this fault: "+fault)
 	}
 }
 
-// arm gives the station to the first waiting request.
+// arm opens the first waiting request.
 func (s *sequencer) arm(now time.Time) {
 	r := s.waiting[0]
 	s.waiting = s.waiting[1:]
@@ -223,7 +227,7 @@ func (s *sequencer) finish(now time.Time) {
 	case !r.complete():
 		why := fmt.Sprintf("an image did not arrive within %v: "+
 			"check the trigger, and that the camera sends to this node without a run id", r.timeout)
-		s.abandon(why, now, min(r.timeout, s.timeout)+s.settle) // it may only be late
+		s.abandon(why, now, min(r.timeout, s.timeout)+s.settle) // the image may still arrive
 	case r.fault != "" && now.Sub(r.lastImage) < s.settle:
 		s.abandon("images keep coming: set the camera to triggered mode", now, s.settle)
 	default:
@@ -237,16 +241,16 @@ func (s *sequencer) close(now time.Time) {
 	s.open = nil
 }
 
-// abandon closes the open request, and keeps the station quiet while images of it may still come.
+// abandon fails and closes the open request, and starts a quiet period in which its images may still arrive.
 func (s *sequencer) abandon(why string, now time.Time, quiet time.Duration) {
 	s.quietUntil = now.Add(quiet)
-	s.quietFor = why
+	s.quietReason = why
 	s.fail(s.open, why, now)
 	s.close(now)
 }
 
-// reach is how long after an image without a request the next request is in doubt.
-func (s *sequencer) reach() time.Duration { return max(s.timeout, s.settle) }
+// suspectWindow is how long after a stray image a newly armed request is in doubt.
+func (s *sequencer) suspectWindow() time.Duration { return max(s.timeout, s.settle) }
 
 func (s *sequencer) fail(r *request, why string, now time.Time) {
 	if r.fault == "" {
@@ -270,7 +274,7 @@ func (s *sequencer) assign(im image, now time.Time) *request {
 		)
 		return nil
 	}
-	if !r.next.IsZero() && im.exposed.After(r.next.Add(triggerDelay)) {
+	if !r.nextRequestAt.IsZero() && im.exposed.After(r.nextRequestAt.Add(triggerDelay)) {
 		s.fail(r, "an image was exposed after the next request, and may show that part: "+
 			"trigger only while armed, and make the next request after the last trigger", now)
 	}
@@ -292,17 +296,17 @@ func (s *sequencer) assign(im image, now time.Time) *request {
 			s.fail(neighbour, why, now)
 		}
 	}
-	if r.complete() && !im.exposed.IsZero() { // it does not prolong the pause; see stray
+	if r.complete() && !im.exposed.IsZero() { // does not extend the settle time; see handleStrayImage
 		r.frames++
 		return r
 	}
 	r.frames++
-	s.received(im.asked, now)
+	s.noteArrival(im.requiredViews, now)
 	return r
 }
 
-// lose notes images that a camera could not deliver. Their views and capture times are unknown.
-func (s *sequencer) lose(count int, asked []string, now time.Time) {
+// noteLostImages notes images that a camera could not deliver. Their views and capture times are unknown.
+func (s *sequencer) noteLostImages(count int, requiredViews []string, now time.Time) {
 	const why = "the camera lost an image, which may have shown this part: check the camera, and inspect the part again"
 	s.advance(now)
 	if s.open == nil {
@@ -311,27 +315,28 @@ func (s *sequencer) lose(count int, asked []string, now time.Time) {
 	}
 	s.fail(s.open, why, now)
 	s.open.lost += count
-	s.received(asked, now)
+	s.noteArrival(requiredViews, now)
 }
 
-func (s *sequencer) received(asked []string, now time.Time) {
+func (s *sequencer) noteArrival(requiredViews []string, now time.Time) {
 	r := s.open
-	for _, view := range asked {
-		if !slices.Contains(r.asked, view) {
-			r.asked = append(r.asked, view)
+	for _, view := range requiredViews {
+		if !slices.Contains(r.requiredViews, view) {
+			r.requiredViews = append(r.requiredViews, view)
 		}
 	}
-	r.lastImage, s.changed = now, append(s.changed, r)
+	r.lastImage = now
+	s.changed = append(s.changed, r)
 	s.advance(now)
 }
 
-// handleStrayImage fails the requests on both sides of an image that belongs to none.
+// handleStrayImage fails the requests before and after an image that belongs to no request.
 func (s *sequencer) handleStrayImage(im image, why string, now time.Time) {
 	if im.latest.Before(s.started) { // spooled during a restart
 		return
 	}
 	from := s.earliest(im)
-	until := im.latest.Add(s.reach())
+	until := im.latest.Add(s.suspectWindow())
 	for i, r := range s.history {
 		if r.armed.After(im.latest) {
 			if r.armed.Before(until) {
@@ -339,26 +344,28 @@ func (s *sequencer) handleStrayImage(im image, why string, now time.Time) {
 			}
 			return
 		}
-		// However long ago it was closed: a PLC that repeats its number would read that verdict for the new part.
+		// Fail the preceding request regardless of its age: a PLC that repeats its number would read that verdict for
+		// the new part.
 		if i+1 == len(s.history) || s.history[i+1].armed.After(from) {
 			s.fail(r, why, now)
 		}
 	}
-	// A sensor goes on triggering during a fault. Its images must not renew the fault for ever.
+	// A sensor keeps triggering during a fault. Its images must not extend the fault indefinitely.
 	switch last, settled := s.last, now.Add(s.settle); {
 	case now.Before(s.quietUntil):
-		// Images with a known exposure need no pause: their time shows to which request they belong.
+		// Only images without an exposure time extend the quiet period. The others can be assigned by that time.
 		if im.exposed.IsZero() && settled.After(s.quietUntil) {
 			s.quietUntil = settled
 		}
-	case last != nil && last.expired() && last.created.Before(im.latest) && im.latest.Sub(last.created) < s.reach():
-		// It shows the part of that request, so the next part was not triggered early.
+	case last != nil && last.expired() && last.created.Before(im.latest) && im.latest.Sub(last.created) < s.suspectWindow():
+		// The image shows the expired request's part, so the next part was not triggered early.
 	case s.open == nil && until.After(s.suspectUntil):
 		s.suspectUntil = until
 	}
 }
 
-// earliest bounds an image's doubt, so that one of unknown age does not void the whole history.
+// earliest returns the earliest capture time, at most suspectWindow before the latest. Otherwise an image of unknown
+// age would fail the whole history.
 func (s *sequencer) earliest(im image) time.Time {
-	return im.latest.Add(-min(im.latest.Sub(im.earliest), s.reach()))
+	return im.latest.Add(-min(im.latest.Sub(im.earliest), s.suspectWindow()))
 }

@@ -63,18 +63,18 @@ func TestSequences(t *testing.T) {
 		{"a file arrives after it", "t", "+A +B 400ms t", "good armed"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got := play(strings.Fields(c.views), c.script); got != c.want {
+			if got := runScript(strings.Fields(c.views), c.script); got != c.want {
 				t.Errorf("%s: got %s, want %s", c.script, got, c.want)
 			}
 		})
 	}
 }
 
-func play(views []string, script string) string {
+func runScript(views []string, script string) string {
 	s, now := newSequencer(), epoch
 	var all []*request
 	for step := range strings.FieldsSeq(script) {
-		pause, notPause := time.ParseDuration(step)
+		pause, parseErr := time.ParseDuration(step)
 		now = now.Add(pause + time.Millisecond)
 		s.wait(now)
 		switch {
@@ -84,18 +84,18 @@ func play(views []string, script string) string {
 		case step[0] == '-':
 			s.withdraw(all[slices.IndexFunc(all, func(r *request) bool { return r.serial == step[1:] })], now)
 		case step == "lost":
-			s.lose(1, views, now)
-		case notPause != nil:
+			s.noteLostImages(1, views, now)
+		case parseErr != nil:
 			rest, serial, _ := strings.Cut(step, "=")
 			view, ago, _ := strings.Cut(rest, "@")
 			age, _ := time.ParseDuration(ago)
 			view, exposed := strings.CutPrefix(view, "!")
 			im := image{
-				view:     view,
-				serial:   serial,
-				asked:    views,
-				earliest: now.Add(-age),
-				latest:   now.Add(-age),
+				view:          view,
+				serial:        serial,
+				requiredViews: views,
+				earliest:      now.Add(-age),
+				latest:        now.Add(-age),
 			}
 			if exposed {
 				im.exposed = im.earliest
@@ -128,25 +128,25 @@ func (r *request) outcome() string {
 type simulation struct {
 	*sequencer
 	now     time.Time
-	transit []shot
+	transit []capturedImage
 	wrong   map[*request]bool
 }
 
-type shot struct {
+type capturedImage struct {
 	image
 	shows   *request // nil: a false trigger
 	arrives time.Time
 	lost    bool
 }
 
-func (l *simulation) pass(d time.Duration) {
+func (l *simulation) advanceTime(d time.Duration) {
 	l.now = l.now.Add(d)
-	slices.SortStableFunc(l.transit, func(a, b shot) int { return a.arrives.Compare(b.arrives) })
+	slices.SortStableFunc(l.transit, func(a, b capturedImage) int { return a.arrives.Compare(b.arrives) })
 	for ; len(l.transit) > 0 && !l.transit[0].arrives.After(l.now); l.transit = l.transit[1:] {
 		s := l.transit[0]
 		l.wait(s.arrives)
 		if s.lost {
-			l.lose(1, s.asked, s.arrives)
+			l.noteLostImages(1, s.requiredViews, s.arrives)
 		} else if r := l.assign(s.image, s.arrives); r != s.shows {
 			l.wrong[r] = true
 		}
@@ -154,25 +154,25 @@ func (l *simulation) pass(d time.Duration) {
 	l.wait(l.now)
 }
 
-// part runs one part with at most one mishap past a PLC that follows the guide.
-func (l *simulation) part(t *rapid.T, views []string, mishap string) *request {
+// runPart runs one part with at most one fault past a PLC that follows the guide.
+func (l *simulation) runPart(t *rapid.T, views []string, fault string) *request {
 	upTo := func(ms int) time.Duration {
 		return time.Duration(rapid.IntRange(1, ms).Draw(t, "ms")) * time.Millisecond
 	}
 	var r *request
-	for asked := l.now; r == nil || r.armed.IsZero(); l.pass(10 * time.Millisecond) {
+	for submitted := l.now; r == nil || r.armed.IsZero(); l.advanceTime(10 * time.Millisecond) {
 		if r == nil || !r.closed.IsZero() { // the part stands still, so an expired request is made again
 			r = &request{serial: fmt.Sprint(len(l.history)), timeout: l.timeout, recorded: true}
 			l.submit(r, l.now)
 		}
-		if r.armed.IsZero() && l.now.Sub(asked) > 2*(l.timeout+l.settle)+10*time.Millisecond {
+		if r.armed.IsZero() && l.now.Sub(submitted) > 2*(l.timeout+l.settle)+10*time.Millisecond {
 			t.Fatal("the station is never armed")
 		}
 	}
-	take := func(view string, shows *request) shot {
-		l.pass(upTo(100))
-		return shot{
-			image:   image{view: view, asked: views, earliest: l.now, latest: l.now},
+	take := func(view string, shows *request) capturedImage {
+		l.advanceTime(upTo(100))
+		return capturedImage{
+			image:   image{view: view, requiredViews: views, earliest: l.now, latest: l.now},
 			shows:   shows,
 			arrives: l.now.Add(upTo(300)),
 		}
@@ -181,33 +181,33 @@ func (l *simulation) part(t *rapid.T, views []string, mishap string) *request {
 		s := take(view, r)
 		switch {
 		case i > 0:
-		case mishap == "missed":
+		case fault == "missed":
 			continue
-		case mishap == "lost":
+		case fault == "lost":
 			s.lost = true
-		case mishap == "spooled":
+		case fault == "spooled":
 			s.arrives = s.arrives.Add(upTo(20_000))
-		case mishap == "false trigger":
+		case fault == "false trigger":
 			s.shows = nil
 			l.transit = append(l.transit, s)
 			s = take(view, r)
-		case mishap == "late without age":
+		case fault == "late without age":
 			s.arrives = r.armed.Add(l.timeout + upTo(900))
 			s.earliest = s.arrives
 			s.latest = s.arrives
 		}
 		l.transit = append(l.transit, s)
 	}
-	if mishap == "cancelled" {
-		l.cancel(r, mishap, l.now)
+	if fault == "cancelled" {
+		l.cancel(r, fault, l.now)
 	}
-	l.pass(upTo(2000))
+	l.advanceTime(upTo(2000))
 	return r
 }
 
-func TestNoShiftGoesUnnoticedAndTheLineRecovers(t *testing.T) {
+func TestSequencerDetectsEveryImageShiftAndRecovers(t *testing.T) {
 	// An overdue image without an age looks like a false trigger, and one of those in place of a missed trigger cannot
-	// be detected (ADR 0048). So such a camera has no other mishap that could hide its timeout.
+	// be detected (ADR 0048). So such a camera has no other fault that could hide its timeout.
 	cameras := [][]string{
 		{"", "", "missed", "lost", "spooled", "false trigger", "cancelled"},
 		{"", "missed", "late without age"},
@@ -217,20 +217,20 @@ func TestNoShiftGoesUnnoticedAndTheLineRecovers(t *testing.T) {
 		views := []string{"top", "bottom", "side"}[:rapid.IntRange(1, 3).Draw(t, "views")]
 		healthy := func(parts int) (all []*request) {
 			for range parts {
-				all = append(all, l.part(t, views, ""))
+				all = append(all, l.runPart(t, views, ""))
 			}
 			return all
 		}
-		mishaps := rapid.SampledFrom(cameras).Draw(t, "camera")
+		faults := rapid.SampledFrom(cameras).Draw(t, "camera")
 		good := healthy(4)[:3]
-		for _, mishap := range rapid.SliceOfN(rapid.SampledFrom(mishaps), 1, 20).Draw(t, "mishaps") {
-			l.part(t, views, mishap)
+		for _, fault := range rapid.SliceOfN(rapid.SampledFrom(faults), 1, 20).Draw(t, "faults") {
+			l.runPart(t, views, fault)
 		}
-		for slices.ContainsFunc(l.transit, func(s shot) bool { return s.arrives.Sub(l.now) > 300*time.Millisecond }) {
+		for slices.ContainsFunc(l.transit, func(s capturedImage) bool { return s.arrives.Sub(l.now) > 300*time.Millisecond }) {
 			healthy(1)
 		}
 		good = append(good, healthy(8)[3:]...)
-		l.pass(time.Minute)
+		l.advanceTime(time.Minute)
 		for _, r := range l.history {
 			if r.fault == "" && (l.wrong[r] || r.frames != len(views)) {
 				t.Fatalf("part %s has no fault, %d images, and a wrong one: %t", r.serial, r.frames, l.wrong[r])
@@ -242,9 +242,9 @@ func TestNoShiftGoesUnnoticedAndTheLineRecovers(t *testing.T) {
 	})
 }
 
-// belt runs good parts past a PLC that triggers a part only if it is armed by then, and returns how many are lost to
+// runBelt runs good parts past a PLC that triggers a part only if it is armed by then, and returns how many are lost to
 // one missed trigger.
-func belt(t *rapid.T, s *sequencer, cycle time.Duration) (lost int) {
+func runBelt(t *rapid.T, s *sequencer, cycle time.Duration) (lost int) {
 	// The image arrives before the timeout, and before the next part's trigger.
 	lead := time.Duration(rapid.Int64Range(1, int64(min(s.timeout, cycle)*6/10)).Draw(t, "lead"))
 	latency := time.Duration(rapid.Int64Range(1, int64(min(s.timeout, cycle)*3/10)).Draw(t, "latency"))
@@ -278,11 +278,11 @@ func belt(t *rapid.T, s *sequencer, cycle time.Duration) (lost int) {
 func TestMissedTriggerDoesNotStopAMovingBelt(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		cycle := time.Duration(rapid.IntRange(3, 100).Draw(t, "cycle")) * 100 * time.Millisecond
-		if lost := belt(t, newSequencer(), cycle); time.Duration(lost-2)*cycle > 11*time.Second {
+		if lost := runBelt(t, newSequencer(), cycle); time.Duration(lost-2)*cycle > 11*time.Second {
 			t.Errorf("with the defaults %d parts are lost, want at most two parts and 11 s", lost)
 		}
 		tuned := &sequencer{timeout: cycle * 9 / 10, settle: cycle * 9 / 10, started: epoch}
-		if lost := belt(t, tuned, cycle); lost > 3 {
+		if lost := runBelt(t, tuned, cycle); lost > 3 {
 			t.Errorf("with timeouts set for the cycle time %d parts are lost, want at most 3", lost)
 		}
 	})
@@ -294,7 +294,7 @@ func TestLostPartsMatchDocumentedTable(t *testing.T) {
 			cycle time.Duration
 			lost  int
 		}{{300 * time.Millisecond, 37}, {2 * time.Second, 6}, {10 * time.Second, 2}} {
-			if lost := belt(t, newSequencer(), c.cycle); lost != c.lost {
+			if lost := runBelt(t, newSequencer(), c.cycle); lost != c.lost {
 				t.Errorf("at a cycle time of %v %d parts are lost, want %d", c.cycle, lost, c.lost)
 			}
 		}

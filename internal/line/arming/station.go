@@ -18,14 +18,15 @@ import (
 
 const (
 	maxPending  = 4096 // unrecorded requests and faults, beyond which requests are refused
-	recordBatch = 64   // of them in one commit, for which frames wait
+	recordBatch = 64   // maximum per commit; frames wait for that commit
 
 	// recheckInterval is the interval for retries, and for asking the interlock again: a hold or a lost lease changes
 	// its answer without changing the part.
 	recheckInterval = 500 * time.Millisecond
 )
 
-// Station connects one station's handshake to the clock and the store. It is safe for concurrent use.
+// Station drives one station's sequencer with real time, and records its requests and faults. It is safe for concurrent
+// use.
 type Station struct {
 	name     Name
 	store    Store
@@ -33,43 +34,43 @@ type Station struct {
 	log      *slog.Logger
 	faults   prometheus.Counter
 
-	resetTimer, record chan struct{} // wake timerLoop and recordLoop
-	recording          chan struct{} // held by recordPending
+	resetTimer, wakeRecorder chan struct{} // wake timerLoop and recordLoop
+	recording                chan struct{} // semaphore held by recordPending
 
-	mu        sync.Mutex
-	seq       sequencer
-	requests  []*request // the last ones that were made, oldest first
-	seen      map[inspection.FrameKey]*assignment
-	seenOrder []inspection.FrameKey
-	inFlight  map[*request]int   // deliveries without an answer
-	pending   []inspection.Entry // requests and faults that are not recorded yet, oldest first
-	watchers  map[chan struct{}]*request
-	recipe    string   // of the last frame
-	views     []string // of that recipe
-	voided    string   // the run id that failStoredPart failed last
-	warning   string
-	warnedAt  time.Time
+	mu              sync.Mutex
+	seq             sequencer
+	requests        []*request // the last ones that were made, oldest first
+	seen            map[inspection.FrameKey]*assignment
+	seenOrder       []inspection.FrameKey
+	inFlight        map[*request]int   // deliveries without an answer
+	pending         []inspection.Entry // requests and faults that are not recorded yet, oldest first
+	watchers        map[chan struct{}]*request
+	recipe          string   // of the last frame
+	views           []string // of that recipe
+	lastFailedRunID string   // the run id that failStoredPart failed last
+	warning         string
+	warnedAt        time.Time
 }
 
 // Name returns the station's name.
 func (s *Station) Name() Name { return s.name }
 
-// Arm submits a request and returns at once. The station is armed for it only when it is recorded. It displaces a
-// request that still waits. Line and Station of ask are ignored.
+// Arm submits a request and returns at once. The station is armed only after the request is recorded. It displaces a
+// request that still waits. Line and Station of req are ignored.
 //
-// ErrInvalid, or ErrOverloaded while too much cannot be recorded.
-func (s *Station) Arm(ask inspection.ArmRequest) (_ *Request, err error) {
-	ask = s.clean(ask)
-	if err := inspection.ValidName("serial", ask.Serial); err != nil {
+// It returns ErrInvalid, or ErrOverloaded while too many entries are unrecorded.
+func (s *Station) Arm(req inspection.ArmRequest) (_ *Request, err error) {
+	req = s.normalize(req)
+	if err := inspection.ValidName("serial", req.Serial); err != nil {
 		return nil, err
 	}
-	if ask.Timeout < 0 || ask.Timeout > MaxTimeout {
-		return nil, fmt.Errorf("%w: timeout is %v: give at most %v", inspection.ErrInvalid, ask.Timeout, MaxTimeout)
+	if req.Timeout < 0 || req.Timeout > MaxTimeout {
+		return nil, fmt.Errorf("%w: timeout is %v: give at most %v", inspection.ErrInvalid, req.Timeout, MaxTimeout)
 	}
 	r := &request{
 		runID:   inspection.ArmedRunPrefix + rand.Text(),
-		serial:  ask.Serial,
-		timeout: cmp.Or(ask.Timeout, s.seq.timeout),
+		serial:  req.Serial,
+		timeout: cmp.Or(req.Timeout, s.seq.timeout),
 	}
 	s.step(func(now time.Time) {
 		if len(s.pending) >= maxPending {
@@ -78,10 +79,10 @@ func (s *Station) Arm(ask inspection.ArmRequest) (_ *Request, err error) {
 			return
 		}
 		record := s.recordOf(r)
-		record.Number = ask.Number
+		record.Number = req.Number
 		at := s.store.CaptureTime(inspection.Capture{Received: now})
 		s.pending = append(s.pending, inspection.Entry{Key: record.Key(), Request: &record, At: at})
-		signal(s.record)
+		signal(s.wakeRecorder)
 		s.requests = append(s.requests[max(0, len(s.requests)+1-maxHistory):], r)
 		s.seq.submit(r, now)
 	})
@@ -91,14 +92,14 @@ func (s *Station) Arm(ask inspection.ArmRequest) (_ *Request, err error) {
 	return &Request{station: s, request: r}, nil
 }
 
-func (s *Station) clean(ask inspection.ArmRequest) inspection.ArmRequest {
-	ask.Line = s.name.Line
-	ask.Station = s.name.Station
-	ask.Serial = inspection.CleanName(ask.Serial)
-	return ask
+func (s *Station) normalize(req inspection.ArmRequest) inspection.ArmRequest {
+	req.Line = s.name.Line
+	req.Station = s.name.Station
+	req.Serial = inspection.CleanName(req.Serial)
+	return req
 }
 
-// recordOf is called under mu.
+// recordOf returns the stored form of a request. It is called under mu.
 func (s *Station) recordOf(r *request) inspection.OpenRequest {
 	return inspection.OpenRequest{
 		ArmRequest: inspection.ArmRequest{
@@ -108,15 +109,15 @@ func (s *Station) recordOf(r *request) inspection.OpenRequest {
 		},
 		RunID:  r.runID,
 		Recipe: s.recipe,
-		// It may wait, be armed, and then have its images judged.
+		// The longest wait, then the longest time armed, then the time to judge the images.
 		Lifetime: s.seq.maxWait(r) + r.timeout + inspection.DefaultPartTimeout,
 	}
 }
 
-// Repeats reports whether the last numbered request in the store had the number and the serial of ask. So a request
-// is recognised after a restart, or at another node.
-func (s *Station) Repeats(ctx context.Context, ask inspection.ArmRequest) (bool, error) {
-	return s.store.IsLastRequest(ctx, s.clean(ask))
+// IsRepeat reports whether the last numbered request in the store had the number and serial of req. This detects a
+// repeated request after a restart, or at another node.
+func (s *Station) IsRepeat(ctx context.Context, req inspection.ArmRequest) (bool, error) {
+	return s.store.IsLastRequest(ctx, s.normalize(req))
 }
 
 // Withdraw withdraws the request with a run id; see Request.Withdraw. ErrNotFound if this process has not made it.
@@ -163,8 +164,8 @@ func (s *Station) find(match func(*request) bool) *request {
 	return nil
 }
 
-// LatestRun is Store.LatestRun, but the run is in doubt while the store lacks a newer request or a fault of its serial.
-// So a part that comes again does not pass on its old verdict.
+// LatestRun is Store.LatestRun, but marks the run as in doubt while a newer request or a fault of its serial is not
+// recorded yet. This keeps a part that returns to the station from passing on its old verdict.
 func (s *Station) LatestRun(ctx context.Context, serial string) (inspection.Part, error) {
 	s.mu.Lock()
 	pending := slices.Clone(s.pending)
@@ -187,8 +188,8 @@ func (s *Station) LatestRun(ctx context.Context, serial string) (inspection.Part
 	return p, err
 }
 
-// covers reports whether a run has all images of a request, or was taken after it. An image may be unrecorded although
-// it is not in flight: the node may have refused it, or its stream may have ended.
+// covers reports whether a run contains all images of a request, or started after the request was closed. Checking the
+// frames in flight is not enough: the node may have refused an image, or its stream may have ended.
 func (s *Station) covers(p *inspection.Part, r *request) bool {
 	if p.RunID == r.runID {
 		return p.Frames() >= r.frames
@@ -203,11 +204,11 @@ func (s *Station) step(transition func(now time.Time)) {
 	defer s.mu.Unlock()
 	transition(time.Now())
 	for _, r := range s.seq.faulted {
-		s.pending = append(s.pending, s.gap(r))
+		s.pending = append(s.pending, s.gapEntry(r))
 		s.warning = fmt.Sprintf("part %q: %s", r.serial, r.fault)
 		s.warnedAt = r.faultAt
 		s.faults.Inc()
-		signal(s.record)
+		signal(s.wakeRecorder)
 	}
 	for _, r := range s.seq.changed {
 		s.wake(r.runID)
@@ -217,20 +218,20 @@ func (s *Station) step(transition func(now time.Time)) {
 	s.seq.faulted = nil
 }
 
-// gap returns the record of a request's fault.
-func (s *Station) gap(r *request) inspection.Entry {
+// gapEntry returns the record of a request's fault.
+func (s *Station) gapEntry(r *request) inspection.Entry {
 	gap := s.recordOf(r).Gap(r.fault, r.faultAt)
-	if r.frames == 0 && !r.closed.IsZero() { // no image will come: close the part, so that the MES hears of it now
+	if r.frames == 0 && !r.closed.IsZero() { // no image will come: close the part, so that the MES is notified now
 		gap.Drop.Part = &inspection.PartSpec{Views: s.views, Timeout: time.Millisecond}
 	}
-	// Dated by the fault and not by the commit, or it could outrank the part's next inspection.
+	// Use the time of the fault, not of the commit. Otherwise the gap could sort after the part's next inspection.
 	gap.At = s.store.CaptureTime(
 		inspection.Capture{Received: r.faultAt, Age: r.faultAt.Sub(cmp.Or(r.armed, r.faultAt))},
 	)
 	return gap
 }
 
-// wake is called under mu.
+// wake signals the watchers of a run. It is called under mu.
 func (s *Station) wake(runID string) {
 	for c, watched := range s.watchers {
 		if watched.runID == runID {
@@ -246,7 +247,7 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// recordPending returns nil when all requests and faults so far are durable.
+// recordPending commits the pending requests and faults. It returns nil when all of them are durable.
 func (s *Station) recordPending(ctx context.Context) error {
 	select {
 	case s.recording <- struct{}{}:
@@ -271,7 +272,7 @@ func (s *Station) recordPending(ctx context.Context) error {
 		s.step(func(now time.Time) {
 			s.pending = s.pending[len(batch):]
 			for _, e := range batch {
-				s.committed(e)
+				s.markCommitted(e)
 			}
 			s.seq.advance(now)
 			signal(s.resetTimer)
@@ -293,8 +294,8 @@ func (s *Station) recordPending(ctx context.Context) error {
 	return nil
 }
 
-// committed is called under mu.
-func (s *Station) committed(e inspection.Entry) {
+// markCommitted updates the requests and wakes the watchers that a committed entry affects. It is called under mu.
+func (s *Station) markCommitted(e inspection.Entry) {
 	if e.Drop != nil {
 		s.wake(e.Drop.RunID)
 		return
@@ -302,7 +303,7 @@ func (s *Station) committed(e inspection.Entry) {
 	for _, r := range s.seq.waiting {
 		r.recorded = r.recorded || r.runID == e.Request.RunID
 	}
-	for c, watched := range s.watchers { // an earlier OK of this serial ends here
+	for c, watched := range s.watchers { // a new request revokes an earlier OK for this serial
 		if watched.serial != "" && watched.serial == e.Request.Serial {
 			signal(c)
 		}
@@ -313,7 +314,7 @@ func (s *Station) recordLoop(ctx context.Context) {
 	var retry <-chan time.Time
 	for {
 		select {
-		case <-s.record:
+		case <-s.wakeRecorder:
 		case <-retry:
 		case <-ctx.Done():
 			return
@@ -345,8 +346,8 @@ func (s *Station) timerLoop(ctx context.Context) {
 	}
 }
 
-// followParts wakes the watchers of parts that change. After an error they rely on their own rechecks, and report it.
-func (s *Station) followParts(ctx context.Context) {
+// watchParts wakes the watchers of parts that change. After an error they rely on their own rechecks, and report it.
+func (s *Station) watchParts(ctx context.Context) {
 	q := inspection.PartQuery{Line: s.name.Line, Station: s.name.Station}
 	for after := ""; ctx.Err() == nil; {
 		page, err := s.store.PartsAfter(ctx, inspection.PartChanges{After: after, Wait: time.Minute}, q)

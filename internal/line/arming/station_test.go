@@ -212,10 +212,10 @@ func TestCameraGapCountsOnce(t *testing.T) {
 	onLine(t, func(l line) {
 		a := l.arm("A")
 		drop := inspection.Drop{Key: l.Capture().Frame.Key, First: 1, Last: 1}
-		l.Station.Lose(context.Background(), drop)
+		l.Station.NoteDrop(context.Background(), drop)
 		l.want(a(), undetermined)
 		b := l.arm("B")
-		l.Station.Lose(context.Background(), drop)
+		l.Station.NoteDrop(context.Background(), drop)
 		l.Trigger(pass)
 		l.want(b(), pass)
 	})

@@ -63,14 +63,14 @@ func New(cfg Config, store Store, recorder Recorder, log *slog.Logger, reg prome
 	s := &Stations{store: store, all: map[Name]*Station{}}
 	for _, name := range cfg.Stations {
 		s.all[name] = &Station{
-			name:       name,
-			store:      store,
-			recorder:   recorder,
-			log:        log.With("line", name.Line, "station", name.Station),
-			faults:     faults.WithLabelValues(name.Line, name.Station),
-			resetTimer: make(chan struct{}, 1),
-			record:     make(chan struct{}, 1),
-			recording:  make(chan struct{}, 1),
+			name:         name,
+			store:        store,
+			recorder:     recorder,
+			log:          log.With("line", name.Line, "station", name.Station),
+			faults:       faults.WithLabelValues(name.Line, name.Station),
+			resetTimer:   make(chan struct{}, 1),
+			wakeRecorder: make(chan struct{}, 1),
+			recording:    make(chan struct{}, 1),
 			seq: sequencer{
 				timeout: cfg.Timeout,
 				settle:  cfg.Settle,
@@ -98,7 +98,7 @@ func (s *Stations) Run(ctx context.Context) {
 	for _, st := range s.all {
 		work.Go(func() { st.timerLoop(ctx) })
 		work.Go(func() { st.recordLoop(ctx) })
-		work.Go(func() { st.followParts(ctx) })
+		work.Go(func() { st.watchParts(ctx) })
 	}
 	work.Wait()
 }

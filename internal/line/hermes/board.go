@@ -7,13 +7,13 @@ type Place string
 
 // The places.
 const (
-	Entering Place = "entering" // on its way into a machine, or stuck on that way
+	Entering Place = "entering" // moving into a machine, or stuck there after an interrupted transport
 	InPlace  Place = "in place" // under the camera
-	Leaving  Place = "leaving"  // on its way to the downstream machine
-	Absent   Place = "absent"   // of a hop: upstream does not offer it now
+	Leaving  Place = "leaving"  // moving to the downstream machine
+	Absent   Place = "absent"   // hop only: upstream does not offer it now
 )
 
-// Board is what a lane must remember over a restart. No offer rests on it: the node is always asked again.
+// Board is the state that a lane persists across a restart. It holds no verdict: the node is always queried again.
 type Board struct {
 	Available Message   `json:"available"` // as upstream sent it
 	Place     Place     `json:"place"`
@@ -21,14 +21,15 @@ type Board struct {
 	Seen      time.Time `json:"seen"`   // when it was last known to be in place
 }
 
-// visit is one stay of a board. A board that comes again has a new one, and so never passes on an old verdict.
-type visit struct {
+// boardState is the in-memory state of the lane's board. A board that returns gets a new one, so an old verdict is
+// never reused.
+type boardState struct {
 	Board
-	inspection int
-	node       Ruling    // the node's last answer
-	ruling     Ruling    // after the rules
-	arrived    time.Time // in place
-	undecided  time.Time // when Hold began
+	inspectionID   int
+	fromNode       Decision  // the node's last answer
+	decision       Decision  // fromNode after Rules.Decide
+	arrived        time.Time // when the board reached the camera
+	undecidedSince time.Time // when Hold began
 }
 
 // Inspection asks the owner of a Lane to have a board inspected, and to report each change with Answer.
@@ -42,7 +43,7 @@ type Inspection struct {
 
 // Answer is the state of an Inspection.
 type Answer struct {
-	Ruling
+	Decision
 	ID      int
 	RunID   string
 	Confirm int // Inspection.Confirm as it was before the node was asked
@@ -64,12 +65,12 @@ func (l *Lane) Board() *Board {
 	return new(l.board.Board)
 }
 
-// Ruling returns the ruling by which the board is offered.
-func (l *Lane) Ruling() Ruling {
+// Decision returns the decision that the offer is based on.
+func (l *Lane) Decision() Decision {
 	if !l.at(InPlace) {
-		return Ruling{}
+		return Decision{}
 	}
-	return l.board.ruling
+	return l.board.decision
 }
 
 // Inspection returns the inspection that should be running.
@@ -78,7 +79,7 @@ func (l *Lane) Inspection() Inspection {
 		return Inspection{}
 	}
 	return Inspection{
-		ID:      l.board.inspection,
+		ID:      l.board.inspectionID,
 		Serial:  l.board.Available.Serial(l.cfg.NoRead...),
 		RunID:   l.board.RunID,
 		Confirm: l.out.confirm,
@@ -88,11 +89,11 @@ func (l *Lane) Inspection() Inspection {
 // Answer reports the state of an inspection. Answers of earlier inspections are ignored.
 func (l *Lane) Answer(a Answer) {
 	v := l.board
-	if !l.at(InPlace) || a.ID != v.inspection {
+	if !l.at(InPlace) || a.ID != v.inspectionID {
 		return
 	}
-	if a.Reason != WaitNoAnswer || !v.node.allUnitsFailed() {
-		v.node = a.Ruling
+	if a.Reason != WaitNoAnswer || !v.fromNode.allUnitsFailed() {
+		v.fromNode = a.Decision
 	}
 	v.RunID = a.RunID
 	l.out.confirmed = a.Confirm
@@ -108,20 +109,20 @@ func (l *Lane) Waiting() Waiting {
 	switch {
 	case v.Place == Entering && !l.in.active:
 		w.Reason = WaitTransport
-		w.Detail = "its transport broke off: repeat it from the upstream machine, or " + l.removal()
+		w.Detail = "its transport broke off: repeat it from the upstream machine, or " + l.removalHint()
 	case v.Place != InPlace:
 		return Waiting{}
-	case v.ruling.Quality == Unknown:
-		w.Reason = v.ruling.Reason
-		w.Detail = v.ruling.Detail
+	case v.decision.Quality == Unknown:
+		w.Reason = v.decision.Reason
+		w.Detail = v.decision.Detail
 		if w.Reason == WaitWrongSide {
-			w.Detail += ": " + l.removal()
+			w.Detail += ": " + l.removalHint()
 		}
 	case l.offer() != nil:
 		return Waiting{}
-	case l.out.takes == Good:
+	case l.out.accepts == Good:
 		w.Reason = WaitGoodOnly
-		w.Detail = "it failed, and the next machine takes good boards only: review it, or " + l.removal()
+		w.Detail = "it failed, and the next machine takes good boards only: review it, or " + l.removalHint()
 	default:
 		w.Reason = WaitFailedOnly
 		w.Detail = "it is good, and the next machine takes failed boards only: check that machine"
@@ -129,7 +130,7 @@ func (l *Lane) Waiting() Waiting {
 	return w
 }
 
-func (l *Lane) removal() string {
+func (l *Lane) removalHint() string {
 	if l.cfg.Machine {
 		return "take it out and run 'assay hermes remove'"
 	}
@@ -147,7 +148,7 @@ func (l *Lane) Remove() bool {
 
 func (l *Lane) at(p Place) bool { return l.board != nil && l.board.Place == p }
 
-// arrive puts the board in place, with no verdict until the node answers.
+// arrive puts the board in place and starts an inspection. The board has no verdict until the node answers.
 func (l *Lane) arrive() {
 	v := l.board
 	if away := l.now.Sub(v.Seen); away < 0 || away >= l.cfg.Resume {
@@ -156,15 +157,16 @@ func (l *Lane) arrive() {
 	v.Place = InPlace
 	v.Seen = l.now
 	v.arrived = l.now
-	v.undecided = l.now
-	v.inspection = l.next()
-	v.node = Ruling{Reason: WaitNoImage, Detail: "the station is being armed"}
-	v.ruling = v.node
+	v.undecidedSince = l.now
+	v.inspectionID = l.nextID()
+	v.fromNode = Decision{Reason: WaitNoImage, Detail: "the station is being armed"}
+	v.decision = v.fromNode
 }
 
+// restore resumes from a saved board, after a restart or a lost downstream connection.
 func (l *Lane) restore(b Board) {
-	l.board = &visit{Board: b, arrived: l.now}
-	if b.Place == Leaving { // it may be gone, so only a new image counts
+	l.board = &boardState{Board: b, arrived: l.now}
+	if b.Place == Leaving { // the board may have left, so it must be inspected again
 		l.board.RunID = ""
 	}
 	switch {
@@ -177,14 +179,15 @@ func (l *Lane) restore(b Board) {
 	}
 }
 
+// decide applies the rules to the node's last answer.
 func (l *Lane) decide() {
 	if !l.at(InPlace) {
 		return
 	}
 	v := l.board
 	v.Seen = l.now
-	v.ruling = l.cfg.Decide(v.Available, v.node, l.now.Sub(v.undecided))
-	if l.cfg.Decide(v.Available, v.node, -1).Quality != Unknown { // if it loses its verdict, Hold begins anew
-		v.undecided = l.now
+	v.decision = l.cfg.Decide(v.Available, v.fromNode, l.now.Sub(v.undecidedSince))
+	if l.cfg.Decide(v.Available, v.fromNode, -1).Quality != Unknown { // if the verdict is lost, Hold starts again
+		v.undecidedSince = l.now
 	}
 }

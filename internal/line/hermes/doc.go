@@ -1,6 +1,10 @@
 // Package hermes implements the horizontal channel of IPC-HERMES-9852, by which neighbouring machines of an SMT line
 // hand over boards: its messages, its handshake, and the rules that put a verdict into BoardAvailable.
 //
-// It has no socket, clock or goroutine, and knows no node. Package bridge adds those. "Upstream" is always the machine
-// that a board comes from, which listens; "downstream" is the one that it goes to, which connects.
+// The package does no I/O and has no clock or goroutine. Package bridge adds those, and the connection to a node.
+// "Upstream" is the machine that a board comes from, which listens. "Downstream" is the machine that it goes to, which
+// connects.
+//
+// A Lane runs in one of two modes. A hop is a proxy without a conveyor: the board waits in the upstream machine. A
+// machine has a conveyor place of its own.
 package hermes

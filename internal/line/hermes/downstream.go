@@ -6,25 +6,26 @@ import (
 )
 
 const (
-	// revokePause follows a revocation. A machine's network layer may answer CheckAlive before its control program has
-	// acted on the messages ahead of it.
+	// revokePause is the delay between a revocation and the next offer. A machine's network layer may answer CheckAlive
+	// before its control program has processed the earlier messages.
 	revokePause = 500 * time.Millisecond
-	// takesMemory is how long the FailedBoard of a MachineReady outlasts it. It must end, because some machines choose
-	// that value only when they have seen the offer.
-	takesMemory = 30 * time.Second
+	// acceptsTTL is how long the FailedBoard filter of a MachineReady still applies after that message has ended. It
+	// must expire, because some machines choose the filter only when they have seen the offer.
+	acceptsTTL = 30 * time.Second
 	// readyGrace is how long a failed board waits for the first MachineReady of a connection.
 	readyGrace = 2 * time.Second
 	maxRevoked = 64
 )
 
-// handover is the state of the offer and the transport to downstream.
-type handover struct {
-	takes      Quality // from the last MachineReady
-	takesAt    time.Time
+// outboundTransport is the state of the offer and of the transport to downstream.
+type outboundTransport struct {
+	accepts    Quality // which boards downstream accepts, from its last MachineReady
+	acceptsAt  time.Time
 	graceUntil time.Time
 
-	// StartTransport does not say which offer it answers. revoked lists the boards for which it may answer an old one,
-	// until the pong with the id barrier proves that downstream has read the revocations.
+	// StartTransport does not say which offer it answers, so it can race with a revocation. revoked lists the boards
+	// whose revoked offer it may still answer. A ping with the id barrier follows the revocations. Its pong proves that
+	// downstream has read them, and clears the list.
 	revoked    []string
 	barrier    string
 	pauseUntil time.Time
@@ -36,11 +37,11 @@ type handover struct {
 
 // offer returns the BoardAvailable that should be active, or nil.
 func (l *Lane) offer() *Message {
-	if l.Ruling().Quality == Unknown {
+	if l.Decision().Quality == Unknown {
 		return nil
 	}
-	m := l.cfg.Offer(l.board.Available, l.board.ruling)
-	if l.out.takes != Any && l.out.takes != m.Quality() {
+	m := l.cfg.Offer(l.board.Available, l.board.decision)
+	if l.out.accepts != Any && l.out.accepts != m.Quality() {
 		return nil
 	}
 	return &m
@@ -49,18 +50,19 @@ func (l *Lane) offer() *Message {
 // recordReady tracks which boards downstream takes.
 func (l *Lane) recordReady() {
 	if ready, out := l.links[Downstream].Ready, &l.out; ready != nil {
-		out.takes = ready.Quality()
-		out.takesAt = l.now
+		out.accepts = ready.Quality()
+		out.acceptsAt = l.now
 		out.graceUntil = time.Time{}
-	} else if l.now.Sub(out.takesAt) >= takesMemory {
-		out.takes = Any
+	} else if l.now.Sub(out.acceptsAt) >= acceptsTTL {
+		out.accepts = Any
 	}
 }
 
+// updateOffer revokes an outdated BoardAvailable, and sends the current one when it is due.
 func (l *Lane) updateOffer() {
 	down := &l.links[Downstream]
 	out := &l.out
-	if !down.AtRest() {
+	if !down.Idle() {
 		return
 	}
 	want := l.offer()
@@ -80,13 +82,14 @@ func (l *Lane) updateOffer() {
 	l.send(Downstream, *want)
 }
 
-// startRequested handles StartTransport. No board moves before confirmStart.
-func (l *Lane) startRequested(start Message) {
+// handleStartTransport handles StartTransport. No board moves before confirmStart.
+func (l *Lane) handleStartTransport(start Message) {
 	id := start.BoardID()
 	offered := l.links[Downstream].Board
 	switch {
 	case offered != nil && offered.BoardID() == id && !slices.Contains(l.out.revoked, id):
-		l.out.pending, l.out.confirm = true, l.next()
+		l.out.pending = true
+		l.out.confirm = l.nextID()
 	case id == l.delivered && (l.board == nil || l.board.Available.BoardID() != id):
 		// Downstream repeats a transport that had already taken the board from here.
 		l.send(Downstream, EndTransport(TransportFinished, start, Complete))
@@ -96,7 +99,7 @@ func (l *Lane) startRequested(start Message) {
 	l.out.revoked = nil // the end of this transport voids all earlier offers
 }
 
-// confirmStart lets the board go if an answer that the node gave after StartTransport still supports the offer.
+// confirmStart releases the board once the node has confirmed the offer, in an answer requested after StartTransport.
 func (l *Lane) confirmStart() {
 	down := l.links[Downstream]
 	if !l.out.pending {
@@ -106,7 +109,7 @@ func (l *Lane) confirmStart() {
 	case want == nil || !want.Equal(*down.Board) || down.Stop != nil:
 		l.out.pending = false
 		l.send(Downstream, EndTransport(TransportFinished, *down.Start, NotStarted))
-	case l.out.confirmed == l.out.confirm || l.board.ruling.allUnitsFailed():
+	case l.out.confirmed == l.out.confirm || l.board.decision.allUnitsFailed():
 		l.out.pending = false
 		l.out.stopped = 0
 		l.out.finished = 0
@@ -117,8 +120,8 @@ func (l *Lane) confirmStart() {
 	}
 }
 
-// stopped handles StopTransport.
-func (l *Lane) stopped(m Message) {
+// handleStopTransport handles StopTransport.
+func (l *Lane) handleStopTransport(m Message) {
 	if !l.at(Leaving) {
 		return
 	}
@@ -131,23 +134,23 @@ func (l *Lane) stopped(m Message) {
 		l.Moved(max(l.out.stopped, Incomplete))
 		return
 	}
-	l.endHandover()
+	l.endOutbound()
 }
 
-// finish sends TransportFinished for a board that is leaving.
-func (l *Lane) finish(m Message) {
+// sendTransportFinished sends TransportFinished for a board that is leaving.
+func (l *Lane) sendTransportFinished(m Message) {
 	l.out.finished = outcomeOf(m)
 	l.send(Downstream, m)
-	l.endHandover()
+	l.endOutbound()
 }
 
-func (l *Lane) endHandover() {
+func (l *Lane) endOutbound() {
 	switch out := &l.out; {
 	case out.stopped == 0 || out.finished == 0:
 	case out.stopped == Complete || out.finished == Complete && !l.cfg.Machine:
 		l.delivered = l.board.Available.BoardID()
 		l.board = nil
-	case l.cfg.Machine: // its own Complete may come from a timer, and does not free the place
+	case l.cfg.Machine: // our own Complete may come from a timer, so the board may still be here
 		out.pauseUntil = l.now.Add(retryPause)
 		l.arrive()
 	default:
@@ -155,7 +158,7 @@ func (l *Lane) endHandover() {
 	}
 }
 
-func (l *Lane) downstreamLost() {
+func (l *Lane) handleDownstreamLoss() {
 	l.out.pending = false
 	l.out.revoked = nil
 	if l.at(Leaving) {

@@ -29,8 +29,8 @@ type Handshake struct {
 // Open reports whether both machines have sent their ServiceDescription.
 func (h Handshake) Open() bool { return h.Description[Upstream] != nil }
 
-// AtRest reports whether the connection is open and no transport is in progress.
-func (h Handshake) AtRest() bool { return h.Open() && h.Start == nil }
+// Idle reports whether the connection is open and no transport is in progress.
+func (h Handshake) Idle() bool { return h.Open() && h.Start == nil }
 
 // Next returns the state after one side has sent a message, or ErrProtocol. Messages that are not part of the state
 // chart change nothing.
@@ -44,9 +44,9 @@ func (h Handshake) Next(from Side, m Message) (Handshake, error) {
 		legal = h.Description[from] == nil && (from == Downstream || h.Description[Downstream] != nil)
 		next.Description[from] = &m
 	case BoardAvailable, RevokeBoardAvailable, BoardForecast, TransportFinished:
-		legal = from == Upstream && h.Open() && next.fromUpstream(m)
+		legal = from == Upstream && h.Open() && next.applyUpstream(m)
 	case MachineReady, RevokeMachineReady, StartTransport, StopTransport:
-		legal = from == Downstream && h.Open() && next.fromDownstream(m)
+		legal = from == Downstream && h.Open() && next.applyDownstream(m)
 	}
 	if !legal {
 		return h, fmt.Errorf("%w: %s from %s is out of sequence, or names another board", ErrProtocol, m.Name, from)
@@ -57,10 +57,10 @@ func (h Handshake) Next(from Side, m Message) (Handshake, error) {
 	return next, nil
 }
 
-func (h *Handshake) fromUpstream(m Message) (legal bool) {
+func (h *Handshake) applyUpstream(m Message) (legal bool) {
 	switch {
 	case m.Name == TransportFinished:
-		legal = h.Finished == nil && h.transports(m)
+		legal = h.Finished == nil && h.isTransporting(m)
 		h.Finished = &m
 	case h.Start != nil: // it crossed StartTransport on the wire, and is ignored
 		legal = h.Finished == nil
@@ -76,10 +76,10 @@ func (h *Handshake) fromUpstream(m Message) (legal bool) {
 	return legal
 }
 
-func (h *Handshake) fromDownstream(m Message) (legal bool) {
+func (h *Handshake) applyDownstream(m Message) (legal bool) {
 	switch {
 	case m.Name == StopTransport:
-		legal = h.Stop == nil && h.transports(m)
+		legal = h.Stop == nil && h.isTransporting(m)
 		h.Stop = &m
 	case h.Start != nil:
 	case m.Name == MachineReady:
@@ -95,7 +95,7 @@ func (h *Handshake) fromDownstream(m Message) (legal bool) {
 	return legal
 }
 
-func (h *Handshake) transports(m Message) bool {
+func (h *Handshake) isTransporting(m Message) bool {
 	return h.Start != nil && h.Start.BoardID() == m.BoardID()
 }
 

@@ -22,7 +22,7 @@ type simulation struct {
 	seed    uint64
 	lane    *Lane
 	peers   [2]*neighbour
-	verdict Ruling
+	verdict Decision
 	answers []Answer
 	cleared map[string]bool // by BoardID: the interlock said yes after the lane had read the last StartTransport
 	moves   [3]int          // by quality
@@ -34,7 +34,7 @@ func (w *simulation) check(ok bool, format string, args ...any) {
 	}
 }
 
-func (w *simulation) speak(side Side) {
+func (w *simulation) sendRandomMessage(side Side) {
 	n := w.peers[side]
 	options := []Message{
 		New(ServiceDescription),
@@ -83,16 +83,16 @@ func (w *simulation) event() {
 		l.Moved(min(Complete, Transfer(2+w.IntN(9))))
 	case roll < 130:
 		if w.IntN(3) == 0 {
-			w.verdict = []Ruling{pass, pass, pass, fail, review, noAnswer}[w.IntN(6)]
+			w.verdict = []Decision{pass, pass, pass, fail, review, noAnswer}[w.IntN(6)]
 		}
 		job, r := l.Inspection(), w.verdict
-		w.answers = append(w.answers, Answer{Ruling: r, ID: job.ID, Confirm: job.Confirm})
+		w.answers = append(w.answers, Answer{Decision: r, ID: job.ID, Confirm: job.Confirm})
 		w.cleared[job.Serial] = w.cleared[job.Serial] || r.Quality == Good
 	case roll < 250 && len(w.answers) > 0:
 		l.Answer(w.answers[0])
 		w.answers = w.answers[1:]
 	case roll < 600:
-		w.speak(side)
+		w.sendRandomMessage(side)
 	case roll < 800 && len(n.outbox) > 0:
 		if n.outbox[0].Name == StartTransport {
 			clear(w.cleared)
@@ -128,16 +128,17 @@ func (w *simulation) step() {
 		return
 	}
 	on := w.peers[Downstream].startedOn
-	real := l.board.Available
-	believed := on[0].Quality()
-	takes := on[1].Quality()
-	w.moves[believed]++
-	w.check(on[0].BoardID() == real.BoardID() && believed == l.board.ruling.Quality, "%s moves as %s", real, on[0])
-	w.check(takes == Any || takes == believed, "%s moves into %s", on[0], on[1])
-	w.check(believed != Good || w.cleared[real.BoardID()] && real.Quality() != Failed, "%s moves as good", real)
+	actual := l.board.Available
+	offered := on[0].Quality()
+	accepts := on[1].Quality()
+	w.moves[offered]++
+	w.check(on[0].BoardID() == actual.BoardID() && offered == l.board.decision.Quality, "%s moves as %s", actual, on[0])
+	w.check(accepts == Any || accepts == offered, "%s moves into %s", on[0], on[1])
+	w.check(offered != Good || w.cleared[actual.BoardID()] && actual.Quality() != Failed, "%s moves as good", actual)
 }
 
-// Whatever is delayed, cut or restarted, the handshake holds, and a board moves only as what downstream takes it for.
+// Under random delays, disconnections and restarts, the handshake stays legal. A board moves only with the id and
+// quality that downstream was offered.
 func TestRandomInterleavings(t *testing.T) {
 	for _, machine := range []bool{false, true} {
 		w := &simulation{t: t, cleared: map[string]bool{}}

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// checkAliveInterval is the period of CheckAlive. A neighbour that promised to answer is dropped after
-	// maxUnanswered.
+	// checkAliveInterval is the period of CheckAlive. A peer that announced FeatureCheckAliveResponse is disconnected
+	// after maxUnanswered pings without a reply.
 	checkAliveInterval = 10 * time.Second
 	maxUnanswered      = 3
 )
@@ -23,8 +23,8 @@ type Config struct {
 	MachineID string   // in a machine's ServiceDescription
 	LaneID    int      // likewise, from 1
 	NoRead    []string // further texts that stand for an unread barcode
-	// Resume is how long a board keeps its inspection while it is out of sight: revoked, disconnected, or during a
-	// restart. With 0 it is inspected again.
+	// Resume is how long a board keeps its inspection while the lane cannot observe it: after a revocation, a
+	// disconnection or a restart. With 0 it is always inspected again.
 	Resume time.Duration
 }
 
@@ -42,12 +42,12 @@ type Lane struct {
 	now     time.Time
 	links   [2]link // by the neighbour's side
 	actions []Action
-	counter int // numbers pings, confirmations and inspections
+	counter int // source of ids for pings, confirmations and inspections
 
-	board     *visit
+	board     *boardState
 	delivered string // BoardID of the last board that left
-	in        intake
-	out       handover
+	in        inboundTransport
+	out       outboundTransport
 }
 
 // link is the connection to one neighbour.
@@ -70,8 +70,8 @@ func NewLane(cfg Config, now time.Time, saved *Board) *Lane {
 // Tick sets the time.
 func (l *Lane) Tick(now time.Time) { l.now = now }
 
-// WantsUpstream reports whether to connect to the upstream machine. A hop has nothing to say there until the
-// downstream machine has described itself.
+// WantsUpstream reports whether to connect to the upstream machine. A hop forwards downstream's ServiceDescription, so
+// it connects only after it has received that.
 func (l *Lane) WantsUpstream() bool {
 	return !l.links[Upstream].connected && (l.cfg.Machine || l.links[Downstream].Description[Downstream] != nil)
 }
@@ -82,7 +82,7 @@ func (l *Lane) Connected(s Side) {
 	switch {
 	case s == Downstream:
 	case l.cfg.Machine:
-		l.send(Upstream, Describe(l.cfg.MachineID, l.cfg.LaneID))
+		l.send(Upstream, NewServiceDescription(l.cfg.MachineID, l.cfg.LaneID))
 	default:
 		l.send(Upstream, *l.links[Downstream].Description[Downstream])
 	}
@@ -94,12 +94,12 @@ func (l *Lane) Disconnect(s Side, why error) {
 		return
 	}
 	if errors.Is(why, ErrProtocol) {
-		l.send(s, notify("1", "1", why.Error()))
+		l.send(s, newNotification(codeProtocolError, severityFatal, why.Error()))
 	}
 	if s == Upstream {
-		l.upstreamLost()
+		l.handleUpstreamLoss()
 	} else {
-		l.downstreamLost()
+		l.handleDownstreamLoss()
 	}
 	l.links[s] = link{}
 	l.actions = append(l.actions, Action{To: s, Close: why})
@@ -123,19 +123,19 @@ func (l *Lane) Receive(from Side, m Message) {
 	k.unanswered = 0
 	switch m.Name {
 	case CheckAlive:
-		l.checkAlive(from, m)
+		l.handleCheckAlive(from, m)
 	case MachineReady, RevokeMachineReady, BoardAvailable, RevokeBoardAvailable: // Actions acts on the new state
 	case StartTransport:
-		l.startRequested(m)
+		l.handleStartTransport(m)
 	case StopTransport:
-		l.stopped(m)
+		l.handleStopTransport(m)
 	case TransportFinished:
-		l.finished(m)
+		l.handleTransportFinished(m)
 	default:
 		if !l.cfg.Machine {
 			l.forward(from.Other(), m)
 		} else if m.Name == ServiceDescription && from == Downstream {
-			l.send(Downstream, Describe(l.cfg.MachineID, l.cfg.LaneID))
+			l.send(Downstream, NewServiceDescription(l.cfg.MachineID, l.cfg.LaneID))
 		}
 	}
 }
@@ -145,14 +145,14 @@ func (l *Lane) Actions() []Action {
 	l.keepAlive(Upstream)
 	l.keepAlive(Downstream)
 	if !l.cfg.Machine {
-		l.followUpstream()
+		l.mirrorOffer()
 	}
 	l.decide()
 	l.recordReady()
 	l.confirmStart()
 	l.updateOffer()
 	if l.cfg.Machine {
-		l.takeBoard()
+		l.startInbound()
 	} else {
 		l.mirrorReady()
 	}
@@ -181,22 +181,22 @@ func (l *Lane) send(to Side, m Message) {
 func (l *Lane) forward(to Side, m Message) {
 	switch m.Name {
 	case BoardForecast:
-		if k := l.links[to]; k.AtRest() && k.Board == nil { // the standard has it ignored during a transport
-			l.send(to, Uninspected(m))
+		if k := l.links[to]; k.Idle() && k.Board == nil { // the standard has it ignored during a transport
+			l.send(to, ClearGoodMarks(m))
 		}
 	case SendBoardInfo:
-		l.send(to, Uninspected(m))
+		l.send(to, ClearGoodMarks(m))
 	default:
 		l.send(to, m)
 	}
 }
 
-func (l *Lane) checkAlive(from Side, m Message) {
+func (l *Lane) handleCheckAlive(from Side, m Message) {
 	pong, ping := Pong(m)
 	switch {
 	case ping:
 		l.send(from, pong)
-	case m.Int("Type") != 2:
+	case m.Int("Type") != checkAlivePong:
 		if !l.cfg.Machine && l.links[from].Open() {
 			l.send(from.Other(), m)
 		}
@@ -227,12 +227,12 @@ func (l *Lane) keepAlive(s Side) {
 }
 
 func (l *Lane) ping(s Side) (id string) {
-	id = "assay-" + strconv.Itoa(l.next())
-	l.send(s, New(CheckAlive, "Type", "1", "Id", id))
+	id = "assay-" + strconv.Itoa(l.nextID())
+	l.send(s, New(CheckAlive, "Type", strconv.Itoa(checkAlivePing), "Id", id))
 	return id
 }
 
-func (l *Lane) next() int {
+func (l *Lane) nextID() int {
 	l.counter++
 	return l.counter
 }

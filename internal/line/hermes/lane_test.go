@@ -67,13 +67,13 @@ func (s *script) after(d time.Duration, want string) {
 	s.expect(want)
 }
 
-func (s *script) node(r Ruling, want string) {
+func (s *script) answer(r Decision, want string) {
 	s.t.Helper()
-	s.Answer(Answer{Ruling: r, ID: s.Inspection().ID, RunID: "run", Confirm: s.Inspection().Confirm})
+	s.Answer(Answer{Decision: r, ID: s.Inspection().ID, RunID: "run", Confirm: s.Inspection().Confirm})
 	s.expect(want)
 }
 
-func (s *script) waits(want Reason) {
+func (s *script) expectWaiting(want Reason) {
 	s.t.Helper()
 	if got := s.Waiting(); got.Reason != want {
 		s.t.Fatalf("got %+v, want the reason %q", got, want)
@@ -91,19 +91,19 @@ func offeredGood(t *testing.T) *script {
 	s := open(t, testConfig(false), epoch, nil)
 	s.down(ready(Any), "<MachineReady0")
 	s.up(board("a"), "")
-	s.node(pass, ">BoardAvailable1")
+	s.answer(pass, ">BoardAvailable1")
 	return s
 }
 
-func TestOnlyAnAnswerAfterStartTransportMovesAGoodBoard(t *testing.T) {
-	for _, late := range []Ruling{fail, review, noAnswer} {
+func TestGoodBoardNeedsConfirmationAfterStartTransport(t *testing.T) {
+	for _, late := range []Decision{fail, review, noAnswer} {
 		s := offeredGood(t)
 		before := s.Inspection()
 		s.down(start, "")
-		s.Answer(Answer{Ruling: pass, ID: before.ID, Confirm: before.Confirm})
+		s.Answer(Answer{Decision: pass, ID: before.ID, Confirm: before.Confirm})
 		s.expect("")
-		s.node(late, ">TransportFinished1")
-		s.node(fail, "")
+		s.answer(late, ">TransportFinished1")
+		s.answer(fail, "")
 		s.down(stop(NotStarted), ">BoardAvailable2 <RevokeMachineReady")
 	}
 }
@@ -111,7 +111,7 @@ func TestOnlyAnAnswerAfterStartTransportMovesAGoodBoard(t *testing.T) {
 func TestStartTransportThatCrossesARevocation(t *testing.T) {
 	for _, read := range []bool{false, true} {
 		s := offeredGood(t)
-		s.node(fail, ">RevokeBoardAvailable")
+		s.answer(fail, ">RevokeBoardAvailable")
 		s.after(revokePause, ">CheckAlive1 >BoardAvailable2")
 		if read {
 			pong, _ := Pong(s.sent[0].Message)
@@ -130,9 +130,9 @@ func TestHoldBeginsWhenTheVerdictIsLost(t *testing.T) {
 	s := offeredGood(t)
 	s.cfg.Reject = true
 	s.after(time.Hour, "")
-	s.node(noAnswer, ">RevokeBoardAvailable")
+	s.answer(noAnswer, ">RevokeBoardAvailable")
 	s.after(59*time.Second, "")
-	s.waits(WaitNoAnswer)
+	s.expectWaiting(WaitNoAnswer)
 	s.after(time.Second, ">CheckAlive1 >BoardAvailable2")
 	s.after(time.Second, "")
 }
@@ -141,20 +141,20 @@ func TestGoodOnlyMachineIsOfferedNoFailedBoard(t *testing.T) {
 	s := open(t, testConfig(false), epoch, nil)
 	s.down(ready(Good), "<MachineReady1")
 	s.up(board("a"), "")
-	s.node(fail, "")
+	s.answer(fail, "")
 	s.after(time.Hour, "")
-	s.waits(WaitGoodOnly)
+	s.expectWaiting(WaitGoodOnly)
 	s.down(New(RevokeMachineReady), "<RevokeMachineReady")
 	s.down(ready(Failed), ">BoardAvailable2 <MachineReady2")
-	s.node(noAnswer, "")
-	s.node(pass, ">RevokeBoardAvailable")
-	s.waits(WaitFailedOnly)
+	s.answer(noAnswer, "")
+	s.answer(pass, ">RevokeBoardAvailable")
+	s.expectWaiting(WaitFailedOnly)
 }
 
 func TestFailedBoardWaitsBrieflyForTheFirstMachineReady(t *testing.T) {
 	s := open(t, testConfig(false), epoch, nil)
 	s.up(board("a"), "")
-	s.node(fail, "")
+	s.answer(fail, "")
 	s.after(readyGrace, ">BoardAvailable2")
 	s.down(ready(Good), ">RevokeBoardAvailable <MachineReady1")
 	s.down(start, ">TransportFinished1")
@@ -164,7 +164,7 @@ func TestBoardIdentityKeepsInspection(t *testing.T) {
 	revoke := func(s *script) { s.up(New(RevokeBoardAvailable), ">RevokeBoardAvailable") }
 	leave := func(s *script) {
 		s.down(start, "")
-		s.node(pass, "<StartTransport")
+		s.answer(pass, "<StartTransport")
 	}
 	restart := func(d time.Duration) func(*script) {
 		return func(s *script) { *s = *open(s.t, s.cfg, s.now.Add(d), s.Board()) }
@@ -222,7 +222,7 @@ func TestHopPassesOtherMessagesOn(t *testing.T) {
 func TestSilentMachineIsDropped(t *testing.T) {
 	s := &script{Lane: NewLane(testConfig(true), epoch, nil), t: t}
 	s.Connected(Downstream)
-	s.down(Describe("m", 1), ">ServiceDescription")
+	s.down(NewServiceDescription("m", 1), ">ServiceDescription")
 	for range maxUnanswered {
 		s.after(checkAliveInterval, ">CheckAlive1")
 	}
@@ -235,32 +235,32 @@ func TestMachineHoldsOneBoardOverARestart(t *testing.T) {
 	s.up(finished(Complete), "")
 	s.Moved(Complete)
 	s.expect("<StopTransport3")
-	s.node(pass, ">BoardAvailable1")
+	s.answer(pass, ">BoardAvailable1")
 	s = open(t, s.cfg, epoch, s.Board())
 	s.up(board("b"), "")
 	s.up(New("Vendor"), "")
 	s.down(ready(Any), "")
-	s.node(fail, ">BoardAvailable2")
+	s.answer(fail, ">BoardAvailable2")
 	s.down(start, "")
 	s.Moved(Complete)
 	s.expect(">TransportFinished3")
 	s.down(stop(Complete), "<MachineReady0 <StartTransport")
 }
 
-func TestMachineWaitsAfterABrokenIntake(t *testing.T) {
+func TestMachineWaitsAfterInterruptedInboundTransport(t *testing.T) {
 	s := open(t, testConfig(true), epoch, nil)
 	s.up(board("a"), "<StartTransport")
 	if s.Remove() {
 		t.Error("a moving board was removed")
 	}
 	s.Disconnect(Upstream, io.EOF)
-	if s.Motion() != Still {
+	if s.Motion() != Stopped {
 		t.Error("the conveyor keeps running")
 	}
 	open(t, s.cfg, epoch, s.Board()).up(board("a"), "<MachineReady0 <StartTransport")
 	s = open(t, s.cfg, epoch, s.Board())
 	s.up(board("b"), "")
-	s.waits(WaitTransport)
+	s.expectWaiting(WaitTransport)
 	s.Remove()
 	s.expect("<MachineReady0 <StartTransport")
 }

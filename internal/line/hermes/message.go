@@ -45,6 +45,23 @@ const (
 	Complete   Transfer = 3
 )
 
+// The values of Type in CheckAlive.
+const (
+	checkAlivePing = 1
+	checkAlivePong = 2
+)
+
+// The values of NotificationCode and Severity that a lane sends.
+const (
+	codeProtocolError     = "1"
+	codeConnectionRefused = "2"
+	codeMachineShutdown   = "5"
+
+	severityFatal = "1"
+	severityError = "2"
+	severityInfo  = "4"
+)
+
 // Message is an XML element: a message, or a part of one. It is untyped, so that attributes and elements of later
 // versions and of vendors are passed on. Treat it as immutable; With returns a copy.
 type Message struct {
@@ -146,8 +163,8 @@ func (m Message) Serial(noRead ...string) string {
 	return m.BoardID()
 }
 
-// Describe returns the ServiceDescription of a machine that answers CheckAlive.
-func Describe(machineID string, lane int) Message {
+// NewServiceDescription returns the ServiceDescription of a machine that answers CheckAlive.
+func NewServiceDescription(machineID string, lane int) Message {
 	m := New(ServiceDescription, "MachineId", machineID, "LaneId", strconv.Itoa(lane), "Version", "1.4")
 	m.Children = []Message{{Name: "SupportedFeatures", Children: []Message{{Name: "FeatureCheckAliveResponse"}}}}
 	return m
@@ -158,24 +175,30 @@ func EndTransport(name string, start Message, state Transfer) Message {
 	return New(name, "TransferState", strconv.Itoa(int(state)), "BoardId", start.Get("BoardId"))
 }
 
-// Pong returns the answer to a CheckAlive of type 1, and false for any other message.
+// Pong returns the answer to a CheckAlive ping, and false for any other message.
 func Pong(m Message) (Message, bool) {
-	if m.Name != CheckAlive || m.Int("Type") != 1 {
+	if m.Name != CheckAlive || m.Int("Type") != checkAlivePing {
 		return Message{}, false
 	}
-	return Message{Name: CheckAlive, Attrs: m.Attrs}.With("Type", "2"), true
+	return Message{Name: CheckAlive, Attrs: m.Attrs}.With("Type", strconv.Itoa(checkAlivePong)), true
 }
 
-// Occupied returns the Notification that refuses a second downstream machine.
-func Occupied() Message {
-	return notify("2", "2", "Connection refused because of an established connection")
+// RefusalNotification returns the Notification that refuses a second downstream machine.
+func RefusalNotification() Message {
+	return newNotification(
+		codeConnectionRefused,
+		severityError,
+		"Connection refused because of an established connection",
+	)
 }
 
-// Shutdown returns the Notification of a machine that shuts down.
-func Shutdown() Message { return notify("5", "4", "Assay is shutting down") }
+// ShutdownNotification returns the Notification of a machine that shuts down.
+func ShutdownNotification() Message {
+	return newNotification(codeMachineShutdown, severityInfo, "Assay is shutting down")
+}
 
-func notify(code, severity, text string) Message {
-	const most = 254 // characters, by the standard
+func newNotification(code, severity, text string) Message {
+	const maxDescription = 254 // characters, by the standard
 	runes := []rune(text)
 	return New(
 		Notification,
@@ -184,6 +207,6 @@ func notify(code, severity, text string) Message {
 		"Severity",
 		severity,
 		"Description",
-		string(runes[:min(len(runes), most)]),
+		string(runes[:min(len(runes), maxDescription)]),
 	)
 }

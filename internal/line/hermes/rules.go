@@ -22,25 +22,26 @@ const (
 	WaitWrongSide  Reason = "WRONG_SIDE"  // the other side of the board is up
 	WaitGoodOnly   Reason = "GOOD_ONLY"   // the board failed, and downstream takes good ones only
 	WaitFailedOnly Reason = "FAILED_ONLY" // the reverse
-	WaitTransport  Reason = "TRANSPORT"   // a transport broke off, and the board's position is unknown
+	WaitTransport  Reason = "TRANSPORT"   // a transport was interrupted, and the board's position is unknown
 )
 
-// Ruling is what is known of a board. With Unknown quality the board waits.
-type Ruling struct {
+// Decision is the quality assigned to a board. While it is Unknown, the board waits.
+type Decision struct {
 	Quality Quality // Good only if the interlock lets the board pass
 	Reason  Reason  // why it is Unknown
 	Detail  string  // for a person
 	Units   []inspection.UnitResult
 }
 
-// allUnitsFailed reports whether nothing of the board is called good. Such a ruling needs no node to uphold it.
-func (r Ruling) allUnitsFailed() bool {
+// allUnitsFailed reports whether the board and all its units are failed. Such a decision cannot let a bad board pass,
+// so it needs no confirmation by the node.
+func (r Decision) allUnitsFailed() bool {
 	return r.Quality == Failed && !slices.ContainsFunc(r.Units, func(u inspection.UnitResult) bool {
 		return u.Good
 	})
 }
 
-// Rules turn the node's ruling into an offer.
+// Rules turn the node's decision into an offer.
 type Rules struct {
 	Hold   time.Duration // how long an undecided board waits before Reject applies
 	Reject bool          // after Hold, offer the board as failed; false: it keeps waiting
@@ -49,23 +50,24 @@ type Rules struct {
 	MissingClass, SkipClass string
 }
 
-// Decide returns how to offer a board that has been undecided for so long. It never improves on the node's ruling, nor
-// on upstream's.
-func (r Rules) Decide(board Message, node Ruling, undecided time.Duration) Ruling {
+// Decide applies the rules to the node's decision. undecided is how long the board has waited for a verdict. The result
+// is never better than the node's decision, and a board that failed upstream stays failed.
+func (r Rules) Decide(board Message, node Decision, undecided time.Duration) Decision {
 	if side := board.Int("FlippedBoard"); r.SideUp != 0 && side > 0 && side != r.SideUp {
-		node = Ruling{Reason: WaitWrongSide, Detail: "the wrong side of the board is up"}
+		node = Decision{Reason: WaitWrongSide, Detail: "the wrong side of the board is up"}
 	}
 	expired := undecided >= r.Hold
 	switch {
 	case board.Quality() == Failed && (node.Reason != WaitNoImage || expired):
-		// It waits for its image all the same: a late image would be taken for the next board's.
-		return Ruling{
+		// A board that failed upstream still waits for its image. Otherwise a late image would be assigned to the next
+		// board.
+		return Decision{
 			Quality: Failed,
 			Detail:  "the upstream machine marked it as failed",
 			Units:   withoutUpgrades(board, node.Units),
 		}
 	case node.Quality == Unknown && expired && r.Reject:
-		return Ruling{
+		return Decision{
 			Quality: Failed,
 			Detail:  fmt.Sprintf("undecided for %v: %s", r.Hold, node.Detail),
 			Units:   node.Units,
@@ -83,7 +85,8 @@ const (
 	subBoardSkipped
 )
 
-// withoutUpgrades keeps a unit of a panel that failed upstream good only if upstream calls that unit good too.
+// withoutUpgrades returns the units of a panel that failed upstream. A unit stays good only if upstream lists it as
+// good too.
 func withoutUpgrades(board Message, units []inspection.UnitResult) []inspection.UnitResult {
 	good := map[int]bool{}
 	for _, sb := range subBoards(board) {
@@ -107,16 +110,16 @@ func Position(unit string) int {
 	return int(n)
 }
 
-// Offer returns upstream's BoardAvailable with FailedBoard and SubBoards set by a decided ruling. All else is kept.
-func (r Rules) Offer(board Message, ruling Ruling) Message {
+// Offer returns upstream's BoardAvailable with FailedBoard and SubBoards set by a decided decision. All else is kept.
+func (r Rules) Offer(board Message, decision Decision) Message {
 	subs := subBoards(board)
 	states := map[int]int{}
-	for _, u := range ruling.Units {
+	for _, u := range decision.Units {
 		pos := Position(u.Unit)
 		if pos == 0 {
 			continue
 		}
-		states[pos] = max(states[pos], r.state(u))
+		states[pos] = max(states[pos], r.subBoardState(u))
 		if !slices.ContainsFunc(subs, func(sb Message) bool {
 			return sb.Int("Pos") == pos
 		}) {
@@ -126,21 +129,21 @@ func (r Rules) Offer(board Message, ruling Ruling) Message {
 	for i, sb := range subs {
 		state, named := states[sb.Int("Pos")]
 		switch {
-		case !isSubBoard(sb) || sb.Int("St") > subBoardGood: // what upstream has sorted out stays so
+		case !isSubBoard(sb) || sb.Int("St") > subBoardGood: // keep upstream's failed, missing or skipped
 		case named:
 			subs[i] = sb.With("St", strconv.Itoa(state))
-		case ruling.Quality != Good: // the defect may be on any of them
+		case decision.Quality != Good: // the defect may be on any of them
 			subs[i] = sb.With("St", strconv.Itoa(subBoardFailed))
 		}
 	}
-	offer := withSubBoards(board.WithQuality(ruling.Quality), subs)
+	offer := withSubBoards(board.WithQuality(decision.Quality), subs)
 	if len(subs) > 0 && len(offer.Encode(time.Time{})) > MaxMessage {
 		return withSubBoards(board.WithQuality(Failed), nil) // without the list, its failed boards would look good
 	}
 	return offer
 }
 
-func (r Rules) state(u inspection.UnitResult) int {
+func (r Rules) subBoardState(u inspection.UnitResult) int {
 	switch {
 	case u.Good:
 		return subBoardGood
@@ -187,9 +190,9 @@ func withSubBoards(m Message, subs []Message) Message {
 	return m
 }
 
-// Uninspected changes "good" to "unknown" in a BoardForecast or SendBoardInfo. Upstream does not know the inspection's
-// verdict, and would otherwise clear a failed board that someone puts back on the line.
-func Uninspected(m Message) Message {
+// ClearGoodMarks changes "good" to "unknown" in a BoardForecast or SendBoardInfo. Upstream does not know the
+// inspection's verdict, so its "good" could release a failed board that someone puts back on the line.
+func ClearGoodMarks(m Message) Message {
 	if m.Quality() == Good {
 		m = m.WithQuality(Unknown)
 	}

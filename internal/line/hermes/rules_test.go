@@ -10,11 +10,11 @@ import (
 )
 
 var (
-	pass     = Ruling{Quality: Good}
-	fail     = Ruling{Quality: Failed}
-	review   = Ruling{Reason: WaitReview}
-	noImage  = Ruling{Reason: WaitNoImage}
-	noAnswer = Ruling{Reason: WaitNoAnswer}
+	pass     = Decision{Quality: Good}
+	fail     = Decision{Quality: Failed}
+	review   = Decision{Reason: WaitReview}
+	noImage  = Decision{Reason: WaitNoImage}
+	noAnswer = Decision{Reason: WaitNoAnswer}
 )
 
 func board(id string) Message {
@@ -45,7 +45,7 @@ func TestDecide(t *testing.T) {
 	for name, c := range map[string]struct {
 		rules  Rules
 		board  Message
-		node   Ruling
+		node   Decision
 		waited time.Duration
 		want   Quality
 	}{
@@ -89,7 +89,7 @@ func TestSubBoards(t *testing.T) {
 		for i, st := range c.states {
 			subs = append(subs, New("SB", "Pos", strconv.Itoa(i+1), "Bc", "code", "St", string(st)))
 		}
-		node := Ruling{Quality: c.node}
+		node := Decision{Quality: c.node}
 		for i, u := range c.units {
 			node.Units = append(
 				node.Units,
@@ -123,18 +123,18 @@ func TestSubBoardsOfAnyNameFollowTheVerdict(t *testing.T) {
 			t.Fatal(err)
 		}
 		boards := strings.Count(lists, "St=")
-		failed := Rules{}.Offer(panel, Ruling{Quality: Failed})
+		failed := Rules{}.Offer(panel, Decision{Quality: Failed})
 		if strings.Count(failed.String(), `St="2"`) != boards {
 			t.Errorf("%s: a failed panel is offered as %s", lists, failed)
 		}
-		if forecast := Uninspected(panel); strings.Count(forecast.String(), `St="0"`) != boards {
+		if forecast := ClearGoodMarks(panel); strings.Count(forecast.String(), `St="0"`) != boards {
 			t.Errorf("%s: the forecast is %s", lists, forecast)
 		}
 		if !strings.Contains(lists, "Pos") {
 			continue
 		}
 		for st, unit := range map[string]inspection.UnitResult{"1": {Unit: "1", Good: true}, "2": {Unit: "1"}} {
-			offer := Rules{}.Offer(panel, Ruling{Quality: Failed, Units: []inspection.UnitResult{unit}}).String()
+			offer := Rules{}.Offer(panel, Decision{Quality: Failed, Units: []inspection.UnitResult{unit}}).String()
 			if strings.Count(offer, `St="`+st) != boards || strings.Count(offer, "St=") != boards {
 				t.Errorf("%s: got %s, want %d boards with St %s", lists, offer, boards, st)
 			}
@@ -145,7 +145,7 @@ func TestSubBoardsOfAnyNameFollowTheVerdict(t *testing.T) {
 func TestPositionThatUpstreamListsAsGoodAndFailedIsFailed(t *testing.T) {
 	subs := []Message{New("SB", "Pos", "1", "St", "2"), New("SubBoard", "Pos", "1", "St", "1"), New("Vendor")}
 	panel := withSubBoards(board("a").WithQuality(Failed), subs)
-	node := Ruling{Quality: Good, Units: []inspection.UnitResult{{Unit: "1", Good: true}}}
+	node := Decision{Quality: Good, Units: []inspection.UnitResult{{Unit: "1", Good: true}}}
 	offer := Rules{}.Offer(panel, Rules{}.Decide(panel, node, 0)).String()
 	if strings.Contains(offer, `St="1"`) || !strings.Contains(offer, "<Vendor/>") {
 		t.Errorf("got %s, want no good board, and the vendor's element unchanged", offer)

@@ -2,7 +2,7 @@ package hermes
 
 import "time"
 
-// retryPause separates a machine's attempts at a transport that fails.
+// retryPause is the time between two attempts at a failed transport, in machine mode.
 const retryPause = 5 * time.Second
 
 // Motion is what a machine's conveyor should do.
@@ -10,17 +10,17 @@ type Motion string
 
 // The motions.
 const (
-	Still   Motion = ""
+	Stopped Motion = ""
 	MoveIn  Motion = "in"  // until the board is under the camera
 	MoveOut Motion = "out" // until it has left
 )
 
-// intake is a machine's transport from upstream.
-type intake struct {
+// inboundTransport is the state of the transport from upstream, in machine mode.
+type inboundTransport struct {
 	active   bool
 	repeated bool     // an earlier attempt may have moved the board
 	moved    Transfer // the conveyor's outcome; 0 while it runs
-	finished Transfer // upstream's; 0 until it is known
+	finished Transfer // the outcome that upstream reported; 0 until it is known
 	failedAt time.Time
 }
 
@@ -32,7 +32,7 @@ func (l *Lane) Motion() Motion {
 	case l.cfg.Machine && l.at(Leaving) && l.out.finished == 0:
 		return MoveOut
 	}
-	return Still
+	return Stopped
 }
 
 // Moved reports the end of the current Motion: Complete, or Incomplete if the conveyor failed.
@@ -40,15 +40,15 @@ func (l *Lane) Moved(outcome Transfer) {
 	switch l.Motion() {
 	case MoveIn:
 		l.in.moved = outcome
-		l.endIntake()
+		l.endInbound()
 	case MoveOut:
-		l.finish(EndTransport(TransportFinished, *l.links[Downstream].Start, outcome))
-	case Still:
+		l.sendTransportFinished(EndTransport(TransportFinished, *l.links[Downstream].Start, outcome))
+	case Stopped:
 	}
 }
 
-// followUpstream makes the board that upstream offers a hop's board.
-func (l *Lane) followUpstream() {
+// mirrorOffer keeps a hop's board equal to the one that upstream offers.
+func (l *Lane) mirrorOffer() {
 	offered := l.links[Upstream].Board
 	switch {
 	case l.at(Leaving):
@@ -56,7 +56,7 @@ func (l *Lane) followUpstream() {
 		l.board.Place = Absent
 	case offered != nil && !l.at(InPlace):
 		if l.board == nil || !sameBoard(l.board.Available, *offered) {
-			l.board = &visit{}
+			l.board = &boardState{}
 		}
 		l.board.Available = *offered
 		l.arrive()
@@ -72,7 +72,7 @@ func (l *Lane) mirrorReady() {
 	up := l.links[Upstream]
 	down := l.links[Downstream]
 	switch {
-	case !up.AtRest():
+	case !up.Idle():
 	case up.Ready == nil && down.Ready != nil:
 		l.send(Upstream, *down.Ready)
 	case up.Ready != nil && down.Ready == nil:
@@ -80,10 +80,10 @@ func (l *Lane) mirrorReady() {
 	}
 }
 
-// takeBoard draws a board into a machine whose place is free, or repeats a transport that broke off.
-func (l *Lane) takeBoard() {
+// startInbound starts the transport from upstream if the machine is empty, or retries an interrupted one.
+func (l *Lane) startInbound() {
 	up := &l.links[Upstream]
-	if !up.AtRest() || l.in.active || l.now.Sub(l.in.failedAt) < retryPause {
+	if !up.Idle() || l.in.active || l.now.Sub(l.in.failedAt) < retryPause {
 		return
 	}
 	again := l.at(Entering) && up.Board != nil && up.Board.BoardID() == l.board.Available.BoardID()
@@ -94,23 +94,23 @@ func (l *Lane) takeBoard() {
 		l.send(Upstream, New(MachineReady).WithQuality(Any))
 	}
 	if up.Board != nil {
-		l.board = &visit{Board: Board{Available: *up.Board, Place: Entering}, arrived: l.now}
-		l.in = intake{active: true, repeated: again}
+		l.board = &boardState{Board: Board{Available: *up.Board, Place: Entering}, arrived: l.now}
+		l.in = inboundTransport{active: true, repeated: again}
 		l.send(Upstream, New(StartTransport, "BoardId", up.Board.Get("BoardId")))
 	}
 }
 
-// finished handles upstream's TransportFinished.
-func (l *Lane) finished(m Message) {
+// handleTransportFinished handles upstream's TransportFinished.
+func (l *Lane) handleTransportFinished(m Message) {
 	if !l.cfg.Machine {
-		l.finish(m)
+		l.sendTransportFinished(m)
 		return
 	}
 	l.in.finished = outcomeOf(m)
-	l.endIntake()
+	l.endInbound()
 }
 
-// outcomeOf reads an undefined TransferState as the one that assumes least.
+// outcomeOf returns the TransferState. An undefined value counts as Incomplete: the board's position is unknown.
 func outcomeOf(m Message) Transfer {
 	if t := m.Transfer(); t == NotStarted || t == Complete {
 		return t
@@ -118,9 +118,9 @@ func outcomeOf(m Message) Transfer {
 	return Incomplete
 }
 
-// endIntake sends StopTransport once the outcome is known. Complete needs both the conveyor and upstream, because the
-// conveyor may be a mere timer.
-func (l *Lane) endIntake() {
+// endInbound sends StopTransport once the outcome is known. The transport is Complete only if both the conveyor and
+// upstream report so, because the conveyor's report may come from a timer instead of a sensor.
+func (l *Lane) endInbound() {
 	outcome := Complete
 	switch {
 	case !l.in.active:
@@ -146,7 +146,7 @@ func (l *Lane) endIntake() {
 	}
 }
 
-func (l *Lane) upstreamLost() {
+func (l *Lane) handleUpstreamLoss() {
 	if l.in.finished != Complete { // otherwise the board is on our conveyor, which keeps running
 		l.in.active = false
 	}

@@ -20,7 +20,7 @@ const MaxMessage = 65536
 
 const maxDepth = 32
 
-// ErrProtocol is a neighbour's violation of the standard. The connection must be closed.
+// ErrProtocol means that the peer violated the standard. The connection must be closed.
 var ErrProtocol = errors.New("protocol error")
 
 var (
@@ -58,7 +58,7 @@ func (r *Reader) Read() (Message, error) {
 
 // Parse reads one <Hermes> element, or returns ErrProtocol.
 func Parse(data []byte) (Message, error) {
-	d := xml.NewDecoder(bytes.NewReader(shield(data)))
+	d := xml.NewDecoder(bytes.NewReader(maskIllegalBytes(data)))
 	// Some .NET senders declare utf-16 and send UTF-8.
 	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
 	for {
@@ -94,7 +94,7 @@ func readElement(d *xml.Decoder, start xml.StartElement, depth int) (Message, er
 		if m.index(name) >= 0 { // the next machine might read the other FailedBoard
 			return m, fmt.Errorf("%s has the attribute %s twice", m.Name, name)
 		}
-		m.Attrs = append(m.Attrs, Attr{name, unshield(a.Value)})
+		m.Attrs = append(m.Attrs, Attr{name, unmaskIllegalBytes(a.Value)})
 	}
 	for {
 		token, err := d.RawToken()
@@ -109,7 +109,7 @@ func readElement(d *xml.Decoder, start xml.StartElement, depth int) (Message, er
 			}
 			m.Children = append(m.Children, child)
 		case xml.CharData:
-			m.Text += unshield(string(t))
+			m.Text += unmaskIllegalBytes(string(t))
 		case xml.EndElement:
 			if t.Name != start.Name {
 				return m, fmt.Errorf("<%s> is closed by </%s>", m.Name, qualified(t.Name))
@@ -129,26 +129,27 @@ func qualified(n xml.Name) string {
 	return n.Space + ":" + n.Local
 }
 
-// shielded is the first of 256 private-use characters that stand for bytes while a message is parsed.
-const shielded = 0x10FE00
+// maskBase is the first of 256 private-use code points. Byte b is replaced by maskBase+b while a message is parsed.
+const maskBase = 0x10FE00
 
-// shield hides what XML 1.0 forbids, but must not stop a line: the control characters of GS1 and ISO 15434 barcodes,
-// and text in a legacy code page.
-func shield(data []byte) []byte {
+// maskIllegalBytes replaces bytes that XML 1.0 forbids by private-use code points, so that encoding/xml accepts them.
+// Real machines send such bytes: control characters in GS1 and ISO 15434 barcodes, and text in a legacy code page.
+func maskIllegalBytes(data []byte) []byte {
 	data = controlRef.ReplaceAllFunc(data, func(ref []byte) []byte {
 		digits := string(ref[2 : len(ref)-1])
 		base := 10
 		if digits[0] == 'x' {
-			digits, base = digits[1:], 16
+			digits = digits[1:]
+			base = 16
 		}
 		n, _ := strconv.ParseUint(digits, base, 8) // the pattern matches 0 to 31 only
-		return utf8.AppendRune(nil, shielded+rune(n))
+		return utf8.AppendRune(nil, maskBase+rune(n))
 	})
 	out := make([]byte, 0, len(data))
 	for len(data) > 0 {
 		r, size := utf8.DecodeRune(data)
 		if r == utf8.RuneError && size == 1 || r < ' ' && !strings.ContainsRune("\t\r\n", r) {
-			r = shielded + rune(data[0])
+			r = maskBase + rune(data[0])
 		}
 		out = utf8.AppendRune(out, r)
 		data = data[size:]
@@ -156,10 +157,11 @@ func shield(data []byte) []byte {
 	return out
 }
 
-func unshield(s string) string {
+// unmaskIllegalBytes reverses maskIllegalBytes.
+func unmaskIllegalBytes(s string) string {
 	out := make([]byte, 0, len(s))
 	for _, r := range s {
-		if r&^0xFF == shielded {
+		if r&^0xFF == maskBase {
 			out = append(out, byte(r))
 		} else {
 			out = utf8.AppendRune(out, r)
@@ -180,7 +182,7 @@ func (m Message) Encode(now time.Time) []byte {
 
 // MarshalText implements encoding.TextMarshaler.
 func (m Message) MarshalText() ([]byte, error) {
-	return shield(m.Encode(time.Time{})), nil
+	return maskIllegalBytes(m.Encode(time.Time{})), nil
 }
 
 // UnmarshalText implements encoding.TextUnmarshaler.
@@ -195,7 +197,9 @@ func (m Message) String() string { return string(m.appendXML(nil)) }
 func (m Message) appendXML(b []byte) []byte {
 	b = append(b, "<"+m.Name...)
 	for _, a := range m.Attrs {
-		b = append(appendEscaped(append(b, " "+a.Name+`="`...), a.Value), '"')
+		b = append(b, " "+a.Name+`="`...)
+		b = appendEscaped(b, a.Value)
+		b = append(b, '"')
 	}
 	if m.Text == "" && len(m.Children) == 0 {
 		return append(b, "/>"...)
@@ -214,7 +218,8 @@ var entities = [256]string{
 	'"': "&quot;",
 }
 
-// appendEscaped keeps the bytes that xml.EscapeText would replace with U+FFFD, see shield.
+// appendEscaped escapes s for XML. Unlike xml.EscapeText, it does not replace illegal bytes with U+FFFD; see
+// maskIllegalBytes.
 func appendEscaped(b []byte, s string) []byte {
 	for _, c := range []byte(s) {
 		switch {

@@ -88,7 +88,7 @@ func FuzzReader(f *testing.F) {
 		if err != nil {
 			return
 		}
-		offer := Rules{}.Offer(m, Ruling{Quality: Failed})
+		offer := Rules{}.Offer(m, Decision{Quality: Failed})
 		if back, err := Parse(offer.Encode(time.Time{})); err != nil || !back.Equal(offer) || back.Quality() != Failed {
 			t.Errorf("%q is read back as %q, %v", offer, back, err)
 		}

@@ -17,9 +17,10 @@ import (
 
 const (
 	heartbeatInterval = 100 * time.Millisecond
-	// silence is how long a PLC may not write before another host can take over, or its heartbeat counts as stopped.
-	silence     = 5 * time.Second
-	idleTimeout = 2 * time.Minute
+	// silenceTimeout is how long a PLC must be silent before another host can take over, or its heartbeat counts as
+	// stopped.
+	silenceTimeout = 5 * time.Second
+	idleTimeout    = 2 * time.Minute
 )
 
 func (s *Server) listenModbus() error {
@@ -112,19 +113,19 @@ type unit struct {
 	server  *Server
 	station *arming.Station
 
-	mu               sync.Mutex
-	registers        registers
-	requests         map[*part]watchedRequest // of the slots
-	numbered         bool                     // the request number was written since the node started
-	writer           netip.Addr
-	wrote, heartbeat time.Time
+	mu                       sync.Mutex
+	registers                registers
+	requests                 map[*partRequest]watchedRequest // of the slots
+	numberWritten            bool                            // the request number was written since the node started
+	writer                   netip.Addr
+	lastWrite, lastHeartbeat time.Time
 }
 
 func (s *Server) newUnit(cfg Unit) *unit {
 	u := &unit{
 		server:   s,
 		station:  cfg.Station,
-		requests: map[*part]watchedRequest{},
+		requests: map[*partRequest]watchedRequest{},
 	}
 	u.registers.format = cfg.Format
 	return u
@@ -141,7 +142,7 @@ func (u *unit) subject() string { return "PLC of " + u.station.Name().String() }
 func (u *unit) heartbeatStopped() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return !u.heartbeat.IsZero() && time.Since(u.heartbeat) > silence
+	return !u.lastHeartbeat.IsZero() && time.Since(u.lastHeartbeat) > silenceTimeout
 }
 
 func (u *unit) write(host netip.Addr, address int, values []uint16) (err error) {
@@ -154,7 +155,7 @@ func (u *unit) write(host netip.Addr, address int, values []uint16) (err error) 
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if host != u.writer {
-		if time.Since(u.wrote) < silence {
+		if time.Since(u.lastWrite) < silenceTimeout {
 			problem = fmt.Sprintf(
 				"%s wrote while %s controls the station: give each PLC its own unit id",
 				host,
@@ -165,12 +166,12 @@ func (u *unit) write(host netip.Addr, address int, values []uint16) (err error) 
 		u.registers.serialKnown = false
 	}
 	u.writer = host
-	u.wrote = time.Now()
+	u.lastWrite = time.Now()
 	before := u.registers.holding
 	p := u.registers.write(address, values)
 	after := u.registers.holding
 	if after[HoldingHeartbeat] != before[HoldingHeartbeat] {
-		u.heartbeat = u.wrote
+		u.lastHeartbeat = u.lastWrite
 	}
 	for old, request := range u.requests {
 		if !u.registers.holds(old) {
@@ -181,14 +182,14 @@ func (u *unit) write(host netip.Addr, address int, values []uint16) (err error) 
 	}
 	if p != nil {
 		u.arm(p)
-		if text := cmp.Or(p.misuse, p.warning); text != "" {
+		if text := cmp.Or(p.protocolError, p.warning); text != "" {
 			problem = fmt.Sprintf("request %d: %s", p.number, text)
 		}
 	}
-	u.numbered = u.numbered || address <= HoldingRequest && address+len(values) > HoldingRequest
-	// Only a change counts: a cyclic write still holds the number when it is used again.
+	u.numberWritten = u.numberWritten || address <= HoldingRequest && address+len(values) > HoldingRequest
+	// Withdraw is edge-triggered: a cyclic write may still carry an old number when that number is used again.
 	if number := after[HoldingWithdraw]; number != before[HoldingWithdraw] {
-		if request, found := u.requests[u.registers.numbered(number)]; found {
+		if request, found := u.requests[u.registers.byNumber(number)]; found {
 			request.Withdraw()
 		}
 	}
@@ -196,27 +197,27 @@ func (u *unit) write(host netip.Addr, address int, values []uint16) (err error) 
 }
 
 // submit makes the request of a part. It is called under mu.
-func (u *unit) submit(p *part) (*arming.Request, error) {
-	ask := inspection.ArmRequest{Serial: p.serial, Number: p.number}
-	// The part still comes, and its image must not go to a neighbour.
-	if inspection.ValidName("serial", ask.Serial) != nil {
-		ask.Serial = ""
+func (u *unit) submit(p *partRequest) (*arming.Request, error) {
+	req := inspection.ArmRequest{Serial: p.serial, Number: p.number}
+	// Arm even with an invalid serial: the part still arrives, and its image must not be assigned to a neighbour.
+	if inspection.ValidName("serial", req.Serial) != nil {
+		req.Serial = ""
 	}
-	if !u.numbered {
-		// Where the store cannot tell, it counts as new: at worst that is a missed trigger.
-		if repeats, err := u.station.Repeats(u.server.ctx, ask); err == nil && repeats {
+	if !u.numberWritten {
+		// After a store error the request counts as new. At worst that causes a missed trigger.
+		if repeats, err := u.station.IsRepeat(u.server.ctx, req); err == nil && repeats {
 			return nil, errors.New("it was made before the node started, and is not armed again: use the next number")
 		}
 	}
-	return u.station.Arm(ask)
+	return u.station.Arm(req)
 }
 
 // arm submits a request and keeps its slot current. It is called under mu.
-func (u *unit) arm(p *part) {
+func (u *unit) arm(p *partRequest) {
 	request, err := u.submit(p)
 	undetermined := inspection.ArmState{Phase: inspection.ArmDecided}
 	if err != nil {
-		p.misuse = err.Error()
+		p.protocolError = err.Error()
 		u.registers.update(p, undetermined, false)
 		return
 	}
@@ -228,7 +229,7 @@ func (u *unit) arm(p *part) {
 		u.registers.update(p, state, request.Armed())
 	}
 	u.server.spawn(func() {
-		defer update(undetermined) // a slot that nobody keeps current must not say OK
+		defer update(undetermined) // a slot that is no longer updated must not show OK
 		for state := range request.States(ctx) {
 			update(state)
 		}

@@ -18,7 +18,7 @@ const (
 	writeMultipleRegisters     = 16
 	readWriteMultipleRegisters = 23
 
-	exceptionFlag = 0x80 // set in the function code of a refusal
+	exceptionFlag = 0x80 // set in the function code of an exception response
 )
 
 const (
@@ -27,7 +27,7 @@ const (
 	spanSize        = 4   // bytes: address and quantity
 )
 
-// exception is a refusal that the client is told by its code.
+// exception is a Modbus exception code.
 type exception uint8
 
 const (
@@ -152,7 +152,7 @@ func responsePDU(request []byte, values []uint16, err error) []byte {
 		errors.As(err, &code)
 		return []byte{function | exceptionFlag, byte(code)}
 	}
-	if len(values) == 0 { // a write is confirmed by its own beginning
+	if len(values) == 0 { // the response to a write echoes the start of the request
 		return request[:1+spanSize]
 	}
 	pdu := []byte{function, byte(2 * len(values))}

@@ -46,15 +46,15 @@ const (
 	FlagError
 )
 
-// part is one request of the PLC. Its identity tells it from an earlier request with the same number.
-type part struct {
-	number uint16
-	order  uint64
-	serial string
-	misuse string // why its slot never says OK
-	state  inspection.ArmState
+// partRequest is one request of the PLC. Requests are compared by pointer, because numbers are reused.
+type partRequest struct {
+	number        uint16
+	order         uint64
+	serial        string
+	protocolError string // the PLC's mistake; if set, the slot never shows OK
+	state         inspection.ArmState
 
-	warning string // a doubt about its serial that rejects no part
+	warning string // about the serial's format; it does not reject the part
 }
 
 // registers is the memory of one station: a pure state machine that turns writes into requests, and their states into
@@ -65,14 +65,14 @@ type registers struct {
 
 	holding     [HoldingCount]uint16
 	serialKnown bool // the serial was written since the node started, and by the PLC that is in control
-	slots       [Slots]*part
-	last, armed *part
+	slots       [Slots]*partRequest
+	last, armed *partRequest
 	requests    uint64
 	parts, ng   uint32
 }
 
 // write stores holding registers, which must be in range. It returns the request that they make, or nil.
-func (r *registers) write(address int, values []uint16) *part {
+func (r *registers) write(address int, values []uint16) *partRequest {
 	copy(r.holding[address:], values)
 	r.serialKnown = r.serialKnown || address == HoldingSerial
 	if address > HoldingRequest || address+len(values) <= HoldingRequest {
@@ -80,7 +80,7 @@ func (r *registers) write(address int, values []uint16) *part {
 	}
 	raw := r.serialBytes()
 	serial, serialErr := r.format.decode(raw)
-	p := &part{
+	p := &partRequest{
 		number: r.holding[HoldingRequest],
 		order:  r.requests,
 		serial: serial,
@@ -99,11 +99,13 @@ func (r *registers) write(address int, values []uint16) *part {
 	slot := int(p.number % Slots)
 	switch old := r.slots[slot]; {
 	case old != nil && old.number == p.number: // either part may be the one at the gate
-		p.misuse = "the number was used for two parts: change serial and number together, and write 0 after a restart"
+		p.protocolError = "the number was used for two parts: change serial and number together, " +
+			"and write 0 after a restart"
 	case !r.serialKnown:
-		p.misuse = "no serial was written: write registers 0 to 32 in one request, with zeros for a part without a serial"
+		p.protocolError = "no serial was written: write registers 0 to 32 in one request, " +
+			"with zeros for a part without a serial"
 	case serialErr != nil:
-		p.misuse = serialErr.Error()
+		p.protocolError = serialErr.Error()
 	}
 	p.warning = r.formatCheck.observe(r.format, raw)
 	if r.armed != nil && r.armed.number == p.number {
@@ -123,15 +125,15 @@ func (r *registers) serialBytes() []byte {
 	return r.format.unpack(r.holding[HoldingSerial:HoldingRequest])
 }
 
-func (r *registers) replace(slot int, p *part) {
+func (r *registers) replace(slot int, p *partRequest) {
 	if old := r.slots[slot]; old != nil { // if it has no verdict, it counts as NG
 		r.update(old, inspection.ArmState{Phase: inspection.ArmDecided}, false)
 	}
 	r.slots[slot] = p
 }
 
-// numbered returns the request with a number, or nil if no slot has it.
-func (r *registers) numbered(number uint16) *part {
+// byNumber returns the request with a number, or nil if no slot has it.
+func (r *registers) byNumber(number uint16) *partRequest {
 	if p := r.slots[number%Slots]; p != nil && p.number == number {
 		return p
 	}
@@ -139,17 +141,17 @@ func (r *registers) numbered(number uint16) *part {
 }
 
 // holds reports whether a request still has its slot.
-func (r *registers) holds(p *part) bool { return r.slots[p.number%Slots] == p }
+func (r *registers) holds(p *partRequest) bool { return r.slots[p.number%Slots] == p }
 
 // update takes the new state of a request. armed says whether the station is or was armed for it.
-func (r *registers) update(p *part, state inspection.ArmState, armed bool) {
+func (r *registers) update(p *partRequest, state inspection.ArmState, armed bool) {
 	if !r.holds(p) {
 		return
 	}
 	if armed && (r.armed == nil || r.armed.order < p.order) {
 		r.armed = p
 	}
-	if p.misuse != "" {
+	if p.protocolError != "" {
 		state = inspection.ArmState{Phase: state.Phase}
 	}
 	if state.Phase == inspection.ArmDecided && p.state.Phase != inspection.ArmDecided {

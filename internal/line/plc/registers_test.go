@@ -28,8 +28,8 @@ func (r *registers) slot(n uint16) [SlotSize]uint16 {
 func TestSlotIsOKOnlyForPartWithItsNumber(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var r registers
-		var all, sinceReset []*part
-		good := map[*part]bool{}
+		var all, sinceReset []*partRequest
+		good := map[*partRequest]bool{}
 		t.Repeat(map[string]func(*rapid.T){
 			"write": func(t *rapid.T) {
 				n := rapid.SampledFrom([]uint16{1, 2, 9, 7, 65535, 0}).Draw(t, "number")
@@ -59,7 +59,7 @@ func TestSlotIsOKOnlyForPartWithItsNumber(t *testing.T) {
 				for i := range uint16(Slots) {
 					own := slices.DeleteFunc(
 						slices.Clone(sinceReset),
-						func(p *part) bool { return p.number%Slots != i },
+						func(p *partRequest) bool { return p.number%Slots != i },
 					)
 					want := len(own) > 0 && good[own[0]] && (len(own) == 1 || own[1].number != own[0].number)
 					got := r.slot(i)
@@ -99,8 +99,8 @@ func FuzzSerialRegisters(f *testing.F) {
 	f.Add("\xff")
 	f.Fuzz(func(t *testing.T, serial string) {
 		p := new(registers).write(0, block(serial[:min(len(serial), 64)], 1))
-		if err := inspection.ValidName("serial", p.serial); (err == nil) != (p.misuse == "") {
-			t.Errorf("serial %q: %v, misuse %q", p.serial, err, p.misuse)
+		if err := inspection.ValidName("serial", p.serial); (err == nil) != (p.protocolError == "") {
+			t.Errorf("serial %q: %v, misuse %q", p.serial, err, p.protocolError)
 		}
 	})
 }

@@ -19,7 +19,8 @@ type StringFormat struct {
 
 const (
 	s7HeaderSize = 2
-	// swappedRunLimit steps of a counter include a carry, which tells swapped digits from a fixed last character.
+	// swappedRunLimit consecutive increments include a decimal carry. Only a carry distinguishes swapped digits from a
+	// constant last character.
 	swappedRunLimit = 10
 )
 
@@ -36,7 +37,8 @@ func (f StringFormat) unpack(registers []uint16) []byte {
 	return raw
 }
 
-// decode returns the serial in the unpacked serial registers. PLCs leave the rest of a longer string behind its end.
+// decode returns the serial in the unpacked serial registers. It ignores the bytes after the end, where PLCs leave the
+// remains of a longer string.
 func (f StringFormat) decode(raw []byte) (string, error) {
 	text, _, _ := bytes.Cut(raw, []byte{0})
 	if f.S7Header {
@@ -57,8 +59,8 @@ func (f StringFormat) decode(raw []byte) (string, error) {
 	return serial, nil
 }
 
-// formatCheck looks for signs that a PLC's strings have another format than the configured one. No sign is proof, so
-// they cause a warning and reject no part.
+// formatCheck uses heuristics to detect that a PLC's string format differs from the configured one. They can be wrong,
+// so they only cause a warning and reject no part.
 type formatCheck struct {
 	previous   [2 * serialRegisters]byte // of the last request
 	swappedRun int                       // requests in a row that count up by one when their bytes are swapped
@@ -82,8 +84,8 @@ func (c *formatCheck) observe(format StringFormat, raw []byte) string {
 	} else {
 		c.swappedRun = 0
 	}
-	// A swapped string of odd length has its last character behind the NUL. The rest of a longer string stands there
-	// too, but that does not change.
+	// In a swapped string of odd length, the last character follows the NUL. So may the remains of a longer string, but
+	// those do not change between requests.
 	lostCharacter := end%2 == 0 && end < len(raw) && raw[end+1] > ' ' && raw[end+1] != previous[end+1]
 	if !lostCharacter && c.swappedRun < swappedRunLimit {
 		return ""

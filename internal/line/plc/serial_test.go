@@ -38,7 +38,7 @@ func TestSerialsAreReadInTheStationsFormat(t *testing.T) {
 		r := registers{format: c.format}
 		r.write(HoldingSerial, c.values)
 		p := r.write(HoldingRequest, []uint16{1})
-		rightMisuse := strings.Contains(p.misuse, c.misuse) && (c.misuse == "") == (p.misuse == "")
+		rightMisuse := strings.Contains(p.protocolError, c.misuse) && (c.misuse == "") == (p.protocolError == "")
 		if p.serial != c.want || p.warning != "" || !rightMisuse {
 			t.Errorf("%s: got %+v, want serial %q and misuse %q", name, *p, c.want, c.misuse)
 		}

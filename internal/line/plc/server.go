@@ -25,8 +25,8 @@ type Config struct {
 
 	Modbus string                            // host:port; empty: off
 	Units  map[uint8]Unit                    // by unit id
-	Ready  func(line, station string) bool   // must not wait
-	Alarms func(line, station string) uint16 // must not wait
+	Ready  func(line, station string) bool   // must not block
+	Alarms func(line, station string) uint16 // must not block
 
 	Text      map[string]*arming.Station // by host:port
 	Templates Templates
@@ -42,7 +42,7 @@ type Unit struct {
 func ParseAllow(list []string) (allow []netip.Prefix, _ error) {
 	for _, s := range list {
 		prefix, err := netip.ParsePrefix(s)
-		if addr, notAddr := netip.ParseAddr(s); notAddr == nil {
+		if addr, addrErr := netip.ParseAddr(s); addrErr == nil {
 			prefix, err = addr.Unmap().Prefix(addr.Unmap().BitLen())
 		}
 		if err != nil {
@@ -163,7 +163,7 @@ func (s *Server) spawn(f func()) bool {
 		return false
 	}
 	s.work.Go(func() {
-		_ = s.guard(func() error {
+		_ = s.catchPanic(func() error {
 			f()
 			return nil
 		})
@@ -171,8 +171,8 @@ func (s *Server) spawn(f func()) bool {
 	return true
 }
 
-// guard is inspection.Guard, and logs a panic.
-func (s *Server) guard(f func() error) error {
+// catchPanic is inspection.CatchPanic, and also logs the panic.
+func (s *Server) catchPanic(f func() error) error {
 	err := inspection.CatchPanic(f)
 	if stack := inspection.PanicStack(err); stack != "" {
 		s.log.Error("a PLC request caused a panic; please report it", "err", err, "stack", stack)

@@ -142,11 +142,11 @@ func TestSecondPLCTakesOverOnlyFromASilentOne(t *testing.T) {
 	first := netip.MustParseAddr("127.0.0.2")
 	second := netip.MustParseAddr("127.0.0.3")
 	must(t, u.write(first, 0, append(block("A", 0), 1)))
-	u.wrote = u.wrote.Add(waitTimeout)
+	u.lastWrite = u.lastWrite.Add(waitTimeout)
 	if err := u.write(second, HoldingRequest, []uint16{1}); !errors.Is(err, errServerDeviceBusy) {
 		t.Fatalf("got %v, want busy", err)
 	}
-	u.wrote, u.heartbeat = time.Now().Add(-silence), u.heartbeat.Add(-silence)
+	u.lastWrite, u.lastHeartbeat = time.Now().Add(-silenceTimeout), u.lastHeartbeat.Add(-silenceTimeout)
 	must(t, u.write(second, HoldingRequest, []uint16{1}))
 	f.await(InputArmed, 1)
 	f.Trigger(inspection.Pass)

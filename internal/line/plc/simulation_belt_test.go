@@ -40,8 +40,8 @@ type outcome struct {
 	log                        string
 }
 
-// shot is an image that the camera keeps until it is recorded.
-type shot struct {
+// capturedImage is an image that the camera keeps until it is recorded.
+type capturedImage struct {
 	job         inspection.Job
 	verdict     inspection.Verdict
 	of          *visit // nil: the empty belt
@@ -62,7 +62,7 @@ type belt struct {
 	visits  []*visit // by cycle
 	faulty  map[int]bool
 	holding [HoldingCount]uint16
-	shots   []shot
+	spool   []capturedImage
 	seq     uint64
 
 	downUntil, fullUntil, stalledUntil int // ticks
@@ -246,7 +246,7 @@ func (b *belt) request(v *visit) {
 	if v.ownSerial {
 		copy(b.holding[:], block(v.part.serial, 0))
 	} else {
-		b.visits[b.now()-1].part.confused = true
+		b.visits[b.now()-1].part.serialReused = true
 	}
 	b.holding[HoldingRequest] = v.number
 	if !b.node.up() {
@@ -291,7 +291,7 @@ func (b *belt) expose(v, shows *visit) {
 			continue
 		}
 		b.seq++
-		s := shot{verdict: inspection.Pass, of: shows, side: side, taken: time.Now()}
+		s := capturedImage{verdict: inspection.Pass, of: shows, side: side, taken: time.Now()}
 		s.lost = v.Fault == lostImage && i == 0
 		key := inspection.FrameKey{Line: simulatedLine, Station: simulatedStation, Camera: "c", Session: "1"}
 		key.Seq = b.seq
@@ -306,11 +306,11 @@ func (b *belt) expose(v, shows *visit) {
 			},
 		}
 		if shows != nil && !s.lost {
-			s.verdict = v.part.sides[side].look(v.Lucky)
+			s.verdict = v.part.sides[side].modelVerdict(v.Overlooks)
 			v.part.sides[side].awaitsRetest = false
 			v.images++
 		}
-		b.shots = append(b.shots, s)
+		b.spool = append(b.spool, s)
 	}
 }
 
@@ -319,10 +319,10 @@ func (b *belt) deliver() {
 	if !b.node.up() || b.tick < b.stalledUntil {
 		return
 	}
-	var kept []shot
-	for i, s := range b.shots {
+	var kept []capturedImage
+	for i, s := range b.spool {
 		if s.seen.After(time.Now()) {
-			kept = append(kept, b.shots[i:]...)
+			kept = append(kept, b.spool[i:]...)
 			break
 		}
 		if err := b.send(s); errors.Is(err, inspection.ErrDiskFull) {
@@ -331,10 +331,10 @@ func (b *belt) deliver() {
 			must(b.t, err)
 		}
 	}
-	b.shots = kept
+	b.spool = kept
 }
 
-func (b *belt) send(s shot) error {
+func (b *belt) send(s capturedImage) error {
 	if s.lost {
 		return b.node.lose(s.job)
 	}
@@ -366,7 +366,7 @@ func (b *belt) applyOperatorAction(c cycle) {
 	_, err := b.node.store.CloseParts(ctx)
 	must(b.t, err)
 	p := b.pick(c.Target, b.now())
-	if p == nil || p.first == "" || len(b.shots) > 0 {
+	if p == nil || p.first == "" || len(b.spool) > 0 {
 		return
 	}
 	kind, decides := p.decision()

@@ -177,7 +177,7 @@ func (n *simulatedNode) lose(job inspection.Job) error {
 		Recipe: job.Frame.Recipe,
 		Part:   &spec,
 	}
-	if err := n.station.Lose(n.t.Context(), drop).Prepare(n.t.Context()); err != nil {
+	if err := n.station.NoteDrop(n.t.Context(), drop).Prepare(n.t.Context()); err != nil {
 		return err
 	}
 	return n.Commit(n.t.Context(), []inspection.Entry{{Key: key, Drop: &drop}})

@@ -8,20 +8,20 @@ import (
 
 var sideNames = [...]string{"top", "bottom"}
 
-// oraclePart is what really is the case with a part. The oracle reads nothing from the node but which of its images a
-// model has judged, and which decisions were accepted.
+// oraclePart is the ground truth of a part. The oracle reads only two things from the node: which images a model has
+// judged, and which decisions were accepted.
 type oraclePart struct {
 	serial string
 	sides  [len(sideNames)]oracleSide
 	held   bool
 
-	first    inspection.ResultID // an image of its first run that a model judged whole
-	firstOf  []int               // the sides of that run
-	newest   *visit              // the last one that the node was told of, and could record
-	visits   int
-	lastSeen int // the cycle of its last visit
-	repaired bool
-	confused bool // another part was inspected under its serial
+	first        inspection.ResultID // an image of its first run that a model judged whole
+	firstOf      []int               // the sides of that run
+	newest       *visit              // the last one that the node received and could record
+	visits       int
+	lastSeen     int // the cycle of its last visit
+	repaired     bool
+	serialReused bool // another part was inspected under its serial
 }
 
 type oracleSide struct {
@@ -43,7 +43,7 @@ type visit struct {
 	ownSerial  bool // the request has the part's serial
 	images     int  // taken of this part, and not lost
 	judged     int  // of those, by a model
-	mustPass   bool // nothing speaks against it but mishaps
+	mustPass   bool // it must pass unless a fault is injected
 }
 
 // rejectReason returns why a part must not pass after a visit, or nothing.
@@ -71,7 +71,7 @@ func (p *oraclePart) rejectReason(v *visit) string {
 
 // shouldPass reports whether the rules let the part pass when it is inspected now.
 func (p *oraclePart) shouldPass(of product) bool {
-	if p.held || p.confused || p.repaired && of == oneSidePerRun { // the repaired side may not have passed yet
+	if p.held || p.serialReused || p.repaired && of == oneSidePerRun { // the repaired side may not have passed yet
 		return false
 	}
 	return !slices.ContainsFunc(p.sides[:], func(s oracleSide) bool { return s.flaw != noFlaw || s.needsRepair() })
@@ -93,9 +93,9 @@ func (v *visit) noteJudged(id inspection.ResultID, side int, verdict inspection.
 
 func (s oracleSide) needsRepair() bool { return s.called || s.judgedBad }
 
-// look returns the model's verdict on an image of a side.
-func (s oracleSide) look(lucky bool) inspection.Verdict {
-	if s.flaw == falseCall || s.flaw == defect && !(lucky && s.called) {
+// modelVerdict returns the model's verdict on an image of a side.
+func (s oracleSide) modelVerdict(overlooks bool) inspection.Verdict {
+	if s.flaw == falseCall || s.flaw == defect && !(overlooks && s.called) {
 		return inspection.Fail
 	}
 	return inspection.Pass

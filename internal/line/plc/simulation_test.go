@@ -69,11 +69,11 @@ const (
 
 // cycle is one position of the belt. Times are in ticks.
 type cycle struct {
-	Again   int  // 0: a new part; else it selects an earlier one
-	Flaw    flaw // of a new part
-	Side    int  // of that flaw, and the one that faces the camera where a run shows only one
-	Lucky   bool // the model overlooks a defect that it has called before
-	Latency int  // from the trigger until the image arrives
+	Again     int  // 0: a new part; else it selects an earlier one
+	Flaw      flaw // of a new part
+	Side      int  // of that flaw, and the one that faces the camera where a run shows only one
+	Overlooks bool // the model overlooks a defect that it has called before
+	Latency   int  // from the trigger until the image arrives
 
 	Fault         injectedFault
 	Begin, Length int // of an outage
@@ -93,8 +93,8 @@ type scenario struct {
 	Cycles    []cycle
 }
 
-// scenarios draws lines that each have only some of the given mishaps, so that these meet often.
-func scenarios(mishaps []injectedFault) *rapid.Generator[scenario] {
+// scenarios draws lines that each have only some of the given faults, so that these meet often.
+func scenarios(faults []injectedFault) *rapid.Generator[scenario] {
 	return rapid.Custom(func(t *rapid.T) scenario {
 		milliseconds := rapid.SampledFrom([]int{300, 500, 1000, 1700, 2000, 2500, 10_000}).Draw(t, "cycle time")
 		s := scenario{
@@ -107,27 +107,27 @@ func scenarios(mishaps []injectedFault) *rapid.Generator[scenario] {
 		}
 		// The guide says that a node cannot protect a line that neither waits for armed nor states exposures.
 		s.Sensor = !s.Files && rapid.Bool().Draw(t, "sensor")
-		choice := rapid.SliceOfN(rapid.SampledFrom(mishaps), 1, 4).Draw(t, "mishaps")
-		oneIn := rapid.SampledFrom([]int{8, 4, 2}).Draw(t, "mishap in one of")
+		choice := rapid.SliceOfN(rapid.SampledFrom(faults), 1, 4).Draw(t, "faults")
+		oneIn := rapid.SampledFrom([]int{8, 4, 2}).Draw(t, "fault in one of")
 		length := min(24, int(2*time.Minute/s.CycleTime)) // slots are checked twice a second, which takes real time
 		s.Cycles = rapid.SliceOfN(cycles(choice, oneIn), length, length).Draw(t, "cycles")
 		return s
 	})
 }
 
-func cycles(mishaps []injectedFault, oneIn int) *rapid.Generator[cycle] {
+func cycles(faults []injectedFault, oneIn int) *rapid.Generator[cycle] {
 	return rapid.Custom(func(t *rapid.T) cycle {
 		c := cycle{
-			Again:   max(0, rapid.IntRange(-4, 4).Draw(t, "again")),
-			Flaw:    rapid.SampledFrom([]flaw{noFlaw, defect, noFlaw, hiddenDefect, falseCall}).Draw(t, "flaw"),
-			Side:    rapid.IntRange(0, 1).Draw(t, "side"),
-			Lucky:   rapid.Bool().Draw(t, "lucky"),
-			Latency: rapid.IntRange(1, maxLatency).Draw(t, "latency"),
-			Action:  rapid.SampledFrom([]action{noAction, repair, inspect, failedRepair, hold}).Draw(t, "action"),
-			Target:  rapid.IntRange(0, 3).Draw(t, "target"),
+			Again:     max(0, rapid.IntRange(-4, 4).Draw(t, "again")),
+			Flaw:      rapid.SampledFrom([]flaw{noFlaw, defect, noFlaw, hiddenDefect, falseCall}).Draw(t, "flaw"),
+			Side:      rapid.IntRange(0, 1).Draw(t, "side"),
+			Overlooks: rapid.Bool().Draw(t, "overlooks"),
+			Latency:   rapid.IntRange(1, maxLatency).Draw(t, "latency"),
+			Action:    rapid.SampledFrom([]action{noAction, repair, inspect, failedRepair, hold}).Draw(t, "action"),
+			Target:    rapid.IntRange(0, 3).Draw(t, "target"),
 		}
-		if rapid.IntRange(1, oneIn).Draw(t, "mishap") == oneIn {
-			c.Fault = rapid.SampledFrom(mishaps).Draw(t, "kind")
+		if rapid.IntRange(1, oneIn).Draw(t, "fault") == oneIn {
+			c.Fault = rapid.SampledFrom(faults).Draw(t, "kind")
 			c.Begin = rapid.IntRange(0, ticksPerCycle-1).Draw(t, "begin")
 			c.Length = rapid.IntRange(1, 3*ticksPerCycle/2).Draw(t, "length")
 		}

@@ -56,7 +56,7 @@ func (t Templates) Validate() error {
 	return nil
 }
 
-// fill replaces in one pass, so that a serial cannot bring a placeholder in.
+// fill substitutes the placeholders in one pass, so that a serial cannot inject a placeholder.
 func fill(template string, pairs ...string) string {
 	return strings.NewReplacer(pairs...).Replace(template)
 }

@@ -42,7 +42,8 @@ type session struct {
 	answered chan struct{} // closed when all requests so far have their result
 }
 
-// serve leaves requests armed when the connection ends: their images may be in flight, and ASK gets the verdict.
+// serve executes the commands of a connection. Requests stay armed when it ends: their images may be in flight, and the
+// client can get the verdict with ASK.
 func (c *session) serve(ctx context.Context) {
 	c.answered = make(chan struct{})
 	close(c.answered)
@@ -50,20 +51,20 @@ func (c *session) serve(ctx context.Context) {
 	lines.Buffer(nil, maxLine)
 	lines.Split(splitLines)
 	for lines.Scan() {
-		// any web page on an allowed host could send commands as the body
+		// Refuse HTTP: any web page opened on an allowed host could send commands as a request body.
 		if strings.HasPrefix(lines.Text(), "POST /") {
 			return
 		}
 		verb, serial, err := parseCommand(lines.Text())
 		switch verb {
 		case "TRIG":
-			err = c.trigger(ctx, serial)
+			err = c.handleTrigger(ctx, serial)
 		case "WITHDRAW": // the request's RESULT is its answer
 			if !c.station.WithdrawSerial(serial) {
 				err = errors.New("this node has no request with that serial: withdraw only after TRIG")
 			}
 		case "ASK":
-			c.ask(ctx, serial)
+			c.handleAsk(ctx, serial)
 		}
 		if err != nil {
 			c.send(c.server.cfg.Templates.Error, "{reason}", err.Error())
@@ -88,7 +89,7 @@ func splitLines(data []byte, _ bool) (advance int, line []byte, _ error) {
 	return 0, nil, nil
 }
 
-// parseCommand returns an empty verb for an empty line, and with an error.
+// parseCommand splits a line into verb and serial. The verb is empty for an empty line, and after an error.
 func parseCommand(line string) (verb, serial string, _ error) {
 	verb, serial, _ = strings.Cut(strings.Trim(line, " \x00"), " ") // PLCs pad fixed-size buffers
 	verb = strings.ToUpper(verb)
@@ -107,13 +108,13 @@ func (c *session) send(template string, pairs ...string) {
 	if err == nil {
 		_, err = io.WriteString(c.conn, fill(template, pairs...)+c.server.cfg.Templates.LineEnd)
 	}
-	if err != nil { // after a lost answer, the next one would be taken for it
+	if err != nil { // the client would mistake the next answer for the lost one
 		_ = c.conn.Close()
 	}
 }
 
-// trigger sends exactly one result per request, in the order of the requests.
-func (c *session) trigger(ctx context.Context, serial string) error {
+// handleTrigger arms the station. It sends exactly one result per request, in the order of the requests.
+func (c *session) handleTrigger(ctx context.Context, serial string) error {
 	request, err := c.station.Arm(inspection.ArmRequest{Serial: serial})
 	if err != nil {
 		return err
@@ -149,7 +150,7 @@ func await(ctx context.Context, request *arming.Request, phase inspection.ArmPha
 	return inspection.ArmState{}
 }
 
-func (c *session) ask(ctx context.Context, serial string) {
+func (c *session) handleAsk(ctx context.Context, serial string) {
 	answer := inspection.InterlockResult{Refusal: "UNAVAILABLE"}
 	switch latest, err := c.station.LatestRun(ctx, serial); {
 	case err == nil:

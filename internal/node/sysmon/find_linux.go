@@ -17,18 +17,18 @@ import (
 )
 
 const (
-	// searchTime limits the search for sysmon, which usually takes milliseconds.
-	searchTime = time.Second
+	// searchTimeout limits the search for sysmon, which usually takes milliseconds.
+	searchTimeout = time.Second
 	// minSleeps is how often sysmon must be seen in nanosleep.
 	minSleeps = 20
 )
 
-// find returns the id of the sysmon thread: the oldest that calls nanosleep while a goroutine is busy. Worker
+// findSysmon returns the id of the sysmon thread: the oldest that calls nanosleep while a goroutine is busy. Worker
 // threads also call it occasionally, but are younger. Threads of C libraries such as OpenBLAS may be older, but use
 // other calls.
-func find() (int, error) {
+func findSysmon() (int, error) {
 	sleeps := map[int]int{}
-	for until := time.Now().Add(searchTime); time.Now().Before(until); {
+	for until := time.Now().Add(searchTimeout); time.Now().Before(until); {
 		if err := countSleeps(sleeps); err != nil {
 			return 0, err
 		}
@@ -37,19 +37,19 @@ func find() (int, error) {
 		}
 		oldest := slices.MinFunc(
 			slices.Collect(maps.Keys(sleeps)),
-			func(a, b int) int { return cmp.Compare(age(a), age(b)) },
+			func(a, b int) int { return cmp.Compare(startOrder(a), startOrder(b)) },
 		)
 		if sleeps[oldest] >= minSleeps {
 			return oldest, nil
 		}
 	}
-	return 0, fmt.Errorf("no thread was seen in nanosleep %d times within %v", minSleeps, searchTime)
+	return 0, fmt.Errorf("no thread was seen in nanosleep %d times within %v", minSleeps, searchTimeout)
 }
 
-// age orders threads by when they were started. Thread ids wrap around, so a negative difference sorts last.
-func age(thread int) uint32 {
-	return uint32(thread - os.Getpid())
-} //nolint:gosec // wraps as meant
+// startOrder orders threads by when they were started. Thread ids wrap around, so a negative difference sorts last.
+func startOrder(thread int) uint32 {
+	return uint32(thread - os.Getpid()) //nolint:gosec // the wraparound is intended
+}
 
 // countSleeps increments the count of each thread that is in nanosleep, except the main thread.
 func countSleeps(sleeps map[int]int) error {

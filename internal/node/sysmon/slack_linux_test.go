@@ -36,9 +36,8 @@ func unprivileged(f func() error) error {
 	return <-done
 }
 
-// The one thread that is slowed down must be the monitor, which runs Go's sysmon alone: a worker whose timers are late
-// would be late with answers. It is identified by what it does. Its age says nothing: OpenBLAS starts threads before
-// Go's runtime.
+// Only sysmon may get the slack: a worker thread with late timers would delay answers. The test identifies sysmon by
+// its nanosleep calls and not by its age, because OpenBLAS starts threads before the Go runtime does.
 func TestOnlySysmonGetsTheSlackAndNoPrivilegeIsNeeded(t *testing.T) {
 	if _, err := os.ReadFile("/proc/self/syscall"); err != nil {
 		t.Skipf("the kernel does not say what a thread waits for: %v", err)
@@ -64,8 +63,8 @@ func TestOnlySysmonGetsTheSlackAndNoPrivilegeIsNeeded(t *testing.T) {
 	if len(slowed) != 1 {
 		t.Fatalf("threads %v have the slack, want one", slowed)
 	}
-	waits, naps := 0, 0
-	// this goroutine works: the monitor naps
+	waits, sleeps := 0, 0
+	// While this goroutine is busy, sysmon is mostly in nanosleep.
 	for until := time.Now().Add(time.Minute); waits < 200 && time.Now().Before(until); {
 		call, err := os.ReadFile("/proc/self/task/" + slowed[0] + "/syscall")
 		if err != nil {
@@ -76,14 +75,14 @@ func TestOnlySysmonGetsTheSlackAndNoPrivilegeIsNeeded(t *testing.T) {
 			waits++
 		}
 		if number == strconv.Itoa(syscall.SYS_NANOSLEEP) {
-			naps++
+			sleeps++
 		}
 	}
-	if naps <= waits/2 {
+	if sleeps <= waits/2 {
 		t.Errorf(
-			"thread %s napped in %d of %d looks while a goroutine worked: it is not Go's monitor",
+			"thread %s was in nanosleep in %d of %d samples while a goroutine was busy: it is not sysmon",
 			slowed[0],
-			naps,
+			sleeps,
 			waits,
 		)
 	}

@@ -301,7 +301,7 @@ func (st *stream) receiveDropped(m *assayv1.Dropped) error {
 		spec := recipe.PartSpec()
 		d.Part = &spec
 	}
-	armed := st.armedStation().Lose(st.ctx, d)
+	armed := st.armedStation().NoteDrop(st.ctx, d)
 	slots := st.svc.reportSlots
 	if d.First != d.Last { // its commit may read thousands of results, so no group commit gets two of them
 		slots = st.svc.rangeSlot

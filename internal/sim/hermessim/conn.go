@@ -28,7 +28,7 @@ func newConn(socket net.Conn, self hermes.Side) *conn {
 }
 
 func (c *conn) sendServiceDescription() error {
-	m := hermes.Describe("simulated "+c.self.String(), 1)
+	m := hermes.NewServiceDescription("simulated "+c.self.String(), 1)
 	m.Children = []hermes.Message{{Name: "SupportedFeatures"}}
 	return c.send(m)
 }

@@ -48,7 +48,7 @@ func TestPLCRepeatsExpiredRequest(t *testing.T) {
 	must(t, err)
 	go func() { // a fault, while the PLC's request waits
 		for waits := false; !waits && ctx.Err() == nil; <-time.After(time.Millisecond) {
-			waits, _ = line.Station.Repeats(ctx, inspection.ArmRequest{Serial: "A", Number: 1})
+			waits, _ = line.Station.IsRepeat(ctx, inspection.ArmRequest{Serial: "A", Number: 1})
 		}
 		before.Withdraw()
 	}()

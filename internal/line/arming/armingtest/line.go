@@ -58,7 +58,8 @@ func (l *Line) Restart(timeout time.Duration) {
 		defer close(done)
 		stations.Run(ctx)
 	}()
-	l.Station, l.stop = stations.Station("l", "s"), func() {
+	l.Station = stations.Station("l", "s")
+	l.stop = func() {
 		cancel()
 		<-done
 	}

@@ -34,17 +34,17 @@ type Bridge struct {
 	abort    context.CancelCauseFunc
 	waiting  atomic.Pointer[hermes.Waiting]
 
-	// The loop owns all that follows.
+	// Only the event loop accesses the fields below.
 	lane      *hermes.Lane
 	saved     *hermes.Board
 	conns     [2]net.Conn
-	next      *candidate
+	pending   *pendingConn
 	dialing   bool
 	dialed    time.Time
 	dialError string
 	inspector *inspector
 	motion    hermes.Motion
-	stopMove  context.CancelFunc // nil while the conveyor stands
+	stopMove  context.CancelFunc // nil while the conveyor is stopped
 }
 
 // New validates cfg, reads the state file and listens. The caller must call Run, and closes node afterwards.
@@ -61,7 +61,7 @@ func New(cfg Config, node *grpc.ClientConn, log *slog.Logger) (*Bridge, error) {
 	b.allowed, _ = cfg.allowed() // validated
 	b.waiting.Store(&hermes.Waiting{})
 	var err error
-	// The port comes first: it keeps a second instance away from the state file.
+	// Listen first: the port acts as a lock that keeps a second instance away from the state file.
 	if b.listener, err = net.Listen("tcp", cfg.Listen); err != nil {
 		return nil, fmt.Errorf("listen for the downstream machine: %w", err)
 	}
@@ -81,21 +81,21 @@ func (b *Bridge) Addr() string { return b.listener.Addr().String() }
 // Waiting returns the board that blocks the lane, if any.
 func (b *Bridge) Waiting() hermes.Waiting { return *b.waiting.Load() }
 
-// Run hands boards on until ctx ends, and then returns nil. It outlasts failures of the node and the neighbours. A
-// machine stops with an error if it cannot write its state file.
+// Run runs the event loop until ctx ends, and then returns nil. It survives failures of the node and of the
+// neighbouring machines. In machine mode it returns an error if the state file cannot be written.
 func (b *Bridge) Run(ctx context.Context) error {
 	running, abort := context.WithCancelCause(ctx)
 	b.abort = abort
 	b.spawn(func() { b.accept(running) })
-	b.spawn(func() { b.report(running) })
+	b.spawn(func() { b.reportWaiting(running) })
 	abort(inspection.CatchPanic(func() error { return b.loop(running) }))
 	_ = b.listener.Close()
-	if b.next != nil {
-		_ = b.next.Close()
+	if b.pending != nil {
+		_ = b.pending.Close()
 	}
 	for _, c := range b.conns {
 		if c != nil {
-			_ = write(c, hermes.Shutdown())
+			_ = write(c, hermes.ShutdownNotification())
 			_ = c.Close()
 		}
 	}
@@ -142,8 +142,8 @@ func (b *Bridge) loop(ctx context.Context) error {
 		}
 		b.admit(ctx)
 		b.dial(ctx)
-		b.inspect(ctx)
-		b.move(ctx)
+		b.syncInspector(ctx)
+		b.syncConveyor(ctx)
 		b.updateWaiting()
 		select {
 		case event = <-b.events:
@@ -155,13 +155,13 @@ func (b *Bridge) loop(ctx context.Context) error {
 	}
 }
 
-// move starts and stops the conveyor. A motion begins only when the one before has returned.
-func (b *Bridge) move(ctx context.Context) {
+// syncConveyor starts and stops the conveyor. A motion begins only when the one before has returned.
+func (b *Bridge) syncConveyor(ctx context.Context) {
 	want := b.lane.Motion()
 	switch {
 	case b.stopMove != nil && want != b.motion:
 		b.stopMove()
-	case b.stopMove == nil && want != hermes.Still:
+	case b.stopMove == nil && want != hermes.Stopped:
 		moving, stop := context.WithCancel(ctx)
 		b.motion = want
 		b.stopMove = stop

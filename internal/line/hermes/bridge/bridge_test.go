@@ -24,7 +24,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// fakeNode misbehaves on demand, and else passes every board. cmd/assay tests the bridge with a real node.
+// fakeNode passes every board, unless a test injects a fault. The end-to-end tests run the bridge with a real node.
 type fakeNode struct {
 	assayv1.UnimplementedStationServiceServer
 	assayv1.UnimplementedPartServiceServer
@@ -157,7 +157,7 @@ func TestInterlockIsAskedAtStartTransport(t *testing.T) {
 	l.expect(l.down.Take, "SN-1", hermes.Failed)
 }
 
-func TestNodeThatHangsLosesItsOffer(t *testing.T) {
+func TestOfferIsRevokedWhenNodeHangs(t *testing.T) {
 	l := newLine(t)
 	l.cfg.NodeTimeout = time.Second
 	l.start()
@@ -222,19 +222,24 @@ func TestOnlyTheBoardsOwnRunIsGood(t *testing.T) {
 		Part:    &assayv1.Part{RunId: "1"},
 		Units:   []*assayv1.UnitResult{{Good: true}},
 	}
-	for i, s := range []*assayv1.ArmResponse{{RunId: "1", Ok: true}, {RunId: "2", Ok: true}, {RunId: "1"}, {RunId: "1", Ok: true, Fault: true}} {
-		if r := rulingOf(s, yes); (r.Quality == hermes.Good) != (i == 0) || r.Units[0].Good != (i == 0) {
+	for i, s := range []*assayv1.ArmResponse{
+		{RunId: "1", Ok: true},
+		{RunId: "2", Ok: true},
+		{RunId: "1"},
+		{RunId: "1", Ok: true, Fault: true},
+	} {
+		if r := decisionOf(s, yes); (r.Quality == hermes.Good) != (i == 0) || r.Units[0].Good != (i == 0) {
 			t.Errorf("%v: got %+v", s, r)
 		}
 	}
 }
 
-func TestUnlistedAddressGetsNothing(t *testing.T) {
+func TestUnlistedAddressIsDisconnected(t *testing.T) {
 	l := newLine(t)
 	l.cfg.Allow = []string{"127.0.0.2"}
 	l.start()
 	c, r := l.connect()
-	write(c, hermes.Describe("stranger", 1))
+	write(c, hermes.NewServiceDescription("stranger", 1))
 	if m, err := r.Read(); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("got %v, %v, want a closed connection", m, err)
 	}
@@ -256,7 +261,7 @@ func TestSecondMachineIsRefusedWhileFirstIsConnected(t *testing.T) {
 	l.cfg.Takeover = time.Millisecond
 	l.start()
 	l.expect(l.down.Offer, "SN-1", hermes.Good)
-	if _, r := l.connect(); !must(r.Read()).Equal(hermes.Occupied()) {
+	if _, r := l.connect(); !must(r.Read()).Equal(hermes.RefusalNotification()) {
 		t.Error("want notification 2")
 	}
 	l.expect(l.down.Take, "SN-1", hermes.Good)

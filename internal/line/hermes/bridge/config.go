@@ -49,13 +49,13 @@ func Default() Config {
 
 // Validate returns inspection.ErrInvalid with the setting and its remedy.
 func (c Config) Validate() error {
-	_, _, badUpstream := net.SplitHostPort(c.Upstream)
+	_, _, upstreamErr := net.SplitHostPort(c.Upstream)
 	for _, check := range []struct {
 		wrong bool
 		text  string
 	}{
 		{c.Line == "" || c.Station == "", "line or station is empty: name those of the cameras"},
-		{badUpstream != nil, "upstream is not host:port: give the machine that boards come from, as in 10.0.0.11:50101"},
+		{upstreamErr != nil, "upstream is not host:port: give the machine that boards come from, as in 10.0.0.11:50101"},
 		{len(c.Allow) == 0, "allow is empty, and Hermes has no login: give the IP address of the downstream machine"},
 		{c.Hold <= 0, "hold is not positive: give more time than an inspection takes"},
 		{c.NodeTimeout <= 0 || c.Takeover <= 0 || c.Resume < 0, "a timeout is not positive: give a time such as 5s"},
@@ -75,7 +75,7 @@ func (c Config) allowed() ([]netip.Prefix, error) {
 	var all []netip.Prefix
 	for _, text := range c.Allow {
 		p, err := netip.ParsePrefix(text)
-		if addr, bad := netip.ParseAddr(text); bad == nil {
+		if addr, addrErr := netip.ParseAddr(text); addrErr == nil {
 			p, err = addr.Unmap().Prefix(addr.Unmap().BitLen())
 		}
 		if err != nil {

@@ -14,8 +14,8 @@ import (
 
 const netTimeout = 5 * time.Second // of a dial or a write
 
-// candidate is a downstream connection that waits for the current one to end.
-type candidate struct {
+// pendingConn is a downstream connection that waits for the current one to end.
+type pendingConn struct {
 	net.Conn
 	since time.Time
 }
@@ -52,32 +52,33 @@ func (b *Bridge) accept(ctx context.Context) {
 }
 
 func (b *Bridge) enqueue(c net.Conn) {
-	if b.next != nil { // a machine that connects again has given up its previous attempt
+	if b.pending != nil { // a machine that connects again has given up its previous attempt
 		b.refuse()
 	}
-	b.next = &candidate{c, time.Now()}
+	b.pending = &pendingConn{c, time.Now()}
 	if old := b.conns[hermes.Downstream]; old != nil {
 		// A machine that has restarted answers this with a TCP reset, which ends the old connection at once.
 		_ = write(old, hermes.New(hermes.CheckAlive))
 	}
 }
 
+// admit attaches the pending connection once the current one has ended, or refuses it after Config.Takeover.
 func (b *Bridge) admit(ctx context.Context) {
 	switch {
-	case b.next == nil:
+	case b.pending == nil:
 	case b.conns[hermes.Downstream] == nil:
-		b.attach(ctx, hermes.Downstream, b.next.Conn)
-		b.next = nil
-	case time.Since(b.next.since) > b.cfg.Takeover:
+		b.attach(ctx, hermes.Downstream, b.pending.Conn)
+		b.pending = nil
+	case time.Since(b.pending.since) > b.cfg.Takeover:
 		b.refuse()
 	}
 }
 
 func (b *Bridge) refuse() {
-	b.log.Warn("refused a second downstream connection", "address", b.next.RemoteAddr())
-	_ = write(b.next, hermes.Occupied())
-	_ = b.next.Close()
-	b.next = nil
+	b.log.Warn("refused a second downstream connection", "address", b.pending.RemoteAddr())
+	_ = write(b.pending, hermes.RefusalNotification())
+	_ = b.pending.Close()
+	b.pending = nil
 }
 
 func (b *Bridge) dial(ctx context.Context) {
@@ -168,7 +169,7 @@ func (b *Bridge) perform(a hermes.Action) {
 			"good",
 			m.Quality() == hermes.Good,
 			"why",
-			b.lane.Ruling().Detail,
+			b.lane.Decision().Detail,
 		)
 	case hermes.RevokeBoardAvailable:
 		b.log.Info("offer revoked")

@@ -15,32 +15,32 @@ import (
 )
 
 const (
-	// armFor is the node's maximum. The board stands still, so a late image is still its own.
-	armFor = 24 * time.Hour
-	// pollInterval is the period of interlock queries for a decided board. Verdicts are pushed; this finds a node that
-	// hangs, and changes to single boards of a panel.
+	// armTimeout is the longest that the node allows. The board does not move, so a late image still shows this board.
+	armTimeout = 24 * time.Hour
+	// pollInterval is the period of interlock queries for a decided board. Verdicts are pushed. Polling detects a hung
+	// node, and changes to single units of a panel.
 	pollInterval = time.Second
 	// maxTriggers bounds the automatic triggers for one board. After that a person has to trigger.
 	maxTriggers = 3
 )
 
-var errFault = errors.New("the images are missing or in doubt")
+var errArmingFault = errors.New("the images are missing or in doubt")
 
-// inspector has one board inspected, and follows its verdict.
+// inspector requests the inspection of one board, and watches its verdict.
 type inspector struct {
 	b        *Bridge
-	wanted   hermes.Inspection // belongs to the bridge's loop
+	wanted   hermes.Inspection // owned by the bridge's event loop
 	stop     context.CancelFunc
 	confirms chan int
 
-	job       hermes.Inspection // this and the rest belong to run
-	triggers  int
-	triggered string // the run id
-	warned    bool
+	job            hermes.Inspection // this and the following fields are owned by run
+	triggers       int
+	triggeredRunID string // the run id for which the cameras were last triggered
+	warned         bool
 }
 
-// inspect starts, prompts and stops the inspector as the lane wants.
-func (b *Bridge) inspect(ctx context.Context) {
+// syncInspector starts or stops the inspector, and passes confirmation requests to it, to match Lane.Inspection.
+func (b *Bridge) syncInspector(ctx context.Context) {
 	want := b.lane.Inspection()
 	if b.inspector != nil && b.inspector.wanted.ID != want.ID {
 		b.inspector.stop() // which disarms the station
@@ -71,15 +71,15 @@ func (b *Bridge) inspect(ctx context.Context) {
 
 func (in *inspector) run(ctx context.Context) {
 	for {
-		err := in.follow(ctx)
+		err := in.watch(ctx)
 		switch {
 		case ctx.Err() != nil:
-		case errors.Is(err, errFault):
+		case errors.Is(err, errArmingFault):
 			in.job.RunID = ""
 		default:
 			in.answer(
 				ctx,
-				hermes.Ruling{
+				hermes.Decision{
 					Reason: hermes.WaitNoAnswer,
 					Detail: "no answer from the node: " + status.Convert(err).Message(),
 				},
@@ -92,18 +92,18 @@ func (in *inspector) run(ctx context.Context) {
 	}
 }
 
-func (in *inspector) answer(ctx context.Context, r hermes.Ruling) {
+func (in *inspector) answer(ctx context.Context, r hermes.Decision) {
 	a := hermes.Answer{
-		Ruling:  r,
-		ID:      in.job.ID,
-		RunID:   in.job.RunID,
-		Confirm: in.job.Confirm,
+		Decision: r,
+		ID:       in.job.ID,
+		RunID:    in.job.RunID,
+		Confirm:  in.job.Confirm,
 	}
 	in.b.post(ctx, func() { in.b.lane.Answer(a) })
 }
 
-// follow arms the station, or follows the board's earlier request, until an error.
-func (in *inspector) follow(ctx context.Context) error {
+// watch arms the station, or resumes the board's earlier request, and reports each state to the lane until an error.
+func (in *inspector) watch(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	states := make(chan *assayv1.ArmResponse)
@@ -112,19 +112,19 @@ func (in *inspector) follow(ctx context.Context) error {
 		Station: in.b.cfg.Station,
 		Serial:  in.job.Serial,
 		RunId:   in.job.RunID,
-		Timeout: proto.FromDuration(armFor),
+		Timeout: proto.FromDuration(armTimeout),
 	}
 	in.b.spawn(func() { cancel(in.b.arm(ctx, request, states)) })
 	var state *assayv1.ArmResponse
-	for silence := time.After(in.b.cfg.NodeTimeout); ; {
+	for timeout := time.After(in.b.cfg.NodeTimeout); ; {
 		select {
 		case state = <-states:
 			in.job.RunID = state.GetRunId()
-			silence = nil
-		case <-silence: // keep the request: withdrawing it would be a fault
+			timeout = nil
+		case <-timeout: // keep the request: withdrawing it would be a fault
 			in.answer(
 				ctx,
-				hermes.Ruling{
+				hermes.Decision{
 					Reason: hermes.WaitNoAnswer,
 					Detail: "the node does not answer: check it and the network",
 				},
@@ -139,14 +139,14 @@ func (in *inspector) follow(ctx context.Context) error {
 		}
 		if in.needsNewImages(state) {
 			in.b.log.Warn("inspecting the board again", "serial", in.job.Serial, "why", state.GetDetail())
-			in.answer(ctx, hermes.Ruling{Reason: hermes.WaitNoImage, Detail: state.GetDetail()})
-			return errFault
+			in.answer(ctx, hermes.Decision{Reason: hermes.WaitNoImage, Detail: state.GetDetail()})
+			return errArmingFault
 		}
-		ruling, err := in.rule(ctx, state)
+		decision, err := in.decide(ctx, state)
 		if err != nil {
 			return err
 		}
-		in.answer(ctx, ruling)
+		in.answer(ctx, decision)
 		if state.GetPhase() == assayv1.ArmPhase_ARM_PHASE_ARMED && request.GetRunId() == "" {
 			in.trigger(ctx)
 		}
@@ -171,8 +171,9 @@ func (b *Bridge) arm(ctx context.Context, request *assayv1.ArmRequest, states ch
 	}
 }
 
-// needsNewImages never repeats a FAIL, which would test a board until it passes. Nor does it arm an unattended station
-// that it cannot trigger: a request without an image puts the next board in doubt, and so on for every board.
+// needsNewImages reports whether to inspect the board again after an arming fault. A FAIL is never repeated, because
+// that would retest a board until it passes. With Reject, it also needs a trigger: nobody attends such a station, and
+// each request without an image would put the next board in doubt.
 func (in *inspector) needsNewImages(s *assayv1.ArmResponse) bool {
 	return s.GetPhase() == assayv1.ArmPhase_ARM_PHASE_DECIDED && s.GetFault() && !isFail(s.GetVerdict()) &&
 		!isFail(s.GetPart().GetVerdict()) && (in.mayTrigger() || !in.b.cfg.Reject)
@@ -185,11 +186,11 @@ func (in *inspector) mayTrigger() bool {
 }
 
 func (in *inspector) trigger(ctx context.Context) {
-	if !in.mayTrigger() || in.triggered == in.job.RunID {
+	if !in.mayTrigger() || in.triggeredRunID == in.job.RunID {
 		return
 	}
-	in.triggers = in.triggers + 1
-	in.triggered = in.job.RunID
+	in.triggers++
+	in.triggeredRunID = in.job.RunID
 	serial := in.job.Serial
 	in.b.spawn(func() {
 		if err := in.b.cfg.Trigger(ctx, serial); err != nil && ctx.Err() == nil {
@@ -198,35 +199,35 @@ func (in *inspector) trigger(ctx context.Context) {
 	})
 }
 
-// rule asks the interlock about a decided request.
-func (in *inspector) rule(ctx context.Context, s *assayv1.ArmResponse) (hermes.Ruling, error) {
+// decide converts the state of a request into a decision. For a decided request it queries the interlock.
+func (in *inspector) decide(ctx context.Context, s *assayv1.ArmResponse) (hermes.Decision, error) {
 	switch s.GetPhase() {
 	case assayv1.ArmPhase_ARM_PHASE_DECIDED:
 	case assayv1.ArmPhase_ARM_PHASE_WAITING:
-		return hermes.Ruling{
+		return hermes.Decision{
 			Reason: hermes.WaitNoImage,
 			Detail: "the station is not armed yet: if this lasts, see assay status",
 		}, nil
 	case assayv1.ArmPhase_ARM_PHASE_ARMED:
-		return hermes.Ruling{
+		return hermes.Decision{
 			Reason: hermes.WaitNoImage,
 			Detail: "an image is missing: check the cameras, and trigger them",
 		}, nil
 	default:
-		return hermes.Ruling{Reason: hermes.WaitNoImage, Detail: "its images are being inspected"}, nil
+		return hermes.Decision{Reason: hermes.WaitNoImage, Detail: "its images are being inspected"}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, in.b.cfg.NodeTimeout)
 	defer cancel()
-	lock, err := assayv1.NewPartServiceClient(in.b.node).CheckInterlock(ctx, &assayv1.CheckInterlockRequest{
+	interlock, err := assayv1.NewPartServiceClient(in.b.node).CheckInterlock(ctx, &assayv1.CheckInterlockRequest{
 		Line:    in.b.cfg.Line,
 		Station: in.b.cfg.Station,
 		Serial:  in.job.Serial,
 		Units:   true,
 	})
 	if err != nil {
-		return hermes.Ruling{}, err
+		return hermes.Decision{}, err
 	}
-	for _, u := range lock.GetUnits() {
+	for _, u := range interlock.GetUnits() {
 		if hermes.Position(u.GetUnit()) == 0 && !in.warned {
 			in.warned = true
 			in.b.log.Warn(
@@ -236,22 +237,22 @@ func (in *inspector) rule(ctx context.Context, s *assayv1.ArmResponse) (hermes.R
 			)
 		}
 	}
-	return rulingOf(s, lock), nil
+	return decisionOf(s, interlock), nil
 }
 
-// rulingOf combines a decided request with a later answer of the interlock. That answer is about the serial, so it
+// decisionOf combines a decided request with a later answer of the interlock. That answer is about the serial, so it
 // counts for this board only if it names the request's run.
-func rulingOf(s *assayv1.ArmResponse, lock *assayv1.CheckInterlockResponse) hermes.Ruling {
-	own := lock.GetPart().GetRunId() == s.GetRunId() && !s.GetFault()
-	r := hermes.Ruling{Reason: hermes.WaitInterlock, Detail: lock.GetDetail()}
-	verdict := lock.GetPart().GetVerdict()
-	if !own || lock.GetAllowed() && !s.GetOk() {
-		own = false
+func decisionOf(s *assayv1.ArmResponse, interlock *assayv1.CheckInterlockResponse) hermes.Decision {
+	sameRun := interlock.GetPart().GetRunId() == s.GetRunId() && !s.GetFault()
+	r := hermes.Decision{Reason: hermes.WaitInterlock, Detail: interlock.GetDetail()}
+	verdict := interlock.GetPart().GetVerdict()
+	if !sameRun || interlock.GetAllowed() && !s.GetOk() {
+		sameRun = false
 		verdict = s.GetVerdict()
 		r.Detail = s.GetDetail()
 	}
 	switch {
-	case own && lock.GetAllowed():
+	case sameRun && interlock.GetAllowed():
 		r.Quality = hermes.Good
 		r.Reason = ""
 	case isFail(verdict):
@@ -259,13 +260,13 @@ func rulingOf(s *assayv1.ArmResponse, lock *assayv1.CheckInterlockResponse) herm
 		r.Reason = ""
 	case proto.ToVerdict(verdict) == inspection.Review:
 		r.Reason = hermes.WaitReview
-		r.Detail = r.Detail + ": decide on the review page"
+		r.Detail += ": decide on the review page"
 	case r.Detail == "":
 		r.Detail = "another run of this serial decides: check for a duplicate barcode"
 	}
-	for _, u := range lock.GetUnits() {
+	for _, u := range interlock.GetUnits() {
 		unit := inspection.UnitResult{Unit: u.GetUnit()}
-		if own {
+		if sameRun {
 			unit.Good = u.GetGood()
 			unit.Classes = u.GetClasses()
 		}

@@ -24,8 +24,8 @@ func (b *Bridge) updateWaiting() {
 	}
 }
 
-// report shows the waiting board in the node's status.
-func (b *Bridge) report(ctx context.Context) {
+// reportWaiting shows the waiting board in the node's status.
+func (b *Bridge) reportWaiting(ctx context.Context) {
 	client := assayv1.NewConveyorServiceClient(b.node)
 	// The first report clears that of an earlier process, and reveals a wrong address or credential.
 	for shown, failing := true, false; syncutil.Sleep(ctx, retryInterval); {

@@ -54,24 +54,35 @@ func writeState(file string, board *hermes.Board) error {
 	return nil
 }
 
-// save writes the board down before any message about it is sent.
+// save persists the board if it has changed. It runs before any message about the board is sent.
 func (b *Bridge) save() error {
-	now, was := b.lane.Board(), b.saved
-	if now == was || now != nil && was != nil && now.Place == was.Place && now.RunID == was.RunID &&
-		now.Available.Equal(was.Available) && now.Seen.Sub(was.Seen).Abs() < saveSeenInterval {
+	current := b.lane.Board()
+	if isSaved(current, b.saved) {
 		return nil
 	}
-	b.saved = now
-	err := writeState(b.cfg.StateFile, now)
+	b.saved = current
+	err := writeState(b.cfg.StateFile, current)
 	if err != nil && !b.cfg.Machine { // a hop can do without the file, but not with an outdated one
 		b.log.Error("a restart will need a new image of the waiting board", "error", err)
-		if gone := os.Remove(b.cfg.StateFile); gone == nil || errors.Is(gone, fs.ErrNotExist) {
+		if removeErr := os.Remove(b.cfg.StateFile); removeErr == nil || errors.Is(removeErr, fs.ErrNotExist) {
 			return nil
 		}
 	}
 	return err
 }
 
+// isSaved reports whether the saved board equals the current one, apart from a Seen that lags a little.
+func isSaved(current, saved *hermes.Board) bool {
+	if current == nil || saved == nil {
+		return current == saved
+	}
+	return current.Place == saved.Place &&
+		current.RunID == saved.RunID &&
+		current.Available.Equal(saved.Available) &&
+		current.Seen.Sub(saved.Seen).Abs() < saveSeenInterval
+}
+
+// checkRemoval carries out a pending request of Remove.
 func (b *Bridge) checkRemoval() {
 	if !b.cfg.Machine {
 		return

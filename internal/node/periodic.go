@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// everySecond calls do once a second until ctx ends, and logs the first of consecutive errors.
-func (n *Node) everySecond(ctx context.Context, failure string, do func(context.Context) error) {
-	n.every(ctx, time.Second, failure, do)
+// runEverySecond calls do once a second until ctx ends, and logs the first of consecutive errors.
+func (n *Node) runEverySecond(ctx context.Context, failure string, do func(context.Context) error) {
+	n.runEvery(ctx, time.Second, failure, do)
 }
 
-func (n *Node) every(ctx context.Context, interval time.Duration, failure string, do func(context.Context) error) {
+func (n *Node) runEvery(ctx context.Context, interval time.Duration, failure string, do func(context.Context) error) {
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	failing := false
