@@ -44,7 +44,7 @@ func (n *fakeNode) Arm(r *assayv1.ArmRequest, stream grpc.ServerStreamingServer[
 	return nil
 }
 
-func (n *fakeNode) MayPass(
+func (n *fakeNode) CheckInterlock(
 	ctx context.Context,
 	_ *assayv1.CheckInterlockRequest,
 ) (*assayv1.CheckInterlockResponse, error) {
