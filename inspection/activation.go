@@ -19,8 +19,8 @@ type Activation struct {
 	Act    ActivationKind `json:"act"`
 	From   string         `json:"from"`   // the previous version; empty: none was active
 	To     string         `json:"to"`     // empty: none is active
-	Digest string         `json:"digest"` // of To; empty: it was broken, or none
-	// of From; empty: it was not known, or not recorded yet when this was written
+	Digest string         `json:"digest"` // digest of To; empty if that version was broken or there is none
+	// FromDigest is the digest of From. It is empty if it was not known when the activation was recorded.
 	FromDigest string    `json:"from_digest"`
 	At         time.Time `json:"at"`
 	By         string    `json:"by"`   // the requester's name

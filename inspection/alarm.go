@@ -85,7 +85,7 @@ func (a Alarm) EventID() string { return a.ID + "." + a.State() }
 // AlarmQuery selects recorded alarm events. Zero fields do not limit.
 type AlarmQuery struct {
 	Line, Station string   // see AlarmKey.Concerns
-	Lines         []string // as those of Query
+	Lines         []string // the lines that the caller may see; empty: all
 	Before        uint64   // only events with a smaller Event
 	Limit         int      // 1..1000; 0 means 100
 }

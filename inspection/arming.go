@@ -25,8 +25,8 @@ type ArmRequest struct {
 type OpenRequest struct {
 	ArmRequest
 	RunID    string
-	Recipe   string        // of the station's last frame; empty where it is not known
-	Lifetime time.Duration // if its run has not begun by then, the store records a gap
+	Recipe   string        // of the station's last frame; empty if unknown
+	Lifetime time.Duration // if no frame of its run arrives within this time, the store records a gap
 }
 
 // Key returns the key of the request's entry, and of its gap.
@@ -81,7 +81,7 @@ type ArmState struct {
 	Phase   ArmPhase
 	OK      bool    // the interlock's answer for exactly this run
 	Verdict Verdict // PASS only with OK
-	Why     string  // the part may not pass
+	Why     string  // why the part may not pass
 	Part    *Part   // nil: nothing is recorded
 	Defects int     // called defects in the frames that are not PASS
 	Fault   bool    // images are missing or may show another part

@@ -29,7 +29,7 @@ func (b *Buffer) Bytes() []byte {
 // Len returns the number of bytes.
 func (b *Buffer) Len() int { return len(b.Bytes()) }
 
-// Ref takes one more reference and returns b, so that a hand-over reads as one expression.
+// Ref increments the reference count and returns b.
 func (b *Buffer) Ref() *Buffer {
 	if b != nil && b.refs.Add(1) <= 1 {
 		panic("inspection: Ref of a released Buffer")
@@ -37,7 +37,7 @@ func (b *Buffer) Ref() *Buffer {
 	return b
 }
 
-// Release gives one reference back. Releasing more often than was taken is a programming error and panics.
+// Release decrements the reference count. It panics if the count drops below zero.
 func (b *Buffer) Release() {
 	if b == nil {
 		return

@@ -3,8 +3,8 @@ package inspection
 import "time"
 
 // Instant is a point on a store's timeline, in microseconds. The timeline follows monotonic clocks and never runs
-// backwards, whatever happens to a wall clock. It orders events and measures durations; it is not a date.
-// The zero value lies before everything.
+// backwards, whatever happens to a wall clock. It orders events and measures durations; it is not a date. The zero
+// value precedes all other instants.
 type Instant int64
 
 // Add returns the instant d later.
@@ -18,7 +18,7 @@ func (i Instant) Sub(earlier Instant) time.Duration {
 // MaxAge bounds Capture.Age and Capture.Doubt, so that sums cannot overflow. As a Doubt it means "at any earlier time".
 const MaxAge = 60 * 365 * 24 * time.Hour
 
-// Capture is what a node knows of when and by whom an image was taken.
+// Capture holds the node's timing and sender information for an image.
 type Capture struct {
 	Received time.Time     // by the node's monotonic clock
 	Age      time.Duration // at receipt: the image is at least this old
@@ -33,14 +33,14 @@ type Capture struct {
 // BeforeOrders is the Capture.Order of a frame whose node knew no job order for it.
 const BeforeOrders Instant = 1
 
-// Conflict says whether another camera claimed the same line, station and view when a frame came.
+// Conflict says whether another camera claimed the same line, station and view when a frame arrived.
 type Conflict uint8
 
 // The conflicts, by how the two cameras differ.
 const (
 	NoConflict      Conflict = iota
-	ConflictCamera           // their names or hosts
-	ConflictSession          // only their sessions
+	ConflictCamera           // they differ in name or host
+	ConflictSession          // they differ only in session
 )
 
 // CaptureTime is a Capture on a store's timeline.
@@ -58,19 +58,19 @@ type SendTime struct {
 
 // CameraConn is one connection of a camera to a node.
 type CameraConn struct {
-	ID     uint64   // counts the node's connections, from 1
+	ID     uint64   // sequence number among the node's connections, from 1
 	Key    FrameKey // without Seq
 	Host   string
 	Since  time.Time // by the node's monotonic clock
-	Views  []string  // of which it sent frames that were not simulated, sorted
+	Views  []string  // the views of its non-simulated frames, sorted
 	Closed bool
 	CameraReport
 }
 
-// CameraReport is what a camera's client says of itself. The zero value says nothing.
+// CameraReport is the status that a camera client reports. The zero value reports nothing.
 type CameraReport struct {
 	Recipe    string `json:"recipe,omitempty"`    // of its frames; empty: that of the job order, or each frame's own
 	View      string `json:"view,omitempty"`      // of all its frames; empty: any
 	Fault     string `json:"fault,omitempty"`     // why it cannot take images now
-	Simulated bool   `json:"simulated,omitempty"` // its frames count for no part
+	Simulated bool   `json:"simulated,omitempty"` // its frames do not count towards any part
 }

@@ -24,7 +24,7 @@ const (
 // MaxComment bounds the comment of a Disposition in bytes.
 const MaxComment = 1000
 
-// MaxDispositions bounds the dispositions that one call records. One on a part counts once for each of its frames.
+// MaxDispositions bounds the dispositions that one call records. A disposition on a part counts once per frame.
 const MaxDispositions = 256
 
 // Disposition is an operator's decision on a result or on one of its defects. It is appended and overwrites nothing.
@@ -42,13 +42,13 @@ type Disposition struct {
 	Operator string    `json:"operator"`
 	Comment  string    `json:"comment,omitempty"`
 	At       time.Time `json:"at"` // time of recording; not used for ordering
-	// Revision is that of the result, or of the part, as the author saw it; 0 where none was stated. See Admit.
+	// Revision is the revision of the result or part that the author saw, or 0 if none was given. See CheckConflict.
 	Revision uint64 `json:"revision,omitempty"`
 	// Bulk is the id of the bulk decision that this is part of, or empty. See IndividualDispositions.
 	Bulk string `json:"bulk,omitempty"`
 }
 
-// Validate returns an error that wraps ErrInvalid and names the first rule that d breaks by itself, or nil.
+// Validate checks d without reference to a result. It returns the first violation, wrapping ErrInvalid, or nil.
 func (d Disposition) Validate() error {
 	for _, f := range [...]struct{ field, value string }{
 		{"operator", d.Operator}, {"id", d.ID}, {"withdrawn_id", d.Of}, {"class", d.Class}, {"code", d.Code}, {"bulk", d.Bulk},
@@ -103,7 +103,7 @@ func (d Disposition) AppliesToWholeFrame() bool {
 // disposition with its Of id. Withdrawing a withdrawal restores that disposition.
 func ActiveDispositions(ds []Disposition) []Disposition {
 	withdrawn := make([]bool, len(ds))
-	var targets map[string]bool // of the withdrawals after i that are active
+	var targets map[string]bool // ids that are cancelled by active withdrawals after index i
 	for i, d := range slices.Backward(ds) {
 		withdrawn[i] = targets[d.ID]
 		if d.Kind != Withdrawn {
@@ -131,19 +131,19 @@ func ActiveDispositions(ds []Disposition) []Disposition {
 // Shadow judgements are ignored. The arguments are those of Effective.
 func NeedsReview(js []Judgement, announced []Announcement, ds []Disposition) bool {
 	active := ActiveDispositions(ds)
-	said := map[defectRef]bool{}
+	decided := map[defectRef]bool{}
 	for _, d := range active {
 		switch d.Kind {
 		case JudgedGood, JudgedBad, Inconclusive:
 			return false
 		case RealDefect, FalseCall:
-			said[defectRef{d.Judgement, d.DefectID}] = true
+			decided[defectRef{d.Judgement, d.DefectID}] = true
 		case Escape, Withdrawn: // they decide no called defect
 		}
 	}
 	for i, j := range js {
 		for _, d := range j.Defects {
-			if d.Called && j.Role != RoleShadow && !said[defectRef{i, d.ID}] {
+			if d.Called && j.Role != RoleShadow && !decided[defectRef{i, d.ID}] {
 				return true
 			}
 		}

@@ -31,19 +31,19 @@ import (
 //
 // A false call on a defect that is not in js has no effect. Unknown kinds are ignored.
 func Effective(js []Judgement, announced []Announcement, ds []Disposition) Effect {
-	w := applyDispositions(ds)
-	if w.bad {
+	review := applyDispositions(ds)
+	if review.bad {
 		return Effect{
 			Verdict: Fail,
 			Source:  SourceOperator,
 			Reason:  ReasonDefect,
 		}
 	}
-	if w.frame == JudgedGood {
+	if review.frame == JudgedGood {
 		return Effect{Verdict: Pass, Source: SourceOperator}
 	}
-	e := combineEvidence(js, announced, w)
-	if w.frame == Inconclusive && Review.StricterThan(e.Verdict) {
+	e := combineEvidence(js, announced, review)
+	if review.frame == Inconclusive && Review.StricterThan(e.Verdict) {
 		return Effect{Verdict: Review, Source: SourceOperator}
 	}
 	return e
@@ -61,39 +61,39 @@ type reviewState struct {
 
 func applyDispositions(ds []Disposition) reviewState {
 	ds = ActiveDispositions(ds)
-	w := reviewState{falseCalls: map[defectRef]struct{}{}}
+	review := reviewState{falseCalls: map[defectRef]struct{}{}}
 	real := map[defectRef]int{} // values are indexes into ds
 	frameAt, escapeAt := -1, -1
 	for at, d := range ds {
 		t := defectRef{d.Judgement, d.DefectID}
 		switch d.Kind {
 		case JudgedGood, JudgedBad, Inconclusive:
-			w.frame = d.Kind
+			review.frame = d.Kind
 			frameAt = at
 		case Escape:
 			escapeAt = at
 		case RealDefect:
 			real[t] = at
-			delete(w.falseCalls, t)
+			delete(review.falseCalls, t)
 		case FalseCall:
 			delete(real, t)
-			w.falseCalls[t] = struct{}{}
+			review.falseCalls[t] = struct{}{}
 		case Withdrawn: // already applied by ActiveDispositions
 		}
 	}
 	since := -1 // only a final judged_good cancels earlier dispositions
-	if w.frame == JudgedGood {
+	if review.frame == JudgedGood {
 		since = frameAt
 	}
-	w.bad = w.frame == JudgedBad || escapeAt > since
+	review.bad = review.frame == JudgedBad || escapeAt > since
 	for _, at := range real {
-		w.bad = w.bad || at > since
+		review.bad = review.bad || at > since
 	}
-	return w
+	return review
 }
 
 // combineEvidence combines judgements and announcements, excluding false calls.
-func combineEvidence(js []Judgement, announced []Announcement, w reviewState) Effect {
+func combineEvidence(js []Judgement, announced []Announcement, review reviewState) Effect {
 	var effects []Effect
 	inferred := false  // a primary model judgement says PASS
 	repeatable := Pass // the strictest verdict that a model's called defects explain
@@ -101,7 +101,7 @@ func combineEvidence(js []Judgement, announced []Announcement, w reviewState) Ef
 		if j.Role == RoleShadow {
 			continue
 		}
-		effects = append(effects, effectWithoutFalseCalls(i, j, w.falseCalls))
+		effects = append(effects, effectWithoutFalseCalls(i, j, review.falseCalls))
 		if j.Source != SourceModel {
 			continue
 		}

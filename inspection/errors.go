@@ -6,43 +6,43 @@ import "errors"
 var (
 	// ErrInvalid marks input that breaks a rule; the message names the field and the remedy.
 	ErrInvalid = errors.New("invalid")
-	// ErrNotFound: no such result, recipe, model or image.
+	// ErrNotFound means that the result, recipe, model or image does not exist.
 	ErrNotFound = errors.New("not found")
-	// ErrUnknownRecipe: the frame names a recipe that this node does not have.
+	// ErrUnknownRecipe means that the frame names a recipe that this node does not have.
 	ErrUnknownRecipe = errors.New("unknown recipe")
-	// ErrUnknownModel: a recipe or a peer names a model, version or digest that this node does not have.
+	// ErrUnknownModel means that a recipe or peer names a model, version or digest that this node does not have.
 	ErrUnknownModel = errors.New("unknown model")
-	// ErrNotReady: the model is known but not loaded and warmed yet.
+	// ErrNotReady means that the model is known, but not yet loaded and warmed up.
 	ErrNotReady = errors.New("not ready")
-	// ErrOverloaded: a bounded queue is full; the caller should try another node or fall back.
+	// ErrOverloaded means that a bounded queue is full. The caller should try another node or fall back.
 	ErrOverloaded = errors.New("overloaded")
-	// ErrDeadline: the job cannot be, or was not, judged before its deadline, or a query took longer than it may.
+	// ErrDeadline means that a job cannot be, or was not, judged before its deadline, or that a query timed out.
 	ErrDeadline = errors.New("deadline exceeded")
-	// ErrFrameConflict: a frame key came back with another image than the one recorded under it.
+	// ErrFrameConflict means that a recorded frame key was sent again with a different image.
 	ErrFrameConflict = errors.New("same frame key with another image")
-	// ErrImage: the image is truncated or damaged, or has the wrong size or channels.
+	// ErrImage means that the image is truncated or damaged, or has the wrong size or channels.
 	ErrImage = errors.New("bad image")
-	// ErrImageTooLarge: the image's header declares more pixels or bytes than the limits allow. It is an ErrImage.
+	// ErrImageTooLarge means that the image header exceeds the pixel or byte limits. It matches ErrImage.
 	ErrImageTooLarge = errImageTooLarge{}
-	// ErrModelOutput: a model's output is missing, has the wrong shape, or holds a value that is not finite.
+	// ErrModelOutput means that a model's output is missing, has the wrong shape, or holds a non-finite value.
 	ErrModelOutput = errors.New("bad model output")
-	// ErrDiskFull: the data directory cannot take more; nothing is recorded until space is back.
+	// ErrDiskFull means that the data directory is full. Nothing is recorded until space is freed.
 	ErrDiskFull = errors.New("disk full")
-	// ErrUnavailable: a resource that the program was built or installed without (OpenCV, ONNX Runtime).
+	// ErrUnavailable means that a library (OpenCV, ONNX Runtime) is missing from the build or the installation.
 	ErrUnavailable = errors.New("unavailable")
-	// ErrExists: the name or id is already in use.
+	// ErrExists means that the name or id is already in use.
 	ErrExists = errors.New("exists already")
-	// ErrRefused: a precondition is not met; the message says which.
+	// ErrRefused means that a precondition is not met. The message says which.
 	ErrRefused = errors.New("refused")
-	// ErrStale: a disposition was made without knowledge of the current state; its author has to look again.
+	// ErrStale means that a disposition was based on an outdated revision. Its author must review the result again.
 	ErrStale = errors.New("stale disposition")
-	// ErrUnauthenticated: the call needs a valid credential and has none.
+	// ErrUnauthenticated means that the call needs a valid credential and has none.
 	ErrUnauthenticated = errors.New("no valid credential")
-	// ErrForbidden: the caller is authenticated and lacks the right.
+	// ErrForbidden means that the caller is authenticated but lacks the permission.
 	ErrForbidden = errors.New("not allowed")
-	// ErrGolden: a model does not give the answers on this device that its golden set expects.
+	// ErrGolden means that a model's outputs on this device differ from those in its golden set.
 	ErrGolden = errors.New("golden check failed")
-	// ErrClosed: the component was closed.
+	// ErrClosed means that the component was closed.
 	ErrClosed = errors.New("closed")
 )
 

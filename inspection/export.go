@@ -4,11 +4,11 @@ package inspection
 type ExportRequest struct {
 	Table  string // parts, results, defects or labels
 	Format string // csv, ndjson or parquet; for labels coco or yolo
-	Query  Query  // its page and order do not matter
+	Query  Query  // its paging and sort order are ignored
 }
 
 // ExportSummary describes a complete export.
 type ExportSummary struct {
 	Rows    int64            // for labels: images
-	LeftOut map[string]int64 // for labels: results with a disposition that are no training data, by reason
+	LeftOut map[string]int64 // for labels: reviewed results that are unusable as training data, by reason
 }

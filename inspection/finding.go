@@ -4,8 +4,8 @@ import (
 	"slices"
 )
 
-// Finding is a reason against a frame that a later run does not end by itself. A frame that was merely not inspected
-// has none. The values rise with what it takes to end them; see RetestPolicy.Apply.
+// Finding is evidence against a frame that a later passing run does not clear automatically. A frame that was merely
+// not inspected has none. Higher values are harder to clear; see RetestPolicy.Apply.
 type Finding uint8
 
 // The findings.
@@ -15,18 +15,18 @@ const (
 	FindingHeld                      // an operator's hold
 )
 
-// FrameState is what a frame counts as in its part. It is comparable.
+// FrameState is a frame's contribution to its part. It is comparable with ==.
 type FrameState struct {
 	Verdict Verdict
-	// Findings counts the frame's findings by kind. Each rejection counts, because a further one needs a further
-	// repair.
+	// Findings counts the frame's findings by kind. Rejections are counted individually, because each new one requires
+	// a new repair.
 	Findings [FindingHeld + 1]int
 }
 
 // HasFinding reports whether the frame has any finding.
 func (s FrameState) HasFinding() bool { return s != FrameState{Verdict: s.Verdict} }
 
-// State returns what a result with all its evidence counts as in its part.
+// State returns the result's contribution to its part.
 func (r *Result) State() FrameState {
 	state := FrameState{Verdict: r.Effective.Verdict}
 	if state.Verdict == Pass {
@@ -63,8 +63,8 @@ func (j Judgement) CallsDefect() bool {
 	return callsDefect([]Judgement{j}, reviewState{})
 }
 
-// judgesItsPart is false for a fallback, and for the image of a frozen camera. A model has run under SourceRule too
-// if the verdict is FAIL or REVIEW.
+// judgesItsPart reports whether a model evaluated an image of this frame's part. It is false for fallbacks, shadow
+// judgements and repeated images. SourceRule counts, because its FAIL or REVIEW can only come from a model's output.
 func (j Judgement) judgesItsPart() bool {
 	return (j.Source == SourceModel || j.Source == SourceRule) && j.Role != RoleShadow && !j.Frozen()
 }
@@ -74,23 +74,23 @@ func (j Judgement) Frozen() bool {
 	return j.Reason == ReasonRepeatedImage || j.Facts != nil && j.Facts.Repeated
 }
 
-// Frozen reports whether any judgement of the frame says so.
+// Frozen reports whether any judgement found the frame's image to be a repeat.
 func (r *Result) Frozen() bool {
 	return slices.ContainsFunc(r.Judgements, Judgement.Frozen)
 }
 
-// Resend says whether the record has a frame's image already, as a true image of the same part and view.
+// Resend says whether the same image is already recorded for the same part and view.
 type Resend uint8
 
 // The kinds of Resend.
 const (
 	NotResent      Resend = iota
 	ResentJudged          // the frame counts only if it finds a new defect
-	ResentUnjudged        // the frame takes the place of the first; see Result.Unjudged
+	ResentUnjudged        // the frame replaces the first one; see Result.Unjudged
 )
 
-// Unjudged reports whether a frame's image shows its part, and neither a model nor a person has judged it. The same
-// image may then be sent again in its place.
+// Unjudged reports whether a frame has a valid image of its part that neither a model nor an operator has judged. A
+// resend of the same image may then replace it.
 func (r *Result) Unjudged() bool {
 	if r.Frozen() || r.State().HasFinding() || len(ActiveDispositions(r.Dispositions)) > 0 {
 		return false
@@ -100,7 +100,7 @@ func (r *Result) Unjudged() bool {
 	})
 }
 
-// ViewFinding sums up the findings of one kind, view and recipe in a run, and what has happened since.
+// ViewFinding aggregates a run's findings of one kind, view and recipe, with the later repairs and retests.
 type ViewFinding struct {
 	View   string  `json:"view,omitempty"`
 	Recipe string  `json:"recipe,omitempty"`
@@ -110,24 +110,24 @@ type ViewFinding struct {
 
 	Repaired  Instant  `json:"repaired,omitempty"` // the first repair since then; 0: none
 	Retests   []Retest `json:"retests,omitempty"`  // the later runs that count towards RetestPolicy.MaxRetests
-	ClearedBy int64    `json:"cleared,omitempty"`  // Part.Number of the run that ended it; 0: it stands
+	ClearedBy int64    `json:"cleared,omitempty"`  // Part.Number of the run that cleared it; 0: still standing
 }
 
 // Retest is a later run that shows the view of a finding.
 type Retest struct {
 	Run   int64   `json:"run"`   // Part.Number
-	Taken Instant `json:"taken"` // at the latest
+	Taken Instant `json:"taken"` // latest possible capture time
 }
 
 func (f ViewFinding) sameSide(o ViewFinding) bool {
 	return f.View == o.View && f.Recipe == o.Recipe
 }
 
-// CountFindings recounts a frame whose state changed, as the node learned at the given instant. was is the zero value
-// for a frame that joins the part.
-func (p *Part) CountFindings(f *Frame, was, is FrameState, at Instant) {
+// CountFindings updates the finding counts after a frame's state changed from before to after, at the given instant.
+// before is the zero value for a frame that is new to the part.
+func (p *Part) CountFindings(f *Frame, before, after FrameState, at Instant) {
 	for kind := FindingCalled; kind <= FindingHeld; kind++ {
-		n := is.Findings[kind] - was.Findings[kind]
+		n := after.Findings[kind] - before.Findings[kind]
 		p.addFindings(ViewFinding{
 			View:   f.View,
 			Recipe: f.Recipe,
@@ -138,37 +138,37 @@ func (p *Part) CountFindings(f *Frame, was, is FrameState, at Instant) {
 	}
 }
 
-// addFindings adds findings, or with a negative count takes some away. Beyond maxPartViews entries, new ones are
+// addFindings adds delta.Count findings, or removes them if it is negative. Beyond maxPartViews entries, new ones are
 // counted together under the empty view.
-func (p *Part) addFindings(more ViewFinding) {
-	if more.Count == 0 {
+func (p *Part) addFindings(delta ViewFinding) {
+	if delta.Count == 0 {
 		return
 	}
 	index := func() int {
 		return slices.IndexFunc(p.Findings, func(f ViewFinding) bool {
-			return f.sameSide(more) && f.Kind == more.Kind
+			return f.sameSide(delta) && f.Kind == delta.Kind
 		})
 	}
 	if index() < 0 && len(p.Findings) >= maxPartViews {
-		more.View = ""
-		more.Recipe = ""
+		delta.View = ""
+		delta.Recipe = ""
 	}
 	if index() < 0 {
 		p.Findings = append(slices.Clip(p.Findings), ViewFinding{
-			View:   more.View,
-			Recipe: more.Recipe,
-			Kind:   more.Kind,
+			View:   delta.View,
+			Recipe: delta.Recipe,
+			Kind:   delta.Kind,
 		})
 	}
 	f := &p.Findings[index()]
-	f.Count += more.Count
-	if more.Count > 0 { // what was repaired or cleared before says nothing about a new finding
+	f.Count += delta.Count
+	if delta.Count > 0 { // a new finding resets the earlier repair, retests and clearance
 		*f = ViewFinding{
 			View:   f.View,
 			Recipe: f.Recipe,
 			Kind:   f.Kind,
 			Count:  f.Count,
-			Since:  max(f.Since, more.Since),
+			Since:  max(f.Since, delta.Since),
 		}
 	}
 	p.Findings = slices.DeleteFunc(p.Findings, func(f ViewFinding) bool {
@@ -176,14 +176,14 @@ func (p *Part) addFindings(more ViewFinding) {
 	})
 }
 
-// HasOpenFindings reports whether the run has a finding that nothing has ended.
+// HasStandingFindings reports whether the run has a finding that has not been cleared.
 func (p *Part) HasOpenFindings() bool {
 	return slices.ContainsFunc(p.Findings, func(f ViewFinding) bool {
 		return f.ClearedBy == 0
 	})
 }
 
-// OpenFinding is a finding that keeps a serial from passing at a station.
+// StandingFinding is an uncleared finding. It keeps a serial from passing at a station.
 type OpenFinding struct {
 	Part     ResultID `json:"part"` // the run that has it
 	Run      int      `json:"run"`
@@ -191,7 +191,7 @@ type OpenFinding struct {
 	Recipe   string   `json:"recipe,omitempty"`
 	Kind     Finding  `json:"kind"`
 	Verdict  Verdict  `json:"verdict"`            // FAIL or REVIEW
-	Repaired bool     `json:"repaired,omitempty"` // a passing run of its view will end it, unless it is a hold
+	Repaired bool     `json:"repaired,omitempty"` // a passing run of its view will clear it, unless it is a hold
 }
 
 // ownOpenFindings returns the standing findings of the run's own frames, the strongest of each view.

@@ -57,8 +57,8 @@ const (
 	BayerBG8 PixelFormat = 0x0108000B
 )
 
-// PixelFormatsByName returns the supported formats by the names that cameras give them: those of PFNC, and the older
-// ones of GigE Vision 1. A test holds the Python client to this list.
+// PixelFormatsByName returns the supported formats by their PFNC names and their older GigE Vision 1 names. A test
+// checks that the Python client has the same list.
 func PixelFormatsByName() map[string]PixelFormat {
 	return map[string]PixelFormat{
 		"Mono8":      Mono8,
@@ -157,7 +157,7 @@ func (im Image) validateRaw() error {
 // Frame is one image of one part from one camera, with its production metadata.
 type Frame struct {
 	Key        FrameKey
-	Attempt    int    // deliveries of this frame that ended without any answer, plus one
+	Attempt    int    // 1 plus the number of earlier deliveries that got no answer
 	View       string // which side or light of the part the frame shows
 	Reference  string // key of the defect-free template to compare with; empty means View
 	Serial     string // the part's serial; may come later
@@ -171,7 +171,7 @@ type Frame struct {
 	Capture    Capture       // set by the node that receives the frame
 	Encoder    *int64        // encoder position at capture, if the line has one
 	Budget     time.Duration // time from receipt until the verdict must be out; 0 means the recipe's
-	Simulated  bool          // eval, replay, benchmark: recorded apart
+	Simulated  bool          // from an evaluation, replay or benchmark; recorded separately
 	Image      Image
 
 	// Segments is the number of views NAME-1, NAME-2, ... that the camera cut one image into; 0: not cut. The node
@@ -190,8 +190,8 @@ func (f Frame) ReferenceKey() string {
 	return f.View
 }
 
-// Validate reports the first field that breaks a rule. Image problems are ErrImage, all others ErrInvalid: a frame with
-// a bad image has an identity and gets a recorded result, one with a bad identity cannot.
+// Validate reports the first invalid field. Image problems wrap ErrImage, all others ErrInvalid. The difference
+// matters: a frame with a bad image gets a recorded result, but one with invalid identifiers cannot be recorded.
 func (f Frame) Validate() error {
 	if err := f.Key.Validate(); err != nil {
 		return err

@@ -12,7 +12,7 @@ func finite(xs ...float64) bool {
 	return true
 }
 
-// encloses reports whether inner lies wholly inside b; lying on its edge is inside.
+// encloses reports whether inner is entirely inside b, edges included.
 func (b Box) encloses(inner Box) bool {
 	return b.X1 <= inner.X1 && b.Y1 <= inner.Y1 && inner.X2 <= b.X2 && inner.Y2 <= b.Y2
 }
@@ -20,11 +20,11 @@ func (b Box) encloses(inner Box) bool {
 // applies reports whether the region applies to a view.
 func (g Region) applies(view string) bool { return g.View == "" || g.View == view }
 
-// covers reports whether the box lies wholly inside the polygon; lying on its edge is inside. The polygon is simple and
-// may be concave. A box without area is never covered: what cannot be measured is not left out.
+// covers reports whether the box is entirely inside the polygon, edges included. The polygon is simple and may be
+// concave. A box without area is never covered, so an exclude region cannot hide it.
 //
-// The open rectangle is connected, so if no edge of the polygon enters it, it lies on one side as a whole, and its
-// centre tells which.
+// If no polygon edge intersects the box's interior, the box is entirely inside or entirely outside. A point-in-polygon
+// test of its centre then decides.
 func (g Region) covers(b Box) bool {
 	if b.W() <= 0 || b.H() <= 0 {
 		return false
@@ -44,15 +44,15 @@ func (g Region) touches(b Box) bool {
 			return true
 		}
 	}
-	return g.contains(Point{X: b.X1, Y: b.Y1}) // no edge near: the box is wholly inside or wholly outside
+	return g.contains(Point{X: b.X1, Y: b.Y1}) // no edge intersects the box, so any corner decides
 }
 
 func (g Region) edge(i int) (p, q Point) {
 	return g.Polygon[i], g.Polygon[(i+1)%len(g.Polygon)]
 }
 
-// contains counts the edges that a ray to the right of p crosses. On the edge itself either answer may come; callers
-// have looked at the edges before.
+// contains is the ray-casting (even-odd) point-in-polygon test. The result is undefined for a point on an edge, so
+// callers test the edges first.
 func (g Region) contains(p Point) bool {
 	inside := false
 	for i := range g.Polygon {
@@ -67,11 +67,11 @@ func (g Region) contains(p Point) bool {
 	return inside
 }
 
-// cross is positive where p lies on one side of the line from a to b, negative on the other, 0 on it.
+// cross returns the cross product (b-a) x (p-a). Its sign is the side of the line ab that p is on; 0 is on the line.
 func cross(a, b, p Point) float64 { return (b.X-a.X)*(p.Y-a.Y) - (b.Y-a.Y)*(p.X-a.X) }
 
-// entersOpen reports whether the segment has a point strictly inside the box. It tests the separating axes x, y and the
-// segment's normal, which needs no division.
+// intersectsInterior reports whether the segment pq has a point strictly inside the box. It is a separating-axis test
+// over x, y and the segment's normal, which needs no division.
 func entersOpen(p, q Point, b Box) bool {
 	if max(p.X, q.X) <= b.X1 || min(p.X, q.X) >= b.X2 || max(p.Y, q.Y) <= b.Y1 || min(p.Y, q.Y) >= b.Y2 {
 		return false
@@ -80,7 +80,7 @@ func entersOpen(p, q Point, b Box) bool {
 	return lo < 0 && hi > 0
 }
 
-// meetsClosed reports whether the segment has a point in the box or on its edge.
+// intersectsBox is like intersectsInterior, but includes the box's edges.
 func meetsClosed(p, q Point, b Box) bool {
 	if max(p.X, q.X) < b.X1 || min(p.X, q.X) > b.X2 || max(p.Y, q.Y) < b.Y1 || min(p.Y, q.Y) > b.Y2 {
 		return false
@@ -89,7 +89,7 @@ func meetsClosed(p, q Point, b Box) bool {
 	return lo <= 0 && hi >= 0
 }
 
-// sides returns the extremes of cross over the box's corners.
+// crossRange returns the minimum and maximum of cross over the box's corners.
 func sides(p, q Point, b Box) (lo, hi float64) {
 	lo, hi = math.Inf(1), math.Inf(-1)
 	for _, c := range [...]Point{{b.X1, b.Y1}, {b.X2, b.Y1}, {b.X2, b.Y2}, {b.X1, b.Y2}} {
@@ -99,9 +99,9 @@ func sides(p, q Point, b Box) (lo, hi float64) {
 	return lo, hi
 }
 
-// inTemplate maps a box of the frame to the template, on which the regions of an aligning recipe are drawn. The shift
-// is rounded to whole px, as for the model. What lies beyond the template is put on its outermost pixels, so a region
-// that reaches the edge goes on behind it. Without a measured shift the box is unchanged.
+// toTemplate maps a box from frame to template coordinates, in which an aligning recipe's regions are drawn. The shift
+// is rounded to whole pixels, as for the model input. The result is clamped to the template, so a region that touches
+// the border extends beyond it. Without a measured shift the box is unchanged.
 func (f *ImageFacts) inTemplate(b Box) Box {
 	if f == nil || !f.Aligned || !finite(f.ShiftX, f.ShiftY) {
 		return b
@@ -111,7 +111,7 @@ func (f *ImageFacts) inTemplate(b Box) Box {
 	return b
 }
 
-// unshift is inTemplate for one axis of length px.
+// unshift is toTemplate for one axis of the given length in px.
 func unshift(from, to, shift float64, length int) (float64, float64) {
 	shift = math.Round(shift)
 	if shift == 0 {

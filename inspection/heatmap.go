@@ -51,7 +51,7 @@ func NewHeatmap(
 	return h, nil
 }
 
-// WithoutPNG returns only the area and range, as answers, lists and watches carry them. It returns nil for nil.
+// WithoutPNG returns a copy with only the area and range, for answers, lists and watches. It returns nil for nil.
 func (h *Heatmap) WithoutPNG() *Heatmap {
 	if h == nil {
 		return nil
@@ -59,7 +59,7 @@ func (h *Heatmap) WithoutPNG() *Heatmap {
 	return &Heatmap{Area: h.Area, Low: h.Low, High: h.High}
 }
 
-// shrunkSides returns the heatmap size for a map, preserving its aspect ratio.
+// downscaledSize returns the heatmap size for a score map, preserving its aspect ratio.
 func shrunkSides(width, height int) (w, h int) {
 	long := max(width, height)
 	if long <= maxHeatmapSide {
@@ -71,7 +71,7 @@ func shrunkSides(width, height int) (w, h int) {
 	return side(width), side(height)
 }
 
-// paint fills pix, x.to wide and y.to high, with the grey values of a map.
+// render quantises a score map into pix, which is x.to wide and y.to high.
 func (h *Heatmap) paint(pix []uint8, values []float32, x, y span) {
 	if x.from == x.to && y.from == y.to {
 		low, steps := h.Low, h.steps()
@@ -89,7 +89,7 @@ func (h *Heatmap) paint(pix []uint8, values []float32, x, y span) {
 	pix[y.target(top/x.from)*x.to+x.target(top%x.from)] = h.grey(h.High)
 }
 
-// steps is how many grey values one unit of score is; 0 where all scores are the same.
+// greyScale returns the grey levels per unit of score, or 0 if all scores are equal.
 func (h *Heatmap) steps() float64 {
 	if h.High <= h.Low {
 		return 0
@@ -97,12 +97,13 @@ func (h *Heatmap) steps() float64 {
 	return math.MaxUint8 / (h.High - h.Low)
 }
 
-// grey is the nearest grey value that stands for a raw score.
+// grey quantises a raw score to the nearest grey level.
 func (h *Heatmap) grey(v float64) uint8 {
-	return uint8(min(max((v-h.Low)*h.steps(), 0), math.MaxUint8) + 0.5) // nothing is below 0 here: this rounds
+	// the value is not negative, so adding 0.5 rounds
+	return uint8(min(max((v-h.Low)*h.steps(), 0), math.MaxUint8) + 0.5)
 }
 
-// span is one axis of a map that is shrunk: from pixels become to.
+// axisScale is the resampling of one axis: from source pixels to output pixels.
 type span struct{ from, to int }
 
 // target returns the output pixel that contains the centre of map pixel i.
@@ -120,9 +121,9 @@ func mean(values []float32, x, y span, column, row int) float64 {
 	y1, y2 := y.sourceRange(row)
 	sum, weights := 0.0, 0.0
 	for r := int(y1); float64(r) < y2; r++ {
-		high := min(float64(r+1), y2) - max(float64(r), y1)
+		rowWeight := min(float64(r+1), y2) - max(float64(r), y1)
 		for c := int(x1); float64(c) < x2; c++ {
-			weight := high * (min(float64(c+1), x2) - max(float64(c), x1))
+			weight := rowWeight * (min(float64(c+1), x2) - max(float64(c), x1))
 			sum += weight * float64(values[r*x.from+c])
 			weights += weight
 		}

@@ -13,14 +13,15 @@ type Refusal string
 
 // The refusals, in the order in which they are checked.
 const (
-	RefusalNotInspected Refusal = "NOT_INSPECTED" // nobody measured the part at this station
+	RefusalNotInspected Refusal = "NOT_INSPECTED" // the part has no run at this station
 	RefusalRestored     Refusal = "RESTORED"      // it was measured before the store was restored from a backup
 	RefusalSerial       Refusal = "SERIAL"        // many parts have this serial
-	RefusalOld          Refusal = "OLD"           // it was not measured again since
+	RefusalOld          Refusal = "OLD"           // the latest run is older than required, or was replaced
 	RefusalRecipe       Refusal = "RECIPE"        // it was judged by another recipe
 	RefusalVerdict      Refusal = "VERDICT"       // it is not good
 	RefusalIncomplete   Refusal = "INCOMPLETE"    // a view is missing
-	RefusalInDoubt      Refusal = "IN_DOUBT"      // it is PASS, but a node may have unshipped results
+	// it is PASS, but a node may hold results that are not in the database yet
+	RefusalInDoubt      Refusal = "IN_DOUBT"     
 )
 
 // InterlockResult says whether a part may move on. The zero value means no.
@@ -36,10 +37,9 @@ type InterlockConditions struct {
 	Since  time.Time // in a run that began after it
 }
 
-// MayPass decides whether a part may move on from a station. latest is its last run there, nil if there is none. Yes
-// needs a run that is complete, was replaced by no other, and has the verdict PASS, which no finding of an earlier
-// run may stand against.
-func MayPass(latest *Part, terms InterlockConditions) InterlockResult {
+// MayPass is the interlock: it decides whether a part may move on from a station. latest is its last run there, or nil.
+// The run must be complete, not replaced, and PASS, and no earlier run may have a standing finding.
+func MayPass(latest *Part, conditions InterlockConditions) InterlockResult {
 	switch {
 	case latest == nil:
 		return refuse(
@@ -56,41 +56,41 @@ func MayPass(latest *Part, terms InterlockConditions) InterlockResult {
 		return refuse(RefusalSerial, "%s", SerialDoubt(latest.Serial))
 	case latest.Replaced:
 		return refuse(RefusalOld, "run %d of the part was replaced by a later one: ask by its serial", latest.Run)
-	case !terms.Since.IsZero() && !latest.First.After(terms.Since):
+	case !conditions.Since.IsZero() && !latest.First.After(conditions.Since):
 		return refuse(
 			RefusalOld,
 			"the part was last inspected at %s, not after %s: measure it again",
 			latest.First.Format(time.RFC3339),
-			terms.Since.Format(time.RFC3339),
+			conditions.Since.Format(time.RFC3339),
 		)
-	case !terms.Since.IsZero() && !latest.First.Add(-latest.ClockSet).After(terms.Since):
+	case !conditions.Since.IsZero() && !latest.First.Add(-latest.ClockSet).After(conditions.Since):
 		return refuse(
 			RefusalOld,
 			"the part was last inspected at %s, by a clock that was set by %v since: measure it again",
 			latest.First.Format(time.RFC3339),
 			latest.ClockSet.Round(time.Second),
 		)
-	case !terms.Since.IsZero() && !latest.First.Add(-latest.ClockSet-latest.Order.delay()).After(terms.Since):
+	case !conditions.Since.IsZero() && !latest.First.Add(-latest.ClockSet-latest.Order.delay()).After(conditions.Since):
 		return refuse(
 			RefusalOld,
 			"an image of the part came up to %v late, and may be from before %s: measure it again",
 			latest.Order.delay().Round(time.Millisecond),
-			terms.Since.Format(time.RFC3339),
+			conditions.Since.Format(time.RFC3339),
 		)
-	case terms.Recipe != "" && latest.Recipe != terms.Recipe:
+	case conditions.Recipe != "" && latest.Recipe != conditions.Recipe:
 		return refuse(
 			RefusalRecipe,
 			"the part was judged by recipe %q, not by %q: %s",
 			latest.Recipe,
-			terms.Recipe,
+			conditions.Recipe,
 			recipeRemedy,
 		)
-	case terms.Recipe != "" && latest.OtherRecipe != "":
+	case conditions.Recipe != "" && latest.OtherRecipe != "":
 		return refuse(
 			RefusalRecipe,
 			"a frame of the part was judged by recipe %q, not by %q: %s",
 			latest.OtherRecipe,
-			terms.Recipe,
+			conditions.Recipe,
 			recipeRemedy,
 		)
 	}
@@ -103,7 +103,7 @@ func refuse(r Refusal, format string, args ...any) InterlockResult {
 	return InterlockResult{Refusal: r, Why: fmt.Sprintf(format, args...)}
 }
 
-// resultByVerdict answers for a run that counts.
+// resultByVerdict decides by verdict and completeness, once the run has met the caller's conditions.
 func resultByVerdict(latest *Part) InterlockResult {
 	var bad []string
 	for _, v := range latest.Views {
@@ -117,7 +117,7 @@ func resultByVerdict(latest *Part) InterlockResult {
 	}
 	switch standing := latest.OpenFindings(); {
 	case len(standing) > 0:
-		// The finding that takes the most to end names the next step.
+		// The finding that is hardest to clear determines the remedy.
 		next := slices.MaxFunc(standing, func(a, b OpenFinding) int {
 			return cmp.Compare(a.effort(), b.effort())
 		})
@@ -143,7 +143,7 @@ func resultByVerdict(latest *Part) InterlockResult {
 	return InterlockResult{Yes: true, Why: "the part is PASS"}
 }
 
-// effort ranks findings by the steps that it takes to end them.
+// clearingEffort ranks findings by the number of steps needed to clear them.
 func (f OpenFinding) effort() int {
 	if f.Repaired && f.Kind != FindingHeld {
 		return 0

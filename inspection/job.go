@@ -38,8 +38,8 @@ type Job struct {
 	ArmDoubt   string    // why the frame may show another part than the armed one; if set, it is not judged
 }
 
-// RefusesRepeats reports whether the frame must differ from its camera's previous one. Simulated frames need not: they
-// make no part, and evaluations and load tests reuse images.
+// RefusesRepeats reports whether the frame must differ from its camera's previous one. Simulated frames are exempt:
+// they belong to no part, and evaluations and load tests reuse images.
 func (j *Job) RefusesRepeats() bool {
 	return j.Recipe != nil && j.Recipe.Image.RefuseRepeated && !j.Frame.Simulated
 }
@@ -55,7 +55,7 @@ type Inspector interface {
 type Forecast struct {
 	Wait  time.Duration // queue time
 	Takes time.Duration // processing time
-	Each  time.Duration // queue time that each further such frame adds
+	Each  time.Duration // queue time added by each additional frame of this kind
 }
 
 // Known reports whether there is a forecast at all.
@@ -64,7 +64,7 @@ func (f Forecast) Known() bool { return f.Takes > 0 }
 // Done returns the total predicted latency.
 func (f Forecast) Done() time.Duration { return f.Wait + f.Takes }
 
-// Evidence takes judgements of frames that are recorded already: late ones, a second node's, a shadow model's.
+// Evidence records additional judgements of recorded frames: late, duplicate and shadow ones.
 type Evidence interface {
 	Append(ctx context.Context, key FrameKey, j Judgement) error
 }

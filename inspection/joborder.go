@@ -6,31 +6,31 @@ import (
 	"time"
 )
 
-// JobOrder is what a station works on now, as the MES says. It fills in what the station's frames leave empty. The zero
-// value fills in nothing.
+// JobOrder is a station's current production order, as set by the MES. It supplies defaults for the empty fields of the
+// station's frames. The zero value supplies none.
 type JobOrder struct {
 	Line, Station           string
 	Lot, WorkOrder, Product string
-	Recipe                  string // of frames whose camera names none
-	RecipeKept              bool   // the order named no recipe: Recipe is the previous one, and binds no camera
+	Recipe                  string // default for frames whose camera names no recipe
+	RecipeKept              bool   // Recipe was inherited from the previous order; cameras may name another one
 	Expected                int    // planned number of parts in the lot; 0: not stated
 
-	Count    int // changes of the station's job order, this one included; 0: there never was one
+	Count    int // sequence number of this order at the station, from 1; 0: no order was ever set
 	At       time.Time
 	Since    Instant // when it takes effect
-	By, Peer string  // who asked for it, and from which address
+	By, Peer string  // the requester's name and network address
 }
 
-// Contradicts reports whether the order forbids a recipe that a camera or a frame names. The empty recipe is that of
-// the order.
+// Contradicts reports whether the order forbids the recipe that a camera or a frame names. An empty recipe selects the
+// order's own, and never contradicts it.
 func (o JobOrder) Contradicts(recipe string) bool {
 	return recipe != "" && o.Recipe != "" && !o.RecipeKept && recipe != o.Recipe
 }
 
-// KeepRecipe gives an order without a recipe that of the order before it. earlier are the station's orders, the latest
-// first. An order whose fields are all empty ends the job, and keeps nothing.
+// KeepRecipe lets an order without a recipe inherit the previous order's. earlier holds the station's orders, latest
+// first. An order whose fields are all empty ends the job and inherits nothing.
 //
-// The error wraps ErrRefused: the order names another product than the one that the recipe was used for.
+// The error wraps ErrRefused if the product differs from the one that the recipe was used for.
 func (o *JobOrder) KeepRecipe(earlier []JobOrder) error {
 	empty := o.Lot == "" && o.WorkOrder == "" && o.Product == "" && o.Expected == 0
 	if o.Recipe != "" || empty || len(earlier) == 0 || earlier[0].Recipe == "" {
@@ -53,8 +53,8 @@ func (o *JobOrder) KeepRecipe(earlier []JobOrder) error {
 // OrderAt returns the job order that was in effect when an image was taken. orders are a station's, the latest first.
 // stated is the recipe that the frame or its camera names, or empty.
 //
-// doubt is not empty if an order under which the image may have been taken demands another recipe than the one that
-// would judge it. It says so for a person.
+// doubt is a message for the operator if the capture interval overlaps an order that requires a different recipe.
+// Otherwise it is empty.
 func OrderAt(orders []JobOrder, at CaptureTime, stated string) (order JobOrder, doubt string) {
 	next, found := "", false
 	for _, o := range orders {
@@ -78,7 +78,7 @@ func OrderAt(orders []JobOrder, at CaptureTime, stated string) (order JobOrder, 
 			return order, ""
 		}
 	}
-	order.Recipe = cmp.Or(order.Recipe, next) // before the first order there was no other recipe
+	order.Recipe = cmp.Or(order.Recipe, next) // an image from before the first order takes that order's recipe
 	if !found && len(orders) > 0 && orders[len(orders)-1].Count > 1 {
 		doubt = "the image is older than the job orders that the node remembers: measure the part again"
 	}

@@ -101,7 +101,7 @@ type evaluation struct {
 	called        []Defect
 	kept          []Defect
 	exceeded      []string // one message per exceeded count limit
-	doubt         string   // why min_ignored_score called a defect; empty: it did not
+	ignoredDetail         string   // why min_ignored_score called a defect; empty if it did not
 }
 
 // refusal is a reason that rules out PASS.
@@ -189,13 +189,13 @@ func (c *evaluation) evaluateCandidate(i int, k Candidate) {
 		c.refuse(ReasonModelOutput, "candidate %d (%s): box %v is inverted", i, k.Class, k.Box)
 		return
 	}
-	d, inPlace := c.locate(k)
+	d, callable := c.locate(k)
 	report := reaches(k.Score, c.recipe.ReportAt)
 	rule, known := c.recipe.Rule(k.Class)
 	if known {
 		d.Code = rule.Code
 		d.Severity = rule.Severity
-		d.Verdict = c.classVerdict(rule, d, inPlace)
+		d.Verdict = c.classVerdict(rule, d, callable)
 		d.Called = d.Verdict != Pass
 	} else if report {
 		d.Verdict = Undetermined
@@ -209,8 +209,8 @@ func (c *evaluation) evaluateCandidate(i int, k Candidate) {
 	}
 }
 
-// locate makes an uncalled defect of a candidate, and reports whether it may be called where it lies.
-func (c *evaluation) locate(k Candidate) (d Defect, inPlace bool) {
+// locate converts a candidate to an uncalled defect, and reports whether the regions allow calling it.
+func (c *evaluation) locate(k Candidate) (d Defect, callable bool) {
 	d = Defect{
 		Class:   k.Class,
 		Score:   k.Score,
@@ -228,28 +228,28 @@ func (c *evaluation) locate(k Candidate) (d Defect, inPlace bool) {
 			Y2: k.Box.Y2 / s,
 		}
 	}
-	inPlace = c.geometryValid && c.assignRegion(&d)
-	return d, inPlace
+	callable = c.geometryValid && c.assignRegion(&d)
+	return d, callable
 }
 
 // checkIgnoredScore calls the likeliest defect class for REVIEW if a classifier's ignored classes together score below
 // min_ignored_score. A model that is sure of a defect, but not of its kind, reaches no class's threshold.
 func (c *evaluation) checkIgnoredScore(distribution []Candidate) {
-	var likeliest *Candidate
+	var topDefect *Candidate
 	ignored, ignores := 0.0, false
 	for i, k := range distribution {
 		if rule, _ := c.recipe.Rule(k.Class); rule.Ignore {
 			ignored += k.Score
 			ignores = true
-		} else if likeliest == nil || k.Score > likeliest.Score {
-			likeliest = &distribution[i]
+		} else if topDefect == nil || k.Score > topDefect.Score {
+			topDefect = &distribution[i]
 		}
 	}
-	if !ignores || likeliest == nil || reaches(ignored, c.recipe.MinIgnoredScore) {
+	if !ignores || topDefect == nil || reaches(ignored, c.recipe.MinIgnoredScore) {
 		return
 	}
-	d, inPlace := c.locate(*likeliest)
-	if !inPlace || slices.ContainsFunc(c.called, func(other Defect) bool {
+	d, callable := c.locate(*topDefect)
+	if !callable || slices.ContainsFunc(c.called, func(other Defect) bool {
 		return other.Box.encloses(d.Box)
 	}) {
 		return
@@ -264,15 +264,15 @@ func (c *evaluation) checkIgnoredScore(distribution []Candidate) {
 	c.kept = slices.DeleteFunc(c.kept, func(other Defect) bool {
 		return other.Class == d.Class && other.Box == d.Box
 	})
-	c.doubt = fmt.Sprintf("the ignored classes together score %.3f, min_ignored_score is %g",
+	c.ignoredDetail = fmt.Sprintf("the ignored classes together score %.3f, min_ignored_score is %g",
 		ignored, c.recipe.MinIgnoredScore)
 }
 
 // classVerdict returns a class rule's verdict on a defect: FAIL, REVIEW, or PASS if it is not called.
-func (c *evaluation) classVerdict(rule ClassRule, d Defect, inPlace bool) Verdict {
+func (c *evaluation) classVerdict(rule ClassRule, d Defect, callable bool) Verdict {
 	size := max(d.Box.W(), d.Box.H()) + sizeEpsilon
 	switch {
-	case rule.Ignore, !inPlace, size < rule.MinSizePx:
+	case rule.Ignore, !callable, size < rule.MinSizePx:
 		return Pass
 	case d.BoxMM != nil && size/c.scale < rule.MinSizeMM: // not BoxMM, whose edges are rounded separately
 		return Pass
@@ -292,9 +292,9 @@ func reaches(score, threshold float64) bool {
 	return !(float32(score) < float32(threshold))
 }
 
-// assignRegion writes the region and unit in which a defect lies and reports whether it may be called there. An exclude
-// region that covers it comes first; of several include regions that it touches, the one with its centre, else the
-// first.
+// assignRegion sets a defect's region and unit, and reports whether it may be called there. An exclude region that
+// covers it takes precedence. Among the include regions that it touches, the one that contains its centre wins, or else
+// the first.
 func (c *evaluation) assignRegion(d *Defect) bool {
 	var region *Region
 	centred, includes := false, false
@@ -332,19 +332,19 @@ func (c *evaluation) assignRegion(d *Defect) bool {
 
 // checkTruncation refuses a full detection list that may have omitted a callable defect, unless the frame fails anyway.
 // On a panel it always does: the omitted defect may lie in a unit that would otherwise be good.
-func (c *evaluation) checkTruncation(unlisted float64) {
-	if unlisted <= 0 ||
+func (c *evaluation) checkTruncation(truncationScore float64) {
+	if truncationScore <= 0 ||
 		len(c.recipe.Units()) < 2 && slices.ContainsFunc(c.called, func(d Defect) bool {
 			return d.Verdict == Fail
 		}) {
 		return
 	}
 	for _, class := range slices.Sorted(maps.Keys(c.recipe.Classes)) {
-		if rule := c.recipe.Classes[class]; !rule.Ignore && reaches(unlisted, rule.ReviewAt) {
+		if rule := c.recipe.Classes[class]; !rule.Ignore && reaches(truncationScore, rule.ReviewAt) {
 			c.refuse(
 				ReasonModelOutput,
 				"the model's list is full, down to score %.3f: a weaker %s may be missing, which is called from %g",
-				unlisted,
+				truncationScore,
 				class,
 				rule.ReviewAt,
 			)
@@ -414,8 +414,8 @@ func (c *evaluation) ruling() Ruling {
 			),
 		)
 	}
-	if c.doubt != "" {
-		details = append(details, c.doubt)
+	if c.ignoredDetail != "" {
+		details = append(details, c.ignoredDetail)
 	}
 	if len(c.exceeded) > 0 {
 		verdicts = append(verdicts, Fail)

@@ -40,7 +40,7 @@ func (r *Role) UnmarshalText(b []byte) (err error) {
 	return err
 }
 
-// Source says who is behind a verdict. The zero value is SourceFallback: nobody judged.
+// Source says what produced a verdict. The zero value is SourceFallback: the frame was not judged.
 type Source uint8
 
 // The sources.
@@ -49,7 +49,7 @@ const (
 	SourceModel                  // the recipe was applied to a model's complete output
 	SourceRule                   // a rule decided without the model (image limits, poison, conflict)
 	SourceCamera                 // the camera's own fallback
-	SourceOperator               // a person
+	SourceOperator               // an operator's disposition
 )
 
 var sourceNames = [...]string{
@@ -87,16 +87,16 @@ const (
 	ReasonDefect        Reason = "DEFECT"         // at least one defect was called
 	ReasonCount         Reason = "COUNT"          // more called defects than the recipe allows
 	ReasonImageLimits   Reason = "IMAGE_LIMITS"   // mean, contrast or sharpness out of the recipe's limits
-	ReasonRepeatedImage Reason = "REPEATED_IMAGE" // pixel for pixel the previous frame: a frozen camera
+	ReasonRepeatedImage Reason = "REPEATED_IMAGE" // identical to the previous frame: a frozen camera
 	ReasonAlignment     Reason = "ALIGNMENT"      // shifted against the reference beyond the recipe's limit
-	// no template under the frame's reference key, or an image that is nothing like it
+	// ReasonReference means that the frame's template is missing, or that the image does not resemble it.
 	ReasonReference     Reason = "REFERENCE"
 	ReasonImage         Reason = "IMAGE"           // the image is invalid or damaged
 	ReasonImageTooLarge Reason = "IMAGE_TOO_LARGE" // the header declares more than the limits allow
 	ReasonModelOutput   Reason = "MODEL_OUTPUT"    // missing, misshapen or non-finite output
 	ReasonUnknownClass  Reason = "UNKNOWN_CLASS"   // the model named a class for which the recipe has no rule
 	ReasonUnknownRecipe Reason = "UNKNOWN_RECIPE"  // the frame names a recipe that this node does not have
-	// the image was, or may have been, taken under a job order with another recipe
+	// ReasonChangeover means that the image may have been taken under a job order with another recipe.
 	ReasonChangeover    Reason = "CHANGEOVER"
 	ReasonArming        Reason = "ARMING"          // at an armed station, the image cannot be matched to one request
 	ReasonModelNotReady Reason = "MODEL_NOT_READY" // the recipe's model is not loaded
@@ -108,7 +108,7 @@ const (
 	ReasonNotRecorded   Reason = "NOT_RECORDED"    // the store could not commit in time or is full
 	ReasonSourceGap     Reason = "SOURCE_GAP"      // the camera dropped the frame or skipped its number
 	ReasonShutdown      Reason = "SHUTDOWN"        // the node stopped before the frame was judged
-	// the frame's header breaks a rule: answered, never recorded under its key
+	// ReasonInvalid means that the frame's header is invalid. The frame is answered, but not recorded under its key.
 	ReasonInvalid  Reason = "INVALID"
 	ReasonInternal Reason = "INTERNAL" // a fault inside the node
 )
@@ -119,7 +119,7 @@ type Point struct {
 	Y float64 `json:"y"`
 }
 
-// Box is a rectangle in pixels of the frame as it came: X1, Y1 inclusive top left, X2, Y2 exclusive bottom right.
+// Box is a rectangle in pixels of the original frame. X1, Y1 (top left) are inclusive; X2, Y2 are exclusive.
 type Box struct {
 	X1 float64 `json:"x1"`
 	Y1 float64 `json:"y1"`
@@ -138,29 +138,29 @@ type Candidate struct {
 	Class string  `json:"class"`
 	Score float64 `json:"score"`
 	Box   Box     `json:"box"`
-	Mask  *Mask   `json:"mask,omitempty"` // which of the box's pixels belong to it, if the model says
+	Mask  *Mask   `json:"mask,omitempty"` // segmentation mask; nil if the model has none
 }
 
 // Defect is a candidate after the recipe was applied. Uncalled candidates at or above report_at are kept as evidence,
 // with Called false.
 type Defect struct {
-	ID       int     `json:"id"` // 1.. within its judgement, by falling score, the called ones first
+	ID       int     `json:"id"` // from 1 within its judgement: called defects first, then by descending score
 	Class    string  `json:"class"`
 	Code     string  `json:"code,omitempty"`
 	Severity int     `json:"severity,omitempty"`
 	Score    float64 `json:"score"` // the model's raw score
 	Box      Box     `json:"box"`
 	BoxMM    *Box    `json:"box_mm,omitempty"` // set where the recipe states px_per_mm for the view
-	Region   string  `json:"region,omitempty"` // the recipe region it lies in
+	Region   string  `json:"region,omitempty"` // the recipe region that contains it
 	Unit     string  `json:"unit,omitempty"`   // the unit of a multi-unit part that the region belongs to
 	Called   bool    `json:"called"`
 	Verdict  Verdict `json:"verdict"`        // of this defect alone: FAIL, REVIEW, or PASS if not called
-	Mask     *Mask   `json:"mask,omitempty"` // which of the box's pixels belong to it, if the model says
+	Mask     *Mask   `json:"mask,omitempty"` // segmentation mask; nil if the model has none
 }
 
-// ImageFacts are what was measured on the decoded image. Width, Height in pixels; Mean and Contrast (standard
-// deviation) of the grey image in 0..255; Sharpness is the variance of its Laplacian; ShiftX, ShiftY in pixels
-// against the reference, when Aligned says that they were measured. Repeated: its pixels equal those of the same
+// ImageFacts are measurements of the decoded image. Width and Height are in pixels. Mean and Contrast (the standard
+// deviation) are those of the grey image, 0..255. Sharpness is the variance of its Laplacian. ShiftX and ShiftY are the
+// offset from the reference in pixels, valid if Aligned is set. Repeated means that the pixels equal those of the
 // camera's previous frame.
 type ImageFacts struct {
 	Width     int     `json:"width"`
@@ -179,10 +179,11 @@ type ImageFacts struct {
 type Observation struct {
 	Completed     bool        // inference finished and all outputs were decoded
 	View          string      // the frame's view, for px_per_mm and regions
-	Facts         *ImageFacts // nil: never measured, which no image limit can pass
+	Facts         *ImageFacts // nil: not measured, so the frame cannot pass
 	Compared      bool        // the frame was compared with its template, so their sizes match
 	InputMismatch string      // why the image does not suit the model; empty: it does
-	// how the lighting differs from the training images; noted in Detail, no effect on the verdict
+	// Lighting says how the lighting differs from the training images. It appears in Detail and does not affect the
+	// verdict.
 	Lighting   string
 	Candidates []Candidate // everything at or above the decoder's floor, which is never above the recipe's report_at
 	// Distributions has the scores of all classes of a softmax classifier, however low: one list for the frame, or one
@@ -193,7 +194,7 @@ type Observation struct {
 	CrossClassIoU float64
 	// TruncationScore is the score up to which a full output list may have omitted detections; 0: the list is complete.
 	TruncationScore float64
-	Heatmap         *Heatmap // where the model saw an anomaly, if it says; kept as evidence, no effect on the verdict
+	Heatmap         *Heatmap // the anomaly map, if any; kept as evidence, no effect on the verdict
 }
 
 // Ruling is the result of Recipe.Judge.
@@ -201,10 +202,10 @@ type Ruling struct {
 	Verdict Verdict
 	Source  Source // SourceModel, or SourceRule when the image itself was refused
 	Reason  Reason
-	Detail  string // one sentence for a person, empty for PASS but for a LightingNote
-	// called ones first, then the kept candidates, at most the recipe's max_candidates beyond the called ones
+	Detail  string // human-readable explanation; for PASS, empty or a LightingNote
+	// Defects lists the called defects, then at most max_candidates uncalled ones.
 	Defects []Defect
-	Heatmap *Heatmap // as it was observed
+	Heatmap *Heatmap // copied from the Observation
 }
 
 // Timings are the durations of a frame's processing steps, on the judging node's monotonic clock. Zero means that the

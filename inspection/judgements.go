@@ -30,8 +30,8 @@ func FallbackJudgement(job Job, reason Reason, detail, node string, at time.Time
 	return j
 }
 
-// RuleJudgement is the answer for a frame about which a rule decided without a model: UNDETERMINED with the reason,
-// whatever the recipe's fallback.
+// RuleJudgement is the answer for a frame that a rule refused without running a model. It is UNDETERMINED, whatever the
+// recipe's fallback.
 func RuleJudgement(job Job, reason Reason, detail, node string, at time.Time) Judgement {
 	j := newJudgement(job, node, at)
 	j.Source = SourceRule

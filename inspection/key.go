@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// FrameKey names one frame forever. Session is a ULID that the camera client makes at each start, so that Seq may
-// begin at one again; the same key always means the same image.
+// FrameKey is the permanent unique key of a frame. Session is a ULID that the camera client generates at each start, so
+// Seq may restart at 1. The same key always means the same image.
 type FrameKey struct {
 	Line    string `json:"line"`
 	Station string `json:"station"`

@@ -44,7 +44,16 @@ func EncodeMask(width, height, x, y, w, h int, bits []bool) *Mask {
 	}
 }
 
-// maskBlock is how many columns of a window are looked at together.
+// The bits of one byte of a compressed run length.
+const (
+	rleDataBits = 5
+	rleDataMask = 0x1f
+	rleSignBit = 0x10
+	rleMoreBit = 0x20
+	rleMaxBytes = 7 // of one run length
+)
+
+// maskBlock is the number of columns that are transposed at a time.
 const maskBlock = 64
 
 // rleEncoder collects a mask's run lengths. The zero value has none.
@@ -52,9 +61,9 @@ type rleEncoder struct {
 	text    []byte
 	n       int    // runs written
 	before  [2]int // lengths of the last run written and of the one before it
-	start   int    // where the run of ones that is not written yet begins
-	end     int    // and ends; equal to start if there is none
-	written int    // pixels that the runs written cover
+	start   int    // offset of the pending foreground run
+	end     int    // its end; equal to start if none is pending
+	written int    // pixels covered by the written runs
 }
 
 // addColumn encodes a column whose first pixel has the column-major offset at. Offsets must increase.
@@ -80,7 +89,7 @@ func (e *rleEncoder) add(from, to int) {
 	e.end = to
 }
 
-// flush writes the run of zeros before the open run of ones, and that run.
+// flush writes the pending foreground run and the background run before it.
 func (e *rleEncoder) flush() {
 	if e.start < e.end {
 		e.write(e.start - e.written)
@@ -90,7 +99,7 @@ func (e *rleEncoder) flush() {
 	}
 }
 
-// counts ends the mask of size pixels and returns its text.
+// finish completes a mask of size pixels and returns its counts string.
 func (e *rleEncoder) counts(size int) string {
 	e.flush()
 	if size > e.written || e.n == 0 {
@@ -99,22 +108,22 @@ func (e *rleEncoder) counts(size int) string {
 	return string(e.text)
 }
 
-// write appends one run length. From the fourth on, COCO writes how much longer a run is than the one two before it;
-// the number goes out in groups of five bits, the low ones first, each with a bit that says whether more follow. The
-// top bit of the last group is the sign.
+// write appends one run length in COCO's variant of signed LEB128. From the fourth run on, the value is the difference
+// from the run two before. Each byte holds five bits, least significant first, and a continuation bit. The top data bit
+// of the last byte is the sign.
 func (e *rleEncoder) write(length int) {
 	v := length
 	if e.n > 2 {
 		v -= e.before[1]
 	}
 	e.before = [2]int{length, e.before[0]}
-	e.n = e.n + 1
+	e.n++
 	for more := true; more; {
-		group := byte(v & 0x1f)
-		v >>= 5
-		more = group&0x10 != 0 && v != -1 || group&0x10 == 0 && v != 0
+		group := byte(v & rleDataMask)
+		v >>= rleDataBits
+		more = group&rleSignBit != 0 && v != -1 || group&rleSignBit == 0 && v != 0
 		if more {
-			group |= 0x20
+			group |= rleMoreBit
 		}
 		e.text = append(e.text, group+'0')
 	}
@@ -187,18 +196,18 @@ func (m *Mask) lengths() ([]int, error) {
 	return lengths, nil
 }
 
-// readRun reads one number as write wrote it, and how many bytes it took. Numbers have at most 35 bits.
+// readRun decodes one value of rleEncoder.write, and returns it with its length in bytes. Values have at most 35 bits.
 func readRun(s string) (v, used int, ok bool) {
-	for used < 7 && used < len(s) {
+	for used < rleMaxBytes && used < len(s) {
 		c := int(s[used]) - '0'
-		if c < 0 || c > 0x3f {
+		if c < 0 || c > rleMoreBit|rleDataMask {
 			return 0, 0, false
 		}
-		v |= (c & 0x1f) << (5 * used)
+		v |= (c & rleDataMask) << (rleDataBits * used)
 		used++
-		if c&0x20 == 0 {
-			if c&0x10 != 0 {
-				v |= -1 << (5 * used)
+		if c&rleMoreBit == 0 {
+			if c&rleSignBit != 0 {
+				v |= -1 << (rleDataBits * used)
 			}
 			return v, used, true
 		}
@@ -206,11 +215,11 @@ func readRun(s string) (v, used int, ok bool) {
 	return 0, 0, false
 }
 
-// Heatmap says how anomalous each place of an area of the frame is. Grey value g of its pixels, 0..255, stands for the
-// raw score Low + g/255*(High-Low). It is read-only.
+// Heatmap is an anomaly map over an area of the frame. A grey value g, 0..255, represents the raw score Low +
+// g/255*(High-Low). It is read-only.
 type Heatmap struct {
 	PNG  []byte  `json:"png"`  // 8-bit grey; its size is that of the model's map, not of the frame
-	Area Box     `json:"area"` // what of the frame it covers, in pixels of the frame
+	Area Box     `json:"area"` // the area that it covers, in pixels of the frame
 	Low  float64 `json:"low"`
 	High float64 `json:"high"`
 }

@@ -8,9 +8,9 @@ import (
 // RecipeStatus is a recipe and its state on this node.
 type RecipeStatus struct {
 	Recipe *Recipe
-	Model  ModelRef // what its selector names now
+	Model  ModelRef // the version that its selector currently resolves to
 	Ready  bool     // its model is warm: frames are judged
-	// its first model is loading; a recipe that is neither ready nor loading needs attention, see Message
+	// Loading means that its first model is still loading. If neither Ready nor Loading is set, see Message.
 	Loading  bool
 	Message  string // why it is not ready, or why a newer file was rejected
 	Imported time.Time
@@ -40,8 +40,8 @@ type ModelStatus struct {
 	Active          bool
 	State           ModelState
 	Message         string   // why it failed, or which execution provider fell back and why
-	Provider        string   // what it runs on: cpu, cuda:0, ...
-	ProvidersWanted []string // what the manifest asked for, in order
+	Provider        string   // the execution provider in use: cpu, cuda:0, ...
+	ProvidersWanted []string // the providers that the manifest lists, in order
 }
 
 // ModelInput is one input tensor of a model.

@@ -10,7 +10,7 @@ import (
 // MaxName bounds every identifying string of a frame, in bytes of UTF-8.
 const MaxName = 256
 
-// controlPictures is where Unicode keeps a visible sign for each of the 32 ASCII control characters.
+// controlPictures is the start of the Unicode block with visible symbols for the 32 ASCII control characters.
 const controlPictures = '\u2400'
 
 // CleanName normalises an identifier from a scanner, a PLC or a person. It trims trailing white space and NULs. Other
@@ -34,8 +34,8 @@ func CleanName(s string) string {
 	}, s)
 }
 
-// ValidName reports whether an identifying string fits: at most MaxName bytes of UTF-8 without control characters. Any
-// other character may stand in it, a space of any script too. Empty is allowed.
+// ValidName checks that an identifier is at most MaxName bytes of UTF-8 without control characters. All other
+// characters are allowed, including any kind of space, and so is the empty string.
 func ValidName(field, s string) error {
 	if len(s) > MaxName {
 		return fmt.Errorf("%w: %s has %d bytes: at most %d are allowed", ErrInvalid, field, len(s), MaxName)

@@ -36,7 +36,7 @@ type MemberStatus struct {
 	Verified      bool   // authenticated as a node; only then do cameras get its address
 	Draining      bool   // accepts no new work
 	Load          Load
-	Heard         time.Time // when Load came; zero: never
+	Heard         time.Time // when Load was received; zero: never
 }
 
 // JoinSecrets holds the secrets and settings that a joining node receives.

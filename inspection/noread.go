@@ -7,14 +7,14 @@ import (
 	"unicode"
 )
 
-// noReadMarkers are what code readers, and the programs behind them, send in place of a code: capitals and digits only.
+// noReadMarkers are the placeholders that barcode readers send for an unread code, as lettersAndDigits normalises them.
 var noReadMarkers = []string{
 	"NOREAD", "NOCODE", "NOBARCODE", "NOSCAN", "NODATA", "NOSERIAL", "NOTREAD", "UNREAD", "BADREAD", "NR", "BR",
 	"ERROR", "ERR", "READERROR", "READFAIL", "FAIL", "NG", "TIMEOUT", "UNKNOWN", "UNDEFINED", "NONE", "NULL", "NA",
 }
 
-// IsNoRead reports whether a serial stands for a code that was not read: it is a known word or one of extra, whatever
-// its case and punctuation, or it has no letter and no digit at all.
+// IsNoRead reports whether a serial is a no-read placeholder: a known marker or one of extra, ignoring case and
+// punctuation, or a string without any letter or digit.
 func IsNoRead(serial string, extra []string) bool {
 	word := lettersAndDigits(serial)
 	return word == "" || slices.Contains(noReadMarkers, word) ||

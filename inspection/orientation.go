@@ -9,33 +9,63 @@ import (
 // labelling tools and trainers apply it, so boxes refer to the upright image. 0 (no tag) and 1 mean no change.
 type Orientation uint8
 
+// The values of the tag, named for the transform that makes the stored image upright.
+const (
+	flipHorizontal Orientation = 2
+	rotate180 Orientation = 3
+	flipVertical Orientation = 4
+	transpose Orientation = 5
+	rotate90 Orientation = 6 // clockwise
+	transverse Orientation = 7
+	rotate270 Orientation = 8
+)
+
+// JPEG markers, from ITU-T T.81, table B.1.
+const (
+	jpegMarkerPrefix = 0xFF
+	jpegTemporary = 0x01
+	jpegFirstRestart = 0xD0
+	jpegStartOfImage = 0xD8
+	jpegEndOfImage = 0xD9
+	jpegStartOfScan = 0xDA
+	jpegApp1 = 0xE1 // holds Exif data
+)
+
+const (
+	pngChunkOverhead = 12 // bytes of length, type and CRC
+	tiffHeaderSize = 8
+	tiffEntrySize = 12 // bytes of tag, type, count and value
+	tiffOrientationTag = 274
+	tiffTypeShort = 3
+)
+
 // NeedsTransform reports whether the stored pixels must be moved.
-func (o Orientation) NeedsTransform() bool { return o >= 2 && o <= 8 }
+func (o Orientation) NeedsTransform() bool { return o >= flipHorizontal && o <= rotate270 }
 
 // Size returns the upright image's size for the stored one's, and the other way round.
 func (o Orientation) Size(width, height int) (int, int) {
-	if o >= 5 && o <= 8 {
+	if o >= transpose && o <= rotate270 {
 		return height, width
 	}
 	return width, height
 }
 
-// Stored returns where the pixel (x, y) of the upright image lies in the stored one, which is width x height px.
+// Stored maps the pixel (x, y) of the upright image to the stored image, which is width x height px.
 func (o Orientation) Stored(x, y, width, height int) (int, int) {
 	switch o {
-	case 2:
+	case flipHorizontal:
 		return width - 1 - x, y
-	case 3:
+	case rotate180:
 		return width - 1 - x, height - 1 - y
-	case 4:
+	case flipVertical:
 		return x, height - 1 - y
-	case 5:
+	case transpose:
 		return y, x
-	case 6:
+	case rotate90:
 		return y, height - 1 - x
-	case 7:
+	case transverse:
 		return width - 1 - y, height - 1 - x
-	case 8:
+	case rotate270:
 		return width - 1 - y, x
 	default:
 		return x, y
@@ -56,23 +86,23 @@ func OrientationOf(data []byte) Orientation {
 
 func jpegOrientation(data []byte) Orientation {
 	for {
-		// A marker follows 0xFF, or several.
-		at := max(bytes.IndexByte(data, 0xFF), 0)
-		for at < len(data) && data[at] == 0xFF {
+		// A marker is preceded by one or more prefix bytes.
+		at := max(bytes.IndexByte(data, jpegMarkerPrefix), 0)
+		for at < len(data) && data[at] == jpegMarkerPrefix {
 			at++
 		}
-		if data = data[at:]; len(data) < 3 || data[0] == 0xDA || data[0] == 0xD9 {
+		if data = data[at:]; len(data) < 3 || data[0] == jpegStartOfScan || data[0] == jpegEndOfImage {
 			return 0
 		}
 		marker := data[0]
-		if data = data[1:]; marker <= 0x01 || marker >= 0xD0 && marker <= 0xD8 {
-			continue // no length follows
+		if data = data[1:]; marker <= jpegTemporary || marker >= jpegFirstRestart && marker <= jpegStartOfImage {
+			continue // a standalone marker has no length field
 		}
 		n := int(binary.BigEndian.Uint16(data))
 		if n < 2 || n > len(data) {
 			return 0
 		}
-		if exif, ok := bytes.CutPrefix(data[2:n], []byte("Exif\x00")); ok && marker == 0xE1 && len(exif) > 0 {
+		if exif, ok := bytes.CutPrefix(data[2:n], []byte("Exif\x00")); ok && marker == jpegApp1 && len(exif) > 0 {
 			return TIFFOrientation(exif[1:])
 		}
 		data = data[n:]
@@ -80,16 +110,16 @@ func jpegOrientation(data []byte) Orientation {
 }
 
 func pngOrientation(data []byte) Orientation {
-	for len(data) >= 12 {
+	for len(data) >= pngChunkOverhead {
 		n := int64(binary.BigEndian.Uint32(data))
 		kind := string(data[4:8])
-		if n > int64(len(data)-12) || kind == "IDAT" || kind == "IEND" {
+		if n > int64(len(data)-pngChunkOverhead) || kind == "IDAT" || kind == "IEND" {
 			return 0
 		}
 		if kind == "eXIf" {
 			return TIFFOrientation(data[8 : 8+n])
 		}
-		data = data[12+n:]
+		data = data[pngChunkOverhead+n:]
 	}
 	return 0
 }
@@ -97,7 +127,7 @@ func pngOrientation(data []byte) Orientation {
 // TIFFOrientation reads the tag from the first directory of a TIFF file, which is also the form of Exif data. 0: there
 // is none, or it cannot be read.
 func TIFFOrientation(data []byte) Orientation {
-	if len(data) < 8 {
+	if len(data) < tiffHeaderSize {
 		return 0
 	}
 	var order binary.ByteOrder = binary.LittleEndian
@@ -113,12 +143,13 @@ func TIFFOrientation(data []byte) Orientation {
 		return 0
 	}
 	entries := int(order.Uint16(data[at:]))
-	for entry := data[at+2:]; entries > 0 && len(entry) >= 12; entry, entries = entry[12:], entries-1 {
-		if order.Uint16(entry) != 274 {
+	entry := data[at+2:]
+	for ; entries > 0 && len(entry) >= tiffEntrySize; entry, entries = entry[tiffEntrySize:], entries-1 {
+		if order.Uint16(entry) != tiffOrientationTag {
 			continue
 		}
-		const short = 3
-		if o := order.Uint16(entry[8:]); order.Uint16(entry[2:]) == short && order.Uint32(entry[4:]) == 1 && o <= 8 {
+		isOneShort := order.Uint16(entry[2:]) == tiffTypeShort && order.Uint32(entry[4:]) == 1
+		if o := order.Uint16(entry[8:]); isOneShort && o <= uint16(rotate270) {
 			return Orientation(o)
 		}
 		return 0

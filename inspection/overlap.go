@@ -2,18 +2,18 @@ package inspection
 
 import "slices"
 
-// CrossClassIoU is cross-class non-maximum suppression. It drops each item whose IoU with an earlier kept item of
-// another class exceeds limit. A limit of 0 keeps all. all must be sorted by priority, and is modified in place.
-func OnePerPlace[T any](all []T, limit float64, look func(T) (class string, box Box)) []T {
+// SuppressAcrossClasses is cross-class non-maximum suppression. It drops each item whose IoU with an earlier kept item
+// of another class exceeds limit. A limit of 0 keeps all. all must be sorted by priority, and is modified in place.
+func OnePerPlace[T any](all []T, limit float64, classAndBox func(T) (class string, box Box)) []T {
 	if limit <= 0 {
 		return all
 	}
 	kept := all[:0]
 	for _, x := range all {
-		class, box := look(x)
+		class, box := classAndBox(x)
 		if !slices.ContainsFunc(kept, func(k T) bool {
-			other, place := look(k)
-			return other != class && place.Overlap(box) > limit
+			other, otherBox := classAndBox(k)
+			return other != class && otherBox.Overlap(box) > limit
 		}) {
 			kept = append(kept, x)
 		}
@@ -28,6 +28,6 @@ func (b Box) Overlap(o Box) float64 {
 	if !(w > 0 && h > 0) {
 		return 0
 	}
-	shared := w * h
-	return shared / (b.W()*b.H() + o.W()*o.H() - shared)
+	intersection := w * h
+	return intersection / (b.W()*b.H() + o.W()*o.H() - intersection)
 }

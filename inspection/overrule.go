@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// Admit decides whether a new disposition may follow those that are recorded. revision is the current one of the result
-// or part that d was made on. The error wraps ErrStale.
+// CheckConflict is the optimistic concurrency check for a new disposition. revision is the current revision of the
+// result or part that d applies to. The error wraps ErrStale.
 //
-// A disposition that states a revision needs the current one, and may then overrule anybody: its author saw everything.
-// One that states none may make the verdict stricter, and may change its author's own decisions, but never softens
-// another person's.
+// If d states a revision, it must be the current one. d may then overrule anybody, because its author saw all recorded
+// dispositions. Without a revision, d may make the verdict stricter or change its author's own decisions, but may not
+// soften another operator's.
 func (d Disposition) Admit(revision uint64, recorded []Disposition) error {
 	if d.Revision != 0 {
 		if d.Revision == revision {
@@ -37,22 +37,22 @@ func (d Disposition) Admit(revision uint64, recorded []Disposition) error {
 	// Before and after are compared because a withdrawal can remove a disposition, or bring a withdrawn one back.
 	before := ActiveDispositions(recorded)
 	after := ActiveDispositions(append(slices.Clip(recorded), d))
-	stays := make(map[string]bool, len(before))
+	remains := make(map[string]bool, len(before))
 	for _, b := range before {
-		stays[b.ID] = false
+		remains[b.ID] = false
 	}
 	var added []Disposition
 	for _, a := range after {
-		if _, was := stays[a.ID]; !was {
+		if _, was := remains[a.ID]; !was {
 			added = append(added, a)
 		}
-		stays[a.ID] = true
+		remains[a.ID] = true
 	}
 	for _, other := range before {
 		if other.Operator == d.Operator {
 			continue
 		}
-		if !stays[other.ID] || slices.ContainsFunc(added, func(a Disposition) bool {
+		if !remains[other.ID] || slices.ContainsFunc(added, func(a Disposition) bool {
 			return a.Softens(other)
 		}) {
 			return fmt.Errorf(

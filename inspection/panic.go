@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 )
 
-// PanicError is a panic that Guard recovered. Whoever handles it logs Stack, which is not for clients.
+// PanicError is a panic that CatchPanic recovered. Log Stack, but do not send it to clients.
 type PanicError struct {
 	Value any
 	Stack string
@@ -14,8 +14,8 @@ type PanicError struct {
 
 func (e *PanicError) Error() string { return fmt.Sprintf("panic: %v", e.Value) }
 
-// CatchPanic returns the error of f, or a *PanicError if f panics. Goroutines that work for one call run under it: a
-// panic that nobody recovers ends the node, and with it every line.
+// CatchPanic returns the error of f, or a *PanicError if f panics. Use it in per-request goroutines: an unrecovered
+// panic would terminate the node and stop all its lines.
 func CatchPanic(f func() error) (err error) {
 	defer func() {
 		if v := recover(); v != nil {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// DefaultPartTimeout is how long the frames of a part are waited for where the recipe does not say.
+// DefaultPartTimeout is how long to wait for a part's frames if the recipe sets no part_timeout.
 const DefaultPartTimeout = 30 * time.Second
 
 // maxPartViews bounds the distinct views of a part. Further views are counted together under the empty name.
@@ -13,7 +13,7 @@ const maxPartViews = 256
 
 // PartSpec says what makes a part complete, and how long it may take.
 type PartSpec struct {
-	Views   []string      // the views that must be there; empty: any one frame does
+	Views   []string      // the required views; empty: any single frame completes the part
 	Timeout time.Duration // from the run's first frame until it is closed; 0 means DefaultPartTimeout
 }
 
@@ -25,24 +25,23 @@ func (r *Recipe) PartSpec() PartSpec {
 	return PartSpec{Views: r.Views, Timeout: r.PartTimeout}
 }
 
-// Part is the verdict on a part: one run, which is one measurement at one station, joined from its frames. A part that
-// passes several stations has a Part at each, and one more each time that it is measured again. The zero value is not
-// good.
+// Part is one run: the combined frames and verdict of one measurement at one station. A physical part has a Part for
+// each station that it passes, and another for each re-measurement. The zero value is UNDETERMINED.
 type Part struct {
 	ID     ResultID // the result id of the run's first frame
-	Number int64    // rises in the order of recording
+	Number int64    // increases in recording order
 
 	Line, Station string
-	Serial        string // empty where nobody read it
+	Serial        string // empty if it was not read
 	RunID         string // as the frames state it; may be empty
 	Run           int    // which run of this serial at this station it is, from 1
 
 	Lot, WorkOrder, Product string // of the first frame that states it
 	Recipe                  string // of the first frame
 	RecipeRevision          int
-	OtherRecipe             string // a further frame was judged by this one
+	OtherRecipe             string // a different recipe that judged a later frame; usually empty
 
-	Verdict  Verdict // the strictest of OwnVerdict and of the findings that stand from other runs
+	Verdict  Verdict // the strictest of OwnVerdict and the standing findings of other runs
 	Complete bool    // all required views have arrived
 	Closed   bool    // it timed out while incomplete
 	Restored bool    // the run began before a restore and was not released; set for the interlock only
@@ -53,7 +52,7 @@ type Part struct {
 	Views   []ViewTally // the views received, in order of arrival
 
 	First, Last time.Time // when the first and the last of its frames were received
-	Until       time.Time // frames that name no run join it until then
+	Until       time.Time // frames without a run id join the run until this time
 
 	Order         RunOrder
 	SerialInDoubt bool // too many runs had this serial within RepeatWindow
@@ -72,7 +71,7 @@ type Part struct {
 type ViewTally struct {
 	View    string
 	Frames  [4]int     // how many of its frames have each Verdict
-	Results []ResultID // of its frames, by time of receipt; a store may leave out some of very many
+	Results []ResultID // its frames in order of receipt; a store may truncate a long list
 }
 
 // Verdict returns the strictest verdict of the view's frames.
@@ -88,9 +87,9 @@ func (v ViewTally) Verdict() Verdict {
 
 // Add counts one more frame.
 func (p *Part) Add(spec PartSpec, view string, v Verdict) {
-	for _, asked := range spec.Views {
-		if !slices.Contains(p.Asked, asked) {
-			p.Asked = append(slices.Clip(p.Asked), asked)
+	for _, required := range spec.Views {
+		if !slices.Contains(p.Asked, required) {
+			p.Asked = append(slices.Clip(p.Asked), required)
 		}
 	}
 	p.tally(view).Frames[v.orUndetermined()]++
@@ -99,22 +98,22 @@ func (p *Part) Add(spec PartSpec, view string, v Verdict) {
 
 // Change recounts a frame whose view or verdict changed.
 func (p *Part) Change(view string, v Verdict, toView string, to Verdict) {
-	if was := p.tally(view); was.Frames[v.orUndetermined()] > 0 {
-		was.Frames[v.orUndetermined()]--
+	if previous := p.tally(view); previous.Frames[v.orUndetermined()] > 0 {
+		previous.Frames[v.orUndetermined()]--
 		p.tally(toView).Frames[to.orUndetermined()]++
 	}
 	p.recompute()
 }
 
-// Remove takes a frame out of the count, because another one took its place.
+// Remove uncounts a frame that was replaced by another.
 func (p *Part) Remove(view string, v Verdict) {
-	if was := p.tally(view); was.Frames[v.orUndetermined()] > 0 {
-		was.Frames[v.orUndetermined()]--
+	if previous := p.tally(view); previous.Frames[v.orUndetermined()] > 0 {
+		previous.Frames[v.orUndetermined()]--
 	}
 	p.recompute()
 }
 
-// orUndetermined is v, or UNDETERMINED for a value that is no verdict.
+// orUndetermined returns v, or UNDETERMINED if v is invalid.
 func (v Verdict) orUndetermined() Verdict {
 	if !v.Valid() {
 		return Undetermined
@@ -168,9 +167,9 @@ func (p *Part) OwnVerdict() Verdict {
 
 // Missing returns the required views that have not arrived.
 func (p *Part) Missing() (missing []string) {
-	for _, asked := range p.Asked {
-		if !p.hasView(asked) {
-			missing = append(missing, asked)
+	for _, required := range p.Asked {
+		if !p.hasView(required) {
+			missing = append(missing, required)
 		}
 	}
 	return missing
@@ -204,7 +203,7 @@ func (p *Part) ShouldNotify(before Part) bool {
 		len(p.Repairs) > len(before.Repairs)
 }
 
-// Merge counts the frames of another part, which turned out to be of the same run, in this one.
+// Merge adds the frames of r, which turned out to belong to the same run, to p.
 func (p *Part) Merge(r Part) {
 	p.Restored = p.Restored || r.Restored
 	p.Order.merge(r.Order)
@@ -216,9 +215,9 @@ func (p *Part) Merge(r Part) {
 			p.OtherRecipe = other
 		}
 	}
-	for _, asked := range r.Asked {
-		if !slices.Contains(p.Asked, asked) {
-			p.Asked = append(slices.Clip(p.Asked), asked)
+	for _, required := range r.Asked {
+		if !slices.Contains(p.Asked, required) {
+			p.Asked = append(slices.Clip(p.Asked), required)
 		}
 	}
 	for _, v := range r.Views {
@@ -255,7 +254,7 @@ type PartQuery struct {
 	Product, Recipe, RunID string
 	Verdicts               []Verdict
 	From, To               time.Time // by the receipt of the run's first frame, From inclusive, To exclusive
-	Lines                  []string  `json:",omitempty"` // as those of Query
+	Lines                  []string  `json:",omitempty"` // the lines that the caller may see; empty: all
 
 	Limit  int    // page size, 1..1000; 0 means 100
 	Cursor string // opaque, from the previous page

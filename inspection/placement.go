@@ -18,7 +18,7 @@ func (p Placement) ToFrame(b Box) Box {
 	}
 }
 
-// Clip cuts a box in frame pixels to the frame. What lies wholly outside becomes empty (W or H is 0).
+// Clip clips a box in frame pixels to the frame. A box entirely outside becomes empty (W or H is 0).
 func (p Placement) Clip(b Box) Box {
 	w := float64(p.Width)
 	h := float64(p.Height)

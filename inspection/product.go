@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// Product is a taught model that judges on a node, with what operators have decided since it was made.
+// Product is a taught model in use on a node, with counts of the operator decisions since its training.
 type Product struct {
 	Model   ModelRef // the active version
 	Recipes []string // that follow the active version
 	Images  int      // training images
 	// NewGood and NewDefective count decided frames that the active version was neither trained nor compared on.
 	NewGood, NewDefective int
-	Retracted             int             // training images whose decision no longer stands
+	Retracted             int             // training images whose decision was withdrawn or contradicted
 	Proposal              *LearningReport // a version that waits for activation; nil: none
 }
 
@@ -40,12 +40,13 @@ type LearningReport struct {
 	Version    string          `yaml:"version"`   // the new one; empty unless it is proposed
 	Operators  []string        `yaml:"operators"` // whose decisions were added
 	Added      FrameCounts     `yaml:"added"`     // to the training images
-	Retracted  int             `yaml:"retracted"` // training images removed because their decision no longer stands
+	// training images removed because their decision was withdrawn or contradicted
+	Retracted  int             `yaml:"retracted"`
 	Disputed   int             `yaml:"disputed"`  // frames not used: a decision on the same part contradicts them
 	Unusable   int             `yaml:"unusable"`  // frames not used: the image is gone, or no model could judge it
 	HeldOut    FrameCounts     `yaml:"held_out"`  // decided frames of parts that neither version was trained on
 	Confirmed  int             `yaml:"confirmed"` // all defective frames that were judged, held out or not
-	Passed     int             `yaml:"passed"`    // sampled frames that passed and that nobody looked at
+	Passed     int             `yaml:"passed"`    // sampled frames that passed and were never reviewed
 	Active     VersionScore    `yaml:"active"`
 	Candidate  VersionScore    `yaml:"candidate"`
 	LostFrames []ResultID      `yaml:"lost,omitempty"` // defective frames that only the candidate passes
@@ -80,7 +81,7 @@ type NewProduct struct {
 	DryRun         bool       // only screen the images
 	AcceptWarnings bool
 	AcceptHidden   bool   // Ignore may hide most of the images, see TaughtProduct.Hidden
-	By, Peer       string // who asks, and from which address
+	By, Peer       string // the requester's name and network address
 }
 
 // ImageFile is an uploaded JPEG or PNG. Read may be called more than once.
@@ -102,7 +103,7 @@ const (
 	WarnAnotherSize ImageWarning = "another_size" // than most images
 )
 
-// ScreenedImage is a training image held against the others.
+// ScreenedImage is the result of comparing a training image with the others.
 type ScreenedImage struct {
 	Name      string
 	Learned   bool
@@ -113,18 +114,18 @@ type ScreenedImage struct {
 	HeatWidth int
 }
 
-// TaughtProduct answers NewProduct.
+// TaughtProduct is the response to NewProduct.
 type TaughtProduct struct {
 	Model  ModelRef        // zero after a dry run
 	Recipe string          // its YAML
 	Images []ScreenedImage // in the order of the request
-	Notes  []string        // what is left to do
+	Notes  []string        // remaining steps for the user
 	// Hidden is the share, 0..1, of the images that the regions hide, if that needs NewProduct.AcceptHidden; else 0.
 	Hidden float64
 }
 
-// Excludes reports whether the recipe takes only frames of one size, and calls nothing within a box in any view.
-// The box is fixed in the frame, so a region that moves with the part must cover it at every allowed shift.
+// Excludes reports whether the recipe accepts only frames of the given size, and excludes the box b in every view. The
+// box is fixed in the frame, so a region that moves with the part must cover it at every allowed shift.
 func (r *Recipe) Excludes(frame Size, b Box) bool {
 	for _, size := range r.Image.Size {
 		if size != frame {

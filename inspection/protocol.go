@@ -1,5 +1,5 @@
 package inspection
 
-// Protocol is the version of what nodes exchange: by gossip, by calls and through the shared database. Programs of any
-// version work together while it is the same. Raise it when an older program would misunderstand a newer one.
+// Protocol is the version of the inter-node protocol: gossip, calls and the shared database. Nodes with the same value
+// interoperate, whatever their release. Increment it for any incompatible change.
 const Protocol = 1

@@ -34,7 +34,7 @@ const (
 	SimulatedInclude
 )
 
-// DefaultLimit is the size of a page where a query names none.
+// DefaultLimit is the page size if a query sets none.
 const DefaultLimit = 100
 
 // Page is one page of results in a stable order, see Position.

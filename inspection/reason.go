@@ -27,7 +27,7 @@ var reasons = [...]struct {
 	{context.Canceled, ReasonShutdown},
 }
 
-// ReasonFor maps an inspector's error to the reason under which its frame is recorded; what has no reason of its own is
+// ReasonFor maps an inspector's error to the reason that is recorded with the frame. Unknown errors give
 // ReasonInternal.
 func ReasonFor(err error) Reason {
 	for _, r := range reasons {

@@ -25,14 +25,14 @@ type Recipe struct {
 	ReportAt      float64 // floor of kept candidates, in [0, 1]
 	MaxCandidates int     // kept candidates that were not called, at most
 	MaxDefects    int     // more called defects than this in one frame is FAIL; 0 means no limit
-	// MinIgnoredScore, in [0, 1], is what the ignored classes of a softmax classifier must score together for a frame
-	// to pass; 0 means no limit.
+	// MinIgnoredScore is the minimum total score, in [0, 1], of a softmax classifier's ignored classes for a frame to
+	// pass; 0 means no limit.
 	MinIgnoredScore float64
 
-	Views       []string      // the views that make a part complete; empty: any one frame does
-	PartTimeout time.Duration // how long the frames of a part are waited for, from its first one on
+	Views       []string      // the required views; empty: any single frame completes the part
+	PartTimeout time.Duration // how long to wait for a part's frames, counted from the first
 	Budget      time.Duration // from receipt to verdict, when the frame states none
-	Fallback    Verdict       // FAIL, REVIEW or UNDETERMINED: the answer when nobody judged in time
+	Fallback    Verdict       // FAIL, REVIEW or UNDETERMINED: the answer for a frame that is not judged in time
 	Keep        KeepPolicy
 }
 
@@ -100,30 +100,31 @@ type ImageLimits struct {
 	RefuseRepeated   bool     // refuse an image identical to the same camera's previous frame
 }
 
-// Tiling says how a large image is cut into samples. The zero value: it is not, the model sees every image whole.
+// Tiling says how a large image is cut into tiles. The zero value disables tiling.
 type Tiling struct {
 	Width, Height int // of a tile, px of the frame
 	Overlap       int // minimum overlap of adjacent tiles, px
 }
 
-// Region is a polygon in pixels of the frame as it came. With alignment it is in pixels of the template, and moves with
+// Region is a polygon in pixels of the original frame. With alignment it is in pixels of the template, and moves with
 // the part.
 type Region struct {
 	Name    string
 	View    string // empty: every view
-	Exclude bool   // true: what lies wholly inside is not called; false: only what touches an include region is
-	Unit    string // the unit of a multi-unit part (a board of a panel) that lies here
+	// true: defects entirely inside are not called; false: only defects that touch an include region are called
+	Exclude bool  
+	Unit    string // the unit of a multi-unit part (a board of a panel) that the region covers
 	Polygon []Point
 }
 
 // NeverReject is a ClassRule.RejectAt that no score reaches: only a person can fail the part.
 const NeverReject = 2
 
-// ClassRule says when one class of a model is a defect and how bad.
+// ClassRule holds the thresholds, limits and metadata for one class of a model.
 type ClassRule struct {
 	Ignore    bool              // not a defect at all: kept as evidence, never called
-	ReviewAt  float64           // score from which a person must look
-	RejectAt  float64           // score from which the part fails; at least ReviewAt; NeverReject: never
+	ReviewAt  float64           // minimum score for REVIEW
+	RejectAt  float64           // minimum score for FAIL; at least ReviewAt; NeverReject disables it
 	MinSizePx float64           // the box's longer side must reach it; 0: any size
 	MinSizeMM float64           // the same in millimetres, needs PxPerMM for the view
 	MaxCount  int               // more called ones than this in one frame is FAIL; 0: no limit

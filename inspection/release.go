@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// maxReleased bounds the serials of one release: frames wait while it is recorded.
+// maxReleased bounds the serials of one release, because recording it blocks the commits of frames.
 const maxReleased = 1000
 
 // Release is an admin's decision that runs from before a restore count again, see RefusalRestored.

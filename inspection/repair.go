@@ -8,17 +8,17 @@ import (
 )
 
 const (
-	// RetestSpacing is the least time between a finding or a retest, and a retest that clears the finding. A PLC that
-	// still holds the last serial sends the next part sooner.
+	// RetestSpacing is the minimum time from a finding or retest to the retest that clears the finding. An earlier run
+	// may be the next part, sent by a PLC that still holds the previous serial.
 	RetestSpacing = 10 * time.Second
-	// MaxOpenFindings bounds the runs with standing findings that one change of a serial looks at, and Part.Inherited.
-	// Further ones keep standing.
+	// MaxStandingFindings bounds Part.Inherited, and the runs with standing findings that are loaded for one update of
+	// a serial. Findings beyond the limit remain standing.
 	MaxOpenFindings = 32
-	// maxRepairs bounds Part.Repairs. A new run takes over half as many, so that there is room for its own.
+	// maxRepairs bounds Part.Repairs. A new run inherits at most half as many, to leave room for its own.
 	maxRepairs = 32
 )
 
-// Repair says that a part was reworked. With a passing run after it, it ends the part's findings.
+// Repair records that a part was reworked. A passing run after it clears the part's findings.
 type Repair struct {
 	Serial  string `json:"-"`
 	Line    string `json:"-"` // empty: any
@@ -33,7 +33,7 @@ type Repair struct {
 	// The store sets these.
 	At      time.Time `json:"at"`      // of receipt
 	Instant Instant   `json:"instant"` // the same, on the timeline
-	After   int64     `json:"after"`   // Part.Number of the run that decided then
+	After   int64     `json:"after"`   // Part.Number of the deciding run at that time
 }
 
 // Validate returns an error that wraps ErrInvalid and names the first rule that r breaks, or nil.
@@ -56,17 +56,17 @@ func (r Repair) Validate() error {
 	)
 }
 
-// Rework is what a run knows of findings and repairs. The zero value is that of a part that was always good.
+// Rework holds a run's findings and repairs. It is zero for a part that never had a finding.
 type Rework struct {
 	Findings []ViewFinding `json:"findings,omitempty"` // of its own frames, cleared ones included
 	// Inherited are the standing findings of the serial's other runs, the strictest first. They count in Part.Verdict.
 	// A run keeps those that it had when it was replaced.
 	Inherited []OpenFinding `json:"inherited,omitempty"`
-	Cleared   []Clearance   `json:"cleared,omitempty"` // the runs whose findings this one ended
+	Cleared   []Clearance   `json:"cleared,omitempty"` // the runs whose findings this one cleared
 	Repairs   []Repair      `json:"repairs,omitempty"` // of the serial at the station so far, the oldest first
 }
 
-// Clearance names a run whose finding was ended by another.
+// Clearance names a run whose finding was cleared by another run.
 type Clearance struct {
 	Run    int64 `json:"run"`              // Part.Number
 	Retest bool  `json:"retest,omitempty"` // without a repair
@@ -77,13 +77,13 @@ func (r *Rework) IsZero() bool {
 	return len(r.Findings)+len(r.Inherited)+len(r.Cleared)+len(r.Repairs) == 0
 }
 
-// Retested reports whether the run ended a called defect without a repair.
+// Retested reports whether the run cleared a called defect without a repair.
 func (r *Rework) Retested() bool {
 	return slices.ContainsFunc(r.Cleared, func(c Clearance) bool { return c.Retest })
 }
 
-// AddRepair lists a repair with the run that decides. It returns false for one that is there already, ErrExists if its
-// id names a different repair, and ErrRefused where the list is full.
+// AddRepair adds a repair to the deciding run. It returns false for a duplicate, ErrExists if the id belongs to a
+// different repair, and ErrRefused if the list is full.
 func (p *Part) AddRepair(r Repair) (added bool, err error) {
 	if i := slices.IndexFunc(p.Repairs, func(known Repair) bool {
 		return known.ID == r.ID
@@ -109,7 +109,7 @@ func (p *Part) AddRepair(r Repair) (added bool, err error) {
 	return true, nil
 }
 
-// InheritRepairs takes over the last repairs from the run that decided before p.
+// InheritRepairs copies the latest repairs from the previous deciding run.
 func (p *Part) InheritRepairs(previous *Part) {
 	for _, r := range previous.Repairs[max(0, len(previous.Repairs)-maxRepairs/2):] {
 		if !slices.ContainsFunc(p.Repairs, func(known Repair) bool {
@@ -120,8 +120,8 @@ func (p *Part) InheritRepairs(previous *Part) {
 	}
 }
 
-// MarkRepaired notes a repair in the findings that were known at its instant. The repair also ends the run: the next
-// image begins another, however soon it is taken.
+// MarkRepaired marks the findings that existed at the time of the repair as repaired. It also closes the run's time
+// window, so the next image always starts a new run.
 func (p *Part) MarkRepaired(r Repair) {
 	for i := range p.Findings {
 		f := &p.Findings[i]
@@ -151,22 +151,22 @@ func (p *Part) RepairedSince(at Instant) bool {
 	})
 }
 
-// RetestPolicy decides which later runs end a finding. The zero value demands a repair.
+// RetestPolicy decides which later runs clear a finding. The zero value requires a repair.
 type RetestPolicy struct {
 	// MaxRetests is how many runs after a called defect may clear it without a repair.
 	MaxRetests int
 }
 
-// Apply works out which findings stand among the runs of one serial at one station, and sets ViewFinding.ClearedBy.
-// runs must hold those that no other supersedes, those with standing findings, and those that a changed run cleared.
+// Apply determines the standing findings among the runs of one serial at one station, and sets ViewFinding.ClearedBy.
+// runs must include all runs that are not superseded, that have standing findings, or that a changed run had cleared.
 //
-//	finding        what ends it
+//	finding        what clears it
 //	FindingCalled  a repair, then a passing run; or a passing run among the first MaxRetests
 //	FindingBad     a repair, then a passing run
 //	FindingHeld    no run
 //
 // The passing run must show the finding's view, under the same recipe. If it stops passing, the finding stands again.
-// An operator ends any finding by a disposition on its own frame; see Result.State.
+// An operator clears any finding by a disposition on its own frame; see Result.State.
 func (policy RetestPolicy) Apply(runs []*Part) {
 	for _, old := range runs {
 		for i := range old.Findings {
@@ -194,7 +194,7 @@ func (p *Part) clearedBy(run *Part) bool {
 	})
 }
 
-// try counts run as a retest of a standing finding of old, and clears the finding if it may.
+// applyRetest counts run as a retest of a standing finding of old, and clears the finding if the policy allows it.
 func (policy RetestPolicy) try(run, old *Part, f *ViewFinding) {
 	counted := slices.ContainsFunc(f.Retests, func(r Retest) bool {
 		return r.Run == run.Number
@@ -211,7 +211,7 @@ func (policy RetestPolicy) try(run, old *Part, f *ViewFinding) {
 	}
 }
 
-// clears reports whether run ends a finding of old.
+// clears reports whether run clears a finding of old.
 func (policy RetestPolicy) clears(run, old *Part, f *ViewFinding) bool {
 	if f.Kind == FindingHeld || run.OwnVerdict() != Pass || run.SerialInDoubt {
 		return false
@@ -241,9 +241,10 @@ func (f *ViewFinding) repairedBefore(run *Part) bool {
 	return f.Repaired != 0 && f.Repaired < taken
 }
 
-// shows reports whether the run has an image of the side on which old has a finding.
+// coversFinding reports whether the run has an image with the view and recipe of old's finding.
 func (p *Part) shows(old *Part, f *ViewFinding) bool {
-	if !old.Order.HasView(f.View) && f.Kind != FindingCalled { // an operator rejected a gap, which showed nothing
+	if !old.Order.HasView(f.View) && f.Kind != FindingCalled {
+		// an operator rejected a gap, which has no image: any image counts
 		return len(p.Order.Sources) > 0
 	}
 	return slices.ContainsFunc(p.Order.Sources, RunSource{View: f.View, Recipe: f.Recipe}.sameSide)

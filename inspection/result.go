@@ -65,12 +65,12 @@ type ImageInfo struct {
 // Announcement is a verdict that was sent to the line: the node's reply, or the camera's own fallback.
 type Announcement struct {
 	Verdict Verdict   `json:"verdict"`
-	Source  Source    `json:"source"` // SourceModel where it repeats a model's verdict, else who fell back
+	Source  Source    `json:"source"` // SourceModel if it repeats a model's verdict, else the source of the fallback
 	Reason  Reason    `json:"reason,omitempty"`
 	At      time.Time `json:"at"`
 }
 
-// MaxDrop bounds the frames of one Drop. Recording it reads the results that its range has already.
+// MaxDrop bounds the frames of one Drop, because recording it reads all existing results in its range.
 const MaxDrop = 10_000
 
 // Drop is a range of frames of one stream that the camera discarded or never sent: seqs First..Last, inclusive.
@@ -95,7 +95,7 @@ func (d Drop) KeyOf(seq uint64) FrameKey {
 	return key
 }
 
-// Holds reports whether a frame is in d's range.
+// Contains reports whether a frame is in d's range.
 func (d Drop) Holds(key FrameKey) bool {
 	return d.First <= key.Seq && key.Seq <= d.Last && key == d.KeyOf(key.Seq)
 }
@@ -150,8 +150,8 @@ type Result struct {
 	Recorded     time.Time // wall clock of the commit
 	Revision     uint64    // store-wide number of its last change, as in watch cursors
 	Node         string    // that recorded the frame and has its image; the server fills it in
-	Number       int64     // rises in the order of recording
-	Superseded   bool      // it would await review, but a later run of its serial has ended what it found
+	Number       int64     // increases in recording order
+	Superseded   bool      // it would await review, but a later run of its serial cleared its findings
 }
 
 // Primary returns the first recorded judgement, or the zero Judgement (UNDETERMINED) if there is none.
@@ -169,13 +169,13 @@ type Effect struct {
 	Reason  Reason  `json:"reason,omitempty"`
 }
 
-// Entry is one thing that a commit writes. Exactly one of Frame-with-Judgement (a new result), Judgement alone (more
-// evidence), Announcement alone or Drop is set beside the key.
+// Entry is one item of a commit. Besides the key, exactly one of these is set: Frame with Judgement (a new result),
+// Judgement alone (more evidence), Announcement alone, or Drop.
 type Entry struct {
 	Key          FrameKey
 	Frame        *Frame // a new result; Image.Data is not written here
 	Received     time.Time
-	At           CaptureTime // zero: the store works it out from Frame.Capture
+	At           CaptureTime // zero: the store derives it from Frame.Capture
 	Image        ImageInfo
 	Judgement    *Judgement
 	Announcement *Announcement
@@ -185,13 +185,13 @@ type Entry struct {
 	Part         PartSpec     // of the frame's recipe
 }
 
-// Answer is what goes back to the camera for one frame.
+// Answer is the node's reply to the camera for one frame.
 type Answer struct {
 	ID        ResultID
 	Key       FrameKey
 	Verdict   Verdict // what to act on: never milder than the effective verdict known when it was sent
 	Effect    Effect
 	Judgement Judgement // the one that decided
-	Recorded  bool      // on disk; the camera keeps the frame until it has seen true
+	Recorded  bool      // durably stored; the camera keeps the frame until this is true
 	Repeated  bool      // answered from the record, not judged again
 }

@@ -22,7 +22,7 @@ type BulkTarget struct {
 	Revision uint64 // as it was when it was selected
 }
 
-// BulkOutcome says what became of the results of a bulk decision, or of its withdrawal.
+// BulkOutcome is the result of a bulk decision or of its withdrawal.
 type BulkOutcome struct {
 	Recorded int        // including those that an earlier attempt recorded
 	Skipped  []ResultID // changed since they were selected, or not found

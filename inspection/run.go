@@ -10,7 +10,7 @@ import (
 // maxRunSources bounds the distinct sources of a run.
 const maxRunSources = maxPartViews
 
-// RunOrder holds what puts a run in order with the other runs of its serial at its station. See ADR 0027.
+// RunOrder holds the data that orders a run among the runs of its serial at its station. See ADR 0027.
 type RunOrder struct {
 	Start   Instant     `json:"start"`         // estimated capture of the first frame
 	Until   Instant     `json:"until"`         // frames without a run id that were taken before this join the run
@@ -20,7 +20,7 @@ type RunOrder struct {
 	Recent  []Instant   `json:"recent,omitempty"` // Start of the serial's runs within RepeatWindow before this one
 }
 
-// RunSource is the newest image of one view that one camera session gave to a run.
+// RunSource describes the newest image of one view and one camera session in a run.
 type RunSource struct {
 	View     string   `json:"v,omitempty"`
 	Recipe   string   `json:"p,omitempty"`
@@ -32,7 +32,8 @@ type RunSource struct {
 	Conflict Conflict `json:"x,omitempty"`
 }
 
-// sameSide reports whether two images show the same side of a part. One camera may see both, each under its own recipe.
+// sameSide reports whether two images show the same side of a part. The recipe is compared too, because one camera may
+// image both sides under different recipes.
 func (s RunSource) sameSide(o RunSource) bool {
 	return s.View == o.View && s.Recipe == o.Recipe
 }
@@ -57,13 +58,13 @@ func (o *RunOrder) Includes(taken Instant) bool {
 	return taken < o.Until && taken > o.Start-(o.Until-o.Start)
 }
 
-// Continues reports whether a frame with the run's id and without a serial belongs to the run. Cameras use ids again,
-// so an id expires: the frame must be taken within timeout of the run's other frames.
+// Continues reports whether a frame with the run's id and no serial belongs to the run. Cameras reuse ids, so the frame
+// must have been taken within timeout of the run's other frames.
 func (o *RunOrder) Continues(taken Instant, timeout time.Duration) bool {
 	return len(o.Sources) == 0 || taken > o.Start.Add(-timeout) && taken < o.Latest.Add(timeout)
 }
 
-// Observe notes a frame of the run, or a gap.
+// Observe updates the run's time bounds with a frame or a gap.
 func (o *RunOrder) Observe(at CaptureTime, v Verdict) {
 	o.Latest = max(o.Latest, at.Latest)
 	if v != Pass {
@@ -71,7 +72,7 @@ func (o *RunOrder) Observe(at CaptureTime, v Verdict) {
 	}
 }
 
-// AddSource notes an image of the run.
+// AddSource records an image of the run.
 func (o *RunOrder) AddSource(s RunSource) {
 	i := slices.IndexFunc(o.Sources, func(k RunSource) bool {
 		return k.sameSide(s) && k.Camera == s.Camera && k.Session == s.Session
@@ -87,14 +88,14 @@ func (o *RunOrder) AddSource(s RunSource) {
 		}
 	case len(o.Sources) < maxRunSources:
 		o.Sources = append(o.Sources, s)
-	default: // the last entry stands for all further ones, and is as old as the oldest
+	default: // overflow: the last entry absorbs further sources and keeps the earliest time
 		k := &o.Sources[len(o.Sources)-1]
 		k.Earliest = min(k.Earliest, s.Earliest)
 		k.Conflict = max(k.Conflict, s.Conflict)
 	}
 }
 
-// HasView reports whether an image of a view came.
+// HasView reports whether the run has an image of a view.
 func (o *RunOrder) HasView(view string) bool {
 	return slices.ContainsFunc(o.Sources, func(s RunSource) bool {
 		return s.View == view
@@ -109,8 +110,8 @@ func (o *RunOrder) merge(other RunOrder) {
 	}
 }
 
-// StartTimes returns the instant after which each view of the run was surely taken, and the first receipt of those
-// images. Both are 0 for a run without an image.
+// StartTimes returns a lower bound on the capture time of the newest image of every view, and the earliest receipt
+// among those images. Both are 0 for a run without images.
 func (o *RunOrder) StartTimes() (taken, received Instant) {
 	if len(o.Sources) == 0 {
 		return 0, 0
@@ -134,8 +135,8 @@ func (o *RunOrder) delay() time.Duration {
 	return received.Sub(taken)
 }
 
-// Supersedes reports whether p surely is a later measurement of the same part than old. In doubt it is not, and both
-// runs count. The findings of a superseded run still stand; see RetestPolicy.Apply.
+// Supersedes reports whether p is certainly a later measurement of the same part than old. If the order is uncertain,
+// both runs count. The findings of a superseded run remain standing; see RetestPolicy.Apply.
 func (p *Part) Supersedes(old *Part) bool {
 	taken, received := p.Order.StartTimes()
 	switch {
@@ -151,8 +152,8 @@ func (p *Part) Supersedes(old *Part) bool {
 	})
 }
 
-// NumberedBefore reports whether a camera gave a frame of the run a lower number than one of the other run. A camera
-// numbers its frames in the order in which it takes them.
+// NumberedBefore reports whether a frame of the run has a lower seq than a frame of the other run from the same camera
+// session. Sequence numbers follow capture order.
 func (o *RunOrder) NumberedBefore(other *RunOrder) bool {
 	return slices.ContainsFunc(o.Sources, func(s RunSource) bool {
 		return slices.ContainsFunc(other.Sources, func(k RunSource) bool {
@@ -163,11 +164,11 @@ func (o *RunOrder) NumberedBefore(other *RunOrder) bool {
 
 // mayReplace reports whether camera conflicts allow the run to replace an older image.
 func (o *RunOrder) mayReplace(old RunSource) bool {
-	// Only a conflict that still lasts counts: when it is resolved, a new measurement must be able to pass.
+	// Only an ongoing conflict counts: once it is resolved, a new measurement must be able to pass.
 	conflict := NoConflict
 	sameCamera := false
 	sameSession := false
-	lacksView := !o.HasView(old.View) // then its other views say whose run it is
+	lacksView := !o.HasView(old.View) // without that view, the cameras of its other views are compared
 	for _, s := range o.Sources {
 		if s.View == old.View || lacksView {
 			conflict = max(conflict, s.Conflict)
@@ -178,8 +179,8 @@ func (o *RunOrder) mayReplace(old RunSource) bool {
 	return conflict == NoConflict || sameSession || conflict == ConflictCamera && sameCamera
 }
 
-// Outranks reports whether p decides rather than other, where neither supersedes the other. The stricter verdict
-// decides, and of equal ones the newer run.
+// Outranks reports whether p is the deciding run when neither run supersedes the other. The stricter verdict wins, and
+// the newer run breaks a tie.
 func (p *Part) Outranks(other *Part) bool {
 	if mine, theirs := p.OwnVerdict(), other.OwnVerdict(); mine != theirs {
 		return mine.StricterThan(theirs)
@@ -192,8 +193,8 @@ func (p *Part) Outranks(other *Part) bool {
 // RepeatWindow is the period within which too many runs of one serial suggest a placeholder, such as a no-read text.
 const RepeatWindow = 10 * time.Minute
 
-// TrackRepeats notes the run that was recorded before this one, and reports whether the serial now has more than limit
-// runs within RepeatWindow.
+// TrackRepeats updates the sliding window of run starts from the previous run. It reports whether the serial now has
+// more than limit runs within RepeatWindow.
 func (o *RunOrder) TrackRepeats(previous RunOrder, limit int) (tooMany bool) {
 	recent := slices.DeleteFunc(append(slices.Clone(previous.Recent), previous.Start), func(start Instant) bool {
 		return o.Start.Sub(start).Abs() > RepeatWindow

@@ -27,10 +27,10 @@ func (r *Recipe) SizeOf(view string) (Size, bool) {
 // PixelSettings returns the recipe keys whose values depend on the image size of a view. max_shift_px is excluded,
 // because templates already fix the size.
 func (r *Recipe) PixelSettings(view string) []string {
-	var said []string
+	var settings []string
 	add := func(is bool, key string) {
 		if is {
-			said = append(said, key)
+			settings = append(settings, key)
 		}
 	}
 	add(slices.ContainsFunc(r.Regions, func(g Region) bool {
@@ -46,7 +46,7 @@ func (r *Recipe) PixelSettings(view string) []string {
 	)
 	add(r.Tiling != Tiling{}, "tiling")
 	add(r.Image.MinSharpness != nil, "min_sharpness") // binning makes a blurred image sharp
-	return said
+	return settings
 }
 
 // UnsizedViews returns the views that have pixel settings but no stated image size; "" stands for frames without a
@@ -83,7 +83,7 @@ func (r *Recipe) SizeHint(sizes map[string]Size) string {
 
 // sizeLine returns the line of image.size for sizes by view.
 func sizeLine(sizes map[string]Size) string {
-	if s, ok := sizes[""]; ok { // frames without a view have no key of their own: theirs is "*"
+	if s, ok := sizes[""]; ok { // frames without a view are listed under "*"
 		sizes = maps.Clone(sizes)
 		sizes["*"] = s
 		delete(sizes, "")
@@ -110,26 +110,26 @@ func sizeLine(sizes map[string]Size) string {
 // checkSize refuses an image whose size differs from the recipe's, or whose required size is not stated. It reports
 // whether defects may be called. They may if the size is not stated, because calling can never pass a part.
 func (c *evaluation) checkSize(o Observation) bool {
-	if o.Facts == nil { // which is refused already
+	if o.Facts == nil { // checkImageFacts has already refused the frame
 		return true
 	}
-	has := Size{o.Facts.Width, o.Facts.Height}
+	actual := Size{o.Facts.Width, o.Facts.Height}
 	want, stated := c.recipe.SizeOf(o.View)
-	said := c.recipe.PixelSettings(o.View)
-	if stated && (want == Size{} || want == has) || !stated && (len(said) == 0 || o.Compared) {
+	settings := c.recipe.PixelSettings(o.View)
+	if stated && (want == Size{} || want == actual) || !stated && (len(settings) == 0 || o.Compared) {
 		return true
 	}
 	line := maps.Clone(c.recipe.Image.Size)
 	if line == nil {
 		line = map[string]Size{}
 	}
-	line[o.View] = has
+	line[o.View] = actual
 	if stated {
 		c.refuse(
 			ReasonImageLimits,
 			"the image is %v, the recipe is for %v: set the camera back to that size (binning, region); "+
 				"or update the recipe's pixel values, and %s",
-			has,
+			actual,
 			want,
 			c.recipe.SizeHint(line),
 		)
@@ -138,8 +138,8 @@ func (c *evaluation) checkSize(o Observation) bool {
 	c.refuse(
 		ReasonImageLimits,
 		"the image is %v, and the recipe does not say for which size its %s hold: if they were measured on such images, %s",
-		has,
-		strings.Join(said, ", "),
+		actual,
+		strings.Join(settings, ", "),
 		c.recipe.SizeHint(line),
 	)
 	return true

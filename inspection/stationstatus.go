@@ -10,7 +10,7 @@ import (
 type StationCameras struct {
 	Local  []CameraConn // connected to this node, the oldest first
 	Remote []CameraConn // connected to another node
-	Left   bool         // a camera that reported its state has left this node lately
+	Left   bool         // a camera that reported its state disconnected from this node recently
 }
 
 // All returns the connections at all nodes.
@@ -26,19 +26,19 @@ const (
 	CauseNode   StopCause = "NODE"   // the node cannot record
 )
 
-// StationStatus is a station's ready flag as one node sees it. PLC, MQTT, page and status all show this one.
+// StationStatus is a station's readiness as one node sees it. The PLC, MQTT, the page and the status API all report it.
 type StationStatus struct {
 	Line, Station string
 	Cause         StopCause
 	Reason        string // for a person, with the remedy
-	// Unused: the station is not ready only because it has no camera at this node, and none is missed.
+	// Unused means that the station is not ready only because it has no camera at this node, and none is expected.
 	Unused bool
 }
 
-// Ready reports whether a good part that comes now can pass.
+// Ready reports whether a good part that arrives now can pass.
 func (s StationStatus) Ready() bool { return s.Cause == "" }
 
-// Station is what decides whether a station is ready.
+// Station holds the inputs of a station's readiness check.
 type Station struct {
 	Line, Name string
 	Armed      bool // a line controller announces its parts
@@ -48,7 +48,7 @@ type Station struct {
 	Recording  RecordingStatus
 }
 
-// Status returns the station's ready flag, with the first reason that stands against it.
+// Status returns the station's readiness, with the first reason if it is not ready.
 func (s Station) Status() StationStatus {
 	status := StationStatus{Line: s.Line, Station: s.Name}
 	status.Cause, status.Reason = s.checkCameras()
@@ -70,11 +70,11 @@ func (s Station) Status() StationStatus {
 	return status
 }
 
-// checkCameras looks at the cameras of all nodes: a part needs each of them.
+// checkCameras checks the cameras at all nodes, because a part needs every view.
 func (s Station) checkCameras() (StopCause, string) {
 	cameras := s.Cameras.All()
 	for _, c := range cameras {
-		// A camera that has connected again leaves its old connection behind for a while.
+		// After a reconnect, a camera's old connection remains listed for a while.
 		works := func(other CameraConn) bool {
 			return other.Key.Camera == c.Key.Camera && other.Fault == ""
 		}
@@ -100,7 +100,7 @@ func (s Station) checkCameras() (StopCause, string) {
 	return "", ""
 }
 
-// checkRecipes looks at the recipes that would judge the frames which come to this node.
+// checkRecipes checks the recipes of the cameras that are connected to this node.
 func (s Station) checkRecipes() (StopCause, string) {
 	for _, c := range s.Cameras.Local {
 		name := cmp.Or(c.Recipe, s.Order.Recipe)
@@ -109,7 +109,7 @@ func (s Station) checkRecipes() (StopCause, string) {
 			return CauseRecipe, fmt.Sprintf("recipe %q is missing or not ready: see 'assay recipes'", name)
 		case !slices.ContainsFunc(s.Recipes, func(r RecipeStatus) bool {
 			return r.Ready
-		}): // its frames may name any
+		}): // without a name, its frames may select any recipe
 			return CauseRecipe, "no recipe is ready: see 'assay recipes'"
 		}
 	}

@@ -18,7 +18,7 @@ type Tensor struct {
 	Data       []byte // little-endian, row-major; nil in a Signature
 }
 
-// Size returns the bytes that type and shape call for. Check a foreign shape first.
+// Size returns the data length in bytes for the type and shape. Validate an untrusted shape first.
 func (t Tensor) Size() int {
 	size := 1
 	if t.Type == TensorFP32 {

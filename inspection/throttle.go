@@ -2,11 +2,11 @@ package inspection
 
 import "context"
 
-// Throttle shares the store fairly among callers. The server puts one into the context of each call, and the store
-// obeys it. The node's own work has none.
+// Throttle shares the store fairly among callers. The server adds one to the context of each call, and the store waits
+// on it. The node's internal work is not throttled.
 type Throttle interface {
-	// AwaitRead returns when a watch may look at a new commit, or ctx has ended. Every commit wakes every watch, so
-	// many watches cost much even if they send nothing.
+	// AwaitRead blocks until a watch may read a new commit, or ctx ends. Every commit wakes every watch, so many
+	// watches are expensive even if they send nothing.
 	AwaitRead(ctx context.Context)
 	// AwaitWrite returns when the caller may queue for the writer. Unless it fails, call done after the transaction.
 	AwaitWrite(ctx context.Context) (done func(), err error)

@@ -26,10 +26,10 @@ func (r *Recipe) Units() []string {
 
 // UnitsMayPass applies the interlock to each unit of a part. r judged the part, and frames are all its results.
 //
-// A unit of a refused part is good only if every reason for the refusal lies in other units. A reason without a place,
-// such as a blurred image, counts against all units of its view.
-func (r *Recipe) UnitsMayPass(p *Part, terms InterlockConditions, frames []Result) []UnitResult {
-	whole := MayPass(p, terms)
+// A unit of a refused part is good only if all reasons for the refusal are located in other units. A reason without a
+// location, such as a blurred image, counts against all units of its view.
+func (r *Recipe) UnitsMayPass(p *Part, conditions InterlockConditions, frames []Result) []UnitResult {
+	whole := MayPass(p, conditions)
 	separable := (whole.Refusal == RefusalVerdict || whole.Refusal == RefusalIncomplete) &&
 		p.InDoubt == "" && len(p.Inherited) == 0 &&
 		len(frames) == p.Frames() && !slices.ContainsFunc(frames, r.judgedByAnother)
@@ -61,7 +61,7 @@ func (r *Recipe) judgedByAnother(f Result) bool {
 	})
 }
 
-// concerns reports whether a fault in a view can count against a unit: the view is not that of another unit.
+// affectsUnit reports whether a fault in a view can count against a unit: the view is not dedicated to another unit.
 func (r *Recipe) concerns(view, unit string) bool {
 	own, ok := r.ViewUnits[view]
 	return !ok || own == unit || r.shows(view, unit)
@@ -74,7 +74,7 @@ func (r *Recipe) shows(view, unit string) bool {
 		})
 }
 
-// elsewhere reports whether a box of the template touches regions of other units only.
+// inOtherUnitsOnly reports whether a box, in template coordinates, touches only regions of other units.
 func (r *Recipe) elsewhere(view, unit string, b Box) (other bool) {
 	for _, g := range r.Regions {
 		if !g.Exclude && g.Unit != "" && g.applies(view) && g.touches(b) {

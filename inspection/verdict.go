@@ -47,8 +47,8 @@ func (v *Verdict) UnmarshalText(b []byte) (err error) {
 // Valid reports whether v is one of the four verdicts.
 func (v Verdict) Valid() bool { return int(v) < len(verdictNames) }
 
-// StricterThan reports whether v is strictly stricter than other in the order FAIL > UNDETERMINED > REVIEW > PASS.
-// A value that is no verdict counts as UNDETERMINED.
+// StricterThan reports whether v ranks above other in the order FAIL > UNDETERMINED > REVIEW > PASS. An invalid value
+// counts as UNDETERMINED.
 func (v Verdict) StricterThan(other Verdict) bool { return v.rank() > other.rank() }
 
 func (v Verdict) rank() uint8 {
@@ -80,7 +80,7 @@ func (v Verdict) FallbackVerdict() bool {
 	return v == Fail || v == Review || v == Undetermined
 }
 
-// enumName and parseEnum keep the textual enums of this package alike.
+// enumName returns the name of an enum value, or kind(i) if it is out of range.
 func enumName(names []string, i uint8, kind string) string {
 	if int(i) < len(names) {
 		return names[i]

@@ -43,7 +43,7 @@ func (b *Baseline) Observe(ctx context.Context, key inspection.FrameKey, xxh128 
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if _, known := b.last[camera]; !known { // otherwise another frame was faster, and may be recorded by now
+	if _, known := b.last[camera]; !known { // a concurrent frame may have set the entry during the query
 		if len(b.last) >= capacity {
 			clear(b.last)
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Fingerprint is a 64-bit hash of an image's data. It means something within one process only. Two given images share
-// one with a probability of 2^-64, and then a frame is refused, not passed.
+// Fingerprint is a seeded 64-bit hash of an image's data, comparable only within one process. Two different images
+// collide with a probability of 2^-64. A collision refuses a frame; it never passes one.
 type Fingerprint uint64
 
 var seed = maphash.MakeSeed()
@@ -42,7 +42,7 @@ const (
 	startOfImage = 0xD8
 	endOfImage   = 0xD9
 	startOfScan  = 0xDA
-	firstApp     = 0xE0 // all from here on are application data, reserved for it, or a comment
+	firstApp     = 0xE0 // APP0; this and all higher markers are application data, reserved, or comments
 )
 
 func hashJPEG(h *maphash.Hash, data []byte) {

@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// maxFrames is how many frames of a session are remembered, for the frames that a camera sends again.
+// maxFrames is how many frames of a session are kept, so that a redelivery gets the same answer.
 const maxFrames = 64
 
 // History remembers the latest images of each camera session. It is safe for concurrent use.

@@ -8,7 +8,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// languageTag is the shape of the BCP 47 tags that a page asks for: a language, then subtags.
+// languageTag matches the BCP 47 tags that the page uses: a language, then subtags.
 var languageTag = regexp.MustCompile(`^[A-Za-z]{2,3}(-[A-Za-z0-9]{2,8})*$`)
 
 func (d *recipeParser) classes() {
@@ -119,7 +119,7 @@ func (d *recipeParser) thresholds(o object, c *inspection.ClassRule) {
 	}
 }
 
-// needScale reports the views that lack the px_per_mm which min_size_mm needs.
+// requireScale reports an error for each view that lacks the px_per_mm which min_size_mm needs.
 func (d *recipeParser) needScale(o object) {
 	const remedy = "state px_per_mm, or use min_size_px"
 	if len(d.recipe.PxPerMM) == 0 {

@@ -50,7 +50,7 @@ func SetThresholds(text []byte, class string, to inspection.Thresholds, comment 
 	}
 	edited := slices.Concat(text[:len(text)-len(body)], []byte(e.text+"# "+comment+e.newline))
 
-	// Whatever the layout did to the edit, the result must be the same recipe but for the two numbers.
+	// Verify the edit: the new text must parse to the same recipe, except for the two thresholds.
 	rule := want.recipe.Classes[class]
 	rule.ReviewAt = to.ReviewAt
 	rule.RejectAt = to.RejectAt
@@ -93,7 +93,7 @@ func checkThresholds(r *inspection.Recipe, class string, to inspection.Threshold
 	return nil
 }
 
-// editor changes the numbers of one class. A step that does not find its place does nothing.
+// editor edits the thresholds of one class in YAML text. An edit whose key is not found does nothing.
 type editor struct{ text, class, newline string }
 
 // entry locates "key: number" by byte offsets.

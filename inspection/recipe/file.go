@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// fileState is what the scans remember of one recipe file.
+// fileState is the state of one recipe file between scans.
 type fileState struct {
 	seen         stamp  // at the previous scan
 	settled      bool   // it was read after a scan interval without changes
@@ -23,7 +23,7 @@ type fileState struct {
 	nextTemplate int // index of the template to verify next
 }
 
-// stamp is a hash of a recipe's text and of its templates' names, sizes and times. See also changed.
+// stamp is a hash of a recipe's text and of its templates' names, sizes and times. See also templatesChanged.
 type stamp [sha256.Size]byte
 
 // stampOf hashes a recipe file and its reference folder, which may be empty. I/O errors are hashed too; loading the
@@ -41,7 +41,7 @@ func stampOf(path, folder string) stamp {
 	if text, err := readYAML(path); err != nil {
 		write(h, err.Error())
 	} else {
-		write(h, string(text)) // systems with fixed dates (Nix, OSTree, image layers) change a file and not its time
+		write(h, string(text)) // Nix, OSTree and image layers fix the mtime, so the content is hashed too
 	}
 	if folder != "" {
 		root, images, err := openFolder(filepath.Dir(path), folder)
@@ -71,7 +71,7 @@ func (s *fileState) changed(r *inspection.Recipe) bool {
 		t := templates[s.nextTemplate%len(templates)]
 		data, err := os.ReadFile(t.Path)
 		if err != nil {
-			return true // reading the recipe will say why
+			return true // the reload reports the error
 		}
 		if sha := sha256.Sum256(data); hex.EncodeToString(sha[:]) != t.Digest {
 			return true

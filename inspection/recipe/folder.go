@@ -37,7 +37,7 @@ type Folder struct {
 	revisions Revisions
 	log       *slog.Logger
 
-	scanned bool                  // the first scan is done; like files, only for the scanning goroutine
+	scanned bool                  // the first scan is done; only the scanning goroutine uses this and files
 	files   map[string]*fileState // by name within dir
 
 	mu     sync.RWMutex // guards what follows
@@ -208,7 +208,7 @@ func (f *Folder) list() ([]string, error) {
 	return names, nil
 }
 
-// forget drops a file that is gone; its recipe stays.
+// forget drops the state of a removed file. Its recipe stays active.
 func (f *Folder) forget(name string) {
 	if recipe := f.files[name].name; recipe != "" {
 		f.log.Warn("recipe file was removed; its recipe stays active", "file", name, "recipe", recipe)
@@ -225,10 +225,10 @@ func (f *Folder) scanFile(ctx context.Context, name string) *inspection.Recipe {
 	}
 	path := filepath.Join(f.dir, name)
 	now := stampOf(path, state.folder)
-	quiet := now == state.seen
+	unchanged := now == state.seen
 	state.seen = now
 	switch {
-	case f.scanned && !quiet:
+	case f.scanned && !unchanged:
 		state.settled = false
 		return nil
 	case state.settled && (state.conflictFile == "" || f.defines(state.conflictFile, state.conflictName)) && !f.stale(name, state):

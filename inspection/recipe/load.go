@@ -19,16 +19,16 @@ const (
 	MaxTemplatesBytes = 512 << 20 // of all, since they stay in memory
 )
 
-// Load reads a recipe file and the images of its reference folder, and returns the YAML beside the recipe so that
-// both can be kept. The folder is relative to the file and may not lead out of the file's directory, neither by ".."
-// nor by a symbolic link; links inside it are followed. Each .png, .jpg and .jpeg in it is a template under its name
-// without the extension; hidden files, other files and folders are left alone.
+// Load reads a recipe file and the images of its reference folder. It also returns the YAML text, for storage. The
+// folder is relative to the file. It may not escape the file's directory by ".." or by a symbolic link; links within
+// the directory are followed. Each .png, .jpg and .jpeg file is a template, keyed by its name without the extension.
+// Hidden files, other files and subfolders are ignored.
 func Load(path string) (*inspection.Recipe, []byte, error) {
 	r, data, _, err := load(path)
 	return r, data, err
 }
 
-// load is Load that also returns the reference folder that the file names, even where it is at fault.
+// load is like Load, but also returns the name of the reference folder, even with an error.
 func load(path string) (r *inspection.Recipe, data []byte, folder string, err error) {
 	data, err = readYAML(path)
 	if err != nil {

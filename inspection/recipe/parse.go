@@ -18,7 +18,7 @@ const (
 	DefaultReportAt      = 0.05    // floor of kept candidates where the recipe states none
 	DefaultMaxCandidates = 100     // candidates kept beyond the called ones where the recipe states none
 	DefaultSeverity      = 3       // of a class that states none: the middle of 1 (cosmetic) .. 5 (safety)
-	// DefaultMinIgnoredScore asks a classifier to find a part more likely good than not.
+	// DefaultMinIgnoredScore requires a classifier to rate a part more likely good than defective.
 	DefaultMinIgnoredScore = 0.5
 
 	minBudget, maxBudget           = time.Millisecond, time.Hour
@@ -26,16 +26,16 @@ const (
 	maxCount                       = 1_000_000
 )
 
-// Parse reads a recipe from its YAML and its template images; source (a file's name, say) only names it in errors.
-// Templates need Key, Format and Data; a Digest that is set must be that of Data. Every fault of the recipe is in the
-// error, which is an Errors and an inspection.ErrInvalid. Revision is left 0: the store numbers revisions.
+// Parse reads a recipe from its YAML and its template images. source, such as a file name, appears only in errors.
+// Templates need Key, Format and Data; a Digest, if set, must match Data. The error is an Errors with all faults, and
+// matches inspection.ErrInvalid. Revision is left 0: the store assigns it.
 func Parse(source string, yaml []byte, templates []inspection.Template) (*inspection.Recipe, error) {
 	d := read(source, yaml)
 	d.addTemplates(templates)
 	return d.finish(yaml)
 }
 
-// recipeParser is a recipe while it is read.
+// recipeParser holds a partly parsed recipe and its errors.
 type recipeParser struct {
 	*reader
 	recipe inspection.Recipe
@@ -44,7 +44,7 @@ type recipeParser struct {
 	ref    object // the reference mapping; its node is nil if there is none
 }
 
-// finish returns the recipe, or everything that is wrong with it.
+// finish returns the recipe, or all collected errors.
 func (d *recipeParser) finish(yaml []byte) (*inspection.Recipe, error) {
 	if len(d.errs) > 0 {
 		d.errs.sort()
@@ -251,7 +251,8 @@ func (d *recipeParser) viewUnits() {
 	}
 }
 
-// knownView reports a view that is not in the recipe's list. A typo would otherwise disable its settings silently.
+// checkView reports an error for a view that is not in the recipe's list. A typo would otherwise disable its settings
+// silently.
 func (d *recipeParser) knownView(n *yaml.Node, field, view string) {
 	if len(d.recipe.Views) == 0 {
 		return
@@ -269,9 +270,9 @@ func (d *recipeParser) scale() {
 	if n == nil {
 		return
 	}
-	const least, most = 1e-6, 1e6
+	const lowest, highest = 1e-6, 1e6
 	if n.Kind != yaml.MappingNode {
-		if x, ok := d.value(n, "px_per_mm", least, most); ok {
+		if x, ok := d.value(n, "px_per_mm", lowest, highest); ok {
 			d.recipe.PxPerMM = map[string]float64{"*": x}
 		}
 		return
@@ -282,7 +283,7 @@ func (d *recipeParser) scale() {
 		if view != "*" {
 			d.knownView(o.at(view), o.name(view), view)
 		}
-		d.recipe.PxPerMM[view] = o.number(view, least, most, 1)
+		d.recipe.PxPerMM[view] = o.number(view, lowest, highest, 1)
 	}
 	if len(o.keys) == 0 {
 		d.fail(n, "px_per_mm", "write a number, or view: number lines", "it is empty")

@@ -2,11 +2,10 @@ package recipe
 
 import "github.com/assay-vision/assay/inspection"
 
-// maxCoordinate bounds a polygon's coordinates, in pixels: products of differences of such numbers stay exact enough
-// for the rules' sign tests.
+// maxCoordinate bounds a polygon's coordinates, in pixels, so that cross products keep a reliable sign in float64.
 const maxCoordinate = 1 << 20
 
-// maxPoints bounds a polygon, for the test of every edge against every other.
+// maxPoints bounds a polygon's vertices, because the self-intersection test is quadratic.
 const maxPoints = 1000
 
 // polygonProblem describes what is wrong with a polygon of at least three points, or returns "" if it is simple and has
@@ -25,7 +24,7 @@ func polygonProblem(ps []inspection.Point) string {
 		a, b := ps[i], ps[(i+1)%n]
 		for j := i + 2; j < n; j++ {
 			if i == 0 && j == n-1 {
-				continue // neighbours around the end
+				continue // the first and last edges are adjacent
 			}
 			if segmentsMeet(a, b, ps[j], ps[(j+1)%n]) {
 				return "its edges cross or touch each other"
@@ -44,12 +43,12 @@ func area(ps []inspection.Point) (sum float64) {
 	return sum / 2
 }
 
-// turn is positive for a turn to one side at b, negative to the other, 0 straight on or back.
+// cross returns the cross product (b-a) x (c-a). Its sign is the orientation of the three points; 0 is collinear.
 func turn(a, b, c inspection.Point) float64 {
 	return (b.X-a.X)*(c.Y-a.Y) - (b.Y-a.Y)*(c.X-a.X)
 }
 
-// segmentsMeet reports whether ab and cd share a point.
+// segmentsIntersect reports whether ab and cd share a point, by a bounding-box test and orientation tests.
 func segmentsMeet(a, b, c, d inspection.Point) bool {
 	if max(a.X, b.X) < min(c.X, d.X) || max(c.X, d.X) < min(a.X, b.X) ||
 		max(a.Y, b.Y) < min(c.Y, d.Y) || max(c.Y, d.Y) < min(a.Y, b.Y) {

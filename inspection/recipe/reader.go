@@ -23,7 +23,7 @@ type reader struct {
 	more   int // faults beyond maxParseErrors
 }
 
-// maxParseErrors bounds the list: a file that is no recipe at all can have a fault a line.
+// maxParseErrors bounds the error list: a file that is not a recipe can have an error on every line.
 const maxParseErrors = 100
 
 func (r *reader) fail(n *yaml.Node, field, remedy, format string, args ...any) {
@@ -46,7 +46,7 @@ func (r *reader) fail(n *yaml.Node, field, remedy, format string, args ...any) {
 
 var yamlLine = regexp.MustCompile(`^yaml: line (\d+): `)
 
-// document reads the one document of the bytes and returns its root, or nil.
+// document parses a single YAML document and returns its root, or nil after an error.
 func (r *reader) document(data []byte) *yaml.Node {
 	dec := yaml.NewDecoder(strings.NewReader(string(data)))
 	var doc, second yaml.Node
@@ -137,7 +137,7 @@ func (o object) name(key string) string {
 	return o.path + "." + key
 }
 
-// at returns the node to point to for a field: its value, or the mapping where it is missing.
+// at returns the node whose position an error should report: the field's value, or the mapping if it is missing.
 func (o object) at(key string) *yaml.Node {
 	if n := o.fields[key]; n != nil {
 		return n
@@ -147,7 +147,7 @@ func (o object) at(key string) *yaml.Node {
 
 func (o object) has(key string) bool { return o.fields[key] != nil }
 
-// require reports a field that is missing.
+// require reports whether a field is present, and records an error if it is not.
 func (o object) require(key, remedy string) bool {
 	if o.has(key) {
 		return true
@@ -171,7 +171,7 @@ func (o object) scalar(key, want, remedy string, tags ...string) *yaml.Node {
 	return n
 }
 
-// text reads an identifying string; a number is taken as it is written, so that a plant's codes need no quotes.
+// text reads an identifier. A number is kept verbatim, so that numeric codes need no quotes.
 func (o object) text(key string) string {
 	n := o.scalar(key, "text", "put it in quotes, or remove the line", "!!str", "!!int", "!!float", "!!timestamp")
 	if n == nil {
@@ -188,7 +188,7 @@ func (o object) text(key string) string {
 	return n.Value
 }
 
-// choice reads one of a few words.
+// choice reads an enum value.
 func (o object) choice(key string, words ...string) string {
 	n := o.scalar(key, "one of "+strings.Join(words, ", "), "write one of them", "!!str")
 	if n == nil {
@@ -328,11 +328,11 @@ func describe(n *yaml.Node) string {
 	return fmt.Sprintf("%q", clip(n.Value))
 }
 
-// clip keeps a value short enough for a line of log.
+// clip truncates a value for an error message.
 func clip(s string) string {
-	const most = 60
-	if len(s) <= most {
+	const maxLength = 60
+	if len(s) <= maxLength {
 		return s
 	}
-	return strings.ToValidUTF8(s[:most], "") + "..."
+	return strings.ToValidUTF8(s[:maxLength], "") + "..."
 }

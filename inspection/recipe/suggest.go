@@ -2,7 +2,7 @@ package recipe
 
 import "strings"
 
-// suggest is the remedy for a word that is not among those allowed: the nearest one, or all of them.
+// suggest returns the remedy for an unknown word: the closest allowed one by edit distance, or the list of all.
 func suggest(word string, allowed []string) string {
 	best := ""
 	distance := 1 + min(3, (len(word)+1)/2)

@@ -24,8 +24,8 @@ func Templates(r *inspection.Recipe) []inspection.Template {
 	return out
 }
 
-// digest is SHA-256 over the YAML and every template's key, format and digest, each preceded by its length, so that no
-// bytes can move from one to the next. Templates come sorted by key; their paths do not count.
+// digest is SHA-256 over the YAML and every template's key, format and digest. Each field is length-prefixed, so the
+// encoding is unambiguous. templates must be sorted by key; their paths are not hashed.
 func digest(yaml []byte, templates []inspection.Template) string {
 	h := sha256.New()
 	write(h, "assay recipe 1")
@@ -56,7 +56,7 @@ func sniffFormat(data []byte) inspection.ImageFormat {
 	return inspection.FormatUnknown
 }
 
-// addTemplates checks the images and adds them to the draft.
+// addTemplates checks the images and adds them to the recipe.
 func (d *recipeParser) addTemplates(templates []inspection.Template) {
 	node := d.ref.node
 	field := "reference.folder"
@@ -80,12 +80,12 @@ func (d *recipeParser) addTemplates(templates []inspection.Template) {
 	set := map[string]inspection.Template{}
 	for _, t := range templates {
 		sum := sha256.Sum256(t.Data)
-		own := hex.EncodeToString(sum[:])
+		actual := hex.EncodeToString(sum[:])
 		name := t.Key
 		if t.Path != "" {
 			name = t.Path
 		}
-		other, double := set[t.Key]
+		other, duplicate := set[t.Key]
 		switch {
 		case t.Key == "" || inspection.ValidName("key", t.Key) != nil:
 			d.fail(
@@ -95,7 +95,7 @@ func (d *recipeParser) addTemplates(templates []inspection.Template) {
 				"template %q has no name that a frame can send",
 				clip(name),
 			)
-		case double:
+		case duplicate:
 			d.fail(
 				node,
 				field,
@@ -114,7 +114,7 @@ func (d *recipeParser) addTemplates(templates []inspection.Template) {
 				clip(name),
 				t.Format,
 			)
-		case t.Digest != "" && t.Digest != own:
+		case t.Digest != "" && t.Digest != actual:
 			d.fail(
 				node,
 				field,
@@ -122,10 +122,10 @@ func (d *recipeParser) addTemplates(templates []inspection.Template) {
 				"template %q has the digest %s, its bytes have %s",
 				clip(name),
 				clip(t.Digest),
-				own,
+				actual,
 			)
 		default:
-			t.Digest = own
+			t.Digest = actual
 			set[t.Key] = t
 		}
 	}

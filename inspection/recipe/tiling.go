@@ -53,8 +53,8 @@ func (d *recipeParser) tiling() {
 	}
 }
 
-// sides reads one side for both, or [width, height], in whole px; zeros where it was refused.
-func (d *recipeParser) sides(n *yaml.Node, field string, least, most float64) (w, h int) {
+// sides reads [width, height], or one number for both, in whole px. It returns zeros after an error.
+func (d *recipeParser) sides(n *yaml.Node, field string, lowest, highest float64) (w, h int) {
 	nodes := []*yaml.Node{n, n}
 	if n.Kind == yaml.SequenceNode {
 		nodes = d.elements(n, field)
@@ -65,7 +65,7 @@ func (d *recipeParser) sides(n *yaml.Node, field string, least, most float64) (w
 	}
 	var sides [2]int
 	for i, side := range nodes {
-		x, ok := d.value(side, field, least, most)
+		x, ok := d.value(side, field, lowest, highest)
 		if ok && x != math.Trunc(x) {
 			d.fail(side, field, "write whole pixels", "%g is not a whole number", x)
 			ok = false

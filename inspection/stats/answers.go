@@ -27,15 +27,15 @@ type Answers struct {
 	Count    int64   `json:"count"`
 	Late     int64   `json:"late"`     // the verdict was not ready within the frame's own budget
 	P99Ms    float64 `json:"p99Ms"`    // rounded up by at most 12.3 %, and to at least 1
-	BudgetMs float64 `json:"budgetMs"` // about the median of what the frames had left on receipt; 0: none
+	BudgetMs float64 `json:"budgetMs"` // approximate median of the budget remaining on receipt; 0: none
 }
 
 // summarize reduces a histogram, which it reorders. It returns nil for an empty one.
 func summarize(bins []AnswerBin) *Answers {
 	var a Answers
 	for _, b := range bins {
-		a.Count = a.Count + b.Count
-		a.Late = a.Late + b.Late
+		a.Count += b.Count
+		a.Late += b.Late
 	}
 	if a.Count == 0 {
 		return nil
@@ -46,13 +46,13 @@ func summarize(bins []AnswerBin) *Answers {
 		})
 		for i, seen := 0, int64(0); 100*seen < percent*a.Count; i++ {
 			at = bins[i]
-			seen = seen + bins[i].Count
+			seen += bins[i].Count
 		}
 		return at
 	}
-	slow := percentile(99, func(b AnswerBin) int { return b.Time })
-	usual := percentile(50, func(b AnswerBin) int { return b.Budget })
-	a.P99Ms = math.Ceil(1000*math.Pow(10, float64(slow.Time)/binsPerDecade)) / 1000
-	a.BudgetMs = float64(usual.BudgetMicros/usual.Count) / 1000
+	p99 := percentile(99, func(b AnswerBin) int { return b.Time })
+	median := percentile(50, func(b AnswerBin) int { return b.Budget })
+	a.P99Ms = math.Ceil(1000*math.Pow(10, float64(p99.Time)/binsPerDecade)) / 1000
+	a.BudgetMs = float64(median.BudgetMicros/median.Count) / 1000
 	return &a
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Step is the time that one stored sum covers. The hours of every time zone begin on a multiple of it.
+// Step is the interval of one stored sum. In every time zone, hours start on a multiple of it.
 const Step = 15 * time.Minute
 
-// Calendar knows a plant's time zone and shifts. The zero value is UTC with one shift a day.
+// Calendar holds a plant's time zone and shifts. The zero value is UTC with one shift a day.
 type Calendar struct {
 	zone   *time.Location
 	shifts []time.Duration // their starts on the wall clock, ascending
@@ -44,8 +44,8 @@ func (c Calendar) wallClock(t time.Time) time.Time {
 	return t.UTC().Add(time.Duration(offset) * time.Second)
 }
 
-// firstInstantAt returns when the plant's clock first shows a reading or a later one. time.Date leaves open what
-// becomes of a reading that daylight saving skips or repeats.
+// firstInstantAt returns the first instant at which the plant's clock shows reading or later. It searches, because
+// time.Date is unspecified for times that daylight saving skips or repeats.
 func (c Calendar) firstInstantAt(reading time.Time) time.Time {
 	t := reading.Add(-15 * time.Hour) // no zone is further ahead
 	for c.wallClock(t).Before(reading) {
@@ -54,7 +54,7 @@ func (c Calendar) firstInstantAt(reading time.Time) time.Time {
 	return c.local(t)
 }
 
-// span returns the last of the daily starts up to t, and the next one.
+// span returns the interval that contains t, between two consecutive daily start times.
 func (c Calendar) span(t time.Time, starts []time.Duration) (from, to time.Time) {
 	if len(starts) == 0 {
 		starts = []time.Duration{0}
@@ -93,7 +93,8 @@ func (c Calendar) Period(name string, now time.Time) (from, to time.Time, err er
 	return from, to, nil
 }
 
-// hour returns the bounds of the plant's hour around a step. An hour that daylight saving repeats is two hours.
+// hour returns the bounds of the local hour that contains a step. An hour that daylight saving repeats counts as two
+// separate hours.
 func (c Calendar) hour(step time.Time) (from, to time.Time) {
 	reading := c.wallClock(step)
 	within := func(t time.Time) bool {

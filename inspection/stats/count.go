@@ -33,14 +33,13 @@ func (p *Parts) Counters() []*int64 {
 	}
 }
 
-// Overruled returns 1 for a frame that is PASS only by its dispositions, -1 for one that only they keep from being
-// PASS, and otherwise 0.
+// Overruled returns 1 if dispositions changed a frame to PASS, -1 if they changed it from PASS, and otherwise 0.
 func Overruled(r *inspection.Result) int64 {
 	unreviewed := inspection.Effective(r.Judgements, r.Announced, nil)
 	return oneIf(r.Effective.Verdict == inspection.Pass) - oneIf(unreviewed.Verdict == inspection.Pass)
 }
 
-// CountPart returns what a part counts as. overruled is the sum of Overruled over its frames.
+// CountPart returns a part's contribution to the counters. overruled is the sum of Overruled over its frames.
 func CountPart(p *inspection.Part, overruled int64) Parts {
 	if len(p.Views) == 0 || !p.Complete && !p.Closed {
 		return Parts{}
@@ -75,7 +74,7 @@ func oneIf(b bool) int64 {
 	return 0
 }
 
-// Outcome is what review made of a defect. Of two outcomes of one called defect, the greater counts.
+// Outcome is the review result of a defect. If a called defect has two outcomes, the greater one counts.
 type Outcome uint8
 
 // The outcomes.

@@ -17,7 +17,8 @@ type Limits struct {
 	Beyond bool    `json:"beyond"` // the sample lies outside
 }
 
-// ControlLimits judges a sample with failed of n parts, n > 0, against the centre p.
+// ControlLimits returns the p-chart limits for a sample of n > 0 parts with the centre line p, and whether the share
+// failed/n is outside them.
 func ControlLimits(failed, n int64, p float64) Limits {
 	size := float64(n)
 	l := Limits{Exact: size*min(p, 1-p) < fewExpected}

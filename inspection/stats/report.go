@@ -66,7 +66,7 @@ type Key struct {
 	Cell      int    `json:"-"` // see Defect.Cell
 }
 
-// Sum is a share of a group, or of the total alone.
+// Sum is a partial sum that contributes to a group, to the total, or to both.
 type Sum struct {
 	Key
 	OnlyTotal   bool      // it belongs to no group

@@ -19,7 +19,7 @@ type Defect struct {
 	inspection.Defect                            // of an escape only Box, which may be zero
 	Judgement         int                        // index into the result's judgements; -1 for an escape
 	Decision          inspection.DispositionKind // RealDefect, FalseCall, Escape, or empty
-	By                inspection.Disposition     // that decided; it may concern the whole frame
+	By                inspection.Disposition     // the deciding disposition; it may apply to the whole frame
 }
 
 // Of applies a result's dispositions in the order of inspection.Effective.
@@ -38,13 +38,13 @@ func Of(r inspection.Result) Frame {
 // Defects returns Frame.Defects alone.
 func Defects(r *inspection.Result) []Defect {
 	var f Frame
-	whole, uncancelled := lastFrameDisposition(inspection.IndividualDispositions(r.Dispositions))
+	onFrame, uncancelled := lastFrameDisposition(inspection.IndividualDispositions(r.Dispositions))
 	for i, j := range r.Judgements {
 		for _, d := range j.Defects {
 			if !d.Called && len(uncancelled) == 0 { // the usual case, in every commit
 				continue
 			}
-			found := decide(i, d, whole, uncancelled)
+			found := decide(i, d, onFrame, uncancelled)
 			if j.Role != inspection.RoleShadow && (d.Called || found.Decision != "") {
 				f.add(found)
 			}
@@ -69,8 +69,8 @@ func Defects(r *inspection.Result) []Defect {
 // sameDefectIoU is the IoU from which two judgements of an image found the same defect.
 const sameDefectIoU = 0.5
 
-// add appends d unless an earlier judgement found it too. Then a decision on the defect itself outweighs one on the
-// frame, and "real" outweighs "false call".
+// add appends d unless an earlier judgement found the same defect. For such a duplicate, a decision on the defect
+// overrides one on the frame, and "real" overrides "false call".
 func (f *Frame) add(d Defect) {
 	i := slices.IndexFunc(f.Defects, func(k Defect) bool {
 		return k.Judgement < d.Judgement && k.Class == d.Class && k.Called == d.Called &&
@@ -89,7 +89,7 @@ func (f *Frame) add(d Defect) {
 // lastFrameDisposition returns the last disposition on the whole frame, and those that it does not cancel.
 func lastFrameDisposition(
 	all []inspection.Disposition,
-) (whole inspection.Disposition, uncancelled []inspection.Disposition) {
+) (onFrame inspection.Disposition, uncancelled []inspection.Disposition) {
 	for i, d := range slices.Backward(all) {
 		if d.Kind == inspection.JudgedGood {
 			return d, all[i:]
@@ -98,23 +98,23 @@ func lastFrameDisposition(
 			return d, all
 		}
 	}
-	return whole, all
+	return onFrame, all
 }
 
 func decide(
 	judgement int,
 	d inspection.Defect,
-	whole inspection.Disposition,
+	onFrame inspection.Disposition,
 	uncancelled []inspection.Disposition,
 ) Defect {
 	out := Defect{Defect: d, Judgement: judgement}
 	switch {
-	case d.Called && whole.Kind == inspection.JudgedGood:
+	case d.Called && onFrame.Kind == inspection.JudgedGood:
 		out.Decision = inspection.FalseCall
-		out.By = whole
-	case d.Called && whole.Kind == inspection.JudgedBad:
+		out.By = onFrame
+	case d.Called && onFrame.Kind == inspection.JudgedBad:
 		out.Decision = inspection.RealDefect
-		out.By = whole
+		out.By = onFrame
 	}
 	for _, s := range uncancelled {
 		if (s.Kind == inspection.RealDefect || s.Kind == inspection.FalseCall) && s.Judgement == judgement &&
@@ -130,7 +130,7 @@ func decide(
 // found a frame good, and the model passed the others.
 func OfPart(p inspection.Part, frames []inspection.Result) inspection.Truth {
 	seen := false
-	open := !p.Complete || len(frames) < p.Frames()
+	undecided := !p.Complete || len(frames) < p.Frames()
 	for _, r := range frames {
 		switch t := Of(r).Truth; {
 		case t == inspection.TruthDefective:
@@ -139,17 +139,16 @@ func OfPart(p inspection.Part, frames []inspection.Result) inspection.Truth {
 			seen = true
 		case r.Effective.Verdict != inspection.Pass,
 			inspection.Effective(r.Judgements, r.Announced, nil).Verdict != inspection.Pass:
-			open = true
+			undecided = true
 		}
 	}
-	if seen && !open {
+	if seen && !undecided {
 		return inspection.TruthGood
 	}
 	return inspection.TruthUndecided
 }
 
-// ScoredJudgementIndex returns the index of the first judgement that counts and in which a model judged a valid image,
-// or -1.
+// ScoredJudgementIndex returns the index of the first non-shadow judgement with SourceModel, or -1.
 func ScoredJudgementIndex(r inspection.Result) int {
 	return slices.IndexFunc(r.Judgements, func(j inspection.Judgement) bool {
 		return j.Source == inspection.SourceModel && j.Role != inspection.RoleShadow

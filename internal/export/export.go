@@ -65,7 +65,7 @@ func (e *Exporter) Export(
 	}
 	q := req.Query
 	out := bufio.NewWriterSize(w, bufferSize)
-	// ascending, an export would chase a running line
+	// Export newest first: in ascending order, the export would never catch up with a running line.
 	q.Cursor = ""
 	q.Ascending = false
 	q.Limit = pageSize

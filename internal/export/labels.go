@@ -19,7 +19,7 @@ import (
 // maxEntries bounds the images plus boxes of an archive. Their list stays in memory until the end.
 const maxEntries = 200_000
 
-// Why a result with a disposition is no training data.
+// The reasons why a reviewed result is not exported as training data.
 const (
 	skippedUndecided = "undecided"
 	skippedNoBox     = "defect_not_located"
@@ -41,14 +41,14 @@ type example struct {
 	labels                       []label
 }
 
-// labelsOf returns all defects of a frame, or why they are not all known. A trainer takes whatever has no box for
-// good, so a frame is labelled completely or not at all.
+// labelsOf returns all defects of a frame, or the reason why they are not all known. Training treats unlabelled areas
+// as good, so a frame is labelled completely or not at all.
 func labelsOf(r inspection.Result) (labels []label, leftOut string) {
 	f := truth.Of(r)
 	switch {
 	case f.Truth == inspection.TruthUndecided, inspection.IsHeld(r.Dispositions):
 		return nil, skippedUndecided
-	case truth.ScoredJudgementIndex(r) < 0: // the operator vouched for the part, and the image may show anything
+	case truth.ScoredJudgementIndex(r) < 0: // the operator judged the part, but the image itself may be invalid
 		return nil, skippedNotJudged
 	}
 	for _, d := range f.Defects {

@@ -10,7 +10,7 @@ import (
 // The row types define the tables. An empty string, a zero time and a nil pointer are null. Readers depend on the
 // columns: add new ones at the end, and to docs/export.md.
 
-// origin begins every row.
+// origin holds the columns that all tables share.
 type origin struct {
 	Received  time.Time `column:"received"`
 	Line      string    `column:"line"`
@@ -77,7 +77,7 @@ func newPartRow(p inspection.Part, frames []inspection.Result) partRow {
 	return row
 }
 
-// frameOrigin begins the rows of results and defects.
+// frameOrigin holds the columns that the results and defects tables share.
 type frameOrigin struct {
 	ID string `column:"result_id"`
 	origin

@@ -11,10 +11,10 @@ import (
 	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
-// coresetRounds is in how many steps the second half of a memory bank is selected.
+// coresetRounds is the number of batches in the greedy coreset selection.
 const coresetRounds = 8
 
-// features holds one backbone's features of all training images. A patch is known by its index over all images.
+// features holds one backbone's features of all training images. A patch's index is image*patches + position.
 type features struct {
 	rt             inference.Runtime
 	patches, width int
@@ -35,16 +35,16 @@ func (f features) gather(indices []int) []float32 {
 
 // sample picks at most size patches at random, equally many of each image and at least one.
 func (f features) sample(images []int, size int) (indices []int) {
-	each := min(f.patches, max(size/len(images), 1))
+	perImage := min(f.patches, max(size/len(images), 1))
 	for k, i := range images { // seeded by k, so that leaving out an image changes nothing for the next version
-		for _, p := range rand.New(rand.NewPCG(1, uint64(k))).Perm(f.patches)[:each] { //nolint:gosec // a sample, no secret
+		for _, p := range rand.New(rand.NewPCG(1, uint64(k))).Perm(f.patches)[:perImage] { //nolint:gosec // sampling needs no secure randomness
 			indices = append(indices, i*f.patches+p)
 		}
 	}
 	return indices
 }
 
-// compare gives visit each image's cosines with these patches: [patches, len(indices)].
+// compare calls visit with each image's cosine similarities to the given patches: [patches, len(indices)].
 func (f features) compare(ctx context.Context, indices []int, visit func(image int, cosines []float32)) error {
 	file, err := taught.Similarity(f.patches, f.width, f.gather(indices))
 	if err != nil {
@@ -65,11 +65,11 @@ type memoryBank struct {
 // coreset selects a bank of up to size patches of these images, `random` of them at random. The rest are chosen by
 // batched greedy k-center selection, so the few patches of a false call are kept however many images there are.
 func (f features) coreset(ctx context.Context, images []int, size, random int) (*memoryBank, error) {
-	far := slices.Repeat([]float64{math.Inf(1)}, len(f.images)*f.patches)
+	infinite := slices.Repeat([]float64{math.Inf(1)}, len(f.images)*f.patches)
 	b := &memoryBank{
 		features:        f,
-		nearestDistance: far,
-		heldOut:         slices.Clone(far),
+		nearestDistance: infinite,
+		heldOut:         slices.Clone(infinite),
 	}
 	if len(images)*f.patches <= size {
 		random = size
@@ -80,7 +80,7 @@ func (f features) coreset(ctx context.Context, images []int, size, random int) (
 	return b, b.grow(ctx, images, size-random)
 }
 
-// grow adds up to count patches of these images: those that the bank covers worst.
+// grow adds up to count patches of these images by batched farthest-point (greedy k-center) selection.
 func (b *memoryBank) grow(ctx context.Context, images []int, count int) (err error) {
 	step := count / coresetRounds
 	if step == 0 {

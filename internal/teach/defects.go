@@ -16,11 +16,11 @@ type DefectImage struct {
 	Boxes []inspection.Box // around confirmed defects, px of Image; a box may cover the whole image
 }
 
-// LearnedDefect is a DefectImage at the size of the model's input. The next version takes it as a DefectImage again.
+// LearnedDefect is a DefectImage resized to the model's input. It is stored for training the next version.
 type LearnedDefect struct {
 	Name    string
 	Resized *image.NRGBA
-	Boxes   []inspection.Box // px of Seen
+	Boxes   []inspection.Box // px of Resized
 	Score   float64          // below 0.5 the model passes this image, although it learned from it
 }
 

@@ -21,24 +21,24 @@ import (
 
 // GoldenImage is an image of a golden set: PNG or JPEG.
 type GoldenImage struct {
-	Name      string // of its file, without ending: a-z, 0-9, _ and -
+	Name      string // file name without extension: a-z, 0-9, _ and -
 	Image     []byte
-	Reference []byte // its template; nil where the model compares with none
+	Reference []byte // its template; nil if the model uses none
 }
 
-// GoldenSet is what a model said of images, as a part of its version.
+// GoldenSet holds test images and a model version's expected outputs for them.
 type GoldenSet struct {
 	Manifest []byte            // the manifest with its golden section
 	Section  string            // that section alone
 	Files    map[string][]byte // by path within the version's folder
-	stale    []string          // files of the set before
+	stale    []string          // files of the previous set
 }
 
-// RecordGolden asks the model version that lies in the folder dir (.../NAME/VERSION) about images, here and now, and
-// makes its golden set of the answers: candidates from reportAt on, or from what a golden set needs at least. The
-// version need be in no repository, and its own golden set is not looked at but for the tolerance, which is kept.
-// Nothing is written. cfg says which library runs the model and what happens without its execution provider. Errors
-// wrap inspection.ErrInvalid or ErrUnavailable.
+// RecordGolden runs the model version in dir (.../NAME/VERSION) on the images and returns its outputs as a golden set.
+// It keeps the candidates that score at least reportAt, which is raised to the score floor plus the tolerance if
+// needed. The version need not be in a repository. Of an existing golden set only the tolerance is kept. Nothing is
+// written to dir. cfg selects the runtime library and the execution provider's fallback. Errors wrap
+// inspection.ErrInvalid or ErrUnavailable.
 func RecordGolden(
 	ctx context.Context,
 	cfg Config,
@@ -67,7 +67,7 @@ func RecordGolden(
 	if err != nil {
 		return nil, err
 	}
-	v.manifest.Training = models.Training{} // its images stay
+	v.manifest.Training = models.Training{} // so that the training images are not listed as stale
 	out := &GoldenSet{Files: map[string][]byte{}, stale: v.manifest.Files()}
 	for i, a := range answers {
 		p := models.GoldenImage{
@@ -97,7 +97,7 @@ func RecordGolden(
 	return out, nil
 }
 
-// Write puts the set into the folder of its version, in place of the one before.
+// Write stores the set in its version's folder, replacing the previous set.
 func (s *GoldenSet) Write(dir string) error {
 	for _, name := range s.stale {
 		if ext := filepath.Ext(name); ext == ".onnx" || name == models.ManifestFile {
@@ -119,7 +119,7 @@ func (s *GoldenSet) Write(dir string) error {
 			at,
 			data,
 			0o644,
-		); err != nil { //nolint:gosec // an image for everybody, as the graph beside it
+		); err != nil { //nolint:gosec // world-readable, like the model file
 			return fmt.Errorf("write the golden set: %w", err)
 		}
 	}
@@ -138,10 +138,10 @@ type versionFolder struct {
 	name, version string
 	manifest      models.Manifest
 	text          []byte // of the manifest without its golden section
-	copy          string // a repository of this version alone
+	copy          string // a temporary repository with only this version
 }
 
-// openFolder copies a version without its golden set: the graphs by links, the manifest without the section.
+// openFolder makes a temporary copy of a version without its golden set. The ONNX files are symlinked.
 func openFolder(dir string) (versionFolder, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -175,7 +175,7 @@ func openFolder(dir string) (versionFolder, error) {
 	return v, nil
 }
 
-// infer runs the images through an engine of its own.
+// infer runs the images through a temporary engine.
 func (v versionFolder) infer(
 	ctx context.Context,
 	cfg Config,

@@ -8,7 +8,7 @@ import (
 	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
-// mask checks the regions to ignore against the size of the frames.
+// mask validates the ignore regions against the frame size, and builds the input mask from them.
 func (m *Model) mask(req Request) (taught.Mask, error) {
 	if len(req.Ignore) == 0 {
 		return nil, nil

@@ -17,23 +17,23 @@ import (
 	"github.com/assay-vision/assay/internal/teach/taught"
 )
 
-// minContrast is the standard deviation of grey values below which an image shows nothing: a lamp that is off leaves
-// the sensor's noise.
+// minContrast is the standard deviation of grey values below which an image counts as blank. It is above 0 because an
+// unlit image still has sensor noise.
 const minContrast = 2
 
-// chooseInputSize finds the input for the images' middle proportions, and the sizes that they have. Those of the
-// version before keep its input.
+// chooseInputSize returns the input size for the images' median aspect ratio, and their frame sizes, most common first.
+// If there are images of the base version, its input size is kept.
 func chooseInputSize(
 	ctx context.Context,
 	images iter.Seq2[GoodImage, error],
 	side int,
 ) (taught.Size, []inspection.Size, error) {
 	var ratios []float64
-	var before taught.Size
+	var baseSize taught.Size
 	count := map[inspection.Size]int{}
 	for p, err := range images {
 		if ctx.Err() != nil {
-			return before, nil, ctx.Err()
+			return baseSize, nil, ctx.Err()
 		}
 		if err != nil {
 			continue // loadImages reports it
@@ -42,7 +42,7 @@ func chooseInputSize(
 		switch {
 		case err != nil:
 		case p.FromBase:
-			before = taught.Size{Width: h.Width, Height: h.Height}
+			baseSize = taught.Size{Width: h.Width, Height: h.Height}
 		default:
 			ratios = append(ratios, float64(h.Width)/float64(h.Height))
 			count[inspection.Size{Width: h.Width, Height: h.Height}]++
@@ -51,20 +51,20 @@ func chooseInputSize(
 	frames := slices.SortedFunc(maps.Keys(count), func(a, b inspection.Size) int {
 		return cmp.Or(cmp.Compare(count[b], count[a]), cmp.Compare(a.Width, b.Width), cmp.Compare(a.Height, b.Height))
 	})
-	if before != (taught.Size{}) || len(ratios) == 0 {
-		return before, frames, nil
+	if baseSize != (taught.Size{}) || len(ratios) == 0 {
+		return baseSize, frames, nil
 	}
 	slices.Sort(ratios)
 	return taught.SizeFor(ratios[len(ratios)/2], side), frames, nil
 }
 
-// trainingSet holds good images at the size of the input: all that training needs of them.
+// trainingSet holds the good images, resized to the model's input, with their measurements.
 type trainingSet struct {
 	names    []string
 	images   []*image.NRGBA
 	colours  [][3]float64 // means of red, green and blue
 	facts    []inspection.ImageFacts
-	fromBase []bool // which are of the version before
+	fromBase []bool // whether each image comes from the base version
 	added    []bool // see GoodImage.Added
 }
 
@@ -73,7 +73,7 @@ func (s trainingSet) wasAdded(i int) bool {
 	return s.added[i] || !s.fromBase[i] && slices.Contains(s.fromBase, true)
 }
 
-// loadImages brings each image to the size of the input, and notes those that show nothing new.
+// loadImages resizes each image to the model's input. Unreadable, blank and duplicate images go to m.Skipped.
 func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[GoodImage, error]) (trainingSet, error) {
 	var set trainingSet
 	for p, err := range images {
@@ -113,11 +113,11 @@ func (m *Model) load(ctx context.Context, req Request) (trainingSet, error) {
 	defer w.Close()
 	l := &loader{
 		worker: w,
-		whole:  imaging.NewImage(),
+		decoded:  imaging.NewImage(),
 		size:   m.Size,
 		names:  map[[sha256.Size]byte]string{},
 	}
-	defer l.whole.Close()
+	defer l.decoded.Close()
 	if err := m.loadDefects(ctx, l, req.Defects); err != nil {
 		return trainingSet{}, err
 	}
@@ -127,9 +127,9 @@ func (m *Model) load(ctx context.Context, req Request) (trainingSet, error) {
 // loader resizes images as a node does for the model.
 type loader struct {
 	worker *imaging.Worker
-	whole  *imaging.Image
+	decoded  *imaging.Image
 	size   taught.Size
-	names  map[[sha256.Size]byte]string // of the claimed images, by their pixels
+	names  map[[sha256.Size]byte]string // by the SHA-256 of their pixels, to detect duplicates
 }
 
 type loadedImage struct {
@@ -139,7 +139,7 @@ type loadedImage struct {
 }
 
 func (l *loader) load(im inspection.Image) (loadedImage, error) {
-	defer l.whole.Clear() // it may have borrowed the bytes
+	defer l.decoded.Clear() // it may have borrowed the bytes
 	spec := imaging.Spec{
 		Width:        l.size.Width,
 		Height:       l.size.Height,
@@ -153,10 +153,10 @@ func (l *loader) load(im inspection.Image) (loadedImage, error) {
 		Mean:         []float64{0, 0, 0},
 		Std:          []float64{1, 1, 1},
 	}
-	if err := l.worker.DecodeFor(im, []imaging.Spec{spec}, false, l.whole); err != nil {
+	if err := l.worker.DecodeFor(im, []imaging.Spec{spec}, false, l.decoded); err != nil {
 		return loadedImage{}, err
 	}
-	facts, err := l.worker.Measure(l.whole)
+	facts, err := l.worker.Measure(l.decoded)
 	if err != nil {
 		return loadedImage{}, err
 	}
@@ -165,28 +165,28 @@ func (l *loader) load(im inspection.Image) (loadedImage, error) {
 			inspection.ErrInvalid, facts.Mean)
 	}
 	rgb := make([]byte, spec.SampleBytes())
-	seen := image.NewNRGBA(image.Rect(0, 0, spec.Width, spec.Height))
-	if _, err := l.worker.Fill(rgb, spec, l.whole, nil, imaging.Shift{}); err != nil {
+	resized := image.NewNRGBA(image.Rect(0, 0, spec.Width, spec.Height))
+	if _, err := l.worker.Fill(rgb, spec, l.decoded, nil, imaging.Shift{}); err != nil {
 		return loadedImage{}, err
 	}
 	for k := range spec.Width * spec.Height {
-		copy(seen.Pix[4*k:], rgb[3*k:3*k+3])
-		seen.Pix[4*k+3] = 255
+		copy(resized.Pix[4*k:], rgb[3*k:3*k+3])
+		resized.Pix[4*k+3] = 255
 	}
-	return loadedImage{seen, facts, l.worker.MeanColour(l.whole)}, nil
+	return loadedImage{resized, facts, l.worker.MeanColour(l.decoded)}, nil
 }
 
-// claim refuses a second copy of an image.
+// checkDuplicate remembers an image, and returns an error if an identical one was loaded before.
 func (l *loader) claim(name string, im *image.NRGBA) error {
 	sum := sha256.Sum256(im.Pix)
-	if twin, known := l.names[sum]; known {
-		return fmt.Errorf("the same image as %s", twin)
+	if original, known := l.names[sum]; known {
+		return fmt.Errorf("the same image as %s", original)
 	}
 	l.names[sum] = name
 	return nil
 }
 
-// skipReasons lists what was given and could not be used.
+// skipReasons lists the skipped images with their errors, one per line.
 func (m *Model) skipReasons() string {
 	var text strings.Builder
 	for _, u := range m.Skipped {

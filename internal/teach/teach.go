@@ -33,12 +33,12 @@ type Config struct {
 type GoodImage struct {
 	Name  string
 	Image inspection.Image
-	// FromBase: the base version learned from it. It has the size of that version's input, which stays.
+	// FromBase marks a training image of the base version. It already has that version's input size, which is kept.
 	FromBase bool
 	Added    bool // with FromBase: its ScoredImage.Added in that version
 }
 
-// Request says what to learn. The next version of a model is trained anew, from the images that the last one kept and
+// Request holds the training data and options. A new version is trained from scratch, on the base version's images and
 // the new ones.
 type Request struct {
 	Grade taught.Grade // empty: taught.Standard
@@ -50,10 +50,10 @@ type Request struct {
 	// Ignore lists regions that the model is blind to, in px of Frame. A zero Frame is the size of the new images.
 	Ignore []inspection.Box
 	Frame  inspection.Size
-	// Side is that of a square with the area of the model's input, px. 0: the grade's default. GoodImage.FromBase
-	// overrides it.
+	// Side sets the input area to Side x Side px; 0 means the grade's default. It is ignored if there are images with
+	// GoodImage.FromBase.
 	Side int
-	// RandomBank replaces the coreset by so many random patches. It is the baseline of evaluations. 0: the coreset.
+	// RandomBank, if not 0, replaces the coreset by this many random patches. Evaluations use it as a baseline.
 	RandomBank int
 	// Progress, if not nil, is called after each image's features, and with done == total at the end.
 	Progress func(done, total int)
@@ -80,7 +80,7 @@ func (r Request) validate() (dino *taught.DINO, err error) {
 	return dino, err
 }
 
-// Model is what was learned from good images.
+// Model is a trained anomaly model with its training report.
 type Model struct {
 	Graph     []byte // model.onnx
 	Manifest  []byte // model.yaml
@@ -90,8 +90,8 @@ type Model struct {
 	Frames    []inspection.Size // of the new images, the commonest first
 	Images    []ScoredImage     // the good images that could be decoded
 	Defects   []LearnedDefect   // what the linear head learned from
-	Skipped   []SkippedImage    // the others
-	// NearDuplicates is how many of the remembered images seem to show the same part as another one.
+	Skipped   []SkippedImage    // the images that could not be used
+	// NearDuplicates counts the training images that seem to show the same part as another one.
 	NearDuplicates int
 	// Hidden is the share, 0..1, of the images that Request.Ignore hides: of their area or of their edges, whichever is
 	// larger.
@@ -104,32 +104,33 @@ type Model struct {
 type ScoredImage struct {
 	Name  string
 	Score float64 // 0.5 and more: it would be called
-	// Excluded: it is an outlier and is not in the memory bank. If its part were defective, similar defects would
+	// Excluded marks an outlier that is not in the memory bank. If its part were defective, similar defects would
 	// otherwise pass.
 	Excluded bool
-	// KeptOutlier: it is an outlier, and is in the memory bank only because a person added it to a version.
+	// KeptOutlier marks an outlier that is in the memory bank only because a user added it to a version.
 	KeptOutlier bool
 	Added       bool         // it came after the first version
 	Resized     *image.NRGBA // at the size of the input
 	heat        []float64    // score of each patch, row by row
 }
 
-// SkippedImage is one from which there was nothing to learn.
+// SkippedImage is an image that could not be used for training.
 type SkippedImage struct {
 	Name string
 	Err  error
 }
 
-// HeatAt is the score of the patch at a pixel of Seen.
+// HeatAt returns the score of the patch at a pixel of Resized.
 func (p ScoredImage) HeatAt(x, y int) float64 {
 	return p.heat[y/taught.Stride*(p.Resized.Rect.Dx()/taught.Stride)+x/taught.Stride]
 }
 
-// Train makes a model from at least 3 good images of one product and view. Each is scored against the others, and the
-// threshold is set so that nine of ten would pass. Images that are far from most others are left out, unless some are
-// of the version before: then a person chose the new ones. Train runs on the calling goroutine and is deterministic.
-// Added images extend the first version's memory banks, and never raise its threshold.
-// Errors wrap inspection.ErrInvalid or ErrUnavailable, or are the context's.
+// Train builds a PatchCore model from at least 3 good images of one product and view. The threshold is the 90th
+// percentile of their leave-one-out distances. Outliers are excluded, except when a base version is extended, because a
+// user then chose the new images. Added images extend the first version's memory banks, and never raise its threshold.
+//
+// Train runs on the calling goroutine and is deterministic. Errors wrap inspection.ErrInvalid or ErrUnavailable, or
+// come from ctx.
 func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Model, error) {
 	dino, err := req.validate()
 	if err != nil {
@@ -177,7 +178,7 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 	return m, nil
 }
 
-// fit makes graph and manifest from all images that are not odd.
+// fit builds the graph and manifest from the images that pass outlier screening.
 func (m *Model) fit(ctx context.Context, t *trainer) error {
 	excluded, outliers, err := t.screen(ctx)
 	if err != nil {
@@ -192,12 +193,12 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 	m.facts = map[string]inspection.ImageFacts{}
 	m.Hidden = t.extractor.Mask.HiddenFraction(pick(t.set.images, good))
 	var lighting models.Lighting
-	for i, seen := range t.set.images {
+	for i, resized := range t.set.images {
 		p := ScoredImage{
 			Name:     t.set.names[i],
 			Score:    taught.ScoreOf(taught.Distance(maps[i]), m.Threshold),
 			Excluded: excluded[i],
-			Resized:  seen,
+			Resized:  resized,
 		}
 		for _, d := range maps[i] {
 			p.heat = append(p.heat, taught.ScoreOf(d, m.Threshold))
@@ -207,7 +208,8 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 			p.Added = t.set.wasAdded(i)
 			lighting.Include(t.set.colours[i])
 		}
-		if !p.Excluded && !t.set.fromBase[i] { // the images of the version before were resized
+		if !p.Excluded && !t.set.fromBase[i] {
+			// the base version's images were resized, so their measurements do not apply
 			m.facts[p.Name] = t.set.facts[i]
 		}
 		m.Images = append(m.Images, p)
@@ -235,7 +237,8 @@ func (m *Model) Limits() inspection.ImageLimits {
 	return limits
 }
 
-// CheckRecipe says why the recipe in a file would not judge such frames by the taught model of this name, or is nil.
+// CheckRecipe returns an error if the recipe file does not follow the named model's active version, or would refuse one
+// of the training images.
 func (m *Model) CheckRecipe(file, model string) error {
 	r, _, err := recipe.Load(file)
 	if err != nil {

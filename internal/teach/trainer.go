@@ -16,7 +16,7 @@ const (
 	bankImages = 8
 	// screeningPatches is the size of the random bank against which outliers are found.
 	screeningPatches = 10_000
-	// outlierScore is the score from which an image is no good one: its distance is twice the threshold.
+	// outlierScore is the score above which an image is excluded: its distance is twice the threshold.
 	outlierScore = 2. / 3
 	// defectMargin keeps a known defect above the threshold on a CPU that rounds differently.
 	defectMargin = 0.99
@@ -59,8 +59,8 @@ func (t *trainer) extract(ctx context.Context, rt inference.Runtime) error {
 	})
 }
 
-// screen finds the good images to leave out, by the small backbone. Where a person adds to a version, none is left
-// out, and outliers are only reported.
+// screen finds outliers among the good images, using the small backbone. When a base version is extended, outliers are
+// reported but not excluded.
 func (t *trainer) screen(ctx context.Context) (excluded, outliers []bool, err error) {
 	f := t.backbones[0]
 	n := len(t.set.images)
@@ -97,8 +97,7 @@ func (t *trainer) screen(ctx context.Context) (excluded, outliers []bool, err er
 	return excluded, outliers, nil
 }
 
-// fit learns from these good images and all defects. It also returns the patch distances of every image, each without
-// that image's own patches in the banks.
+// fit trains on these good images and all defects. It also returns each image's leave-one-out patch distances.
 func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, maps [][]float64, err error) {
 	patches := t.extractor.Size.Patches()
 	size := bankImages * patches
@@ -132,15 +131,16 @@ func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, maps []
 		s.Head = t.fitHead(f, good, maps)
 		for i := range total {
 			term := s.Head.Term(f.patch(i))
-			total[i] = total[i] + term
-			original[i] = original[i] + term
+			total[i] += term
+			original[i] += term
 		}
 	}
 	s.Threshold = t.threshold(first, good, imageDistances(byImage(original)), imageDistances(maps))
 	return s, maps, nil
 }
 
-// firstAndAdded splits good images into those of the first version and the rest. The baseline makes no such difference.
+// firstAndAdded splits good images into those of the first version and the rest. With a random bank, or too few first
+// images, all count as first.
 func (t *trainer) firstAndAdded(good []int) (first, added []int) {
 	for _, i := range good {
 		if t.set.wasAdded(i) {
@@ -161,7 +161,7 @@ func accumulate(sum []float64, weight float64, values []float64) {
 	}
 }
 
-// fitHead gives the head the same spread on good images as the banks have.
+// fitHead fits the LDA head, scaled to the standard deviation of the banks' distances on the good images.
 func (t *trainer) fitHead(f features, good []int, maps [][]float64) *taught.Head {
 	var normal, defective [][]float32
 	for _, index := range f.sample(good, math.MaxInt) {
@@ -201,7 +201,8 @@ func pick[T any](all []T, indices []int) (out []T) {
 	return out
 }
 
-// threshold takes the distances of all images, without the added images in the banks and with them.
+// threshold computes the decision threshold. original and now are the distances of all images, without and with the
+// added images in the banks.
 //
 // Added images are mostly false calls: they were chosen for scoring high, and a percentile that counts them would rise
 // and hide defects. So they may only lower the first images' threshold. It is lowered further for a known defect that

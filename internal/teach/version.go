@@ -29,8 +29,8 @@ func (m *Model) Version(
 	t.Images = nil
 	keep := func(file, name string, im image.Image, boxes []inspection.Box, added bool) {
 		var data bytes.Buffer
-		quick := png.Encoder{CompressionLevel: png.BestSpeed} // the default takes as long as inference
-		err = errors.Join(err, quick.Encode(&data, im))
+		encoder := png.Encoder{CompressionLevel: png.BestSpeed} // the default takes as long as inference
+		err = errors.Join(err, encoder.Encode(&data, im))
 		entry := origins[name]
 		entry.File = file
 		entry.Defects = models.CornersOf(boxes)
@@ -76,8 +76,8 @@ func (m *Model) goldenSet(ctx context.Context, cfg Config, images []GoldenImage)
 	return RecordGolden(ctx, cfg, dir, 0.1, images, slog.New(slog.DiscardHandler))
 }
 
-// Kept returns a version's training images as Train takes them for the next one, named by their paths. files are the
-// version's, by path.
+// BaseImages returns a version's training images as input for the next Train, named by their paths. files holds the
+// version's files by path.
 func Kept(
 	images []models.TrainingImage,
 	files map[string][]byte,

@@ -8,12 +8,12 @@ import (
 	"github.com/assay-vision/assay/inspection/truth"
 )
 
-// maxDefective is how many of the latest frames that operators found defective guard a threshold.
+// maxDefective is how many of the latest confirmed defective frames a threshold change is checked against.
 const maxDefective = 1000
 
-// weakestConfirmed returns, by class, the confirmed defect with the lowest score that the recipe calls now. Unlike the
-// chart it looks beyond the last parts and at earlier versions of the model: a quiet week or an activation must not
-// switch the guard off.
+// weakestConfirmed returns, by class, the lowest-scoring confirmed defect that the recipe currently calls. Unlike the
+// chart, it includes older parts and earlier model versions, so that the check still works after a week without defects
+// or after an activation.
 func (s *Service) weakestConfirmed(ctx context.Context, r *replay) (map[string]*inspection.ConfirmedDefect, error) {
 	results, err := s.deps.Parts.DecidedResults(ctx, r.recipe.Name, inspection.Fail, maxDefective)
 	if err != nil {
@@ -41,11 +41,11 @@ func (s *Service) weakestConfirmed(ctx context.Context, r *replay) (map[string]*
 
 // checkConfirmed refuses a change after which a confirmed defect would no longer be called, unless that is accepted.
 func (s *Service) checkConfirmed(ctx context.Context, c inspection.ThresholdChange) error {
-	now, _, err := s.deps.Catalog.Recipe(ctx, c.Recipe, 0)
-	if err != nil || c.AcceptMissed || c.To.ReviewAt <= thresholdsOf(now.Recipe, c.Class).ReviewAt {
+	active, _, err := s.deps.Catalog.Recipe(ctx, c.Recipe, 0)
+	if err != nil || c.AcceptMissed || c.To.ReviewAt <= thresholdsOf(active.Recipe, c.Class).ReviewAt {
 		return err
 	}
-	weakest, err := s.weakestConfirmed(ctx, newReplay(now.Recipe))
+	weakest, err := s.weakestConfirmed(ctx, newReplay(active.Recipe))
 	if err != nil {
 		return err
 	}

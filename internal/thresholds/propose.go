@@ -8,31 +8,31 @@ import (
 )
 
 const (
-	// margin separates a proposed threshold from the nearest score that must stay on its side.
+	// margin is the minimum distance between a proposed threshold and the scores that it separates.
 	margin = 0.02
-	// minDefective parts are needed for any proposal.
+	// minDefective is the number of defective parts needed for any proposal.
 	minDefective = 5
-	// minToRaise defective parts are needed to raise review_at. The next defect scores below the weakest of n with a
-	// probability of 1/(n+1).
+	// minToRaise is the number of defective parts needed to raise review_at. The next defect scores below the lowest of
+	// n with a probability of 1/(n+1).
 	minToRaise = 30
 )
 
 func summarize(r *inspection.Recipe, class string, samples []sample) inspection.ClassScores {
 	out := inspection.ClassScores{Class: class}
-	now := thresholdsOf(r, class)
+	current := thresholdsOf(r, class)
 	for _, s := range samples {
 		out.Parts = append(out.Parts, s.ScoredPart)
 	}
-	out.Current = outcome(out.Parts, now, now)
-	if to, ok := propose(samples, now, r.ReportAt); ok {
-		out.Proposal = new(outcome(out.Parts, now, to))
+	out.Current = outcome(out.Parts, current, current)
+	if to, ok := propose(samples, current, r.ReportAt); ok {
+		out.Proposal = new(outcome(out.Parts, current, to))
 	}
 	return out
 }
 
-// outcome counts what thresholds would have done. web/src/thresholds/outcome.ts does the same while a line is
-// dragged; testdata/outcomes.json tests both.
-func outcome(parts []inspection.ScoredPart, now, to inspection.Thresholds) inspection.ThresholdOutcome {
+// outcome counts the verdicts that the thresholds to would have given. web/src/thresholds/outcome.ts does the same
+// while the user drags a threshold; testdata/outcomes.json tests both.
+func outcome(parts []inspection.ScoredPart, current, to inspection.Thresholds) inspection.ThresholdOutcome {
 	o := inspection.ThresholdOutcome{Thresholds: to}
 	count := func(n *int, is bool) {
 		if is {
@@ -43,7 +43,7 @@ func outcome(parts []inspection.ScoredPart, now, to inspection.Thresholds) inspe
 		v := p.Verdict(to)
 		good := p.Truth == inspection.TruthGood
 		passes := v == inspection.Pass && to.ReviewAt >= p.Floor
-		released := passes && p.Verdict(now) != inspection.Pass
+		released := passes && p.Verdict(current) != inspection.Pass
 		count(&o.Pass, passes)
 		count(&o.Unknown, v == inspection.Pass && !passes)
 		count(&o.Review, v == inspection.Review)
@@ -58,9 +58,9 @@ func outcome(parts []inspection.ScoredPart, now, to inspection.Thresholds) inspe
 }
 
 // propose follows "The proposal" in docs/thresholds.md. lowest is the recipe's report_at.
-func propose(samples []sample, now inspection.Thresholds, lowest float64) (to inspection.Thresholds, ok bool) {
+func propose(samples []sample, current inspection.Thresholds, lowest float64) (to inspection.Thresholds, ok bool) {
 	var good, defects []float64
-	weakest, waiting := 1.0, 1.0 // the lowest scores of a defect, and of a called part without a decision
+	weakest, lowestUndecided := 1.0, 1.0 // the lowest scores of a defect, and of a called part without a decision
 	for _, s := range samples {
 		switch {
 		case s.Truth == inspection.TruthGood:
@@ -68,37 +68,37 @@ func propose(samples []sample, now inspection.Thresholds, lowest float64) (to in
 		case s.DefectScore != inspection.NoScore:
 			defects = append(defects, s.DefectScore)
 			weakest = min(weakest, s.weakest)
-		case s.Truth == inspection.TruthUndecided && float32(s.Score) >= float32(now.ReviewAt):
-			waiting = min(waiting, s.Score)
+		case s.Truth == inspection.TruthUndecided && float32(s.Score) >= float32(current.ReviewAt):
+			lowestUndecided = min(lowestUndecided, s.Score)
 		}
 	}
 	if len(defects) < minDefective {
-		return now, false
+		return current, false
 	}
-	to = now
-	if weakest < now.ReviewAt {
+	to = current
+	if weakest < current.ReviewAt {
 		to.ReviewAt = max(below(weakest), lowest)
 	} else if len(defects) >= minToRaise {
-		limit := below(min(weakest, waiting))
+		limit := below(min(weakest, lowestUndecided))
 		for _, score := range good {
-			if score >= now.ReviewAt && score < limit { // no higher than it takes to save a false call
+			if score >= current.ReviewAt && score < limit { // raise it only as far as needed to avoid a false call
 				to.ReviewAt = max(to.ReviewAt, min(above(score), limit))
 			}
 		}
 	}
 	// Operators have not seen the parts below the current review_at, so none of those is rejected.
-	to.RejectAt = max(to.ReviewAt, now.ReviewAt, proposeReject(good, defects, now.RejectAt))
+	to.RejectAt = max(to.ReviewAt, current.ReviewAt, proposeReject(good, defects, current.RejectAt))
 	return to, true
 }
 
-func proposeReject(good, defects []float64, now float64) float64 {
+func proposeReject(good, defects []float64, current float64) float64 {
 	highestGood := slices.Max(append(good, inspection.NoScore))
 	at := max(above(highestGood), below(slices.Min(defects)))
 	if at > slices.Max(defects) {
 		at = inspection.NeverReject
 	}
-	if now > highestGood { // it rejects no good part, so there is no reason to raise it
-		return min(at, now)
+	if current > highestGood { // it rejects no good part, so there is no reason to raise it
+		return min(at, current)
 	}
 	return at
 }

@@ -11,26 +11,26 @@ import (
 // replay applies the active recipe to recorded candidates.
 type replay struct {
 	recipe  *inspection.Recipe
-	open    inspection.Recipe // the same with thresholds of 0: it calls all that regions and sizes admit
+	permissive    inspection.Recipe // the recipe with thresholds of 0: it calls whatever regions and sizes allow
 	classes []string          // the keys that are not ignored, sorted
 }
 
 func newReplay(recipe *inspection.Recipe) *replay {
-	r := &replay{recipe: recipe, open: *recipe}
-	r.open.Classes = map[string]inspection.ClassRule{}
+	r := &replay{recipe: recipe, permissive: *recipe}
+	r.permissive.Classes = map[string]inspection.ClassRule{}
 	for _, name := range slices.Sorted(maps.Keys(recipe.Classes)) {
 		rule := recipe.Classes[name]
 		rule.ReviewAt = 0
 		rule.RejectAt = 0
-		if r.open.Classes[name] = rule; !rule.Ignore {
+		if r.permissive.Classes[name] = rule; !rule.Ignore {
 			r.classes = append(r.classes, name)
 		}
 	}
 	return r
 }
 
-// key returns the key of classes that applies to a label. An operator's defect without a label has one only if there
-// is no choice.
+// key returns the key in the recipe's classes that applies to a label. An empty label has a key only if the recipe has
+// a single class.
 func (r *replay) key(label string) string {
 	if label == "" && len(r.classes) == 1 {
 		return r.classes[0]
@@ -58,8 +58,9 @@ func (c candidate) isDefect() bool {
 	return c.decision == inspection.RealDefect || c.decision == inspection.Escape
 }
 
-// frame reports false if the active recipe would refuse the result's image. then is the revision that judged it.
-func (r *replay) frame(result inspection.Result, then *inspection.Recipe) (frame, bool) {
+// frame replays a result. judgedBy is the revision that judged it. It reports false if the active recipe would refuse
+// the image.
+func (r *replay) frame(result inspection.Result, judgedBy *inspection.Recipe) (frame, bool) {
 	j := result.Judgements[truth.ScoredJudgementIndex(result)]
 	o := inspection.Observation{
 		Completed: true,
@@ -74,8 +75,8 @@ func (r *replay) frame(result inspection.Result, then *inspection.Recipe) (frame
 			Box:   d.Box,
 		})
 	}
-	ruling := r.open.Judge(o)
-	f := frame{Frame: truth.Of(result), floor: floorOf(j, then)}
+	ruling := r.permissive.Judge(o)
+	f := frame{Frame: truth.Of(result), floor: floorOf(j, judgedBy)}
 	for _, d := range (inspection.Judgement{Defects: ruling.Defects}).Called() {
 		c := candidate{Defect: d, key: r.key(d.Class)}
 		for _, found := range f.Defects {
@@ -89,13 +90,13 @@ func (r *replay) frame(result inspection.Result, then *inspection.Recipe) (frame
 }
 
 // floorOf returns the score below which a judgement may lack candidates, because of report_at or max_candidates.
-func floorOf(j inspection.Judgement, then *inspection.Recipe) float64 {
-	floor := then.ReportAt
+func floorOf(j inspection.Judgement, judgedBy *inspection.Recipe) float64 {
+	floor := judgedBy.ReportAt
 	uncalled := j.Defects[len(j.Called()):]
-	if len(uncalled) < then.MaxCandidates {
+	if len(uncalled) < judgedBy.MaxCandidates {
 		return floor
 	}
-	for _, rule := range then.Classes { // called defects are always recorded
+	for _, rule := range judgedBy.Classes { // called defects are always recorded
 		floor = max(floor, rule.ReviewAt)
 	}
 	if len(uncalled) > 0 {
@@ -120,7 +121,7 @@ func (r *replay) locate(frames []frame) {
 			}
 		}
 	}
-	// A decision on a part is recorded on all its frames, so it says nothing more where one shows the defect.
+	// A decision on a part is recorded on all its frames. Use it only if no frame has a located defect.
 	for i := range frames {
 		if f := &frames[i]; !located && f.Truth == inspection.TruthDefective {
 			f.markEscape(r.key(""), inspection.Box{})
@@ -128,7 +129,8 @@ func (r *replay) locate(frames []frame) {
 	}
 }
 
-// markEscape gives an escape the best candidate of its class at its location. One of the two may be unknown.
+// markEscape assigns an escape to the highest-scoring candidate of its class at its location. Either the class or the
+// location may be unknown.
 func (f *frame) markEscape(key string, box inspection.Box) {
 	anywhere := box == inspection.Box{}
 	if key == "" && anywhere {
@@ -137,7 +139,8 @@ func (f *frame) markEscape(key string, box inspection.Box) {
 	if i := slices.IndexFunc(f.candidates, func(c candidate) bool {
 		return c.decision == "" && (key == "" || c.key == key) && (anywhere || overlap(c.Box, box))
 	}); i >= 0 {
-		f.candidates[i].decision, key = inspection.Escape, f.candidates[i].key
+		f.candidates[i].decision = inspection.Escape
+key = f.candidates[i].key
 	}
 	f.defective = append(f.defective, key)
 }
@@ -146,7 +149,7 @@ func overlap(a, b inspection.Box) bool {
 	return a.X1 < b.X2 && b.X1 < a.X2 && a.Y1 < b.Y2 && b.Y1 < a.Y2
 }
 
-// sample is a part as one class sees it.
+// sample holds a part's scores for one class.
 type sample struct {
 	inspection.ScoredPart
 	weakest float64 // the lowest score of a confirmed defect, or else DefectScore

@@ -22,16 +22,16 @@ const (
 	pollInterval      = 100 * time.Millisecond
 )
 
-// saveBlockedError is why a valid change cannot be written here. Its author gets the lines to write by hand.
+// saveBlockedError is the reason why a valid change cannot be written here. The author gets the lines to add by hand.
 type saveBlockedError string
 
 func (o saveBlockedError) Error() string { return string(o) }
 func (saveBlockedError) Unwrap() error   { return inspection.ErrRefused }
 
-// Save writes a change into the recipe's file on every running node that has the recipe, and waits until it is in
-// force here. It writes nothing unless all of them can. Errors wrap inspection.ErrInvalid, ErrUnknownRecipe, or
-// ErrRefused if the recipe, its file or its model changed since the author saw it, or if a confirmed defect would pass
-// without c.AcceptMissed.
+// Save writes a change into the recipe's file on every running node that has the recipe, and waits until it is active
+// here. It writes nothing unless all of them can. Errors wrap inspection.ErrInvalid, ErrUnknownRecipe, or ErrRefused.
+// ErrRefused means that the recipe, its file or its model changed since the author saw it, or that a confirmed defect
+// would pass without c.AcceptMissed.
 func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (out inspection.ThresholdsSaved, err error) {
 	before, after, err := s.edit(ctx, c)
 	out.File = s.deps.Catalog.File(c.Recipe)
@@ -47,17 +47,17 @@ func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (out i
 	if err := s.checkConfirmed(ctx, c); err != nil {
 		return out, err
 	}
-	nodes, off, err := s.nodes(ctx, c.Recipe)
+	nodes, offline, err := s.nodes(ctx, c.Recipe)
 	if err != nil {
 		return out, err
 	}
 	if out.Problems, err = s.check(ctx, nodes, c); err != nil || len(out.Problems) > 0 {
 		return out, err
 	}
-	if out.Problems = off; c.DryRun {
+	if out.Problems = offline; c.DryRun {
 		return out, nil
 	}
-	// All nodes write in the order of names, so of two concurrent changes the first node admits one.
+	// Nodes are written in name order, so the first node serialises concurrent changes and accepts only one.
 	for _, node := range nodes {
 		if err := s.applyOn(context.WithoutCancel(ctx), node, c); err != nil {
 			out.Problems = append(out.Problems, fmt.Sprintf("node %s: %v", node, err))
@@ -74,7 +74,7 @@ func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (out i
 	return out, nil
 }
 
-// check tries a change on all nodes without writing it.
+// dryRun validates a change on all nodes without writing it.
 func (s *Service) check(
 	ctx context.Context,
 	nodes []string,
@@ -94,8 +94,8 @@ func (s *Service) check(
 	return problems, nil
 }
 
-// nodes returns those to write on, sorted, and a warning for each node that is off.
-func (s *Service) nodes(ctx context.Context, name string) (nodes, off []string, _ error) {
+// targetNodes returns the nodes to write to, sorted, and a warning for each offline node.
+func (s *Service) nodes(ctx context.Context, name string) (nodes, offline []string, _ error) {
 	nodes = []string{s.deps.Node}
 	if s.deps.Peers == nil {
 		return nodes, nil, nil
@@ -110,8 +110,8 @@ func (s *Service) nodes(ctx context.Context, name string) (nodes, off []string, 
 	all, err := s.deps.AllNodes(ctx)
 	for _, node := range all {
 		if _, running := members[node]; !running && node != s.deps.Node {
-			off = append(
-				off,
+			offline = append(
+				offline,
 				fmt.Sprintf(
 					"node %s is not in the cluster now and keeps its old thresholds: copy the file there",
 					node,
@@ -119,7 +119,7 @@ func (s *Service) nodes(ctx context.Context, name string) (nodes, off []string, 
 			)
 		}
 	}
-	return nodes, off, err
+	return nodes, offline, err
 }
 
 func (s *Service) applyOn(ctx context.Context, node string, c inspection.ThresholdChange) error {
@@ -156,7 +156,7 @@ func (s *Service) Apply(ctx context.Context, c inspection.ThresholdChange) error
 		return unwritable(file, err)
 	}
 	defer staged.Discard()
-	// Editors take no lock, so the comparison comes as late as it can.
+	// Text editors take no lock, so compare as late as possible to narrow the race.
 	if text, err := os.ReadFile(path); err != nil || string(text) != before {
 		return fmt.Errorf(
 			"%w: %s was edited and is not active yet: reload, and see 'assay recipes' if this lasts",
@@ -174,7 +174,7 @@ func (s *Service) Apply(ctx context.Context, c inspection.ThresholdChange) error
 	return nil
 }
 
-// unwritable gives the system's reason without its paths, which are not for clients.
+// unwritable wraps a write error without its paths, which clients must not see.
 func unwritable(file string, err error) error {
 	text := err.Error()
 	return saveBlockedError(
@@ -194,21 +194,21 @@ func (s *Service) edit(ctx context.Context, c inspection.ThresholdChange) (befor
 			inspection.ErrInvalid,
 		)
 	}
-	now, before, err := s.deps.Catalog.Recipe(ctx, c.Recipe, 0)
+	active, before, err := s.deps.Catalog.Recipe(ctx, c.Recipe, 0)
 	switch {
 	case err != nil:
 		return "", "", err
-	case now.Recipe.Digest != c.Digest:
+	case active.Recipe.Digest != c.Digest:
 		return "", "", fmt.Errorf(
 			"%w: revision %d is active, which is not the one that you saw: reload, and in a cluster see 'assay cluster'",
 			inspection.ErrRefused,
-			now.Recipe.Revision,
+			active.Recipe.Revision,
 		)
-	case c.ModelDigest != "" && now.Model.Digest != c.ModelDigest:
+	case c.ModelDigest != "" && active.Model.Digest != c.ModelDigest:
 		return "", "", fmt.Errorf("%w: the scores that you saw are not those of %s@%s, which judges now: reload",
-			inspection.ErrRefused, now.Model.Name, now.Model.Version)
+			inspection.ErrRefused, active.Model.Name, active.Model.Version)
 	}
-	comment := fmt.Sprintf("%s%s (was %s)", historyMark, record(c), describe(thresholdsOf(now.Recipe, c.Class)))
+	comment := fmt.Sprintf("%s%s (was %s)", historyMark, record(c), describe(thresholdsOf(active.Recipe, c.Class)))
 	edited, err := recipe.SetThresholds([]byte(before), c.Class, c.To, comment)
 	if errors.Is(err, recipe.ErrLayout) {
 		err = saveBlockedError(fmt.Sprintf("%v: give class %s these thresholds by hand", err, c.Class))
@@ -229,7 +229,7 @@ func (s *Service) waitUntilActive(ctx context.Context, c inspection.ThresholdCha
 	}
 }
 
-// record says when, who, what and why.
+// auditLine formats a change's time, author, values and reason.
 func record(c inspection.ThresholdChange) string {
 	to := describe(c.To)
 	if c.AcceptMissed {
@@ -250,7 +250,7 @@ func describe(t inspection.Thresholds) string {
 	return fmt.Sprintf("{review_at: %g, reject_at: %g}", t.ReviewAt, t.RejectAt)
 }
 
-// oneLine removes all that could end a YAML comment.
+// oneLine collapses white space and unprintable characters, which could end a YAML comment.
 func oneLine(s string) string {
 	return strings.Join(
 		strings.FieldsFunc(strings.ToValidUTF8(s, " "), func(r rune) bool {
@@ -271,7 +271,7 @@ func history(text string) (changes []string) {
 	return changes
 }
 
-// newLines returns the lines from the first to the last changed one, and the comment that ends after.
+// changedLines returns the lines from the first to the last changed one, and the new trailing history comment.
 func newLines(before, after string) string {
 	split := func(text string) []string {
 		return strings.Split(strings.TrimSuffix(strings.ReplaceAll(text, "\r\n", "\n"), "\n"), "\n")

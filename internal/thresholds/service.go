@@ -41,27 +41,27 @@ type Catalog interface {
 
 // Peers are the other nodes of a cluster. cluster.Peers implements it.
 type Peers interface {
-	// MayHaveRecipe says of each member whether it may have a recipe. One that does not answer may.
+	// MayHaveRecipe reports for each member whether it may have a recipe. It is true for one that does not answer.
 	MayHaveRecipe(ctx context.Context, recipe string) map[string]bool
 	// ApplyThresholds calls Service.Apply on a node.
 	ApplyThresholds(ctx context.Context, node string, c inspection.ThresholdChange) error
 }
 
-// Deps is what a Service works with.
+// Deps holds the dependencies of a Service.
 type Deps struct {
 	Node       string
-	RecipesDir string // empty: the node does not follow a directory
+	RecipesDir string // empty: the node watches no recipe directory
 	Parts      Parts
 	Catalog    Catalog
-	Peers      Peers                                   // nil: the node is alone
-	AllNodes   func(context.Context) ([]string, error) // with those that are off; needed with Peers
+	Peers      Peers                                   // nil: the node is not in a cluster
+	AllNodes   func(context.Context) ([]string, error) // includes offline nodes; required with Peers
 	Log        *slog.Logger
 }
 
 // Service is safe for concurrent use.
 type Service struct {
 	deps    Deps
-	writing sync.Mutex // from comparing a file until it is replaced
+	writing sync.Mutex // held from comparing a file until it is replaced
 }
 
 // New returns a service. It starts nothing.
@@ -78,18 +78,18 @@ func (s *Service) Scores(
 	if last < 1 || last > maxParts {
 		return out, fmt.Errorf("%w: last is %d: give 1 to %d parts", inspection.ErrInvalid, last, maxParts)
 	}
-	now, text, err := s.deps.Catalog.Recipe(ctx, q.Recipe, 0)
+	active, text, err := s.deps.Catalog.Recipe(ctx, q.Recipe, 0)
 	if err != nil {
 		return out, err
 	}
-	if !now.Ready {
+	if !active.Ready {
 		return out, fmt.Errorf(
 			"%w: recipe %s has no model version whose scores would count: see 'assay recipes'",
 			inspection.ErrNotReady,
 			q.Recipe,
 		)
 	}
-	r := newReplay(now.Recipe)
+	r := newReplay(active.Recipe)
 	names := r.classes
 	if class != "" {
 		if !slices.Contains(names, class) {
@@ -103,15 +103,15 @@ func (s *Service) Scores(
 		names = []string{class}
 	}
 	out = inspection.ScoreReport{
-		Recipe:  refOf(now.Recipe),
-		Model:   now.Model,
+		Recipe:  refOf(active.Recipe),
+		Model:   active.Model,
 		History: history(text),
 	}
 	c := collector{
 		catalog:   s.deps.Catalog,
 		replay:    r,
 		report:    &out,
-		revisions: map[inspection.RecipeRef]*inspection.Recipe{out.Recipe: now.Recipe},
+		revisions: map[inspection.RecipeRef]*inspection.Recipe{out.Recipe: active.Recipe},
 	}
 	samples := make([][]sample, len(names))
 	err = s.deps.Parts.EachPart(ctx, q, func(p inspection.Part, results []inspection.Result) bool {
@@ -129,7 +129,7 @@ func (s *Service) Scores(
 	}
 	weakest, err := s.weakestConfirmed(ctx, r)
 	for i, name := range names {
-		scores := summarize(now.Recipe, name, samples[i])
+		scores := summarize(active.Recipe, name, samples[i])
 		scores.WeakestConfirmed = weakest[name]
 		out.Classes = append(out.Classes, scores)
 	}
@@ -168,12 +168,12 @@ func (c *collector) frames(ctx context.Context, p inspection.Part, results []ins
 			c.report.OtherModel++
 			return nil
 		}
-		then := c.revision(ctx, j.Recipe)
-		if then == nil || !sameInput(then, c.replay.recipe, r.Frame.ReferenceKey()) {
+		judgedBy := c.revision(ctx, j.Recipe)
+		if judgedBy == nil || !sameInput(judgedBy, c.replay.recipe, r.Frame.ReferenceKey()) {
 			c.report.OtherSettings++
 			return nil
 		}
-		f, ok := c.replay.frame(r, then)
+		f, ok := c.replay.frame(r, judgedBy)
 		if !ok {
 			c.report.NotJudged++
 			return nil
@@ -184,7 +184,7 @@ func (c *collector) frames(ctx context.Context, p inspection.Part, results []ins
 	return frames
 }
 
-// sameInput reports whether two revisions show a frame to the model in the same way.
+// sameInput reports whether two revisions preprocess a frame identically.
 func sameInput(a, b *inspection.Recipe, template string) bool {
 	return a.Name == b.Name && a.Tiling == b.Tiling && a.Reference.Align == b.Reference.Align &&
 		a.Reference.Templates[template].Digest == b.Reference.Templates[template].Digest

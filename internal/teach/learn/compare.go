@@ -9,14 +9,14 @@ import (
 // a version that calls every part would win.
 const maxCallRateRise = 0.05
 
-// controlSet stands for the frames that operators never see. They decide mostly on called frames, so their decisions
-// alone cannot show a candidate that trades old false calls for new ones.
+// controlSet is a sample of passed frames, which operators never see. Decisions are mostly on called frames, so they
+// alone cannot reveal a candidate that trades old false calls for new ones.
 type controlSet struct {
 	passed   []frame
 	callRate float64 // of the active version, on its recent frames without a confirmed defect
 }
 
-// compare fills in a report from what both versions said of the same frames.
+// compare fills in a report from both versions' verdicts on the same frames.
 func compare(r *inspection.LearningReport, p *plan, c controlSet, active, candidate worker.Calls) {
 	unusable := map[inspection.ResultID]bool{}
 	// tally counts the frames that both versions judged, and how many of them each one called.
@@ -29,9 +29,9 @@ func compare(r *inspection.LearningReport, p *plan, c controlSet, active, candid
 			case a == worker.NotJudged || b == worker.NotJudged:
 				unusable[f.id] = true
 			default:
-				n = n + 1
-				byActive = byActive + oneIfCalled(a)
-				byCandidate = byCandidate + oneIfCalled(b)
+				n++
+				byActive += oneIfCalled(a)
+				byCandidate += oneIfCalled(b)
 			}
 		}
 		return n, byActive, byCandidate
@@ -64,7 +64,7 @@ func oneIfCalled(c worker.Call) int {
 	return 0
 }
 
-// lost names the defective frames that only the candidate passes. Finding other defects does not make up for one.
+// lostDefects returns the defective frames that only the candidate passes. Finding other defects does not compensate.
 func lost(confirmed []frame, active, candidate worker.Calls) (ids []inspection.ResultID) {
 	for _, f := range confirmed {
 		if candidate[f.id] == worker.Passed && active[f.id] != worker.Passed {

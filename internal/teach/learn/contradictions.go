@@ -19,10 +19,11 @@ const (
 	pauseFactor        = 30
 	minPause, maxPause = 2 * time.Second, 5 * time.Minute
 
-	// replacedFor is how long a replaced version is still watched: the parts that it passed are still in the plant.
+	// replacedWatchPeriod is how long a replaced version is still checked: parts that it passed may still be in the
+	// plant.
 	replacedFor = 7 * 24 * time.Hour
 	maxPassed   = 1000 // frames that are read for a warning
-	maxNamed    = 10   // images or parts that a warning names
+	maxNamed    = 10   // images or parts listed in a warning
 )
 
 // Warnings names each version that learned an image as good whose decision was since withdrawn or contradicted, and the

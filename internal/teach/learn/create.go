@@ -25,8 +25,8 @@ const (
 	maxRegions        = 32
 	maxNameLength     = 64
 	activationTimeout = 5 * time.Minute
-	// maxHidden is the share of the images that regions may hide without an override. More is usually a slip of the
-	// hand, or a box around the part that was meant to be inspected.
+	// maxHidden is the share of the images that regions may hide without an override. More is usually a drawing
+	// mistake, such as a box around the area that was meant to be inspected.
 	maxHidden = 0.5
 )
 
@@ -105,7 +105,8 @@ func validate(req inspection.NewProduct) error {
 	return nil
 }
 
-// checkFree refuses a name under which anything may judge. A model that an interrupted Create left is no obstacle.
+// checkNameFree returns ErrExists if a recipe or model uses the name. A model left by an interrupted Create does not
+// count.
 func (s *Service) checkFree(ctx context.Context, name string) error {
 	_, err := os.Lstat(s.recipeFile(name))
 	taken := err == nil || slices.ContainsFunc(s.deps.Catalog.Recipes(), func(r inspection.RecipeStatus) bool {
@@ -113,7 +114,7 @@ func (s *Service) checkFree(ctx context.Context, name string) error {
 	}) || slices.ContainsFunc(s.deps.Models.List(), func(e models.Entry) bool {
 		return e.Name == name && (e.Model == nil || e.Model.Manifest.Training.By == "")
 	})
-	if !taken && s.deps.Peers != nil { // an activation holds for all nodes, and one that is off may have a recipe
+	if !taken && s.deps.Peers != nil { // activations are cluster-wide, and an offline node may have a recipe
 		taken = s.nextVersion(ctx, name) != "1"
 	}
 	if taken {
@@ -212,7 +213,8 @@ func warnings(images []inspection.ScreenedImage) string {
 	return strings.Join(found, ", ")
 }
 
-// publish gives the recipe its name last, so that no crash leaves a recipe without a model.
+// publish installs and activates the model, then commits the recipe file. In this order, a crash cannot leave a recipe
+// without a model.
 func (s *Service) publish(
 	ctx context.Context,
 	req inspection.NewProduct,

@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// label is what the standing dispositions make of a frame.
+// label is a frame's training label, derived from its active dispositions.
 type label uint8
 
 const (
@@ -26,7 +26,7 @@ type frame struct {
 	label        label
 	called       bool // its first verdict was not PASS
 	usable       bool
-	rejected     bool // by a bulk decision, which is no label
+	rejected     bool // failed by a bulk decision, which does not count as a label
 	operators    []string
 	part         []string         // see models.TrainingImage.Part
 	boxes        []inspection.Box // of confirmed and missed defects
@@ -61,7 +61,7 @@ func newFrame(r inspection.Result, noRead []string) frame {
 		f.label = disputed
 	case len(f.operators) > 0 && e.Verdict == inspection.Pass:
 		f.label = good
-		// Where the recipe refused the image, the operator vouched for the part, and the image may show anything.
+		// If the recipe refused the image, the operator judged the part, but the image itself may be invalid.
 		f.usable = f.usable && r.Primary().Source == inspection.SourceModel
 	}
 	return f
@@ -69,20 +69,20 @@ func newFrame(r inspection.Result, noRead []string) frame {
 
 // defectBoxes returns the missed defects, and the called ones that somebody confirmed and nobody cleared.
 func defectBoxes(r inspection.Result) (boxes []inspection.Box) {
-	standing := inspection.ActiveDispositions(r.Dispositions)
+	active := inspection.ActiveDispositions(r.Dispositions)
 	for i, j := range r.Judgements {
 		for _, defect := range j.Defects {
-			said := func(kind inspection.DispositionKind) bool {
-				return slices.ContainsFunc(standing, func(d inspection.Disposition) bool {
+			hasDisposition := func(kind inspection.DispositionKind) bool {
+				return slices.ContainsFunc(active, func(d inspection.Disposition) bool {
 					return d.Kind == kind && d.Judgement == i && d.DefectID == defect.ID
 				})
 			}
-			if said(inspection.RealDefect) && !said(inspection.FalseCall) {
+			if hasDisposition(inspection.RealDefect) && !hasDisposition(inspection.FalseCall) {
 				boxes = append(boxes, defect.Box)
 			}
 		}
 	}
-	for _, d := range standing {
+	for _, d := range active {
 		if d.Kind == inspection.Escape && d.Box != (inspection.Box{}) {
 			boxes = append(boxes, d.Box)
 		}
@@ -105,7 +105,7 @@ func partKeys(r inspection.Result, noRead []string) (keys []string) {
 
 const partKeyLength = 16
 
-// partKey is a hash because every line may read a manifest.
+// partKey hashes a part identifier, because users of all lines may read a manifest.
 func partKey(b []byte) string {
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:])[:partKeyLength]
@@ -134,7 +134,7 @@ func (p parts) find(key string) string {
 	return key
 }
 
-// join returns the group of a frame or image. It is final once all have been joined.
+// join unites id with keys and returns the root of their group. Roots are stable only after all joins.
 func (p parts) join(id string, keys []string) string {
 	for _, key := range keys {
 		if a, b := p.find(id), p.find(key); a != b {

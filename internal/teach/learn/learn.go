@@ -28,18 +28,19 @@ func (s *Service) Learn(ctx context.Context, name, by string) (inspection.Learni
 	}
 	c, err := s.try(ctx, r, taught.GradeOf(r.files[models.GraphFile]) == taught.Fine)
 	if err == nil && !c.report.Outcome.Proposed() && c.report.Added.Defective > 0 && c.report.Added.Good > 0 {
-		// Defects that differ from part to part can do harm. They must not hold up the false calls for ever.
-		var plain candidate
-		if plain, err = s.try(ctx, r, false); plain.report.Outcome.Proposed() {
-			c = plain
+		// Training on highly variable defects can make the model worse. Retry without them, so that false calls are
+		// still learned.
+		var withoutDefects candidate
+		if withoutDefects, err = s.try(ctx, r, false); withoutDefects.report.Outcome.Proposed() {
+			c = withoutDefects
 		}
 	}
 	if err == nil && !c.report.Outcome.Proposed() && c.report.Retracted > 0 {
-		// A bad part that was learned as good must go, even if the new decisions do harm.
-		var bare candidate
+		// A defective part that was learned as good must be removed, even if the new images make the model worse.
+		var retractionsOnly candidate
 		r.retractOnly = true
-		if bare, err = s.try(ctx, r, false); bare.report.Outcome.Proposed() {
-			c = bare
+		if retractionsOnly, err = s.try(ctx, r, false); retractionsOnly.report.Outcome.Proposed() {
+			c = retractionsOnly
 		}
 	}
 	if err == nil && c.report.Outcome.Proposed() {
@@ -69,7 +70,7 @@ func (s *Service) Learn(ctx context.Context, name, by string) (inspection.Learni
 	return c.report, nil
 }
 
-// round is what one call of Learn starts from.
+// round holds the inputs of one call of Learn.
 type round struct {
 	product
 	files  map[string][]byte // of the active version
@@ -102,7 +103,7 @@ type candidate struct {
 	report inspection.LearningReport
 }
 
-// try trains one candidate and compares it.
+// trainCandidate trains one candidate and compares it with the active version.
 func (s *Service) try(ctx context.Context, r round, learnDefects bool) (c candidate, err error) {
 	p := newPlan(r.base, r.frames, learnDefects)
 	c.report = inspection.LearningReport{
@@ -179,7 +180,8 @@ func (s *Service) propose(ctx context.Context, r round, c *candidate, by string)
 	name := r.model.Ref.Name
 	earlier := s.proposal(r.product)
 	c.report.Version = s.nextVersion(ctx, name)
-	c.Training.BaseDigest, c.Training.Comparison = r.model.Ref.Digest, &c.report
+	c.Training.BaseDigest = r.model.Ref.Digest
+c.Training.Comparison = &c.report
 	for _, f := range r.frames[max(len(r.frames)-maxConsidered, 0):] {
 		if f.label != undecided && !c.learned(f) {
 			c.Training.Considered = append(c.Training.Considered, f.id)

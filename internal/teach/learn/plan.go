@@ -11,29 +11,29 @@ import (
 const (
 	holdOutEvery   = 3   // one part in so many is held out
 	maxHeldOutGood = 100 // frames
-	maxLearnedGood = 200 // images from decisions; the oldest give way
-	maxLearnedBad  = 50  // likewise, of defects
+	maxLearnedGood = 200 // good images from decisions; the oldest are evicted
+	maxLearnedBad  = 50  // the same for defective images
 )
 
-// plan says what a candidate is trained on, and what it is compared on. No part is in both.
+// plan is a candidate's split into training and held-out frames, grouped by part: no part is in both.
 type plan struct {
-	standing  []models.TrainingImage // of the base version, unless retracted
-	kept      []models.TrainingImage // of standing, unless evicted
+	standing  []models.TrainingImage // the base version's images that are not retracted
+	kept      []models.TrainingImage // the valid images that are not evicted
 	add       []frame                // oldest first
 	heldOut   []frame
 	confirmed []frame // every usable defective frame
 
 	contradicted []models.TrainingImage // the retracted images that were learned as good
 
-	fresh                         inspection.FrameCounts // frames that the base version does not know
+	fresh                         inspection.FrameCounts // decided frames that are new since the base version
 	retracted, disputed, unusable int
 
 	parts   parts
 	trained map[string]bool // by part: either version has an image of it
 }
 
-// newPlan splits frames, the oldest first. base has the training images; a frame of theirs that is not among frames has
-// left the database, and its image stays.
+// newPlan splits frames, which are sorted oldest first. A training image of base whose frame is not among them was
+// deleted from the database; the image is kept.
 func newPlan(base models.Training, frames []frame, learnDefects bool) *plan {
 	p := &plan{parts: parts{}, trained: map[string]bool{}}
 	for _, im := range base.Images {
@@ -75,7 +75,7 @@ func (p *plan) partOfImage(im models.TrainingImage) string {
 	return p.parts.join(cmp.Or(string(im.Result), im.File), im.Part)
 }
 
-// supports reports whether the decision that a training image came from still stands.
+// supports reports whether the frame's current decision still matches the training image's label.
 func supports(f frame, im models.TrainingImage) bool {
 	if len(im.Defects) > 0 {
 		return len(f.boxes) >= len(im.Defects)
@@ -83,7 +83,7 @@ func supports(f frame, im models.TrainingImage) bool {
 	return f.label == good || len(im.Operators) == 0 // an engineer chose the first images without a disposition
 }
 
-// admit returns the frames that may be learned or held out, and counts the others.
+// selectEligible returns the frames that may be trained on or held out, and counts the others.
 func (p *plan) admit(frames []frame, suspect map[string]bool, learned map[inspection.ResultID]bool) (out []frame) {
 	for _, f := range frames {
 		if f.label == defective && f.usable {
@@ -102,8 +102,8 @@ func (p *plan) admit(frames []frame, suspect map[string]bool, learned map[inspec
 	return out
 }
 
-// split holds out every third new part, counted separately for false calls, passed parts, found and missed defects.
-// What was held out for the base version is learned now.
+// split is a stratified split: it holds out every third new part among false calls, passed parts, found defects and
+// missed defects. Frames that were held out for the base version are now used for training.
 func (p *plan) split(frames []frame, considered []inspection.ResultID, learnDefects bool) {
 	type stratum struct {
 		label  label
@@ -134,8 +134,8 @@ func (p *plan) split(frames []frame, considered []inspection.ResultID, learnDefe
 	}
 }
 
-// bound limits the work. One round replaces at most half of what was learned from decisions. Training images and
-// additions compete by age: the decision on an evicted image still stands, and must not displace a newer one.
+// applyLimits caps the held-out and training sets. One round replaces at most half of the images from decisions. Old
+// and new images are evicted together by age, so that an evicted image cannot return and displace a newer one.
 func (p *plan) bound(frames []frame, considered []inspection.ResultID) {
 	p.heldOut = latest(p.heldOut, maxHeldOutGood, func(f frame) bool {
 		return f.label == good
@@ -146,7 +146,7 @@ func (p *plan) bound(frames []frame, considered []inspection.ResultID) {
 	}
 	var added, old [2][]inspection.ResultID // without and with defects
 	for _, f := range p.add {
-		if !slices.Contains(considered, f.id) { // a new decision counts, however old its frame is
+		if !slices.Contains(considered, f.id) { // a new decision ranks as newest, however old its frame is
 			rank[f.id] += len(frames)
 		}
 		kind := min(len(f.boxes), 1)
@@ -163,15 +163,15 @@ func (p *plan) bound(frames []frame, considered []inspection.ResultID) {
 		})
 		return ids[max(len(ids)-n, 0):]
 	}
-	var stay []inspection.ResultID
+	var retained []inspection.ResultID
 	for kind, limit := range []int{maxLearnedGood, maxLearnedBad} {
-		stay = append(stay, newest(slices.Concat(old[kind], newest(added[kind], limit/2)), limit)...)
+		retained = append(retained, newest(slices.Concat(old[kind], newest(added[kind], limit/2)), limit)...)
 	}
 	p.add = slices.DeleteFunc(p.add, func(f frame) bool {
-		return !slices.Contains(stay, f.id)
+		return !slices.Contains(retained, f.id)
 	})
 	p.kept = slices.DeleteFunc(slices.Clone(p.standing), func(im models.TrainingImage) bool {
-		return len(im.Operators) > 0 && !slices.Contains(stay, im.Result)
+		return len(im.Operators) > 0 && !slices.Contains(retained, im.Result)
 	})
 }
 
@@ -197,7 +197,7 @@ func count(c *inspection.FrameCounts, f frame) {
 	}
 }
 
-// testable reports whether there is something to learn, and a held-out frame on which that could show.
+// testable reports whether there is a retraction, or new training data with a held-out frame of the same label.
 func (p *plan) testable() bool {
 	return p.retracted > 0 || p.fresh != (inspection.FrameCounts{}) && slices.ContainsFunc(p.add, func(a frame) bool {
 		return slices.ContainsFunc(p.heldOut, func(h frame) bool {

@@ -17,7 +17,7 @@ import (
 
 const (
 	maxDecisions        = 1000 // read for each recipe and verdict
-	recentFrames        = 500  // of each recipe, for the control
+	recentFrames        = 500  // of each recipe, for the control set
 	controlFrames       = 60
 	pendingImageTimeout = time.Minute // for an image that is still being written
 	pollInterval        = 100 * time.Millisecond
@@ -57,7 +57,7 @@ func (s *Service) decisions(ctx context.Context, p product, t models.Training) (
 	return frames, nil
 }
 
-// control samples the frames that the active version judged recently.
+// sampleControlSet samples the frames that the active version judged recently.
 func (s *Service) control(ctx context.Context, p product, pl *plan) (c controlSet, err error) {
 	var passed []frame
 	all, called := 0, 0
@@ -91,8 +91,8 @@ func (s *Service) control(ctx context.Context, p product, pl *plan) (c controlSe
 	return c, nil
 }
 
-// image is the worker.Source of recorded frames. An image on a node that is away is an error and no gap: it may show
-// the one defect that a candidate passes.
+// image is the worker.Source of recorded frames. An image on an unreachable node is an error and is not skipped: it may
+// show a defect that the candidate misses.
 func (s *Service) image(ctx context.Context, id string) (inspection.Image, error) {
 	for start := time.Now(); time.Since(start) < pendingImageTimeout; {
 		content, info, err := s.deps.Images.Open(ctx, inspection.ResultID(id))

@@ -49,17 +49,17 @@ type Worker interface {
 	Judge(ctx context.Context, t worker.JudgeTask, images worker.Source) (worker.Calls, error)
 }
 
-// Deps is what a Service works with.
+// Deps holds the dependencies of a Service.
 type Deps struct {
 	Node       string
-	RecipesDir string   // empty: the node does not follow a directory, and no product can be created
+	RecipesDir string   // empty: the node watches no recipe directory, so no product can be created
 	ModelsDir  string   // where the backbone of grade fine may be
 	NoRead     []string // see inspection.IsNoRead
 	Results    Results
 	Images     Images
 	Catalog    Catalog
 	Models     *models.Repository
-	Peers      Peers // nil: the node is alone
+	Peers      Peers // nil: the node is not in a cluster
 	Worker     Worker
 	Log        *slog.Logger
 }
@@ -70,7 +70,7 @@ type Service struct {
 	trainingSlot chan struct{}
 
 	mu       sync.Mutex
-	warnings []string // of the last CheckContradictions
+	warnings []string // from the last checkContradictions
 }
 
 // New returns a service. It starts nothing.
@@ -119,7 +119,7 @@ func refusal(format string, args ...any) error {
 
 func (s *Service) products() (all []product) {
 	for _, name := range s.deps.Models.Names() {
-		if p, err := s.product(name); err == nil { // the error says why the model is no product
+		if p, err := s.product(name); err == nil { // an error means that the model is not a product
 			all = append(all, p)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	typicalCandidates = 32 // bounds the images that are decoded on a node that inspects
+	typicalCandidates = 32 // bounds the decoding work, which competes with inspection
 	thumbnailSide     = 48 // px
 	maxTypicalPixels  = 16 << 20
 )
@@ -29,7 +29,7 @@ type TypicalImages struct {
 // Of returns the good training image that differs least from the others (their medoid), at the size of the model's
 // input. ErrNotFound if this node lacks the version, or if the version has no readable good image.
 func (t *TypicalImages) Of(ref inspection.ModelRef) (inspection.Template, error) {
-	none := fmt.Errorf(
+	errNoImage := fmt.Errorf(
 		"%w: this node has no good training image of model %s@%s",
 		inspection.ErrNotFound,
 		ref.Name,
@@ -37,7 +37,7 @@ func (t *TypicalImages) Of(ref inspection.ModelRef) (inspection.Template, error)
 	)
 	m, err := t.Models.Get(ref.Name, ref.Version)
 	if err != nil || m.Ref != ref {
-		return inspection.Template{}, none
+		return inspection.Template{}, errNoImage
 	}
 	choose, _ := t.chosen.LoadOrStore(
 		ref.Digest,
@@ -47,7 +47,7 @@ func (t *TypicalImages) Of(ref inspection.ModelRef) (inspection.Template, error)
 	)
 	file := choose.(func() string)()
 	if file == "" {
-		return inspection.Template{}, none
+		return inspection.Template{}, errNoImage
 	}
 	data, err := m.TrainingFile(file)
 	return inspection.Template{
@@ -74,7 +74,7 @@ func medoid(images []models.TrainingImage, read func(file string) ([]byte, error
 			}
 		}
 	}
-	least := math.Inf(1)
+	minDistance := math.Inf(1)
 	for i, a := range thumbnails {
 		distance := 0.0
 		for _, b := range thumbnails {
@@ -82,8 +82,8 @@ func medoid(images []models.TrainingImage, read func(file string) ([]byte, error
 				distance += math.Abs(a[px] - b[px])
 			}
 		}
-		if distance < least {
-			best, least = files[i], distance
+		if distance < minDistance {
+			best, minDistance = files[i], distance
 		}
 	}
 	return best

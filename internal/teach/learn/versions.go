@@ -32,7 +32,7 @@ func (s *Service) proposal(p product) *models.Model {
 	return nil
 }
 
-// nextVersion returns a number that no running node has, and that no result names.
+// nextVersion returns a version number above all that this node and the running peers have used.
 func (s *Service) nextVersion(ctx context.Context, name string) string {
 	highest := s.deps.Models.HighestVersion(name)
 	if s.deps.Peers != nil {
@@ -46,7 +46,7 @@ func (s *Service) nextVersion(ctx context.Context, name string) string {
 	return strconv.Itoa(highest + 1)
 }
 
-// install stores a version as a push does: whole or not at all, and inactive, also after a restart.
+// install stores a version like a model push: atomically, and without activating it, even after a restart.
 func (s *Service) install(name, version string, t worker.Trained, by string) (ref inspection.ModelRef, err error) {
 	t.Training.By = by
 	t.Training.At = time.Now().UTC().Format(time.RFC3339)
@@ -70,8 +70,8 @@ func (s *Service) install(name, version string, t worker.Trained, by string) (re
 	return ref, err
 }
 
-// Activate activates the proposal a.To of the product a.Model. Operators have gone on deciding since it was made, so it
-// is checked again first. The error wraps inspection.ErrRefused if it is out of date.
+// Activate activates the proposal a.To of the product a.Model. It first checks the proposal against the decisions made
+// since its training. The error wraps inspection.ErrRefused if the proposal is out of date.
 func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspection.Activation, error) {
 	done, err := s.acquireTrainingSlot(ctx)
 	if err != nil {
@@ -125,9 +125,10 @@ func (s *Service) openProposal(a inspection.Activation) (product, *models.Model,
 	return p, m, nil
 }
 
-// recheck judges the confirmed defects that are not in checked, and adds them to it.
+// recheck refuses a proposal that has retracted training images, or that passes a confirmed defect which the active
+// version finds. It skips the frames in checked, and adds the others to it.
 func (s *Service) recheck(ctx context.Context, p product, m *models.Model, checked map[inspection.ResultID]bool) error {
-	if s.deps.Peers != nil { // an activation holds on all nodes, but only local recipes are compared
+	if s.deps.Peers != nil { // an activation is cluster-wide, but only local recipes are compared
 		for _, name := range s.deps.Peers.RecipesUsing(ctx, p.model.Ref) {
 			if p.recipes[name] == nil {
 				return refusal("recipe %s of another node uses this model: copy it to this node, and learn again", name)
@@ -200,8 +201,8 @@ func (s *Service) distribute(ctx context.Context, m *models.Model) error {
 	return errors.Join(errs...)
 }
 
-// Distribute copies the active versions that nodes have made to nodes that lack them. A node that was off during an
-// activation answers with the fallback until then.
+// Distribute copies the active versions that were taught on a node to the peers that lack them. A node that was offline
+// during an activation answers with the fallback until it has the copy.
 func (s *Service) Distribute(ctx context.Context) error {
 	var errs []error
 	for _, p := range s.products() {

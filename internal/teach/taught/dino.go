@@ -16,7 +16,7 @@ import (
 const (
 	dinoLayers = 10 // of 12
 	dinoHeads  = 6
-	dinoStride = 14 // px a side of a patch
+	dinoStride = 14 // side of a patch, px
 
 	// Every graph holds the checkpoint's weights unchanged, under this prefix. So the next version of a model can be
 	// built from the last one.
@@ -33,7 +33,7 @@ const (
 type DINO struct {
 	weights map[string]onnx.Weight
 	width   int // features of a patch
-	grid    int // patches a side of the position embeddings
+	grid    int // side of the position embeddings' grid, in patches
 	digest  string
 }
 
@@ -189,13 +189,13 @@ func (b dinoBuilder) embed(image string) string {
 }
 
 func (b dinoBuilder) attention(x, prefix string) string {
-	each := b.width / dinoHeads
+	headWidth := b.width / dinoHeads
 	heads := func(name, gain string, perm ...int) string {
 		return b.transpose(
-			b.reshape(b.linear(x, prefix+"attention."+name, gain), -1, b.tokens(), dinoHeads, each),
+			b.reshape(b.linear(x, prefix+"attention."+name, gain), -1, b.tokens(), dinoHeads, headWidth),
 			perm...)
 	}
-	query := heads("query", b.scalar(1/math.Sqrt(float64(each))), 0, 2, 1, 3)
+	query := heads("query", b.scalar(1/math.Sqrt(float64(headWidth))), 0, 2, 1, 3)
 	weights := b.op("Softmax", b.op("MatMul", query, heads("key", "", 0, 2, 3, 1)))
 	return b.reshape(b.transpose(b.op("MatMul", weights, heads("value", "", 0, 2, 1, 3)), 0, 2, 1, 3), -1, b.width)
 }

@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	thumbnailSide = 96 // about; maxResidual was chosen at this size
-	blockSide     = 8  // thumbnail pixels a side that are compared together
+	thumbnailSide = 96 // approximate; maxResidual was tuned at this size
+	blockSide     = 8  // side of a compared block, in thumbnail pixels
 	// maxResidual is by how many grey values (RMS) a block may differ between two images of one part: see README.md.
 	maxResidual = 0.8
 	// duplicateWindow bounds the work. Repeated images of a part are taken close to each other.
@@ -15,8 +15,8 @@ const (
 )
 
 // NearDuplicates counts the images that seem to show the same part as another one: they differ only by sensor noise,
-// exposure and a shift of about a pixel. All have one size. It compares pixels, for the backbone reacts to noise as
-// much as to the differences between precise parts.
+// exposure and a shift of about a pixel. All images must have the same size. It compares pixels, because backbone
+// features differ as much from noise as between precisely made parts.
 func NearDuplicates(images []*image.NRGBA) int {
 	return len(NearDuplicateIndices(images))
 }
@@ -93,7 +93,7 @@ func (t thumbnail) residual(other thumbnail, x, y int) float64 {
 		norm := dot(a, a) + 1e-9
 		for b := a + 1; b < len(v); b++ {
 			share := dot(a, b) / norm
-			if a == 1 && b == len(v)-1 { // a gain of 0 would turn any part into an empty fixture
+			if a == 1 && b == len(v)-1 { // clamp the gain: a gain of 0 would match any part to an empty fixture
 				share = min(max(share, -0.2), 0.2)
 			}
 			for i := range v[b] {

@@ -14,7 +14,7 @@ import (
 //go:embed backbone.onnx
 var backbone []byte
 
-// Facts of the small backbone.
+// Dimensions of the small backbone's output.
 const (
 	Channels = 112 // features of a patch
 	Stride   = 16  // px of the input from one patch to the next, on both axes
@@ -28,15 +28,15 @@ const (
 	ScoreOutput  = "pred_score"
 )
 
-// minThreshold is above what rounding makes of copies of one image, and far below the distance of any two images of a
-// camera.
+// minThreshold is above the rounding error between copies of one image, and far below the distance between any two real
+// camera images.
 const minThreshold = 1e-4
 
 // Extractor is the frozen part of a model.
 type Extractor struct {
 	Size Size
 	DINO *DINO // nil: grade standard
-	Mask Mask  // Graph has it; the caller of Features applies it
+	Mask Mask  // built into Graph; a caller of Features must apply it
 }
 
 // Widths returns the number of features of a patch for each backbone, the small one first.
@@ -138,7 +138,8 @@ func (s Scorer) check(widths []int) error {
 	return nil
 }
 
-// cosines has a row for each patch of x, because a maximum along a row takes half the time of one along a column.
+// cosines multiplies x by the transposed bank. The result has a row for each patch of x, because ReduceMax is twice as
+// fast along rows as along columns.
 func (b *builder) cosines(x string, bank []float32, width int) string {
 	count := len(bank) / width
 	transposed := make([]float32, len(bank))
@@ -163,7 +164,7 @@ func (e Extractor) extract(b *builder) []string {
 	return features
 }
 
-// finish puts the nodes behind the small backbone.
+// finish appends the builder's nodes to the small backbone's graph.
 func (e Extractor) finish(b *builder) ([]byte, error) {
 	if s := e.Size; s.Width < Stride || s.Height < Stride || s.Width%Stride != 0 || s.Height%Stride != 0 {
 		return nil, fmt.Errorf(

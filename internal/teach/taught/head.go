@@ -7,15 +7,15 @@ import (
 )
 
 const (
-	// shrinkage is the share of the mean variance that is added to each variance. Without it, the head follows
-	// directions in which a few good images happen not to vary.
+	// shrinkage regularises the covariance: this share of the mean variance is added to its diagonal. Without it, the
+	// head overfits directions in which a few good images happen not to vary.
 	shrinkage = 0.5
 	// maxCovariancePatches bounds the work for the covariance. Beyond it, patches are sampled evenly.
 	maxCovariancePatches = 20_000
 )
 
-// Head is a linear classifier of patches. Its term is max(Weights·x + Bias, 0). It is never negative, so a patch gains
-// nothing from being unlike the known defects.
+// Head is a linear classifier of patches. Its term is max(Weights·x + Bias, 0). It is never negative, so being unlike
+// the known defects cannot lower a patch's distance.
 type Head struct {
 	Weights []float32
 	Bias    float64
@@ -124,7 +124,7 @@ func solveCholesky(a [][]float64, b []float64) {
 	}
 }
 
-// dot sums over the length of a.
+// dot returns the dot product of a and the first len(a) elements of b.
 func dot[A, B float32 | float64](a []A, b []B) (sum float64) {
 	for i, v := range a {
 		sum += float64(v) * float64(b[i])

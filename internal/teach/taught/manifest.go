@@ -47,22 +47,22 @@ output:
 labels: [anomaly]
 `
 
-// Manifest returns the manifest of a model that learned from so many images.
+// Manifest returns the manifest of a model that was trained on the given numbers of images.
 func (e Extractor) Manifest(good, defective int) []byte {
-	about := fmt.Sprintf("Taught from %d good images", good)
+	description := fmt.Sprintf("Taught from %d good images", good)
 	license := "the backbone is EfficientNet-lite0, Apache-2.0"
 	if defective > 0 {
-		about += fmt.Sprintf(" and %d with defects", defective)
+		description += fmt.Sprintf(" and %d with defects", defective)
 	}
 	if e.DINO != nil {
-		about = about + ", grade fine"
+		description += ", grade fine"
 		license = "the backbones are EfficientNet-lite0 and DINOv2-small, both Apache-2.0"
 	}
 	tensors := "{map: " + MapOutput + ", score: " + ScoreOutput + "}"
 	return fmt.Appendf(
 		nil,
 		manifestText,
-		about,
+		description,
 		e.Mask.input(),
 		e.Size.Width,
 		e.Size.Height,

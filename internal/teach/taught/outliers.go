@@ -9,14 +9,15 @@ import (
 const (
 	localRatio  = 3
 	globalRatio = 2.5
-	// minGlobal keeps a set of nearly equal images from losing those that differ a little, such as in their light.
+	// minGlobal is a lower bound on the embedding limit. In a set of nearly identical images, small differences such as
+	// lighting would otherwise count as outliers.
 	minGlobal = 0.15
-	// minImagesForOutliers is the fewest images of which a third is a group.
+	// minImagesForOutliers is the smallest set in which a third is at least two images.
 	minImagesForOutliers = 6
 )
 
-// RobustDistance is an image's Distance when, at each patch, the third of the images that is most like it does not
-// count. A few images that share a defect then cannot vouch for each other. nearest is as for Distances.
+// RobustDistance is like Distance, but each patch ignores its nearest third of the images (k-th nearest neighbour). A
+// few images that share a defect then cannot mask each other. nearest is as for Distances.
 func RobustDistance(nearest []float32, images int) float64 {
 	patches := make([]float64, 0, len(nearest)/images)
 	sorted := make([]float32, images)

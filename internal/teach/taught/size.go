@@ -24,15 +24,15 @@ func (g Grade) DefaultSide() int {
 // Size is a graph's input, px. Both sides are multiples of Stride.
 type Size struct{ Width, Height int }
 
-// SizeFor returns the input for images of this width over height, with the area of a square of this side. Strips longer
-// than 8 to 1 are squeezed to that.
+// SizeFor returns the input size that best matches an aspect ratio (width over height) and an area of side x side. The
+// ratio is clamped to 8:1.
 func SizeFor(ratio float64, side int) Size {
 	ratio = min(max(ratio, 1./8), 8)
-	best, least := Size{}, math.Inf(1)
+	best, minError := Size{}, math.Inf(1)
 	for w := Stride; w <= 4*side; w += Stride {
 		h := max(int(float64(w)/ratio/Stride+0.5), 1) * Stride
-		if off := math.Abs(float64(w*h)/float64(side*side)-1) + math.Abs(float64(w)/float64(h)/ratio-1); off < least {
-			best, least = Size{w, h}, off
+		if fitError := math.Abs(float64(w*h)/float64(side*side)-1) + math.Abs(float64(w)/float64(h)/ratio-1); fitError < minError {
+			best, minError = Size{w, h}, fitError
 		}
 	}
 	return best

@@ -5,13 +5,12 @@ import (
 	"slices"
 )
 
-// thresholdQuantile is the share of good images that shall score below 0.5. Not all of them: one odd image among them
-// would then hide most defects.
+// thresholdQuantile is the share of good images that score below 0.5. It is below 1, because a single outlier would
+// otherwise raise the threshold above most defects.
 const thresholdQuantile = 0.9
 
-// Distances returns the nearest-neighbour cosine distance of each patch of an image. nearest holds, for each patch,
-// its cosine to the most similar one of each remembered image. own is which of them is this image itself, which
-// does not count.
+// Distances returns the leave-one-out nearest-neighbour cosine distance of each patch of an image. nearest is [patches,
+// images]: each patch's highest cosine with each training image. own is the index of this image, which is skipped.
 func Distances(nearest []float32, images, own int) []float64 {
 	out := make([]float64, len(nearest)/images)
 	for i := range out {

@@ -32,7 +32,7 @@ type Frame struct {
 	Recipe, View string
 }
 
-// Call is what a version made of a frame.
+// Call is a version's outcome for a frame.
 type Call uint8
 
 // The calls.
@@ -42,7 +42,7 @@ const (
 	Called // REVIEW or FAIL
 )
 
-// Calls answers a JudgeTask.
+// Calls is the result of a JudgeTask.
 type Calls map[inspection.ResultID]Call
 
 func (t *JudgeTask) run(ctx context.Context, cfg teach.Config, images Source) (_ Calls, err error) {

@@ -35,14 +35,14 @@ type request struct {
 	Judge  *JudgeTask
 }
 
-// reply is a message of the child: it asks for an image, or ends the task.
+// reply is a message from the child: a request for an image, or the task's result.
 type reply struct {
 	Done    bool
 	Want    string
 	Trained Trained
 	Calls   Calls
 	Error   string
-	Invalid bool // the error is the caller's
+	Invalid bool // the error wraps inspection.ErrInvalid
 }
 
 // imageMessage answers reply.Want.
@@ -79,7 +79,8 @@ func run(ctx context.Context, req request, images Source) (reply, error) {
 	defer func() { _ = os.RemoveAll(temp) }()
 	cmd := exec.CommandContext(ctx, executable(), Argument) //nolint:gosec // this program
 	var stderr bytes.Buffer
-	cmd.Args[0], cmd.Stderr = os.Args[0], &stderr
+	cmd.Args[0] = os.Args[0]
+cmd.Stderr = &stderr
 	cmd.Env = append(os.Environ(), "TMPDIR="+temp, "GOMAXPROCS=1")
 	in, err := cmd.StdinPipe()
 	if err != nil {
@@ -93,7 +94,7 @@ func run(ctx context.Context, req request, images Source) (reply, error) {
 		return reply{}, fmt.Errorf("start the training process: %w", err)
 	}
 	last, err := exchange(ctx, in, out, req, images)
-	_ = cmd.Process.Kill() // it has nothing to save
+	_ = cmd.Process.Kill() // the child has no state to save
 	_ = cmd.Wait()
 	switch {
 	case ctx.Err() != nil:

@@ -27,12 +27,12 @@ func screen(m *teach.Model, names []string, sizes map[string]inspection.Size) (o
 			Detail:   s.Err.Error(),
 		}
 	}
-	var seen []*image.NRGBA
+	var resized []*image.NRGBA
 	for _, p := range m.Images {
-		seen = append(seen, p.Resized)
+		resized = append(resized, p.Resized)
 	}
-	samePart := taught.NearDuplicateIndices(seen)
-	light := otherLight(seen)
+	samePart := taught.NearDuplicateIndices(resized)
+	light := otherLight(resized)
 	for i, p := range m.Images {
 		im := inspection.ScreenedImage{
 			Name:      p.Name,

@@ -12,9 +12,9 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// TrainTask asks for a version.
+// TrainTask is a request to train a version.
 type TrainTask struct {
-	BaseFiles map[string][]byte // of the version before, by path; none for a first one
+	BaseFiles map[string][]byte // the base version's files by path; nil for a first version
 	Base      models.Training   // the regions to ignore, and the images of BaseFiles to keep
 	New       []Example
 
@@ -30,7 +30,7 @@ type Example struct {
 	Origin models.TrainingImage
 }
 
-// Trained answers a TrainTask.
+// Trained is the result of a TrainTask.
 type Trained struct {
 	Files    map[string][]byte
 	Training models.Training       // as in the manifest
