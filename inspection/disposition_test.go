@@ -11,10 +11,10 @@ import (
 	"pgregory.net/rapid"
 )
 
-// genSaid is a result with dispositions that have ids, some of which take back an earlier one.
-func genSaid() *rapid.Generator[known] {
-	return rapid.Custom(func(t *rapid.T) known {
-		k := genKnown().Draw(t, "known")
+// genRecordWithWithdrawals generates a result whose dispositions have ids; some withdraw an earlier one.
+func genRecordWithWithdrawals() *rapid.Generator[frameRecord] {
+	return rapid.Custom(func(t *rapid.T) frameRecord {
+		k := genFrameRecord().Draw(t, "known")
 		for i := range k.ds {
 			k.ds[i].ID = strconv.Itoa(i)
 			if i > 0 && rapid.IntRange(0, 2).Draw(t, "takes back") == 0 {
@@ -26,23 +26,23 @@ func genSaid() *rapid.Generator[known] {
 	})
 }
 
-func TestAWithdrawnDispositionHasNoEffect(t *testing.T) {
+func TestWithdrawnDispositionHasNoEffect(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		k := genSaid().Draw(t, "known")
+		k := genRecordWithWithdrawals().Draw(t, "known")
 		if len(k.ds) == 0 {
 			return
 		}
-		i := rapid.IntRange(0, len(k.ds)-1).Draw(t, "word")
+		i := rapid.IntRange(0, len(k.ds)-1).Draw(t, "disposition")
 		undo := Disposition{
 			ID:   "undo",
 			Kind: Withdrawn,
 			Of:   k.ds[i].ID,
 			At:   k.ds[rapid.IntRange(0, len(k.ds)-1).Draw(t, "when")].At,
 		}
-		undone := known{k.js, k.as, append(slices.Clone(k.ds), undo)}
-		never := known{k.js, k.as, slices.Delete(slices.Clone(k.ds), i, i+1)}
+		undone := frameRecord{k.js, k.as, append(slices.Clone(k.ds), undo)}
+		never := frameRecord{k.js, k.as, slices.Delete(slices.Clone(k.ds), i, i+1)}
 		if got, want := undone.effect(), never.effect(); got != want {
-			t.Fatalf("got %v with the disposition taken back, %v had it never been said", got, want)
+			t.Fatalf("got %v with the disposition withdrawn, %v without it", got, want)
 		}
 		if got, want := NeedsReview(
 			undone.js,
@@ -53,7 +53,7 @@ func TestAWithdrawnDispositionHasNoEffect(t *testing.T) {
 			never.as,
 			never.ds,
 		); got != want {
-			t.Fatalf("open: got %v with the disposition taken back, %v had it never been said", got, want)
+			t.Fatalf("open: got %v with the disposition withdrawn, %v without it", got, want)
 		}
 		if got, want := ActiveDispositions(undone.ds), ActiveDispositions(never.ds); !slices.Equal(got, want) {
 			t.Fatalf("got %v, want %v", got, want)
@@ -85,7 +85,7 @@ func TestNeedsReview(t *testing.T) {
 		{"one of two is real", two, []Disposition{disposition(1, RealDefect, 0, 1)}, true},
 		{"both have a disposition", two, []Disposition{disposition(1, RealDefect, 0, 1), disposition(2, FalseCall, 0, 2)}, false},
 		{"a late judgement has the defect too", twice, []Disposition{disposition(1, RealDefect, 0, 1)}, true},
-		{"said of both", twice, []Disposition{disposition(1, RealDefect, 0, 1), disposition(1, RealDefect, 1, 1)}, false},
+		{"decided in both judgements", twice, []Disposition{disposition(1, RealDefect, 0, 1), disposition(1, RealDefect, 1, 1)}, false},
 		{"a shadow's defect needs no disposition", []Judgement{model(Pass), model(Fail, Fail).as(RoleShadow)}, nil, false},
 		{"held for an engineer", two, []Disposition{disposition(1, Inconclusive)}, false},
 		{"judged bad", two, []Disposition{disposition(1, JudgedBad)}, false},
@@ -99,7 +99,7 @@ func TestNeedsReview(t *testing.T) {
 	}
 }
 
-func TestADispositionIsChecked(t *testing.T) {
+func TestDispositionValidate(t *testing.T) {
 	good := Disposition{ID: "a", Kind: FalseCall, DefectID: 1, Operator: "Li"}
 	escape := Disposition{ID: "a", Kind: Escape, Operator: "Li", Class: "open", Box: Box{1, 2, 3, 4}}
 	for _, d := range []Disposition{good, escape, {ID: "b", Kind: Withdrawn, Of: "a", Operator: "Li"}, {ID: "b", Kind: Escape, Operator: "Li"}} {

@@ -7,17 +7,17 @@ import (
 	"pgregory.net/rapid"
 )
 
-type known struct {
+type frameRecord struct {
 	js []Judgement
 	as []Announcement
 	ds []Disposition
 }
 
-func (k known) effect() Effect { return Effective(k.js, k.as, k.ds) }
+func (k frameRecord) effect() Effect { return Effective(k.js, k.as, k.ds) }
 
-func genKnown() *rapid.Generator[known] {
-	return rapid.Custom(func(t *rapid.T) known {
-		k := known{
+func genFrameRecord() *rapid.Generator[frameRecord] {
+	return rapid.Custom(func(t *rapid.T) frameRecord {
+		k := frameRecord{
 			js: rapid.SliceOfN(genJudgement(), 0, 4).Draw(t, "judgements"),
 			as: rapid.SliceOfN(genAnnouncement(), 0, 2).Draw(t, "announced"),
 		}
@@ -32,14 +32,14 @@ func counted(js []Judgement) []Judgement {
 	return slices.DeleteFunc(slices.Clone(js), func(j Judgement) bool { return j.Role == RoleShadow })
 }
 
-func says(ds []Disposition, kinds ...DispositionKind) bool {
+func hasKind(ds []Disposition, kinds ...DispositionKind) bool {
 	return slices.ContainsFunc(ds, func(d Disposition) bool { return slices.Contains(kinds, d.Kind) })
 }
 
 func TestEffectivePassNeedsInferenceOrAPerson(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		k := genKnown().Draw(t, "known")
-		if k.effect().Verdict != Pass || says(k.ds, JudgedGood) {
+		k := genFrameRecord().Draw(t, "known")
+		if k.effect().Verdict != Pass || hasKind(k.ds, JudgedGood) {
 			return
 		}
 		js := counted(k.js)
@@ -50,7 +50,7 @@ func TestEffectivePassNeedsInferenceOrAPerson(t *testing.T) {
 			if j.Source != SourceModel || j.Verdict == Undetermined || !j.Verdict.Valid() {
 				t.Fatalf("got PASS over %v of %v", j.Verdict, j.Source)
 			}
-			if j.Verdict != Pass && !says(k.ds, FalseCall) {
+			if j.Verdict != Pass && !hasKind(k.ds, FalseCall) {
 				t.Fatalf("got PASS over %v, and nobody spoke of a false call", j.Verdict)
 			}
 		}
@@ -59,7 +59,7 @@ func TestEffectivePassNeedsInferenceOrAPerson(t *testing.T) {
 
 func TestEffectiveIsTheStrictestOfTheEvidence(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		k := genKnown().Draw(t, "known")
+		k := genFrameRecord().Draw(t, "known")
 		k.ds = nil
 		got := k.effect().Verdict
 		for _, j := range counted(k.js) {
@@ -77,7 +77,7 @@ func TestEffectiveIsTheStrictestOfTheEvidence(t *testing.T) {
 
 func TestEffectiveLateEvidenceNeverSoftens(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		k := genKnown().Draw(t, "known")
+		k := genFrameRecord().Draw(t, "known")
 		if len(counted(k.js)) == 0 && len(k.as) == 0 {
 			return // nobody has judged yet: any judgement is the first
 		}
@@ -88,7 +88,7 @@ func TestEffectiveLateEvidenceNeverSoftens(t *testing.T) {
 			t.Fatalf("a %v judgement %v of %v made %v of %v", late.Role, late.Verdict, late.Source, after, before)
 		}
 		before = k.effect().Verdict
-		announcement := genAnnouncement().Draw(t, "told")
+		announcement := genAnnouncement().Draw(t, "announcement")
 		k.as = append(k.as, announcement)
 		if after := k.effect().Verdict; milder(after, before) {
 			t.Fatalf("announcing %v made %v of %v", announcement.Verdict, after, before)
@@ -98,7 +98,7 @@ func TestEffectiveLateEvidenceNeverSoftens(t *testing.T) {
 
 func TestEffectiveShadowsDoNotCount(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		k := genKnown().Draw(t, "known")
+		k := genFrameRecord().Draw(t, "known")
 		before := k.effect()
 		k.js = append(k.js, genJudgement().Draw(t, "shadow").as(RoleShadow))
 		if after := k.effect(); after != before {
@@ -109,13 +109,13 @@ func TestEffectiveShadowsDoNotCount(t *testing.T) {
 
 func TestEffectiveDoesNotDependOnOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		k := genKnown().Draw(t, "known")
+		k := genFrameRecord().Draw(t, "known")
 		order := make([]int, len(k.js))
 		for i := range order {
 			order[i] = i
 		}
 		order = rapid.Permutation(order).Draw(t, "order")
-		other := known{as: rapid.Permutation(k.as).Draw(t, "announced"), ds: slices.Clone(k.ds)}
+		other := frameRecord{as: rapid.Permutation(k.as).Draw(t, "announced"), ds: slices.Clone(k.ds)}
 		for _, i := range order {
 			other.js = append(other.js, k.js[i])
 		}
@@ -130,7 +130,7 @@ func TestEffectiveDoesNotDependOnOrder(t *testing.T) {
 
 func TestEffectiveFalseCallsSoftenOnlyWhatDefectsExplain(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		k := genKnown().Draw(t, "known")
+		k := genFrameRecord().Draw(t, "known")
 		k.ds = nil
 		before := k.effect().Verdict
 		for i, j := range k.js {

@@ -502,7 +502,7 @@ func TestEffectiveDispositions(t *testing.T) {
 func TestEffectiveOfARefusedImage(t *testing.T) {
 	r := boardRecipe()
 	r.Image.MinMean = ptr(200)
-	j := r.Judge(seen(at("short", 0.9))).Judgement(Job{Recipe: r}, "n1", nil, Timings{}, epoch)
+	j := r.Judge(observationOf(at("short", 0.9))).Judgement(Job{Recipe: r}, "n1", nil, Timings{}, epoch)
 	if got := Effective([]Judgement{j}, nil, nil); got.Verdict != Fail {
 		t.Fatalf("a dark image with a short: got %v, want FAIL", got)
 	}

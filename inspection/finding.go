@@ -177,14 +177,14 @@ func (p *Part) addFindings(delta ViewFinding) {
 }
 
 // HasStandingFindings reports whether the run has a finding that has not been cleared.
-func (p *Part) HasOpenFindings() bool {
+func (p *Part) HasStandingFindings() bool {
 	return slices.ContainsFunc(p.Findings, func(f ViewFinding) bool {
 		return f.ClearedBy == 0
 	})
 }
 
 // StandingFinding is an uncleared finding. It keeps a serial from passing at a station.
-type OpenFinding struct {
+type StandingFinding struct {
 	Part     ResultID `json:"part"` // the run that has it
 	Run      int      `json:"run"`
 	View     string   `json:"view,omitempty"`
@@ -194,8 +194,8 @@ type OpenFinding struct {
 	Repaired bool     `json:"repaired,omitempty"` // a passing run of its view will clear it, unless it is a hold
 }
 
-// ownOpenFindings returns the standing findings of the run's own frames, the strongest of each view.
-func (p *Part) ownOpenFindings() (standing []OpenFinding) {
+// ownStandingFindings returns the standing findings of the run's own frames, the strongest of each view.
+func (p *Part) ownStandingFindings() (standing []StandingFinding) {
 	for _, f := range p.Findings {
 		outranked := slices.ContainsFunc(p.Findings, func(other ViewFinding) bool {
 			return other.sameSide(f) && other.Kind > f.Kind && other.ClearedBy == 0
@@ -209,7 +209,7 @@ func (p *Part) ownOpenFindings() (standing []OpenFinding) {
 		}) {
 			verdict = Fail
 		}
-		standing = append(standing, OpenFinding{
+		standing = append(standing, StandingFinding{
 			Part:     p.ID,
 			Run:      p.Run,
 			View:     f.View,
@@ -222,7 +222,7 @@ func (p *Part) ownOpenFindings() (standing []OpenFinding) {
 	return standing
 }
 
-// OpenFindings returns the findings that keep the run from passing: its own, then those of the serial's other runs.
-func (p *Part) OpenFindings() []OpenFinding {
-	return append(p.ownOpenFindings(), p.Inherited...)
+// StandingFindings returns the findings that keep the run from passing: its own, then those of the serial's other runs.
+func (p *Part) StandingFindings() []StandingFinding {
+	return append(p.ownStandingFindings(), p.Inherited...)
 }

@@ -39,7 +39,7 @@ func genCandidate() *rapid.Generator[Candidate] {
 	})
 }
 
-// genBroken is a candidate that no model may give.
+// genBroken generates an invalid candidate.
 func genBroken() *rapid.Generator[Candidate] {
 	return rapid.Custom(func(t *rapid.T) Candidate {
 		c := genCandidate().Draw(t, "candidate")
@@ -156,8 +156,8 @@ func genSource() *rapid.Generator[Source] {
 	)
 }
 
-// genJudgement makes what packages make, and also what none should: a PASS of a fallback, a PASS with called defects, a
-// verdict that is none.
+// genJudgement also generates invalid judgements: a fallback PASS, a PASS with called defects, and an out-of-range
+// verdict.
 func genJudgement() *rapid.Generator[Judgement] {
 	return rapid.Custom(func(t *rapid.T) Judgement {
 		j := Judgement{
@@ -193,7 +193,7 @@ func genAnnouncement() *rapid.Generator[Announcement] {
 	})
 }
 
-// genDisposition speaks of one of n judgements; some times are equal.
+// genDisposition generates a disposition on one of n judgements; some timestamps are equal.
 func genDisposition(n int) *rapid.Generator[Disposition] {
 	return rapid.Custom(func(t *rapid.T) Disposition {
 		return Disposition{

@@ -30,7 +30,7 @@ func (g Region) covers(b Box) bool {
 		return false
 	}
 	for i := range g.Polygon {
-		if p, q := g.edge(i); entersOpen(p, q, b) {
+		if p, q := g.edge(i); intersectsInterior(p, q, b) {
 			return false
 		}
 	}
@@ -40,7 +40,7 @@ func (g Region) covers(b Box) bool {
 // touches reports whether box and polygon share at least one point, edges included.
 func (g Region) touches(b Box) bool {
 	for i := range g.Polygon {
-		if p, q := g.edge(i); meetsClosed(p, q, b) {
+		if p, q := g.edge(i); intersectsBox(p, q, b) {
 			return true
 		}
 	}
@@ -72,25 +72,25 @@ func cross(a, b, p Point) float64 { return (b.X-a.X)*(p.Y-a.Y) - (b.Y-a.Y)*(p.X-
 
 // intersectsInterior reports whether the segment pq has a point strictly inside the box. It is a separating-axis test
 // over x, y and the segment's normal, which needs no division.
-func entersOpen(p, q Point, b Box) bool {
+func intersectsInterior(p, q Point, b Box) bool {
 	if max(p.X, q.X) <= b.X1 || min(p.X, q.X) >= b.X2 || max(p.Y, q.Y) <= b.Y1 || min(p.Y, q.Y) >= b.Y2 {
 		return false
 	}
-	lo, hi := sides(p, q, b)
+	lo, hi := crossRange(p, q, b)
 	return lo < 0 && hi > 0
 }
 
 // intersectsBox is like intersectsInterior, but includes the box's edges.
-func meetsClosed(p, q Point, b Box) bool {
+func intersectsBox(p, q Point, b Box) bool {
 	if max(p.X, q.X) < b.X1 || min(p.X, q.X) > b.X2 || max(p.Y, q.Y) < b.Y1 || min(p.Y, q.Y) > b.Y2 {
 		return false
 	}
-	lo, hi := sides(p, q, b)
+	lo, hi := crossRange(p, q, b)
 	return lo <= 0 && hi >= 0
 }
 
 // crossRange returns the minimum and maximum of cross over the box's corners.
-func sides(p, q Point, b Box) (lo, hi float64) {
+func crossRange(p, q Point, b Box) (lo, hi float64) {
 	lo, hi = math.Inf(1), math.Inf(-1)
 	for _, c := range [...]Point{{b.X1, b.Y1}, {b.X2, b.Y1}, {b.X2, b.Y2}, {b.X1, b.Y2}} {
 		s := cross(p, q, c)
@@ -102,7 +102,7 @@ func sides(p, q Point, b Box) (lo, hi float64) {
 // toTemplate maps a box from frame to template coordinates, in which an aligning recipe's regions are drawn. The shift
 // is rounded to whole pixels, as for the model input. The result is clamped to the template, so a region that touches
 // the border extends beyond it. Without a measured shift the box is unchanged.
-func (f *ImageFacts) inTemplate(b Box) Box {
+func (f *ImageFacts) toTemplate(b Box) Box {
 	if f == nil || !f.Aligned || !finite(f.ShiftX, f.ShiftY) {
 		return b
 	}

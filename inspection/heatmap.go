@@ -41,9 +41,9 @@ func NewHeatmap(
 		Low:  float64(slices.Min(values)),
 		High: float64(slices.Max(values)),
 	}
-	w, rows := shrunkSides(width, height)
+	w, rows := downscaledSize(width, height)
 	grey := image.NewGray(image.Rect(0, 0, w, rows))
-	h.paint(grey.Pix, values, span{width, w}, span{height, rows})
+	h.render(grey.Pix, values, axisScale{width, w}, axisScale{height, rows})
 	var err error
 	if h.PNG, err = encode(grey); err != nil {
 		return nil, fmt.Errorf("heatmap: %w", err)
@@ -60,7 +60,7 @@ func (h *Heatmap) WithoutPNG() *Heatmap {
 }
 
 // downscaledSize returns the heatmap size for a score map, preserving its aspect ratio.
-func shrunkSides(width, height int) (w, h int) {
+func downscaledSize(width, height int) (w, h int) {
 	long := max(width, height)
 	if long <= maxHeatmapSide {
 		return width, height
@@ -72,9 +72,9 @@ func shrunkSides(width, height int) (w, h int) {
 }
 
 // render quantises a score map into pix, which is x.to wide and y.to high.
-func (h *Heatmap) paint(pix []uint8, values []float32, x, y span) {
+func (h *Heatmap) render(pix []uint8, values []float32, x, y axisScale) {
 	if x.from == x.to && y.from == y.to {
-		low, steps := h.Low, h.steps()
+		low, steps := h.Low, h.greyScale()
 		for i, v := range values {
 			pix[i] = uint8((float64(v)-low)*steps + 0.5) // like grey, without clamping
 		}
@@ -90,7 +90,7 @@ func (h *Heatmap) paint(pix []uint8, values []float32, x, y span) {
 }
 
 // greyScale returns the grey levels per unit of score, or 0 if all scores are equal.
-func (h *Heatmap) steps() float64 {
+func (h *Heatmap) greyScale() float64 {
 	if h.High <= h.Low {
 		return 0
 	}
@@ -100,23 +100,23 @@ func (h *Heatmap) steps() float64 {
 // grey quantises a raw score to the nearest grey level.
 func (h *Heatmap) grey(v float64) uint8 {
 	// the value is not negative, so adding 0.5 rounds
-	return uint8(min(max((v-h.Low)*h.steps(), 0), math.MaxUint8) + 0.5)
+	return uint8(min(max((v-h.Low)*h.greyScale(), 0), math.MaxUint8) + 0.5)
 }
 
 // axisScale is the resampling of one axis: from source pixels to output pixels.
-type span struct{ from, to int }
+type axisScale struct{ from, to int }
 
 // target returns the output pixel that contains the centre of map pixel i.
-func (s span) target(i int) int { return (2*i + 1) * s.to / (2 * s.from) }
+func (s axisScale) target(i int) int { return (2*i + 1) * s.to / (2 * s.from) }
 
 // sourceRange returns the interval of the map that output pixel i covers.
-func (s span) sourceRange(i int) (from, to float64) {
+func (s axisScale) sourceRange(i int) (from, to float64) {
 	scale := float64(s.from) / float64(s.to)
 	return float64(i) * scale, min(float64(i+1)*scale, float64(s.from))
 }
 
 // mean returns the area-weighted average of the map under an output pixel.
-func mean(values []float32, x, y span, column, row int) float64 {
+func mean(values []float32, x, y axisScale, column, row int) float64 {
 	x1, x2 := x.sourceRange(column)
 	y1, y2 := y.sourceRange(row)
 	sum, weights := 0.0, 0.0

@@ -56,7 +56,7 @@ func TestNewHeatmap(t *testing.T) {
 	}
 }
 
-func TestALargeHeatmapIsAveragedOverAreas(t *testing.T) {
+func TestNewHeatmapDownscalesByAreaAveraging(t *testing.T) {
 	const w, h = 512, 256
 	values := make([]float32, w*h)
 	copy(values, []float32{4, 0}) // a block of 2x2: mean 2
@@ -99,9 +99,9 @@ func TestNewHeatmapRefuses(t *testing.T) {
 	}
 }
 
-// TestAHeatmapKeepsItsRange: whatever is averaged away, grey 255 stands at the place of the highest value and nowhere
+// TestHeatmapKeepsItsRange: whatever is averaged away, grey 255 stands at the place of the highest value and nowhere
 // is anything outside the range; without shrinking, every value comes back to half a grey value.
-func TestAHeatmapKeepsItsRange(t *testing.T) {
+func TestHeatmapKeepsItsRange(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := rapid.IntRange(1, 700).Draw(t, "w")
 		h := rapid.IntRange(1, 40).Draw(t, "h")

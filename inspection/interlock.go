@@ -21,7 +21,7 @@ const (
 	RefusalVerdict      Refusal = "VERDICT"       // it is not good
 	RefusalIncomplete   Refusal = "INCOMPLETE"    // a view is missing
 	// it is PASS, but a node may hold results that are not in the database yet
-	RefusalInDoubt      Refusal = "IN_DOUBT"     
+	RefusalInDoubt Refusal = "IN_DOUBT"
 )
 
 // InterlockResult says whether a part may move on. The zero value means no.
@@ -115,11 +115,11 @@ func resultByVerdict(latest *Part) InterlockResult {
 			bad = append(bad, name+" is "+verdict.String())
 		}
 	}
-	switch standing := latest.OpenFindings(); {
+	switch standing := latest.StandingFindings(); {
 	case len(standing) > 0:
 		// The finding that is hardest to clear determines the remedy.
-		next := slices.MaxFunc(standing, func(a, b OpenFinding) int {
-			return cmp.Compare(a.effort(), b.effort())
+		next := slices.MaxFunc(standing, func(a, b StandingFinding) int {
+			return cmp.Compare(a.clearingEffort(), b.clearingEffort())
 		})
 		if next.Part != latest.ID || next.Kind != FindingCalled {
 			bad = append(bad, next.describe())
@@ -144,14 +144,14 @@ func resultByVerdict(latest *Part) InterlockResult {
 }
 
 // clearingEffort ranks findings by the number of steps needed to clear them.
-func (f OpenFinding) effort() int {
+func (f StandingFinding) clearingEffort() int {
 	if f.Repaired && f.Kind != FindingHeld {
 		return 0
 	}
 	return int(f.Kind)
 }
 
-func (f OpenFinding) describe() string {
+func (f StandingFinding) describe() string {
 	where := fmt.Sprintf("run %d", f.Run)
 	if f.View != "" {
 		where = fmt.Sprintf("view %s of run %d", f.View, f.Run)
@@ -166,7 +166,7 @@ func (f OpenFinding) describe() string {
 	}
 }
 
-func (f OpenFinding) remedy() string {
+func (f StandingFinding) remedy() string {
 	switch {
 	case f.Kind == FindingHeld:
 		return "decide it on the review page"

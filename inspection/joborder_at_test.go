@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestTheOrderOfAnImageIsThatOfItsCapture(t *testing.T) {
+func TestOrderAtUsesCaptureTime(t *testing.T) {
 	orders := []JobOrder{
 		{Count: 3, Since: 300, Lot: "3", Recipe: "b"},
 		{Count: 2, Since: 200, Lot: "2", Recipe: "a"},
@@ -33,7 +33,7 @@ func TestTheOrderOfAnImageIsThatOfItsCapture(t *testing.T) {
 	}
 }
 
-func TestAStatedRecipeIsCheckedAgainstEveryOrderOfItsCapture(t *testing.T) {
+func TestOrderAtChecksStatedRecipeAgainstAllOverlappingOrders(t *testing.T) {
 	orders := []JobOrder{
 		{Count: 4, Since: 400},
 		{Count: 3, Since: 300, Recipe: "b", RecipeKept: true},

@@ -8,8 +8,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// TestJobOrderFillsWhatIsEmpty: what a camera says itself stands.
-func TestJobOrderFillsWhatIsEmpty(t *testing.T) {
+// TestJobOrderFillsEmptyFields: values from the camera take precedence.
+func TestJobOrderFillsEmptyFields(t *testing.T) {
 	o := inspection.JobOrder{Lot: "L2", WorkOrder: "W2", Product: "P2", Recipe: "r2"}
 	for _, c := range []struct{ frame, want inspection.Frame }{
 		{inspection.Frame{}, inspection.Frame{Lot: "L2", WorkOrder: "W2", Product: "P2", Recipe: "r2"}},
@@ -24,7 +24,7 @@ func TestJobOrderFillsWhatIsEmpty(t *testing.T) {
 	}
 }
 
-func TestJobOrderIsChecked(t *testing.T) {
+func TestJobOrderValidate(t *testing.T) {
 	good := inspection.JobOrder{Line: "l", Station: "s", Lot: "L1"}
 	if err := good.Validate(); err != nil {
 		t.Errorf("got %v, want it taken", err)

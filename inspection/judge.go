@@ -35,7 +35,7 @@ import (
 // evidence and none is called. The same holds for an image that does not match its template.
 //
 // A defect is called when its score reaches review_at or reject_at. It is not called if its class is ignored, its
-// longer side is below the minimum size, it lies wholly inside one exclude region, or the view has include regions and
+// longer side is below the minimum size, it is entirely inside one exclude region, or the view has include regions and
 // it touches none. A minimum size in mm counts as reached if the view has no scale. Regions move with the measured
 // shift; boxes stay in pixels of the frame.
 //
@@ -101,7 +101,7 @@ type evaluation struct {
 	called        []Defect
 	kept          []Defect
 	exceeded      []string // one message per exceeded count limit
-	ignoredDetail         string   // why min_ignored_score called a defect; empty if it did not
+	ignoredDetail string   // why min_ignored_score called a defect; empty if it did not
 }
 
 // refusal is a reason that rules out PASS.
@@ -162,15 +162,15 @@ func (c *evaluation) checkImageFacts(f *ImageFacts) {
 			"the image equals the camera's previous frame: check whether the camera is frozen",
 		)
 	}
-	c.atLeast("mean", f.Mean, l.MinMean)
+	c.checkMinimum("mean", f.Mean, l.MinMean)
 	if l.MaxMean != nil && !(f.Mean <= *l.MaxMean) {
 		c.refuse(ReasonImageLimits, "mean %.2f is above max_mean %g", f.Mean, *l.MaxMean)
 	}
-	c.atLeast("contrast", f.Contrast, l.MinContrast)
-	c.atLeast("sharpness", f.Sharpness, l.MinSharpness)
+	c.checkMinimum("contrast", f.Contrast, l.MinContrast)
+	c.checkMinimum("sharpness", f.Sharpness, l.MinSharpness)
 }
 
-func (c *evaluation) atLeast(name string, value float64, limit *float64) {
+func (c *evaluation) checkMinimum(name string, value float64, limit *float64) {
 	if limit != nil && !(value >= *limit) {
 		c.refuse(ReasonImageLimits, "%s %.2f is below min_%s %g", name, value, name, *limit)
 	}
@@ -298,7 +298,7 @@ func reaches(score, threshold float64) bool {
 func (c *evaluation) assignRegion(d *Defect) bool {
 	var region *Region
 	centred, includes := false, false
-	box := c.facts.inTemplate(d.Box)
+	box := c.facts.toTemplate(d.Box)
 	centre := Box{X1: (box.X1 + box.X2) / 2, Y1: (box.Y1 + box.Y2) / 2}
 	centre.X2 = centre.X1
 	centre.Y2 = centre.Y1
@@ -331,7 +331,7 @@ func (c *evaluation) assignRegion(d *Defect) bool {
 }
 
 // checkTruncation refuses a full detection list that may have omitted a callable defect, unless the frame fails anyway.
-// On a panel it always does: the omitted defect may lie in a unit that would otherwise be good.
+// On a panel it always does: the omitted defect may be in a unit that would otherwise be good.
 func (c *evaluation) checkTruncation(truncationScore float64) {
 	if truncationScore <= 0 ||
 		len(c.recipe.Units()) < 2 && slices.ContainsFunc(c.called, func(d Defect) bool {
@@ -360,7 +360,7 @@ func (c *evaluation) suppressOverlaps(limit float64) {
 	if limit <= 0 {
 		return
 	}
-	all := OnePerPlace(slices.Concat(c.called, c.kept), limit, func(d Defect) (string, Box) {
+	all := SuppressAcrossClasses(slices.Concat(c.called, c.kept), limit, func(d Defect) (string, Box) {
 		return d.Class, d.Box
 	})
 	n := 0

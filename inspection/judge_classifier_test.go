@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestAClassifierMustFindThePartGood(t *testing.T) {
+func TestJudgeAppliesMinIgnoredScore(t *testing.T) {
 	for name, c := range map[string]struct {
 		dust, scratch, short float64
 		change               func(*Recipe)
@@ -26,7 +26,7 @@ func TestAClassifierMustFindThePartGood(t *testing.T) {
 		if c.change != nil {
 			c.change(r)
 		}
-		o := seen(at("dust", c.dust), at("scratch", c.scratch), at("short", c.short))
+		o := observationOf(at("dust", c.dust), at("scratch", c.scratch), at("short", c.short))
 		o.Distributions = [][]Candidate{o.Candidates}
 		got := r.Judge(o)
 		called := ""

@@ -2,8 +2,8 @@ package inspection
 
 import "testing"
 
-// A defect that is just as long as the recipe's limit, or just as sure, is called wherever in the image it lies.
-func TestJudgeCallsWhatReachesALimitEverywhere(t *testing.T) {
+// A defect whose size or score equals the limit exactly is called at every position in the image.
+func TestJudgeCallsDefectsExactlyAtALimit(t *testing.T) {
 	for _, c := range []struct {
 		scale, mm float64
 		px        int
@@ -18,17 +18,17 @@ func TestJudgeCallsWhatReachesALimitEverywhere(t *testing.T) {
 				Score: float64(float32(0.9)),
 				Box:   Box{X1: float64(x), Y1: 3, X2: float64(x + c.px), Y2: 3.5},
 			}
-			if got := r.Judge(seen(k)); got.Verdict != Fail {
+			if got := r.Judge(observationOf(k)); got.Verdict != Fail {
 				missed++
 			}
 			// As it comes back from a network that saw the image at 0.64 of its size, in float32.
 			k.Box.X1 = float64(float32(0.64*float64(x))) / 0.64
 			k.Box.X2 = float64(float32(0.64*float64(x+c.px))) / 0.64
-			if got := r.Judge(seen(k)); got.Verdict != Fail {
+			if got := r.Judge(observationOf(k)); got.Verdict != Fail {
 				missed++
 			}
 			k.Box.X2 -= 0.01
-			if got := r.Judge(seen(k)); got.Verdict != Pass {
+			if got := r.Judge(observationOf(k)); got.Verdict != Pass {
 				small++
 			}
 		}
@@ -46,14 +46,16 @@ func TestJudgeCallsWhatReachesALimitEverywhere(t *testing.T) {
 	}
 	r := boardRecipe()
 	r.Classes["scratch"] = ClassRule{ReviewAt: 0.3, RejectAt: 0.9}
-	if got := r.Judge(seen(Candidate{Class: "scratch", Score: 0.8999, Box: Box{X2: 9, Y2: 9}})); got.Verdict != Review {
+	if got := r.Judge(
+		observationOf(Candidate{Class: "scratch", Score: 0.8999, Box: Box{X2: 9, Y2: 9}}),
+	); got.Verdict != Review {
 		t.Errorf("a score of 0.8999 where 0.9 rejects: got %v, want REVIEW", got.Verdict)
 	}
 }
 
 func TestJudgeCallsNothingAgainstAWrongTemplate(t *testing.T) {
 	r := boardRecipe()
-	o := seen(at("short", 0.9, 10, 10, 30, 30), at("short", 0.9, 50, 50, 70, 70))
+	o := observationOf(at("short", 0.9, 10, 10, 30, 30), at("short", 0.9, 50, 50, 70, 70))
 	r.MaxDefects = 1
 	if got := r.Judge(o); got.Verdict != Fail {
 		t.Errorf("the right template: got %+v, want FAIL", got)

@@ -10,7 +10,7 @@ import (
 
 func milder(a, b Verdict) bool { return b.StricterThan(a) }
 
-func TestJudgeNeverPassesWhatIsBroken(t *testing.T) {
+func TestJudgeNeverPassesInvalidOutput(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := genRecipe().Draw(t, "recipe")
 		o := genObservation().Draw(t, "observation")
@@ -88,7 +88,7 @@ func TestJudgeIsMonotonicInScoreAndCandidates(t *testing.T) {
 	})
 }
 
-func TestJudgeDoesNotDependOnOrderOrCut(t *testing.T) {
+func TestJudgeDoesNotDependOnOrderOrTruncation(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := genRecipe().Draw(t, "recipe")
 		o := genObservation().Draw(t, "observation")

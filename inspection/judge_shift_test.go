@@ -14,7 +14,7 @@ func aligningRecipe(regions ...Region) *Recipe {
 
 // shifted observes a part that lies dx, dy px from its template, with a defect at b on the template.
 func shifted(b Box, dx, dy float64) Observation {
-	o := seen(at("short", 0.9, b.X1+dx, b.Y1+dy, b.X2+dx, b.Y2+dy))
+	o := observationOf(at("short", 0.9, b.X1+dx, b.Y1+dy, b.X2+dx, b.Y2+dy))
 	o.Facts.Aligned = true
 	o.Facts.ShiftX = dx + 0.3
 	o.Facts.ShiftY = dy - 0.3
@@ -46,7 +46,7 @@ func TestRegionsMoveWithThePart(t *testing.T) {
 	}
 }
 
-func TestARegionAtTheEdgeGoesOnBeyondTheTemplate(t *testing.T) {
+func TestRegionAtBorderExtendsBeyondTemplate(t *testing.T) {
 	beyond := shifted(Box{-15, 100, -5, 110}, 20, 0)
 	if got := aligningRecipe(Region{Polygon: square(0, 0, 640, 640)}).Judge(beyond); got.Verdict != Fail {
 		t.Errorf("everything is included: got %s, want FAIL", got.Verdict)
@@ -56,7 +56,7 @@ func TestARegionAtTheEdgeGoesOnBeyondTheTemplate(t *testing.T) {
 	}
 }
 
-func TestTheUnitsOfAPanelMoveWithIt(t *testing.T) {
+func TestUnitRegionsMoveWithThePanel(t *testing.T) {
 	r := aligningRecipe(
 		Region{Unit: "1", Polygon: square(0, 0, 200, 200)},
 		Region{Unit: "2", Polygon: square(200, 0, 400, 200)},
@@ -72,7 +72,7 @@ func TestTheUnitsOfAPanelMoveWithIt(t *testing.T) {
 	}
 }
 
-func TestAMovingRegionMustCoverABlindSpotAtEveryShift(t *testing.T) {
+func TestExcludesRequiresCoverageAtEveryShift(t *testing.T) {
 	frame := Size{640, 640}
 	blind := Box{0, 100, 200, 200}
 	if aligningRecipe(Region{Exclude: true, Polygon: square(0, 100, 200, 200)}).Excludes(frame, blind) {

@@ -31,7 +31,7 @@ func boardRecipe() *Recipe {
 	}
 }
 
-func seen(cs ...Candidate) Observation {
+func observationOf(cs ...Candidate) Observation {
 	return Observation{
 		Completed:  true,
 		View:       "top",
@@ -49,7 +49,7 @@ func at(class string, score float64, b ...float64) Candidate {
 
 func TestJudgeVerdict(t *testing.T) {
 	facts := func(change func(*ImageFacts), cs ...Candidate) Observation {
-		o := seen(cs...)
+		o := observationOf(cs...)
 		change(o.Facts)
 		return o
 	}
@@ -84,7 +84,7 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"not completed, whatever was seen",
 			boardRecipe(),
-			Observation{Facts: seen().Facts, Candidates: []Candidate{at("short", 0.9)}},
+			Observation{Facts: observationOf().Facts, Candidates: []Candidate{at("short", 0.9)}},
 			Undetermined,
 			SourceRule,
 			ReasonModelOutput,
@@ -120,7 +120,7 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"score is NaN",
 			boardRecipe(),
-			seen(at("short", nan)),
+			observationOf(at("short", nan)),
 			Undetermined,
 			SourceRule,
 			ReasonModelOutput,
@@ -129,7 +129,7 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"score is infinite",
 			boardRecipe(),
-			seen(at("dust", inf)),
+			observationOf(at("dust", inf)),
 			Undetermined,
 			SourceRule,
 			ReasonModelOutput,
@@ -138,7 +138,7 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"score above 1",
 			boardRecipe(),
-			seen(at("short", 1.01)),
+			observationOf(at("short", 1.01)),
 			Undetermined,
 			SourceRule,
 			ReasonModelOutput,
@@ -147,7 +147,7 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"score below 0",
 			boardRecipe(),
-			seen(at("short", -0.01)),
+			observationOf(at("short", -0.01)),
 			Undetermined,
 			SourceRule,
 			ReasonModelOutput,
@@ -156,7 +156,7 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"box is NaN",
 			boardRecipe(),
-			seen(at("short", 0.2, 0, nan, 5, 5)),
+			observationOf(at("short", 0.2, 0, nan, 5, 5)),
 			Undetermined,
 			SourceRule,
 			ReasonModelOutput,
@@ -165,7 +165,7 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"box is inverted",
 			boardRecipe(),
-			seen(at("short", 0.2, 5, 0, 4, 9)),
+			observationOf(at("short", 0.2, 5, 0, 4, 9)),
 			Undetermined,
 			SourceRule,
 			ReasonModelOutput,
@@ -174,33 +174,57 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"a bad candidate beside a rejectable one",
 			boardRecipe(),
-			seen(at("short", nan), at("short", 0.9)),
+			observationOf(at("short", nan), at("short", 0.9)),
 			Fail,
 			SourceRule,
 			ReasonDefect,
 			"not finite",
 		},
 
-		{"clean", boardRecipe(), seen(), Pass, SourceModel, ReasonNone, ""},
-		{"below review_at", boardRecipe(), seen(at("short", 0.29)), Pass, SourceModel, ReasonNone, ""},
-		{"at review_at", boardRecipe(), seen(at("short", 0.3)), Review, SourceModel, ReasonDefect, "short"},
-		{"below reject_at", boardRecipe(), seen(at("short", 0.59)), Review, SourceModel, ReasonDefect, "short"},
-		{"at reject_at", boardRecipe(), seen(at("short", 0.6)), Fail, SourceModel, ReasonDefect, "asks for FAIL"},
-		{"ignored class", boardRecipe(), seen(at("dust", 1)), Pass, SourceModel, ReasonNone, ""},
+		{"clean", boardRecipe(), observationOf(), Pass, SourceModel, ReasonNone, ""},
+		{"below review_at", boardRecipe(), observationOf(at("short", 0.29)), Pass, SourceModel, ReasonNone, ""},
+		{"at review_at", boardRecipe(), observationOf(at("short", 0.3)), Review, SourceModel, ReasonDefect, "short"},
+		{
+			"below reject_at",
+			boardRecipe(),
+			observationOf(at("short", 0.59)),
+			Review,
+			SourceModel,
+			ReasonDefect,
+			"short",
+		},
+		{
+			"at reject_at",
+			boardRecipe(),
+			observationOf(at("short", 0.6)),
+			Fail,
+			SourceModel,
+			ReasonDefect,
+			"asks for FAIL",
+		},
+		{"ignored class", boardRecipe(), observationOf(at("dust", 1)), Pass, SourceModel, ReasonNone, ""},
 		{
 			"unknown class",
 			boardRecipe(),
-			seen(at("alien", 0.1)),
+			observationOf(at("alien", 0.1)),
 			Undetermined,
 			SourceRule,
 			ReasonUnknownClass,
 			`"alien"`,
 		},
-		{"unknown class below report_at", boardRecipe(), seen(at("alien", 0.09)), Pass, SourceModel, ReasonNone, ""},
+		{
+			"unknown class below report_at",
+			boardRecipe(),
+			observationOf(at("alien", 0.09)),
+			Pass,
+			SourceModel,
+			ReasonNone,
+			"",
+		},
 		{
 			"unknown class beside a review",
 			boardRecipe(),
-			seen(at("alien", 0.5), at("short", 0.4)),
+			observationOf(at("alien", 0.5), at("short", 0.4)),
 			Undetermined,
 			SourceRule,
 			ReasonUnknownClass,
@@ -209,7 +233,7 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"unknown class beside a reject",
 			boardRecipe(),
-			seen(at("alien", 0.5), at("short", 0.9)),
+			observationOf(at("alien", 0.5), at("short", 0.9)),
 			Fail,
 			SourceRule,
 			ReasonDefect,
@@ -218,7 +242,7 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"threshold is NaN",
 			&Recipe{Classes: map[string]ClassRule{"*": {ReviewAt: nan, RejectAt: nan}}},
-			seen(at("short", 0.01)),
+			observationOf(at("short", 0.01)),
 			Fail,
 			SourceModel,
 			ReasonDefect,
@@ -228,17 +252,25 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"too dark",
 			limits(ImageLimits{MinMean: ptr(130)}),
-			seen(),
+			observationOf(),
 			Undetermined,
 			SourceRule,
 			ReasonImageLimits,
 			"mean 120.00 is below min_mean 130",
 		},
-		{"just bright enough", limits(ImageLimits{MinMean: ptr(120)}), seen(), Pass, SourceModel, ReasonNone, ""},
+		{
+			"just bright enough",
+			limits(ImageLimits{MinMean: ptr(120)}),
+			observationOf(),
+			Pass,
+			SourceModel,
+			ReasonNone,
+			"",
+		},
 		{
 			"too bright",
 			limits(ImageLimits{MaxMean: ptr(119)}),
-			seen(),
+			observationOf(),
 			Undetermined,
 			SourceRule,
 			ReasonImageLimits,
@@ -247,7 +279,7 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"flat",
 			limits(ImageLimits{MinContrast: ptr(51)}),
-			seen(),
+			observationOf(),
 			Undetermined,
 			SourceRule,
 			ReasonImageLimits,
@@ -256,7 +288,7 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"blurred",
 			limits(ImageLimits{MinSharpness: ptr(301)}),
-			seen(),
+			observationOf(),
 			Undetermined,
 			SourceRule,
 			ReasonImageLimits,
@@ -265,7 +297,7 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"limit is NaN",
 			limits(ImageLimits{MinSharpness: ptr(nan)}),
-			seen(),
+			observationOf(),
 			Undetermined,
 			SourceRule,
 			ReasonImageLimits,
@@ -292,7 +324,7 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"too dark with a rejectable defect",
 			limits(ImageLimits{MinMean: ptr(130)}),
-			seen(at("short", 0.9)),
+			observationOf(at("short", 0.9)),
 			Fail,
 			SourceRule,
 			ReasonDefect,
@@ -301,7 +333,7 @@ func TestJudgeVerdict(t *testing.T) {
 		{
 			"too dark with a defect to review",
 			limits(ImageLimits{MinMean: ptr(130)}),
-			seen(at("short", 0.4)),
+			observationOf(at("short", 0.4)),
 			Undetermined,
 			SourceRule,
 			ReasonImageLimits,
@@ -318,7 +350,7 @@ func TestJudgeVerdict(t *testing.T) {
 			f.ShiftX = 4
 			f.ShiftY = -4
 		}), Undetermined, SourceRule, ReasonAlignment, "max_shift_px is 5"},
-		{"not aligned", aligned, seen(), Undetermined, SourceRule, ReasonAlignment, "could not be measured"},
+		{"not aligned", aligned, observationOf(), Undetermined, SourceRule, ReasonAlignment, "could not be measured"},
 		{
 			"shift is of no interest",
 			boardRecipe(),
@@ -406,7 +438,7 @@ func TestJudgeCounts(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			got := r.Judge(seen(tt.seen...))
+			got := r.Judge(observationOf(tt.seen...))
 			if got.Verdict != tt.verdict || got.Reason != tt.reason || !strings.Contains(got.Detail, tt.detail) {
 				t.Errorf(
 					"got %v %q %q, want %v %q and a detail with %q",
@@ -440,7 +472,7 @@ func TestJudgeSizes(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			o := seen(at(tt.class, 0.9, tt.box...))
+			o := observationOf(at(tt.class, 0.9, tt.box...))
 			o.View = tt.view
 			got := r.Judge(o)
 			if got.Verdict != tt.want {
@@ -544,7 +576,7 @@ func TestJudgeRegions(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			o := seen(at("short", 0.9, tt.box...))
+			o := observationOf(at("short", 0.9, tt.box...))
 			o.View = tt.view
 			got := r.Judge(o)
 			want := Pass
@@ -569,10 +601,10 @@ func TestJudgeRegions(t *testing.T) {
 	}
 }
 
-func TestJudgeDefectOrderAndCut(t *testing.T) {
+func TestJudgeDefectOrderAndTruncation(t *testing.T) {
 	r := boardRecipe()
 	r.MaxCandidates = 2
-	got := r.Judge(seen(
+	got := r.Judge(observationOf(
 		at("short", 0.2), at("scratch", 0.9), at("dust", 0.8), at("short", 0.05), at("short", 0.7),
 		at("short", 0.25), at("short", 0.95), at("scratch", 0.35), at("dust", 0.15),
 	))
@@ -600,7 +632,7 @@ func TestJudgeLongListOfRefusals(t *testing.T) {
 	for i := range cs {
 		cs[i] = at("short", math.NaN())
 	}
-	got := boardRecipe().Judge(seen(cs...))
+	got := boardRecipe().Judge(observationOf(cs...))
 	if got.Verdict != Undetermined || !strings.Contains(got.Detail, "and 4995 more refusals") ||
 		len(got.Detail) > 1000 {
 		t.Errorf("got %v with a detail of %d bytes: %q", got.Verdict, len(got.Detail), got.Detail)

@@ -3,7 +3,7 @@ package inspection
 import "testing"
 
 func TestLightingIsNotedAndChangesNoVerdict(t *testing.T) {
-	for _, o := range []Observation{seen(), seen(at("short", 0.9, 10, 10, 30, 30))} {
+	for _, o := range []Observation{observationOf(), observationOf(at("short", 0.9, 10, 10, 30, 30))} {
 		plain := boardRecipe().Judge(o)
 		o.Lighting = "darker"
 		got := boardRecipe().Judge(o)

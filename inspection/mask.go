@@ -40,7 +40,7 @@ func EncodeMask(width, height, x, y, w, h int, bits []bool) *Mask {
 	return &Mask{
 		Width:  width,
 		Height: height,
-		Counts: e.counts(width * height),
+		Counts: e.finish(width * height),
 	}
 }
 
@@ -48,8 +48,8 @@ func EncodeMask(width, height, x, y, w, h int, bits []bool) *Mask {
 const (
 	rleDataBits = 5
 	rleDataMask = 0x1f
-	rleSignBit = 0x10
-	rleMoreBit = 0x20
+	rleSignBit  = 0x10
+	rleMoreBit  = 0x20
 	rleMaxBytes = 7 // of one run length
 )
 
@@ -100,7 +100,7 @@ func (e *rleEncoder) flush() {
 }
 
 // finish completes a mask of size pixels and returns its counts string.
-func (e *rleEncoder) counts(size int) string {
+func (e *rleEncoder) finish(size int) string {
 	e.flush()
 	if size > e.written || e.n == 0 {
 		e.write(size - e.written)

@@ -44,7 +44,7 @@ func TestMaskAsPycocotools(t *testing.T) {
 	}
 }
 
-// TestMaskRoundTrip lays a window anywhere about a frame, partly outside too, and wants its pixels back.
+// TestMaskRoundTrip encodes and decodes a window at any position, also partly outside the frame.
 func TestMaskRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		width := rapid.IntRange(1, 60).Draw(t, "width")
@@ -97,7 +97,7 @@ func TestMaskDecodeRefuses(t *testing.T) {
 	}
 }
 
-// FuzzMaskDecode: whatever is decoded says the same when it is encoded and decoded again.
+// FuzzMaskDecode checks that a decoded mask survives another encode and decode.
 func FuzzMaskDecode(f *testing.F) {
 	f.Add(uint8(3), uint8(1), "3")
 	f.Add(uint8(9), uint8(9), "a1b2")

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestNamesAreKeptAsTheyCanBeRead(t *testing.T) {
+func TestCleanNameKeepsNamesReadable(t *testing.T) {
 	tests := []struct{ name, sent, want string }{
 		{"plain", "SN-0001", "SN-0001"},
 		{"line end of a scanner", "SN-0001\r\n", "SN-0001"},
@@ -35,14 +35,14 @@ func TestNamesAreKeptAsTheyCanBeRead(t *testing.T) {
 	}
 }
 
-func TestNamesThatWouldBreakTextAreRefused(t *testing.T) {
+func TestValidNameRefusesUnsafeCharacters(t *testing.T) {
 	for _, s := range []string{"a\nb", "a\u0085b", "a\u2028b", "a\u202eb", "a\u2066b", "a\x7f"} {
 		wantError(t, ValidName("lot", s), ErrInvalid, "lot \"a")
 	}
 	wantError(t, ValidName("lot", strings.Repeat("批", MaxName/3+1)), ErrInvalid, "at most 256")
 }
 
-// What a query is asked with passes through CleanName once more than what it looks for.
+// Query values pass through CleanName once more than the stored values that they must match.
 func TestCleanNameIsIdempotent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := rapid.String().Draw(t, "name")

@@ -12,35 +12,37 @@ type Orientation uint8
 // The values of the tag, named for the transform that makes the stored image upright.
 const (
 	flipHorizontal Orientation = 2
-	rotate180 Orientation = 3
-	flipVertical Orientation = 4
-	transpose Orientation = 5
-	rotate90 Orientation = 6 // clockwise
-	transverse Orientation = 7
-	rotate270 Orientation = 8
+	rotate180      Orientation = 3
+	flipVertical   Orientation = 4
+	transpose      Orientation = 5
+	rotate90       Orientation = 6 // clockwise
+	transverse     Orientation = 7
+	rotate270      Orientation = 8
 )
 
 // JPEG markers, from ITU-T T.81, table B.1.
 const (
 	jpegMarkerPrefix = 0xFF
-	jpegTemporary = 0x01
+	jpegTemporary    = 0x01
 	jpegFirstRestart = 0xD0
 	jpegStartOfImage = 0xD8
-	jpegEndOfImage = 0xD9
-	jpegStartOfScan = 0xDA
-	jpegApp1 = 0xE1 // holds Exif data
+	jpegEndOfImage   = 0xD9
+	jpegStartOfScan  = 0xDA
+	jpegApp1         = 0xE1 // holds Exif data
 )
 
 const (
-	pngChunkOverhead = 12 // bytes of length, type and CRC
-	tiffHeaderSize = 8
-	tiffEntrySize = 12 // bytes of tag, type, count and value
+	pngChunkOverhead   = 12 // bytes of length, type and CRC
+	tiffHeaderSize     = 8
+	tiffEntrySize      = 12 // bytes of tag, type, count and value
 	tiffOrientationTag = 274
-	tiffTypeShort = 3
+	tiffTypeShort      = 3
 )
 
 // NeedsTransform reports whether the stored pixels must be moved.
-func (o Orientation) NeedsTransform() bool { return o >= flipHorizontal && o <= rotate270 }
+func (o Orientation) NeedsTransform() bool {
+	return o >= flipHorizontal && o <= rotate270
+}
 
 // Size returns the upright image's size for the stored one's, and the other way round.
 func (o Orientation) Size(width, height int) (int, int) {

@@ -4,7 +4,7 @@ import "slices"
 
 // SuppressAcrossClasses is cross-class non-maximum suppression. It drops each item whose IoU with an earlier kept item
 // of another class exceeds limit. A limit of 0 keeps all. all must be sorted by priority, and is modified in place.
-func OnePerPlace[T any](all []T, limit float64, classAndBox func(T) (class string, box Box)) []T {
+func SuppressAcrossClasses[T any](all []T, limit float64, classAndBox func(T) (class string, box Box)) []T {
 	if limit <= 0 {
 		return all
 	}

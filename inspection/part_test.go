@@ -19,7 +19,7 @@ func genFrames() *rapid.Generator[[]ViewTally] {
 	}), 0, 6)
 }
 
-func joined(spec PartSpec, frames []ViewTally) *Part {
+func partFromFrames(spec PartSpec, frames []ViewTally) *Part {
 	p := &Part{}
 	for _, f := range frames {
 		p.Add(spec, f.View, f.Verdict())
@@ -31,7 +31,7 @@ func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		spec := PartSpec{Views: rapid.SampledFrom([][]string{nil, {"top"}, {"top", "bottom"}}).Draw(t, "spec")}
 		frames := genFrames().Draw(t, "frames")
-		p := joined(spec, frames)
+		p := partFromFrames(spec, frames)
 		all := []Verdict{}
 		missing := slices.Clone(spec.Views)
 		for _, f := range frames {
@@ -50,7 +50,7 @@ func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 		if len(frames) > 0 && !slices.Equal(p.Missing(), missing) && len(p.Missing())+len(missing) > 0 {
 			t.Fatalf("missing %v, want %v", p.Missing(), missing)
 		}
-		if other := joined(
+		if other := partFromFrames(
 			spec,
 			rapid.Permutation(frames).Draw(t, "order"),
 		); other.Verdict != p.Verdict ||
@@ -67,7 +67,7 @@ func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 		frames[i] = ViewTally{View: was.View}
 		frames[i].Frames[to] = 1
 		p.Change(was.View, was.Verdict(), was.View, to)
-		if want := joined(
+		if want := partFromFrames(
 			spec,
 			frames,
 		); p.Verdict != want.Verdict || p.Complete != want.Complete ||
@@ -77,7 +77,7 @@ func TestPartHasItsStrictestFramesVerdict(t *testing.T) {
 	})
 }
 
-func TestMoreViewsThanTheLimit(t *testing.T) {
+func TestPartBoundsItsViews(t *testing.T) {
 	p := &Part{}
 	for i := range 2 * maxPartViews {
 		p.Add(PartSpec{Views: []string{"top"}}, string(rune('一'+i)), Pass)
@@ -93,8 +93,8 @@ func TestMoreViewsThanTheLimit(t *testing.T) {
 	}
 }
 
-// Nothing but a complete run of good frames that no other replaced may pass, and what is asked besides never makes a
-// yes of a no.
+// Only a complete, unreplaced run of PASS frames may pass. Additional conditions never turn a refusal into a
+// pass.
 func TestMayPassAcceptsOnlyGoodParts(t *testing.T) {
 	if (InterlockResult{}).Yes || MayPass(nil, InterlockConditions{}).Yes ||
 		MayPass(&Part{}, InterlockConditions{}).Yes {
@@ -113,7 +113,7 @@ func TestMayPassAcceptsOnlyGoodParts(t *testing.T) {
 				frames[i].Frames = [4]int{Pass: 1}
 			}
 		}
-		p := joined(spec, frames)
+		p := partFromFrames(spec, frames)
 		p.Recipe = "a"
 		p.OtherRecipe = name.Draw(t, "other")
 		p.First = at("first")

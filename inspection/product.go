@@ -35,21 +35,21 @@ func (o LearningOutcome) Proposed() bool {
 
 // LearningReport describes one attempt to learn from operator decisions.
 type LearningReport struct {
-	Outcome    LearningOutcome `yaml:"outcome"`
-	Base       string          `yaml:"base"`      // the version that was active
-	Version    string          `yaml:"version"`   // the new one; empty unless it is proposed
-	Operators  []string        `yaml:"operators"` // whose decisions were added
-	Added      FrameCounts     `yaml:"added"`     // to the training images
+	Outcome   LearningOutcome `yaml:"outcome"`
+	Base      string          `yaml:"base"`      // the version that was active
+	Version   string          `yaml:"version"`   // the new one; empty unless it is proposed
+	Operators []string        `yaml:"operators"` // whose decisions were added
+	Added     FrameCounts     `yaml:"added"`     // to the training images
 	// training images removed because their decision was withdrawn or contradicted
-	Retracted  int             `yaml:"retracted"`
-	Disputed   int             `yaml:"disputed"`  // frames not used: a decision on the same part contradicts them
-	Unusable   int             `yaml:"unusable"`  // frames not used: the image is gone, or no model could judge it
-	HeldOut    FrameCounts     `yaml:"held_out"`  // decided frames of parts that neither version was trained on
-	Confirmed  int             `yaml:"confirmed"` // all defective frames that were judged, held out or not
-	Passed     int             `yaml:"passed"`    // sampled frames that passed and were never reviewed
-	Active     VersionScore    `yaml:"active"`
-	Candidate  VersionScore    `yaml:"candidate"`
-	LostFrames []ResultID      `yaml:"lost,omitempty"` // defective frames that only the candidate passes
+	Retracted  int          `yaml:"retracted"`
+	Disputed   int          `yaml:"disputed"`  // frames not used: a decision on the same part contradicts them
+	Unusable   int          `yaml:"unusable"`  // frames not used: the image is gone, or no model could judge it
+	HeldOut    FrameCounts  `yaml:"held_out"`  // decided frames of parts that neither version was trained on
+	Confirmed  int          `yaml:"confirmed"` // all defective frames that were judged, held out or not
+	Passed     int          `yaml:"passed"`    // sampled frames that passed and were never reviewed
+	Active     VersionScore `yaml:"active"`
+	Candidate  VersionScore `yaml:"candidate"`
+	LostFrames []ResultID   `yaml:"lost,omitempty"` // defective frames that only the candidate passes
 	// Outliers are added frames that were learned as good although they are unlike most training images.
 	Outliers []ResultID `yaml:"outliers,omitempty"`
 }

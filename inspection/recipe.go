@@ -109,10 +109,10 @@ type Tiling struct {
 // Region is a polygon in pixels of the original frame. With alignment it is in pixels of the template, and moves with
 // the part.
 type Region struct {
-	Name    string
-	View    string // empty: every view
+	Name string
+	View string // empty: every view
 	// true: defects entirely inside are not called; false: only defects that touch an include region are called
-	Exclude bool  
+	Exclude bool
 	Unit    string // the unit of a multi-unit part (a board of a panel) that the region covers
 	Polygon []Point
 }

@@ -13,7 +13,7 @@ const (
 	RetestSpacing = 10 * time.Second
 	// MaxStandingFindings bounds Part.Inherited, and the runs with standing findings that are loaded for one update of
 	// a serial. Findings beyond the limit remain standing.
-	MaxOpenFindings = 32
+	MaxStandingFindings = 32
 	// maxRepairs bounds Part.Repairs. A new run inherits at most half as many, to leave room for its own.
 	maxRepairs = 32
 )
@@ -61,9 +61,9 @@ type Rework struct {
 	Findings []ViewFinding `json:"findings,omitempty"` // of its own frames, cleared ones included
 	// Inherited are the standing findings of the serial's other runs, the strictest first. They count in Part.Verdict.
 	// A run keeps those that it had when it was replaced.
-	Inherited []OpenFinding `json:"inherited,omitempty"`
-	Cleared   []Clearance   `json:"cleared,omitempty"` // the runs whose findings this one cleared
-	Repairs   []Repair      `json:"repairs,omitempty"` // of the serial at the station so far, the oldest first
+	Inherited []StandingFinding `json:"inherited,omitempty"`
+	Cleared   []Clearance       `json:"cleared,omitempty"` // the runs whose findings this one cleared
+	Repairs   []Repair          `json:"repairs,omitempty"` // of the serial at the station so far, the oldest first
 }
 
 // Clearance names a run whose finding was cleared by another run.
@@ -181,7 +181,7 @@ func (policy RetestPolicy) Apply(runs []*Part) {
 			}
 			for _, run := range runs {
 				if f.ClearedBy == 0 && run != old {
-					policy.try(run, old, f)
+					policy.applyRetest(run, old, f)
 				}
 			}
 		}
@@ -195,11 +195,12 @@ func (p *Part) clearedBy(run *Part) bool {
 }
 
 // applyRetest counts run as a retest of a standing finding of old, and clears the finding if the policy allows it.
-func (policy RetestPolicy) try(run, old *Part, f *ViewFinding) {
+func (policy RetestPolicy) applyRetest(run, old *Part, f *ViewFinding) {
 	counted := slices.ContainsFunc(f.Retests, func(r Retest) bool {
 		return r.Run == run.Number
 	})
-	if !counted && len(f.Retests) < policy.MaxRetests && run.Order.Latest > old.Order.Latest && run.shows(old, f) {
+	if !counted && len(f.Retests) < policy.MaxRetests && run.Order.Latest > old.Order.Latest &&
+		run.coversFinding(old, f) {
 		f.Retests = append(f.Retests, Retest{Run: run.Number, Taken: run.Order.Latest})
 	}
 	if !policy.clears(run, old, f) {
@@ -216,7 +217,7 @@ func (policy RetestPolicy) clears(run, old *Part, f *ViewFinding) bool {
 	if f.Kind == FindingHeld || run.OwnVerdict() != Pass || run.SerialInDoubt {
 		return false
 	}
-	if !run.shows(old, f) || !run.Supersedes(old) {
+	if !run.coversFinding(old, f) || !run.Supersedes(old) {
 		return false
 	}
 	if f.repairedBefore(run) {
@@ -242,7 +243,7 @@ func (f *ViewFinding) repairedBefore(run *Part) bool {
 }
 
 // coversFinding reports whether the run has an image with the view and recipe of old's finding.
-func (p *Part) shows(old *Part, f *ViewFinding) bool {
+func (p *Part) coversFinding(old *Part, f *ViewFinding) bool {
 	if !old.Order.HasView(f.View) && f.Kind != FindingCalled {
 		// an operator rejected a gap, which has no image: any image counts
 		return len(p.Order.Sources) > 0
@@ -252,19 +253,19 @@ func (p *Part) shows(old *Part, f *ViewFinding) bool {
 
 // Inherit sets Inherited from the serial's runs, which may include p, and updates the verdict.
 func (p *Part) Inherit(runs []*Part) {
-	var standing []OpenFinding
+	var standing []StandingFinding
 	for _, other := range runs {
 		if other != p {
-			standing = append(standing, other.ownOpenFindings()...)
+			standing = append(standing, other.ownStandingFindings()...)
 		}
 	}
-	slices.SortStableFunc(standing, func(a, b OpenFinding) int {
+	slices.SortStableFunc(standing, func(a, b StandingFinding) int {
 		return cmp.Or(
 			cmp.Compare(b.Verdict.rank(), a.Verdict.rank()),
 			cmp.Compare(b.Kind, a.Kind),
 			cmp.Compare(b.Run, a.Run),
 		)
 	})
-	p.Inherited = standing[:min(len(standing), MaxOpenFindings)]
+	p.Inherited = standing[:min(len(standing), MaxStandingFindings)]
 	p.recompute()
 }

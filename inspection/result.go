@@ -96,7 +96,7 @@ func (d Drop) KeyOf(seq uint64) FrameKey {
 }
 
 // Contains reports whether a frame is in d's range.
-func (d Drop) Holds(key FrameKey) bool {
+func (d Drop) Contains(key FrameKey) bool {
 	return d.First <= key.Seq && key.Seq <= d.Last && key == d.KeyOf(key.Seq)
 }
 

@@ -41,7 +41,7 @@ func TestJudgeAnotherSize(t *testing.T) {
 			false, 100, Undetermined,
 			[]string{"is for 640 x 480 px"},
 		},
-		{"any, in so many words", map[string]Size{"*": {}}, "top", Size{320, 240}, false, 400, Fail, nil},
+		{"explicitly any", map[string]Size{"*": {}}, "top", Size{320, 240}, false, 400, Fail, nil},
 		{"not stated", nil, "top", Size{320, 240}, false, 100, Undetermined, []string{"320 x 240 px", "regions, px_per_mm", "write image: {size: [320, 240]}"}},
 		{"not stated, a defect beside the label", nil, "top", Size{320, 240}, false, 400, Fail, nil},
 		{
@@ -55,7 +55,7 @@ func TestJudgeAnotherSize(t *testing.T) {
 		{"not stated, the template's", nil, "top", Size{320, 240}, true, 400, Fail, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			o := seen(at("short", 0.9, tt.x, 100, tt.x+20, 110))
+			o := observationOf(at("short", 0.9, tt.x, 100, tt.x+20, 110))
 			o.View = tt.view
 			o.Compared = tt.compared
 			o.Facts.Width = tt.has.Width

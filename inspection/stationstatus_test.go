@@ -16,7 +16,7 @@ func TestStationStatus(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*Station)
 		cause  StopCause
-		says   string
+		reason string
 		unused bool
 	}{
 		"both cameras work": {change: func(*Station) {}},
@@ -66,8 +66,9 @@ func TestStationStatus(t *testing.T) {
 			},
 		}
 		c.change(&s)
-		if got := s.Status(); got.Cause != c.cause || !strings.Contains(got.Reason, c.says) || got.Unused != c.unused {
-			t.Errorf("%s: got %+v, want cause %q with %q, unused %v", name, got, c.cause, c.says, c.unused)
+		if got := s.Status(); got.Cause != c.cause || !strings.Contains(got.Reason, c.reason) ||
+			got.Unused != c.unused {
+			t.Errorf("%s: got %+v, want cause %q with %q, unused %v", name, got, c.cause, c.reason, c.unused)
 		}
 	}
 }

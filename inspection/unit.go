@@ -32,17 +32,17 @@ func (r *Recipe) UnitsMayPass(p *Part, conditions InterlockConditions, frames []
 	whole := MayPass(p, conditions)
 	separable := (whole.Refusal == RefusalVerdict || whole.Refusal == RefusalIncomplete) &&
 		p.InDoubt == "" && len(p.Inherited) == 0 &&
-		len(frames) == p.Frames() && !slices.ContainsFunc(frames, r.judgedByAnother)
+		len(frames) == p.Frames() && !slices.ContainsFunc(frames, r.judgedByOtherRevision)
 	var all []UnitResult
 	for _, unit := range r.Units() {
 		u := UnitResult{Unit: unit}
 		clean := !slices.ContainsFunc(p.Missing(), func(view string) bool {
-			return r.concerns(view, unit)
+			return r.affectsUnit(view, unit)
 		})
 		seen := false
 		for _, f := range frames {
-			if r.concerns(f.Frame.View, unit) {
-				seen = seen || r.shows(f.Frame.View, unit)
+			if r.affectsUnit(f.Frame.View, unit) {
+				seen = seen || r.showsUnit(f.Frame.View, unit)
 				clean = clean && r.unitVerdict(f, unit) == Pass
 				u.Classes = append(u.Classes, r.unitClasses(f, unit)...)
 			}
@@ -55,19 +55,19 @@ func (r *Recipe) UnitsMayPass(p *Part, conditions InterlockConditions, frames []
 	return all
 }
 
-func (r *Recipe) judgedByAnother(f Result) bool {
+func (r *Recipe) judgedByOtherRevision(f Result) bool {
 	return slices.ContainsFunc(f.Judgements, func(j Judgement) bool {
 		return j.Role != RoleShadow && j.Recipe.Digest != "" && j.Recipe.Digest != r.Digest
 	})
 }
 
 // affectsUnit reports whether a fault in a view can count against a unit: the view is not dedicated to another unit.
-func (r *Recipe) concerns(view, unit string) bool {
+func (r *Recipe) affectsUnit(view, unit string) bool {
 	own, ok := r.ViewUnits[view]
-	return !ok || own == unit || r.shows(view, unit)
+	return !ok || own == unit || r.showsUnit(view, unit)
 }
 
-func (r *Recipe) shows(view, unit string) bool {
+func (r *Recipe) showsUnit(view, unit string) bool {
 	return r.ViewUnits[view] == unit ||
 		slices.ContainsFunc(r.Regions, func(g Region) bool {
 			return g.Unit == unit && !g.Exclude && g.applies(view)
@@ -75,7 +75,7 @@ func (r *Recipe) shows(view, unit string) bool {
 }
 
 // inOtherUnitsOnly reports whether a box, in template coordinates, touches only regions of other units.
-func (r *Recipe) elsewhere(view, unit string, b Box) (other bool) {
+func (r *Recipe) inOtherUnitsOnly(view, unit string, b Box) (other bool) {
 	for _, g := range r.Regions {
 		if !g.Exclude && g.Unit != "" && g.applies(view) && g.touches(b) {
 			if g.Unit == unit {
@@ -92,7 +92,7 @@ func (r *Recipe) unitVerdict(f Result, unit string) Verdict {
 	ds := ActiveDispositions(f.Dispositions)
 	for i, j := range f.Judgements {
 		for _, d := range j.Defects {
-			if r.elsewhere(f.Frame.View, unit, j.Facts.inTemplate(d.Box)) {
+			if r.inOtherUnitsOnly(f.Frame.View, unit, j.Facts.toTemplate(d.Box)) {
 				ds = append(ds, Disposition{Kind: FalseCall, Judgement: i, DefectID: d.ID})
 			}
 		}

@@ -11,7 +11,7 @@ func TestUnitsMayPass(t *testing.T) {
 		{View: "top", Unit: "2", Polygon: square(200, 0, 400, 200)},
 		{View: "top", Name: "rail", Polygon: square(0, 300, 400, 400)},
 	}
-	inFirst := seen(at("short", 0.9))
+	inFirst := observationOf(at("short", 0.9))
 	truncated := inFirst
 	truncated.TruncationScore = 0.8
 	for name, c := range map[string]struct {
@@ -20,20 +20,20 @@ func TestUnitsMayPass(t *testing.T) {
 		change     func(*Part, []Result)
 		good       string
 	}{
-		"no defect":        {top: seen(), third: seen(), good: "123"},
-		"in a region":      {top: inFirst, third: seen(), good: "23"},
-		"in a view":        {top: seen(), third: inFirst, good: "12"},
-		"across two":       {top: seen(at("short", 0.9, 150, 10, 210, 20)), third: seen(), good: "3"},
-		"on the rail":      {top: seen(at("short", 0.9, 10, 310, 20, 320)), third: seen()},
-		"view missing":     {top: seen(), good: "12"},
-		"list truncated":   {top: truncated, third: seen()},
-		"confirmed":        {top: inFirst, third: seen(), ds: []Disposition{{Kind: RealDefect, DefectID: 1}}, good: "23"},
+		"no defect":        {top: observationOf(), third: observationOf(), good: "123"},
+		"in a region":      {top: inFirst, third: observationOf(), good: "23"},
+		"in a view":        {top: observationOf(), third: inFirst, good: "12"},
+		"across two":       {top: observationOf(at("short", 0.9, 150, 10, 210, 20)), third: observationOf(), good: "3"},
+		"on the rail":      {top: observationOf(at("short", 0.9, 10, 310, 20, 320)), third: observationOf()},
+		"view missing":     {top: observationOf(), good: "12"},
+		"list truncated":   {top: truncated, third: observationOf()},
+		"confirmed":        {top: inFirst, third: observationOf(), ds: []Disposition{{Kind: RealDefect, DefectID: 1}}, good: "23"},
 		"false call":       {top: inFirst, third: inFirst, ds: []Disposition{{Kind: FalseCall, DefectID: 1}}, good: "12"},
-		"judged bad":       {top: inFirst, third: seen(), ds: []Disposition{{Kind: JudgedBad}}},
-		"in doubt":         {top: inFirst, third: seen(), change: func(p *Part, _ []Result) { p.InDoubt = "x" }},
-		"restored":         {top: inFirst, third: seen(), change: func(p *Part, _ []Result) { p.Restored = true }},
-		"a frame unread":   {top: inFirst, third: seen(), change: func(p *Part, _ []Result) { p.Add(PartSpec{}, "top", Fail) }},
-		"another revision": {top: inFirst, third: seen(), change: func(_ *Part, f []Result) { f[0].Judgements[0].Recipe.Digest = "x" }},
+		"judged bad":       {top: inFirst, third: observationOf(), ds: []Disposition{{Kind: JudgedBad}}},
+		"in doubt":         {top: inFirst, third: observationOf(), change: func(p *Part, _ []Result) { p.InDoubt = "x" }},
+		"restored":         {top: inFirst, third: observationOf(), change: func(p *Part, _ []Result) { p.Restored = true }},
+		"a frame unread":   {top: inFirst, third: observationOf(), change: func(p *Part, _ []Result) { p.Add(PartSpec{}, "top", Fail) }},
+		"another revision": {top: inFirst, third: observationOf(), change: func(_ *Part, f []Result) { f[0].Judgements[0].Recipe.Digest = "x" }},
 	} {
 		var p Part
 		var frames []Result

@@ -36,7 +36,7 @@ func FromPart(p inspection.Part) *assayv1.Part {
 		OpenUntil:      FromTime(p.Until),
 		Number:         p.Number,
 		SerialInDoubt:  p.SerialInDoubt,
-		Standing:       mapSlice(p.OpenFindings(), fromStanding),
+		Standing:       mapSlice(p.StandingFindings(), fromStanding),
 		Repairs:        mapSlice(p.Repairs, fromRepair),
 		Retested:       p.Retested(),
 		Carrier:        p.Carrier,
@@ -49,7 +49,7 @@ var findingKinds = map[inspection.Finding]assayv1.FindingKind{
 	inspection.FindingHeld:   assayv1.FindingKind_FINDING_KIND_HELD,
 }
 
-func fromStanding(f inspection.OpenFinding) *assayv1.StandingFinding {
+func fromStanding(f inspection.StandingFinding) *assayv1.StandingFinding {
 	return &assayv1.StandingFinding{
 		PartId:   string(f.Part),
 		Run:      fromInt(f.Run),

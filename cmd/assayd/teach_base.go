@@ -40,7 +40,7 @@ func readBase(good string) (b baseVersion, _ error) {
 			}
 		}
 	}
-	_, b.defects, b.origins = teach.Kept(t.Images, files)
+	_, b.defects, b.origins = teach.BaseImages(t.Images, files)
 	b.training = models.Training{
 		Ignore:     t.Ignore,
 		FrameSize:  t.FrameSize,

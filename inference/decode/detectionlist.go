@@ -142,7 +142,7 @@ func (l *detectionList) finish() Answer {
 
 // nonMaxSuppression runs greedy per-class NMS in place on detections sorted by descending score. limit is the IoU
 // threshold; 0 disables it. With agnostic it also keeps and marks the survivors of class-agnostic NMS. Nothing is
-// dropped across classes, because the recipe may ignore the stronger class (see Observation.OnePerPlace).
+// dropped across classes, because the recipe may ignore the stronger class (see Observation.CrossClassIoU).
 func nonMaxSuppression(fs []detection, limit float64, agnostic bool) []detection {
 	if limit <= 0 {
 		return fs

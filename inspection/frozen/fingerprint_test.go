@@ -35,7 +35,7 @@ func fingerprint(format inspection.ImageFormat, data []byte) Fingerprint {
 	})
 }
 
-func TestAFingerprintIgnoresMetadataAndNoPixel(t *testing.T) {
+func TestFingerprintIgnoresMetadataButNotPixels(t *testing.T) {
 	jpegFile, pngFile := encoded(t, 0)
 	otherJPEG, otherPNG := encoded(t, 255)
 	const afterPNGHeader = 33

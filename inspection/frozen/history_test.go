@@ -6,7 +6,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestRepeatsAreSeenPerCamera(t *testing.T) {
+func TestHistoryDetectsRepeatsPerCamera(t *testing.T) {
 	r := newHistory(3)
 	key := func(camera, session string, seq uint64) inspection.FrameKey {
 		return inspection.FrameKey{Line: "l", Station: "s", Camera: camera, Session: session, Seq: seq}

@@ -67,7 +67,7 @@ func (d *recipeParser) class(n *yaml.Node, path string) inspection.ClassRule {
 		d.fail(o.at("min_size_mm"), o.name("min_size_mm"), "keep one of the two", "min_size_px is set as well")
 	}
 	if o.has("min_size_mm") {
-		d.needScale(o)
+		d.requireScale(o)
 	}
 	if label := o.fields["label"]; label != nil {
 		c.Labels = d.labels(d.object(label, o.name("label")))
@@ -120,7 +120,7 @@ func (d *recipeParser) thresholds(o object, c *inspection.ClassRule) {
 }
 
 // requireScale reports an error for each view that lacks the px_per_mm which min_size_mm needs.
-func (d *recipeParser) needScale(o object) {
+func (d *recipeParser) requireScale(o object) {
 	const remedy = "state px_per_mm, or use min_size_px"
 	if len(d.recipe.PxPerMM) == 0 {
 		d.fail(o.at("min_size_mm"), o.name("min_size_mm"), remedy, "the recipe states no px_per_mm")

@@ -32,28 +32,28 @@ func stampOf(path, folder string) stamp {
 	h := sha256.New()
 	add := func(info os.FileInfo, err error) {
 		if err != nil {
-			write(h, err.Error())
+			writeLengthPrefixed(h, err.Error())
 			return
 		}
-		write(h, fmt.Sprint(info.Name(), info.Size(), info.ModTime().UnixNano(), info.Mode()))
+		writeLengthPrefixed(h, fmt.Sprint(info.Name(), info.Size(), info.ModTime().UnixNano(), info.Mode()))
 	}
 	add(os.Stat(path))
 	if text, err := readYAML(path); err != nil {
-		write(h, err.Error())
+		writeLengthPrefixed(h, err.Error())
 	} else {
-		write(h, string(text)) // Nix, OSTree and image layers fix the mtime, so the content is hashed too
+		writeLengthPrefixed(h, string(text)) // Nix, OSTree and image layers fix the mtime, so the content is hashed too
 	}
 	if folder != "" {
 		root, images, err := openFolder(filepath.Dir(path), folder)
 		if err != nil {
-			write(h, err.Error())
+			writeLengthPrefixed(h, err.Error())
 		} else {
 			for _, p := range images {
-				write(h, p)
+				writeLengthPrefixed(h, p)
 				add(root.Stat(p))
 			}
 			if err := root.Close(); err != nil && !errors.Is(err, os.ErrClosed) {
-				write(h, err.Error())
+				writeLengthPrefixed(h, err.Error())
 			}
 		}
 	}
@@ -64,8 +64,9 @@ func stampOf(path, folder string) stamp {
 // several scans.
 const verifyBytesPerScan = 4 << 20
 
-// changed reports whether the content of a template differs from r. Successive calls check the templates round-robin.
-func (s *fileState) changed(r *inspection.Recipe) bool {
+// templatesChanged reports whether the content of a template differs from r. Successive calls check the templates
+// round-robin.
+func (s *fileState) templatesChanged(r *inspection.Recipe) bool {
 	templates := Templates(r)
 	for read, n := 0, 0; n < len(templates) && read < verifyBytesPerScan; n++ {
 		t := templates[s.nextTemplate%len(templates)]

@@ -263,7 +263,7 @@ func (f *Folder) stale(name string, state *fileState) bool {
 		return true
 	}
 	h, ok := f.lookup(state.name)
-	return ok && h.file == name && state.changed(h.recipe)
+	return ok && h.file == name && state.templatesChanged(h.recipe)
 }
 
 // activate makes a parsed recipe active unless it equals the active one.

@@ -53,7 +53,7 @@ func (m *memoryRevisions) Import(
 	return len(revisions) + 1, nil
 }
 
-// folderFixture matches evidenceer under test, its store and its log.
+// folderFixture is a Folder under test, with its store and its log.
 type folderFixture struct {
 	*testing.T
 	dir    string
@@ -186,7 +186,7 @@ func touch(t *testing.T, path string) {
 	}
 }
 
-func TestFolderReadsAgainWhatItReadAtOnce(t *testing.T) {
+func TestFolderRereadsFilesAfterFirstScan(t *testing.T) {
 	b := newFolderFixture(t)
 	b.put("a.yaml", named("ay", "max_defects: 3"))
 	path := filepath.Join(b.dir, "a.yaml")
@@ -209,7 +209,7 @@ func TestFolderReadsAgainWhatItReadAtOnce(t *testing.T) {
 	b.scan("a.yaml ay@3")
 }
 
-func TestFolderKeepsTheOldWhenAFileBreaks(t *testing.T) {
+func TestFolderKeepsRevisionWhenFileIsInvalid(t *testing.T) {
 	b := newFolderFixture(t)
 	b.put("a.yaml", named("ay"))
 	b.put("b.yaml", "name: [")
@@ -285,7 +285,7 @@ func TestFolderKeepsARemovedRecipe(t *testing.T) {
 	b.status("renamed.yaml ay@1 removed", "renamed.yaml ay2@1")
 }
 
-func TestFolderRefusesANameOfAnotherFile(t *testing.T) {
+func TestFolderRefusesDuplicateRecipeName(t *testing.T) {
 	b := newFolderFixture(t)
 	b.put("a.yaml", named("ay"))
 	b.put("b.yaml", named("ay", "max_defects: 3"))
@@ -393,8 +393,8 @@ func TestFolderWatch(t *testing.T) {
 	})
 }
 
-// TestFolderTakesAChangeThatKeepsSizeAndTime: Nix, OSTree and image layers give every file one date.
-func TestFolderTakesAChangeThatKeepsSizeAndTime(t *testing.T) {
+// TestFolderDetectsChangeWithSameSizeAndTime: Nix, OSTree and image layers give every file one date.
+func TestFolderDetectsChangeWithSameSizeAndTime(t *testing.T) {
 	b := newFolderFixture(t)
 	fixed := time.Unix(1, 0)
 	put := func(name, content string) {

@@ -244,7 +244,7 @@ func (d *recipeParser) viewUnits() {
 	o := d.object(n, "view_units")
 	d.recipe.ViewUnits = map[string]string{}
 	for _, view := range o.keys {
-		d.knownView(o.at(view), o.name(view), view)
+		d.checkView(o.at(view), o.name(view), view)
 		if o.require(view, "name the unit that the view shows") {
 			d.recipe.ViewUnits[view] = o.text(view)
 		}
@@ -253,7 +253,7 @@ func (d *recipeParser) viewUnits() {
 
 // checkView reports an error for a view that is not in the recipe's list. A typo would otherwise disable its settings
 // silently.
-func (d *recipeParser) knownView(n *yaml.Node, field, view string) {
+func (d *recipeParser) checkView(n *yaml.Node, field, view string) {
 	if len(d.recipe.Views) == 0 {
 		return
 	}
@@ -281,7 +281,7 @@ func (d *recipeParser) scale() {
 	d.recipe.PxPerMM = map[string]float64{}
 	for _, view := range o.keys {
 		if view != "*" {
-			d.knownView(o.at(view), o.name(view), view)
+			d.checkView(o.at(view), o.name(view), view)
 		}
 		d.recipe.PxPerMM[view] = o.number(view, lowest, highest, 1)
 	}
@@ -304,7 +304,7 @@ func (d *recipeParser) regions() {
 			seen[g.Name] = true
 		}
 		if g.View != "" {
-			d.knownView(o.at("view"), o.name("view"), g.View)
+			d.checkView(o.at("view"), o.name("view"), g.View)
 		}
 		if o.require("kind", "write include or exclude") {
 			g.Exclude = o.choice("kind", "include", "exclude") == "exclude"

@@ -45,7 +45,7 @@ fallback: FAIL
 keep: {pass: 1/20}
 `
 
-// image is a template of n different bytes that begin as a PNG does.
+// testTemplate returns a template with a PNG signature; n varies its content.
 func testTemplate(key string, n int) inspection.Template {
 	data := append([]byte("\x89PNG\r\n\x1a\n"), make([]byte, n)...)
 	return inspection.Template{Key: key, Format: inspection.FormatPNG, Data: data}
@@ -557,7 +557,7 @@ func TestDigest(t *testing.T) {
 		}
 		seen[d] = name
 	}
-	// A revision's digest stands in every store: it may not change with the program. Computed by another program.
+	// Digests are stored, so they must never change. The expected value was computed independently.
 	if got, want := parse(minimal), "c77e6e84b522f2463a4262c89febd7e4bc973248f7426c6cbecfa183be2957ce"; got != want {
 		t.Errorf("minimal recipe: got %s, want %s", got, want)
 	}

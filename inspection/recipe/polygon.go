@@ -26,7 +26,7 @@ func polygonProblem(ps []inspection.Point) string {
 			if i == 0 && j == n-1 {
 				continue // the first and last edges are adjacent
 			}
-			if segmentsMeet(a, b, ps[j], ps[(j+1)%n]) {
+			if segmentsIntersect(a, b, ps[j], ps[(j+1)%n]) {
 				return "its edges cross or touch each other"
 			}
 		}
@@ -44,17 +44,17 @@ func area(ps []inspection.Point) (sum float64) {
 }
 
 // cross returns the cross product (b-a) x (c-a). Its sign is the orientation of the three points; 0 is collinear.
-func turn(a, b, c inspection.Point) float64 {
+func cross(a, b, c inspection.Point) float64 {
 	return (b.X-a.X)*(c.Y-a.Y) - (b.Y-a.Y)*(c.X-a.X)
 }
 
 // segmentsIntersect reports whether ab and cd share a point, by a bounding-box test and orientation tests.
-func segmentsMeet(a, b, c, d inspection.Point) bool {
+func segmentsIntersect(a, b, c, d inspection.Point) bool {
 	if max(a.X, b.X) < min(c.X, d.X) || max(c.X, d.X) < min(a.X, b.X) ||
 		max(a.Y, b.Y) < min(c.Y, d.Y) || max(c.Y, d.Y) < min(a.Y, b.Y) {
 		return false
 	}
-	return !sameSide(turn(a, b, c), turn(a, b, d)) && !sameSide(turn(c, d, a), turn(c, d, b))
+	return !sameSide(cross(a, b, c), cross(a, b, d)) && !sameSide(cross(c, d, a), cross(c, d, b))
 }
 
 func sameSide(s, t float64) bool { return s > 0 && t > 0 || s < 0 && t < 0 }

@@ -19,7 +19,7 @@ func (d *recipeParser) sizes(n *yaml.Node) map[string]inspection.Size {
 	out := map[string]inspection.Size{}
 	for _, view := range o.keys {
 		if view != "*" {
-			d.knownView(o.at(view), o.name(view), view)
+			d.checkView(o.at(view), o.name(view), view)
 		}
 		out[view] = d.size(o.at(view), o.name(view))
 	}

@@ -28,17 +28,17 @@ func Templates(r *inspection.Recipe) []inspection.Template {
 // encoding is unambiguous. templates must be sorted by key; their paths are not hashed.
 func digest(yaml []byte, templates []inspection.Template) string {
 	h := sha256.New()
-	write(h, "assay recipe 1")
-	write(h, string(yaml))
+	writeLengthPrefixed(h, "assay recipe 1")
+	writeLengthPrefixed(h, string(yaml))
 	for _, t := range templates {
-		write(h, t.Key)
-		write(h, t.Format.String())
-		write(h, t.Digest)
+		writeLengthPrefixed(h, t.Key)
+		writeLengthPrefixed(h, t.Format.String())
+		writeLengthPrefixed(h, t.Digest)
 	}
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-func write(h hash.Hash, s string) {
+func writeLengthPrefixed(h hash.Hash, s string) {
 	var n [8]byte
 	binary.BigEndian.PutUint64(n[:], uint64(len(s)))
 	h.Write(n[:])

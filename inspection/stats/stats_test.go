@@ -52,7 +52,7 @@ func TestLimitsMatchSciPy(t *testing.T) {
 	}
 }
 
-func TestCentreIsAllFailedOverAllParts(t *testing.T) {
+func TestPChartCentreIsOverallFailedShare(t *testing.T) {
 	r := Calendar{}.Report(Query{By: ByLot}, Sums{Rows: []Sum{
 		{Key: Key{Lot: "a"}, Parts: Parts{Verdicts: Verdicts{Pass: 900, Review: 80, Undetermined: 5, Fail: 5}}},
 		{Key: Key{Lot: "b"}, Parts: Parts{Verdicts: Verdicts{Pass: 5, Fail: 5}}},

@@ -19,8 +19,8 @@ const systemOperator = "assay"
 // Dispositions apply in recording order. One without a time gets the current time.
 //
 // A repeated disposition is ignored. Errors: ErrExists if a different disposition has the same id, ErrNotFound for an
-// unknown result, ErrInvalid for an invalid disposition or reference, ErrStale from inspection.Disposition.Admit, and
-// ErrRefused for "good" on an image that may show another part.
+// unknown result, ErrInvalid for an invalid disposition or reference, ErrStale from
+// inspection.Disposition.CheckConflict, and ErrRefused for "good" on an image that may show another part.
 func (s *Store) Dispose(
 	ctx context.Context,
 	id inspection.ResultID,
@@ -164,7 +164,7 @@ func (t *tx) addDispositions(
 		if len(r.Dispositions) == len(before) {
 			continue // a repeat is never stale
 		}
-		if err := d.Admit(revision, before); err != nil {
+		if err := d.CheckConflict(revision, before); err != nil {
 			return err // rolls the transaction back
 		}
 		if err := t.countDisposition(r, d); err != nil {

@@ -64,7 +64,7 @@ func (t *tx) readGaps(items []preparedEntry) error {
 func (t *tx) applyGap(it *preparedEntry, now time.Time) error {
 	var gap *inspection.Entry
 	for _, g := range t.gaps {
-		if g.Drop.Holds(it.Key) && (gap == nil || g.Drop.First < gap.Drop.First) {
+		if g.Drop.Contains(it.Key) && (gap == nil || g.Drop.First < gap.Drop.First) {
 			gap = g
 		}
 	}

@@ -166,7 +166,7 @@ func (p *partRow) changingColumns() ([]column, error) {
 		{"superseded_by", p.supersededBy},
 		{"serial_in_doubt", p.SerialInDoubt},
 		{"rework", rework},
-		{"standing", p.HasOpenFindings()},
+		{"standing", p.HasStandingFindings()},
 	}, nil
 }
 

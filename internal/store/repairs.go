@@ -69,7 +69,7 @@ func (t *tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, erro
 			return known.ID == r.ID
 		})
 	}
-	hasFinding := func(p *partRow) bool { return len(p.OpenFindings()) > 0 }
+	hasFinding := func(p *partRow) bool { return len(p.StandingFindings()) > 0 }
 	// A retry must not reach a station at which the part has failed since.
 	for _, concerned := range [...]func(*partRow) bool{hasRepair, hasFinding} {
 		if slices.ContainsFunc(runs, concerned) {
@@ -109,7 +109,7 @@ func (t *tx) addRepair(p *partRow, r inspection.Repair) error {
 }
 
 // runsWithFindings reads the further runs that inspection.RetestPolicy.Apply needs besides p and others. unread stands
-// for those beyond inspection.MaxOpenFindings, or is nil. A serial that never had a finding costs no query.
+// for those beyond inspection.MaxStandingFindings, or is nil. A serial that never had a finding costs no query.
 func (t *tx) runsWithFindings(p *partRow, others []*partRow) (runs []*partRow, unread *partRow, err error) {
 	if p.Carrier {
 		return nil, nil, nil
@@ -125,13 +125,13 @@ func (t *tx) runsWithFindings(p *partRow, others []*partRow) (runs []*partRow, u
 	}) {
 		from := t.dialect().indexed("parts p", "parts_standing") + hasStationSerial +
 			" AND p.standing = 1 ORDER BY p.n DESC LIMIT $4"
-		standing, err := selectParts(from, p.Serial, p.Line, p.Station, inspection.MaxOpenFindings+1).all(t.ctx, t)
+		standing, err := selectParts(from, p.Serial, p.Line, p.Station, inspection.MaxStandingFindings+1).all(t.ctx, t)
 		if err != nil {
 			return nil, nil, err
 		}
-		if len(standing) > inspection.MaxOpenFindings {
-			unread = standing[inspection.MaxOpenFindings]
-			standing = standing[:inspection.MaxOpenFindings]
+		if len(standing) > inspection.MaxStandingFindings {
+			unread = standing[inspection.MaxStandingFindings]
+			standing = standing[:inspection.MaxStandingFindings]
 		}
 		runs = slices.DeleteFunc(standing, func(r *partRow) bool {
 			return isKnown(r.n)

@@ -141,7 +141,7 @@ func TestAFindingStandsUntilItsRepair(t *testing.T) {
 			s.want(true, "one repair covers all")
 		},
 		"more FAILs than one change looks at": func(s *station) {
-			for range inspection.MaxOpenFindings + 5 {
+			for range inspection.MaxStandingFindings + 5 {
 				s.run("", bad)
 			}
 			s.repair()

@@ -12,7 +12,7 @@ import (
 // leftQueue reports whether a run's frames need no review any more: a later run of the same part has ended all that
 // was against it. Runs of a carrier, or of a serial in doubt, are different parts.
 func (p *partRow) leftQueue() bool {
-	return p.supersededBy != 0 && !p.HasOpenFindings() && !p.SerialInDoubt && !p.Carrier
+	return p.supersededBy != 0 && !p.HasStandingFindings() && !p.SerialInDoubt && !p.Carrier
 }
 
 // partLeftQueue is leftQueue in an UPDATE of results: 1 or 0.

@@ -45,7 +45,7 @@ func (m *Model) loadDefects(ctx context.Context, l *loader, images []DefectImage
 func (m *Model) loadDefect(l *loader, d DefectImage) (LearnedDefect, error) {
 	im, err := l.load(d.Image)
 	if err == nil {
-		err = l.claim(d.Name, im.resized)
+		err = l.checkDuplicate(d.Name, im.resized)
 	}
 	if err != nil {
 		return LearnedDefect{}, err

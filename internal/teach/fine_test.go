@@ -150,7 +150,7 @@ func TestTrainReportsUnusableDefects(t *testing.T) {
 	}
 }
 
-func TestADamagedBackboneIsRefused(t *testing.T) {
+func TestDamagedBackboneIsRefused(t *testing.T) {
 	file := taughttest.Backbone(t)
 	flipped := slices.Clone(file)
 	flipped[bytes.LastIndex(file, []byte("fc1.weight"))+100] ^= 1
@@ -177,7 +177,7 @@ func TestTrainingStopsAtTheNextImage(t *testing.T) {
 	}
 }
 
-func TestTheBankKeepsOneRarePatchAmongManyImages(t *testing.T) {
+func TestCoresetKeepsRarePatch(t *testing.T) {
 	f := features{rt: newRuntime(t), patches: 50, width: 2}
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 200 {

@@ -85,7 +85,7 @@ func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[Good
 			im, err = l.load(p.Image)
 		}
 		if err == nil {
-			err = l.claim(p.Name, im.resized)
+			err = l.checkDuplicate(p.Name, im.resized)
 		}
 		if errors.Is(err, inspection.ErrUnavailable) {
 			return set, err
@@ -112,10 +112,10 @@ func (m *Model) load(ctx context.Context, req Request) (trainingSet, error) {
 	}
 	defer w.Close()
 	l := &loader{
-		worker: w,
-		decoded:  imaging.NewImage(),
-		size:   m.Size,
-		names:  map[[sha256.Size]byte]string{},
+		worker:  w,
+		decoded: imaging.NewImage(),
+		size:    m.Size,
+		names:   map[[sha256.Size]byte]string{},
 	}
 	defer l.decoded.Close()
 	if err := m.loadDefects(ctx, l, req.Defects); err != nil {
@@ -126,10 +126,10 @@ func (m *Model) load(ctx context.Context, req Request) (trainingSet, error) {
 
 // loader resizes images as a node does for the model.
 type loader struct {
-	worker *imaging.Worker
-	decoded  *imaging.Image
-	size   taught.Size
-	names  map[[sha256.Size]byte]string // by the SHA-256 of their pixels, to detect duplicates
+	worker  *imaging.Worker
+	decoded *imaging.Image
+	size    taught.Size
+	names   map[[sha256.Size]byte]string // by the SHA-256 of their pixels, to detect duplicates
 }
 
 type loadedImage struct {
@@ -177,7 +177,7 @@ func (l *loader) load(im inspection.Image) (loadedImage, error) {
 }
 
 // checkDuplicate remembers an image, and returns an error if an identical one was loaded before.
-func (l *loader) claim(name string, im *image.NRGBA) error {
+func (l *loader) checkDuplicate(name string, im *image.NRGBA) error {
 	sum := sha256.Sum256(im.Pix)
 	if original, known := l.names[sum]; known {
 		return fmt.Errorf("the same image as %s", original)

@@ -74,7 +74,7 @@ func train(t *testing.T, inputImages []GoodImage) *Model {
 	return m
 }
 
-// One bad part among the good ones must not make all that are bad alike pass.
+// One defective image in the training set must not make similar defects pass.
 func TestTrainExcludesADefectiveImage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")

@@ -17,7 +17,7 @@ func TestAddedImagesDoNotRaiseTheThreshold(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		kept, _, _ := Kept(training.Images, files)
+		kept, _, _ := BaseImages(training.Images, files)
 		hard := cover(t, 50+i, kind)
 		m = must(trainSmall(t.Context(), Request{Good: readable(append(kept, hard))}))
 		if score := engineScore(t, m, hard); m.Threshold > first || score >= 0.5 {

@@ -78,7 +78,7 @@ func (m *Model) goldenSet(ctx context.Context, cfg Config, images []GoldenImage)
 
 // BaseImages returns a version's training images as input for the next Train, named by their paths. files holds the
 // version's files by path.
-func Kept(
+func BaseImages(
 	images []models.TrainingImage,
 	files map[string][]byte,
 ) (good []GoodImage, defects []DefectImage, origins map[string]models.TrainingImage) {

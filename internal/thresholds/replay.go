@@ -10,9 +10,9 @@ import (
 
 // replay applies the active recipe to recorded candidates.
 type replay struct {
-	recipe  *inspection.Recipe
-	permissive    inspection.Recipe // the recipe with thresholds of 0: it calls whatever regions and sizes allow
-	classes []string          // the keys that are not ignored, sorted
+	recipe     *inspection.Recipe
+	permissive inspection.Recipe // the recipe with thresholds of 0: it calls whatever regions and sizes allow
+	classes    []string          // the keys that are not ignored, sorted
 }
 
 func newReplay(recipe *inspection.Recipe) *replay {
@@ -140,7 +140,7 @@ func (f *frame) markEscape(key string, box inspection.Box) {
 		return c.decision == "" && (key == "" || c.key == key) && (anywhere || overlap(c.Box, box))
 	}); i >= 0 {
 		f.candidates[i].decision = inspection.Escape
-key = f.candidates[i].key
+		key = f.candidates[i].key
 	}
 	f.defective = append(f.defective, key)
 }

@@ -35,7 +35,7 @@ func (saveBlockedError) Unwrap() error   { return inspection.ErrRefused }
 func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (out inspection.ThresholdsSaved, err error) {
 	before, after, err := s.edit(ctx, c)
 	out.File = s.deps.Catalog.File(c.Recipe)
-	out.Lines = newLines(before, after)
+	out.Lines = changedLines(before, after)
 	if o, ok := errors.AsType[saveBlockedError](err); ok {
 		out.Lines = describe(c.To) + "\n"
 		out.Problems = []string{o.Error()}
@@ -47,11 +47,11 @@ func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (out i
 	if err := s.checkConfirmed(ctx, c); err != nil {
 		return out, err
 	}
-	nodes, offline, err := s.nodes(ctx, c.Recipe)
+	nodes, offline, err := s.targetNodes(ctx, c.Recipe)
 	if err != nil {
 		return out, err
 	}
-	if out.Problems, err = s.check(ctx, nodes, c); err != nil || len(out.Problems) > 0 {
+	if out.Problems, err = s.dryRun(ctx, nodes, c); err != nil || len(out.Problems) > 0 {
 		return out, err
 	}
 	if out.Problems = offline; c.DryRun {
@@ -75,7 +75,7 @@ func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (out i
 }
 
 // dryRun validates a change on all nodes without writing it.
-func (s *Service) check(
+func (s *Service) dryRun(
 	ctx context.Context,
 	nodes []string,
 	c inspection.ThresholdChange,
@@ -95,7 +95,7 @@ func (s *Service) check(
 }
 
 // targetNodes returns the nodes to write to, sorted, and a warning for each offline node.
-func (s *Service) nodes(ctx context.Context, name string) (nodes, offline []string, _ error) {
+func (s *Service) targetNodes(ctx context.Context, name string) (nodes, offline []string, _ error) {
 	nodes = []string{s.deps.Node}
 	if s.deps.Peers == nil {
 		return nodes, nil, nil
@@ -170,7 +170,7 @@ func (s *Service) Apply(ctx context.Context, c inspection.ThresholdChange) error
 	if err := staged.Commit(); err != nil {
 		return unwritable(file, err)
 	}
-	s.deps.Log.InfoContext(ctx, "thresholds were changed", "recipe", c.Recipe, "file", file, "change", record(c))
+	s.deps.Log.InfoContext(ctx, "thresholds were changed", "recipe", c.Recipe, "file", file, "change", auditLine(c))
 	return nil
 }
 
@@ -208,7 +208,7 @@ func (s *Service) edit(ctx context.Context, c inspection.ThresholdChange) (befor
 		return "", "", fmt.Errorf("%w: the scores that you saw are not those of %s@%s, which judges now: reload",
 			inspection.ErrRefused, active.Model.Name, active.Model.Version)
 	}
-	comment := fmt.Sprintf("%s%s (was %s)", historyMark, record(c), describe(thresholdsOf(active.Recipe, c.Class)))
+	comment := fmt.Sprintf("%s%s (was %s)", historyMark, auditLine(c), describe(thresholdsOf(active.Recipe, c.Class)))
 	edited, err := recipe.SetThresholds([]byte(before), c.Class, c.To, comment)
 	if errors.Is(err, recipe.ErrLayout) {
 		err = saveBlockedError(fmt.Sprintf("%v: give class %s these thresholds by hand", err, c.Class))
@@ -230,7 +230,7 @@ func (s *Service) waitUntilActive(ctx context.Context, c inspection.ThresholdCha
 }
 
 // auditLine formats a change's time, author, values and reason.
-func record(c inspection.ThresholdChange) string {
+func auditLine(c inspection.ThresholdChange) string {
 	to := describe(c.To)
 	if c.AcceptMissed {
 		to += ", accepting missed defects"
@@ -240,7 +240,7 @@ func record(c inspection.ThresholdChange) string {
 
 func hasChange(text string, c inspection.ThresholdChange) bool {
 	changes := history(text)
-	return len(changes) > 0 && strings.HasPrefix(changes[0], record(c)+" (was ")
+	return len(changes) > 0 && strings.HasPrefix(changes[0], auditLine(c)+" (was ")
 }
 
 func describe(t inspection.Thresholds) string {
@@ -272,7 +272,7 @@ func history(text string) (changes []string) {
 }
 
 // changedLines returns the lines from the first to the last changed one, and the new trailing history comment.
-func newLines(before, after string) string {
+func changedLines(before, after string) string {
 	split := func(text string) []string {
 		return strings.Split(strings.TrimSuffix(strings.ReplaceAll(text, "\r\n", "\n"), "\n"), "\n")
 	}

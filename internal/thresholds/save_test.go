@@ -38,7 +38,7 @@ func (s *Service) text() string { return string(must(os.ReadFile(s.path()))) }
 
 func withPair(t *testing.T, test func(*testing.T, pair)) {
 	synctest.Test(t, func(t *testing.T) {
-		l := new(line).revise("classes:\n  a: {review_at: 0.5} # mine")
+		l := new(fakeLine).revise("classes:\n  a: {review_at: 0.5} # mine")
 		r, _, _ := l.Resolve("")
 		start := func(name string) *Service {
 			s := New(Deps{
@@ -64,7 +64,7 @@ func withPair(t *testing.T, test func(*testing.T, pair)) {
 	})
 }
 
-const changedLines = "  a: {review_at: 0.5, reject_at: 0.6} # mine\n" +
+const wantChangedLines = "  a: {review_at: 0.5, reject_at: 0.6} # mine\n" +
 	"# thresholds: 2000-01-01T00:00:00Z 李娜 set a to {review_at: 0.5, reject_at: 0.6}: seen max_defects: " +
 	"1 (was {review_at: 0.5})\n"
 
@@ -72,7 +72,7 @@ func TestNodesMayShareADirectory(t *testing.T) {
 	withPair(t, func(t *testing.T, p pair) {
 		p.b.deps.RecipesDir = p.a.deps.RecipesDir
 		got := must(p.a.Save(t.Context(), p.change))
-		if len(got.Written) != 2 || got.Revision != 0 || !strings.HasSuffix(p.a.text(), "classes:\n"+changedLines) {
+		if len(got.Written) != 2 || got.Revision != 0 || !strings.HasSuffix(p.a.text(), "classes:\n"+wantChangedLines) {
 			t.Errorf("got %+v and\n%s", got, p.a.text())
 		}
 	})
@@ -116,7 +116,7 @@ func TestSaveWritesNothing(t *testing.T) {
 			c.prepare(&p)
 			got, err := p.a.Save(t.Context(), p.change)
 			if !errors.Is(err, c.err) || !strings.HasPrefix(strings.Join(got.Problems, ""), c.problem) ||
-				err == nil && got.Lines != changedLines {
+				err == nil && got.Lines != wantChangedLines {
 				t.Errorf("%s: got %+v, %v", what, got, err)
 			}
 			for _, s := range []*Service{p.a, p.b} {
@@ -133,7 +133,7 @@ func TestReviewAtStaysBelowAConfirmedDefect(t *testing.T) {
 	for name, c := range map[string]struct {
 		class    string
 		score    float64
-		said     inspection.Disposition
+		decision inspection.Disposition
 		reviewAt float64
 		refused  bool
 	}{
@@ -145,9 +145,9 @@ func TestReviewAtStaysBelowAConfirmedDefect(t *testing.T) {
 		"above another class":     {"b", 0.9, bad, 1, false},
 		"above one that's missed": {"a", 0.2, inspection.Disposition{Kind: inspection.Escape, Box: at("", 0, 0).Box}, 1, false},
 	} {
-		l := new(line).revise("classes:\n  a: {review_at: 0.5}\n  b: {review_at: 0.5}")
+		l := new(fakeLine).revise("classes:\n  a: {review_at: 0.5}\n  b: {review_at: 0.5}")
 		l.model = inspection.ModelRef{Name: "m", Digest: "1"}
-		l.add(l.judge(candidates{at(c.class, c.score, 0)}, c.said))
+		l.add(l.judge(candidates{at(c.class, c.score, 0)}, c.decision))
 		l.model.Digest = "2" // an activation empties the chart, but not the guard
 		s := New(Deps{RecipesDir: t.TempDir(), Catalog: l, Parts: l, Log: slog.New(slog.DiscardHandler)})
 		must(s, os.WriteFile(s.path(), []byte(l.texts[0]), 0o600))

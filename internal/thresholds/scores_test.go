@@ -21,14 +21,14 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// line is a catalog and a store in memory.
-type line struct {
+// fakeLine is a catalog and a store in memory.
+type fakeLine struct {
 	texts []string // by revision, from 1
 	model inspection.ModelRef
 	parts [][]inspection.Result
 }
 
-func (l *line) revise(format string, args ...any) *line {
+func (l *fakeLine) revise(format string, args ...any) *fakeLine {
 	l.texts = append(
 		l.texts,
 		"name: r\nmodel: m\nbudget: 1s\nimage: {size: [100, 100]}\n"+fmt.Sprintf(format, args...)+"\n",
@@ -36,7 +36,7 @@ func (l *line) revise(format string, args ...any) *line {
 	return l
 }
 
-func (l *line) Recipe(_ context.Context, _ string, revision int) (inspection.RecipeStatus, string, error) {
+func (l *fakeLine) Recipe(_ context.Context, _ string, revision int) (inspection.RecipeStatus, string, error) {
 	if revision == 0 {
 		revision = len(l.texts)
 	}
@@ -45,14 +45,14 @@ func (l *line) Recipe(_ context.Context, _ string, revision int) (inspection.Rec
 	return inspection.RecipeStatus{Recipe: r, Model: l.model, Ready: true}, l.texts[revision-1], nil
 }
 
-func (l *line) Resolve(string) (*inspection.Recipe, inspection.ModelRef, error) {
+func (l *fakeLine) Resolve(string) (*inspection.Recipe, inspection.ModelRef, error) {
 	st, _, err := l.Recipe(context.Background(), "", 0)
 	return st.Recipe, l.model, err
 }
 
-func (*line) File(string) string { return "r.yaml" }
+func (*fakeLine) File(string) string { return "r.yaml" }
 
-func (l *line) EachPart(
+func (l *fakeLine) EachPart(
 	_ context.Context,
 	_ inspection.PartQuery,
 	visit func(inspection.Part, []inspection.Result) bool,
@@ -65,7 +65,12 @@ func (l *line) EachPart(
 	return nil
 }
 
-func (l *line) DecidedResults(_ context.Context, _ string, v inspection.Verdict, _ int) ([]inspection.Result, error) {
+func (l *fakeLine) DecidedResults(
+	_ context.Context,
+	_ string,
+	v inspection.Verdict,
+	_ int,
+) ([]inspection.Result, error) {
 	return slices.DeleteFunc(slices.Concat(l.parts...), func(r inspection.Result) bool {
 		return len(r.Dispositions) == 0 || r.Effective.Verdict != v
 	}), nil
@@ -77,7 +82,7 @@ func at(class string, score, x float64) inspection.Candidate {
 	return inspection.Candidate{Class: class, Score: score, Box: inspection.Box{X1: x, X2: x + 5, Y2: 5}}
 }
 
-func (l *line) judge(found candidates, said ...inspection.Disposition) inspection.Result {
+func (l *fakeLine) judge(found candidates, decisions ...inspection.Disposition) inspection.Result {
 	r, _, _ := l.Resolve("")
 	facts := &inspection.ImageFacts{Width: 100, Height: 100}
 	ruling := r.Judge(inspection.Observation{Completed: true, Facts: facts, Candidates: found})
@@ -89,12 +94,16 @@ func (l *line) judge(found candidates, said ...inspection.Disposition) inspectio
 		Model:   l.model,
 		Recipe:  refOf(r),
 	}}
-	return inspection.Result{Judgements: js, Dispositions: said, Effective: inspection.Effective(js, nil, said)}
+	return inspection.Result{
+		Judgements:   js,
+		Dispositions: decisions,
+		Effective:    inspection.Effective(js, nil, decisions),
+	}
 }
 
-func (l *line) add(frames ...inspection.Result) { l.parts = append(l.parts, frames) }
+func (l *fakeLine) add(frames ...inspection.Result) { l.parts = append(l.parts, frames) }
 
-func (l *line) report(class string, last int) inspection.ScoreReport {
+func (l *fakeLine) report(class string, last int) inspection.ScoreReport {
 	return must(New(Deps{Parts: l, Catalog: l}).Scores(context.Background(), inspection.PartQuery{Limit: last}, class))
 }
 
@@ -112,10 +121,10 @@ max_defects: %d
 regions: [{name: x, kind: exclude, polygon: [[0, 0], [20, 0], [20, 20], [0, 20]]}]
 classes: {a: {review_at: 0.4, reject_at: 0.9, max_count: 2}, dust: {ignore: true}, "*": {review_at: %%g, reject_at: %%g, max_count: %d}}`,
 			n(0, 8), n(1, 4), n(1, 3))
-		l := new(line).revise(text, 0.5, 0.8)
+		l := new(fakeLine).revise(text, 0.5, 0.8)
 		review := n(1, 10)
 		to := inspection.Thresholds{ReviewAt: float64(review) / 10, RejectAt: float64(n(review, 10)) / 10}
-		next := new(line).revise(text, to.ReviewAt, to.RejectAt)
+		next := new(fakeLine).revise(text, to.ReviewAt, to.RejectAt)
 		want := inspection.Pass
 		var frames []inspection.Result
 		for range n(1, 2) {
@@ -138,7 +147,7 @@ classes: {a: {review_at: 0.4, reject_at: 0.9, max_count: 2}, dust: {ignore: true
 }
 
 func TestTruthAndDefectScore(t *testing.T) {
-	l := new(line).revise("classes: {a: {review_at: 0.5}, b: {review_at: 0.5}}")
+	l := new(fakeLine).revise("classes: {a: {review_at: 0.5}, b: {review_at: 0.5}}")
 	two := candidates{at("a", 0.9, 0), at("a", 0.6, 50)}
 	low := candidates{at("a", 0.4, 0), at("a", 0.3, 50)}
 	on := func(id int, kind inspection.DispositionKind) inspection.Disposition {
@@ -176,7 +185,7 @@ func TestTruthAndDefectScore(t *testing.T) {
 }
 
 func TestScoresCountsSkippedParts(t *testing.T) {
-	l := new(line).revise("classes: {a: {review_at: 0.5}}")
+	l := new(fakeLine).revise("classes: {a: {review_at: 0.5}}")
 	l.add(l.judge(nil))
 	l.model.Digest = "next"
 	l.add(l.revise("tiling: {size: [64, 64], overlap: 8}\nclasses: {a: {review_at: 0.5}}").judge(nil))
@@ -205,10 +214,10 @@ func TestProposal(t *testing.T) {
 		{"raised", "{0.57 0.68}", []float64{0.55}, many, nil},
 		{"an undecided part stays called", "{0.5 0.68}", []float64{0.55}, many, []float64{0.54}},
 	} {
-		l := new(line).revise("classes: {a: {review_at: 0.5}}")
-		add := func(scores []float64, said ...inspection.Disposition) {
+		l := new(fakeLine).revise("classes: {a: {review_at: 0.5}}")
+		add := func(scores []float64, decisions ...inspection.Disposition) {
 			for _, s := range scores {
-				l.add(l.judge(candidates{at("a", s, 0)}, said...))
+				l.add(l.judge(candidates{at("a", s, 0)}, decisions...))
 			}
 		}
 		add(c.good, good)

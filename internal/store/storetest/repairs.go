@@ -54,7 +54,7 @@ func repairs(t *testing.T, s Store) {
 		}))
 	}
 	before := latest(t, s, "S1", "A")
-	if standing := before.OpenFindings(); before.Verdict != inspection.Fail || len(standing) != 1 ||
+	if standing := before.StandingFindings(); before.Verdict != inspection.Fail || len(standing) != 1 ||
 		standing[0].Part != failed.Key.ID() {
 		t.Fatalf("without a repair: got %s with %+v, want the FAIL of run 1", before.Verdict, standing)
 	}

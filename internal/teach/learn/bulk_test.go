@@ -6,7 +6,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestBulkDecisionsAreNoLabels(t *testing.T) {
+func TestBulkDecisionsAreNotLabels(t *testing.T) {
 	for _, kinds := range [][]inspection.DispositionKind{{"judged_good"}, {"judged_bad"}, {"inconclusive", "judged_good"}, {"false_call", "judged_bad"}} {
 		r := decided("a", "", kinds...)
 		r.Dispositions[len(kinds)-1].Bulk = "b"

@@ -44,7 +44,7 @@ func compare(r *inspection.LearningReport, p *plan, c controlSet, active, candid
 	r.Confirmed, r.Active.Found, r.Candidate.Found = tally(p.confirmed, defective)
 	r.Unusable += len(unusable)
 	r.Passed, r.Active.PassedCalled, r.Candidate.PassedCalled = tally(c.passed, undecided)
-	r.LostFrames = lost(p.confirmed, active, candidate)
+	r.LostFrames = lostDefects(p.confirmed, active, candidate)
 	if r.Passed > 0 {
 		for _, s := range []*inspection.VersionScore{&r.Active, &r.Candidate} {
 			remain := 1.0
@@ -65,7 +65,7 @@ func oneIfCalled(c worker.Call) int {
 }
 
 // lostDefects returns the defective frames that only the candidate passes. Finding other defects does not compensate.
-func lost(confirmed []frame, active, candidate worker.Calls) (ids []inspection.ResultID) {
+func lostDefects(confirmed []frame, active, candidate worker.Calls) (ids []inspection.ResultID) {
 	for _, f := range confirmed {
 		if candidate[f.id] == worker.Passed && active[f.id] != worker.Passed {
 			ids = append(ids, f.id)

@@ -21,9 +21,9 @@ const (
 
 	// replacedWatchPeriod is how long a replaced version is still checked: parts that it passed may still be in the
 	// plant.
-	replacedFor = 7 * 24 * time.Hour
-	maxPassed   = 1000 // frames that are read for a warning
-	maxNamed    = 10   // images or parts listed in a warning
+	replacedWatchPeriod = 7 * 24 * time.Hour
+	maxPassed           = 1000 // frames that are read for a warning
+	maxListed           = 10   // images or parts listed in a warning
 )
 
 // Warnings names each version that learned an image as good whose decision was since withdrawn or contradicted, and the
@@ -71,7 +71,7 @@ func (s *Service) checkContradictions(ctx context.Context) error {
 // watchedVersion is a taught version with all recipes of its model.
 type watchedVersion struct {
 	product
-	inUse bool // false: it was replaced within replacedFor
+	inUse bool // false: it was replaced within replacedWatchPeriod
 }
 
 // watchedVersions returns the taught versions that a recipe uses, pinned ones too, and those that were replaced lately.
@@ -81,7 +81,7 @@ func (s *Service) watchedVersions() (watched []watchedVersion) {
 		recipes := map[string]*inspection.Recipe{}
 		inUse := map[string]bool{} // by version
 		for _, a := range s.deps.Models.History(name) {
-			if a.From != "" && time.Since(a.At) < replacedFor {
+			if a.From != "" && time.Since(a.At) < replacedWatchPeriod {
 				inUse[a.From] = false
 			}
 		}
@@ -154,8 +154,8 @@ func (s *Service) passedParts(
 
 // abbreviatedList joins the first names, and counts the others.
 func abbreviatedList(names []string) string {
-	if len(names) <= maxNamed {
+	if len(names) <= maxListed {
 		return strings.Join(names, ", ")
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxListed], ", "), len(names)-maxListed)
 }

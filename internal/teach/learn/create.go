@@ -49,7 +49,7 @@ func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out in
 	if err := errors.Join(validate(req), s.CanCreate()); err != nil {
 		return out, err
 	}
-	if err := s.checkFree(ctx, req.Name); err != nil {
+	if err := s.checkNameFree(ctx, req.Name); err != nil {
 		return out, err
 	}
 	trained, err := s.trainFirst(ctx, req)
@@ -107,7 +107,7 @@ func validate(req inspection.NewProduct) error {
 
 // checkNameFree returns ErrExists if a recipe or model uses the name. A model left by an interrupted Create does not
 // count.
-func (s *Service) checkFree(ctx context.Context, name string) error {
+func (s *Service) checkNameFree(ctx context.Context, name string) error {
 	_, err := os.Lstat(s.recipeFile(name))
 	taken := err == nil || slices.ContainsFunc(s.deps.Catalog.Recipes(), func(r inspection.RecipeStatus) bool {
 		return r.Recipe.Name == name || r.Recipe.Model.Name == name
@@ -221,7 +221,7 @@ func (s *Service) publish(
 	t worker.Trained,
 	text string,
 ) (ref inspection.ModelRef, _ error) {
-	if err := s.checkFree(ctx, req.Name); err != nil { // training took a while
+	if err := s.checkNameFree(ctx, req.Name); err != nil { // training took a while
 		return ref, err
 	}
 	staged, err := recipe.Stage(s.recipeFile(req.Name), []byte(text))

@@ -124,10 +124,10 @@ func distinct(names []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
-// parts groups result ids and part keys that belong to one physical part (union-find).
-type parts map[string]string
+// partGroups groups result ids and part keys that belong to one physical part (union-find).
+type partGroups map[string]string
 
-func (p parts) find(key string) string {
+func (p partGroups) find(key string) string {
 	for p[key] != "" {
 		key = p[key]
 	}
@@ -135,7 +135,7 @@ func (p parts) find(key string) string {
 }
 
 // join unites id with keys and returns the root of their group. Roots are stable only after all joins.
-func (p parts) join(id string, keys []string) string {
+func (p partGroups) join(id string, keys []string) string {
 	for _, key := range keys {
 		if a, b := p.find(id), p.find(key); a != b {
 			p[a] = b

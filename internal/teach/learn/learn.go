@@ -26,12 +26,12 @@ func (s *Service) Learn(ctx context.Context, name, by string) (inspection.Learni
 	if err != nil {
 		return inspection.LearningReport{}, err
 	}
-	c, err := s.try(ctx, r, taught.GradeOf(r.files[models.GraphFile]) == taught.Fine)
+	c, err := s.trainCandidate(ctx, r, taught.GradeOf(r.files[models.GraphFile]) == taught.Fine)
 	if err == nil && !c.report.Outcome.Proposed() && c.report.Added.Defective > 0 && c.report.Added.Good > 0 {
 		// Training on highly variable defects can make the model worse. Retry without them, so that false calls are
 		// still learned.
 		var withoutDefects candidate
-		if withoutDefects, err = s.try(ctx, r, false); withoutDefects.report.Outcome.Proposed() {
+		if withoutDefects, err = s.trainCandidate(ctx, r, false); withoutDefects.report.Outcome.Proposed() {
 			c = withoutDefects
 		}
 	}
@@ -39,7 +39,7 @@ func (s *Service) Learn(ctx context.Context, name, by string) (inspection.Learni
 		// A defective part that was learned as good must be removed, even if the new images make the model worse.
 		var retractionsOnly candidate
 		r.retractOnly = true
-		if retractionsOnly, err = s.try(ctx, r, false); retractionsOnly.report.Outcome.Proposed() {
+		if retractionsOnly, err = s.trainCandidate(ctx, r, false); retractionsOnly.report.Outcome.Proposed() {
 			c = retractionsOnly
 		}
 	}
@@ -104,7 +104,7 @@ type candidate struct {
 }
 
 // trainCandidate trains one candidate and compares it with the active version.
-func (s *Service) try(ctx context.Context, r round, learnDefects bool) (c candidate, err error) {
+func (s *Service) trainCandidate(ctx context.Context, r round, learnDefects bool) (c candidate, err error) {
 	p := newPlan(r.base, r.frames, learnDefects)
 	c.report = inspection.LearningReport{
 		Outcome:   inspection.OutcomeTooFew,
@@ -117,7 +117,7 @@ func (s *Service) try(ctx context.Context, r round, learnDefects bool) (c candid
 		return c, nil
 	}
 	if r.retractOnly {
-		p.kept = p.standing
+		p.kept = p.valid
 		p.add = nil
 	}
 	task := worker.TrainTask{BaseFiles: r.files, Base: r.base}
@@ -137,7 +137,7 @@ func (s *Service) try(ctx context.Context, r round, learnDefects bool) (c candid
 		count(&c.report.Added, f)
 		c.report.Operators = distinct(append(c.report.Operators, f.operators...))
 	}
-	sample, err := s.control(ctx, r.product, p)
+	sample, err := s.sampleControlSet(ctx, r.product, p)
 	if err != nil {
 		return c, err
 	}
@@ -181,7 +181,7 @@ func (s *Service) propose(ctx context.Context, r round, c *candidate, by string)
 	earlier := s.proposal(r.product)
 	c.report.Version = s.nextVersion(ctx, name)
 	c.Training.BaseDigest = r.model.Ref.Digest
-c.Training.Comparison = &c.report
+	c.Training.Comparison = &c.report
 	for _, f := range r.frames[max(len(r.frames)-maxConsidered, 0):] {
 		if f.label != undecided && !c.learned(f) {
 			c.Training.Considered = append(c.Training.Considered, f.id)

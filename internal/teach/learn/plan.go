@@ -17,7 +17,7 @@ const (
 
 // plan is a candidate's split into training and held-out frames, grouped by part: no part is in both.
 type plan struct {
-	standing  []models.TrainingImage // the base version's images that are not retracted
+	valid     []models.TrainingImage // the base version's images that are not retracted
 	kept      []models.TrainingImage // the valid images that are not evicted
 	add       []frame                // oldest first
 	heldOut   []frame
@@ -28,14 +28,14 @@ type plan struct {
 	fresh                         inspection.FrameCounts // decided frames that are new since the base version
 	retracted, disputed, unusable int
 
-	parts   parts
+	parts   partGroups
 	trained map[string]bool // by part: either version has an image of it
 }
 
 // newPlan splits frames, which are sorted oldest first. A training image of base whose frame is not among them was
 // deleted from the database; the image is kept.
 func newPlan(base models.Training, frames []frame, learnDefects bool) *plan {
-	p := &plan{parts: parts{}, trained: map[string]bool{}}
+	p := &plan{parts: partGroups{}, trained: map[string]bool{}}
 	for _, im := range base.Images {
 		p.partOfImage(im)
 	}
@@ -61,11 +61,11 @@ func newPlan(base models.Training, frames []frame, learnDefects bool) *plan {
 			}
 			continue
 		}
-		p.standing = append(p.standing, im)
+		p.valid = append(p.valid, im)
 		learned[im.Result] = true
 	}
-	p.split(p.admit(frames, suspect, learned), base.Considered, learnDefects)
-	p.bound(frames, base.Considered)
+	p.split(p.selectEligible(frames, suspect, learned), base.Considered, learnDefects)
+	p.applyLimits(frames, base.Considered)
 	return p
 }
 
@@ -84,7 +84,11 @@ func supports(f frame, im models.TrainingImage) bool {
 }
 
 // selectEligible returns the frames that may be trained on or held out, and counts the others.
-func (p *plan) admit(frames []frame, suspect map[string]bool, learned map[inspection.ResultID]bool) (out []frame) {
+func (p *plan) selectEligible(
+	frames []frame,
+	suspect map[string]bool,
+	learned map[inspection.ResultID]bool,
+) (out []frame) {
 	for _, f := range frames {
 		if f.label == defective && f.usable {
 			p.confirmed = append(p.confirmed, f)
@@ -136,7 +140,7 @@ func (p *plan) split(frames []frame, considered []inspection.ResultID, learnDefe
 
 // applyLimits caps the held-out and training sets. One round replaces at most half of the images from decisions. Old
 // and new images are evicted together by age, so that an evicted image cannot return and displace a newer one.
-func (p *plan) bound(frames []frame, considered []inspection.ResultID) {
+func (p *plan) applyLimits(frames []frame, considered []inspection.ResultID) {
 	p.heldOut = latest(p.heldOut, maxHeldOutGood, func(f frame) bool {
 		return f.label == good
 	})
@@ -152,7 +156,7 @@ func (p *plan) bound(frames []frame, considered []inspection.ResultID) {
 		kind := min(len(f.boxes), 1)
 		added[kind] = append(added[kind], f.id)
 	}
-	for _, im := range p.standing {
+	for _, im := range p.valid {
 		if kind := min(len(im.Defects), 1); len(im.Operators) > 0 {
 			old[kind] = append(old[kind], im.Result)
 		}
@@ -170,7 +174,7 @@ func (p *plan) bound(frames []frame, considered []inspection.ResultID) {
 	p.add = slices.DeleteFunc(p.add, func(f frame) bool {
 		return !slices.Contains(retained, f.id)
 	})
-	p.kept = slices.DeleteFunc(slices.Clone(p.standing), func(im models.TrainingImage) bool {
+	p.kept = slices.DeleteFunc(slices.Clone(p.valid), func(im models.TrainingImage) bool {
 		return len(im.Operators) > 0 && !slices.Contains(retained, im.Result)
 	})
 }

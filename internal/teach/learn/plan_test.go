@@ -129,7 +129,7 @@ func TestPlan(t *testing.T) {
 	}
 }
 
-func TestNoPartIsBothLearnedAndHeldOut(t *testing.T) {
+func TestPlanSplitsByPart(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var base models.Training
 		var frames []frame
@@ -154,7 +154,7 @@ func TestNoPartIsBothLearnedAndHeldOut(t *testing.T) {
 	})
 }
 
-func TestTheTrainingSetIsBounded(t *testing.T) {
+func TestPlanBoundsTrainingSet(t *testing.T) {
 	base := models.Training{Images: []models.TrainingImage{{File: "first"}}}
 	var frames []frame
 	for i := range 1000 {

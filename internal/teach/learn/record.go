@@ -58,7 +58,7 @@ func (s *Service) decisions(ctx context.Context, p product, t models.Training) (
 }
 
 // sampleControlSet samples the frames that the active version judged recently.
-func (s *Service) control(ctx context.Context, p product, pl *plan) (c controlSet, err error) {
+func (s *Service) sampleControlSet(ctx context.Context, p product, pl *plan) (c controlSet, err error) {
 	var passed []frame
 	all, called := 0, 0
 	for _, recipe := range slices.Sorted(maps.Keys(p.recipes)) {

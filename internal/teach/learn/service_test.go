@@ -163,7 +163,7 @@ func (c fakeCatalog) Activate(_ context.Context, a inspection.Activation) (inspe
 
 func (fakeCatalog) RemoveModel(context.Context, string, string) error { return nil }
 
-func TestHarmfulDecisionsDoNotHoldUpARetraction(t *testing.T) {
+func TestLearnRetractsDespiteHarmfulDecisions(t *testing.T) {
 	p := newServiceFixture(t)
 	p.decide("b1 b2", inspection.FalseCall)
 	p.decide("b3", inspection.RealDefect)
@@ -176,7 +176,7 @@ func TestHarmfulDecisionsDoNotHoldUpARetraction(t *testing.T) {
 	}
 }
 
-func TestActivationChecksAgain(t *testing.T) {
+func TestActivateRechecksProposal(t *testing.T) {
 	for name, tc := range map[string]struct {
 		peerRecipe string
 		frame      string // decided while the version is copied to the other node
@@ -209,7 +209,7 @@ func TestActivationChecksAgain(t *testing.T) {
 	}
 }
 
-func TestADisputeThatEndsInReviewRetractsThePart(t *testing.T) {
+func TestDisputeEndingInReviewRetractsPart(t *testing.T) {
 	p := newServiceFixture(t)
 	again := decided("a2", "a1", inspection.RealDefect, inspection.FalseCall, inspection.Inconclusive)
 	if again.Effective.Verdict != inspection.Review {
@@ -221,7 +221,7 @@ func TestADisputeThatEndsInReviewRetractsThePart(t *testing.T) {
 	}
 }
 
-func TestAProposalNamesItsOutliers(t *testing.T) {
+func TestProposalListsOutliers(t *testing.T) {
 	p := newServiceFixture(t)
 	p.decide("b1 b2 o1", inspection.FalseCall)
 	p.learn(inspection.OutcomeBetter)
@@ -232,7 +232,7 @@ func TestAProposalNamesItsOutliers(t *testing.T) {
 	}
 }
 
-func TestAContradictedTrainingImageIsAWarning(t *testing.T) {
+func TestContradictedTrainingImageRaisesWarning(t *testing.T) {
 	p := newServiceFixture(t)
 	p.decide("b1", inspection.RealDefect)
 	p.check(p.checkContradictions(t.Context()))

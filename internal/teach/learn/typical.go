@@ -83,7 +83,8 @@ func medoid(images []models.TrainingImage, read func(file string) ([]byte, error
 			}
 		}
 		if distance < minDistance {
-			best, minDistance = files[i], distance
+			best = files[i]
+			minDistance = distance
 		}
 	}
 	return best

@@ -170,7 +170,7 @@ func (s *Service) recheck(ctx context.Context, p product, m *models.Model, check
 	if err != nil {
 		return err
 	}
-	if ids := lost(passing, before, after); len(ids) > 0 {
+	if ids := lostDefects(passing, before, after); len(ids) > 0 {
 		return refusal(
 			"it passes %d confirmed defects that version %s finds, such as result %s: "+
 				"check those decisions, and learn again",

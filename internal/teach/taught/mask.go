@@ -15,7 +15,7 @@ const unmaskedInput = "frame"
 // Mask is [height, width] of the input: 0 for a pixel that the model sees as mid-grey, else 1. nil ignores nothing.
 type Mask []float32
 
-// NewMask ignores the input pixels that lie wholly within a box. Boxes are in px of the frame, and within it.
+// NewMask ignores the input pixels that are entirely within a box. Boxes are in px of the frame, and within it.
 func NewMask(s Size, frame inspection.Size, boxes []inspection.Box) Mask {
 	m := slices.Repeat(Mask{1}, s.Width*s.Height)
 	sx := float64(s.Width) / float64(frame.Width)

@@ -28,11 +28,17 @@ type Size struct{ Width, Height int }
 // ratio is clamped to 8:1.
 func SizeFor(ratio float64, side int) Size {
 	ratio = min(max(ratio, 1./8), 8)
-	best, minError := Size{}, math.Inf(1)
+	best := Size{}
+	minError := math.Inf(1)
 	for w := Stride; w <= 4*side; w += Stride {
 		h := max(int(float64(w)/ratio/Stride+0.5), 1) * Stride
-		if fitError := math.Abs(float64(w*h)/float64(side*side)-1) + math.Abs(float64(w)/float64(h)/ratio-1); fitError < minError {
-			best, minError = Size{w, h}, fitError
+		if fitError := math.Abs(
+			float64(w*h)/float64(side*side)-1,
+		) + math.Abs(
+			float64(w)/float64(h)/ratio-1,
+		); fitError < minError {
+			best = Size{w, h}
+			minError = fitError
 		}
 	}
 	return best

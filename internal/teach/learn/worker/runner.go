@@ -66,7 +66,7 @@ func (r Runner) Judge(ctx context.Context, t JudgeTask, images Source) (Calls, e
 	return out.Calls, err
 }
 
-var errEnded = fmt.Errorf(
+var errChildExited = fmt.Errorf(
 	"%w: the training process ended early: check the node's free memory, and try again",
 	inspection.ErrNotReady,
 )
@@ -80,7 +80,7 @@ func run(ctx context.Context, req request, images Source) (reply, error) {
 	cmd := exec.CommandContext(ctx, executable(), Argument) //nolint:gosec // this program
 	var stderr bytes.Buffer
 	cmd.Args[0] = os.Args[0]
-cmd.Stderr = &stderr
+	cmd.Stderr = &stderr
 	cmd.Env = append(os.Environ(), "TMPDIR="+temp, "GOMAXPROCS=1")
 	in, err := cmd.StdinPipe()
 	if err != nil {
@@ -99,7 +99,7 @@ cmd.Stderr = &stderr
 	switch {
 	case ctx.Err() != nil:
 		return reply{}, ctx.Err()
-	case errors.Is(err, errEnded):
+	case errors.Is(err, errChildExited):
 		return reply{}, fmt.Errorf("%w (%s %.300s)", err, cmd.ProcessState, stderr.Bytes())
 	case last.Invalid:
 		return reply{}, invalidError(last.Error)
@@ -115,7 +115,7 @@ func exchange(ctx context.Context, to io.Writer, from io.Reader, req request, im
 	for next := any(req); ; {
 		var r reply
 		if enc.Encode(next) != nil || dec.Decode(&r) != nil {
-			return reply{}, errEnded
+			return reply{}, errChildExited
 		}
 		if r.Done {
 			return r, nil

@@ -32,7 +32,7 @@ func screen(m *teach.Model, names []string, sizes map[string]inspection.Size) (o
 		resized = append(resized, p.Resized)
 	}
 	samePart := taught.NearDuplicateIndices(resized)
-	light := otherLight(resized)
+	light := lightingOutliers(resized)
 	for i, p := range m.Images {
 		im := inspection.ScreenedImage{
 			Name:      p.Name,
@@ -64,7 +64,7 @@ func screen(m *teach.Model, names []string, sizes map[string]inspection.Size) (o
 	return out
 }
 
-func otherLight(images []*image.NRGBA) []bool {
+func lightingOutliers(images []*image.NRGBA) []bool {
 	var brightness, colour []float64
 	for _, im := range images {
 		var mean [4]float64

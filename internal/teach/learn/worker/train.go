@@ -43,7 +43,7 @@ type Trained struct {
 }
 
 func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source) (out Trained, err error) {
-	kept, defects, origins := teach.Kept(t.Base.Images, t.BaseFiles)
+	kept, defects, origins := teach.BaseImages(t.Base.Images, t.BaseFiles)
 	req := teach.Request{
 		Defects: defects,
 		Ignore:  models.Boxes(t.Base.Ignore),

@@ -11,7 +11,7 @@ import (
 // If d states a revision, it must be the current one. d may then overrule anybody, because its author saw all recorded
 // dispositions. Without a revision, d may make the verdict stricter or change its author's own decisions, but may not
 // soften another operator's.
-func (d Disposition) Admit(revision uint64, recorded []Disposition) error {
+func (d Disposition) CheckConflict(revision uint64, recorded []Disposition) error {
 	if d.Revision != 0 {
 		if d.Revision == revision {
 			return nil

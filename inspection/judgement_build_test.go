@@ -15,7 +15,7 @@ func jobOf(r *Recipe) Job {
 
 func TestRulingJudgement(t *testing.T) {
 	r := boardRecipe()
-	o := seen(at("short", 0.9))
+	o := observationOf(at("short", 0.9))
 	o.Heatmap = &Heatmap{PNG: []byte("picture"), High: 0.9}
 	o.Candidates[0].Mask = &Mask{Width: 640, Height: 480, Counts: "counts"}
 	ruling := r.Judge(o)
