@@ -30,7 +30,7 @@ func NewCodec(maxMessage int) *Codec {
 	return &Codec{standard: encoding.GetCodecV2(proto.Name), maxMessage: maxMessage}
 }
 
-// Name is the standard codec's, so that both ends may have either.
+// Name is the standard codec's, so that each end may use either codec.
 func (c *Codec) Name() string { return proto.Name }
 
 // Marshal implements encoding.CodecV2.

@@ -16,7 +16,7 @@ func FromKey(k inspection.FrameKey) *assayv1.FrameKey {
 	}
 }
 
-// ToKey returns the frame key of a message; of nil the zero key, which no Validate accepts.
+// ToKey returns the frame key of a message; for nil the zero key, which is invalid.
 func ToKey(k *assayv1.FrameKey) inspection.FrameKey {
 	return inspection.FrameKey{
 		Line:    k.GetLine(),
@@ -37,8 +37,8 @@ func HelloKey(h *assayv1.Hello) inspection.FrameKey {
 	}
 }
 
-// FromFrame returns the header under which a frame travels. Its line, station, camera and session travel in Hello, its
-// bytes beside the header.
+// FromFrame returns the header of a frame. Line, station, camera and session are sent in Hello, and the image in its
+// own field.
 func FromFrame(f inspection.Frame) *assayv1.FrameHeader {
 	return &assayv1.FrameHeader{
 		Seq:         f.Key.Seq,

@@ -24,7 +24,7 @@ func FromJudgement(j inspection.Judgement) *assayv1.Judgement {
 	}
 }
 
-// ToJudgement returns the judgement in a message, and of nil the zero one, UNDETERMINED.
+// ToJudgement returns the judgement in a message, or an UNDETERMINED one for nil.
 func ToJudgement(j *assayv1.Judgement) inspection.Judgement {
 	return inspection.Judgement{
 		Role:    ToRole(j.GetRole()),
@@ -263,7 +263,7 @@ func ToTimings(t *assayv1.Timings) inspection.Timings {
 	}
 }
 
-// FromEffectiveVerdict returns the message for an effect.
+// FromEffectiveVerdict returns the message for an effective verdict.
 func FromEffectiveVerdict(e inspection.Effect) *assayv1.EffectiveVerdict {
 	return &assayv1.EffectiveVerdict{
 		Verdict: FromVerdict(e.Verdict),
@@ -272,7 +272,7 @@ func FromEffectiveVerdict(e inspection.Effect) *assayv1.EffectiveVerdict {
 	}
 }
 
-// ToEffectiveVerdict returns the effect in a message.
+// ToEffectiveVerdict returns the effective verdict in a message.
 func ToEffectiveVerdict(e *assayv1.EffectiveVerdict) inspection.Effect {
 	return inspection.Effect{
 		Verdict: ToVerdict(e.GetVerdict()),

@@ -9,9 +9,9 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Buffers are pooled in powers of two from 256 B to 64 MiB, the largest frame that a node takes by default: a frame
-// arrives in pieces of 16 KiB and is joined to one. gRPC's own pools clear every buffer that they hand out, which for a
-// large frame is one more walk over all of its bytes, and end at 1 MiB.
+// Buffers are pooled in size classes: powers of two from 256 B to 64 MiB, a node's default frame limit. gRPC's own
+// pools stop at 1 MiB and zero every buffer, which costs an extra pass over a large frame. The constants are exponents
+// of two.
 const (
 	smallestBuffer = 8
 	largestBuffer  = 26
@@ -22,7 +22,7 @@ type bufferPool struct {
 	tiers [largestBuffer - smallestBuffer + 1]sync.Pool // of *[]byte with a capacity of 1 << (smallestBuffer + i)
 }
 
-// tier returns the number of the smallest tier whose buffers hold n bytes; beyond the largest one there is none.
+// sizeClass returns the index of the smallest class that holds n bytes. It may be beyond the largest class.
 func tier(n int) int {
 	return max(bits.Len(uint(max(n, 1)-1)), smallestBuffer) - smallestBuffer
 }
@@ -42,7 +42,7 @@ func (p *bufferPool) Get(n int) *[]byte {
 	return &b
 }
 
-// Put implements mem.BufferPool. Only buffers of exactly a tier's capacity are kept.
+// Put implements mem.BufferPool. Only buffers of exactly a class's capacity are kept.
 func (p *bufferPool) Put(b *[]byte) {
 	c := cap(*b)
 	if t := tier(c); t < len(p.tiers) && c == 1<<(smallestBuffer+t) {

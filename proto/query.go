@@ -16,8 +16,8 @@ func ToQuery(r *assayv1.ListResultsRequest) (inspection.Query, error) {
 	return q, err
 }
 
-// ToFilter returns the query in a filter. Here a number that is not known is an error, ErrInvalid naming the field: a
-// zero in its place would quietly answer another question.
+// ToFilter returns the query in a filter. An unknown enum number is ErrInvalid naming the field, because replacing it
+// by zero would silently change the query.
 func ToFilter(f *assayv1.ResultFilter) (inspection.Query, error) {
 	q := inspection.Query{
 		Serial:       f.GetSerial(),

@@ -14,9 +14,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Upstream is an InspectRequest whose frame's image is held apart: in a pooled buffer, into which it was joined as it
-// arrived, or in the one from which it is to be sent. On the wire it is the plain protobuf message. Give it to SendMsg
-// and RecvMsg of a stream whose codec is a Codec.
+// Upstream is an InspectRequest whose image is held in a separate buffer, to avoid copies. On the wire it is the plain
+// protobuf message. Pass it to SendMsg and RecvMsg of a stream that uses a Codec.
 //
 // Sending: Msg.Frame.Image must be empty when Image is set. Image is only borrowed: the codec takes references of its
 // own and returns them when the bytes are on the wire. A nil or empty Image sends Msg as it is.
@@ -95,8 +94,8 @@ func (r releaser) Get(n int) *[]byte {
 }
 func (r releaser) Put(*[]byte) { r.image.Release() }
 
-// unmarshal reads the message out of the pieces in which it arrived. The image is what generated code would make of it:
-// the last one of a frame sent in several fields, none when another member of the oneof came after the frame.
+// unmarshal parses a message from its fragments. It follows protobuf's merge rules: the last image field wins, and a
+// later member of the oneof discards the image.
 func (u *Upstream) unmarshal(data mem.BufferSlice, pool *bufferPool) error {
 	c := wireReader{data: data, remaining: data.Len()}
 	var (
@@ -138,8 +137,8 @@ func (u *Upstream) unmarshal(data mem.BufferSlice, pool *bufferPool) error {
 	return nil
 }
 
-// readFrame reads a Frame field after its tag: everything but images is appended to rest, the last image's place goes
-// to image.
+// readFrame reads a Frame field after its tag: everything but images is appended to rest, and the last image's position
+// is stored in image.
 func (c *wireReader) readFrame(rest []byte, image *span) ([]byte, error) {
 	size, err := c.length()
 	if err != nil {

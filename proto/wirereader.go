@@ -16,11 +16,11 @@ type span struct{ start, size int }
 type wireReader struct {
 	data      mem.BufferSlice
 	fragment  int // index into data
-	off       int // within the piece
+	off       int // within the fragment
 	consumed  int // bytes read
 	remaining int // bytes not read
 
-	raw  [10]byte // the last number as it was written, which need not be its shortest form
+	raw  [10]byte // the last varint as it was encoded, which need not be its shortest form
 	rawN int
 }
 
@@ -29,19 +29,20 @@ var (
 	errWireType    = errors.New("invalid wire type")
 )
 
-// next returns the unread bytes of the current piece, at most n, and steps over them. It returns none only at the end.
+// next returns the unread bytes of the current fragment, at most n, and steps over them. It returns none only at the
+// end.
 func (c *wireReader) next(n int) []byte {
 	for c.fragment < len(c.data) {
 		b := c.data[c.fragment].ReadOnlyData()[c.off:]
 		if len(b) == 0 {
-			c.fragment = c.fragment + 1
+			c.fragment++
 			c.off = 0
 			continue
 		}
 		b = b[:min(n, len(b))]
-		c.off = c.off + len(b)
-		c.consumed = c.consumed + len(b)
-		c.remaining = c.remaining - len(b)
+		c.off += len(b)
+		c.consumed += len(b)
+		c.remaining -= len(b)
 		return b
 	}
 	return nil
@@ -90,7 +91,7 @@ func (c *wireReader) varint() (uint64, error) {
 	return v, nil
 }
 
-// appendRaw appends the last number as it was written.
+// appendRaw appends the last varint as it was encoded.
 func (c *wireReader) appendRaw(dst []byte) []byte {
 	return append(dst, c.raw[:c.rawN]...)
 }

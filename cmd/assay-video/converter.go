@@ -21,7 +21,7 @@ import (
 	"github.com/assay-vision/assay/internal/capture/video/child"
 )
 
-// converter makes packed 8-bit pixels of frames, by each frame's own matrix and range.
+// converter converts decoded frames to packed 8-bit pixels, using each frame's colour matrix and range.
 type converter struct {
 	request   child.Request
 	rgb       bool // RGB8 instead of BGR8

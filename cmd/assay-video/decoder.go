@@ -17,7 +17,7 @@ import (
 
 const (
 	noPTS   = math.MinInt64 // AV_NOPTS_VALUE
-	maxHeld = 32            // no decoder holds back more frames
+	maxReorderFrames = 32            // no decoder holds back more frames
 )
 
 var (
@@ -26,19 +26,19 @@ var (
 	errDamaged = errors.New("the decoder found damaged video data: check the camera or the recording")
 )
 
-// decoder answers each packet once, with a whole image or as lost. Its C memory lives as long as the process.
+// decoder answers each packet once, with an Image or a Lost message. Its C memory lives as long as the process.
 type decoder struct {
 	codec     *C.AVCodecContext
 	frame     *C.AVFrame
 	converter converter
 	numbers   frameNumbers
 	live      bool    // report lost frames as early as possible
-	pending   []entry // fed and not answered, in decoding order
+	pending   []pendingPacket // fed and not answered, in decoding order
 	fed       bool    // the codec has taken a packet since the last reset
 	recovered bool    // it has given an image since then
 }
 
-type entry struct{ id, pts int64 }
+type pendingPacket struct{ id, pts int64 }
 
 // newDecoder opens a codec. parameters is nil for a live stream.
 func newDecoder(r child.Request, id C.enum_AVCodecID, parameters *C.AVCodecParameters) (*decoder, error) {
@@ -67,8 +67,9 @@ func newDecoder(r child.Request, id C.enum_AVCodecID, parameters *C.AVCodecParam
 	return d, avError(C.avcodec_open2(d.codec, codec, nil))
 }
 
-// isH264 tells the one decoder that withholds images until they are whole again. It must see every packet, because a
-// stream with intra refresh has no key frame. The others paint missing references grey, so they wait for one.
+// isH264 reports whether the codec is H.264. Only that decoder withholds images until it has recovered, and it must see
+// every packet, because a stream with intra refresh has no key frame. The others fill missing references with grey, so
+// they are fed from the next key frame on.
 func (d *decoder) isH264() bool { return d.codec.codec_id == C.AV_CODEC_ID_H264 }
 
 // decodeStream decodes the packets of an IP camera.
@@ -101,11 +102,11 @@ func decodeStream(r child.Request) error {
 }
 
 func (d *decoder) decode(id int64, packet *C.AVPacket) {
-	if d.isH264() && d.numbers.skips(unsafe.Slice((*byte)(packet.data), packet.size)) {
+	if d.isH264() && d.numbers.detectGap(unsafe.Slice((*byte)(packet.data), packet.size)) {
 		d.drain()
 	}
 	if packet.flags&C.AV_PKT_FLAG_DISCARD == 0 { // else an edit list hides the frame
-		d.pending = append(d.pending, entry{id, int64(packet.pts)})
+		d.pending = append(d.pending, pendingPacket{id, int64(packet.pts)})
 	}
 	switch {
 	case packet.flags&C.AV_PKT_FLAG_CORRUPT != 0 || packet.size == 0:
@@ -115,9 +116,9 @@ func (d *decoder) decode(id int64, packet *C.AVPacket) {
 	default:
 		d.feed(id, packet)
 	}
-	for len(d.pending) > d.mayHold() {
+	for len(d.pending) > d.maxPending() {
 		oldest := d.pending[0]
-		d.reportLoss(errNoReference, func(e entry) bool { return e == oldest })
+		d.reportLoss(errNoReference, func(e pendingPacket) bool { return e == oldest })
 	}
 }
 
@@ -138,12 +139,12 @@ func (d *decoder) feed(id int64, packet *C.AVPacket) {
 	}
 }
 
-// mayHold is the number of unanswered frames that may still come out.
-func (d *decoder) mayHold() int {
+// maxPending returns the number of unanswered frames that the codec may still output.
+func (d *decoder) maxPending() int {
 	if d.live && d.codec.has_b_frames == 0 {
 		return 0
 	}
-	return maxHeld
+	return maxReorderFrames
 }
 
 // collect sends the images that the codec has ready.
@@ -161,32 +162,32 @@ func (d *decoder) collect() {
 }
 
 func (d *decoder) emit() {
-	this := entry{int64(d.frame.pts), noPTS}
-	if i := slices.IndexFunc(d.pending, func(e entry) bool {
-		return e.id == this.id
+	current := pendingPacket{int64(d.frame.pts), noPTS}
+	if i := slices.IndexFunc(d.pending, func(e pendingPacket) bool {
+		return e.id == current.id
 	}); i >= 0 {
-		this = d.pending[i]
+		current = d.pending[i]
 		d.pending = slices.Delete(d.pending, i, i+1)
 	}
 	// Images come in display order, so the codec has skipped what should have come before.
-	d.reportLoss(errNoReference, func(e entry) bool {
+	d.reportLoss(errNoReference, func(e pendingPacket) bool {
 		switch {
 		case d.codec.has_b_frames == 0:
-			return e.id < this.id
-		case e.pts != noPTS && this.pts != noPTS:
-			return e.pts < this.pts
+			return e.id < current.id
+		case e.pts != noPTS && current.pts != noPTS:
+			return e.pts < current.pts
 		}
-		return !d.recovered && e.id < this.id
+		return !d.recovered && e.id < current.id
 	})
 	d.recovered = true
 	m := d.converter.convert(d.frame)
-	m.ID = this.id
+	m.ID = current.id
 	send(m)
 }
 
 // reportLoss answers the pending frames that match as lost.
-func (d *decoder) reportLoss(why error, match func(entry) bool) {
-	d.pending = slices.DeleteFunc(d.pending, func(e entry) bool {
+func (d *decoder) reportLoss(why error, match func(pendingPacket) bool) {
+	d.pending = slices.DeleteFunc(d.pending, func(e pendingPacket) bool {
 		if !match(e) {
 			return false
 		}
@@ -195,7 +196,7 @@ func (d *decoder) reportLoss(why error, match func(entry) bool) {
 	})
 }
 
-// drain sends the images that wait for their turn, which were decoded from whole data, and resets the codec.
+// drain sends the intact images in the codec's reorder buffer and resets the codec.
 func (d *decoder) drain() {
 	if d.recovered || !d.live {
 		C.avcodec_send_packet(d.codec, nil)
@@ -204,10 +205,10 @@ func (d *decoder) drain() {
 	d.reset(errNoReference)
 }
 
-// reset forgets all reference frames, so that nothing is predicted from a damaged or outdated one.
+// reset flushes all reference frames, so that nothing is predicted from a damaged or outdated one.
 func (d *decoder) reset(why error) {
 	C.avcodec_flush_buffers(d.codec)
 	d.fed = false
 	d.recovered = false
-	d.reportLoss(why, func(entry) bool { return true })
+	d.reportLoss(why, func(pendingPacket) bool { return true })
 }

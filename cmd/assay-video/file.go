@@ -69,7 +69,7 @@ func readFile(r child.Request) error {
 			d.drain()
 		}
 		if code < 0 {
-			send(child.Message{Kind: child.End, Text: f.lacks()})
+			send(child.Message{Kind: child.End, Text: f.describeDamage()})
 			return nil
 		}
 		f.advance(packet)
@@ -123,9 +123,9 @@ func (f *file) duration() float64 {
 	return float64(f.format.duration) / C.AV_TIME_BASE
 }
 
-// lacks says what is missing of a file that was read to its end, and "" if nothing is. Time decides, not a number of
-// frames: Matroska declares none, and a triggered camera has no rate.
-func (f *file) lacks() string {
+// describeDamage says what is missing from a file that was read to its end, or returns "". It compares durations, not
+// frame counts: Matroska declares no count, and a triggered camera has no fixed rate.
+func (f *file) describeDamage() string {
 	short := f.packets != int64(f.video.nb_frames) && f.rate() > 0 && f.end+0.75/f.rate() < f.duration()
 	if !short && !f.damaged {
 		return ""

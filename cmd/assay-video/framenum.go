@@ -10,8 +10,8 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/h264"
 )
 
-// frameNumbers finds the missing H.264 reference frame that libavcodec overlooks: the one after a non-reference frame.
-// Those two share a frame_num (H.264, 7.4.3), and libavcodec takes the next number for no gap.
+// frameNumbers detects a missing H.264 reference frame that libavcodec overlooks: the one after a non-reference frame.
+// The two share a frame_num (H.264, 7.4.3), so libavcodec sees no gap in the numbers.
 type frameNumbers struct {
 	lengthPrefixed bool // NAL units as in MP4, not Annex B
 	width          int  // of frame_num in bits; 0 if unknown
@@ -22,7 +22,7 @@ type frameNumbers struct {
 // configure reads a container's parameter sets.
 func (f *frameNumbers) configure(extra []byte) {
 	if f.lengthPrefixed = len(extra) > 8 && extra[0] == 1; !f.lengthPrefixed {
-		f.skips(extra)
+		f.detectGap(extra)
 	} else if size := int(binary.BigEndian.Uint16(extra[6:])); 8+size <= len(extra) {
 		f.readSPS(extra[8 : 8+size])
 	}
@@ -35,8 +35,8 @@ func (f *frameNumbers) readSPS(nalu []byte) {
 	}
 }
 
-// skips says whether a reference frame is missing before this access unit.
-func (f *frameNumbers) skips(data []byte) bool {
+// detectGap reports whether a reference frame is missing before this access unit.
+func (f *frameNumbers) detectGap(data []byte) bool {
 	for len(data) > 4 {
 		var nalu []byte
 		if f.lengthPrefixed {
@@ -53,10 +53,10 @@ func (f *frameNumbers) skips(data []byte) bool {
 			f.readSPS(nalu)
 		case h264.NALUTypeIDR, h264.NALUTypeNonIDR:
 			number, ok := f.number(nalu)
-			skips := ok && f.mustRepeat && number != f.last && kind != h264.NALUTypeIDR
+			gap := ok && f.mustRepeat && number != f.last && kind != h264.NALUTypeIDR
 			f.last = number
 			f.mustRepeat = ok && nalu[0]>>5 == 0
-			return skips
+			return gap
 		default:
 		}
 	}

@@ -14,6 +14,6 @@ func FuzzFrameNumbers(f *testing.F) {
 	f.Fuzz(func(_ *testing.T, extra, data []byte) {
 		var numbers frameNumbers
 		numbers.configure(extra)
-		numbers.skips(data)
+		numbers.detectGap(data)
 	})
 }

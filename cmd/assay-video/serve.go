@@ -15,7 +15,7 @@ import (
 	"github.com/assay-vision/assay/internal/capture/video/child"
 )
 
-// serve does the parent's request and returns the exit status.
+// serve executes the parent's request and returns the exit status.
 func serve() int {
 	// These reach a whole process group. The parent decides when we stop, and its end closes our pipes.
 	signal.Ignore(unix.SIGINT, unix.SIGHUP)

@@ -238,13 +238,13 @@ func (d *device) start() error {
 	return ioctl(d.fd, C.VIDIOC_STREAMON, &request._type)
 }
 
-// message returns the buffer's Image, or Lost: what the camera did not fill still shows an earlier part.
+// message returns the buffer's Image, or Lost if it is incomplete: the rest of the buffer would show an earlier part.
 func (d *device) message(b C.struct_v4l2_buffer) child.Message {
 	data := d.buffers[b.index][:b.bytesused]
 	yuyv := d.format.pixelformat == C.V4L2_PIX_FMT_YUYV
 	size := int(d.frame.linesize[0]) * int(d.frame.height)
 	switch {
-	case b.flags&C.V4L2_BUF_FLAG_ERROR != 0, yuyv && len(data) < size, !yuyv && !jpegEnds(data):
+	case b.flags&C.V4L2_BUF_FLAG_ERROR != 0, yuyv && len(data) < size, !yuyv && !isCompleteJPEG(data):
 		return child.Message{Kind: child.Lost, Text: "the frame arrived incomplete: " + usbRemedy}
 	case yuyv:
 		copy(unsafe.Slice((*byte)(d.frame.data[0]), size), data)
@@ -257,8 +257,9 @@ func (d *device) message(b C.struct_v4l2_buffer) child.Message {
 	}
 }
 
-// jpegEnds says whether data begins as a JPEG and has an end marker. Cameras pad behind it; the node checks the rest.
-func jpegEnds(data []byte) bool {
+// isCompleteJPEG reports whether data begins as a JPEG and has an end marker. Cameras pad behind it; the node checks
+// the rest.
+func isCompleteJPEG(data []byte) bool {
 	return bytes.HasPrefix(data, []byte{0xFF, 0xD8}) && bytes.LastIndex(data, []byte{0xFF, 0xD9}) > 0
 }
 

@@ -27,11 +27,11 @@ func (s *Stream) run() {
 		for l := s.connect(); l != nil; {
 			l, useful = s.serve(l)
 		}
-		if useful { // it worked until now: try at once
+		if useful { // the last connection worked: reconnect at once
 			backoff = s.cfg.BackoffMin
 			continue
 		}
-		// The upper half at random: cameras that lost one node do not come back as one.
+		// Exponential backoff with equal jitter, so that cameras that lost the same node do not reconnect together.
 		if !syncutil.Sleep(s.ctx, backoff/2+rand.N(backoff/2+1)) {
 			return
 		}
@@ -39,14 +39,14 @@ func (s *Stream) run() {
 	}
 }
 
-// hasWork reports whether there is, or may come, anything to do.
+// hasWork reports whether the stream is still open or has anything left to send.
 func (s *Stream) hasWork() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.ctx.Err() == nil && !(s.closed && s.drained())
 }
 
-// connect tries every address once, home first, and returns the first link, or nil.
+// connect tries every address once, in order, and returns the first usable link, or nil.
 func (s *Stream) connect() *link {
 	var errs []error
 	lasting := 0
@@ -83,8 +83,8 @@ func (s *Stream) connect() *link {
 	return nil
 }
 
-// modelReady reports whether a node says that it will judge the stream's frames. A recipe that it does not know will
-// not become ready: the node records that.
+// modelReady reports whether the node has loaded the model of the stream's recipe. An unknown recipe counts as ready:
+// waiting would not help, and the node records the error.
 func (s *Stream) modelReady(l *link) bool {
 	recipe := cmp.Or(s.cfg.Recipe, l.welcome.GetAssigned().GetRecipe().GetName())
 	for _, r := range l.welcome.GetRecipes() {
@@ -95,7 +95,7 @@ func (s *Stream) modelReady(l *link) bool {
 	return true
 }
 
-// acceptLink reports whether a node is warm, or nodes that are not were passed over for long enough.
+// acceptLink reports whether to use a link: its node is ready, or nodes have been skipped for ReadyWait already.
 func (s *Stream) acceptLink(l *link) bool {
 	warm := s.modelReady(l)
 	s.mu.Lock()
@@ -109,8 +109,8 @@ func (s *Stream) acceptLink(l *link) bool {
 	return time.Since(s.notReadySince) >= s.cfg.ReadyWait
 }
 
-// addresses returns the configured nodes, then the peers that a node named. One that hangs comes last: it takes the
-// connection, and no more, for as long as ConnectTimeout allows.
+// addresses returns the configured nodes, then the peers that a node has named. An unresponsive node comes last,
+// because an attempt to reach it takes the whole ConnectTimeout.
 func (s *Stream) addresses() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -126,7 +126,7 @@ func (s *Stream) addresses() []string {
 	return addrs
 }
 
-// isPermanentRefusal reports whether a node said no in a way that waiting does not fix.
+// isPermanentRefusal reports whether a node refused the stream with a status that a retry cannot change.
 func isPermanentRefusal(err error) bool {
 	var s interface{ GRPCStatus() *status.Status }
 	if !errors.As(err, &s) {
@@ -144,8 +144,8 @@ func isPermanentRefusal(err error) bool {
 	}
 }
 
-// serve works on one link until it ends, or until there is a link to home that takes its place; the old one then brings
-// its last answers beside the new one. useful says that it has brought an answer.
+// serve runs one link until it ends or a preferred link is found. In the second case the old link drains in the
+// background. gotAnswer reports whether the link was working.
 func (s *Stream) serve(l *link) (next *link, useful bool) {
 	s.attachLink(l)
 	l.work.Go(func() { s.write(l) })
@@ -166,7 +166,7 @@ func (s *Stream) serve(l *link) (next *link, useful bool) {
 	return home.takePending(), l.answered
 }
 
-// monitor looks after a link until it ends, and puts it away then, or until the way home is found.
+// monitor checks a link's liveness until the link ends, and then closes it. It returns early with a link from found.
 func (s *Stream) monitor(l *link, found <-chan *link) (home *link) {
 	every := min(s.cfg.Stall/4, time.Second)
 	if promised := proto.ToDuration(l.welcome.GetHeartbeatInterval()); promised > 0 {
@@ -190,7 +190,7 @@ func (s *Stream) monitor(l *link, found <-chan *link) (home *link) {
 	}
 }
 
-// attachLink makes l the stream's link.
+// attachLink makes l the active link.
 func (s *Stream) attachLink(l *link) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -205,7 +205,7 @@ func (s *Stream) attachLink(l *link) {
 	s.broadcast()
 }
 
-// detachLink takes back what is without an answer.
+// detachLink requeues the frames and reports that were in flight on a closed link.
 func (s *Stream) detachLink(l *link, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -246,11 +246,10 @@ var (
 	errFailback = errors.New("going home")
 )
 
-// maxMissedHeartbeats is how many of the times within which a node promised to say something it may be silent.
+// maxMissedHeartbeats is the number of heartbeat intervals for which a node may be silent.
 const maxMissedHeartbeats = 4
 
-// checkLiveness ends a link that does not answer, and sends notes again that were not acknowledged. It is called every
-// so often.
+// checkLiveness cancels an unresponsive link and requeues unacknowledged reports. It is called once per interval.
 func (s *Stream) checkLiveness(l *link, every time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -258,12 +257,10 @@ func (s *Stream) checkLiveness(l *link, every time.Duration) {
 	if len(s.reports.waiting) > 0 {
 		s.broadcast()
 	}
-	// Looks are counted, and no time is measured: a camera that stood still itself heard nothing for that reason.
+	// Count checks instead of measuring time, so that a pause of this process is not blamed on the node.
 	l.silentChecks++
-	if promised := proto.ToDuration(
-		l.welcome.GetHeartbeatInterval(),
-	); promised > 0 &&
-		time.Duration(l.silentChecks)*every > maxMissedHeartbeats*promised {
+	promised := proto.ToDuration(l.welcome.GetHeartbeatInterval())
+if promised > 0 && time.Duration(l.silentChecks)*every > maxMissedHeartbeats*promised {
 		l.cancel(errSilent)
 		return
 	}
@@ -276,7 +273,7 @@ func (s *Stream) checkLiveness(l *link, every time.Duration) {
 	}
 }
 
-// retire lets a link bring its last answers and sends no more on it.
+// retire stops sending on a link, and closes it when its frames are answered.
 func (s *Stream) retire(l *link) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -285,27 +282,28 @@ func (s *Stream) retire(l *link) {
 	s.broadcast()
 }
 
-// closeIfDrained ends a retiring link once nothing is without an answer on it. The caller holds the stream's mu.
+// closeIfDrained ends a retiring link that has no frame in flight. The caller holds the stream's mu.
 func (l *link) closeIfDrained() {
 	if l.retiring && len(l.inFlight) == 0 {
 		l.cancel(errFailback)
 	}
 }
 
-// failback is the way home while another node serves: found brings the link.
+// failback is a background search for a preferred node. found delivers the link to it.
 type failback struct {
 	found chan *link
-	stop  func()        // ends the looking, and a dial that is on its way
-	done  chan struct{} // closed when it has ended
+	stop  func()        // cancels the search and any dial in progress
+	done  chan struct{} // closed when the search has ended
 }
 
-// How often a stream looks whether its node still records, and how often it then tries the others.
+// The intervals at which a stream checks that its node can record, and at which it tries other nodes if not.
 const (
 	recordingCheck = 100 * time.Millisecond
 	failoverRetry  = time.Second
 )
 
-// startFailback tries home every HomeRetry while l leads elsewhere, and all other nodes while l's cannot record.
+// startFailback dials the home node every HomeRetry while l is connected to another one. While l's node cannot record,
+// it dials all other nodes.
 func (s *Stream) startFailback(l *link) failback {
 	h := failback{found: make(chan *link, 1), done: make(chan struct{})}
 	ctx, stop := context.WithCancel(s.ctx)
@@ -340,8 +338,7 @@ func (s *Stream) startFailback(l *link) failback {
 	return h
 }
 
-// firstHealthy returns a link to a node that will judge and record, or nil: no node is left for one that would fall
-// back.
+// firstHealthy returns a link to the first node that can both judge and record, or nil.
 func (s *Stream) firstHealthy(ctx context.Context, addrs []string) *link {
 	for _, addr := range addrs {
 		l, err := s.dial(ctx, addr)
@@ -356,7 +353,7 @@ func (s *Stream) firstHealthy(ctx context.Context, addrs []string) *link {
 	return nil
 }
 
-// takePending returns a link that was found in the moment in which the old one ended.
+// takePending returns a link that was found just as the old one ended, or nil.
 func (h failback) takePending() *link {
 	<-h.done
 	select {

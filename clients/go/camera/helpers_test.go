@@ -17,7 +17,7 @@ func drain(t testing.TB, s Source) (acqs []Acquisition, bad []error) {
 		case errors.Is(err, ErrAcquisition):
 			if acq.Frame.Image.Data != nil || acq.Name == "" {
 				t.Errorf(
-					"a bad shot came with name %q and %d bytes, want a name and no image",
+					"a bad acquisition came with name %q and %d bytes, want a name and no image",
 					acq.Name,
 					acq.Frame.Image.Data.Len(),
 				)
@@ -26,7 +26,7 @@ func drain(t testing.TB, s Source) (acqs []Acquisition, bad []error) {
 		case errors.Is(err, io.EOF):
 			return acqs, bad
 		case err != nil:
-			t.Fatalf("after %d shots: %v", len(acqs), err)
+			t.Fatalf("after %d acquisitions: %v", len(acqs), err)
 		default:
 			acqs = append(acqs, acq)
 		}
@@ -44,7 +44,7 @@ func names(acqs []Acquisition) []string {
 func wantNames(t testing.TB, acqs []Acquisition, want ...string) {
 	t.Helper()
 	if got := names(acqs); !slices.Equal(got, want) {
-		t.Errorf("shots are %q, want %q", got, want)
+		t.Errorf("acquisitions are %q, want %q", got, want)
 	}
 }
 

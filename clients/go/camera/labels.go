@@ -8,14 +8,14 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Labels are what a line knows of all frames of a source. Empty ones say nothing.
+// Labels are default metadata for all frames of a source. Empty fields are ignored.
 type Labels struct {
 	View, Reference, RunID, Lot, WorkOrder, Product, Recipe string
 	// Budget is the time from sending to verdict. 0: the recipe's.
 	Budget time.Duration
 }
 
-// Validate names the first label that cannot stand in a frame.
+// Validate returns an error for the first invalid label.
 func (l Labels) Validate() error {
 	var f inspection.Frame
 	for _, x := range l.fields(&f) {
@@ -43,13 +43,13 @@ func (l Labels) fields(f *inspection.Frame) []labelField {
 	}
 }
 
-// Labelled is a Source that fills in what the source inside leaves empty.
+// Labelled is a Source that fills in the metadata that the wrapped source leaves empty.
 type Labelled struct {
 	sourceWrapper
 	labels Labels
 }
 
-// NewLabelled wraps source, which it closes with itself.
+// NewLabelled wraps source and takes ownership of it.
 func NewLabelled(source Source, labels Labels) (*Labelled, error) {
 	if err := labels.Validate(); err != nil {
 		return nil, fmt.Errorf("labels of a source: %w", err)
@@ -57,7 +57,7 @@ func NewLabelled(source Source, labels Labels) (*Labelled, error) {
 	return &Labelled{sourceWrapper{source}, labels}, nil
 }
 
-// Next is the next acquisition of the source inside, labelled; so is one that comes with an ErrAcquisition.
+// Next returns the next acquisition with the labels applied, also when it comes with an ErrAcquisition.
 func (l *Labelled) Next(ctx context.Context) (Acquisition, error) {
 	acq, err := l.source.Next(ctx)
 	for _, x := range l.labels.fields(&acq.Frame) {

@@ -32,21 +32,21 @@ type link struct {
 	work    sync.WaitGroup // its reader and writer
 	ended   chan error     // the reader's final error
 
-	cannotRecord atomic.Bool // by the node's last Welcome
+	cannotRecord atomic.Bool // from the node's last Welcome
 
 	// Guarded by the Stream's mu.
 	credits      int
-	inFlight     map[uint64]time.Time // seqs without an answer on this link, and when that says that it is dead
-	silentChecks int                  // looks since the node said anything
+	inFlight     map[uint64]time.Time // by seq: when the unanswered frame counts as stalled
+	silentChecks int                  // liveness checks since the node's last message
 	retiring     bool                 // takes no more frames
-	answered     bool                 // has brought an answer
+	answered     bool                 // has delivered an answer
 	state        *assayv1.CameraState // to be sent; nil: none
 }
 
-// errNoWelcome says that a node took the connection and kept silent.
+// errNoWelcome means that a node accepted the connection but sent no Welcome.
 var errNoWelcome = errors.New("no welcome in time")
 
-// dial opens a link to a node and waits for its Welcome, until ctx ends; the link outlives that.
+// dial opens a link to a node and waits for its Welcome. ctx bounds the handshake only, not the link.
 func (s *Stream) dial(ctx context.Context, addr string) (*link, error) {
 	ctx, cancelTimeout := context.WithTimeoutCause(ctx, s.cfg.ConnectTimeout, errNoWelcome)
 	defer cancelTimeout()
@@ -95,12 +95,9 @@ func (l *link) handshake(began time.Time, hello *assayv1.Hello) error {
 	}
 	l.rpc = rpc
 	hello.Sent = sendTime(began, time.Now())
-	if err := l.send(
-		&assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}},
-		nil,
-	); err != nil &&
-		!errors.Is(err, io.EOF) {
-		return err // at EOF Recv knows better
+	request := &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}
+if err := l.send(request, nil); err != nil && !errors.Is(err, io.EOF) {
+		return err // after io.EOF, Recv returns the real status
 	}
 	resp, err := rpc.Recv()
 	switch {
@@ -127,11 +124,11 @@ func (l *link) send(msg *assayv1.InspectRequest, image *inspection.Buffer) error
 
 func (l *link) close(cause error) {
 	l.cancel(cause)
-	_ = l.conn.Close() // closing what is broken says nothing new
+	_ = l.conn.Close() // cause is the error that matters
 	l.shared.Close()
 }
 
-// write sends what is to be sent until the link ends, or the stream is closed and all is recorded.
+// write is the link's send loop. It returns when the link ends, or when the stream is closed and drained.
 func (s *Stream) write(l *link) {
 	for {
 		msg, image, ok := s.nextMessage(l)
@@ -151,7 +148,8 @@ func (s *Stream) write(l *link) {
 	}
 }
 
-// nextMessage waits for the next message of a link; image comes with a reference. False: there will be none.
+// nextMessage waits for the next message to send on a link. The caller releases image. ok is false when no more
+// messages will follow.
 func (s *Stream) nextMessage(l *link) (msg *assayv1.InspectRequest, image *inspection.Buffer, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -175,7 +173,7 @@ func (s *Stream) nextMessage(l *link) (msg *assayv1.InspectRequest, image *inspe
 				if request := s.buildRequest(l, k); request != nil {
 					return request, k.frame.Image.Data.Ref(), true
 				}
-				continue // it was given up
+				continue // the frame was dropped
 			}
 		}
 		if s.wait(l.ctx, pause) != nil {
@@ -184,8 +182,8 @@ func (s *Stream) nextMessage(l *link) (msg *assayv1.InspectRequest, image *inspe
 	}
 }
 
-// selectFrame chooses the frame to send: one that still waits for its verdict before one that only has to be recorded,
-// the oldest first. Without one it says when to look again; 0 is when something changes.
+// selectFrame returns the oldest sendable frame, preferring frames that have no verdict yet. Without one, pause is the
+// time until the next resend is due, or 0 if none is scheduled.
 func (s *Stream) selectFrame() (k *pendingFrame, pause time.Duration) {
 	var settled *pendingFrame
 	now := time.Now()
@@ -205,8 +203,8 @@ func (s *Stream) selectFrame() (k *pendingFrame, pause time.Duration) {
 	return settled, pause
 }
 
-// buildRequest makes the message of a frame that goes out now, stamped with what is left of its budget. It returns nil
-// where the node would not take the message; the frame is given up then.
+// buildRequest builds a frame's message with its remaining budget, and marks the frame as in flight. If the message
+// exceeds the node's size limit, it drops the frame and returns nil.
 func (s *Stream) buildRequest(l *link, k *pendingFrame) *assayv1.InspectRequest {
 	header := proto.FromFrame(k.frame)
 	now := time.Now()
@@ -217,8 +215,7 @@ func (s *Stream) buildRequest(l *link, k *pendingFrame) *assayv1.InspectRequest 
 	switch {
 	case k.deadline.IsZero():
 	case k.hasVerdict() || left <= 0:
-		// The gate has its verdict. What the model says is still evidence, and it gets the recipe's whole time to say
-		// it.
+		// The line already has a verdict. The model's judgement is still evidence, so it gets the recipe's full budget.
 		header.Budget = nil
 	default:
 		budget = left - min(s.cfg.Margin, left/4)
@@ -226,11 +223,8 @@ func (s *Stream) buildRequest(l *link, k *pendingFrame) *assayv1.InspectRequest 
 	}
 	msg := &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{Header: header}}}
 	const tags = 32 // the image's own tag and length, and what the frame's length grows by
-	if size := uint64(
-		pb.Size(msg),
-	) + uint64(
-		k.size,
-	) + tags; l.welcome.GetMaxMessageBytes() > 0 &&
+	size := uint64(pb.Size(msg)) + uint64(k.size) + tags
+if l.welcome.GetMaxMessageBytes() > 0 &&
 		size > l.welcome.GetMaxMessageBytes() {
 		s.dropPending(
 			k,
@@ -253,7 +247,7 @@ func (s *Stream) buildRequest(l *link, k *pendingFrame) *assayv1.InspectRequest 
 	return msg
 }
 
-// read takes what the node says until the link ends.
+// read is the link's receive loop.
 func (s *Stream) read(l *link) error {
 	for {
 		resp, err := l.rpc.Recv()
@@ -267,7 +261,7 @@ func (s *Stream) read(l *link) error {
 	}
 }
 
-// handleResponse takes one message of a node.
+// handleResponse processes one message from a node.
 func (s *Stream) handleResponse(l *link, resp *assayv1.InspectResponse) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -285,7 +279,7 @@ func (s *Stream) handleResponse(l *link, resp *assayv1.InspectResponse) {
 		l.credits++
 		l.answered = true
 		defer l.closeIfDrained()
-		if i, ok := s.find(seq); ok { // else it was given up meanwhile
+		if i, ok := s.find(seq); ok { // else it was dropped meanwhile
 			s.handleAnswer(s.frames[i], proto.ToAnswer(s.key, m.Answer))
 		}
 	case *assayv1.InspectResponse_Credit:
@@ -304,7 +298,7 @@ func (s *Stream) handleResponse(l *link, resp *assayv1.InspectResponse) {
 	s.broadcast()
 }
 
-// applyWelcome takes a node's terms.
+// applyWelcome stores the peers and recipe limits of a Welcome.
 func (s *Stream) applyWelcome(w *assayv1.Welcome) {
 	s.peers = w.GetPeers()
 	s.applyAssignment(w.GetAssigned())
@@ -313,7 +307,7 @@ func (s *Stream) applyWelcome(w *assayv1.Welcome) {
 	}
 }
 
-// applyAssignment takes the terms of frames that nobody names a recipe for.
+// applyAssignment stores the limits of the station's assigned recipe, which apply to frames that name none.
 func (s *Stream) applyAssignment(a *assayv1.RecipeAssignment) {
 	if delete(s.limits, ""); a.GetRecipe() != nil {
 		s.limits[""] = s.parseLimits(a.GetRecipe())

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// Live is a Source that follows a camera, which waits for nobody. Its acquisitions have Acquisition.Live and
-// Acquisition.Due set. It does not end when the camera is away, and goes on when the camera is back.
+// Live is a Source that reads a running camera, which cannot be paused. Its acquisitions have Acquisition.Live and
+// Acquisition.Due set. It survives an outage of the camera, and resumes afterwards.
 type Live interface {
 	Source
 	// LiveStats may be called from any goroutine, also after Close.
@@ -92,7 +92,7 @@ func (m *Monitor) Count(n LiveStats) {
 	m.stats = m.stats.Plus(n)
 }
 
-// Up notes that the camera streams. After an outage it counts a reconnect.
+// Up records that the camera streams. After an outage it counts a reconnect.
 func (m *Monitor) Up() {
 	m.mu.Lock()
 	back := m.stats.State == Away
@@ -104,11 +104,11 @@ func (m *Monitor) Up() {
 	m.streamed = true
 	m.mu.Unlock()
 	if back {
-		m.log.Warn("camera is back") // at the outage's level: whoever saw it begin sees it end
+		m.log.Warn("camera is back") // same level as the outage, so that both pass a log filter
 	}
 }
 
-// Down notes why the camera does not stream. It may be called after every failed attempt.
+// Down records why the camera does not stream. It may be called after every failed attempt.
 func (m *Monitor) Down(reason error) {
 	m.mu.Lock()
 	known := m.stats.State == Away

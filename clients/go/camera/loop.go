@@ -10,9 +10,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Loop is a Source that goes through another from beginning to end several times. A part that comes round again is
-// measured again, which is a new run: from the second round on the run id is "round-2", or the source's own with
-// "/round-2" behind it.
+// Loop is a Source that repeats another one. Each repetition is a new run of its parts: from the second round on, the
+// run ID is "round-2", or the source's own ID followed by "/round-2".
 type Loop struct {
 	open   func() (Source, error)
 	rounds int
@@ -25,8 +24,8 @@ type Loop struct {
 	source Source     // written by Next alone, under mu
 }
 
-// NewLoop opens the first round. open yields the source for one round, from its beginning; rounds is how often, 0 for
-// ever.
+// NewLoop opens the first round. open returns a fresh source for each round. rounds is the number of rounds; 0 repeats
+// forever.
 func NewLoop(rounds int, open func() (Source, error)) (*Loop, error) {
 	if rounds < 0 {
 		return nil, fmt.Errorf("%w: rounds is %d: use a number above 0, or 0 for ever", inspection.ErrInvalid, rounds)
@@ -44,7 +43,7 @@ func NewLoop(rounds int, open func() (Source, error)) (*Loop, error) {
 	}, nil
 }
 
-// Len is the number of acquisitions of all rounds, -1 for ever or where the source cannot tell.
+// Len returns the number of acquisitions in all rounds, or -1 if it is infinite or unknown.
 func (l *Loop) Len() int {
 	if l.rounds == 0 || l.length < 0 {
 		return -1
@@ -52,8 +51,8 @@ func (l *Loop) Len() int {
 	return l.rounds * l.length
 }
 
-// Next is the next acquisition of this round, or the first of the next one. A round without any acquisition ends the
-// source, so that an empty one does not spin.
+// Next returns the next acquisition, and starts a new round when needed. An empty round ends the loop, which would
+// otherwise spin.
 func (l *Loop) Next(ctx context.Context) (Acquisition, error) {
 	if l.closed {
 		return Acquisition{}, fmt.Errorf("loop: %w", inspection.ErrClosed)
@@ -111,7 +110,7 @@ func (l *Loop) setRunID(acq Acquisition) (Acquisition, error) {
 	return acq, nil
 }
 
-// Settle passes on to the round that is open.
+// Settle forwards to the current round's source.
 func (l *Loop) Settle(acq Acquisition, recorded bool) error {
 	l.mu.Lock()
 	inside := sourceWrapper{l.source}
@@ -119,7 +118,7 @@ func (l *Loop) Settle(acq Acquisition, recorded bool) error {
 	return inside.Settle(acq, recorded)
 }
 
-// Close closes the round that is open.
+// Close closes the current round's source.
 func (l *Loop) Close() error {
 	if l.closed {
 		return nil

@@ -106,7 +106,7 @@ func TestLoopRefusesARunIDThatGrowsTooLong(t *testing.T) {
 	acqs, bad := drain(t, l)
 	wantNames(t, acqs, "a")
 	if len(bad) != 1 {
-		t.Fatalf("bad shots %v, want one", bad)
+		t.Fatalf("bad acquisitions %v, want one", bad)
 	}
 	wantError(t, bad[0], inspection.ErrInvalid, "run_id", "shorter")
 	if opened[1].freed != 1 {

@@ -10,10 +10,9 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
-// Paced is a Source that keeps the time of a line: the i-th acquisition is due at start + i/rate, whatever became of
-// those before. It is an open loop: an acquisition that is asked for too late comes at once, and the next is not put
-// off, so the rate holds over any time and a slow receiver sees how far behind it is (Acquisition.Due). The start is
-// the first Next.
+// Paced is a Source with a fixed rate: acquisition i is due at start + i/rate, where start is the first call of Next.
+// The schedule is open-loop: an overdue acquisition is returned at once and does not delay later ones. The rate
+// therefore does not drift, and Acquisition.Due shows a slow receiver its lag.
 type Paced struct {
 	sourceWrapper
 	rate  float64
@@ -27,7 +26,7 @@ type pacedResult struct {
 	err error
 }
 
-// NewPaced wraps source, which it closes with itself. rate is in frames per second.
+// NewPaced wraps source and takes ownership of it. rate is in frames per second.
 func NewPaced(source Source, rate float64) (*Paced, error) {
 	if !(rate >= 1e-6 && rate <= 1e6) { // also refuses NaN
 		return nil, fmt.Errorf("%w: rate is %v frames/s: use 0.000001 to 1000000", inspection.ErrInvalid, rate)
@@ -35,14 +34,14 @@ func NewPaced(source Source, rate float64) (*Paced, error) {
 	return &Paced{sourceWrapper: sourceWrapper{source}, rate: rate}, nil
 }
 
-// Next reads the next acquisition and waits until it is due. A bad acquisition takes its turn like a good one; the
-// source's end comes at once.
+// Next reads the next acquisition and waits until it is due. A failed acquisition uses a time slot too. io.EOF is
+// returned at once.
 func (p *Paced) Next(ctx context.Context) (Acquisition, error) {
 	if p.start.IsZero() {
 		p.start = time.Now()
 	}
 	if p.held == nil {
-		// Before the wait, so that the time it takes to read a file is not added to the time of the line.
+		// Read before waiting, so that the read time does not delay the acquisition.
 		acq, err := p.source.Next(ctx)
 		if err != nil && !errors.Is(err, ErrAcquisition) {
 			return acq, err
@@ -59,7 +58,7 @@ func (p *Paced) Next(ctx context.Context) (Acquisition, error) {
 	return r.acq, r.err
 }
 
-// Close closes the source inside; an acquisition that nobody came for is settled as not recorded.
+// Close closes the wrapped source. A prefetched acquisition is settled as not recorded.
 func (p *Paced) Close() error {
 	if r := p.held; r != nil {
 		p.held = nil

@@ -77,7 +77,7 @@ func TestPacedNeverDrifts(t *testing.T) {
 			}
 			if !acq.Due.Equal(due) || !time.Now().Equal(at) {
 				t.Fatalf(
-					"shot %d is due at %v and came at %v, want %v and %v",
+					"acquisition %d is due at %v and came at %v, want %v and %v",
 					i,
 					acq.Due.Sub(start),
 					time.Since(start),
@@ -144,7 +144,7 @@ func TestPacedKeepsAcquisitionOnCancel(t *testing.T) {
 		}
 		if fmt.Sprint(inner.settled) != "[c false]" || inner.freed != 1 || inner.closed != 2 {
 			t.Errorf(
-				"settled %v, freed %d, closed %d; want the shot that nobody came for settled as not recorded and "+
+				"settled %v, freed %d, closed %d; want the acquisition that nobody came for settled as not recorded and "+
 					"freed, closes passed on",
 				inner.settled,
 				inner.freed,

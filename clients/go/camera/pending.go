@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Why frames were dropped, in the words that a node records.
+// Drop reasons, as a node records them.
 const (
 	reasonOldest   = "DROP_OLDEST"
 	reasonNewest   = "DROP_NEWEST"
@@ -24,9 +24,9 @@ var errFull = fmt.Errorf(
 	inspection.ErrOverloaded,
 )
 
-// What follows is called with mu held, but for expire.
+// All methods in this file except expire are called with mu held.
 
-// expire is the camera's own clock: it gives a frame without an answer the fallback.
+// expire runs at a frame's deadline, and applies the fallback verdict if no answer has come.
 func (s *Stream) expire(k *pendingFrame) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,7 +46,7 @@ func (s *Stream) fallBack(t *Ticket, reason inspection.Reason) {
 	s.broadcast()
 }
 
-// announce has a node record what the gate was told.
+// announce queues a report of the verdict that the line acted on.
 func (s *Stream) announce(t *Ticket) {
 	o := &t.outcome
 	s.discardReport(s.reports.announce(t, inspection.Announcement{
@@ -56,13 +56,13 @@ func (s *Stream) announce(t *Ticket) {
 	}))
 }
 
-// handleAnswer takes a node's answer to a frame.
+// handleAnswer processes a node's answer to a frame.
 func (s *Stream) handleAnswer(k *pendingFrame, a inspection.Answer) {
 	s.stats.Answers++
 	k.link = nil
 	k.outcome.Answer = &a
 	if a.Verdict == inspection.Pass && !a.Recorded {
-		// No node that keeps its promises says so. Nothing passes on it.
+		// An unrecorded PASS violates the protocol, so it must not pass the part.
 		s.fallBack(k.Ticket, inspection.ReasonNotRecorded)
 	} else {
 		k.setVerdict(a.Verdict, a.Effect.Source, a.Effect.Reason)
@@ -70,12 +70,12 @@ func (s *Stream) handleAnswer(k *pendingFrame, a inspection.Answer) {
 	switch {
 	case a.Recorded:
 		s.stats.Recorded++
-		// The line acted on an answer that was not recorded, and it was another node, or the same after a restart, that
-		// recorded a milder one.
+		// The line acted on an unrecorded answer, and a resend was recorded with a milder verdict. Report the first
+		// one.
 		if k.outcome.Verdict.StricterThan(a.Verdict) && s.reports.open[k.frame.Key.Seq] == nil && !k.outcome.FellBack {
 			s.announce(k.Ticket)
 		}
-		if k.refusals > 0 { // recording works again, and a frame that comes late would spoil its part's next run
+		if k.refusals > 0 { // recording works again: resend now, before the parts' next runs begin
 			for _, other := range s.frames {
 				other.resendAt = time.Time{}
 			}
@@ -95,21 +95,20 @@ func (s *Stream) handleAnswer(k *pendingFrame, a inspection.Answer) {
 	s.broadcast()
 }
 
-// requeue takes back a frame whose delivery ended without an answer.
+// requeue schedules an unanswered frame for another attempt.
 func (s *Stream) requeue(k *pendingFrame) {
 	k.link = nil
 	k.frame.Attempt++
 }
 
-// dropPending lets a frame go.
+// dropPending removes a frame from the send buffer and reports it as dropped.
 func (s *Stream) dropPending(k *pendingFrame, reason string, err error) {
 	s.remove(k)
 	s.recordDrop(k.Ticket, reason, err)
 }
 
-// recordDrop settles a frame that no node will record and reports the gap, with what the gate was told. A fault of the
-// frame itself is UNDETERMINED, as it would be on the node; a frame that was given up for want of room or time gets the
-// fallback.
+// recordDrop settles a frame that no node will record, and reports the gap and its verdict. An invalid frame is
+// UNDETERMINED, as on a node. A frame that was dropped for lack of space or time gets the fallback verdict.
 func (s *Stream) recordDrop(t *Ticket, reason string, err error) {
 	o := &t.outcome
 	o.Dropped = true
@@ -136,7 +135,7 @@ func (s *Stream) recordDrop(t *Ticket, reason string, err error) {
 	case t.setVerdict(v, inspection.SourceCamera, dropReason(err)):
 		s.stats.FellBack++
 		s.announce(t)
-	// the gap alone says less
+	// A gap alone would be recorded as UNDETERMINED, so report the stricter verdict.
 	case o.Verdict.StricterThan(inspection.Undetermined) && s.reports.open[o.Frame.Key.Seq] == nil:
 		s.announce(t)
 	}
@@ -144,15 +143,15 @@ func (s *Stream) recordDrop(t *Ticket, reason string, err error) {
 	s.broadcast()
 }
 
-// isFrameFault reports whether a frame was dropped for what it is: an image that cannot be had, is too large or breaks
-// a rule.
+// isFrameFault reports whether the frame itself caused the drop: its image is unreadable or too large, or it is
+// invalid.
 func isFrameFault(err error) bool {
 	return errors.Is(err, ErrAcquisition) || errors.Is(err, inspection.ErrImageTooLarge) ||
 		errors.Is(err, inspection.ErrImage) ||
 		errors.Is(err, inspection.ErrInvalid)
 }
 
-// dropReason is the reason beside the verdict of a dropped frame.
+// dropReason returns the reason that accompanies a dropped frame's verdict.
 func dropReason(err error) inspection.Reason {
 	if errors.Is(err, ErrAcquisition) {
 		return inspection.ReasonSourceGap
@@ -160,7 +159,7 @@ func dropReason(err error) inspection.Reason {
 	return inspection.ReasonFor(err)
 }
 
-// settle ends a recorded frame's ticket as soon as what was announced of it is recorded too.
+// settle completes a recorded frame's ticket, unless its announcement is still unacknowledged.
 func (s *Stream) settle(t *Ticket) {
 	if !t.outcome.Recorded || t.outcome.Dropped || s.reports.open[t.outcome.Frame.Key.Seq] != nil {
 		return
@@ -182,7 +181,7 @@ func (s *Stream) remove(k *pendingFrame) {
 	k.frame.Image.Data = nil
 }
 
-// find returns the place of a frame among the pending ones.
+// find returns a frame's index in s.frames, by binary search.
 func (s *Stream) find(seq uint64) (int, bool) {
 	return slices.BinarySearchFunc(s.frames, seq, func(k *pendingFrame, seq uint64) int {
 		switch {
@@ -195,7 +194,7 @@ func (s *Stream) find(seq uint64) (int, bool) {
 	})
 }
 
-// oldest returns the frame that was kept longest, one that is not in flight before one that is. There is at least one.
+// oldest returns the oldest frame that is not in flight, or else the oldest of all. s.frames must not be empty.
 func (s *Stream) oldest() *pendingFrame {
 	for _, k := range s.frames {
 		if k.link == nil {
@@ -205,7 +204,7 @@ func (s *Stream) oldest() *pendingFrame {
 	return s.frames[0]
 }
 
-// discardReport counts a note that had to be discarded, and settles the frame that waited for it.
+// discardReport counts a report that was evicted from the queue, and settles the frame that waited for it.
 func (s *Stream) discardReport(n *pendingReport) {
 	if n == nil {
 		return
@@ -216,7 +215,7 @@ func (s *Stream) discardReport(n *pendingReport) {
 	}
 }
 
-// abandonReports gives up what could not be recorded before the stream was closed.
+// abandonReports discards the reports that are unacknowledged when the stream closes.
 func (s *Stream) abandonReports() {
 	open := s.reports.open
 	s.stats.Forgotten += uint64(s.reports.len())

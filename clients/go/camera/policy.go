@@ -7,14 +7,14 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Policy says what happens to frames when as many are kept as may be. The zero value is Block.
+// Policy says what happens to a new frame when the send buffer is full. The zero value is Block.
 type Policy uint8
 
 // The policies.
 const (
 	Block      Policy = iota // Send waits; nothing is lost, and the line waits with it
-	DropOldest               // the frame that was kept longest is given up, one that is not on its way first
-	DropNewest               // the new frame is given up
+	DropOldest               // the oldest frame is dropped, preferably one that is not in flight
+	DropNewest               // the new frame is dropped
 )
 
 var policyNames = [...]string{

@@ -14,12 +14,12 @@ import (
 // ErrOverflow is the reason of an ErrAcquisition for a frame that a full Queue dropped.
 var ErrOverflow = errors.New("frame queue overflowed: lower the frame rate or the load of this computer")
 
-// maxQueued bounds the entries of a Queue, gaps included. Of older ones only the number is kept.
+// maxQueued bounds the entries of a Queue, gaps included. Older entries are only counted.
 const maxQueued = 4096
 
-// Queue stands between a live camera and whoever calls Next. The camera's side never waits. When the queue is full, the
-// oldest image becomes an ErrAcquisition in its place, so Next yields one acquisition for every frame, in order. It is
-// safe for concurrent use.
+// Queue is a bounded buffer between a live camera and the caller of Next. The producer never blocks. When the queue is
+// full, the oldest image becomes an ErrAcquisition in its place, so Next yields one acquisition for every frame, in
+// order. It is safe for concurrent use.
 type Queue struct {
 	*Monitor
 	name  string
@@ -63,7 +63,7 @@ func (q *Queue) PutIncomplete(acq Acquisition, reason error) {
 	q.add(gaps(acq, 1, reason))
 }
 
-// PutMissing adds n gaps for frames that never arrived. acquisition holds what is known of all of them.
+// PutMissing adds n gaps for frames that never arrived. acq holds their common metadata.
 func (q *Queue) PutMissing(acq Acquisition, n uint64, reason error) {
 	if n > 0 {
 		q.Count(LiveStats{Missing: n})
@@ -123,7 +123,7 @@ func (q *Queue) Next(ctx context.Context) (Acquisition, error) {
 		case err != nil:
 			return Acquisition{}, err
 		case e.reason != nil:
-			// The place is the camera and not the frame, so that a run of gaps travels as one message.
+			// The location names the camera, not the frame, so that consecutive gaps merge into one report.
 			return e.acq, &AcquisitionError{Location: "camera " + q.name, Err: e.reason}
 		case e.count > 0:
 			return e.acq, nil

@@ -91,7 +91,7 @@ func TestLiveCameraDoesNotWaitForANode(t *testing.T) {
 	cfg.CloseWait = 0
 	cfg.OnVerdict = func(acq camera.Acquisition, o camera.Outcome) {
 		if o.Verdict != inspection.Fail {
-			t.Errorf("shot %q: got %v, want the fallback", acq.Name, o.Verdict)
+			t.Errorf("acquisition %q: got %v, want the fallback", acq.Name, o.Verdict)
 		}
 		verdicts.Done()
 	}

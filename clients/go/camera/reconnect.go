@@ -10,10 +10,10 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
-// ErrInterrupted is the reason of the one gap that stands for an outage, whose frames nobody can count.
+// ErrInterrupted is the reason of the single gap that represents an outage. The number of lost frames is unknown.
 var ErrInterrupted = errors.New("the stream was interrupted, and an unknown number of frames is missing")
 
-// RetryLater is an error of a session that a quick retry would not mend.
+// RetryLater is an error of a session that a quick retry would not fix.
 type RetryLater struct {
 	Err   error
 	After time.Duration

@@ -16,11 +16,11 @@ const (
 	maxReports = 1 << 16
 	// maxReportsInFlight is how many may be in flight, so that the node goes on reading frames.
 	maxReportsInFlight = 32
-	// reportRetry is when a note that was not acknowledged is sent again.
+	// reportRetry is the time after which an unacknowledged report is sent again.
 	reportRetry = 5 * time.Second
 )
 
-// pendingReport is something to be recorded beside the frames: exactly one of announced and drop is set.
+// pendingReport is an announcement or a drop that a node has yet to record. Exactly one of announced and drop is set.
 type pendingReport struct {
 	announced *assayv1.Announced
 	drop      *inspection.Drop
@@ -29,14 +29,14 @@ type pendingReport struct {
 }
 
 // request makes the message for a node. The caller holds the stream's mu.
-func (n *pendingReport) request() *assayv1.InspectRequest {
-	if n.announced != nil {
-		return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Announced{Announced: pb.CloneOf(n.announced)}}
+func (report *pendingReport) request() *assayv1.InspectRequest {
+	if report.announced != nil {
+		return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Announced{Announced: pb.CloneOf(report.announced)}}
 	}
-	return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: proto.FromDrop(*n.drop)}}
+	return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: proto.FromDrop(*report.drop)}}
 }
 
-// reportQueue keeps them in order until each is acknowledged. The caller holds the stream's mu.
+// reportQueue keeps reports in order until each is acknowledged. The caller holds the stream's mu.
 type reportQueue struct {
 	waiting   []*pendingReport
 	announced map[uint64]*pendingReport // sent, by seq
@@ -53,32 +53,32 @@ func newReportQueue() reportQueue {
 	}
 }
 
-func (ns *reportQueue) len() int {
-	return len(ns.waiting) + len(ns.announced) + len(ns.drops)
+func (q *reportQueue) len() int {
+	return len(q.waiting) + len(q.announced) + len(q.drops)
 }
 
-// announce adds what the camera told the gate, and drop frames that it gave up. Both return the note that had to be
-// discarded for it, or nil.
-func (ns *reportQueue) announce(t *Ticket, a inspection.Announcement) *pendingReport {
+// announce queues a verdict that the line acted on, and drop queues a range of dropped frames. Both return the report
+// that was evicted to make room, or nil.
+func (q *reportQueue) announce(t *Ticket, a inspection.Announcement) *pendingReport {
 	seq := t.outcome.Frame.Key.Seq
-	n := &pendingReport{announced: proto.FromAnnounced(seq, a, t.outcome.Frame.Simulated), ticket: t}
-	ns.open[seq] = n
-	ns.waiting = append(ns.waiting, n)
-	return ns.discard()
+	report := &pendingReport{announced: proto.FromAnnounced(seq, a, t.outcome.Frame.Simulated), ticket: t}
+	q.open[seq] = report
+	q.waiting = append(q.waiting, report)
+	return q.discard()
 }
 
-func (ns *reportQueue) drop(d inspection.Drop) *pendingReport {
-	// Only a drop that never was in flight may grow: an acknowledgement names it by its first frame alone.
-	if last := ns.lastDrop; last != nil && last.sent.IsZero() && canMergeDrops(d, *last.drop) {
+func (q *reportQueue) drop(d inspection.Drop) *pendingReport {
+	// Only an unsent drop may be extended, because an acknowledgement identifies a drop by its first frame.
+	if last := q.lastDrop; last != nil && last.sent.IsZero() && canMergeDrops(d, *last.drop) {
 		last.drop.Last = d.Last
 		return nil
 	}
-	ns.lastDrop = &pendingReport{drop: &d}
-	ns.waiting = append(ns.waiting, ns.lastDrop)
-	return ns.discard()
+	q.lastDrop = &pendingReport{drop: &d}
+	q.waiting = append(q.waiting, q.lastDrop)
+	return q.discard()
 }
 
-// canMergeDrops reports whether one drop can say what two say.
+// canMergeDrops reports whether next continues the range of last with the same metadata.
 func canMergeDrops(next, last inspection.Drop) bool {
 	return next.First == last.Last+1 && next.Last-last.First < inspection.MaxDrop && next.Reason == last.Reason &&
 		next.Detail == last.Detail &&
@@ -88,63 +88,63 @@ func canMergeDrops(next, last inspection.Drop) bool {
 		next.Recipe == last.Recipe
 }
 
-func (ns *reportQueue) discard() *pendingReport {
-	if ns.len() <= maxReports {
+func (q *reportQueue) discard() *pendingReport {
+	if q.len() <= maxReports {
 		return nil
 	}
-	n := ns.waiting[0]
-	ns.waiting = ns.waiting[1:]
-	if n.announced != nil {
-		delete(ns.open, n.announced.Seq)
+	report := q.waiting[0]
+	q.waiting = q.waiting[1:]
+	if report.announced != nil {
+		delete(q.open, report.announced.Seq)
 	}
-	if n == ns.lastDrop {
-		ns.lastDrop = nil
+	if report == q.lastDrop {
+		q.lastDrop = nil
 	}
-	return n
+	return report
 }
 
-// next returns the note to send now, or nil.
-func (ns *reportQueue) next() *pendingReport {
-	if len(ns.waiting) == 0 || len(ns.announced)+len(ns.drops) >= maxReportsInFlight {
+// next returns the report to send now, or nil.
+func (q *reportQueue) next() *pendingReport {
+	if len(q.waiting) == 0 || len(q.announced)+len(q.drops) >= maxReportsInFlight {
 		return nil
 	}
-	n := ns.waiting[0]
-	ns.waiting = ns.waiting[1:]
-	n.sent = time.Now()
-	if n.announced != nil {
-		ns.announced[n.announced.Seq] = n
+	report := q.waiting[0]
+	q.waiting = q.waiting[1:]
+	report.sent = time.Now()
+	if report.announced != nil {
+		q.announced[report.announced.Seq] = report
 	} else {
-		ns.drops[n.drop.First] = n
+		q.drops[report.drop.First] = report
 	}
-	return n
+	return report
 }
 
-// acknowledge forgets what is on a node's disk and returns the announcements among it.
-func (ns *reportQueue) acknowledge(r *assayv1.Recorded) []*pendingReport {
+// acknowledge removes the reports that a node has recorded, and returns the announcements among them.
+func (q *reportQueue) acknowledge(r *assayv1.Recorded) []*pendingReport {
 	var done []*pendingReport
 	for _, seq := range r.GetAnnounced() {
-		if n := ns.announced[seq]; n != nil {
-			delete(ns.announced, seq)
-			delete(ns.open, seq)
-			done = append(done, n)
+		if report := q.announced[seq]; report != nil {
+			delete(q.announced, seq)
+			delete(q.open, seq)
+			done = append(done, report)
 		}
 	}
 	for _, first := range r.GetDropped() {
-		delete(ns.drops, first)
+		delete(q.drops, first)
 	}
 	return done
 }
 
-// requeueOlderThan puts what was sent and not acknowledged for that long back in front.
-func (ns *reportQueue) requeueOlderThan(after time.Duration) {
+// requeueOlderThan moves reports that have been unacknowledged for the given time to the front of the queue.
+func (q *reportQueue) requeueOlderThan(after time.Duration) {
 	var back []*pendingReport
-	for _, sent := range [...]map[uint64]*pendingReport{ns.announced, ns.drops} {
-		for id, n := range sent {
-			if time.Since(n.sent) >= after {
+	for _, sent := range [...]map[uint64]*pendingReport{q.announced, q.drops} {
+		for id, report := range sent {
+			if time.Since(report.sent) >= after {
 				delete(sent, id)
-				back = append(back, n)
+				back = append(back, report)
 			}
 		}
 	}
-	ns.waiting = append(back, ns.waiting...)
+	q.waiting = append(back, q.waiting...)
 }

@@ -11,16 +11,15 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Run sends every acquisition of src and calls each once for every one of them, as soon as it is settled, one call at a
-// time. It returns when src is at its end and all its acquisitions are settled. A source that keeps time
-// (Acquisition.Due) is followed, and latency and deadline count from when the image was due; of any other, an
-// acquisition is sent when the node has a credit free for it, so that no clock runs while images queue.
+// Run sends every acquisition of src. It calls each once per acquisition when that is settled, never concurrently. It
+// returns when src has ended and all its acquisitions are settled. If Acquisition.Due is set, latency and deadline
+// count from that time. Otherwise Run waits for a free credit before it sends, so that queueing uses no budget.
 //
 // A bad image (ErrAcquisition) is reported as dropped and given to each like the others.
 //
-// Run ends early with the first error of src, each or Settle, or with ctx's. It then sends no more and closes the
-// stream, which waits StreamConfig.CloseWait at most until what was sent is recorded; each is told what became of it. A
-// acquisition that was not sent is settled as not recorded and is not given to each.
+// Run ends early with the first error of src, each, Settle or ctx. It then closes the stream, waits up to
+// StreamConfig.CloseWait for the sent frames to be recorded, and passes their outcomes to each. An acquisition that was
+// not sent is settled as not recorded, and is not passed to each.
 func (s *Stream) Run(ctx context.Context, src Source, each func(Acquisition, Outcome) error) error {
 	running, stop := context.WithCancel(ctx)
 	defer stop()
@@ -32,7 +31,7 @@ func (s *Stream) Run(ctx context.Context, src Source, each func(Acquisition, Out
 	report := func(acq Acquisition, o Outcome, waits bool) {
 		mu.Lock()
 		defer mu.Unlock()
-		acq.Frame.Image.Data, o.Frame.Image.Data = nil, nil // given back already
+		acq.Frame.Image.Data, o.Frame.Image.Data = nil, nil // released already
 		err := each(acq, o)
 		if waits {
 			err = errors.Join(err, settle(src, acq, o.Recorded))
@@ -48,7 +47,7 @@ func (s *Stream) Run(ctx context.Context, src Source, each func(Acquisition, Out
 				o, _ := t.Verdict(context.WithoutCancel(ctx))
 				s.notify(acq, o)
 			}
-			o, _ := t.Settled(context.WithoutCancel(ctx)) // it comes, at the latest when the stream is closed
+			o, _ := t.Settled(context.WithoutCancel(ctx)) // returns at the latest when the stream closes
 			report(acq, o, true)
 		})
 	}, report)
@@ -77,7 +76,7 @@ func (s *Stream) Run(ctx context.Context, src Source, each func(Acquisition, Out
 	return errors.Join(err, unclosed)
 }
 
-// settle tells the source what became of an acquisition, where it wants to know.
+// settle calls src.Settle if src is a Settler.
 func settle(src Source, acq Acquisition, recorded bool) error {
 	if settler, ok := src.(Settler); ok {
 		if err := settler.Settle(acq, recorded); err != nil {
@@ -87,15 +86,15 @@ func settle(src Source, acq Acquisition, recorded bool) error {
 	return nil
 }
 
-// feed gives the acquisitions of src to the stream until its end or ctx's: sent gets each that was taken, skipped each
-// that was not, and whether the source waits to hear of it.
+// feed sends the acquisitions of src until src or ctx ends. It calls sent for each one that the stream accepted, and
+// skipped for the others. The last argument of skipped says whether the source still expects a call of Settle.
 func (s *Stream) feed(
 	ctx context.Context,
 	src Source,
 	sent func(Acquisition, *Ticket),
 	skipped func(Acquisition, Outcome, bool),
 ) error {
-	// A live source hands out what it has queued even after ctx has ended. The limit is for one that never runs empty.
+	// A live source returns its queued frames even after ctx has ended. The limit stops one that never runs empty.
 	for late := 0; late < maxQueued; {
 		if ctx.Err() != nil {
 			late++
@@ -131,7 +130,7 @@ func (s *Stream) feed(
 	return nil
 }
 
-// sendAcquisition sends an acquisition, in its time or in the node's.
+// sendAcquisition sends a paced or live acquisition at once, and any other when the node has a free credit.
 func (s *Stream) sendAcquisition(ctx context.Context, acq Acquisition) (*Ticket, error) {
 	taken := time.Now().Add(-acq.Frame.Age) // before any wait: the image ages meanwhile
 	if !acq.Due.IsZero() && acq.Due.Before(taken) {
@@ -152,8 +151,8 @@ func (s *Stream) sendAcquisition(ctx context.Context, acq Acquisition) (*Ticket,
 	return s.send(ctx, acq.Frame, taken, acq.Due, policy)
 }
 
-// waitForCredit waits until a frame that is sent now would go out now: the stream is connected, has a credit, and no
-// frame waits before it.
+// waitForCredit waits until a new frame could be sent immediately: the stream is connected, and has more credits than
+// waiting frames.
 func (s *Stream) waitForCredit(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

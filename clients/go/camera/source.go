@@ -12,7 +12,7 @@ import (
 // ErrAcquisition marks an error about one image: the message names it and the remedy, and the source goes on.
 var ErrAcquisition = errors.New("bad image")
 
-// AcquisitionError is an ErrAcquisition that keeps its reason apart from its place, so that equal reasons can be
+// AcquisitionError is an ErrAcquisition that separates the reason from the location, so that equal reasons can be
 // counted together.
 type AcquisitionError struct {
 	Location string // the file or the frame of a video
@@ -30,8 +30,8 @@ func (b *AcquisitionError) Unwrap() []error { return []error{ErrAcquisition, b.E
 // Acquisition is one image from a source, with what the source knows of it. Frame.Key and Frame.Attempt are not set:
 // the stream numbers frames. The receiver owns one reference to Frame.Image.Data.
 type Acquisition struct {
-	Name  string    // the file's name, or the place in a video: for people
-	Due   time.Time // when a paced source meant the image to be there; zero where nothing keeps time
+	Name  string    // for display: the file name, or the position in a video
+	Due   time.Time // when the image was scheduled or captured; zero for an unpaced source
 	Frame inspection.Frame
 	// Chunks is nil unless the acquisition comes from a GenICam camera.
 	Chunks *Chunks
@@ -54,23 +54,22 @@ type Source interface {
 	Close() error
 }
 
-// Settler is a Source that wants to know what became of each acquisition, in any order and from any goroutine, also
-// after Close: recorded says that a node has the frame on disk. An acquisition of Next is settled once; one that came
-// with ErrAcquisition is settled already. Settle may be called again after an error.
+// Settler is a Source that is told the outcome of each acquisition. recorded means that a node has the frame on disk.
+// Settle is called once per acquisition, in any order, from any goroutine, and possibly after Close. It is not called
+// for an acquisition that came with ErrAcquisition. It may be retried after an error.
 type Settler interface {
 	Settle(acq Acquisition, recorded bool) error
 }
 
-// Sized is a Source that knows beforehand how many acquisitions it yields in all, bad ones included: for progress bars.
-// -1 means that nobody can tell.
+// Sized is a Source that knows its number of acquisitions in advance, failed ones included. -1 means unknown.
 type Sized interface {
 	Len() int
 }
 
-// sourceWrapper is what every wrapper passes on to the source inside.
+// sourceWrapper forwards Settle, Len and Close to a wrapped source.
 type sourceWrapper struct{ source Source }
 
-// Settle passes on to the source inside; where that does not want to know, it does nothing.
+// Settle forwards to the wrapped source if that is a Settler.
 func (w sourceWrapper) Settle(acq Acquisition, recorded bool) error {
 	if s, ok := w.source.(Settler); ok {
 		return s.Settle(acq, recorded)
@@ -78,10 +77,10 @@ func (w sourceWrapper) Settle(acq Acquisition, recorded bool) error {
 	return nil
 }
 
-// Len is the number of acquisitions of the source inside, and -1 where that cannot tell.
+// Len returns the length of the wrapped source, or -1 if it is unknown.
 func (w sourceWrapper) Len() int { return lenOf(w.source) }
 
-// Close closes the source inside.
+// Close closes the wrapped source.
 func (w sourceWrapper) Close() error { return w.source.Close() }
 
 func lenOf(s Source) int {

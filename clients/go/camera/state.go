@@ -8,9 +8,10 @@ import (
 )
 
 const (
-	// statePoll is how often StreamConfig.Fault is asked.
+	// statePoll is how often StreamConfig.Fault is polled.
 	statePoll = 250 * time.Millisecond
-	// stateRepeat is how often an unchanged state is sent again. By that a node notices a cable that was pulled.
+	// stateRepeat is how often an unchanged state is sent again. The repeats act as a heartbeat, by which a node
+	// detects a broken connection.
 	stateRepeat = 500 * time.Millisecond
 )
 
@@ -23,7 +24,7 @@ func (s *Stream) cameraState() *assayv1.CameraState {
 	return &assayv1.CameraState{Fault: strings.ToValidUTF8(s.cfg.Fault(), "?")}
 }
 
-// reportState has the camera's state sent on a link until that ends.
+// reportState sends the camera's state on a link until the link ends.
 func (s *Stream) reportState(l *link) {
 	poll := time.NewTicker(statePoll)
 	defer poll.Stop()

@@ -16,18 +16,18 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
-// Stream brings frames to a node and loses none: each is kept until a node has it on disk, and is sent again under the
-// same key, to any node, until then. Every frame has a verdict by its deadline, the node's or the camera's own
+// Stream delivers frames to a node at least once. It buffers each frame until a node has recorded it, and resends it
+// under the same key, to any node. Every frame gets a verdict by its deadline: the node's, or the camera's own
 // fallback. It is safe for concurrent use.
 type Stream struct {
 	cfg           StreamConfig
 	log           *slog.Logger
 	key           inspection.FrameKey // of every frame, without Seq
-	startedAt     time.Time           // origin of the monotonic clock that nodes are shown
-	ctx           context.Context     // ends with the connection's work
+	startedAt     time.Time           // origin of the monotonic times that are sent to nodes
+	ctx           context.Context     // cancels the connection loop
 	cancel        context.CancelFunc
-	done          chan struct{}  // closed when the connection's work has ended
-	retiringLinks sync.WaitGroup // links that bring their last answers
+	done          chan struct{}  // closed when the connection loop has ended
+	retiringLinks sync.WaitGroup // replaced links that are still draining
 
 	mu      sync.Mutex
 	changed syncutil.Broadcast
@@ -37,19 +37,19 @@ type Stream struct {
 	bytes   int64           // of their images
 	reports reportQueue
 	link    *link // nil while there is no connection
-	// by recipe; "": the one of the station's job order, which holds where nobody names any
+	// By recipe name. "" is the recipe of the station's job order, for frames that name none.
 	limits  map[string]recipeLimits
 	peers   []string
-	refused bool  // every address of the last round said no in a way that waiting does not mend
+	refused bool  // every node refused the last attempt permanently
 	lastErr error // of the last connection
-	// address of the node that was left because it said nothing; empty: none was, or it has been connected since
+	// The node whose link timed out. Empty after any successful connection.
 	unresponsiveAddr string
-	notReadySince    time.Time // since when nodes were passed over because their model is not warm; zero: none was
+	notReadySince    time.Time // when a node was first skipped as not ready; zero: none was
 	stats            Stats
 	alarms           liveAlarms
 }
 
-// Stats counts since the start.
+// Stats holds a stream's counters since its start.
 type Stats struct {
 	Frames     uint64 // given to the stream
 	Sends      uint64 // frames sent, repeats included
@@ -59,12 +59,12 @@ type Stats struct {
 	Dropped    uint64
 	Forgotten  uint64 // announcements and drops discarded because too many waited, or the stream was closed
 	Connects   uint64 // connections that got their Welcome
-	Kept       int    // frames kept now
-	KeptBytes  int64  // and the bytes of their images
-	Unrecorded int    // announcements and drops that wait now
+	Kept       int    // frames in the send buffer
+	KeptBytes  int64  // size of their images
+	Unrecorded int    // announcements and drops that are not acknowledged yet
 }
 
-// recipeLimits is what a camera must know of a recipe to keep time by itself.
+// recipeLimits holds what a camera needs of a recipe to enforce the deadline by itself.
 type recipeLimits struct {
 	fallback inspection.Verdict
 	budget   time.Duration
@@ -74,12 +74,12 @@ type recipeLimits struct {
 type pendingFrame struct {
 	*Ticket
 	frame      inspection.Frame
-	capturedAt time.Time // when the image was, by the monotonic clock
+	capturedAt time.Time // by the monotonic clock
 	size       int64
 	deadline   time.Time   // zero: never
-	timer      *time.Timer // rings at the deadline; nil where there is none
-	link       *link       // on which it is without an answer; nil: to be sent
-	resendAt   time.Time   // not before
+	timer      *time.Timer // fires at the deadline; nil without one
+	link       *link       // the link on which it is in flight; nil: to be sent
+	resendAt   time.Time   // earliest time of the next send
 	refusals   int         // answers with recorded=false
 	removed    bool        // no longer in frames
 }
@@ -120,7 +120,7 @@ func NewStream(cfg StreamConfig, log *slog.Logger) (*Stream, error) {
 // Session returns the ULID of this start.
 func (s *Stream) Session() string { return s.key.Session }
 
-// Stats returns the counts of now.
+// Stats returns a snapshot of the counters.
 func (s *Stream) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -141,7 +141,7 @@ func (s *Stream) Recipes() []string {
 }
 
 // Connect waits for the first Welcome. It fails with the last connection's error when ctx ends before, and at once when
-// every node refuses the camera in a way that waiting does not fix. The stream goes on trying all the same.
+// every node refuses the camera in a way that waiting does not fix. The stream keeps reconnecting in either case.
 func (s *Stream) Connect(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -159,12 +159,12 @@ func (s *Stream) Connect(ctx context.Context) error {
 	return nil
 }
 
-// Send takes a frame into the send buffer and returns its ticket. Frame.Key and Frame.Attempt are the stream's to set;
-// the recipe is the stream's where the frame names none; Budget counts from now on, and Age is how old the image is
-// now. The stream takes its own reference to the image.
+// Send adds a frame to the send buffer and returns its ticket. The stream sets Frame.Key and Frame.Attempt, and fills
+// in an empty recipe. Budget counts from the call, and Age is the image's age at the call. The stream takes its own
+// reference to the image.
 //
-// Under Block, Send waits while as many frames are kept as may be. ErrInvalid: the frame's metadata is invalid, and it
-// was not taken. ErrClosed: the stream was closed. Else the error is ctx's.
+// Under Block, Send waits while the send buffer is full. ErrInvalid: the frame's metadata is invalid, and it was not
+// taken. ErrClosed: the stream was closed. Else the error is ctx's.
 func (s *Stream) Send(ctx context.Context, frame inspection.Frame) (*Ticket, error) {
 	return s.send(ctx, frame, time.Now().Add(-frame.Age), time.Time{}, s.cfg.Policy)
 }
@@ -214,8 +214,8 @@ func (s *Stream) send(
 	}
 }
 
-// Skip gives a number to a frame that there is no image of and reports it as dropped, so that an image that could
-// not be had becomes a row and not a silence. reason is one word in capitals, err why.
+// Skip assigns a sequence number to a frame without an image and reports it as dropped, so that the failed acquisition
+// appears in the record. reason is one word in capitals; err gives the details.
 func (s *Stream) Skip(frame inspection.Frame, reason string, err error) Outcome {
 	if named, invalid := s.prepareFrame(frame); invalid == nil {
 		frame = named
@@ -227,11 +227,11 @@ func (s *Stream) Skip(frame inspection.Frame, reason string, err error) Outcome 
 	return s.reject(frame, time.Time{}, reason, err).outcome
 }
 
-// prepareFrame fills in what is the stream's to say of a frame and checks the rest.
+// prepareFrame applies the stream's key and defaults to a frame, and validates it.
 func (s *Stream) prepareFrame(frame inspection.Frame) (inspection.Frame, error) {
 	frame.Key = s.key
 	frame.Attempt = 1
-	frame.Key.Seq = 1 // for the check; its own comes when it is taken
+	frame.Key.Seq = 1 // placeholder for validation; newTicket assigns the real one
 	frame.CleanNames()
 	if frame.Recipe == "" {
 		frame.Recipe = s.cfg.Recipe
@@ -243,10 +243,10 @@ func (s *Stream) prepareFrame(frame inspection.Frame) (inspection.Frame, error) 
 	if err := check.Validate(); err != nil && !errors.Is(err, inspection.ErrImage) {
 		return frame, fmt.Errorf("send frame: %w", err)
 	}
-	return frame, nil // a bad image has an identity: the node records it as such
+	return frame, nil // a bad image is still sent, so that the node records the error
 }
 
-// newTicket numbers a frame.
+// newTicket assigns the frame's sequence number and returns its ticket.
 func (s *Stream) newTicket(frame *inspection.Frame, since time.Time) *Ticket {
 	if since.IsZero() {
 		since = time.Now()
@@ -265,7 +265,7 @@ func (s *Stream) newTicket(frame *inspection.Frame, since time.Time) *Ticket {
 	return t
 }
 
-// enqueue takes a frame into the send buffer and starts its clock.
+// enqueue adds a frame to the send buffer and starts its deadline timer.
 func (s *Stream) enqueue(frame inspection.Frame, size int64, taken, since time.Time) *Ticket {
 	k := &pendingFrame{
 		Ticket:     s.newTicket(&frame, since),
@@ -295,7 +295,7 @@ func (s *Stream) reject(frame inspection.Frame, since time.Time, reason string, 
 	return t
 }
 
-// limitsFor returns a recipe's terms as far as they are known.
+// limitsFor returns a recipe's limits, or the configured defaults if no node has sent them.
 func (s *Stream) limitsFor(recipe string) recipeLimits {
 	if t, ok := s.limits[recipe]; ok {
 		return t
@@ -308,7 +308,7 @@ func (s *Stream) broadcast() {
 	s.changed.Notify()
 }
 
-// wait gives mu up until something changes, or for the time being when that is not 0.
+// wait releases mu until the next broadcast, or for atMost if that is not 0.
 func (s *Stream) wait(ctx context.Context, atMost time.Duration) error {
 	changed := s.changed.Next()
 	s.mu.Unlock()
@@ -328,9 +328,8 @@ func (s *Stream) wait(ctx context.Context, atMost time.Duration) error {
 	return nil
 }
 
-// Close takes no more frames, waits until all are recorded, with what was announced and dropped, and ends the
-// connection. When ctx ends first it gives up what is left, whose tickets say so, and returns an error that counts it.
-// It may be called again.
+// Close stops accepting frames, waits until all frames and reports are recorded, and disconnects. If ctx ends first, it
+// drops the remaining frames and returns an error with their number. It may be called again.
 func (s *Stream) Close(ctx context.Context) error {
 	s.mu.Lock()
 	s.closed = true
@@ -349,7 +348,7 @@ func (s *Stream) Close(ctx context.Context) error {
 	s.broadcast()
 	s.mu.Unlock()
 	if err == nil && linked {
-		// The writer says that nothing more comes, and the node ends the stream.
+		// The writer half-closes the stream, and the node then ends it.
 		select {
 		case <-s.done:
 		case <-time.After(s.cfg.ConnectTimeout):

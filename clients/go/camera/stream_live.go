@@ -34,7 +34,7 @@ func (s *Stream) Budget(recipe string) time.Duration {
 	return s.limitsFor(recipe).budget
 }
 
-// liveAlarms are the conditions that were logged and have not ended.
+// liveAlarms holds the conditions that were logged and have not ended.
 type liveAlarms struct{ offline, dropping bool }
 
 // logLiveAlarms is called before a live frame of size bytes is sent. It logs the start of an outage, and of dropping:

@@ -463,7 +463,7 @@ func TestFailoverAndFailback(t *testing.T) {
 	}
 }
 
-// The way home is taken at once; the other node brings the answers that it owes beside it.
+// The stream fails back at once, while the old link drains.
 func TestFailbackDoesNotWaitForAnswers(t *testing.T) {
 	gate := make(chan struct{})
 	home := newNode(t, nil)
@@ -493,7 +493,7 @@ func TestFailbackDoesNotWaitForAnswers(t *testing.T) {
 	eventually(t, "the end of the old stream", func() bool { return other.count(0) == 0 })
 }
 
-// A way home that is being looked for, and hangs, is not waited for when the other node goes.
+// Failover does not wait for a failback dial that hangs.
 func TestFailoverDoesNotWaitForFailbackDial(t *testing.T) {
 	home := newNode(t, nil)
 	other := newNode(t, nil)
@@ -522,7 +522,7 @@ func TestFailoverDoesNotWaitForFailbackDial(t *testing.T) {
 	}
 }
 
-// What still waits for its verdict goes before what only has to be recorded.
+// A frame without a verdict is sent before one that only has to be recorded.
 func TestFramesInTimeGoFirst(t *testing.T) {
 	node := newNode(t, func(n *fakeNode) { n.credits = 1 })
 	node.srv.Stop()
@@ -585,7 +585,7 @@ func TestAssignedRecipe(t *testing.T) {
 	}
 }
 
-// A node that would only fall back is passed over, for a warm one, for its own warm-up, but not for ever.
+// A node that is not ready is skipped until it or another one is ready, but no longer than ReadyWait.
 func TestStreamSkipsNodeThatIsNotReady(t *testing.T) {
 	cold := func(n *fakeNode) { n.cold = func() bool { return true } }
 	t.Run("another is warm", func(t *testing.T) {
@@ -690,7 +690,7 @@ func TestHangingNodeIsLeft(t *testing.T) {
 	}
 }
 
-// A node that is busy still says that it lives, and is kept however long its answers take.
+// A busy node still sends heartbeats, so the stream stays however long its answers take.
 func TestBusyNodeIsKept(t *testing.T) {
 	s := testStream(t, nil, "127.0.0.1:1")
 	l := &link{welcome: &assayv1.Welcome{HeartbeatInterval: durationpb.New(time.Second)}}
@@ -841,7 +841,7 @@ func TestRun(t *testing.T) {
 	s := connected(t, testStream(t, nil, node.addr))
 	src := &sliceSource{settled: map[string]bool{}}
 	for i := range 20 {
-		acq := Acquisition{Name: fmt.Sprint("shot ", i), Frame: testFrame("x")}
+		acq := Acquisition{Name: fmt.Sprint("acquisition ", i), Frame: testFrame("x")}
 		switch i {
 		case 3:
 			acq.Frame.Image.Data = nil
@@ -862,7 +862,7 @@ func TestRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range 20 {
-		name := fmt.Sprint("shot ", i)
+		name := fmt.Sprint("acquisition ", i)
 		o := seen[name]
 		recorded, told := src.settled[name]
 		switch i {
@@ -913,7 +913,7 @@ func TestRunEndsWithItsCaller(t *testing.T) {
 		return nil
 	})
 	if !errors.Is(err, context.Canceled) || n != 1 {
-		t.Errorf("Run: %v after %d outcomes, want ctx's error and one outcome, for the shot that was sent", err, n)
+		t.Errorf("Run: %v after %d outcomes, want ctx's error and one outcome, for the acquisition that was sent", err, n)
 	}
 	if st := s.Stats(); st.Frames != 1 || st.Forgotten == 0 {
 		t.Errorf(
@@ -923,7 +923,7 @@ func TestRunEndsWithItsCaller(t *testing.T) {
 		)
 	}
 	if got := fmt.Sprint(src.settled); got != "map[0:false 1:false]" {
-		t.Errorf("settled %v, want the shot that was sent and that in hand, neither as recorded", got)
+		t.Errorf("settled %v, want the acquisition that was sent and that in hand, neither as recorded", got)
 	}
 	boom := errors.New("boom")
 	s = connected(t, testStream(t, nil, newNode(t, nil).addr))
@@ -932,7 +932,7 @@ func TestRunEndsWithItsCaller(t *testing.T) {
 	}
 }
 
-// What was sent before the caller ended Run is recorded, and told so: a source would offer it again otherwise.
+// Frames that were sent before Run was cancelled are settled as recorded. Otherwise the source would offer them again.
 func TestRunTellsWhatWasRecordedAfterItsCallerEnded(t *testing.T) {
 	for _, failing := range []bool{false, true} {
 		gate := make(chan struct{})
@@ -968,7 +968,7 @@ func TestRunTellsWhatWasRecordedAfterItsCallerEnded(t *testing.T) {
 			t.Errorf("Run: %v; want ctx's error, and that of Settle before it", err)
 		}
 		if len(outcomes) != 3 {
-			t.Errorf("%d outcomes, want those of the 3 shots that were sent", len(outcomes))
+			t.Errorf("%d outcomes, want those of the 3 acquisitions that were sent", len(outcomes))
 		}
 		for _, o := range outcomes {
 			if !o.Recorded || o.Err != nil || o.Verdict != inspection.Pass {
@@ -976,7 +976,7 @@ func TestRunTellsWhatWasRecordedAfterItsCallerEnded(t *testing.T) {
 			}
 		}
 		if got := fmt.Sprint(src.settled); got != "map[0:true 1:true 2:true 3:false]" {
-			t.Errorf("settled %v, want the shots that were sent as recorded, and that in hand as not", got)
+			t.Errorf("settled %v, want the acquisitions that were sent as recorded, and that in hand as not", got)
 		}
 		if st := s.Stats(); st.Kept != 0 || st.Dropped != 0 {
 			t.Errorf("stats %+v, want nothing kept or dropped", st)

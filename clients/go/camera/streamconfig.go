@@ -11,16 +11,16 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// StreamConfig says who the camera is, where its nodes are, and how much it keeps.
+// StreamConfig holds a camera's identity, the addresses of its nodes, and its buffer limits and timeouts.
 type StreamConfig struct {
-	// Addrs are host:port of nodes, in the order to try. The first is home: the stream goes back to it when it can. The
-	// peers that a node names are tried after these.
+	// Addrs are host:port of nodes, in the order to try. The first is the home node, to which the stream fails back.
+	// The peers that a node names are tried after these.
 	Addrs []string
-	// Line, Station and Camera say who is calling. All three are required.
+	// Line, Station and Camera identify the camera. All three are required.
 	Line, Station, Camera string
 	// Session is a ULID that names this start of the camera. Empty: a new one.
 	Session string
-	// Recipe is that of frames that name none. Empty: the one that the MES gave the station, see JobService.
+	// Recipe applies to frames that name none. Empty: the one that the MES gave the station, see JobService.
 	Recipe string
 	// Client is the program's name and version, for the node's log.
 	Client string
@@ -36,34 +36,32 @@ type StreamConfig struct {
 	// MaxFrames and MaxBytes bound the frames, and their image bytes, that are kept until a node has recorded them.
 	MaxFrames int
 	MaxBytes  int64
-	// Policy is what happens to a frame beyond that.
+	// Policy says what happens to a frame that exceeds these limits.
 	Policy Policy
 
-	// Fallback and Budget stand for a recipe's until a node has told them in its Welcome, and for recipes that it does
-	// not know. Fallback is FAIL, REVIEW or UNDETERMINED (the zero value). A Budget of 0 means no deadline.
+	// Fallback and Budget apply until a node has sent the recipe's values, and to unknown recipes. Fallback is FAIL,
+	// REVIEW or UNDETERMINED (the zero value). A Budget of 0 means no deadline.
 	Fallback inspection.Verdict
 	Budget   time.Duration
-	// Margin is taken off the budget that a frame carries, for the way to the node and back; at most a quarter of what
-	// is left. 0: none.
+	// Margin is subtracted from a frame's budget to cover the network round trip. It is capped at a quarter of the
+	// remaining budget. 0: none.
 	Margin time.Duration
 
 	// ConnectTimeout bounds one attempt, from dialing to Welcome.
 	ConnectTimeout time.Duration
-	// BackoffMin and BackoffMax bound the wait between two rounds over all addresses, which doubles and is drawn at
-	// random from its upper half.
+	// BackoffMin and BackoffMax bound the exponential backoff, with jitter, between two rounds over all addresses.
 	BackoffMin, BackoffMax time.Duration
-	// ReadyWait is how long nodes whose model for Recipe is not warm yet are passed over, as after a start: they would
-	// answer with the fallback at once. After that any node will do. 0: at once.
+	// ReadyWait is how long the stream skips nodes that have not loaded Recipe's model yet, and would answer with the
+	// fallback. After that it accepts any node. 0: it skips none.
 	ReadyWait time.Duration
-	// Stall is how long after its deadline a frame may be without an answer before the connection is taken for dead.
+	// Stall is how long after its deadline a frame may be without an answer before the connection counts as dead.
 	Stall time.Duration
-	// HomeRetry is how often home is tried while another node serves. 0: never.
+	// HomeRetry is the interval between attempts to fail back to the home node. 0: never.
 	HomeRetry time.Duration
 	// ResendMin and ResendMax bound the wait before a frame that was answered with recorded=false is sent again.
 	ResendMin, ResendMax time.Duration
 
-	// CloseWait is how long a Run that ends early waits for what was sent to be recorded, before it gives that up. 0:
-	// not at all.
+	// CloseWait is how long a Run that ends early waits for the sent frames to be recorded. 0: it does not wait.
 	CloseWait time.Duration
 
 	// OnVerdict, if set, is called by Run as soon as an acquisition has its verdict, which during an outage is long
@@ -74,7 +72,7 @@ type StreamConfig struct {
 	DialOptions []grpc.DialOption
 }
 
-// DefaultStream returns the configuration that we would deploy, without addresses and names.
+// DefaultStream returns the recommended configuration, without addresses and names.
 func DefaultStream() StreamConfig {
 	return StreamConfig{
 		Client:         "assay-go",

@@ -12,19 +12,20 @@ import (
 type Outcome struct {
 	Frame   inspection.Frame // with its key, without image bytes
 	Verdict inspection.Verdict
-	Source  inspection.Source // who is behind Verdict; SourceCamera where the stream fell back by itself
+	Source  inspection.Source // origin of Verdict; SourceCamera for the stream's own fallback
 	Reason  inspection.Reason
-	// FellBack: no answer was there by the deadline, or ever, and Verdict is the camera's own fallback. It stays what
-	// to act on, whatever a node says later.
+	// FellBack means that no answer came by the deadline, so Verdict is the camera's own fallback. A later answer does
+	// not change it.
 	FellBack bool
 	// Answer is the last one that a node gave, nil where none did. It may differ from Verdict when it came too late.
 	Answer *inspection.Answer
 	// Recorded: a node has the frame on disk.
 	Recorded bool
-	// Announced: a node has on disk what the camera told the gate by itself, or on an answer that was not recorded.
+	// Announced means that a node has recorded the verdict that the line acted on: the camera's own fallback, or an
+	// unrecorded answer.
 	Announced bool
-	// Dropped: the frame was given up, by policy, because no node takes it, or because the stream was closed; Err says
-	// why.
+	// Dropped means that the frame was discarded: by policy, because no node accepts it, or because the stream was
+	// closed. Err says why.
 	Dropped bool
 	Err     error
 	// Sends is how often the frame was sent.
@@ -33,7 +34,7 @@ type Outcome struct {
 	Latency time.Duration
 }
 
-// Ticket stands for one frame that is not recorded yet.
+// Ticket tracks one frame until it is recorded or dropped.
 type Ticket struct {
 	s       *Stream
 	since   time.Time
@@ -48,7 +49,7 @@ func (t *Ticket) Verdict(ctx context.Context) (Outcome, error) {
 	return t.wait(ctx, t.decided)
 }
 
-// Settled waits until the frame is recorded or given up. The error is ctx's; the stream goes on with the frame.
+// Settled waits until the frame is recorded or dropped. The error is ctx's; the stream goes on with the frame.
 func (t *Ticket) Settled(ctx context.Context) (Outcome, error) {
 	return t.wait(ctx, t.settled)
 }

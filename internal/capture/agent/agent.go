@@ -76,7 +76,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 }
 
-// Reload has the file and its credentials read now, and failed cameras started again. It does not wait.
+// Reload asks Run to read the file and its credentials now, and to restart failed cameras. It does not wait.
 func (a *Agent) Reload() {
 	select {
 	case a.reload <- struct{}{}:
@@ -177,7 +177,7 @@ type claims struct {
 	held map[*runner]claim
 }
 
-// acquire returns the runner that is in the way, or nil if r has its claims now.
+// acquire claims r's source and returns nil, or returns the runner that holds a conflicting claim.
 func (c *claims) acquire(r *runner) *runner {
 	want := r.cam.claim()
 	c.mu.Lock()

@@ -14,7 +14,7 @@ import (
 	"github.com/assay-vision/assay/internal/capture/video"
 )
 
-// Level is the weight of a Finding.
+// Level is the severity of a Finding.
 type Level string
 
 // The levels.
@@ -81,7 +81,7 @@ func (c *checker) add(level Level, format string, args ...any) {
 	}
 }
 
-// image returns an acquisition that a node can decode. It has no image if a warning says why.
+// acquireImage returns an acquisition that a node can decode. If it has no image, a warning was added.
 func (c *checker) image(ctx context.Context) (acq camera.Acquisition, err error) {
 	_, k := c.cam.kind()
 	if t := k.traits(); c.Running && t.live && t.claim != (claim{}) {
@@ -107,7 +107,7 @@ func (c *checker) image(ctx context.Context) (acq camera.Acquisition, err error)
 	return acq, nil
 }
 
-// take opens a source and returns its first whole image.
+// captureFirst opens a source and returns its first complete image.
 func (c *checker) take(ctx context.Context, k kind) (camera.Acquisition, error) {
 	in, err := c.cam.openLabelled(k, c.log)
 	if err != nil {
@@ -156,7 +156,7 @@ func (in *input) grab(ctx context.Context) (camera.Acquisition, error) {
 	return in.Next(ctx)
 }
 
-// node connects as the camera would, and sends the frame if it has an image.
+// checkNode connects as the camera would, and sends the frame if it has an image.
 func (c *checker) node(ctx context.Context, frame inspection.Frame) error {
 	cfg, err := c.cam.streamConfig(c.Client)
 	if err != nil {

@@ -40,7 +40,7 @@ type Config struct {
 	text    []byte
 }
 
-// Shared are the keys that stand at the top of the file and that a camera may override.
+// Shared are the keys at the top of the file and that a camera may override.
 type Shared struct {
 	// Nodes are host:port in the order to try. Empty: those of the credential, or else of the Client.
 	Nodes []string `yaml:"nodes"`
@@ -71,7 +71,7 @@ type Camera struct {
 	credential *proto.Credential
 }
 
-// Client is how cameras reach a node where the file does not say.
+// Client holds the connection settings that apply where the file has none.
 type Client struct {
 	Name        string // program and version, for the node's log
 	Nodes       []string
@@ -204,9 +204,8 @@ func CheckName(what, name string) error {
 
 func checkNodes(nodes []string) error {
 	for _, addr := range nodes {
-		if _, port, err := net.SplitHostPort(
-			addr,
-		); !strings.HasPrefix(addr, "unix:") &&
+		_, port, err := net.SplitHostPort(addr)
+if !strings.HasPrefix(addr, "unix:") &&
 			(err != nil || port == "" || port[0] == '/') {
 			return fmt.Errorf("nodes has %q: write host:port, such as 10.0.0.5:7070", addr)
 		}

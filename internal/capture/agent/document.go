@@ -33,7 +33,7 @@ func (d document) parse(text []byte) (*yaml.Node, error) {
 	} else if !errors.Is(err, io.EOF) {
 		return nil, d.rewriteError(err)
 	}
-	// Refuses recursive and explosive aliases before checkKeys follows them.
+	// Rejects recursive and exponentially expanding aliases before checkKeys follows them.
 	if err := root.Decode(new(any)); err != nil {
 		return nil, d.rewriteError(err)
 	}
@@ -135,8 +135,8 @@ func listKeys(t reflect.Type) string {
 	return strings.Join(slices.Sorted(maps.Keys(keysOf(t))), ", ")
 }
 
-// at gives each line of err a line number. Validation errors begin with their key, which is looked up below n; where
-// there is none, n's own line stands in.
+// withLine gives each line of err a line number. Validation errors begin with their key, which is looked up below n;
+// without a match, n's own line is used.
 func (d document) at(n *yaml.Node, err error) error {
 	if err == nil {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 )
 
-// kind is the configuration of one kind of source.
+// sourceConfig is the configuration of one kind of source.
 type kind interface {
 	// prepare resolves paths and validates, without touching the device.
 	prepare(cfg *Config) error
@@ -17,12 +17,12 @@ type kind interface {
 	open(c Camera, log *slog.Logger) (*input, error)
 }
 
-// sampler is a kind of which Check cannot simply take the next image.
+// sampler is a sourceConfig that has its own way to get a test image for Check.
 type sampler interface {
 	sample(ctx context.Context, c *checker) (camera.Acquisition, error)
 }
 
-// traits are what is known of a source before it is open.
+// traits are the properties of a source that are known before it is opened.
 type traits struct {
 	address  string // for display: without secrets
 	claim    claim
@@ -83,7 +83,7 @@ func (in *input) label(labels camera.Labels) error {
 // replace takes the result of a wrapper's constructor. On failure it closes the source.
 func (in *input) replace(wrapper camera.Source, err error) error {
 	if err != nil {
-		_ = in.Close() // err says more
+		_ = in.Close() // err is the error that matters
 		return err
 	}
 	in.Source = wrapper

@@ -26,8 +26,8 @@ const (
 	drainWait = time.Second
 )
 
-// runner runs one camera with one configuration. Towards its stream it is a source that outlives the real one: a
-// camera that has to be opened again costs none of the frames that wait for a node.
+// runner runs one camera with one configuration. It is the stream's Source and outlives the device's own, so reopening
+// the camera loses no buffered frames.
 type runner struct {
 	cam       Camera
 	traits    traits
@@ -45,7 +45,7 @@ type runner struct {
 	drainEnd time.Time
 
 	mu      sync.Mutex
-	state   camera.State // empty while the source is open: it knows better
+	state   camera.State // empty while the source is open: its own state applies
 	problem error
 	earlier camera.LiveStats // of the inputs before the last
 	history history
@@ -77,7 +77,7 @@ func (r *runner) run(ctx context.Context, client Client) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var background sync.WaitGroup
 	background.Go(func() { r.supervise(ctx, cancel) })
-	// Next reports its own errors, and what the stream gave up is counted below.
+	// Next reports its own errors, and dropped frames are counted below.
 	_ = s.Run(ctx, r, r.settled)
 	_ = r.Close()
 	r.claims.release(r)
@@ -114,7 +114,7 @@ func (r *runner) connect(client Client) (*camera.Stream, error) {
 	return camera.NewStream(cfg, r.base)
 }
 
-// supervise logs losses and a missing recipe, and ends the stream of a retired camera that no node relieves.
+// supervise logs losses and a missing recipe, and ends the stream of a retired camera after retireWait.
 func (r *runner) supervise(ctx context.Context, cancel context.CancelFunc) {
 	defer cancel()
 	for warned := false; r.retired.Err() == nil && ctx.Err() == nil; {
@@ -136,7 +136,7 @@ func (r *runner) supervise(ctx context.Context, cancel context.CancelFunc) {
 	}
 }
 
-// Next implements camera.Source. Whatever ends the camera is io.EOF, so that the stream records what it holds.
+// Next implements camera.Source. It returns io.EOF however the camera ends, so that the stream drains its buffer.
 func (r *runner) Next(ctx context.Context) (acq camera.Acquisition, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -21,7 +21,7 @@ import (
 )
 
 // Sources has one field for each kind of source; a camera sets exactly one. To add a kind, add a field whose type
-// implements kind.
+// implements sourceConfig.
 type Sources struct {
 	GenICam *GenICam `yaml:"genicam"`
 	RTSP    *RTSP    `yaml:"rtsp"`
@@ -30,7 +30,7 @@ type Sources struct {
 	Watch   *Watch   `yaml:"watch"`
 }
 
-// permanent reports whether a source needs a person before it can be opened.
+// isPermanent reports whether opening a source will keep failing until a person intervenes.
 func permanent(err error) bool {
 	return errors.Is(err, inspection.ErrInvalid) || errors.Is(err, inspection.ErrImage) ||
 		errors.Is(err, genicam.ErrNoAravis)
@@ -310,7 +310,7 @@ func (w *Watch) sample(_ context.Context, c *checker) (camera.Acquisition, error
 	return acq, err
 }
 
-// realPath gives one name to the spellings of a path, as far as it exists.
+// realPath canonicalises a path: it resolves symbolic links in the part that exists.
 func realPath(path string) string {
 	if resolved, err := filepath.EvalSymlinks(path); err == nil {
 		path = resolved

@@ -73,7 +73,7 @@ type CameraStatus struct {
 	Recent   []Verdict         `json:"recent"` // newest first
 }
 
-// Verdict is what one frame came to.
+// Verdict is the outcome of one frame.
 type Verdict struct {
 	Seq     uint64             `json:"seq"`
 	At      time.Time          `json:"at"`
@@ -195,7 +195,7 @@ func (r *runner) fault() string {
 	return ""
 }
 
-// verdict notes a verdict as soon as it is known.
+// recordVerdict stores a verdict as soon as it is known.
 func (r *runner) verdict(_ camera.Acquisition, o camera.Outcome) {
 	v := Verdict{o.Frame.Key.Seq, time.Now(), o.Frame.Serial, o.Verdict, explain(o), o.Latency.Seconds() * 1000}
 	r.log.Debug("verdict", "seq", v.Seq, "serial", v.Serial, "verdict", v.Verdict, "detail", v.Detail)

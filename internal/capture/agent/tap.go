@@ -13,7 +13,7 @@ import (
 // rateWindow is the number of images over which the frame rate is measured.
 const rateWindow = 32
 
-// Image is a whole image in flight to a node. Its receiver releases Data and does not write to it.
+// Image is a complete image that is being sent to a node. Its receiver releases Data and does not write to it.
 type Image struct {
 	inspection.Image
 	View string

@@ -16,7 +16,7 @@ import (
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
-// FramesCSV is the name under which a folder of images may keep what is known of each.
+// FramesCSV is the name of the optional metadata file in a folder of images.
 const FramesCSV = "frames.csv"
 
 // FolderConfig says which images a Folder yields.
@@ -28,22 +28,22 @@ type FolderConfig struct {
 	// CSV is the path of a table of frames; empty means frames.csv in Dir where there is one. Its rows choose the
 	// images and their order. See ReadFramesCSV.
 	CSV string
-	// Recursive takes the images of sub-folders too, but for hidden ones. Rows of a CSV may always name them.
+	// Recursive takes the images of sub-folders too, except hidden ones. Rows of a CSV may always name them.
 	Recursive bool
-	// NoSerial leaves the serial empty where no CSV gives one; false means that a file's name without folder and ending
-	// is the serial, unless the CSV has a column serial.
+	// NoSerial leaves the serial empty where no CSV gives one; false means that a file's name without folder and
+	// extension is the serial, unless the CSV has a column serial.
 	NoSerial bool
-	// MaxBytes is the largest file that is read, and the most raw pixels that are made of one; a larger one is an
-	// ErrAcquisition. 0 means 64 MiB.
+	// MaxBytes limits the size of a file and of its decoded pixels. A larger one is an ErrAcquisition. 0 means 64 MiB.
 	MaxBytes int64
 	// Levels maps samples of more than 8 bits to 8; a CSV may give each image its own. Without them such an image is
 	// an ErrAcquisition.
 	Levels formats.Levels
 }
 
-// Folder is a Source of the image files of a folder, hidden ones left out: in natural order (board2 before board10)
-// or that of a frames.csv. A file's bytes tell its format, see package formats; one that cannot be read, is too large
-// or gone is an ErrAcquisition. A file that neither is an image nor is called one is left out, see Skipped.
+// Folder is a Source of the image files in a folder, except hidden ones. They come in natural order (board2 before
+// board10), or in the order of a frames.csv. The format is detected from the content; see package formats. A file that
+// is unreadable, too large or missing is an ErrAcquisition. A file with neither an image signature nor an image
+// extension is left out; see Skipped.
 type Folder struct {
 	dir      string
 	maxBytes int64
@@ -61,11 +61,11 @@ type folderItem struct {
 	levels     formats.Levels
 }
 
-// Skipped is something in a folder that no acquisition stands for.
+// SkippedFile is a folder entry that yields no acquisition.
 type SkippedFile struct{ Name, Reason string }
 
-// NewFolder lists the images. It fails where there are none, and where the CSV has a fault: then the error lists all
-// of them with their lines, rows that name a file that is not there or not in the folder among them.
+// NewFolder lists the images. It fails if there are none, or if the CSV is invalid. The error then lists the faults
+// with their line numbers, including rows whose file is missing or outside the folder.
 func NewFolder(cfg FolderConfig) (*Folder, error) {
 	maxBytes, err := checkMaxBytes(cfg.MaxBytes)
 	if err != nil {
@@ -111,7 +111,7 @@ func NewFolder(cfg FolderConfig) (*Folder, error) {
 	return f, nil
 }
 
-// addFiles makes single files the folder's images.
+// addFiles adds the files of cfg.Files.
 func (f *Folder) addFiles(cfg FolderConfig) error {
 	if cfg.Dir != "" || cfg.CSV != "" {
 		return fmt.Errorf(
@@ -131,7 +131,7 @@ func (f *Folder) addFiles(cfg FolderConfig) error {
 	return nil
 }
 
-// list returns the images in natural order and notes what is none.
+// list returns the images in natural order and records the skipped entries.
 func (f *Folder) list(recursive bool) ([]string, error) {
 	var found []string
 	err := fs.WalkDir(os.DirFS(f.dir), ".", func(name string, entry fs.DirEntry, err error) error {
@@ -173,7 +173,7 @@ func hasImageSignature(path string) bool {
 	return formats.KindOf(head[:n]) != formats.Unknown
 }
 
-// Skipped lists what is in the folder and is not among the acquisitions.
+// Skipped returns the folder entries that yield no acquisition.
 func (f *Folder) Skipped() []SkippedFile { return f.skipped }
 
 // NeedsRecipe says whether an image has no recipe of its own.
@@ -183,7 +183,7 @@ func (f *Folder) NeedsRecipe() bool {
 	})
 }
 
-// readTable makes the rows of a table the acquisitions. found are the folder's images.
+// readTable adds an item for each row of a CSV file. Images in imageNames without a row are recorded as skipped.
 func (f *Folder) readTable(table string, noSerial bool, imageNames []string) error {
 	file, err := os.Open(table)
 	if err != nil {
@@ -203,11 +203,11 @@ func (f *Folder) readTable(table string, noSerial bool, imageNames []string) err
 		)
 	}
 	fromName := !noSerial && !slices.Contains(columns, "serial")
-	var found errorList
+	var problems errorList
 	listed := map[string]bool{}
 	for _, row := range rows {
 		if err := f.checkRow(row); err != nil {
-			found.add(fmt.Errorf("line %d: %w", row.Line, err))
+			problems.add(fmt.Errorf("line %d: %w", row.Line, err))
 		}
 		f.items = append(
 			f.items,
@@ -220,7 +220,7 @@ func (f *Folder) readTable(table string, noSerial bool, imageNames []string) err
 		)
 		listed[filepath.ToSlash(filepath.Clean(row.File))] = true
 	}
-	if err := found.err(); err != nil {
+	if err := problems.err(); err != nil {
 		return fmt.Errorf("table of frames %s: %w", table, err)
 	}
 	for _, name := range imageNames {
@@ -231,7 +231,7 @@ func (f *Folder) readTable(table string, noSerial bool, imageNames []string) err
 	return nil
 }
 
-// checkRow holds a row to the folder: its path may not lead out. Links that the folder's owner put there are followed.
+// checkRow checks that a row names a regular file inside the folder. Symbolic links are followed.
 func (f *Folder) checkRow(row FrameRow) error {
 	if !filepath.IsLocal(row.File) {
 		return fmt.Errorf(

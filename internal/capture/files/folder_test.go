@@ -88,7 +88,7 @@ func drain(t testing.TB, s camera.Source) (acqs []camera.Acquisition, bad []erro
 		case errors.Is(err, camera.ErrAcquisition):
 			if acq.Frame.Image.Data != nil || acq.Name == "" {
 				t.Errorf(
-					"a bad shot came with name %q and %d bytes, want a name and no image",
+					"a bad acquisition came with name %q and %d bytes, want a name and no image",
 					acq.Name,
 					acq.Frame.Image.Data.Len(),
 				)
@@ -97,7 +97,7 @@ func drain(t testing.TB, s camera.Source) (acqs []camera.Acquisition, bad []erro
 		case errors.Is(err, io.EOF):
 			return acqs, bad
 		case err != nil:
-			t.Fatalf("after %d shots: %v", len(acqs), err)
+			t.Fatalf("after %d acquisitions: %v", len(acqs), err)
 		default:
 			acqs = append(acqs, acq)
 		}
@@ -115,7 +115,7 @@ func names(acqs []camera.Acquisition) []string {
 func wantNames(t testing.TB, acqs []camera.Acquisition, want ...string) {
 	t.Helper()
 	if got := names(acqs); !slices.Equal(got, want) {
-		t.Errorf("shots are %q, want %q", got, want)
+		t.Errorf("acquisitions are %q, want %q", got, want)
 	}
 }
 
@@ -149,7 +149,7 @@ func TestFolderYieldsFilesAsTheyAreInNaturalOrder(t *testing.T) {
 	acqs, bad := drain(t, f)
 	wantNames(t, acqs, "Board3.JPG", "board1.jpeg", "board2.PNG", "board10.jpg")
 	if bad != nil {
-		t.Errorf("bad shots: %v", bad)
+		t.Errorf("bad acquisitions: %v", bad)
 	}
 	for i, want := range []struct {
 		serial string
@@ -230,13 +230,13 @@ func TestFolderNamesABadFileAndGoesOn(t *testing.T) {
 		{inspection.ErrInvalid, []string{"xxx", "serial", "rename"}},
 	}
 	if len(bad) != len(want) {
-		t.Fatalf("%d bad shots, want %d: %v", len(bad), len(want), bad)
+		t.Fatalf("%d bad acquisitions, want %d: %v", len(bad), len(want), bad)
 	}
 	for i, w := range want {
 		wantError(t, bad[i], w.kind, w.words...)
 	}
 	if got := len(acqs) + len(bad); got != f.Len() {
-		t.Errorf("%d shots came, Len said %d", got, f.Len())
+		t.Errorf("%d acquisitions came, Len said %d", got, f.Len())
 	}
 }
 
@@ -277,7 +277,7 @@ func TestFolderFollowsItsTable(t *testing.T) {
 	acqs, bad := drain(t, f)
 	wantNames(t, acqs, "b.jpg", "sub/a.png", "b.jpg")
 	if bad != nil || f.Len() != 3 {
-		t.Fatalf("bad shots %v, Len %d; want none, 3", bad, f.Len())
+		t.Fatalf("bad acquisitions %v, Len %d; want none, 3", bad, f.Len())
 	}
 	got := acqs[0].Frame
 	if got.Encoder == nil || *got.Encoder != -12 {
@@ -392,7 +392,7 @@ func TestFolderLosesNoImage(t *testing.T) {
 	acqs, bad := drain(t, f)
 	wantNames(t, acqs, "1.jpg", "2.jfif", "3.pgm", "4.jpg", "5")
 	if len(bad) != 2 {
-		t.Fatalf("bad shots: %v, want two", bad)
+		t.Fatalf("bad acquisitions: %v, want two", bad)
 	}
 	wantError(t, bad[0], inspection.ErrImage, "WebP is not read", "6.webp")
 	wantError(t, bad[1], inspection.ErrImage, "levels", "7.pgm")
@@ -406,7 +406,7 @@ func TestFolderLosesNoImage(t *testing.T) {
 	}
 	levels := formats.Levels{White: 4095}
 	if _, bad = drain(t, openFolder(t, FolderConfig{Dir: dir, Levels: levels})); len(bad) != 1 {
-		t.Errorf("with levels: bad shots %v, want one", bad)
+		t.Errorf("with levels: bad acquisitions %v, want one", bad)
 	}
 	table := writeFiles(t, map[string][]byte{"t.csv": []byte("file,levels,recipe\n7.pgm,0:4095,r\n")})
 	f = openFolder(t, FolderConfig{Dir: dir, CSV: filepath.Join(table, "t.csv")})
@@ -429,7 +429,7 @@ func TestFolderOfSingleFiles(t *testing.T) {
 	acqs, bad := drain(t, openFolder(t, FolderConfig{Files: []string{b, c}}))
 	wantNames(t, acqs, b, c)
 	if bad != nil || acqs[1].Frame.Serial != "c" {
-		t.Errorf("bad shots %v, the second's serial %q; want none and c", bad, acqs[1].Frame.Serial)
+		t.Errorf("bad acquisitions %v, the second's serial %q; want none and c", bad, acqs[1].Frame.Serial)
 	}
 	_, err := NewFolder(FolderConfig{Files: []string{b, dir}})
 	wantError(t, err, inspection.ErrInvalid, "is a folder")
@@ -489,12 +489,12 @@ func TestLoopRepeatsAFolder(t *testing.T) {
 	acqs, bad := drain(t, l)
 	wantNames(t, acqs, "a.jpg", "c.jpg", "a.jpg", "c.jpg", "a.jpg", "c.jpg")
 	if len(bad) != 3 {
-		t.Errorf("%d bad shots, want 3", len(bad))
+		t.Errorf("%d bad acquisitions, want 3", len(bad))
 	}
 	for i, want := range []string{"", "", "round-2", "round-2", "round-3", "round-3"} {
 		if got := acqs[i].Frame; got.RunID != want || got.Serial != strings.TrimSuffix(acqs[i].Name, ".jpg") {
 			t.Errorf(
-				"shot %d: run %q of serial %q, want run %q: a part that comes again is a new run",
+				"acquisition %d: run %q of serial %q, want run %q: a part that comes again is a new run",
 				i,
 				got.RunID,
 				got.Serial,

@@ -113,10 +113,10 @@ func FrameColumns() []string {
 	return names
 }
 
-// ReadFramesCSV reads a frames.csv: a header row with column names out of FrameColumns in any order, of which file is
-// required, and a row for each frame. An empty cell says nothing. Spaces around cells are cut, a byte-order mark and
-// CRLF are taken. It reads on after a bad row; the error, an inspection.ErrInvalid, lists the faults with their lines.
-// columns are those that the header has.
+// ReadFramesCSV reads a frames.csv: a header with names from FrameColumns in any order, then one row per frame. Only
+// the column file is required. Cells are trimmed, and empty ones are ignored. A byte-order mark and CRLF are accepted.
+// Parsing continues after a bad row; the error wraps inspection.ErrInvalid and lists the faults with their line
+// numbers. columns are the header's names.
 func ReadFramesCSV(r io.Reader) (rows []FrameRow, columns []string, err error) {
 	in := bufio.NewReader(r)
 	if mark, err := in.Peek(3); err == nil && bytes.Equal(mark, []byte("\uFEFF")) {
@@ -141,29 +141,29 @@ func ReadFramesCSV(r io.Reader) (rows []FrameRow, columns []string, err error) {
 	for _, k := range indices {
 		columns = append(columns, frameColumns[k].name)
 	}
-	var found errorList
+	var problems errorList
 	for {
 		cells, err := table.Read()
 		if errors.Is(err, io.EOF) {
 			break
 		}
 		if err != nil {
-			found.add(csvError(err))
+			problems.add(csvError(err))
 			if errors.Is(err, csv.ErrFieldCount) {
 				continue
 			}
-			break // the rest cannot be told apart any more
+			break // the parser cannot resynchronise
 		}
 		line, _ := table.FieldPos(0)
 		row, err := readRow(indices, cells)
 		if err != nil {
-			found.add(fmt.Errorf("line %d: %w", line, err))
+			problems.add(fmt.Errorf("line %d: %w", line, err))
 			continue
 		}
 		row.Line = line
 		rows = append(rows, row)
 	}
-	if err := found.err(); err != nil {
+	if err := problems.err(); err != nil {
 		return nil, nil, err
 	}
 	return rows, columns, nil
@@ -251,10 +251,10 @@ func csvError(err error) error {
 	return fmt.Errorf("read: %w", err)
 }
 
-// maxListedErrors bounds a list of faults: whoever has more made one mistake many times.
+// maxListedErrors bounds an errorList. More errors usually repeat one mistake.
 const maxListedErrors = 20
 
-// errorList collects what is wrong with a file, so that it is put right in one go.
+// errorList collects a file's errors, so that the user can fix them all at once.
 type errorList struct {
 	kept []error
 	more int

@@ -78,7 +78,8 @@ func FuzzFramesCSV(f *testing.F) {
 				t.Fatalf("row %+v after line %d: want a file, and a later line", row, line)
 			}
 			line = row.Line
-			for _, s := range []string{row.Frame.Serial, row.Frame.View, row.Frame.Reference, row.Frame.RunID, row.Frame.Lot, row.Frame.WorkOrder, row.Frame.Product, row.Frame.Recipe} {
+			f := row.Frame
+for _, s := range []string{f.Serial, f.View, f.Reference, f.RunID, f.Lot, f.WorkOrder, f.Product, f.Recipe} {
 				if err := inspection.ValidName("cell", s); err != nil {
 					t.Fatalf("row of line %d holds %q, which no frame may: %v", row.Line, s, err)
 				}

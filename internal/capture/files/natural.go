@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// naturalCompare orders names as people count: runs of digits by their number, of any length, everything else by its
-// bytes. Names that differ only in leading zeros are ordered by their bytes, so that only equal names are equal.
+// naturalCompare implements natural sort order: runs of digits compare numerically, at any length, and all else
+// bytewise. Names that differ only in leading zeros are ordered by their bytes, so that only equal names are equal.
 func naturalCompare(a, b string) int {
 	x, y := a, b
 	for x != "" && y != "" {

@@ -14,17 +14,14 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// DefaultMaxBytes is the largest image that a source reads where its configuration says nothing: what a node takes by
-// default.
+// DefaultMaxBytes is the default size limit of an image. It equals a node's default limit.
 const DefaultMaxBytes = 64 << 20
 
-// isHidden says whether a file's name, not its path, is hidden. Programs write so before they rename, and some systems
-// keep attributes so.
+// isHidden reports whether a base name is hidden. Such names are used for temporary files and for file attributes.
 func isHidden(name string) bool { return strings.HasPrefix(name, ".") }
 
-// FileStem is a file's name without folder and ending, fit to identify a part. Bytes that are no UTF-8 are written as
-// \xNN: file names of other encodings (GBK, Shift JIS) do not say which one it is, and one common sign in their place
-// could give two parts one serial.
+// FileStem returns a file name without folder and extension, for use as a serial. Bytes that are not UTF-8 (GBK, Shift
+// JIS) are escaped as \xNN, because a common replacement character could give two parts the same serial.
 func FileStem(name string) string {
 	base := path.Base(filepath.ToSlash(name))
 	stem := strings.TrimSuffix(base, path.Ext(base))
@@ -53,8 +50,8 @@ func serialFromName(name string) (string, error) {
 	return serial, nil
 }
 
-// readImageFile reads a whole regular file of 1 to limit bytes and says which file it was: the one that was open,
-// whatever has its name by now. It neither waits for a pipe nor reads more than limit.
+// readImageFile reads a regular file of at most limit bytes. The FileInfo describes the file that was opened, even if
+// it has been renamed since. It never blocks on a pipe.
 func readImageFile(file string, limit int64) ([]byte, fs.FileInfo, error) {
 	if info, err := os.Stat(file); err != nil {
 		return nil, nil, withoutPath(err)
@@ -97,7 +94,7 @@ func tooLarge(size, limit int64) error {
 	)
 }
 
-// sameFile says whether nothing was written between two scans, as far as a file system tells.
+// sameFile reports whether two FileInfos have the same identity, size and modification time.
 func sameFile(a, b fs.FileInfo) bool {
 	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
 }
@@ -126,7 +123,7 @@ func checkMaxBytes(n int64) (int64, error) {
 	return n, nil
 }
 
-// checkFolder says whether dir is a folder, and where a relative one was looked for.
+// checkFolder returns an error unless dir is a folder.
 func checkFolder(dir string) error {
 	if dir == "" {
 		return fmt.Errorf("%w: Dir is empty: name the folder of the images", inspection.ErrInvalid)

@@ -20,125 +20,122 @@ import (
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
-// The folders into which a Watch moves what is settled, under the folder that it watches.
+// The sub-folders into which a Watch moves finished files.
 const (
 	ProcessedDir = "processed"
 	FailedDir    = "failed"
 )
 
-// WatchConfig says how a Watch looks at its folder.
+// WatchConfig configures a Watch.
 type WatchConfig struct {
 	// Dir is the folder into which another program writes images.
 	Dir string
-	// Recursive takes the images of sub-folders too, but for hidden ones, processed/ and failed/.
+	// Recursive takes the images of sub-folders too, except hidden ones, processed/ and failed/.
 	Recursive bool
 	// CSV is the path of a table of frames, see ReadFramesCSV. It may grow and change, and the last row of a name
 	// counts. An image waits for its row for GiveUp at most, and goes to failed/ then. A row with a serial or a run id
 	// serves one image, also across restarts. Empty: no table.
 	CSV string
-	// RowTimeout is how long such a row waits for its image; then it is void. 0 means 30 s.
+	// RowTimeout is how long such a row waits for its image; then it expires. 0 means 30 s.
 	RowTimeout time.Duration
 	// RowOrder says whether such a row is written before or after its image. Empty: as for the first image of a name.
 	RowOrder RowOrder
-	// Poll is the time between two scans at Dir. An image is taken one to two of them after it is whole. 0 means 200
-	// ms.
+	// Poll is the interval between two scans of Dir. An image is read one to two intervals after it is complete. 0
+	// means 200 ms.
 	Poll time.Duration
 	// GiveUp is how long a file may stay incomplete since it last changed; then it goes to failed/. 0 means 30 s.
 	GiveUp time.Duration
 	// NoSerial leaves the serial empty where no table gives one; false means that a file's name without folder and
-	// ending is the serial.
+	// extension is the serial.
 	NoSerial bool
-	// MaxBytes is the largest file that is read, and the most raw pixels that are made of one; a larger one goes to
-	// failed/. 0 means 64 MiB.
+	// MaxBytes limits the size of a file and of its decoded pixels. A larger one goes to failed/. 0 means 64 MiB.
 	MaxBytes int64
 	// Levels maps samples of more than 8 bits to 8; a table may give each image its own.
 	Levels formats.Levels
 }
 
-// Watch is a Source of the images that another program writes into a folder. Hidden names are left alone, so that a
-// program may write to one and rename it. What is not called an image is left alone too, and named once in the log. A
-// Watch never ends by itself.
+// Watch is a Source that polls a folder into which another program writes images. It ignores hidden names, so a program
+// may write to one and rename it. Files without an image extension are ignored too, and logged once. A Watch never ends
+// by itself.
 //
-// A file is taken when it is whole: its size and time of change are those of the scan before, and its bytes end as its
-// format ends. Of the files that are whole, the oldest comes first, then by name. Its time of change is
-// Frame.CapturedAt, and Frame.Age counts from the scan that first saw it so.
+// A file is read when it is complete: its size and modification time are the same in two scans, and it has its format's
+// end marker. Complete files are ordered by modification time, then by name. Frame.CapturedAt is the modification time,
+// and Frame.Age counts from the first scan that saw this version.
 //
-// A name that is rewritten between all scans, such as latest.jpg, is never at rest: of it the Watch takes what is there
-// at a scan, each content once, and leaves the file in its place until the writer stops. The log says so once.
+// A volatile file, such as a latest.jpg that is rewritten between all scans, never becomes stable. The Watch reads what
+// each scan finds, skips duplicates, and leaves the file in place until the writer stops. It logs this once.
 //
-// A file stays where it is until its acquisition is settled as recorded; then it moves to processed/. A file that does
-// not become whole, is too large or no image moves to failed/ with a text beside it that says why, and is an
-// ErrAcquisition. A name that is taken there already gets the file's time added. An acquisition settled as not recorded
-// stays where it is, and this Watch does not offer it again.
+// A file moves to processed/ when its acquisition is settled as recorded. If it is settled as not recorded, it stays
+// and this Watch does not offer it again. A file that stays incomplete, is too large or is not an image is an
+// ErrAcquisition, and moves to failed/ with the reason in a text file. A name collision adds a timestamp.
 //
-// A folder that is away, as a network share may be, ends nothing: the log says when it goes and when it is back.
+// An unreachable folder, such as a disconnected network share, does not end the Watch. The outage is logged.
 //
-// So delivery is at least once: after a restart, what was not settled is found again, and a node sees it as a new
-// frame, for a frame's key holds the session of the camera client. A file that is written over with other bytes is a
-// new image; the settling of the old one does not move it. Two Watches of one folder would both take each file: run
-// one.
+// Delivery is at least once. After a restart, unsettled files are sent again as new frames, because a frame key
+// includes the client's session. A file that is overwritten with other content is a new image, and settling the old one
+// does not move it. Run only one Watch per folder: two would both send each file.
 type Watch struct {
 	cfg      WatchConfig
 	log      *slog.Logger
 	lastScan time.Time
-	lastSeen time.Time // the last look that did not fail
-	blind    bool      // the last look failed
+	lastSeen time.Time // of the last successful scan
+	blind    bool      // the last scan failed
 	closed   bool
 
 	listErr      atomic.Pointer[error]     // of the last poll
 	readingSince atomic.Pointer[time.Time] // nil while Next does not wait for the folder
 
-	files map[string]*watchedFile // by name: what the last look saw; only Next touches it
+	files map[string]*watchedFile // by name: what the last scan saw; only Next touches it
 	ready []string                // names to take, in order; only Next touches it
 	lost  []string                // images that were overwritten while they waited for a row; only Next touches it
 	table *table                  // only Next touches it
 
 	mu       sync.Mutex
-	inFlight map[uint64]*inFlightFile // shots that are not settled
-	// by name: the last acquisition of a file that is, as far as is known, still in its place
+	inFlight map[uint64]*inFlightFile // unsettled acquisitions, by token
+	// By name: the latest acquisition of each file that has not been moved yet.
 	last      map[string]*inFlightFile
 	lastToken uint64
 
-	moving sync.Mutex // one move at a time, so that no two choose one name; held over file work, by nobody who takes mu
+	moving sync.Mutex // serialises moves, so that no two choose one name; never held together with mu
 }
 
 // watchedFile is a file of the folder.
 type watchedFile struct {
 	info  fs.FileInfo
-	since time.Time // by our clock: when it was first seen as info says
+	since time.Time // by our clock: when a scan first saw this version
 	state watchState
-	// by our clock: when it became as info says, see arrival
+	// by our clock: when this version was written; see estimateArrival
 	arrived time.Time
 	// it is a whole image, and has no row yet
 	awaitsRow bool
 	// reads that found another file than the listing
 	mismatches int
-	// looks since it was last at rest that found another file under the name, or one that did not only grow
+	// scans since it was last stable that found it replaced or rewritten, not just grown
 	rewrites int
-	volatile bool // it was taken without being at rest
-	warned   bool // the log says that it is left alone
+	volatile bool // it was read without being stable
+	warned   bool // a warning about it was logged
 }
 
-// volatileScans is how many looks must find a name written anew before it is taken although it is not at rest.
+// volatileScans is the number of scans that must find a file rewritten before it is read without being stable.
 const volatileScans = 3
 
 type watchState uint8
 
 const (
-	fileNew        watchState = iota // one look so far
-	fileStable                       // two looks saw the same
-	fileUnfinished                   // read, and not whole
-	fileDone                         // handed out, or given up
+	fileNew        watchState = iota // seen by one scan
+	fileStable                       // unchanged between two scans
+	fileUnfinished                   // read, but incomplete
+	fileDone                         // returned by Next, or rejected
 )
 
-// inFlightFile is a file whose acquisition is out, or recorded and not moved yet.
+// inFlightFile is a file whose acquisition is unsettled, or recorded but not moved yet.
 type inFlightFile struct {
 	name     string
 	info     fs.FileInfo
 	sum      uint64 // of its bytes
 	volatile bool
 	recorded bool
-	stuck    bool // the log says that it cannot be moved
+	stuck    bool // a failed move was logged
 }
 
 // NewWatch makes processed/ and failed/ where they are missing.
@@ -196,8 +193,7 @@ func (w *Watch) makeFolders() error {
 	return nil
 }
 
-// makeWritable makes a folder and proves it, so that a missing right is told at the start and not after the first
-// frame.
+// makeWritable creates a folder and writes a probe file, so that a missing permission is reported at startup.
 func makeWritable(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
@@ -239,15 +235,15 @@ func (w *Watch) Next(ctx context.Context) (camera.Acquisition, error) {
 	}
 }
 
-// beginReading starts the time after which the folder counts as hung, and returns the present.
+// beginReading starts the timeout after which the folder counts as hung, and returns the current time.
 func (w *Watch) beginReading() time.Time {
 	now := time.Now()
 	w.readingSince.Store(&now)
 	return now
 }
 
-// scan compares the folder with the scan before and lists what may be taken. A folder that cannot be read (a network
-// share that is away) ends nothing: its files wait there.
+// scan compares the folder with the previous scan and lists the files that are ready. If the folder cannot be read, the
+// next scan tries again.
 func (w *Watch) scan(now time.Time) {
 	w.lastScan = now
 	seen, err := w.list()
@@ -297,7 +293,7 @@ func (w *Watch) scan(now time.Time) {
 	})
 }
 
-// track returns what a scan knows of a file that it sees.
+// track returns the updated state of a listed file.
 func (w *Watch) track(s dirEntry, now time.Time) *watchedFile {
 	before := w.files[s.name]
 	f := before.next(s.info, now)
@@ -320,7 +316,7 @@ func (w *Watch) nextLost() (camera.Acquisition, error) {
 	return camera.Acquisition{Name: name}, &camera.AcquisitionError{Location: location, Err: err}
 }
 
-// forget forgets the recorded images that somebody else took away.
+// pruneRemoved drops the state of recorded files that another program has removed.
 func (w *Watch) forget() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -329,7 +325,7 @@ func (w *Watch) forget() {
 	})
 }
 
-// next is what a scan makes of a file that the scan before saw as f, or did not see (nil).
+// update returns a file's state after a scan. f is its state after the previous scan, or nil for a new file.
 func (f *watchedFile) next(info fs.FileInfo, now time.Time) *watchedFile {
 	switch {
 	case f == nil:
@@ -354,7 +350,7 @@ func (f *watchedFile) next(info fs.FileInfo, now time.Time) *watchedFile {
 	return n
 }
 
-// Close ends the looking. Shots that are out may still be settled.
+// Close stops the polling. Outstanding acquisitions may still be settled.
 func (w *Watch) Close() error {
 	w.closed = true
 	return nil

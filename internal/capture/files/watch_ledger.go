@@ -31,7 +31,7 @@ type rowState struct {
 	Image    string    `json:"image,omitempty"` // the imageID of the file that got it; empty: unused
 	Order    RowOrder  `json:"order,omitempty"` // in which the name's rows and images come
 
-	seen time.Time // the look that found it; zero if an earlier process did
+	seen time.Time // the scan that found it; zero if an earlier process did
 }
 
 // rowLedger keeps rowStates in an append-only log of JSON lines, in which the last line of a name counts.
@@ -62,7 +62,7 @@ func openLedger(path string) (*rowLedger, error) {
 	return l, nil
 }
 
-// forget bounds the states of names that are absent from a table of so many names.
+// prune deletes the states of absent names once the ledger exceeds the table's size by ledgerSlack.
 func (l *rowLedger) forget(absent func(name string) bool, names int) {
 	if len(l.states) > names+ledgerSlack {
 		maps.DeleteFunc(l.states, func(name string, _ *rowState) bool {

@@ -18,14 +18,14 @@ import (
 type dirEntry struct {
 	name    string // from the watched folder, with slashes
 	info    fs.FileInfo
-	foreign string // why it is left alone; empty for an image
+	foreign string // why it is ignored; empty for an image
 }
 
-// list lists the watched folder. Where processed/ is gone and there is no image, the folder is not the one that was
-// opened: it is what lies under a share that is away.
+// list lists the watched folder. An empty folder without processed/ is an error: it is probably the mount point of a
+// disconnected share.
 func (w *Watch) list() ([]dirEntry, error) {
 	var seen []dirEntry
-	imageNames := 0
+	imageCount := 0
 	err := fs.WalkDir(os.DirFS(w.cfg.Dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case name == ".":
@@ -38,7 +38,7 @@ func (w *Watch) list() ([]dirEntry, error) {
 		}
 		s := dirEntry{name: name}
 		switch {
-		case errors.Is(err, fs.ErrNotExist): // it went away since
+		case errors.Is(err, fs.ErrNotExist): // it was removed meanwhile
 			return nil
 		case err != nil:
 			s.foreign = "a sub-folder that cannot be read"
@@ -49,9 +49,9 @@ func (w *Watch) list() ([]dirEntry, error) {
 		case !formats.HasName(name) || !entry.Type().IsRegular():
 			s.foreign = "not called an image"
 		default:
-			imageNames++
+			imageCount++
 		}
-		if s.info, err = identify(filepath.Join(w.cfg.Dir, name)); err == nil { // else it went away since
+		if s.info, err = identify(filepath.Join(w.cfg.Dir, name)); err == nil { // else it was removed meanwhile
 			seen = append(seen, s)
 		}
 		if entry.IsDir() {
@@ -63,7 +63,7 @@ func (w *Watch) list() ([]dirEntry, error) {
 		return nil, err
 	}
 	if _, err := os.Stat(filepath.Join(w.cfg.Dir, ProcessedDir)); errors.Is(err, fs.ErrNotExist) {
-		if imageNames == 0 {
+		if imageCount == 0 {
 			return nil, fmt.Errorf("it is empty, without its %s: is the share mounted?", ProcessedDir)
 		}
 		w.log.Warn(
@@ -86,11 +86,10 @@ func identify(file string) (fs.FileInfo, error) {
 	return info, err
 }
 
-// unfinished are endings that programs give a file until it is whole.
+// temporaryExtensions are the extensions that programs give a file while they write it.
 var unfinished = []string{".tmp", ".temp", ".part", ".partial", ".filepart", ".crdownload", ".writing", ".upload"}
 
-// logIgnored says once of each file that is left alone that it is. One with the ending of an unfinished file has
-// GiveUp to be renamed.
+// logIgnored logs each ignored file once. A file with a temporary extension gets GiveUp to be renamed first.
 func (w *Watch) logIgnored(seen []dirEntry, now time.Time) {
 	why := map[string][]string{}
 	for _, s := range seen {

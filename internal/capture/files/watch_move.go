@@ -13,7 +13,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// reject moves a file to failed/ and says why there; it is not looked at again unless it changes.
+// reject moves a file to failed/ and writes the reason beside it. The file is not read again unless it changes.
 func (w *Watch) reject(name string, f *watchedFile, why error) error {
 	f.state = fileDone
 	moved, err := w.move(FailedDir, &inFlightFile{name: name, info: f.info})
@@ -29,22 +29,22 @@ func (w *Watch) reject(name string, f *watchedFile, why error) error {
 	return &camera.AcquisitionError{Location: filepath.Join(w.cfg.Dir, filepath.FromSlash(name)), Err: why}
 }
 
-// Settle moves a recorded acquisition's file to processed/. Where that fails, as with a share that is away, the log
-// says so, and later scans try again. One that is not recorded stays where it is, for the next start.
+// Settle moves the file of a recorded acquisition to processed/. A failed move is logged and retried by later scans. An
+// unrecorded file stays in place for the next start.
 func (w *Watch) Settle(acq camera.Acquisition, recorded bool) error {
 	w.mu.Lock()
 	f, ok := w.inFlight[acq.Token]
 	delete(w.inFlight, acq.Token)
 	if ok {
 		f.recorded = recorded
-		if !recorded && w.last[f.name] == f { // written anew, the same bytes are offered again
+		if !recorded && w.last[f.name] == f { // so that a rewrite with the same content is offered again
 			delete(w.last, f.name)
 		}
 	}
 	w.mu.Unlock()
 	if !ok {
 		return fmt.Errorf(
-			"%w: shot %q is no shot of this watch, or is settled already",
+			"%w: acquisition %q is not from this watch, or is settled already",
 			inspection.ErrInvalid,
 			acq.Name,
 		)
@@ -55,8 +55,8 @@ func (w *Watch) Settle(acq camera.Acquisition, recorded bool) error {
 	return nil
 }
 
-// tidy moves what is recorded and still in its place, such as after a share was away. A file that was always written
-// anew is left to its writer until that has stopped.
+// retryMove moves a recorded file that is still in place, such as after an outage of the share. A volatile file is
+// moved only after its writer has stopped.
 func (w *Watch) tidy(name string, f *watchedFile, now time.Time) {
 	w.mu.Lock()
 	last := w.last[name]
@@ -68,7 +68,7 @@ func (w *Watch) tidy(name string, f *watchedFile, now time.Time) {
 	}
 }
 
-// put moves a recorded file to processed/, and forgets it once it is no longer in its place.
+// moveToProcessed moves a recorded file to processed/ and drops its state.
 func (w *Watch) put(f *inFlightFile) {
 	w.mu.Lock()
 	moving := *f
@@ -77,7 +77,7 @@ func (w *Watch) put(f *inFlightFile) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case errors.Is(err, errReplaced): // by other bytes, or by the same: whoever takes it next knows
+	case errors.Is(err, errReplaced): // the next read detects whether the content is new
 	case err == nil:
 		if w.last[f.name] == f {
 			delete(w.last, f.name)
@@ -96,7 +96,7 @@ func (w *Watch) put(f *inFlightFile) {
 }
 
 var (
-	errAway     = errors.New("the watched folder is away") // neither a file nor the folder for it is there
+	errAway     = errors.New("the watched folder is away") // both file and target folder are gone
 	errReplaced = errors.New("another file has its name by now")
 )
 
@@ -135,8 +135,8 @@ func (w *Watch) move(sub string, f *inFlightFile) (string, error) {
 	return w.verify(to, f)
 }
 
-// verify looks at what was moved. A writer may have put a new image under the name just before: nobody has seen that
-// one yet, so it goes back, under another name if its own is taken again.
+// verifyMove checks that the intended file was moved. A writer may have replaced it just before the rename. That unread
+// image is moved back, under another name if necessary.
 func (w *Watch) verify(to string, f *inFlightFile) (string, error) {
 	info, err := os.Lstat(to)
 	if err != nil || sameFile(f.info, info) {
@@ -150,8 +150,8 @@ func (w *Watch) verify(to string, f *inFlightFile) (string, error) {
 	return "", os.Rename(to, back)
 }
 
-// freeName finds a name in dir that neither a file nor the text beside one has: name itself, then with its time, then
-// with a number too.
+// freeName returns a path in dir that is unused, also with ".txt" appended. It tries name, then adds a timestamp, then
+// a counter.
 func freeName(dir, name string, at time.Time) (string, error) {
 	ending := filepath.Ext(name)
 	stem := strings.TrimSuffix(name, ending)

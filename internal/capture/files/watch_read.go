@@ -15,8 +15,8 @@ import (
 	"github.com/assay-vision/assay/internal/capture/formats"
 )
 
-// acquire reads a file that may be whole. It is not taken where it is not whole yet, has changed or is gone: later
-// looks see to it.
+// acquire reads a candidate file. taken is false if the file is incomplete, has changed or is gone; a later scan
+// handles it.
 func (w *Watch) acquire(name string, now time.Time) (acq camera.Acquisition, taken bool, err error) {
 	f := w.files[name]
 	late := now.Sub(f.since) >= w.cfg.GiveUp
@@ -79,7 +79,7 @@ func (w *Watch) decode(
 	return image, err
 }
 
-// awaitRow leaves an image without a usable row for the next scan, or gives it up.
+// awaitRow leaves an image without a usable row for the next scan, or rejects it.
 func (w *Watch) awaitRow(name string, f *watchedFile, data []byte, why error, late bool) error {
 	if late {
 		return w.reject(name, f, why)
@@ -88,7 +88,7 @@ func (w *Watch) awaitRow(name string, f *watchedFile, data []byte, why error, la
 	return nil
 }
 
-// handleUnreadable gives up a file that holds no image, or leaves it for the next scan while its writer may still
+// handleUnreadable rejects a file that holds no image, or leaves it for the next scan while its writer may still
 // finish.
 func (w *Watch) handleUnreadable(name string, f *watchedFile, err error, late bool) error {
 	switch {
@@ -106,7 +106,7 @@ func (w *Watch) handleUnreadable(name string, f *watchedFile, err error, late bo
 		}
 		return nil
 	case !late:
-		if f.state != fileNew { // a restless one is another at the next look
+		if f.state != fileNew { // a volatile file will have changed by the next scan
 			f.state = fileUnfinished
 		}
 		return nil
@@ -123,7 +123,7 @@ func (w *Watch) handleUnreadable(name string, f *watchedFile, err error, late bo
 	}
 }
 
-// markInFlight notes an acquisition that is handed out.
+// markInFlight registers an acquisition that Next returns, and returns its token.
 func (w *Watch) markInFlight(name string, f *watchedFile, data []byte) (mark uint64) {
 	f.state = fileDone
 	w.mu.Lock()
@@ -151,8 +151,8 @@ func (w *Watch) markInFlight(name string, f *watchedFile, data []byte) (mark uin
 	return w.lastToken
 }
 
-// isDuplicate says whether a file holds the image that was last taken under its name: then it stands for that
-// acquisition from now on.
+// isDuplicate reports whether a file has the same content as the last acquisition under its name. If so, that
+// acquisition now refers to this file.
 func (w *Watch) isDuplicate(name string, f *watchedFile, data []byte) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -170,11 +170,11 @@ var hashSeed = maphash.MakeSeed()
 
 func contentHash(data []byte) uint64 { return maphash.Bytes(hashSeed, data) }
 
-// stableInterval is how long a file that is always written anew must have been the same for a copy of it to count: a
-// writer that does not empty the file first leaves an image of two halves meanwhile.
+// stableInterval separates two reads of a volatile file, which must agree. A writer that overwrites in place would
+// otherwise yield a mix of two images.
 const stableInterval = 10 * time.Millisecond
 
-// read reads the file that the scan saw, or, of one that is never at rest, what is there now.
+// read reads the version of a file that the scan saw, or the current version of a volatile file.
 func (w *Watch) read(name string, f *watchedFile) ([]byte, fs.FileInfo, error) {
 	path := filepath.Join(w.cfg.Dir, filepath.FromSlash(name))
 	data, info, err := readImageFile(path, w.cfg.MaxBytes)
@@ -203,8 +203,8 @@ func (w *Watch) read(name string, f *watchedFile) ([]byte, fs.FileInfo, error) {
 	return data, info, err
 }
 
-// errZeros says that an image may still be filled: some programs give a file its size first, and its format has no end
-// mark.
+// errTrailingZeros means that an image may be incomplete: some programs preallocate a file, and not every format has an
+// end marker.
 var errZeros = errors.New("it ends in zeros")
 
 func endsInZeros(data []byte) bool {
@@ -215,10 +215,10 @@ func endsInZeros(data []byte) bool {
 	return len(data) > tail && bytes.Count(data[len(data)-tail:], []byte{0}) == tail
 }
 
-// errFinal marks what waiting does not fix.
+// errPermanent marks an error that waiting does not fix.
 var errFinal = errors.New("final")
 
-// parseImage reads a file's bytes. An error that a writer may still mend is no errFinal.
+// parseImage parses a file's bytes. The error is errPermanent unless further writing may fix it.
 func (w *Watch) parseImage(data []byte, row FrameRow) (inspection.Image, error) {
 	if why := formats.Incomplete(data); why != "" {
 		return inspection.Image{}, fmt.Errorf("%w: %s", inspection.ErrImage, why)

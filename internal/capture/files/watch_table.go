@@ -38,7 +38,7 @@ func (o RowOrder) Validate() error {
 	return nil
 }
 
-// table is a table of frames that may change while it is used. It gives a row that identifies a part to one image.
+// table is a frames.csv that may change while it is in use. A row that identifies a part is assigned to one image only.
 // Without WatchConfig.CSV every image has the empty row.
 type table struct {
 	cfg    WatchConfig
@@ -49,7 +49,7 @@ type table struct {
 	serials bool                // it has a column serial
 	info    fs.FileInfo         // of the file that was read last, good or bad
 	text    []byte              // of the last table that had anything new
-	checked time.Time           // the last look at which rows was up to date
+	checked time.Time           // the last scan at which rows was up to date
 	faulty  bool                // the file cannot be read as it is now
 }
 
@@ -65,7 +65,7 @@ func (r tableRow) identifies() bool {
 	return r.Frame.Serial != "" || r.Frame.RunID != ""
 }
 
-// content is equal for rows that say the same.
+// fingerprint returns a key that is equal for rows with the same values.
 func (r tableRow) content() string {
 	f := r.Frame
 	names := []string{f.View, f.Reference, f.RunID, f.Lot, f.WorkOrder, f.Product, f.Recipe}
@@ -92,7 +92,7 @@ func openTable(cfg WatchConfig, log *slog.Logger) (*table, error) {
 	if _, err := t.read(); err != nil {
 		return nil, err
 	}
-	t.info = nil // the first look notes its rows
+	t.info = nil // the first scan registers its rows
 	var err error
 	t.ledger, err = openLedger(filepath.Join(cfg.Dir, ProcessedDir, ledgerName))
 	return t, err
@@ -123,7 +123,7 @@ func (t *table) read() (text []byte, err error) {
 	return text, nil
 }
 
-// refresh reads the table again where it has changed. One with a fault changes nothing until it is mended.
+// refresh reloads the table if it has changed. While it is invalid, the previous rows stay active.
 func (t *table) refresh(now time.Time) {
 	if t.cfg.CSV == "" {
 		return
@@ -158,8 +158,7 @@ func estimateArrival(written, before, now time.Time) time.Time {
 	return now.Add(written.Sub(now)) // with now's monotonic reading
 }
 
-// addNewRows enters the rows that are new. A row that is written again with the same text is not, unless the table
-// holds it once more.
+// addNewRows adds new rows to the ledger. A row with unchanged values is new only if the table has one more copy of it.
 func (t *table) addNewRows(arrived, now time.Time) {
 	var fresh []*rowState
 	for name, row := range t.rows {
@@ -239,12 +238,12 @@ func (t *table) rowFor(name string, f *watchedFile, data []byte) (FrameRow, erro
 	return row.FrameRow, nil
 }
 
-// check returns why an unused row is not that of a file.
+// check returns an error if an unused row cannot belong to the file.
 func (t *table) check(state *rowState, f *watchedFile) error {
 	order := t.orderOf(state, f)
 	usual := cmp.Or(t.cfg.RowOrder, state.Order)
 	switch lead := f.arrived.Sub(state.Latest); {
-	case !state.seen.Before(t.checked): // a row counts from its second look on
+	case !state.seen.Before(t.checked): // a row counts from its second scan on
 		return fmt.Errorf("%w: its row in the table of frames may be incomplete: write each row at once",
 			inspection.ErrInvalid)
 	case lead > t.cfg.RowTimeout:
@@ -268,7 +267,7 @@ func (t *table) orderOf(state *rowState, f *watchedFile) RowOrder {
 	return ""
 }
 
-// use gives the row that rowFor returned to the file for good. After an error the image must not be sent, because the
+// assign durably binds the row that rowFor returned to the file. After an error the image must not be sent, because the
 // next start would give the row to another one.
 func (t *table) use(name string, f *watchedFile, data []byte) error {
 	if !t.rows[name].identifies() {
@@ -287,7 +286,7 @@ func (t *table) use(name string, f *watchedFile, data []byte) error {
 	return err
 }
 
-// imageID knows a file again after a restart.
+// imageID identifies a file across restarts, by modification time and CRC-32.
 func imageID(f *watchedFile, data []byte) string {
 	return fmt.Sprintf("%d/%08x", f.info.ModTime().UnixNano(), crc32.ChecksumIEEE(data))
 }

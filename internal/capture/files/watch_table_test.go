@@ -14,7 +14,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// visionPC writes images and rows into a watched folder, and dates them by the bench's clock.
+// visionPC writes images and rows into a watched folder, and dates them by the fixture's clock.
 type visionPC struct {
 	*watchFixture
 	config WatchConfig

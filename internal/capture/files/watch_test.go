@@ -20,7 +20,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// watchFixture is a Watch, a hand on its folder and a clock that moves one second a scan.
+// watchFixture is a Watch with helpers for its folder, and a fake clock that advances one second per scan.
 type watchFixture struct {
 	*testing.T
 	*Watch
@@ -84,7 +84,7 @@ func (b *watchFixture) want(names ...string) []camera.Acquisition {
 	acqs, bad := b.step()
 	wantNames(b, acqs, names...)
 	if bad != nil {
-		b.Errorf("bad shots: %v, want none", bad)
+		b.Errorf("bad acquisitions: %v, want none", bad)
 	}
 	if len(acqs) != len(names) {
 		b.FailNow()
@@ -138,7 +138,7 @@ func TestWatchReadsCompleteFileAtSecondScan(t *testing.T) {
 		!acq.Frame.CapturedAt.Equal(want) {
 		t.Errorf("serial %q, captured at %v; want P-17, %v", acq.Frame.Serial, acq.Frame.CapturedAt, want)
 	}
-	b.want() // a shot that is out is not offered again
+	b.want() // an acquisition in flight is not offered again
 	b.wantFiles("", ".P-18.jpg P-17.jpg a.txt")
 	b.settle(acq, true)
 	b.wantFiles("", ".P-18.jpg a.txt")
@@ -175,7 +175,7 @@ func TestWatchNeedsTwoEqualScans(t *testing.T) {
 	b.want("a.jpg")
 }
 
-// One name that is rewritten between all scans would never be at rest.
+// One name that is rewritten between all scans never becomes stable.
 func TestWatchReadsContinuouslyRewrittenFile(t *testing.T) {
 	b := newWatchFixture(t, WatchConfig{GiveUp: 5 * time.Second})
 	picture := func(i int) []byte { return testJPEG(t, uint64(i/2)) } // each twice
@@ -400,7 +400,12 @@ func TestWatchKeepsFilesOfOneNameApart(t *testing.T) {
 		"latest.19700124T013320.000000Z-2.jpg latest.19700124T013320.000000Z.jpg latest.19700124T023320.000000Z.jpg "+
 			"latest.jpg",
 	)
-	for i, name := range []string{"latest.jpg", "latest.19700124T023320.000000Z.jpg", "latest.19700124T013320.000000Z.jpg", "latest.19700124T013320.000000Z-2.jpg"} {
+	for i, name := range []string{
+"latest.jpg",
+"latest.19700124T023320.000000Z.jpg",
+"latest.19700124T013320.000000Z.jpg",
+"latest.19700124T013320.000000Z-2.jpg",
+} {
 		if got, err := os.ReadFile(
 			filepath.Join(b.dir, ProcessedDir, name),
 		); err != nil ||
@@ -438,7 +443,7 @@ func TestWatchLosesNoOverwrittenImage(t *testing.T) {
 	b.want()
 	second := b.want("latest.jpg")[0]
 	if got := second.Frame.Image.Data.Bytes(); !bytes.Equal(got, testJPEG(t, 2)) {
-		t.Error("the second shot does not hold the second image")
+		t.Error("the second acquisition does not hold the second image")
 	}
 	b.settle(second, true)
 	b.wantFiles(ProcessedDir, "latest.jpg")

@@ -7,29 +7,51 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// checkJPEG refuses by the frame header what every node refuses, before it is sent. What it cannot follow is the node's
-// to judge.
+// JPEG markers (ITU-T T.81, table B.1). Each follows a markerPrefix byte.
+const (
+markerPrefix = 0xFF
+markerSOF0 = 0xC0 // baseline
+markerSOF2 = 0xC2 // progressive
+markerDHT = 0xC4
+markerJPG = 0xC8
+markerDAC = 0xCC
+markerSOF15 = 0xCF
+markerEOI = 0xD9
+markerSOS = 0xDA
+markerSOF55 = 0xF7 // JPEG-LS (ITU-T T.87)
+)
+
+// The IHDR chunk of a PNG.
+const (
+ihdrSize = 13
+ihdrBitDepth = 8 // offset
+ihdrColourType = 9 // offset
+pngGreyAlpha = 4 // the lowest colour type with an alpha channel
+)
+
+// checkJPEG rejects, from the SOF header, the JPEG variants that every node would reject. A marker sequence that it
+// cannot parse is left to the node.
 func checkJPEG(data []byte) error {
-	for at := 2; at+4 <= len(data) && data[at] == 0xFF; {
+	for at := 2; at+4 <= len(data) && data[at] == markerPrefix; {
 		marker := data[at+1]
-		if marker == 0xFF { // a fill byte
+		if marker == markerPrefix { // a fill byte
 			at++
 			continue
 		}
 		body := data[at+4:]
 		size := int(binary.BigEndian.Uint16(data[at+2:]))
 		switch {
-		case marker == 0xF7:
+		case marker == markerSOF55:
 			return fmt.Errorf("%w: JPEG-LS is not read: %s", inspection.ErrImage, remedy)
-		case marker == 0xDA || marker == 0xD9 || len(body) < 6:
+		case marker == markerSOS || marker == markerEOI || len(body) < 6:
 			return nil
-		case marker > 0xC2 && marker <= 0xCF && marker != 0xC4 && marker != 0xC8 && marker != 0xCC:
+		case marker > markerSOF2 && marker <= markerSOF15 && marker != markerDHT && marker != markerJPG && marker != markerDAC:
 			return fmt.Errorf(
 				"%w: JPEG of kind SOF%d (lossless, arithmetic or hierarchical): send baseline or progressive",
 				inspection.ErrImage,
-				marker-0xC0,
+				marker-markerSOF0,
 			)
-		case marker >= 0xC0 && marker <= 0xC2:
+		case marker >= markerSOF0 && marker <= markerSOF2:
 			if body[0] != 8 {
 				return fmt.Errorf("%w: JPEG has %d bits a sample: send 8", inspection.ErrImage, body[0])
 			}
@@ -62,9 +84,9 @@ func readPNGHeader(data []byte) (pngHeader, error) {
 		}
 		body := data[at+8 : at+8+int(size)]
 		switch kind := string(data[at+4 : at+8]); {
-		case kind == "IHDR" && size == 13:
-			h.deep = body[8] == 16
-			h.alpha = body[9] >= 4
+		case kind == "IHDR" && size == ihdrSize:
+			h.deep = body[ihdrBitDepth] == 16
+			h.alpha = body[ihdrColourType] >= pngGreyAlpha
 		case kind == "tRNS":
 			h.alpha = true
 		case kind == "IDAT" || kind == "IEND":

@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// Kind is a file format, told by its first bytes.
+// Kind is a file format, detected from its magic bytes.
 type Kind string
 
-// The kinds that are read. Others are named by what they are.
+// The supported formats. KindOf also returns the names of some unsupported ones.
 const (
 	Unknown Kind = ""
 	JPEG    Kind = "JPEG"
@@ -20,7 +20,7 @@ const (
 	PNM     Kind = "PGM or PPM"
 )
 
-// signatures are looked through in order. A dot stands for any byte.
+// signatures are matched in order. A dot stands for any byte.
 var signatures = []struct {
 	bytes string
 	kind  Kind
@@ -46,7 +46,7 @@ var signatures = []struct {
 	{"SIMPLE  =", "FITS"},
 }
 
-// KindOf tells a file's format by its first bytes.
+// KindOf detects a file's format by its first bytes.
 func KindOf(data []byte) Kind {
 	for _, s := range signatures {
 		if len(data) < len(s.bytes) {
@@ -67,7 +67,7 @@ func KindOf(data []byte) Kind {
 	return Unknown
 }
 
-// endings are those of image files, read or not: a file that is called so is meant to be seen.
+// imageExtensions includes unsupported formats, so that such a file is reported instead of ignored.
 var endings = []string{
 	".jpg",
 	".jpeg",
@@ -100,7 +100,7 @@ var endings = []string{
 	".ima",
 }
 
-// HasName says whether a file's name is that of an image.
+// HasImageExtension reports whether a file name has the extension of an image format.
 func HasName(name string) bool {
 	return slices.Contains(endings, strings.ToLower(path.Ext(name)))
 }

@@ -33,7 +33,7 @@ func (p pixels) image() inspection.Image {
 	}
 }
 
-// flatten takes a decoder's pixels to 8 bits without alpha.
+// flatten converts a decoder's pixels to 8 bits without alpha.
 func flatten(m image.Image, levels Levels) (pixels, error) {
 	switch m := m.(type) {
 	case *image.Gray:
@@ -101,7 +101,7 @@ func fromRGBA(pix []byte, stride int, size image.Point) (pixels, error) {
 	return p, nil
 }
 
-// from16Bit takes big-endian samples of 16 bits, one or four (RGBA) a pixel, to 8 by the stated levels.
+// from16Bit converts big-endian samples of 16 bits, one or four (RGBA) a pixel, to 8 by the stated levels.
 func from16Bit(pix []byte, stride int, size image.Point, samples int, levels Levels) (pixels, error) {
 	table, err := levels.table("16")
 	if err != nil {
@@ -124,7 +124,7 @@ func from16Bit(pix []byte, stride int, size image.Point, samples int, levels Lev
 	return p, nil
 }
 
-// orient stands the pixels upright.
+// orient applies an EXIF orientation.
 func (p pixels) orient(o inspection.Orientation) pixels {
 	if !o.NeedsTransform() {
 		return p

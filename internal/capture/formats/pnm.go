@@ -70,7 +70,7 @@ func readPNM(data []byte, o Options) (inspection.Image, error) {
 				most,
 			)
 		}
-		var err error // some writers state the largest value of each image: it says nothing of white
+		var err error // some writers store each image's maximum here, so it is not the white level
 		if table, err = o.Levels.table(fmt.Sprintf("the largest value is %d, not 255", most)); err != nil {
 			return inspection.Image{}, err
 		}
@@ -117,7 +117,7 @@ func (r *pnmReader) binary(size image.Point, most int, table *[65536]byte) ([]by
 // plain reads samples that are written as text.
 func (r *pnmReader) plain(size image.Point, most int, table *[65536]byte) ([]byte, error) {
 	n := size.X * size.Y
-	if len(r.rest) < 2*n { // a blank and a digit each, at least: no room is made for what cannot be there
+	if len(r.rest) < 2*n { // a sample takes at least two bytes: check before allocating
 		return nil, fmt.Errorf("%w: %d pixels are declared", ErrDamaged, n)
 	}
 	out := make([]byte, n)

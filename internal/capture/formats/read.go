@@ -27,9 +27,8 @@ type Options struct {
 	MaxBytes int64
 }
 
-// Read makes an image of a whole file's bytes, which it keeps where they are sent as they are. Errors wrap
-// inspection.ErrImage: an ErrDamaged may go away when a writer is done, all others say what the file holds and what to
-// do.
+// Read converts a file's bytes to an image, which may share data. Errors wrap inspection.ErrImage. ErrDamaged may
+// disappear when the writer has finished; other errors describe the file and the remedy.
 func Read(data []byte, o Options) (inspection.Image, error) {
 	switch kind := KindOf(data); kind {
 	case JPEG:
@@ -62,7 +61,8 @@ func Read(data []byte, o Options) (inspection.Image, error) {
 
 const remedy = "write PNG, JPEG, BMP, TIFF or PGM"
 
-// whole is the image of a file that is sent as it is. Width and height stay 0: the header inside the bytes rules.
+// passThrough wraps a file that is sent undecoded. Width and height stay 0, because the node reads them from the
+// header.
 func whole(format inspection.ImageFormat, data []byte) inspection.Image {
 	return inspection.Image{Format: format, Data: inspection.NewBuffer(nil, data)}
 }
@@ -78,7 +78,7 @@ func readPNG(data []byte, o Options) (inspection.Image, error) {
 	return decode(data, o, png.DecodeConfig, png.Decode, inspection.OrientationOf(data))
 }
 
-// decode makes raw pixels of a file, turned as its orientation tag says.
+// decode decodes a file to raw pixels and applies its orientation tag.
 func decode(
 	data []byte,
 	o Options,
@@ -104,7 +104,7 @@ func decode(
 	return p.orient(turned).image(), nil
 }
 
-// undecodable tells what a decoder does not know from what is damaged.
+// classifyDecodeError distinguishes an unsupported variant from a damaged file.
 func undecodable(err error) error {
 	var unsupported tiff.UnsupportedError
 	if errors.As(err, &unsupported) || errors.Is(err, bmp.ErrUnsupported) {
@@ -117,7 +117,7 @@ func undecodable(err error) error {
 	return fmt.Errorf("%w: %w", ErrDamaged, err)
 }
 
-// check holds a declared size to the limit before anything is decoded.
+// checkSize checks the declared size against the limit before anything is decoded.
 func (o Options) check(width, height int) error {
 	if width <= 0 || height <= 0 {
 		return fmt.Errorf("%w: the header declares %d x %d px", inspection.ErrImage, width, height)
@@ -135,12 +135,12 @@ func (o Options) check(width, height int) error {
 	return nil
 }
 
-// Incomplete says what a JPEG or PNG lacks at its end, and "" where it is whole or of another format. It does not
-// decode: a writer that is not done leaves the end away, and a damaged middle is for the node to find.
+// Incomplete describes the missing end marker of a JPEG or PNG. It returns "" for a complete file and for other
+// formats. It does not decode, so damage inside the file is left to the node.
 func Incomplete(data []byte) string {
 	switch KindOf(data) {
 	case JPEG:
-		// Some cameras pad to a block; stuffed bytes keep the mark itself out of the image's data.
+		// Some cameras pad the file with zeros. Byte stuffing keeps the EOI marker out of the entropy-coded data.
 		if !bytes.HasSuffix(bytes.TrimRight(data, "\x00"), []byte{0xFF, 0xD9}) {
 			return "the JPEG has no end mark (FF D9)"
 		}

@@ -200,7 +200,12 @@ func TestReadErrorsGiveReasonAndRemedy(t *testing.T) {
 		"two PGMs in a file":   {[]byte("P5 1 1 255\n\x01P5 1 1 255\n\x01"), false, []string{"several"}},
 		"cut PGM":              {[]byte("P5 5 3 255\n123"), true, []string{"cut short"}},
 		"cut BMP":              {grey[:len(grey)-1], true, []string{"cut short"}},
-		"a huge BMP":           {[]byte("BM\x00\x00\x00\x00\x00\x00\x00\x00\x36\x00\x00\x00\x28\x00\x00\x00\x00\x00\x01\x00\x00\x00\x01\x00\x01\x00\x18\x00" + strings.Repeat("\x00", 24)), false, []string{"65536 x 65536", "MaxBytes"}},
+		"a huge BMP":           {
+[]byte("BM\x00\x00\x00\x00\x00\x00\x00\x00\x36\x00\x00\x00\x28\x00" +
+"\x00\x00\x00\x00\x01\x00\x00\x00\x01\x00\x01\x00\x18\x00" + strings.Repeat("\x00", 24)),
+false,
+[]string{"65536 x 65536", "MaxBytes"},
+},
 	} {
 		_, err := Read(c.data, Options{MaxBytes: 1 << 20})
 		if !errors.Is(err, inspection.ErrImage) || errors.Is(err, ErrDamaged) != c.damaged {

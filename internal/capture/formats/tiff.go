@@ -7,12 +7,17 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// maxPages bounds the directories that are followed: a damaged file may lead round in a circle.
+// maxPages bounds the directories that are followed: a damaged file may contain a cycle.
 const maxPages = 1 << 16
 
-const compressionTag = 259
+// The Compression tag of TIFF 6.0, and the range of its CCITT fax values.
+const (
+compressionTag = 259
+compressionCCITTRLE = 2
+compressionCCITTT6 = 4
+)
 
-// checkTIFF refuses what the decoder would show wrongly silently, such as the first of several pages.
+// checkTIFF rejects files that the decoder would silently misread, such as one with several pages.
 func checkTIFF(data []byte) error {
 	order := byteOrder(data)
 	if order == nil || len(data) < 8 {
@@ -30,7 +35,7 @@ func checkTIFF(data []byte) error {
 		}
 		if pages == 0 {
 			// The decoder shows some of them as negatives (golang.org/x/image v0.49.0).
-			if c := compression(order, entries[:12*n]); c >= 2 && c <= 4 {
+			if c := compression(order, entries[:12*n]); c >= compressionCCITTRLE && c <= compressionCCITTT6 {
 				return fmt.Errorf(
 					"%w: a TIFF compressed as a fax is not read: write it without compression",
 					inspection.ErrImage,
@@ -55,7 +60,7 @@ func byteOrder(data []byte) binary.ByteOrder {
 	return nil
 }
 
-// compression looks for the tag among a directory's entries of 12 bytes: 1, none, where it is missing.
+// compression returns the Compression tag from a directory's 12-byte entries. The default is 1, uncompressed.
 func compression(order binary.ByteOrder, entries []byte) int {
 	for ; len(entries) >= 12; entries = entries[12:] {
 		if order.Uint16(entries) == compressionTag {

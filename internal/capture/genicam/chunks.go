@@ -73,7 +73,7 @@ func newChunkReader(device object, cfg Config) *chunkReader {
 	}
 }
 
-// read adds a whole frame's chunks to acquisition. Only the encoder is required.
+// read adds a whole frame's chunks to acq. Only the encoder is required.
 func (r *chunkReader) read(buffer object, lines int, acq *camera.Acquisition) error {
 	if arv.HasChunks(buffer) == 0 {
 		return errors.New("frame without readable chunk data: turn chunks and encoder off, or update Aravis")

@@ -13,8 +13,8 @@ type clock struct {
 	camera int64     // nanoseconds, at host
 }
 
-// observe notes that the camera's clock showed a time between before and after. It corrects the mapping only as far as
-// needed, so a slow round trip does not spoil a good one.
+// observe records a reading of the camera's clock that was taken between before and after. It corrects the mapping only
+// as far as needed, so a slow round trip does not spoil a good one.
 func (c *clock) observe(before, after time.Time, camera int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// setup writes a Config to a camera. After the first error its methods do nothing.
+// configurator writes a Config to a camera. After the first error its methods do nothing.
 type setup struct {
 	nodes nodeMap
 	cfg   Config
@@ -38,7 +38,7 @@ func (s *setup) set(name string, value any) {
 	}
 }
 
-// offer writes a feature if the camera has it and, for an enumeration, that entry.
+// setIfAvailable writes a feature if the camera has it and, for an enumeration, that entry.
 func (s *setup) offer(name string, value any) {
 	n := s.nodes.node(name)
 	if s.err == nil && n.available() && n.access() != "RO" &&

@@ -38,6 +38,27 @@ const (
 	registerStreamPort   = 0x0d00
 )
 
+// The GigE Vision Control Protocol (GVCP).
+const (
+gvcpPort = "3956"
+gvcpKey = 0x42 // the first byte of every command
+gvcpFlagAcknowledge = 1
+gvcpHeaderSize = 8
+gvcpMaxPacketSize = 576
+gvcpAccessDenied = 0x8006
+)
+
+// Offsets in the payload of a discovery acknowledgement, and its size.
+const (
+discoveryMAC = 0x0a
+discoveryMACEnd = 0x10
+discoveryVendor = 0x48
+discoveryModel = 0x68
+discoverySerial = 0xd8
+discoveryUserName = 0xe8
+discoverySize = 0xf8
+)
+
 // Matches reports whether name, as in Config.Device, selects d.
 func (d Device) Matches(name string) bool {
 	return name != "" &&
@@ -149,7 +170,7 @@ func (d Device) open() (handle object, err error) {
 }
 
 func dialControl(address string) (net.Conn, error) {
-	conn, err := net.Dial("udp4", net.JoinHostPort(address, "3956"))
+	conn, err := net.Dial("udp4", net.JoinHostPort(address, gvcpPort))
 	if err != nil {
 		return nil, away(err.Error())
 	}
@@ -178,14 +199,14 @@ func probe(address string) (Device, error) {
 
 // exchange sends a GVCP command and returns the payload of its acknowledgement, or nil.
 func exchange(conn net.Conn, command byte, payload []byte) (answer []byte, denied bool) {
-	request := append([]byte{0x42, 1, 0, command, 0, byte(len(payload)), 0, command}, payload...)
-	ack := make([]byte, 576)
+	request := append([]byte{gvcpKey, gvcpFlagAcknowledge, 0, command, 0, byte(len(payload)), 0, command}, payload...)
+	ack := make([]byte, gvcpMaxPacketSize)
 	for range 5 {
 		_ = conn.SetDeadline(time.Now().Add(500 * time.Millisecond))
 		_, _ = conn.Write(request) // a failure shows as no answer
 		for n, err := conn.Read(ack); err == nil; n, err = conn.Read(ack) {
-			if n >= 8 && ack[3] == command+1 {
-				return ack[8:n], binary.BigEndian.Uint16(ack) == 0x8006
+			if n >= gvcpHeaderSize && ack[3] == command+1 {
+				return ack[gvcpHeaderSize:n], binary.BigEndian.Uint16(ack) == gvcpAccessDenied
 			}
 		}
 	}
@@ -194,19 +215,19 @@ func exchange(conn net.Conn, command byte, payload []byte) (answer []byte, denie
 
 // parseIdentity reads the payload of a GVCP discovery acknowledgement.
 func parseIdentity(data []byte) (Device, bool) {
-	if len(data) < 0xf8 {
+	if len(data) < discoverySize {
 		return Device{}, false
 	}
 	text := func(at, size int) string {
 		field, _, _ := bytes.Cut(data[at:at+size], []byte{0})
 		return printable(string(field))
 	}
-	mac := net.HardwareAddr(data[0x0a:0x10]).String()
+	mac := net.HardwareAddr(data[discoveryMAC:discoveryMACEnd]).String()
 	d := Device{
-		Vendor:   text(0x48, 32),
-		Model:    text(0x68, 32),
-		Serial:   cmp.Or(text(0xd8, 16), mac),
-		Name:     text(0xe8, 16),
+		Vendor:   text(discoveryVendor, 32),
+		Model:    text(discoveryModel, 32),
+		Serial:   cmp.Or(text(discoverySerial, 16), mac),
+		Name:     text(discoveryUserName, 16),
 		MAC:      mac,
 		Protocol: gigEVision,
 	}
@@ -214,7 +235,7 @@ func parseIdentity(data []byte) (Device, bool) {
 	return d, true
 }
 
-// printable keeps a device's text from steering a terminal.
+// printable removes control characters, so that a device cannot inject terminal escape sequences.
 func printable(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {

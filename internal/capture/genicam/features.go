@@ -90,7 +90,7 @@ func (m nodeMap) node(name string) node {
 	return n
 }
 
-// first returns the first available feature of several names for one thing.
+// first returns the first available feature among alternative names.
 func (m nodeMap) first(names ...string) node {
 	for _, name := range names {
 		if n := m.node(name); n.available() {
@@ -250,7 +250,7 @@ func (n node) entries() (names []string, err error) {
 	return names, err
 }
 
-// bounds returns the range of a number. A limit that the camera does not state is infinite, such a step 0.
+// bounds returns the range of a number. An unstated limit is infinite, and an unstated step is 0.
 func (n node) bounds() (low, high, step float64) {
 	read := func(ofInt func(object, **gError) int64, ofFloat func(object, **gError) float64, unstated float64) float64 {
 		switch n.kind {

@@ -16,7 +16,7 @@ var (
 type packing int
 
 const (
-	plain  packing = iota // as a node takes it
+	plain  packing = iota // 8 bits a sample, no conversion
 	words                 // 16 bits a sample, little-endian
 	stream                // PFNC "p": a bit stream, least significant bit first
 	pairs                 // GigE Vision "Packed": the high bits of two samples around a byte with their low bits
@@ -168,7 +168,7 @@ func (l layout) unpack(out, in []byte) {
 	case stream:
 		mask := uint16(1)<<l.depth - 1
 		for i := range out {
-			bit := i * l.depth // a sample of 10 or 12 bits always lies in exactly two bytes
+			bit := i * l.depth // a sample of 10 or 12 bits always spans exactly two bytes
 			out[i] = l.levels[(uint16(in[bit/8])|uint16(in[bit/8+1])<<8)>>(bit%8)&mask]
 		}
 	case pairs:

@@ -97,7 +97,8 @@ func (r *receiver) counter(name string) uint64 {
 	return arv.Counter(r.stream, name)
 }
 
-// take queues a buffer's frame behind gaps for the frames lost before it, and returns why it yields no image.
+// handleBuffer queues a gap for each frame lost before the buffer, and then the buffer's frame. It returns an error if
+// that frame has no image.
 func (r *receiver) take(buffer object) error {
 	id := arv.FrameID(buffer)
 	queue := r.source.queue
@@ -170,7 +171,7 @@ func (r *receiver) read(buffer object) (acq camera.Acquisition, err error) {
 	exposure := cmp.Or(acq.Chunks.Exposure, r.exposure)
 	var stamped bool
 	acq.Due, stamped = r.due(buffer, exposure)
-	if stamped && !r.cfg.freeRunning() && !r.cfg.software() { // only a wire starts the exposure at once
+	if stamped && !r.cfg.freeRunning() && !r.cfg.software() { // only a hardware trigger starts the exposure at once
 		acq.Frame.Exposure = exposure
 	}
 	if r.started.Sub(acq.Due) > time.Second { // left in the camera's memory; a younger one is dated correctly

@@ -5,7 +5,7 @@ import "math"
 const (
 	// noID is written into each empty buffer. A frame whose first packet is lost keeps it, not an older frame's ID.
 	noID = math.MaxUint64
-	// maxStep is the largest step between IDs that counts as loss: half of the 16-bit circle.
+	// maxStep is the largest step between IDs that counts as loss: half of the 16-bit range.
 	maxStep = 1 << 15
 )
 

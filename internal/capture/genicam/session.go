@@ -129,7 +129,7 @@ func (s *session) recycle(buffer object) {
 }
 
 // watch returns when the camera is lost. To the receiver, a lost camera looks like one that waits for a trigger.
-// asked holds the start of a question that the camera has not answered, or nil.
+// pendingSince holds the start time of an unanswered request, or nil.
 func (s *session) watch(ctx context.Context, asked *atomic.Pointer[time.Time]) error {
 	for syncutil.Sleep(ctx, watchdogInterval) {
 		now := time.Now()
@@ -145,8 +145,8 @@ func (s *session) watch(ctx context.Context, asked *atomic.Pointer[time.Time]) e
 	return nil
 }
 
-// alive asks the camera itself: Aravis' controller flag follows its heartbeat, which gives up only after 5 s, and stays
-// set if another program takes a restarted camera.
+// checkAlive queries the camera itself: Aravis' controller flag follows its heartbeat, which gives up only after 5 s,
+// and stays set if another program takes a restarted camera.
 func (s *session) alive() error {
 	if !s.gigE() {
 		_, err := s.register(0)

@@ -12,10 +12,10 @@ const (
 	socketPacket = "packet"
 )
 
-// neededBuffer is the smallest socket buffer in bytes that gives no cause for a warning.
+// minSocketBuffer is the smallest socket buffer in bytes that causes no warning.
 func neededBuffer(payload int) int { return max(4<<20, payload) }
 
-// wantedBuffer also outlasts a receiving thread that gets no CPU for a while.
+// preferredSocketBuffer is large enough to bridge a stall of the receiving thread.
 func wantedBuffer(payload int) int { return min(max(32<<20, 4*payload), 1<<29) }
 
 // chooseSocket prefers UDP, because the packet socket hands packets over up to 5 ms late.

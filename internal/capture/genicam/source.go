@@ -18,8 +18,8 @@ import (
 
 const retryInterval = 250 * time.Millisecond
 
-// silenceDuration is how long a camera may leave a question unanswered before it counts as away. Aravis gives up after
-// 2.5 s, but after twice that where the question waits behind its own heartbeat.
+// responseTimeout is how long a camera may leave a request unanswered before it counts as away. Aravis times out after
+// 2.5 s, or after 5 s if the request is queued behind its own heartbeat.
 const silenceDuration = 3 * time.Second
 
 // Source is a streaming camera. It receives frames whether or not Next is called, and reconnects by itself.
@@ -36,15 +36,15 @@ type Source struct {
 
 var _ camera.Live = (*Source)(nil)
 
-// description is what a connection found.
+// connectionInfo describes the latest connection.
 type description struct {
 	device  Device
 	summary string
 	notes   []string
 }
 
-// Open configures a camera and starts its acquisition. A nil log discards. ErrAway and ErrBusy may pass with time;
-// ErrNoAravis and inspection.ErrInvalid do not.
+// Open configures a camera and starts its acquisition. A nil log discards. ErrAway and ErrBusy are transient;
+// ErrNoAravis and inspection.ErrInvalid are permanent.
 func Open(cfg Config, log *slog.Logger) (*Source, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, named(cfg.Device, err)

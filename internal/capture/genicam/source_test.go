@@ -71,7 +71,7 @@ func expect(t *testing.T, src camera.Source, want string) {
 			}
 		}
 		if got != word {
-			t.Fatalf("shot %d of %q is %s (%v)", i, want, got, err)
+			t.Fatalf("acquisition %d of %q is %s (%v)", i, want, got, err)
 		}
 	}
 }

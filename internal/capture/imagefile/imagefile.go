@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"image"
 	"image/draw"
-	_ "image/jpeg" // a form of images
-	_ "image/png"  // another
+	_ "image/jpeg" // registers the JPEG decoder
+	_ "image/png"  // registers the PNG decoder
 	"io"
 	"os"
 

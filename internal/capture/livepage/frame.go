@@ -21,7 +21,7 @@ import (
 const (
 	longPoll = 5 * time.Second
 	maxZoom  = 2048 // px of a side of the unscaled cut-out
-	// idleFactor is the rest after rendering, in multiples of its duration. All viewers together then take at most a
+	// idleFactor is the pause after rendering, in multiples of its duration. All viewers together then take at most a
 	// third of one core from the cameras.
 	idleFactor = 2
 )

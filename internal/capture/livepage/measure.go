@@ -46,9 +46,9 @@ func measureExposure(im image.RGBA64Image) (e exposure) {
 		}
 	}
 	n = max(n, 1)
-	e.Mean = e.Mean / n
-	e.Black = e.Black / n
-	e.White = e.White / n
+	e.Mean /= n
+	e.Black /= n
+	e.White /= n
 	return e
 }
 
@@ -66,9 +66,9 @@ func measureFocus(im image.RGBA64Image, region image.Rectangle) float64 {
 		for x := region.Min.X; x < region.Max.X; x++ {
 			right := at(x+1, y)
 			l := float64(left + right + at(x, y-1) + at(x, y+1) - 4*middle)
-			n = n + 1
-			sum = sum + l
-			squares = squares + l*l
+			n++
+			sum += l
+			squares += l*l
 			left, middle = middle, right
 		}
 	}

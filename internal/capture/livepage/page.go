@@ -1,5 +1,5 @@
-// Package livepage serves the page on which a camera is aimed, focused and exposed. It reads images that are on their
-// way to a node and takes none away. It has no login, so it serves only its own computer and its own origin.
+// Package livepage serves the page on which a camera is aimed, focused and exposed. It observes the images that are
+// sent to a node, and consumes none. It has no login, so it serves only its own computer and its own origin.
 package livepage
 
 import (
@@ -33,7 +33,7 @@ type Page struct {
 	cameras   Cameras
 	mux       *http.ServeMux
 	began     time.Time     // images are identified by their arrival since then, on the monotonic clock
-	rendering chan struct{} // holds a token while an image is rendered, and for a rest after it
+	rendering chan struct{} // holds a token while an image is rendered, and for a pause after it
 	saves     saveJobs
 }
 
@@ -112,7 +112,7 @@ func (f api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNoContent)
 	default:
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(body) // the browser has left
+		_ = json.NewEncoder(w).Encode(body) // fails only if the browser has disconnected
 	}
 }
 

@@ -23,7 +23,7 @@ import (
 
 const (
 	maxSaved = 500
-	// saveIdle ends a request that somebody forgot: the next shift's parts are not known to be good.
+	// saveIdleTimeout ends a request that somebody forgot: the next shift's parts are not known to be good.
 	saveIdle = 5 * time.Minute
 )
 

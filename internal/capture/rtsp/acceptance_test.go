@@ -72,11 +72,11 @@ func TestAcceptanceRTSPWithPacketLoss(t *testing.T) {
 			var images []camera.Acquisition
 			outcomes := 0
 			// read ends on a run of images, when no gap is in flight any more.
-			read := func(shots, imagesInARow int) {
-				for row := 0; shots > 0 || row < imagesInARow; shots-- {
-					shot, err := s.Next(ctx)
+			read := func(count, imagesInARow int) {
+				for row := 0; count > 0 || row < imagesInARow; count-- {
+					acq, err := s.Next(ctx)
 					if outcomes++; err == nil {
-						images = append(images, shot)
+						images = append(images, acq)
 						row = row + 1
 					} else if row = 0; !errors.Is(err, camera.ErrAcquisition) || errors.Is(err, camera.ErrInterrupted) {
 						t.Fatal(err, s.LiveStats())
@@ -107,8 +107,8 @@ func TestAcceptanceRTSPWithPacketLoss(t *testing.T) {
 
 			sent, worst := 1, 0
 			last, _ := identify(images[0].Frame.Image)
-			for _, shot := range images {
-				n, difference := identify(shot.Frame.Image)
+			for _, acq := range images {
+				n, difference := identify(acq.Frame.Image)
 				sent = sent + (n-last+len(cam.frames))%len(cam.frames)
 				last = n
 				worst = max(worst, difference)

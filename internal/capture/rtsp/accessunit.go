@@ -9,6 +9,15 @@ import (
 	"github.com/pion/rtp"
 )
 
+// NAL unit types, from table 7-1 of each standard.
+const (
+h264NonIDRSlice = 1
+h264IDRSlice = 5
+h265FirstIRAP = 16 // BLA_W_LP
+h265LastIRAP = 21 // CRA_NUT
+h265FirstNonVCL = 32
+)
+
 // accessUnit is one frame of H.264 or H.265.
 type accessUnit struct {
 	data   []byte // in Annex B format
@@ -40,17 +49,17 @@ func unpack(packets []*rtp.Packet, h265 bool) (unit accessUnit, err error) {
 	return unit, nil
 }
 
-// add appends a NAL unit. The types are those of table 7-1 of each standard.
+// add appends a NAL unit.
 func (u *accessUnit) add(nalu []byte, h265 bool) {
 	if len(nalu) == 0 {
 		return
 	}
 	kind, header := nalu[0]&31, 1
-	slice := kind == 1 || kind == 5
+	slice := kind == h264NonIDRSlice || kind == h264IDRSlice
 	if h265 {
 		kind, header = nalu[0]>>1&63, 2
-		slice = kind < 32
-		u.key = u.key || kind >= 16 && kind <= 21
+		slice = kind < h265FirstNonVCL
+		u.key = u.key || kind >= h265FirstIRAP && kind <= h265LastIRAP
 	}
 	u.data = append(append(u.data, 0, 0, 0, 1), nalu...)
 	if slice && len(nalu) > header {

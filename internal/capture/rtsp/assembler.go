@@ -22,7 +22,7 @@ type frame struct {
 	cut        bool // packets are missing inside or at the end
 }
 
-// stamp says when a frame was taken.
+// frameTime says when a frame was taken.
 type stamp struct {
 	pts     int64 // in ticks since the session's first packet
 	due     time.Time

@@ -171,9 +171,9 @@ func (b *receiverFixture) acquisitions() (images []camera.Acquisition, gaps []er
 	ended, cancel := context.WithCancel(b.t.Context())
 	cancel()
 	for {
-		switch shot, err := b.queue.Next(ended); {
+		switch acq, err := b.queue.Next(ended); {
 		case err == nil:
-			images = append(images, shot)
+			images = append(images, acq)
 		case errors.Is(err, camera.ErrAcquisition):
 			gaps = append(gaps, err)
 		default:

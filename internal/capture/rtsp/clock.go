@@ -12,8 +12,8 @@ const (
 	maxLag         = 250 * time.Millisecond
 )
 
-// clock maps RTP timestamps to this machine's monotonic clock. The frame that travelled fastest is taken to have
-// needed no time, so a frame that waited in a buffer keeps its age. The constant part of the delay stays unknown.
+// clock maps RTP timestamps to this machine's monotonic clock. It is a minimum-delay filter: the fastest frame defines
+// zero delay, so a frame that waited in a buffer keeps its age. The constant part of the delay stays unknown.
 type clock struct {
 	timestamp uint32
 	last      stamp     // of the last packet
@@ -35,7 +35,8 @@ func (c *clock) stamp(timestamp uint32, now time.Time) stamp {
 		if s.due = s.due.Add(step / maxDrift); s.due.After(now) {
 			s.due = now
 		}
-		// Many servers begin with a burst of old frames from the last key frame on. It ends when time keeps pace.
+		// Many servers begin with a burst of old frames from the last key frame on. It ends when frames arrive in real
+		// time.
 		s.settled = s.settled || now.Sub(c.arrived) >= step*3/4
 		c.newest = s
 		c.arrived = now
@@ -50,11 +51,11 @@ func (c *clock) stamp(timestamp uint32, now time.Time) stamp {
 
 const (
 	reorderDepth = 8       // frames by which B-frames may overtake
-	maxSkipped   = 1 << 12 // frames; a longer step is one of the camera's clock
+	maxSkipped   = 1 << 12 // frames; a longer step is a jump of the camera's clock
 )
 
 // frameIntervalEstimator counts frames of which nothing arrived. RTP numbers packets and not frames, so it compares the
-// steps between timestamps with the usual one.
+// steps between timestamps with their median.
 type frameIntervalEstimator struct {
 	fps     float64 // Config.FPS
 	depth   int     // 0 until a frame comes out of display order
@@ -64,7 +65,7 @@ type frameIntervalEstimator struct {
 	expires int     // frames until lost no longer explains a step
 }
 
-// add notes a frame and the packets missing before it. It returns how many more frames are now known to be missing.
+// add records a frame and the packets missing before it. It returns how many more frames are now known to be missing.
 func (c *frameIntervalEstimator) add(pts int64, lost int) (missing int) {
 	at, known := slices.BinarySearch(c.window, pts)
 	if at < len(c.window) && !known {
@@ -74,7 +75,7 @@ func (c *frameIntervalEstimator) add(pts int64, lost int) (missing int) {
 		c.lost = 0
 	}
 	if lost > 0 {
-		c.lost = c.lost + lost
+		c.lost += lost
 		c.expires = 2 * c.depth
 	}
 	if known || at == 0 && len(c.window) > 0 {

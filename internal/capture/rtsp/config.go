@@ -112,10 +112,10 @@ func (c Config) Address() string {
 // String returns Address, so that a printed Config shows no credentials.
 func (c Config) String() string { return c.Address() }
 
-// timeout is the time that a camera gets to answer, and to send a key frame.
+// responseTimeout is the time that a camera gets to answer, and to send a key frame.
 func (c Config) timeout() time.Duration { return 4 * c.Timeout }
 
-// target returns the URL with its credentials, and whom to trust.
+// target returns the URL with its credentials, and the TLS configuration.
 func (c Config) target() (*base.URL, *tls.Config, error) {
 	u, err := c.parse()
 	if err != nil {

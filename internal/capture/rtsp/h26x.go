@@ -26,7 +26,7 @@ var (
 	errUndecoded   = errors.New("the stream ended before the frame was decoded: see the log for the reason")
 )
 
-// h26x has H.264 and H.265 decoded by assay-video.
+// h26x depacketises H.264 and H.265, and passes the access units to assay-video for decoding.
 type h26x struct {
 	receiver *receiver
 	h265     bool
@@ -40,7 +40,7 @@ type h26x struct {
 	lastPTS int64
 	id      int64
 	pending map[int64]stamp // by id: frames that the decoder has not answered
-	waiting time.Time       // since when it owes an answer
+	waiting time.Time       // when the decoder last made progress
 }
 
 func startH26x(ctx context.Context, r *receiver, codec format.Format) (*h26x, error) {

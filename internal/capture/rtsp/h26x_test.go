@@ -37,14 +37,14 @@ func play(t *testing.T, c clip, lose func(frame int) bool) (map[int][]byte, int)
 	}
 	b.decoded(2) // what waits for its turn becomes a gap
 	b.close()
-	shots, gaps := b.acquisitions()
+	acqs, gaps := b.acquisitions()
 	images := map[int][]byte{}
-	for _, shot := range shots {
-		n, difference := identify(shot.Frame.Image)
+	for _, acq := range acqs {
+		n, difference := identify(acq.Frame.Image)
 		if difference > codecError || images[n] != nil {
 			t.Errorf("frame %d differs from its original by %d, or came twice", n, difference)
 		}
-		images[n] = shot.Frame.Image.Data.Bytes()
+		images[n] = acq.Frame.Image.Data.Bytes()
 	}
 	return images, len(gaps)
 }
@@ -115,8 +115,8 @@ func TestIntegrationCamerasThatMisuseTheMarker(t *testing.T) {
 		}
 		b.decoded(0)
 		images, _ := b.acquisitions()
-		for _, shot := range images {
-			if n, difference := identify(shot.Frame.Image); difference > codecError {
+		for _, acq := range images {
+			if n, difference := identify(acq.Frame.Image); difference > codecError {
 				t.Errorf("marker always %v: frame %d differs by %d", marker, n, difference)
 			}
 		}

@@ -112,7 +112,7 @@ func (m *mjpeg) rebuild(f *frame) ([]byte, error) {
 	return data, nil
 }
 
-// simplify returns a packet's payload without restart header, and with the tables that were sent earlier.
+// normalize returns a packet's payload without restart header, and with the tables that were sent earlier.
 func (m *mjpeg) simplify(p []byte) ([]byte, error) {
 	if len(p) < jpegHeader || p[jpegField] != 0 || p[jpegType]&^withRestart > 1 {
 		return nil, errNotJPEG

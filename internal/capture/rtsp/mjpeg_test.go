@@ -83,8 +83,8 @@ func (b *receiverFixture) want(gaps int, files ...[]byte) {
 	if len(images) != len(files) || len(got) != gaps {
 		b.t.Fatalf("%d images and gaps %v, want %d and %d", len(images), got, len(files), gaps)
 	}
-	for i, shot := range images {
-		if !bytes.Equal(decodeJPEG(shot.Frame.Image.Data.Bytes()), decodeJPEG(files[i])) {
+	for i, acq := range images {
+		if !bytes.Equal(decodeJPEG(acq.Frame.Image.Data.Bytes()), decodeJPEG(files[i])) {
 			b.t.Errorf("image %d differs from its original", i)
 		}
 	}

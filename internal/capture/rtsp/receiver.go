@@ -29,7 +29,7 @@ var (
 
 // payload turns the frames of one codec into images.
 type payload interface {
-	// take leads to one call of receiver.deliver or receiver.gap for each frame, now or later. It never waits.
+	// handleFrame leads to one call of receiver.deliver or receiver.gap for each frame, now or later. It never waits.
 	take(f *frame)
 	// check says whether the session must end.
 	check(now time.Time) error
@@ -99,7 +99,7 @@ func (r *receiver) packet(p *rtp.Packet, now time.Time) {
 	})
 }
 
-// countMissing reports the frames before f of which nothing arrived, and at least that many.
+// countMissing reports the frames before f of which nothing arrived, at least atLeast, and returns their number.
 func (r *receiver) countMissing(f *frame, atLeast int) int {
 	n := max(r.cadence.add(f.pts, f.lostBefore), atLeast)
 	if !r.joining() {
@@ -108,7 +108,7 @@ func (r *receiver) countMissing(f *frame, atLeast int) int {
 	return n
 }
 
-// joining says that the source has given no image yet. Frames up to the first key frame were never expected, so they
+// joining reports that the source has given no image yet. Frames up to the first key frame were never expected, so they
 // are no gaps. If no image comes at all, watch says why.
 func (r *receiver) joining() bool { return r.queue.LiveStats().Whole == 0 }
 
@@ -121,14 +121,14 @@ func (r *receiver) deliver(at stamp, im inspection.Image) {
 		r.gap(at, errUnsettled)
 		return
 	}
-	shot := at.acquisition()
-	shot.Frame.Image = im
+	acq := at.acquisition()
+	acq.Frame.Image = im
 	r.lastImage = time.Now()
 	r.queue.Up()
-	r.queue.Put(shot)
+	r.queue.Put(acq)
 }
 
-// gap reports a frame without an image. While joining it reports only what waiting will not mend.
+// gap reports a frame without an image. While joining it reports only permanent errors.
 func (r *receiver) gap(at stamp, why error) {
 	r.lastGap = why
 	if !r.joining() || errors.Is(why, inspection.ErrImageTooLarge) || errors.Is(why, errSize) {
@@ -160,7 +160,7 @@ func (r *receiver) check(began, now time.Time) error {
 	case r.failed != nil:
 		return r.failed
 	case r.lastPacket.IsZero() && now.Sub(began) < patience:
-	case now.Sub(r.lastPacket) > timeout: // gortsplib's own timeout takes RTCP for a sign of life
+	case now.Sub(r.lastPacket) > timeout: // gortsplib's own timeout is reset by RTCP packets too
 		return fmt.Errorf("no video for %v: check the camera, the cable and any firewall, or raise timeout", timeout)
 	case !r.config.IgnoreTimestamps && r.lastPacket.Sub(r.clock.punctual) > timeout:
 		return errLag // a new connection has empty buffers

@@ -2,7 +2,7 @@
 // assay-video and leave as raw BGR8 pixels. A frame that lost a packet, or depends on one that did, is a gap.
 //
 // Packets pass an assembler, which groups them into frames and finds holes in their sequence numbers; a clock, which
-// dates the frames; a cadence, which counts frames of which nothing arrived; and a payload format.
+// dates the frames; a frameIntervalEstimator, which counts frames of which nothing arrived; and a payloadDecoder.
 //
 // It must not know models, stores, nodes or how a frame is judged.
 package rtsp

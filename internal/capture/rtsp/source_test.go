@@ -27,17 +27,17 @@ func until(t *testing.T, s *Source, want error) camera.Acquisition {
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	for {
-		shot, err := s.Next(ctx)
+		acq, err := s.Next(ctx)
 		if err != nil && (!errors.Is(err, camera.ErrAcquisition) || errors.Is(err, io.EOF)) {
 			t.Fatalf("%v while waiting for %v: %+v", err, want, s.LiveStats())
 		}
 		if err == nil {
-			if n, difference := identify(shot.Frame.Image); difference > codecError {
+			if n, difference := identify(acq.Frame.Image); difference > codecError {
 				t.Errorf("frame %d differs by %d", n, difference)
 			}
 		}
 		if errors.Is(err, want) {
-			return shot
+			return acq
 		}
 	}
 }
@@ -73,8 +73,8 @@ func TestIntegrationTheSourceOutlivesCameraAndDecoder(t *testing.T) {
 	eventually(t, "a second attempt", func() bool { return strings.Contains(s.LiveStats().Detail, "refused") })
 	cam.clip = encode(t, 10, asMJPEG)
 	cam.start(t)
-	if shot := until(t, s, nil); shot.Frame.Image.Format != inspection.FormatJPEG || !shot.Live {
-		t.Errorf("after a change to MJPEG: %+v", shot)
+	if acq := until(t, s, nil); acq.Frame.Image.Format != inspection.FormatJPEG || !acq.Live {
+		t.Errorf("after a change to MJPEG: %+v", acq)
 	}
 	s.Close()
 	if s.LiveStats().Reconnects != 2 || strings.Count(log.String(), "camera is away") != 2 {

@@ -1,7 +1,8 @@
 // Package strips assembles the strips of a line-scan camera into one image for each part.
 //
-// Encoder positions decide, never time. Lines that a stopped or reversing belt repeats are cut out. A part with a line
-// that is missing, or whose position is in doubt, is one camera.ErrAcquisition; its neighbours are not affected.
+// Lines are placed by encoder position, never by time. Lines that a stopped or reversing belt repeats are cut out. A
+// part with a line that is missing, or whose position is in doubt, is one camera.ErrAcquisition; its neighbours are not
+// affected.
 //
 // With a position for each line (camera.Chunks.Positions) this is exact for any movement. With only the position of a
 // strip's first line (Frame.Encoder), a strip counts once the next position confirms it, and repeated lines are cut
@@ -21,7 +22,7 @@ import (
 
 const maxLines = 1 << 22
 
-// Config says where parts lie on the belt. Distances are in scan lines. Exactly one of Input and Pitch is set.
+// Config says where parts are on the belt. Distances are in scan lines. Exactly one of Input and Pitch is set.
 type Config struct {
 	// CountsPerLine is the encoder's step from one line to the next; negative if it counts down. Required.
 	CountsPerLine float64 `yaml:"counts_per_line"`
@@ -103,7 +104,7 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// counts returns the shorter way from one encoder value to another, across an overflow.
+// countDelta returns the signed distance between two encoder values, modulo the counter's range.
 func (c Config) counts(from, to int64) int64 {
 	unused := 64 - c.EncoderBits
 	return (to - from) << unused >> unused

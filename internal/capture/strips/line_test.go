@@ -151,14 +151,14 @@ func (r *recording) Next(context.Context) (acq camera.Acquisition, err error) {
 }
 
 func (l *line) record() *recording {
-	shots := make(recording, len(l.strips))
-	for n := range shots {
+	acqs := make(recording, len(l.strips))
+	for n := range acqs {
 		f, _ := l.frame(n)
 		if l.lost[n] {
 			continue
 		}
 		width := len(l.rows[0])
-		shots[n] = camera.Acquisition{
+		acqs[n] = camera.Acquisition{
 			Live:   true,
 			Chunks: &camera.Chunks{Inputs: f.Inputs[:1]},
 			Frame: inspection.Frame{
@@ -175,10 +175,10 @@ func (l *line) record() *recording {
 			},
 		}
 		if l.perLine {
-			shots[n].Chunks = &camera.Chunks{Inputs: f.Inputs, Positions: f.Encoder}
+			acqs[n].Chunks = &camera.Chunks{Inputs: f.Inputs, Positions: f.Encoder}
 		}
 	}
-	return &shots
+	return &acqs
 }
 
 // paced triggers a strip for each one taken, so that a busy machine loses none.

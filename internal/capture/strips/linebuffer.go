@@ -44,7 +44,7 @@ type row struct {
 type lineBuffer struct {
 	tolerance int
 	rows      map[int64]row
-	tail      int64   // no row lies before it
+	tail      int64   // the first line that may still be stored
 	head      int64   // the first line not yet scanned
 	next      int64   // where the next strip starts if the belt runs on
 	open      []*span // not yet confirmed by a later position, in order
@@ -91,12 +91,12 @@ func (b *lineBuffer) rewind(first int64) {
 	}
 }
 
-// confirm checks the open strips against the position of the next. They stand or fall together: each is compared with
-// its successor, and two strips that both show a standing belt agree although neither is right.
+// confirm checks the open strips against the position of the next. They are accepted or rejected together: each is
+// compared with its successor, and two strips that both show a standing belt agree although neither is right.
 func (b *lineBuffer) confirm(first, lost int64) {
 	const maxOpen = 8 // so many overlapping strips in a row are no reversal but a wrong counts_per_line
 	endless := len(b.open) >= maxOpen
-	uncertain := endless || first > b.next+lost // the camera missed line triggers, nobody knows where
+	uncertain := endless || first > b.next+lost // the camera missed line triggers, at an unknown position
 	for _, s := range b.open {
 		unchecked := lost > 0 && (first != b.next+lost || s.repeated > 0)
 		uncertain = uncertain || s.uncertain || unchecked
@@ -110,7 +110,7 @@ func (b *lineBuffer) confirm(first, lost int64) {
 	}
 }
 
-// settled returns the line before which nothing changes any more.
+// finalBefore returns the first line that may still change.
 func (b *lineBuffer) settled() int64 {
 	if len(b.open) > 0 {
 		return b.open[0].from
@@ -130,7 +130,7 @@ func (b *lineBuffer) alike(x, y []byte) bool {
 	})
 }
 
-// plain reports whether the lines [from, to) all look the same.
+// isUniform reports whether the lines [from, to) all look the same.
 func (b *lineBuffer) plain(from, to int64) bool {
 	for line := from + 1; line < to; line++ {
 		if !b.alike(b.rows[from].pixels, b.rows[line].pixels) {
@@ -147,7 +147,7 @@ func (b *lineBuffer) missing(p *part) string {
 
 // uncertain names the part's lines that may be misplaced, or returns "".
 func (b *lineBuffer) uncertain(p *part) string {
-	// Plain repeated lines match wherever the belt turned. The end of the part may then lie behind its image.
+	// Uniform repeated lines match wherever the belt turned. The end of the part may then lie behind its image.
 	last := b.rows[p.to-1].span
 	displaced := last != nil && last.repeated > 0 && b.plain(last.to-last.repeated, last.to) &&
 		!b.plain(p.to-1, min(p.to+last.repeated, last.to))
@@ -156,7 +156,7 @@ func (b *lineBuffer) uncertain(p *part) string {
 	})
 }
 
-// name lists the ranges of lines that match, counted from the part's first line.
+// formatRanges lists the ranges of lines that match, counted from the part's first line.
 func (b *lineBuffer) name(p *part, match func(row) bool) string {
 	var ranges []string
 	for line := p.from; line < p.to; line++ {

@@ -20,15 +20,15 @@ type partDetector struct {
 	cfg     Config
 	pending []*part // in order
 
-	origin float64 // by pitch: the line of part 0
-	index  float64 // and the number of the next part
+	origin float64 // with Pitch: the first line of part 0
+	index  float64 // with Pitch: the number of the next part
 
-	sampled  int64 // by input: the line of the last sample
+	sampled  int64 // with Input: the line of the last sample
 	high     bool  // its level
 	edge     int64 // the line at which the last part was first seen
 	armed    int64 // the line at which its holdoff ends
 	rose     *part // that part, while the input has been seen high since its edge
-	shortest int64 // pulse so far, in lines; 0: none yet
+	shortest int64 // the shortest pulse so far, in lines; 0: none yet
 }
 
 // newPartDetector starts at line 0, whose encoder value is given. The unseen lines before it passed the camera too.
@@ -57,7 +57,7 @@ func (f *partDetector) advance(head int64) {
 	}
 }
 
-// sample takes the input levels at a line. Samples are every lines apart unless strips were lost.
+// sample takes the input levels at a line. Samples are interval lines apart unless strips were lost.
 func (f *partDetector) sample(line, inputs, every int64) {
 	if line <= f.sampled {
 		return
@@ -90,7 +90,7 @@ func (f *partDetector) sample(line, inputs, every int64) {
 	f.high = high
 }
 
-// bridge reports a part if one can have begun between the last sample and line.
+// handleGap adds a faulty part if one may have begun in the missing lines between the last sample and line.
 func (f *partDetector) bridge(line int64, high bool) {
 	earliest := max(f.sampled+1, f.armed, f.edge+f.shortest)
 	if f.shortest == 0 && f.high {
@@ -121,7 +121,7 @@ func (f *partDetector) begin(edge int64, fault error) *part {
 	return p
 }
 
-// take removes and returns the first part if all is known about it, else nil.
+// popComplete removes and returns the first part if all its lines are final, else nil.
 func (f *partDetector) take(settled int64) *part {
 	if f.cfg.Input != nil && f.high {
 		settled = min(settled, f.sampled) // the next sample may show that the part is too long

@@ -63,7 +63,7 @@ type result struct {
 	err error
 }
 
-// New wraps strips, which it closes with itself. Label the strips, not the result: the views of a large part are named
+// New wraps strips and takes ownership of it. Label the strips, not the result: the views of a large part are named
 // after the strips' view. A nil log discards.
 func New(strips camera.Source, cfg Config, log *slog.Logger) (*Source, error) {
 	if err := cfg.Validate(); err != nil {
@@ -104,7 +104,7 @@ func (s *Source) Next(ctx context.Context) (camera.Acquisition, error) {
 	return next.acq, next.err
 }
 
-// LiveStats returns the counts of the source inside, which are of strips. They are zero if that is not live.
+// LiveStats returns the counts of the wrapped source, which are of strips. They are zero if that is not live.
 func (s *Source) LiveStats() camera.LiveStats {
 	if live, ok := s.strips.(camera.Live); ok {
 		return live.LiveStats()
@@ -112,7 +112,7 @@ func (s *Source) LiveStats() camera.LiveStats {
 	return camera.LiveStats{}
 }
 
-// Close closes the source inside, and logs the parts that it leaves unfinished.
+// Close closes the wrapped source, and logs the parts that it leaves unfinished.
 func (s *Source) Close() error {
 	if s.flush(errEnded); len(s.ready) > 0 {
 		s.log.Warn("the line scan stops with unfinished parts: inspect them again", "images", len(s.ready))
@@ -130,7 +130,7 @@ func (s *Source) finish(err error) {
 	s.end = err
 }
 
-// recordLoss notes a lost strip. The next position tells which parts it touched; if none comes, that must not be
+// recordLoss counts a lost strip. The next position tells which parts it touched; if none comes, that must not be
 // silent.
 func (s *Source) recordLoss(strip camera.Acquisition, err error) {
 	s.last = strip
@@ -250,7 +250,7 @@ func (s *Source) collect() {
 	s.belt.forget(needed)
 }
 
-// restart gives up all positions, so that lines from before and after are never joined.
+// restart discards all positions, so that lines from before and after are never joined.
 func (s *Source) restart(why error) {
 	s.flush(why)
 	s.gap(s.newAcquisition(), why)

@@ -115,11 +115,11 @@ func TestPositionsAreGivenUpAfterAResetOrReconnect(t *testing.T) {
 	l := noiseLine(scenario{}, 1, 3)
 	l.cfg.MaxReverse = 50
 	l.expect(t, l.drive(0, 192, 0, 144).record(), "0 - - 0", "encoder jumped")
-	shots := l.drive(0, 384).record()
-	for _, acq := range (*shots)[12:] {
+	acqs := l.drive(0, 384).record()
+	for _, acq := range (*acqs)[12:] {
 		acq.Chunks.Connection++
 	}
-	l.expect(t, shots, "0 - - - 2", "reconnected")
+	l.expect(t, acqs, "0 - - - 2", "reconnected")
 	l.expect(t, new(make(recording, 32)), "- -", "16 strips in a row are lost")
 }
 
@@ -127,11 +127,11 @@ func TestEncoderThatCountsDownWithJitter(t *testing.T) {
 	l := noiseLine(scenario{}, 1, 3).drive(0, 384)
 	l.cfg.CountsPerLine = -2.5
 	l.cfg.Origin = -58
-	shots := l.record()
-	for n, acq := range *shots {
+	acqs := l.record()
+	for n, acq := range *acqs {
 		*acq.Frame.Encoder = int64(n%2-40*n) & 0xffff
 	}
-	l.expect(t, shots, "0 1 2", "")
+	l.expect(t, acqs, "0 1 2", "")
 }
 
 func TestInput(t *testing.T) {
@@ -183,11 +183,11 @@ func TestLargePartBecomesOverlappingViews(t *testing.T) {
 
 func TestWhatCannotWorkIsRefused(t *testing.T) {
 	l := noiseLine(scenario{}, 1, 2)
-	shots := l.record()
-	(*shots)[0].Frame.Encoder = nil
-	(*shots)[1].Frame.Image.PixelFormat = inspection.BayerRG8
-	l.expect(t, shots, "error", "no encoder value")
-	l.expect(t, shots, "error", "Bayer")
+	acqs := l.record()
+	(*acqs)[0].Frame.Encoder = nil
+	(*acqs)[1].Frame.Image.PixelFormat = inspection.BayerRG8
+	l.expect(t, acqs, "error", "no encoder value")
+	l.expect(t, acqs, "error", "Bayer")
 	for want, cfg := range map[string]strips.Config{
 		"counts_per_line":       {Pitch: 10},
 		"either input or pitch": {CountsPerLine: 1, Pitch: 10, Input: new(0)},

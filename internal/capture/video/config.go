@@ -79,7 +79,7 @@ func checkPath(path string) error {
 	return nil
 }
 
-// name is the n-th frame's, counted from 1.
+// frameName returns the name of frame n, counted from 1.
 func (c Config) name(n int) string {
 	return fmt.Sprintf("%s-%06d", files.FileStem(c.Path), n)
 }

@@ -85,7 +85,7 @@ func TestIntegrationAVideoOfATriggeredCameraIsWhole(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	const shots, left = 12, 6
+	const total, left = 12, 6
 	for name, at := range map[string]func(i int) int{ // in steps of 40 ms, the stated rate
 		"even":         func(i int) int { return i },
 		"slower":       func(i int) int { return 10 * i },
@@ -93,22 +93,22 @@ func TestIntegrationAVideoOfATriggeredCameraIsWhole(t *testing.T) {
 		"after a wait": func(i int) int { return i + i/6*500 },
 	} {
 		var times []time.Duration
-		for i := range shots {
+		for i := range total {
 			times = append(times, time.Duration(at(i))*40*time.Millisecond)
 		}
 		file, ends := triggered(t, times)
-		for _, frames := range []int{shots, left} {
+		for _, frames := range []int{total, left} {
 			path := filepath.Join(t.TempDir(), "file.mkv")
 			if err := os.WriteFile(path, file[:ends[frames-1]], 0o644); err != nil {
 				t.Fatal(err)
 			}
 			good, bad := count(t, open(t, Config{Path: path}))
-			if want := frames != shots; good != frames || (len(bad) == 1) != want {
+			if want := frames != total; good != frames || (len(bad) == 1) != want {
 				t.Errorf(
 					"%s, %d of %d frames: %d came with errors %v; want one error only where some are missing",
 					name,
 					frames,
-					shots,
+					total,
 					good,
 					bad,
 				)

@@ -75,11 +75,11 @@ func TestIntegrationUVCReportsEveryFrameAndComesBack(t *testing.T) {
 			switch got := acq.Frame.Image.Data.Bytes(); {
 			case gap != "":
 				if !errors.Is(err, camera.ErrAcquisition) || !strings.Contains(err.Error(), gap) || got != nil {
-					t.Fatalf("%s, shot %d: %v, want a gap: %s", format, i, err, gap)
+					t.Fatalf("%s, acquisition %d: %v, want a gap: %s", format, i, err, gap)
 				}
 			case err != nil || !bytes.Equal(got, c.want) || time.Since(acq.Due) < 4*time.Second:
 				t.Fatalf(
-					"%s, shot %d: %v, bytes %.6x, due %v; want %.6x of 5 s ago",
+					"%s, acquisition %d: %v, bytes %.6x, due %v; want %.6x of 5 s ago",
 					format,
 					i,
 					err,

@@ -1,6 +1,6 @@
 // Package gvtest is a GigE Vision camera for tests. It speaks GVCP and GVSP on a loopback address, and has what Aravis'
-// fake camera lacks: chosen images, chunk data, packet resend, chosen loss, and a plug. It shares no code with package
-// genicam.
+// fake camera lacks: chosen images, chunk data, packet resend, chosen loss, and power loss. It shares no code with
+// package genicam.
 package gvtest
 
 import (
@@ -158,7 +158,7 @@ func (c *Camera) Get(feature string) uint32 {
 	return c.get(feature)
 }
 
-// Set changes the register of a feature behind the controller's back.
+// Set changes the register of a feature without notifying the controlling client.
 func (c *Camera) Set(feature string, value uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -143,7 +143,7 @@ func (p *Process) Close() {
 	})
 }
 
-// head keeps the beginning of what is written: the first line of a crash names its cause.
+// prefixWriter keeps the beginning of what is written: the first line of a crash names its cause.
 type head []byte
 
 func (h *head) Write(b []byte) (int, error) {
