@@ -13,40 +13,40 @@ import (
 // pools stop at 1 MiB and zero every buffer, which costs an extra pass over a large frame. The constants are exponents
 // of two.
 const (
-	smallestBuffer = 8
-	largestBuffer  = 26
+	minBufferLog2 = 8
+	maxBufferLog2 = 26
 )
 
 // bufferPool is a mem.BufferPool. What its buffers hold is undefined: gRPC fills each before anybody reads it.
 type bufferPool struct {
-	tiers [largestBuffer - smallestBuffer + 1]sync.Pool // of *[]byte with a capacity of 1 << (smallestBuffer + i)
+	classes [maxBufferLog2 - minBufferLog2 + 1]sync.Pool // of *[]byte with a capacity of 1 << (minBufferLog2 + i)
 }
 
 // sizeClass returns the index of the smallest class that holds n bytes. It may be beyond the largest class.
-func tier(n int) int {
-	return max(bits.Len(uint(max(n, 1)-1)), smallestBuffer) - smallestBuffer
+func sizeClass(n int) int {
+	return max(bits.Len(uint(max(n, 1)-1)), minBufferLog2) - minBufferLog2
 }
 
 // Get implements mem.BufferPool.
 func (p *bufferPool) Get(n int) *[]byte {
-	t := tier(n)
-	if t >= len(p.tiers) {
+	t := sizeClass(n)
+	if t >= len(p.classes) {
 		b := make([]byte, n)
 		return &b
 	}
-	if b, ok := p.tiers[t].Get().(*[]byte); ok {
+	if b, ok := p.classes[t].Get().(*[]byte); ok {
 		*b = (*b)[:n]
 		return b
 	}
-	b := make([]byte, n, 1<<(smallestBuffer+t))
+	b := make([]byte, n, 1<<(minBufferLog2+t))
 	return &b
 }
 
 // Put implements mem.BufferPool. Only buffers of exactly a class's capacity are kept.
 func (p *bufferPool) Put(b *[]byte) {
 	c := cap(*b)
-	if t := tier(c); t < len(p.tiers) && c == 1<<(smallestBuffer+t) {
-		p.tiers[t].Put(b)
+	if t := sizeClass(c); t < len(p.classes) && c == 1<<(minBufferLog2+t) {
+		p.classes[t].Put(b)
 	}
 }
 
@@ -55,15 +55,15 @@ func (p *bufferPool) Put(b *[]byte) {
 func (p *bufferPool) join(data mem.BufferSlice, s span) *inspection.Buffer {
 	b := p.Get(s.size)
 	start, at := s.start, 0
-	for _, piece := range data {
+	for _, fragment := range data {
 		if at == s.size {
 			break
 		}
-		if start >= piece.Len() {
-			start -= piece.Len()
+		if start >= fragment.Len() {
+			start -= fragment.Len()
 			continue
 		}
-		at += copy((*b)[at:], piece.ReadOnlyData()[start:])
+		at += copy((*b)[at:], fragment.ReadOnlyData()[start:])
 		start = 0
 	}
 	return inspection.NewBuffer(func() { p.Put(b) }, *b)

@@ -18,7 +18,7 @@ func TestBufferPoolReturnsRequestedLength(t *testing.T) {
 		whole := cap(*b)
 		*b = (*b)[:n/2] // gRPC gives back a prefix
 		p.Put(b)
-		if again := p.Get(n); len(*again) != n || cap(*again) < whole && n <= 1<<largestBuffer {
+		if again := p.Get(n); len(*again) != n || cap(*again) < whole && n <= 1<<maxBufferLog2 {
 			t.Errorf(
 				"asked again for %d bytes, got %d with room for %d, want room for %d",
 				n,
@@ -38,7 +38,7 @@ func TestBufferPoolDropsForeignBuffers(t *testing.T) {
 		p.Put(&b)
 	}
 	for _, n := range []int{1, 300, 512, 1 << 14, 1 << 15, 1<<14 + 1} {
-		if b := p.Get(n); len(*b) != n || cap(*b) != 1<<(smallestBuffer+tier(n)) {
+		if b := p.Get(n); len(*b) != n || cap(*b) != 1<<(minBufferLog2+sizeClass(n)) {
 			t.Errorf("asked for %d bytes, got %d with room for %d", n, len(*b), cap(*b))
 		}
 	}

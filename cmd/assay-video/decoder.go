@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	noPTS   = math.MinInt64 // AV_NOPTS_VALUE
+	noPTS            = math.MinInt64 // AV_NOPTS_VALUE
 	maxReorderFrames = 32            // no decoder holds back more frames
 )
 
@@ -32,10 +32,10 @@ type decoder struct {
 	frame     *C.AVFrame
 	converter converter
 	numbers   frameNumbers
-	live      bool    // report lost frames as early as possible
+	live      bool            // report lost frames as early as possible
 	pending   []pendingPacket // fed and not answered, in decoding order
-	fed       bool    // the codec has taken a packet since the last reset
-	recovered bool    // it has given an image since then
+	fed       bool            // the codec has taken a packet since the last reset
+	recovered bool            // it has given an image since then
 }
 
 type pendingPacket struct{ id, pts int64 }

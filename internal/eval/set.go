@@ -281,7 +281,7 @@ func stem(name string) string {
 }
 
 func isImage(name string) bool {
-	return formats.HasName(name) && !strings.HasPrefix(name, ".")
+	return formats.HasImageExtension(name) && !strings.HasPrefix(name, ".")
 }
 
 func isDir(dir fs.FS, name string) bool {

@@ -16,8 +16,8 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// ledger is the store behind all nodes of a test: what is recorded, by seq.
-type ledger struct {
+// fakeStore is the store behind all nodes of a test: what is recorded, by seq.
+type fakeStore struct {
 	mu       sync.Mutex
 	c        *rand.Rand
 	images   map[uint64]string
@@ -26,7 +26,7 @@ type ledger struct {
 	calm     bool // nodes do what they should
 }
 
-func (l *ledger) n(n int) int {
+func (l *fakeStore) n(n int) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.calm {
@@ -35,7 +35,7 @@ func (l *ledger) n(n int) int {
 	return l.c.IntN(n)
 }
 
-func (l *ledger) record(seq uint64, image string) inspection.Verdict {
+func (l *fakeStore) record(seq uint64, image string) inspection.Verdict {
 	v := []inspection.Verdict{inspection.Pass, inspection.Review, inspection.Fail}[l.n(3)]
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -52,7 +52,7 @@ func (l *ledger) record(seq uint64, image string) inspection.Verdict {
 
 // injectFaults answers late, twice, not at all, without a record, or breaks the stream, before or after it has
 // recorded.
-func (l *ledger) injectFaults(n *fakeNode) {
+func (l *fakeStore) injectFaults(n *fakeNode) {
 	n.credits = uint32(1 + l.n(4))
 	n.budget = 20 * time.Millisecond
 	n.hello = func(*assayv1.Hello) error {
@@ -109,7 +109,7 @@ func TestEveryFrameHasOneOutcome(t *testing.T) {
 
 func chaos(t *testing.T, seed uint64) Stats {
 	const frames = 60
-	l := &ledger{
+	l := &fakeStore{
 		c:        rand.New(rand.NewPCG(seed, 2)),
 		images:   map[uint64]string{},
 		verdicts: map[uint64]inspection.Verdict{},
@@ -148,7 +148,7 @@ func chaos(t *testing.T, seed uint64) Stats {
 	gone := map[uint64]bool{}
 	announced := map[uint64]inspection.Verdict{}
 	for _, n := range []*fakeNode{home, other} {
-		as, ds := n.notes()
+		as, ds := n.reports()
 		for _, d := range ds {
 			for seq := d.FirstSeq; seq <= d.LastSeq; seq++ {
 				gone[seq] = true
@@ -190,7 +190,7 @@ func chaos(t *testing.T, seed uint64) Stats {
 		t.Errorf("%d of %d images given back, %d keys came with another image", freed.Load(), frames, l.doubles)
 	}
 	st := s.Stats()
-	if st.Kept != 0 || st.KeptBytes != 0 || st.Unrecorded != 0 || st.Frames != frames {
+	if st.Buffered != 0 || st.BufferedBytes != 0 || st.PendingReports != 0 || st.Frames != frames {
 		t.Errorf("stats after Close: %+v", st)
 	}
 	return st

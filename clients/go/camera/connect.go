@@ -23,11 +23,11 @@ func (s *Stream) run() {
 	defer s.retiringLinks.Wait()
 	backoff := s.cfg.BackoffMin
 	for s.hasWork() {
-		useful := false
+		gotAnswer := false
 		for l := s.connect(); l != nil; {
-			l, useful = s.serve(l)
+			l, gotAnswer = s.serve(l)
 		}
-		if useful { // the last connection worked: reconnect at once
+		if gotAnswer { // the last connection worked: reconnect at once
 			backoff = s.cfg.BackoffMin
 			continue
 		}
@@ -49,7 +49,7 @@ func (s *Stream) hasWork() bool {
 // connect tries every address once, in order, and returns the first usable link, or nil.
 func (s *Stream) connect() *link {
 	var errs []error
-	lasting := 0
+	permanentRefusals := 0
 	addrs := s.addresses()
 	for _, addr := range addrs {
 		l, err := s.dial(s.ctx, addr)
@@ -65,13 +65,13 @@ func (s *Stream) connect() *link {
 		}
 		errs = append(errs, err)
 		if isPermanentRefusal(err) {
-			lasting++
+			permanentRefusals++
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lastErr = errors.Join(errs...)
-	s.refused = lasting == len(addrs)
+	s.refused = permanentRefusals == len(addrs)
 	s.log.Warn(
 		"no node can be reached; frames are kept and answered by the camera's own fallback",
 		"error",
@@ -97,11 +97,11 @@ func (s *Stream) modelReady(l *link) bool {
 
 // acceptLink reports whether to use a link: its node is ready, or nodes have been skipped for ReadyWait already.
 func (s *Stream) acceptLink(l *link) bool {
-	warm := s.modelReady(l)
+	ready := s.modelReady(l)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case warm:
+	case ready:
 		return true
 	case s.notReadySince.IsZero():
 		s.notReadySince = time.Now()
@@ -146,7 +146,7 @@ func isPermanentRefusal(err error) bool {
 
 // serve runs one link until it ends or a preferred link is found. In the second case the old link drains in the
 // background. gotAnswer reports whether the link was working.
-func (s *Stream) serve(l *link) (next *link, useful bool) {
+func (s *Stream) serve(l *link) (next *link, gotAnswer bool) {
 	s.attachLink(l)
 	l.work.Go(func() { s.write(l) })
 	if s.cfg.Fault != nil {
@@ -168,13 +168,13 @@ func (s *Stream) serve(l *link) (next *link, useful bool) {
 
 // monitor checks a link's liveness until the link ends, and then closes it. It returns early with a link from found.
 func (s *Stream) monitor(l *link, found <-chan *link) (home *link) {
-	every := min(s.cfg.Stall/4, time.Second)
-	if promised := proto.ToDuration(l.welcome.GetHeartbeatInterval()); promised > 0 {
-		every = min(every, promised/2)
+	interval := min(s.cfg.Stall/4, time.Second)
+	if heartbeat := proto.ToDuration(l.welcome.GetHeartbeatInterval()); heartbeat > 0 {
+		interval = min(interval, heartbeat/2)
 	}
-	every = max(every, time.Millisecond)
-	look := time.NewTicker(every)
-	defer look.Stop()
+	interval = max(interval, time.Millisecond)
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
 	for {
 		select {
 		case err := <-l.ended:
@@ -182,8 +182,8 @@ func (s *Stream) monitor(l *link, found <-chan *link) (home *link) {
 			l.work.Wait()
 			s.detachLink(l, err)
 			return nil
-		case <-look.C:
-			s.checkLiveness(l, every)
+		case <-ticker.C:
+			s.checkLiveness(l, interval)
 		case home = <-found:
 			return home
 		}
@@ -210,9 +210,9 @@ func (s *Stream) detachLink(l *link, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := 0
-	for _, k := range s.frames {
-		if k.link == l {
-			s.requeue(k)
+	for _, pending := range s.frames {
+		if pending.link == l {
+			s.requeue(pending)
 			n++
 		}
 	}
@@ -250,7 +250,7 @@ var (
 const maxMissedHeartbeats = 4
 
 // checkLiveness cancels an unresponsive link and requeues unacknowledged reports. It is called once per interval.
-func (s *Stream) checkLiveness(l *link, every time.Duration) {
+func (s *Stream) checkLiveness(l *link, interval time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reports.requeueOlderThan(reportRetry)
@@ -259,8 +259,8 @@ func (s *Stream) checkLiveness(l *link, every time.Duration) {
 	}
 	// Count checks instead of measuring time, so that a pause of this process is not blamed on the node.
 	l.silentChecks++
-	promised := proto.ToDuration(l.welcome.GetHeartbeatInterval())
-if promised > 0 && time.Duration(l.silentChecks)*every > maxMissedHeartbeats*promised {
+	heartbeat := proto.ToDuration(l.welcome.GetHeartbeatInterval())
+	if heartbeat > 0 && time.Duration(l.silentChecks)*interval > maxMissedHeartbeats*heartbeat {
 		l.cancel(errSilent)
 		return
 	}

@@ -20,7 +20,7 @@ func TestBadImageIsUndeterminedWithReason(t *testing.T) {
 		t.Errorf("outcome %+v, want dropped and UNDETERMINED", o)
 	}
 	closeDrained(t, s)
-	announced, dropped := node.notes()
+	announced, dropped := node.reports()
 	if len(announced) != 1 || announced[0].Verdict != assayv1.Verdict_VERDICT_UNDETERMINED {
 		t.Errorf("announced %v, want UNDETERMINED", announced)
 	}

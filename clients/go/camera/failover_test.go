@@ -15,7 +15,7 @@ func (n *fakeNode) greetings() int {
 	return len(n.hellos)
 }
 
-func TestACameraLeavesAFullNodeOnlyForOneThatRecords(t *testing.T) {
+func TestStreamFailsOverOnlyToNodeThatCanRecord(t *testing.T) {
 	home := newNode(t, func(n *fakeNode) {
 		n.frame = func(c *call, h *assayv1.FrameHeader) error {
 			n.full.Store(true)
@@ -58,7 +58,7 @@ func TestACameraLeavesAFullNodeOnlyForOneThatRecords(t *testing.T) {
 	eventually(t, "the camera goes home", func() bool { return s.Stats().Connects == 3 })
 }
 
-func TestACameraStaysWhileOnlyTheDatabaseIsAway(t *testing.T) {
+func TestStreamStaysWhileOnlyDatabaseIsUnreachable(t *testing.T) {
 	home := newNode(t, func(n *fakeNode) {
 		n.away.Store(true)
 		n.frame = func(c *call, h *assayv1.FrameHeader) error {
@@ -72,7 +72,7 @@ func TestACameraStaysWhileOnlyTheDatabaseIsAway(t *testing.T) {
 	}
 }
 
-func TestRefusedFramesStopWaitingWhenOneOfThemIsRecorded(t *testing.T) {
+func TestResendBackoffResetsWhenRecordingResumes(t *testing.T) {
 	home := newNode(t, func(n *fakeNode) {
 		n.frame = func(c *call, h *assayv1.FrameHeader) error {
 			return c.answer(h.GetSeq(), inspection.Review, len(n.deliveries()) > 2)

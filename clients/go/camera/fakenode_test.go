@@ -231,7 +231,7 @@ func (n *fakeNode) deliveries() []delivery {
 	return append([]delivery(nil), n.got...)
 }
 
-func (n *fakeNode) notes() (announced []*assayv1.Announced, dropped []*assayv1.Dropped) {
+func (n *fakeNode) reports() (announced []*assayv1.Announced, dropped []*assayv1.Dropped) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return append(announced, n.announced...), append(dropped, n.dropped...)

@@ -61,7 +61,7 @@ func (s *Stream) dial(ctx context.Context, addr string) (*link, error) {
 		inFlight: map[uint64]time.Time{},
 	}
 	l.ctx, l.cancel = context.WithCancelCause(s.ctx)
-	welcomed := context.AfterFunc(ctx, func() { l.cancel(context.Cause(ctx)) })
+	stopAbort := context.AfterFunc(ctx, func() { l.cancel(context.Cause(ctx)) })
 	err = l.handshake(s.startedAt, &assayv1.Hello{
 		Line:      s.cfg.Line,
 		Station:   s.cfg.Station,
@@ -73,7 +73,7 @@ func (s *Stream) dial(ctx context.Context, addr string) (*link, error) {
 		View:      s.cfg.View,
 		Simulated: s.cfg.Simulated,
 	})
-	if !welcomed() && err == nil {
+	if !stopAbort() && err == nil {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
@@ -88,15 +88,15 @@ func (s *Stream) dial(ctx context.Context, addr string) (*link, error) {
 	return l, nil
 }
 
-func (l *link) handshake(began time.Time, hello *assayv1.Hello) error {
+func (l *link) handshake(startedAt time.Time, hello *assayv1.Hello) error {
 	rpc, err := assayv1.NewInspectionServiceClient(l.conn).Inspect(l.ctx)
 	if err != nil {
 		return err
 	}
 	l.rpc = rpc
-	hello.Sent = sendTime(began, time.Now())
+	hello.Sent = sendTime(startedAt, time.Now())
 	request := &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Hello{Hello: hello}}
-if err := l.send(request, nil); err != nil && !errors.Is(err, io.EOF) {
+	if err := l.send(request, nil); err != nil && !errors.Is(err, io.EOF) {
 		return err // after io.EOF, Recv returns the real status
 	}
 	resp, err := rpc.Recv()
@@ -113,8 +113,8 @@ if err := l.send(request, nil); err != nil && !errors.Is(err, io.EOF) {
 	return nil
 }
 
-func sendTime(began, now time.Time) *assayv1.SendTime {
-	return proto.FromSendTime(inspection.SendTime{Monotonic: now.Sub(began), Wall: now})
+func sendTime(startedAt, now time.Time) *assayv1.SendTime {
+	return proto.FromSendTime(inspection.SendTime{Monotonic: now.Sub(startedAt), Wall: now})
 }
 
 // send writes one message; image is only borrowed.
@@ -168,10 +168,10 @@ func (s *Stream) nextMessage(l *link) (msg *assayv1.InspectRequest, image *inspe
 		}
 		var pause time.Duration
 		if !l.retiring && l.credits > 0 {
-			var k *pendingFrame
-			if k, pause = s.selectFrame(); k != nil {
-				if request := s.buildRequest(l, k); request != nil {
-					return request, k.frame.Image.Data.Ref(), true
+			var pending *pendingFrame
+			if pending, pause = s.selectFrame(); pending != nil {
+				if request := s.buildRequest(l, pending); request != nil {
+					return request, pending.frame.Image.Data.Ref(), true
 				}
 				continue // the frame was dropped
 			}
@@ -184,20 +184,20 @@ func (s *Stream) nextMessage(l *link) (msg *assayv1.InspectRequest, image *inspe
 
 // selectFrame returns the oldest sendable frame, preferring frames that have no verdict yet. Without one, pause is the
 // time until the next resend is due, or 0 if none is scheduled.
-func (s *Stream) selectFrame() (k *pendingFrame, pause time.Duration) {
+func (s *Stream) selectFrame() (pending *pendingFrame, pause time.Duration) {
 	var settled *pendingFrame
 	now := time.Now()
-	for _, k := range s.frames {
+	for _, pending := range s.frames {
 		switch {
-		case k.link != nil:
-		case k.resendAt.After(now):
-			if d := k.resendAt.Sub(now); pause == 0 || d < pause {
+		case pending.link != nil:
+		case pending.resendAt.After(now):
+			if d := pending.resendAt.Sub(now); pause == 0 || d < pause {
 				pause = d
 			}
-		case !k.hasVerdict():
-			return k, 0
+		case !pending.hasVerdict():
+			return pending, 0
 		case settled == nil:
-			settled = k
+			settled = pending
 		}
 	}
 	return settled, pause
@@ -205,16 +205,16 @@ func (s *Stream) selectFrame() (k *pendingFrame, pause time.Duration) {
 
 // buildRequest builds a frame's message with its remaining budget, and marks the frame as in flight. If the message
 // exceeds the node's size limit, it drops the frame and returns nil.
-func (s *Stream) buildRequest(l *link, k *pendingFrame) *assayv1.InspectRequest {
-	header := proto.FromFrame(k.frame)
+func (s *Stream) buildRequest(l *link, pending *pendingFrame) *assayv1.InspectRequest {
+	header := proto.FromFrame(pending.frame)
 	now := time.Now()
-	header.Age = durationpb.New(max(now.Sub(k.capturedAt), time.Nanosecond))
+	header.Age = durationpb.New(max(now.Sub(pending.capturedAt), time.Nanosecond))
 	header.Sent = sendTime(s.startedAt, now)
-	budget := s.limitsFor(k.frame.Recipe).budget
-	left := time.Until(k.deadline)
+	budget := s.limitsFor(pending.frame.Recipe).budget
+	left := time.Until(pending.deadline)
 	switch {
-	case k.deadline.IsZero():
-	case k.hasVerdict() || left <= 0:
+	case pending.deadline.IsZero():
+	case pending.hasVerdict() || left <= 0:
 		// The line already has a verdict. The model's judgement is still evidence, so it gets the recipe's full budget.
 		header.Budget = nil
 	default:
@@ -222,12 +222,12 @@ func (s *Stream) buildRequest(l *link, k *pendingFrame) *assayv1.InspectRequest 
 		header.Budget = durationpb.New(budget)
 	}
 	msg := &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Frame{Frame: &assayv1.Frame{Header: header}}}
-	const tags = 32 // the image's own tag and length, and what the frame's length grows by
-	size := uint64(pb.Size(msg)) + uint64(k.size) + tags
-if l.welcome.GetMaxMessageBytes() > 0 &&
+	const fieldOverhead = 32 // the image's own tag and length, and what the frame's length grows by
+	size := uint64(pb.Size(msg)) + uint64(pending.size) + fieldOverhead
+	if l.welcome.GetMaxMessageBytes() > 0 &&
 		size > l.welcome.GetMaxMessageBytes() {
 		s.dropPending(
-			k,
+			pending,
 			reasonTooLarge,
 			fmt.Errorf(
 				"%w: a message of %d bytes, node %s takes %d: raise limits.frame_bytes there or compress the image",
@@ -239,11 +239,11 @@ if l.welcome.GetMaxMessageBytes() > 0 &&
 		)
 		return nil
 	}
-	k.link = l
-	k.outcome.Sends++
+	pending.link = l
+	pending.outcome.Sends++
 	s.stats.Sends++
 	l.credits--
-	l.inFlight[k.frame.Key.Seq] = time.Now().Add(max(budget, 0) + s.cfg.Stall)
+	l.inFlight[pending.frame.Key.Seq] = time.Now().Add(max(budget, 0) + s.cfg.Stall)
 	return msg
 }
 

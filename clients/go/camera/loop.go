@@ -17,7 +17,7 @@ type Loop struct {
 	rounds int
 	round  int // from 1
 	length int // of one round; -1 unknown
-	acqs   int // of this round, bad ones included
+	count  int // of this round, bad ones included
 	closed bool
 
 	mu     sync.Mutex // Settle comes from any goroutine
@@ -61,14 +61,14 @@ func (l *Loop) Next(ctx context.Context) (Acquisition, error) {
 		acq, err := l.source.Next(ctx)
 		switch {
 		case err == nil:
-			l.acqs++
+			l.count++
 			return l.setRunID(acq)
 		case errors.Is(err, ErrAcquisition):
-			l.acqs++
+			l.count++
 			return acq, err
 		case !errors.Is(err, io.EOF):
 			return acq, err
-		case l.acqs == 0 || l.round == l.rounds:
+		case l.count == 0 || l.round == l.rounds:
 			return Acquisition{}, io.EOF
 		}
 		if err := l.nextRound(); err != nil {
@@ -88,7 +88,7 @@ func (l *Loop) nextRound() error {
 	l.mu.Lock()
 	l.source = source
 	l.mu.Unlock()
-	l.acqs = 0
+	l.count = 0
 	l.round++
 	return nil
 }
@@ -97,25 +97,25 @@ func (l *Loop) setRunID(acq Acquisition) (Acquisition, error) {
 	if l.round == 1 {
 		return acq, nil
 	}
-	mark := fmt.Sprintf("round-%d", l.round)
+	runID := fmt.Sprintf("round-%d", l.round)
 	if acq.Frame.RunID != "" {
-		mark = acq.Frame.RunID + "/" + mark
+		runID = acq.Frame.RunID + "/" + runID
 	}
-	if err := inspection.ValidName("run_id", mark); err != nil {
+	if err := inspection.ValidName("run_id", runID); err != nil {
 		acq.Frame.Image.Data.Release()
 		acq.Frame.Image = inspection.Image{}
 		return acq, fmt.Errorf("%w: %s: %w: give shorter run ids", ErrAcquisition, acq.Name, err)
 	}
-	acq.Frame.RunID = mark
+	acq.Frame.RunID = runID
 	return acq, nil
 }
 
 // Settle forwards to the current round's source.
 func (l *Loop) Settle(acq Acquisition, recorded bool) error {
 	l.mu.Lock()
-	inside := sourceWrapper{l.source}
+	wrapper := sourceWrapper{l.source}
 	l.mu.Unlock()
-	return inside.Settle(acq, recorded)
+	return wrapper.Settle(acq, recorded)
 }
 
 // Close closes the current round's source.

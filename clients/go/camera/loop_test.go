@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestLoopForEver(t *testing.T) {
+func TestLoopRepeatsForever(t *testing.T) {
 	var opened []*scriptedSource
 	l, err := NewLoop(0, func() (Source, error) {
 		opened = append(opened, &scriptedSource{names: []string{"a"}, frame: inspection.Frame{RunID: "r"}})

@@ -15,10 +15,10 @@ import (
 // therefore does not drift, and Acquisition.Due shows a slow receiver its lag.
 type Paced struct {
 	sourceWrapper
-	rate  float64
-	start time.Time
-	acqs  int
-	held  *pacedResult // read from the source and not due yet when ctx ended
+	rate       float64
+	start      time.Time
+	count      int
+	prefetched *pacedResult // read from the source and not due yet when ctx ended
 }
 
 type pacedResult struct {
@@ -40,28 +40,28 @@ func (p *Paced) Next(ctx context.Context) (Acquisition, error) {
 	if p.start.IsZero() {
 		p.start = time.Now()
 	}
-	if p.held == nil {
+	if p.prefetched == nil {
 		// Read before waiting, so that the read time does not delay the acquisition.
 		acq, err := p.source.Next(ctx)
 		if err != nil && !errors.Is(err, ErrAcquisition) {
 			return acq, err
 		}
-		acq.Due = p.start.Add(time.Duration(float64(p.acqs) / p.rate * float64(time.Second)))
-		p.held = &pacedResult{acq, err}
-		p.acqs++
+		acq.Due = p.start.Add(time.Duration(float64(p.count) / p.rate * float64(time.Second)))
+		p.prefetched = &pacedResult{acq, err}
+		p.count++
 	}
-	if !syncutil.Sleep(ctx, time.Until(p.held.acq.Due)) {
+	if !syncutil.Sleep(ctx, time.Until(p.prefetched.acq.Due)) {
 		return Acquisition{}, ctx.Err()
 	}
-	r := *p.held
-	p.held = nil
+	r := *p.prefetched
+	p.prefetched = nil
 	return r.acq, r.err
 }
 
 // Close closes the wrapped source. A prefetched acquisition is settled as not recorded.
 func (p *Paced) Close() error {
-	if r := p.held; r != nil {
-		p.held = nil
+	if r := p.prefetched; r != nil {
+		p.prefetched = nil
 		if r.err == nil {
 			r.acq.Frame.Image.Data.Release()
 			return errors.Join(p.Settle(r.acq, false), p.sourceWrapper.Close())

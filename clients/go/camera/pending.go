@@ -27,11 +27,11 @@ var errFull = fmt.Errorf(
 // All methods in this file except expire are called with mu held.
 
 // expire runs at a frame's deadline, and applies the fallback verdict if no answer has come.
-func (s *Stream) expire(k *pendingFrame) {
+func (s *Stream) expire(pending *pendingFrame) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !k.removed {
-		s.fallBack(k.Ticket, inspection.ReasonDeadline)
+	if !pending.removed {
+		s.fallBack(pending.Ticket, inspection.ReasonDeadline)
 	}
 }
 
@@ -57,54 +57,59 @@ func (s *Stream) announce(t *Ticket) {
 }
 
 // handleAnswer processes a node's answer to a frame.
-func (s *Stream) handleAnswer(k *pendingFrame, a inspection.Answer) {
+func (s *Stream) handleAnswer(pending *pendingFrame, a inspection.Answer) {
 	s.stats.Answers++
-	k.link = nil
-	k.outcome.Answer = &a
+	pending.link = nil
+	pending.outcome.Answer = &a
 	if a.Verdict == inspection.Pass && !a.Recorded {
 		// An unrecorded PASS violates the protocol, so it must not pass the part.
-		s.fallBack(k.Ticket, inspection.ReasonNotRecorded)
+		s.fallBack(pending.Ticket, inspection.ReasonNotRecorded)
 	} else {
-		k.setVerdict(a.Verdict, a.Effect.Source, a.Effect.Reason)
+		pending.setVerdict(a.Verdict, a.Effect.Source, a.Effect.Reason)
 	}
 	switch {
 	case a.Recorded:
 		s.stats.Recorded++
 		// The line acted on an unrecorded answer, and a resend was recorded with a milder verdict. Report the first
 		// one.
-		if k.outcome.Verdict.StricterThan(a.Verdict) && s.reports.open[k.frame.Key.Seq] == nil && !k.outcome.FellBack {
-			s.announce(k.Ticket)
+		if pending.outcome.Verdict.StricterThan(a.Verdict) && s.reports.open[pending.frame.Key.Seq] == nil &&
+			!pending.outcome.FellBack {
+			s.announce(pending.Ticket)
 		}
-		if k.refusals > 0 { // recording works again: resend now, before the parts' next runs begin
+		if pending.refusals > 0 { // recording works again: resend now, before the parts' next runs begin
 			for _, other := range s.frames {
 				other.resendAt = time.Time{}
 			}
 		}
-		k.outcome.Recorded = true
-		s.remove(k)
-		s.settle(k.Ticket)
+		pending.outcome.Recorded = true
+		s.remove(pending)
+		s.settle(pending.Ticket)
 	case a.Effect.Reason == inspection.ReasonInvalid:
-		s.dropPending(k, reasonInvalid, fmt.Errorf("%w: the node says: %s", inspection.ErrInvalid, a.Judgement.Detail))
+		s.dropPending(
+			pending,
+			reasonInvalid,
+			fmt.Errorf("%w: the node says: %s", inspection.ErrInvalid, a.Judgement.Detail),
+		)
 	default:
-		k.resendAt = time.Now().Add(s.cfg.ResendMin << min(k.refusals, 16))
-		if most := time.Now().Add(s.cfg.ResendMax); k.resendAt.After(most) {
-			k.resendAt = most
+		pending.resendAt = time.Now().Add(s.cfg.ResendMin << min(pending.refusals, 16))
+		if latest := time.Now().Add(s.cfg.ResendMax); pending.resendAt.After(latest) {
+			pending.resendAt = latest
 		}
-		k.refusals++
+		pending.refusals++
 	}
 	s.broadcast()
 }
 
 // requeue schedules an unanswered frame for another attempt.
-func (s *Stream) requeue(k *pendingFrame) {
-	k.link = nil
-	k.frame.Attempt++
+func (s *Stream) requeue(pending *pendingFrame) {
+	pending.link = nil
+	pending.frame.Attempt++
 }
 
 // dropPending removes a frame from the send buffer and reports it as dropped.
-func (s *Stream) dropPending(k *pendingFrame, reason string, err error) {
-	s.remove(k)
-	s.recordDrop(k.Ticket, reason, err)
+func (s *Stream) dropPending(pending *pendingFrame, reason string, err error) {
+	s.remove(pending)
+	s.recordDrop(pending.Ticket, reason, err)
 }
 
 // recordDrop settles a frame that no node will record, and reports the gap and its verdict. An invalid frame is
@@ -169,25 +174,25 @@ func (s *Stream) settle(t *Ticket) {
 }
 
 // remove takes a frame out of the send buffer.
-func (s *Stream) remove(k *pendingFrame) {
-	k.removed = true
-	if k.timer != nil {
-		k.timer.Stop()
+func (s *Stream) remove(pending *pendingFrame) {
+	pending.removed = true
+	if pending.timer != nil {
+		pending.timer.Stop()
 	}
-	i, _ := s.find(k.frame.Key.Seq)
+	i, _ := s.find(pending.frame.Key.Seq)
 	s.frames = slices.Delete(s.frames, i, i+1)
-	s.bytes -= k.size
-	k.frame.Image.Data.Release()
-	k.frame.Image.Data = nil
+	s.bytes -= pending.size
+	pending.frame.Image.Data.Release()
+	pending.frame.Image.Data = nil
 }
 
 // find returns a frame's index in s.frames, by binary search.
 func (s *Stream) find(seq uint64) (int, bool) {
-	return slices.BinarySearchFunc(s.frames, seq, func(k *pendingFrame, seq uint64) int {
+	return slices.BinarySearchFunc(s.frames, seq, func(pending *pendingFrame, seq uint64) int {
 		switch {
-		case k.frame.Key.Seq < seq:
+		case pending.frame.Key.Seq < seq:
 			return -1
-		case k.frame.Key.Seq > seq:
+		case pending.frame.Key.Seq > seq:
 			return 1
 		}
 		return 0
@@ -196,9 +201,9 @@ func (s *Stream) find(seq uint64) (int, bool) {
 
 // oldest returns the oldest frame that is not in flight, or else the oldest of all. s.frames must not be empty.
 func (s *Stream) oldest() *pendingFrame {
-	for _, k := range s.frames {
-		if k.link == nil {
-			return k
+	for _, pending := range s.frames {
+		if pending.link == nil {
+			return pending
 		}
 	}
 	return s.frames[0]
@@ -209,7 +214,7 @@ func (s *Stream) discardReport(n *pendingReport) {
 	if n == nil {
 		return
 	}
-	s.stats.Forgotten++
+	s.stats.DiscardedReports++
 	if n.ticket != nil {
 		s.settle(n.ticket)
 	}
@@ -218,7 +223,7 @@ func (s *Stream) discardReport(n *pendingReport) {
 // abandonReports discards the reports that are unacknowledged when the stream closes.
 func (s *Stream) abandonReports() {
 	open := s.reports.open
-	s.stats.Forgotten += uint64(s.reports.len())
+	s.stats.DiscardedReports += uint64(s.reports.len())
 	s.reports = newReportQueue()
 	for _, n := range open {
 		if n.ticket.outcome.Recorded {

@@ -26,11 +26,11 @@ type Queue struct {
 	limit int
 	wake  chan struct{}
 
-	mu      sync.Mutex
-	entries []queueEntry
-	images  int    // entries that hold an image
-	unnamed uint64 // gaps before entries[0]
-	closed  bool
+	mu          sync.Mutex
+	entries     []queueEntry
+	images      int    // entries that hold an image
+	evictedGaps uint64 // gaps before entries[0]
+	closed      bool
 }
 
 // queueEntry is an image, or count gaps with one reason.
@@ -60,18 +60,18 @@ func (q *Queue) Put(acq Acquisition) {
 // one.
 func (q *Queue) PutIncomplete(acq Acquisition, reason error) {
 	q.Count(LiveStats{Incomplete: 1})
-	q.add(gaps(acq, 1, reason))
+	q.add(newGapEntry(acq, 1, reason))
 }
 
 // PutMissing adds n gaps for frames that never arrived. acq holds their common metadata.
 func (q *Queue) PutMissing(acq Acquisition, n uint64, reason error) {
 	if n > 0 {
 		q.Count(LiveStats{Missing: n})
-		q.add(gaps(acq, n, reason))
+		q.add(newGapEntry(acq, n, reason))
 	}
 }
 
-func gaps(acq Acquisition, n uint64, reason error) queueEntry {
+func newGapEntry(acq Acquisition, n uint64, reason error) queueEntry {
 	acq.Frame.Image.Data.Release()
 	acq.Frame.Image = inspection.Image{}
 	return queueEntry{acq, reason, n}
@@ -97,7 +97,7 @@ func (q *Queue) add(e queueEntry) {
 	}
 	if len(q.entries) > maxQueued {
 		q.overflow(0)
-		q.unnamed += q.entries[0].count
+		q.evictedGaps += q.entries[0].count
 		q.entries = q.entries[1:]
 	}
 	select {
@@ -109,7 +109,7 @@ func (q *Queue) add(e queueEntry) {
 // overflow turns entry i into a gap, unless it is one.
 func (q *Queue) overflow(i int) {
 	if q.entries[i].reason == nil {
-		q.entries[i] = gaps(q.entries[i].acq, 1, ErrOverflow)
+		q.entries[i] = newGapEntry(q.entries[i].acq, 1, ErrOverflow)
 		q.images--
 		q.Count(LiveStats{Overflowed: 1})
 	}
@@ -143,9 +143,9 @@ func (q *Queue) pop() (queueEntry, error) {
 	switch {
 	case q.closed:
 		return queueEntry{}, fmt.Errorf("camera %s: %w", q.name, inspection.ErrClosed)
-	case q.unnamed > 0:
-		q.unnamed--
-		return gaps(Acquisition{Name: q.name, Due: time.Now(), Live: true}, 1, ErrOverflow), nil
+	case q.evictedGaps > 0:
+		q.evictedGaps--
+		return newGapEntry(Acquisition{Name: q.name, Due: time.Now(), Live: true}, 1, ErrOverflow), nil
 	case len(q.entries) == 0:
 		return queueEntry{}, nil
 	}

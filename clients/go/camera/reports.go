@@ -31,7 +31,9 @@ type pendingReport struct {
 // request makes the message for a node. The caller holds the stream's mu.
 func (report *pendingReport) request() *assayv1.InspectRequest {
 	if report.announced != nil {
-		return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Announced{Announced: pb.CloneOf(report.announced)}}
+		return &assayv1.InspectRequest{
+			Message: &assayv1.InspectRequest_Announced{Announced: pb.CloneOf(report.announced)},
+		}
 	}
 	return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: proto.FromDrop(*report.drop)}}
 }
@@ -64,7 +66,7 @@ func (q *reportQueue) announce(t *Ticket, a inspection.Announcement) *pendingRep
 	report := &pendingReport{announced: proto.FromAnnounced(seq, a, t.outcome.Frame.Simulated), ticket: t}
 	q.open[seq] = report
 	q.waiting = append(q.waiting, report)
-	return q.discard()
+	return q.evictOldest()
 }
 
 func (q *reportQueue) drop(d inspection.Drop) *pendingReport {
@@ -75,7 +77,7 @@ func (q *reportQueue) drop(d inspection.Drop) *pendingReport {
 	}
 	q.lastDrop = &pendingReport{drop: &d}
 	q.waiting = append(q.waiting, q.lastDrop)
-	return q.discard()
+	return q.evictOldest()
 }
 
 // canMergeDrops reports whether next continues the range of last with the same metadata.
@@ -88,7 +90,7 @@ func canMergeDrops(next, last inspection.Drop) bool {
 		next.Recipe == last.Recipe
 }
 
-func (q *reportQueue) discard() *pendingReport {
+func (q *reportQueue) evictOldest() *pendingReport {
 	if q.len() <= maxReports {
 		return nil
 	}

@@ -28,12 +28,12 @@ func (s *Stream) Run(ctx context.Context, src Source, each func(Acquisition, Out
 		failed error      // the first of each and Settle
 		work   sync.WaitGroup
 	)
-	report := func(acq Acquisition, o Outcome, waits bool) {
+	report := func(acq Acquisition, o Outcome, needsSettle bool) {
 		mu.Lock()
 		defer mu.Unlock()
 		acq.Frame.Image.Data, o.Frame.Image.Data = nil, nil // released already
 		err := each(acq, o)
-		if waits {
+		if needsSettle {
 			err = errors.Join(err, settle(src, acq, o.Recorded))
 		}
 		if err != nil && failed == nil {
@@ -63,17 +63,17 @@ func (s *Stream) Run(ctx context.Context, src Source, each func(Acquisition, Out
 	case <-settled:
 	case <-running.Done():
 	}
-	var unclosed error
+	var closeErr error
 	if running.Err() != nil {
 		closing, cancelTimeout := context.WithTimeout(context.WithoutCancel(ctx), s.cfg.CloseWait)
-		unclosed = s.Close(closing)
+		closeErr = s.Close(closing)
 		cancelTimeout()
 		<-settled
 	}
 	if err = errors.Join(err, failed); err == nil {
 		err = context.Cause(ctx)
 	}
-	return errors.Join(err, unclosed)
+	return errors.Join(err, closeErr)
 }
 
 // settle calls src.Settle if src is a Settler.
@@ -132,9 +132,9 @@ func (s *Stream) feed(
 
 // sendAcquisition sends a paced or live acquisition at once, and any other when the node has a free credit.
 func (s *Stream) sendAcquisition(ctx context.Context, acq Acquisition) (*Ticket, error) {
-	taken := time.Now().Add(-acq.Frame.Age) // before any wait: the image ages meanwhile
-	if !acq.Due.IsZero() && acq.Due.Before(taken) {
-		taken = acq.Due
+	capturedAt := time.Now().Add(-acq.Frame.Age) // before any wait: the image ages meanwhile
+	if !acq.Due.IsZero() && acq.Due.Before(capturedAt) {
+		capturedAt = acq.Due
 	}
 	if acq.Due.IsZero() && !acq.Live {
 		if err := s.waitForCredit(ctx); err != nil {
@@ -148,7 +148,7 @@ func (s *Stream) sendAcquisition(ctx context.Context, acq Acquisition) (*Ticket,
 	if acq.Live && policy == Block {
 		policy = DropOldest // waiting would delay the verdicts of all later parts, the fallback too
 	}
-	return s.send(ctx, acq.Frame, taken, acq.Due, policy)
+	return s.send(ctx, acq.Frame, capturedAt, acq.Due, policy)
 }
 
 // waitForCredit waits until a new frame could be sent immediately: the stream is connected, and has more credits than
@@ -162,8 +162,8 @@ func (s *Stream) waitForCredit(ctx context.Context) error {
 		}
 		if s.link != nil && !s.link.retiring {
 			waiting := 0
-			for _, k := range s.frames {
-				if k.link == nil && !k.hasVerdict() {
+			for _, pending := range s.frames {
+				if pending.link == nil && !pending.hasVerdict() {
 					waiting++
 				}
 			}

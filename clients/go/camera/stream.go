@@ -51,17 +51,17 @@ type Stream struct {
 
 // Stats holds a stream's counters since its start.
 type Stats struct {
-	Frames     uint64 // given to the stream
-	Sends      uint64 // frames sent, repeats included
-	Answers    uint64
-	FellBack   uint64 // verdicts that were the camera's own
-	Recorded   uint64
-	Dropped    uint64
-	Forgotten  uint64 // announcements and drops discarded because too many waited, or the stream was closed
-	Connects   uint64 // connections that got their Welcome
-	Kept       int    // frames in the send buffer
-	KeptBytes  int64  // size of their images
-	Unrecorded int    // announcements and drops that are not acknowledged yet
+	Frames           uint64 // given to the stream
+	Sends            uint64 // frames sent, repeats included
+	Answers          uint64
+	FellBack         uint64 // verdicts that were the camera's own
+	Recorded         uint64
+	Dropped          uint64
+	DiscardedReports uint64 // announcements and drops discarded because too many waited, or the stream was closed
+	Connects         uint64 // connections that got their Welcome
+	Buffered         int    // frames in the send buffer
+	BufferedBytes    int64  // size of their images
+	PendingReports   int    // announcements and drops that are not acknowledged yet
 }
 
 // recipeLimits holds what a camera needs of a recipe to enforce the deadline by itself.
@@ -125,9 +125,9 @@ func (s *Stream) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st := s.stats
-	st.Kept = len(s.frames)
-	st.KeptBytes = s.bytes
-	st.Unrecorded = s.reports.len()
+	st.Buffered = len(s.frames)
+	st.BufferedBytes = s.bytes
+	st.PendingReports = s.reports.len()
 	return st
 }
 
@@ -173,7 +173,7 @@ func (s *Stream) Send(ctx context.Context, frame inspection.Frame) (*Ticket, err
 func (s *Stream) send(
 	ctx context.Context,
 	frame inspection.Frame,
-	taken, since time.Time,
+	capturedAt, since time.Time,
 	policy Policy,
 ) (*Ticket, error) {
 	frame, err := s.prepareFrame(frame)
@@ -201,7 +201,7 @@ func (s *Stream) send(
 				),
 			), nil
 		case !full:
-			return s.enqueue(frame, size, taken, since), nil
+			return s.enqueue(frame, size, capturedAt, since), nil
 		case policy == DropNewest:
 			return s.reject(frame, since, reasonNewest, errFull), nil
 		case policy == DropOldest:
@@ -217,8 +217,8 @@ func (s *Stream) send(
 // Skip assigns a sequence number to a frame without an image and reports it as dropped, so that the failed acquisition
 // appears in the record. reason is one word in capitals; err gives the details.
 func (s *Stream) Skip(frame inspection.Frame, reason string, err error) Outcome {
-	if named, invalid := s.prepareFrame(frame); invalid == nil {
-		frame = named
+	if prepared, invalid := s.prepareFrame(frame); invalid == nil {
+		frame = prepared
 	} else {
 		frame = inspection.Frame{Recipe: s.cfg.Recipe, Simulated: frame.Simulated}
 	}
@@ -266,26 +266,28 @@ func (s *Stream) newTicket(frame *inspection.Frame, since time.Time) *Ticket {
 }
 
 // enqueue adds a frame to the send buffer and starts its deadline timer.
-func (s *Stream) enqueue(frame inspection.Frame, size int64, taken, since time.Time) *Ticket {
-	k := &pendingFrame{
+func (s *Stream) enqueue(frame inspection.Frame, size int64, capturedAt, since time.Time) *Ticket {
+	pending := &pendingFrame{
 		Ticket:     s.newTicket(&frame, since),
 		frame:      frame,
-		capturedAt: taken,
+		capturedAt: capturedAt,
 		size:       size,
 	}
-	k.frame.Image.Data.Ref()
+	pending.frame.Image.Data.Ref()
 	budget := frame.Budget
 	if budget == 0 {
 		budget = s.limitsFor(frame.Recipe).budget
 	}
 	if budget > 0 {
-		k.deadline = k.since.Add(budget)
-		k.timer = time.AfterFunc(time.Until(k.deadline), func() { s.expire(k) })
+		pending.deadline = pending.since.Add(budget)
+		pending.timer = time.AfterFunc(time.Until(pending.deadline), func() {
+			s.expire(pending)
+		})
 	}
-	s.frames = append(s.frames, k)
+	s.frames = append(s.frames, pending)
 	s.bytes += size
 	s.broadcast()
-	return k.Ticket
+	return pending.Ticket
 }
 
 // reject settles a frame that is not buffered.
@@ -339,15 +341,15 @@ func (s *Stream) Close(ctx context.Context) error {
 		err = s.wait(ctx, 0)
 	}
 	frames := len(s.frames)
-	notes := s.reports.len()
+	reportCount := s.reports.len()
 	for len(s.frames) > 0 {
 		s.dropPending(s.frames[0], reasonClosed, inspection.ErrClosed)
 	}
 	s.abandonReports()
-	linked := s.link != nil
+	wasConnected := s.link != nil
 	s.broadcast()
 	s.mu.Unlock()
-	if err == nil && linked {
+	if err == nil && wasConnected {
 		// The writer half-closes the stream, and the node then ends it.
 		select {
 		case <-s.done:
@@ -361,7 +363,7 @@ func (s *Stream) Close(ctx context.Context) error {
 		return fmt.Errorf(
 			"close camera stream: %d frames and %d announcements or drops are not recorded: %w",
 			frames,
-			notes,
+			reportCount,
 			err,
 		)
 	}

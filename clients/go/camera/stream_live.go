@@ -42,17 +42,21 @@ type liveAlarms struct{ offline, dropping bool }
 func (s *Stream) logLiveAlarms(size int) {
 	s.mu.Lock()
 	was := s.alarms
-	kept := len(s.frames)
+	buffered := len(s.frames)
 	why := s.lastErr
-	full := kept >= s.cfg.MaxFrames || s.bytes+int64(size) > s.cfg.MaxBytes
-	now := liveAlarms{offline: s.link == nil && why != nil, dropping: full || was.dropping && kept > 0}
+	full := buffered >= s.cfg.MaxFrames || s.bytes+int64(size) > s.cfg.MaxBytes
+	now := liveAlarms{offline: s.link == nil && why != nil, dropping: full || was.dropping && buffered > 0}
 	s.alarms = now
 	s.mu.Unlock()
 	if now.offline && !was.offline {
 		s.log.Error("no node is connected: parts get the recipe's fallback until one is back", "error", why)
 	}
 	if now.dropping && !was.dropping {
-		s.log.Error("the send buffer is full: frames are dropped and recorded as gaps; check the node", "kept", kept)
+		s.log.Error(
+			"the send buffer is full: frames are dropped and recorded as gaps; check the node",
+			"kept",
+			buffered,
+		)
 	}
 }
 

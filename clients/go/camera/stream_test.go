@@ -143,7 +143,7 @@ func TestNotRecordedIsSentAgain(t *testing.T) {
 					t.Errorf("budget %v: the gate had its verdict, want the recipe's", d.header.Budget.AsDuration())
 				}
 			}
-			announced, _ := node.notes()
+			announced, _ := node.reports()
 			if got := len(announced) == 1 && announced[0].Verdict == assayv1.Verdict(c.first); got != c.announced {
 				t.Errorf("announced %v, want it %v", announced, c.announced)
 			}
@@ -151,7 +151,7 @@ func TestNotRecordedIsSentAgain(t *testing.T) {
 	}
 }
 
-func TestUnrecordedPassIsNotBelieved(t *testing.T) {
+func TestUnrecordedPassGetsFallback(t *testing.T) {
 	var n atomic.Int32
 	node := newNode(t, func(node *fakeNode) {
 		node.frame = func(c *call, h *assayv1.FrameHeader) error { return c.answer(h.Seq, inspection.Pass, n.Add(1) > 1) }
@@ -166,7 +166,7 @@ func TestUnrecordedPassIsNotBelieved(t *testing.T) {
 	}
 }
 
-func TestOwnFallbackByTheDeadline(t *testing.T) {
+func TestStreamFallsBackAtDeadline(t *testing.T) {
 	answer := make(chan struct{})
 	node := newNode(t, func(n *fakeNode) {
 		n.frame = func(c *call, h *assayv1.FrameHeader) error {
@@ -194,13 +194,13 @@ func TestOwnFallbackByTheDeadline(t *testing.T) {
 		o.Answer.Verdict != inspection.Pass {
 		t.Errorf("outcome %+v, want REVIEW still, recorded and announced, with the late PASS beside it", o)
 	}
-	announced, _ := node.notes()
+	announced, _ := node.reports()
 	if len(announced) != 1 || announced[0].Seq != 1 || announced[0].Verdict != assayv1.Verdict_VERDICT_REVIEW ||
 		announced[0].Reason != "DEADLINE" ||
 		!announced[0].Simulated {
 		t.Errorf("announced %v, want REVIEW of the simulated frame 1", announced)
 	}
-	if st := s.Stats(); st.FellBack != 1 || st.Recorded != 1 || st.Kept != 0 || st.KeptBytes != 0 {
+	if st := s.Stats(); st.FellBack != 1 || st.Recorded != 1 || st.Buffered != 0 || st.BufferedBytes != 0 {
 		t.Errorf("stats %+v", st)
 	}
 }
@@ -324,7 +324,7 @@ func TestDropNewest(t *testing.T) {
 		}
 	}
 	closeDrained(t, s)
-	announced, dropped := node.notes()
+	announced, dropped := node.reports()
 	next := uint64(3) // in one message, or in several where the connection was quick
 	for _, d := range dropped {
 		if d.FirstSeq != next || d.Reason != reasonNewest {
@@ -356,7 +356,7 @@ func TestDropOldest(t *testing.T) {
 		}
 	}
 	closeDrained(t, s)
-	if _, dropped := node.notes(); len(dropped) != 1 || dropped[0].FirstSeq != 2 || dropped[0].LastSeq != 2 ||
+	if _, dropped := node.reports(); len(dropped) != 1 || dropped[0].FirstSeq != 2 || dropped[0].LastSeq != 2 ||
 		dropped[0].Reason != reasonOldest {
 		t.Errorf("dropped %v, want frame 2", dropped)
 	}
@@ -394,7 +394,7 @@ func TestStreamDropsOversizedFrames(t *testing.T) {
 		t.Errorf("outcome %+v, want recorded", o)
 	}
 	closeDrained(t, s)
-	if _, dropped := node.notes(); len(dropped) == 0 || len(node.deliveries()) != 1 {
+	if _, dropped := node.reports(); len(dropped) == 0 || len(node.deliveries()) != 1 {
 		t.Errorf("dropped %v, delivered %d, want the gap reported and one frame sent", dropped, len(node.deliveries()))
 	}
 }
@@ -427,7 +427,8 @@ func TestStreamRejectsInvalidFrames(t *testing.T) {
 		t.Errorf("Send: %v, want ErrInvalid that names lot", err)
 	}
 	closeDrained(t, s)
-	if _, dropped := node.notes(); len(dropped) != 1 || dropped[0].FirstSeq != 1 || dropped[0].Reason != reasonInvalid {
+	if _, dropped := node.reports(); len(dropped) != 1 || dropped[0].FirstSeq != 1 ||
+		dropped[0].Reason != reasonInvalid {
 		t.Errorf("dropped %v, want frame 1", dropped)
 	}
 }
@@ -523,7 +524,7 @@ func TestFailoverDoesNotWaitForFailbackDial(t *testing.T) {
 }
 
 // A frame without a verdict is sent before one that only has to be recorded.
-func TestFramesInTimeGoFirst(t *testing.T) {
+func TestStreamSendsUndecidedFramesFirst(t *testing.T) {
 	node := newNode(t, func(n *fakeNode) { n.credits = 1 })
 	node.srv.Stop()
 	s := testStream(t, nil, node.addr)
@@ -645,7 +646,7 @@ func TestStreamSkipsNodeThatIsNotReady(t *testing.T) {
 	})
 }
 
-func TestSilentNodeIsLeft(t *testing.T) {
+func TestStreamLeavesSilentNode(t *testing.T) {
 	var frames atomic.Int32
 	node := newNode(t, func(n *fakeNode) {
 		n.frame = func(c *call, h *assayv1.FrameHeader) error {
@@ -667,7 +668,7 @@ func TestSilentNodeIsLeft(t *testing.T) {
 }
 
 // A node that hangs says nothing. It is left for the next one long before its frames are overdue, and is asked last.
-func TestHangingNodeIsLeft(t *testing.T) {
+func TestStreamLeavesHangingNode(t *testing.T) {
 	other := newNode(t, nil)
 	home := newNode(t, func(n *fakeNode) {
 		n.alive = 10 * time.Millisecond
@@ -691,14 +692,14 @@ func TestHangingNodeIsLeft(t *testing.T) {
 }
 
 // A busy node still sends heartbeats, so the stream stays however long its answers take.
-func TestBusyNodeIsKept(t *testing.T) {
+func TestStreamStaysWithBusyNode(t *testing.T) {
 	s := testStream(t, nil, "127.0.0.1:1")
 	l := &link{welcome: &assayv1.Welcome{HeartbeatInterval: durationpb.New(time.Second)}}
 	l.ctx, l.cancel = context.WithCancelCause(t.Context())
-	const every = time.Second / 2
+	const interval = time.Second / 2
 	for range 100 {
 		for range 2 * maxMissedHeartbeats {
-			s.checkLiveness(l, every)
+			s.checkLiveness(l, interval)
 		}
 		s.handleResponse(
 			l,
@@ -709,7 +710,7 @@ func TestBusyNodeIsKept(t *testing.T) {
 		t.Fatalf("the node was left although it spoke: %v", context.Cause(l.ctx))
 	}
 	for range 2*maxMissedHeartbeats + 1 {
-		s.checkLiveness(l, every)
+		s.checkLiveness(l, interval)
 	}
 	if cause := context.Cause(l.ctx); !errors.Is(cause, errSilent) {
 		t.Errorf("got %v after %d silent seconds, want that it is left", cause, maxMissedHeartbeats)
@@ -883,13 +884,13 @@ func TestRun(t *testing.T) {
 		}
 	}
 	closeDrained(t, s)
-	if _, dropped := node.notes(); len(dropped) != 2 {
+	if _, dropped := node.reports(); len(dropped) != 2 {
 		t.Errorf("dropped %v, want frames 4 and 6", dropped)
 	}
 }
 
-// acqs is a source of n good images.
-func acqs(n int) *sliceSource {
+// newSliceSource is a source of n good images.
+func newSliceSource(n int) *sliceSource {
 	src := &sliceSource{settled: map[string]bool{}}
 	for i := range n {
 		src.acqs = append(src.acqs, Acquisition{Name: fmt.Sprint(i), Frame: testFrame("x")})
@@ -897,10 +898,10 @@ func acqs(n int) *sliceSource {
 	return src
 }
 
-func TestRunEndsWithItsCaller(t *testing.T) {
+func TestRunStopsOnCancel(t *testing.T) {
 	s, _, _ := fullStream(t, Block, 1000)
 	s.cfg.CloseWait = 10 * time.Millisecond
-	src := acqs(5)
+	src := newSliceSource(5)
 	ctx, cancel := context.WithCancel(t.Context())
 	stop := time.AfterFunc(30*time.Millisecond, cancel)
 	defer stop.Stop()
@@ -913,9 +914,13 @@ func TestRunEndsWithItsCaller(t *testing.T) {
 		return nil
 	})
 	if !errors.Is(err, context.Canceled) || n != 1 {
-		t.Errorf("Run: %v after %d outcomes, want ctx's error and one outcome, for the acquisition that was sent", err, n)
+		t.Errorf(
+			"Run: %v after %d outcomes, want ctx's error and one outcome, for the acquisition that was sent",
+			err,
+			n,
+		)
 	}
-	if st := s.Stats(); st.Frames != 1 || st.Forgotten == 0 {
+	if st := s.Stats(); st.Frames != 1 || st.DiscardedReports == 0 {
 		t.Errorf(
 			"stats %+v, want 1 frame taken, as the node has one credit and no clock runs while images queue, "+
 				"and its drop forgotten",
@@ -927,13 +932,20 @@ func TestRunEndsWithItsCaller(t *testing.T) {
 	}
 	boom := errors.New("boom")
 	s = connected(t, testStream(t, nil, newNode(t, nil).addr))
-	if err := s.Run(testContext(t), acqs(2), func(Acquisition, Outcome) error { return boom }); !errors.Is(err, boom) {
+	if err := s.Run(
+		testContext(t),
+		newSliceSource(2),
+		func(Acquisition, Outcome) error { return boom },
+	); !errors.Is(
+		err,
+		boom,
+	) {
 		t.Errorf("Run: %v, want the error of each", err)
 	}
 }
 
 // Frames that were sent before Run was cancelled are settled as recorded. Otherwise the source would offer them again.
-func TestRunTellsWhatWasRecordedAfterItsCallerEnded(t *testing.T) {
+func TestRunSettlesSentFramesAfterCancel(t *testing.T) {
 	for _, failing := range []bool{false, true} {
 		gate := make(chan struct{})
 		node := newNode(t, func(n *fakeNode) {
@@ -944,7 +956,7 @@ func TestRunTellsWhatWasRecordedAfterItsCallerEnded(t *testing.T) {
 			}
 		})
 		s := connected(t, testStream(t, nil, node.addr))
-		src := acqs(5)
+		src := newSliceSource(5)
 		src.fails = failing
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error, 1)
@@ -978,7 +990,7 @@ func TestRunTellsWhatWasRecordedAfterItsCallerEnded(t *testing.T) {
 		if got := fmt.Sprint(src.settled); got != "map[0:true 1:true 2:true 3:false]" {
 			t.Errorf("settled %v, want the acquisitions that were sent as recorded, and that in hand as not", got)
 		}
-		if st := s.Stats(); st.Kept != 0 || st.Dropped != 0 {
+		if st := s.Stats(); st.Buffered != 0 || st.Dropped != 0 {
 			t.Errorf("stats %+v, want nothing kept or dropped", st)
 		}
 	}

@@ -104,7 +104,7 @@ func (a *Agent) apply(ctx context.Context, cfg *Config) {
 	var next, started []*runner
 	var problems []error
 	for _, c := range cfg.Cameras {
-		r, _ := a.runner(c.Name)
+		r, _ := a.findRunner(c.Name)
 		running := r != nil && r.status().State != Failed
 		switch {
 		case running && c.Err != nil:
@@ -143,7 +143,7 @@ func (a *Agent) apply(ctx context.Context, cfg *Config) {
 	}
 }
 
-func (a *Agent) runner(name string) (*runner, error) {
+func (a *Agent) findRunner(name string) (*runner, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, r := range a.runners {
@@ -157,7 +157,7 @@ func (a *Agent) runner(name string) (*runner, error) {
 // Trigger takes one image with a camera that waits for software triggers. Errors: inspection.ErrNotFound,
 // inspection.ErrInvalid, or the camera's.
 func (a *Agent) Trigger(ctx context.Context, name string) error {
-	r, err := a.runner(name)
+	r, err := a.findRunner(name)
 	if err != nil {
 		return err
 	}

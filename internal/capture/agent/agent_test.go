@@ -22,7 +22,7 @@ func slow(t *testing.T) {
 
 func TestReloadTouchesOnlyChangedCameras(t *testing.T) {
 	slow(t)
-	s := newStation(t)
+	s := newAgentFixture(t)
 	s.writeImage("a/1.png")
 	s.writeImage("b/1.png")
 	const a = "a: {recipe: a, watch: {dir: a}}, "
@@ -58,9 +58,9 @@ func TestReloadTouchesOnlyChangedCameras(t *testing.T) {
 	}
 }
 
-func TestAFolderThatComesAndGoesShowsInTheState(t *testing.T) {
+func TestStatusReportsFolderOutage(t *testing.T) {
 	slow(t)
-	s := newStation(t)
+	s := newAgentFixture(t)
 	s.start("a: {recipe: a, watch: {dir: a}}")
 	s.await("away", func() bool { return s.camera("a").State == camera.Away })
 	s.writeImage("a/1.png")
@@ -73,9 +73,9 @@ func TestAFolderThatComesAndGoesShowsInTheState(t *testing.T) {
 }
 
 // offline starts a camera while the node is away, and takes images until three have their fallback.
-func offline(t *testing.T) (s *station, entry string) {
+func offline(t *testing.T) (s *agentFixture, entry string) {
 	slow(t)
-	s = newStation(t)
+	s = newAgentFixture(t)
 	s.nodeAway.Store(true)
 	entry = "top: {recipe: old, budget: 1ms, keep_frames: 2, genicam: {trigger: software, device: " +
 		gvtest.Start(t, gvtest.Config{}).Address() + "}}"
@@ -92,7 +92,7 @@ func offline(t *testing.T) (s *station, entry string) {
 
 func TestReloadDuringAnOutageLosesNoRecord(t *testing.T) {
 	s, entry := offline(t)
-	old, _ := s.runner("top")
+	old, _ := s.findRunner("top")
 	s.configure(strings.Replace(entry, "old", "new", 1))
 	s.Reload()
 	s.await(
@@ -130,7 +130,7 @@ func TestLineScanYieldsLabelledParts(t *testing.T) {
 			return gvtest.Frame{Encoder: []int64{int64(48 * n)}}, true
 		},
 	})
-	s := newStation(t)
+	s := newAgentFixture(t)
 	s.start("web: {recipe: web, view: top, genicam: {device: " + cam.Address() +
 		", encoder: ChunkEncoderValue, line_scan: {counts_per_line: 1, pitch: 120, length: 100}}}")
 	s.await("a part", func() bool { return s.camera("web").Verdicts["PASS"] > 0 })
@@ -139,9 +139,9 @@ func TestLineScanYieldsLabelledParts(t *testing.T) {
 	}
 }
 
-func TestCheckSaysWhatWouldFail(t *testing.T) {
+func TestCheckReportsFailures(t *testing.T) {
 	slow(t)
-	s := newStation(t)
+	s := newAgentFixture(t)
 	device := func(cfg gvtest.Config) string { return "device: " + gvtest.Start(t, cfg).Address() }
 	lossy := gvtest.Config{Frames: func(int) (gvtest.Frame, bool) {
 		return gvtest.Frame{Lose: func(packet, _ int) bool { return packet == 1 }}, true

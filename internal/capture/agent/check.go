@@ -42,7 +42,7 @@ type CheckOptions struct {
 	Defocus func(inspection.Image) (inspection.Image, error)
 }
 
-var errSilent = errors.New("no image came")
+var errNoImage = errors.New("no image came")
 
 type checker struct {
 	CheckOptions
@@ -63,13 +63,13 @@ func Check(ctx context.Context, cam Camera, options CheckOptions) []Finding {
 		c.add(Error, "%v", cam.Err)
 		return c.findings
 	}
-	acq, err := c.image(ctx)
+	acq, err := c.acquireImage(ctx)
 	defer acq.Frame.Image.Data.Release()
 	if err != nil {
 		c.add(Error, "%v", err)
 		acq = camera.Acquisition{}
 	}
-	if err := c.node(ctx, acq.Frame); err != nil {
+	if err := c.checkNode(ctx, acq.Frame); err != nil {
 		c.add(Error, "%v", err)
 	}
 	return c.findings
@@ -82,14 +82,14 @@ func (c *checker) add(level Level, format string, args ...any) {
 }
 
 // acquireImage returns an acquisition that a node can decode. If it has no image, a warning was added.
-func (c *checker) image(ctx context.Context) (acq camera.Acquisition, err error) {
+func (c *checker) acquireImage(ctx context.Context) (acq camera.Acquisition, err error) {
 	_, k := c.cam.kind()
 	if t := k.traits(); c.Running && t.live && t.claim != (claim{}) {
 		c.add(Warning, "the running agent streams this camera, so no image was taken: see its live page, or stop it")
 	} else if s, ok := k.(sampler); ok {
 		acq, err = s.sample(ctx, c)
 	} else {
-		acq, err = c.take(ctx, k)
+		acq, err = c.captureFirst(ctx, k)
 	}
 	im := acq.Frame.Image
 	if err != nil || im.Data == nil {
@@ -108,7 +108,7 @@ func (c *checker) image(ctx context.Context) (acq camera.Acquisition, err error)
 }
 
 // captureFirst opens a source and returns its first complete image.
-func (c *checker) take(ctx context.Context, k kind) (camera.Acquisition, error) {
+func (c *checker) captureFirst(ctx context.Context, k sourceConfig) (camera.Acquisition, error) {
 	in, err := c.cam.openLabelled(k, c.log)
 	if err != nil {
 		return camera.Acquisition{}, err
@@ -142,7 +142,7 @@ func (c *checker) take(ctx context.Context, k kind) (camera.Acquisition, error) 
 	}
 	return camera.Acquisition{}, fmt.Errorf(
 		"%w within %v: check the trigger and the firewall, or raise --wait",
-		errSilent,
+		errNoImage,
 		c.Wait,
 	)
 }
@@ -157,7 +157,7 @@ func (in *input) grab(ctx context.Context) (camera.Acquisition, error) {
 }
 
 // checkNode connects as the camera would, and sends the frame if it has an image.
-func (c *checker) node(ctx context.Context, frame inspection.Frame) error {
+func (c *checker) checkNode(ctx context.Context, frame inspection.Frame) error {
 	cfg, err := c.cam.streamConfig(c.Client)
 	if err != nil {
 		return err
@@ -172,7 +172,7 @@ func (c *checker) node(ctx context.Context, frame inspection.Frame) error {
 	defer cancel()
 	defer s.Close(connecting)
 	if err := s.Connect(connecting); err != nil {
-		return noNode(cmp.Or(s.Connected(), err))
+		return noNodeError(cmp.Or(s.Connected(), err))
 	}
 	if err := checkRecipe(s, c.cam.Recipe); err != nil {
 		return err

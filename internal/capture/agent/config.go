@@ -114,16 +114,22 @@ func Parse(file string, text []byte) (*Config, error) {
 		return nil, err
 	}
 	cfg := &top.Config
-	cfg.TeachDir = cfg.path(cfg.TeachDir)
+	cfg.TeachDir = cfg.resolvePath(cfg.TeachDir)
 	if addr, err := netip.ParseAddrPort(cfg.Listen); err != nil || !addr.Addr().IsLoopback() {
-		return nil, doc.at(root, fmt.Errorf("listen %q is no loopback address, and the live page has no login: use %s",
-			cfg.Listen, DefaultListen))
+		return nil, doc.withLine(
+			root,
+			fmt.Errorf("listen %q is no loopback address, and the live page has no login: use %s",
+				cfg.Listen, DefaultListen),
+		)
 	}
 	if err := checkNodes(cfg.Nodes); err != nil {
-		return nil, doc.at(root, err)
+		return nil, doc.withLine(root, err)
 	}
 	if top.Entries.Kind != yaml.MappingNode {
-		return nil, doc.at(root, errors.New("cameras has no entries: write one NAME: {...} below it for each camera"))
+		return nil, doc.withLine(
+			root,
+			errors.New("cameras has no entries: write one NAME: {...} below it for each camera"),
+		)
 	}
 	if err := cfg.addCameras(doc, top.Entries.Content); err != nil {
 		return nil, err
@@ -136,11 +142,11 @@ func (cfg *Config) addCameras(doc document, nodes []*yaml.Node) error {
 	var claims []claim
 	for pair := range slices.Chunk(nodes, 2) {
 		c := Camera{Name: pair[0].Value}
-		if _, twice := cfg.Camera(c.Name); twice {
-			return doc.at(pair[0], fmt.Errorf("camera %s occurs twice: give each camera its own name", c.Name))
+		if _, duplicate := cfg.Camera(c.Name); duplicate {
+			return doc.withLine(pair[0], fmt.Errorf("camera %s occurs twice: give each camera its own name", c.Name))
 		}
 		if c.Err = doc.decode(pair[1], &c); c.Err == nil {
-			c.Err = doc.at(&yaml.Node{Line: pair[0].Line, Content: pair[1:]}, c.complete(cfg))
+			c.Err = doc.withLine(&yaml.Node{Line: pair[0].Line, Content: pair[1:]}, c.complete(cfg))
 		}
 		cfg.Cameras = append(cfg.Cameras, c)
 		claims = append(claims, c.claim())
@@ -149,7 +155,7 @@ func (cfg *Config) addCameras(doc document, nodes []*yaml.Node) error {
 	for i, mine := range claims {
 		for j, other := range claims {
 			if i != j && mine.overlaps(other) {
-				cfg.Cameras[i].Err = doc.at(nodes[2*i], fmt.Errorf(
+				cfg.Cameras[i].Err = doc.withLine(nodes[2*i], fmt.Errorf(
 					"%s is also the source of camera %s: give each camera its own", mine.name, cfg.Cameras[j].Name))
 			}
 		}
@@ -178,7 +184,7 @@ func (cfg *Config) Err() error {
 	return errors.Join(errs...)
 }
 
-func (cfg *Config) path(name string) string {
+func (cfg *Config) resolvePath(name string) string {
 	switch {
 	case name == "":
 		return ""
@@ -205,7 +211,7 @@ func CheckName(what, name string) error {
 func checkNodes(nodes []string) error {
 	for _, addr := range nodes {
 		_, port, err := net.SplitHostPort(addr)
-if !strings.HasPrefix(addr, "unix:") &&
+		if !strings.HasPrefix(addr, "unix:") &&
 			(err != nil || port == "" || port[0] == '/') {
 			return fmt.Errorf("nodes has %q: write host:port, such as 10.0.0.5:7070", addr)
 		}
@@ -235,7 +241,7 @@ func (c *Camera) complete(cfg *Config) error {
 	}
 	_, err := c.policy()
 	errs = append(errs, err)
-	if c.Credential = cfg.path(cmp.Or(c.Credential, cfg.Credential)); c.Credential != "" {
+	if c.Credential = cfg.resolvePath(cmp.Or(c.Credential, cfg.Credential)); c.Credential != "" {
 		if c.credential, err = proto.ReadCredential(c.Credential); err == nil {
 			_, err = c.credential.DialOptions()
 		}

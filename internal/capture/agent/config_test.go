@@ -37,7 +37,7 @@ trial [10.0.0.5:7070] line-3 lab /etc/assay/a.mp4 true <nil>
 	}
 }
 
-func TestAFaultyEntryNamesItsLineAndSparesTheOthers(t *testing.T) {
+func TestParseIsolatesInvalidCameraEntry(t *testing.T) {
 	for entry, want := range map[string]string{
 		"recipie: a":                                    `:8: unknown key "recipie": use budget,`,
 		"<<: {recipie: a}":                              `:8: unknown key "recipie"`,
@@ -70,7 +70,7 @@ func TestAFaultyEntryNamesItsLineAndSparesTheOthers(t *testing.T) {
 	}
 }
 
-func TestAFaultyFileIsRefused(t *testing.T) {
+func TestParseRejectsInvalidFile(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                               "is empty",
 		"line: a":                        ":1: cameras has no entries",

@@ -29,7 +29,7 @@ func (d document) parse(text []byte) (*yaml.Node, error) {
 		return nil, d.rewriteError(err)
 	}
 	if err := decoder.Decode(&second); err == nil {
-		return nil, d.at(&second, errors.New("a second document begins: remove the ---"))
+		return nil, d.withLine(&second, errors.New("a second document begins: remove the ---"))
 	} else if !errors.Is(err, io.EOF) {
 		return nil, d.rewriteError(err)
 	}
@@ -109,9 +109,9 @@ func (d document) checkKeys(n *yaml.Node, t reflect.Type) error {
 		case key.Tag == "!!merge":
 			errs = append(errs, d.checkKeys(value, t))
 		case known[key.Value] == nil:
-			errs = append(errs, d.at(key, fmt.Errorf("unknown key %q: use %s", key.Value, listKeys(t))))
+			errs = append(errs, d.withLine(key, fmt.Errorf("unknown key %q: use %s", key.Value, listKeys(t))))
 		case value.Tag == "!!null" && known[key.Value] != reflect.TypeFor[yaml.Node]():
-			errs = append(errs, d.at(key, fmt.Errorf("%s has no value: give one, or remove the key", key.Value)))
+			errs = append(errs, d.withLine(key, fmt.Errorf("%s has no value: give one, or remove the key", key.Value)))
 		default:
 			errs = append(errs, d.checkKeys(value, known[key.Value]))
 		}
@@ -137,7 +137,7 @@ func listKeys(t reflect.Type) string {
 
 // withLine gives each line of err a line number. Validation errors begin with their key, which is looked up below n;
 // without a match, n's own line is used.
-func (d document) at(n *yaml.Node, err error) error {
+func (d document) withLine(n *yaml.Node, err error) error {
 	if err == nil {
 		return nil
 	}

@@ -44,11 +44,11 @@ type runner struct {
 	open     bool
 	drainEnd time.Time
 
-	mu      sync.Mutex
-	state   camera.State // empty while the source is open: its own state applies
-	problem error
-	earlier camera.LiveStats // of the inputs before the last
-	history history
+	mu            sync.Mutex
+	state         camera.State // empty while the source is open: its own state applies
+	problem       error
+	previousStats camera.LiveStats // of the inputs before the last
+	history       history
 }
 
 func newRunner(c Camera, claims *claims, log *slog.Logger) *runner {
@@ -78,7 +78,7 @@ func (r *runner) run(ctx context.Context, client Client) error {
 	var background sync.WaitGroup
 	background.Go(func() { r.supervise(ctx, cancel) })
 	// Next reports its own errors, and dropped frames are counted below.
-	_ = s.Run(ctx, r, r.settled)
+	_ = s.Run(ctx, r, r.recordOutcome)
 	_ = r.Close()
 	r.claims.release(r)
 	_ = s.Close(ctx)
@@ -90,7 +90,7 @@ func (r *runner) run(ctx context.Context, client Client) error {
 	r.logLosses()
 	stats := s.Stats()
 	r.log.Info("camera stopped", "frames", stats.Frames, "recorded", stats.Recorded, "lost", stats.Dropped)
-	if stats.Forgotten > 0 {
+	if stats.DiscardedReports > 0 {
 		err = fmt.Errorf("camera %s: %w: no node took its last frames or gaps", r.cam.Name, ErrUnrecorded)
 		r.log.Error("frames are missing from the record", "error", err, "at_most", stats.Frames-stats.Recorded)
 	}
@@ -105,7 +105,7 @@ func (r *runner) connect(client Client) (*camera.Stream, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg.OnVerdict = r.verdict
+	cfg.OnVerdict = r.recordVerdict
 	cfg.Fault = r.fault
 	cfg.Simulated = r.simulated
 	if !r.traits.ownViews {
@@ -140,9 +140,9 @@ func (r *runner) supervise(ctx context.Context, cancel context.CancelFunc) {
 func (r *runner) Next(ctx context.Context) (acq camera.Acquisition, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	unhook := context.AfterFunc(r.retired, cancel) //nolint:contextcheck // either context ends the wait
-	defer unhook()
-	for r.ready(ctx) {
+	stopAfter := context.AfterFunc(r.retired, cancel) //nolint:contextcheck // either context ends the wait
+	defer stopAfter()
+	for r.waitUntilOpen(ctx) {
 		err = inspection.CatchPanic(func() (err error) {
 			acq, err = r.input.Load().Next(ctx)
 			return err
@@ -169,7 +169,7 @@ func (r *runner) Next(ctx context.Context) (acq camera.Acquisition, err error) {
 func (r *runner) recoverFrom(ctx context.Context, err error) bool {
 	_ = r.Close()
 	switch {
-	case r.traits.live && permanent(err):
+	case r.traits.live && isPermanent(err):
 		r.setState(Failed, err)
 		syncutil.Sleep(ctx, retryInvalid)
 	case r.traits.live:
@@ -183,8 +183,8 @@ func (r *runner) recoverFrom(ctx context.Context, err error) bool {
 	return r.traits.live
 }
 
-// ready waits until the source is open, and reports whether to read from it.
-func (r *runner) ready(ctx context.Context) bool {
+// waitUntilOpen waits until the source is open, and reports whether to read from it.
+func (r *runner) waitUntilOpen(ctx context.Context) bool {
 	stopped := func() bool { return ctx.Err() != nil || r.retired.Err() != nil }
 	for !r.open && !stopped() {
 		if other := r.claims.acquire(r); other != nil {
@@ -192,7 +192,7 @@ func (r *runner) ready(ctx context.Context) bool {
 				r.setState(Failed, fmt.Errorf("camera %s still reads this source: correct its entry", other.cam.Name))
 			}
 			syncutil.Sleep(ctx, 20*time.Millisecond)
-		} else if err := inspection.CatchPanic(r.openSource); permanent(err) {
+		} else if err := inspection.CatchPanic(r.openSource); isPermanent(err) {
 			r.setState(Failed, err)
 			syncutil.Sleep(ctx, retryInvalid)
 		} else if err != nil {
@@ -217,7 +217,7 @@ func (r *runner) openSource() error {
 	}
 	r.mu.Lock()
 	if old := r.input.Swap(in); old != nil && old.stats != nil {
-		r.earlier = r.earlier.Plus(old.stats()).Plus(camera.LiveStats{Reconnects: 1})
+		r.previousStats = r.previousStats.Plus(old.stats()).Plus(camera.LiveStats{Reconnects: 1})
 	}
 	r.open = true
 	r.state = ""

@@ -31,7 +31,7 @@ type Sources struct {
 }
 
 // isPermanent reports whether opening a source will keep failing until a person intervenes.
-func permanent(err error) bool {
+func isPermanent(err error) bool {
 	return errors.Is(err, inspection.ErrInvalid) || errors.Is(err, inspection.ErrImage) ||
 		errors.Is(err, genicam.ErrNoAravis)
 }
@@ -135,8 +135,8 @@ func (g *GenICam) open(c Camera, log *slog.Logger) (*input, error) {
 
 // sample triggers by software if the input line stays silent, as it does while the line stands still.
 func (g *GenICam) sample(ctx context.Context, c *checker) (camera.Acquisition, error) {
-	acq, err := c.take(ctx, g)
-	if !errors.Is(err, errSilent) || g.LineScan != nil || !strings.HasPrefix(g.Trigger, "Line") {
+	acq, err := c.captureFirst(ctx, g)
+	if !errors.Is(err, errNoImage) || g.LineScan != nil || !strings.HasPrefix(g.Trigger, "Line") {
 		return acq, err
 	}
 	c.add(
@@ -147,7 +147,7 @@ func (g *GenICam) sample(ctx context.Context, c *checker) (camera.Acquisition, e
 	)
 	software := *g
 	software.Trigger = genicam.TriggerSoftware
-	return c.take(ctx, &software)
+	return c.captureFirst(ctx, &software)
 }
 
 // RTSP is an IP camera.
@@ -156,8 +156,8 @@ type RTSP struct {
 }
 
 func (r *RTSP) prepare(cfg *Config) error {
-	r.PasswordFile = cfg.path(r.PasswordFile)
-	r.CAFile = cfg.path(r.CAFile)
+	r.PasswordFile = cfg.resolvePath(r.PasswordFile)
+	r.CAFile = cfg.resolvePath(r.CAFile)
 	return r.Validate()
 }
 
@@ -205,7 +205,7 @@ type Video struct {
 }
 
 func (v *Video) prepare(cfg *Config) error {
-	if v.Path = cfg.path(v.Path); v.Rate != 0 || v.Loop {
+	if v.Path = cfg.resolvePath(v.Path); v.Rate != 0 || v.Loop {
 		if !(v.Rate >= 0.001 && v.Rate <= 1e6) {
 			return fmt.Errorf("rate %v: give 0.001 to 1000000 frames/s; a loop needs one", v.Rate)
 		}
@@ -254,8 +254,8 @@ type Watch struct {
 }
 
 func (w *Watch) prepare(cfg *Config) (err error) {
-	w.Dir = cfg.path(w.Dir)
-	w.CSV = cfg.path(w.CSV)
+	w.Dir = cfg.resolvePath(w.Dir)
+	w.CSV = cfg.resolvePath(w.CSV)
 	w.claim = claim{realPath(w.Dir), w.Recursive}
 	switch {
 	case w.Dir == "":

@@ -132,7 +132,7 @@ func (r *runner) status() CameraStatus {
 	s := r.cam.Status()
 	r.mu.Lock()
 	in := r.input.Load()
-	earlier := r.earlier
+	earlier := r.previousStats
 	s.State = r.state
 	s.Problem = errorText(r.problem)
 	s.Verdicts = maps.Clone(r.history.verdicts)
@@ -166,13 +166,13 @@ func (r *runner) status() CameraStatus {
 		s.Session = stream.Session()
 		s.Recorded = stats.Recorded
 		s.Lost = stats.Dropped
-		s.Waiting = stats.Kept
-		s.Forgotten = stats.Forgotten
+		s.Waiting = stats.Buffered
+		s.Forgotten = stats.DiscardedReports
 		err := stream.Connected()
 		if s.Connected = err == nil; s.Connected {
 			s.NodeProblem = errorText(checkRecipe(stream, s.Recipe))
 		} else if s.State != Ended {
-			s.NodeProblem = noNode(err).Error()
+			s.NodeProblem = noNodeError(err).Error()
 		}
 	}
 	return s
@@ -196,7 +196,7 @@ func (r *runner) fault() string {
 }
 
 // recordVerdict stores a verdict as soon as it is known.
-func (r *runner) verdict(_ camera.Acquisition, o camera.Outcome) {
+func (r *runner) recordVerdict(_ camera.Acquisition, o camera.Outcome) {
 	v := Verdict{o.Frame.Key.Seq, time.Now(), o.Frame.Serial, o.Verdict, explain(o), o.Latency.Seconds() * 1000}
 	r.log.Debug("verdict", "seq", v.Seq, "serial", v.Serial, "verdict", v.Verdict, "detail", v.Detail)
 	r.mu.Lock()
@@ -213,7 +213,7 @@ func (r *runner) verdict(_ camera.Acquisition, o camera.Outcome) {
 	h.recent = h.recent[:min(len(h.recent), recentVerdicts)]
 }
 
-func (r *runner) settled(_ camera.Acquisition, o camera.Outcome) error {
+func (r *runner) recordOutcome(_ camera.Acquisition, o camera.Outcome) error {
 	if o.Dropped {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -270,7 +270,7 @@ func checkRecipe(s *camera.Stream, recipe string) error {
 var grpcNoise = regexp.MustCompile(
 	`rpc error: code = \w+ desc = |connection error: desc = "|transport: (Error while dialing: dial \w+ \S+ )?|(?m:"$)`)
 
-func noNode(err error) error {
+func noNodeError(err error) error {
 	return fmt.Errorf("no node takes frames: start assayd, or correct nodes and credential (%s)",
 		grpcNoise.ReplaceAllString(err.Error(), ""))
 }

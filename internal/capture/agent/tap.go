@@ -33,7 +33,7 @@ type tap struct {
 // Image returns the latest image of a camera, once there is one that arrived after the given time. Errors:
 // inspection.ErrNotFound, inspection.ErrClosed when the camera is stopped or reconfigured, or ctx's.
 func (a *Agent) Image(ctx context.Context, name string, after time.Time) (Image, error) {
-	r, err := a.runner(name)
+	r, err := a.findRunner(name)
 	if err != nil {
 		return Image{}, err
 	}

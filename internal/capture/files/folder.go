@@ -147,7 +147,7 @@ func (f *Folder) list(recursive bool) ([]string, error) {
 			f.skipped = append(f.skipped, SkippedFile{name + "/", "a sub-folder, which --recursive takes"})
 			return fs.SkipDir
 		case entry.IsDir():
-		case formats.HasName(name) || entry.Type().IsRegular() && hasImageSignature(f.path(name)):
+		case formats.HasImageExtension(name) || entry.Type().IsRegular() && hasImageSignature(f.path(name)):
 			found = append(found, name)
 		default:
 			f.skipped = append(f.skipped, SkippedFile{name, "not an image"})

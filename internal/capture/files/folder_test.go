@@ -194,7 +194,7 @@ func TestFolderOptions(t *testing.T) {
 	}
 }
 
-func TestFolderNamesABadFileAndGoesOn(t *testing.T) {
+func TestFolderReportsBadFileAndContinues(t *testing.T) {
 	whole := testJPEG(t, 1)
 	broken := "xxx\u2028x"
 	dir := writeFiles(t, map[string][]byte{
@@ -437,7 +437,7 @@ func TestFolderOfSingleFiles(t *testing.T) {
 	wantError(t, err, fs.ErrNotExist, "gone.jpg")
 }
 
-func TestFolderStopsWhenToldTo(t *testing.T) {
+func TestFolderStopsOnCancelAndClose(t *testing.T) {
 	f := openFolder(t, FolderConfig{Dir: writeFiles(t, map[string][]byte{"a.jpg": testJPEG(t, 1)})})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

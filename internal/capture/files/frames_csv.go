@@ -34,20 +34,26 @@ var frameColumns = []struct {
 		r.File = s
 		return nil
 	}},
-	{"serial", text("serial", func(f *inspection.Frame) *string { return &f.Serial })},
-	{"view", text("view", func(f *inspection.Frame) *string { return &f.View })},
-	{"reference", text("reference", func(f *inspection.Frame) *string {
+	{"serial", textColumn("serial", func(f *inspection.Frame) *string {
+		return &f.Serial
+	})},
+	{"view", textColumn("view", func(f *inspection.Frame) *string { return &f.View })},
+	{"reference", textColumn("reference", func(f *inspection.Frame) *string {
 		return &f.Reference
 	})},
-	{"run_id", text("run_id", func(f *inspection.Frame) *string { return &f.RunID })},
-	{"lot", text("lot", func(f *inspection.Frame) *string { return &f.Lot })},
-	{"work_order", text("work_order", func(f *inspection.Frame) *string {
+	{"run_id", textColumn("run_id", func(f *inspection.Frame) *string {
+		return &f.RunID
+	})},
+	{"lot", textColumn("lot", func(f *inspection.Frame) *string { return &f.Lot })},
+	{"work_order", textColumn("work_order", func(f *inspection.Frame) *string {
 		return &f.WorkOrder
 	})},
-	{"product", text("product", func(f *inspection.Frame) *string {
+	{"product", textColumn("product", func(f *inspection.Frame) *string {
 		return &f.Product
 	})},
-	{"recipe", text("recipe", func(f *inspection.Frame) *string { return &f.Recipe })},
+	{"recipe", textColumn("recipe", func(f *inspection.Frame) *string {
+		return &f.Recipe
+	})},
 	{"encoder", setEncoder},
 	{"captured_at", setCapturedAt},
 	{"budget", setBudget},
@@ -57,7 +63,7 @@ var frameColumns = []struct {
 	}},
 }
 
-func text(name string, field func(*inspection.Frame) *string) func(*FrameRow, string) error {
+func textColumn(name string, field func(*inspection.Frame) *string) func(*FrameRow, string) error {
 	return func(r *FrameRow, cell string) error {
 		cell = inspection.CleanName(cell)
 		*field(&r.Frame) = cell
@@ -256,21 +262,21 @@ const maxListedErrors = 20
 
 // errorList collects a file's errors, so that the user can fix them all at once.
 type errorList struct {
-	kept []error
-	more int
+	errs    []error
+	omitted int
 }
 
 func (f *errorList) add(err error) {
-	if len(f.kept) == maxListedErrors {
-		f.more++
+	if len(f.errs) == maxListedErrors {
+		f.omitted++
 		return
 	}
-	f.kept = append(f.kept, err)
+	f.errs = append(f.errs, err)
 }
 
 func (f *errorList) err() error {
-	if f.more > 0 {
-		return fmt.Errorf("%w\nand %d more", errors.Join(f.kept...), f.more)
+	if f.omitted > 0 {
+		return fmt.Errorf("%w\nand %d more", errors.Join(f.errs...), f.omitted)
 	}
-	return errors.Join(f.kept...)
+	return errors.Join(f.errs...)
 }

@@ -79,7 +79,7 @@ func FuzzFramesCSV(f *testing.F) {
 			}
 			line = row.Line
 			f := row.Frame
-for _, s := range []string{f.Serial, f.View, f.Reference, f.RunID, f.Lot, f.WorkOrder, f.Product, f.Recipe} {
+			for _, s := range []string{f.Serial, f.View, f.Reference, f.RunID, f.Lot, f.WorkOrder, f.Product, f.Recipe} {
 				if err := inspection.ValidName("cell", s); err != nil {
 					t.Fatalf("row of line %d holds %q, which no frame may: %v", row.Line, s, err)
 				}

@@ -75,20 +75,21 @@ type WatchConfig struct {
 // includes the client's session. A file that is overwritten with other content is a new image, and settling the old one
 // does not move it. Run only one Watch per folder: two would both send each file.
 type Watch struct {
-	cfg      WatchConfig
-	log      *slog.Logger
-	lastScan time.Time
-	lastSeen time.Time // of the last successful scan
-	blind    bool      // the last scan failed
-	closed   bool
+	cfg        WatchConfig
+	log        *slog.Logger
+	lastScan   time.Time
+	lastSeen   time.Time // of the last successful scan
+	unreadable bool      // the last scan failed
+	closed     bool
 
 	listErr      atomic.Pointer[error]     // of the last poll
 	readingSince atomic.Pointer[time.Time] // nil while Next does not wait for the folder
 
 	files map[string]*watchedFile // by name: what the last scan saw; only Next touches it
 	ready []string                // names to take, in order; only Next touches it
-	lost  []string                // images that were overwritten while they waited for a row; only Next touches it
-	table *table                  // only Next touches it
+	// images that were overwritten while they waited for a row; only Next touches it
+	overwritten []string
+	table       *table // only Next touches it
 
 	mu       sync.Mutex
 	inFlight map[uint64]*inFlightFile // unsettled acquisitions, by token
@@ -96,7 +97,7 @@ type Watch struct {
 	last      map[string]*inFlightFile
 	lastToken uint64
 
-	moving sync.Mutex // serialises moves, so that no two choose one name; never held together with mu
+	moveMu sync.Mutex // serialises moves, so that no two choose one name; never held together with mu
 }
 
 // watchedFile is a file of the folder.
@@ -130,12 +131,12 @@ const (
 
 // inFlightFile is a file whose acquisition is unsettled, or recorded but not moved yet.
 type inFlightFile struct {
-	name     string
-	info     fs.FileInfo
-	sum      uint64 // of its bytes
-	volatile bool
-	recorded bool
-	stuck    bool // a failed move was logged
+	name       string
+	info       fs.FileInfo
+	hash       uint64 // of its bytes
+	volatile   bool
+	recorded   bool
+	moveFailed bool // a failed move was logged
 }
 
 // NewWatch makes processed/ and failed/ where they are missing.
@@ -215,8 +216,8 @@ func (w *Watch) Next(ctx context.Context) (camera.Acquisition, error) {
 		if err := ctx.Err(); err != nil {
 			return camera.Acquisition{}, err
 		}
-		if len(w.lost) > 0 {
-			return w.nextLost()
+		if len(w.overwritten) > 0 {
+			return w.nextOverwritten()
 		}
 		for len(w.ready) > 0 {
 			name := w.ready[0]
@@ -249,7 +250,7 @@ func (w *Watch) scan(now time.Time) {
 	seen, err := w.list()
 	w.listErr.Store(&err)
 	if err != nil {
-		if !w.blind {
+		if !w.unreadable {
 			w.log.Warn(
 				"the watched folder cannot be read: images wait until it can; check the share or the rights",
 				"dir",
@@ -258,13 +259,13 @@ func (w *Watch) scan(now time.Time) {
 				err,
 			)
 		}
-		w.blind = true
+		w.unreadable = true
 		w.ready = nil
 		return
 	}
-	if w.blind {
+	if w.unreadable {
 		w.log.Warn("the watched folder can be read again", "dir", w.cfg.Dir)
-		w.blind = false
+		w.unreadable = false
 	}
 	w.table.refresh(now)
 	files := make(map[string]*watchedFile, len(seen))
@@ -272,10 +273,10 @@ func (w *Watch) scan(now time.Time) {
 	for _, s := range seen {
 		f := w.track(s, now)
 		files[s.name] = f
-		if s.foreign != "" {
+		if s.ignoreReason != "" {
 			continue
 		}
-		w.tidy(s.name, f, now)
+		w.retryMove(s.name, f, now)
 		if f.state == fileStable || f.state == fileNew && f.rewrites >= volatileScans ||
 			f.state == fileUnfinished && now.Sub(f.since) >= w.cfg.GiveUp {
 			w.ready = append(w.ready, s.name)
@@ -283,7 +284,7 @@ func (w *Watch) scan(now time.Time) {
 	}
 	w.files = files
 	w.lastSeen = now
-	w.forget()
+	w.pruneRemoved()
 	w.logIgnored(seen, now)
 	slices.SortFunc(w.ready, func(a, b string) int {
 		if c := files[a].info.ModTime().Compare(files[b].info.ModTime()); c != 0 {
@@ -296,20 +297,20 @@ func (w *Watch) scan(now time.Time) {
 // track returns the updated state of a listed file.
 func (w *Watch) track(s dirEntry, now time.Time) *watchedFile {
 	before := w.files[s.name]
-	f := before.next(s.info, now)
+	f := before.update(s.info, now)
 	if f != before {
 		f.arrived = estimateArrival(s.info.ModTime(), w.lastSeen, now)
 		if before != nil && before.awaitsRow {
-			w.lost = append(w.lost, s.name)
+			w.overwritten = append(w.overwritten, s.name)
 		}
 	}
 	return f
 }
 
-// nextLost reports an image that was overwritten as a gap.
-func (w *Watch) nextLost() (camera.Acquisition, error) {
-	name := w.lost[0]
-	w.lost = w.lost[1:]
+// nextOverwritten reports an image that was overwritten as a gap.
+func (w *Watch) nextOverwritten() (camera.Acquisition, error) {
+	name := w.overwritten[0]
+	w.overwritten = w.overwritten[1:]
 	err := fmt.Errorf("%w: the image was overwritten before the table of frames had a row for it: "+
 		"write a new row for each image", inspection.ErrInvalid)
 	location := filepath.Join(w.cfg.Dir, filepath.FromSlash(name))
@@ -317,16 +318,16 @@ func (w *Watch) nextLost() (camera.Acquisition, error) {
 }
 
 // pruneRemoved drops the state of recorded files that another program has removed.
-func (w *Watch) forget() {
+func (w *Watch) pruneRemoved() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	maps.DeleteFunc(w.last, func(name string, f *inFlightFile) bool {
-		return w.files[name] == nil && f.recorded && !f.stuck
+		return w.files[name] == nil && f.recorded && !f.moveFailed
 	})
 }
 
 // update returns a file's state after a scan. f is its state after the previous scan, or nil for a new file.
-func (f *watchedFile) next(info fs.FileInfo, now time.Time) *watchedFile {
+func (f *watchedFile) update(info fs.FileInfo, now time.Time) *watchedFile {
 	switch {
 	case f == nil:
 		return &watchedFile{info: info, since: now}

@@ -63,7 +63,7 @@ func openLedger(path string) (*rowLedger, error) {
 }
 
 // prune deletes the states of absent names once the ledger exceeds the table's size by ledgerSlack.
-func (l *rowLedger) forget(absent func(name string) bool, names int) {
+func (l *rowLedger) prune(absent func(name string) bool, names int) {
 	if len(l.states) > names+ledgerSlack {
 		maps.DeleteFunc(l.states, func(name string, _ *rowState) bool {
 			return absent(name)

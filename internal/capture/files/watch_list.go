@@ -16,9 +16,9 @@ import (
 
 // dirEntry is a file or folder that a scan sees.
 type dirEntry struct {
-	name    string // from the watched folder, with slashes
-	info    fs.FileInfo
-	foreign string // why it is ignored; empty for an image
+	name         string // from the watched folder, with slashes
+	info         fs.FileInfo
+	ignoreReason string // why it is ignored; empty for an image
 }
 
 // list lists the watched folder. An empty folder without processed/ is an error: it is probably the mount point of a
@@ -41,13 +41,13 @@ func (w *Watch) list() ([]dirEntry, error) {
 		case errors.Is(err, fs.ErrNotExist): // it was removed meanwhile
 			return nil
 		case err != nil:
-			s.foreign = "a sub-folder that cannot be read"
+			s.ignoreReason = "a sub-folder that cannot be read"
 		case entry.IsDir() && w.cfg.Recursive:
 			return nil
 		case entry.IsDir():
-			s.foreign = "a sub-folder, which --recursive takes"
-		case !formats.HasName(name) || !entry.Type().IsRegular():
-			s.foreign = "not called an image"
+			s.ignoreReason = "a sub-folder, which --recursive takes"
+		case !formats.HasImageExtension(name) || !entry.Type().IsRegular():
+			s.ignoreReason = "not called an image"
 		default:
 			imageCount++
 		}
@@ -87,22 +87,32 @@ func identify(file string) (fs.FileInfo, error) {
 }
 
 // temporaryExtensions are the extensions that programs give a file while they write it.
-var unfinished = []string{".tmp", ".temp", ".part", ".partial", ".filepart", ".crdownload", ".writing", ".upload"}
+var temporaryExtensions = []string{
+	".tmp",
+	".temp",
+	".part",
+	".partial",
+	".filepart",
+	".crdownload",
+	".writing",
+	".upload",
+}
 
 // logIgnored logs each ignored file once. A file with a temporary extension gets GiveUp to be renamed first.
 func (w *Watch) logIgnored(seen []dirEntry, now time.Time) {
 	why := map[string][]string{}
 	for _, s := range seen {
 		f := w.files[s.name]
-		rests := f.state == fileStable || s.info.IsDir()
-		if slices.Contains(unfinished, strings.ToLower(path.Ext(s.name))) {
-			rests = now.Sub(f.since) >= w.cfg.GiveUp
+		stable := f.state == fileStable || s.info.IsDir()
+		if slices.Contains(temporaryExtensions, strings.ToLower(path.Ext(s.name))) {
+			stable = now.Sub(f.since) >= w.cfg.GiveUp
 		}
-		if s.foreign == "" || f.warned || !rests || filepath.Join(w.cfg.Dir, s.name) == filepath.Clean(w.cfg.CSV) {
+		if s.ignoreReason == "" || f.warned || !stable ||
+			filepath.Join(w.cfg.Dir, s.name) == filepath.Clean(w.cfg.CSV) {
 			continue
 		}
 		f.warned = true
-		why[s.foreign] = append(why[s.foreign], s.name)
+		why[s.ignoreReason] = append(why[s.ignoreReason], s.name)
 	}
 	for reason, names := range why {
 		w.log.Warn(

@@ -50,26 +50,26 @@ func (w *Watch) Settle(acq camera.Acquisition, recorded bool) error {
 		)
 	}
 	if recorded && !f.volatile {
-		w.put(f)
+		w.moveToProcessed(f)
 	}
 	return nil
 }
 
 // retryMove moves a recorded file that is still in place, such as after an outage of the share. A volatile file is
 // moved only after its writer has stopped.
-func (w *Watch) tidy(name string, f *watchedFile, now time.Time) {
+func (w *Watch) retryMove(name string, f *watchedFile, now time.Time) {
 	w.mu.Lock()
 	last := w.last[name]
 	due := last != nil && last.recorded && sameFile(last.info, f.info) &&
 		(!last.volatile || now.Sub(f.since) >= w.cfg.GiveUp)
 	w.mu.Unlock()
 	if due {
-		w.put(last)
+		w.moveToProcessed(last)
 	}
 }
 
 // moveToProcessed moves a recorded file to processed/ and drops its state.
-func (w *Watch) put(f *inFlightFile) {
+func (w *Watch) moveToProcessed(f *inFlightFile) {
 	w.mu.Lock()
 	moving := *f
 	w.mu.Unlock()
@@ -82,8 +82,8 @@ func (w *Watch) put(f *inFlightFile) {
 		if w.last[f.name] == f {
 			delete(w.last, f.name)
 		}
-	case !f.stuck:
-		f.stuck = true
+	case !f.moveFailed:
+		f.moveFailed = true
 		w.log.Warn(
 			"a recorded image cannot be moved: it is tried again at every scan, "+
 				"and sent again if this program restarts first; check the share, its space and the rights",
@@ -96,19 +96,19 @@ func (w *Watch) put(f *inFlightFile) {
 }
 
 var (
-	errAway     = errors.New("the watched folder is away") // both file and target folder are gone
-	errReplaced = errors.New("another file has its name by now")
+	errFolderUnavailable = errors.New("the watched folder is away") // both file and target folder are gone
+	errReplaced          = errors.New("another file has its name by now")
 )
 
 // move moves a file to a sub-folder and returns its new path; "" where the file is gone.
 func (w *Watch) move(sub string, f *inFlightFile) (string, error) {
-	w.moving.Lock()
-	defer w.moving.Unlock()
+	w.moveMu.Lock()
+	defer w.moveMu.Unlock()
 	from := filepath.Join(w.cfg.Dir, filepath.FromSlash(f.name))
 	switch info, err := os.Lstat(from); {
 	case errors.Is(err, fs.ErrNotExist):
 		if _, err := os.Stat(filepath.Join(w.cfg.Dir, sub)); err != nil {
-			return "", errAway
+			return "", errFolderUnavailable
 		}
 		return "", nil
 	case err != nil:
@@ -132,18 +132,18 @@ func (w *Watch) move(sub string, f *inFlightFile) (string, error) {
 	if err := os.Rename(from, to); err != nil {
 		return "", err
 	}
-	return w.verify(to, f)
+	return w.verifyMove(to, f)
 }
 
 // verifyMove checks that the intended file was moved. A writer may have replaced it just before the rename. That unread
 // image is moved back, under another name if necessary.
-func (w *Watch) verify(to string, f *inFlightFile) (string, error) {
+func (w *Watch) verifyMove(to string, f *inFlightFile) (string, error) {
 	info, err := os.Lstat(to)
 	if err != nil || sameFile(f.info, info) {
 		return to, err
 	}
-	home := filepath.Join(w.cfg.Dir, filepath.FromSlash(f.name))
-	back, err := freeName(filepath.Dir(home), filepath.Base(home), info.ModTime())
+	original := filepath.Join(w.cfg.Dir, filepath.FromSlash(f.name))
+	back, err := freeName(filepath.Dir(original), filepath.Base(original), info.ModTime())
 	if err != nil {
 		return "", err
 	}
@@ -153,8 +153,8 @@ func (w *Watch) verify(to string, f *inFlightFile) (string, error) {
 // freeName returns a path in dir that is unused, also with ".txt" appended. It tries name, then adds a timestamp, then
 // a counter.
 func freeName(dir, name string, at time.Time) (string, error) {
-	ending := filepath.Ext(name)
-	stem := strings.TrimSuffix(name, ending)
+	extension := filepath.Ext(name)
+	stem := strings.TrimSuffix(name, extension)
 	stamped := stem + "." + at.UTC().Format("20060102T150405.000000Z")
 	for n := 0; ; n++ {
 		switch {
@@ -163,7 +163,7 @@ func freeName(dir, name string, at time.Time) (string, error) {
 		case n > 1:
 			stem = fmt.Sprintf("%s-%d", stamped, n)
 		}
-		to := filepath.Join(dir, stem+ending)
+		to := filepath.Join(dir, stem+extension)
 		free := true
 		for _, path := range []string{to, to + ".txt"} {
 			if _, err := os.Lstat(path); err == nil {

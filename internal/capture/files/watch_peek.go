@@ -68,7 +68,7 @@ func (w *Watch) newestIn(dir string) (newest string, at time.Time) {
 		case err != nil || name == ".":
 		case entry.IsDir() && (!w.cfg.Recursive || isHidden(entry.Name()) || name == ProcessedDir || name == FailedDir):
 			return fs.SkipDir
-		case entry.Type().IsRegular() && formats.HasName(name) && !isHidden(entry.Name()):
+		case entry.Type().IsRegular() && formats.HasImageExtension(name) && !isHidden(entry.Name()):
 			if info, err := entry.Info(); err == nil && info.ModTime().After(at) {
 				newest, at = name, info.ModTime()
 			}

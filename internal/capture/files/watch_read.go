@@ -19,8 +19,8 @@ import (
 // handles it.
 func (w *Watch) acquire(name string, now time.Time) (acq camera.Acquisition, taken bool, err error) {
 	f := w.files[name]
-	late := now.Sub(f.since) >= w.cfg.GiveUp
-	if f.awaitsRow && !late && !w.table.mayServe(name, f) {
+	expired := now.Sub(f.since) >= w.cfg.GiveUp
+	if f.awaitsRow && !expired && !w.table.mayHaveRow(name, f) {
 		return camera.Acquisition{}, false, nil // it need not be read again
 	}
 	f.awaitsRow = false
@@ -36,20 +36,20 @@ func (w *Watch) acquire(name string, now time.Time) (acq camera.Acquisition, tak
 		acq.Frame.Serial, serialErr = serialFromName(name)
 	}
 	if rowErr != nil {
-		return acq, false, w.awaitRow(name, f, data, rowErr, late)
+		return acq, false, w.awaitRow(name, f, data, rowErr, expired)
 	}
 	image, err := w.decode(f, data, readErr, row, now)
 	switch {
 	case err != nil:
-		if err = w.handleUnreadable(name, f, err, late); err != nil {
-			_ = w.table.use(name, f, data) // the gap has the row's serial; a failure to save that is logged
+		if err = w.handleUnreadable(name, f, err, expired); err != nil {
+			_ = w.table.assign(name, f, data) // the gap has the row's serial; a failure to save that is logged
 		}
 		return acq, false, err
 	case serialErr != nil:
 		return acq, false, w.reject(name, f, serialErr)
 	}
-	if err := w.table.use(name, f, data); err != nil {
-		return acq, false, w.awaitRow(name, f, data, err, late)
+	if err := w.table.assign(name, f, data); err != nil {
+		return acq, false, w.awaitRow(name, f, data, err, expired)
 	}
 	acq.Frame.CapturedAt = cmp.Or(acq.Frame.CapturedAt, info.ModTime())
 	acq.Frame.Image = image
@@ -68,20 +68,20 @@ func (w *Watch) decode(
 ) (inspection.Image, error) {
 	switch {
 	case errors.Is(readErr, inspection.ErrImageTooLarge):
-		return inspection.Image{}, &finalError{readErr}
+		return inspection.Image{}, &permanentError{readErr}
 	case readErr != nil: // perhaps its writer holds it
 		return inspection.Image{}, readErr
 	}
 	image, err := w.parseImage(data, row)
 	if err == nil && endsInZeros(data) && now.Sub(f.since) < w.cfg.GiveUp/10 {
-		return inspection.Image{}, errZeros
+		return inspection.Image{}, errTrailingZeros
 	}
 	return image, err
 }
 
 // awaitRow leaves an image without a usable row for the next scan, or rejects it.
-func (w *Watch) awaitRow(name string, f *watchedFile, data []byte, why error, late bool) error {
-	if late {
+func (w *Watch) awaitRow(name string, f *watchedFile, data []byte, why error, expired bool) error {
+	if expired {
 		return w.reject(name, f, why)
 	}
 	f.awaitsRow = len(data) > 0 && formats.Incomplete(data) == "" && !endsInZeros(data)
@@ -90,11 +90,11 @@ func (w *Watch) awaitRow(name string, f *watchedFile, data []byte, why error, la
 
 // handleUnreadable rejects a file that holds no image, or leaves it for the next scan while its writer may still
 // finish.
-func (w *Watch) handleUnreadable(name string, f *watchedFile, err error, late bool) error {
+func (w *Watch) handleUnreadable(name string, f *watchedFile, err error, expired bool) error {
 	switch {
-	case errors.Is(err, errFinal):
+	case errors.Is(err, errPermanent):
 		return w.reject(name, f, err)
-	case errors.Is(err, errZeros):
+	case errors.Is(err, errTrailingZeros):
 		if f.rewrites >= volatileScans && !f.warned {
 			f.warned = true
 			w.log.Warn(
@@ -105,7 +105,7 @@ func (w *Watch) handleUnreadable(name string, f *watchedFile, err error, late bo
 			)
 		}
 		return nil
-	case !late:
+	case !expired:
 		if f.state != fileNew { // a volatile file will have changed by the next scan
 			f.state = fileUnfinished
 		}
@@ -143,7 +143,7 @@ func (w *Watch) markInFlight(name string, f *watchedFile, data []byte) (mark uin
 	out := &inFlightFile{
 		name:     name,
 		info:     f.info,
-		sum:      contentHash(data),
+		hash:     contentHash(data),
 		volatile: f.volatile,
 	}
 	w.inFlight[w.lastToken] = out
@@ -157,7 +157,7 @@ func (w *Watch) isDuplicate(name string, f *watchedFile, data []byte) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	last := w.last[name]
-	if last == nil || last.sum != contentHash(data) {
+	if last == nil || last.hash != contentHash(data) {
 		return false
 	}
 	// the next scan moves it, if it is recorded
@@ -205,7 +205,7 @@ func (w *Watch) read(name string, f *watchedFile) ([]byte, fs.FileInfo, error) {
 
 // errTrailingZeros means that an image may be incomplete: some programs preallocate a file, and not every format has an
 // end marker.
-var errZeros = errors.New("it ends in zeros")
+var errTrailingZeros = errors.New("it ends in zeros")
 
 func endsInZeros(data []byte) bool {
 	if kind := formats.KindOf(data); kind == formats.JPEG || kind == formats.PNG {
@@ -216,7 +216,7 @@ func endsInZeros(data []byte) bool {
 }
 
 // errPermanent marks an error that waiting does not fix.
-var errFinal = errors.New("final")
+var errPermanent = errors.New("final")
 
 // parseImage parses a file's bytes. The error is errPermanent unless further writing may fix it.
 func (w *Watch) parseImage(data []byte, row FrameRow) (inspection.Image, error) {
@@ -228,12 +228,12 @@ func (w *Watch) parseImage(data []byte, row FrameRow) (inspection.Image, error) 
 		formats.Options{Levels: cmp.Or(row.Levels, w.cfg.Levels), MaxBytes: w.cfg.MaxBytes},
 	)
 	if err != nil && !errors.Is(err, formats.ErrDamaged) && formats.KindOf(data) != formats.Unknown {
-		err = &finalError{err}
+		err = &permanentError{err}
 	}
 	return image, err
 }
 
-type finalError struct{ error }
+type permanentError struct{ error }
 
-func (f *finalError) Is(target error) bool { return target == errFinal }
-func (f *finalError) Unwrap() error        { return f.error }
+func (f *permanentError) Is(target error) bool { return target == errPermanent }
+func (f *permanentError) Unwrap() error        { return f.error }

@@ -50,7 +50,7 @@ type table struct {
 	info    fs.FileInfo         // of the file that was read last, good or bad
 	text    []byte              // of the last table that had anything new
 	checked time.Time           // the last scan at which rows was up to date
-	faulty  bool                // the file cannot be read as it is now
+	invalid bool                // the file cannot be read as it is now
 }
 
 // tableRow is the last row of a name.
@@ -66,7 +66,7 @@ func (r tableRow) identifies() bool {
 }
 
 // fingerprint returns a key that is equal for rows with the same values.
-func (r tableRow) content() string {
+func (r tableRow) fingerprint() string {
 	f := r.Frame
 	names := []string{f.View, f.Reference, f.RunID, f.Lot, f.WorkOrder, f.Product, f.Recipe}
 	text := fmt.Appendf(nil, "%q %v %v %v", names, f.CapturedAt.UnixMicro(), f.Budget, r.Levels)
@@ -115,7 +115,7 @@ func (t *table) read() (text []byte, err error) {
 		switch later, known := t.rows[name]; {
 		case !known:
 			t.rows[name] = this
-		case later.Frame.Serial == row.Frame.Serial && later.content() == this.content():
+		case later.Frame.Serial == row.Frame.Serial && later.fingerprint() == this.fingerprint():
 			later.copies++
 			t.rows[name] = later
 		}
@@ -132,16 +132,16 @@ func (t *table) refresh(now time.Time) {
 	unchanged := err == nil && t.info != nil && sameFile(t.info, info) || err != nil && t.info == nil
 	if !unchanged {
 		text, err := t.read()
-		t.faulty = err != nil
+		t.invalid = err != nil
 		switch {
-		case t.faulty:
+		case t.invalid:
 			t.log.Warn("the table of frames cannot be read: the rows of before hold until it can", "error", err)
 		case !bytes.HasPrefix(t.text, text): // else it was cut short, or is being written again
 			t.text = text
 			t.addNewRows(estimateArrival(t.info.ModTime(), t.checked, now), now)
 		}
 	}
-	if !t.faulty {
+	if !t.invalid {
 		t.checked = now
 	}
 }
@@ -167,7 +167,7 @@ func (t *table) addNewRows(arrived, now time.Time) {
 		}
 		next := &rowState{
 			Name:   name,
-			Row:    row.content(),
+			Row:    row.fingerprint(),
 			Copies: row.copies,
 			seen:   now,
 		}
@@ -188,7 +188,7 @@ func (t *table) addNewRows(arrived, now time.Time) {
 		}
 		fresh = append(fresh, next)
 	}
-	t.ledger.forget(func(name string) bool {
+	t.ledger.prune(func(name string) bool {
 		return t.rows[name].copies == 0
 	}, len(t.rows))
 	_ = t.save(fresh...) // a row is saved again before it is used
@@ -204,8 +204,8 @@ func (t *table) save(states ...*rowState) error {
 	return err
 }
 
-// mayServe reports whether rowFor may have a row for a file that had none.
-func (t *table) mayServe(name string, f *watchedFile) bool {
+// mayHaveRow reports whether rowFor may have a row for a file that had none.
+func (t *table) mayHaveRow(name string, f *watchedFile) bool {
 	row, listed := t.rows[name]
 	if !row.identifies() {
 		return listed
@@ -226,7 +226,7 @@ func (t *table) rowFor(name string, f *watchedFile, data []byte) (FrameRow, erro
 	}
 	var err error
 	switch state := t.ledger.states[name]; {
-	case state == nil || state.Row != row.content() || state.Image != "" && state.Image != imageID(f, data):
+	case state == nil || state.Row != row.fingerprint() || state.Image != "" && state.Image != imageID(f, data):
 		err = fmt.Errorf("%w: its row in the table of frames was used for an earlier image: "+
 			"write a new row for each image", inspection.ErrInvalid)
 	case state.Image == "": // else the image was taken before, and no node has recorded it
@@ -269,7 +269,7 @@ func (t *table) orderOf(state *rowState, f *watchedFile) RowOrder {
 
 // assign durably binds the row that rowFor returned to the file. After an error the image must not be sent, because the
 // next start would give the row to another one.
-func (t *table) use(name string, f *watchedFile, data []byte) error {
+func (t *table) assign(name string, f *watchedFile, data []byte) error {
 	if !t.rows[name].identifies() {
 		return nil
 	}

@@ -124,7 +124,7 @@ func (pc *visionPC) writePart(kind byte, n string) {
 	}
 }
 
-func TestWatchGivesARowToOneImage(t *testing.T) {
+func TestWatchAssignsRowToOneImage(t *testing.T) {
 	for _, c := range []struct {
 		name, script, want string
 		config             WatchConfig
@@ -197,7 +197,7 @@ func TestWatchSendsNoImageWhoseRowItCannotSave(t *testing.T) {
 	}
 }
 
-func TestLedgerStaysSmallAndOutlivesACutLine(t *testing.T) {
+func TestLedgerCompactsAndSurvivesTruncatedLine(t *testing.T) {
 	path := filepath.Join(t.TempDir(), ledgerName)
 	l, err := openLedger(path)
 	if err != nil {

@@ -72,8 +72,8 @@ func (b *watchFixture) step() (acqs []camera.Acquisition, bad []error) {
 			acqs = append(acqs, acq)
 		}
 	}
-	for len(b.lost) > 0 {
-		_, err := b.nextLost()
+	for len(b.overwritten) > 0 {
+		_, err := b.nextOverwritten()
 		bad = append(bad, err)
 	}
 	return acqs, bad
@@ -211,7 +211,7 @@ func TestWatchReadsContinuouslyRewrittenFile(t *testing.T) {
 }
 
 // A program that sets a file's size first fills it with zeros, and a BMP has no end mark.
-func TestWatchWaitsForAWriterOfPixels(t *testing.T) {
+func TestWatchWaitsForPreallocatedFile(t *testing.T) {
 	b := newWatchFixture(t, WatchConfig{GiveUp: time.Minute})
 	pgm := append([]byte("P5 64 32 255\n"), bytes.Repeat([]byte{7}, 64*32)...)
 	half := bytes.Clone(pgm)
@@ -352,7 +352,7 @@ func TestWatchTakesTheOldestFirst(t *testing.T) {
 	b.want("c.jpg", "b.jpg", "a9.jpg", "a10.jpg")
 }
 
-func TestWatchGivesUpAndSaysWhy(t *testing.T) {
+func TestWatchRejectsFileWithReason(t *testing.T) {
 	b := newWatchFixture(t, WatchConfig{GiveUp: 5 * time.Second, MaxBytes: 2000})
 	b.write("cut.jpg", testJPEG(t, 1)[:200], 0)
 	b.write("text.png", []byte("no image at all"), 0)
@@ -388,7 +388,7 @@ func TestWatchGivesUpAndSaysWhy(t *testing.T) {
 	b.want()
 }
 
-func TestWatchKeepsFilesOfOneNameApart(t *testing.T) {
+func TestWatchResolvesNameCollisions(t *testing.T) {
 	b := newWatchFixture(t, WatchConfig{GiveUp: time.Second})
 	for i := range 4 {
 		b.write("latest.jpg", testJPEG(t, uint64(i)), time.Duration(min(i, 2))*time.Hour) // the last two have one time
@@ -401,11 +401,11 @@ func TestWatchKeepsFilesOfOneNameApart(t *testing.T) {
 			"latest.jpg",
 	)
 	for i, name := range []string{
-"latest.jpg",
-"latest.19700124T023320.000000Z.jpg",
-"latest.19700124T013320.000000Z.jpg",
-"latest.19700124T013320.000000Z-2.jpg",
-} {
+		"latest.jpg",
+		"latest.19700124T023320.000000Z.jpg",
+		"latest.19700124T013320.000000Z.jpg",
+		"latest.19700124T013320.000000Z-2.jpg",
+	} {
 		if got, err := os.ReadFile(
 			filepath.Join(b.dir, ProcessedDir, name),
 		); err != nil ||
@@ -450,7 +450,7 @@ func TestWatchLosesNoOverwrittenImage(t *testing.T) {
 }
 
 // A writer may rename a new image into place between the last scan at a file and its move.
-func TestWatchPutsBackWhatItMovedUnseen(t *testing.T) {
+func TestWatchRestoresFileReplacedDuringMove(t *testing.T) {
 	b := newWatchFixture(t, WatchConfig{})
 	b.write("latest.jpg", testJPEG(t, 1), time.Hour)
 	b.want()
@@ -461,7 +461,7 @@ func TestWatchPutsBackWhatItMovedUnseen(t *testing.T) {
 	if err := os.Rename(filepath.Join(b.dir, "latest.jpg"), moved); err != nil {
 		t.Fatal(err)
 	}
-	if to, err := b.verify(moved, old); err != nil || to != "" {
+	if to, err := b.verifyMove(moved, old); err != nil || to != "" {
 		t.Errorf("verify gives %q, %v; want no place: the image went back", to, err)
 	}
 	b.wantFiles(ProcessedDir, "")
@@ -469,7 +469,7 @@ func TestWatchPutsBackWhatItMovedUnseen(t *testing.T) {
 	b.want("latest.jpg")
 }
 
-func TestWatchFindsAgainWhatWasNotSettled(t *testing.T) {
+func TestWatchResendsUnsettledFilesAfterRestart(t *testing.T) {
 	b := newWatchFixture(t, WatchConfig{})
 	for i, name := range []string{"a.jpg", "b.jpg", "c.jpg"} {
 		b.write(name, testJPEG(t, uint64(i)), time.Hour)
@@ -491,7 +491,7 @@ func TestWatchFindsAgainWhatWasNotSettled(t *testing.T) {
 }
 
 // A share goes away with an image in flight, and comes back under another device number: a copy stands for that.
-func TestWatchGoesOnWhenItsShareIsBack(t *testing.T) {
+func TestWatchResumesAfterShareOutage(t *testing.T) {
 	b := newWatchFixture(t, WatchConfig{})
 	b.write("a.jpg", testJPEG(t, 1), time.Hour)
 	b.write("b.jpg", testJPEG(t, 2), time.Minute)
@@ -567,7 +567,7 @@ func TestWatchSettlesFromManyGoroutines(t *testing.T) {
 	}
 }
 
-func TestWatchOutlivesItsFolder(t *testing.T) {
+func TestWatchSurvivesFolderRemoval(t *testing.T) {
 	b := newWatchFixture(t, WatchConfig{})
 	b.write("a.jpg", testJPEG(t, 1), 0)
 	b.want()

@@ -9,24 +9,24 @@ import (
 
 // JPEG markers (ITU-T T.81, table B.1). Each follows a markerPrefix byte.
 const (
-markerPrefix = 0xFF
-markerSOF0 = 0xC0 // baseline
-markerSOF2 = 0xC2 // progressive
-markerDHT = 0xC4
-markerJPG = 0xC8
-markerDAC = 0xCC
-markerSOF15 = 0xCF
-markerEOI = 0xD9
-markerSOS = 0xDA
-markerSOF55 = 0xF7 // JPEG-LS (ITU-T T.87)
+	markerPrefix = 0xFF
+	markerSOF0   = 0xC0 // baseline
+	markerSOF2   = 0xC2 // progressive
+	markerDHT    = 0xC4
+	markerJPG    = 0xC8
+	markerDAC    = 0xCC
+	markerSOF15  = 0xCF
+	markerEOI    = 0xD9
+	markerSOS    = 0xDA
+	markerSOF55  = 0xF7 // JPEG-LS (ITU-T T.87)
 )
 
 // The IHDR chunk of a PNG.
 const (
-ihdrSize = 13
-ihdrBitDepth = 8 // offset
-ihdrColourType = 9 // offset
-pngGreyAlpha = 4 // the lowest colour type with an alpha channel
+	ihdrSize       = 13
+	ihdrBitDepth   = 8 // offset
+	ihdrColourType = 9 // offset
+	pngGreyAlpha   = 4 // the lowest colour type with an alpha channel
 )
 
 // checkJPEG rejects, from the SOF header, the JPEG variants that every node would reject. A marker sequence that it
@@ -67,8 +67,8 @@ func checkJPEG(data []byte) error {
 
 // pngHeader is what decides whether a PNG can be sent as it is.
 type pngHeader struct {
-	deep  bool // 16 bits a sample
-	alpha bool // an alpha channel or a transparent colour
+	is16Bit bool // 16 bits a sample
+	alpha   bool // an alpha channel or a transparent colour
 }
 
 // readPNGHeader reads the chunks before the pixels.
@@ -85,7 +85,7 @@ func readPNGHeader(data []byte) (pngHeader, error) {
 		body := data[at+8 : at+8+int(size)]
 		switch kind := string(data[at+4 : at+8]); {
 		case kind == "IHDR" && size == ihdrSize:
-			h.deep = body[ihdrBitDepth] == 16
+			h.is16Bit = body[ihdrBitDepth] == 16
 			h.alpha = body[ihdrColourType] >= pngGreyAlpha
 		case kind == "tRNS":
 			h.alpha = true

@@ -68,7 +68,7 @@ func KindOf(data []byte) Kind {
 }
 
 // imageExtensions includes unsupported formats, so that such a file is reported instead of ignored.
-var endings = []string{
+var imageExtensions = []string{
 	".jpg",
 	".jpeg",
 	".jpe",
@@ -101,6 +101,6 @@ var endings = []string{
 }
 
 // HasImageExtension reports whether a file name has the extension of an image format.
-func HasName(name string) bool {
-	return slices.Contains(endings, strings.ToLower(path.Ext(name)))
+func HasImageExtension(name string) bool {
+	return slices.Contains(imageExtensions, strings.ToLower(path.Ext(name)))
 }

@@ -10,8 +10,8 @@ import (
 
 // pixels are rows of grey (1 byte a pixel) or RGB (3) without gaps.
 type pixels struct {
-	width, height, bytes int
-	data                 []byte
+	width, height, channels int
+	data                    []byte
 }
 
 func newPixels(size image.Point, bytes int) pixels {
@@ -20,7 +20,7 @@ func newPixels(size image.Point, bytes int) pixels {
 
 func (p pixels) image() inspection.Image {
 	format := inspection.Mono8
-	if p.bytes == 3 {
+	if p.channels == 3 {
 		format = inspection.RGB8
 	}
 	return inspection.Image{
@@ -28,7 +28,7 @@ func (p pixels) image() inspection.Image {
 		PixelFormat: format,
 		Width:       p.width,
 		Height:      p.height,
-		Stride:      p.width * p.bytes,
+		Stride:      p.width * p.channels,
 		Data:        inspection.NewBuffer(nil, p.data),
 	}
 }
@@ -115,7 +115,7 @@ func from16Bit(pix []byte, stride int, size image.Point, samples int, levels Lev
 			if samples == 4 && (in[6] != 255 || in[7] != 255) {
 				return pixels{}, errAlpha
 			}
-			for s := range p.bytes {
+			for s := range p.channels {
 				p.data[at] = table[int(in[2*s])<<8|int(in[2*s+1])]
 				at++
 			}
@@ -130,13 +130,13 @@ func (p pixels) orient(o inspection.Orientation) pixels {
 		return p
 	}
 	width, height := o.Size(p.width, p.height)
-	out := newPixels(image.Pt(width, height), p.bytes)
+	out := newPixels(image.Pt(width, height), p.channels)
 	at := 0
 	for y := range height {
 		for x := range width {
 			fx, fy := o.Stored(x, y, p.width, p.height)
-			from := (fy*p.width + fx) * p.bytes
-			at += copy(out.data[at:], p.data[from:from+p.bytes])
+			from := (fy*p.width + fx) * p.channels
+			at += copy(out.data[at:], p.data[from:from+p.channels])
 		}
 	}
 	return out

@@ -58,20 +58,20 @@ func readPNM(data []byte, o Options) (inspection.Image, error) {
 			return inspection.Image{}, err
 		}
 	}
-	if err := o.check(head[0], head[1]); err != nil {
+	if err := o.checkSize(head[0], head[1]); err != nil {
 		return inspection.Image{}, err
 	}
 	var table *[65536]byte
-	if most := head[2]; most != 255 {
-		if most < 1 || most > 65535 {
+	if maxValue := head[2]; maxValue != 255 {
+		if maxValue < 1 || maxValue > 65535 {
 			return inspection.Image{}, fmt.Errorf(
 				"%w: the largest value is %d: 1 to 65535 are possible",
 				inspection.ErrImage,
-				most,
+				maxValue,
 			)
 		}
 		var err error // some writers store each image's maximum here, so it is not the white level
-		if table, err = o.Levels.table(fmt.Sprintf("the largest value is %d, not 255", most)); err != nil {
+		if table, err = o.Levels.table(fmt.Sprintf("the largest value is %d, not 255", maxValue)); err != nil {
 			return inspection.Image{}, err
 		}
 	}
@@ -88,16 +88,21 @@ func readPNM(data []byte, o Options) (inspection.Image, error) {
 }
 
 // binary reads samples of one byte, or two where the largest value needs them.
-func (r *pnmReader) binary(size image.Point, most int, table *[65536]byte) ([]byte, error) {
-	n, wide := size.X*size.Y, 1
-	if most > 255 {
-		wide = 2
+func (r *pnmReader) binary(size image.Point, maxValue int, table *[65536]byte) ([]byte, error) {
+	n, sampleBytes := size.X*size.Y, 1
+	if maxValue > 255 {
+		sampleBytes = 2
 	}
-	if len(r.rest) < 1+n*wide {
-		return nil, fmt.Errorf("%w: %d bytes of pixels, %d are declared", ErrDamaged, max(len(r.rest)-1, 0), n*wide)
+	if len(r.rest) < 1+n*sampleBytes {
+		return nil, fmt.Errorf(
+			"%w: %d bytes of pixels, %d are declared",
+			ErrDamaged,
+			max(len(r.rest)-1, 0),
+			n*sampleBytes,
+		)
 	}
 	in := r.rest[1:] // one blank ends the header
-	if KindOf(in[n*wide:]) == PNM {
+	if KindOf(in[n*sampleBytes:]) == PNM {
 		return nil, fmt.Errorf("%w: the file holds several images: write one a file", inspection.ErrImage)
 	}
 	if table == nil {
@@ -105,8 +110,8 @@ func (r *pnmReader) binary(size image.Point, most int, table *[65536]byte) ([]by
 	}
 	out := make([]byte, n)
 	for i := range out {
-		v := int(in[i*wide])
-		if wide == 2 {
+		v := int(in[i*sampleBytes])
+		if sampleBytes == 2 {
 			v = v<<8 | int(in[2*i+1])
 		}
 		out[i] = table[v]
@@ -115,7 +120,7 @@ func (r *pnmReader) binary(size image.Point, most int, table *[65536]byte) ([]by
 }
 
 // plain reads samples that are written as text.
-func (r *pnmReader) plain(size image.Point, most int, table *[65536]byte) ([]byte, error) {
+func (r *pnmReader) plain(size image.Point, maxValue int, table *[65536]byte) ([]byte, error) {
 	n := size.X * size.Y
 	if len(r.rest) < 2*n { // a sample takes at least two bytes: check before allocating
 		return nil, fmt.Errorf("%w: %d pixels are declared", ErrDamaged, n)
@@ -126,8 +131,8 @@ func (r *pnmReader) plain(size image.Point, most int, table *[65536]byte) ([]byt
 		if err != nil {
 			return nil, err
 		}
-		if v > most {
-			return nil, fmt.Errorf("%w: a value of %d, the largest is stated as %d", ErrDamaged, v, most)
+		if v > maxValue {
+			return nil, fmt.Errorf("%w: a value of %d, the largest is stated as %d", ErrDamaged, v, maxValue)
 		}
 		out[i] = byte(v)
 		if table != nil {

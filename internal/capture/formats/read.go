@@ -32,7 +32,7 @@ type Options struct {
 func Read(data []byte, o Options) (inspection.Image, error) {
 	switch kind := KindOf(data); kind {
 	case JPEG:
-		return whole(inspection.FormatJPEG, data), checkJPEG(data)
+		return passThrough(inspection.FormatJPEG, data), checkJPEG(data)
 	case PNG:
 		return readPNG(data, o)
 	case BMP:
@@ -63,7 +63,7 @@ const remedy = "write PNG, JPEG, BMP, TIFF or PGM"
 
 // passThrough wraps a file that is sent undecoded. Width and height stay 0, because the node reads them from the
 // header.
-func whole(format inspection.ImageFormat, data []byte) inspection.Image {
+func passThrough(format inspection.ImageFormat, data []byte) inspection.Image {
 	return inspection.Image{Format: format, Data: inspection.NewBuffer(nil, data)}
 }
 
@@ -72,8 +72,8 @@ func readPNG(data []byte, o Options) (inspection.Image, error) {
 	if err != nil {
 		return inspection.Image{}, err
 	}
-	if !h.deep && !h.alpha {
-		return whole(inspection.FormatPNG, data), nil
+	if !h.is16Bit && !h.alpha {
+		return passThrough(inspection.FormatPNG, data), nil
 	}
 	return decode(data, o, png.DecodeConfig, png.Decode, inspection.OrientationOf(data))
 }
@@ -84,28 +84,28 @@ func decode(
 	o Options,
 	header func(io.Reader) (image.Config, error),
 	pixels func(io.Reader) (image.Image, error),
-	turned inspection.Orientation,
+	orientation inspection.Orientation,
 ) (inspection.Image, error) {
 	c, err := header(bytes.NewReader(data))
 	if err != nil {
-		return inspection.Image{}, undecodable(err)
+		return inspection.Image{}, classifyDecodeError(err)
 	}
-	if err := o.check(c.Width, c.Height); err != nil {
+	if err := o.checkSize(c.Width, c.Height); err != nil {
 		return inspection.Image{}, err
 	}
 	m, err := pixels(bytes.NewReader(data))
 	if err != nil {
-		return inspection.Image{}, undecodable(err)
+		return inspection.Image{}, classifyDecodeError(err)
 	}
 	p, err := flatten(m, o.Levels)
 	if err != nil {
 		return inspection.Image{}, err
 	}
-	return p.orient(turned).image(), nil
+	return p.orient(orientation).image(), nil
 }
 
 // classifyDecodeError distinguishes an unsupported variant from a damaged file.
-func undecodable(err error) error {
+func classifyDecodeError(err error) error {
 	var unsupported tiff.UnsupportedError
 	if errors.As(err, &unsupported) || errors.Is(err, bmp.ErrUnsupported) {
 		return fmt.Errorf(
@@ -118,7 +118,7 @@ func undecodable(err error) error {
 }
 
 // checkSize checks the declared size against the limit before anything is decoded.
-func (o Options) check(width, height int) error {
+func (o Options) checkSize(width, height int) error {
 	if width <= 0 || height <= 0 {
 		return fmt.Errorf("%w: the header declares %d x %d px", inspection.ErrImage, width, height)
 	}

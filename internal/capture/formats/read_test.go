@@ -41,8 +41,8 @@ func colours() *image.NRGBA {
 	return m
 }
 
-// deep holds gray's values as a camera of 12 bits gives them.
-func deep() *image.Gray16 {
+// gray12Bit holds gray's values as a camera of 12 bits gives them.
+func gray12Bit() *image.Gray16 {
 	m := image.NewGray16(frame)
 	for i := range 15 {
 		m.SetGray16(i%5, i/5, color.Gray16{Y: uint16((int(value(i%5, i/5))*4095 + 127) / 255)})
@@ -85,12 +85,12 @@ func TestReadDecodesVisionPCFormats(t *testing.T) {
 		"BMP, palette":          {encode(t, opaque, asBMP), Levels{}, opaque, 3},
 		"TIFF, grey":            {encode(t, grey, asTIFF), Levels{}, grey, 1},
 		"TIFF, colour, deflate": {encode(t, rgb, asDeflated), Levels{}, rgb, 3},
-		"TIFF, 12 of 16 bits":   {encode(t, deep(), asTIFF), twelve, grey, 1},
-		"PNG, 12 of 16 bits":    {encode(t, deep(), asPNG), twelve, grey, 1},
+		"TIFF, 12 of 16 bits":   {encode(t, gray12Bit(), asTIFF), twelve, grey, 1},
+		"PNG, 12 of 16 bits":    {encode(t, gray12Bit(), asPNG), twelve, grey, 1},
 		"PNG, 16 bits, colour":  {encode(t, alpha, asPNG), Levels{0, 65535}, rgb, 3},
 		"PGM":                   {append([]byte("P5\n# by a test\n5 3\n255\n"), grey.Pix...), Levels{}, grey, 1},
 		"PGM, plain":            {[]byte("P2 5 3 255 10 50 90 130 170 17 57 97 137 177 24 64 104 144 184"), Levels{}, grey, 1},
-		"PGM, 12 bits":          {append([]byte("P5 5 3 4095\n"), deep().Pix...), twelve, grey, 1},
+		"PGM, 12 bits":          {append([]byte("P5 5 3 4095\n"), gray12Bit().Pix...), twelve, grey, 1},
 		"PPM":                   {append([]byte("P6 5 3 255\n"), rgbOf(rgb)...), Levels{}, rgb, 3},
 	} {
 		im, err := Read(c.data, Options{Levels: c.levels})
@@ -155,7 +155,7 @@ type withAlpha struct{ *image.NRGBA }
 func (withAlpha) Opaque() bool { return false }
 
 // An alpha channel in which all is opaque says nothing; one that hides something must not be left out.
-func TestAlphaCountsOnlyWhereItHides(t *testing.T) {
+func TestReadAcceptsOnlyOpaqueAlpha(t *testing.T) {
 	m := colours()
 	im, err := Read(encode(t, withAlpha{m}, asPNG), Options{})
 	if err != nil || im.Format != inspection.FormatRaw || !bytes.Equal(im.Data.Bytes(), rgbOf(m)) {
@@ -194,18 +194,18 @@ func TestReadErrorsGiveReasonAndRemedy(t *testing.T) {
 		"WebP":                 {[]byte("RIFF\x10\x00\x00\x00WEBPVP8 "), false, []string{"WebP", "write PNG"}},
 		"TIFF of two pages":    {two, false, []string{"2 pages", "one a file"}},
 		"a fax":                {[]byte("II*\x00\x08\x00\x00\x00\x01\x00\x03\x01\x03\x00\x01\x00\x00\x00\x04\x00\x00\x00\x00\x00\x00\x00"), false, []string{"fax"}},
-		"deep TIFF, no levels": {encode(t, deep(), asTIFF), false, []string{"8 bits", "0:4095"}},
-		"deep PNG, no levels":  {encode(t, deep(), asPNG), false, []string{"8 bits", "0:4095"}},
+		"deep TIFF, no levels": {encode(t, gray12Bit(), asTIFF), false, []string{"8 bits", "0:4095"}},
+		"deep PNG, no levels":  {encode(t, gray12Bit(), asPNG), false, []string{"8 bits", "0:4095"}},
 		"PGM of 10 bits":       {[]byte("P5 1 1 1023\n\x00\x01"), false, []string{"1023", "levels"}},
 		"two PGMs in a file":   {[]byte("P5 1 1 255\n\x01P5 1 1 255\n\x01"), false, []string{"several"}},
 		"cut PGM":              {[]byte("P5 5 3 255\n123"), true, []string{"cut short"}},
 		"cut BMP":              {grey[:len(grey)-1], true, []string{"cut short"}},
-		"a huge BMP":           {
-[]byte("BM\x00\x00\x00\x00\x00\x00\x00\x00\x36\x00\x00\x00\x28\x00" +
-"\x00\x00\x00\x00\x01\x00\x00\x00\x01\x00\x01\x00\x18\x00" + strings.Repeat("\x00", 24)),
-false,
-[]string{"65536 x 65536", "MaxBytes"},
-},
+		"a huge BMP": {
+			[]byte("BM\x00\x00\x00\x00\x00\x00\x00\x00\x36\x00\x00\x00\x28\x00" +
+				"\x00\x00\x00\x00\x01\x00\x00\x00\x01\x00\x01\x00\x18\x00" + strings.Repeat("\x00", 24)),
+			false,
+			[]string{"65536 x 65536", "MaxBytes"},
+		},
 	} {
 		_, err := Read(c.data, Options{MaxBytes: 1 << 20})
 		if !errors.Is(err, inspection.ErrImage) || errors.Is(err, ErrDamaged) != c.damaged {
@@ -232,7 +232,7 @@ func TestReadRejectsTruncatedFiles(t *testing.T) {
 		"BMP":           encode(t, colours(), asBMP),
 		"TIFF":          encode(t, gray(), asTIFF),
 		"deflated TIFF": encode(t, colours(), asDeflated),
-		"deep PNG":      encode(t, deep(), asPNG),
+		"deep PNG":      encode(t, gray12Bit(), asPNG),
 		"PGM":           append([]byte("P5 5 3 255\n"), gray().Pix...),
 	} {
 		levels := Options{Levels: Levels{0, 4095}}

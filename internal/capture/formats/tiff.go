@@ -12,9 +12,9 @@ const maxPages = 1 << 16
 
 // The Compression tag of TIFF 6.0, and the range of its CCITT fax values.
 const (
-compressionTag = 259
-compressionCCITTRLE = 2
-compressionCCITTT6 = 4
+	compressionTag      = 259
+	compressionCCITTRLE = 2
+	compressionCCITTT6  = 4
 )
 
 // checkTIFF rejects files that the decoder would silently misread, such as one with several pages.

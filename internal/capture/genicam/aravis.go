@@ -130,7 +130,7 @@ func try(call func(**gError)) error {
 	defer arv.FreeError(e)
 	if e.domain == arv.DeviceErrors() &&
 		(e.code == errorTimeout || e.code == errorNotConnected || e.code == errorTransfer) {
-		return away(goString(e.message))
+		return awayError(goString(e.message))
 	}
 	return errors.New(goString(e.message))
 }
@@ -141,7 +141,7 @@ func get[T any](getter func(object, **gError) T, o object) (value T, err error) 
 	return value, err
 }
 
-func away(detail string) error {
+func awayError(detail string) error {
 	return fmt.Errorf("%w (%s): check its power, its cable, and that it is in this computer's subnet", ErrAway, detail)
 }
 

@@ -16,10 +16,10 @@ var standardChunks = []string{"Timestamp", "ExposureTime", "LineStatusAll"}
 
 func (c Config) usesChunks() bool { return c.Chunks || c.Encoder != "" }
 
-// chunks turns chunk data on or off.
-func (s *setup) chunks() {
+// configureChunks turns chunk data on or off.
+func (s *configurator) configureChunks() {
 	if !s.cfg.usesChunks() {
-		s.offer("ChunkModeActive", false)
+		s.setIfAvailable("ChunkModeActive", false)
 		return
 	}
 	if encoder := s.cfg.Encoder; encoder != "" {
@@ -53,9 +53,9 @@ type chunkReader struct {
 func newChunkReader(device object, cfg Config) *chunkReader {
 	var size uintptr
 	xml := arv.XML(device, &size)
-	opening.Lock()
+	openMu.Lock()
 	m := nodeMap(arv.NewNodeMap(0, xml, size))
-	opening.Unlock()
+	openMu.Unlock()
 	for _, f := range cfg.Features { // such as ChunkEncoderSelector, which lives in the node map
 		if n := m.node(f.Name); strings.HasPrefix(f.Name, "Chunk") && strings.HasSuffix(f.Name, "Selector") {
 			_ = try(func(e **gError) {

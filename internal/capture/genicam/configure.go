@@ -10,27 +10,27 @@ import (
 )
 
 // configurator writes a Config to a camera. After the first error its methods do nothing.
-type setup struct {
+type configurator struct {
 	nodes nodeMap
 	cfg   Config
 	notes []string
 	err   error
 }
 
-func (s *setup) fail(err error) {
+func (s *configurator) fail(err error) {
 	if s.err == nil {
 		s.err = err
 	}
 }
 
-func (s *setup) note(text string) {
+func (s *configurator) note(text string) {
 	if text != "" {
 		s.notes = append(s.notes, text)
 	}
 }
 
 // set writes a feature that the camera must have.
-func (s *setup) set(name string, value any) {
+func (s *configurator) set(name string, value any) {
 	if s.err == nil {
 		var note string
 		note, s.err = s.nodes.write(name, fmt.Sprint(value))
@@ -39,7 +39,7 @@ func (s *setup) set(name string, value any) {
 }
 
 // setIfAvailable writes a feature if the camera has it and, for an enumeration, that entry.
-func (s *setup) offer(name string, value any) {
+func (s *configurator) setIfAvailable(name string, value any) {
 	n := s.nodes.node(name)
 	if s.err == nil && n.available() && n.access() != "RO" &&
 		(n.kind != kindEnum || slices.Contains(s.entries(name), fmt.Sprint(value))) {
@@ -47,7 +47,7 @@ func (s *setup) offer(name string, value any) {
 	}
 }
 
-func (s *setup) entries(name string) (entries []string) {
+func (s *configurator) entries(name string) (entries []string) {
 	if s.err == nil {
 		entries, s.err = s.nodes.first(name).entries()
 	}
@@ -55,7 +55,7 @@ func (s *setup) entries(name string) (entries []string) {
 }
 
 // text reads a feature; it is empty if the camera lacks it.
-func (s *setup) text(name string) (value string) {
+func (s *configurator) text(name string) (value string) {
 	if n := s.nodes.node(name); s.err == nil && n.available() {
 		value, s.err = n.text()
 	}
@@ -63,7 +63,7 @@ func (s *setup) text(name string) (value string) {
 }
 
 // int reads a feature; it is 0 if the camera lacks it.
-func (s *setup) int(name string) int {
+func (s *configurator) int(name string) int {
 	var value int64
 	if n := s.nodes.node(name); s.err == nil && n.available() {
 		value, s.err = n.int()
@@ -72,21 +72,21 @@ func (s *setup) int(name string) int {
 }
 
 // configure writes all settings and returns the layout of the frames that the camera will send.
-func (s *setup) configure() (layout, error) {
+func (s *configurator) configure() (layout, error) {
 	// A camera that still acquires for its last user has its settings locked. An idle one may refuse the command.
 	if err := s.nodes.node("AcquisitionStop").execute(); isAway(err) {
 		return layout{}, err
 	}
-	s.offer("TLParamsLocked", 0)
+	s.setIfAvailable("TLParamsLocked", 0)
 	if s.cfg.UserSet != "" {
 		s.set("UserSetSelector", s.cfg.UserSet)
 		s.set("UserSetLoad", "execute")
 	}
 	s.reset()
-	format := s.pixelFormat()
-	wanted := s.region()
-	s.trigger()
-	s.chunks()
+	format := s.configurePixelFormat()
+	wanted := s.configureRegion()
+	s.configureTrigger()
+	s.configureChunks()
 	for _, f := range s.cfg.Features {
 		if f.Name == "UserSetLoad" {
 			s.fail(invalid("UserSetLoad among the features would undo region, format and trigger: use user_set"))
@@ -95,7 +95,7 @@ func (s *setup) configure() (layout, error) {
 			s.set(f.Name, f.Value)
 		}
 	}
-	s.rate() // last: its range depends on region and exposure time
+	s.configureRate() // last: its range depends on region and exposure time
 	got := region{s.int("Width"), s.int("Height"), s.int("OffsetX"), s.int("OffsetY")}
 	if wanted != (region{}) && got != wanted {
 		s.fail(
@@ -116,24 +116,24 @@ func (s *setup) configure() (layout, error) {
 }
 
 // reset undoes what a viewer program may have left behind.
-func (s *setup) reset() {
-	s.offer("AcquisitionMode", "Continuous")
-	s.offer("TestPattern", "Off")
-	s.offer("TestImageSelector", "Off")
-	s.offer("OffsetX", 0)
-	s.offer("OffsetY", 0)
+func (s *configurator) reset() {
+	s.setIfAvailable("AcquisitionMode", "Continuous")
+	s.setIfAvailable("TestPattern", "Off")
+	s.setIfAvailable("TestImageSelector", "Off")
+	s.setIfAvailable("OffsetX", 0)
+	s.setIfAvailable("OffsetY", 0)
 	if s.cfg.UserSet != "" {
 		return
 	}
 	for _, name := range []string{"BinningHorizontal", "BinningVertical", "DecimationHorizontal", "DecimationVertical"} {
-		s.offer(name, 1)
+		s.setIfAvailable(name, 1)
 	}
-	s.offer("ReverseX", 0)
-	s.offer("ReverseY", 0)
+	s.setIfAvailable("ReverseX", 0)
+	s.setIfAvailable("ReverseY", 0)
 }
 
-// pixelFormat writes the format while the offsets are 0, so that its name is the sensor's own Bayer pattern.
-func (s *setup) pixelFormat() string {
+// configurePixelFormat writes the format while the offsets are 0, so that its name is the sensor's own Bayer pattern.
+func (s *configurator) configurePixelFormat() string {
 	format := s.cfg.PixelFormat
 	for _, f := range s.cfg.Features {
 		if f.Name == "PixelFormat" {
@@ -162,22 +162,22 @@ func (s *setup) pixelFormat() string {
 	return format
 }
 
-func (s *setup) region() region {
+func (s *configurator) configureRegion() region {
 	r, _ := parseRegion(s.cfg.Region) // validated
 	if r == (region{}) {
 		for _, name := range []string{"Width", "Height"} {
 			if low, high, step := s.nodes.node(name).bounds(); !math.IsInf(high, 0) {
-				s.offer(name, int(high-math.Mod(high-max(low, 0), max(step, 1))))
+				s.setIfAvailable(name, int(high-math.Mod(high-max(low, 0), max(step, 1))))
 			}
 		}
 		return r
 	}
-	s.axis("Width", r.width, "OffsetX", r.x)
-	s.axis("Height", r.height, "OffsetY", r.y)
+	s.configureAxis("Width", r.width, "OffsetX", r.x)
+	s.configureAxis("Height", r.height, "OffsetY", r.y)
 	return r
 }
 
-func (s *setup) axis(sizeName string, size int, offsetName string, offset int) {
+func (s *configurator) configureAxis(sizeName string, size int, offsetName string, offset int) {
 	_, sensor, _ := s.nodes.node(sizeName).bounds()
 	s.set(sizeName, size)
 	if float64(size+offset) > sensor {
@@ -188,13 +188,14 @@ func (s *setup) axis(sizeName string, size int, offsetName string, offset int) {
 	}
 }
 
-// trigger turns every trigger off, and then the configured one on. Any that was left on stops the frames silently.
-func (s *setup) trigger() {
+// configureTrigger turns every trigger off, and then the configured one on. Any that was left on stops the frames
+// silently.
+func (s *configurator) configureTrigger() {
 	selectors := s.entries("TriggerSelector")
 	for _, selector := range selectors {
 		if selector != "LineStart" || s.cfg.UserSet == "" {
 			s.set("TriggerSelector", selector)
-			s.offer("TriggerMode", "Off")
+			s.setIfAvailable("TriggerMode", "Off")
 		}
 	}
 	for _, selector := range []string{"FrameStart", "FrameBurstStart", "ExposureStart", "AcquisitionStart"} {
@@ -204,10 +205,10 @@ func (s *setup) trigger() {
 		}
 	}
 	if s.cfg.freeRunning() {
-		s.offer("TriggerMode", "Off")
+		s.setIfAvailable("TriggerMode", "Off")
 		return
 	}
-	s.offer("AcquisitionFrameRateEnable", false) // a rate limit makes the camera ignore triggers
+	s.setIfAvailable("AcquisitionFrameRateEnable", false) // a rate limit makes the camera ignore triggers
 	s.set("TriggerMode", "On")
 	if s.cfg.software() {
 		s.set("TriggerSource", "Software")
@@ -215,13 +216,13 @@ func (s *setup) trigger() {
 	}
 	s.set("TriggerSource", s.cfg.Trigger)
 	if s.cfg.UserSet == "" {
-		s.offer("TriggerActivation", "RisingEdge")
+		s.setIfAvailable("TriggerActivation", "RisingEdge")
 	}
 }
 
-func (s *setup) rate() {
+func (s *configurator) configureRate() {
 	if s.cfg.freeRunning() && s.cfg.Rate > 0 {
-		s.offer("AcquisitionFrameRateEnable", true)
+		s.setIfAvailable("AcquisitionFrameRateEnable", true)
 		s.set(s.nodes.first("AcquisitionFrameRate", "AcquisitionFrameRateAbs").name, s.cfg.Rate)
 	}
 }

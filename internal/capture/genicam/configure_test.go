@@ -64,7 +64,7 @@ func TestWrongSettingsFailAtTheStart(t *testing.T) {
 	}
 }
 
-func TestRoundedValueIsSaid(t *testing.T) {
+func TestRoundedValueIsReported(t *testing.T) {
 	src := open(
 		t,
 		gvtest.Start(t, gvtest.Config{}),

@@ -40,23 +40,23 @@ const (
 
 // The GigE Vision Control Protocol (GVCP).
 const (
-gvcpPort = "3956"
-gvcpKey = 0x42 // the first byte of every command
-gvcpFlagAcknowledge = 1
-gvcpHeaderSize = 8
-gvcpMaxPacketSize = 576
-gvcpAccessDenied = 0x8006
+	gvcpPort            = "3956"
+	gvcpKey             = 0x42 // the first byte of every command
+	gvcpFlagAcknowledge = 1
+	gvcpHeaderSize      = 8
+	gvcpMaxPacketSize   = 576
+	gvcpAccessDenied    = 0x8006
 )
 
 // Offsets in the payload of a discovery acknowledgement, and its size.
 const (
-discoveryMAC = 0x0a
-discoveryMACEnd = 0x10
-discoveryVendor = 0x48
-discoveryModel = 0x68
-discoverySerial = 0xd8
-discoveryUserName = 0xe8
-discoverySize = 0xf8
+	discoveryMAC      = 0x0a
+	discoveryMACEnd   = 0x10
+	discoveryVendor   = 0x48
+	discoveryModel    = 0x68
+	discoverySerial   = 0xd8
+	discoveryUserName = 0xe8
+	discoverySize     = 0xf8
 )
 
 // Matches reports whether name, as in Config.Device, selects d.
@@ -65,15 +65,15 @@ func (d Device) Matches(name string) bool {
 		(slices.Contains([]string{d.ID, d.Name, d.Serial, d.Address}, name) || strings.EqualFold(d.MAC, name))
 }
 
-// discovery guards Aravis' device list, of which a process has one.
-var discovery sync.Mutex
+// discoveryMu guards Aravis' device list, of which a process has one.
+var discoveryMu sync.Mutex
 
 // Devices lists the connected cameras by ID. It broadcasts on every network interface and takes about a second.
 func Devices() ([]Device, error) {
 	if err := loadAravis(); err != nil {
 		return nil, err
 	}
-	discovery.Lock()
+	discoveryMu.Lock()
 	arv.Discover()
 	devices := make([]Device, arv.DeviceCount())
 	for i := range uint32(len(devices)) {
@@ -87,7 +87,7 @@ func Devices() ([]Device, error) {
 			Protocol: arv.DeviceProtocol(i),
 		}
 	}
-	discovery.Unlock()
+	discoveryMu.Unlock()
 	var probes sync.WaitGroup
 	for i, d := range devices {
 		if d.Protocol == gigEVision {
@@ -125,21 +125,21 @@ func find(name string) (Device, error) {
 		return !d.Matches(name)
 	}); len(devices) {
 	case 0:
-		return Device{}, away(found)
+		return Device{}, awayError(found)
 	case 1:
 		return devices[0], nil
 	}
 	return Device{}, invalid("%d cameras have this name (%s): use the serial number", len(devices), found)
 }
 
-// opening lets one camera open at a time: Aravis 0.8.26 mixes up the feature trees of cameras whose XML it parses at
+// openMu lets one camera open at a time: Aravis 0.8.26 mixes up the feature trees of cameras whose XML it parses at
 // once.
-var opening sync.Mutex
+var openMu sync.Mutex
 
 // open connects to the camera and takes control if it is free. The caller releases the result with arv.Unref.
 func (d Device) open() (handle object, err error) {
-	opening.Lock()
-	defer opening.Unlock()
+	openMu.Lock()
+	defer openMu.Unlock()
 	if d.Protocol != gigEVision {
 		if err := try(func(e **gError) {
 			handle = arv.OpenDevice(d.ID, e)
@@ -164,7 +164,7 @@ func (d Device) open() (handle object, err error) {
 	defer arv.Unref(remote)
 	err = try(func(e **gError) { handle = arv.OpenGigE(local, remote, e) })
 	if err != nil && !errors.Is(err, ErrAway) {
-		err = away(err.Error())
+		err = awayError(err.Error())
 	}
 	return handle, err
 }
@@ -172,7 +172,7 @@ func (d Device) open() (handle object, err error) {
 func dialControl(address string) (net.Conn, error) {
 	conn, err := net.Dial("udp4", net.JoinHostPort(address, gvcpPort))
 	if err != nil {
-		return nil, away(err.Error())
+		return nil, awayError(err.Error())
 	}
 	return conn, nil
 }
@@ -189,7 +189,7 @@ func probe(address string) (Device, error) {
 	identity, _ := exchange(conn, discover, nil)
 	d, ok := parseIdentity(identity)
 	if !ok {
-		return Device{}, away("no GigE Vision camera at " + address)
+		return Device{}, awayError("no GigE Vision camera at " + address)
 	}
 	privilege, denied := exchange(conn, readRegister, binary.BigEndian.AppendUint32(nil, registerPrivilege))
 	d.Address = address

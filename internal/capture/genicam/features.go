@@ -24,11 +24,11 @@ type Feature struct {
 func Features(device string) ([]Feature, error) {
 	d, err := find(device)
 	if err != nil {
-		return nil, named(device, err)
+		return nil, cameraError(device, err)
 	}
 	handle, err := d.open()
 	if err != nil {
-		return nil, named(device, err)
+		return nil, cameraError(device, err)
 	}
 	defer arv.Unref(handle)
 	var list []Feature
@@ -46,7 +46,7 @@ func Features(device string) ([]Feature, error) {
 		}
 		if f.Access != "WO" {
 			if f.Value, err = n.text(); isAway(err) {
-				return nil, named(device, err)
+				return nil, cameraError(device, err)
 			}
 		}
 		list = append(list, f)
@@ -54,7 +54,7 @@ func Features(device string) ([]Feature, error) {
 	return list, nil
 }
 
-func named(device string, err error) error {
+func cameraError(device string, err error) error {
 	return fmt.Errorf("camera %s: %w", device, err)
 }
 

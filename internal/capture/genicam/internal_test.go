@@ -181,14 +181,14 @@ func FuzzCameraBytes(f *testing.F) {
 	})
 }
 
-func TestACameraIsAwayBeforeAravisGivesUp(t *testing.T) {
+func TestLiveStatsReportsAwayBeforeAravisTimeout(t *testing.T) {
 	s := &Source{queue: camera.NewQueue("top", 1, nil)}
 	s.queue.Up()
 	if fault := s.LiveStats().Fault(); fault != "" {
 		t.Errorf("got %q without an open question", fault)
 	}
-	asked := time.Now().Add(-silenceDuration - time.Millisecond)
-	s.asked.Store(&asked)
+	pendingSince := time.Now().Add(-responseTimeout - time.Millisecond)
+	s.pendingSince.Store(&pendingSince)
 	if fault := s.LiveStats().Fault(); !strings.Contains(fault, "does not answer") {
 		t.Errorf("got %q, want the camera away", fault)
 	}

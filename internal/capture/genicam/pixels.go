@@ -16,13 +16,14 @@ var (
 type packing int
 
 const (
-	plain  packing = iota // 8 bits a sample, no conversion
-	words                 // 16 bits a sample, little-endian
-	stream                // PFNC "p": a bit stream, least significant bit first
-	pairs                 // GigE Vision "Packed": the high bits of two samples around a byte with their low bits
-	planes                // all red, all green, all blue
-	yuyv
-	uyvy
+	packingNone      packing = iota // 8 bits a sample, no conversion
+	packingUint16                   // 16 bits a sample, little-endian
+	packingBitstream                // PFNC "p": a bit stream, least significant bit first
+	// GigE Vision "Packed": the high bits of two samples around a byte with their low bits
+	packingGigEPairs
+	packingPlanar // all red, all green, all blue
+	packingYUYV
+	packingUYVY
 )
 
 type pixelFormat struct {
@@ -42,14 +43,14 @@ var bayer = [4]inspection.PixelFormat{
 // pixelFormats is keyed by PFNC code. Bits 16 to 23 of a code are the bits that a pixel occupies.
 var pixelFormats = func() map[uint32]pixelFormat {
 	m := map[uint32]pixelFormat{
-		0x02180014: {plain, 8, inspection.RGB8},
-		0x02180015: {plain, 8, inspection.BGR8},
-		0x02180021: {planes, 8, inspection.RGB8},
-		0x02100032: {yuyv, 8, inspection.RGB8}, // YUV422_8
-		0x0210001f: {uyvy, 8, inspection.RGB8}, // YUV422_8_UYVY
-		0x0210003b: {yuyv, 8, inspection.RGB8}, // YCbCr422_8
-		0x02100043: {uyvy, 8, inspection.RGB8}, // YCbCr422_8_CbYCrY
-		0x01100025: {words, 14, inspection.Mono8},
+		0x02180014: {packingNone, 8, inspection.RGB8},
+		0x02180015: {packingNone, 8, inspection.BGR8},
+		0x02180021: {packingPlanar, 8, inspection.RGB8},
+		0x02100032: {packingYUYV, 8, inspection.RGB8}, // YUV422_8
+		0x0210001f: {packingUYVY, 8, inspection.RGB8}, // YUV422_8_UYVY
+		0x0210003b: {packingYUYV, 8, inspection.RGB8}, // YCbCr422_8
+		0x02100043: {packingUYVY, 8, inspection.RGB8}, // YCbCr422_8_CbYCrY
+		0x01100025: {packingUint16, 14, inspection.Mono8},
 	}
 	family := func(p packing, depth int, mono uint32, patterns ...uint32) {
 		m[mono] = pixelFormat{p, depth, inspection.Mono8}
@@ -57,14 +58,14 @@ var pixelFormats = func() map[uint32]pixelFormat {
 			m[code] = pixelFormat{p, depth, bayer[i]}
 		}
 	}
-	family(plain, 8, 0x01080001, 0x01080009, 0x01080008, 0x0108000a, 0x0108000b)
-	family(words, 10, 0x01100003, 0x0110000d, 0x0110000c, 0x0110000e, 0x0110000f)
-	family(words, 12, 0x01100005, 0x01100011, 0x01100010, 0x01100012, 0x01100013)
-	family(words, 16, 0x01100007, 0x0110002f, 0x0110002e, 0x01100030, 0x01100031)
-	family(stream, 10, 0x010a0046, 0x010a0058, 0x010a0056, 0x010a0054, 0x010a0052)
-	family(stream, 12, 0x010c0047, 0x010c0059, 0x010c0057, 0x010c0055, 0x010c0053)
-	family(pairs, 10, 0x010c0004, 0x010c0027, 0x010c0026, 0x010c0028, 0x010c0029)
-	family(pairs, 12, 0x010c0006, 0x010c002b, 0x010c002a, 0x010c002c, 0x010c002d)
+	family(packingNone, 8, 0x01080001, 0x01080009, 0x01080008, 0x0108000a, 0x0108000b)
+	family(packingUint16, 10, 0x01100003, 0x0110000d, 0x0110000c, 0x0110000e, 0x0110000f)
+	family(packingUint16, 12, 0x01100005, 0x01100011, 0x01100010, 0x01100012, 0x01100013)
+	family(packingUint16, 16, 0x01100007, 0x0110002f, 0x0110002e, 0x01100030, 0x01100031)
+	family(packingBitstream, 10, 0x010a0046, 0x010a0058, 0x010a0056, 0x010a0054, 0x010a0052)
+	family(packingBitstream, 12, 0x010c0047, 0x010c0059, 0x010c0057, 0x010c0055, 0x010c0053)
+	family(packingGigEPairs, 10, 0x010c0004, 0x010c0027, 0x010c0026, 0x010c0028, 0x010c0029)
+	family(packingGigEPairs, 12, 0x010c0006, 0x010c002b, 0x010c002a, 0x010c002c, 0x010c002d)
 	return m
 }()
 
@@ -97,7 +98,7 @@ func newLayout(code uint32, r region, sensorPattern bool, cfg Config) (l layout,
 	levels, _ := cfg.levels()
 	white := 1<<l.depth - 1
 	switch {
-	case (l.packing == yuyv || l.packing == uyvy) && r.width%2 != 0:
+	case (l.packing == packingYUYV || l.packing == packingUYVY) && r.width%2 != 0:
 		return l, invalid("YUV422 with a width of %d: use an even width", r.width)
 	case l.depth == 8:
 		return l, nil
@@ -117,7 +118,7 @@ func (l layout) bytes(n int) int { return (n*int(l.code>>16&0xff) + 7) / 8 }
 
 // size is the size of a frame with padding bytes after each row. Without padding, a row may end inside a byte.
 func (l layout) size(padding int) int {
-	if l.packing == planes {
+	if l.packing == packingPlanar {
 		return 3 * (l.width + padding) * l.height
 	}
 	if padding == 0 {
@@ -134,7 +135,7 @@ func (l layout) convert(data []byte, padding int) (inspection.Image, error) {
 	stride := l.width * l.output.BytesPerPixel()
 	out := make([]byte, stride*l.height)
 	switch {
-	case l.packing == planes:
+	case l.packing == packingPlanar:
 		for row := range 3 * l.height {
 			to := out[row%l.height*stride+row/l.height:]
 			for x, v := range data[row*(l.width+padding):][:l.width] {
@@ -161,25 +162,25 @@ func (l layout) convert(data []byte, padding int) (inspection.Image, error) {
 // unpack fills out from consecutive pixels.
 func (l layout) unpack(out, in []byte) {
 	switch l.packing {
-	case words:
+	case packingUint16:
 		for i := range out {
 			out[i] = l.levels[uint16(in[2*i])|uint16(in[2*i+1])<<8]
 		}
-	case stream:
+	case packingBitstream:
 		mask := uint16(1)<<l.depth - 1
 		for i := range out {
 			bit := i * l.depth // a sample of 10 or 12 bits always spans exactly two bytes
 			out[i] = l.levels[(uint16(in[bit/8])|uint16(in[bit/8+1])<<8)>>(bit%8)&mask]
 		}
-	case pairs:
+	case packingGigEPairs:
 		low := l.depth - 8
 		for i := range out {
 			at, second := i/2*3, i%2
 			out[i] = l.levels[uint16(in[at+2*second])<<low|uint16(in[at+1])>>(4*second)&(1<<low-1)]
 		}
-	case yuyv:
+	case packingYUYV:
 		l.unpackYUV(out, in, 0, 1)
-	case uyvy:
+	case packingUYVY:
 		l.unpackYUV(out, in, 1, 0)
 	default:
 		copy(out, in)

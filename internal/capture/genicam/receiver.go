@@ -58,7 +58,7 @@ func (r *receiver) receive(ctx context.Context) error {
 	for idle := time.Duration(0); ctx.Err() == nil; {
 		if buffer := arv.Pop(r.stream, uint64(popWait.Microseconds())); buffer != 0 {
 			idle = 0
-			if err := r.take(buffer); errors.Is(err, errChanged) {
+			if err := r.handleBuffer(buffer); errors.Is(err, errChanged) {
 				return err
 			}
 			continue
@@ -86,7 +86,7 @@ func (r *receiver) drain() {
 		if buffer == 0 {
 			return
 		}
-		_ = r.take(buffer) // reported as a gap
+		_ = r.handleBuffer(buffer) // reported as a gap
 	}
 }
 
@@ -99,7 +99,7 @@ func (r *receiver) counter(name string) uint64 {
 
 // handleBuffer queues a gap for each frame lost before the buffer, and then the buffer's frame. It returns an error if
 // that frame has no image.
-func (r *receiver) take(buffer object) error {
+func (r *receiver) handleBuffer(buffer object) error {
 	id := arv.FrameID(buffer)
 	queue := r.source.queue
 	acq, err := r.read(buffer)
@@ -170,7 +170,7 @@ func (r *receiver) read(buffer object) (acq camera.Acquisition, err error) {
 	}
 	exposure := cmp.Or(acq.Chunks.Exposure, r.exposure)
 	var stamped bool
-	acq.Due, stamped = r.due(buffer, exposure)
+	acq.Due, stamped = r.captureTime(buffer, exposure)
 	if stamped && !r.cfg.freeRunning() && !r.cfg.software() { // only a hardware trigger starts the exposure at once
 		acq.Frame.Exposure = exposure
 	}
@@ -192,8 +192,9 @@ func (r *receiver) unchanged(buffer object) bool {
 		arv.PixelFormat(buffer) == r.layout.code
 }
 
-// due returns when a frame was complete. stamped says that this is the end of its exposure, by the camera's timestamp.
-func (r *receiver) due(buffer object, exposure time.Duration) (due time.Time, stamped bool) {
+// captureTime returns when a frame was complete. stamped says that this is the end of its exposure, by the camera's
+// timestamp.
+func (r *receiver) captureTime(buffer object, exposure time.Duration) (due time.Time, stamped bool) {
 	now := time.Now()
 	if r.lineScan {
 		return now, false // the timestamp is the first line's, and the belt may have stood still since
@@ -214,19 +215,19 @@ func (r *receiver) serveTriggers(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 		case <-r.source.triggers:
-			r.fire(ctx)
+			r.sendTrigger(ctx)
 		case <-tick:
 			period := time.Duration(float64(time.Second) / r.cfg.Rate)
 			skipped := time.Since(next) / period
 			r.source.queue.PutMissing(camera.Acquisition{Name: "software trigger"}, uint64(skipped), errTooFast)
 			next = next.Add((skipped + 1) * period)
-			r.fire(ctx)
+			r.sendTrigger(ctx)
 		}
 	}
 	return nil
 }
 
-func (r *receiver) fire(ctx context.Context) {
+func (r *receiver) sendTrigger(ctx context.Context) {
 	select {
 	case <-r.answered:
 	default:

@@ -11,11 +11,11 @@ const (
 
 // sequence finds lost frames by their IDs. Aravis' own counters count gaps and packets, not frames.
 type sequence struct {
-	started  bool
-	last     uint64
-	reported uint64 // gaps without an ID since last
-	strayed  bool
-	stray    uint64 // the previous ID, if it was out of order
+	started    bool
+	last       uint64
+	reported   uint64 // gaps without an ID since last
+	hasOutlier bool
+	outlier    uint64 // the previous ID, if it was out of order
 }
 
 // step is the distance between two IDs. 16-bit IDs skip 0; 64-bit IDs do not wrap.
@@ -40,11 +40,11 @@ func (s *sequence) next(id uint64) (lost uint64, inOrder bool) {
 	case !s.started:
 	case follows(s.last, id):
 		lost = step(s.last, id) - 1
-	case s.strayed && follows(s.stray, id):
-		lost = step(s.stray, id) - 1
+	case s.hasOutlier && follows(s.outlier, id):
+		lost = step(s.outlier, id) - 1
 	default:
-		s.strayed = true
-		s.stray = id
+		s.hasOutlier = true
+		s.outlier = id
 		return 0, false
 	}
 	lost -= min(lost, s.reported)

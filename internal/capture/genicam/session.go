@@ -18,7 +18,7 @@ const (
 
 // session is one connection to a camera. After an outage only a new Aravis object streams, so nothing is reused.
 type session struct {
-	setup
+	configurator
 	device         Device
 	handle, stream object
 	reader         *chunkReader // nil without chunk data
@@ -46,10 +46,10 @@ func connect(cfg Config) (*session, error) {
 		return nil, err
 	}
 	s := &session{
-		setup:    setup{cfg: cfg},
-		device:   device,
-		handle:   handle,
-		tickRate: 1e9,
+		configurator: configurator{cfg: cfg},
+		device:       device,
+		handle:       handle,
+		tickRate:     1e9,
 	}
 	if err != nil || s.gigE() && arv.IsController(handle) == 0 {
 		err = fmt.Errorf("%w: close the viewer or the other agent; after a crash, wait a few seconds", ErrBusy)
@@ -101,7 +101,7 @@ func (s *session) start() (err error) {
 	if s.latch() != nil {
 		s.tickRate = 0 // a camera that leaves the request unanswered is not asked again
 	}
-	s.offer("TLParamsLocked", 1)
+	s.setIfAvailable("TLParamsLocked", 1)
 	s.started = time.Now()
 	s.set("AcquisitionStart", "execute")
 	return s.err
@@ -130,24 +130,24 @@ func (s *session) recycle(buffer object) {
 
 // watch returns when the camera is lost. To the receiver, a lost camera looks like one that waits for a trigger.
 // pendingSince holds the start time of an unanswered request, or nil.
-func (s *session) watch(ctx context.Context, asked *atomic.Pointer[time.Time]) error {
+func (s *session) watch(ctx context.Context, pendingSince *atomic.Pointer[time.Time]) error {
 	for syncutil.Sleep(ctx, watchdogInterval) {
 		now := time.Now()
-		asked.Store(&now)
-		if err := s.alive(); err != nil {
+		pendingSince.Store(&now)
+		if err := s.checkAlive(); err != nil {
 			return err
 		}
 		if err := s.latch(); err != nil {
 			return err
 		}
-		asked.Store(nil)
+		pendingSince.Store(nil)
 	}
 	return nil
 }
 
 // checkAlive queries the camera itself: Aravis' controller flag follows its heartbeat, which gives up only after 5 s,
 // and stays set if another program takes a restarted camera.
-func (s *session) alive() error {
+func (s *session) checkAlive() error {
 	if !s.gigE() {
 		_, err := s.register(0)
 		return err
@@ -213,7 +213,7 @@ func (s *session) execute(command string) error {
 // close releases the camera. stop is false where a command would only run into its timeout.
 func (s *session) close(stop bool) {
 	if stop && s.execute("AcquisitionStop") == nil {
-		s.offer("TLParamsLocked", 0)
+		s.setIfAvailable("TLParamsLocked", 0)
 	}
 	if s.reader != nil {
 		arv.Unref(s.reader.nodes)

@@ -13,17 +13,19 @@ const (
 )
 
 // minSocketBuffer is the smallest socket buffer in bytes that causes no warning.
-func neededBuffer(payload int) int { return max(4<<20, payload) }
+func minSocketBuffer(payload int) int { return max(4<<20, payload) }
 
 // preferredSocketBuffer is large enough to bridge a stall of the receiving thread.
-func wantedBuffer(payload int) int { return min(max(32<<20, 4*payload), 1<<29) }
+func preferredSocketBuffer(payload int) int {
+	return min(max(32<<20, 4*payload), 1<<29)
+}
 
 // chooseSocket prefers UDP, because the packet socket hands packets over up to 5 ms late.
 func chooseSocket(configured string, payload, granted int, permitted bool) (string, error) {
 	switch {
 	case configured == socketPacket && !permitted:
 		return "", invalid("the packet socket needs CAP_NET_RAW: run `sudo setcap cap_net_raw+ep` on this program")
-	case configured == "" && permitted && granted < neededBuffer(payload):
+	case configured == "" && permitted && granted < minSocketBuffer(payload):
 		return socketPacket, nil
 	}
 	return cmp.Or(configured, socketUDP), nil
@@ -31,17 +33,17 @@ func chooseSocket(configured string, payload, granted int, permitted bool) (stri
 
 // bufferAdvice returns what to do about a UDP buffer that is too small, or "".
 func bufferAdvice(payload, granted int) string {
-	if granted >= neededBuffer(payload) {
+	if granted >= minSocketBuffer(payload) {
 		return ""
 	}
 	return fmt.Sprintf("the UDP socket's buffer has %d KiB and needs %d KiB, so frames may be lost: run "+
 		"`sudo sysctl -w net.core.rmem_max=%d`, or give this program CAP_NET_RAW for the packet socket",
-		granted>>10, neededBuffer(payload)>>10, wantedBuffer(payload))
+		granted>>10, minSocketBuffer(payload)>>10, preferredSocketBuffer(payload))
 }
 
 // openGigEStream creates the stream on a suitable socket.
 func (s *session) openGigEStream() error {
-	wanted := wantedBuffer(s.payload)
+	wanted := preferredSocketBuffer(s.payload)
 	granted := grantedBuffer(wanted)
 	socket, err := chooseSocket(s.cfg.Socket, s.payload, granted, packetSocketPermitted())
 	if err != nil {

@@ -20,24 +20,24 @@ const retryInterval = 250 * time.Millisecond
 
 // responseTimeout is how long a camera may leave a request unanswered before it counts as away. Aravis times out after
 // 2.5 s, or after 5 s if the request is queued behind its own heartbeat.
-const silenceDuration = 3 * time.Second
+const responseTimeout = 3 * time.Second
 
 // Source is a streaming camera. It receives frames whether or not Next is called, and reconnects by itself.
 type Source struct {
-	cfg      Config
-	log      *slog.Logger
-	queue    *camera.Queue
-	triggers chan struct{}
-	latest   atomic.Pointer[description]
-	asked    atomic.Pointer[time.Time] // see session.watch
-	stop     context.CancelFunc
-	done     chan struct{}
+	cfg          Config
+	log          *slog.Logger
+	queue        *camera.Queue
+	triggers     chan struct{}
+	latest       atomic.Pointer[connectionInfo]
+	pendingSince atomic.Pointer[time.Time] // see session.watch
+	stop         context.CancelFunc
+	done         chan struct{}
 }
 
 var _ camera.Live = (*Source)(nil)
 
 // connectionInfo describes the latest connection.
-type description struct {
+type connectionInfo struct {
 	device  Device
 	summary string
 	notes   []string
@@ -47,11 +47,11 @@ type description struct {
 // ErrNoAravis and inspection.ErrInvalid are permanent.
 func Open(cfg Config, log *slog.Logger) (*Source, error) {
 	if err := cfg.Validate(); err != nil {
-		return nil, named(cfg.Device, err)
+		return nil, cameraError(cfg.Device, err)
 	}
 	first, err := connect(cfg)
 	if err != nil {
-		return nil, named(cfg.Device, err)
+		return nil, cameraError(cfg.Device, err)
 	}
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
@@ -66,7 +66,7 @@ func Open(cfg Config, log *slog.Logger) (*Source, error) {
 		stop:     stop,
 		done:     make(chan struct{}),
 	}
-	s.announce(first)
+	s.publishConnection(first)
 	go func() {
 		defer close(s.done)
 		if err := inspection.CatchPanic(func() error {
@@ -88,10 +88,10 @@ func (s *Source) Next(ctx context.Context) (camera.Acquisition, error) {
 // LiveStats implements camera.Live. Each outage counts as one missing frame.
 func (s *Source) LiveStats() camera.LiveStats {
 	stats := s.queue.LiveStats()
-	if asked := s.asked.Load(); stats.State == camera.Streaming && asked != nil &&
-		time.Since(*asked) > silenceDuration {
+	if pendingSince := s.pendingSince.Load(); stats.State == camera.Streaming && pendingSince != nil &&
+		time.Since(*pendingSince) > responseTimeout {
 		stats.State = camera.Away
-		stats.Detail = away("silent for " + silenceDuration.String()).Error()
+		stats.Detail = awayError("silent for " + responseTimeout.String()).Error()
 	}
 	return stats
 }
@@ -110,7 +110,10 @@ func (s *Source) String() string { return s.latest.Load().summary }
 // safe for concurrent use.
 func (s *Source) Trigger(ctx context.Context) error {
 	if !s.cfg.software() {
-		return named(s.cfg.Device, invalid("the camera does not wait for software triggers: set trigger to software"))
+		return cameraError(
+			s.cfg.Device,
+			invalid("the camera does not wait for software triggers: set trigger to software"),
+		)
 	}
 	for s.LiveStats().State == camera.Streaming {
 		select {
@@ -118,12 +121,12 @@ func (s *Source) Trigger(ctx context.Context) error {
 			return nil
 		case <-time.After(retryInterval / 5):
 		case <-s.done:
-			return named(s.cfg.Device, inspection.ErrClosed)
+			return cameraError(s.cfg.Device, inspection.ErrClosed)
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
-	return named(s.cfg.Device, away("trigger not sent"))
+	return cameraError(s.cfg.Device, awayError("trigger not sent"))
 }
 
 // Close stops the acquisition and releases the camera. If the camera is away, Aravis' timeouts take up to about 10 s.
@@ -148,7 +151,7 @@ func (s *Source) run(ctx context.Context, current *session) {
 // acquire runs a session to its end.
 func (s *Source) acquire(ctx context.Context, r *receiver) {
 	group, ctx := errgroup.WithContext(ctx)
-	watch := func(ctx context.Context) error { return r.watch(ctx, &s.asked) }
+	watch := func(ctx context.Context) error { return r.watch(ctx, &s.pendingSince) }
 	for _, task := range []func(context.Context) error{r.receive, watch, r.serveTriggers} {
 		group.Go(func() error {
 			return inspection.CatchPanic(func() error { return task(ctx) })
@@ -169,16 +172,16 @@ func (s *Source) acquire(ctx context.Context, r *receiver) {
 
 // reconnect returns nil when ctx ends.
 func (s *Source) reconnect(ctx context.Context) *session {
-	var said string
+	var lastLogged string
 	for wait := retryInterval; syncutil.Sleep(ctx, wait); {
 		next, err := connect(s.cfg)
 		if err == nil {
-			s.announce(next)
+			s.publishConnection(next)
 			return next
 		}
 		s.queue.Down(err)
-		if !isAway(err) && err.Error() != said {
-			said = err.Error()
+		if !isAway(err) && err.Error() != lastLogged {
+			lastLogged = err.Error()
 			s.log.Warn("the camera answers but cannot be used", "error", err)
 		}
 		if wait = retryInterval; errors.Is(err, inspection.ErrInvalid) {
@@ -188,9 +191,9 @@ func (s *Source) reconnect(ctx context.Context) *session {
 	return nil
 }
 
-// announce publishes a new connection and logs what is new about it.
-func (s *Source) announce(c *session) {
-	now := &description{
+// publishConnection publishes a new connection and logs what is new about it.
+func (s *Source) publishConnection(c *session) {
+	now := &connectionInfo{
 		device:  c.device,
 		notes:   slices.Clone(c.notes),
 		summary: fmt.Sprintf("%s at %s, region %v, %s", c.device.ID, c.device.Address, c.layout.region, c.transport),
@@ -206,6 +209,6 @@ func (s *Source) announce(c *session) {
 			s.log.Warn("camera setup", "note", note)
 		}
 	}
-	s.asked.Store(nil)
+	s.pendingSince.Store(nil)
 	s.queue.Up()
 }

@@ -128,7 +128,7 @@ func TestEachFrameIDHasOneOutcome(t *testing.T) {
 	}
 }
 
-func TestUsedBuffersLendNeitherIDNorPixels(t *testing.T) {
+func TestRecycledBuffersLeakNeitherIDNorPixels(t *testing.T) {
 	short := gvtest.Frame{Pixels: make([]byte, 64*48-4)} // Aravis calls it a success
 	for _, chunks := range []bool{false, true} {
 		cam := gvtest.Start(t, gvtest.Config{Frames: play(whole, whole, whole, noLeader, whole, short, whole)})
@@ -147,7 +147,7 @@ func TestIncompleteFrameIsReportedWithoutAnother(t *testing.T) {
 	expect(t, open(t, cam, genicam.Config{FrameTimeout: 50 * time.Millisecond}), "-")
 }
 
-func TestOldFrameIsNoImage(t *testing.T) {
+func TestOldFrameIsAGap(t *testing.T) {
 	cam := gvtest.Start(
 		t,
 		gvtest.Config{Rate: 500, FirstID: 1000, Frames: play(whole, gvtest.Frame{ID: 500}, gvtest.Frame{ID: 1001})},
@@ -216,7 +216,7 @@ func TestChangedGeometryIsAGapAndIsWrittenAgain(t *testing.T) {
 	}
 }
 
-func TestOutageIsSaidOnceAndEndsNothing(t *testing.T) {
+func TestOutageIsReportedOnceAndSourceResumes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for Aravis' timeouts")
 	}
@@ -311,7 +311,7 @@ func TestChunksBelongToTheirFrame(t *testing.T) {
 }
 
 // A busy machine blurs single clock readings, so one frame of many has to show it.
-func TestImageThatWaitedInTheCameraIsOld(t *testing.T) {
+func TestFrameAgeIncludesDelayInCamera(t *testing.T) {
 	t.Parallel()
 	cam := gvtest.Start(
 		t,
@@ -328,7 +328,7 @@ func TestImageThatWaitedInTheCameraIsOld(t *testing.T) {
 	})
 }
 
-func TestAFrameThatIsDatedByItsArrivalStatesNoExposure(t *testing.T) {
+func TestArrivalDatedFrameHasNoExposure(t *testing.T) {
 	t.Parallel()
 	cam := gvtest.Start(t, gvtest.Config{})
 	src := open(t, cam, genicam.Config{Trigger: "Line1", IgnoreTimestamps: true})
@@ -338,7 +338,7 @@ func TestAFrameThatIsDatedByItsArrivalStatesNoExposure(t *testing.T) {
 	}
 }
 
-func TestFrameLeftInTheCameraIsNoImage(t *testing.T) {
+func TestStaleFrameInCameraMemoryIsAGap(t *testing.T) {
 	left := gvtest.Config{Frames: play(gvtest.Frame{Age: 30 * time.Minute}, whole)}
 	expect(t, open(t, gvtest.Start(t, left), genicam.Config{}), "- 1")
 	expect(t, open(t, gvtest.Start(t, left), genicam.Config{IgnoreTimestamps: true}), "0 1")

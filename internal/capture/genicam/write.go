@@ -30,7 +30,7 @@ func (m nodeMap) write(name, value string) (note string, err error) {
 	}
 	canonical, ok := n.parse(value)
 	if !ok {
-		return "", n.refused(value, "is out of range")
+		return "", n.refusedError(value, "is out of range")
 	}
 	// A locked feature that has the value already is no fault.
 	writeErr := try(func(e **gError) { arv.SetText(n.handle, canonical, e) })
@@ -50,7 +50,7 @@ func (n node) readBack(value string, writeErr error) (note string, err error) {
 	case n.access() == "RO":
 		return "", invalid("%s is read-only and stays %s: remove it, or first turn off what locks it", n.name, got)
 	case writeErr != nil:
-		return "", n.refused(value, fmt.Sprintf("was refused (%v)", writeErr))
+		return "", n.refusedError(value, fmt.Sprintf("was refused (%v)", writeErr))
 	case value == "Once" && got == "Off": // an automatic adjustment that has finished
 		return "", nil
 	case n.rounded(value, got):
@@ -58,10 +58,10 @@ func (n node) readBack(value string, writeErr error) (note string, err error) {
 			fmt.Sprintf("the camera rounded %s from %s to %s %s", n.name, value, got, n.unit()),
 		), nil
 	}
-	return "", n.refused(value, "was not taken, the camera has "+got)
+	return "", n.refusedError(value, "was not taken, the camera has "+got)
 }
 
-func (n node) refused(value, why string) error {
+func (n node) refusedError(value, why string) error {
 	allowed := cmp.Or(n.allowed(), "another "+strings.ToLower(n.kind))
 	return invalid("%s %s %s: use %s", n.name, value, why, strings.TrimSpace(allowed+" "+n.unit()))
 }
@@ -87,8 +87,8 @@ func (n node) parse(value string) (string, bool) {
 	return value, true
 }
 
-func (n node) rounded(asked, got string) bool {
-	a, _ := strconv.ParseFloat(asked, 64)
+func (n node) rounded(requested, got string) bool {
+	a, _ := strconv.ParseFloat(requested, 64)
 	b, _ := strconv.ParseFloat(got, 64)
 	_, _, step := n.bounds()
 	return n.kind == kindFloat && math.Abs(a-b) <= max(step, maxRounding*math.Abs(a))

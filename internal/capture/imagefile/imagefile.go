@@ -71,10 +71,10 @@ func Decode(data []byte) (im image.Image, lossy bool, err error) {
 	if err != nil {
 		return nil, false, err
 	}
-	return upright(stored, inspection.OrientationOf(data)), kind == formats.JPEG, nil
+	return applyOrientation(stored, inspection.OrientationOf(data)), kind == formats.JPEG, nil
 }
 
-func upright(stored image.Image, o inspection.Orientation) image.Image {
+func applyOrientation(stored image.Image, o inspection.Orientation) image.Image {
 	if !o.NeedsTransform() {
 		return stored
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// turned is a PNG of 3 x 2 px that stands upright when it is turned by a quarter.
-func turned(t *testing.T) []byte {
+// rotatedPNG is a PNG of 3 x 2 px that stands upright when it is turned by a quarter.
+func rotatedPNG(t *testing.T) []byte {
 	t.Helper()
 	im := image.NewGray(image.Rect(0, 0, 3, 2))
 	copy(im.Pix, []byte{10, 20, 30, 40, 50, 60})
@@ -38,7 +38,7 @@ func greys(im image.Image) []uint8 {
 }
 
 func TestOrientationIsApplied(t *testing.T) {
-	data := turned(t)
+	data := rotatedPNG(t)
 	want := []byte{40, 10, 50, 20, 60, 30}
 	im, lossy, err := Decode(data)
 	if err != nil || lossy || im.Bounds().Size() != image.Pt(2, 3) || !bytes.Equal(greys(im), want) {
@@ -53,7 +53,7 @@ func TestOrientationIsApplied(t *testing.T) {
 	}
 }
 
-func TestSizeOfWhatVisionPCsWrite(t *testing.T) {
+func TestSizeReadsVisionPCFormats(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "a.pgm")
 	if err := os.WriteFile(file, append([]byte("P5 3 2 255\n"), 10, 20, 30, 40, 50, 60), 0o600); err != nil {
 		t.Fatal(err)

@@ -52,7 +52,7 @@ func (p *Page) frame(r *http.Request) (any, error) {
 	}
 	var after time.Time
 	if id, err := strconv.ParseInt(query.Get("after"), 10, 64); err == nil {
-		after = p.began.Add(time.Duration(id))
+		after = p.startedAt.Add(time.Duration(id))
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), longPoll)
 	defer cancel()
@@ -76,7 +76,7 @@ func (p *Page) frame(r *http.Request) (any, error) {
 	if err != nil {
 		f = frame{Error: err.Error()}
 	}
-	f.ID = int64(im.At.Sub(p.began))
+	f.ID = int64(im.At.Sub(p.startedAt))
 	f.Age = time.Since(im.At).Seconds()
 	return f, nil
 }
@@ -114,13 +114,13 @@ func render(im inspection.Image, region, zoom image.Rectangle) (frame, error) {
 		f.Type = "image/jpeg"
 		err = jpeg.Encode(&out, downscale(view), &jpeg.Options{Quality: 85})
 	} else {
-		cut := image.NewRGBA(image.Rect(0, 0, min(zoom.Dx(), maxZoom, all.Dx()), min(zoom.Dy(), maxZoom, all.Dy())))
-		room := all.Max.Sub(cut.Rect.Max)
-		from := image.Pt(min(max(zoom.Min.X, 0), room.X), min(max(zoom.Min.Y, 0), room.Y))
-		draw.Draw(cut, cut.Rect, view, from, draw.Src)
-		f.Shown = xywh(cut.Rect.Add(from))
+		crop := image.NewRGBA(image.Rect(0, 0, min(zoom.Dx(), maxZoom, all.Dx()), min(zoom.Dy(), maxZoom, all.Dy())))
+		maxOrigin := all.Max.Sub(crop.Rect.Max)
+		from := image.Pt(min(max(zoom.Min.X, 0), maxOrigin.X), min(max(zoom.Min.Y, 0), maxOrigin.Y))
+		draw.Draw(crop, crop.Rect, view, from, draw.Src)
+		f.Shown = xywh(crop.Rect.Add(from))
 		f.Type = "image/png"
-		err = (&png.Encoder{CompressionLevel: png.NoCompression}).Encode(&out, cut)
+		err = (&png.Encoder{CompressionLevel: png.NoCompression}).Encode(&out, crop)
 	}
 	f.Data = out.Bytes()
 	return f, err

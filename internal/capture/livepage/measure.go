@@ -68,7 +68,7 @@ func measureFocus(im image.RGBA64Image, region image.Rectangle) float64 {
 			l := float64(left + right + at(x, y-1) + at(x, y+1) - 4*middle)
 			n++
 			sum += l
-			squares += l*l
+			squares += l * l
 			left, middle = middle, right
 		}
 	}

@@ -32,7 +32,7 @@ type Cameras interface {
 type Page struct {
 	cameras   Cameras
 	mux       *http.ServeMux
-	began     time.Time     // images are identified by their arrival since then, on the monotonic clock
+	startedAt time.Time     // images are identified by their arrival since then, on the monotonic clock
 	rendering chan struct{} // holds a token while an image is rendered, and for a pause after it
 	saves     saveJobs
 }
@@ -42,7 +42,7 @@ func New(cameras Cameras, metrics http.Handler) *Page {
 	p := &Page{
 		cameras:   cameras,
 		mux:       http.NewServeMux(),
-		began:     time.Now(),
+		startedAt: time.Now(),
 		rendering: make(chan struct{}, 1),
 	}
 	files, _ := fs.Sub(static, "static") // the name is valid

@@ -59,7 +59,7 @@ func (c *oneCamera) Image(ctx context.Context, _ string, after time.Time) (agent
 	return agent.Image{Image: chart(), At: after.Add(time.Second)}, nil
 }
 
-func ask(p *Page, method, target string, headers ...string) *httptest.ResponseRecorder {
+func doRequest(p *Page, method, target string, headers ...string) *httptest.ResponseRecorder {
 	if target[0] == '/' {
 		target = "http://127.0.0.1:7075" + target
 	}
@@ -91,7 +91,7 @@ func TestRequestsOfOtherSitesAndBadOnesAreRefused(t *testing.T) {
 		"POST /api/cameras/top/save?product=a&count=501":             400,
 	} {
 		f := strings.Fields(request)
-		if got := ask(p, f[0], f[1], f[2:]...); got.Code != want {
+		if got := doRequest(p, f[0], f[1], f[2:]...); got.Code != want {
 			t.Errorf("%s: got %d %s, want %d", request, got.Code, got.Body, want)
 		}
 	}
@@ -101,15 +101,15 @@ func TestFrameMeasuresAndShowsTruePixels(t *testing.T) {
 	p := New(&oneCamera{left: 2}, http.NotFoundHandler())
 	for region, want := range map[string]float64{"2,2,20,20": 400 * 400, "40,0,900,900": 0} {
 		var f frame
-		json.Unmarshal(ask(p, "GET", "/api/cameras/top/frame?zoom=30,-5,4,2&region="+region).Body.Bytes(), &f)
+		json.Unmarshal(doRequest(p, "GET", "/api/cameras/top/frame?zoom=30,-5,4,2&region="+region).Body.Bytes(), &f)
 		if f.Focus != want || f.Black != 0.25 || f.White != 0.5 || f.Mean != 152.5 || f.Histogram[100] != 512 {
 			t.Errorf("region %s: got %+v, want a focus of %v", region, f, want)
 		}
-		cut, err := png.Decode(bytes.NewReader(f.Data))
+		crop, err := png.Decode(bytes.NewReader(f.Data))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if pix := cut.(*image.RGBA).Pix; f.Shown != [4]int{30, 0, 4, 2} || pix[0] != 0 || pix[4] != 100 ||
+		if pix := crop.(*image.RGBA).Pix; f.Shown != [4]int{30, 0, 4, 2} || pix[0] != 0 || pix[4] != 100 ||
 			pix[8] != 255 {
 			t.Errorf("got %v: %v", f.Shown, pix)
 		}
@@ -122,8 +122,8 @@ func TestSaveWritesExactImagesAndExpires(t *testing.T) {
 		p := New(cameras, http.NotFoundHandler())
 		defer p.Close()
 		for _, want := range []int{2, 1} {
-			ask(p, "POST", "/api/cameras/top/save?product=cap&count=2")
-			time.Sleep(2 * saveIdle)
+			doRequest(p, "POST", "/api/cameras/top/save?product=cap&count=2")
+			time.Sleep(2 * saveIdleTimeout)
 			if got := p.saves.snapshot()["top"]; got.Active || got.Saved != want || (got.Error == "") != (want == 2) {
 				t.Errorf("got %+v, want %d saved", got, want)
 			}

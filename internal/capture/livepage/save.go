@@ -24,7 +24,7 @@ import (
 const (
 	maxSaved = 500
 	// saveIdleTimeout ends a request that somebody forgot: the next shift's parts are not known to be good.
-	saveIdle = 5 * time.Minute
+	saveIdleTimeout = 5 * time.Minute
 )
 
 // progress is the state of a camera's last request to save training images.
@@ -73,22 +73,22 @@ func (p *Page) save(r *http.Request) (any, error) {
 		Active:  true,
 	}
 	return nil, p.saves.start(r.Context(), name, job, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, saveIdle)
+		ctx, cancel := context.WithTimeout(ctx, saveIdleTimeout)
 		defer cancel()
 		im, err := p.cameras.Image(ctx, name, after)
 		if errors.Is(err, context.DeadlineExceeded) {
 			return fmt.Errorf(
 				"no image came for %.0f minutes: start again when good parts are ready",
-				saveIdle.Minutes(),
+				saveIdleTimeout.Minutes(),
 			)
 		} else if err != nil {
 			return err
 		}
 		defer im.Data.Release()
 		if after = im.At; im.View != inspection.CleanName(status.Cameras[i].View) { // views do not share a model
-			return write(dir+"-"+url.QueryEscape(im.View), im)
+			return writeImage(dir+"-"+url.QueryEscape(im.View), im)
 		}
-		return write(dir, im)
+		return writeImage(dir, im)
 	})
 }
 
@@ -151,8 +151,8 @@ func (s *saveJobs) snapshot() map[string]progress {
 	return out
 }
 
-// write saves JPEG and PNG as they came, and raw pixels as PNG. The file gets its name only when it is complete.
-func write(dir string, im agent.Image) error {
+// writeImage saves JPEG and PNG as they came, and raw pixels as PNG. The file gets its name only when it is complete.
+func writeImage(dir string, im agent.Image) error {
 	data := im.Data.Bytes()
 	name := im.At.UTC().Format("20060102T150405.000000000Z")
 	if im.Format == inspection.FormatJPEG {

@@ -96,12 +96,12 @@ func TestAcceptanceRTSPWithPacketLoss(t *testing.T) {
 
 			run(t, "nft", drop)
 			cam.stop()
-			until(t, s, camera.ErrInterrupted)
+			readUntil(t, s, camera.ErrInterrupted)
 			time.Sleep(2 * time.Second)
-			began := time.Now()
+			startedAt := time.Now()
 			cam.start(t)
-			until(t, s, nil)
-			back := time.Since(began)
+			readUntil(t, s, nil)
+			back := time.Since(startedAt)
 			run(t, "nft", "flush chain ip loss in")
 			s.Close()
 

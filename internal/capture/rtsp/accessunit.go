@@ -11,11 +11,11 @@ import (
 
 // NAL unit types, from table 7-1 of each standard.
 const (
-h264NonIDRSlice = 1
-h264IDRSlice = 5
-h265FirstIRAP = 16 // BLA_W_LP
-h265LastIRAP = 21 // CRA_NUT
-h265FirstNonVCL = 32
+	h264NonIDRSlice = 1
+	h264IDRSlice    = 5
+	h265FirstIRAP   = 16 // BLA_W_LP
+	h265LastIRAP    = 21 // CRA_NUT
+	h265FirstNonVCL = 32
 )
 
 // accessUnit is one frame of H.264 or H.265.

@@ -16,14 +16,14 @@ const (
 type frame struct {
 	packets []*rtp.Packet
 	size    int
-	stamp
-	lostBefore int  // packets missing before the first one; they may be this frame's
-	afterCut   bool // the frame before lacks its end
-	cut        bool // packets are missing inside or at the end
+	frameTime
+	lostBefore      int  // packets missing before the first one; they may be this frame's
+	afterIncomplete bool // the frame before lacks its end
+	incomplete      bool // packets are missing inside or at the end
 }
 
 // frameTime says when a frame was taken.
-type stamp struct {
+type frameTime struct {
 	pts     int64 // in ticks since the session's first packet
 	due     time.Time
 	settled bool // due can be trusted
@@ -39,7 +39,7 @@ type assembler struct {
 }
 
 // add returns the frames that p ends: none, one or two.
-func (a *assembler) add(p *rtp.Packet, at stamp) (ended []*frame) {
+func (a *assembler) add(p *rtp.Packet, at frameTime) (ended []*frame) {
 	lost := 0
 	if a.started {
 		lost = int(p.SequenceNumber - a.next)
@@ -50,22 +50,22 @@ func (a *assembler) add(p *rtp.Packet, at stamp) (ended []*frame) {
 		return nil
 	}
 	if f := a.open; f != nil && f.pts != at.pts {
-		f.cut = f.cut || lost > 0
+		f.incomplete = f.incomplete || lost > 0
 		ended = append(ended, f)
 		a.open = nil
 	}
 	if a.open == nil {
 		a.open = &frame{
-			stamp:      at,
-			lostBefore: lost,
-			afterCut:   len(ended) > 0 && lost > 0,
+			frameTime:       at,
+			lostBefore:      lost,
+			afterIncomplete: len(ended) > 0 && lost > 0,
 		}
 	} else if lost > 0 {
-		a.open.cut = true
+		a.open.incomplete = true
 	}
 	f := a.open
 	if f.size += len(p.Payload); f.size > maxFrameBytes || len(f.packets) == maxFramePackets {
-		f.cut = true
+		f.incomplete = true
 	} else {
 		f.packets = append(f.packets, p)
 	}

@@ -149,7 +149,7 @@ func (b *receiverFixture) send(packets []*rtp.Packet, lose func(packet int) bool
 		p.SequenceNumber = b.sequence
 		p.SSRC = 1
 		if b.sequence++; lose == nil || !lose(i) {
-			b.packet(p, b.now)
+			b.handlePacket(p, b.now)
 		}
 	}
 	b.now = b.now.Add(period)
@@ -210,8 +210,8 @@ func (s *server) start(t *testing.T) {
 	var playing sync.WaitGroup
 	playing.Go(func() {
 		var sequence uint16
-		for n, began := 0, time.Now(); ctx.Err() == nil; n++ {
-			time.Sleep(time.Until(began.Add(time.Duration(n) * period)))
+		for n, startedAt := 0, time.Now(); ctx.Err() == nil; n++ {
+			time.Sleep(time.Until(startedAt.Add(time.Duration(n) * period)))
 			i := n % len(s.frames)
 			for _, p := range s.frames[i] {
 				p = p.Clone()

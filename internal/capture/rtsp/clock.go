@@ -15,20 +15,20 @@ const (
 // clock maps RTP timestamps to this machine's monotonic clock. It is a minimum-delay filter: the fastest frame defines
 // zero delay, so a frame that waited in a buffer keeps its age. The constant part of the delay stays unknown.
 type clock struct {
-	timestamp uint32
-	last      stamp     // of the last packet
-	newest    stamp     // of the highest timestamp
-	arrived   time.Time // of newest
-	punctual  time.Time // when a packet last was less than maxLag late
+	timestamp  uint32
+	last       frameTime // of the last packet
+	newest     frameTime // of the highest timestamp
+	arrived    time.Time // of newest
+	lastOnTime time.Time // when a packet last was less than maxLag late
 }
 
-func (c *clock) stamp(timestamp uint32, now time.Time) stamp {
+func (c *clock) stamp(timestamp uint32, now time.Time) frameTime {
 	if c.arrived.IsZero() {
 		c.timestamp = timestamp
 		c.newest.due = now
 		c.arrived = now
 	}
-	s := stamp{pts: c.last.pts + int64(int32(timestamp-c.timestamp)), settled: c.newest.settled}
+	s := frameTime{pts: c.last.pts + int64(int32(timestamp-c.timestamp)), settled: c.newest.settled}
 	step := time.Duration(float64(s.pts-c.newest.pts) / ticksPerSecond * float64(time.Second))
 	s.due = c.newest.due.Add(step)
 	if step > 0 {
@@ -42,7 +42,7 @@ func (c *clock) stamp(timestamp uint32, now time.Time) stamp {
 		c.arrived = now
 	}
 	if now.Sub(s.due) < maxLag {
-		c.punctual = now
+		c.lastOnTime = now
 	}
 	c.timestamp = timestamp
 	c.last = s
@@ -87,13 +87,13 @@ func (c *frameIntervalEstimator) add(pts int64, lost int) (missing int) {
 	step := c.window[1] - c.window[0]
 	c.window = c.window[1:]
 	c.steps = append(c.steps[max(0, len(c.steps)-30):], step)
-	usual := float64(slices.Sorted(slices.Values(c.steps))[(len(c.steps)-1)/2])
+	typicalStep := float64(slices.Sorted(slices.Values(c.steps))[(len(c.steps)-1)/2])
 	limit := c.lost
 	if c.fps > 0 {
-		usual = ticksPerSecond / c.fps
+		typicalStep = ticksPerSecond / c.fps
 		limit = maxSkipped
 	}
-	missing = max(0, min(int(math.Round(float64(step)/usual))-1, limit))
+	missing = max(0, min(int(math.Round(float64(step)/typicalStep))-1, limit))
 	c.lost = max(0, c.lost-missing)
 	return missing
 }

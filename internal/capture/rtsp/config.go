@@ -113,7 +113,7 @@ func (c Config) Address() string {
 func (c Config) String() string { return c.Address() }
 
 // responseTimeout is the time that a camera gets to answer, and to send a key frame.
-func (c Config) timeout() time.Duration { return 4 * c.Timeout }
+func (c Config) responseTimeout() time.Duration { return 4 * c.Timeout }
 
 // target returns the URL with its credentials, and the TLS configuration.
 func (c Config) target() (*base.URL, *tls.Config, error) {

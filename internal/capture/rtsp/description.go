@@ -13,30 +13,30 @@ import (
 
 // repairDescription rewrites the response to DESCRIBE before gortsplib reads it. That library refuses the whole
 // response for faults that do not concern the video.
-func repairDescription(response *base.Response, asked *base.URL) {
+func repairDescription(response *base.Response, requested *base.URL) {
 	if response.Header == nil {
 		response.Header = base.Header{}
 	}
 	response.Header["Content-Type"] = base.HeaderValue{"application/sdp"} // nothing else was asked for
 	if stated := response.Header["Content-Base"]; len(stated) > 0 {
-		response.Header["Content-Base"] = base.HeaderValue{absoluteURL(stated[0], asked)}
+		response.Header["Content-Base"] = base.HeaderValue{absoluteURL(stated[0], requested)}
 	}
 	response.Body = []byte(keepOneVideoTrack(string(response.Body)))
 }
 
 // absoluteURL completes a URL that lacks its scheme, or is relative to the one that was asked for (RFC 3986).
-func absoluteURL(stated string, asked *base.URL) string {
+func absoluteURL(stated string, requested *base.URL) string {
 	if _, err := base.ParseURL(stated); err == nil {
 		return stated
 	}
 	authority, _, _ := strings.Cut(stated, "/")
-	if u, err := base.ParseURL(asked.Scheme + "://" + authority); err == nil {
+	if u, err := base.ParseURL(requested.Scheme + "://" + authority); err == nil {
 		_, notIP := netip.ParseAddr(u.Hostname())
-		if notIP == nil || u.Port() != "" || strings.EqualFold(u.Hostname(), asked.Hostname()) {
-			return asked.Scheme + "://" + stated
+		if notIP == nil || u.Port() != "" || strings.EqualFold(u.Hostname(), requested.Hostname()) {
+			return requested.Scheme + "://" + stated
 		}
 	}
-	origin := (*url.URL)(asked.CloneWithoutCredentials())
+	origin := (*url.URL)(requested.CloneWithoutCredentials())
 	resolved, err := origin.Parse(stated)
 	if err != nil {
 		return origin.String()

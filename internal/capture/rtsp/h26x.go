@@ -35,19 +35,19 @@ type h26x struct {
 	workers  sync.WaitGroup
 
 	// Guarded by receiver.mu.
-	prefix  []byte // NAL units that precede the next frame
-	hole    bool   // the decoder has missed data
-	lastPTS int64
-	id      int64
-	pending map[int64]stamp // by id: frames that the decoder has not answered
-	waiting time.Time       // when the decoder last made progress
+	prefix       []byte // NAL units that precede the next frame
+	hole         bool   // the decoder has missed data
+	lastPTS      int64
+	id           int64
+	pending      map[int64]frameTime // by id: frames that the decoder has not answered
+	lastProgress time.Time           // when the decoder last made progress
 }
 
 func startH26x(ctx context.Context, r *receiver, codec format.Format) (*h26x, error) {
 	h := &h26x{
 		receiver: r,
 		backlog:  make(chan child.Message, decoderBacklog),
-		pending:  map[int64]stamp{},
+		pending:  map[int64]frameTime{},
 		lastPTS:  -1,
 	}
 	request := child.Request{
@@ -91,15 +91,15 @@ func startH26x(ctx context.Context, r *receiver, codec format.Format) (*h26x, er
 	return h, nil
 }
 
-func (h *h26x) take(f *frame) {
+func (h *h26x) handleFrame(f *frame) {
 	r := h.receiver
 	unit, err := unpack(f.packets, h.h265)
 	switch {
-	case f.cut || f.lostBefore > 0: // nothing proves that the hole held none of this frame's parameter sets
+	case f.incomplete || f.lostBefore > 0: // nothing proves that the hole held none of this frame's parameter sets
 		err = errPacketLoss
 	case err != nil:
 	case unit.slices == 0:
-		h.keep(unit.data)
+		h.appendPrefix(unit.data)
 		return
 	case !unit.begins:
 		err = errPacketLoss
@@ -111,19 +111,19 @@ func (h *h26x) take(f *frame) {
 	}
 	h.lastPTS = f.pts
 	// The decoder's own counter may wrap at 16 frames, so it does not notice every frame that a relay has dropped.
-	if r.countMissing(f, 0) > 0 && r.cadence.depth == 0 {
+	if r.countMissing(f, 0) > 0 && r.intervals.depth == 0 {
 		h.hole = true
 	}
 	if err != nil {
 		h.hole = true
-		r.gap(f.stamp, err)
+		r.gap(f.frameTime, err)
 		return
 	}
 	if len(h.pending) == 0 {
-		h.waiting = time.Now()
+		h.lastProgress = time.Now()
 	}
 	h.id++
-	h.pending[h.id] = f.stamp
+	h.pending[h.id] = f.frameTime
 	h.backlog <- child.Message{
 		Kind: child.Packet,
 		ID:   h.id,
@@ -136,7 +136,7 @@ func (h *h26x) take(f *frame) {
 	h.prefix = nil
 }
 
-func (h *h26x) keep(nalus []byte) {
+func (h *h26x) appendPrefix(nalus []byte) {
 	if h.prefix = append(h.prefix, nalus...); len(h.prefix) > maxPrefix {
 		h.prefix = nalus
 	}
@@ -148,11 +148,11 @@ func (h *h26x) collect(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		h.answer(m)
+		h.handleMessage(m)
 	}
 }
 
-func (h *h26x) answer(m child.Message) {
+func (h *h26x) handleMessage(m child.Message) {
 	h.receiver.mu.Lock()
 	defer h.receiver.mu.Unlock()
 	at, ok := h.pending[m.ID]
@@ -160,7 +160,7 @@ func (h *h26x) answer(m child.Message) {
 		return
 	}
 	delete(h.pending, m.ID)
-	h.waiting = time.Now()
+	h.lastProgress = time.Now()
 	if m.Kind == child.Image {
 		h.receiver.deliver(at, m.Image())
 	} else {
@@ -169,7 +169,7 @@ func (h *h26x) answer(m child.Message) {
 }
 
 func (h *h26x) check(now time.Time) error {
-	if len(h.pending) > 0 && now.Sub(h.waiting) > h.receiver.config.timeout() {
+	if len(h.pending) > 0 && now.Sub(h.lastProgress) > h.receiver.config.responseTimeout() {
 		return errHungDecoder
 	}
 	return nil

@@ -45,9 +45,9 @@ type mjpeg struct {
 	noTables              time.Time   // since when frames lack them
 }
 
-func (m *mjpeg) take(f *frame) {
+func (m *mjpeg) handleFrame(f *frame) {
 	atLeast := 0
-	if f.lostBefore > 0 && !f.afterCut && beginsJPEG(f.packets[0].Payload) {
+	if f.lostBefore > 0 && !f.afterIncomplete && beginsJPEG(f.packets[0].Payload) {
 		atLeast = 1 // the packets belong to neither neighbour
 	}
 	m.receiver.countMissing(f, atLeast)
@@ -56,11 +56,14 @@ func (m *mjpeg) take(f *frame) {
 		m.noTables = f.due
 	}
 	if err != nil {
-		m.receiver.gap(f.stamp, err)
+		m.receiver.gap(f.frameTime, err)
 		return
 	}
 	m.noTables = time.Time{}
-	m.receiver.deliver(f.stamp, inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)})
+	m.receiver.deliver(
+		f.frameTime,
+		inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)},
+	)
 }
 
 // check ends a session that has lost the only packet with the tables: the next one gets them again.
@@ -84,11 +87,11 @@ func (m *mjpeg) rebuild(f *frame) ([]byte, error) {
 	var decoder rtpmjpeg.Decoder
 	var data []byte
 	for i, p := range f.packets {
-		plain, err := m.simplify(p.Payload) // even a cut frame may carry the tables
+		plain, err := m.normalize(p.Payload) // even a cut frame may carry the tables
 		switch {
 		case err != nil:
 			return nil, err
-		case f.cut || i > 0 && beginsJPEG(plain):
+		case f.incomplete || i > 0 && beginsJPEG(plain):
 			return nil, errPacketLoss
 		}
 		data, err = decoder.Decode(&rtp.Packet{Header: p.Header, Payload: plain})
@@ -113,7 +116,7 @@ func (m *mjpeg) rebuild(f *frame) ([]byte, error) {
 }
 
 // normalize returns a packet's payload without restart header, and with the tables that were sent earlier.
-func (m *mjpeg) simplify(p []byte) ([]byte, error) {
+func (m *mjpeg) normalize(p []byte) ([]byte, error) {
 	if len(p) < jpegHeader || p[jpegField] != 0 || p[jpegType]&^withRestart > 1 {
 		return nil, errNotJPEG
 	}

@@ -52,11 +52,11 @@ func digestParameters(header string) map[string]string {
 
 // loggedIn checks a request by RFC 7616, section 3.4, without the client's library.
 func (h *cameraQuirks) loggedIn(r *base.Request) bool {
-	asked := digestParameters(h.challenge)
+	requested := digestParameters(h.challenge)
 	got := digestParameters(strings.Join(r.Header["Authorization"], ""))
 	hash := func(words ...string) string {
 		data := []byte(strings.Join(words, ":"))
-		switch asked["algorithm"] {
+		switch requested["algorithm"] {
 		case "SHA-256":
 			return fmt.Sprintf("%x", sha256.Sum256(data))
 		case "SHA-512-256":
@@ -65,11 +65,11 @@ func (h *cameraQuirks) loggedIn(r *base.Request) bool {
 		return fmt.Sprintf("%x", md5.Sum(data))
 	}
 	words := []string{hash("viewer", "cam", "secret"), fmt.Sprint(h.nonce)}
-	if asked["qop"] != "" {
+	if requested["qop"] != "" {
 		words = append(words, fmt.Sprintf("%08x", h.used+1), got["cnonce"], "auth")
 	}
 	want := hash(append(words, hash(string(r.Method), r.URL.String()))...)
-	return got["response"] == want && got["opaque"] == asked["opaque"]
+	return got["response"] == want && got["opaque"] == requested["opaque"]
 }
 
 func (h *cameraQuirks) respond(r *base.Request, host string) base.Response {
@@ -174,17 +174,17 @@ func TestIntegrationVendorQuirksDoNotStopTheVideo(t *testing.T) {
 			if detail := s.LiveStats().Detail; detail != "" {
 				t.Fatal(detail)
 			}
-			until(t, s, nil)
+			readUntil(t, s, nil)
 		})
 	}
 }
 
 func FuzzDescription(f *testing.F) {
 	f.Add(sessionSDP+faultyAudioSDP+videoSDP, "10.0.0.20:554/live/")
-	asked := must(base.ParseURL("rtsp://viewer:secret@camera/live"))
+	requested := must(base.ParseURL("rtsp://viewer:secret@camera/live"))
 	f.Fuzz(func(t *testing.T, sdp, contentBase string) {
 		response := base.Response{Header: base.Header{"Content-Base": {contentBase}}, Body: []byte(sdp)}
-		repairDescription(&response, asked)
+		repairDescription(&response, requested)
 		if got := string(response.Body); got != sdp && !hasVideo(got) {
 			t.Errorf("%q became %q, which has no video", sdp, got)
 		}

@@ -27,17 +27,17 @@ var (
 		"if the camera's timestamps are wrong, set ignore_timestamps")
 )
 
-// payload turns the frames of one codec into images.
-type payload interface {
+// payloadDecoder turns the frames of one codec into images.
+type payloadDecoder interface {
 	// handleFrame leads to one call of receiver.deliver or receiver.gap for each frame, now or later. It never waits.
-	take(f *frame)
+	handleFrame(f *frame)
 	// check says whether the session must end.
 	check(now time.Time) error
 	// close is the only one that is called without receiver.mu.
 	close()
 }
 
-func newPayload(ctx context.Context, r *receiver, codec format.Format, sdp []byte) (payload, error) {
+func newPayload(ctx context.Context, r *receiver, codec format.Format, sdp []byte) (payloadDecoder, error) {
 	if _, ok := codec.(*format.MJPEG); !ok {
 		return startH26x(ctx, r, codec)
 	}
@@ -52,12 +52,12 @@ func newPayload(ctx context.Context, r *receiver, codec format.Format, sdp []byt
 type receiver struct {
 	config  Config
 	queue   *camera.Queue
-	payload payload
+	payload payloadDecoder
 
 	mu         sync.Mutex
 	assembler  assembler
 	clock      clock
-	cadence    frameIntervalEstimator
+	intervals  frameIntervalEstimator
 	ssrc       uint32
 	lastPacket time.Time
 	lastImage  time.Time
@@ -67,14 +67,14 @@ type receiver struct {
 
 func newReceiver(config Config, queue *camera.Queue) *receiver {
 	return &receiver{
-		config:  config,
-		queue:   queue,
-		cadence: frameIntervalEstimator{fps: config.FPS},
-		lastGap: errPacketLoss,
+		config:    config,
+		queue:     queue,
+		intervals: frameIntervalEstimator{fps: config.FPS},
+		lastGap:   errPacketLoss,
 	}
 }
 
-func (r *receiver) packet(p *rtp.Packet, now time.Time) {
+func (r *receiver) handlePacket(p *rtp.Packet, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.failed != nil {
@@ -93,7 +93,7 @@ func (r *receiver) packet(p *rtp.Packet, now time.Time) {
 			at.settled = true
 		}
 		for _, f := range r.assembler.add(p, at) {
-			r.payload.take(f)
+			r.payload.handleFrame(f)
 		}
 		return nil
 	})
@@ -101,7 +101,7 @@ func (r *receiver) packet(p *rtp.Packet, now time.Time) {
 
 // countMissing reports the frames before f of which nothing arrived, at least atLeast, and returns their number.
 func (r *receiver) countMissing(f *frame, atLeast int) int {
-	n := max(r.cadence.add(f.pts, f.lostBefore), atLeast)
+	n := max(r.intervals.add(f.pts, f.lostBefore), atLeast)
 	if !r.joining() {
 		r.queue.PutMissing(f.acquisition(), uint64(n), errFrameLoss)
 	}
@@ -112,11 +112,11 @@ func (r *receiver) countMissing(f *frame, atLeast int) int {
 // are no gaps. If no image comes at all, watch says why.
 func (r *receiver) joining() bool { return r.queue.LiveStats().Whole == 0 }
 
-func (s stamp) acquisition() camera.Acquisition {
+func (s frameTime) acquisition() camera.Acquisition {
 	return camera.Acquisition{Name: s.due.Format("15:04:05.000"), Due: s.due}
 }
 
-func (r *receiver) deliver(at stamp, im inspection.Image) {
+func (r *receiver) deliver(at frameTime, im inspection.Image) {
 	if !at.settled {
 		r.gap(at, errUnsettled)
 		return
@@ -129,7 +129,7 @@ func (r *receiver) deliver(at stamp, im inspection.Image) {
 }
 
 // gap reports a frame without an image. While joining it reports only permanent errors.
-func (r *receiver) gap(at stamp, why error) {
+func (r *receiver) gap(at frameTime, why error) {
 	r.lastGap = why
 	if !r.joining() || errors.Is(why, inspection.ErrImageTooLarge) || errors.Is(why, errSize) {
 		r.queue.PutIncomplete(at.acquisition(), why)
@@ -138,35 +138,35 @@ func (r *receiver) gap(at stamp, why error) {
 
 // watch returns when the session must end.
 func (r *receiver) watch(ctx context.Context) error {
-	began := time.Now()
+	startedAt := time.Now()
 	for tick := time.Tick(100 * time.Millisecond); ; {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-tick:
 		}
-		if err := r.check(began, time.Now()); err != nil {
+		if err := r.check(startedAt, time.Now()); err != nil {
 			return err
 		}
 	}
 }
 
-func (r *receiver) check(began, now time.Time) error {
+func (r *receiver) check(startedAt, now time.Time) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	timeout := r.config.Timeout
-	patience := r.config.timeout()
+	responseTimeout := r.config.responseTimeout()
 	switch {
 	case r.failed != nil:
 		return r.failed
-	case r.lastPacket.IsZero() && now.Sub(began) < patience:
+	case r.lastPacket.IsZero() && now.Sub(startedAt) < responseTimeout:
 	case now.Sub(r.lastPacket) > timeout: // gortsplib's own timeout is reset by RTCP packets too
 		return fmt.Errorf("no video for %v: check the camera, the cable and any firewall, or raise timeout", timeout)
-	case !r.config.IgnoreTimestamps && r.lastPacket.Sub(r.clock.punctual) > timeout:
+	case !r.config.IgnoreTimestamps && r.lastPacket.Sub(r.clock.lastOnTime) > timeout:
 		return errLag // a new connection has empty buffers
-	case min(now.Sub(began), now.Sub(r.lastImage)) > patience:
+	case min(now.Sub(startedAt), now.Sub(r.lastImage)) > responseTimeout:
 		// Reconnecting would only miss a rare key frame.
-		r.queue.Down(fmt.Errorf("no whole image for %v: %w (camera %s)", patience, r.lastGap, r.config.Name))
+		r.queue.Down(fmt.Errorf("no whole image for %v: %w (camera %s)", responseTimeout, r.lastGap, r.config.Name))
 	}
 	return r.payload.check(now)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/assay-vision/assay/internal/capture/video/videotest"
 )
 
-func TestIntegrationFramesOfWhichNothingArrivesAreCounted(t *testing.T) {
+func TestIntegrationMissingFramesAreCounted(t *testing.T) {
 	videotest.UseDecoder(t)
 	packets := rfc2435(cjpeg(t, 1, 160, 128), 255, true)
 	for name, c := range map[string]struct {
@@ -38,9 +38,9 @@ func TestIntegrationAFrameThatWaitedKeepsItsAge(t *testing.T) {
 	videotest.UseDecoder(t)
 	packets := rfc2435(cjpeg(t, 1, 16, 16), 255, true)
 	b := newReceiverFixture(t, Config{}, &format.MJPEG{}, "")
-	began := b.now
+	startedAt := b.now
 	for n := -50; n <= 0; n++ { // from the server's cache
-		b.now = began
+		b.now = startedAt
 		b.send(at(n, packets), nil)
 	}
 	b.want(0)
@@ -50,10 +50,10 @@ func TestIntegrationAFrameThatWaitedKeepsItsAge(t *testing.T) {
 		}
 		b.send(at(n, packets), nil)
 		images, _ := b.acquisitions()
-		if off := images[0].Due.Sub(began) - time.Duration(n)*period; off.Abs() > 10*time.Millisecond {
+		if off := images[0].Due.Sub(startedAt) - time.Duration(n)*period; off.Abs() > 10*time.Millisecond {
 			t.Fatalf("frame %d is dated %v off", n, off)
 		}
-		if err := b.check(began, b.now); errors.Is(err, errLag) != (n >= 60) {
+		if err := b.check(startedAt, b.now); errors.Is(err, errLag) != (n >= 60) {
 			t.Fatalf("frame %d: %v, want a new session after 3 s of lag", n, err)
 		}
 	}
@@ -76,15 +76,15 @@ func TestIntegrationACameraWithoutImagesIsAway(t *testing.T) {
 	videotest.UseDecoder(t)
 	packets := rfc2435(cjpeg(t, 1, 160, 128), 255, true)
 	b := newMJPEGFixture(t, Config{}, "")
-	began := b.now
+	startedAt := b.now
 	for n := range 400 {
 		b.send(at(n, packets), func(i int) bool { return i == 1 })
 	}
-	must(0, b.check(began, b.now))
+	must(0, b.check(startedAt, b.now))
 	if stats := b.queue.LiveStats(); stats.State != camera.Away || !strings.Contains(stats.Detail, "were lost") {
 		t.Errorf("after 16 s of damaged frames: %+v", stats)
 	}
-	if b.check(began, b.now.Add(4*time.Second)) == nil {
+	if b.check(startedAt, b.now.Add(4*time.Second)) == nil {
 		t.Error("4 s of silence do not end the session")
 	}
 }

@@ -57,12 +57,12 @@ func Open(config Config, log *slog.Logger) (*Source, error) {
 
 // session connects once and receives until something fails.
 func (s *Source) session(ctx context.Context) error {
-	target, trust, err := s.config.target() // each time, for a password may have changed
+	target, tlsConfig, err := s.config.target() // each time, for a password may have changed
 	if err != nil {
 		return err
 	}
 	login := &digestLogin{user: target.User}
-	client := s.newClient(target, trust, login)
+	client := s.newClient(target, tlsConfig, login)
 	if err := client.Start(); err != nil {
 		return err
 	}
@@ -89,7 +89,9 @@ func (s *Source) session(ctx context.Context) error {
 	if err := login.retryIfStale(setup); err != nil {
 		return s.explain(err)
 	}
-	client.OnPacketRTP(media, codec, func(p *rtp.Packet) { r.packet(p, time.Now()) })
+	client.OnPacketRTP(media, codec, func(p *rtp.Packet) {
+		r.handlePacket(p, time.Now())
+	})
 	if err := login.retryIfStale(func() (*base.Response, error) {
 		return client.Play(nil)
 	}); err != nil {
@@ -105,7 +107,7 @@ func (s *Source) session(ctx context.Context) error {
 	return group.Wait()
 }
 
-func (s *Source) newClient(target *base.URL, trust *tls.Config, login *digestLogin) *gortsplib.Client {
+func (s *Source) newClient(target *base.URL, tlsConfig *tls.Config, login *digestLogin) *gortsplib.Client {
 	protocol := gortsplib.ProtocolTCP
 	if s.config.Transport == "udp" {
 		protocol = gortsplib.ProtocolUDP
@@ -115,10 +117,10 @@ func (s *Source) newClient(target *base.URL, trust *tls.Config, login *digestLog
 		Scheme:                target.Scheme,
 		Host:                  target.Host,
 		Protocol:              &protocol,
-		TLSConfig:             trust,
+		TLSConfig:             tlsConfig,
 		UserAgent:             "assay",
-		ReadTimeout:           s.config.timeout(),
-		InitialUDPReadTimeout: s.config.timeout(),
+		ReadTimeout:           s.config.responseTimeout(),
+		InitialUDPReadTimeout: s.config.responseTimeout(),
 		DialContext:           (&net.Dialer{Timeout: s.config.Timeout}).DialContext,
 		ListenPacket:          listenUDP,
 		// The defaults log. Both events leave a hole in the sequence numbers, which the assembler finds in its place.

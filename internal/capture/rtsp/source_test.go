@@ -21,8 +21,8 @@ import (
 	"github.com/assay-vision/assay/internal/capture/video/videotest"
 )
 
-// until reads acquisitions up to the first with that error; nil stands for an image.
-func until(t *testing.T, s *Source, want error) camera.Acquisition {
+// readUntil reads acquisitions up to the first with that error; nil stands for an image.
+func readUntil(t *testing.T, s *Source, want error) camera.Acquisition {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
@@ -48,7 +48,7 @@ func write(t *testing.T, data []byte) string {
 	return path
 }
 
-func TestIntegrationTheSourceOutlivesCameraAndDecoder(t *testing.T) {
+func TestIntegrationSourceSurvivesCameraAndDecoderRestarts(t *testing.T) {
 	videotest.UseDecoder(t)
 	if testing.Short() {
 		t.Skip("runs in real time")
@@ -63,17 +63,17 @@ func TestIntegrationTheSourceOutlivesCameraAndDecoder(t *testing.T) {
 		Timeout:      testTimeout,
 	}, slog.New(slog.NewTextHandler(&log, nil))))
 	defer s.Close()
-	until(t, s, nil)
+	readUntil(t, s, nil)
 	videotest.Signal(t, os.Kill)
-	until(t, s, camera.ErrInterrupted)
-	until(t, s, nil)
+	readUntil(t, s, camera.ErrInterrupted)
+	readUntil(t, s, nil)
 
 	cam.stop()
-	until(t, s, camera.ErrInterrupted)
+	readUntil(t, s, camera.ErrInterrupted)
 	eventually(t, "a second attempt", func() bool { return strings.Contains(s.LiveStats().Detail, "refused") })
 	cam.clip = encode(t, 10, asMJPEG)
 	cam.start(t)
-	if acq := until(t, s, nil); acq.Frame.Image.Format != inspection.FormatJPEG || !acq.Live {
+	if acq := readUntil(t, s, nil); acq.Frame.Image.Format != inspection.FormatJPEG || !acq.Live {
 		t.Errorf("after a change to MJPEG: %+v", acq)
 	}
 	s.Close()
@@ -130,5 +130,5 @@ func TestIntegrationTLSTrustsOnlyTheGivenCA(t *testing.T) {
 	config.CAFile = write(t, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: issuer.Certificate().Raw}))
 	s := must(Open(config, nil))
 	defer s.Close()
-	until(t, s, nil)
+	readUntil(t, s, nil)
 }

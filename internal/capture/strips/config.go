@@ -105,7 +105,7 @@ func (c Config) Validate() error {
 }
 
 // countDelta returns the signed distance between two encoder values, modulo the counter's range.
-func (c Config) counts(from, to int64) int64 {
+func (c Config) countDelta(from, to int64) int64 {
 	unused := 64 - c.EncoderBits
 	return (to - from) << unused >> unused
 }

@@ -19,7 +19,7 @@ type encoderTracker struct {
 
 // line returns the number of the line at an encoder value. Jitter below a line does not move it from expected.
 func (o *encoderTracker) line(value, expected int64) int64 {
-	o.travelled += o.cfg.counts(o.value, value)
+	o.travelled += o.cfg.countDelta(o.value, value)
 	o.value = value
 	exact := float64(o.travelled) / o.cfg.CountsPerLine
 	if math.Abs(exact-float64(expected)) < 0.75 {
@@ -59,7 +59,7 @@ func (b *lineBuffer) put(line int64, pixels []byte, s *span) {
 	b.next = line + 1
 	if line >= b.head {
 		b.rows[line], b.head = row{bytes.Clone(pixels), s}, line+1
-	} else if kept := b.rows[line]; slices.Contains(b.open, kept.span) && !b.alike(kept.pixels, pixels) {
+	} else if kept := b.rows[line]; slices.Contains(b.open, kept.span) && !b.linesMatch(kept.pixels, pixels) {
 		kept.span.uncertain = true
 	}
 }
@@ -95,8 +95,8 @@ func (b *lineBuffer) rewind(first int64) {
 // compared with its successor, and two strips that both show a standing belt agree although neither is right.
 func (b *lineBuffer) confirm(first, lost int64) {
 	const maxOpen = 8 // so many overlapping strips in a row are no reversal but a wrong counts_per_line
-	endless := len(b.open) >= maxOpen
-	uncertain := endless || first > b.next+lost // the camera missed line triggers, at an unknown position
+	tooManyOpen := len(b.open) >= maxOpen
+	uncertain := tooManyOpen || first > b.next+lost // the camera missed line triggers, at an unknown position
 	for _, s := range b.open {
 		unchecked := lost > 0 && (first != b.next+lost || s.repeated > 0)
 		uncertain = uncertain || s.uncertain || unchecked
@@ -105,35 +105,35 @@ func (b *lineBuffer) confirm(first, lost int64) {
 	for _, s := range b.open {
 		s.uncertain = uncertain
 	}
-	if first >= b.head || endless {
+	if first >= b.head || tooManyOpen {
 		b.open = nil
 	}
 }
 
 // finalBefore returns the first line that may still change.
-func (b *lineBuffer) settled() int64 {
+func (b *lineBuffer) finalBefore() int64 {
 	if len(b.open) > 0 {
 		return b.open[0].from
 	}
 	return b.head
 }
 
-func (b *lineBuffer) forget(before int64) {
+func (b *lineBuffer) discardBefore(before int64) {
 	for ; b.tail < before; b.tail++ {
 		delete(b.rows, b.tail)
 	}
 }
 
-func (b *lineBuffer) alike(x, y []byte) bool {
+func (b *lineBuffer) linesMatch(x, y []byte) bool {
 	return slices.EqualFunc(x, y, func(p, q byte) bool {
 		return int(max(p, q)-min(p, q)) <= b.tolerance
 	})
 }
 
 // isUniform reports whether the lines [from, to) all look the same.
-func (b *lineBuffer) plain(from, to int64) bool {
+func (b *lineBuffer) isUniform(from, to int64) bool {
 	for line := from + 1; line < to; line++ {
-		if !b.alike(b.rows[from].pixels, b.rows[line].pixels) {
+		if !b.linesMatch(b.rows[from].pixels, b.rows[line].pixels) {
 			return false
 		}
 	}
@@ -142,22 +142,22 @@ func (b *lineBuffer) plain(from, to int64) bool {
 
 // missing names the part's lines that were not scanned, or returns "".
 func (b *lineBuffer) missing(p *part) string {
-	return b.name(p, func(r row) bool { return r.pixels == nil })
+	return b.formatRanges(p, func(r row) bool { return r.pixels == nil })
 }
 
 // uncertain names the part's lines that may be misplaced, or returns "".
 func (b *lineBuffer) uncertain(p *part) string {
 	// Uniform repeated lines match wherever the belt turned. The end of the part may then lie behind its image.
 	last := b.rows[p.to-1].span
-	displaced := last != nil && last.repeated > 0 && b.plain(last.to-last.repeated, last.to) &&
-		!b.plain(p.to-1, min(p.to+last.repeated, last.to))
-	return b.name(p, func(r row) bool {
+	displaced := last != nil && last.repeated > 0 && b.isUniform(last.to-last.repeated, last.to) &&
+		!b.isUniform(p.to-1, min(p.to+last.repeated, last.to))
+	return b.formatRanges(p, func(r row) bool {
 		return r.span != nil && (r.span.uncertain || displaced && r.span == last || slices.Contains(b.open, r.span))
 	})
 }
 
 // formatRanges lists the ranges of lines that match, counted from the part's first line.
-func (b *lineBuffer) name(p *part, match func(row) bool) string {
+func (b *lineBuffer) formatRanges(p *part, match func(row) bool) string {
 	var ranges []string
 	for line := p.from; line < p.to; line++ {
 		first := line

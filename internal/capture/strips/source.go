@@ -34,10 +34,10 @@ type Source struct {
 	cfg    Config
 	log    *slog.Logger
 
-	odometer encoderTracker
+	tracker  encoderTracker
 	anchor   int64       // the encoder value of line 0
-	belt     *lineBuffer // nil before the first strip
-	finder   *partDetector
+	buffer   *lineBuffer // nil before the first strip
+	detector *partDetector
 	geometry geometry
 	height   int64              // of the last strip
 	last     camera.Acquisition // the last strip without its image: parts take their labels and time from it
@@ -123,8 +123,8 @@ func (s *Source) Close() error {
 }
 
 func (s *Source) finish(err error) {
-	if s.belt != nil && errors.Is(err, io.EOF) { // no position will follow the last strip of a recording
-		s.belt.confirm(s.belt.next, 0)
+	if s.buffer != nil && errors.Is(err, io.EOF) { // no position will follow the last strip of a recording
+		s.buffer.confirm(s.buffer.next, 0)
 	}
 	s.flush(errEnded)
 	s.end = err
@@ -136,12 +136,12 @@ func (s *Source) recordLoss(strip camera.Acquisition, err error) {
 	s.last = strip
 	s.cause = err
 	s.lost++
-	every := int64(16)
+	interval := int64(16)
 	if s.height > 0 {
-		every = max(every, int64(s.cfg.Length)/s.height)
+		interval = max(interval, int64(s.cfg.Length)/s.height)
 	}
-	if s.lost%every == 0 {
-		s.gap(s.newAcquisition(), fmt.Errorf("%d strips in a row are lost: %w", every, err))
+	if s.lost%interval == 0 {
+		s.gap(s.newAcquisition(), fmt.Errorf("%d strips in a row are lost: %w", interval, err))
 	}
 }
 
@@ -179,19 +179,19 @@ func (s *Source) add(strip camera.Acquisition) error {
 	s.last = strip
 	s.height = int64(im.Height)
 	now := geometry{im.PixelFormat, im.Width, chunks.Connection, len(chunks.Positions) == im.Height}
-	if s.belt != nil && now != s.geometry {
+	if s.buffer != nil && now != s.geometry {
 		s.restart(errReconnected)
 	}
 	s.geometry = now
 	if now.perLine {
 		for y, position := range chunks.Positions {
 			line, _ := s.locate(position)
-			s.belt.put(line, pixelsOf(im, y), nil)
+			s.buffer.put(line, pixelsOf(im, y), nil)
 			s.sample(line, y, chunks.Inputs)
 		}
 	} else {
 		line, lost := s.locate(*strip.Frame.Encoder)
-		s.belt.putStrip(line, im, lost)
+		s.buffer.putStrip(line, im, lost)
 		s.sample(line, 0, chunks.Inputs[:min(len(chunks.Inputs), 1)])
 	}
 	s.collect()
@@ -202,20 +202,20 @@ func (s *Source) add(strip camera.Acquisition) error {
 func (s *Source) locate(encoder int64) (line, lost int64) {
 	lost = s.lost * s.height
 	s.lost = 0
-	if s.belt != nil {
-		line = s.odometer.line(encoder, s.belt.next+lost)
-		leeway := int64(s.cfg.MaxReverse) + s.height
+	if s.buffer != nil {
+		line = s.tracker.line(encoder, s.buffer.next+lost)
+		margin := int64(s.cfg.MaxReverse) + s.height
 		// Behind a loss of half the counter's range, any position is possible.
 		ambiguous := float64(lost+s.height)*math.Abs(s.cfg.CountsPerLine) >= math.Ldexp(1, s.cfg.EncoderBits-1)
-		if ambiguous || line < s.belt.head-leeway || line > s.belt.head+lost+leeway {
+		if ambiguous || line < s.buffer.head-margin || line > s.buffer.head+lost+margin {
 			s.restart(errJump)
 			lost = 0
 		}
 	}
-	if s.belt == nil {
-		s.odometer = encoderTracker{cfg: s.cfg, value: encoder}
-		s.belt = &lineBuffer{tolerance: s.cfg.Tolerance, rows: map[int64]row{}}
-		s.finder = newPartDetector(s.cfg, encoder, lost)
+	if s.buffer == nil {
+		s.tracker = encoderTracker{cfg: s.cfg, value: encoder}
+		s.buffer = &lineBuffer{tolerance: s.cfg.Tolerance, rows: map[int64]row{}}
+		s.detector = newPartDetector(s.cfg, encoder, lost)
 		s.anchor = encoder
 		s.causeEnd = math.MinInt64
 		line = 0
@@ -230,24 +230,24 @@ func (s *Source) sample(line int64, y int, inputs []int64) {
 	switch {
 	case s.cfg.Input == nil:
 	case int64(len(inputs)) == s.height:
-		s.finder.sample(line, inputs[y], 1)
+		s.detector.sample(line, inputs[y], 1)
 	case y == 0:
-		s.finder.sample(line, inputs[0], s.height)
+		s.detector.sample(line, inputs[0], s.height)
 	}
 }
 
 // collect emits the finished parts and frees the lines that no part can need.
 func (s *Source) collect() {
-	s.finder.advance(s.belt.head)
-	settled := s.belt.settled()
-	for p := s.finder.take(settled); p != nil; p = s.finder.take(settled) {
+	s.detector.advance(s.buffer.head)
+	settled := s.buffer.finalBefore()
+	for p := s.detector.popComplete(settled); p != nil; p = s.detector.popComplete(settled) {
 		s.emit(p, errOverrun)
 	}
 	needed := settled - s.height + int64(min(s.cfg.Offset, 0))
-	for _, p := range s.finder.pending {
+	for _, p := range s.detector.pending {
 		needed = min(needed, p.from)
 	}
-	s.belt.forget(needed)
+	s.buffer.discardBefore(needed)
 }
 
 // restart discards all positions, so that lines from before and after are never joined.
@@ -258,13 +258,13 @@ func (s *Source) restart(why error) {
 }
 
 func (s *Source) flush(why error) {
-	if s.belt == nil {
+	if s.buffer == nil {
 		return
 	}
-	s.finder.advance(max(s.belt.head, s.belt.next+s.lost*s.height))
-	for _, p := range s.finder.pending {
+	s.detector.advance(max(s.buffer.head, s.buffer.next+s.lost*s.height))
+	for _, p := range s.detector.pending {
 		s.emit(p, why)
 	}
-	s.belt = nil
-	s.finder = nil
+	s.buffer = nil
+	s.detector = nil
 }

@@ -111,7 +111,7 @@ func TestMovementThatPositionsCannotExplain(t *testing.T) {
 	l.expect(t, l.drive(0, 243, 240, 384).record(), "0 - 2", "no certain position")
 }
 
-func TestPositionsAreGivenUpAfterAResetOrReconnect(t *testing.T) {
+func TestPositionsAreDiscardedAfterResetOrReconnect(t *testing.T) {
 	l := noiseLine(scenario{}, 1, 3)
 	l.cfg.MaxReverse = 50
 	l.expect(t, l.drive(0, 192, 0, 144).record(), "0 - - 0", "encoder jumped")
@@ -181,7 +181,7 @@ func TestLargePartBecomesOverlappingViews(t *testing.T) {
 	}
 }
 
-func TestWhatCannotWorkIsRefused(t *testing.T) {
+func TestInvalidConfigAndStripsAreRejected(t *testing.T) {
 	l := noiseLine(scenario{}, 1, 2)
 	acqs := l.record()
 	(*acqs)[0].Frame.Encoder = nil

@@ -37,13 +37,13 @@ func (s *Source) fault(p *part, why error) error {
 	if p.fault != nil {
 		return p.fault
 	}
-	if lines := s.belt.missing(p); lines != "" {
+	if lines := s.buffer.missing(p); lines != "" {
 		if s.causeEnd > p.from {
 			why = s.cause
 		}
 		return fmt.Errorf("lines %s of %d are missing: %w", lines, p.to-p.from, why)
 	}
-	if lines := s.belt.uncertain(p); lines != "" {
+	if lines := s.buffer.uncertain(p); lines != "" {
 		return fmt.Errorf("lines %s of %d have no certain position, the belt turned or slipped within a strip: "+
 			"check counts_per_line, and set the camera's EncoderOutputMode to PositionUp", lines, p.to-p.from)
 	}
@@ -60,7 +60,7 @@ func (s *Source) emit(p *part, why error) {
 	}
 	length := p.to - p.from
 	overlap := int64(s.cfg.Overlap)
-	limit := int64(s.cfg.MaxBytes / len(s.belt.rows[p.from].pixels))
+	limit := int64(s.cfg.MaxBytes / len(s.buffer.rows[p.from].pixels))
 	if length <= limit {
 		acq.Frame.Image = s.image(p.from, length)
 		s.ready = append(s.ready, result{acq: acq})
@@ -88,10 +88,10 @@ func (s *Source) emit(p *part, why error) {
 func ceilDiv(a, b int64) int64 { return (a + b - 1) / b }
 
 func (s *Source) image(from, height int64) inspection.Image {
-	stride := len(s.belt.rows[from].pixels)
+	stride := len(s.buffer.rows[from].pixels)
 	pixels := make([]byte, 0, stride*int(height))
 	for y := range height {
-		pixels = append(pixels, s.belt.rows[from+y].pixels...)
+		pixels = append(pixels, s.buffer.rows[from+y].pixels...)
 	}
 	return inspection.Image{
 		Format:      inspection.FormatRaw,

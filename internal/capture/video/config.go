@@ -60,7 +60,7 @@ func (c Config) Validate() error {
 	if strings.Contains(c.Path, "://") { // not quoted: it may hold a password
 		return fmt.Errorf("%w: path is a URL: name a file; an IP camera is read with --rtsp", inspection.ErrInvalid)
 	}
-	if err := inspection.ValidName("serial", c.name(999_999)); err != nil && !c.NoSerial {
+	if err := inspection.ValidName("serial", c.frameName(999_999)); err != nil && !c.NoSerial {
 		return fmt.Errorf("%w from the file's name: rename the file, or set no_serial (--no-serial)", err)
 	}
 	return c.Colour.Validate()
@@ -80,6 +80,6 @@ func checkPath(path string) error {
 }
 
 // frameName returns the name of frame n, counted from 1.
-func (c Config) name(n int) string {
+func (c Config) frameName(n int) string {
 	return fmt.Sprintf("%s-%06d", files.FileStem(c.Path), n)
 }

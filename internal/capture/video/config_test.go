@@ -11,7 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-func TestOpenSaysWhatIsWrong(t *testing.T) {
+func TestOpenReportsInvalidConfig(t *testing.T) {
 	dir := t.TempDir()
 	broken := filepath.Join(dir, "x\u2028x.avi")
 	if err := os.WriteFile(broken, nil, 0o644); err != nil {

@@ -21,8 +21,8 @@ import (
 	"github.com/assay-vision/assay/internal/capture/video/videotest"
 )
 
-// element writes one of EBML: an id, the size of what is inside in 8 bytes, and that.
-func element(id uint32, inside ...[]byte) []byte {
+// ebmlElement writes one of EBML: an id, the size of what is inside in 8 bytes, and that.
+func ebmlElement(id uint32, inside ...[]byte) []byte {
 	out := bytes.TrimLeft(binary.BigEndian.AppendUint32(nil, id), "\x00")
 	body := bytes.Join(inside, nil)
 	out = binary.BigEndian.AppendUint64(out, 1<<56|uint64(len(body)))
@@ -31,9 +31,9 @@ func element(id uint32, inside ...[]byte) []byte {
 
 func number(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
-// triggered writes a Matroska file as a recorder of a triggered camera does: each frame with its own time, and no
-// number of frames. It returns its bytes and where each frame ends.
-func triggered(t *testing.T, times []time.Duration) (file []byte, ends []int) {
+// writeTriggeredMatroska writes a Matroska file as a recorder of a triggered camera does: each frame with its own time,
+// and no number of frames. It returns its bytes and where each frame ends.
+func writeTriggeredMatroska(t *testing.T, times []time.Duration) (file []byte, ends []int) {
 	t.Helper()
 	pixels := image.NewRGBA(image.Rect(0, 0, videotest.Width, videotest.Height))
 	draw.Draw(pixels, pixels.Rect, image.NewUniform(color.Gray{Y: 99}), image.Point{}, draw.Src)
@@ -42,30 +42,34 @@ func triggered(t *testing.T, times []time.Duration) (file []byte, ends []int) {
 		t.Fatal(err)
 	}
 	length := float64((times[len(times)-1] + 40*time.Millisecond) / time.Millisecond)
-	head := element(
+	head := ebmlElement(
 		0x1A45DFA3,
-		element(0x4282, []byte("matroska")),
-		element(0x4287, number(4)),
-		element(0x4285, number(2)),
+		ebmlElement(0x4282, []byte("matroska")),
+		ebmlElement(0x4287, number(4)),
+		ebmlElement(0x4285, number(2)),
 	)
 	segment := bytes.Join([][]byte{
-		element(
+		ebmlElement(
 			0x1549A966,
-			element(0x2AD7B1, number(1e6)),
-			element(0x4489, number(math.Float64bits(length))),
-			element(0x4D80, []byte("t")),
-			element(0x5741, []byte("t")),
+			ebmlElement(0x2AD7B1, number(1e6)),
+			ebmlElement(0x4489, number(math.Float64bits(length))),
+			ebmlElement(0x4D80, []byte("t")),
+			ebmlElement(0x5741, []byte("t")),
 		),
-		element(
+		ebmlElement(
 			0x1654AE6B,
-			element(
+			ebmlElement(
 				0xAE,
-				element(0xD7, number(1)),
-				element(0x73C5, number(1)),
-				element(0x83, number(1)),
-				element(0x86, []byte("V_MJPEG")),
-				element(0x23E383, number(40e6)), // the rate that the recorder was set to
-				element(0xE0, element(0xB0, number(videotest.Width)), element(0xBA, number(videotest.Height))),
+				ebmlElement(0xD7, number(1)),
+				ebmlElement(0x73C5, number(1)),
+				ebmlElement(0x83, number(1)),
+				ebmlElement(0x86, []byte("V_MJPEG")),
+				ebmlElement(0x23E383, number(40e6)), // the rate that the recorder was set to
+				ebmlElement(
+					0xE0,
+					ebmlElement(0xB0, number(videotest.Width)),
+					ebmlElement(0xBA, number(videotest.Height)),
+				),
 			),
 		),
 	}, nil)
@@ -73,10 +77,14 @@ func triggered(t *testing.T, times []time.Duration) (file []byte, ends []int) {
 		block := append([]byte{0x81, 0, 0, 0x80}, frame.Bytes()...)
 		segment = append(
 			segment,
-			element(0x1F43B675, element(0xE7, number(uint64(at/time.Millisecond))), element(0xA3, block))...)
+			ebmlElement(
+				0x1F43B675,
+				ebmlElement(0xE7, number(uint64(at/time.Millisecond))),
+				ebmlElement(0xA3, block),
+			)...)
 		ends = append(ends, len(head)+12+len(segment))
 	}
-	return append(head, element(0x18538067, segment)...), ends
+	return append(head, ebmlElement(0x18538067, segment)...), ends
 }
 
 // Only a file that lacks something has a gap in the record, however unevenly its camera was triggered.
@@ -96,7 +104,7 @@ func TestIntegrationAVideoOfATriggeredCameraIsWhole(t *testing.T) {
 		for i := range total {
 			times = append(times, time.Duration(at(i))*40*time.Millisecond)
 		}
-		file, ends := triggered(t, times)
+		file, ends := writeTriggeredMatroska(t, times)
 		for _, frames := range []int{total, left} {
 			path := filepath.Join(t.TempDir(), "file.mkv")
 			if err := os.WriteFile(path, file[:ends[frames-1]], 0o644); err != nil {

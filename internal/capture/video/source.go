@@ -83,7 +83,7 @@ func (s *Source) Next(ctx context.Context) (camera.Acquisition, error) {
 		return camera.Acquisition{}, io.EOF
 	}
 	s.read++
-	acq := camera.Acquisition{Name: s.config.name(s.read)}
+	acq := camera.Acquisition{Name: s.config.frameName(s.read)}
 	if !s.config.NoSerial && !s.ended {
 		acq.Frame.Serial = acq.Name
 	}

@@ -141,7 +141,7 @@ func TestIntegrationColoursFollowTheMatrixAndRange(t *testing.T) {
 	}
 }
 
-func TestIntegrationARotatedVideoStandsAsInAPlayer(t *testing.T) {
+func TestIntegrationVideoRotationIsApplied(t *testing.T) {
 	videotest.UseDecoder(t)
 	path := filepath.Join(t.TempDir(), "phone.mp4")
 	plain := videotest.Encode(t, "plain.mp4", 1, "-c:v libx264rgb -qp 0")

@@ -42,13 +42,13 @@ func wantAway(t *testing.T, config UVCConfig, text string) {
 	}
 }
 
-func TestIntegrationUVCSaysWhyItCannotOpen(t *testing.T) {
+func TestIntegrationUVCReportsOpenErrors(t *testing.T) {
 	videotest.UseDecoder(t)
 	wantAway(t, UVCConfig{Device: "/dev/video-none"}, "plug it in")
 	wantAway(t, UVCConfig{Device: os.DevNull}, "not a V4L2 capture device")
 }
 
-func TestIntegrationUVCReportsEveryFrameAndComesBack(t *testing.T) {
+func TestIntegrationUVCReportsEveryFrameAndReconnects(t *testing.T) {
 	videotest.UseDecoder(t)
 	if testing.Short() {
 		t.Skip("compiles a fake driver")

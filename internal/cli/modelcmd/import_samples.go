@@ -73,7 +73,7 @@ func sampleImages(dir string) (eval.Set, error) {
 		return set, nil
 	}
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() && formats.HasName(name) && !strings.HasPrefix(entry.Name(), ".") {
+		if err == nil && !entry.IsDir() && formats.HasImageExtension(name) && !strings.HasPrefix(entry.Name(), ".") {
 			set.Images = append(set.Images, eval.Image{File: name})
 		}
 		return err

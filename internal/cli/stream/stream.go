@@ -137,7 +137,7 @@ func runSource(ctx context.Context, a *cli.App, s *camera.Stream, src cli.Overri
 	_ = bar.Finish()
 	interrupted := errors.Is(err, context.Canceled)
 	err = errors.Join(err, cli.CloseStream(ctx, s, 10*time.Second))
-	if s.Stats().Forgotten == 0 {
+	if s.Stats().DiscardedReports == 0 {
 		sum.MarkGapsRecorded()
 	}
 	sum.Finish()
@@ -168,8 +168,12 @@ func startStallNotices(s *camera.Stream) (stop func()) {
 			case <-tick.C:
 			}
 			now := s.Stats()
-			if now.Kept > 0 && now.Answers == before.Answers {
-				fmt.Fprintf(os.Stderr, "assay: waiting for the answers to %d frames; --verbose says more\n", now.Kept)
+			if now.Buffered > 0 && now.Answers == before.Answers {
+				fmt.Fprintf(
+					os.Stderr,
+					"assay: waiting for the answers to %d frames; --verbose says more\n",
+					now.Buffered,
+				)
 			}
 			before = now
 		}

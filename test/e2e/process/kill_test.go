@@ -105,7 +105,7 @@ func killInFlight(n *testutil.Node, stream *camera.Stream, answered *atomic.Int6
 	n.T.Helper()
 	testutil.WaitFor(n.T, fmt.Sprintf("%d frames are settled", at), func() bool { return answered.Load() >= at })
 	<-time.After(later) // a random offset, so that the kill is not aligned with an answer
-	if stream.Stats().Kept == 0 {
+	if stream.Stats().Buffered == 0 {
 		n.T.Fatal("no frame is in flight: the kill would prove nothing")
 	}
 	n.Kill()

@@ -89,18 +89,18 @@ func (m Message) Image() inspection.Image {
 // Err returns Text as an error that wraps inspection.ErrImage or ErrImageTooLarge.
 func (m Message) Err() error {
 	if m.TooLarge {
-		return reported{m.Text, inspection.ErrImageTooLarge}
+		return childError{m.Text, inspection.ErrImageTooLarge}
 	}
-	return reported{m.Text, inspection.ErrImage}
+	return childError{m.Text, inspection.ErrImage}
 }
 
-type reported struct {
+type childError struct {
 	text string
 	kind error
 }
 
-func (r reported) Error() string { return r.text }
-func (r reported) Unwrap() error { return r.kind }
+func (r childError) Error() string { return r.text }
+func (r childError) Unwrap() error { return r.kind }
 
 const maxHeader = 64 << 10
 

@@ -32,7 +32,7 @@ type Process struct {
 
 	cmd      *exec.Cmd
 	in       io.WriteCloser
-	stderr   head
+	stderr   prefixWriter
 	messages chan Message // closed when the child has ended
 	err      error        // why it ended; set before messages is closed
 	closing  sync.Once
@@ -40,19 +40,19 @@ type Process struct {
 
 // find looks at PathVariable, else beside the running program, else on PATH.
 func find() (string, error) {
-	places := []string{"assay-video"}
+	candidates := []string{"assay-video"}
 	if path := os.Getenv(PathVariable); path != "" {
-		places = []string{path}
+		candidates = []string{path}
 	} else if self, err := os.Executable(); err == nil {
-		places = slices.Insert(places, 0, filepath.Join(filepath.Dir(self), "assay-video"))
+		candidates = slices.Insert(candidates, 0, filepath.Join(filepath.Dir(self), "assay-video"))
 	}
-	for _, place := range places {
-		if path, err := exec.LookPath(place); err == nil {
+	for _, candidate := range candidates {
+		if path, err := exec.LookPath(candidate); err == nil {
 			return path, nil
 		}
 	}
 	return "", fmt.Errorf("%w: there is no program %s: install the package assay-video, "+
-		"copy bin/assay-video (Linux only, from `make build`) there, or set %s", inspection.ErrUnavailable, places[0], PathVariable)
+		"copy bin/assay-video (Linux only, from `make build`) there, or set %s", inspection.ErrUnavailable, candidates[0], PathVariable)
 }
 
 // Start starts the child and waits until it is ready; ctx covers only that. The error wraps inspection.ErrUnavailable
@@ -144,9 +144,9 @@ func (p *Process) Close() {
 }
 
 // prefixWriter keeps the beginning of what is written: the first line of a crash names its cause.
-type head []byte
+type prefixWriter []byte
 
-func (h *head) Write(b []byte) (int, error) {
+func (h *prefixWriter) Write(b []byte) (int, error) {
 	*h = append(*h, b[:min(len(b), 512-len(*h))]...)
 	return len(b), nil
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // sourceConfig is the configuration of one kind of source.
-type kind interface {
+type sourceConfig interface {
 	// prepare resolves paths and validates, without touching the device.
 	prepare(cfg *Config) error
 	traits() traits
@@ -41,25 +41,25 @@ type input struct {
 }
 
 // kind returns the first source that is set and its key, or nil.
-func (s Sources) kind() (string, kind) {
-	if keys, kinds := s.chosen(); len(kinds) > 0 {
+func (s Sources) kind() (string, sourceConfig) {
+	if keys, kinds := s.configured(); len(kinds) > 0 {
 		return keys[0], kinds[0]
 	}
 	return "", nil
 }
 
-func (s Sources) chosen() (keys []string, kinds []kind) {
+func (s Sources) configured() (keys []string, kinds []sourceConfig) {
 	for field, value := range reflect.ValueOf(s).Fields() {
 		if !value.IsNil() {
 			keys = append(keys, field.Tag.Get("yaml"))
-			kinds = append(kinds, value.Interface().(kind))
+			kinds = append(kinds, value.Interface().(sourceConfig))
 		}
 	}
 	return keys, kinds
 }
 
 func (s Sources) prepare(cfg *Config) error {
-	_, kinds := s.chosen()
+	_, kinds := s.configured()
 	if len(kinds) != 1 {
 		return fmt.Errorf("the camera has %d sources: give exactly one of %s", len(kinds), listKeys(reflect.TypeOf(s)))
 	}
@@ -67,7 +67,7 @@ func (s Sources) prepare(cfg *Config) error {
 }
 
 // openLabelled opens k with the camera's labels.
-func (c Camera) openLabelled(k kind, log *slog.Logger) (*input, error) {
+func (c Camera) openLabelled(k sourceConfig, log *slog.Logger) (*input, error) {
 	in, err := k.open(c, log)
 	if err != nil {
 		return nil, err

@@ -25,8 +25,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// station is an agent, its folder, and a node that passes and records every frame.
-type station struct {
+// agentFixture is an agent, its folder, and a node that passes and records every frame.
+type agentFixture struct {
 	assayv1.UnimplementedInspectionServiceServer
 	*Agent
 	t         *testing.T
@@ -38,12 +38,12 @@ type station struct {
 	records map[string]int // frames and gaps by recipe
 }
 
-func newStation(t *testing.T) *station {
+func newAgentFixture(t *testing.T) *agentFixture {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &station{t: t, dir: t.TempDir(), addr: listener.Addr().String(), records: map[string]int{}}
+	s := &agentFixture{t: t, dir: t.TempDir(), addr: listener.Addr().String(), records: map[string]int{}}
 	server := grpc.NewServer()
 	assayv1.RegisterInspectionServiceServer(server, s)
 	go server.Serve(listener)
@@ -51,7 +51,7 @@ func newStation(t *testing.T) *station {
 	return s
 }
 
-func (s *station) Inspect(stream assayv1.InspectionService_InspectServer) error {
+func (s *agentFixture) Inspect(stream assayv1.InspectionService_InspectServer) error {
 	for !s.nodeAway.Load() {
 		request, err := stream.Recv()
 		if err != nil {
@@ -62,7 +62,7 @@ func (s *station) Inspect(stream assayv1.InspectionService_InspectServer) error 
 	return status.Error(codes.Unavailable, "away")
 }
 
-func (s *station) answer(request *assayv1.InspectRequest) *assayv1.InspectResponse {
+func (s *agentFixture) answer(request *assayv1.InspectRequest) *assayv1.InspectResponse {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	recorded := &assayv1.Recorded{}
@@ -89,13 +89,13 @@ func (s *station) answer(request *assayv1.InspectRequest) *assayv1.InspectRespon
 	return response
 }
 
-func (s *station) recorded(recipe string) int {
+func (s *agentFixture) recorded(recipe string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.records[recipe]
 }
 
-func (s *station) write(name string, data []byte) string {
+func (s *agentFixture) write(name string, data []byte) string {
 	file := filepath.Join(s.dir, name)
 	os.MkdirAll(filepath.Dir(file), 0o755)
 	os.WriteFile(filepath.Join(s.dir, "part"), data, 0o644)
@@ -105,17 +105,17 @@ func (s *station) write(name string, data []byte) string {
 	return file
 }
 
-func (s *station) writeImage(name string) {
+func (s *agentFixture) writeImage(name string) {
 	var data bytes.Buffer
 	png.Encode(&data, image.NewGray(image.Rect(0, 0, 8, 8)))
 	s.write(name, data.Bytes())
 }
 
-func (s *station) configure(cameras string) string {
+func (s *agentFixture) configure(cameras string) string {
 	return s.write("cameras.yaml", []byte("nodes: ['"+s.addr+"']\nline: l\nstation: s\ncameras: {"+cameras+"}"))
 }
 
-func (s *station) load(cameras string) *Config {
+func (s *agentFixture) load(cameras string) *Config {
 	cfg, err := Load(s.configure(cameras))
 	if err != nil {
 		s.t.Fatal(err)
@@ -123,7 +123,7 @@ func (s *station) load(cameras string) *Config {
 	return cfg
 }
 
-func (s *station) start(cameras string) {
+func (s *agentFixture) start(cameras string) {
 	s.Agent = New(s.load(cameras), Client{}, slog.New(slog.NewTextHandler(s.t.Output(), nil)))
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error)
@@ -135,14 +135,14 @@ func (s *station) start(cameras string) {
 	s.t.Cleanup(func() { s.stop() })
 }
 
-func (s *station) camera(name string) CameraStatus {
-	if r, err := s.runner(name); err == nil {
+func (s *agentFixture) camera(name string) CameraStatus {
+	if r, err := s.findRunner(name); err == nil {
 		return r.status()
 	}
 	return CameraStatus{}
 }
 
-func (s *station) await(what string, done func() bool) {
+func (s *agentFixture) await(what string, done func() bool) {
 	s.t.Helper()
 	for deadline := time.Now().Add(2 * time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {

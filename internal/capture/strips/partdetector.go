@@ -23,24 +23,24 @@ type partDetector struct {
 	origin float64 // with Pitch: the first line of part 0
 	index  float64 // with Pitch: the number of the next part
 
-	sampled  int64 // with Input: the line of the last sample
-	high     bool  // its level
-	edge     int64 // the line at which the last part was first seen
-	armed    int64 // the line at which its holdoff ends
-	rose     *part // that part, while the input has been seen high since its edge
-	shortest int64 // the shortest pulse so far, in lines; 0: none yet
+	sampled    int64 // with Input: the line of the last sample
+	high       bool  // its level
+	edge       int64 // the line at which the last part was first seen
+	holdoffEnd int64 // the line at which its holdoff ends
+	current    *part // that part, while the input has been seen high since its edge
+	shortest   int64 // the shortest pulse so far, in lines; 0: none yet
 }
 
 // newPartDetector starts at line 0, whose encoder value is given. The unseen lines before it passed the camera too.
 func newPartDetector(cfg Config, encoder, unseen int64) *partDetector {
 	f := &partDetector{
-		cfg:     cfg,
-		sampled: -unseen - 1,
-		edge:    math.MinInt32,
-		armed:   math.MinInt32,
+		cfg:        cfg,
+		sampled:    -unseen - 1,
+		edge:       math.MinInt32,
+		holdoffEnd: math.MinInt32,
 	}
 	if cfg.Input == nil {
-		f.origin = float64(cfg.counts(encoder, cfg.Origin)) / cfg.CountsPerLine
+		f.origin = float64(cfg.countDelta(encoder, cfg.Origin)) / cfg.CountsPerLine
 		f.index = math.Ceil((float64(1-unseen-int64(cfg.Length)) - f.origin) / cfg.Pitch)
 	}
 	return f
@@ -58,26 +58,26 @@ func (f *partDetector) advance(head int64) {
 }
 
 // sample takes the input levels at a line. Samples are interval lines apart unless strips were lost.
-func (f *partDetector) sample(line, inputs, every int64) {
+func (f *partDetector) sample(line, inputs, interval int64) {
 	if line <= f.sampled {
 		return
 	}
 	high := inputs>>*f.cfg.Input&1 != 0
 	reach := int64(f.cfg.Length + min(f.cfg.Offset, 0))
 	switch {
-	case line-f.sampled > every || f.sampled < 0:
-		f.bridge(line, high)
-	case high && !f.high && line >= f.armed:
-		f.rose = f.begin(line, nil)
-		f.armed = line + int64(f.cfg.Holdoff)
-		if every > 1 {
-			f.rose.from -= every
-			f.rose.to += ceilDiv(reach, every)*every - reach // up to the sample that shows the part's end
+	case line-f.sampled > interval || f.sampled < 0:
+		f.handleGap(line, high)
+	case high && !f.high && line >= f.holdoffEnd:
+		f.current = f.begin(line, nil)
+		f.holdoffEnd = line + int64(f.cfg.Holdoff)
+		if interval > 1 {
+			f.current.from -= interval
+			f.current.to += ceilDiv(reach, interval)*interval - reach // up to the sample that shows the part's end
 		}
-	case !high && f.rose != nil:
+	case !high && f.current != nil:
 		width := f.sampled + 1 - f.edge
 		f.shortest = min(cmp.Or(f.shortest, width), width)
-		f.rose = nil
+		f.current = nil
 	}
 	if high && line >= f.edge+reach {
 		// What follows is a gap too, for each length: an input that is stuck must not hide parts.
@@ -91,18 +91,18 @@ func (f *partDetector) sample(line, inputs, every int64) {
 }
 
 // handleGap adds a faulty part if one may have begun in the missing lines between the last sample and line.
-func (f *partDetector) bridge(line int64, high bool) {
-	earliest := max(f.sampled+1, f.armed, f.edge+f.shortest)
+func (f *partDetector) handleGap(line int64, high bool) {
+	earliest := max(f.sampled+1, f.holdoffEnd, f.edge+f.shortest)
 	if f.shortest == 0 && f.high {
 		earliest = max(earliest, f.edge+int64(f.cfg.Length))
 	}
 	unseen := line - f.sampled - 1
-	f.rose = nil
+	f.current = nil
 	switch {
 	case high && f.sampled < 0:
 		f.begin(line, errors.New("the part's first lines passed before the scan began: inspect it again"))
-	case high && (earliest <= line || !f.high && line >= f.armed):
-		f.armed = min(earliest, line) + int64(f.cfg.Holdoff)
+	case high && (earliest <= line || !f.high && line >= f.holdoffEnd):
+		f.holdoffEnd = min(earliest, line) + int64(f.cfg.Holdoff)
 		f.begin(line, fmt.Errorf("the part began in %d lines that are missing: check the camera's lost frames", unseen))
 	case !high && line-earliest >= max(f.shortest, 1):
 		f.pending = append(f.pending, &part{
@@ -117,12 +117,12 @@ func (f *partDetector) begin(edge int64, fault error) *part {
 	p := &part{from, from + int64(f.cfg.Length), fault}
 	f.pending = append(f.pending, p)
 	f.edge = edge
-	f.rose = nil
+	f.current = nil
 	return p
 }
 
 // popComplete removes and returns the first part if all its lines are final, else nil.
-func (f *partDetector) take(settled int64) *part {
+func (f *partDetector) popComplete(settled int64) *part {
 	if f.cfg.Input != nil && f.high {
 		settled = min(settled, f.sampled) // the next sample may show that the part is too long
 	}
