@@ -64,7 +64,7 @@ prepare_classify() {
     take classify rendered-classify -r rendered-classify --reference test-p00 "$out/rendered-classify/images"
     return
   fi
-  note[classify]="steel strip: X-SDD, a fifth of train.txt. A model that was trained on all of it has SEEN these pictures"
+  note[classify]="steel strip: X-SDD, a fifth of train.txt. A model that was trained on all of it has SEEN these images"
   if [ -e "$data/x_sdd/test.txt" ]; then
     split='test'
     note[classify]="steel strip: X-SDD, test.txt"

@@ -6,7 +6,7 @@ const proxy = { target: process.env.ASSAY_HTTP ?? 'http://127.0.0.1:8080', chang
 
 export default defineConfig({
   plugins: [react()],
-  // The policy of the page allows nothing inline, neither pictures nor the polyfill's script.
+  // The policy of the page allows nothing inline, neither images nor the polyfill's script.
   build: {
     chunkSizeWarningLimit: 1000,
     license: { fileName: 'licences.md' },
@@ -14,8 +14,7 @@ export default defineConfig({
     modulePreload: { polyfill: false },
     target: 'es2023',
   },
-  // The time-out is for tests that hang: a busy machine makes them slow, never red. Each file in e2e/ has a node and a
-  // browser of its own.
+  // The time-out is for tests that hang: a busy machine makes them slow, never red.
   test: { testTimeout: 180_000, fileParallelism: false },
   server: { proxy: { '/v1': proxy, '/readyz': proxy } },
 })

@@ -34,7 +34,7 @@ static void assay_warned(j_common_ptr c, int level) {
   if (c->err->msg_code != JWRN_EXTRANEOUS_DATA || (e->skipped += c->err->msg_parm.i[0]) > e->padding) assay_fail(c);
 }
 
-// Each scan costs a pass over the whole picture.
+// Each scan costs a pass over the whole image.
 static void assay_pass(j_common_ptr c) {
   assay_errors *e = (assay_errors *)c->err;
   if (((j_decompress_ptr)c)->input_scan_number <= e->scans) return;

@@ -109,9 +109,9 @@ func (s *faultRun) deliver(
 	t *testing.T,
 	b *fixture,
 	job inspection.Job,
-	patience time.Duration,
+	timeout time.Duration,
 ) (inspection.Answer, bool) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	a, err := b.Inspect(ctx, job)
 	job.Frame.Image.Data.Release()
@@ -168,11 +168,11 @@ func runWithFaults(t *testing.T, seed uint64) {
 					if s.c.n(10) == 0 {
 						image = "other"
 					}
-					patience := time.Hour
+					timeout := time.Hour
 					if s.c.n(5) == 0 {
-						patience = time.Duration(s.c.n(int(budget)))
+						timeout = time.Duration(s.c.n(int(budget)))
 					}
-					s.deliver(t, b, s.job(seq, image), patience)
+					s.deliver(t, b, s.job(seq, image), timeout)
 				})
 			}
 		}

@@ -381,7 +381,7 @@ export const en = (part: string) => ({
     newProduct: 'New product',
     version: (v: string) => `Version ${v}`,
     proposalWaits: 'proposal waiting',
-    notActiveYet: (name: string) => `Waiting for “${name}” to be in force`,
+    notActiveYet: (name: string) => `Waiting for “${name}” to be active`,
     intro:
       'Give one image each of 20 or more good parts, taken with the camera and the light of the line.',
     name: 'Product name',
@@ -542,8 +542,8 @@ export const en = (part: string) => ({
     cannotSave: (name: string) =>
       `Only an engineer for all lines may save. In the recipe, class ${name} needs:`,
     savedOn: (nodes: string[]) => `Saved on ${nodes.join(', ')}.`,
-    active: (revision: number) => `Revision ${revision} is in force.`,
-    notActiveYet: 'It is not in force on this node yet: reload, or see “assay recipes”.',
+    active: (revision: number) => `Revision ${revision} is active.`,
+    notActiveYet: 'It is not active on this node yet: reload, or see “assay recipes”.',
     notSaved: 'Nothing was saved.',
     byHand: (file: string) => `To make the change by hand, write this in ${file || 'the recipe'}:`,
     history: 'Changes',
