@@ -17,7 +17,9 @@ concurrent=(
   ./internal/line/hermes/... ./internal/loadgen ./internal/pipeline ./internal/server/... ./proto/shm
 )
 # These compute too much for that. They run in full without the race detector, and with -short under it.
-concurrent_short=(./inference ./internal/line/plc ./internal/store/...)
+concurrent_short=(./internal/store/... ./internal/line/plc ./inference)
+# SQLite is C that was translated to Go. Instrumenting it takes most of the time, and checks none of our code.
+race=(-race '-gcflags=modernc.org/...=-race=false -d=checkptr=0')
 
 # Property tests draw the same cases in each run, so a failure belongs to the change. `make fuzz` draws new ones.
 export RAPID_SEED=${RAPID_SEED:-1}
@@ -113,8 +115,8 @@ unit() {
   stage "unit tests: page" scripts/web.sh test
   mapfile -t packages < <(unit_packages "${concurrent[@]}")
   stage "unit tests: Go" go_unit unit "${packages[@]}"
-  stage "unit tests: Go, -race" go_unit race -race "${concurrent[@]}"
-  hide=skipped stage "unit tests: Go, -race -short" go_unit race-short -race -short "${concurrent_short[@]}"
+  stage "unit tests: Go, -race" go_unit race "${race[@]}" "${concurrent[@]}"
+  hide=skipped stage "unit tests: Go, -race -short" go_unit race-short "${race[@]}" -short "${concurrent_short[@]}"
 }
 
 short() {
