@@ -29,7 +29,7 @@ func TestDemoStopsItsNodeWhenItEnds(t *testing.T) {
 	// Under nohup this signal is ignored, here and in every child. The demo is to have it as from a terminal.
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP)
-	defer signal.Stop(hangup)
+	t.Cleanup(func() { signal.Stop(hangup) }) // a defer would run before the parallel subtests
 	for _, c := range []struct {
 		name    string
 		end     func(demo *os.Process, out io.Closer) error
