@@ -166,37 +166,42 @@ func TestRunBackgroundReturnsTaskError(t *testing.T) {
 		b, err := idleBatcher(BatcherConfig{Workers: 2, Queue: 8})
 		mustSucceed(t, err)
 		for _, parallel := range []bool{false, true} {
+			run := func(ctx context.Context, f func() error) error {
+				// A worker replies before it gives its thread back. Until then a parallel task gets ErrBusy.
+				synctest.Wait()
+				return b.RunBackground(ctx, parallel, f)
+			}
 			ran := 0
-			if err := b.RunBackground(t.Context(), parallel, func() error {
+			if err := run(t.Context(), func() error {
 				ran++
 				return errBad
 			}); !errors.Is(err, errBad) || ran != 1 {
-				t.Errorf("wide %v: ran %d times and got %v, want once and its error", parallel, ran, err)
+				t.Errorf("parallel %v: ran %d times and got %v, want once and its error", parallel, ran, err)
 			}
-			if err := b.RunBackground(t.Context(), parallel, func() error { panic("oh") }); err == nil {
+			if err := run(t.Context(), func() error { panic("oh") }); err == nil {
 				t.Error("a panic was no error")
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 5*ms)
 			ended := false
-			err := b.RunBackground(ctx, parallel, func() error {
+			err := run(ctx, func() error {
 				time.Sleep(20 * ms)
 				ended = true
 				return nil
 			})
 			if err != nil || !ended {
 				t.Errorf(
-					"wide %v: given up while it ran: got %v, ended %v; want its own end and no error",
+					"parallel %v: given up while it ran: got %v, ended %v; want its own end and no error",
 					parallel,
 					err,
 					ended,
 				)
 			}
 			cancel()
-			if err := b.RunBackground(ctx, parallel, func() error {
+			if err := run(ctx, func() error {
 				t.Error("ran")
 				return nil
 			}); !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("wide %v: given up before: got %v, want the context's error", parallel, err)
+				t.Errorf("parallel %v: given up before: got %v, want the context's error", parallel, err)
 			}
 		}
 		synctest.Wait()
