@@ -36,8 +36,8 @@ var (
 	ErrExists = errors.New("exists already")
 	// ErrRefused means that a precondition is not met. The message says which.
 	ErrRefused = errors.New("refused")
-	// ErrStale means that a disposition was based on an outdated revision. Its author must review the result again.
-	ErrStale = errors.New("stale disposition")
+	// ErrStale means that a disposition or a change was based on an outdated revision. Its author must look again.
+	ErrStale = errors.New("stale")
 	// ErrUnauthenticated means that the call needs a valid credential and has none.
 	ErrUnauthenticated = errors.New("no valid credential")
 	// ErrForbidden means that the caller is authenticated but lacks the permission.

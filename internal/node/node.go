@@ -25,6 +25,7 @@ import (
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
 	"github.com/assay-vision/assay/internal/pipeline"
+	"github.com/assay-vision/assay/internal/revisions"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/store"
@@ -47,6 +48,7 @@ type Node struct {
 	store    *store.Store
 	journal  *store.Journal // nil: there is no shared database
 	images   *images.Store
+	plant    *revisions.Log // the plant's configuration
 	runtime  *ort.Runtime
 	engine   *inference.Engine
 	pipeline *pipeline.Coordinator
@@ -124,6 +126,10 @@ func (n *Node) openStore(ctx context.Context) error {
 	}
 	n.store = st
 	n.onClose(func(context.Context) error { return st.Close() })
+	// Before the journal: once that is shipped, others take it that this node has written lost revisions back.
+	if n.plant, err = revisions.Open(ctx, st, filepath.Join(n.cfg.Node.DataDir, revisionsDir), n.log); err != nil {
+		return err
+	}
 	if err := n.openCameras(ctx); err != nil {
 		return err
 	}
@@ -338,6 +344,7 @@ func (n *Node) Run(ctx context.Context) error {
 	})
 	if n.journal != nil {
 		work.Go(func() { n.jobs.poll(ctx) })
+		work.Go(func() { n.followRevisions(ctx) })
 	}
 	work.Go(func() { n.stations.Run(ctx) })
 	work.Go(func() { n.alarms.Run(ctx) })

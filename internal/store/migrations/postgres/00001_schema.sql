@@ -255,6 +255,35 @@ CREATE TABLE last_requests (
 
 -- == Recipes, job orders and administration
 
+-- The plant's configuration (ADR 0062). Rows are only added.
+CREATE TABLE config_revisions (
+    kind        TEXT COLLATE "C" NOT NULL,
+    name        TEXT COLLATE "C" NOT NULL,
+    revision    BIGINT NOT NULL,
+    digest      TEXT COLLATE "C" NOT NULL,
+    body        BYTEA NOT NULL,
+    attachments TEXT COLLATE "C" NOT NULL, -- JSON
+    author      TEXT COLLATE "C" NOT NULL,
+    reason      TEXT COLLATE "C" NOT NULL,
+    at          BIGINT NOT NULL,
+    since       BIGINT NOT NULL, -- timeline
+    PRIMARY KEY (kind, name, revision)
+);
+
+CREATE TABLE config_attachments (
+    digest TEXT COLLATE "C" PRIMARY KEY,
+    data   BYTEA NOT NULL
+);
+
+CREATE TABLE config_state (
+    one         BIGINT PRIMARY KEY CHECK (one = 1),
+    plant       TEXT COLLATE "C" NOT NULL, -- the same in backups, replicas and imports
+    stamp       TEXT COLLATE "C" NOT NULL DEFAULT '', -- changes with config_revisions
+    floor       BIGINT NOT NULL DEFAULT 0, -- new revisions are numbered above it
+    floor_since BIGINT NOT NULL DEFAULT 0 -- timeline
+);
+INSERT INTO config_state (one, plant) VALUES (1, left(md5(random()::text), 12));
+
 CREATE TABLE recipe_revisions (
     name        TEXT COLLATE "C" NOT NULL,
     revision    BIGINT NOT NULL,

@@ -286,6 +286,35 @@ CREATE TABLE last_requests (
 
 -- == Recipes, job orders and administration
 
+-- The plant's configuration (ADR 0062). Rows are only added.
+CREATE TABLE config_revisions (
+    kind        TEXT NOT NULL,
+    name        TEXT NOT NULL,
+    revision    INTEGER NOT NULL,
+    digest      TEXT NOT NULL,
+    body        BLOB NOT NULL,
+    attachments TEXT NOT NULL, -- JSON
+    author      TEXT NOT NULL,
+    reason      TEXT NOT NULL,
+    at          INTEGER NOT NULL,
+    since       INTEGER NOT NULL, -- timeline
+    PRIMARY KEY (kind, name, revision)
+);
+
+CREATE TABLE config_attachments (
+    digest TEXT PRIMARY KEY,
+    data   BLOB NOT NULL
+);
+
+CREATE TABLE config_state (
+    one         INTEGER PRIMARY KEY CHECK (one = 1),
+    plant       TEXT NOT NULL, -- the same in backups, replicas and imports
+    stamp       TEXT NOT NULL DEFAULT '', -- changes with config_revisions
+    floor       INTEGER NOT NULL DEFAULT 0, -- new revisions are numbered above it
+    floor_since INTEGER NOT NULL DEFAULT 0 -- timeline
+);
+INSERT INTO config_state (one, plant) VALUES (1, lower(hex(randomblob(6))));
+
 CREATE TABLE recipe_revisions (
     name        TEXT    NOT NULL,
     revision    INTEGER NOT NULL,

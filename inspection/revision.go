@@ -1,0 +1,131 @@
+package inspection
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"time"
+)
+
+// RevisionKind says what a Revision configures, and so what its Name and Body mean.
+type RevisionKind string
+
+// The kinds of revisions.
+const (
+	// RevisionRecipe is a recipe. Name is the recipe's, Body is its YAML, and Attachments are its templates.
+	RevisionRecipe RevisionKind = "recipe"
+	// RevisionModel is a version of a model. Name is MODEL@VERSION, and Body lists its files.
+	RevisionModel RevisionKind = "model"
+	// RevisionActivation says which version of a model judges. Name is the model's.
+	RevisionActivation RevisionKind = "activation"
+	// RevisionSettings is a section of the plant's settings. Name is the section's, and Body is its YAML.
+	RevisionSettings RevisionKind = "settings"
+)
+
+// Revision is one state of one part of the plant's configuration. It never changes. Of the revisions of one kind and
+// name, that with the highest number is active on all nodes.
+type Revision struct {
+	Kind RevisionKind `json:"kind"`
+	Name string       `json:"name"`
+	// Number starts at 1 and rises. It jumps where the database may have lost revisions, so that none is used twice.
+	Number      int          `json:"number"`
+	Digest      string       `json:"digest"` // equal for equal content
+	Body        []byte       `json:"body"`
+	Attachments []Attachment `json:"attachments,omitempty"`
+	Author      string       `json:"author"`
+	Reason      string       `json:"reason"`
+	At          time.Time    `json:"at"`
+	// Since is At on the store's timeline. It tells which frames were captured under this revision.
+	Since Instant `json:"since"`
+}
+
+// Attachment is a file that belongs to a Revision. It is stored once, however many revisions have it.
+type Attachment struct {
+	Key    string `json:"key"`    // unique within the revision
+	Path   string `json:"path"`   // relative to the exported Body, with slashes
+	Format string `json:"format"` // such as "png"
+	Digest string `json:"digest"` // SHA-256 of Data, hexadecimal
+	Data   []byte `json:"-"`      // nil, except on its way into the store
+}
+
+// RevisionKey identifies a Revision.
+type RevisionKey struct {
+	Kind   RevisionKind
+	Name   string
+	Number int
+}
+
+// Key returns what identifies r.
+func (r Revision) Key() RevisionKey { return RevisionKey{r.Kind, r.Name, r.Number} }
+
+// String returns a text such as `revision 3 of recipe "board"`.
+func (k RevisionKey) String() string {
+	return fmt.Sprintf("revision %d of %s %q", k.Number, k.Kind, k.Name)
+}
+
+// ConfigChange asks for a new Revision.
+type ConfigChange struct {
+	Kind RevisionKind
+	Name string
+	// Base is the number of the revision that the author started from, or 0 for a new name. If another revision is
+	// active by now, the change is refused with ErrStale.
+	Base        int
+	Digest      string
+	Body        []byte
+	Attachments []Attachment // with Data
+	Author      string
+	Reason      string
+}
+
+// MaxReason is the longest reason of a ConfigChange, in bytes.
+const MaxReason = 1000
+
+// Validate returns an error that wraps ErrInvalid unless the change is complete.
+func (c ConfigChange) Validate() error {
+	switch {
+	case c.Kind == "" || c.Name == "" || c.Digest == "" || len(c.Body) == 0 || c.Author == "" || c.Base < 0:
+		return fmt.Errorf("%w: a change needs a kind, a name, a digest, content and an author", ErrInvalid)
+	case c.Reason == "":
+		return fmt.Errorf("%w: the change of %s %q has no reason: say why it is made", ErrInvalid, c.Kind, c.Name)
+	case len(c.Reason) > MaxReason:
+		return fmt.Errorf("%w: the reason has %d bytes: at most %d are allowed", ErrInvalid, len(c.Reason), MaxReason)
+	}
+	return ValidName(string(c.Kind), c.Name)
+}
+
+// CheckBase returns an error that wraps ErrStale unless the change is based on active. A zero active means that the
+// name has no revision.
+func (c ConfigChange) CheckBase(active Revision) error {
+	if c.Base == active.Number {
+		return nil
+	}
+	if active.Number == 0 {
+		return fmt.Errorf("%w: the change is based on %s, but there is no such %s: submit it without a base",
+			ErrStale, RevisionKey{c.Kind, c.Name, c.Base}, c.Kind)
+	}
+	base := "names no revision as its base"
+	if c.Base != 0 {
+		base = fmt.Sprintf("is based on revision %d", c.Base)
+	}
+	return fmt.Errorf("%w: the change %s, but %s is active (%s, %s: %s): export that one, and change it",
+		ErrStale, base, active.Key(), active.Author, active.At.UTC().Format(time.RFC3339), active.Reason)
+}
+
+// baseLine is the first line of an exported file. Editors on Windows may add a byte order mark and a carriage return.
+var baseLine = regexp.MustCompile(`\A(?:\x{FEFF})?# based on revision ([0-9]{1,9})[ \t]*\r?\n`)
+
+// WithBase returns YAML with a first line that names the revision from which it was exported.
+func WithBase(base int, yaml []byte) []byte {
+	_, yaml = SplitBase(yaml)
+	return fmt.Appendf(nil, "# based on revision %d\n%s", base, yaml)
+}
+
+// SplitBase undoes WithBase. base is 0 if the text has no such line. The line is no part of a revision's content.
+func SplitBase(text []byte) (base int, yaml []byte) {
+	m := baseLine.FindSubmatch(text)
+	if m == nil {
+		return 0, text
+	}
+	base, _ = strconv.Atoi(string(m[1])) // at most nine digits
+	return base, text[len(m[0]):]
+}

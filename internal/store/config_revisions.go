@@ -1,0 +1,242 @@
+package store
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// numberJump is the least by which the numbers of configuration revisions jump where some may have been lost.
+const numberJump = 1000
+
+// numberEpoch is the time from which the minutes are counted at which numbers continue after a jump. So two restores of
+// one backup do not continue at the same number.
+var numberEpoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// ConfigState identifies the plant's configuration and its present state.
+type ConfigState struct {
+	Plant string // the same in the database's backups, replicas and imports
+	Stamp string // changes whenever a revision is added, and goes back with a restore
+}
+
+var configStateQuery = selectRows(func(c *ConfigState) []column {
+	return []column{{"plant", &c.Plant}, {"stamp", &c.Stamp}}
+}, "config_state WHERE one = 1")
+
+// ConfigState reads the state with one statement.
+func (s *Store) ConfigState(ctx context.Context) (ConfigState, error) {
+	state, err := readFirst(ctx, s, s.nodePool, configStateQuery)
+	if err != nil {
+		return state, fmt.Errorf("store: read the state of the configuration: %w", err)
+	}
+	return state, nil
+}
+
+func selectRevisions(terms string, args ...any) query[inspection.Revision] {
+	return selectRows(func(r *inspection.Revision) []column {
+		return []column{
+			{"kind", &r.Kind},
+			{"name", &r.Name},
+			{"revision", &r.Number},
+			{"digest", &r.Digest},
+			{"body", &r.Body},
+			{"attachments", jsonColumn{&r.Attachments}},
+			{"author", &r.Author},
+			{"reason", &r.Reason},
+			{"at", timeColumn{&r.At}},
+			{"since", &r.Since},
+		}
+	}, "config_revisions "+terms, args...)
+}
+
+func selectRevision(k inspection.RevisionKey) query[inspection.Revision] {
+	return selectRevisions("WHERE kind = $1 AND name = $2 AND revision = $3", string(k.Kind), k.Name, k.Number)
+}
+
+// RevisionDigests returns the digest of every revision.
+func (s *Store) RevisionDigests(ctx context.Context) (map[inspection.RevisionKey]string, error) {
+	all, err := readAll(ctx, s, s.nodePool, selectRows(func(r *inspection.Revision) []column {
+		return []column{{"kind", &r.Kind}, {"name", &r.Name}, {"revision", &r.Number}, {"digest", &r.Digest}}
+	}, "config_revisions"))
+	if err != nil {
+		return nil, fmt.Errorf("store: list revisions: %w", err)
+	}
+	digests := make(map[inspection.RevisionKey]string, len(all))
+	for _, r := range all {
+		digests[r.Key()] = r.Digest
+	}
+	return digests, nil
+}
+
+// Revision returns a revision without the data of its attachments, or ErrNotFound.
+func (s *Store) Revision(ctx context.Context, k inspection.RevisionKey) (inspection.Revision, error) {
+	r, err := readFirst(ctx, s, s.nodePool, selectRevision(k))
+	if err == nil && r.Number == 0 {
+		err = inspection.ErrNotFound
+	}
+	if err != nil {
+		return r, fmt.Errorf("store: %s: %w", k, err)
+	}
+	return r, nil
+}
+
+// Attachment returns the data with this SHA-256, or ErrNotFound.
+func (s *Store) Attachment(ctx context.Context, digest string) ([]byte, error) {
+	q := selectValues[[]byte]("SELECT data FROM config_attachments WHERE digest = $1", digest)
+	found, err := readAll(ctx, s, s.nodePool, q)
+	if err == nil && len(found) == 0 {
+		err = inspection.ErrNotFound
+	}
+	if err != nil {
+		return nil, fmt.Errorf("store: attachment %s: %w", digest, err)
+	}
+	return found[0], nil
+}
+
+// AddRevisions stores changes as the active revisions of their names, all or none. It returns the active revision for
+// each. A change that has the active revision's digest adds nothing, whatever its base, so a call may be repeated.
+//
+// ErrStale: a change is not based on the active revision. ErrInvalid: it is incomplete.
+func (s *Store) AddRevisions(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.Revision, error) {
+	for _, c := range changes {
+		if err := c.Validate(); err != nil {
+			return nil, err
+		}
+	}
+	active := make([]inspection.Revision, len(changes))
+	err := s.w.transact(ctx, func(t *tx) (err error) {
+		for i, c := range changes {
+			if active[i], err = t.addRevision(c); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return active, nil
+}
+
+func (t *tx) addRevision(c inspection.ConfigChange) (inspection.Revision, error) {
+	const latest = "WHERE kind = $1 AND name = $2 ORDER BY revision DESC LIMIT 1"
+	active, err := selectRevisions(latest, string(c.Kind), c.Name).first(t.ctx, t)
+	if err != nil || active.Digest == c.Digest {
+		return active, err
+	}
+	if err := c.CheckBase(active); err != nil {
+		return active, err
+	}
+	floor, err := t.revisionFloor()
+	if err != nil {
+		return active, err
+	}
+	r := inspection.Revision{
+		Kind:        c.Kind,
+		Name:        c.Name,
+		Number:      max(active.Number, floor) + 1,
+		Digest:      c.Digest,
+		Body:        c.Body,
+		Attachments: c.Attachments,
+		Author:      c.Author,
+		Reason:      c.Reason,
+		At:          t.w.wall().UTC().Truncate(time.Microsecond),
+		Since:       t.w.timeline.now(),
+	}
+	return r, t.insertRevision(r)
+}
+
+// revisionFloor returns the number above which revisions continue. It raises it once after each possible loss.
+func (t *tx) revisionFloor() (floor int, err error) {
+	var raised inspection.Instant
+	err = readRow(t.ctx, t, []column{{"floor", &floor}, {"floor_since", &raised}}, "config_state WHERE one = 1")
+	if err != nil {
+		return 0, err
+	}
+	lost, err := t.revisionsLostAt()
+	if err != nil || lost <= raised {
+		return floor, err
+	}
+	highest, err := selectValues[int]("SELECT coalesce(max(revision), 0) FROM config_revisions").one(t.ctx, t)
+	if err != nil {
+		return 0, err
+	}
+	floor = max(max(floor, highest)+numberJump, int(t.w.wall().Sub(numberEpoch).Minutes()))
+	set := []column{{"floor", floor}, {"floor_since", int64(lost)}}
+	return floor, t.update("config_state", set, column{"one", 1})
+}
+
+// revisionsLostAt returns when the database may last have lost revisions that no running node has written back, or 0.
+// Any start of a shared database may follow a restore, and a node that has not been back since may know more.
+func (t *tx) revisionsLostAt() (inspection.Instant, error) {
+	restored, err := selectValues[inspection.Instant]("SELECT coalesce(max(instant), 0) FROM restores").one(t.ctx, t)
+	if err != nil || !t.w.shared {
+		return restored, err
+	}
+	var p clusterState
+	if err := p.reads(t.w.timeline, "").run(t.ctx, t); err != nil {
+		return 0, err
+	}
+	if slices.ContainsFunc(p.journals, func(j journalRow) bool {
+		return !p.inCurrentGeneration(j) && !p.isReplaced(j)
+	}) {
+		return max(restored, t.server.since), nil
+	}
+	return restored, nil
+}
+
+// RestoreRevisions stores revisions that the database has lost, with the data of their attachments. It keeps those that
+// it has.
+func (s *Store) RestoreRevisions(ctx context.Context, lost ...inspection.Revision) error {
+	err := s.w.transact(ctx, func(t *tx) error {
+		for _, r := range lost {
+			if err := t.insertRevision(r); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("store: write lost revisions back: %w", err)
+	}
+	return nil
+}
+
+func (t *tx) insertRevision(r inspection.Revision) error {
+	for _, a := range r.Attachments {
+		if sum := sha256.Sum256(a.Data); hex.EncodeToString(sum[:]) != a.Digest {
+			return fmt.Errorf("%w: %s: the SHA-256 of %s is %x, not %s",
+				inspection.ErrInvalid, r.Key(), a.Path, sum, a.Digest)
+		}
+		if err := t.insertIfNew("config_attachments", []column{{"digest", a.Digest}, {"data", a.Data}}); err != nil {
+			return err
+		}
+	}
+	attachments, err := json.Marshal(r.Attachments)
+	if err != nil {
+		return err
+	}
+	err = t.insertIfNew("config_revisions", []column{
+		{"kind", string(r.Kind)},
+		{"name", r.Name},
+		{"revision", r.Number},
+		{"digest", r.Digest},
+		{"body", r.Body},
+		{"attachments", string(attachments)},
+		{"author", r.Author},
+		{"reason", r.Reason},
+		{"at", r.At.UnixMicro()},
+		{"since", int64(r.Since)},
+	})
+	if err != nil {
+		return err
+	}
+	return t.update("config_state", []column{{"stamp", rand.Text()}}, column{"one", 1})
+}
