@@ -179,7 +179,7 @@ func (w *peerWorkload) frameSize() image.Point {
 func (w *peerWorkload) prepareTaught(ctx context.Context) error {
 	const goodImages = 20
 	w.model = "cover"
-	w.keeps = "all images, as `assayd teach` writes it"
+	w.keeps = "PASS images up to 1 MB/s for each camera and all others, as `assayd teach` writes it"
 	all, err := drawFrames(goodImages+largeFrames, w.format, func(i int) (image.Image, error) {
 		if i == goodImages {
 			return drawCover(i, parts.MissingBolt)

@@ -136,6 +136,8 @@ type ClassRule struct {
 // KeepPolicy says which images of PASS frames are kept; images of all other frames always are.
 type KeepPolicy struct {
 	PassEvery int // keep every n-th PASS image per camera; 0: none, 1: all
+	// PassBytesPerSecond limits the PASS images of each camera, on average over a minute. 0: no limit.
+	PassBytesPerSecond float64
 }
 
 // Rule returns the rule for a model label, and false when the recipe has none.

@@ -2,7 +2,6 @@ package recipe
 
 import (
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -388,21 +387,31 @@ func (d *recipeParser) policies() {
 }
 
 func (d *recipeParser) keep(o object) {
-	n := o.scalar("pass", "none, all or 1/N", "write none, all, or 1/10 for every tenth", "!!str")
+	const remedy = "write none, all, 1/10 for every tenth, or 1MB/s for all up to that rate"
+	n := o.scalar("pass", "none, all, 1/N or a rate", remedy, "!!str")
 	if n == nil {
 		return
 	}
-	switch share, ok := strings.CutPrefix(n.Value, "1/"); {
-	case n.Value == "none":
-	case n.Value == "all":
-		d.recipe.Keep.PassEvery = 1
-	case ok:
-		if every, err := strconv.ParseUint(share, 10, 31); err == nil && every > 0 && every <= math.MaxInt32 {
-			d.recipe.Keep.PassEvery = int(every)
-			return
-		}
-		fallthrough
-	default:
-		d.fail(n, "keep.pass", "write none, all, or 1/10 for every tenth", "%q is not allowed", clip(n.Value))
+	policy, ok := parseKeep(n.Value)
+	if !ok {
+		d.fail(n, "keep.pass", remedy, "%q is not allowed", clip(n.Value))
 	}
+	d.recipe.Keep = policy
+}
+
+func parseKeep(text string) (_ inspection.KeepPolicy, ok bool) {
+	if share, ok := strings.CutPrefix(text, "1/"); ok {
+		every, err := strconv.ParseUint(share, 10, 31)
+		return inspection.KeepPolicy{PassEvery: int(every)}, err == nil && every > 0
+	}
+	if number, ok := strings.CutSuffix(text, "MB/s"); ok {
+		const megabyte, least, most = 1e6, 0.001, 1e6
+		rate, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
+		policy := inspection.KeepPolicy{PassEvery: 1, PassBytesPerSecond: rate * megabyte}
+		return policy, err == nil && rate >= least && rate <= most
+	}
+	if text == "all" {
+		return inspection.KeepPolicy{PassEvery: 1}, true
+	}
+	return inspection.KeepPolicy{}, text == "none"
 }

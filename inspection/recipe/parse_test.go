@@ -163,10 +163,17 @@ func TestParseTiling(t *testing.T) {
 }
 
 func TestParseKeep(t *testing.T) {
-	for text, want := range map[string]int{"none": 0, "all": 1, "1/1": 1, "1/10": 10} {
+	for text, want := range map[string]inspection.KeepPolicy{
+		"none":     {},
+		"all":      {PassEvery: 1},
+		"1/1":      {PassEvery: 1},
+		"1/10":     {PassEvery: 10},
+		"2MB/s":    {PassEvery: 1, PassBytesPerSecond: 2e6},
+		"0.5 MB/s": {PassEvery: 1, PassBytesPerSecond: 5e5},
+	} {
 		r, err := Parse("x", []byte(minimal+"keep: {pass: "+text+"}\n"), nil)
-		if err != nil || r.Keep.PassEvery != want {
-			t.Errorf("%s: got %+v, %v, want %d", text, r, err, want)
+		if err != nil || r.Keep != want {
+			t.Errorf("%s: got %+v, %v, want %+v", text, r, err, want)
 		}
 	}
 }
@@ -237,10 +244,12 @@ func TestParseFaults(t *testing.T) {
 		},
 		{"fallback pass", with("fallback: pass"), "PASS is refused"},
 		{"fallback unknown", with("fallback: FAILED"), `"FAILED" is not allowed: did you mean FAIL?`},
-		{"keep", with("keep: {pass: some}"), "keep.pass: \"some\" is not allowed: write none, all, or 1/10"},
+		{"keep", with("keep: {pass: some}"), "keep.pass: \"some\" is not allowed: write none, all, 1/10"},
 		{"keep 1/0", with("keep: {pass: 1/0}"), "keep.pass"},
 		{"keep 1/-3", with("keep: {pass: 1/-3}"), "keep.pass"},
-		{"keep a number", with("keep: {pass: 3}"), "keep.pass: want none, all or 1/N"},
+		{"keep a number", with("keep: {pass: 3}"), "keep.pass: want none, all, 1/N or a rate"},
+		{"keep 0MB/s", with("keep: {pass: 0MB/s}"), "keep.pass"},
+		{"keep NaNMB/s", with("keep: {pass: NaNMB/s}"), "keep.pass"},
 
 		{"no classes", line("classes:\n  \"*\": {reject_at: 0.5}\n", ""), "classes: it is missing"},
 		{"classes empty", line("\n  \"*\": {reject_at: 0.5}", " {}"), "classes: it is empty"},

@@ -682,6 +682,29 @@ func TestImagesByPolicy(t *testing.T) {
 	})
 }
 
+func TestPassImagesAreKeptUpToTheRecipesRate(t *testing.T) {
+	const image, cycle = "ten bytes.", time.Second
+	for bytesPerSecond, want := range map[float64]int{
+		10:   200, // all
+		1:    26,  // 6 for the first minute in advance, and then one in 10 s
+		0.05: 2,   // each is larger than what a minute allows
+	} {
+		limited := board
+		limited.Keep = inspection.KeepPolicy{PassEvery: 1, PassBytesPerSecond: bytesPerSecond}
+		withFixture(t, after(cycle, inspection.Pass), nil, func(t *testing.T, b *fixture) {
+			for seq := range uint64(200) {
+				job := newJob(seq+1, image)
+				job.Recipe = &limited
+				job.Deadline = time.Now().Add(time.Minute)
+				b.inspect(t, job)
+			}
+			if got := len(b.album.keptImages()); got != want {
+				t.Errorf("at %v bytes a second, %d images were kept, want %d", bytesPerSecond, got, want)
+			}
+		})
+	}
+}
+
 func TestAnnounceAndDrop(t *testing.T) {
 	withFixture(t, after(0, inspection.Pass), nil, func(t *testing.T, b *fixture) {
 		job := newJob(1, "a")

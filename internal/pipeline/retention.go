@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"sync"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -9,17 +10,41 @@ import (
 // maxCameras bounds the per-camera counters of PASS images. They are reset when it is reached.
 const maxCameras = 4096
 
+// rateWindow is the time over which the rate of a camera's PASS images is averaged.
+const rateWindow = time.Minute
+
 // imageRetention decides which images are kept: every one that is not PASS, and PASS as the recipe says, counted per
 // camera.
 type imageRetention struct {
 	simulated bool
 
 	mu   sync.Mutex
-	pass map[inspection.CameraName]int // PASS frames seen since the last one kept
+	pass map[inspection.CameraName]passCounter
+}
+
+// passCounter selects the PASS images of one camera.
+type passCounter struct {
+	seen      int       // PASS frames since the last n-th one
+	paidUntil time.Time // when the images that were kept so far are within the recipe's rate
+}
+
+// admit reports whether the next PASS image is kept. Its size does not count for that, so a large one gets its turn.
+func (c *passCounter) admit(policy inspection.KeepPolicy, size int, now time.Time) bool {
+	due := c.seen == 0
+	c.seen = (c.seen + 1) % policy.PassEvery
+	if !due || policy.PassBytesPerSecond == 0 {
+		return due
+	}
+	debt := max(c.paidUntil.Sub(now), 0)
+	if debt >= rateWindow {
+		return false
+	}
+	c.paidUntil = now.Add(debt + time.Duration(float64(size)/policy.PassBytesPerSecond*float64(time.Second)))
+	return true
 }
 
 func newImageRetention(simulated bool) *imageRetention {
-	return &imageRetention{simulated: simulated, pass: map[inspection.CameraName]int{}}
+	return &imageRetention{simulated: simulated, pass: map[inspection.CameraName]passCounter{}}
 }
 
 // imageInfo describes a frame's image as it is recorded, with the decision in its state: pending or shed.
@@ -39,13 +64,14 @@ func (k *imageRetention) imageInfo(
 		XXH128:      f.xxh128,
 		State:       inspection.ImageShed,
 	}
-	if f.image.Len() > 0 && k.shouldKeep(f.job, effect.Verdict, reason) {
+	if f.image.Len() > 0 && k.shouldKeep(f, effect.Verdict, reason) {
 		info.State = inspection.ImagePending
 	}
 	return info
 }
 
-func (k *imageRetention) shouldKeep(job inspection.Job, v inspection.Verdict, reason inspection.Reason) bool {
+func (k *imageRetention) shouldKeep(f *inFlightFrame, v inspection.Verdict, reason inspection.Reason) bool {
+	job := &f.job
 	switch {
 	case reason == inspection.ReasonPoison:
 		return true // an image that may have crashed a node is needed for diagnosis
@@ -54,8 +80,8 @@ func (k *imageRetention) shouldKeep(job inspection.Job, v inspection.Verdict, re
 	case v != inspection.Pass:
 		return true
 	}
-	every := job.Recipe.Keep.PassEvery // only a model says PASS, and it had a recipe
-	if every <= 0 {
+	policy := job.Recipe.Keep // only a model says PASS, and it had a recipe
+	if policy.PassEvery <= 0 {
 		return false
 	}
 	key := job.Frame.Key.CameraName()
@@ -64,7 +90,8 @@ func (k *imageRetention) shouldKeep(job inspection.Job, v inspection.Verdict, re
 	if _, known := k.pass[key]; !known && len(k.pass) >= maxCameras {
 		clear(k.pass)
 	}
-	n := k.pass[key]
-	k.pass[key] = (n + 1) % every
-	return n == 0
+	counter := k.pass[key]
+	keep := counter.admit(policy, f.image.Len(), time.Now())
+	k.pass[key] = counter
+	return keep
 }

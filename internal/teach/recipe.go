@@ -17,7 +17,7 @@ model: %[1]s
 report_at: 0.1
 budget: 2s
 fallback: REVIEW
-keep: {pass: all}              # the next version is also tested on parts that passed
+keep: {pass: 1MB/s}            # of each camera: the next version is also tested on parts that passed
 `
 
 // needsQuotes matches the valid names that YAML may read as something other than text.
