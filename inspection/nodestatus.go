@@ -8,6 +8,7 @@ type NodeStatus struct {
 	Ready          bool     // accepted frames are judged and recorded
 	Reasons        []string // why not ready
 	Warnings       []string // deviations from the configuration, each with its remedy
+	Notes          []string // worth knowing, but normal, such as a file that holds an earlier revision
 	Storage        StorageStatus
 	Frames         map[string]uint64 // since start, by outcome: pass, fail, review, undetermined
 	DeadlineMisses uint64

@@ -1,6 +1,7 @@
 package inspection
 
 import (
+	"bytes"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -111,8 +112,8 @@ func (c ConfigChange) CheckBase(active Revision) error {
 		ErrStale, base, active.Key(), active.Author, active.At.UTC().Format(time.RFC3339), active.Reason)
 }
 
-// baseLine is the first line of an exported file. Editors on Windows may add a byte order mark and a carriage return.
-var baseLine = regexp.MustCompile(`\A(?:\x{FEFF})?# based on revision ([0-9]{1,9})[ \t]*\r?\n`)
+// baseLine is the first line of an exported file. Editors on Windows may add a carriage return.
+var baseLine = regexp.MustCompile(`\A# based on revision ([0-9]{1,9})[ \t]*\r?\n`)
 
 // WithBase returns YAML with a first line that names the revision from which it was exported.
 func WithBase(base int, yaml []byte) []byte {
@@ -120,8 +121,10 @@ func WithBase(base int, yaml []byte) []byte {
 	return fmt.Appendf(nil, "# based on revision %d\n%s", base, yaml)
 }
 
-// SplitBase undoes WithBase. base is 0 if the text has no such line. The line is no part of a revision's content.
+// SplitBase undoes WithBase. base is 0 if the text has no such line. The line is no part of a revision's content,
+// and neither is a byte order mark, which YAML allows only at the start.
 func SplitBase(text []byte) (base int, yaml []byte) {
+	text = bytes.TrimPrefix(text, []byte("\ufeff"))
 	m := baseLine.FindSubmatch(text)
 	if m == nil {
 		return 0, text

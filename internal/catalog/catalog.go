@@ -54,6 +54,8 @@ type Catalog struct {
 	switchLock chan struct{}
 	done       chan struct{} // closed when Run ends
 	sizes      imageSizes
+	// modelsChanged tells that a recipe that could not judge may do so now.
+	modelsChanged syncutil.Broadcast
 
 	mu      sync.RWMutex
 	changed syncutil.Broadcast
@@ -162,6 +164,9 @@ func (c *Catalog) Run(ctx context.Context, interval time.Duration) {
 		}
 	}
 }
+
+// ModelsChanged makes the catalog try at once each recipe that is not ready. Call it when a model version has arrived.
+func (c *Catalog) ModelsChanged() { c.modelsChanged.Notify() }
 
 // Scanned returns a channel that is closed when the first scan has made its recipes known, or Run has ended.
 func (c *Catalog) Scanned() <-chan struct{} { return c.firstScan }

@@ -132,5 +132,8 @@ func printStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 	for _, warning := range s.GetWarnings() {
 		fmt.Fprintln(a.Out, "WARNING:", warning)
 	}
+	for _, note := range s.GetNotes() {
+		fmt.Fprintln(a.Out, "Note:", note)
+	}
 	return err
 }

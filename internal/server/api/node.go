@@ -44,6 +44,7 @@ func (s *NodeService) GetStatus(ctx context.Context, _ *assayv1.GetStatusRequest
 		Ready:          st.Ready,
 		Reasons:        st.Reasons,
 		Warnings:       st.Warnings,
+		Notes:          st.Notes,
 		Frames:         st.Frames,
 		DeadlineMisses: st.DeadlineMisses,
 		Libraries:      st.Libraries,

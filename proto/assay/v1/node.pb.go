@@ -67,7 +67,9 @@ type GetStatusResponse struct {
 	Ready bool `protobuf:"varint,4,opt,name=ready,proto3" json:"ready,omitempty"`
 	// Deviations from the configuration, each with its remedy.
 	Warnings []string `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	Storage  *Storage `protobuf:"bytes,6,opt,name=storage,proto3" json:"storage,omitempty"`
+	// Worth knowing, but normal, such as a file that holds an earlier revision.
+	Notes   []string `protobuf:"bytes,14,rep,name=notes,proto3" json:"notes,omitempty"`
+	Storage *Storage `protobuf:"bytes,6,opt,name=storage,proto3" json:"storage,omitempty"`
 	// Since start, by outcome: pass, fail, review, undetermined.
 	Frames         map[string]uint64 `protobuf:"bytes,7,rep,name=frames,proto3" json:"frames,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	DeadlineMisses uint64            `protobuf:"varint,8,opt,name=deadline_misses,json=deadlineMisses,proto3" json:"deadline_misses,omitempty"`
@@ -150,6 +152,13 @@ func (x *GetStatusResponse) GetReady() bool {
 func (x *GetStatusResponse) GetWarnings() []string {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *GetStatusResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
 	}
 	return nil
 }
@@ -429,13 +438,14 @@ var File_assay_v1_node_proto protoreflect.FileDescriptor
 const file_assay_v1_node_proto_rawDesc = "" +
 	"\n" +
 	"\x13assay/v1/node.proto\x12\bassay.v1\x1a\x15assay/v1/alarms.proto\x1a\x17assay/v1/conveyor.proto\x1a\x16assay/v1/devices.proto\x1a\x1egoogle/protobuf/duration.proto\"\x12\n" +
-	"\x10GetStatusRequest\"\x8d\x06\n" +
+	"\x10GetStatusRequest\"\xa3\x06\n" +
 	"\x11GetStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x121\n" +
 	"\x06uptime\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06uptime\x12\x14\n" +
 	"\x05ready\x18\x04 \x01(\bR\x05ready\x12\x1a\n" +
-	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x12+\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x12\x14\n" +
+	"\x05notes\x18\x0e \x03(\tR\x05notes\x12+\n" +
 	"\astorage\x18\x06 \x01(\v2\x11.assay.v1.StorageR\astorage\x12?\n" +
 	"\x06frames\x18\a \x03(\v2'.assay.v1.GetStatusResponse.FramesEntryR\x06frames\x12'\n" +
 	"\x0fdeadline_misses\x18\b \x01(\x04R\x0edeadlineMisses\x12\x18\n" +

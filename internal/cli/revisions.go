@@ -1,0 +1,122 @@
+package cli
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// ChangeFlags are the flags of a command that makes a revision.
+type ChangeFlags struct {
+	By, Reason string
+	Base       int32 // 0: not given
+}
+
+// Register adds --by, --reason and --base. baseDefault says what counts without --base.
+func (f *ChangeFlags) Register(cmd *cobra.Command, baseDefault string) {
+	flags := cmd.Flags()
+	flags.StringVar(&f.By, "by", CurrentUser(), "your name; the name of a credential takes its place")
+	flags.StringVar(&f.Reason, "reason", "", "why the change is made (required)")
+	flags.Int32Var(&f.Base, "base", 0, "the revision that the change is based on (default: "+baseDefault+")")
+}
+
+// Validate returns a usage error if the reason is missing or the base is negative.
+func (f *ChangeFlags) Validate() error {
+	switch {
+	case strings.TrimSpace(f.Reason) == "":
+		return fmt.Errorf("%w: --reason is missing: say why the change is made", usage.Err)
+	case f.Base < 0:
+		return fmt.Errorf("%w: --base is %d: revisions count from 1", usage.Err, f.Base)
+	}
+	return nil
+}
+
+// BaseOf returns the base of a change that a file holds: --base, else that of the text's first line, else 0.
+func (f *ChangeFlags) BaseOf(text []byte) int32 {
+	if f.Base != 0 {
+		return f.Base
+	}
+	base, _ := inspection.SplitBase(text)
+	return int32(base)
+}
+
+// CheckUTF8 returns an error for a file that the API cannot carry as text.
+func CheckUTF8(path string, text []byte) error {
+	if utf8.Valid(text) {
+		return nil
+	}
+	return fmt.Errorf("%s is not in UTF-8: save it with that encoding", path)
+}
+
+// UpdateBaseLine makes an applied file name the revision that it now holds, so that its next edit is based on that.
+// applied is the text that was read from it. A failure is only a warning, because the change itself has succeeded.
+func UpdateBaseLine(cmd *cobra.Command, path string, applied []byte, revision int32) {
+	if base, _ := inspection.SplitBase(applied); base == int(revision) {
+		return
+	}
+	now, err := os.ReadFile(path)
+	if err == nil && !bytes.Equal(now, applied) {
+		err = errors.New("it has changed meanwhile")
+	}
+	if err == nil { // in place, which keeps owner, mode and links
+		err = os.WriteFile(path, inspection.WithBase(int(revision), applied), 0o600)
+	}
+	if err != nil {
+		cmd.PrintErrf("The first line of %s is not updated (%v): apply its next edit with --base %d.\n",
+			path, err, revision)
+	}
+}
+
+// PrintChange reports the active revision after a change. changed is false if it had that content already.
+func (a *App) PrintChange(r *assayv1.Revision, changed bool) error {
+	format := "%s: revision %d is active\n"
+	if !changed {
+		format = "%s: unchanged, revision %d stays active\n"
+	}
+	_, err := fmt.Fprintf(a.Out, format, Sanitize(r.GetName()), r.GetNumber())
+	return err
+}
+
+// PrintRevisions prints a history as a table, or as lines of JSON. what heads the column of names, such as RECIPE.
+func (a *App) PrintRevisions(what string, all []*assayv1.Revision) error {
+	if a.JSON {
+		for _, r := range all {
+			if err := a.PrintProto(r); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if len(all) == 0 {
+		_, err := fmt.Fprintln(a.Out, "There is no revision yet.")
+		return err
+	}
+	var rows [][]string
+	for _, r := range all {
+		rows = append(rows, []string{
+			r.GetName(),
+			fmt.Sprint(r.GetNumber()),
+			FormatTimestamp(r.GetTime()),
+			fmt.Sprintf("%.12s", r.GetDigest()),
+			r.GetAuthor(),
+			OneLine(r.GetReason()),
+		})
+	}
+	return a.PrintGrid([]Column{
+		{Name: what, Width: 32},
+		{Name: "REVISION"},
+		{Name: "TIME"},
+		{Name: "DIGEST", DropPriority: 1},
+		{Name: "AUTHOR", Width: 32},
+		{Name: "REASON"},
+	}, rows)
+}

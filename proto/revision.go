@@ -1,0 +1,28 @@
+package proto
+
+import (
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// FromRevision returns the message for a revision, which leaves out its content.
+func FromRevision(r inspection.Revision) *assayv1.Revision {
+	return &assayv1.Revision{
+		Name:   r.Name,
+		Number: int32(r.Number),
+		Digest: r.Digest,
+		Author: r.Author,
+		Time:   FromTime(r.At),
+		Reason: r.Reason,
+	}
+}
+
+// FromHistory returns the messages for revisions, the latest first. It takes them the oldest first.
+func FromHistory(history []inspection.Revision) (all []*assayv1.Revision) {
+	for _, r := range slices.Backward(history) {
+		all = append(all, FromRevision(r))
+	}
+	return all
+}
