@@ -145,11 +145,14 @@ func (d Delivery) Prepare(ctx context.Context) error {
 // failStoredPart fails the part that preceded a stray image, if only the store knows its request: it was made before a
 // restart, or at another node.
 func (s *Station) failStoredPart(ctx context.Context, im image) error {
+	s.mu.Lock()
 	since := s.seq.earliest(im).Add(-s.seq.suspectWindow())
+	from := since.Add(-s.seq.timeout)
+	s.mu.Unlock()
 	page, err := s.store.ListParts(ctx, inspection.PartQuery{
 		Line:    s.name.Line,
 		Station: s.name.Station,
-		From:    since.Add(-s.seq.timeout),
+		From:    from,
 		To:      im.latest,
 		Limit:   16,
 	})

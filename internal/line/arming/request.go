@@ -75,6 +75,7 @@ type progress struct {
 	request
 	phase                inspection.ArmPhase // at most ArmInspecting
 	inFlight, unrecorded bool                // a frame is still being processed; the fault is not in the store yet
+	recent               bool                // its last image may still be recorded
 }
 
 func (r *Request) progress() progress {
@@ -82,6 +83,7 @@ func (r *Request) progress() progress {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := progress{request: *r.request, inFlight: s.inFlight[r.request] > 0}
+	p.recent = time.Since(p.lastImage) < s.seq.timeout
 	p.unrecorded = slices.ContainsFunc(s.pending, func(e inspection.Entry) bool {
 		return e.Drop != nil && e.Drop.RunID == p.runID
 	})
@@ -129,7 +131,7 @@ func (r *Request) incompleteState(p progress) inspection.ArmState {
 	switch {
 	case p.armed.IsZero():
 		return faultState("this node does not know the request, and its part is not complete: inspect the part again")
-	case p.inFlight || time.Since(p.lastImage) < s.seq.timeout:
+	case p.inFlight || p.recent:
 		return inspection.ArmState{Phase: inspection.ArmInspecting}
 	}
 	const why = "an image was not recorded, or repeats an earlier one of this serial: check assay status and the camera"

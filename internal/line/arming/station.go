@@ -35,9 +35,11 @@ type Station struct {
 	faults   prometheus.Counter
 
 	resetTimer, wakeRecorder chan struct{} // wake timerLoop and recordLoop
+	termBegan                chan struct{} // wakes watchTerms
 	recording                chan struct{} // semaphore held by recordPending
 
 	mu              sync.Mutex
+	term            *Term // nil: no request is taken
 	seq             sequencer
 	requests        []*request // the last ones that were made, oldest first
 	seen            map[inspection.FrameKey]*assignment
@@ -58,7 +60,7 @@ func (s *Station) Name() Name { return s.name }
 // Arm submits a request and returns at once. The station is armed only after the request is recorded. It displaces a
 // request that still waits. Line and Station of req are ignored.
 //
-// It returns ErrInvalid, or ErrOverloaded while too many entries are unrecorded.
+// It returns ErrInvalid, ErrNotReady outside a term, or ErrOverloaded while too many entries are unrecorded.
 func (s *Station) Arm(req inspection.ArmRequest) (_ *Request, err error) {
 	req = s.normalize(req)
 	if err := inspection.ValidName("serial", req.Serial); err != nil {
@@ -67,12 +69,13 @@ func (s *Station) Arm(req inspection.ArmRequest) (_ *Request, err error) {
 	if req.Timeout < 0 || req.Timeout > MaxTimeout {
 		return nil, fmt.Errorf("%w: timeout is %v: give at most %v", inspection.ErrInvalid, req.Timeout, MaxTimeout)
 	}
-	r := &request{
-		runID:   inspection.ArmedRunPrefix + rand.Text(),
-		serial:  req.Serial,
-		timeout: cmp.Or(req.Timeout, s.seq.timeout),
-	}
+	r := &request{runID: inspection.ArmedRunPrefix + rand.Text(), serial: req.Serial}
 	s.step(func(now time.Time) {
+		if s.term == nil {
+			err = fmt.Errorf("%w: this node takes no requests for %s: see assay status", inspection.ErrNotReady, s.name)
+			return
+		}
+		r.timeout = cmp.Or(req.Timeout, s.seq.timeout)
 		if len(s.pending) >= maxPending {
 			err = fmt.Errorf("%w: %d requests and faults of %s cannot be recorded: see assay status",
 				inspection.ErrOverloaded, len(s.pending), s.name)

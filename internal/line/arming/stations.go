@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -50,38 +51,88 @@ type Recorder interface {
 
 // Stations holds the armed stations of a node. It is safe for concurrent use.
 type Stations struct {
-	store Store
-	all   map[Name]*Station
+	store    Store
+	recorder Recorder
+	log      *slog.Logger
+	faults   *prometheus.CounterVec
+	added    chan struct{} // wakes Run
+
+	mu    sync.Mutex
+	armed map[Name]*Station
+	all   []*Station // also those that are no longer armed: they may have faults to record
 }
 
 // New returns the stations, none of them armed yet. reg may be nil. Call Run, then Close.
 func New(cfg Config, store Store, recorder Recorder, log *slog.Logger, reg prometheus.Registerer) *Stations {
-	faults := promauto.With(reg).NewCounterVec(prometheus.CounterOpts{
-		Name: "assay_arming_faults_total",
-		Help: "Requests whose images were missing or may show another part.",
-	}, []string{"line", "station"})
-	s := &Stations{store: store, all: map[Name]*Station{}}
+	s := &Stations{
+		store:    store,
+		recorder: recorder,
+		log:      log,
+		added:    make(chan struct{}, 1),
+		faults: promauto.With(reg).NewCounterVec(prometheus.CounterOpts{
+			Name: "assay_arming_faults_total",
+			Help: "Requests whose images were missing or may show another part.",
+		}, []string{"line", "station"}),
+	}
+	s.Configure(cfg)
+	return s
+}
+
+// Configure replaces the armed stations and their timing, before or during Run. The open requests of a removed station
+// end UNDETERMINED. Those of other stations keep their timeout. A name keeps its *Station.
+func (s *Stations) Configure(cfg Config) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.armed = map[Name]*Station{}
 	for _, name := range cfg.Stations {
-		s.all[name] = &Station{
-			name:         name,
-			store:        store,
-			recorder:     recorder,
-			log:          log.With("line", name.Line, "station", name.Station),
-			faults:       faults.WithLabelValues(name.Line, name.Station),
-			resetTimer:   make(chan struct{}, 1),
-			wakeRecorder: make(chan struct{}, 1),
-			recording:    make(chan struct{}, 1),
-			seq: sequencer{
-				timeout: cfg.Timeout,
-				settle:  cfg.Settle,
-				started: time.Now(),
-			},
-			seen:     map[inspection.FrameKey]*assignment{},
-			watchers: map[chan struct{}]*request{},
-			inFlight: map[*request]int{},
+		st := s.findOrAdd(name)
+		st.step(func(time.Time) {
+			st.seq.timeout = cfg.Timeout
+			st.seq.settle = cfg.Settle
+			signal(st.resetTimer)
+		})
+		st.beginTerm()
+		s.armed[name] = st
+	}
+	for _, st := range s.all {
+		if s.armed[st.name] == nil {
+			st.endTerm("the station was removed from arming.stations")
 		}
 	}
-	return s
+}
+
+// findOrAdd is called under mu.
+func (s *Stations) findOrAdd(name Name) *Station {
+	if i := slices.IndexFunc(s.all, func(st *Station) bool {
+		return st.name == name
+	}); i >= 0 {
+		return s.all[i]
+	}
+	st := &Station{
+		name:         name,
+		store:        s.store,
+		recorder:     s.recorder,
+		log:          s.log.With("line", name.Line, "station", name.Station),
+		faults:       s.faults.WithLabelValues(name.Line, name.Station),
+		resetTimer:   make(chan struct{}, 1),
+		wakeRecorder: make(chan struct{}, 1),
+		termBegan:    make(chan struct{}, 1),
+		recording:    make(chan struct{}, 1),
+		seq:          sequencer{started: time.Now()},
+		seen:         map[inspection.FrameKey]*assignment{},
+		watchers:     map[chan struct{}]*request{},
+		inFlight:     map[*request]int{},
+	}
+	s.all = append(s.all, st)
+	signal(s.added)
+	return st
+}
+
+// list returns all stations that are or were armed, in the order in which they were added.
+func (s *Stations) list() []*Station {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.all)
 }
 
 // Station returns an armed station, or nil. s may be nil.
@@ -89,30 +140,40 @@ func (s *Stations) Station(line, station string) *Station {
 	if s == nil {
 		return nil
 	}
-	return s.all[Name{line, station}]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.armed[Name{line, station}]
+}
+
+// Names returns the armed stations in no order.
+func (s *Stations) Names() []Name {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.armed))
 }
 
 // Run times requests out, records them and their faults, and follows changes of parts, until ctx ends.
 func (s *Stations) Run(ctx context.Context) {
 	var work sync.WaitGroup
-	for _, st := range s.all {
-		work.Go(func() { st.timerLoop(ctx) })
-		work.Go(func() { st.recordLoop(ctx) })
-		work.Go(func() { st.watchParts(ctx) })
+	defer work.Wait()
+	for running := 0; ctx.Err() == nil; {
+		for _, st := range s.list()[running:] {
+			work.Go(func() { st.timerLoop(ctx) })
+			work.Go(func() { st.recordLoop(ctx) })
+			work.Go(func() { st.watchTerms(ctx) })
+			running++
+		}
+		select {
+		case <-s.added:
+		case <-ctx.Done():
+		}
 	}
-	work.Wait()
 }
 
 // Close records the requests that still lack images as UNDETERMINED.
 func (s *Stations) Close(ctx context.Context) (err error) {
-	for _, st := range s.all {
-		st.step(func(now time.Time) {
-			for _, r := range append(slices.Clone(st.seq.waiting), st.seq.open) {
-				if r != nil {
-					st.seq.cancel(r, "the node stopped before all images had arrived: inspect the part again", now)
-				}
-			}
-		})
+	for _, st := range s.list() {
+		st.endTerm("the node stopped")
 		err = errors.Join(err, st.recordPending(ctx))
 	}
 	return err
@@ -120,15 +181,17 @@ func (s *Stations) Close(ctx context.Context) (err error) {
 
 // LatestRun is Store.LatestRun, but see Station.LatestRun for armed stations.
 func (s *Stations) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
-	if st := s.Station(line, station); st != nil {
-		return st.LatestRun(ctx, serial)
+	for _, st := range s.list() {
+		if st.name == (Name{line, station}) {
+			return st.LatestRun(ctx, serial)
+		}
 	}
 	return s.store.LatestRun(ctx, line, station, serial)
 }
 
 // Warnings names each station's latest fault of the last ten minutes.
 func (s *Stations) Warnings() (warnings []string) {
-	for _, st := range s.all {
+	for _, st := range s.list() {
 		st.mu.Lock()
 		if ago := time.Since(st.warnedAt); ago < 10*time.Minute {
 			warnings = append(

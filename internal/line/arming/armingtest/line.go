@@ -18,6 +18,7 @@ import (
 // Line has the station l/s. Its requests time out after an hour unless they state otherwise.
 type Line struct {
 	*store.Store
+	Stations   *arming.Stations
 	Station    *arming.Station
 	DiskFull   atomic.Bool // commits fail
 	Unreadable atomic.Bool // NamedRun fails
@@ -58,6 +59,7 @@ func (l *Line) Restart(timeout time.Duration) {
 		defer close(done)
 		stations.Run(ctx)
 	}()
+	l.Stations = stations
 	l.Station = stations.Station("l", "s")
 	l.stop = func() {
 		cancel()
