@@ -9,14 +9,15 @@ import (
 
 // Member is another node, as gossip knows it.
 type Member struct {
-	Name     string // node.name, the same after a restart
-	ID       string // ULID of the process; changes with each restart
-	Store    string // ID of the node's store; survives restarts
-	GRPC     string // host:port for peers and cameras
-	HTTP     string // host:port for browsers
-	Version  string // program version
-	Protocol int    // see inspection.Protocol
-	Database string // ID of the shared database; empty if unknown
+	Name     string   // node.name, the same after a restart
+	ID       string   // ULID of the process; changes with each restart
+	Store    string   // ID of the node's store; survives restarts
+	GRPC     string   // host:port for peers and cameras
+	HTTP     string   // host:port for browsers
+	Version  string   // program version
+	Protocol int      // see inspection.Protocol
+	Database string   // ID of the shared database; empty if unknown
+	Timeline Timeline // the highest of that database that the node knows; zero if unknown
 	// Verified is true if the server at GRPC proved its identity. All other fields are unverified gossip.
 	Verified       bool
 	Draining       bool            // the node is stopping and accepts no new frames

@@ -28,6 +28,7 @@ func encodeMeta(m Member) ([]byte, error) {
 		Draining: m.Draining,
 		Ready:    m.Ready[:],
 		Database: m.Database,
+		Timeline: m.Timeline.encode(),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("write what gossip says of this node: %w", err)
@@ -67,6 +68,7 @@ func decodeMember(name string, meta []byte) (Member, bool) {
 		Protocol: int(m.GetProtocol()),
 		Draining: m.GetDraining(),
 		Database: m.GetDatabase(),
+		Timeline: decodeTimeline(m.GetTimeline()),
 	}
 	if len(m.GetReady()) == readyBytes { // a filter of another size is treated as empty
 		got.Ready = ReadySet(m.GetReady())

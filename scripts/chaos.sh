@@ -7,7 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 as_root=(env)
 [ "$(id -u)" -eq 0 ] || as_root=(sudo env)
-as_root+=("PATH=$PATH:/usr/sbin:/sbin" "ASSAY_ONNXRUNTIME_LIB=$ASSAY_ONNXRUNTIME_LIB")
+as_root+=("PATH=$PATH:/usr/sbin:/sbin" "ASSAY_ONNXRUNTIME_LIB=$ASSAY_ONNXRUNTIME_LIB" "ASSAY_PGBOUNCER=$ASSAY_PGBOUNCER")
 "${as_root[@]}" unshare --net --ipc --pid --mount-proc --kill-child nft add table ip chaos || {
   echo "chaos: namespaces or nftables are not available: run it on Linux with root or sudo; a container needs --privileged" >&2
   exit 1

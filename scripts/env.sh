@@ -22,6 +22,7 @@ export ORT_DISABLE_TELEMETRY=1
 
 # The brokers that scripts/setup.sh provides for tests and demos.
 export ASSAY_MOSQUITTO="${ASSAY_MOSQUITTO:-$ASSAY_ROOT/.tools/mosquitto/usr/sbin/mosquitto}"
+export ASSAY_PGBOUNCER="${ASSAY_PGBOUNCER:-$ASSAY_ROOT/.tools/pgbouncer/usr/sbin/pgbouncer}"
 export ASSAY_RABBITMQ="${ASSAY_RABBITMQ:-$ASSAY_ROOT/.tools/rabbitmq}" # a conda environment
 # The software Vulkan driver on which tests run the WebGPU provider. See scripts/lavapipe.sh.
 export ASSAY_LAVAPIPE="$ASSAY_ROOT/.tools/lavapipe"

@@ -27,6 +27,8 @@ if [[ "${1:-}" =~ ^(tests|postgres|chaos)$ ]] && ! compgen -G '/usr/lib/postgres
   debian_packages+=(postgresql)
 fi
 if [ "${1:-}" = tests ]; then debian_packages+=(gerbv); fi # assay template runs it
+# What the unpacked PgBouncer links.
+if [[ "${1:-}" =~ ^(tests|chaos)$ ]] && ! command -v pgbouncer >/dev/null; then debian_packages+=(libc-ares2 libevent-2.1-7); fi
 # What the unpacked mosquitto links.
 if [[ "${1:-}" =~ ^(tests|mqtt|brokers)$ ]] && ! command -v mosquitto >/dev/null; then debian_packages+=(libdlt2 libwrap0); fi
 if [[ "${1:-}" =~ ^(tests|gpu)$ ]]; then debian_packages+=(ca-certificates curl unzip zstd); fi # for lavapipe.sh
@@ -134,6 +136,7 @@ need_programs
 install_debian_packages
 install_onnxruntime
 if [ "${1:-}" = tests ]; then unpack_server nginx; fi
+if [[ "${1:-}" =~ ^(tests|chaos)$ ]]; then unpack_server pgbouncer; fi
 if [[ "${1:-}" =~ ^(tests|mqtt|brokers)$ ]]; then unpack_server mosquitto; fi
 if [[ "${1:-}" =~ ^(tests|gpu)$ ]]; then scripts/lavapipe.sh; fi
 if [ "${1:-}" = brokers ]; then install_rabbitmq; fi

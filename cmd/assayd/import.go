@@ -35,9 +35,9 @@ func recordCommand(load func() (config.Config, error)) *cobra.Command {
 		Use:   "record",
 		Short: "Work with the shared database",
 		RunE: func(*cobra.Command, []string) error {
-			return fmt.Errorf("%w: use 'record import DIRECTORY'", usage.Err)
+			return fmt.Errorf("%w: use 'record import DIRECTORY' or 'record accept'", usage.Err)
 		},
 	}
-	record.AddCommand(imp)
+	record.AddCommand(imp, acceptCommand(load))
 	return record
 }

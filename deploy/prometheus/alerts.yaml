@@ -102,3 +102,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has space for less than 14 days"
           description: "Old images will be deleted early. Raise `images.budget`, or get a larger disk."
+      - alert: AssayJournalBacklog
+        expr: assay_store_journal_backlog_seconds > 30
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has results that the shared database lacks"
+          description: "Its disk holds the only copy. `assay status` gives the reason."
+      - alert: AssayStationsInDoubt
+        expr: max by (job) (assay_store_stations_in_doubt) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "no part passes at {{ $value }} stations"
+          description: "The interlock waits for a node. `assay cluster` names it, and the remedy."

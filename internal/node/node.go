@@ -355,6 +355,7 @@ func (n *Node) Run(ctx context.Context) error {
 	work.Go(func() { n.outbox.Run(ctx) })
 	if n.members != nil {
 		work.Go(func() { n.advertiseReady(ctx) })
+		n.startTimelineGossip(ctx, &work)
 	}
 	// Serve only after the first scan, or a waiting camera's first frames would find no recipe.
 	select {

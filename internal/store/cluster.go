@@ -100,9 +100,9 @@ func (p *clusterState) formatInstant(at inspection.Instant) string {
 	return p.server.clock.Add(at.Sub(p.server.now())).Format(time.RFC3339)
 }
 
-// listDoubts lists why the database may lack newer results than a run captured after began, at the stations that were
-// read.
-func (p *clusterState) listDoubts(began inspection.Instant) (doubts []string) {
+// listDoubts lists why the database may lack newer results than a run captured after began, at a station whose
+// registrations were read. It is written as LINE/STATION; "" is any.
+func (p *clusterState) listDoubts(began inspection.Instant, station string) (doubts []string) {
 	doubt := func(j journalRow, format string, args ...any) {
 		remedy := fmt.Sprintf("start node %s, or if it is gone for good run 'assay cluster forget %[1]s'", j.node)
 		if p.isReplaced(j) {
@@ -114,13 +114,14 @@ func (p *clusterState) listDoubts(began inspection.Instant) (doubts []string) {
 	for _, j := range p.journals {
 		switch {
 		case p.inCurrentGeneration(j):
-		case j.dataLoss != 0 && !p.isReplaced(j):
-			doubt(
-				j,
-				"the database lost commits, and no part passes until node %s has shipped its journal again",
-				j.node,
-			)
-		case j.dataLoss != 0 && began <= j.dataLoss:
+		case j.mayHaveLost(station) && !p.isReplaced(j):
+			of := ""
+			if own, known := j.ownStations(); known {
+				of = " of " + strings.Join(own, ", ")
+			}
+			doubt(j, "the database lost commits, and no part%s passes until node %s has shipped its journal again",
+				of, j.node)
+		case j.mayHaveLost(station) && began <= j.dataLoss:
 			doubt(
 				j,
 				"the database may have lost images of node %s, so parts from before %s must be measured again",
@@ -184,7 +185,7 @@ func (j *Journal) Warnings(ctx context.Context) (warnings []string) {
 	if err != nil {
 		return warnings
 	}
-	return slices.Concat(warnings, p.listDoubts(0), holds)
+	return slices.Concat(warnings, p.listDoubts(0, ""), holds)
 }
 
 // Forget stops waiting for a node, or for a camera written as LINE/STATION/CAMERA. What that node has not shipped no
@@ -206,7 +207,7 @@ func (s *Store) Forget(ctx context.Context, name, by string) error {
 		var nodes []string
 		refusal := error(nil)
 		forget := func(j journalRow, query string, args ...any) {
-			if p.hasLease(j) {
+			if p.hasLease(j) || t.arrivedBefore(j.renewed) {
 				refusal = fmt.Errorf(
 					"%w: node %s is running, and nothing waits for it: stop it first",
 					inspection.ErrRefused,

@@ -20,7 +20,8 @@ const systemOperator = "assay"
 //
 // A repeated disposition is ignored. Errors: ErrExists if a different disposition has the same id, ErrNotFound for an
 // unknown result, ErrInvalid for an invalid disposition or reference, ErrStale from
-// inspection.Disposition.CheckConflict, and ErrRefused for "good" on an image that may show another part.
+// inspection.Disposition.CheckConflict or for one that a later one overtook, and ErrRefused for "good" on an image that
+// may show another part.
 func (s *Store) Dispose(
 	ctx context.Context,
 	id inspection.ResultID,
@@ -167,12 +168,18 @@ func (t *tx) addDispositions(
 		if err := d.CheckConflict(revision, before); err != nil {
 			return err // rolls the transaction back
 		}
+		if err := t.checkLateDisposition(r.ID, d); err != nil {
+			return err
+		}
 		if err := t.countDisposition(r, d); err != nil {
 			return err
 		}
 	}
 	if len(r.Dispositions) == known {
 		return nil
+	}
+	if err := t.recordCommand(resultSubject(r.ID)); err != nil {
+		return err
 	}
 	was := r.counted
 	if err := t.updateEffective(r); err != nil {

@@ -3,7 +3,6 @@ package store
 import (
 	"crypto/rand"
 	"database/sql"
-	"fmt"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -14,7 +13,7 @@ const incarnation = "extract(epoch FROM pg_postmaster_start_time())::text || '/'
 
 // serverRow is the state of the shared database as a whole.
 type serverRow struct {
-	protocol   int
+	oldest     int64  // the oldest schema version whose programs may use the database
 	generation string // a period in which the database lost no commit; leases end with it
 	current    bool   // false: the server has another incarnation, and no node has begun a generation for it
 	since      inspection.Instant
@@ -28,12 +27,12 @@ func (r serverRow) now() inspection.Instant {
 	return inspection.Instant(r.clock.UnixMicro() + r.offset)
 }
 
-// serverQuery fails with ErrRefused where the database is for nodes of another protocol.
+// serverQuery fails with ErrRefused where the database needs a newer program.
 var serverQuery = newQuery(scanServer, "SELECT "+selectList(new(serverRow).columns())+" FROM server WHERE one = 1")
 
 func (r *serverRow) columns() []column {
 	return []column{
-		{"protocol", &r.protocol},
+		{"oldest_version", &r.oldest},
 		{"generation", &r.generation},
 		{"incarnation = " + incarnation, &r.current},
 		{"since", &r.since},
@@ -48,11 +47,7 @@ func scanServer(rows *sql.Rows) (r serverRow, err error) {
 	if err := scanColumns(rows, r.columns()); err != nil {
 		return r, err
 	}
-	if r.protocol != inspection.Protocol {
-		return r, fmt.Errorf("%w: the shared database is for nodes of protocol %d, and this one has %d: "+
-			"install the version of the other nodes", inspection.ErrRefused, r.protocol, inspection.Protocol)
-	}
-	return r, nil
+	return r, checkCompatible(r.oldest, sharedSchemaVersion)
 }
 
 // checkServer begins each write transaction. The first one after a restart of the server begins a generation.

@@ -116,9 +116,12 @@ func (im *importer) run(ctx context.Context) error {
 		return err
 	}
 
+	if files, err = sharedMigrations(); err != nil {
+		return err
+	}
 	// Nodes that start meanwhile wait for the migration lock.
 	return postgres.Migrate(ctx, im.cfg.Shared, func(db *sql.DB) error {
-		if err := migrateShared(ctx, db, quiet); err != nil {
+		if err := migrateShared(ctx, db, files, quiet); err != nil {
 			return err
 		}
 		return im.transact(ctx)

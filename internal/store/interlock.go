@@ -130,7 +130,7 @@ func (s *Store) readRun(
 	if held.since != 0 && (began <= held.since || p.Run > 1 && !p.RepairedSince(held.since)) {
 		p.InDoubt = held.reason + ": check the part, record that with 'assay parts repair', and measure it again"
 	} else if s.cfg.shared() {
-		if doubts := nodes.listDoubts(began); len(doubts) > 0 {
+		if doubts := nodes.listDoubts(began, stationName(of.line, of.station)); len(doubts) > 0 {
 			p.InDoubt = doubts[0]
 		}
 	}

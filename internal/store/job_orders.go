@@ -17,10 +17,14 @@ const JobOrderDelay = 500 * time.Millisecond
 const productLookback = 1000
 
 // AddJobOrder records a station's next job order, and returns it with its Count, At, Since and the recipe that it
-// keeps. For ErrRefused, see inspection.JobOrder.KeepRecipe.
+// keeps. For ErrRefused, see inspection.JobOrder.KeepRecipe. ErrStale: an order that was received later is recorded.
 func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o inspection.JobOrder, _ error) {
 	var refused error
 	err := s.w.transact(ctx, func(t *tx) error {
+		subject := stationSubject(given.Line, given.Station)
+		if err := t.checkLatestCommand(subject); err != nil {
+			return err
+		}
 		last, err := selectJobOrders(ordersOfStation, given.Line, given.Station, productLookback).all(t.ctx, t)
 		if err != nil {
 			return err
@@ -41,6 +45,9 @@ func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o i
 			o.Since = max(o.Since, last[0].Since+1)
 		}
 		if _, err := t.nextRevision(); err != nil { // the timeline is saved with a revision
+			return err
+		}
+		if err := t.recordCommand(subject); err != nil {
 			return err
 		}
 		return t.insertJobOrders(o)

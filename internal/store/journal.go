@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
@@ -37,6 +36,8 @@ type JournalConfig struct {
 type Cameras interface {
 	// Connections returns this node's open connections, and those that closed lately.
 	Connections() []inspection.CameraConn
+	// ConnectionID returns the ID of the newest open connection that has sent real frames of a key's session, or 0.
+	ConnectionID(key inspection.FrameKey) uint64
 	// SetRemote takes the open connections of the other nodes.
 	SetRemote(conns []inspection.CameraConn)
 }
@@ -68,6 +69,10 @@ type Journal struct {
 	leaseEnd   time.Time          // from then on every lease that may have reached the database is over
 	registered map[uint64]bool    // connections that the last renewal registered
 	failure    error              // of the last attempt to ship
+	server     postgres.Position  // that the shipper last wrote to
+	stations   stationLog
+	seen       []journalRow // all journals, when the database last had all that it confirmed; never changed in place
+	inDoubt    int          // see countStationsInDoubt
 
 	ship, heartbeat chan struct{} // one token each: do it now
 	stop            context.CancelFunc
@@ -110,6 +115,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 		return nil, fmt.Errorf("store: open the journal: %w", err)
 	}
 	j.confirmed = j.last
+	j.stations = newStationLog(j.last)
 	j.connected = map[uint64]inspection.Instant{}
 	if err := j.renameIfCopy(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("store: open the journal: %w", err), j.file.db.Close())
@@ -125,19 +131,12 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 		return nil, errors.Join(fmt.Errorf("store: ship the journal: %w", err), j.Close(ctx))
 	}
 	s.w.journal.Store(j)
-	promauto.With(reg).NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "assay_store_journal_backlog",
-		Help: "Records of the journal that the shared database does not have yet.",
-	}, func() float64 {
-		j.mu.Lock()
-		defer j.mu.Unlock()
-		return float64(j.last - j.shipped)
-	})
+	j.registerMetrics(reg)
 	return j, nil
 }
 
-// Commit is Store.Commit for a node. It returns nil when the entries are in the database, or when they are on this
-// disk and every interlock knows that they may be: the lease is over, and their cameras are registered here.
+// Commit is Store.Commit for a node. It returns nil when the entries' cameras are registered here, and the entries are
+// in the database. Once the lease is over, this disk is enough: every interlock then knows that they may be there.
 // ErrNotReady: the database is unreachable, and a camera is not registered. ErrDiskFull: the journal's disk refused.
 func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err error) {
 	began := time.Now()
@@ -148,6 +147,9 @@ func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err e
 	j.mu.Lock()
 	if j.isLeaseOver() && j.isBehind() { // a camera that sends again and again must not fill the journal
 		err = j.checkRegistered(entries)
+	}
+	if j.anyAwaitsRegistration(entries) {
+		signal(j.heartbeat)
 	}
 	j.mu.Unlock()
 	if err != nil {
@@ -166,6 +168,9 @@ func (j *Journal) Commit(ctx context.Context, entries []inspection.Entry) (err e
 			if err = j.checkRegistered(entries); err != nil {
 				return j.isBehind()
 			}
+		} else if j.anyAwaitsRegistration(entries) {
+			err = errNotRegistered
+			return time.Since(began) > j.cfg.Lease
 		}
 		j.confirmed = max(j.confirmed, position)
 		return true
@@ -200,6 +205,11 @@ func (j *Journal) isLeaseOver() bool {
 
 // checkRegistered is called under mu. A camera that connected again may have been registered elsewhere in between.
 func (j *Journal) checkRegistered(entries []inspection.Entry) error {
+	// The server that replaced this one may lack the registrations, and does not know yet that it lost commits.
+	if j.store.Fence().Check(j.server) != nil && !omitted("generation") {
+		return fmt.Errorf("%w: the shared database has failed over, and this node has not reached the new primary: "+
+			"frames are recorded when it does", inspection.ErrNotReady)
+	}
 	newest := map[inspection.FrameKey]uint64{}
 	for _, c := range j.connections() {
 		if !c.Closed {
@@ -259,6 +269,7 @@ func (j *Journal) append(ctx context.Context, r journalRecord) (position int64, 
 	if j.shipped == j.last {
 		j.caughtUp = time.Now()
 	}
+	j.stations.add(position, r, time.Now())
 	if j.last = position; r.Receipt != nil || r.Orders != nil { // the database has these already
 		j.confirmed = position
 	}
@@ -312,7 +323,11 @@ func (j *Journal) await(ctx context.Context, done func() bool) error {
 func (j *Journal) Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error) {
 	limited, cancel := j.whileLeased(ctx)
 	defer cancel()
+	j.registerSoon(key)
 	r, err := j.store.Lookup(limited, key)
+	if err == nil { // the answer from the record confirms the frame too
+		err = j.awaitRegistration(limited, key)
+	}
 	if err != nil && ctx.Err() == nil && !errors.Is(err, inspection.ErrNotFound) {
 		return inspection.Result{}, fmt.Errorf("store: frame: %w", inspection.ErrNotFound)
 	}
@@ -356,10 +371,11 @@ func (j *Journal) Close(ctx context.Context) (err error) {
 		if err := j.writeLease(
 			ctx,
 			lease{
-				generation: j.generation,
-				position:   j.last,
-				renewed:    j.renewed,
-				register:   true,
+				generation:  j.generation,
+				position:    j.last,
+				renewed:     j.renewed,
+				register:    true,
+				lastProcess: j.stations.stopped(j.file.starts).encode(),
 			},
 		); err != nil {
 			j.store.log.Warn("the lease was not released: parts of this node's stations wait until it is started again",

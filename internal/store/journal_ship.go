@@ -12,6 +12,7 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/store/datadir"
 	"github.com/assay-vision/assay/internal/store/images"
+	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 const (
@@ -29,6 +30,7 @@ type journalRow struct {
 	id, node, process, generation string
 	starts, position              int64
 	renewed, expires, dataLoss    inspection.Instant
+	lastProcess                   string // see decodeLastProcess
 }
 
 func selectJournals(terms string, args ...any) query[journalRow] {
@@ -43,6 +45,7 @@ func selectJournals(terms string, args ...any) query[journalRow] {
 			{"renewed", &r.renewed},
 			{"expires", &r.expires},
 			{"data_loss", &r.dataLoss},
+			{"last_process", &r.lastProcess},
 		}
 	}, "journals WHERE "+terms, args...)
 }
@@ -219,6 +222,7 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 	}
 	j.mu.Unlock()
 	var row journalRow
+	var server postgres.Position
 	err = j.writer.transactFirst(ctx, func(t *tx) {
 		t.prefetch(transactionScope{}, j.rowQuery().statement)
 		t.prefetchShipment(b, items)
@@ -233,6 +237,7 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 			row.position = b.to
 		}
 		row.generation = t.server.generation
+		server = t.serverPosition()
 		// A node that was forgotten is known again from here on: its heartbeat must find the row.
 		return t.update("journals", []column{
 			{"position", row.position},
@@ -256,6 +261,7 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 	}
 	j.shipped = row.position
 	j.generation = row.generation
+	j.server = server
 	j.attached = true
 	return nil
 }
@@ -307,6 +313,9 @@ func (j *Journal) attach(t *tx, known journalRow) (journalRow, error) {
 		if err := t.beginGeneration(); err != nil {
 			return row, err
 		}
+	}
+	if err := j.restoreLastProcesses(t); err != nil {
+		return row, err
 	}
 	return row, t.flagDataLoss()
 }
@@ -386,5 +395,6 @@ func (j *Journal) maintain(ctx context.Context) {
 		if !syncutil.Sleep(ctx, maintainEvery) {
 			return
 		}
+		j.countStationsInDoubt(ctx)
 	}
 }

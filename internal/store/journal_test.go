@@ -177,7 +177,7 @@ func TestIntegrationJournalsReplayIntoARestoredDatabase(t *testing.T) {
 	noError(t, err)
 	_, err = a.store.AddJobOrder(t.Context(), inspection.JobOrder{Line: "L1", Station: "A", Lot: "LOT-2"})
 	noError(t, err)
-	b.stop()
+	b.kill()
 	restore()
 	a.answers("B", "SN", "no part passes until node b has shipped")
 	a.answers("A", "SN", "no part passes until node b has shipped")
@@ -217,8 +217,8 @@ func TestIntegrationJournalIsNotHeldUpByARefusedEntry(t *testing.T) {
 	if w := fmt.Sprint(a.journal.Warnings(t.Context())); !strings.Contains(w, `part "SN"`) {
 		t.Errorf("got warnings %s, want the part named", w)
 	}
-	execShared(t, db, "UPDATE server SET protocol = protocol + 1")
-	a.answers("A", "NEXT", "install the version of the other nodes")
+	execShared(t, db, "UPDATE server SET oldest_version = 9999")
+	a.answers("A", "NEXT", "upgrade this node")
 }
 
 func TestIntegrationJournalOfANodeThatMissedAChangeover(t *testing.T) {

@@ -84,6 +84,7 @@ type lease struct {
 	renewed, expires inspection.Instant
 	register         bool // conns replace the journal's registrations
 	conns            []inspection.CameraConn
+	lastProcess      string // not empty: the node stops
 }
 
 var errDetached = errors.New("the database is not as this node left it")
@@ -108,6 +109,9 @@ func (j *Journal) renew(ctx context.Context) error {
 	keepsUp := j.shipped == j.last || time.Since(j.caughtUp) < j.cfg.Lease/2
 	if current && keepsUp { // before the write, whose outcome may stay unknown
 		j.leaseEnd = time.Now().Add(j.cfg.Lease + leaseMargin)
+	}
+	if current {
+		j.seen = p.journals
 	}
 	attached := j.attached
 	conns := j.connections()
@@ -173,6 +177,7 @@ func (j *Journal) writeLease(ctx context.Context, l lease) error {
 		{"expires", int64(l.expires)},
 		{"data_loss", 0},
 		{"forgotten", ""},
+		{"last_process", l.lastProcess},
 	}, column{"id", j.file.id}, column{"process", j.process})
 	terms := filterSQL{args: renewal.args}
 	terms.addTerm("position >= %s", l.position)

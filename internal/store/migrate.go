@@ -8,14 +8,24 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"os"
+	"time"
 
 	"github.com/pressly/goose/v3"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
 //go:embed migrations/sqlite/*.sql migrations/postgres/*.sql
 var embedded embed.FS
 
 const (
+	// sharedSchemaVersion is the last version in migrations/postgres.
+	sharedSchemaVersion = 1
+	// migrationRetry is the pause after a migration gave way. Each attempt may hold up other nodes for a lock timeout.
+	migrationRetry = 2 * time.Second
 	// versionTable lists the migrations that a database has run.
 	versionTable = "schema_versions"
 	// developmentVersionTable is where the builds before 0.1.0 listed theirs. Their numbers mean other schemas.
@@ -24,6 +34,23 @@ const (
 
 // sqliteMigrations returns one file for each version of the SQLite schema.
 func sqliteMigrations() (fs.FS, error) { return fs.Sub(embedded, "migrations/sqlite") }
+
+// sharedMigrations returns one file for each version of the PostgreSQL schema.
+func sharedMigrations() (fs.FS, error) {
+	if dir := migrationsDir(); dir != "" {
+		return os.DirFS(dir), nil
+	}
+	return fs.Sub(embedded, "migrations/postgres")
+}
+
+// checkCompatible fails with ErrRefused if a program's schema version is below the database's oldest compatible one.
+func checkCompatible(oldest, own int64) error {
+	if own < oldest {
+		return fmt.Errorf("%w: the shared database needs a program with schema version %d or later, "+
+			"and this one has %d: upgrade this node", inspection.ErrRefused, oldest, own)
+	}
+	return nil
+}
 
 func newMigrator(dialect goose.Dialect, db *sql.DB, files fs.FS) (*goose.Provider, error) {
 	p, err := goose.NewProvider(
@@ -79,8 +106,29 @@ func migrateSQLite(ctx context.Context, db *sql.DB, files fs.FS, log *slog.Logge
 	return nil
 }
 
-// migrateShared is migrateSQLite for PostgreSQL. The caller holds the lock of postgres.Migrate.
-func migrateShared(ctx context.Context, db *sql.DB, log *slog.Logger) error {
+// upgradeShared migrates the shared database, and tries again while a table is in use. Between two attempts it holds
+// no lock, so other nodes work and start as usual.
+func upgradeShared(ctx context.Context, cfg postgres.Config, files fs.FS, log *slog.Logger) error {
+	for try := 0; ; try++ {
+		err := postgres.Migrate(ctx, cfg, func(db *sql.DB) error {
+			return migrateShared(ctx, db, files, log)
+		})
+		if !errors.Is(err, postgres.ErrLocked) {
+			return err
+		}
+		if try%30 == 0 {
+			log.Warn("the migration waits for a table, and this node takes no frames until then: "+
+				"let the backup or the query end", "error", err)
+		}
+		if !syncutil.Sleep(ctx, migrationRetry) {
+			return fmt.Errorf("migrate the shared database: %w", err)
+		}
+	}
+}
+
+// migrateShared is migrateSQLite for PostgreSQL, but accepts a newer schema that is still compatible. The caller holds
+// the lock of postgres.Migrate.
+func migrateShared(ctx context.Context, db *sql.DB, files fs.FS, log *slog.Logger) error {
 	failed := func(err error) error {
 		return fmt.Errorf("migrate the shared database: %w: give assayd a database of its own, owned by its user", err)
 	}
@@ -95,10 +143,6 @@ func migrateShared(ctx context.Context, db *sql.DB, log *slog.Logger) error {
 			"name an empty database in record.url")
 	}
 
-	files, err := fs.Sub(embedded, "migrations/postgres")
-	if err != nil {
-		return err
-	}
 	p, err := newMigrator(goose.DialectPostgres, db, files)
 	if err != nil {
 		return err
@@ -108,11 +152,15 @@ func migrateShared(ctx context.Context, db *sql.DB, log *slog.Logger) error {
 	case err != nil:
 		return failed(err)
 	case have > newest:
-		return fmt.Errorf(
-			"the shared database has schema version %d and this program %d: upgrade this node",
-			have,
-			newest,
-		)
+		var oldest int64
+		if err := db.QueryRowContext(ctx, "SELECT oldest_version FROM server").Scan(&oldest); err != nil {
+			return failed(err)
+		}
+		if err := checkCompatible(oldest, newest); err != nil {
+			return err
+		}
+		log.Info("the shared database has a newer schema, which this program can use", "schema", have, "own", newest)
+		return nil
 	case have == newest:
 		return nil
 	}

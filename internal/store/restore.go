@@ -75,6 +75,14 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 				inspection.ErrRefused,
 			)
 		}
+		restored, err := selectValues[inspection.Instant]("SELECT max(instant) FROM restores").one(t.ctx, t)
+		if err != nil {
+			return err
+		}
+		if t.arrivedBefore(restored) {
+			return fmt.Errorf("%w: the database was restored again after the release was received: "+
+				"check the parts, and repeat it", inspection.ErrStale)
+		}
 		for _, serial := range serials {
 			const hasRun = "SELECT 1 FROM parts WHERE serial = $1 AND serial <> '' LIMIT 1"
 			runs, err := selectValues[int](hasRun, serial).all(t.ctx, t)

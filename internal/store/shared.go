@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -33,12 +32,15 @@ func (c Config) imageNode() string {
 
 // openShared connects to the shared database and migrates it.
 func (s *Store) openShared(ctx context.Context) (err error) {
+	if s.cfg.Shared.Fence, err = openFence(s.cfg.Dir, s.log); err != nil {
+		return fmt.Errorf("store: %w", err)
+	}
 	cfg := s.cfg
-	if err := postgres.Migrate(
-		ctx,
-		cfg.Shared,
-		func(db *sql.DB) error { return migrateShared(ctx, db, s.log) },
-	); err != nil {
+	files, err := sharedMigrations()
+	if err == nil {
+		err = upgradeShared(ctx, cfg.Shared, files, s.log)
+	}
+	if err != nil {
 		return fmt.Errorf("store: %w", err)
 	}
 	if s.names, err = datadir.MarkShared(cfg.Dir, cfg.Node); err != nil {

@@ -174,7 +174,8 @@ func TestIntegrationSharedDatabaseRestarts(t *testing.T) {
 
 	noError(
 		t,
-		server.Exec(ctx, "postgres", "INSERT INTO schema_versions (version_id, is_applied) VALUES (9999, true)"),
+		server.Exec(ctx, "postgres", "INSERT INTO schema_versions (version_id, is_applied) VALUES (9999, true); "+
+			"UPDATE server SET oldest_version = 9999"),
 	)
 	if _, err := storetest.TryOpenShared(
 		t,

@@ -25,6 +25,7 @@ type tx struct {
 	dispositions map[int64]int       // by part, see dispositionsOfPart
 
 	// On a shared database.
+	arrival arrival // only from transact
 	server  serverRow
 	stopped []string              // serials, see receipt
 	orders  []inspection.JobOrder // that were written

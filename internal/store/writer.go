@@ -84,6 +84,7 @@ func (w *writer) checkReachable() error {
 // Its callers queue among themselves before they wait for the lock. So frames, which use transactFirst, wait for one
 // of them at most, however many there are.
 func (w *writer) transact(ctx context.Context, fn func(t *tx) error) error {
+	arrived := arrival{time.Now(), w.timeline.Load()}
 	if err := w.checkReachable(); err != nil {
 		return err
 	}
@@ -98,7 +99,24 @@ func (w *writer) transact(ctx context.Context, fn func(t *tx) error) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	return w.transactFirst(ctx, nil, fn)
+	defer w.releaseShared()
+	return w.transactFirst(ctx, nil, func(t *tx) error {
+		t.arrival = arrived
+		return fn(t)
+	})
+}
+
+// releaseShared returns the connection to a shared database to its pool, which closes it when it stays idle.
+func (w *writer) releaseShared() {
+	if !w.shared {
+		return
+	}
+	select {
+	case <-w.lock:
+		w.disconnect()
+		w.lock <- struct{}{}
+	default: // it is in use again
+	}
 }
 
 // transactFirst is transact for what a line waits for: it goes ahead of the queue. On PostgreSQL, what prefetch asks

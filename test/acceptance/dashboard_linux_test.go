@@ -140,7 +140,8 @@ func TestDashboardHasDataAndAlertsFire(t *testing.T) {
 	if alerts := query("ALERTS"); len(alerts) > 0 {
 		t.Fatalf("alerts without a cause: %v", alerts)
 	}
-	fired := []string{"AssayDeviceFlapping"} // see TestDashboardAlertsOnDeviceFaults
+	// see TestDashboardAlertsOnWrittenSeries
+	fired := []string{"AssayDeviceFlapping", "AssayJournalBacklog", "AssayStationsInDoubt"}
 	fires := func(n *testutil.Node, alerts ...string) {
 		for _, alert := range alerts {
 			firing := fmt.Sprintf(`ALERTS{alertstate="firing", alertname=%q, instance=%q}`, alert, n.HTTPAddr())
@@ -190,8 +191,8 @@ func TestDashboardHasDataAndAlertsFire(t *testing.T) {
 	checkPanels(t, query)
 }
 
-// A device that fails again and again needs a GPU, so these rules also get written series.
-func TestDashboardAlertsOnDeviceFaults(t *testing.T) {
+// Some causes need a GPU or a shared database, so those rules get written series.
+func TestDashboardAlertsOnWrittenSeries(t *testing.T) {
 	promtool := exec.CommandContext(t.Context(), "promtool", "test", "rules", "testdata/alerts_test.yaml")
 	if out, err := promtool.CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, out)

@@ -29,6 +29,7 @@ type node struct {
 	ending  atomic.Bool // on purpose
 	ended   chan struct{}
 	skew    time.Duration
+	env     []string // further variables of the process
 }
 
 func (n *node) addr(port int) string { return fmt.Sprint("127.0.0.1:", n.mark+port) }
@@ -60,6 +61,7 @@ func (n *node) launch() {
 	defer log.Close()
 	cmd.Stderr = log
 	cmd.Env = append(os.Environ(), "ASSAY_OMIT_RULE="+p.scenario.omit, "ASSAY_CLOCK_FILE="+n.path(".clock"))
+	cmd.Env = append(cmd.Env, n.env...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Gid: uint32(n.mark)}}
 	p.must(cmd.Start())
 	n.process = cmd.Process

@@ -54,6 +54,20 @@ func (r *Registry) Connections() (all []inspection.CameraConn) {
 	return all
 }
 
+// ConnectionID returns the ID of the newest open connection that has sent real frames of a key's session, or 0.
+func (r *Registry) ConnectionID(key inspection.FrameKey) (id uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if camera := r.cameras[key.CameraName()]; camera != nil {
+		for _, c := range camera.conns {
+			if c.key.Session == key.Session && len(c.views) > 0 {
+				id = max(id, c.id)
+			}
+		}
+	}
+	return id
+}
+
 // SetRemote stores the open connections of the other nodes, because conflicting cameras may use different nodes.
 func (r *Registry) SetRemote(conns []inspection.CameraConn) {
 	remote := map[viewKey][]*Conn{}

@@ -23,6 +23,8 @@ const (
 	DatabaseFile = "assay.db"
 	// JournalFile is the write-ahead log in front of a shared database.
 	JournalFile = "journal.db"
+	// TimelinesFile holds the highest timelines of a shared database that the node has heard of.
+	TimelinesFile = "timelines.json"
 	// ImagesDir holds the images, as YYYY/MM/DD/<result id>.<format>.
 	ImagesDir = "images"
 	// ImagesTempDir holds the images that are being written. It is inside ImagesDir, and so on the same file system.

@@ -3,9 +3,9 @@
 package postgres
 
 import (
-	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"net/url"
 	"os"
@@ -25,12 +25,12 @@ type Config struct {
 	URL string
 	// PasswordFile is read for each new connection, so the password can be rotated. Empty: none.
 	PasswordFile string
+	// Fence keeps connections away from a superseded server. Nil: any writable server is used.
+	Fence *Fence
 }
 
 // sessionDefaults are the server settings of the store's connections.
 var sessionDefaults = map[string]string{
-	"application_name": "assayd",
-	"client_encoding":  "UTF8",
 	// Every statement is written for an index. Left alone, the planner takes a new table for small, and keeps a
 	// plan that reads all of it while it grows.
 	"enable_seqscan":                  "off",
@@ -47,6 +47,9 @@ var sessionDefaults = map[string]string{
 	"tcp_keepalives_idle":                 "1",
 	"tcp_keepalives_interval":             "1",
 }
+
+// startupDefaults go into the startup message. Poolers know them.
+var startupDefaults = map[string]string{"application_name": "assayd", "client_encoding": "UTF8"}
 
 const connectTimeout = 5 * time.Second
 
@@ -83,9 +86,7 @@ func (c Config) parse() (*pgx.ConnConfig, error) {
 	if cfg.ConnectTimeout == 0 {
 		cfg.ConnectTimeout = connectTimeout
 	}
-	// A standby lags, and an interlock must not answer from an old state.
-	cfg.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
-	cfg.AfterConnect = checkSession
+	cfg.ValidateConnect = nil // each session is checked to be writable, whatever target_session_attrs says
 	cfg.DialFunc = dial
 	return cfg, nil
 }
@@ -95,8 +96,15 @@ func isLocal(host string) bool {
 	return host == "localhost" || strings.HasPrefix(host, "/") || err == nil && ip.IsLoopback()
 }
 
-// load returns what a new connection needs, with the password and the certificates as they are on disk now.
-func (c Config) load() (*pgx.ConnConfig, error) {
+// target is what a new connection needs.
+type target struct {
+	hosts    []*pgx.ConnConfig
+	settings map[string]string
+	fence    *Fence
+}
+
+// load returns the target with the password and the certificates as they are on disk now.
+func (c Config) load() (*target, error) {
 	cfg, err := c.parse()
 	if err != nil {
 		return nil, fmt.Errorf("record.url %w", err)
@@ -108,22 +116,17 @@ func (c Config) load() (*pgx.ConnConfig, error) {
 		}
 		cfg.Password = strings.TrimRight(string(inspection.PlainText(b)), "\r\n")
 	}
-	for name, value := range sessionDefaults {
-		if _, set := cfg.RuntimeParams[name]; !set {
-			cfg.RuntimeParams[name] = value
+	settings := maps.Clone(sessionDefaults)
+	startup := maps.Clone(startupDefaults)
+	for name, value := range cfg.RuntimeParams {
+		if startup[name] != "" || name == "options" { // options is no setting
+			startup[name] = value
+		} else {
+			settings[name] = value
 		}
 	}
-	return cfg, nil
-}
-
-// checkSession refuses a database that cannot hold all text, and makes commits durable. It leaves a
-// synchronous_commit that is durable already.
-func checkSession(ctx context.Context, conn *pgconn.PgConn) error {
-	if e := conn.ParameterStatus("server_encoding"); e != "UTF8" {
-		return fmt.Errorf("the database has encoding %s: create it with ENCODING 'UTF8'", e)
-	}
-	return conn.Exec(ctx, `SELECT set_config('synchronous_commit', 'on', false)
-		WHERE current_setting('synchronous_commit') = 'off'`).Close()
+	cfg.RuntimeParams = startup
+	return &target{hosts: byHost(cfg), settings: settings, fence: c.Fence}, nil
 }
 
 // classify wraps data that the server will always refuse in ErrInvalid, and a failure that may pass in ErrNotReady.

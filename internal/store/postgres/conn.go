@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -15,7 +14,7 @@ import (
 // over. After an error every call fails until then, so that no statement runs outside its transaction.
 type Conn struct {
 	connector
-	pg         *pgx.Conn // nil: not connected
+	pg         *session // nil: not connected
 	queue      []*request
 	prefetched map[string]*request
 	failed     error
@@ -129,6 +128,14 @@ func (c *Conn) takePrefetched(like *request) *request {
 // RoundTrips counts the batches that were sent. Connecting and the first use of a statement take more.
 func (c *Conn) RoundTrips() int { return c.roundTrips }
 
+// Position returns that of the connection's server, or zero if it is not connected.
+func (c *Conn) Position() Position {
+	if c.pg == nil {
+		return Position{}
+	}
+	return c.pg.position
+}
+
 // Reset rolls back what is not committed. Where that fails it disconnects, which has the same effect.
 func (c *Conn) Reset(ctx context.Context) {
 	c.queue = nil
@@ -161,9 +168,7 @@ func (c *Conn) disconnect(ctx context.Context) {
 	if c.pg == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	_ = c.pg.Close(ctx) // the socket is closed in any case
+	c.pg.close(ctx)
 	c.pg = nil
 }
 
@@ -200,11 +205,11 @@ func (c *Conn) flush(ctx context.Context) error {
 
 func (c *Conn) send(ctx context.Context, requests []*request) error {
 	if c.pg == nil {
-		cfg, err := c.cfg.load()
+		t, err := c.cfg.load()
 		if err != nil {
 			return err
 		}
-		if c.pg, err = connect(ctx, cfg); err != nil {
+		if c.pg, err = t.connect(ctx); err != nil {
 			return err
 		}
 	}
@@ -214,8 +219,10 @@ func (c *Conn) send(ctx context.Context, requests []*request) error {
 	}
 	c.roundTrips++
 	err := c.pg.SendBatch(ctx, &batch).Close()
-	if err != nil && c.pg.IsClosed() {
-		c.pg = nil
+	if err == nil {
+		c.cfg.Fence.noteAnswer()
+	} else if c.pg.IsClosed() {
+		c.disconnect(ctx)
 	}
 	return err
 }

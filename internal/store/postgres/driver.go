@@ -12,34 +12,18 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 )
 
-// Open returns a pool of at most conns connections, each a *Conn. It connects on first use. timeout bounds one round
-// trip. Errors of the pool wrap inspection.ErrNotReady where a retry may succeed, and inspection.ErrInvalid where the
-// server refuses the data.
+// idleTimeout closes a pooled connection that nobody has used. All nodes share the server's max_connections.
+const idleTimeout = 5 * time.Second
+
+// Open returns a pool of at most conns connections, each a *Conn. It connects on first use, and closes idle ones.
+// timeout bounds one round trip. Errors of the pool wrap inspection.ErrNotReady where a retry may succeed, and
+// inspection.ErrInvalid where the server refuses the data.
 func Open(cfg Config, conns int, timeout time.Duration) *sql.DB {
 	db := sql.OpenDB(connector{cfg, timeout})
 	db.SetMaxOpenConns(conns)
 	db.SetMaxIdleConns(conns)
+	db.SetConnMaxIdleTime(idleTimeout)
 	return db
-}
-
-// migrationLock is the key of the advisory lock that Migrate holds: "assay" in ASCII.
-const migrationLock = 0x6173736179
-
-// Migrate calls fn with a plain pgx connection, while no other node is in Migrate.
-func Migrate(ctx context.Context, cfg Config, fn func(*sql.DB) error) error {
-	pc, err := cfg.load()
-	if err != nil {
-		return err
-	}
-	pc.RuntimeParams["lock_timeout"] = "0" // another node's migration may take long
-	pc.RuntimeParams["idle_in_transaction_session_timeout"] = "1min"
-	db := stdlib.OpenDB(*pc)
-	defer func() { _ = db.Close() }() // releases the lock
-	db.SetMaxOpenConns(1)
-	if _, err := db.ExecContext(ctx, "SELECT pg_advisory_lock($1)", int64(migrationLock)); err != nil {
-		return classify(err, true)
-	}
-	return fn(db)
 }
 
 type connector struct {

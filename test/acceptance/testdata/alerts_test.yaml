@@ -1,4 +1,4 @@
-# Unit tests for promtool, of causes that a machine without a GPU cannot make.
+# Unit tests for promtool, of causes that need a GPU or a shared database.
 rule_files: [../../../deploy/prometheus/alerts.yaml]
 tests:
   - name: faults of both kinds add up, for each device, and are forgotten after an hour
@@ -47,3 +47,32 @@ tests:
             exp_annotations:
               summary: n1 cannot run m on cuda:0
               description: Another device runs it, perhaps more slowly. `assay models` gives the reason.
+
+  - name: a restart of the database raises nothing, and an outage does, once for all stations
+    interval: 15s
+    input_series:
+      - series: assay_store_journal_backlog_seconds{job="assay", instance="n1"}
+        values: 0 0.01 4 0 0 10+15x8 0x8
+      - series: assay_store_stations_in_doubt{job="assay", instance="n2"}
+        values: 0 0 6 0 0 2x8 0x8
+      - series: assay_store_stations_in_doubt{job="assay", instance="n3"}
+        values: 0 0 6 0 0 2x8 0x8
+    alert_rule_test:
+      - {alertname: AssayJournalBacklog, eval_time: 1m, exp_alerts: []}
+      - {alertname: AssayStationsInDoubt, eval_time: 1m, exp_alerts: []}
+      - alertname: AssayJournalBacklog
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: assay, instance: n1}
+            exp_annotations:
+              summary: n1 has results that the shared database lacks
+              description: Its disk holds the only copy. `assay status` gives the reason.
+      - alertname: AssayStationsInDoubt
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: assay}
+            exp_annotations:
+              summary: no part passes at 2 stations
+              description: The interlock waits for a node. `assay cluster` names it, and the remedy.
+      - {alertname: AssayJournalBacklog, eval_time: 5m, exp_alerts: []}
+      - {alertname: AssayStationsInDoubt, eval_time: 5m, exp_alerts: []}

@@ -567,7 +567,9 @@ CREATE TABLE stats_answers (
 -- The state of the database as a whole; see serverRow.
 CREATE TABLE server (
     one          BIGINT PRIMARY KEY CHECK (one = 1),
-    protocol     BIGINT NOT NULL, -- a migration raises it where nodes of the last version must not go on
+    -- The oldest schema version whose programs can use this schema. A migration that breaks them raises it.
+    oldest_version BIGINT NOT NULL,
+    accepted     BIGINT NOT NULL DEFAULT 0, -- see postgres.Timeline
     incarnation  TEXT COLLATE "C" NOT NULL DEFAULT '',
     generation   TEXT COLLATE "C" NOT NULL DEFAULT '',
     since        BIGINT NOT NULL DEFAULT 0,
@@ -575,7 +577,7 @@ CREATE TABLE server (
     orders       BIGINT NOT NULL DEFAULT 0,
     clock_offset BIGINT NOT NULL DEFAULT 0
 );
-INSERT INTO server (one, protocol) VALUES (1, 1);
+INSERT INTO server (one, oldest_version) VALUES (1, 1);
 
 -- How far each node's journal is shipped, and its lease.
 CREATE TABLE journals (
@@ -588,6 +590,7 @@ CREATE TABLE journals (
     renewed    BIGINT NOT NULL DEFAULT 0,
     expires    BIGINT NOT NULL DEFAULT 0,
     data_loss  BIGINT NOT NULL DEFAULT 0, -- commits were found lost then, and the node has not been back since
+    last_process TEXT COLLATE "C" NOT NULL DEFAULT '', -- JSON of lastProcess
     forgotten  TEXT COLLATE "C" NOT NULL DEFAULT '' -- by whom and when
 ) WITH (fillfactor = 20);
 
@@ -607,6 +610,13 @@ CREATE TABLE registrations (
     PRIMARY KEY (journal, conn)
 );
 CREATE INDEX registrations_station ON registrations (line, station, camera);
+
+-- When the latest command for a station or a result was received, for an hour.
+CREATE TABLE commands (
+    subject  TEXT COLLATE "C" PRIMARY KEY,
+    received BIGINT NOT NULL
+);
+CREATE INDEX commands_received ON commands (received);
 
 -- Writes that bypassed the journal; see receipt.
 CREATE TABLE receipts (token TEXT COLLATE "C" PRIMARY KEY);

@@ -1,0 +1,64 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/assay-vision/assay/cluster"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+// startTimelineGossip exchanges the database's highest timeline with the members until ctx ends. The first exchange
+// is over when it returns, so that a node which missed a failover serves nobody from the old primary.
+func (n *Node) startTimelineGossip(ctx context.Context, work *sync.WaitGroup) {
+	fence := n.store.Fence()
+	if fence == nil {
+		return
+	}
+	database := n.members.Self().Database
+	var announced postgres.Timeline
+	exchange := func() (members, timelines <-chan struct{}) {
+		members = n.members.Changed()
+		for _, m := range n.members.Members() {
+			fence.Raise(postgres.Position{Database: m.Database, Timeline: postgres.Timeline(m.Timeline)})
+		}
+		latest, timelines := fence.Latest(database)
+		if latest != announced {
+			announced = latest
+			n.members.SetTimeline(cluster.Timeline(latest))
+			n.log.Info("the shared database's timeline is known, and lower ones are refused",
+				"system", latest.System, "timeline", latest.ID)
+		}
+		return members, timelines
+	}
+	members, timelines := exchange()
+	work.Go(func() {
+		for {
+			select {
+			case <-members:
+			case <-timelines:
+			case <-ctx.Done():
+				return
+			}
+			members, timelines = exchange()
+		}
+	})
+}
+
+// AcceptDatabase makes all nodes use the shared database as it is now, and reports to out. This node may run.
+func AcceptDatabase(ctx context.Context, cfg config.Config, out io.Writer) error {
+	host, err := store.Accept(ctx, store.Config{Dir: cfg.Node.DataDir, Shared: cfg.Record.Database()})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(
+		out,
+		"Accepted the database at %s. The nodes now ship their journals to it, and refuse its other copies.\n",
+		host,
+	)
+	return nil
+}

@@ -1,0 +1,94 @@
+package pgserver
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
+)
+
+// Pooler is a PgBouncer in front of a Server.
+type Pooler struct {
+	addr   string
+	cmd    *exec.Cmd
+	exited chan struct{}
+}
+
+// poolerConfig takes the server's port, the pooler's, the file of users, and the mode.
+const poolerConfig = `[databases]
+* = host=127.0.0.1 port=%d
+[pgbouncer]
+listen_addr = 127.0.0.1
+listen_port = %d
+unix_socket_dir =
+auth_type = scram-sha-256
+auth_file = %s
+pool_mode = %s
+default_pool_size = 90
+server_login_retry = 1
+`
+
+// StartPooler starts a PgBouncer with a pool_mode, such as "session", and waits until it listens. The program is on
+// PATH, or named by ASSAY_PGBOUNCER. Close it before the server.
+func (s *Server) StartPooler(ctx context.Context, mode string) (*Pooler, error) {
+	port, err := freePort()
+	if err != nil {
+		return nil, err
+	}
+	base := filepath.Join(s.dir, "pgbouncer-"+strconv.Itoa(port))
+	config := fmt.Sprintf(poolerConfig, s.port, port, base+".users", mode)
+	if os.Geteuid() == 0 { // it refuses to stay root
+		config += "user = nobody\n"
+	}
+	if err := errors.Join(
+		os.WriteFile(base+".ini", []byte(config), 0o600),
+		os.WriteFile(base+".users", fmt.Appendf(nil, "\"assay\" %q\n", s.password), 0o600),
+	); err != nil {
+		return nil, err
+	}
+	installed, _ := exec.LookPath("pgbouncer")
+	p := &Pooler{
+		addr:   "127.0.0.1:" + strconv.Itoa(port),
+		cmd:    exec.Command(cmp.Or(installed, os.Getenv("ASSAY_PGBOUNCER")), base+".ini"),
+		exited: make(chan struct{}),
+	}
+	var log bytes.Buffer
+	p.cmd.Stderr = &log
+	if err := p.cmd.Start(); err != nil {
+		return nil, fmt.Errorf("start PgBouncer: %w: run `scripts/setup.sh tests`", err)
+	}
+	go func() {
+		defer close(p.exited)
+		_ = p.cmd.Wait() // its log says why
+	}()
+	for syncutil.Sleep(ctx, 10*time.Millisecond) {
+		if conn, err := new(net.Dialer).DialContext(ctx, "tcp", p.addr); err == nil {
+			return p, conn.Close()
+		}
+		select {
+		case <-p.exited:
+			return nil, fmt.Errorf("PgBouncer exited:\n%s", &log)
+		default:
+		}
+	}
+	p.Close()
+	return nil, context.Cause(ctx)
+}
+
+// Addr is the pooler's host:port. It takes the place of the server's in a URL.
+func (p *Pooler) Addr() string { return p.addr }
+
+// Close kills the pooler and waits for it. It may be called twice.
+func (p *Pooler) Close() {
+	_ = p.cmd.Process.Kill() // it may have exited
+	<-p.exited
+}

@@ -1,0 +1,48 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"path"
+	"testing/fstest"
+
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+// StallWritesForTest holds up all writes until resume. waits reports whether one is waiting.
+func (s *Store) StallWritesForTest() (waits func() bool, resume func()) {
+	<-s.w.lock
+	return func() bool { return len(s.w.turn) > 0 }, func() { s.w.lock <- struct{}{} }
+}
+
+// UpgradeForTest migrates a shared database as a program does that has more migrations.
+func UpgradeForTest(ctx context.Context, db postgres.Config, log *slog.Logger, more ...string) error {
+	names, err := fs.Glob(embedded, "migrations/postgres/*.sql")
+	if err != nil {
+		return err
+	}
+	files := fstest.MapFS{}
+	for _, name := range names {
+		data, err := embedded.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		files[path.Base(name)] = &fstest.MapFile{Data: data}
+	}
+	for _, statements := range more {
+		files[fmt.Sprintf("%05d_later.sql", len(files)+1)] = &fstest.MapFile{
+			Data: []byte("-- +goose Up\n" + statements),
+		}
+	}
+	return upgradeShared(ctx, db, files, log)
+}
+
+// StationsInDoubtForTest updates that gauge and returns it.
+func (j *Journal) StationsInDoubtForTest(ctx context.Context) int {
+	j.countStationsInDoubt(ctx)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.inDoubt
+}

@@ -1,0 +1,45 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+func openFence(dir string, log *slog.Logger) (*postgres.Fence, error) {
+	if omitted("fence") {
+		return nil, nil
+	}
+	const query = "SELECT f.file_id, s.accepted FROM database_file f, server s WHERE f.one = 1 AND s.one = 1"
+	return postgres.OpenFence(filepath.Join(dir, datadir.TimelinesFile), query, log)
+}
+
+// Fence returns what this node knows of the shared database's timelines, or nil on SQLite.
+func (s *Store) Fence() *postgres.Fence { return s.cfg.Shared.Fence }
+
+// Accept makes all nodes use the shared database as it is now, and refuse its other copies. It returns the server's
+// address. It changes nothing in cfg.Dir, where a node may run. For errors see postgres.Accept.
+func Accept(ctx context.Context, cfg Config) (host string, err error) {
+	if !cfg.shared() {
+		return "", fmt.Errorf("%w: record.url is empty: name the node's configuration with --config",
+			inspection.ErrInvalid)
+	}
+	if cfg.Shared.Fence, err = openFence(cfg.Dir, slog.New(slog.DiscardHandler)); err != nil {
+		return "", err
+	}
+	return postgres.Accept(ctx, cfg.Shared, "UPDATE server SET accepted = $1")
+}
+
+// serverPosition returns the position of the server that a transaction runs on.
+func (t *tx) serverPosition() (at postgres.Position) {
+	_ = t.pipeline().do(func(c *postgres.Conn) error {
+		at = c.Position()
+		return nil
+	}) // the transaction reports a closed connection
+	return at
+}

@@ -1,0 +1,69 @@
+package store
+
+import (
+	"context"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+)
+
+func (j *Journal) registerMetrics(reg prometheus.Registerer) {
+	gauge := func(name, help string, value func() float64) {
+		promauto.With(reg).NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
+			j.mu.Lock()
+			defer j.mu.Unlock()
+			return value()
+		})
+	}
+	gauge("assay_store_journal_backlog", "Records of the journal that the shared database does not have yet.",
+		func() float64 { return float64(j.last - j.shipped) })
+	gauge("assay_store_journal_backlog_seconds", "Age of the backlog; 0 without one.", func() float64 {
+		if j.shipped == j.last || j.caughtUp.IsZero() {
+			return 0
+		}
+		return time.Since(j.caughtUp).Seconds()
+	})
+	gauge("assay_store_stations_in_doubt", "Stations of the plant at which no part passes, because a node is away.",
+		func() float64 { return float64(j.inDoubt) })
+}
+
+// countStationsInDoubt updates their gauge. It keeps the last count while the database is unreachable.
+func (j *Journal) countStationsInDoubt(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, shortTimeout)
+	defer cancel()
+	s := j.store
+	var p clusterState
+	if s.snapshot(ctx, s.nodePool, func(q querier) error {
+		return p.reads(s.w.timeline, "").run(ctx, q)
+	}) != nil {
+		return
+	}
+	count := p.stationsInDoubt()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.inDoubt = count
+}
+
+// stationsInDoubt counts the known stations at which a part that is measured now would not pass.
+func (p *clusterState) stationsInDoubt() (count int) {
+	stations := map[string][]registration{}
+	for _, j := range p.journals {
+		own, _ := j.ownStations()
+		for _, name := range own {
+			stations[name] = nil
+		}
+	}
+	for _, r := range p.registrations {
+		name := stationName(r.conn.Key.Line, r.conn.Key.Station)
+		stations[name] = append(stations[name], r)
+	}
+	for name, registrations := range stations {
+		one := *p
+		one.registrations = registrations
+		if len(one.listDoubts(p.now, name)) > 0 {
+			count++
+		}
+	}
+	return count
+}

@@ -1,0 +1,196 @@
+package store_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/postgres"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+func TestIntegrationALateCommandDoesNotOverruleALaterOne(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	ctx := t.Context()
+	a := storetest.OpenShared(t, db, "a")
+	b := storetest.OpenShared(t, db, "b")
+	// overtaken lets b receive a command, and commit it only after a has received and committed another.
+	overtaken := func(atB, atA func(*store.Store) error) error {
+		waits, resume := b.StallWritesForTest()
+		done := make(chan error)
+		go func() { done <- atB(b) }()
+		storetest.WaitUntil(t, "the command waits", waits)
+		received := b.CaptureTime(inspection.Capture{Received: time.Now()}).Latest
+		storetest.WaitUntil(t, "it is surely later at the other node", func() bool {
+			return a.CaptureTime(inspection.Capture{Received: time.Now()}).Earliest > received
+		})
+		err := atA(a)
+		resume()
+		late := <-done
+		noError(t, err)
+		return late
+	}
+	order := func(station, lot string) func(*store.Store) error {
+		return func(s *store.Store) error {
+			_, err := s.AddJobOrder(ctx, inspection.JobOrder{Line: "L1", Station: station, Lot: lot})
+			return err
+		}
+	}
+	if err := overtaken(order("A", "OLD"), order("A", "NEW")); !errors.Is(err, inspection.ErrStale) {
+		t.Errorf("the late job order: got %v, want ErrStale", err)
+	}
+	if orders, err := b.JobOrdersOf(ctx, "L1", "A", 5); err != nil || len(orders) != 1 || orders[0].Lot != "NEW" {
+		t.Errorf("got orders %+v, %v; want only the later one", orders, err)
+	}
+	noError(t, overtaken(order("B", "OLD"), order("A", "NEWER")))
+
+	e := storetest.Entry(1, inspection.Review)
+	record(t, a, e)
+	dispose := func(id string, kind inspection.DispositionKind) func(*store.Store) error {
+		return func(s *store.Store) error {
+			_, err := s.Dispose(ctx, e.Key.ID(), inspection.Disposition{ID: id, Kind: kind, Operator: "Li"})
+			return err
+		}
+	}
+	err := overtaken(dispose("1", inspection.JudgedGood), dispose("2", inspection.JudgedBad))
+	if !errors.Is(err, inspection.ErrStale) {
+		t.Errorf("a late judged_good: got %v, want ErrStale", err)
+	}
+	noError(t, overtaken(dispose("3", inspection.JudgedGood), dispose("3", inspection.JudgedGood))) // a repeat
+	noError(t, overtaken(dispose("4", inspection.JudgedBad), dispose("5", inspection.JudgedGood)))
+}
+
+// warningCounter counts the warnings that are logged.
+type warningCounter struct {
+	slog.Handler
+	count atomic.Int64
+}
+
+func (*warningCounter) Enabled(_ context.Context, l slog.Level) bool { return l == slog.LevelWarn }
+
+func (w *warningCounter) Handle(context.Context, slog.Record) error {
+	w.count.Add(1)
+	return nil
+}
+
+func TestIntegrationAnUpgradeWaitsForABackupAndOldNodesGoOn(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	ctx := t.Context()
+	old := startNode(t, db, "old")
+	old.measure("A", "SN", good)
+	pool := postgres.Open(db, 1, time.Minute)
+	defer pool.Close()
+	dump, err := pool.Conn(ctx)
+	noError(t, err)
+	defer dump.Close()
+	for _, statement := range []string{"BEGIN", "LOCK TABLE results, parts IN ACCESS SHARE MODE"} { // as pg_dump does
+		_, err := dump.ExecContext(ctx, statement)
+		noError(t, err)
+	}
+
+	const compatible = "ALTER TABLE results ADD COLUMN later BIGINT; ALTER TABLE parts ADD COLUMN later BIGINT;"
+	var log warningCounter
+	upgraded := make(chan error, 1)
+	go func() { upgraded <- store.UpgradeForTest(ctx, db, slog.New(&log), compatible) }()
+	storetest.WaitUntil(t, "the migration gives way", func() bool { return log.count.Load() > 0 })
+	restart := func(serial string) {
+		old.stop()
+		old.start()
+		old.passesWhenMeasured("A", serial)
+	}
+	restart("DURING")
+	_, err = dump.ExecContext(ctx, "COMMIT")
+	noError(t, errors.Join(err, <-upgraded))
+	old.passesWhenMeasured("A", "AFTER")
+	restart("RESTARTED")
+
+	const breaking = "UPDATE server SET oldest_version = 9999;"
+	noError(t, store.UpgradeForTest(ctx, db, slog.New(&log), compatible, breaking))
+	old.answers("A", "NEVER-MEASURED", "upgrade this node")
+	if _, err := storetest.TryOpenShared(
+		t,
+		db,
+		"b",
+		t.TempDir(),
+	); !strings.Contains(
+		fmt.Sprint(err),
+		"upgrade this node",
+	) {
+		t.Errorf("a start on an incompatible schema: got %v, want it refused", err)
+	}
+}
+
+func TestIntegrationOnlyItsOwnStationsWaitForAStoppedNode(t *testing.T) {
+	t.Parallel()
+	// Each case loses some of node a's commits, and gives node b's row the state that the database had before.
+	for name, c := range map[string]struct {
+		returns  bool // b was started again, and died
+		rowOfB   string
+		othersGo bool
+	}{
+		"it stopped before": {false, "starts = starts", true},
+		"its stop is lost":  {false, "last_process = ''", true},
+		"its return is lost": {true, `starts = 1,
+			last_process = '{"starts": 1, "stopped": true, "stations": ["L1/B"]}'`, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			db := pgtest.Database(t)
+			a, b := twoNodes(t, db)
+			b.stop()
+			if c.returns {
+				b.start()
+				b.kill()
+			}
+			a.awaitHeartbeat()
+			execShared(t, db, `DO $$ BEGIN PERFORM FROM revision_counter FOR UPDATE;
+				UPDATE journals SET `+c.rowOfB+` WHERE node = 'b';
+				UPDATE journals SET position = 0 WHERE node = 'a';
+				UPDATE server SET incarnation = ''; END $$`)
+			a.warns("until node b has shipped")
+			execShared(t, db, "UPDATE server SET since = 1, data_loss = 2") // no need to wait for the grace periods
+			a.answers("B", "SN", "until node b has shipped")
+			if !c.othersGo {
+				a.answers("A", "SN", "no part passes until node b has shipped")
+				return
+			}
+			a.eventually("the other station goes on", func() error {
+				if got, count := a.ask(
+					"A",
+					"SN",
+				), a.journal.StationsInDoubtForTest(
+					t.Context(),
+				); got != yes ||
+					count != 1 {
+					return fmt.Errorf("got %q and %d stations in doubt, want 1", got, count)
+				}
+				return nil
+			})
+			a.answers("B", "SN", "no part of L1/B passes")
+		})
+	}
+}
+
+func TestIntegrationACameraIsRegisteredBeforeItsFirstFrameIsConfirmed(t *testing.T) {
+	t.Parallel()
+	a := startNode(t, pgtest.Database(t), "a")
+	for i := range 5 {
+		station := fmt.Sprint("S", i)
+		a.cameras.Connect(cameraOf(station), "", nil).ClaimView("top")
+		a.measure(station, "SN", good)
+		query := "SELECT count(*) FROM registrations WHERE station = '" + station + "'"
+		if n, err := a.store.NumberForTest(t.Context(), query); err != nil || n != 1 {
+			t.Errorf("station %s: got %d registrations, %v; want 1", station, n, err)
+		}
+	}
+}

@@ -1,0 +1,204 @@
+package postgres
+
+import (
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"math"
+	"net"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/assay-vision/assay/inspection/atomicfile"
+	"github.com/assay-vision/assay/inspection/syncutil"
+)
+
+// Timeline is a fencing token: it orders the servers that have a copy of one database. See ADR 0064.
+type Timeline struct {
+	System   int64  `json:"system"`   // PostgreSQL's system identifier, which replicas and base backups share
+	ID       uint32 `json:"id"`       // PostgreSQL's timeline ID, which each promotion raises
+	Accepted int64  `json:"accepted"` // when an admin last accepted the database, in Unix microseconds; 0: never
+}
+
+func (t Timeline) supersedes(other Timeline) bool {
+	return t.Accepted > other.Accepted || t.Accepted == other.Accepted && t.System == other.System && t.ID > other.ID
+}
+
+// Position says which database a server has, and on which timeline. An empty database has the zero Position.
+type Position struct {
+	Database string `json:"database"` // the same in all its replicas and backups
+	Timeline `json:"timeline"`
+}
+
+func (p Position) supersedes(other Position) bool {
+	return p.Database == other.Database && p.Timeline.supersedes(other.Timeline)
+}
+
+// ErrFenced means that a server was superseded by a failover, or by a database that an admin accepted.
+var ErrFenced = errors.New("the server is outdated")
+
+// quietAfter is the silence after which a node may have missed a failover. It is longer than the heartbeat's period.
+const quietAfter = time.Second
+
+// Fence remembers the highest timelines, and keeps connections away from lower ones. It is safe for concurrent use.
+type Fence struct {
+	file, query string
+	log         *slog.Logger
+	answered    atomic.Pointer[time.Time] // the last round trip; nil: there was none
+
+	saving sync.Mutex // held while the file is written
+
+	mu      sync.Mutex
+	highest []Position // none supersedes another; the latest is last
+	unsaved bool
+	sockets map[net.Conn]Position
+	changed syncutil.Broadcast
+}
+
+// OpenFence reads a fence from its file, which may be missing. query selects Position.Database and Timeline.Accepted.
+func OpenFence(file, query string, log *slog.Logger) (*Fence, error) {
+	f := &Fence{
+		file:    file,
+		query:   query,
+		log:     log,
+		sockets: map[net.Conn]Position{},
+	}
+	text, err := os.ReadFile(file)
+	if err == nil {
+		err = json.Unmarshal(text, &f.highest)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read %s: %w: check that only the current primary runs, and remove the file", file, err)
+	}
+	return f, nil
+}
+
+// Raise takes note of a position, and ends the connections that it supersedes. A lower or known one changes nothing.
+func (f *Fence) Raise(p Position) {
+	defer f.save()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	// No acceptance could follow an absurdly late one.
+	valid := p.Database != "" && p.ID != 0 && p.Accepted >= 0 && p.Accepted < math.MaxInt64/2
+	if !valid || slices.Contains(f.highest, p) || f.check(p) != nil {
+		return
+	}
+	f.highest = append(slices.DeleteFunc(f.highest, p.supersedes), p)
+	f.unsaved = true
+	for socket, at := range f.sockets {
+		if p.supersedes(at) {
+			delete(f.sockets, socket)
+			if secure, ok := socket.(*tls.Conn); ok {
+				socket = secure.NetConn() // closing TLS would wait for the server
+			}
+			_ = socket.Close()
+		}
+	}
+	f.changed.Notify()
+}
+
+// save does not fail, because a full disk must not keep a node from the new primary. The next Raise tries again.
+func (f *Fence) save() {
+	f.saving.Lock()
+	defer f.saving.Unlock()
+	f.mu.Lock()
+	highest := slices.Clone(f.highest)
+	unsaved := f.unsaved
+	f.unsaved = false
+	f.mu.Unlock()
+	if !unsaved {
+		return
+	}
+	text, err := json.Marshal(highest)
+	if err == nil {
+		err = atomicfile.Write(f.file, text, 0o640)
+	}
+	if err != nil {
+		f.log.Error("the database's timeline is not saved, so a restart forgets it: check the data disk", "error", err)
+		f.mu.Lock()
+		f.unsaved = true
+		f.mu.Unlock()
+	}
+}
+
+// Latest returns the timeline of a database that was raised last, or zero. The channel is closed at the next change.
+func (f *Fence) Latest(database string) (Timeline, <-chan struct{}) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, p := range slices.Backward(f.highest) {
+		if p.Database == database {
+			return p.Timeline, f.changed.Next()
+		}
+	}
+	return Timeline{}, f.changed.Next()
+}
+
+// Check returns an error that wraps ErrFenced if a known position supersedes p. A nil Fence knows none.
+func (f *Fence) Check(p Position) error {
+	if f == nil {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.check(p)
+}
+
+func (f *Fence) check(p Position) error {
+	const remedy = "if it is an old primary, switch it off; if you restored it, run 'assayd record accept'"
+	for _, known := range f.highest {
+		switch {
+		case !known.supersedes(p):
+		case known.Accepted == p.Accepted:
+			return fmt.Errorf("%w: it is on timeline %d, and a failover has begun timeline %d: %s",
+				ErrFenced, p.ID, known.ID, remedy)
+		default:
+			return fmt.Errorf("%w: it lacks the database that an admin accepted at %s: %s",
+				ErrFenced, time.UnixMicro(known.Accepted).UTC().Format(time.RFC3339), remedy)
+		}
+	}
+	return nil
+}
+
+// admit checks a session, and ends it when it is superseded. The session's close undoes that.
+func (f *Fence) admit(s *session) error {
+	if f == nil {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := f.check(s.position); err != nil {
+		return fmt.Errorf("%s: %w", s.host, err)
+	}
+	f.sockets[s.socket] = s.position
+	return nil
+}
+
+func (f *Fence) forget(s *session) {
+	if f == nil {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	delete(f.sockets, s.socket)
+}
+
+func (f *Fence) noteAnswer() {
+	if f != nil {
+		f.answered.Store(new(time.Now()))
+	}
+}
+
+// mayBeBehind reports whether the node has just started, or has been without the database.
+func (f *Fence) mayBeBehind() bool {
+	if f == nil {
+		return false
+	}
+	at := f.answered.Load()
+	return at == nil || time.Since(*at) > quietAfter
+}

@@ -1,0 +1,144 @@
+package store
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// After lost commits the interlock waits for each node that is not back. For one that was shut down cleanly, only its
+// own stations wait. See ADR 0028.
+
+// ownStationFor is how long before its last frame a node must have recorded for a station, for that to be its own.
+const ownStationFor = time.Hour
+
+// lastProcess describes the last process that is known to have used a journal.
+type lastProcess struct {
+	Starts  int64 `json:"starts"`  // identifies it; see journalFile.starts
+	Stopped bool  `json:"stopped"` // it shipped all and released its lease
+	// The journal's records after this position concern only these stations, each as LINE/STATION.
+	After    int64    `json:"after,omitempty"`
+	Stations []string `json:"stations,omitempty"`
+}
+
+func (l lastProcess) encode() string {
+	text, _ := json.Marshal(l) // numbers and strings never fail
+	return string(text)
+}
+
+func (l lastProcess) isNewerThan(other lastProcess) bool {
+	return l.Starts > other.Starts || l.Starts == other.Starts && l.Stopped && !other.Stopped
+}
+
+func (j journalRow) decodeLastProcess() (l lastProcess) {
+	if json.Unmarshal([]byte(j.lastProcess), &l) != nil || l.Starts < j.starts {
+		return lastProcess{Starts: j.starts}
+	}
+	return l
+}
+
+// ownStations returns the only stations of which the journal can have more than the database. known is false where it
+// may be any.
+func (j journalRow) ownStations() (stations []string, known bool) {
+	l := j.decodeLastProcess()
+	return l.Stations, l.Stopped && j.position >= l.After
+}
+
+// mayHaveLost reports whether the database may have lost records of the journal for a station. "" is any station.
+func (j journalRow) mayHaveLost(station string) bool {
+	if j.dataLoss == 0 {
+		return false
+	}
+	own, known := j.ownStations()
+	return !known || slices.Contains(own, station) || station == "" && len(own) > 0
+}
+
+func stationName(line, station string) string { return line + "/" + station }
+
+// stationLog remembers which stations a process has written to its journal.
+type stationLog struct {
+	after int64 // the records up to here may concern any station
+	last  map[[2]string]stationRecord
+}
+
+type stationRecord struct {
+	position int64
+	at       time.Time
+}
+
+func newStationLog(after int64) stationLog {
+	return stationLog{after: after, last: map[[2]string]stationRecord{}}
+}
+
+// maxOwnStations bounds a stationLog.
+const maxOwnStations = 4096
+
+func (s *stationLog) add(position int64, r journalRecord, now time.Time) {
+	if r.Receipt != nil { // a receipt names no station
+		s.after = position
+	}
+	note := func(station [2]string) {
+		if _, known := s.last[station]; known || len(s.last) < maxOwnStations {
+			s.last[station] = stationRecord{position, now}
+		} else {
+			s.after = position
+		}
+	}
+	for i := range r.Entries {
+		note(stationOf(&r.Entries[i]))
+	}
+	for _, o := range r.Orders {
+		note([2]string{o.Line, o.Station})
+	}
+}
+
+func stationOf(e *inspection.Entry) [2]string {
+	if e.Drop != nil {
+		return [2]string{e.Drop.Key.Line, e.Drop.Key.Station}
+	}
+	return [2]string{e.Key.Line, e.Key.Station}
+}
+
+// stopped describes the process at its end. A station that it only stood in for long ago is not its own.
+func (s *stationLog) stopped(starts int64) lastProcess {
+	var newest time.Time
+	for _, r := range s.last {
+		if r.at.After(newest) {
+			newest = r.at
+		}
+	}
+	l := lastProcess{Starts: starts, Stopped: true, After: s.after}
+	for station, r := range s.last {
+		if newest.Sub(r.at) > ownStationFor {
+			l.After = max(l.After, r.position)
+		} else {
+			l.Stations = append(l.Stations, stationName(station[0], station[1]))
+		}
+	}
+	slices.Sort(l.Stations)
+	return l
+}
+
+// restoreLastProcesses writes back the starts and stops of other nodes that this one saw, and the database has lost.
+func (j *Journal) restoreLastProcesses(t *tx) error {
+	j.mu.Lock()
+	seen := j.seen
+	j.mu.Unlock()
+	rows, err := selectJournals("id <> $1", j.file.id).all(t.ctx, t)
+	if err != nil {
+		return err
+	}
+	for _, row := range rows {
+		i := slices.IndexFunc(seen, func(r journalRow) bool { return r.id == row.id })
+		if i < 0 || !seen[i].decodeLastProcess().isNewerThan(row.decodeLastProcess()) {
+			continue
+		}
+		set := []column{{"last_process", seen[i].decodeLastProcess().encode()}}
+		if err := t.update("journals", set, column{"id", row.id}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,230 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// The scenarios of this file are the database's own life: an old primary, upgrades, poolers and connection limits.
+
+func (p *plant) require(ok bool, format string, args ...any) {
+	if !ok {
+		p.must(fmt.Errorf(format, args...))
+	}
+}
+
+// count runs a query for one number at the primary.
+func (p *plant) count(query string) int {
+	out, err := p.primary.Command(p.ctx, "psql", "-XAtc", query, "postgres").CombinedOutput()
+	p.require(err == nil, "%s: %v: %s", query, err, out)
+	n, err := strconv.Atoi(strings.TrimSpace(string(out)))
+	p.must(err)
+	return n
+}
+
+func (n *node) shutDown() {
+	n.ending.Store(true)
+	n.signal(syscall.SIGTERM)
+	<-n.ended
+}
+
+func (p *plant) awaitLogged(text string) {
+	p.await("a node to log "+strconv.Quote(text), func() bool { return p.logged(text) })
+}
+
+// oldPrimary boots the old primary after a failover. Node b was off meanwhile, and reaches only the old primary.
+func oldPrimary(p *plant) {
+	p.b.shutDown()
+	p.wait(0.5) // for the replica
+	p.promote()
+	p.expectOthers(2)
+	p.startDatabase()
+	p.cut(p.b.host, databaseHost("replica", p.replica))
+	p.b.launch()
+	p.await("node b to refuse the old primary", func() bool {
+		return strings.Contains(string(p.b.get("/v1/members", 5*time.Second).body), "a failover has begun timeline 2")
+	})
+	p.expectOthers(3)
+	p.heal()
+	p.c.kill() // its first host is the old primary
+	p.c.launch()
+	p.expectYes(3)
+}
+
+// acceptRestore restores a backup from before a failover. Node c is off, and returns with the higher timeline.
+func acceptRestore(p *plant) {
+	backup := p.primary.DataDir() + "-backup"
+	p.run(p.primary.Command(p.ctx, "pg_basebackup", "-D", backup, "--checkpoint=fast", "--no-sync"))
+	p.promote()
+	p.expectYes(1)
+	p.c.kill()
+	p.must(p.replica.Kill())
+	p.must(os.RemoveAll(p.primary.DataDir()))
+	p.must(os.Rename(backup, p.primary.DataDir()))
+	p.startDatabase()
+	p.await("node a to refuse the restored database", func() bool {
+		return strings.Contains(string(p.a.get("/v1/members", 5*time.Second).body), "assayd record accept")
+	})
+	p.command(p.Assayd, "record", "accept", "--set", "node.data_dir="+p.a.dataDir(),
+		"--set", "record.url="+p.url, "--set", "record.password_file="+p.primary.PasswordFile())
+	p.c.start()
+	p.expectYes(3)
+}
+
+// lateOrder gives a job order to a node whose packets are being dropped, and then a newer one to another node.
+func lateOrder(p *plant) {
+	const path = "/v1/job?line=" + lineName + "&station=b1"
+	put := func(n *node, lot string) reply {
+		return n.call(http.MethodPut, path, fmt.Sprintf(`{"lot": %q, "by": "mes"}`, lot), waitTimeout)
+	}
+	p.await("an order that reaches the database late", func() bool { // node b may notice the cut first
+		p.cut(p.b.host, p.db)
+		late := make(chan reply, 1)
+		go func() { late <- put(p.b, "OLD") }()
+		p.wait(0.3)
+		newer := put(p.a, "NEW")
+		p.require(newer.status == http.StatusOK, "the newer order: %d %s", newer.status, newer.body)
+		p.heal()
+		old := <-late
+		var got assayv1.GetJobResponse
+		p.must(p.a.get(path, waitTimeout).decode(&got))
+		p.require(got.GetJob().GetLot() == "NEW", "the late order replaced the newer one: %v", &got)
+		p.expectYes(2)
+		return old.status == http.StatusPreconditionFailed
+	})
+}
+
+// upgrade restarts node b with one more migration while pg_dump runs. The other nodes stay as they are.
+func upgrade(p *plant) {
+	next := filepath.Join(p.Dir, "migrations")
+	p.must(os.CopyFS(next, os.DirFS("internal/store/migrations/postgres")))
+	const migration = "-- +goose Up\nALTER TABLE results ADD COLUMN later BIGINT;\n" +
+		"ALTER TABLE parts ADD COLUMN later BIGINT;\n"
+	p.must(os.WriteFile(filepath.Join(next, "00999_later.sql"), []byte(migration), 0o600))
+
+	dumping, endDump := context.WithCancel(p.ctx)
+	defer endDump()
+	dump := p.primary.Command(dumping, "pg_dump", "postgres")
+	_, err := dump.StdoutPipe() // nobody reads it, so the dump keeps its locks
+	p.must(err)
+	p.must(dump.Start())
+	p.await("pg_dump to lock the tables", func() bool {
+		return p.count(`SELECT count(*) FROM pg_locks JOIN pg_stat_activity USING (pid)
+			WHERE application_name = 'pg_dump' AND relation = 'results'::regclass`) > 0
+	})
+	p.ledger.timeStations(everyStation)
+	p.b.shutDown()
+	p.b.env = []string{"ASSAY_MIGRATIONS=" + next}
+	p.b.launch()
+	p.awaitLogged("the migration waits for a table")
+	p.c.shutDown()
+	p.c.start()
+	p.expectYes(4)
+	endDump()
+	_ = dump.Wait() // it was killed
+	p.b.awaitReady()
+	p.ledger.timeStations(everyStation)
+	p.c.shutDown()
+	p.c.start()
+	p.awaitLogged("has a newer schema")
+	p.expectYes(2)
+}
+
+// failoverStopped is a lossy failover while node b is shut down.
+func failoverStopped(p *plant) {
+	p.b.shutDown()
+	p.expectYes(2)
+	p.cut(p.db, databaseHost("replica", p.replica))
+	p.wait(1)
+	p.promote()
+	p.expectOthers(3)
+	p.ledger.timeStations(noStation)
+	p.await("the other stations' parts", func() bool {
+		return p.ledger.drained(time.Now())
+	})
+	p.awaitLostCommits()
+	own := p.a.get("/v1/interlock?line="+lineName+"&station=b1&serial=b1-0000", 5*time.Second)
+	p.require(strings.Contains(string(p.a.get("/v1/members", 5*time.Second).body), lineName+"/b1") &&
+		own.status != http.StatusOK, "the stations of node b do not wait: %s", own.body)
+	p.b.start()
+	p.expectYes(2)
+}
+
+// firstFrame freezes node b whenever it has confirmed a new camera's first frame.
+func firstFrame(p *plant) {
+	p.ledger.timeStations(everyStation)
+	for i := range 8 {
+		cfg := camera.DefaultStream()
+		cfg.Line = lineName
+		cfg.Station = fmt.Sprint("new-", i)
+		cfg.Camera = views[0]
+		cfg.Recipe = "views-1"
+		cfg.Addrs = []string{p.b.addr(grpcPort)}
+		stream, err := camera.NewStream(cfg, p.log)
+		p.must(err)
+		p.must(stream.Connect(p.ctx))
+		began := time.Now()
+		ticket, err := stream.Send(p.ctx, inspection.Frame{
+			Serial: cfg.Station,
+			View:   views[0],
+			Image:  paint(false),
+		})
+		p.must(err)
+		outcome, err := ticket.Settled(p.ctx)
+		p.must(err)
+		took := time.Since(began)
+		p.b.signal(syscall.SIGSTOP)
+		registered := p.count("SELECT count(*) FROM registrations WHERE station = '" + cfg.Station + "'")
+		p.b.signal(syscall.SIGCONT)
+		p.log.Info("a first frame is confirmed", "took", took)
+		p.require(
+			outcome.Recorded && registered == 1,
+			"station %s: %+v, %d registrations",
+			cfg.Station,
+			outcome,
+			registered,
+		)
+		p.must(stream.Close(p.ctx))
+		p.wait(0.3)
+	}
+	p.expectYes(1)
+}
+
+// sixteenNodes runs 16 nodes on PostgreSQL's 100 connections. Some are to stay free for admins and backups.
+func sixteenNodes(p *plant) {
+	const maxSessions = 85
+	all := p.nodes
+	for _, size := range []int{12, 16} {
+		for len(all) < size {
+			port := 7100 + 10*len(all)
+			n := &node{plant: p, host: host{fmt.Sprint("n", len(all)), port, ""}}
+			n.start()
+			all = append(all[:len(all):len(all)], n)
+		}
+		for _, n := range all { // opens sessions that are idle afterwards
+			p.must(n.get("/v1/results?page_size=1", waitTimeout).decode(&assayv1.ListResultsResponse{}))
+		}
+		p.wait(7)
+		sessions := p.count("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'assayd'")
+		p.log.Info("sessions are counted", "nodes", size, "sessions", sessions)
+		p.require(sessions <= maxSessions, "%d nodes hold %d sessions, want at most %d", size, sessions, maxSessions)
+	}
+	p.expectYes(1)
+}
+
+func addPooler(p *plant) {
+	pooler, err := p.primary.StartPooler(p.ctx, "session") // it ends with the namespace
+	p.must(err)
+	p.url = strings.Replace(p.url, p.primary.Addr(), pooler.Addr(), 1)
+}
