@@ -19,6 +19,7 @@ type Config struct {
 	Listen   string // host:port for gossip, UDP and TCP; port 0 takes a free one
 	// host or host:port under which others reach this node; empty: what Listen says, or the machine's private address
 	Advertise     string
+	PublicHost    string        // under which cameras and browsers reach this node; empty: as in Advertise
 	Label         string        // cluster name; gossip with another label is ignored
 	Keys          [][]byte      // from ParseKeys; the first encrypts, all decrypt. Empty: plain text
 	Join          []string      // host:port of the seed nodes; may include this node

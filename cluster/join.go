@@ -38,6 +38,11 @@ func (m *Membership) Join(ctx context.Context, grpc, http string) error {
 	err := m.updateMeta(func(self *Member) {
 		self.GRPC = m.advertisedAddress(grpc)
 		self.HTTP = m.advertisedAddress(http)
+		if m.cfg.PublicHost != "" {
+			self.PeerHost, _, _ = net.SplitHostPort(self.GRPC)
+			self.GRPC = withHost(self.GRPC, m.cfg.PublicHost)
+			self.HTTP = withHost(self.HTTP, m.cfg.PublicHost)
+		}
 	})
 	if err != nil {
 		return err
@@ -77,6 +82,11 @@ func (m *Membership) advertisedAddress(listen string) string {
 		return listen
 	}
 	return net.JoinHostPort(m.host, fmt.Sprint(at.Port()))
+}
+
+func withHost(address, host string) string {
+	_, port, _ := net.SplitHostPort(address)
+	return net.JoinHostPort(host, port)
 }
 
 // checkUniqueName fails if another live node has this name. It pings the candidates, because a node that was just

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"net"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -14,6 +15,7 @@ type Member struct {
 	Store    string   // ID of the node's store; survives restarts
 	GRPC     string   // host:port for peers and cameras
 	HTTP     string   // host:port for browsers
+	PeerHost string   // what peers dial in place of the host in GRPC; empty: that host
 	Version  string   // program version
 	Protocol int      // see inspection.Protocol
 	Database string   // ID of the shared database; empty if unknown
@@ -27,10 +29,20 @@ type Member struct {
 	LoadReceivedAt time.Time       // zero before the first report
 }
 
-// endpoint is a node name and address, the pair that a handshake verifies.
-type endpoint struct{ name, address string }
+// endpoint is what a handshake verifies: the server at dialed has a certificate for name and for the host of address.
+type endpoint struct{ name, address, dialed string }
 
-func (m Member) endpoint() endpoint { return endpoint{m.Name, m.GRPC} }
+func (m Member) endpoint() endpoint { return endpoint{m.Name, m.GRPC, m.peerAddress()} }
+
+// peerAddress returns the host:port at which other nodes call the member.
+func (m Member) peerAddress() string {
+	host, port, err := net.SplitHostPort(m.GRPC)
+	// Cameras call loopback without TLS, and rely on the handshake of their node with that very address.
+	if err != nil || m.PeerHost == "" || host == "localhost" || net.ParseIP(host).IsLoopback() {
+		return m.GRPC
+	}
+	return net.JoinHostPort(m.PeerHost, port)
+}
 
 // incompatibility returns why m cannot work with peer, and the remedy, or "" if it can. Program versions may differ.
 func (m Member) incompatibility(peer Member) string {

@@ -132,6 +132,22 @@ func TestMembershipDiscoversNodes(t *testing.T) {
 	waitFor(t, a, "c has left", hasNames("b"))
 }
 
+func TestPeersDoNotDialThePublicHost(t *testing.T) {
+	a := startNode(t, testConfig("a", "1"))
+	cfg := testConfig("b", "2", a.Addr())
+	cfg.PublicHost = "aoi-1.plant"
+	startNode(t, cfg)
+	waitFor(t, a, "b is there", hasNames("b"))
+	b := a.Members()[0]
+	if b.GRPC != "aoi-1.plant:7070" || b.HTTP != "aoi-1.plant:7071" || b.peerAddress() != "127.0.0.1:7070" {
+		t.Errorf("got %s and %s for cameras, and %s for peers", b.GRPC, b.HTTP, b.peerAddress())
+	}
+	local := Member{GRPC: "127.0.0.1:7070", PeerHost: "127.0.0.2"}
+	if got := local.peerAddress(); got != local.GRPC {
+		t.Errorf("got %s for a loopback member, want the address that cameras get", got)
+	}
+}
+
 func TestMembershipReplacesRestartedNode(t *testing.T) {
 	a := startNode(t, testConfig("a", "1"))
 	b := startNode(t, testConfig("b", "2", a.Addr()))

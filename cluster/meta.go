@@ -29,6 +29,7 @@ func encodeMeta(m Member) ([]byte, error) {
 		Ready:    m.Ready[:],
 		Database: m.Database,
 		Timeline: m.Timeline.encode(),
+		PeerHost: m.PeerHost,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("write what gossip says of this node: %w", err)
@@ -36,7 +37,8 @@ func encodeMeta(m Member) ([]byte, error) {
 	if over := len(b) - memberlist.MetaMaxSize; over > 0 {
 		return nil, fmt.Errorf(
 			"%w: gossip takes %d bytes of what a node says of itself, "+
-				"and the addresses %s and %s with version %s are %d too long: give a shorter one in cluster.advertise",
+				"and the addresses %s and %s with version %s are %d too long: "+
+				"give a shorter one in cluster.advertise or listen.public_host",
 			inspection.ErrInvalid,
 			memberlist.MetaMaxSize,
 			m.GRPC,
@@ -69,6 +71,7 @@ func decodeMember(name string, meta []byte) (Member, bool) {
 		Draining: m.GetDraining(),
 		Database: m.GetDatabase(),
 		Timeline: decodeTimeline(m.GetTimeline()),
+		PeerHost: m.GetPeerHost(),
 	}
 	if len(m.GetReady()) == readyBytes { // a filter of another size is treated as empty
 		got.Ready = ReadySet(m.GetReady())

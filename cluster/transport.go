@@ -32,5 +32,5 @@ func (t Transport) Connect(to Member) (*grpc.ClientConn, error) {
 	if t != nil {
 		options = append(options, grpc.WithTransportCredentials(t(to)))
 	}
-	return proto.Connect(to.GRPC, options...)
+	return proto.Connect(to.peerAddress(), options...)
 }

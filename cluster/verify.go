@@ -41,7 +41,7 @@ func (m *Membership) verifyMembers(ctx context.Context) {
 func (m *Membership) verify(ctx context.Context, peer Member) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	raw, err := (&net.Dialer{}).DialContext(ctx, "tcp", peer.GRPC)
+	raw, err := (&net.Dialer{}).DialContext(ctx, "tcp", peer.peerAddress())
 	if err != nil {
 		return // failure detection is gossip's job
 	}

@@ -35,6 +35,9 @@ listen:
   # Host names that HTTP clients may use besides localhost and IP addresses: [node1, node1.plant]. Other names
   # get status 421, to prevent DNS rebinding. Empty: none.
   hosts: []
+  # Name or address under which cameras and browsers reach this node's ports through NAT, such as a load
+  # balancer of Kubernetes. Credentials and failover name it. Other nodes do not use it. Empty: there is no NAT.
+  public_host: ""
   # host:port for gossip among nodes, UDP and TCP. Port 0: any free one. Empty: port 7072 on the host of
   # listen.grpc if cluster.join is set; otherwise the node runs standalone.
   cluster: ""
@@ -59,6 +62,10 @@ tls:
   key: ""
   # CA certificates that verify the certificates of clients and other nodes. Empty: the node's own CA.
   client_ca: ""
+  # Private key of the node's own CA (ECDSA, PEM), for nodes that get it as a read-only secret. It is read at
+  # the start. With several keys, the first signs and all are trusted. Empty: certs/ca.pem in the data
+  # directory.
+  ca_key_file: ""
   # Oldest TLS version that clients may use: 1.3, or 1.2 for Windows Server 2019 and older PLCs. 1.2 is limited
   # to ECDHE with AES-GCM or ChaCha20, and status warns of it.
   min_version: "1.3"

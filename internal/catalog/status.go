@@ -228,6 +228,13 @@ func (c *Catalog) Readiness() (reasons, warnings []string) {
 	return append(reasons, notReady...), warnings
 }
 
+// StartupDone reports whether every recipe that was known at the start is active or has failed.
+func (c *Catalog) StartupDone() bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.startupDone
+}
+
 // Problems implements server.Catalog.
 func (c *Catalog) Problems() []string {
 	files := c.fileStatuses()

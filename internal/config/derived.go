@@ -28,10 +28,18 @@ func (c Config) RequiresAuth(address string) bool {
 	return c.Access.Always() || !IsLoopback(address)
 }
 
+// AllHosts returns listen.hosts with listen.public_host.
+func (c Listen) AllHosts() []string {
+	if c.PublicHost == "" {
+		return slices.Clone(c.Hosts)
+	}
+	return append([]string{c.PublicHost}, c.Hosts...)
+}
+
 // CertificateHosts returns the configured names and addresses for the node's certificate. Package certs adds the
 // machine's own.
 func (c Config) CertificateHosts() []string {
-	hosts := slices.Clone(c.Listen.Hosts)
+	hosts := c.Listen.AllHosts()
 	for _, address := range []string{c.Listen.GRPC, c.Listen.HTTP, c.Cluster.Advertise} {
 		host, _, err := net.SplitHostPort(address)
 		if err != nil {

@@ -40,6 +40,11 @@ func (c Config) Validate() error {
 	const noHostPort = "%q is not host:port: write it like %s"
 	p.require(isHostPort(c.Listen.GRPC), "listen.grpc", noHostPort, c.Listen.GRPC, "127.0.0.1:7070")
 	p.require(isHostPort(c.Listen.HTTP), "listen.http", noHostPort, c.Listen.HTTP, "127.0.0.1:7071")
+	p.require(
+		c.Listen.PublicHost == "" || c.RequiresAuth(c.Listen.GRPC) && c.RequiresAuth(c.Listen.HTTP),
+		"listen.public_host",
+		"lets other machines in, and a loopback port asks for no credential: set access.require to always",
+	)
 	p.oneOf("access.require", c.Access.Require, "network", "always")
 	p.oneOf("tls.min_version", c.TLS.MinVersion, "1.3", "1.2")
 	paired := (c.TLS.Cert == "") == (c.TLS.Key == "")

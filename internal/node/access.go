@@ -35,6 +35,7 @@ func (n *Node) openAccess(ctx context.Context) error {
 		Cert:       t.Cert,
 		Key:        t.Key,
 		ClientCA:   t.ClientCA,
+		CAKeyFile:  t.CAKeyFile,
 		AllowTLS12: t.MinVersion == "1.2",
 	}, n.log)
 	return err

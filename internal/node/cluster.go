@@ -36,16 +36,17 @@ func (n *Node) openCluster(ctx context.Context) error {
 	}
 	c := n.cfg.Cluster
 	cc := cluster.Config{
-		Name:      n.cfg.Name(),
-		ID:        ulid.Make().String(),
-		Store:     id,
-		Database:  database,
-		Version:   n.version,
-		Listen:    gossip,
-		Advertise: c.Advertise,
-		Label:     c.Name,
-		Join:      c.Join,
-		Transport: n.transport,
+		Name:       n.cfg.Name(),
+		ID:         ulid.Make().String(),
+		Store:      id,
+		Database:   database,
+		Version:    n.version,
+		Listen:     gossip,
+		Advertise:  c.Advertise,
+		PublicHost: n.cfg.Listen.PublicHost,
+		Label:      c.Name,
+		Join:       c.Join,
+		Transport:  n.transport,
 	}
 	if c.KeyFile != "" {
 		file, err := os.ReadFile(c.KeyFile)

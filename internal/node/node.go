@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -77,7 +78,8 @@ type Node struct {
 	closeOnce sync.Once
 	closeErr  error
 
-	confirmedModels sync.Map // digests of the models that have called a confirmed defect
+	started         atomic.Bool // see hasStarted
+	confirmedModels sync.Map    // digests of the models that have called a confirmed defect
 }
 
 // New opens the data directory, loads ONNX Runtime and listens. Run loads the recipes. The node answers once their
@@ -230,7 +232,8 @@ func serverConfig(c config.Config) server.Config {
 	sc.HTTPAddress = c.Listen.HTTP
 	sc.AlwaysAuth = c.Access.Always()
 	sc.Pprof = c.Listen.Pprof
-	sc.Hosts = c.Listen.Hosts
+	sc.Hosts = c.Listen.AllHosts()
+	sc.PublicHost = c.Listen.PublicHost
 	sc.MaxFrameBytes = int(l.FrameBytes)
 	sc.MaxPixels = int64(l.FramePixels)
 	sc.Credits = l.StreamCredits
@@ -278,6 +281,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		return err
 	}
 	deps.Recording = n.recordingStatus
+	deps.Started = n.hasStarted
 	deps.ReadyFlags = n.stationsInUse
 	if n.localCerts != nil {
 		deps.LocalPeers = n.localCerts

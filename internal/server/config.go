@@ -18,8 +18,9 @@ type Config struct {
 	HTTPAddress string // host:port for probes, metrics, images and results; port 0 takes a free one
 	// Hosts are the allowed HTTP Host names besides localhost and IP addresses.
 	Hosts      []string
-	Pprof      bool // serve Go's profiles under /debug/pprof/ of the HTTP side
-	AlwaysAuth bool // require credentials on loopback too
+	PublicHost string // the only host that credentials name; empty: those of the listeners
+	Pprof      bool   // serve Go's profiles under /debug/pprof/ of the HTTP side
+	AlwaysAuth bool   // require credentials on loopback too
 
 	MaxFrameBytes int   // largest message of a camera's stream, in bytes; must be positive
 	MaxPixels     int64 // most pixels of an image, announced to cameras; the engine enforces it; must be positive
@@ -84,9 +85,10 @@ func (c Config) Validate() error {
 		return invalid("HelloTimeout is %v and PollInterval %v: both must be positive", c.HelloTimeout, c.PollInterval)
 	}
 	for _, name := range c.Hosts {
-		if name == "" || strings.ContainsAny(name, ":/* ") {
+		if name == "" || strings.ContainsAny(name, ":/* ") && net.ParseIP(name) == nil {
 			return invalid(
-				"Hosts: %q is not a host name: write it in listen.hosts without scheme, port or *, such as node1.plant",
+				"Hosts: %q is not a host name: write it in listen.hosts or listen.public_host "+
+					"without scheme, port or *, such as node1.plant",
 				name,
 			)
 		}

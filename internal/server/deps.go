@@ -87,6 +87,7 @@ type Deps struct {
 	// Health.
 	Status     api.Status
 	Alarms     api.Alarms
+	Started    func() bool                       // for /startedz; must not wait; nil: always
 	Recording  func() inspection.RecordingStatus // must not wait; nil: the node always records
 	ReadyFlags func() []inspection.StationStatus // of the stations in use; must not wait; nil: there are none
 	Cluster    Cluster                           // a standalone node is a cluster of one
@@ -137,6 +138,9 @@ func (d *Deps) applyDefaults() {
 		d.Recording = func() inspection.RecordingStatus {
 			return inspection.RecordingStatus{}
 		}
+	}
+	if d.Started == nil {
+		d.Started = func() bool { return true }
 	}
 	if d.ReadyFlags == nil {
 		d.ReadyFlags = func() []inspection.StationStatus { return nil }

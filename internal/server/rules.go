@@ -15,7 +15,7 @@ var rules = ruleTable{
 	{access.Public, scopeShared}: {
 		// the node's own health; for recipes see api.HealthService
 		"/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch",
-		"GET /healthz", "GET /readyz", // without reasons
+		"GET /healthz", "GET /startedz", "GET /readyz", // without reasons
 		"GET /", "GET /v1/", // the page without its data
 		"GET /openapi.yaml", "GET /docs/",
 		"POST /v1/login", "POST /v1/logout",

@@ -105,10 +105,11 @@ func assemble(cfg Config, deps Deps, lis *listeners) *Server {
 // endpoints says how clients reach the listeners.
 func endpoints(cfg Config, issuer api.Issuer, lis *listeners) api.Endpoints {
 	e := api.Endpoints{
-		GRPC:      lis.grpc.Addr().String(),
-		HTTP:      lis.http.Addr().String(),
-		Hosts:     cfg.Hosts,
-		PlainGRPC: !cfg.RequiresAuth(cfg.GRPCAddress),
+		GRPC:       lis.grpc.Addr().String(),
+		HTTP:       lis.http.Addr().String(),
+		Hosts:      cfg.Hosts,
+		PublicHost: cfg.PublicHost,
+		PlainGRPC:  !cfg.RequiresAuth(cfg.GRPCAddress),
 	}
 	if cfg.RequiresAuth(cfg.GRPCAddress) || cfg.RequiresAuth(cfg.HTTPAddress) {
 		e.TrustedCAs = issuer.TrustAnchors

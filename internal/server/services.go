@@ -189,6 +189,7 @@ func (w *wiring) adminServices(load api.CameraLoad) []service {
 		&api.HealthService{
 			Readiness:    w.readiness,
 			Catalog:      w.deps.Catalog,
+			Started:      w.deps.Started,
 			PollInterval: w.cfg.PollInterval,
 			Drain:        w.drain,
 			Errors:       w.errs,

@@ -53,6 +53,9 @@ func (c Config) openAuthority() (*authority, error) {
 	if c.SharedCA != "" {
 		return openSharedAuthority(c.SharedCA)
 	}
+	if c.CAKeyFile != "" {
+		return readKeyFileAuthority(c.CAKeyFile)
+	}
 	path := c.caFile()
 	key, certs, err := readPair(path)
 	switch {
@@ -136,7 +139,7 @@ func (a *authority) validCrossCerts() (crossCerts []*x509.Certificate) {
 func (a *authority) chain() (chain []*x509.Certificate) {
 	crossCerts := a.validCrossCerts()
 	id := a.cert.SubjectKeyId
-	seen := map[string]bool{string(id): true}
+	seen := map[string]bool{string(id): true, "": true} // a self-signed certificate names no authority
 	for {
 		i := slices.IndexFunc(crossCerts, func(c *x509.Certificate) bool {
 			return bytes.Equal(c.SubjectKeyId, id) && !seen[string(c.AuthorityKeyId)]
@@ -231,11 +234,8 @@ func (c Config) issuedFile() string { return filepath.Join(c.Dir, "issued.json")
 func (m *Manager) ExportCA() ([]byte, error) {
 	m.changeMu.Lock()
 	defer m.changeMu.Unlock()
-	text, err := os.ReadFile(m.cfg.caFile())
-	if err != nil {
-		return nil, fmt.Errorf("read the CA: %w", err)
-	}
-	return text, nil
+	certPEM, keyPEM, err := encodePair(m.ca.key, append([]*x509.Certificate{m.ca.cert}, m.ca.crossCerts...)...)
+	return append(certPEM, keyPEM...), err
 }
 
 // makeDir creates Dir with access for its owner only.

@@ -29,6 +29,8 @@ type Config struct {
 	// CAs for client certificates, and optionally their revocation lists.
 	Cert, Key, ClientCA string
 
+	// CAKeyFile has the private keys of the CA, and is only read. Empty: see SharedCA.
+	CAKeyFile string
 	// SharedCA is a CA file that the nodes of one user on one machine use together. The first of them creates it.
 	// Empty: the CA is ca.pem in Dir.
 	SharedCA string
@@ -227,6 +229,9 @@ func subjectAltNames(cert *x509.Certificate) []string {
 // and clients that know only the old CA still trust the node. Every client needs a new credential before it ends. An
 // overlap of 0 refuses them immediately.
 func (m *Manager) ReplaceCA(overlap time.Duration) error {
+	if m.cfg.CAKeyFile != "" {
+		return errCAIsGiven
+	}
 	m.changeMu.Lock()
 	defer m.changeMu.Unlock()
 	next, err := m.ca.newSuccessor(m.cfg.Node, overlap)

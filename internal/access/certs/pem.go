@@ -44,31 +44,46 @@ func readPair(path string) (*ecdsa.PrivateKey, []*x509.Certificate, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	text = inspection.PlainText(text)
-	var key *ecdsa.PrivateKey
-	for rest := text; ; {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			break
-		}
-		if block.Type == "PRIVATE KEY" {
-			parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes)
-			if err != nil {
-				return nil, nil, err
-			}
-			key, _ = parsed.(*ecdsa.PrivateKey)
-		}
-	}
-	certs, err := decodeCertificates(text)
+	keys, certs, err := decodeKeysAndCertificates(text)
 	switch {
 	case err != nil:
 		return nil, nil, err
-	case key == nil || len(certs) == 0:
+	case len(keys) == 0 || len(certs) == 0:
 		return nil, nil, errors.New("a private key or a certificate is missing")
-	case !key.PublicKey.Equal(certs[0].PublicKey):
+	case !keys[0].PublicKey.Equal(certs[0].PublicKey):
 		return nil, nil, errors.New("the private key is not the certificate's")
 	}
-	return key, certs, nil
+	return keys[0], certs, nil
+}
+
+// decodeKeysAndCertificates returns the ECDSA keys and the certificates in a PEM text.
+func decodeKeysAndCertificates(text []byte) (keys []*ecdsa.PrivateKey, certs []*x509.Certificate, err error) {
+	text = inspection.PlainText(text)
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		var parsed any
+		switch block.Type {
+		case "PRIVATE KEY":
+			parsed, err = x509.ParsePKCS8PrivateKey(block.Bytes)
+		case "EC PRIVATE KEY":
+			parsed, err = x509.ParseECPrivateKey(block.Bytes)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		if key, ok := parsed.(*ecdsa.PrivateKey); ok {
+			keys = append(keys, key)
+		}
+	}
+	// A key that is skipped would make the next one the CA, or end an overlap.
+	if n := bytes.Count(text, []byte("PRIVATE KEY-----")) / 2; n > len(keys) {
+		return nil, nil, fmt.Errorf(
+			"only %d of %d private keys can be read as ECDSA keys without a password",
+			len(keys),
+			n,
+		)
+	}
+	certs, err = decodeCertificates(text)
+	return keys, certs, err
 }
 
 // decodeCertificates returns the certificates in a PEM text.

@@ -97,7 +97,7 @@ func latestPerPrincipal(issued []IssuedCertificate) (last []IssuedCertificate) {
 // keyModeWarnings lists world-readable private keys. They are still used, because Kubernetes mounts them that way by
 // default.
 func (m *Manager) keyModeWarnings() (warnings []string) {
-	for _, path := range []string{m.cfg.Key, m.cfg.nodeFile(), m.cfg.caFile()} {
+	for _, path := range []string{m.cfg.Key, m.cfg.CAKeyFile, m.cfg.nodeFile(), m.cfg.caFile()} {
 		if at, err := os.Stat(path); err == nil && at.Mode().Perm()&0o007 != 0 {
 			warnings = append(
 				warnings,

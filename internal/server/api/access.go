@@ -49,6 +49,7 @@ type JoinSecrets interface {
 type Endpoints struct {
 	GRPC, HTTP string        // the addresses of the listeners
 	Hosts      []string      // the node's host names
+	PublicHost string        // under which clients reach the listeners through NAT; empty: there is none
 	PlainGRPC  bool          // gRPC is served without TLS
 	TrustedCAs func() []byte // the CA certificates that verify this node, as PEM; nil: it has no TLS
 }
@@ -132,6 +133,9 @@ func (s *AccessService) RevokeKey(
 // are listen.hosts, then the machine's IPv4 addresses, or its IPv6 addresses if it has none.
 func (s *AccessService) advertisedAddresses(address string) []string {
 	host, port, _ := net.SplitHostPort(address)
+	if s.Endpoints.PublicHost != "" {
+		return []string{net.JoinHostPort(s.Endpoints.PublicHost, port)}
+	}
 	if ip, err := netip.ParseAddr(host); err != nil || !ip.IsUnspecified() {
 		return []string{address}
 	}

@@ -32,6 +32,7 @@ type HealthService struct {
 	healthgrpc.UnimplementedHealthServer
 	Readiness    *Readiness
 	Catalog      RecipeLister
+	Started      func() bool   // must not wait
 	PollInterval time.Duration // of a health watch
 	Drain        *transport.Drain
 	Errors       *apierror.Reporter
@@ -41,6 +42,7 @@ type HealthService struct {
 func (s *HealthService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	healthgrpc.RegisterHealthServer(server, s)
 	mux.HandleFunc("GET /healthz", s.handleHealthz)
+	mux.HandleFunc("GET /startedz", s.handleStartedz)
 	mux.HandleFunc("GET /readyz", s.handleReadyz)
 }
 
@@ -140,6 +142,16 @@ func (s *HealthService) servingStatus(
 func (s *HealthService) handleHealthz(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	_, _ = w.Write([]byte("ok\n"))
+}
+
+// handleStartedz is the probe for rolling updates and load balancers. Unlike /readyz, it asks neither for a recipe nor
+// the database.
+func (s *HealthService) handleStartedz(w http.ResponseWriter, r *http.Request) {
+	if s.Drain.Draining() || !s.Started() {
+		http.Error(w, "the node is starting or stopping: see assay status", http.StatusServiceUnavailable)
+		return
+	}
+	s.handleHealthz(w, r)
 }
 
 // handleReadyz is the readiness probe: 200 while frames are judged and recorded, else 503. Callers with the Observe

@@ -411,7 +411,9 @@ type MemberMeta struct {
 	Ready []byte `protobuf:"bytes,7,opt,name=ready,proto3" json:"ready,omitempty"`
 	// The highest timeline of the shared database that it knows, in 20 bytes, big-endian: PostgreSQL's system
 	// identifier (8) and timeline ID (4), and when an admin last accepted the database (8).
-	Timeline      []byte `protobuf:"bytes,12,opt,name=timeline,proto3" json:"timeline,omitempty"`
+	Timeline []byte `protobuf:"bytes,12,opt,name=timeline,proto3" json:"timeline,omitempty"`
+	// The host that other nodes dial in place of the one in grpc, which is then a public one. Empty: the same.
+	PeerHost      string `protobuf:"bytes,15,opt,name=peer_host,json=peerHost,proto3" json:"peer_host,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -509,6 +511,13 @@ func (x *MemberMeta) GetTimeline() []byte {
 	return nil
 }
 
+func (x *MemberMeta) GetPeerHost() string {
+	if x != nil {
+		return x.PeerHost
+	}
+	return ""
+}
+
 var File_assay_v1_members_proto protoreflect.FileDescriptor
 
 const file_assay_v1_members_proto_rawDesc = "" +
@@ -536,7 +545,7 @@ const file_assay_v1_members_proto_rawDesc = "" +
 	"\awaiting\x18\x01 \x01(\rR\awaiting\x12\x1b\n" +
 	"\tin_flight\x18\x02 \x01(\rR\binFlight\x12\x18\n" +
 	"\athreads\x18\x03 \x01(\rR\athreads\x12-\n" +
-	"\x04wait\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\xea\x01\n" +
+	"\x04wait\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\x87\x02\n" +
 	"\n" +
 	"MemberMeta\x12\x14\n" +
 	"\x05store\x18\x01 \x01(\tR\x05store\x12\x12\n" +
@@ -547,7 +556,8 @@ const file_assay_v1_members_proto_rawDesc = "" +
 	"\bdatabase\x18\t \x01(\tR\bdatabase\x12\x1a\n" +
 	"\bdraining\x18\x06 \x01(\bR\bdraining\x12\x14\n" +
 	"\x05ready\x18\a \x01(\fR\x05ready\x12\x1a\n" +
-	"\btimeline\x18\f \x01(\fR\btimeline2\x99\x01\n" +
+	"\btimeline\x18\f \x01(\fR\btimeline\x12\x1b\n" +
+	"\tpeer_host\x18\x0f \x01(\tR\bpeerHost2\x99\x01\n" +
 	"\x0eClusterService\x12J\n" +
 	"\vListMembers\x12\x1c.assay.v1.ListMembersRequest\x1a\x1d.assay.v1.ListMembersResponse\x12;\n" +
 	"\x06Forget\x12\x17.assay.v1.ForgetRequest\x1a\x18.assay.v1.ForgetResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"

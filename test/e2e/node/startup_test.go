@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
@@ -55,6 +57,39 @@ func TestMissingDirectoryIsReportedBeforeAnythingIsOpened(t *testing.T) {
 			}
 			wantAbsent(n, cfg.Node.DataDir)
 		})
+	}
+}
+
+// A rolling update waits for a node that is worse off than its peers, and for no other.
+func TestStartedProbe(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	a := joinCluster(testutil.NewNode(t), "a", db).Start()
+	a.WaitHTTPOK("/startedz")
+	if a.Readiness().Ready {
+		t.Fatal("a node without a recipe is ready, so this test shows nothing")
+	}
+	a.Stop()
+	a.UseTinyModel(testutil.Boards).Start().WaitReady()
+
+	// A file in the place of its folder keeps the model from this node.
+	b := joinCluster(testutil.NewNode(t), "b", db, a).UseTinyModel(testutil.Boards)
+	model := filepath.Join(b.Config.Models.Dir, "tiny")
+	testutil.NoError(t, os.RemoveAll(model))
+	testutil.WriteFile(t, model, "")
+	b.Start()
+	testutil.WaitFor(t, "b has given up the recipe", func() bool {
+		return testutil.AnyContains(b.Readiness().Reasons, testutil.Boards, "tiny")
+	})
+	if status, _ := b.Get("/startedz"); status != http.StatusServiceUnavailable {
+		t.Errorf("got %d from a node that cannot judge beside one that can, want 503", status)
+	}
+	a.Stop()
+	b.WaitHTTPOK("/startedz")
+	a.Start().WaitReady()
+	waitMembers(t, b, "a")
+	if status, _ := b.Get("/startedz"); status != http.StatusOK {
+		t.Errorf("got %d from a node that had started, want 200", status)
 	}
 }
 

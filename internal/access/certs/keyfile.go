@@ -1,0 +1,94 @@
+package certs
+
+import (
+	"crypto/ecdsa"
+	"crypto/sha256"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"errors"
+	"fmt"
+	"math/big"
+	"os"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// readKeyFileAuthority returns the CA of Config.CAKeyFile. The first key signs. Each further one is an earlier CA: its
+// certificates are accepted, and it signs the first for the callers that know no other.
+func readKeyFileAuthority(path string) (*authority, error) {
+	all, err := readAuthorities(path)
+	if err != nil {
+		return nil, fmt.Errorf(
+			"read tls.ca_key_file: %w: write a key with `openssl ecparam -genkey -name prime256v1`",
+			err,
+		)
+	}
+	current := all[0]
+	for i, earlier := range all[1:] {
+		// Each signs its successor, so that the chain leads through all of them.
+		next := all[i]
+		template := caTemplate(next.cert.Subject, noExpiry)
+		template.SubjectKeyId = next.cert.SubjectKeyId
+		forward, err := sign(template, earlier.cert, &next.key.PublicKey, earlier.key)
+		if err != nil {
+			return nil, err
+		}
+		current.crossCerts = append(current.crossCerts, forward, earlier.cert)
+	}
+	return current, nil
+}
+
+// readAuthorities returns a CA for each key in a file, at least one. A key keeps the certificate that the file has for
+// it, so that a node's ca.pem will do.
+func readAuthorities(path string) (all []*authority, err error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	keys, certs, err := decodeKeysAndCertificates(text)
+	if err != nil {
+		return nil, err
+	}
+	if len(keys) == 0 {
+		return nil, errors.New("it has no ECDSA private key without a password")
+	}
+	for _, key := range keys {
+		a := &authority{key: key}
+		i := slices.IndexFunc(certs, func(c *x509.Certificate) bool {
+			return c.IsCA && key.PublicKey.Equal(c.PublicKey)
+		})
+		if i >= 0 {
+			a.cert = certs[i]
+		} else if a.cert, err = deriveCertificate(key); err != nil {
+			return nil, err
+		}
+		all = append(all, a)
+	}
+	return all, nil
+}
+
+// deriveCertificate returns a CA certificate that depends on nothing but its key, so that all nodes make the same one.
+// Helm and openssl would date it from today, and a camera whose clock is unset would refuse it. Credentials hold this
+// certificate: its name and key identifier must never change.
+func deriveCertificate(key *ecdsa.PrivateKey) (*x509.Certificate, error) {
+	public, err := x509.MarshalPKIXPublicKey(&key.PublicKey)
+	if err != nil {
+		return nil, err
+	}
+	sum := sha256.Sum256(public)
+	template := caTemplate(pkix.Name{CommonName: fmt.Sprintf("Assay CA %X", sum[:8])}, noExpiry)
+	template.SerialNumber = new(big.Int).SetBytes(sum[:16])
+	template.SubjectKeyId = sum[:20]
+	der, err := x509.CreateCertificate(nil, template, template, &key.PublicKey, key) // nil: signed as in RFC 6979
+	if err != nil {
+		return nil, err
+	}
+	return x509.ParseCertificate(der)
+}
+
+var errCAIsGiven = fmt.Errorf(
+	"%w: the CA comes from tls.ca_key_file, which the node does not change: put a new key before the old one there, "+
+		"and restart the nodes; remove the old key when all callers have new credentials",
+	inspection.ErrRefused,
+)
