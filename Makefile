@@ -148,7 +148,8 @@ test-package: package ## Install, run, upgrade and remove the packages in fresh 
 	@scripts/test-package.sh
 
 .PHONY: test-containers
-test-containers: build ## Lint the Dockerfile and the Helm chart, and read the chart's objects with Kubernetes' own types
+test-containers: ## Lint the Dockerfile; install and upgrade the Helm chart in a real control plane (CHART=one-node); needs root
+	@scripts/setup.sh containers
 	@scripts/test-containers.sh
 
 .PHONY: test-dashboard

@@ -23,7 +23,7 @@ if [ "${1:-}" = tests ] && [ -z "${CHROMIUM:-}" ]; then
   fi
 fi
 # Tests and the cluster demo (`setup.sh postgres`) start private servers from PostgreSQL's programs.
-if [[ "${1:-}" =~ ^(tests|postgres|chaos)$ ]] && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && ! command -v initdb >/dev/null; then
+if [[ "${1:-}" =~ ^(tests|postgres|chaos|containers)$ ]] && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && ! command -v initdb >/dev/null; then
   debian_packages+=(postgresql)
 fi
 if [ "${1:-}" = tests ]; then debian_packages+=(gerbv); fi # assay template runs it
@@ -33,6 +33,7 @@ if [[ "${1:-}" =~ ^(tests|chaos)$ ]] && ! command -v pgbouncer >/dev/null; then 
 if [[ "${1:-}" =~ ^(tests|mqtt|brokers)$ ]] && ! command -v mosquitto >/dev/null; then debian_packages+=(libdlt2 libwrap0); fi
 if [[ "${1:-}" =~ ^(tests|gpu)$ ]]; then debian_packages+=(ca-certificates curl unzip zstd); fi # for lavapipe.sh
 if [ "${1:-}" = chaos ]; then debian_packages+=(nftables iproute2); fi
+if [ "${1:-}" = containers ]; then debian_packages+=(nftables iproute2 openssl); fi
 if [ "${1:-}" = cameras ]; then debian_packages+=(libaravis-0.8-0 aravis-tools nftables iproute2 ffmpeg); fi
 if [ "${1:-}" = fuzz ]; then debian_packages+=(clang libclang-rt-dev); fi # libFuzzer
 if [ "${1:-}" = package ]; then debian_packages+=(zip); fi
@@ -122,14 +123,14 @@ unpack_server() {
     die "Debian's $name could not be unpacked. Put $name on PATH, then run this again."
 }
 
-# Debian 12 has RabbitMQ 3, where AMQP 1.0 is a plugin with other addresses.
-install_rabbitmq() {
-  [ ! -x "$ASSAY_RABBITMQ/bin/rabbitmq-server" ] || return 0
+# install_from_conda_forge DIR/bin/PROGRAM PACKAGE... makes the environment DIR, unless it has the program.
+install_from_conda_forge() {
+  [ ! -x "$1" ] || return 0
   local conda
   conda=$(command -v micromamba || command -v mamba || command -v conda) ||
-    die "RabbitMQ 4 comes from conda-forge. Put micromamba, mamba or conda on PATH, then run this again."
-  say "installing RabbitMQ from conda-forge"
-  "$conda" create -q -y -p "$(realpath -m "$ASSAY_RABBITMQ")" --override-channels -c conda-forge 'rabbitmq-server=4.1'
+    die "conda-forge has what is needed: ${*:2}. Put micromamba, mamba or conda on PATH, then run this again."
+  say "installing from conda-forge: ${*:2}"
+  "$conda" create -q -y -p "$(realpath -m "${1%/bin/*}")" --override-channels -c conda-forge "${@:2}"
 }
 
 need_programs
@@ -139,5 +140,11 @@ if [ "${1:-}" = tests ]; then unpack_server nginx; fi
 if [[ "${1:-}" =~ ^(tests|chaos)$ ]]; then unpack_server pgbouncer; fi
 if [[ "${1:-}" =~ ^(tests|mqtt|brokers)$ ]]; then unpack_server mosquitto; fi
 if [[ "${1:-}" =~ ^(tests|gpu)$ ]]; then scripts/lavapipe.sh; fi
-if [ "${1:-}" = brokers ]; then install_rabbitmq; fi
+# Debian 12 has RabbitMQ 3, where AMQP 1.0 is a plugin with other addresses.
+if [ "${1:-}" = brokers ]; then install_from_conda_forge "$ASSAY_RABBITMQ/bin/rabbitmq-server" rabbitmq-server=4.1; fi
+if [ "${1:-}" = containers ]; then
+  install_from_conda_forge .tools/kubernetes/bin/kube-apiserver \
+    kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd=3.4.16 kubernetes-helm=4.2.0
+  install_from_conda_forge .tools/helm3/bin/helm kubernetes-helm=3.19.0
+fi
 if [ "${1:-}" = dashboard ]; then unpack_server prometheus; fi

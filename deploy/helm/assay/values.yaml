@@ -1,37 +1,67 @@
+# docs/kubernetes.md explains these values.
+
+# Nodes. More than one need a database.
+replicas: 1
+
 image:
   # Build it with deploy/Dockerfile, and push it to your registry.
   repository: assay
   # Empty: the chart's appVersion.
   tag: ""
+  # Names of Secrets for that registry.
+  pullSecrets: []
 
-# A Secret of yours with the entry admin.key. Empty: the chart makes one with a random key.
+database:
+  # PostgreSQL, without a password: postgres://assay@db1.plant/assay. Empty: SQLite on the pod's volume.
+  url: ""
+  # A Secret of yours with the password.
+  passwordSecret: {name: "", key: password}
+  # A Secret of yours with the CA of the server's certificate. Empty: the CAs of the image.
+  caSecret: {name: "", key: ca.crt}
+
+# A Secret of yours with admin.key, ca.key and gossip.key. Empty: the chart makes one. Argo CD needs one of yours.
 existingSecret: ""
 
-# Further names and addresses under which cameras and browsers reach the node. They go into its certificate.
-hosts: []
-
+# A Service with an address is a LoadBalancer. One without is reached only from inside Kubernetes.
 service:
-  type: ClusterIP
-  # Such as {name: modbus, port: 502, targetPort: 5020}.
-  extraPorts: []
+  # An IP address or a DNS name for each pod, in the order of the pods. Cameras use these.
+  podAddresses: []
+  # One that leads to any pod, for browsers, the MES and PLCs.
+  address: ""
+  # For each LoadBalancer. {address} is replaced by its address, and spec.loadBalancerIP is then left out.
+  annotations: {}
 
-# Use a block device. SQLite can lose results on NFS.
+# Each pod's volume. Use a block device: results can be lost on NFS. Only the first installation reads these values.
 storage:
   className: ""
   size: 100Gi
 
-# No CPU limit: throttling makes verdicts late. For a GPU, add its device plugin's limit, such as nvidia.com/gpu: 1.
+# For each pod. No CPU limit: throttling makes verdicts late. For a GPU, add its device plugin's limit, such as
+# nvidia.com/gpu: 1.
 resources:
   requests: {cpu: "2", memory: 2Gi}
   limits: {memory: 4Gi}
 
+# required: no two pods share a machine, and a pod without one waits. preferred: they may share one.
+antiAffinity: required
 nodeSelector: {}
 tolerations: []
+priorityClassName: ""
 
 # Such as nvidia, where NVIDIA's container runtime is not the default.
 runtimeClassName: ""
 # For Intel and AMD GPUs: the number of the host's group render.
 supplementalGroups: []
 
-# Any key of `assayd config`, such as images.budget: 80GiB.
-settings: {}
+# How long a rolling update waits after each pod, so that cameras settle.
+minReadySeconds: 20
+
+# The nodes' configuration, as in docs/assayd.yaml. The Services get the ports of its section plc.
+config: {}
+
+# Recipes without template images, by name: --set-file recipes.board-top=board-top.yaml.
+recipes: {}
+
+# For files that config names, such as a webhook's secret_file. Both as in a Pod.
+extraVolumes: []
+extraVolumeMounts: []

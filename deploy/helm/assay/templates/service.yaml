@@ -1,16 +1,26 @@
+{{- include "assay.validate" . -}}
+{{- $name := .Release.Name -}}
+# The nodes find each other here, also while they start.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name | quote }}
+  name: {{ $name }}-nodes
   labels: {{- include "assay.labels" . | nindent 4 }}
 spec:
-  type: {{ .Values.service.type }}
+  clusterIP: None
+  publishNotReadyAddresses: true
   selector: {{- include "assay.labels" . | nindent 4 }}
-    # Only the first pod, even if somebody scales the StatefulSet: see there.
-    statefulset.kubernetes.io/pod-name: {{ .Release.Name }}-0
   ports:
-    - {name: grpc, port: 7070, targetPort: grpc}
-    - {name: https, port: 7071, targetPort: https}
-    {{- range .Values.service.extraPorts }}
-    - {{ toJson . }}
-    {{- end }}
+    - {name: gossip-tcp, port: 7072, protocol: TCP}
+    - {name: gossip-udp, port: 7072, protocol: UDP}
+---
+{{ include "assay.service" (dict "top" . "name" $name "address" .Values.service.address) }}
+{{- range until (int .Values.replicas) }}
+{{- $pod := printf "%s-%d" $name . }}
+{{- $address := "" }}
+{{- if $.Values.service.podAddresses }}
+  {{- $address = index $.Values.service.podAddresses . }}
+{{- end }}
+---
+{{ include "assay.service" (dict "top" $ "name" $pod "pod" $pod "address" $address) }}
+{{- end }}
