@@ -96,15 +96,3 @@ func (p *Peers) copyModel(ctx context.Context, node string, ref inspection.Model
 	_, err = stream.CloseAndRecv()
 	return err
 }
-
-// RecipesUsing lists the recipes on other nodes that use a model version.
-func (p *Peers) RecipesUsing(ctx context.Context, model inspection.ModelRef) (names []string) {
-	for _, recipes := range p.RecipeStates(ctx) {
-		for _, j := range recipes {
-			if j.Model == model {
-				names = append(names, j.Recipe.Name)
-			}
-		}
-	}
-	return names
-}

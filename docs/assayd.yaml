@@ -125,7 +125,7 @@ models:
 
 # The products' settings.
 recipes:
-  # Directory of recipe files (*.yaml). Empty: none.
+  # Directory of recipe files (*.yaml). New recipes and edits in it become revisions for all nodes. Empty: none.
   dir: ""
   # How often the directory is scanned for changes. 0: only at start.
   scan_every: 2s

@@ -25,6 +25,8 @@ type instance struct {
 
 	pins int // Prepare calls minus Release calls
 	jobs int // frames in flight
+	// templateUsers counts the instances that share templates.
+	templateUsers *int
 }
 
 // loadedModel is a model on its devices, shared by all instances that use it.
@@ -115,7 +117,13 @@ func (e *Engine) removeIfUnused(in *instance) bool {
 
 // freeInstance frees a removed instance and releases its model.
 func (e *Engine) freeInstance(in *instance) {
-	closeTemplates(in.templates)
+	e.mu.Lock()
+	*in.templateUsers--
+	last := *in.templateUsers == 0
+	e.mu.Unlock()
+	if last {
+		closeTemplates(in.templates)
+	}
 	e.releaseModel(in.model)
 }
 

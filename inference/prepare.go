@@ -18,8 +18,9 @@ import (
 // its golden set, and decodes the templates. Inspect then accepts jobs with this recipe and the returned ModelRef,
 // until each Prepare is matched by a Release.
 //
-// Loading runs outside the worker pool, so it stops no line. Errors wrap inspection.ErrUnknownModel, ErrInvalid,
-// ErrGolden, ErrUnavailable or ErrClosed, and leave nothing loaded.
+// Loading runs outside the worker pool, so it stops no line. A recipe with the model and the reference of a prepared
+// one is ready at once. Errors wrap inspection.ErrUnknownModel, ErrInvalid, ErrGolden,
+// ErrUnavailable or ErrClosed, and leave nothing loaded.
 func (e *Engine) Prepare(ctx context.Context, r *inspection.Recipe) (inspection.ModelRef, error) {
 	ref, err := e.prepare(ctx, r, r.Model.Version)
 	if err != nil {
@@ -67,10 +68,13 @@ func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, version stri
 	if err := CheckRecipe(r, m); err != nil {
 		return inspection.ModelRef{}, err
 	}
+	key := instanceKey{r.Digest, m.Ref.Digest}
+	if ready, err := e.pin(key, r); ready || err != nil { // without waiting for another model to load
+		return m.Ref, err
+	}
 	e.loadMu.Lock()
 	defer e.loadMu.Unlock()
-	key := instanceKey{r.Digest, m.Ref.Digest}
-	if ready, err := e.pin(key); ready || err != nil {
+	if ready, err := e.pin(key, r); ready || err != nil {
 		return m.Ref, err
 	}
 	model, err := e.load(ctx, m)
@@ -82,6 +86,7 @@ func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, version stri
 		recipe:        r,
 		model:         model,
 		pins:          1,
+		templateUsers: new(1),
 		usesReference: needsReference(model.specs) || r.Reference.Align != inspection.AlignNone,
 	}
 	if in.usesReference {
@@ -101,19 +106,33 @@ func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, version stri
 	return m.Ref, nil
 }
 
-// pin counts one more use of an instance that is ready already.
-func (e *Engine) pin(key instanceKey) (bool, error) {
+// pin counts one more use of an instance that needs no loading, and reports whether there is one. A recipe that differs
+// from a prepared one only in its rules shares that one's model and decoded templates.
+func (e *Engine) pin(key instanceKey, r *inspection.Recipe) (bool, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.closed {
 		return false, fmt.Errorf("engine: %w", inspection.ErrClosed)
 	}
-	in := e.instances[key]
-	if in == nil {
-		return false, nil
+	if in := e.instances[key]; in != nil {
+		in.pins++
+		return true, nil
 	}
-	in.pins++
-	return true, nil
+	for _, other := range e.instances {
+		if other.key.model != key.model || !other.recipe.SameReference(r) {
+			continue
+		}
+		in := *other
+		in.key = key
+		in.recipe = r
+		in.pins = 1
+		in.jobs = 0
+		*in.templateUsers++
+		in.model.refs++
+		e.instances[key] = &in
+		return true, nil
+	}
+	return false, nil
 }
 
 // Release undoes one Prepare. Unused resources are freed when the frames in flight have finished.

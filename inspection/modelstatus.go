@@ -10,10 +10,11 @@ type RecipeStatus struct {
 	Recipe *Recipe
 	Model  ModelRef // the version that its selector currently resolves to
 	Ready  bool     // its model is warm: frames are judged
-	// Loading means that its first model is still loading. If neither Ready nor Loading is set, see Message.
-	Loading  bool
-	Message  string // why it is not ready, or why a newer file was rejected
-	Imported time.Time
+	// Loading means that its model is being loaded. If neither Ready nor Loading is set, see Message.
+	Loading bool
+	Message string // why it is not ready, or why its file is not used
+	// Revision has the Number 0 for a file of this node that the plant has not accepted yet.
+	Revision Revision
 }
 
 // ModelState is the load state of a model version.

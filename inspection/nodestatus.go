@@ -40,6 +40,7 @@ type MemberStatus struct {
 	Load          Load
 	Heard         time.Time      // when Load was received; zero: never
 	Devices       []DeviceStatus // of a peer, only ID and State are known
+	Ready         []string       // the recipes that it can judge now, such as "board by pcb-pair@2"
 }
 
 // JoinSecrets holds the secrets and settings that a joining node receives.

@@ -1,6 +1,9 @@
 package inspection
 
-import "time"
+import (
+	"maps"
+	"time"
+)
 
 // Recipe is a product's settings at one revision: which model judges, what counts as a defect, and what to do when
 // nobody judged. It is read-only once parsed (package inspection/recipe) and may be shared by goroutines.
@@ -42,6 +45,32 @@ func (r *Recipe) Ref() RecipeRef {
 		return RecipeRef{}
 	}
 	return RecipeRef{Name: r.Name, Revision: r.Revision, Digest: r.Digest}
+}
+
+// SameReference reports whether two recipes have the same templates, and align and tile them alike.
+func (r *Recipe) SameReference(other *Recipe) bool {
+	return r.Tiling == other.Tiling && r.Reference.Align == other.Reference.Align &&
+		maps.EqualFunc(r.Reference.Templates, other.Reference.Templates, func(a, b Template) bool {
+			return a.Digest == b.Digest
+		})
+}
+
+// RecipeChange asks for a new revision of the recipe that its YAML names.
+type RecipeChange struct {
+	YAML []byte
+	// Templates need Key, Path and Format. One without Data is the image with its Digest that the plant has already.
+	Templates []Template
+	// Base is the revision that the author started from. 0: the one in the YAML's first line (see SplitBase), and
+	// without that the recipe must be new.
+	Base       int
+	By, Reason string
+}
+
+// RecipeRequest asks for a rollback or a retirement.
+type RecipeRequest struct {
+	Name       string
+	Base       int // the revision that the author saw as active
+	By, Reason string
 }
 
 // ModelSelector is "model" (its active version) or "model@version".

@@ -1,7 +1,5 @@
 package inspection
 
-import "time"
-
 // Thresholds are the scores from which a class gives REVIEW and FAIL. RejectAt may be NeverReject.
 type Thresholds struct{ ReviewAt, RejectAt float64 }
 
@@ -90,7 +88,7 @@ type ScoreReport struct {
 	Recipe  RecipeRef
 	Model   ModelRef
 	Classes []ClassScores // by name, without ignored ones
-	History []string      // the changes of thresholds that the recipe's text lists, newest first
+	History []string      // the recipe's latest revisions with time, author and reason, newest first
 
 	Parts         int // that were read; the next three are left out of Classes
 	NotJudged     int // incomplete, or a frame got a fallback or was refused
@@ -106,17 +104,7 @@ type ThresholdChange struct {
 	Class       string
 	To          Thresholds
 	By, Reason  string
-	At          time.Time
-	DryRun      bool // check everything and write nothing
+	DryRun      bool // check the change, and make no revision
 	// AcceptMissed lets review_at rise above ClassScores.WeakestConfirmed.
 	AcceptMissed bool
-}
-
-// ThresholdsSaved is the outcome of a valid ThresholdChange.
-type ThresholdsSaved struct {
-	File     string   // within recipes.dir
-	Lines    string   // the lines of the file that are new or changed
-	Written  []string // the nodes whose file has the change
-	Problems []string // why other nodes lack it, each with its remedy
-	Revision int      // that is active with the change on this node; 0: none
 }

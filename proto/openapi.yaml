@@ -2080,6 +2080,51 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List recipes
+    post:
+      tags:
+        - Recipes
+      description: Makes a text and its templates the recipe's active revision on all nodes. The body may have 4 MiB; larger templates go over gRPC, with `assay recipes apply`.
+      operationId: applyRecipe
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ApplyRecipeRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ApplyRecipeResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "409":
+          description: The recipe cannot judge, for example without its model.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "412":
+          description: The change is not based on the active revision.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Apply recipe
   /v1/recipes/{name}/revisions/{revision}:
     get:
       tags:
@@ -2122,6 +2167,149 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get recipe
+  /v1/recipes/{name}/revisions:
+    get:
+      tags:
+        - Recipes
+      description: Returns who changed a recipe when and why, the latest revision first.
+      operationId: listRecipeRevisions
+      parameters:
+        - name: name
+          in: path
+          description: 'Empty: all recipes.'
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListRecipeRevisionsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List recipe revisions
+  /v1/recipes/{name}/rollback:
+    post:
+      tags:
+        - Recipes
+      description: Makes a new revision with the content of an earlier one.
+      operationId: rollbackRecipe
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RollbackRecipeRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RollbackRecipeResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The recipe cannot judge, for example without its model.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "412":
+          description: The change is not based on the active revision.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Rollback recipe
+  /v1/recipes/{name}/retire:
+    post:
+      tags:
+        - Recipes
+      description: Takes a recipe out of service on all nodes. A rollback brings it back.
+      operationId: retireRecipe
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RetireRecipeRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RetireRecipeResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The recipe is in use.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "412":
+          description: The change is not based on the active revision.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Retire recipe
   /v1/recipes/{recipe}/scores:
     get:
       tags:
@@ -2171,7 +2359,7 @@ paths:
     post:
       tags:
         - Recipes
-      description: Writes thresholds into the recipe's file on every node that has it.
+      description: Makes a new revision with other thresholds for one class.
       operationId: saveThresholds
       parameters:
         - name: recipe
@@ -2201,7 +2389,13 @@ paths:
         "404":
           $ref: '#/components/responses/NotFound'
         "409":
-          description: The recipe, its file or its model has changed, or a confirmed defect would pass.
+          description: A confirmed defect would pass, or the YAML cannot be edited.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "412":
+          description: The recipe or its model has changed.
           content:
             application/json:
               schema:
@@ -2458,7 +2652,7 @@ paths:
     post:
       tags:
         - Products
-      description: Teaches a model from 3 to 200 good images, and writes its recipe. The form may have up to 1 GiB.
+      description: Teaches a model from 3 to 200 good images, and adds its recipe. The form may have up to 1 GiB.
       operationId: createProduct
       requestBody:
         content:
@@ -2945,6 +3139,44 @@ components:
         - late
         - p99Ms
         - budgetMs
+    ApplyRecipeRequest:
+      type: object
+      properties:
+        yaml:
+          type: string
+          description: It names the recipe.
+        base:
+          type: integer
+          description: 'The revision that the change is based on. 0: the one in the YAML''s first line, "# based on revision N". Without either, the recipe must be new.'
+          format: int32
+        by:
+          type: string
+          description: The name of the caller's credential takes its place.
+        reason:
+          type: string
+          description: Required.
+        templates:
+          type: array
+          items:
+            $ref: '#/components/schemas/TemplateFile'
+          description: All templates of the new revision.
+      required:
+        - yaml
+        - reason
+    ApplyRecipeResponse:
+      type: object
+      properties:
+        revision:
+          allOf:
+            - $ref: '#/components/schemas/Revision'
+          description: The active one.
+          nullable: true
+        changed:
+          type: boolean
+          description: 'False: it had this content already.'
+      required:
+        - revision
+        - changed
     BlockingBoard:
       type: object
       properties:
@@ -3681,10 +3913,15 @@ components:
           $ref: '#/components/schemas/Recipe'
         yaml:
           type: string
-          description: The revision's text as imported.
+        templates:
+          type: array
+          items:
+            $ref: '#/components/schemas/TemplateFile'
+          description: Without data.
       required:
         - recipe
         - yaml
+        - templates
     GetResultResponse:
       type: object
       properties:
@@ -3712,7 +3949,7 @@ components:
           type: array
           items:
             type: string
-          description: The changes of thresholds that the recipe's text lists, newest first.
+          description: The recipe's last 20 revisions with time, author and reason, newest first.
         parts:
           type: integer
           description: Parts that were read. Those of the next three fields are left out of classes.
@@ -4183,15 +4420,9 @@ components:
           items:
             type: string
           description: Membership problems, each with its remedy, such as an unreachable address in cluster.join or a duplicate name.
-        differences:
-          type: array
-          items:
-            type: string
-          description: Recipes and models that differ between reachable members, each with its remedy. Not every node can take their frames.
       required:
         - members
         - warnings
-        - differences
     ListModelsResponse:
       type: object
       properties:
@@ -4221,12 +4452,18 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/Product'
-        createRefusal:
-          type: string
-          description: Why POST /v1/products would be refused on this node; empty if it would not.
       required:
         - products
-        - createRefusal
+    ListRecipeRevisionsResponse:
+      type: object
+      properties:
+        revisions:
+          type: array
+          items:
+            $ref: '#/components/schemas/Revision'
+          description: The latest first. One that retires its recipe has the digest "retired".
+      required:
+        - revisions
     ListRecipesResponse:
       type: object
       properties:
@@ -4345,7 +4582,7 @@ components:
           type: array
           items:
             type: string
-          description: The recipes that it can judge now, each with its model, such as "board by pcb-pair@2". Empty also where it does not answer.
+          description: The recipes that it can judge now, each with its model, such as "board by pcb-pair@2". For another node this comes from gossip, and leaves out recipes whose model the answering node lacks.
         devices:
           type: array
           items:
@@ -4842,10 +5079,11 @@ components:
           description: 'Its model is warm: frames are judged.'
         message:
           type: string
-          description: Why it is not ready, or why a newer file was rejected.
-        imported:
-          type: string
-          format: date-time
+          description: Why it is not ready, or why its file on this node is not used.
+        revision:
+          allOf:
+            - $ref: '#/components/schemas/Revision'
+          description: Who made the revision, when and why. Absent for a file of this node that the plant has not accepted.
           nullable: true
         reportAt:
           type: number
@@ -4853,7 +5091,7 @@ components:
           format: double
         loading:
           type: boolean
-          description: 'Its first model is loading. A recipe that is neither ready nor loading needs attention: see message.'
+          description: 'Its model is loading. A recipe that is neither ready nor loading needs attention: see message.'
         classes:
           type: object
           additionalProperties:
@@ -4885,7 +5123,7 @@ components:
         - references
         - ready
         - message
-        - imported
+        - revision
         - reportAt
         - loading
         - classes
@@ -5167,6 +5405,68 @@ components:
             - $ref: '#/components/schemas/QueueStatus'
           description: 'With status=true: at the start and after changes, at most once a second.'
       description: The data of each server-sent event, by its name.
+    RetireRecipeRequest:
+      type: object
+      properties:
+        base:
+          type: integer
+          description: The number of the active revision. Required.
+          format: int32
+        by:
+          type: string
+          description: The name of the caller's credential takes its place.
+        reason:
+          type: string
+          description: Required.
+        force:
+          type: boolean
+          description: Without it, a recipe that got a production frame in the last 10 minutes is FAILED_PRECONDITION.
+      required:
+        - base
+        - reason
+    RetireRecipeResponse:
+      type: object
+      properties:
+        revision:
+          allOf:
+            - $ref: '#/components/schemas/Revision'
+          description: The one that retires the recipe.
+          nullable: true
+        changed:
+          type: boolean
+          description: 'False: it was retired already.'
+      required:
+        - revision
+        - changed
+    Revision:
+      type: object
+      properties:
+        name:
+          type: string
+          description: The recipe's or the section's.
+        number:
+          type: integer
+          description: From 1. Numbers rise, and may jump.
+          format: int32
+        digest:
+          type: string
+          description: Equal for equal content.
+        author:
+          type: string
+        time:
+          type: string
+          format: date-time
+          nullable: true
+        reason:
+          type: string
+      description: One state of a recipe, or of a section of the plant's settings. It never changes. That with the highest number is active on all nodes.
+      required:
+        - name
+        - number
+        - digest
+        - author
+        - time
+        - reason
     Role:
       description: Why a judgement was made. Every role but ROLE_SHADOW counts for the effective verdict.
       enum:
@@ -5192,12 +5492,51 @@ components:
           $ref: '#/components/schemas/Activation'
       required:
         - activation
+    RollbackRecipeRequest:
+      type: object
+      properties:
+        base:
+          type: integer
+          description: The number of the active revision. Required.
+          format: int32
+        by:
+          type: string
+          description: The name of the caller's credential takes its place.
+        reason:
+          type: string
+          description: Required.
+        to:
+          type: integer
+          description: 'The revision whose content becomes active. 0: the one before base.'
+          format: int32
+      required:
+        - base
+        - reason
+      example:
+        base: 8
+        to: 6
+        by: eve
+        reason: ECO-113
+    RollbackRecipeResponse:
+      type: object
+      properties:
+        revision:
+          allOf:
+            - $ref: '#/components/schemas/Revision'
+          description: The active one.
+          nullable: true
+        changed:
+          type: boolean
+          description: 'False: it had this content already.'
+      required:
+        - revision
+        - changed
     SaveThresholdsRequest:
       type: object
       properties:
         digest:
           type: string
-          description: Of the revision that the caller saw.
+          description: Of the revision that the caller saw, which is the base of the change.
         modelDigest:
           type: string
           description: 'Of the model version whose scores the caller saw. Empty: not checked.'
@@ -5213,7 +5552,7 @@ components:
           description: Required.
         dryRun:
           type: boolean
-          description: Check everything and write nothing.
+          description: Check the change, and make no revision.
         acceptMissed:
           type: boolean
           description: Lets review_at rise above ClassScores.weakest_confirmed. Without it, that is FAILED_PRECONDITION.
@@ -5225,31 +5564,11 @@ components:
     SaveThresholdsResponse:
       type: object
       properties:
-        file:
-          type: string
-          description: Within recipes.dir.
-        lines:
-          type: string
-          description: The lines of the file that are new or changed.
-        written:
-          type: array
-          items:
-            type: string
-          description: The nodes whose file has the change.
-        problems:
-          type: array
-          items:
-            type: string
-          description: Why other nodes lack it, each with its remedy.
         revision:
           type: integer
-          description: 'The revision with the change, which is now active on the called node; 0: none.'
+          description: The revision with the change, which is now active; 0 after a dry run.
           format: int32
       required:
-        - file
-        - lines
-        - written
-        - problems
         - revision
     ScoredPart:
       type: object
@@ -5583,6 +5902,24 @@ components:
         - station
         - cause
         - reason
+    TemplateFile:
+      type: object
+      properties:
+        name:
+          type: string
+          description: 'Within the recipe''s reference folder: KEY.png, KEY.jpg or KEY.jpeg.'
+        sha256:
+          type: string
+          description: Of the whole file, hexadecimal. Optional with data.
+        data:
+          type: string
+          description: In a change, it may be left out for an image that any revision has already.
+          format: byte
+      description: A template image. Consecutive ones of the same name are pieces of one file.
+      required:
+        - name
+        - sha256
+        - data
     ThresholdOutcome:
       type: object
       properties:

@@ -61,22 +61,7 @@ func fromThresholdOutcome(o *inspection.ThresholdOutcome) *assayv1.ThresholdOutc
 	}
 }
 
-// FromThresholdChange returns the message for a change, without its time.
-func FromThresholdChange(c inspection.ThresholdChange) *assayv1.SaveThresholdsRequest {
-	return &assayv1.SaveThresholdsRequest{
-		Recipe:       c.Recipe,
-		Digest:       c.Digest,
-		ModelDigest:  c.ModelDigest,
-		Class:        c.Class,
-		By:           c.By,
-		Reason:       c.Reason,
-		DryRun:       c.DryRun,
-		Thresholds:   &assayv1.Thresholds{ReviewAt: c.To.ReviewAt, RejectAt: c.To.RejectAt},
-		AcceptMissed: c.AcceptMissed,
-	}
-}
-
-// ToThresholdChange is the inverse of FromThresholdChange.
+// ToThresholdChange returns the change that a message asks for.
 func ToThresholdChange(m *assayv1.SaveThresholdsRequest) inspection.ThresholdChange {
 	return inspection.ThresholdChange{
 		Recipe:       m.GetRecipe(),

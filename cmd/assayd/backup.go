@@ -35,7 +35,7 @@ func backupCommand(load func() (config.Config, error)) *cobra.Command {
 			}
 			fmt.Fprintf(
 				cmd.OutOrStdout(),
-				"Backed up %s to %s.\nBack up the configuration, recipes.dir and models.dir separately.\n",
+				"Backed up %s to %s.\nBack up the configuration and models.dir separately.\n",
 				cfg.Node.DataDir,
 				args[0],
 			)

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
@@ -18,21 +17,18 @@ import (
 )
 
 // ErrLayout means that a valid recipe is written in a way that SetThresholds cannot edit.
-var ErrLayout = errors.New("the file's layout cannot be edited automatically")
+var ErrLayout = errors.New("the recipe's layout cannot be edited automatically")
 
 // SetThresholds returns a recipe's text with new thresholds for one entry of classes. It edits the text in place,
-// because encoding the YAML again would lose blank lines and alignment. comment, one line, is appended. The error wraps
-// inspection.ErrInvalid or ErrLayout.
-func SetThresholds(text []byte, class string, to inspection.Thresholds, comment string) ([]byte, error) {
+// because encoding the YAML again would lose blank lines and alignment. The error wraps inspection.ErrInvalid or
+// ErrLayout.
+func SetThresholds(text []byte, class string, to inspection.Thresholds) ([]byte, error) {
 	want := read("the recipe", text)
 	if len(want.errs) > 0 {
 		return nil, want.errs
 	}
 	if err := checkThresholds(&want.recipe, class, to); err != nil {
 		return nil, err
-	}
-	if !utf8.Valid(text) {
-		return nil, ErrLayout
 	}
 	body, _ := bytes.CutPrefix(text, []byte("\ufeff"))
 	e := editor{text: string(body), class: class, newline: "\n"}
@@ -45,10 +41,7 @@ func SetThresholds(text []byte, class string, to inspection.Thresholds, comment 
 	} else {
 		e.set("reject_at", to.RejectAt, "review_at")
 	}
-	if !strings.HasSuffix(e.text, "\n") {
-		e.text += e.newline
-	}
-	edited := slices.Concat(text[:len(text)-len(body)], []byte(e.text+"# "+comment+e.newline))
+	edited := slices.Concat(text[:len(text)-len(body)], []byte(e.text))
 
 	// Verify the edit: the new text must parse to the same recipe, except for the two thresholds.
 	rule := want.recipe.Classes[class]

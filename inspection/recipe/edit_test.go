@@ -2,8 +2,6 @@ package recipe_test
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -18,7 +16,7 @@ var edits = []struct {
 	review, reject float64
 }{
 	{" {review_at: 0.50}    # why\n", " {review_at: 0.50, reject_at: 0.6}    # why\n", 0.5, 0.6},
-	{" {reject_at: .5, code: A}", " {reject_at: 1, review_at: 0.25, code: A}\n", 0.25, 1},
+	{" {reject_at: .5, code: A}", " {reject_at: 1, review_at: 0.25, code: A}", 0.25, 1},
 	{" {reject_at: 0.5}\n", " {review_at: 0.5}\n", 0.5, 2},
 	{" { review_at: 0.3, reject_at: 0.5 }\n", " { review_at: 0.3 }\n", 0.3, 2},
 	{" {\n    review_at: 0.3,\n    reject_at: 0.5\n  }\n", " {\n    review_at: 0.3,\n  }\n", 0.3, 2},
@@ -40,9 +38,8 @@ func TestSetThresholdsChangesNothingElse(t *testing.T) {
 				[]byte(saved(editHead+c.before)),
 				"划痕",
 				inspection.Thresholds{ReviewAt: c.review, RejectAt: c.reject},
-				"note",
 			)
-			if want := saved(editHead + c.after + "# note\n"); string(got) != want {
+			if want := saved(editHead + c.after); string(got) != want {
 				t.Errorf("got %q, %v\nwant %q", got, err, want)
 			}
 		}
@@ -51,23 +48,21 @@ func TestSetThresholdsChangesNothingElse(t *testing.T) {
 
 func TestSetThresholdsRefuses(t *testing.T) {
 	for _, c := range []struct {
-		class, comment string
+		class          string
 		review, reject float64
 		want           error
 	}{
-		{"none", "", 0.4, 2, inspection.ErrInvalid},
-		{"other", "", 0.01, 2, inspection.ErrInvalid},
-		{"other", "", 0.4, 0.3, inspection.ErrInvalid},
-		{"other", "", 0.5, 2, inspection.ErrInvalid},
-		{"划痕", "", 0.4, 2, recipe.ErrLayout},
-		{"other", "\nmax_defects: 3", 0.4, 2, recipe.ErrLayout},
+		{"none", 0.4, 2, inspection.ErrInvalid},
+		{"other", 0.01, 2, inspection.ErrInvalid},
+		{"other", 0.4, 0.3, inspection.ErrInvalid},
+		{"other", 0.5, 2, inspection.ErrInvalid},
+		{"划痕", 0.4, 2, recipe.ErrLayout},
 	} {
 		to := inspection.Thresholds{ReviewAt: c.review, RejectAt: c.reject}
 		if _, err := recipe.SetThresholds(
 			[]byte(editHead+" {review_at: !!float 0.5}\n"),
 			c.class,
 			to,
-			c.comment,
 		); !errors.Is(
 			err,
 			c.want,
@@ -86,7 +81,6 @@ func FuzzSetThresholds(f *testing.F) {
 			[]byte(editHead+class),
 			"划痕",
 			inspection.Thresholds{ReviewAt: review, RejectAt: reject},
-			"",
 		)
 		if err != nil || strings.Contains(class, "reference") { // that needs templates
 			return
@@ -100,25 +94,4 @@ func FuzzSetThresholds(f *testing.F) {
 			t.Errorf("got %q, %v", text, err)
 		}
 	})
-}
-
-func TestStageKeepsLinkAndMode(t *testing.T) {
-	link := filepath.Join(t.TempDir(), "a.yaml")
-	target := filepath.Join(t.TempDir(), "checkout.yaml")
-	if err := errors.Join(os.WriteFile(target, []byte("old"), 0o600), os.Symlink(target, link)); err != nil {
-		t.Fatal(err)
-	}
-	staged, err := recipe.Stage(link, []byte("new"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, _ := os.ReadFile(target)
-	err = staged.Commit()
-	after, _ := os.ReadFile(target)
-	if info, _ := os.Stat(
-		target,
-	); err != nil || string(before) != "old" || string(after) != "new" ||
-		info.Mode() != 0o600 {
-		t.Errorf("got %q, then %q with mode %v, %v", before, after, info.Mode(), err)
-	}
 }

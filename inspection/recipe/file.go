@@ -1,6 +1,7 @@
 package recipe
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -15,12 +16,26 @@ import (
 type fileState struct {
 	seen         stamp  // at the previous scan
 	settled      bool   // it was read after a scan interval without changes
-	name         string // the recipe last loaded from it
 	folder       string // its reference folder, as last read
-	fault        string
-	conflictFile string // another file that already defines the recipe conflictName
-	conflictName string
-	nextTemplate int // index of the template to verify next
+	last         File   // zero until it was read
+	nextTemplate int    // index of the template to verify next
+}
+
+// remember keeps what was read. A file that is no YAML any more still stands for the recipe that it defined.
+func (s *fileState) remember(f File) {
+	if f.Err != nil {
+		f.Text = nil
+		f.Defines = cmp.Or(f.Defines, s.last.Defines)
+	}
+	if f.Recipe != nil && s.last.Recipe != nil { // others may hold the last images, so keep no second copy
+		for key, t := range f.Recipe.Reference.Templates {
+			if old := s.last.Recipe.Reference.Templates[key]; old.Digest == t.Digest {
+				t.Data = old.Data
+				f.Recipe.Reference.Templates[key] = t
+			}
+		}
+	}
+	s.last = f
 }
 
 // stamp is a hash of a recipe's text and of its templates' names, sizes and times. See also templatesChanged.

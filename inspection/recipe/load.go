@@ -19,20 +19,24 @@ const (
 	MaxTemplatesBytes = 512 << 20 // of all, since they stay in memory
 )
 
-// Load reads a recipe file and the images of its reference folder. It also returns the YAML text, for storage. The
-// folder is relative to the file. It may not escape the file's directory by ".." or by a symbolic link; links within
-// the directory are followed. Each .png, .jpg and .jpeg file is a template, keyed by its name without the extension.
-// Hidden files, other files and subfolders are ignored.
-func Load(path string) (*inspection.Recipe, []byte, error) {
-	r, data, _, err := load(path)
-	return r, data, err
+// CheckTemplateSizes returns an error that wraps inspection.ErrInvalid if templates exceed the limits: their count, the
+// bytes of one of them, or the bytes of all.
+func CheckTemplateSizes(count, one, all int) error {
+	if count <= MaxTemplates && one <= MaxTemplateBytes && all <= MaxTemplatesBytes {
+		return nil
+	}
+	return fmt.Errorf("%w: the templates are too large: give at most %d, with %d MiB each and %d MiB together",
+		inspection.ErrInvalid, MaxTemplates, MaxTemplateBytes>>20, MaxTemplatesBytes>>20)
 }
 
-// load is like Load, but also returns the name of the reference folder, even with an error.
-func load(path string) (r *inspection.Recipe, data []byte, folder string, err error) {
-	data, err = readYAML(path)
+// Load reads a recipe file and the images of its reference folder. It also returns the text, even of an invalid
+// recipe. The folder is relative to the file. It may not escape the file's directory by ".." or by a symbolic link;
+// links within the directory are followed. Each .png, .jpg and .jpeg file is a template, keyed by its name without the
+// extension. Hidden files, other files and subfolders are ignored.
+func Load(path string) (*inspection.Recipe, []byte, error) {
+	data, err := readYAML(path)
 	if err != nil {
-		return nil, nil, "", fmt.Errorf("read recipe: %w", err)
+		return nil, nil, fmt.Errorf("read recipe: %w", err)
 	}
 	d := read(path, data)
 	if d.folder != "" {
@@ -49,8 +53,8 @@ func load(path string) (r *inspection.Recipe, data []byte, folder string, err er
 			d.addTemplates(templates)
 		}
 	}
-	r, err = d.finish(data)
-	return r, data, d.folder, err
+	r, err := d.finish(data)
+	return r, data, err
 }
 
 // readYAML reads one byte beyond the limit, so that an oversized file is detected.

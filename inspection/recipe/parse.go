@@ -2,9 +2,11 @@ package recipe
 
 import (
 	"fmt"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
@@ -27,9 +29,13 @@ const (
 
 // Parse reads a recipe from its YAML and its template images. source, such as a file name, appears only in errors.
 // Templates need Key, Format and Data; a Digest, if set, must match Data. The error is an Errors with all faults, and
-// matches inspection.ErrInvalid. Revision is left 0: the store assigns it.
+// matches inspection.ErrInvalid. Revision is left 0: see FromRevision.
 func Parse(source string, yaml []byte, templates []inspection.Template) (*inspection.Recipe, error) {
 	d := read(source, yaml)
+	if d.folder != "" && !filepath.IsLocal(d.folder) { // an export could not write it
+		const remedy = "name a folder inside the recipe's own directory, relative to its file"
+		d.fail(d.ref.at("folder"), "reference.folder", remedy, "%q lies outside", clip(d.folder))
+	}
 	d.addTemplates(templates)
 	return d.finish(yaml)
 }
@@ -59,7 +65,7 @@ func (d *recipeParser) finish(yaml []byte) (*inspection.Recipe, error) {
 		}
 		return nil, d.errs
 	}
-	d.recipe.Digest = digest(yaml, Templates(&d.recipe))
+	d.recipe.Digest = digest(content(yaml), Templates(&d.recipe))
 	return &d.recipe, nil
 }
 
@@ -79,6 +85,10 @@ func read(source string, data []byte) *recipeParser {
 	}
 	n := d.document(data)
 	if n == nil {
+		return d
+	}
+	if !utf8.Valid(data) { // YAML allows UTF-16, but the API carries a recipe as UTF-8
+		d.fail(nil, "", "save it with that encoding", "the file is not in UTF-8")
 		return d
 	}
 	d.root = d.object(

@@ -3,11 +3,13 @@ package catalog
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,6 +17,8 @@ import (
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/revisions"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 )
@@ -29,7 +33,7 @@ type fakeEngine struct {
 	held      int                              // versions held, by the test's goroutine alone
 
 	mu   sync.Mutex
-	pins map[int]int // by revision
+	pins map[int]int // by revision; 0 is that of a change that is being checked
 }
 
 func (e *fakeEngine) Prepare(ctx context.Context, r *inspection.Recipe) (inspection.ModelRef, error) {
@@ -81,10 +85,13 @@ func (e *fakeEngine) pin(r *inspection.Recipe, n int) {
 	e.pins[r.Revision] += n
 }
 
-func (e *fakeEngine) pinned(revision int) int {
+func (e *fakeEngine) pinned(revisions ...int) (pins int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.pins[revision]
+	for _, revision := range revisions {
+		pins += e.pins[revision]
+	}
+	return pins
 }
 
 // fixture is a catalog over a real store and a real folder.
@@ -108,18 +115,50 @@ func newFixture(t *testing.T, retireDelay time.Duration) *fixture {
 		}
 	})
 	s := &fixture{t: t, engine: &fakeEngine{pins: map[int]int{}}, dir: t.TempDir()}
-	if s.Catalog, err = New(s.engine, nil, st, s.dir, log); err != nil {
+	plant, err := revisions.Open(t.Context(), st, t.TempDir(), log)
+	if err != nil {
 		t.Fatal(err)
 	}
+	s.Catalog = New(Config{Node: "n", Dir: s.dir}, s.engine, nil, st, plant, log)
 	s.retireDelay = retireDelay
 	return s
+}
+
+// reopen replaces a stopped catalog, as a restart does.
+func (s *fixture) reopen() {
+	s.Catalog = New(s.cfg, s.engine, s.models, s.store, s.plant, s.log)
+}
+
+func recipeText(name, budget string) string {
+	return "name: " + name + "\nmodel: m\nclasses: {\"*\": {reject_at: 0.5}}\nbudget: " + budget + "\n"
+}
+
+// commit adds a revision, as another node does.
+func (s *fixture) commit(name, budget string) {
+	s.t.Helper()
+	s.commitText(recipeText(name, budget))
+}
+
+func (s *fixture) commitText(text string) {
+	s.t.Helper()
+	r, err := recipe.Parse("", []byte(text), nil)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	c := recipe.Change(r, []byte(text))
+	c.Base = s.plant.Active(c.Kind, c.Name).Number
+	c.Author = "ann"
+	c.Reason = "test"
+	if _, err := s.plant.Submit(s.t.Context(), c); err != nil {
+		s.t.Fatal(err)
+	}
 }
 
 // write writes a revision of recipe x. Successive budgets must differ in length, or the file's size and time may both
 // stay equal.
 func (s *fixture) write(budget string) {
 	s.t.Helper()
-	text := "name: x\nmodel: m\nclasses: {\"*\": {reject_at: 0.5}}\nbudget: " + budget + "\n"
+	text := recipeText("x", budget)
 	path := filepath.Join(s.dir, "x.yaml")
 	if err := os.WriteFile(path+".new", []byte(text), 0o600); err != nil {
 		s.t.Fatal(err)
@@ -168,64 +207,90 @@ func (s *fixture) waitFor(what string, is func() bool) {
 	poll.UntilTrue(s.t, what, is)
 }
 
-func TestPreviousRevisionStaysActiveWhileNextLoads(t *testing.T) {
+// The catalog does not run, so only Resolve itself can know of the new revision.
+func TestKnownRevisionReplacesThePreviousAtOnce(t *testing.T) {
 	s := newFixture(t, time.Hour)
-	loading := make(chan int)
-	loaded := make(chan error)
-	s.engine.prepare = func(ctx context.Context, r *inspection.Recipe) error {
-		select {
-		case loading <- r.Revision:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-		select {
-		case err := <-loaded:
-			return err
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	s.write("1s")
-	s.start()
-	if got := <-loading; got != 1 || s.revision() != 0 {
-		t.Errorf("loading revision %d, active %d; want 1 and none", got, s.revision())
-	}
-	if r, _, err := s.Resolve("x"); r == nil || !errors.Is(err, inspection.ErrNotReady) {
-		t.Errorf("while the first is loaded: recipe %v, %v; want it with ErrNotReady, for its fallback", r, err)
-	}
-	loaded <- nil
+	s.commit("x", "1s")
+	stop := s.start()
 	s.waitFor("revision 1 is active", func() bool { return s.revision() == 1 })
-	s.write("20s")
-	if got := <-loading; got != 2 || s.revision() != 1 {
-		t.Errorf("loading revision %d, active %d; want 2 and 1", got, s.revision())
+	stop()
+	s.commit("x", "20s")
+	r, model, err := s.Resolve("x")
+	if !errors.Is(err, inspection.ErrNotReady) || r.Budget != 20*time.Second || model != (inspection.ModelRef{}) {
+		t.Errorf("got %+v, %v, %v; want the new revision without a model", r, model, err)
 	}
-	loaded <- errors.New("no memory")
-	s.waitFor("it says why", func() bool {
-		return strings.Contains(s.Recipes()[0].Message, "revision 2 cannot judge: no memory; revision 1 stays active")
-	})
-	s.write("300s")
-	if got := <-loading; got != 3 || s.revision() != 1 || s.engine.pinned(1) != 1 {
-		t.Errorf(
-			"loading revision %d, active %d with %d pins; want 3, and 1 with 1",
-			got,
-			s.revision(),
-			s.engine.pinned(1),
-		)
+}
+
+func TestRevisionThatCannotJudgeHereGivesItsFallbackUntilItCan(t *testing.T) {
+	s := newFixture(t, time.Hour)
+	var arrived atomic.Bool
+	s.engine.prepare = func(_ context.Context, r *inspection.Recipe) error {
+		if r.Model.Name == "new" && !arrived.Load() {
+			return inspection.ErrUnknownModel
+		}
+		return nil
 	}
-	loaded <- nil
-	s.waitFor("revision 3 is active", func() bool { return s.revision() == 3 })
-	if got := s.Recipes()[0]; got.Message != "" || got.Imported.IsZero() {
-		t.Errorf("revision 3 says %q and was imported at %v", got.Message, got.Imported)
+	s.commit("x", "1s")
+	s.start()
+	s.waitFor("revision 1 is active", func() bool { return s.revision() == 1 })
+	s.commitText(strings.Replace(recipeText("x", "1s"), "model: m", "model: new", 1))
+	if got := <-s.inspect(time.Time{}); !errors.Is(got.err, inspection.ErrNotReady) {
+		t.Errorf("a frame got %+v, want ErrNotReady", got)
+	}
+	if r := s.Recipes()[0]; r.Ready || r.Revision.Number != 2 || len(s.unready()) != 1 {
+		t.Errorf("got %+v and the reasons %q, want revision 2, not ready", r, s.unready())
 	}
 	if s.engine.pinned(1) != 1 {
 		t.Error("revision 1 was let go at once: frames that came in under it are still on their way to the engine")
+	}
+	arrived.Store(true)
+	s.ModelsChanged()
+	s.waitFor("revision 2 is active", func() bool { return s.revision() == 2 })
+}
+
+func TestNewThresholdsDoNotWaitForAnotherRecipesModel(t *testing.T) {
+	s := newFixture(t, time.Hour)
+	loading := make(chan struct{})
+	s.engine.prepare = func(ctx context.Context, r *inspection.Recipe) error {
+		if r.Name == "x" {
+			return nil
+		}
+		close(loading)
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	s.commit("x", "1s")
+	s.commit("y", "1s")
+	s.start()
+	<-loading
+	s.commit("x", "20s")
+	s.waitFor("revision 2 is active", func() bool { return s.revision() == 2 })
+}
+
+// A recipe that a later version of the program wrote.
+func TestUnreadableRevisionIsNotReady(t *testing.T) {
+	s := newFixture(t, time.Hour)
+	s.commit("x", "1s")
+	s.start()
+	s.waitFor("revision 1 is active", func() bool { return s.revision() == 1 })
+	_, err := s.plant.Submit(t.Context(), inspection.ConfigChange{
+		Kind:   inspection.RevisionRecipe,
+		Name:   "x",
+		Base:   1,
+		Digest: "later",
+		Body:   []byte(recipeText("x", "1s") + "novelty: 1\n"),
+		Author: "ann",
+		Reason: "test",
+	})
+	if got := <-s.inspect(time.Time{}); err != nil || !strings.Contains(fmt.Sprint(got.err), "novelty: unknown key") {
+		t.Errorf("got %v, and a frame %+v; want its fallback, and why", err, got)
 	}
 }
 
 func TestReplacedRevisionIsReleasedAfterSwitch(t *testing.T) {
 	s := newFixture(t, time.Millisecond)
 	s.engine.release = func(r *inspection.Recipe) {
-		if now := s.revision(); now <= r.Revision {
+		if now := s.revision(); now != 0 && now <= r.Revision {
 			t.Errorf("revision %d was let go while %d was active", r.Revision, now)
 		}
 	}
@@ -252,7 +317,7 @@ func TestRevisionPreparedAfterShutdownIsReleased(t *testing.T) {
 		<-loaded
 		return nil
 	}
-	s.write("1s")
+	s.commit("x", "1s")
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() {
@@ -288,22 +353,11 @@ func TestUnreadableDirectoryIsReported(t *testing.T) {
 	}
 	stop()
 
-	// With the same store and a missing directory, the active revision is restored.
-	away := &fixture{t: t, engine: s.engine, dir: s.dir}
-	var err error
-	if away.Catalog, err = New(s.engine, nil, s.store, s.dir, s.log); err != nil {
-		t.Fatal(err)
-	}
 	if err := os.RemoveAll(s.dir); err != nil {
 		t.Fatal(err)
 	}
-	away.start()
-	away.waitFor("revision 1 is restored", func() bool { return away.revision() == 1 })
-	if w := strings.Join(
-		away.warnings(),
-		";",
-	); !strings.Contains(w, "restored from the store") ||
-		!strings.Contains(w, "recipes.dir could not be read") {
-		t.Errorf("warns of %q, want that it was restored and why", w)
-	}
+	s.reopen()
+	s.start()
+	s.waitFor("revision 1 is active without its file", func() bool { return s.revision() == 1 })
+	s.waitForWarning("recipes.dir cannot be read")
 }

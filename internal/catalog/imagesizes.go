@@ -35,7 +35,7 @@ func (s *imageSizes) record(recipe, view string, f *inspection.ImageFacts) {
 // missingSizeHint returns the warning for a recipe with pixel settings but no image.size, or "".
 func (s *imageSizes) missingSizeHint(r *inspection.Recipe) string {
 	views := r.UnsizedViews()
-	if len(views) == 0 || s == nil {
+	if len(views) == 0 {
 		return ""
 	}
 	s.mu.Lock()
@@ -59,15 +59,9 @@ func (s *imageSizes) missingSizeHint(r *inspection.Recipe) string {
 // sizeHistory is how many results are looked through for the sizes of earlier frames.
 const sizeHistory = 1000
 
-// loadSizes reads image sizes from the latest results, for recipes that lack image.size.
-func (c *Catalog) loadSizes(ctx context.Context, next []candidate) {
-	wanted := map[string]bool{}
-	for _, n := range next {
-		if len(n.recipe.UnsizedViews()) > 0 {
-			wanted[n.recipe.Name] = true
-		}
-	}
-	if len(wanted) == 0 {
+// loadSizes reads a recipe's image sizes from the latest results, if it lacks image.size.
+func (c *Catalog) loadSizes(ctx context.Context, recipe *inspection.Recipe) {
+	if len(recipe.UnsizedViews()) == 0 {
 		return
 	}
 	page, err := c.store.List(ctx, inspection.Query{Simulated: inspection.SimulatedInclude, Limit: sizeHistory})
@@ -78,7 +72,7 @@ func (c *Catalog) loadSizes(ctx context.Context, next []candidate) {
 	for i := len(page.Results) - 1; i >= 0; i-- { // the newest last
 		r := page.Results[i]
 		for _, j := range r.Judgements {
-			if wanted[r.Frame.Recipe] {
+			if r.Frame.Recipe == recipe.Name {
 				c.sizes.record(r.Frame.Recipe, r.Frame.View, j.Facts)
 			}
 		}

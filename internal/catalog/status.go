@@ -17,30 +17,30 @@ import (
 
 // Recipes implements server.Catalog.
 func (c *Catalog) Recipes() []inspection.RecipeStatus {
-	files := c.fileStatuses()
 	steps := c.loadSteps()
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	var list []inspection.RecipeStatus
-	for _, name := range slices.Sorted(maps.Keys(c.active)) {
-		list = append(list, c.active[name].status(files, steps))
+	for _, name := range c.names() {
+		list = append(list, c.status(c.bindingOf(name), steps))
 	}
 	return list
 }
 
-func (r *binding) status(files fileStatuses, steps loadSteps) inspection.RecipeStatus {
+// status describes a binding. mu must be held.
+func (c *Catalog) status(b *binding, steps loadSteps) inspection.RecipeStatus {
 	var messages []string
-	if r.err != nil {
-		messages = append(messages, r.notReadyReason(steps))
+	if b.err != nil {
+		messages = append(messages, b.notReadyReason(steps))
 	}
-	messages = append(messages, r.warnings(files)...)
+	messages = append(messages, c.warnings(b)...)
 	return inspection.RecipeStatus{
-		Recipe:   r.recipe,
-		Model:    r.model,
-		Ready:    r.err == nil,
-		Loading:  errors.Is(r.err, errLoading),
+		Recipe:   b.recipe,
+		Model:    b.model,
+		Ready:    b.err == nil,
+		Loading:  errors.Is(b.err, errLoading),
 		Message:  strings.Join(messages, "\n"),
-		Imported: r.imported,
+		Revision: b.revision,
 	}
 }
 
@@ -65,160 +65,107 @@ func (r *binding) notReadyReason(steps loadSteps) string {
 	return r.err.Error()
 }
 
-// warnings lists where the active revision differs from its file or needs attention.
-func (r *binding) warnings(files fileStatuses) []string {
-	var messages []string
-	if r.upgradeErr != nil {
-		messages = append(messages, fmt.Sprintf("%v; revision %d stays active", r.upgradeErr, r.recipe.Revision))
+// warnings lists why a recipe's files are not used, and what else needs attention. mu must be held.
+func (c *Catalog) warnings(b *binding) (messages []string) {
+	for _, f := range c.files {
+		// A draft's error is that of its file.
+		if f.Defines == b.recipe.Name && f.problem != "" && b.revision.Number != 0 {
+			messages = append(messages, f.problem)
+		}
 	}
-	if r.restored {
-		messages = append(messages, r.restoreMessage(files))
-	}
-	if fileError := files.errorsOf(r.recipe.Name); fileError != "" {
-		messages = append(messages, fileError)
-	}
-	if advice := r.sizes.missingSizeHint(r.recipe); advice != "" {
+	slices.Sort(messages)
+	if advice := c.sizes.missingSizeHint(b.recipe); advice != "" {
 		messages = append(messages, advice)
 	}
 	return messages
 }
 
-// restoreMessage explains why a recipe was restored from the store.
-func (r *binding) restoreMessage(files fileStatuses) string {
-	from := fmt.Sprintf("revision %d was restored from the store when the node started, because ", r.recipe.Revision)
-	if len(r.brokenFiles) == 0 {
-		return from + "recipes.dir could not be read"
-	}
-	from += strings.Join(r.brokenFiles, ", ") + " could not be taken"
-	var fileErrors []string
-	for _, s := range files {
-		if s.Error != "" && slices.Contains(r.brokenFiles, s.File) {
-			fileErrors = append(fileErrors, s.Error)
-		}
-	}
-	if len(fileErrors) == 0 {
-		return from + "; no file states it now: it stays active until the node is restarted"
-	}
-	return from + ":\n" + strings.Join(fileErrors, "\n")
-}
-
-// fileStatuses holds the status of each file in the recipe directory.
-type fileStatuses []recipe.Status
-
-func (c *Catalog) fileStatuses() fileStatuses {
-	if c.folder == nil {
-		return nil
-	}
-	return c.folder.Status()
-}
-
-// errorsOf returns why a recipe's current file is not active.
-func (fs fileStatuses) errorsOf(name string) string {
-	var messages []string
-	for _, s := range fs {
-		switch {
-		case s.Name != name:
-		case s.Error != "":
-			messages = append(messages, s.Error)
-		case s.Removed:
-			messages = append(messages, "its file was removed; it stays active until the node is restarted")
-		}
-	}
-	return strings.Join(messages, "\n")
-}
-
-// unnamedErrors returns the faults of files that never held a recipe.
-func (fs fileStatuses) unnamedErrors() []string {
-	var messages []string
-	for _, s := range fs {
-		if s.Name == "" && s.Error != "" {
-			messages = append(messages, s.Error)
-		}
-	}
-	return messages
-}
-
-// Recipe implements server.Catalog. The text comes from the store, which keeps every revision.
+// Recipe implements server.Catalog. The templates of an earlier revision have no data.
 func (c *Catalog) Recipe(ctx context.Context, name string, revision int) (inspection.RecipeStatus, string, error) {
-	files := c.fileStatuses()
-	steps := c.loadSteps()
-	c.mu.RLock()
-	current := c.active[name]
-	unknown := c.unknownRecipeError(name)
-	c.mu.RUnlock()
+	if status, ok := c.currentStatus(name); ok && (revision == 0 || revision == status.Recipe.Revision) {
+		return status, string(status.Revision.Body), nil
+	}
 	if revision == 0 {
-		if current == nil {
-			return inspection.RecipeStatus{}, "", unknown
+		r, _, err := c.Resolve(name)
+		if r == nil {
+			return inspection.RecipeStatus{}, "", err
 		}
-		revision = current.recipe.Revision
 	}
-	stored, err := c.store.RecipeRevision(ctx, name, revision)
-	if errors.Is(err, inspection.ErrNotFound) && current == nil {
-		return inspection.RecipeStatus{}, "", unknown
-	}
+	rev, err := c.Revision(ctx, name, revision)
 	if err != nil {
-		return inspection.RecipeStatus{}, "", fmt.Errorf("read recipe %q revision %d: %w", name, revision, err)
+		return inspection.RecipeStatus{}, "", err
 	}
-	if current != nil && current.recipe.Revision == revision {
-		return current.status(files, steps), string(stored.YAML), nil
-	}
-	r, err := recipe.Parse(name, stored.YAML, stored.Templates)
+	r, err := recipe.FromRevision(rev)
 	if err != nil {
-		return inspection.RecipeStatus{}, "", fmt.Errorf("read recipe %q revision %d: %w", name, revision, err)
+		return inspection.RecipeStatus{}, "", err
 	}
-	r.Revision = revision
-	status := inspection.RecipeStatus{
+	return inspection.RecipeStatus{
 		Recipe:   r,
 		Message:  "not active",
-		Imported: stored.ImportedAt,
+		Revision: rev,
+	}, string(rev.Body), nil
+}
+
+func (c *Catalog) currentStatus(name string) (_ inspection.RecipeStatus, ok bool) {
+	steps := c.loadSteps()
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	b := c.bindingOf(name)
+	if b == nil {
+		return inspection.RecipeStatus{}, false
 	}
-	return status, string(stored.YAML), nil
+	return c.status(b, steps), true
 }
 
 // Template implements server.Catalog. It does not parse an old revision, which this program version might reject.
 func (c *Catalog) Template(ctx context.Context, name string, revision int, key string) (inspection.Template, error) {
 	c.mu.RLock()
-	current := c.active[name]
-	unknown := c.unknownRecipeError(name)
+	b := c.bindingOf(name)
 	c.mu.RUnlock()
-	switch {
-	case current != nil && (revision == 0 || revision == current.recipe.Revision):
-		if t, ok := current.recipe.Reference.Templates[key]; ok {
+	if b != nil && (revision == 0 || revision == b.recipe.Revision) {
+		if t := b.recipe.Reference.Templates[key]; t.Data != nil {
 			return t, nil
 		}
-		return inspection.Template{}, inspection.ErrNotFound
-	case revision == 0:
-		return inspection.Template{}, unknown
 	}
-	return c.store.RecipeTemplate(ctx, name, revision, key)
+	rev, err := c.Revision(ctx, name, revision)
+	if err != nil {
+		return inspection.Template{}, err
+	}
+	for _, a := range rev.Attachments {
+		if a.Key == key {
+			a.Data, err = c.plant.Attachment(ctx, a.Digest)
+			return recipe.TemplateOf(a), err
+		}
+	}
+	return inspection.Template{}, inspection.ErrNotFound
 }
 
 // Readiness returns the reasons why the node is not ready, and warnings. A failed recipe is only a warning, unless no
-// recipe is ready or startup loading is still in progress.
+// recipe is ready or startup loading is still in progress: a load balancer would take the node from all other lines.
 func (c *Catalog) Readiness() (reasons, warnings []string) {
 	warnings = c.Problems()
-	files := c.fileStatuses()
 	steps := c.loadSteps()
 	c.mu.RLock()
 	defer c.mu.RUnlock()
+	names := c.names()
 	switch {
 	case !c.scanned:
 		reasons = append(reasons, "recipes are being read")
-	case len(c.active) == 0 && c.scanErr != nil:
+	case len(names) == 0 && c.scanErr != nil:
 		reasons = append(reasons, fmt.Sprintf("there is no recipe: recipes.dir cannot be read: %v", c.scanErr))
-	case len(c.active) == 0:
-		reasons = append(reasons, "there is no recipe: put one into recipes.dir")
+	case len(names) == 0:
+		reasons = append(reasons, "there is no recipe: "+howToAdd)
 	}
 	var notReady []string
 	anyReady := false
-	for _, name := range slices.Sorted(maps.Keys(c.active)) {
-		r := c.active[name]
-		if r.err == nil {
+	for _, name := range names {
+		b := c.bindingOf(name)
+		if b.err == nil {
 			anyReady = true
 		} else {
-			notReady = append(notReady, fmt.Sprintf("recipe %q: %s", name, r.notReadyReason(steps)))
+			notReady = append(notReady, fmt.Sprintf("recipe %q: %s", name, b.notReadyReason(steps)))
 		}
-		for _, note := range r.warnings(files) {
+		for _, note := range c.warnings(b) {
 			warnings = append(warnings, fmt.Sprintf("recipe %q: %s", name, note))
 		}
 	}
@@ -237,7 +184,6 @@ func (c *Catalog) StartupDone() bool {
 
 // Problems implements server.Catalog.
 func (c *Catalog) Problems() []string {
-	files := c.fileStatuses()
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	var list []string
@@ -247,15 +193,10 @@ func (c *Catalog) Problems() []string {
 			fmt.Sprintf("recipes.dir cannot be read, the active recipes stay as they are: %v", c.scanErr),
 		)
 	}
-	for _, fileError := range files.unnamedErrors() {
-		list = append(list, "recipe file not taken: "+fileError)
-	}
-	for _, name := range slices.Sorted(maps.Keys(c.restoreErrors)) {
-		if name == "" {
-			list = append(list, c.restoreErrors[name].Error())
-			continue
+	for _, name := range slices.Sorted(maps.Keys(c.files)) {
+		if f := c.files[name]; f.problem != "" && c.bindingOf(f.Defines) == nil {
+			list = append(list, "recipe file not taken: "+f.problem)
 		}
-		list = append(list, fmt.Sprintf("recipe %q: %v", name, c.restoreErrors[name]))
 	}
 	return list
 }

@@ -177,9 +177,8 @@ func (c *Catalog) prepareOn(ctx context.Context, ref inspection.ModelRef) ([]*bi
 		switch {
 		case err == nil:
 			next = append(next, &binding{
-				candidate:  r.candidate,
-				model:      got,
-				upgradeErr: r.upgradeErr,
+				candidate: r.candidate,
+				model:     got,
 			})
 		case r.err == nil || errors.Is(r.err, errLoading) || ctx.Err() != nil:
 			return next, err
@@ -219,6 +218,9 @@ func (c *Catalog) installAll(next []*binding) {
 		old := c.active[n.recipe.Name]
 		if old == nil || old.recipe != n.recipe {
 			withdrawn = append(withdrawn, n)
+			if old != nil && old.err == nil { // a new revision took over the previous version meanwhile
+				c.setBinding(old.recipe.Name, &binding{candidate: old.candidate, err: errLoading})
+			}
 			continue
 		}
 		c.active[n.recipe.Name] = n

@@ -42,13 +42,10 @@ func withVersions(t *testing.T) *fixture {
 	return s
 }
 
-// recipe writes a recipe of its own name into the folder.
+// recipe adds a recipe of its own name.
 func (s *fixture) recipe(name string) {
 	s.t.Helper()
-	text := "name: " + name + "\nmodel: m\nclasses: {\"*\": {reject_at: 0.5}}\nbudget: 1s\n"
-	if err := os.WriteFile(filepath.Join(s.dir, name+".yaml"), []byte(text), 0o600); err != nil {
-		s.t.Fatal(err)
-	}
+	s.commit(name, "1s")
 }
 
 func (s *fixture) version(name string) string {
@@ -121,7 +118,7 @@ func TestActivateRollsBackWhenOneRecipeFails(t *testing.T) {
 func TestActivateIgnoresFailingRecipe(t *testing.T) {
 	s := withVersions(t)
 	s.engine.prepare = func(_ context.Context, r *inspection.Recipe) error {
-		if r.Name != "a" {
+		if active, _ := s.models.Get("m", ""); r.Name == "bad" || r.Name == "mended" && active.Ref.Version == "1" {
 			return errors.New("no template")
 		}
 		return nil
@@ -157,7 +154,12 @@ func TestReadinessToleratesFailedRecipe(t *testing.T) {
 	s := withVersions(t)
 	loading := make(chan string)
 	loaded := make(chan error)
+	tried := map[string]bool{}
 	s.engine.prepare = func(_ context.Context, r *inspection.Recipe) error {
+		if tried[r.Name] { // a retry
+			return errors.New("unknown model")
+		}
+		tried[r.Name] = true
 		loading <- r.Name
 		return <-loaded
 	}

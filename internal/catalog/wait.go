@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
 var (
-	// errLoading is a binding's error while its first model loads.
+	// errLoading is a binding's error until its model is loaded.
 	errLoading = fmt.Errorf("%w: its model is being loaded", inspection.ErrNotReady)
 	// errStopped is a binding's error if the node stopped before the model was loaded.
 	errStopped = fmt.Errorf("%w: the node is shutting down", inspection.ErrNotReady)
@@ -73,8 +74,13 @@ func (c *Catalog) waitUntilLoaded(
 	}
 }
 
-// notifyChanged wakes the goroutines that wait for a binding. mu must be held.
+// notifyChanged wakes the goroutines that wait for a binding. mu must be held for writing.
 func (c *Catalog) notifyChanged() {
+	if c.scanned && !c.startupDone {
+		c.startupDone = !slices.ContainsFunc(c.names(), func(name string) bool {
+			return errors.Is(c.bindingOf(name).err, errLoading)
+		})
+	}
 	c.changed.Notify()
 }
 
@@ -83,11 +89,12 @@ func (c *Catalog) failLoading() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	defer c.notifyChanged()
-	for name, r := range c.active {
-		if errors.Is(r.err, errLoading) {
-			stopped := *r
-			stopped.err = errStopped
-			c.active[name] = &stopped
+	c.stopped = true
+	for _, bindings := range []map[string]*binding{c.active, c.drafts} {
+		for name, b := range bindings {
+			if errors.Is(b.err, errLoading) {
+				bindings[name] = &binding{candidate: b.candidate, err: errStopped}
+			}
 		}
 	}
 }

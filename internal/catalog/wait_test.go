@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -50,7 +51,10 @@ func TestWaitForModelBlocksUntilLoaded(t *testing.T) {
 	s := newFixture(t, time.Hour)
 	loading := make(chan bool)
 	loaded := make(chan error)
-	s.engine.prepare = func(context.Context, *inspection.Recipe) error {
+	s.engine.prepare = func(_ context.Context, r *inspection.Recipe) error {
+		if r.Revision != 0 { // the check of its file has loaded the model
+			return nil
+		}
 		loading <- true
 		return <-loaded
 	}
@@ -70,16 +74,18 @@ func TestWaitForModelBlocksUntilLoaded(t *testing.T) {
 func TestWaitForModelFailsOnLoadError(t *testing.T) {
 	s := newFixture(t, time.Hour)
 	loading := make(chan bool)
-	loaded := make(chan error)
+	started := sync.OnceFunc(func() { close(loading) })
+	failed := make(chan bool)
 	s.engine.prepare = func(context.Context, *inspection.Recipe) error {
-		loading <- true
-		return <-loaded
+		started()
+		<-failed
+		return fmt.Errorf("%w: no memory", inspection.ErrInvalid)
 	}
 	s.write("1s")
 	s.start()
 	<-loading
 	waits := s.inspect(time.Time{})
-	loaded <- fmt.Errorf("%w: no memory", inspection.ErrInvalid)
+	close(failed)
 	if got := <-waits; !errors.Is(got.err, inspection.ErrNotReady) || errors.Is(got.err, inspection.ErrInvalid) ||
 		!strings.Contains(got.err.Error(), "no memory") {
 		t.Errorf("a frame that waited: %+v, want NOT_READY with the load's words", got)

@@ -164,9 +164,9 @@ type ProviderOptions struct {
 	OpenVINO Options `koanf:"openvino"`
 }
 
-// Recipes says where recipes come from.
+// Recipes says which files submit recipes to the plant.
 type Recipes struct {
-	// Directory of recipe files (*.yaml). Empty: none.
+	// Directory of recipe files (*.yaml). New recipes and edits in it become revisions for all nodes. Empty: none.
 	Dir string `koanf:"dir"`
 	// How often the directory is scanned for changes. 0: only at start.
 	ScanEvery time.Duration `koanf:"scan_every"`

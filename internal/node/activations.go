@@ -70,17 +70,6 @@ func (n *Node) publishActivation(
 		a.From = from.Ref.Version
 		a.FromDigest = from.Ref.Digest
 	}
-	if n.peers != nil && a.Act != inspection.ActivationRollback { // a rollback must not wait for other nodes
-		if missing := n.peers.NodesWithoutVersion(ctx, to.Ref); len(missing) > 0 {
-			return a, false, fmt.Errorf(
-				"%w: %s@%s with these files is not on node %s, whose lines would stop: push it there first",
-				inspection.ErrRefused,
-				a.Model,
-				a.To,
-				strings.Join(missing, ", "),
-			)
-		}
-	}
 	body, err := json.Marshal(a)
 	if err != nil {
 		return a, false, err

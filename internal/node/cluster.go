@@ -127,6 +127,10 @@ type clusterView struct{ n *Node }
 var _ server.Cluster = clusterView{}
 
 func (o clusterView) Members() []inspection.MemberStatus {
+	recipes := o.n.catalog.Recipes()
+	own := func(r inspection.RecipeStatus, _ inspection.ModelRef) bool {
+		return r.Ready
+	}
 	if o.n.members == nil {
 		return []inspection.MemberStatus{{
 			Name:    o.n.cfg.Name(),
@@ -136,14 +140,38 @@ func (o clusterView) Members() []inspection.MemberStatus {
 			Load:    o.n.engine.Load(),
 			Heard:   time.Now(),
 			Devices: o.n.engine.Devices(),
+			Ready:   o.readyRecipes(recipes, own),
 		}}
 	}
 	all := []inspection.MemberStatus{fromMember(o.n.members.Self())}
 	all[0].Devices = o.n.engine.Devices() // with the details that gossip leaves out
+	all[0].Ready = o.readyRecipes(recipes, own)
 	for _, m := range o.n.members.Members() {
-		all = append(all, fromMember(m))
+		peer := fromMember(m)
+		peer.Ready = o.readyRecipes(recipes, func(r inspection.RecipeStatus, model inspection.ModelRef) bool {
+			return m.Ready.Has(inspection.Job{Recipe: r.Recipe, Model: model})
+		})
+		all = append(all, peer)
 	}
 	return all
+}
+
+// readyRecipes describes the recipes that a member has ready, such as "board by pcb-pair@2". Gossip names them only by
+// digests, so a recipe whose model this node lacks is left out.
+func (o clusterView) readyRecipes(
+	recipes []inspection.RecipeStatus,
+	has func(inspection.RecipeStatus, inspection.ModelRef) bool,
+) (ready []string) {
+	for _, r := range recipes {
+		model := r.Model
+		if m, err := o.n.models.Get(r.Recipe.Model.Name, r.Recipe.Model.Version); !r.Ready && err == nil {
+			model = m.Ref
+		}
+		if model.Digest != "" && has(r, model) {
+			ready = append(ready, fmt.Sprintf("%s by %s@%s", r.Recipe.Name, model.Name, model.Version))
+		}
+	}
+	return ready
 }
 
 func fromMember(m cluster.Member) inspection.MemberStatus {
@@ -165,24 +193,6 @@ func (o clusterView) Changed() <-chan struct{} {
 		return nil
 	}
 	return o.n.members.Changed()
-}
-
-// Compare implements server.Cluster.
-func (o clusterView) Compare(ctx context.Context) (ready map[string][]string, differences []string) {
-	var own []cluster.RecipeState
-	for _, r := range o.n.catalog.Recipes() {
-		own = append(own, cluster.RecipeState{
-			Recipe: r.Recipe.Ref(),
-			Model:  r.Model,
-			Ready:  r.Ready,
-		})
-	}
-	all := map[string][]cluster.RecipeState{}
-	if o.n.members != nil {
-		all = o.n.peers.RecipeStates(ctx)
-	}
-	all[o.n.cfg.Name()] = own
-	return cluster.Compare(all)
 }
 
 // Admission implements server.Cluster.

@@ -29,10 +29,10 @@ func Import(ctx context.Context, cfg config.Config, dir string, out io.Writer) e
 	rows := report.Rows
 	fmt.Fprintf(
 		out,
-		"Imported %d results, %d parts and %d recipe revisions from %s\n",
+		"Imported %d results, %d parts and %d revisions of the configuration from %s\n",
 		rows["results"],
 		rows["parts"],
-		rows["recipe_revisions"],
+		rows["config_revisions"],
 		dir,
 	)
 	if report.RestoreEvidence != "" {

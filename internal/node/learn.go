@@ -24,9 +24,6 @@ func (n *Node) newLearner(images learn.Images) *learn.Service {
 		Worker:    worker.Runner{Config: TeachConfig(n.cfg)},
 		Log:       n.log,
 	}
-	if n.cfg.Recipes.ScanEvery > 0 {
-		deps.RecipesDir = n.cfg.Recipes.Dir
-	}
 	if n.peers != nil {
 		deps.Peers = n.peers
 	}

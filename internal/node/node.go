@@ -32,6 +32,7 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/teach/learn"
+	"github.com/assay-vision/assay/internal/thresholds"
 	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/web"
 )
@@ -186,8 +187,9 @@ func (n *Node) openEngine(context.Context) error {
 	n.onClose(func(context.Context) error { return n.engine.Close() })
 	n.models = repo
 	n.served = catalog.NewServedModels(n.engine, repo, n.cfg.Models.Serve, n.log)
-	n.catalog, err = catalog.New(n.engine, repo, n.store, n.cfg.Recipes.Dir, n.log)
-	return err
+	files := catalog.Config{Node: n.cfg.Name(), Dir: n.cfg.Recipes.Dir}
+	n.catalog = catalog.New(files, n.engine, repo, n.store, n.plant, n.log)
+	return nil
 }
 
 func (n *Node) openPipeline(context.Context) error {
@@ -294,7 +296,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.TypicalImage = (&learn.TypicalImages{Models: n.models}).Of
 	n.learner = n.newLearner(deps.Images)
 	deps.Products = n.learner
-	deps.Thresholds = n.newThresholds()
+	deps.Thresholds = thresholds.New(thresholds.Deps{Parts: n.store, Catalog: n.catalog})
 	deps.Exporter = export.New(n.store, deps.Images)
 	srv, err := server.New(sc, deps) //nolint:contextcheck // its goroutines end with Close
 	if err != nil {

@@ -25,6 +25,7 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 		Devices:   n.engine.Devices(),
 	}
 	s.Reasons, s.Warnings = n.catalog.Readiness()
+	s.Notes = append(s.Notes, n.catalog.Notes()...)
 	s.Warnings = append(s.Warnings, n.plant.Warnings()...)
 	s.Warnings = append(s.Warnings, n.served.NotReadyReasons()...)
 	s.Warnings = append(s.Warnings, n.learner.Warnings()...)

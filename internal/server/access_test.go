@@ -438,4 +438,3 @@ type noProducts struct{ unusedProducts }
 type unusedProducts = api.Products
 
 func (noProducts) Products(context.Context) ([]inspection.Product, error) { return nil, nil }
-func (noProducts) CanCreate() error                                       { return nil }

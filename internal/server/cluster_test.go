@@ -50,12 +50,13 @@ func TestListMembers(t *testing.T) {
 		GRPC:    "a:1",
 		HTTP:    "a:2",
 		Version: "v",
+		Ready:   []string{"board by m@1"},
 		Heard:   time.Now(),
 		Load:    inspection.Load{Waiting: 1, InFlight: 2, Threads: 3, Wait: 4 * time.Second},
 	},
 		inspection.MemberStatus{Name: "b", Draining: true})
 	resp, err := assayv1.NewClusterServiceClient(ts.conn).ListMembers(t.Context(), &assayv1.ListMembersRequest{})
-	if err != nil || len(resp.Members) != 2 || len(resp.Warnings) != 1 || len(resp.Differences) != 1 ||
+	if err != nil || len(resp.Members) != 2 || len(resp.Warnings) != 1 ||
 		len(resp.Members[0].GetReady()) != 1 {
 		t.Fatalf("got %v, %v, want two members and a warning", resp, err)
 	}

@@ -35,8 +35,8 @@ func (echoService) Scores(_ context.Context, q inspection.PartQuery, _ string) (
 	return inspection.ScoreReport{History: q.Lines}, nil
 }
 
-func (echoService) Save(_ context.Context, c inspection.ThresholdChange) (inspection.ThresholdsSaved, error) {
-	return inspection.ThresholdsSaved{Lines: c.By}, nil
+func (echoService) Save(_ context.Context, c inspection.ThresholdChange) (int, error) {
+	return 0, fmt.Errorf("%w: by %s", inspection.ErrRefused, c.By)
 }
 
 func TestExportAndThresholdsFollowTheCredential(t *testing.T) {
@@ -50,8 +50,12 @@ func TestExportAndThresholdsFollowTheCredential(t *testing.T) {
 	}
 	key = secure.createKey(t, access.Principal{Name: "eve", Role: access.Engineer})
 	_, body := secure.request(t, "POST", base+"recipes/r/thresholds", key, `{"by":"anna","thresholds":{}}`)
-	if !strings.Contains(body, `"eve"`) {
+	if !strings.Contains(body, "by eve") {
 		t.Errorf("got %s, want the change under the credential's name", body)
+	}
+	_, body = secure.request(t, "POST", base+"recipes", key, `{"yaml":"name: r","by":"anna","reason":"why"}`)
+	if !strings.Contains(body, `"eve"`) {
+		t.Errorf("got %s, want the revision under the credential's name", body)
 	}
 }
 

@@ -149,7 +149,7 @@ func (c *fakeCatalog) recipes() []inspection.RecipeStatus {
 	}
 	ref := inspection.ModelRef{Name: "pcb-pair", Version: "1", Digest: "m"}
 	return []inspection.RecipeStatus{
-		{Recipe: recipe("pcb"), Model: ref, Ready: c.ready, Imported: time.Unix(1000, 0)},
+		{Recipe: recipe("pcb"), Model: ref, Ready: c.ready, Revision: inspection.Revision{Number: 3, Author: "ann"}},
 		{Recipe: recipe("cold"), Message: "model is loading"},
 	}
 }
@@ -195,6 +195,29 @@ func (c *fakeCatalog) Template(_ context.Context, name string, revision int, key
 		Data:   append([]byte{}, cmp.Or(string(c.template), "image")...),
 		Digest: "abc",
 	}, nil
+}
+
+func (*fakeCatalog) RecipeHistory(string) ([]inspection.Revision, error) { return nil, nil }
+
+func (*fakeCatalog) Revision(context.Context, string, int) (inspection.Revision, error) {
+	return inspection.Revision{}, inspection.ErrNotFound
+}
+
+// ApplyRecipe reports what it got as the revision's author and reason.
+func (*fakeCatalog) ApplyRecipe(_ context.Context, c inspection.RecipeChange) (inspection.Revision, bool, error) {
+	r := inspection.Revision{Number: c.Base + 1, Author: c.By}
+	for _, t := range c.Templates {
+		r.Reason += fmt.Sprintf("%s=%s;", t.Key, t.Data)
+	}
+	return r, true, nil
+}
+
+func (*fakeCatalog) RollBackRecipe(context.Context, inspection.RecipeRequest, int) (inspection.Revision, bool, error) {
+	return inspection.Revision{}, false, inspection.ErrStale
+}
+
+func (*fakeCatalog) RetireRecipe(context.Context, inspection.RecipeRequest, bool) (inspection.Revision, bool, error) {
+	return inspection.Revision{}, false, inspection.ErrStale
 }
 
 func (c *fakeCatalog) Models() []inspection.ModelStatus {
@@ -389,10 +412,6 @@ func (m *fakeCluster) Members() []inspection.MemberStatus {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.all
-}
-
-func (m *fakeCluster) Compare(context.Context) (map[string][]string, []string) {
-	return map[string][]string{"node-1": {"board by m@1"}}, []string{"they differ"}
 }
 
 func (m *fakeCluster) Changed() <-chan struct{} {

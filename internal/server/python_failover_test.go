@@ -49,3 +49,37 @@ camera.close(120)
 		)
 	}
 }
+
+// The first node is not ready from the start, and the second stops being ready while the camera is connected.
+func TestIntegrationPythonClientPrefersNodeThatCanJudge(t *testing.T) {
+	cold := startServer(t, nil)
+	cold.catalog.setReady(false)
+	catalog := &fakeCatalog{ready: true}
+	var frames atomic.Int32
+	cooling := startServerWith(t, nil, func(deps *server.Deps) {
+		deps.Catalog = catalog
+		deps.Pipeline = &fakePipeline{hook: func(_ context.Context, job inspection.Job) (inspection.Answer, error) {
+			frames.Add(1)
+			catalog.setReady(false)
+			a := newAnswer(job, inspection.Review, inspection.ReasonModelNotReady)
+			a.Recorded = false // so the camera sends it until another node has it
+			return a, nil
+		}}
+	})
+	ready := startServer(t, nil)
+	const script = `
+import sys, assay_camera
+assay_camera._client.HELLO_TIMEOUT = assay_camera._client.MAX_QUIET = 300  # a slow node is no dead one
+camera = assay_camera.connect(*sys.argv[1:], line="l", station="s", camera="c", recipe="pcb", timeout=300)
+camera.inspect(b"\xff\xd8\xff...", budget=300)
+camera.close(120)
+`
+	out, err := pythontest.Command(t.Context(), t, "-c", script, cold.GRPCAddr(), cooling.GRPCAddr(), ready.GRPCAddr()).
+		CombinedOutput()
+	first := len(cold.pipeline.receivedJobs())
+	last := len(ready.pipeline.receivedJobs())
+	if err != nil || first != 0 || frames.Load() == 0 || last != 1 {
+		t.Errorf("got %v, and %d, %d and %d frames at the nodes; want 0, some and 1:\n%s",
+			err, first, frames.Load(), last, out)
+	}
+}

@@ -74,3 +74,40 @@ func TestReferencesOverHTTP(t *testing.T) {
 		}
 	}
 }
+
+func TestApplyRecipeJoinsThePiecesOfATemplate(t *testing.T) {
+	ts := startServer(t, nil)
+	stream, err := assayv1.NewRecipeServiceClient(ts.conn).ApplyRecipe(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	stream.Send(&assayv1.ApplyRecipeRequest{Yaml: "name: pcb", Base: 3, By: "ann", Reason: "why"})
+	for _, piece := range [][2]string{{"top.png", "ab"}, {"top.png", "cd"}, {"side.jpg", "ef"}} {
+		file := &assayv1.TemplateFile{Name: piece[0], Data: []byte(piece[1])}
+		stream.Send(&assayv1.ApplyRecipeRequest{Templates: []*assayv1.TemplateFile{file}})
+	}
+	resp, err := stream.CloseAndRecv()
+	if r := resp.GetRevision(); err != nil || r.GetNumber() != 4 || r.GetReason() != "top=abcd;side=ef;" {
+		t.Errorf("got %v, %v; want base 3 and two templates", resp, err)
+	}
+}
+
+func TestRecipeChangesOverHTTP(t *testing.T) {
+	ts := startServer(t, nil)
+	for _, c := range []struct {
+		path, body string
+		want       int
+	}{
+		{"", `{"yaml": "name: pcb", "by": "ann", "reason": "why"}`, 200},
+		{"", `{"yaml": "name: pcb", "by": "ann"}`, 400},
+		{"", `{"by": "ann", "reason": "why"}`, 400},
+		{"", `{"yaml": "name: pcb", "by": "ann", "reason": "why", "templates": [{"name": "../a.png"}]}`, 400},
+		{"/pcb/rollback", `{"by": "ann", "reason": "why"}`, 400},
+		{"/pcb/rollback", `{"by": "ann", "reason": "why", "base": 2}`, 412},
+		{"/pcb/retire", `{"by": "ann", "reason": "why", "base": 2}`, 412},
+	} {
+		if got, body := ts.do(t, "POST", "/v1/recipes"+c.path, c.body); got != c.want {
+			t.Errorf("%s %s: got %d %s, want %d", c.path, c.body, got, body, c.want)
+		}
+	}
+}

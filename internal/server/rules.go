@@ -68,12 +68,15 @@ var rules = ruleTable{
 	{access.Read, scopeShared}: {
 		"/assay.v1.RecipeService/ListRecipes",
 		"/assay.v1.RecipeService/GetRecipe",
+		"/assay.v1.RecipeService/ListRecipeRevisions",
+		"/assay.v1.RecipeService/ExportRecipe",
 		"/assay.v1.ModelService/ListModels",
 		"/assay.v1.ModelService/GetModel",
 		"/assay.v1.ModelService/ListActivations",
 		"GET /v1/models",
 		"GET /v1/activations",
 		"GET /v1/recipes",
+		"GET /v1/recipes/{name}/revisions",
 		"GET /v1/recipes/{name}/revisions/{revision}",
 		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}",
 		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}/view",
@@ -96,6 +99,9 @@ var rules = ruleTable{
 	{access.Manage, scopeNode}: {
 		"/assay.v1.ThresholdService/SaveThresholds",
 		"POST /v1/recipes/{name}/thresholds",
+		"/assay.v1.RecipeService/ApplyRecipe", "POST /v1/recipes",
+		"/assay.v1.RecipeService/RollbackRecipe", "POST /v1/recipes/{name}/rollback",
+		"/assay.v1.RecipeService/RetireRecipe", "POST /v1/recipes/{name}/retire",
 		"/assay.v1.ProductService/ListProducts",
 		"/assay.v1.ProductService/Learn",
 		"/assay.v1.ProductService/ActivateProposal",
@@ -115,7 +121,6 @@ var rules = ruleTable{
 	{access.Peer, scopeNode}: {
 		"/assay.v1.PeerService/Judge",
 		"/assay.v1.PeerService/CopyModel",
-		"/assay.v1.ThresholdService/ApplyThresholds",
 	},
 	{access.RunModels, scopeNode}: {
 		"/inference.GRPCInferenceService/ServerMetadata",

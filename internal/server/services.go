@@ -112,6 +112,7 @@ func (w *wiring) recipeServices(jobs *api.JobService) []service {
 		&api.RecipeService{
 			Catalog: w.deps.Catalog,
 			Viewer:  w.viewer,
+			Drain:   w.drain,
 			Errors:  w.errs,
 		},
 	}

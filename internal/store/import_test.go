@@ -65,8 +65,7 @@ func fillEveryTable(t *testing.T) string {
 		t.Helper()
 		noError(t, err)
 	}
-	template := inspection.Template{Key: "top", Data: []byte{0, 1}, Digest: storetest.SHA256([]byte{0, 1})}
-	succeeds(s.ImportRecipe(ctx, "board", "digest", []byte("a: 1"), []inspection.Template{template}))
+	succeeds(s.AddRevisions(ctx, storetest.RecipeChange(0, "\x01\x02")))
 	succeeds(s.SetSerial(ctx, unread.Key.ID(), "BOUND"))
 	succeeds(s.AddJobOrder(ctx, inspection.JobOrder{Line: "L1", Station: "S1", Lot: "lot"}))
 	succeeds(s.SaveSharedRecords(ctx, inspection.SharedRecord{Kind: "key", Name: "empty", Count: 1, Body: []byte{}}))

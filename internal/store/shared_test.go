@@ -78,15 +78,8 @@ func TestIntegrationSharedWriters(t *testing.T) {
 	})
 	for i, s := range stores {
 		g.Go(func() error {
-			if revision, err := s.ImportRecipe(
-				ctx,
-				"board",
-				"digest",
-				[]byte("a: 1"),
-				nil,
-			); err != nil ||
-				revision != 1 {
-				t.Errorf("one recipe from all nodes: got revision %d, %v; want 1", revision, err)
+			if got, err := s.AddRevisions(ctx, storetest.RecipeChange(0, "image")); err != nil || got[0].Number != 1 {
+				t.Errorf("one recipe from all nodes: got %+v, %v; want revision 1", got, err)
 			}
 			for seq := uint64(1); seq <= rounds; seq++ {
 				verdict := inspection.Pass

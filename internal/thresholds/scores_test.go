@@ -23,9 +23,10 @@ func must[T any](v T, err error) T {
 
 // fakeLine is a catalog and a store in memory.
 type fakeLine struct {
-	texts []string // by revision, from 1
-	model inspection.ModelRef
-	parts [][]inspection.Result
+	texts   []string // by revision, from 1
+	model   inspection.ModelRef
+	parts   [][]inspection.Result
+	applied []inspection.RecipeChange
 }
 
 func (l *fakeLine) revise(format string, args ...any) *fakeLine {
@@ -50,7 +51,12 @@ func (l *fakeLine) Resolve(string) (*inspection.Recipe, inspection.ModelRef, err
 	return st.Recipe, l.model, err
 }
 
-func (*fakeLine) File(string) string { return "r.yaml" }
+func (*fakeLine) RecipeHistory(string) ([]inspection.Revision, error) { return nil, nil }
+
+func (l *fakeLine) ApplyRecipe(_ context.Context, c inspection.RecipeChange) (inspection.Revision, bool, error) {
+	l.applied = append(l.applied, c)
+	return inspection.Revision{Number: c.Base + 1}, true, nil
+}
 
 func (l *fakeLine) EachPart(
 	_ context.Context,

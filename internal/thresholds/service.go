@@ -1,4 +1,4 @@
-// Package thresholds shows how recorded parts scored, proposes thresholds, and writes them into a recipe's file
+// Package thresholds shows how recorded parts scored, proposes thresholds, and saves them as a revision of the recipe
 // (ADR 0053). It runs no model: it applies the recipe to recorded candidates.
 package thresholds
 
@@ -7,10 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"maps"
 	"slices"
-	"sync"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/truth"
@@ -33,36 +30,20 @@ type Parts interface {
 type Catalog interface {
 	// Recipe returns a revision and its text; 0 is the active one.
 	Recipe(ctx context.Context, name string, revision int) (inspection.RecipeStatus, string, error)
-	// Resolve returns the active revision without reading the store.
-	Resolve(name string) (*inspection.Recipe, inspection.ModelRef, error)
-	// File names the file within the recipe directory that defines a recipe, or is empty.
-	File(recipe string) string
-}
-
-// Peers are the other nodes of a cluster. cluster.Peers implements it.
-type Peers interface {
-	// MayHaveRecipe reports for each member whether it may have a recipe. It is true for one that does not answer.
-	MayHaveRecipe(ctx context.Context, recipe string) map[string]bool
-	// ApplyThresholds calls Service.Apply on a node.
-	ApplyThresholds(ctx context.Context, node string, c inspection.ThresholdChange) error
+	// RecipeHistory returns a recipe's revisions, the oldest first.
+	RecipeHistory(name string) ([]inspection.Revision, error)
+	// ApplyRecipe commits a change, and waits until it judges on this node.
+	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.Revision, changed bool, err error)
 }
 
 // Deps holds the dependencies of a Service.
 type Deps struct {
-	Node       string
-	RecipesDir string // empty: the node watches no recipe directory
-	Parts      Parts
-	Catalog    Catalog
-	Peers      Peers                                   // nil: the node is not in a cluster
-	AllNodes   func(context.Context) ([]string, error) // includes offline nodes; required with Peers
-	Log        *slog.Logger
+	Parts   Parts
+	Catalog Catalog
 }
 
 // Service is safe for concurrent use.
-type Service struct {
-	deps    Deps
-	writing sync.Mutex // held from comparing a file until it is replaced
-}
+type Service struct{ deps Deps }
 
 // New returns a service. It starts nothing.
 func New(deps Deps) *Service { return &Service{deps: deps} }
@@ -78,7 +59,7 @@ func (s *Service) Scores(
 	if last < 1 || last > maxParts {
 		return out, fmt.Errorf("%w: last is %d: give 1 to %d parts", inspection.ErrInvalid, last, maxParts)
 	}
-	active, text, err := s.deps.Catalog.Recipe(ctx, q.Recipe, 0)
+	active, _, err := s.deps.Catalog.Recipe(ctx, q.Recipe, 0)
 	if err != nil {
 		return out, err
 	}
@@ -102,10 +83,14 @@ func (s *Service) Scores(
 		}
 		names = []string{class}
 	}
+	history, err := s.deps.Catalog.RecipeHistory(q.Recipe)
+	if err != nil {
+		return out, err
+	}
 	out = inspection.ScoreReport{
 		Recipe:  refOf(active.Recipe),
 		Model:   active.Model,
-		History: history(text),
+		History: describeHistory(history),
 	}
 	c := collector{
 		catalog:   s.deps.Catalog,
@@ -201,13 +186,8 @@ func (c *collector) revision(ctx context.Context, ref inspection.RecipeRef) *ins
 		errors.Is(err, inspection.ErrInvalid):
 	case err != nil:
 		c.err = err
-	case st.Recipe.Digest == ref.Digest: // after a restore, a number may name another revision
-		r := *st.Recipe
-		r.Reference.Templates = maps.Clone(r.Reference.Templates)
-		for key, t := range r.Reference.Templates {
-			r.Reference.Templates[key] = inspection.Template{Digest: t.Digest} // the images may be large
-		}
-		c.revisions[ref] = &r
+	case st.Recipe.Digest == ref.Digest:
+		c.revisions[ref] = st.Recipe
 	}
 	return c.revisions[ref]
 }

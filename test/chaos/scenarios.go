@@ -26,6 +26,7 @@ var scenarios = []scenario{
 	{name: "disk-lost", run: diskLost},
 	{name: "disk-lost-unshipped", run: diskLostUnshipped},
 	{name: "disk-restored", run: diskRestored},
+	{name: "old-file", prepare: lenientFile, run: oldFile},
 	{name: "clocks", prepare: wrongClocks, run: clocks},
 	{name: "db-kill", run: databaseKilled},
 	{name: "db-away", run: databaseAway},

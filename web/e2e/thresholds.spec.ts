@@ -1,5 +1,5 @@
 // An engineer changes thresholds and exports records.
-import { appendFileSync, chmodSync, readFileSync } from 'node:fs'
+import { appendFileSync, readFileSync } from 'node:fs'
 import type { Locator, Page } from '@playwright/test'
 import { allFaults, audit } from './support/audit.ts'
 import { decideByTruth, inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
@@ -26,7 +26,7 @@ const recipeFile = (node: AssayNode) => node.path('recipes', `${recipe}.yaml`)
 const reviewSlider = (page: Page) => page.getByRole('slider', { name: 'Review at' })
 const rejectSlider = (page: Page) => page.getByRole('slider', { name: 'Reject at' })
 const valueOf = async (slider: Locator) => Number(await slider.getAttribute('aria-valuenow'))
-const commentsIn = (file: string) => readFileSync(file, 'utf8').match(/#.*/g) ?? []
+const commentsIn = (text: string) => text.match(/#.*/g) ?? []
 
 /** Reads a figure from the forecast's column "New". */
 function forecast(page: Page, figure: string): Promise<string> {
@@ -44,7 +44,7 @@ test('sliders move by pointer and keyboard, and a saved revision does what was f
   page,
   review,
 }) => {
-  const oldComments = commentsIn(recipeFile(node))
+  const oldText = readFileSync(recipeFile(node), 'utf8')
   const reviewAt = reviewSlider(page)
   const rejectAt = rejectSlider(page)
   const oldReviewAt = await valueOf(reviewAt)
@@ -71,14 +71,15 @@ test('sliders move by pointer and keyboard, and a saved revision does what was f
     await forecast(page, 'Defective, missed'),
   ]
   await review.button(save).click()
-  await expect(page.getByText('Saved on demo.')).toBeVisible()
+  await expect(page.getByText('Saved. Revision 2 is active for all nodes.')).toBeVisible()
 
   await expect.poll(() => node.cli(['thresholds', recipe])).toContain('revision 2')
   const report = await node.cli(['thresholds', recipe, '--class=short'])
   expect(report).toMatch(new RegExp(expectedRow.join(' +')))
-  expect(report).toMatch(/^proposed +0\.\d.*Li Na set short to .*: Operators check weak shorts/ms)
-  // Saving keeps the file's comments, and adds one.
-  expect(commentsIn(recipeFile(node)).slice(0, -1)).toEqual(oldComments)
+  expect(report).toMatch(/^proposed +0\.\d.*Li Na: set short to .*: Operators check weak shorts/ms)
+  // The new revision keeps the comments, and the node leaves its file alone.
+  expect(commentsIn(await node.cli(['recipes', recipe]))).toEqual(commentsIn(oldText))
+  expect(readFileSync(recipeFile(node), 'utf8')).toBe(oldText)
 })
 
 test('the editor and the export dialog are accessible in both languages and themes', async ({
@@ -95,12 +96,11 @@ test('the editor and the export dialog are accessible in both languages and them
   await audit(review, 'export')
 })
 
-test('missing defects needs consent, a read-only recipe shows the change, and a manual edit stays', async ({
+test('missing defects needs consent, and a change by somebody else is not overwritten', async ({
   node,
   page,
   review,
 }) => {
-  const file = recipeFile(node)
   const main = page.getByRole('main')
   await page.setViewportSize({ width: 820, height: 1100 })
   await page.getByLabel('Reject automatically').uncheck()
@@ -109,18 +109,14 @@ test('missing defects needs consent, a read-only recipe shows the change, and a 
   await expect(review.button(save)).toBeDisabled()
   await page.getByLabel(/^I accept: Defect.* missed/).check()
 
-  chmodSync(file, 0o444)
+  appendFileSync(recipeFile(node), '# by hand\n')
+  await expect.poll(() => node.cli(['recipes', recipe])).toContain('# by hand')
   await review.button(save).click()
-  await expect(main.getByRole('alert')).toHaveText(/^Nothing was saved.*review_at: 1\b.*Li Na/s)
+  await expect(page.getByText(/stale: .*reload/)).toBeVisible()
   expect(await main.evaluate((element) => element.scrollWidth - element.clientWidth)).toBe(0)
-  await review.screenshot('thresholds-read-only')
+  await review.screenshot('thresholds-stale')
   expect(await allFaults(page)).toEqual([])
-
-  chmodSync(file, 0o644)
-  appendFileSync(file, '# by hand\n')
-  await review.button(save).click()
-  await expect(page.getByText(/refused: .*reload/)).toBeVisible()
-  expect(readFileSync(file, 'utf8')).toMatch(/# by hand\n$/)
+  expect(await node.cli(['recipes', 'history', recipe])).not.toContain('trial')
 })
 
 test('the page downloads what the command writes, and training data', async ({

@@ -53,8 +53,7 @@ const members = {
     },
     { name: 'node-3', version: '1', draining: true, devices: [], load: null },
   ],
-  warnings: [],
-  differences: ['recipe a is not on node-3: bring its files there'],
+  warnings: ['10.0.0.3:7072 does not answer: check cluster.join'],
 }
 
 const views: View[] = [
@@ -93,7 +92,7 @@ const views: View[] = [
       ['12 ms', '12 ms'],
       ['out of service', '不可用'],
       ['node-2, cuda:0: check the card', 'node-2, cuda:0: check the card'],
-      ['bring its files there', 'bring its files there'],
+      ['check cluster.join', 'check cluster.join'],
     ],
   },
   {

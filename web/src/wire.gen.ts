@@ -589,7 +589,11 @@ export interface paths {
          */
         get: operations["listRecipes"];
         put?: never;
-        post?: never;
+        /**
+         * Apply recipe
+         * @description Makes a text and its templates the recipe's active revision on all nodes. The body may have 4 MiB; larger templates go over gRPC, with `assay recipes apply`.
+         */
+        post: operations["applyRecipe"];
         delete?: never;
         options?: never;
         head?: never;
@@ -610,6 +614,66 @@ export interface paths {
         get: operations["getRecipe"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/recipes/{name}/revisions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List recipe revisions
+         * @description Returns who changed a recipe when and why, the latest revision first.
+         */
+        get: operations["listRecipeRevisions"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/recipes/{name}/rollback": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Rollback recipe
+         * @description Makes a new revision with the content of an earlier one.
+         */
+        post: operations["rollbackRecipe"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/recipes/{name}/retire": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Retire recipe
+         * @description Takes a recipe out of service on all nodes. A rollback brings it back.
+         */
+        post: operations["retireRecipe"];
         delete?: never;
         options?: never;
         head?: never;
@@ -647,7 +711,7 @@ export interface paths {
         put?: never;
         /**
          * Save thresholds
-         * @description Writes thresholds into the recipe's file on every node that has it.
+         * @description Makes a new revision with other thresholds for one class.
          */
         post: operations["saveThresholds"];
         delete?: never;
@@ -771,7 +835,7 @@ export interface paths {
         put?: never;
         /**
          * Create product
-         * @description Teaches a model from 3 to 200 good images, and writes its recipe. The form may have up to 1 GiB.
+         * @description Teaches a model from 3 to 200 good images, and adds its recipe. The form may have up to 1 GiB.
          */
         post: operations["createProduct"];
         delete?: never;
@@ -1040,6 +1104,27 @@ export interface components {
              * @description About the median budget that frames had left on receipt; 0: none.
              */
             budgetMs: number;
+        };
+        ApplyRecipeRequest: {
+            /** @description It names the recipe. */
+            yaml: string;
+            /**
+             * Format: int32
+             * @description The revision that the change is based on. 0: the one in the YAML's first line, "# based on revision N". Without either, the recipe must be new.
+             */
+            base?: number;
+            /** @description The name of the caller's credential takes its place. */
+            by?: string;
+            /** @description Required. */
+            reason: string;
+            /** @description All templates of the new revision. */
+            templates?: components["schemas"]["TemplateFile"][];
+        };
+        ApplyRecipeResponse: {
+            /** @description The active one. */
+            revision: components["schemas"]["Revision"] | null;
+            /** @description False: it had this content already. */
+            changed: boolean;
         };
         /** @description A board that blocks a conveyor. */
         BlockingBoard: {
@@ -1451,8 +1536,9 @@ export interface components {
         };
         GetRecipeResponse: {
             recipe: components["schemas"]["Recipe"];
-            /** @description The revision's text as imported. */
             yaml: string;
+            /** @description Without data. */
+            templates: components["schemas"]["TemplateFile"][];
         };
         GetResultResponse: {
             result: components["schemas"]["Result"];
@@ -1466,7 +1552,7 @@ export interface components {
             recipe: components["schemas"]["RecipeRef"];
             model: components["schemas"]["ModelRef"];
             classes: components["schemas"]["ClassScores"][];
-            /** @description The changes of thresholds that the recipe's text lists, newest first. */
+            /** @description The recipe's last 20 revisions with time, author and reason, newest first. */
             history: string[];
             /**
              * Format: int32
@@ -1723,8 +1809,6 @@ export interface components {
             members: components["schemas"]["Member"][];
             /** @description Membership problems, each with its remedy, such as an unreachable address in cluster.join or a duplicate name. */
             warnings: string[];
-            /** @description Recipes and models that differ between reachable members, each with its remedy. Not every node can take their frames. */
-            differences: string[];
         };
         ListModelsResponse: {
             models: components["schemas"]["Model"][];
@@ -1736,8 +1820,10 @@ export interface components {
         };
         ListProductsResponse: {
             products: components["schemas"]["Product"][];
-            /** @description Why POST /v1/products would be refused on this node; empty if it would not. */
-            createRefusal: string;
+        };
+        ListRecipeRevisionsResponse: {
+            /** @description The latest first. One that retires its recipe has the digest "retired". */
+            revisions: components["schemas"]["Revision"][];
         };
         ListRecipesResponse: {
             recipes: components["schemas"]["Recipe"][];
@@ -1809,7 +1895,7 @@ export interface components {
              * @example 1.5s
              */
             loadAge: string | null;
-            /** @description The recipes that it can judge now, each with its model, such as "board by pcb-pair@2". Empty also where it does not answer. */
+            /** @description The recipes that it can judge now, each with its model, such as "board by pcb-pair@2". For another node this comes from gossip, and leaves out recipes whose model the answering node lacks. */
             ready: string[];
             /** @description Its devices. Gossip carries only id and state, so the other fields are set only for the node that answers. */
             devices: components["schemas"]["Device"][];
@@ -2069,16 +2155,16 @@ export interface components {
             references: string[];
             /** @description Its model is warm: frames are judged. */
             ready: boolean;
-            /** @description Why it is not ready, or why a newer file was rejected. */
+            /** @description Why it is not ready, or why its file on this node is not used. */
             message: string;
-            /** Format: date-time */
-            imported: string | null;
+            /** @description Who made the revision, when and why. Absent for a file of this node that the plant has not accepted. */
+            revision: components["schemas"]["Revision"] | null;
             /**
              * Format: double
              * @description Candidates are kept from this score on, 0 to 1.
              */
             reportAt: number;
-            /** @description Its first model is loading. A recipe that is neither ready nor loading needs attention: see message. */
+            /** @description Its model is loading. A recipe that is neither ready nor loading needs attention: see message. */
             loading: boolean;
             /** @description What counts as a defect, by the model's label; "*" applies to every other label. */
             classes: {
@@ -2253,6 +2339,41 @@ export interface components {
             /** @description With status=true: at the start and after changes, at most once a second. */
             status?: components["schemas"]["QueueStatus"];
         };
+        RetireRecipeRequest: {
+            /**
+             * Format: int32
+             * @description The number of the active revision. Required.
+             */
+            base: number;
+            /** @description The name of the caller's credential takes its place. */
+            by?: string;
+            /** @description Required. */
+            reason: string;
+            /** @description Without it, a recipe that got a production frame in the last 10 minutes is FAILED_PRECONDITION. */
+            force?: boolean;
+        };
+        RetireRecipeResponse: {
+            /** @description The one that retires the recipe. */
+            revision: components["schemas"]["Revision"] | null;
+            /** @description False: it was retired already. */
+            changed: boolean;
+        };
+        /** @description One state of a recipe, or of a section of the plant's settings. It never changes. That with the highest number is active on all nodes. */
+        Revision: {
+            /** @description The recipe's or the section's. */
+            name: string;
+            /**
+             * Format: int32
+             * @description From 1. Numbers rise, and may jump.
+             */
+            number: number;
+            /** @description Equal for equal content. */
+            digest: string;
+            author: string;
+            /** Format: date-time */
+            time: string | null;
+            reason: string;
+        };
         /**
          * @description Why a judgement was made. Every role but ROLE_SHADOW counts for the effective verdict.
          * @enum {string}
@@ -2267,8 +2388,38 @@ export interface components {
         RollbackModelResponse: {
             activation: components["schemas"]["Activation"];
         };
+        /**
+         * @example {
+         *       "base": 8,
+         *       "to": 6,
+         *       "by": "eve",
+         *       "reason": "ECO-113"
+         *     }
+         */
+        RollbackRecipeRequest: {
+            /**
+             * Format: int32
+             * @description The number of the active revision. Required.
+             */
+            base: number;
+            /** @description The name of the caller's credential takes its place. */
+            by?: string;
+            /** @description Required. */
+            reason: string;
+            /**
+             * Format: int32
+             * @description The revision whose content becomes active. 0: the one before base.
+             */
+            to?: number;
+        };
+        RollbackRecipeResponse: {
+            /** @description The active one. */
+            revision: components["schemas"]["Revision"] | null;
+            /** @description False: it had this content already. */
+            changed: boolean;
+        };
         SaveThresholdsRequest: {
-            /** @description Of the revision that the caller saw. */
+            /** @description Of the revision that the caller saw, which is the base of the change. */
             digest: string;
             /** @description Of the model version whose scores the caller saw. Empty: not checked. */
             modelDigest?: string;
@@ -2278,23 +2429,15 @@ export interface components {
             by?: string;
             /** @description Required. */
             reason: string;
-            /** @description Check everything and write nothing. */
+            /** @description Check the change, and make no revision. */
             dryRun?: boolean;
             /** @description Lets review_at rise above ClassScores.weakest_confirmed. Without it, that is FAILED_PRECONDITION. */
             acceptMissed?: boolean;
         };
         SaveThresholdsResponse: {
-            /** @description Within recipes.dir. */
-            file: string;
-            /** @description The lines of the file that are new or changed. */
-            lines: string;
-            /** @description The nodes whose file has the change. */
-            written: string[];
-            /** @description Why other nodes lack it, each with its remedy. */
-            problems: string[];
             /**
              * Format: int32
-             * @description The revision with the change, which is now active on the called node; 0: none.
+             * @description The revision with the change, which is now active; 0 after a dry run.
              */
             revision: number;
         };
@@ -2497,6 +2640,18 @@ export interface components {
             cause: string;
             /** @description The cause for a person, with the remedy. */
             reason: string;
+        };
+        /** @description A template image. Consecutive ones of the same name are pieces of one file. */
+        TemplateFile: {
+            /** @description Within the recipe's reference folder: KEY.png, KEY.jpg or KEY.jpeg. */
+            name: string;
+            /** @description Of the whole file, hexadecimal. Optional with data. */
+            sha256: string;
+            /**
+             * Format: byte
+             * @description In a change, it may be left out for an image that any revision has already.
+             */
+            data: string;
         };
         /** @description Parts, by what would have happened to them. */
         ThresholdOutcome: {
@@ -2720,6 +2875,8 @@ export type Alarm = components['schemas']['Alarm'];
 export type AlarmState = components['schemas']['AlarmState'];
 export type Announcement = components['schemas']['Announcement'];
 export type AnswerTimes = components['schemas']['AnswerTimes'];
+export type ApplyRecipeRequest = components['schemas']['ApplyRecipeRequest'];
+export type ApplyRecipeResponse = components['schemas']['ApplyRecipeResponse'];
 export type BlockingBoard = components['schemas']['BlockingBoard'];
 export type Box = components['schemas']['Box'];
 export type BulkDecisionRequest = components['schemas']['BulkDecisionRequest'];
@@ -2772,6 +2929,7 @@ export type ListMembersResponse = components['schemas']['ListMembersResponse'];
 export type ListModelsResponse = components['schemas']['ListModelsResponse'];
 export type ListPartsResponse = components['schemas']['ListPartsResponse'];
 export type ListProductsResponse = components['schemas']['ListProductsResponse'];
+export type ListRecipeRevisionsResponse = components['schemas']['ListRecipeRevisionsResponse'];
 export type ListRecipesResponse = components['schemas']['ListRecipesResponse'];
 export type ListResultsResponse = components['schemas']['ListResultsResponse'];
 export type Load = components['schemas']['Load'];
@@ -2806,9 +2964,14 @@ export type RemoveModelResponse = components['schemas']['RemoveModelResponse'];
 export type Repair = components['schemas']['Repair'];
 export type Result = components['schemas']['Result'];
 export type ResultEvent = components['schemas']['ResultEvent'];
+export type RetireRecipeRequest = components['schemas']['RetireRecipeRequest'];
+export type RetireRecipeResponse = components['schemas']['RetireRecipeResponse'];
+export type Revision = components['schemas']['Revision'];
 export type Role = components['schemas']['Role'];
 export type RollbackModelRequest = components['schemas']['RollbackModelRequest'];
 export type RollbackModelResponse = components['schemas']['RollbackModelResponse'];
+export type RollbackRecipeRequest = components['schemas']['RollbackRecipeRequest'];
+export type RollbackRecipeResponse = components['schemas']['RollbackRecipeResponse'];
 export type SaveThresholdsRequest = components['schemas']['SaveThresholdsRequest'];
 export type SaveThresholdsResponse = components['schemas']['SaveThresholdsResponse'];
 export type ScoredPart = components['schemas']['ScoredPart'];
@@ -2823,6 +2986,7 @@ export type StatsFigures = components['schemas']['StatsFigures'];
 export type StatsGroup = components['schemas']['StatsGroup'];
 export type StatsReport = components['schemas']['StatsReport'];
 export type StoppedStation = components['schemas']['StoppedStation'];
+export type TemplateFile = components['schemas']['TemplateFile'];
 export type ThresholdOutcome = components['schemas']['ThresholdOutcome'];
 export type Thresholds = components['schemas']['Thresholds'];
 export type Timings = components['schemas']['Timings'];
@@ -4274,6 +4438,55 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
+    applyRecipe: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ApplyRecipeRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ApplyRecipeResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            /** @description The recipe cannot judge, for example without its model. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The change is not based on the active revision. */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
     getRecipe: {
         parameters: {
             query?: never;
@@ -4303,6 +4516,140 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    listRecipeRevisions: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Empty: all recipes. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListRecipeRevisionsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    rollbackRecipe: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RollbackRecipeRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RollbackRecipeResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The recipe cannot judge, for example without its model. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The change is not based on the active revision. */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    retireRecipe: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RetireRecipeRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RetireRecipeResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The recipe is in use. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The change is not based on the active revision. */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     getScores: {
@@ -4367,8 +4714,17 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
-            /** @description The recipe, its file or its model has changed, or a confirmed defect would pass. */
+            /** @description A confirmed defect would pass, or the YAML cannot be edited. */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The recipe or its model has changed. */
+            412: {
                 headers: {
                     [name: string]: unknown;
                 };

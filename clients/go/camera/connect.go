@@ -1,7 +1,6 @@
 package camera
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // run keeps the stream connected until it is closed.
@@ -83,27 +83,35 @@ func (s *Stream) connect() *link {
 	return nil
 }
 
-// modelReady reports whether the node has loaded the model of the stream's recipe. An unknown recipe counts as ready:
-// waiting would not help, and the node records the error.
-func (s *Stream) modelReady(l *link) bool {
-	recipe := cmp.Or(s.cfg.Recipe, l.welcome.GetAssigned().GetRecipe().GetName())
-	for _, r := range l.welcome.GetRecipes() {
-		if r.GetName() == recipe && !r.GetReady() {
-			return false
+// ownRecipe returns what a node says of the stream's recipe, or nil if it knows none.
+func (s *Stream) ownRecipe(w *assayv1.Welcome) *assayv1.RecipeSummary {
+	if s.cfg.Recipe == "" {
+		return w.GetAssigned().GetRecipe()
+	}
+	for _, r := range w.GetRecipes() {
+		if r.GetName() == s.cfg.Recipe {
+			return r
 		}
 	}
-	return true
+	return nil
 }
 
-// acceptLink reports whether to use a link: its node is ready, or nodes have been skipped for ReadyWait already.
+// canJudge reports whether a node has the stream's recipe ready. Any node will do if each frame names its own.
+func (s *Stream) canJudge(w *assayv1.Welcome) bool {
+	r := s.ownRecipe(w)
+	return r.GetReady() || r == nil && s.cfg.Recipe == ""
+}
+
+// acceptLink reports whether to use a link: its node is ready, or nodes have been skipped for ReadyWait already. A
+// node that does not know the recipe is used: waiting would not help, and it records the error.
 func (s *Stream) acceptLink(l *link) bool {
-	ready := s.modelReady(l)
+	if r := s.ownRecipe(l.welcome); r == nil || r.GetReady() {
+		return true
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch {
-	case ready:
-		return true
-	case s.notReadySince.IsZero():
+	s.peers = l.welcome.GetPeers() // one of them may be ready
+	if s.notReadySince.IsZero() {
 		s.notReadySince = time.Now()
 	}
 	return time.Since(s.notReadySince) >= s.cfg.ReadyWait
@@ -296,14 +304,14 @@ type failback struct {
 	done  chan struct{} // closed when the search has ended
 }
 
-// The intervals at which a stream checks that its node can record, and at which it tries other nodes if not.
+// The intervals at which a stream checks that its node can record and judge, and at which it tries other nodes if not.
 const (
-	recordingCheck = 100 * time.Millisecond
-	failoverRetry  = time.Second
+	nodeCheck     = 100 * time.Millisecond
+	failoverRetry = time.Second
 )
 
-// startFailback dials the home node every HomeRetry while l is connected to another one. While l's node cannot record,
-// it dials all other nodes.
+// startFailback dials the home node every HomeRetry while l is connected to another one. While l's node cannot record
+// or judge, it dials all other nodes.
 func (s *Stream) startFailback(l *link) failback {
 	h := failback{found: make(chan *link, 1), done: make(chan struct{})}
 	ctx, stop := context.WithCancel(s.ctx)
@@ -324,7 +332,7 @@ func (s *Stream) startFailback(l *link) failback {
 			case <-home:
 				next, home = s.firstHealthy(ctx, s.cfg.Addrs[:1]), homeDue()
 			case <-check:
-				if check = time.After(recordingCheck); l.cannotRecord.Load() {
+				if check = time.After(nodeCheck); l.cannotRecord.Load() || l.cannotJudge.Load() {
 					others := slices.DeleteFunc(s.addresses(), func(addr string) bool {
 						return addr == l.addr
 					})
@@ -345,7 +353,7 @@ func (s *Stream) firstHealthy(ctx context.Context, addrs []string) *link {
 		if err != nil {
 			continue
 		}
-		if s.modelReady(l) && !l.welcome.GetCannotRecord() && !l.welcome.GetDatabaseUnreachable() {
+		if !l.cannotJudge.Load() && !l.welcome.GetCannotRecord() && !l.welcome.GetDatabaseUnreachable() {
 			return l
 		}
 		l.close(inspection.ErrNotReady)

@@ -2,6 +2,7 @@ package camera
 
 import (
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -91,5 +92,55 @@ func TestResendBackoffResetsWhenRecordingResumes(t *testing.T) {
 	send(t, s, testFrame("b"))
 	if o := settled(t, old); !o.Recorded {
 		t.Errorf("got %+v, want it recorded", o)
+	}
+}
+
+func TestStreamLeavesNodeOnlyForItsOwnRecipe(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it may wait a second for the next search")
+	}
+	var otherIsReady atomic.Bool
+	var homeIsCold atomic.Bool
+	home := newNode(t, func(n *fakeNode) {
+		n.cold = homeIsCold.Load
+		n.frame = func(c *call, h *assayv1.FrameHeader) error {
+			homeIsCold.Store(h.GetSeq() > 2)
+			recipes := []*assayv1.RecipeSummary{{Name: "board", Ready: !homeIsCold.Load()}, {Name: "broken"}}
+			welcome := &assayv1.InspectResponse_Welcome{Welcome: &assayv1.Welcome{Recipes: recipes}}
+			return errors.Join(
+				c.send(&assayv1.InspectResponse{Message: welcome}),
+				c.answer(h.GetSeq(), inspection.Review, true),
+			)
+		}
+	})
+	other := newNode(t, func(n *fakeNode) {
+		n.cold = func() bool { return !otherIsReady.Load() }
+	})
+	s := connected(t, testStream(t, nil, home.addr, other.addr))
+	settled(t, send(t, s, testFrame("a")))
+	settled(t, send(t, s, testFrame("b")))
+	s.mu.Lock()
+	if s.link.cannotJudge.Load() {
+		t.Error("another recipe that is broken drives the camera away")
+	}
+	s.mu.Unlock()
+	settled(t, send(t, s, testFrame("c")))
+	poll.UntilTrue(t, "the other node is asked", func() bool { return other.greetings() > 0 })
+	otherIsReady.Store(true)
+	poll.UntilTrue(t, "the camera moves", func() bool { return s.Stats().Connects == 2 })
+	if o := settled(t, send(t, s, testFrame("d"))); o.Verdict != inspection.Pass {
+		t.Errorf("got %+v, want the other node's PASS", o)
+	}
+}
+
+func TestStreamLearnsPeersFromNodeThatIsNotReady(t *testing.T) {
+	other := newNode(t, nil)
+	home := newNode(t, func(n *fakeNode) {
+		n.cold = func() bool { return true }
+		n.peers = []string{other.addr}
+	})
+	s := testStream(t, func(c *StreamConfig) { c.ReadyWait = time.Hour }, home.addr)
+	if settled(t, send(t, s, testFrame("a"))); len(other.deliveries()) != 1 {
+		t.Error("the peer did not get the frame")
 	}
 }

@@ -32,7 +32,9 @@ type link struct {
 	work    sync.WaitGroup // its reader and writer
 	ended   chan error     // the reader's final error
 
-	cannotRecord atomic.Bool // from the node's last Welcome
+	// From the node's last Welcome or RecipeAssignment.
+	cannotRecord atomic.Bool
+	cannotJudge  atomic.Bool // the stream's recipe is unknown or not ready
 
 	// Guarded by the Stream's mu.
 	credits      int
@@ -85,6 +87,7 @@ func (s *Stream) dial(ctx context.Context, addr string) (*link, error) {
 		return nil, fmt.Errorf("connect to %s: %w", addr, err)
 	}
 	l.credits = int(l.welcome.GetCredits())
+	l.cannotJudge.Store(!s.canJudge(l.welcome))
 	return l, nil
 }
 
@@ -290,9 +293,11 @@ func (s *Stream) handleResponse(l *link, resp *assayv1.InspectResponse) {
 			s.settle(n.ticket)
 		}
 	case *assayv1.InspectResponse_Assigned:
+		l.cannotJudge.Store(!s.canJudge(&assayv1.Welcome{Assigned: m.Assigned}))
 		s.applyAssignment(m.Assigned)
 	case *assayv1.InspectResponse_Welcome:
 		l.cannotRecord.Store(m.Welcome.GetCannotRecord())
+		l.cannotJudge.Store(!s.canJudge(m.Welcome))
 		s.applyWelcome(m.Welcome)
 	}
 	s.broadcast()

@@ -52,7 +52,7 @@ type StreamConfig struct {
 	// BackoffMin and BackoffMax bound the exponential backoff, with jitter, between two rounds over all addresses.
 	BackoffMin, BackoffMax time.Duration
 	// ReadyWait is how long the stream skips nodes that have not loaded Recipe's model yet, and would answer with the
-	// fallback. After that it accepts any node. 0: it skips none.
+	// fallback. After that it accepts any node. 0: it skips none. It leaves such a node as soon as another is ready.
 	ReadyWait time.Duration
 	// Stall is how long after its deadline a frame may be without an answer before the connection counts as dead.
 	Stall time.Duration

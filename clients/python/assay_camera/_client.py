@@ -32,7 +32,7 @@ WATCHDOG_INTERVAL = 0.25  # between two checks that the node is alive
 MAX_QUIET = 4  # a node that was silent for so many times what it promised hangs
 BACKOFF = (0.05, 5.0)  # between two connections that failed
 RESEND_BACKOFF = (0.2, 10.0)  # until a frame that was not recorded is sent again
-FAILOVER_INTERVAL = 1.0  # between two searches for another node, while this one cannot record
+FAILOVER_INTERVAL = 1.0  # between two searches for another node, while this one cannot record or judge
 NOTE_RESEND_INTERVAL = 5.0  # until a note that was not acknowledged is sent again
 
 # The proxy of the environment is the office's way to the Internet: frames go straight to the node. A pool of its own,
@@ -88,7 +88,8 @@ class _Link:
         self.credits = 0
         self.quiet = 0  # looks since the node said anything
         self.over = False
-        self.left_for = ""  # address of the node to go on with, because this one cannot record
+        self.left_for = ""  # address of the node to go on with, because this one cannot record or judge
+        self.searched = False  # the other nodes were asked once whether they can
         self.notes_sent: dict[tuple[str, int], float] = {}
         self.cancel: Callable[[], object] = lambda: None
 
@@ -290,6 +291,8 @@ class Camera:
             if now - link.notes_sent.get(key, -NOTE_RESEND_INTERVAL) >= NOTE_RESEND_INTERVAL:
                 link.notes_sent[key] = now
                 return note
+        if link.left_for or not (link.searched or self._judges(link.welcome)):  # another node may take the frames
+            return None
         ready = [f for f in self._kept.values() if not f.sent and f.not_before <= now] if link.credits else []
         ready.sort(key=lambda f: f.verdict is not None)
         for frame in ready:
@@ -310,6 +313,19 @@ class Camera:
             frame.sent, link.credits = True, link.credits - 1
             return request
         return None
+
+    def _judges(self, welcome: pb.Welcome) -> bool:
+        """Whether a node has the camera's recipe ready. Any node will do if each frame names its own."""
+        if self._hello.recipe:
+            return any(r.name == self._hello.recipe and r.ready for r in welcome.recipes)
+        return welcome.assigned.recipe.ready or not welcome.assigned.HasField("recipe")
+
+    def _to_leave(self) -> _Link | None:
+        """The stream, if its node cannot record or judge."""
+        link = self._link
+        if not link or not link.welcome or link.left_for:
+            return None
+        return link if link.welcome.cannot_record or not self._judges(link.welcome) else None
 
     def _answered(self, answer: pb.Answer) -> None:
         frame = self._kept.get(answer.seq)
@@ -333,11 +349,13 @@ class Camera:
         link.quiet = 0
         kind = message.WhichOneof("message")
         if kind == "welcome":
-            if link.welcome is None:  # a later one tells of other nodes alone
+            if link.welcome is None:  # a later one tells of changes, and leaves the credits alone
                 link.credits = message.welcome.credits
             link.welcome = message.welcome
             self._addresses = self._configured + [a for a in message.welcome.peers if a not in self._configured]
             self._terms = {terms.name: terms for terms in message.welcome.recipes}
+        elif kind == "assigned" and link.welcome:
+            link.welcome.assigned.CopyFrom(message.assigned)
         elif kind == "answer":
             link.credits += 1
             self._answered(message.answer)
@@ -374,7 +392,7 @@ class Camera:
                 self._error = (
                     "it takes the connection and says nothing" if silent else f"{e.code().name}: {e.details()}"
                 )
-                log.warning("%s: %s", link.address, "it cannot record" if link.left_for else self._error)
+                log.warning("%s: %s", link.address, "it cannot record or judge" if link.left_for else self._error)
             with self._changed:
                 link.over, self._link, chosen = True, None, link.left_for
                 for frame in self._kept.values():
@@ -404,19 +422,20 @@ class Camera:
                     link.cancel()
 
     def _leave(self) -> None:
-        """Ends a stream whose node cannot record, once another node is found that can."""
+        """Ends a stream whose node cannot record or judge, once another node is found that can."""
         while True:
             with self._changed:
-                if self._changed.wait_for(lambda: self._closed, FAILOVER_INTERVAL):
+                self._changed.wait_for(lambda: self._closed or self._to_leave())
+                if self._closed or (link := self._to_leave()) is None:
                     return
-                link = self._link
-                if not (link and link.welcome and link.welcome.cannot_record):
-                    continue
-            link.left_for = next(
-                (a for a in self._addresses if a != link.address and not self._closed and self._healthy(a)), ""
-            )
-            if link.left_for:
-                link.cancel()
+            others = (a for a in self._addresses if a != link.address)
+            found = next((a for a in others if not self._closed and self._healthy(a)), "")
+            with self._changed:
+                link.left_for, link.searched = found, True
+                self._changed.notify_all()
+                if found:
+                    link.cancel()
+                self._changed.wait_for(lambda: self._closed, FAILOVER_INTERVAL)
 
     def _healthy(self, address: str) -> bool:
         """Asks a node whether it would judge and record."""
@@ -426,8 +445,7 @@ class Camera:
             with self._channel(address) as channel:
                 for message in _inspect(channel)(iter([hello]), timeout=HELLO_TIMEOUT):
                     welcome = message.welcome
-                    cold = any(r.name == self._hello.recipe and not r.ready for r in welcome.recipes)
-                    return not (cold or welcome.cannot_record or welcome.database_unreachable)
+                    return self._judges(welcome) and not (welcome.cannot_record or welcome.database_unreachable)
         except grpc.RpcError as e:
             log.debug("%s: %s", address, e)
         return False

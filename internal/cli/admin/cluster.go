@@ -21,10 +21,9 @@ func ClusterCommand(a *cli.App) *cobra.Command {
 		Short: "Show the cluster's members and their load",
 		Long: "Show the queried node, then its live peers. Peer load is up to a second old. A failed node\n" +
 			"disappears after 4 to 8 seconds.\n\n" +
-			"The second table shows each node's devices and ready recipes. Frames are shared only between nodes\n" +
-			"with the same recipe and model.\n\n" +
-			"Exit status: 0 success, 1 an error, 2 wrong usage, 3 membership problems or differences between\n" +
-			"nodes.",
+			"The second table shows each node's devices and ready recipes. A node that lacks one gets neither its\n" +
+			"cameras nor its frames: 'assay recipes' there says why.\n\n" +
+			"Exit status: 0 success, 1 an error, 2 wrong usage, 3 membership problems.",
 		Example: "  assay cluster\n" +
 			"  assay --addr 10.0.0.5:7070 cluster --json",
 		Args: cli.Args(0, 0, "none"),
@@ -48,7 +47,7 @@ func ClusterCommand(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if w := append(resp.GetWarnings(), resp.GetDifferences()...); len(w) > 0 {
+			if w := resp.GetWarnings(); len(w) > 0 {
 				return &cli.CheckError{Reason: strings.Join(w, "; ")}
 			}
 			return nil

@@ -12,11 +12,11 @@ import (
 
 // Command returns "assay recipes".
 func Command(a *cli.App) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "recipes [name]",
-		Short: "List the node's recipes, or show one with its YAML",
-		Long: "List the node's recipes at their current revision, or show one with its YAML. Errors in recipes and\n" +
-			"rejected files are listed below the table.\n\n" + cli.ExitStatusHelp,
+		Short: "List, show and change the plant's recipes",
+		Long: "List the plant's recipes at their active revision, or show one with its YAML. Errors in recipes and\n" +
+			"the node's rejected files are listed below the table.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay recipes\n" +
 			"  assay recipes my-product",
 		Args: cli.Args(0, 1, "at most one"),
@@ -50,6 +50,8 @@ func Command(a *cli.App) *cobra.Command {
 			return printRecipes(a, resp)
 		},
 	}
+	cmd.AddCommand(applyCommand(a), exportCommand(a), historyCommand(a), rollbackCommand(a), retireCommand(a))
+	return cmd
 }
 
 // printRecipes prints the recipes, then the rejected files.
@@ -72,7 +74,7 @@ func printRecipes(a *cli.App, resp *assayv1.ListRecipesResponse) error {
 	case len(resp.GetProblems()) > 0:
 		fmt.Fprintln(a.Out, "No recipe is active.")
 	default:
-		fmt.Fprintln(a.Out, "No recipe. Put one into the node's recipes.dir; README shows how.")
+		fmt.Fprintln(a.Out, "No recipe. Use 'assay recipes apply', or put a file into the node's recipes.dir.")
 	}
 	for _, p := range resp.GetProblems() {
 		fmt.Fprintf(a.Out, "\nRejected: %s\n", p)

@@ -15,7 +15,7 @@ func TestPrintRecipesListsRejectedFiles(t *testing.T) {
 		json     bool
 		want     string
 	}{
-		{nil, false, "No recipe. Put one into the node's recipes.dir; README shows how.\n"},
+		{nil, false, "No recipe. Use 'assay recipes apply', or put a file into the node's recipes.dir.\n"},
 		{[]string{"a.yaml: no budget"}, false, "No recipe is active.\n\nRejected: a.yaml: no budget\n"},
 		{[]string{"a.yaml: no budget"}, true, "{\"problems\":[\"a.yaml: no budget\"]}\n"},
 	} {

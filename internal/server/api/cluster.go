@@ -24,9 +24,6 @@ type Cluster interface {
 	Members() []inspection.MemberStatus
 	// Warnings lists membership problems, each with its remedy.
 	Warnings() []string
-	// Compare returns each member's ready recipes, such as "board by pcb-pair@2", and the differences between members,
-	// each with its remedy.
-	Compare(ctx context.Context) (ready map[string][]string, differences []string)
 }
 
 // Leases knows which nodes the interlock waits for.
@@ -63,8 +60,7 @@ func (s *ClusterService) ListMembers(
 }
 
 func (s *ClusterService) listMembers(ctx context.Context) *assayv1.ListMembersResponse {
-	ready, differences := s.Cluster.Compare(ctx)
-	resp := &assayv1.ListMembersResponse{Warnings: s.Cluster.Warnings(), Differences: differences}
+	resp := &assayv1.ListMembersResponse{Warnings: s.Cluster.Warnings()}
 	if s.Leases != nil {
 		resp.Warnings = append(resp.Warnings, s.Leases.Warnings(ctx)...)
 	}
@@ -75,7 +71,7 @@ func (s *ClusterService) listMembers(ctx context.Context) *assayv1.ListMembersRe
 			Http:     m.HTTP,
 			Version:  m.Version,
 			Draining: m.Draining,
-			Ready:    ready[m.Name],
+			Ready:    m.Ready,
 			Devices:  proto.FromDevices(m.Devices),
 		}
 		if !m.Heard.IsZero() {

@@ -18,7 +18,6 @@ import (
 // Products teaches products and improves them. learn.Service implements it, and documents the errors.
 type Products interface {
 	Products(ctx context.Context) ([]inspection.Product, error)
-	CanCreate() error
 	Create(ctx context.Context, req inspection.NewProduct) (inspection.TaughtProduct, error)
 	Learn(ctx context.Context, name, by string) (inspection.LearningReport, error)
 	Activate(ctx context.Context, a inspection.Activation) (inspection.Activation, error)
@@ -81,9 +80,6 @@ func (s *ProductService) listProducts(ctx context.Context) (*assayv1.ListProduct
 	resp := &assayv1.ListProductsResponse{}
 	for _, p := range all {
 		resp.Products = append(resp.Products, proto.FromProduct(p))
-	}
-	if err := s.Products.CanCreate(); err != nil {
-		resp.CreateRefusal = err.Error()
 	}
 	return resp, nil
 }

@@ -22,9 +22,10 @@ import (
 // RecipeCatalog provides the node's recipes. Returned values are read-only.
 type RecipeCatalog interface {
 	RecipeLister
+	RecipeChanges
 	// Problems lists the rejected files in the recipe directory, each with the reason.
 	Problems() []string
-	// Recipe returns one revision and its text as imported; revision 0 is the current one. ErrNotFound or
+	// Recipe returns one revision and its text; revision 0 is the current one. ErrNotFound or
 	// ErrUnknownRecipe.
 	Recipe(ctx context.Context, name string, revision int) (inspection.RecipeStatus, string, error)
 	// Template returns the image under a reference key of a revision; revision 0 is the current one. ErrNotFound or
@@ -32,11 +33,12 @@ type RecipeCatalog interface {
 	Template(ctx context.Context, name string, revision int, key string) (inspection.Template, error)
 }
 
-// RecipeService serves recipes and their reference images.
+// RecipeService serves and changes recipes and their reference images.
 type RecipeService struct {
 	assayv1.UnsafeRecipeServiceServer
 	Catalog RecipeCatalog
 	Viewer  *Viewer
+	Drain   *transport.Drain
 	Errors  *apierror.Reporter
 }
 
@@ -44,6 +46,7 @@ type RecipeService struct {
 func (s *RecipeService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterRecipeServiceServer(server, s)
 	s.registerRoutes(mux)
+	s.registerChangeRoutes(mux)
 	s.Viewer.registerRoutes(mux, "GET /v1/recipes/{name}/revisions/{revision}/references/{key}", s.referenceSource)
 }
 
@@ -83,7 +86,11 @@ func (s *RecipeService) getRecipe(
 	if err != nil {
 		return nil, fmt.Errorf("recipe %q: %w", r.GetName(), err)
 	}
-	return &assayv1.GetRecipeResponse{Recipe: fromRecipe(st), Yaml: text}, nil
+	resp := &assayv1.GetRecipeResponse{Recipe: fromRecipe(st), Yaml: text}
+	for _, a := range st.Revision.Attachments {
+		resp.Templates = append(resp.Templates, fromAttachment(a))
+	}
+	return resp, nil
 }
 
 // validateRevision checks the name of a recipe and its revision.
@@ -112,10 +119,12 @@ func fromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 		Ready:         st.Ready,
 		Loading:       st.Loading,
 		Message:       st.Message,
-		Imported:      proto.FromTime(st.Imported),
 		PxPerMm:       r.PxPerMM,
 		Noun:          r.Noun,
 		Classes:       map[string]*assayv1.ClassRule{},
+	}
+	if st.Revision.Number != 0 {
+		out.Revision = proto.FromRevision(st.Revision)
 	}
 	for class, c := range r.Classes {
 		out.Classes[class] = &assayv1.ClassRule{

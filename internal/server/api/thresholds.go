@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"time"
 
 	"google.golang.org/grpc"
 
@@ -20,8 +19,7 @@ import (
 // Thresholds reports scores and edits recipes. thresholds.Service implements it, and documents the errors.
 type Thresholds interface {
 	Scores(ctx context.Context, q inspection.PartQuery, class string) (inspection.ScoreReport, error)
-	Save(ctx context.Context, c inspection.ThresholdChange) (inspection.ThresholdsSaved, error)
-	Apply(ctx context.Context, c inspection.ThresholdChange) error
+	Save(ctx context.Context, c inspection.ThresholdChange) (revision int, err error)
 }
 
 // ThresholdService reports scores and edits the thresholds of recipes.
@@ -62,19 +60,6 @@ func (s *ThresholdService) SaveThresholds(
 	return resp, nil
 }
 
-// ApplyThresholds implements assayv1.ThresholdServiceServer.
-func (s *ThresholdService) ApplyThresholds(
-	ctx context.Context,
-	r *assayv1.ApplyThresholdsRequest,
-) (*assayv1.ApplyThresholdsResponse, error) {
-	c := proto.ToThresholdChange(r.GetChange())
-	c.At = r.GetAt().AsTime()
-	if err := s.Thresholds.Apply(ctx, c); err != nil {
-		return nil, s.Errors.Status(ctx, "ApplyThresholds", err)
-	}
-	return &assayv1.ApplyThresholdsResponse{}, nil
-}
-
 func (s *ThresholdService) getScores(
 	ctx context.Context,
 	r *assayv1.GetScoresRequest,
@@ -100,28 +85,16 @@ func (s *ThresholdService) saveThresholds(
 ) (*assayv1.SaveThresholdsResponse, error) {
 	c := proto.ToThresholdChange(r)
 	c.By = auditName(ctx, c.By)
-	c.At = time.Now()
 	if err := errors.Join(inspection.ValidName("recipe", c.Recipe), validateAuthor(c.By, c.Reason)); err != nil {
 		return nil, err
 	}
 	if r.GetThresholds() == nil { // zeros would fail every part
 		return nil, fmt.Errorf("%w: thresholds is missing: give review_at and reject_at", inspection.ErrInvalid)
 	}
-	saved, err := abortOnDrain(ctx, s.Drain,
-		func(ctx context.Context) (inspection.ThresholdsSaved, error) {
-			return s.Thresholds.Save(ctx, c)
-		},
-	)
-	if err != nil {
-		return nil, err
-	}
-	return &assayv1.SaveThresholdsResponse{
-		File:     saved.File,
-		Lines:    saved.Lines,
-		Written:  saved.Written,
-		Problems: saved.Problems,
-		Revision: int32(saved.Revision),
-	}, nil
+	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.SaveThresholdsResponse, error) {
+		revision, err := s.Thresholds.Save(ctx, c)
+		return &assayv1.SaveThresholdsResponse{Revision: int32(revision)}, err
+	})
 }
 
 func (s *ThresholdService) registerRoutes(mux transport.Router) {

@@ -163,6 +163,7 @@ func (st *stream) receiveHello() error {
 		peersChanged: st.svc.deps.Cluster.Changed(),
 		peers:        st.failoverPeers(),
 		recording:    st.svc.deps.Recording(),
+		recipes:      st.svc.deps.Catalog.Recipes(),
 	}
 	if st.recipe == "" {
 		lastSent.orderChanged = st.svc.deps.JobOrders.Changed()
@@ -209,11 +210,11 @@ func (st *stream) newWelcome(lastSent sentState) outgoing {
 		CannotRecord:        lastSent.recording.DiskFailing,
 		DatabaseUnreachable: lastSent.recording.DatabaseAway,
 	}
-	for _, r := range s.deps.Catalog.Recipes() {
+	for _, r := range lastSent.recipes {
 		w.Recipes = append(w.Recipes, newRecipeSummary(r))
 	}
 	if lastSent.orderChanged != nil {
-		w.Assigned = st.newAssignment(lastSent.recipe)
+		w.Assigned = newAssignment(lastSent.recipes, lastSent.recipe)
 	}
 	slices.SortFunc(w.Recipes, func(a, b *assayv1.RecipeSummary) int {
 		return cmp.Compare(a.Name, b.Name)
@@ -229,6 +230,11 @@ func newRecipeSummary(r inspection.RecipeStatus) *assayv1.RecipeSummary {
 		Budget:   proto.FromDuration(r.Recipe.Budget),
 		Ready:    r.Ready,
 	}
+}
+
+// sameSummary reports whether two states of a recipe look the same to a camera.
+func sameSummary(a, b inspection.RecipeStatus) bool {
+	return a.Recipe.Ref() == b.Recipe.Ref() && a.Ready == b.Ready
 }
 
 // buildJob makes a job of a frame: when it was taken, under which job order, and what judges it. The receiver calls it,

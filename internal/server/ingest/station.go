@@ -10,9 +10,9 @@ import (
 )
 
 // newAssignment returns the message that announces the recipe of the station's job order.
-func (st *stream) newAssignment(recipe string) *assayv1.RecipeAssignment {
+func newAssignment(recipes []inspection.RecipeStatus, recipe string) *assayv1.RecipeAssignment {
 	m := &assayv1.RecipeAssignment{}
-	for _, r := range st.svc.deps.Catalog.Recipes() {
+	for _, r := range recipes {
 		if recipe != "" && r.Recipe.Name == recipe {
 			m.Recipe = newRecipeSummary(r)
 		}

@@ -3,6 +3,7 @@ package ingest
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -141,12 +142,13 @@ type sentState struct {
 	peersChanged <-chan struct{}
 	peers        []string
 	recording    inspection.RecordingStatus
+	recipes      []inspection.RecipeStatus
 	orderChanged <-chan struct{} // nil: the camera names its recipe itself
 	recipe       string          // of the station's job order
 }
 
 // sendUpdates sends heartbeats until the stream ends, independently of models and disk. It also sends a new Welcome
-// when the peers or the recording state change, and the recipe of a new job order.
+// when the peers, the recipes or the recording state change, and the recipe of a new job order.
 func (st *stream) sendUpdates(lastSent sentState) {
 	tick := time.NewTicker(heartbeatInterval)
 	defer tick.Stop()
@@ -155,8 +157,11 @@ func (st *stream) sendUpdates(lastSent sentState) {
 		case <-tick.C:
 			heartbeatMsg := &assayv1.InspectResponse_Heartbeat{Heartbeat: &assayv1.Heartbeat{}}
 			st.enqueue(outgoing{msg: &assayv1.InspectResponse{Message: heartbeatMsg}})
-			if now := st.svc.deps.Recording(); now != lastSent.recording {
-				lastSent.recording = now
+			recording := st.svc.deps.Recording()
+			recipes := st.svc.deps.Catalog.Recipes()
+			if recording != lastSent.recording || !slices.EqualFunc(recipes, lastSent.recipes, sameSummary) {
+				lastSent.recording = recording
+				lastSent.recipes = recipes
 				st.enqueue(st.newWelcome(lastSent))
 			}
 		case <-lastSent.peersChanged:
@@ -169,7 +174,12 @@ func (st *stream) sendUpdates(lastSent sentState) {
 			lastSent.orderChanged = st.svc.deps.JobOrders.Changed()
 			if recipe := st.currentOrder().Recipe; recipe != lastSent.recipe {
 				lastSent.recipe = recipe
-				assignedMsg := &assayv1.InspectResponse_Assigned{Assigned: st.newAssignment(recipe)}
+				if recipes := st.svc.deps.Catalog.Recipes(); !slices.EqualFunc(recipes, lastSent.recipes, sameSummary) {
+					lastSent.recipes = recipes
+					st.enqueue(st.newWelcome(lastSent))
+				}
+				assignment := newAssignment(lastSent.recipes, recipe)
+				assignedMsg := &assayv1.InspectResponse_Assigned{Assigned: assignment}
 				st.enqueue(outgoing{msg: &assayv1.InspectResponse{Message: assignedMsg}})
 			}
 		case <-st.ctx.Done():

@@ -1,98 +1,61 @@
 package storetest
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
-func templateImage(key, data string) inspection.Template {
-	sum := sha256.Sum256([]byte(data))
-	return inspection.Template{
-		Key:    key,
-		Path:   "templates/" + key + ".png",
-		Format: inspection.FormatPNG,
-		Data:   []byte(data),
-		Digest: hex.EncodeToString(sum[:]),
+// RecipeChange returns a change of the recipe "board" with one template. The image is also its digest.
+func RecipeChange(base int, image string) inspection.ConfigChange {
+	data := []byte(image)
+	return inspection.ConfigChange{
+		Kind:   inspection.RevisionRecipe,
+		Name:   "board",
+		Base:   base,
+		Digest: image,
+		Body:   []byte("yaml of " + image),
+		Attachments: []inspection.Attachment{{
+			Key:    "top",
+			Path:   "t/top.png",
+			Digest: SHA256(data),
+			Data:   data,
+		}},
+		Author: "ann",
+		Reason: "test",
 	}
 }
 
 func recipeRevisions(t *testing.T, s Store) {
-	first := []inspection.Template{templateImage("bottom", "same"), templateImage("top", "old")}
-	second := []inspection.Template{templateImage("bottom", "same"), templateImage("top", "new")}
 	for i, c := range []struct {
-		digest    string
-		templates []inspection.Template
-		want      int
-	}{{"d1", first, 1}, {"d1", first, 1}, {"d2", second, 2}, {"d2", second, 2}, {"d1", first, 3}} {
-		got, err := s.ImportRecipe(t.Context(), "board", c.digest, []byte("yaml of "+c.digest), c.templates)
-		if err != nil || got != c.want {
-			t.Fatalf("import %d of digest %s: got revision %d, %v; want %d", i, c.digest, got, err, c.want)
+		base  int
+		image string
+		want  int
+	}{{0, "old", 1}, {0, "old", 1}, {1, "new", 2}, {1, "new", 2}, {2, "old", 3}} {
+		got, err := s.AddRevisions(t.Context(), RecipeChange(c.base, c.image))
+		if err != nil || got[0].Number != c.want {
+			t.Fatalf("change %d: got %+v, %v; want revision %d", i, got, err, c.want)
 		}
 	}
-	if got, err := s.ImportRecipe(t.Context(), "other", "d1", []byte("x"), nil); err != nil || got != 1 {
-		t.Fatalf("another recipe: got revision %d, %v; want 1", got, err)
-	}
-	for revision, want := range map[int]struct {
-		n         int
-		digest    string
-		templates []inspection.Template
-	}{
-		1: {1, "d1", first},
-		2: {2, "d2", second},
-		0: {3, "d1", first},
-	} {
-		r, err := s.RecipeRevision(t.Context(), "board", revision)
-		if err != nil {
-			t.Fatalf("revision %d: %v", revision, err)
+	key := inspection.RevisionKey{Kind: inspection.RevisionRecipe, Name: "board"}
+	for i, image := range []string{"old", "new", "old"} {
+		key.Number = i + 1
+		r, err := s.Revision(t.Context(), key)
+		if err != nil || string(r.Body) != "yaml of "+image || r.At.IsZero() || len(r.Attachments) != 1 {
+			t.Fatalf("%s: got %+v, %v; want that of %q", key, r, err, image)
 		}
-		if r.Revision != want.n || r.Digest != want.digest || string(r.YAML) != "yaml of "+want.digest ||
-			r.ImportedAt.IsZero() {
-			t.Errorf("revision %d: got %+v, want revision %d of digest %s", revision, r, want.n, want.digest)
-		}
-		if d := cmp.Diff(want.templates, r.Templates); d != "" {
-			t.Errorf("revision %d: templates (-want +got):\n%s", revision, d)
-		}
-		got, err := s.RecipeTemplate(t.Context(), "board", want.n, "top")
-		if d := cmp.Diff(want.templates[1], got); err != nil || d != "" {
-			t.Errorf("revision %d: its template top: %v (-want +got):\n%s", want.n, err, d)
+		if data, err := s.Attachment(t.Context(), r.Attachments[0].Digest); err != nil || string(data) != image {
+			t.Errorf("the template of %s: got %q, %v; want %q", key, data, err, image)
 		}
 	}
-	if _, err := s.RecipeTemplate(t.Context(), "board", 1, "side"); !errors.Is(err, inspection.ErrNotFound) {
-		t.Errorf("unknown template: got %v, want ErrNotFound", err)
-	}
-	recipeLists(t, s)
-}
-
-func recipeLists(t *testing.T, s Store) {
-	t.Helper()
-	list, err := s.RecipeRevisions(t.Context(), "board")
-	if err != nil || len(list) != 3 || list[0].Revision != 3 || list[2].Revision != 1 {
-		t.Errorf("list: got %+v, %v; want revisions 3, 2, 1", list, err)
-	}
-	if list, err := s.RecipeRevisions(t.Context(), ""); err != nil || len(list) != 4 {
-		t.Errorf("list of all: got %d, %v; want 4", len(list), err)
-	}
-	if _, err := s.RecipeRevision(t.Context(), "board", 9); !errors.Is(err, inspection.ErrNotFound) {
+	key.Number = 9
+	if _, err := s.Revision(t.Context(), key); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("unknown revision: got %v, want ErrNotFound", err)
 	}
-	wrong := templateImage("top", "new")
-	wrong.Data = []byte("tampered")
-	if _, err := s.ImportRecipe(
-		t.Context(),
-		"board",
-		"d9",
-		[]byte("x"),
-		[]inspection.Template{wrong},
-	); !errors.Is(
-		err,
-		inspection.ErrInvalid,
-	) {
+	wrong := RecipeChange(3, "other")
+	wrong.Attachments[0].Data = []byte("tampered")
+	if _, err := s.AddRevisions(t.Context(), wrong); !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("an image that is not its digest's: got %v, want ErrInvalid", err)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/store"
 )
 
 // Store is what the suite asks of an implementation.
@@ -29,15 +28,9 @@ type Store interface {
 		q inspection.Query,
 		send func(r inspection.Result, cursor string) error,
 	) error
-	ImportRecipe(
-		ctx context.Context,
-		name, digest string,
-		yaml []byte,
-		templates []inspection.Template,
-	) (revision int, err error)
-	RecipeRevision(ctx context.Context, name string, revision int) (store.RecipeRevision, error)
-	RecipeTemplate(ctx context.Context, name string, revision int, key string) (inspection.Template, error)
-	RecipeRevisions(ctx context.Context, name string) ([]store.RecipeRevision, error)
+	AddRevisions(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.Revision, error)
+	Revision(ctx context.Context, k inspection.RevisionKey) (inspection.Revision, error)
+	Attachment(ctx context.Context, digest string) ([]byte, error)
 	Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error)
 	LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error)
 	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)

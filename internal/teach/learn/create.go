@@ -6,14 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
-	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/internal/teach/taught"
@@ -21,24 +18,15 @@ import (
 )
 
 const (
-	maxNewImages      = 200
-	maxRegions        = 32
-	maxNameLength     = 64
-	activationTimeout = 5 * time.Minute
+	maxNewImages  = 200
+	maxRegions    = 32
+	maxNameLength = 64
 	// maxHidden is the share of the images that regions may hide without an override. More is usually a drawing
 	// mistake, such as a box around the area that was meant to be inspected.
 	maxHidden = 0.5
 )
 
-// CanCreate says why no product can be created on this node, or returns nil.
-func (s *Service) CanCreate() error {
-	if s.deps.RecipesDir == "" {
-		return refusal("this node follows no directory of recipes: set recipes.dir, with recipes.scan_every above 0")
-	}
-	return nil
-}
-
-// Create teaches a model, activates it, writes its recipe, and waits until that is active. Errors wrap
+// Create teaches a model, activates it, submits its recipe, and waits until that is active. Errors wrap
 // inspection.ErrInvalid, ErrExists if the name is in use, or ErrRefused, also for warnings that were not accepted.
 func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out inspection.TaughtProduct, err error) {
 	done, err := s.acquireTrainingSlot(ctx)
@@ -46,7 +34,7 @@ func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out in
 		return out, err
 	}
 	defer done()
-	if err := errors.Join(validate(req), s.CanCreate()); err != nil {
+	if err := validate(req); err != nil {
 		return out, err
 	}
 	if err := s.checkNameFree(ctx, req.Name); err != nil {
@@ -74,17 +62,8 @@ func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out in
 	if found := warnings(out.Images); found != "" && !req.AcceptWarnings {
 		return out, refusal("%s: leave these images out, or set accept_warnings", found)
 	}
-	if out.Model, err = s.publish(ctx, req, trained, out.Recipe); err != nil {
-		return out, err
-	}
-	if err := s.waitUntilActive(ctx, req.Name); err != nil {
-		out.Notes = append(out.Notes, "The recipe is written but not active yet: see 'assay recipes'.")
-	}
-	if s.deps.Peers != nil {
-		out.Notes = append(out.Notes, fmt.Sprintf("Only node %s has the recipe. Copy %s.yaml from its recipes.dir "+
-			"to the other nodes. They receive the model automatically.", s.deps.Node, req.Name))
-	}
-	return out, nil
+	out.Model, err = s.publish(ctx, req, trained, out.Recipe)
+	return out, err
 }
 
 func validate(req inspection.NewProduct) error {
@@ -108,8 +87,7 @@ func validate(req inspection.NewProduct) error {
 // checkNameFree returns ErrExists if a recipe or model uses the name. A model left by an interrupted Create does not
 // count.
 func (s *Service) checkNameFree(ctx context.Context, name string) error {
-	_, err := os.Lstat(s.recipeFile(name))
-	taken := err == nil || slices.ContainsFunc(s.deps.Catalog.Recipes(), func(r inspection.RecipeStatus) bool {
+	taken := slices.ContainsFunc(s.deps.Catalog.Recipes(), func(r inspection.RecipeStatus) bool {
 		return r.Recipe.Name == name || r.Recipe.Model.Name == name
 	}) || slices.ContainsFunc(s.deps.Models.List(), func(e models.Entry) bool {
 		return e.Name == name && (e.Model == nil || e.Model.Manifest.Training.By == "")
@@ -121,10 +99,6 @@ func (s *Service) checkNameFree(ctx context.Context, name string) error {
 		return fmt.Errorf("%w: a recipe or model is named %s: choose another name", inspection.ErrExists, name)
 	}
 	return nil
-}
-
-func (s *Service) recipeFile(name string) string {
-	return filepath.Join(s.deps.RecipesDir, name+".yaml")
 }
 
 func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (none worker.Trained, _ error) {
@@ -213,7 +187,7 @@ func warnings(images []inspection.ScreenedImage) string {
 	return strings.Join(found, ", ")
 }
 
-// publish installs and activates the model, then commits the recipe file. In this order, a crash cannot leave a recipe
+// publish installs and activates the model, then submits the recipe. In this order, a crash cannot leave a recipe
 // without a model.
 func (s *Service) publish(
 	ctx context.Context,
@@ -224,13 +198,7 @@ func (s *Service) publish(
 	if err := s.checkNameFree(ctx, req.Name); err != nil { // training took a while
 		return ref, err
 	}
-	staged, err := recipe.Stage(s.recipeFile(req.Name), []byte(text))
-	if err != nil {
-		s.deps.Log.ErrorContext(ctx, "a new product's recipe cannot be written", "error", err)
-		return ref, refusal("the recipe cannot be written: let the node's user write to recipes.dir")
-	}
-	defer staged.Discard()
-	ref, err = s.install(req.Name, s.nextVersion(ctx, req.Name), t, req.By)
+	ref, err := s.install(req.Name, s.nextVersion(ctx, req.Name), t, req.By)
 	if err != nil {
 		return ref, err
 	}
@@ -247,18 +215,11 @@ func (s *Service) publish(
 	}); err != nil {
 		return ref, err
 	}
-	return ref, staged.Commit()
-}
-
-func (s *Service) waitUntilActive(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, activationTimeout)
-	defer cancel()
-	for !slices.ContainsFunc(s.deps.Catalog.Recipes(), func(r inspection.RecipeStatus) bool {
-		return r.Recipe.Name == name && r.Ready
-	}) {
-		if !syncutil.Sleep(ctx, pollInterval) {
-			return ctx.Err()
-		}
+	change := inspection.RecipeChange{
+		YAML:   []byte(text),
+		By:     req.By,
+		Reason: reason,
 	}
-	return nil
+	_, _, err = s.deps.Catalog.ApplyRecipe(context.WithoutCancel(ctx), change)
+	return ref, err
 }

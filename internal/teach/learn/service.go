@@ -29,6 +29,7 @@ type Images interface {
 // Catalog knows the active recipes, and activates versions. catalog.Catalog implements it.
 type Catalog interface {
 	Recipes() []inspection.RecipeStatus
+	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.Revision, changed bool, err error)
 	Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error)
 	RemoveModel(ctx context.Context, name, version string) error
 }
@@ -37,8 +38,6 @@ type Catalog interface {
 type Peers interface {
 	// Versions returns the versions of a model on each node that answers, by node.
 	Versions(ctx context.Context, model string) map[string][]inspection.ModelRef
-	// RecipesUsing names the recipes of other nodes that judge with a model version.
-	RecipesUsing(ctx context.Context, model inspection.ModelRef) []string
 	// CopyModel sends a version's files, by path, to a node.
 	CopyModel(ctx context.Context, node string, ref inspection.ModelRef, files map[string][]byte) error
 }
@@ -51,17 +50,16 @@ type Worker interface {
 
 // Deps holds the dependencies of a Service.
 type Deps struct {
-	Node       string
-	RecipesDir string   // empty: the node watches no recipe directory, so no product can be created
-	ModelsDir  string   // where the backbone of grade fine may be
-	NoRead     []string // see inspection.IsNoRead
-	Results    Results
-	Images     Images
-	Catalog    Catalog
-	Models     *models.Repository
-	Peers      Peers // nil: the node is not in a cluster
-	Worker     Worker
-	Log        *slog.Logger
+	Node      string
+	ModelsDir string   // where the backbone of grade fine may be
+	NoRead    []string // see inspection.IsNoRead
+	Results   Results
+	Images    Images
+	Catalog   Catalog
+	Models    *models.Repository
+	Peers     Peers // nil: the node is not in a cluster
+	Worker    Worker
+	Log       *slog.Logger
 }
 
 // Service is safe for concurrent use. Requests that compute run one after another.
@@ -108,7 +106,7 @@ func (s *Service) product(name string) (product, error) {
 	case len(m.TrainingImages()) == 0:
 		return p, refusal("%s@%s has no training images: only a taught model can learn", name, m.Ref.Version)
 	case len(p.recipes) == 0:
-		return p, refusal("no recipe on this node follows the active version: write model: %s in one", name)
+		return p, refusal("no recipe follows the active version: write model: %s in one", name)
 	}
 	return p, nil
 }

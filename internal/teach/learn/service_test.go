@@ -19,10 +19,9 @@ import (
 // id is what its image looks like: a version passes what looks like one of its training images. An "o" is an outlier.
 type serviceFixture struct {
 	*Service
-	t           *testing.T
-	results     []inspection.Result
-	peerRecipes []string
-	onCopy      func()
+	t       *testing.T
+	results []inspection.Result
+	onCopy  func()
 }
 
 // newServiceFixture has version 1 active, which learned the frame a1.
@@ -106,10 +105,6 @@ func (*serviceFixture) Versions(context.Context, string) map[string][]inspection
 	return map[string][]inspection.ModelRef{"peer": nil}
 }
 
-func (p *serviceFixture) RecipesUsing(context.Context, inspection.ModelRef) []string {
-	return p.peerRecipes
-}
-
 func (p *serviceFixture) CopyModel(context.Context, string, inspection.ModelRef, map[string][]byte) error {
 	p.onCopy()
 	return nil
@@ -161,6 +156,10 @@ func (c fakeCatalog) Activate(_ context.Context, a inspection.Activation) (inspe
 	return c.repo.Activate(a)
 }
 
+func (fakeCatalog) ApplyRecipe(context.Context, inspection.RecipeChange) (inspection.Revision, bool, error) {
+	return inspection.Revision{}, false, errors.ErrUnsupported
+}
+
 func (fakeCatalog) RemoveModel(context.Context, string, string) error { return nil }
 
 func TestLearnRetractsDespiteHarmfulDecisions(t *testing.T) {
@@ -178,21 +177,19 @@ func TestLearnRetractsDespiteHarmfulDecisions(t *testing.T) {
 
 func TestActivateRechecksProposal(t *testing.T) {
 	for name, tc := range map[string]struct {
-		peerRecipe string
-		frame      string // decided while the version is copied to the other node
-		kinds      []inspection.DispositionKind
-		refusal    string
+		frame   string // decided while the version is copied to the other node
+		kinds   []inspection.DispositionKind
+		refusal string
 	}{
-		"a defect that it finds":  {"part", "c1", []inspection.DispositionKind{"real"}, ""},
-		"a defect that it passes": {"part", "b3", []inspection.DispositionKind{"real"}, "result b3"},
-		"a withdrawal":            {"part", "b1", []inspection.DispositionKind{"false_call", "withdrawn"}, "withdrawn"},
-		"another node's recipe":   {"strict", "", nil, "recipe strict of another node"},
+		"a defect that it finds":  {"c1", []inspection.DispositionKind{"real"}, ""},
+		"a defect that it passes": {"b3", []inspection.DispositionKind{"real"}, "result b3"},
+		"a withdrawal":            {"b1", []inspection.DispositionKind{"false_call", "withdrawn"}, "withdrawn"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newServiceFixture(t)
 			p.decide("b1 b2", inspection.FalseCall)
 			p.learn(inspection.OutcomeBetter)
-			p.peerRecipes, p.onCopy = []string{tc.peerRecipe}, func() { p.decide(tc.frame, tc.kinds...) }
+			p.onCopy = func() { p.decide(tc.frame, tc.kinds...) }
 			_, err := p.Activate(t.Context(), inspection.Activation{Model: "part", To: "2", By: "eve"})
 			want := "1"
 			if tc.refusal == "" {

@@ -128,13 +128,6 @@ func (s *Service) openProposal(a inspection.Activation) (product, *models.Model,
 // recheck refuses a proposal that has retracted training images, or that passes a confirmed defect which the active
 // version finds. It skips the frames in checked, and adds the others to it.
 func (s *Service) recheck(ctx context.Context, p product, m *models.Model, checked map[inspection.ResultID]bool) error {
-	if s.deps.Peers != nil { // an activation is cluster-wide, but only local recipes are compared
-		for _, name := range s.deps.Peers.RecipesUsing(ctx, p.model.Ref) {
-			if p.recipes[name] == nil {
-				return refusal("recipe %s of another node uses this model: copy it to this node, and learn again", name)
-			}
-		}
-	}
 	frames, err := s.decisions(ctx, p, m.Manifest.Training)
 	if err != nil {
 		return err

@@ -45,13 +45,15 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.ModelService/RemoveModel", "DELETE /v1/models/{name}/versions/{version}",
 	"/assay.v1.ProductService/ActivateProposal", "POST /v1/products/{name}/activate",
 	"/assay.v1.ThresholdService/SaveThresholds", "POST /v1/recipes/{name}/thresholds",
+	"/assay.v1.RecipeService/RollbackRecipe", "POST /v1/recipes/{name}/rollback",
+	"/assay.v1.RecipeService/RetireRecipe", "POST /v1/recipes/{name}/retire",
 	"PUT /v1/results/{id}/claim", "DELETE /v1/results/{id}/claim",
 	"POST /v1/login", "POST /v1/logout", "POST /v2/",
 	// These compute for long, but outside any transaction. They have tests of their own.
 	"/assay.v1.ModelService/ProfileModel", "/assay.v1.ProductService/Learn", "POST /v1/products/{name}/learn",
 	"POST /v1/products",
 	// Only other nodes may call these.
-	"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/CopyModel", "/assay.v1.ThresholdService/ApplyThresholds",
+	"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/CopyModel",
 }
 
 // The seq of the first frame of each group of seededRecords.
@@ -118,6 +120,7 @@ func largestCalls() []routeCall {
 		{route: "GET /v1/export/{table}", id: "results"},
 		{route: "/assay.v1.ExportService/Export", body: `{"table": "parts", "format": "parquet"}`},
 		{route: "/assay.v1.ThresholdService/GetScores", body: `{"recipe": "boards", "last": 10000}`},
+		{route: "/assay.v1.RecipeService/ExportRecipe", body: `{"name": "boards"}`},
 		{route: "/assay.v1.ResultService/WatchResults", body: `{"cursor": "0"}`},
 		{route: "/assay.v1.PartService/WatchParts", body: `{"cursor": "0", "pageSize": 1000}`},
 		{route: "/assay.v1.StationService/Arm", body: arm},
@@ -206,6 +209,8 @@ func largestUploads() []routeCall {
 	model := fmt.Sprintf(`{"header": {"name": "m", "version": "1"}}
 		{"file": {"name": "model.onnx", "size": %d, "sha256": "%x"}}
 		{"chunk": %q}`, chunk, sha256.Sum256(make([]byte, chunk)), zerosBase64(chunk))
+	recipe := fmt.Sprintf(`{"yaml": %q, "by": "a", "reason": "b", "templates": [{"name": "top.png", "data": %q}]}`,
+		testutil.BoardRecipe("large"), zerosBase64(chunk-4096))
 	input := `"inputs": [{"name": "images", "datatype": "UINT8", "shape": [%d, 2, 640, 640]`
 	asJSON := fmt.Sprintf(`{`+input+`, "data": [%s0]}]}`, batch, strings.Repeat("0,", batch*sample-1))
 	raw := fmt.Sprintf(`{"modelName": "pcb-pair", `+input+`}], "rawInputContents": [%q]}`,
@@ -218,6 +223,16 @@ func largestUploads() []routeCall {
 			body:    model,
 			refusal: "model.yaml",
 		}, // once all of it has arrived
+		{
+			route:   "/assay.v1.RecipeService/ApplyRecipe",
+			body:    recipe,
+			refusal: "not a png file",
+		},
+		{
+			route:   "POST /v1/recipes",
+			body:    recipe,
+			refusal: "not a png file",
+		},
 		{route: "/inference.GRPCInferenceService/ModelInfer", body: raw},
 		{
 			route: "POST /v2/models/{name}/infer",

@@ -143,10 +143,7 @@ type ListMembersResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Members []*Member              `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
 	// Membership problems, each with its remedy, such as an unreachable address in cluster.join or a duplicate name.
-	Warnings []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	// Recipes and models that differ between reachable members, each with its remedy. Not every node can take their
-	// frames.
-	Differences   []string `protobuf:"bytes,3,rep,name=differences,proto3" json:"differences,omitempty"`
+	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -195,13 +192,6 @@ func (x *ListMembersResponse) GetWarnings() []string {
 	return nil
 }
 
-func (x *ListMembersResponse) GetDifferences() []string {
-	if x != nil {
-		return x.Differences
-	}
-	return nil
-}
-
 // A node of the cluster.
 type Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -217,8 +207,8 @@ type Member struct {
 	Load *Load `protobuf:"bytes,6,opt,name=load,proto3" json:"load,omitempty"`
 	// The age of that report. Absent: none was received.
 	LoadAge *durationpb.Duration `protobuf:"bytes,7,opt,name=load_age,json=loadAge,proto3" json:"load_age,omitempty"`
-	// The recipes that it can judge now, each with its model, such as "board by pcb-pair@2". Empty also where it does not
-	// answer.
+	// The recipes that it can judge now, each with its model, such as "board by pcb-pair@2". For another node this comes from
+	// gossip, and leaves out recipes whose model the answering node lacks.
 	Ready []string `protobuf:"bytes,8,rep,name=ready,proto3" json:"ready,omitempty"`
 	// Its devices. Gossip carries only id and state, so the other fields are set only for the node that answers.
 	Devices       []*Device `protobuf:"bytes,9,rep,name=devices,proto3" json:"devices,omitempty"`
@@ -526,11 +516,10 @@ const file_assay_v1_members_proto_rawDesc = "" +
 	"\rForgetRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x10\n" +
 	"\x0eForgetResponse\"\x14\n" +
-	"\x12ListMembersRequest\"\x7f\n" +
+	"\x12ListMembersRequest\"]\n" +
 	"\x13ListMembersResponse\x12*\n" +
 	"\amembers\x18\x01 \x03(\v2\x10.assay.v1.MemberR\amembers\x12\x1a\n" +
-	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x12 \n" +
-	"\vdifferences\x18\x03 \x03(\tR\vdifferences\"\x96\x02\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"\x96\x02\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04grpc\x18\x02 \x01(\tR\x04grpc\x12\x12\n" +

@@ -188,10 +188,8 @@ func (*ListProductsRequest) Descriptor() ([]byte, []int) {
 }
 
 type ListProductsResponse struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	Products []*Product             `protobuf:"bytes,1,rep,name=products,proto3" json:"products,omitempty"`
-	// Why POST /v1/products would be refused on this node; empty if it would not.
-	CreateRefusal string `protobuf:"bytes,2,opt,name=create_refusal,json=createRefusal,proto3" json:"create_refusal,omitempty"`
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Products      []*Product             `protobuf:"bytes,1,rep,name=products,proto3" json:"products,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -231,13 +229,6 @@ func (x *ListProductsResponse) GetProducts() []*Product {
 		return x.Products
 	}
 	return nil
-}
-
-func (x *ListProductsResponse) GetCreateRefusal() string {
-	if x != nil {
-		return x.CreateRefusal
-	}
-	return ""
 }
 
 type Product struct {
@@ -1017,10 +1008,9 @@ var File_assay_v1_products_proto protoreflect.FileDescriptor
 const file_assay_v1_products_proto_rawDesc = "" +
 	"\n" +
 	"\x17assay/v1/products.proto\x12\bassay.v1\x1a\x15assay/v1/models.proto\x1a\x14assay/v1/types.proto\"\x15\n" +
-	"\x13ListProductsRequest\"l\n" +
+	"\x13ListProductsRequest\"E\n" +
 	"\x14ListProductsResponse\x12-\n" +
-	"\bproducts\x18\x01 \x03(\v2\x11.assay.v1.ProductR\bproducts\x12%\n" +
-	"\x0ecreate_refusal\x18\x02 \x01(\tR\rcreateRefusal\"\xf5\x01\n" +
+	"\bproducts\x18\x01 \x03(\v2\x11.assay.v1.ProductR\bproducts\"\xf5\x01\n" +
 	"\aProduct\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x18\n" +
 	"\arecipes\x18\x02 \x03(\tR\arecipes\x12\x16\n" +

@@ -10,7 +10,6 @@ import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
-	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -39,12 +38,13 @@ type Recipe struct {
 	References []string `protobuf:"bytes,7,rep,name=references,proto3" json:"references,omitempty"`
 	// Its model is warm: frames are judged.
 	Ready bool `protobuf:"varint,8,opt,name=ready,proto3" json:"ready,omitempty"`
-	// Why it is not ready, or why a newer file was rejected.
-	Message  string                 `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"`
-	Imported *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=imported,proto3" json:"imported,omitempty"`
+	// Why it is not ready, or why its file on this node is not used.
+	Message string `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"`
+	// Who made the revision, when and why. Absent for a file of this node that the plant has not accepted.
+	Revision *Revision `protobuf:"bytes,10,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Candidates are kept from this score on, 0 to 1.
 	ReportAt float64 `protobuf:"fixed64,11,opt,name=report_at,json=reportAt,proto3" json:"report_at,omitempty"`
-	// Its first model is loading. A recipe that is neither ready nor loading needs attention: see message.
+	// Its model is loading. A recipe that is neither ready nor loading needs attention: see message.
 	Loading bool `protobuf:"varint,12,opt,name=loading,proto3" json:"loading,omitempty"`
 	// What counts as a defect, by the model's label; "*" applies to every other label.
 	Classes map[string]*ClassRule `protobuf:"bytes,13,rep,name=classes,proto3" json:"classes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
@@ -150,9 +150,9 @@ func (x *Recipe) GetMessage() string {
 	return ""
 }
 
-func (x *Recipe) GetImported() *timestamppb.Timestamp {
+func (x *Recipe) GetRevision() *Revision {
 	if x != nil {
-		return x.Imported
+		return x.Revision
 	}
 	return nil
 }
@@ -593,8 +593,9 @@ func (x *GetRecipeRequest) GetRevision() int32 {
 type GetRecipeResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Recipe *Recipe                `protobuf:"bytes,1,opt,name=recipe,proto3" json:"recipe,omitempty"`
-	// The revision's text as imported.
-	Yaml          string `protobuf:"bytes,2,opt,name=yaml,proto3" json:"yaml,omitempty"`
+	Yaml   string                 `protobuf:"bytes,2,opt,name=yaml,proto3" json:"yaml,omitempty"`
+	// Without data.
+	Templates     []*TemplateFile `protobuf:"bytes,3,rep,name=templates,proto3" json:"templates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -643,11 +644,691 @@ func (x *GetRecipeResponse) GetYaml() string {
 	return ""
 }
 
+func (x *GetRecipeResponse) GetTemplates() []*TemplateFile {
+	if x != nil {
+		return x.Templates
+	}
+	return nil
+}
+
+// A template image. Consecutive ones of the same name are pieces of one file.
+type TemplateFile struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Within the recipe's reference folder: KEY.png, KEY.jpg or KEY.jpeg.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Of the whole file, hexadecimal. Optional with data.
+	Sha256 string `protobuf:"bytes,2,opt,name=sha256,proto3" json:"sha256,omitempty"`
+	// In a change, it may be left out for an image that any revision has already.
+	Data          []byte `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TemplateFile) Reset() {
+	*x = TemplateFile{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TemplateFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TemplateFile) ProtoMessage() {}
+
+func (x *TemplateFile) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TemplateFile.ProtoReflect.Descriptor instead.
+func (*TemplateFile) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *TemplateFile) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TemplateFile) GetSha256() string {
+	if x != nil {
+		return x.Sha256
+	}
+	return ""
+}
+
+func (x *TemplateFile) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+type ListRecipeRevisionsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty: all recipes.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRecipeRevisionsRequest) Reset() {
+	*x = ListRecipeRevisionsRequest{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRecipeRevisionsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRecipeRevisionsRequest) ProtoMessage() {}
+
+func (x *ListRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRecipeRevisionsRequest.ProtoReflect.Descriptor instead.
+func (*ListRecipeRevisionsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ListRecipeRevisionsRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type ListRecipeRevisionsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The latest first. One that retires its recipe has the digest "retired".
+	Revisions     []*Revision `protobuf:"bytes,1,rep,name=revisions,proto3" json:"revisions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRecipeRevisionsResponse) Reset() {
+	*x = ListRecipeRevisionsResponse{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRecipeRevisionsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRecipeRevisionsResponse) ProtoMessage() {}
+
+func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRecipeRevisionsResponse.ProtoReflect.Descriptor instead.
+func (*ListRecipeRevisionsResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ListRecipeRevisionsResponse) GetRevisions() []*Revision {
+	if x != nil {
+		return x.Revisions
+	}
+	return nil
+}
+
+type ExportRecipeRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// 0: the active one.
+	Revision      int32 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportRecipeRequest) Reset() {
+	*x = ExportRecipeRequest{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportRecipeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportRecipeRequest) ProtoMessage() {}
+
+func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportRecipeRequest.ProtoReflect.Descriptor instead.
+func (*ExportRecipeRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ExportRecipeRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ExportRecipeRequest) GetRevision() int32 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+type ExportRecipeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// These two are in the first message.
+	Revision *Revision `protobuf:"bytes,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	Yaml     string    `protobuf:"bytes,2,opt,name=yaml,proto3" json:"yaml,omitempty"`
+	// In all others.
+	Template      *TemplateFile `protobuf:"bytes,3,opt,name=template,proto3" json:"template,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExportRecipeResponse) Reset() {
+	*x = ExportRecipeResponse{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExportRecipeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExportRecipeResponse) ProtoMessage() {}
+
+func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExportRecipeResponse.ProtoReflect.Descriptor instead.
+func (*ExportRecipeResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ExportRecipeResponse) GetRevision() *Revision {
+	if x != nil {
+		return x.Revision
+	}
+	return nil
+}
+
+func (x *ExportRecipeResponse) GetYaml() string {
+	if x != nil {
+		return x.Yaml
+	}
+	return ""
+}
+
+func (x *ExportRecipeResponse) GetTemplate() *TemplateFile {
+	if x != nil {
+		return x.Template
+	}
+	return nil
+}
+
+type ApplyRecipeRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// It names the recipe.
+	Yaml string `protobuf:"bytes,1,opt,name=yaml,proto3" json:"yaml,omitempty"`
+	// The revision that the change is based on. 0: the one in the YAML's first line, "# based on revision N". Without
+	// either, the recipe must be new.
+	Base int32 `protobuf:"varint,2,opt,name=base,proto3" json:"base,omitempty"`
+	// The name of the caller's credential takes its place.
+	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	// Required.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// All templates of the new revision.
+	Templates     []*TemplateFile `protobuf:"bytes,5,rep,name=templates,proto3" json:"templates,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ApplyRecipeRequest) Reset() {
+	*x = ApplyRecipeRequest{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ApplyRecipeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ApplyRecipeRequest) ProtoMessage() {}
+
+func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ApplyRecipeRequest.ProtoReflect.Descriptor instead.
+func (*ApplyRecipeRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ApplyRecipeRequest) GetYaml() string {
+	if x != nil {
+		return x.Yaml
+	}
+	return ""
+}
+
+func (x *ApplyRecipeRequest) GetBase() int32 {
+	if x != nil {
+		return x.Base
+	}
+	return 0
+}
+
+func (x *ApplyRecipeRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *ApplyRecipeRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ApplyRecipeRequest) GetTemplates() []*TemplateFile {
+	if x != nil {
+		return x.Templates
+	}
+	return nil
+}
+
+type ApplyRecipeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The active one.
+	Revision *Revision `protobuf:"bytes,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	// False: it had this content already.
+	Changed       bool `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ApplyRecipeResponse) Reset() {
+	*x = ApplyRecipeResponse{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ApplyRecipeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ApplyRecipeResponse) ProtoMessage() {}
+
+func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ApplyRecipeResponse.ProtoReflect.Descriptor instead.
+func (*ApplyRecipeResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ApplyRecipeResponse) GetRevision() *Revision {
+	if x != nil {
+		return x.Revision
+	}
+	return nil
+}
+
+func (x *ApplyRecipeResponse) GetChanged() bool {
+	if x != nil {
+		return x.Changed
+	}
+	return false
+}
+
+type RollbackRecipeRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The number of the active revision. Required.
+	Base int32 `protobuf:"varint,2,opt,name=base,proto3" json:"base,omitempty"`
+	// The name of the caller's credential takes its place.
+	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	// Required.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The revision whose content becomes active. 0: the one before base.
+	To            int32 `protobuf:"varint,5,opt,name=to,proto3" json:"to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RollbackRecipeRequest) Reset() {
+	*x = RollbackRecipeRequest{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RollbackRecipeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RollbackRecipeRequest) ProtoMessage() {}
+
+func (x *RollbackRecipeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RollbackRecipeRequest.ProtoReflect.Descriptor instead.
+func (*RollbackRecipeRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *RollbackRecipeRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RollbackRecipeRequest) GetBase() int32 {
+	if x != nil {
+		return x.Base
+	}
+	return 0
+}
+
+func (x *RollbackRecipeRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *RollbackRecipeRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *RollbackRecipeRequest) GetTo() int32 {
+	if x != nil {
+		return x.To
+	}
+	return 0
+}
+
+type RollbackRecipeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The active one.
+	Revision *Revision `protobuf:"bytes,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	// False: it had this content already.
+	Changed       bool `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RollbackRecipeResponse) Reset() {
+	*x = RollbackRecipeResponse{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RollbackRecipeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RollbackRecipeResponse) ProtoMessage() {}
+
+func (x *RollbackRecipeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RollbackRecipeResponse.ProtoReflect.Descriptor instead.
+func (*RollbackRecipeResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *RollbackRecipeResponse) GetRevision() *Revision {
+	if x != nil {
+		return x.Revision
+	}
+	return nil
+}
+
+func (x *RollbackRecipeResponse) GetChanged() bool {
+	if x != nil {
+		return x.Changed
+	}
+	return false
+}
+
+type RetireRecipeRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The number of the active revision. Required.
+	Base int32 `protobuf:"varint,2,opt,name=base,proto3" json:"base,omitempty"`
+	// The name of the caller's credential takes its place.
+	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	// Required.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Without it, a recipe that got a production frame in the last 10 minutes is FAILED_PRECONDITION.
+	Force         bool `protobuf:"varint,5,opt,name=force,proto3" json:"force,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RetireRecipeRequest) Reset() {
+	*x = RetireRecipeRequest{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetireRecipeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetireRecipeRequest) ProtoMessage() {}
+
+func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetireRecipeRequest.ProtoReflect.Descriptor instead.
+func (*RetireRecipeRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *RetireRecipeRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RetireRecipeRequest) GetBase() int32 {
+	if x != nil {
+		return x.Base
+	}
+	return 0
+}
+
+func (x *RetireRecipeRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *RetireRecipeRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *RetireRecipeRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
+type RetireRecipeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The one that retires the recipe.
+	Revision *Revision `protobuf:"bytes,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	// False: it was retired already.
+	Changed       bool `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RetireRecipeResponse) Reset() {
+	*x = RetireRecipeResponse{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetireRecipeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetireRecipeResponse) ProtoMessage() {}
+
+func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetireRecipeResponse.ProtoReflect.Descriptor instead.
+func (*RetireRecipeResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *RetireRecipeResponse) GetRevision() *Revision {
+	if x != nil {
+		return x.Revision
+	}
+	return nil
+}
+
+func (x *RetireRecipeResponse) GetChanged() bool {
+	if x != nil {
+		return x.Changed
+	}
+	return false
+}
+
 var File_assay_v1_recipes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xcd\x06\n" +
+	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\xc5\x06\n" +
 	"\x06Recipe\x12%\n" +
 	"\x03ref\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x03ref\x12%\n" +
 	"\x0emodel_selector\x18\x02 \x01(\tR\rmodelSelector\x12(\n" +
@@ -659,9 +1340,9 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"references\x18\a \x03(\tR\n" +
 	"references\x12\x14\n" +
 	"\x05ready\x18\b \x01(\bR\x05ready\x12\x18\n" +
-	"\amessage\x18\t \x01(\tR\amessage\x126\n" +
-	"\bimported\x18\n" +
-	" \x01(\v2\x1a.google.protobuf.TimestampR\bimported\x12\x1b\n" +
+	"\amessage\x18\t \x01(\tR\amessage\x12.\n" +
+	"\brevision\x18\n" +
+	" \x01(\v2\x12.assay.v1.RevisionR\brevision\x12\x1b\n" +
 	"\treport_at\x18\v \x01(\x01R\breportAt\x12\x18\n" +
 	"\aloading\x18\f \x01(\bR\aloading\x127\n" +
 	"\aclasses\x18\r \x03(\v2\x1d.assay.v1.Recipe.ClassesEntryR\aclasses\x129\n" +
@@ -705,13 +1386,61 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\bproblems\x18\x02 \x03(\tR\bproblems\"B\n" +
 	"\x10GetRecipeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x05R\brevision\"Q\n" +
+	"\brevision\x18\x02 \x01(\x05R\brevision\"\x87\x01\n" +
 	"\x11GetRecipeResponse\x12(\n" +
 	"\x06recipe\x18\x01 \x01(\v2\x10.assay.v1.RecipeR\x06recipe\x12\x12\n" +
-	"\x04yaml\x18\x02 \x01(\tR\x04yaml2\xa1\x01\n" +
+	"\x04yaml\x18\x02 \x01(\tR\x04yaml\x124\n" +
+	"\ttemplates\x18\x03 \x03(\v2\x16.assay.v1.TemplateFileR\ttemplates\"N\n" +
+	"\fTemplateFile\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06sha256\x18\x02 \x01(\tR\x06sha256\x12\x12\n" +
+	"\x04data\x18\x03 \x01(\fR\x04data\"0\n" +
+	"\x1aListRecipeRevisionsRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"O\n" +
+	"\x1bListRecipeRevisionsResponse\x120\n" +
+	"\trevisions\x18\x01 \x03(\v2\x12.assay.v1.RevisionR\trevisions\"E\n" +
+	"\x13ExportRecipeRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x05R\brevision\"\x8e\x01\n" +
+	"\x14ExportRecipeResponse\x12.\n" +
+	"\brevision\x18\x01 \x01(\v2\x12.assay.v1.RevisionR\brevision\x12\x12\n" +
+	"\x04yaml\x18\x02 \x01(\tR\x04yaml\x122\n" +
+	"\btemplate\x18\x03 \x01(\v2\x16.assay.v1.TemplateFileR\btemplate\"\x9a\x01\n" +
+	"\x12ApplyRecipeRequest\x12\x12\n" +
+	"\x04yaml\x18\x01 \x01(\tR\x04yaml\x12\x12\n" +
+	"\x04base\x18\x02 \x01(\x05R\x04base\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x124\n" +
+	"\ttemplates\x18\x05 \x03(\v2\x16.assay.v1.TemplateFileR\ttemplates\"_\n" +
+	"\x13ApplyRecipeResponse\x12.\n" +
+	"\brevision\x18\x01 \x01(\v2\x12.assay.v1.RevisionR\brevision\x12\x18\n" +
+	"\achanged\x18\x02 \x01(\bR\achanged\"w\n" +
+	"\x15RollbackRecipeRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04base\x18\x02 \x01(\x05R\x04base\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x0e\n" +
+	"\x02to\x18\x05 \x01(\x05R\x02to\"b\n" +
+	"\x16RollbackRecipeResponse\x12.\n" +
+	"\brevision\x18\x01 \x01(\v2\x12.assay.v1.RevisionR\brevision\x12\x18\n" +
+	"\achanged\x18\x02 \x01(\bR\achanged\"{\n" +
+	"\x13RetireRecipeRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04base\x18\x02 \x01(\x05R\x04base\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05force\x18\x05 \x01(\bR\x05force\"`\n" +
+	"\x14RetireRecipeResponse\x12.\n" +
+	"\brevision\x18\x01 \x01(\v2\x12.assay.v1.RevisionR\brevision\x12\x18\n" +
+	"\achanged\x18\x02 \x01(\bR\achanged2\xc8\x04\n" +
 	"\rRecipeService\x12J\n" +
 	"\vListRecipes\x12\x1c.assay.v1.ListRecipesRequest\x1a\x1d.assay.v1.ListRecipesResponse\x12D\n" +
-	"\tGetRecipe\x12\x1a.assay.v1.GetRecipeRequest\x1a\x1b.assay.v1.GetRecipeResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\tGetRecipe\x12\x1a.assay.v1.GetRecipeRequest\x1a\x1b.assay.v1.GetRecipeResponse\x12b\n" +
+	"\x13ListRecipeRevisions\x12$.assay.v1.ListRecipeRevisionsRequest\x1a%.assay.v1.ListRecipeRevisionsResponse\x12O\n" +
+	"\fExportRecipe\x12\x1d.assay.v1.ExportRecipeRequest\x1a\x1e.assay.v1.ExportRecipeResponse0\x01\x12L\n" +
+	"\vApplyRecipe\x12\x1c.assay.v1.ApplyRecipeRequest\x1a\x1d.assay.v1.ApplyRecipeResponse(\x01\x12S\n" +
+	"\x0eRollbackRecipe\x12\x1f.assay.v1.RollbackRecipeRequest\x1a .assay.v1.RollbackRecipeResponse\x12M\n" +
+	"\fRetireRecipe\x12\x1d.assay.v1.RetireRecipeRequest\x1a\x1e.assay.v1.RetireRecipeResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_recipes_proto_rawDescOnce sync.Once
@@ -725,50 +1454,79 @@ func file_assay_v1_recipes_proto_rawDescGZIP() []byte {
 	return file_assay_v1_recipes_proto_rawDescData
 }
 
-var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_assay_v1_recipes_proto_goTypes = []any{
-	(*Recipe)(nil),                // 0: assay.v1.Recipe
-	(*ClassRule)(nil),             // 1: assay.v1.ClassRule
-	(*Region)(nil),                // 2: assay.v1.Region
-	(*Point)(nil),                 // 3: assay.v1.Point
-	(*ListRecipesRequest)(nil),    // 4: assay.v1.ListRecipesRequest
-	(*ListRecipesResponse)(nil),   // 5: assay.v1.ListRecipesResponse
-	(*GetRecipeRequest)(nil),      // 6: assay.v1.GetRecipeRequest
-	(*GetRecipeResponse)(nil),     // 7: assay.v1.GetRecipeResponse
-	nil,                           // 8: assay.v1.Recipe.ClassesEntry
-	nil,                           // 9: assay.v1.Recipe.PxPerMmEntry
-	nil,                           // 10: assay.v1.Recipe.NounEntry
-	nil,                           // 11: assay.v1.ClassRule.LabelsEntry
-	(*RecipeRef)(nil),             // 12: assay.v1.RecipeRef
-	(*ModelRef)(nil),              // 13: assay.v1.ModelRef
-	(Verdict)(0),                  // 14: assay.v1.Verdict
-	(*durationpb.Duration)(nil),   // 15: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 16: google.protobuf.Timestamp
+	(*Recipe)(nil),                      // 0: assay.v1.Recipe
+	(*ClassRule)(nil),                   // 1: assay.v1.ClassRule
+	(*Region)(nil),                      // 2: assay.v1.Region
+	(*Point)(nil),                       // 3: assay.v1.Point
+	(*ListRecipesRequest)(nil),          // 4: assay.v1.ListRecipesRequest
+	(*ListRecipesResponse)(nil),         // 5: assay.v1.ListRecipesResponse
+	(*GetRecipeRequest)(nil),            // 6: assay.v1.GetRecipeRequest
+	(*GetRecipeResponse)(nil),           // 7: assay.v1.GetRecipeResponse
+	(*TemplateFile)(nil),                // 8: assay.v1.TemplateFile
+	(*ListRecipeRevisionsRequest)(nil),  // 9: assay.v1.ListRecipeRevisionsRequest
+	(*ListRecipeRevisionsResponse)(nil), // 10: assay.v1.ListRecipeRevisionsResponse
+	(*ExportRecipeRequest)(nil),         // 11: assay.v1.ExportRecipeRequest
+	(*ExportRecipeResponse)(nil),        // 12: assay.v1.ExportRecipeResponse
+	(*ApplyRecipeRequest)(nil),          // 13: assay.v1.ApplyRecipeRequest
+	(*ApplyRecipeResponse)(nil),         // 14: assay.v1.ApplyRecipeResponse
+	(*RollbackRecipeRequest)(nil),       // 15: assay.v1.RollbackRecipeRequest
+	(*RollbackRecipeResponse)(nil),      // 16: assay.v1.RollbackRecipeResponse
+	(*RetireRecipeRequest)(nil),         // 17: assay.v1.RetireRecipeRequest
+	(*RetireRecipeResponse)(nil),        // 18: assay.v1.RetireRecipeResponse
+	nil,                                 // 19: assay.v1.Recipe.ClassesEntry
+	nil,                                 // 20: assay.v1.Recipe.PxPerMmEntry
+	nil,                                 // 21: assay.v1.Recipe.NounEntry
+	nil,                                 // 22: assay.v1.ClassRule.LabelsEntry
+	(*RecipeRef)(nil),                   // 23: assay.v1.RecipeRef
+	(*ModelRef)(nil),                    // 24: assay.v1.ModelRef
+	(Verdict)(0),                        // 25: assay.v1.Verdict
+	(*durationpb.Duration)(nil),         // 26: google.protobuf.Duration
+	(*Revision)(nil),                    // 27: assay.v1.Revision
 }
 var file_assay_v1_recipes_proto_depIdxs = []int32{
-	12, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
-	13, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
-	14, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
-	15, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
-	16, // 4: assay.v1.Recipe.imported:type_name -> google.protobuf.Timestamp
-	8,  // 5: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
-	9,  // 6: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
+	23, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
+	24, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
+	25, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
+	26, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
+	27, // 4: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
+	19, // 5: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
+	20, // 6: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
 	2,  // 7: assay.v1.Recipe.regions:type_name -> assay.v1.Region
-	10, // 8: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
-	11, // 9: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
+	21, // 8: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
+	22, // 9: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
 	3,  // 10: assay.v1.Region.polygon:type_name -> assay.v1.Point
 	0,  // 11: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
 	0,  // 12: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
-	1,  // 13: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	4,  // 14: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
-	6,  // 15: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
-	5,  // 16: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
-	7,  // 17: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
-	16, // [16:18] is the sub-list for method output_type
-	14, // [14:16] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	8,  // 13: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
+	27, // 14: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
+	27, // 15: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
+	8,  // 16: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
+	8,  // 17: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
+	27, // 18: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
+	27, // 19: assay.v1.RollbackRecipeResponse.revision:type_name -> assay.v1.Revision
+	27, // 20: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
+	1,  // 21: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	4,  // 22: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
+	6,  // 23: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
+	9,  // 24: assay.v1.RecipeService.ListRecipeRevisions:input_type -> assay.v1.ListRecipeRevisionsRequest
+	11, // 25: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
+	13, // 26: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
+	15, // 27: assay.v1.RecipeService.RollbackRecipe:input_type -> assay.v1.RollbackRecipeRequest
+	17, // 28: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
+	5,  // 29: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
+	7,  // 30: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
+	10, // 31: assay.v1.RecipeService.ListRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
+	12, // 32: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
+	14, // 33: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
+	16, // 34: assay.v1.RecipeService.RollbackRecipe:output_type -> assay.v1.RollbackRecipeResponse
+	18, // 35: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
+	29, // [29:36] is the sub-list for method output_type
+	22, // [22:29] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_recipes_proto_init() }
@@ -776,6 +1534,7 @@ func file_assay_v1_recipes_proto_init() {
 	if File_assay_v1_recipes_proto != nil {
 		return
 	}
+	file_assay_v1_revisions_proto_init()
 	file_assay_v1_types_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -783,7 +1542,7 @@ func file_assay_v1_recipes_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_recipes_proto_rawDesc), len(file_assay_v1_recipes_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,19 +19,37 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	RecipeService_ListRecipes_FullMethodName = "/assay.v1.RecipeService/ListRecipes"
-	RecipeService_GetRecipe_FullMethodName   = "/assay.v1.RecipeService/GetRecipe"
+	RecipeService_ListRecipes_FullMethodName         = "/assay.v1.RecipeService/ListRecipes"
+	RecipeService_GetRecipe_FullMethodName           = "/assay.v1.RecipeService/GetRecipe"
+	RecipeService_ListRecipeRevisions_FullMethodName = "/assay.v1.RecipeService/ListRecipeRevisions"
+	RecipeService_ExportRecipe_FullMethodName        = "/assay.v1.RecipeService/ExportRecipe"
+	RecipeService_ApplyRecipe_FullMethodName         = "/assay.v1.RecipeService/ApplyRecipe"
+	RecipeService_RollbackRecipe_FullMethodName      = "/assay.v1.RecipeService/RollbackRecipe"
+	RecipeService_RetireRecipe_FullMethodName        = "/assay.v1.RecipeService/RetireRecipe"
 )
 
 // RecipeServiceClient is the client API for RecipeService service.
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// The recipes of a node.
+// The plant's recipes. See docs/recipes.md.
+//
+// A change makes a new revision, which is active on all nodes. It returns when that judges on the called node. ABORTED:
+// it is not based on the active revision. FAILED_PRECONDITION: the recipe cannot judge, for example without its model.
 type RecipeServiceClient interface {
 	ListRecipes(ctx context.Context, in *ListRecipesRequest, opts ...grpc.CallOption) (*ListRecipesResponse, error)
 	// NOT_FOUND when the name or revision is unknown.
 	GetRecipe(ctx context.Context, in *GetRecipeRequest, opts ...grpc.CallOption) (*GetRecipeResponse, error)
+	// NOT_FOUND when the name is unknown.
+	ListRecipeRevisions(ctx context.Context, in *ListRecipeRevisionsRequest, opts ...grpc.CallOption) (*ListRecipeRevisionsResponse, error)
+	// Sends a revision's text, and then its templates. NOT_FOUND when the name or revision is unknown, or retired.
+	ExportRecipe(ctx context.Context, in *ExportRecipeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ExportRecipeResponse], error)
+	// Makes a revision of a text and its templates. Messages after the first carry only templates.
+	ApplyRecipe(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[ApplyRecipeRequest, ApplyRecipeResponse], error)
+	// Makes a revision with the content of an earlier one.
+	RollbackRecipe(ctx context.Context, in *RollbackRecipeRequest, opts ...grpc.CallOption) (*RollbackRecipeResponse, error)
+	// Makes a revision by which no node has the recipe. A rollback undoes it.
+	RetireRecipe(ctx context.Context, in *RetireRecipeRequest, opts ...grpc.CallOption) (*RetireRecipeResponse, error)
 }
 
 type recipeServiceClient struct {
@@ -62,15 +80,90 @@ func (c *recipeServiceClient) GetRecipe(ctx context.Context, in *GetRecipeReques
 	return out, nil
 }
 
+func (c *recipeServiceClient) ListRecipeRevisions(ctx context.Context, in *ListRecipeRevisionsRequest, opts ...grpc.CallOption) (*ListRecipeRevisionsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListRecipeRevisionsResponse)
+	err := c.cc.Invoke(ctx, RecipeService_ListRecipeRevisions_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *recipeServiceClient) ExportRecipe(ctx context.Context, in *ExportRecipeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ExportRecipeResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &RecipeService_ServiceDesc.Streams[0], RecipeService_ExportRecipe_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[ExportRecipeRequest, ExportRecipeResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type RecipeService_ExportRecipeClient = grpc.ServerStreamingClient[ExportRecipeResponse]
+
+func (c *recipeServiceClient) ApplyRecipe(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[ApplyRecipeRequest, ApplyRecipeResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &RecipeService_ServiceDesc.Streams[1], RecipeService_ApplyRecipe_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[ApplyRecipeRequest, ApplyRecipeResponse]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type RecipeService_ApplyRecipeClient = grpc.ClientStreamingClient[ApplyRecipeRequest, ApplyRecipeResponse]
+
+func (c *recipeServiceClient) RollbackRecipe(ctx context.Context, in *RollbackRecipeRequest, opts ...grpc.CallOption) (*RollbackRecipeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RollbackRecipeResponse)
+	err := c.cc.Invoke(ctx, RecipeService_RollbackRecipe_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *recipeServiceClient) RetireRecipe(ctx context.Context, in *RetireRecipeRequest, opts ...grpc.CallOption) (*RetireRecipeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RetireRecipeResponse)
+	err := c.cc.Invoke(ctx, RecipeService_RetireRecipe_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // RecipeServiceServer is the server API for RecipeService service.
 // All implementations must embed UnimplementedRecipeServiceServer
 // for forward compatibility.
 //
-// The recipes of a node.
+// The plant's recipes. See docs/recipes.md.
+//
+// A change makes a new revision, which is active on all nodes. It returns when that judges on the called node. ABORTED:
+// it is not based on the active revision. FAILED_PRECONDITION: the recipe cannot judge, for example without its model.
 type RecipeServiceServer interface {
 	ListRecipes(context.Context, *ListRecipesRequest) (*ListRecipesResponse, error)
 	// NOT_FOUND when the name or revision is unknown.
 	GetRecipe(context.Context, *GetRecipeRequest) (*GetRecipeResponse, error)
+	// NOT_FOUND when the name is unknown.
+	ListRecipeRevisions(context.Context, *ListRecipeRevisionsRequest) (*ListRecipeRevisionsResponse, error)
+	// Sends a revision's text, and then its templates. NOT_FOUND when the name or revision is unknown, or retired.
+	ExportRecipe(*ExportRecipeRequest, grpc.ServerStreamingServer[ExportRecipeResponse]) error
+	// Makes a revision of a text and its templates. Messages after the first carry only templates.
+	ApplyRecipe(grpc.ClientStreamingServer[ApplyRecipeRequest, ApplyRecipeResponse]) error
+	// Makes a revision with the content of an earlier one.
+	RollbackRecipe(context.Context, *RollbackRecipeRequest) (*RollbackRecipeResponse, error)
+	// Makes a revision by which no node has the recipe. A rollback undoes it.
+	RetireRecipe(context.Context, *RetireRecipeRequest) (*RetireRecipeResponse, error)
 	mustEmbedUnimplementedRecipeServiceServer()
 }
 
@@ -86,6 +179,21 @@ func (UnimplementedRecipeServiceServer) ListRecipes(context.Context, *ListRecipe
 }
 func (UnimplementedRecipeServiceServer) GetRecipe(context.Context, *GetRecipeRequest) (*GetRecipeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetRecipe not implemented")
+}
+func (UnimplementedRecipeServiceServer) ListRecipeRevisions(context.Context, *ListRecipeRevisionsRequest) (*ListRecipeRevisionsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListRecipeRevisions not implemented")
+}
+func (UnimplementedRecipeServiceServer) ExportRecipe(*ExportRecipeRequest, grpc.ServerStreamingServer[ExportRecipeResponse]) error {
+	return status.Error(codes.Unimplemented, "method ExportRecipe not implemented")
+}
+func (UnimplementedRecipeServiceServer) ApplyRecipe(grpc.ClientStreamingServer[ApplyRecipeRequest, ApplyRecipeResponse]) error {
+	return status.Error(codes.Unimplemented, "method ApplyRecipe not implemented")
+}
+func (UnimplementedRecipeServiceServer) RollbackRecipe(context.Context, *RollbackRecipeRequest) (*RollbackRecipeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RollbackRecipe not implemented")
+}
+func (UnimplementedRecipeServiceServer) RetireRecipe(context.Context, *RetireRecipeRequest) (*RetireRecipeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RetireRecipe not implemented")
 }
 func (UnimplementedRecipeServiceServer) mustEmbedUnimplementedRecipeServiceServer() {}
 func (UnimplementedRecipeServiceServer) testEmbeddedByValue()                       {}
@@ -144,6 +252,78 @@ func _RecipeService_GetRecipe_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _RecipeService_ListRecipeRevisions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListRecipeRevisionsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RecipeServiceServer).ListRecipeRevisions(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: RecipeService_ListRecipeRevisions_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RecipeServiceServer).ListRecipeRevisions(ctx, req.(*ListRecipeRevisionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _RecipeService_ExportRecipe_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(ExportRecipeRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(RecipeServiceServer).ExportRecipe(m, &grpc.GenericServerStream[ExportRecipeRequest, ExportRecipeResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type RecipeService_ExportRecipeServer = grpc.ServerStreamingServer[ExportRecipeResponse]
+
+func _RecipeService_ApplyRecipe_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(RecipeServiceServer).ApplyRecipe(&grpc.GenericServerStream[ApplyRecipeRequest, ApplyRecipeResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type RecipeService_ApplyRecipeServer = grpc.ClientStreamingServer[ApplyRecipeRequest, ApplyRecipeResponse]
+
+func _RecipeService_RollbackRecipe_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RollbackRecipeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RecipeServiceServer).RollbackRecipe(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: RecipeService_RollbackRecipe_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RecipeServiceServer).RollbackRecipe(ctx, req.(*RollbackRecipeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _RecipeService_RetireRecipe_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RetireRecipeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RecipeServiceServer).RetireRecipe(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: RecipeService_RetireRecipe_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RecipeServiceServer).RetireRecipe(ctx, req.(*RetireRecipeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // RecipeService_ServiceDesc is the grpc.ServiceDesc for RecipeService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -159,7 +339,30 @@ var RecipeService_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "GetRecipe",
 			Handler:    _RecipeService_GetRecipe_Handler,
 		},
+		{
+			MethodName: "ListRecipeRevisions",
+			Handler:    _RecipeService_ListRecipeRevisions_Handler,
+		},
+		{
+			MethodName: "RollbackRecipe",
+			Handler:    _RecipeService_RollbackRecipe_Handler,
+		},
+		{
+			MethodName: "RetireRecipe",
+			Handler:    _RecipeService_RetireRecipe_Handler,
+		},
 	},
-	Streams:  []grpc.StreamDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "ExportRecipe",
+			Handler:       _RecipeService_ExportRecipe_Handler,
+			ServerStreams: true,
+		},
+		{
+			StreamName:    "ApplyRecipe",
+			Handler:       _RecipeService_ApplyRecipe_Handler,
+			ClientStreams: true,
+		},
+	},
 	Metadata: "assay/v1/recipes.proto",
 }

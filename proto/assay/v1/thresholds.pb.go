@@ -9,7 +9,6 @@ package assayv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
-	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -200,7 +199,7 @@ type GetScoresResponse struct {
 	Recipe  *RecipeRef             `protobuf:"bytes,1,opt,name=recipe,proto3" json:"recipe,omitempty"`
 	Model   *ModelRef              `protobuf:"bytes,2,opt,name=model,proto3" json:"model,omitempty"`
 	Classes []*ClassScores         `protobuf:"bytes,3,rep,name=classes,proto3" json:"classes,omitempty"`
-	// The changes of thresholds that the recipe's text lists, newest first.
+	// The recipe's last 20 revisions with time, author and reason, newest first.
 	History []string `protobuf:"bytes,4,rep,name=history,proto3" json:"history,omitempty"`
 	// Parts that were read. Those of the next three fields are left out of classes.
 	Parts int32 `protobuf:"varint,5,opt,name=parts,proto3" json:"parts,omitempty"`
@@ -674,7 +673,7 @@ func (x *ThresholdOutcome) GetUndecidedReleased() int32 {
 type SaveThresholdsRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Recipe string                 `protobuf:"bytes,1,opt,name=recipe,proto3" json:"recipe,omitempty"`
-	// Of the revision that the caller saw.
+	// Of the revision that the caller saw, which is the base of the change.
 	Digest string `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
 	// Of the model version whose scores the caller saw. Empty: not checked.
 	ModelDigest string      `protobuf:"bytes,3,opt,name=model_digest,json=modelDigest,proto3" json:"model_digest,omitempty"`
@@ -684,7 +683,7 @@ type SaveThresholdsRequest struct {
 	By string `protobuf:"bytes,6,opt,name=by,proto3" json:"by,omitempty"`
 	// Required.
 	Reason string `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Check everything and write nothing.
+	// Check the change, and make no revision.
 	DryRun bool `protobuf:"varint,8,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	// Lets review_at rise above ClassScores.weakest_confirmed. Without it, that is FAILED_PRECONDITION.
 	AcceptMissed  bool `protobuf:"varint,9,opt,name=accept_missed,json=acceptMissed,proto3" json:"accept_missed,omitempty"`
@@ -787,16 +786,8 @@ func (x *SaveThresholdsRequest) GetAcceptMissed() bool {
 
 type SaveThresholdsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Within recipes.dir.
-	File string `protobuf:"bytes,1,opt,name=file,proto3" json:"file,omitempty"`
-	// The lines of the file that are new or changed.
-	Lines string `protobuf:"bytes,2,opt,name=lines,proto3" json:"lines,omitempty"`
-	// The nodes whose file has the change.
-	Written []string `protobuf:"bytes,3,rep,name=written,proto3" json:"written,omitempty"`
-	// Why other nodes lack it, each with its remedy.
-	Problems []string `protobuf:"bytes,4,rep,name=problems,proto3" json:"problems,omitempty"`
-	// The revision with the change, which is now active on the called node; 0: none.
-	Revision      int32 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The revision with the change, which is now active; 0 after a dry run.
+	Revision      int32 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -831,34 +822,6 @@ func (*SaveThresholdsResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{8}
 }
 
-func (x *SaveThresholdsResponse) GetFile() string {
-	if x != nil {
-		return x.File
-	}
-	return ""
-}
-
-func (x *SaveThresholdsResponse) GetLines() string {
-	if x != nil {
-		return x.Lines
-	}
-	return ""
-}
-
-func (x *SaveThresholdsResponse) GetWritten() []string {
-	if x != nil {
-		return x.Written
-	}
-	return nil
-}
-
-func (x *SaveThresholdsResponse) GetProblems() []string {
-	if x != nil {
-		return x.Problems
-	}
-	return nil
-}
-
 func (x *SaveThresholdsResponse) GetRevision() int32 {
 	if x != nil {
 		return x.Revision
@@ -866,100 +829,11 @@ func (x *SaveThresholdsResponse) GetRevision() int32 {
 	return 0
 }
 
-type ApplyThresholdsRequest struct {
-	state  protoimpl.MessageState `protogen:"open.v1"`
-	Change *SaveThresholdsRequest `protobuf:"bytes,1,opt,name=change,proto3" json:"change,omitempty"`
-	// The same for all nodes, so that their files stay identical.
-	At            *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ApplyThresholdsRequest) Reset() {
-	*x = ApplyThresholdsRequest{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[9]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ApplyThresholdsRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ApplyThresholdsRequest) ProtoMessage() {}
-
-func (x *ApplyThresholdsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[9]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ApplyThresholdsRequest.ProtoReflect.Descriptor instead.
-func (*ApplyThresholdsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{9}
-}
-
-func (x *ApplyThresholdsRequest) GetChange() *SaveThresholdsRequest {
-	if x != nil {
-		return x.Change
-	}
-	return nil
-}
-
-func (x *ApplyThresholdsRequest) GetAt() *timestamppb.Timestamp {
-	if x != nil {
-		return x.At
-	}
-	return nil
-}
-
-type ApplyThresholdsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ApplyThresholdsResponse) Reset() {
-	*x = ApplyThresholdsResponse{}
-	mi := &file_assay_v1_thresholds_proto_msgTypes[10]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ApplyThresholdsResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ApplyThresholdsResponse) ProtoMessage() {}
-
-func (x *ApplyThresholdsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_thresholds_proto_msgTypes[10]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ApplyThresholdsResponse.ProtoReflect.Descriptor instead.
-func (*ApplyThresholdsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_thresholds_proto_rawDescGZIP(), []int{10}
-}
-
 var File_assay_v1_thresholds_proto protoreflect.FileDescriptor
 
 const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\n" +
-	"\x19assay/v1/thresholds.proto\x12\bassay.v1\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"F\n" +
+	"\x19assay/v1/thresholds.proto\x12\bassay.v1\x1a\x14assay/v1/types.proto\"F\n" +
 	"\n" +
 	"Thresholds\x12\x1b\n" +
 	"\treview_at\x18\x01 \x01(\x01R\breviewAt\x12\x1b\n" +
@@ -1026,28 +900,19 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\x02by\x18\x06 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12\x17\n" +
 	"\adry_run\x18\b \x01(\bR\x06dryRun\x12#\n" +
-	"\raccept_missed\x18\t \x01(\bR\facceptMissed\"\x94\x01\n" +
-	"\x16SaveThresholdsResponse\x12\x12\n" +
-	"\x04file\x18\x01 \x01(\tR\x04file\x12\x14\n" +
-	"\x05lines\x18\x02 \x01(\tR\x05lines\x12\x18\n" +
-	"\awritten\x18\x03 \x03(\tR\awritten\x12\x1a\n" +
-	"\bproblems\x18\x04 \x03(\tR\bproblems\x12\x1a\n" +
-	"\brevision\x18\x05 \x01(\x05R\brevision\"}\n" +
-	"\x16ApplyThresholdsRequest\x127\n" +
-	"\x06change\x18\x01 \x01(\v2\x1f.assay.v1.SaveThresholdsRequestR\x06change\x12*\n" +
-	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\x19\n" +
-	"\x17ApplyThresholdsResponse*p\n" +
+	"\raccept_missed\x18\t \x01(\bR\facceptMissed\"4\n" +
+	"\x16SaveThresholdsResponse\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x05R\brevision*p\n" +
 	"\x05Truth\x12\x15\n" +
 	"\x11TRUTH_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fTRUTH_UNDECIDED\x10\x01\x12\x0e\n" +
 	"\n" +
 	"TRUTH_GOOD\x10\x02\x12\x13\n" +
 	"\x0fTRUTH_DEFECTIVE\x10\x03\x12\x16\n" +
-	"\x12TRUTH_OTHER_DEFECT\x10\x042\x85\x02\n" +
+	"\x12TRUTH_OTHER_DEFECT\x10\x042\xad\x01\n" +
 	"\x10ThresholdService\x12D\n" +
 	"\tGetScores\x12\x1a.assay.v1.GetScoresRequest\x1a\x1b.assay.v1.GetScoresResponse\x12S\n" +
-	"\x0eSaveThresholds\x12\x1f.assay.v1.SaveThresholdsRequest\x1a .assay.v1.SaveThresholdsResponse\x12V\n" +
-	"\x0fApplyThresholds\x12 .assay.v1.ApplyThresholdsRequest\x1a!.assay.v1.ApplyThresholdsResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x0eSaveThresholds\x12\x1f.assay.v1.SaveThresholdsRequest\x1a .assay.v1.SaveThresholdsResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_thresholds_proto_rawDescOnce sync.Once
@@ -1062,50 +927,43 @@ func file_assay_v1_thresholds_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_thresholds_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_thresholds_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_assay_v1_thresholds_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_assay_v1_thresholds_proto_goTypes = []any{
-	(Truth)(0),                      // 0: assay.v1.Truth
-	(*Thresholds)(nil),              // 1: assay.v1.Thresholds
-	(*GetScoresRequest)(nil),        // 2: assay.v1.GetScoresRequest
-	(*GetScoresResponse)(nil),       // 3: assay.v1.GetScoresResponse
-	(*ClassScores)(nil),             // 4: assay.v1.ClassScores
-	(*ConfirmedDefect)(nil),         // 5: assay.v1.ConfirmedDefect
-	(*ScoredPart)(nil),              // 6: assay.v1.ScoredPart
-	(*ThresholdOutcome)(nil),        // 7: assay.v1.ThresholdOutcome
-	(*SaveThresholdsRequest)(nil),   // 8: assay.v1.SaveThresholdsRequest
-	(*SaveThresholdsResponse)(nil),  // 9: assay.v1.SaveThresholdsResponse
-	(*ApplyThresholdsRequest)(nil),  // 10: assay.v1.ApplyThresholdsRequest
-	(*ApplyThresholdsResponse)(nil), // 11: assay.v1.ApplyThresholdsResponse
-	(*RecipeRef)(nil),               // 12: assay.v1.RecipeRef
-	(*ModelRef)(nil),                // 13: assay.v1.ModelRef
-	(Verdict)(0),                    // 14: assay.v1.Verdict
-	(*timestamppb.Timestamp)(nil),   // 15: google.protobuf.Timestamp
+	(Truth)(0),                     // 0: assay.v1.Truth
+	(*Thresholds)(nil),             // 1: assay.v1.Thresholds
+	(*GetScoresRequest)(nil),       // 2: assay.v1.GetScoresRequest
+	(*GetScoresResponse)(nil),      // 3: assay.v1.GetScoresResponse
+	(*ClassScores)(nil),            // 4: assay.v1.ClassScores
+	(*ConfirmedDefect)(nil),        // 5: assay.v1.ConfirmedDefect
+	(*ScoredPart)(nil),             // 6: assay.v1.ScoredPart
+	(*ThresholdOutcome)(nil),       // 7: assay.v1.ThresholdOutcome
+	(*SaveThresholdsRequest)(nil),  // 8: assay.v1.SaveThresholdsRequest
+	(*SaveThresholdsResponse)(nil), // 9: assay.v1.SaveThresholdsResponse
+	(*RecipeRef)(nil),              // 10: assay.v1.RecipeRef
+	(*ModelRef)(nil),               // 11: assay.v1.ModelRef
+	(Verdict)(0),                   // 12: assay.v1.Verdict
 }
 var file_assay_v1_thresholds_proto_depIdxs = []int32{
-	12, // 0: assay.v1.GetScoresResponse.recipe:type_name -> assay.v1.RecipeRef
-	13, // 1: assay.v1.GetScoresResponse.model:type_name -> assay.v1.ModelRef
+	10, // 0: assay.v1.GetScoresResponse.recipe:type_name -> assay.v1.RecipeRef
+	11, // 1: assay.v1.GetScoresResponse.model:type_name -> assay.v1.ModelRef
 	4,  // 2: assay.v1.GetScoresResponse.classes:type_name -> assay.v1.ClassScores
 	6,  // 3: assay.v1.ClassScores.parts:type_name -> assay.v1.ScoredPart
 	7,  // 4: assay.v1.ClassScores.current:type_name -> assay.v1.ThresholdOutcome
 	7,  // 5: assay.v1.ClassScores.proposal:type_name -> assay.v1.ThresholdOutcome
 	5,  // 6: assay.v1.ClassScores.weakest_confirmed:type_name -> assay.v1.ConfirmedDefect
 	0,  // 7: assay.v1.ScoredPart.truth:type_name -> assay.v1.Truth
-	14, // 8: assay.v1.ScoredPart.others:type_name -> assay.v1.Verdict
+	12, // 8: assay.v1.ScoredPart.others:type_name -> assay.v1.Verdict
 	1,  // 9: assay.v1.ThresholdOutcome.thresholds:type_name -> assay.v1.Thresholds
 	1,  // 10: assay.v1.SaveThresholdsRequest.thresholds:type_name -> assay.v1.Thresholds
-	8,  // 11: assay.v1.ApplyThresholdsRequest.change:type_name -> assay.v1.SaveThresholdsRequest
-	15, // 12: assay.v1.ApplyThresholdsRequest.at:type_name -> google.protobuf.Timestamp
-	2,  // 13: assay.v1.ThresholdService.GetScores:input_type -> assay.v1.GetScoresRequest
-	8,  // 14: assay.v1.ThresholdService.SaveThresholds:input_type -> assay.v1.SaveThresholdsRequest
-	10, // 15: assay.v1.ThresholdService.ApplyThresholds:input_type -> assay.v1.ApplyThresholdsRequest
-	3,  // 16: assay.v1.ThresholdService.GetScores:output_type -> assay.v1.GetScoresResponse
-	9,  // 17: assay.v1.ThresholdService.SaveThresholds:output_type -> assay.v1.SaveThresholdsResponse
-	11, // 18: assay.v1.ThresholdService.ApplyThresholds:output_type -> assay.v1.ApplyThresholdsResponse
-	16, // [16:19] is the sub-list for method output_type
-	13, // [13:16] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	2,  // 11: assay.v1.ThresholdService.GetScores:input_type -> assay.v1.GetScoresRequest
+	8,  // 12: assay.v1.ThresholdService.SaveThresholds:input_type -> assay.v1.SaveThresholdsRequest
+	3,  // 13: assay.v1.ThresholdService.GetScores:output_type -> assay.v1.GetScoresResponse
+	9,  // 14: assay.v1.ThresholdService.SaveThresholds:output_type -> assay.v1.SaveThresholdsResponse
+	13, // [13:15] is the sub-list for method output_type
+	11, // [11:13] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_thresholds_proto_init() }
@@ -1120,7 +978,7 @@ func file_assay_v1_thresholds_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_thresholds_proto_rawDesc), len(file_assay_v1_thresholds_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   11,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

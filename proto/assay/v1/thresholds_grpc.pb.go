@@ -19,9 +19,8 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ThresholdService_GetScores_FullMethodName       = "/assay.v1.ThresholdService/GetScores"
-	ThresholdService_SaveThresholds_FullMethodName  = "/assay.v1.ThresholdService/SaveThresholds"
-	ThresholdService_ApplyThresholds_FullMethodName = "/assay.v1.ThresholdService/ApplyThresholds"
+	ThresholdService_GetScores_FullMethodName      = "/assay.v1.ThresholdService/GetScores"
+	ThresholdService_SaveThresholds_FullMethodName = "/assay.v1.ThresholdService/SaveThresholds"
 )
 
 // ThresholdServiceClient is the client API for ThresholdService service.
@@ -32,11 +31,8 @@ const (
 type ThresholdServiceClient interface {
 	// NOT_FOUND for an unknown recipe or class, UNAVAILABLE while the recipe's model is not ready.
 	GetScores(ctx context.Context, in *GetScoresRequest, opts ...grpc.CallOption) (*GetScoresResponse, error)
-	// Edits the recipe's file on every node that has the recipe. FAILED_PRECONDITION if the recipe, its file or its model
-	// changed since the caller saw it. A file that may not be written is no error: see problems.
+	// Makes a new revision of the recipe. ABORTED if the recipe or its model changed since the caller saw it.
 	SaveThresholds(ctx context.Context, in *SaveThresholdsRequest, opts ...grpc.CallOption) (*SaveThresholdsResponse, error)
-	// For the nodes of a cluster: edits the file of the called node only.
-	ApplyThresholds(ctx context.Context, in *ApplyThresholdsRequest, opts ...grpc.CallOption) (*ApplyThresholdsResponse, error)
 }
 
 type thresholdServiceClient struct {
@@ -67,16 +63,6 @@ func (c *thresholdServiceClient) SaveThresholds(ctx context.Context, in *SaveThr
 	return out, nil
 }
 
-func (c *thresholdServiceClient) ApplyThresholds(ctx context.Context, in *ApplyThresholdsRequest, opts ...grpc.CallOption) (*ApplyThresholdsResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ApplyThresholdsResponse)
-	err := c.cc.Invoke(ctx, ThresholdService_ApplyThresholds_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // ThresholdServiceServer is the server API for ThresholdService service.
 // All implementations must embed UnimplementedThresholdServiceServer
 // for forward compatibility.
@@ -85,11 +71,8 @@ func (c *thresholdServiceClient) ApplyThresholds(ctx context.Context, in *ApplyT
 type ThresholdServiceServer interface {
 	// NOT_FOUND for an unknown recipe or class, UNAVAILABLE while the recipe's model is not ready.
 	GetScores(context.Context, *GetScoresRequest) (*GetScoresResponse, error)
-	// Edits the recipe's file on every node that has the recipe. FAILED_PRECONDITION if the recipe, its file or its model
-	// changed since the caller saw it. A file that may not be written is no error: see problems.
+	// Makes a new revision of the recipe. ABORTED if the recipe or its model changed since the caller saw it.
 	SaveThresholds(context.Context, *SaveThresholdsRequest) (*SaveThresholdsResponse, error)
-	// For the nodes of a cluster: edits the file of the called node only.
-	ApplyThresholds(context.Context, *ApplyThresholdsRequest) (*ApplyThresholdsResponse, error)
 	mustEmbedUnimplementedThresholdServiceServer()
 }
 
@@ -105,9 +88,6 @@ func (UnimplementedThresholdServiceServer) GetScores(context.Context, *GetScores
 }
 func (UnimplementedThresholdServiceServer) SaveThresholds(context.Context, *SaveThresholdsRequest) (*SaveThresholdsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SaveThresholds not implemented")
-}
-func (UnimplementedThresholdServiceServer) ApplyThresholds(context.Context, *ApplyThresholdsRequest) (*ApplyThresholdsResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ApplyThresholds not implemented")
 }
 func (UnimplementedThresholdServiceServer) mustEmbedUnimplementedThresholdServiceServer() {}
 func (UnimplementedThresholdServiceServer) testEmbeddedByValue()                          {}
@@ -166,24 +146,6 @@ func _ThresholdService_SaveThresholds_Handler(srv interface{}, ctx context.Conte
 	return interceptor(ctx, in, info, handler)
 }
 
-func _ThresholdService_ApplyThresholds_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ApplyThresholdsRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ThresholdServiceServer).ApplyThresholds(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: ThresholdService_ApplyThresholds_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ThresholdServiceServer).ApplyThresholds(ctx, req.(*ApplyThresholdsRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 // ThresholdService_ServiceDesc is the grpc.ServiceDesc for ThresholdService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -198,10 +160,6 @@ var ThresholdService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SaveThresholds",
 			Handler:    _ThresholdService_SaveThresholds_Handler,
-		},
-		{
-			MethodName: "ApplyThresholds",
-			Handler:    _ThresholdService_ApplyThresholds_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

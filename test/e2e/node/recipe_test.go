@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/grpc/codes"
 	healthgrpc "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
@@ -104,28 +103,24 @@ func TestInvalidRecipeEditKeepsThePreviousRevision(t *testing.T) {
 	for _, c := range []struct {
 		name, text string
 		says       []string
-		taken      bool // it was imported, but its model cannot judge for it
 	}{
-		{"a number out of range", invalidRecipe, []string{"boards.yaml:4:", "report_at", "out of range"}, false},
-		{"no YAML", "name: [", []string{"boards.yaml:"}, false},
+		{"a number out of range", invalidRecipe, []string{"boards.yaml:4:", "report_at", "out of range"}},
+		{"no YAML", "name: [", []string{"boards.yaml:"}},
 		{
 			"a template that is none",
 			strings.Replace(testutil.BoardRecipe(testutil.Boards), "folder: templates", "folder: nowhere", 1),
 			[]string{"boards.yaml", "reference.folder"},
-			false,
 		},
 		{
 			"a label that the model has not",
 			strings.Replace(testutil.BoardRecipe(testutil.Boards), `"*":`, `scratch: {reject_at: 0.5}`+"\n"+`  "*":`,
 				1),
-			[]string{"revision 2 cannot judge", "classes.scratch", "revision 1 stays active"},
-			true,
+			[]string{"boards.yaml is not used", "classes.scratch"},
 		},
 		{
 			"a model that is not there",
 			strings.Replace(testutil.BoardRecipe(testutil.Boards), "pcb-pair", "pcb-triple", 1),
-			[]string{"revision 2 cannot judge", "pcb-triple", "pcb-pair"},
-			true,
+			[]string{"boards.yaml is not used", "pcb-triple", "pcb-pair"},
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -154,11 +149,7 @@ func TestInvalidRecipeEditKeepsThePreviousRevision(t *testing.T) {
 					o.Verdict, o.Answer.Judgement.Recipe.Revision)
 			}
 			n.WriteRecipe("boards.yaml", editedRecipe("0.48"))
-			next := int32(2)
-			if c.taken {
-				next = 3
-			}
-			if r := waitRevisionActive(n, next); r.GetMessage() != "" {
+			if r := waitRevisionActive(n, 2); r.GetMessage() != "" {
 				t.Errorf("corrected, it still says %q", r.GetMessage())
 			}
 			if w := n.Readiness().Warnings; len(w) != 0 {
@@ -181,11 +172,11 @@ func TestInvalidRecipeKeepsThePreviousRevisionAcrossARestart(t *testing.T) {
 	n.WaitReady()
 	r := n.Recipe(testutil.Boards)
 	if r.GetRef().GetRevision() != 2 || r.GetRef().GetDigest() != before.GetRef().GetDigest() ||
-		!r.GetImported().AsTime().Equal(before.GetImported().AsTime()) {
+		!r.GetRevision().GetTime().AsTime().Equal(before.GetRevision().GetTime().AsTime()) {
 		t.Errorf("active is %v of %v, want %v of %v",
-			r.GetRef(), r.GetImported().AsTime(), before.GetRef(), before.GetImported().AsTime())
+			r.GetRef(), r.GetRevision().GetTime().AsTime(), before.GetRef(), before.GetRevision().GetTime().AsTime())
 	}
-	says := []string{"restored from the store", "boards.yaml", "report_at", "out of range"}
+	says := []string{"boards.yaml", "report_at", "out of range"}
 	if !testutil.ContainsAll(r.GetMessage(), says...) {
 		t.Errorf("the recipe says %q, want %q", r.GetMessage(), says)
 	}
@@ -208,40 +199,56 @@ func TestInvalidRecipeKeepsThePreviousRevisionAcrossARestart(t *testing.T) {
 	}
 }
 
-// A recipe whose file was removed is restored from the store only while another file is invalid.
-func TestRemovedRecipeIsGoneAfterARestart(t *testing.T) {
+func waitWarning(n *testutil.Node, texts ...string) {
+	n.T.Helper()
+	testutil.Eventually(n.T, fmt.Sprintf("a warning with %q", texts), func() error {
+		if warnings := n.Status().GetWarnings(); !testutil.AnyContains(warnings, texts...) {
+			return fmt.Errorf("%q", warnings)
+		}
+		return nil
+	})
+}
+
+func TestFileRulesHoldAcrossRestarts(t *testing.T) {
 	t.Parallel()
 	n := testutil.StartNode(t)
-	n.WriteRecipe("other.yaml", strings.Replace(testutil.BoardRecipe("other"), "0.49", "0.5", 1))
+	restartWith := func(text string, wantRevision int32, wantReject float64) {
+		t.Helper()
+		n.Restart(func(*config.Config) {
+			if n.WriteRecipe("boards.yaml", text); text == "" {
+				removeRecipe(n, "boards.yaml")
+			}
+		})
+		r := n.WaitReady().Recipe(testutil.Boards)
+		if r.GetRef().GetRevision() != wantRevision || r.GetClasses()["*"].GetRejectAt() != wantReject {
+			t.Fatalf("got %v, want revision %d with reject_at %g", r, wantRevision, wantReject)
+		}
+	}
+	restartWith(editedRecipe("0.48"), 2, 0.48) // an edit while the node was off
+
+	_, err := assayv1.NewRecipeServiceClient(n.Conn()).RollbackRecipe(n.Context(),
+		&assayv1.RollbackRecipeRequest{Name: testutil.Boards, Base: 2, By: "eve", Reason: "false calls"})
+	testutil.NoError(t, err)
+	restartWith(editedRecipe("0.48"), 3, 0.49) // an unchanged file
+	export := "assay recipes export boards --dir " + n.Config.Recipes.Dir
+	if s := n.Status(); len(s.GetWarnings()) > 0 || !testutil.AnyContains(s.GetNotes(), "holds revision 2", export) {
+		t.Errorf("got the warnings %q and the notes %q, want only a note", s.GetWarnings(), s.GetNotes())
+	}
+
+	restartWith(editedRecipe("0.9"), 3, 0.49) // an edit of the outdated file
+	waitWarning(n, "the edit of boards.yaml is refused", "eve", export)
+	restartWith("# based on revision 3\n"+editedRecipe("0.47"), 4, 0.47) // an edit of an export
+	restartWith("", 4, 0.47)
+
+	// The node forgets which files it has read, as a new one does.
+	records, err := filepath.Glob(n.DataPath("revisions", "*", "files.json"))
+	testutil.NoError(t, err)
+	n.Stop()
+	testutil.NoError(t, os.Remove(records[0]))
+	n.WriteRecipe("other.yaml", testutil.BoardRecipe("other"))
+	restartWith(editedRecipe("0.9"), 4, 0.47)
+	waitWarning(n, "boards.yaml is not used, because the plant already had other content")
 	n.WaitRecipeReady("other")
-	removeRecipe(n, "boards.yaml")
-	testutil.Eventually(t, "the removal is seen", func() error {
-		if m := n.Recipe(testutil.Boards).GetMessage(); !testutil.ContainsAll(m, "removed") {
-			return errors.New(m)
-		}
-		return nil
-	})
-	waitRevisionActive(n, 1)
-	n.Restart().WaitReady()
-	_, err := assayv1.NewRecipeServiceClient(n.Conn()).GetRecipe(n.Context(),
-		&assayv1.GetRecipeRequest{Name: testutil.Boards})
-	if status.Code(err) != codes.NotFound || !testutil.ContainsAll(err.Error(), `"other"`) {
-		t.Errorf("the removed recipe: %v, want NOT_FOUND with what there is", err)
-	}
-	n.Restart(func(*config.Config) { n.WriteRecipe("third.yaml", "name: third\n") })
-	n.WaitReady()
-	// the invalid file might be this recipe's
-	if r := waitRevisionActive(n, 1); !testutil.ContainsAll(r.GetMessage(), "restored", "third.yaml") {
-		t.Errorf("beside a faulty file: %q, want it restored because of third.yaml", r.GetMessage())
-	}
-	removeRecipe(n, "third.yaml")
-	testutil.Eventually(t, "it says what becomes of it", func() error {
-		m := n.Recipe(testutil.Boards).GetMessage()
-		if !testutil.ContainsAll(m, "no file states it", "until the node is restarted") {
-			return errors.New(m)
-		}
-		return nil
-	})
 }
 
 func removeRecipe(n *testutil.Node, file string) {

@@ -1,66 +1,66 @@
 package node_test
 
 import (
+	"bytes"
 	"fmt"
-	"strings"
+	"path/filepath"
 	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func TestThresholdsAreSavedOnAllNodes(t *testing.T) {
+// Node a has no recipes.dir. Node b has the file, and is off during the second change.
+func TestThresholdsAreSavedForAllNodes(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Database(t)
-	start := func(name string, seeds ...*testutil.Node) *testutil.Node {
-		n := joinCluster(testutil.NewNode(t), name, db, seeds...)
-		n.WriteRecipe(name+".yaml", testutil.BoardRecipe("board"))
-		return n.Start()
+	b := joinCluster(testutil.NewNode(t), "b", db)
+	b.WriteRecipe("boards.yaml", testutil.BoardRecipe(testutil.Boards))
+	b.Start().WaitReady()
+	a := joinCluster(testutil.NewNode(t), "a", db, b)
+	a.Config.Recipes.Dir = ""
+	a.Start().WaitReady()
+	save := func(digest string, reject float64) (int32, error) {
+		got, err := assayv1.NewThresholdServiceClient(a.Conn()).SaveThresholds(t.Context(),
+			&assayv1.SaveThresholdsRequest{
+				Recipe:     testutil.Boards,
+				Digest:     digest,
+				Class:      "*",
+				By:         "eve",
+				Reason:     "trial",
+				Thresholds: &assayv1.Thresholds{ReviewAt: 0.3, RejectAt: reject},
+			})
+		return got.GetRevision(), err
 	}
-	a := start("a")
-	b := start("b", a)
-	a.WaitReady()
-	b.WaitReady()
-	digestOf := func(n *testutil.Node, revision int32) (digest string) {
-		testutil.Eventually(t, "the revision is active", func() error {
-			r, err := assayv1.NewThresholdServiceClient(n.Conn()).GetScores(t.Context(),
-				&assayv1.GetScoresRequest{Recipe: "board"})
-			if digest = r.GetRecipe().GetDigest(); err == nil && r.GetRecipe().GetRevision() != revision {
-				err = fmt.Errorf("got %v", r)
-			}
-			return err
-		})
-		return digest
+	first := a.Recipe(testutil.Boards).GetRef().GetDigest()
+	if revision, err := save(first, 0.45); revision != 2 {
+		t.Fatalf("got revision %d, %v; want 2", revision, err)
 	}
-	// save waits by dry runs until node a knows whether b runs.
-	save := func(revision int32, reject float64, problem, written string) {
-		client := assayv1.NewThresholdServiceClient(a.Conn())
-		req := &assayv1.SaveThresholdsRequest{
-			Recipe:     "board",
-			Digest:     digestOf(a, revision),
-			Class:      "*",
-			By:         "eve",
-			Reason:     "trial",
-			DryRun:     true,
-			Thresholds: &assayv1.Thresholds{ReviewAt: 0.3, RejectAt: reject},
+	second := waitRevisionActive(b, 2).GetRef().GetDigest()
+	testutil.Eventually(t, "gossip says that both are ready", func() error {
+		if got := members(t, a); len(got) != 2 || len(got[0].GetReady()) != 1 || len(got[1].GetReady()) != 1 {
+			return fmt.Errorf("%v", got)
 		}
-		testutil.Eventually(t, "the dry run", func() error {
-			got, err := client.SaveThresholds(t.Context(), req)
-			if text, _, _ := strings.Cut(strings.Join(got.GetProblems(), ""), " now"); err == nil && text != problem {
-				err = fmt.Errorf("got %v", got)
-			}
-			return err
-		})
-		req.DryRun = false
-		if got, err := client.SaveThresholds(t.Context(), req); strings.Join(got.GetWritten(), "") != written {
-			t.Fatalf("got %v, %v; want it written on %s", got, err, written)
-		}
+		return nil
+	})
+	if _, err := save(first, 0.9); status.Code(err) != codes.Aborted {
+		t.Errorf("a change of the replaced revision: got %v, want ABORTED", err)
 	}
-	save(1, 0.6, "", "ab")
-	if digestOf(a, 2) != digestOf(b, 2) {
-		t.Error("the nodes have different recipes")
-	}
+
 	b.Stop()
-	save(2, 0.7, "node b is not in the cluster", "a")
+	revision, err := save(second, 0.4)
+	testutil.NoError(t, err)
+	r := b.Start().WaitReady().Recipe(testutil.Boards)
+	if r.GetRef().GetRevision() != revision || r.GetClasses()["*"].GetRejectAt() != 0.4 ||
+		r.GetRevision().GetAuthor() != "eve" {
+		t.Errorf("the node that was off has %v, want eve's revision %d", r, revision)
+	}
+	file := testutil.ReadFile(t, filepath.Join(b.Config.Recipes.Dir, "boards.yaml"))
+	if !bytes.Equal(file, []byte(testutil.BoardRecipe(testutil.Boards))) {
+		t.Errorf("its file was rewritten:\n%s", file)
+	}
 }

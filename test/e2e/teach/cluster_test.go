@@ -2,7 +2,6 @@ package teach_test
 
 import (
 	"fmt"
-	"os"
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
@@ -22,9 +21,8 @@ func TestClusterSharesALearnedVersion(t *testing.T) {
 		return l.start()
 	}
 	a := member("a")
-	recipe := a.teach()
+	a.teach()
 	b := member("b", a.ClusterAddr()) // it was off when version 1 was activated
-	check(os.WriteFile(b.recipeFile(), recipe, 0o600))
 	b.WaitReady()
 
 	for i := range 3 {

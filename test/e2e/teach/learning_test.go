@@ -2,7 +2,6 @@ package teach_test
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"image"
 	"image/jpeg"
@@ -25,14 +24,17 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func (l line) recipeFile() string { return filepath.Join(l.Config.Recipes.Dir, "cover.yaml") }
+// teach creates the product with a threshold that lies well between good covers and all others.
+func (l line) teach() {
+	check(l.apply(strings.Replace(must(l.create(goodCovers(8))).GetRecipe(), "review_at: 0.5", "review_at: 0.62", 1)))
+}
 
-// teach creates the product with a threshold that lies well between good covers and all others, and returns its recipe.
-func (l line) teach() []byte {
-	text := strings.Replace(must(l.create(goodCovers(8))).GetRecipe(), "review_at: 0.5", "review_at: 0.62", 1)
-	l.Restart(func(*config.Config) { check(os.WriteFile(l.recipeFile(), []byte(text), 0o600)) })
-	l.WaitReady()
-	return []byte(text)
+// apply replaces the first revision of a recipe.
+func (l line) apply(text string) error {
+	stream := must(assayv1.NewRecipeServiceClient(l.Conn()).ApplyRecipe(l.Context()))
+	check(stream.Send(&assayv1.ApplyRecipeRequest{Yaml: text, Base: 1, By: "eve", Reason: "test"}))
+	_, err := stream.CloseAndRecv()
+	return err
 }
 
 func (l line) training(version string) models.Training {
@@ -186,7 +188,7 @@ func TestDoubtfulImagesAreNamedBeforeTheyAreLearned(t *testing.T) {
 		wantError(t, err, want)
 	}
 	left := must(filepath.Glob(l.DataPath("models", "*")))
-	if len(left) > 0 || len(must(os.ReadDir(l.Config.Recipes.Dir))) > 0 {
+	if len(left) > 0 || !testutil.AnyContains(l.Status().GetReasons(), "there is no recipe") {
 		t.Errorf("refused requests left %v, or a recipe", left)
 	}
 }
@@ -214,13 +216,7 @@ func TestIgnoredRegionHasNoEffectOnScores(t *testing.T) {
 		t.Errorf("got %v and %q, want the first product with the lot, and a note for the second", job, other.GetNotes())
 	}
 
-	check(os.WriteFile(l.recipeFile(), []byte(strings.ReplaceAll(recipe, "272", "250")), 0o600))
-	testutil.Eventually(t, "a recipe that claims to inspect the region is refused", func() error {
-		if !strings.Contains(l.Log(), "taught to ignore") {
-			return errors.New("not in the log")
-		}
-		return nil
-	})
+	wantError(t, l.apply(strings.ReplaceAll(recipe, "272", "250")), "taught to ignore")
 }
 
 func TestGradeFineLearnsDrawnDefects(t *testing.T) {

@@ -69,7 +69,7 @@ func newLine(t *testing.T, changes ...func(*config.Config)) line {
 	t.Helper()
 	n := testutil.NewNode(t)
 	n.Config.Models.Dir = ""
-	n.Config.Recipes.Dir = t.TempDir()
+	n.Config.Recipes.Dir = ""
 	for _, change := range changes {
 		change(&n.Config)
 	}

@@ -30,13 +30,7 @@ export function NodesDialog({ onClose }: { onClose(): void }) {
               ))}
             </tbody>
           </table>
-          <EngineerDetails
-            messages={[
-              ...cluster.warnings,
-              ...cluster.differences,
-              ...deviceMessages(cluster.members),
-            ]}
-          />
+          <EngineerDetails messages={[...cluster.warnings, ...deviceMessages(cluster.members)]} />
         </>
       )}
       <button className="button-primary" onClick={onClose}>

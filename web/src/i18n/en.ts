@@ -544,11 +544,7 @@ export const en = (part: string) => ({
       `a confirmed defect that scored ${score} is no longer called`,
     cannotSave: (name: string) =>
       `Only an engineer for all lines may save. In the recipe, class ${name} needs:`,
-    savedOn: (nodes: string[]) => `Saved on ${nodes.join(', ')}.`,
-    active: (revision: number) => `Revision ${revision} is active.`,
-    notActiveYet: 'It is not active on this node yet: reload, or see “assay recipes”.',
-    notSaved: 'Nothing was saved.',
-    byHand: (file: string) => `To make the change by hand, write this in ${file || 'the recipe'}:`,
+    saved: (revision: number) => `Saved. Revision ${revision} is active for all nodes.`,
     history: 'Changes',
   },
 

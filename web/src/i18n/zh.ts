@@ -511,11 +511,7 @@ export const zh = (part: string): Texts => ({
     saving: '正在保存…',
     confirmedPasses: (score) => `得分为 ${score} 的已确认缺陷将不再报出`,
     cannotSave: (name) => `只有不限产线的工程师可以保存。配方中类别 ${name} 应写为：`,
-    savedOn: (nodes) => `已保存到 ${nodes.join('、')}。`,
-    active: (revision) => `修订版 ${revision} 已生效。`,
-    notActiveYet: '本节点尚未生效：请刷新，或查看“assay recipes”。',
-    notSaved: '未保存任何内容。',
-    byHand: (file) => `如需手动修改，请在 ${file || '配方'} 中写入：`,
+    saved: (revision) => `已保存。修订版 ${revision} 已对所有节点生效。`,
     history: '修改记录',
   },
 

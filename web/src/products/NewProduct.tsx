@@ -44,12 +44,10 @@ function useCameras(shown: boolean): Map<string, Camera> {
 export function NewProduct({
   shown,
   operator,
-  refusal,
   onCreated,
 }: {
   shown: boolean
   operator: string
-  refusal: string
   onCreated(created: Created): void
 }) {
   const { t } = useApp()
@@ -143,7 +141,6 @@ export function NewProduct({
           <h1>{t.products.newProduct}</h1>
           <p className="muted">{t.products.intro}</p>
         </div>
-        {refusal && <p className="hint">{refusal}</p>}
         <div className="columns" inert={request.busy}>
           <div className="side">
             <section className="card">
@@ -262,7 +259,7 @@ export function NewProduct({
         </p>
         <button
           className="button-primary"
-          disabled={!complete || request.busy || !!refusal || mustAccept}
+          disabled={!complete || request.busy || mustAccept}
           onClick={submit}
         >
           {submitLabel()}

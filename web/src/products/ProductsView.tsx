@@ -59,7 +59,6 @@ export function ProductsView({ route, operator }: { route?: string; operator: st
           key={`after ${created?.name}`}
           shown={shown && drafting}
           operator={operator}
-          refusal={list.createRefusal}
           onCreated={(created) => {
             setCreated(created)
             changed()

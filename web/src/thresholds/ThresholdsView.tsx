@@ -143,7 +143,7 @@ function Scores({ recipe, name, last, reloadCount, reload, operator, canSave }: 
           canSave={canSave}
           onSaved={(response) => {
             setSaved(response)
-            if (response.written.length) reload()
+            reload()
           }}
         />
       )}
@@ -157,31 +157,12 @@ function describeBasis({ recipe, model, parts }: GetScoresResponse, t: Texts): s
 
 function SaveResult({ saved }: { saved: SaveThresholdsResponse }) {
   const { t } = useApp()
-  const complete = saved.revision > 0 && saved.problems.length === 0
   useEffect(() => {
     document.querySelector('.thresholds')?.scrollTo(0, 0)
   }, [saved])
-  const activation = saved.revision
-    ? t.thresholds.active(saved.revision)
-    : t.thresholds.notActiveYet
-  const summary =
-    saved.written.length > 0
-      ? `${t.thresholds.savedOn(saved.written)} ${activation}`
-      : t.thresholds.notSaved
   return (
-    <section role="alert">
-      <p className={complete ? 'better' : 'worse'}>{summary}</p>
-      {saved.problems.map((problem) => (
-        <p key={problem} lang="en">
-          {problem}
-        </p>
-      ))}
-      {saved.problems.length > 0 && (
-        <>
-          <p>{t.thresholds.byHand(saved.file)}</p>
-          <pre>{saved.lines}</pre>
-        </>
-      )}
-    </section>
+    <p className="better" role="alert">
+      {t.thresholds.saved(saved.revision)}
+    </p>
   )
 }

@@ -8,7 +8,7 @@ import type {
   Thresholds,
 } from '../wire.gen.ts'
 
-/** A save waits for other nodes, and until the revision is active. Milliseconds. */
+/** A save waits until the revision is active. Milliseconds. */
 const timeout = 300_000
 
 const url = (recipe: string) => `/v1/recipes/${encodeURIComponent(recipe)}`

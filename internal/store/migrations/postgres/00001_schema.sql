@@ -284,31 +284,6 @@ CREATE TABLE config_state (
 );
 INSERT INTO config_state (one, plant) VALUES (1, left(md5(random()::text), 12));
 
-CREATE TABLE recipe_revisions (
-    name        TEXT COLLATE "C" NOT NULL,
-    revision    BIGINT NOT NULL,
-    digest      TEXT COLLATE "C" NOT NULL,
-    yaml        BYTEA NOT NULL,
-    imported_at BIGINT NOT NULL,
-    PRIMARY KEY (name, revision)
-);
-
-CREATE TABLE template_images (
-    digest TEXT COLLATE "C" PRIMARY KEY,
-    data   BYTEA NOT NULL
-);
-
-CREATE TABLE recipe_templates (
-    name     TEXT COLLATE "C" NOT NULL,
-    revision BIGINT NOT NULL,
-    key      TEXT COLLATE "C" NOT NULL,
-    path     TEXT COLLATE "C" NOT NULL,
-    format   TEXT COLLATE "C" NOT NULL,
-    digest   TEXT COLLATE "C" NOT NULL REFERENCES template_images (digest),
-    PRIMARY KEY (name, revision, key),
-    FOREIGN KEY (name, revision) REFERENCES recipe_revisions (name, revision)
-);
-
 CREATE TABLE job_orders (
     line        TEXT COLLATE "C" NOT NULL,
     station     TEXT COLLATE "C" NOT NULL,

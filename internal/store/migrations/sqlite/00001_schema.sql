@@ -315,32 +315,6 @@ CREATE TABLE config_state (
 );
 INSERT INTO config_state (one, plant) VALUES (1, lower(hex(randomblob(6))));
 
-CREATE TABLE recipe_revisions (
-    name        TEXT    NOT NULL,
-    revision    INTEGER NOT NULL,
-    digest      TEXT    NOT NULL,
-    yaml        BLOB    NOT NULL,
-    imported_at INTEGER NOT NULL,
-    PRIMARY KEY (name, revision)
-);
-
--- A template image is stored once, however many revisions use it.
-CREATE TABLE template_images (
-    digest TEXT    PRIMARY KEY,
-    data   BLOB    NOT NULL
-);
-
-CREATE TABLE recipe_templates (
-    name     TEXT    NOT NULL,
-    revision INTEGER NOT NULL,
-    key      TEXT    NOT NULL,
-    path     TEXT    NOT NULL,
-    format   TEXT    NOT NULL,
-    digest   TEXT    NOT NULL REFERENCES template_images (digest),
-    PRIMARY KEY (name, revision, key),
-    FOREIGN KEY (name, revision) REFERENCES recipe_revisions (name, revision)
-);
-
 -- One row for each changeover of a station; see inspection.JobOrder.
 CREATE TABLE job_orders (
     line        TEXT    NOT NULL,

@@ -92,6 +92,9 @@ document:
           kind: DISPOSITION_KIND_JUDGED_BAD
           results: [{ id: 208f21b5ff2d93c47320dc96cf64a647, revision: "17", shown: true }]
       BulkTarget: { required: [id, revision] }
+      ApplyRecipeRequest: { required: [yaml, reason] }
+      RollbackRecipeRequest: { required: [base, reason], example: { base: 8, to: 6, by: eve, reason: ECO-113 } }
+      RetireRecipeRequest: { required: [base, reason] }
       SaveThresholdsRequest: { required: [digest, class, thresholds, reason] }
       ActivateModelRequest: { required: [version], example: { version: "1", by: eve, reason: ECO-112 } }
       ActivateProposalRequest: { required: [version] }
@@ -227,9 +230,19 @@ operations:
           application/x-ndjson: *binary
           application/vnd.apache.parquet: *binary
           application/zip: *binary
+  applyRecipe: &recipeChange
+    responses:
+      "409": { description: "The recipe cannot judge, for example without its model.", content: *error }
+      "412": &staleRecipe { description: The change is not based on the active revision., content: *error }
+  rollbackRecipe: *recipeChange
+  retireRecipe:
+    responses:
+      "409": { description: The recipe is in use., content: *error }
+      "412": *staleRecipe
   saveThresholds:
     responses:
-      "409": { description: "The recipe, its file or its model has changed, or a confirmed defect would pass.", content: *error }
+      "409": { description: "A confirmed defect would pass, or the YAML cannot be edited.", content: *error }
+      "412": { description: The recipe or its model has changed., content: *error }
   activateModel:
     responses:
       "409": { description: The version fails its golden check., content: *error }

@@ -1,7 +1,0 @@
-//go:build !unix
-
-package recipe
-
-import "os"
-
-func copyOwner(*os.File, os.FileInfo) {}

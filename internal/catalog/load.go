@@ -1,0 +1,282 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+// The pauses after which a recipe that cannot judge is tried again.
+const (
+	firstRetry = time.Second
+	lastRetry  = time.Minute
+)
+
+// backoff spaces the attempts at one thing exponentially. The zero value is due.
+type backoff struct {
+	pause time.Duration
+	next  time.Time
+}
+
+func (b backoff) due() bool { return !time.Now().Before(b.next) }
+
+func (b backoff) failed() backoff {
+	pause := min(max(2*b.pause, firstRetry), lastRetry)
+	return backoff{pause, time.Now().Add(pause)}
+}
+
+// followRevisions registers each new revision until ctx ends. It never waits for a model, so that a change of
+// thresholds does not queue behind another recipe's.
+func (c *Catalog) followRevisions(ctx context.Context) {
+	for {
+		changed := c.plant.Changed()
+		c.register(ctx)
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// register gives each active revision a binding, and removes those of retired recipes.
+func (c *Catalog) register(ctx context.Context) {
+	for _, rev := range c.plant.AllActive(inspection.RevisionRecipe) {
+		c.mu.RLock()
+		old := c.active[rev.Name]
+		c.mu.RUnlock()
+		switch {
+		case old.serves(rev):
+		case recipe.IsRetirement(rev):
+			c.replace(rev.Name, nil)
+			c.log.Info("recipe is retired", "recipe", rev.Name, "by", rev.Author, "reason", rev.Reason)
+		default:
+			n, err := c.newCandidate(ctx, rev)
+			if err != nil {
+				c.logFailure(n.recipe, err)
+				c.replace(rev.Name, &binding{candidate: n, err: err})
+			} else if !c.takeOver(ctx, n, old) {
+				c.replace(rev.Name, &binding{candidate: n, err: errLoading})
+			}
+		}
+	}
+}
+
+// parseRevision returns a revision without the data of its templates. With an error, its recipe has only a name.
+func parseRevision(rev inspection.Revision) (candidate, error) {
+	r, err := recipe.FromRevision(rev)
+	if err != nil { // a later version of the program may have written it
+		r = &inspection.Recipe{
+			Name:        rev.Name,
+			Revision:    rev.Number,
+			Digest:      rev.Digest,
+			PartTimeout: inspection.DefaultPartTimeout,
+		}
+	}
+	return candidate{recipe: r, revision: rev}, err
+}
+
+// newCandidate returns a revision with its templates. With an error, the candidate can only give its fallback.
+func (c *Catalog) newCandidate(ctx context.Context, rev inspection.Revision) (candidate, error) {
+	n, err := parseRevision(rev)
+	if err != nil {
+		return n, err
+	}
+	inMemory := c.templatesInMemory(rev.Name)
+	for key, t := range n.recipe.Reference.Templates {
+		if t.Data = inMemory[t.Digest]; t.Data == nil {
+			if t.Data, err = c.plant.Attachment(ctx, t.Digest); err != nil {
+				return n, err
+			}
+		}
+		n.recipe.Reference.Templates[key] = t
+	}
+	return n, nil
+}
+
+// templatesInMemory returns the images that a recipe's binding and file hold already, by digest.
+func (c *Catalog) templatesInMemory(name string) map[string][]byte {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	images := map[string][]byte{}
+	add := func(r *inspection.Recipe) {
+		for _, t := range r.Reference.Templates {
+			images[t.Digest] = t.Data
+		}
+	}
+	if b := c.active[name]; b != nil {
+		add(b.recipe)
+	}
+	for _, f := range c.files {
+		if f.Defines == name && f.Recipe != nil {
+			add(f.Recipe)
+		}
+	}
+	return images
+}
+
+// takeOver lets a revision judge at once if it needs only what the previous one has loaded. It reports whether it did.
+func (c *Catalog) takeOver(ctx context.Context, n candidate, old *binding) bool {
+	if old == nil || old.err != nil || old.recipe.Model != n.recipe.Model || !old.recipe.SameReference(n.recipe) {
+		return false
+	}
+	model, err := c.engine.PrepareOn(ctx, n.recipe, old.model.Version)
+	if err != nil {
+		return false // load reports it
+	}
+	next := &binding{candidate: n, model: model}
+	if !c.replaceIf(old, next) { // an activation came between
+		c.engine.Release(n.recipe, model)
+		return false
+	}
+	c.wg.Go(func() { // the database may be slow, and the next revision must not wait for it
+		c.loadSizes(ctx, n.recipe)
+		c.logActive(next)
+	})
+	return true
+}
+
+// replace sets a recipe's binding, or removes it if next is nil.
+func (c *Catalog) replace(name string, next *binding) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.setBinding(name, next)
+}
+
+// replaceIf sets a recipe's binding if that is still old, and reports whether it was.
+func (c *Catalog) replaceIf(old, next *binding) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	name := old.recipe.Name
+	if c.active[name] != old {
+		return false
+	}
+	c.setBinding(name, next)
+	return true
+}
+
+// setBinding also retires the binding that it replaces. mu must be held.
+func (c *Catalog) setBinding(name string, next *binding) {
+	if old := c.active[name]; old != nil && old.err == nil {
+		c.wg.Go(func() { c.retire(old) })
+	}
+	if c.active[name] = next; next == nil {
+		delete(c.active, name)
+	}
+	delete(c.drafts, name)
+	c.notifyChanged()
+}
+
+// loadRecipes prepares the recipes that are not ready, until ctx ends.
+func (c *Catalog) loadRecipes(ctx context.Context) {
+	tick := time.NewTicker(firstRetry)
+	defer tick.Stop()
+	retries := map[*binding]backoff{}
+	modelsChanged := c.modelsChanged.Next()
+	for {
+		waiting, changed := c.unready()
+		next := map[*binding]backoff{}
+		for _, b := range waiting {
+			retry := retries[b]
+			if errors.Is(b.err, errLoading) || retry.due() {
+				b = c.load(ctx, b)
+				retry = retry.failed() // forgotten if it is ready
+			}
+			next[b] = retry
+		}
+		retries = next
+		select {
+		case <-changed:
+		case <-tick.C:
+		case <-modelsChanged:
+			modelsChanged = c.modelsChanged.Next()
+			clear(retries)
+			c.expectModels()
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// unready returns the bindings that need to be loaded, by name, and a channel that is closed when they may differ.
+func (c *Catalog) unready() (waiting []*binding, changed <-chan struct{}) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for _, name := range slices.Sorted(maps.Keys(c.active)) {
+		if b := c.active[name]; b.err != nil && !c.unsubmitted[name] {
+			waiting = append(waiting, b)
+		}
+	}
+	return waiting, c.changed.Next()
+}
+
+// expectModels lets the frames of each recipe wait whose model was missing: it may have arrived.
+func (c *Catalog) expectModels() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for name, b := range c.active {
+		if errors.Is(b.err, inspection.ErrUnknownModel) {
+			c.setBinding(name, &binding{candidate: b.candidate, err: errLoading})
+		}
+	}
+}
+
+// load prepares a binding's revision on its model, and returns the binding that takes its place.
+func (c *Catalog) load(ctx context.Context, b *binding) *binding {
+	if errors.Is(b.err, errLoading) {
+		c.loadSizes(ctx, b.recipe)
+	}
+	done, err := c.lockSwitch(ctx)
+	if err != nil {
+		return b
+	}
+	defer done()
+	next := &binding{}
+	if next.candidate, next.err = c.newCandidate(ctx, b.revision); next.err == nil {
+		next.model, next.err = c.engine.Prepare(ctx, next.recipe)
+	}
+	switch {
+	case next.err != nil && next.err.Error() == b.err.Error():
+		return b
+	case ctx.Err() != nil || !c.replaceIf(b, next):
+		if next.err == nil {
+			c.engine.Release(next.recipe, next.model)
+		}
+		return b
+	case next.err != nil:
+		c.logFailure(next.recipe, next.err)
+	default:
+		c.logActive(next)
+	}
+	return next
+}
+
+func (c *Catalog) logFailure(r *inspection.Recipe, err error) {
+	c.log.Error("recipe cannot judge", "recipe", r.Name, "revision", r.Revision, "error", err)
+}
+
+func (c *Catalog) logActive(b *binding) {
+	r := b.recipe
+	c.log.Info("recipe is active",
+		"recipe", r.Name, "revision", r.Revision, "model", b.model.Name, "version", b.model.Version)
+	if advice := c.sizes.missingSizeHint(r); advice != "" {
+		c.log.Warn("recipe lacks image.size", "recipe", r.Name, "advice", advice)
+	}
+}
+
+// retire releases a replaced revision after retireDelay. At shutdown it releases nothing: a draining node still
+// answers frames, and the engine's Close frees everything.
+func (c *Catalog) retire(old *binding) {
+	timer := time.NewTimer(c.retireDelay)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		c.engine.Release(old.recipe, old.model)
+	case <-c.done:
+	}
+}

@@ -1,0 +1,266 @@
+package recipes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	// chunkBytes is how many bytes of a template go into one message.
+	chunkBytes = 1 << 20
+	// changeTimeout bounds a call that moves templates, or for which the node may load and measure a model.
+	changeTimeout = 10 * time.Minute
+)
+
+// call makes calls that may take some time. action prefixes their errors.
+func call(
+	a *cli.App,
+	cmd *cobra.Command,
+	action string,
+	do func(context.Context, assayv1.RecipeServiceClient) error,
+) error {
+	conn, err := a.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(cmd.Context(), changeTimeout)
+	defer cancel()
+	if err := do(ctx, assayv1.NewRecipeServiceClient(conn)); err != nil {
+		return a.WrapError(action, err)
+	}
+	return nil
+}
+
+// recipeFile is a valid file with its templates.
+type recipeFile struct {
+	path   string
+	text   []byte
+	recipe *inspection.Recipe
+}
+
+func applyCommand(a *cli.App) *cobra.Command {
+	var flags cli.ChangeFlags
+	cmd := &cobra.Command{
+		Use:   "apply FILE...",
+		Short: "Make recipe files, with their templates, the active revisions on all nodes",
+		Long: "Make each file, with its templates, the active revision of its recipe on all nodes. The node first\n" +
+			"checks that the recipe can judge. Unchanged content changes nothing.\n\n" +
+			"A change is refused unless it is based on the active revision. The file's first line names its base, as\n" +
+			"'export' wrote it, and is updated afterwards. A file without that line can only create a recipe.\n\n" +
+			cli.ExitStatusHelp,
+		Example: "  assay recipes apply my-recipes/*.yaml --reason \"tighter limits for lot 7\"",
+		Args:    cli.Args(1, math.MaxInt, "at least one file"),
+		RunE: func(cmd *cobra.Command, paths []string) error {
+			if err := flags.Validate(); err != nil {
+				return err
+			}
+			if flags.Base != 0 && len(paths) > 1 {
+				return fmt.Errorf("%w: --base is that of one recipe: apply one file at a time", usage.Err)
+			}
+			files, err := loadFiles(paths)
+			if err != nil {
+				return err
+			}
+			var errs []error // one stale file must not keep the others from being applied
+			for _, f := range files {
+				errs = append(errs, applyFile(a, cmd, f, flags))
+			}
+			return errors.Join(errs...)
+		},
+	}
+	flags.Register(cmd, "the file's first line")
+	return cmd
+}
+
+// loadFiles reports the faults of all files, so that a typo in one applies none.
+func loadFiles(paths []string) (files []recipeFile, _ error) {
+	var errs []error
+	definedBy := map[string]string{}
+	for _, path := range paths {
+		r, text, err := recipe.Load(path)
+		if err == nil && definedBy[r.Name] != "" {
+			err = fmt.Errorf("%s and %s both define the recipe %q: apply one of them", definedBy[r.Name], path, r.Name)
+		}
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		definedBy[r.Name] = path
+		files = append(files, recipeFile{path, text, r})
+	}
+	return files, errors.Join(errs...)
+}
+
+func applyFile(a *cli.App, cmd *cobra.Command, f recipeFile, flags cli.ChangeFlags) error {
+	messages := []*assayv1.ApplyRecipeRequest{
+		{
+			Yaml:   string(f.text),
+			Base:   flags.BaseOf(f.text),
+			By:     flags.By,
+			Reason: flags.Reason,
+		},
+	}
+	for _, t := range recipe.Templates(f.recipe) {
+		for chunk := range slices.Chunk(t.Data, chunkBytes) {
+			file := &assayv1.TemplateFile{
+				Name:   filepath.Base(t.Path),
+				Sha256: t.Digest,
+				Data:   chunk,
+			}
+			messages = append(messages, &assayv1.ApplyRecipeRequest{Templates: []*assayv1.TemplateFile{file}})
+		}
+	}
+	return call(a, cmd, "apply "+f.path, func(ctx context.Context, c assayv1.RecipeServiceClient) error {
+		stream, err := c.ApplyRecipe(ctx)
+		if err != nil {
+			return err
+		}
+		for _, m := range messages {
+			if err := stream.Send(m); errors.Is(err, io.EOF) {
+				break // the response has the reason
+			} else if err != nil {
+				return err
+			}
+		}
+		resp, err := stream.CloseAndRecv()
+		if err != nil {
+			return err
+		}
+		cli.UpdateBaseLine(cmd, f.path, f.text, resp.GetRevision().GetNumber())
+		if a.JSON {
+			return a.PrintProto(resp)
+		}
+		return a.PrintChange(resp.GetRevision(), resp.GetChanged())
+	})
+}
+
+func historyCommand(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "history [NAME]",
+		Short: "Show who changed a recipe when, and why",
+		Long: "Show the revisions of a recipe, or of all, the latest first. Retired recipes are included.\n\n" +
+			cli.ExitStatusHelp,
+		Example: "  assay recipes history board-top",
+		Args:    cli.Args(0, 1, "at most one"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return cli.Call(a, cmd, "list revisions", assayv1.NewRecipeServiceClient,
+				func(ctx context.Context, c assayv1.RecipeServiceClient) error {
+					resp, err := c.ListRecipeRevisions(ctx,
+						&assayv1.ListRecipeRevisionsRequest{Name: strings.Join(args, "")})
+					if err != nil {
+						return err
+					}
+					return a.PrintRevisions("RECIPE", resp.GetRevisions())
+				})
+		},
+	}
+}
+
+// baseOrActive returns the base that the user gave, or else the number of a recipe's active revision.
+func baseOrActive(ctx context.Context, c assayv1.RecipeServiceClient, name string, base int32) (int32, error) {
+	if base != 0 {
+		return base, nil
+	}
+	resp, err := c.ListRecipeRevisions(ctx, &assayv1.ListRecipeRevisionsRequest{Name: name})
+	for _, r := range resp.GetRevisions() {
+		base = max(base, r.GetNumber())
+	}
+	return base, err
+}
+
+func rollbackCommand(a *cli.App) *cobra.Command {
+	var flags cli.ChangeFlags
+	var to int32
+	cmd := &cobra.Command{
+		Use:   "rollback NAME",
+		Short: "Make an earlier revision of a recipe active again",
+		Long: "Make a new revision with the text and templates of the previous one, or of the one that --to names.\n" +
+			"A second rollback undoes the first. It also brings a retired recipe back.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay recipes rollback board-top --to 7 --reason \"too many false calls\"",
+		Args:    cli.Args(1, 1, "the name of a recipe"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := flags.Validate(); err != nil {
+				return err
+			}
+			return call(a, cmd, "roll back", func(ctx context.Context, c assayv1.RecipeServiceClient) (err error) {
+				req := &assayv1.RollbackRecipeRequest{
+					Name:   args[0],
+					To:     to,
+					By:     flags.By,
+					Reason: flags.Reason,
+				}
+				if req.Base, err = baseOrActive(ctx, c, req.GetName(), flags.Base); err != nil {
+					return err
+				}
+				resp, err := c.RollbackRecipe(ctx, req)
+				if err != nil {
+					return err
+				}
+				if a.JSON {
+					return a.PrintProto(resp)
+				}
+				return a.PrintChange(resp.GetRevision(), resp.GetChanged())
+			})
+		},
+	}
+	flags.Register(cmd, "the active one")
+	cmd.Flags().Int32Var(&to, "to", 0, "the revision whose content becomes active (default: the previous one)")
+	return cmd
+}
+
+func retireCommand(a *cli.App) *cobra.Command {
+	var flags cli.ChangeFlags
+	var force bool
+	cmd := &cobra.Command{
+		Use:   "retire NAME",
+		Short: "Take a recipe out of service on all nodes",
+		Long: "Take a recipe out of service on all nodes. Its frames are then UNDETERMINED, and its model is unloaded\n" +
+			"unless another recipe uses it. Its history stays, and 'rollback' brings it back.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay recipes retire board-top --reason \"end of production\"",
+		Args:    cli.Args(1, 1, "the name of a recipe"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := flags.Validate(); err != nil {
+				return err
+			}
+			return call(a, cmd, "retire", func(ctx context.Context, c assayv1.RecipeServiceClient) (err error) {
+				req := &assayv1.RetireRecipeRequest{
+					Name:   args[0],
+					Force:  force,
+					By:     flags.By,
+					Reason: flags.Reason,
+				}
+				if req.Base, err = baseOrActive(ctx, c, req.GetName(), flags.Base); err != nil {
+					return err
+				}
+				resp, err := c.RetireRecipe(ctx, req)
+				if err != nil {
+					return err
+				}
+				if a.JSON {
+					return a.PrintProto(resp)
+				}
+				_, err = fmt.Fprintf(a.Out, "%s: retired in revision %d\n", args[0], resp.GetRevision().GetNumber())
+				return err
+			})
+		},
+	}
+	flags.Register(cmd, "the active one")
+	cmd.Flags().BoolVar(&force, "force", false, "also if it got a frame in the last 10 minutes")
+	return cmd
+}

@@ -1,0 +1,286 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// templateChunk is how many bytes of a template go into one message.
+const templateChunk = 1 << 20
+
+// RecipeChanges reads and makes the plant's recipe revisions.
+//
+// A change returns the active revision once it judges on this node. changed is false if that had the content already.
+// ErrStale: the change is not based on the active revision. ErrRefused: the recipe cannot judge. ErrInvalid: it breaks
+// a rule.
+type RecipeChanges interface {
+	// RecipeHistory returns a recipe's revisions, or for an empty name those of all, the oldest first.
+	// ErrUnknownRecipe.
+	RecipeHistory(name string) ([]inspection.Revision, error)
+	// Revision returns one revision without parsing it; 0 is the active one. ErrNotFound, or ErrUnknownRecipe, also
+	// for one that retires the recipe.
+	Revision(ctx context.Context, name string, number int) (inspection.Revision, error)
+	// ApplyRecipe makes a revision of new content.
+	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.Revision, changed bool, err error)
+	// RollBackRecipe makes a revision with the content of the revision to; 0 is the one before the base.
+	RollBackRecipe(
+		ctx context.Context,
+		r inspection.RecipeRequest,
+		to int,
+	) (active inspection.Revision, changed bool, err error)
+	// RetireRecipe makes a revision by which no node has the recipe. Without force, one in use is ErrRefused.
+	RetireRecipe(
+		ctx context.Context,
+		r inspection.RecipeRequest,
+		force bool,
+	) (active inspection.Revision, changed bool, err error)
+}
+
+// ListRecipeRevisions implements assayv1.RecipeServiceServer.
+func (s *RecipeService) ListRecipeRevisions(
+	ctx context.Context,
+	r *assayv1.ListRecipeRevisionsRequest,
+) (*assayv1.ListRecipeRevisionsResponse, error) {
+	resp, err := s.listRevisions(r.GetName())
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ListRecipeRevisions", err)
+	}
+	return resp, nil
+}
+
+func (s *RecipeService) listRevisions(name string) (*assayv1.ListRecipeRevisionsResponse, error) {
+	if err := inspection.ValidName("name", name); err != nil {
+		return nil, err
+	}
+	history, err := s.Catalog.RecipeHistory(name)
+	if err != nil {
+		return nil, err
+	}
+	return &assayv1.ListRecipeRevisionsResponse{Revisions: proto.FromHistory(history)}, nil
+}
+
+// ExportRecipe implements assayv1.RecipeServiceServer.
+func (s *RecipeService) ExportRecipe(
+	r *assayv1.ExportRecipeRequest,
+	stream grpc.ServerStreamingServer[assayv1.ExportRecipeResponse],
+) error {
+	ctx := stream.Context()
+	if err := validateRevision(r.GetName(), int(r.GetRevision())); err != nil {
+		return s.Errors.Status(ctx, "ExportRecipe", err)
+	}
+	rev, err := s.Catalog.Revision(ctx, r.GetName(), int(r.GetRevision()))
+	if err != nil {
+		return s.Errors.Status(ctx, "ExportRecipe", err)
+	}
+	first := &assayv1.ExportRecipeResponse{Revision: proto.FromRevision(rev), Yaml: string(rev.Body)}
+	if err := stream.Send(first); err != nil {
+		return err
+	}
+	for _, a := range rev.Attachments {
+		t, err := s.Catalog.Template(ctx, rev.Name, rev.Number, a.Key)
+		if err != nil {
+			return s.Errors.Status(ctx, "ExportRecipe", err)
+		}
+		for chunk := range slices.Chunk(t.Data, templateChunk) {
+			file := fromAttachment(a)
+			file.Data = chunk
+			if err := stream.Send(&assayv1.ExportRecipeResponse{Template: file}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func fromAttachment(a inspection.Attachment) *assayv1.TemplateFile {
+	return &assayv1.TemplateFile{Name: path.Base(a.Path), Sha256: a.Digest}
+}
+
+// ApplyRecipe implements assayv1.RecipeServiceServer.
+func (s *RecipeService) ApplyRecipe(
+	stream grpc.ClientStreamingServer[assayv1.ApplyRecipeRequest, assayv1.ApplyRecipeResponse],
+) error {
+	ctx := stream.Context()
+	var upload recipeUpload
+	for {
+		m, err := stream.Recv()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return err
+		}
+		if err := upload.add(m); err != nil {
+			return s.Errors.Status(ctx, "ApplyRecipe", err)
+		}
+	}
+	resp, err := s.apply(ctx, upload.RecipeChange)
+	if err != nil {
+		return s.Errors.Status(ctx, "ApplyRecipe", err)
+	}
+	return stream.SendAndClose(resp)
+}
+
+// recipeUpload joins the messages of an ApplyRecipe.
+type recipeUpload struct {
+	inspection.RecipeChange
+	bytes int // of all templates
+}
+
+func (u *recipeUpload) add(m *assayv1.ApplyRecipeRequest) error {
+	if (m.GetYaml() == "") == (u.YAML == nil) {
+		return fmt.Errorf("%w: yaml belongs into the first message, and into no other", inspection.ErrInvalid)
+	}
+	if u.YAML == nil {
+		u.YAML = []byte(m.GetYaml())
+		u.Base = int(m.GetBase())
+		u.By = m.GetBy()
+		u.Reason = m.GetReason()
+	}
+	for _, file := range m.GetTemplates() {
+		if n := len(u.Templates); n == 0 || u.Templates[n-1].Path != file.GetName() {
+			t, err := recipe.NewTemplate(file.GetName())
+			if err != nil {
+				return err
+			}
+			t.Digest = file.GetSha256()
+			u.Templates = append(u.Templates, t)
+		}
+		t := &u.Templates[len(u.Templates)-1]
+		t.Data = append(t.Data, file.GetData()...)
+		u.bytes += len(file.GetData()) + len(file.GetName()) + len(file.GetSha256())
+		if err := recipe.CheckTemplateSizes(len(u.Templates), len(t.Data), u.bytes); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *RecipeService) apply(ctx context.Context, c inspection.RecipeChange) (*assayv1.ApplyRecipeResponse, error) {
+	c.By = auditName(ctx, c.By)
+	if err := validateChange(c.By, c.Reason); err != nil {
+		return nil, err
+	}
+	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.ApplyRecipeResponse, error) {
+		active, changed, err := s.Catalog.ApplyRecipe(ctx, c)
+		return &assayv1.ApplyRecipeResponse{Revision: proto.FromRevision(active), Changed: changed}, err
+	})
+}
+
+// validateChange checks the author and the reason of a revision.
+func validateChange(by, reason string) error {
+	if strings.TrimSpace(reason) == "" {
+		return fmt.Errorf("%w: reason is empty: say why the change is made", inspection.ErrInvalid)
+	}
+	return validateAuthor(by, reason)
+}
+
+// changeRequest is what the requests for a rollback and a retirement share.
+type changeRequest interface {
+	GetName() string
+	GetBase() int32
+	GetBy() string
+	GetReason() string
+}
+
+func toRecipeRequest(ctx context.Context, m changeRequest) (inspection.RecipeRequest, error) {
+	r := inspection.RecipeRequest{
+		Name:   m.GetName(),
+		Base:   int(m.GetBase()),
+		By:     auditName(ctx, m.GetBy()),
+		Reason: m.GetReason(),
+	}
+	if r.Base < 1 {
+		return r, fmt.Errorf("%w: base is %d: give the number of the active revision", inspection.ErrInvalid, r.Base)
+	}
+	return r, errors.Join(validateName(r.Name, ""), validateChange(r.By, r.Reason))
+}
+
+// RollbackRecipe implements assayv1.RecipeServiceServer.
+func (s *RecipeService) RollbackRecipe(
+	ctx context.Context,
+	m *assayv1.RollbackRecipeRequest,
+) (*assayv1.RollbackRecipeResponse, error) {
+	resp, err := s.rollback(ctx, m)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "RollbackRecipe", err)
+	}
+	return resp, nil
+}
+
+func (s *RecipeService) rollback(
+	ctx context.Context,
+	m *assayv1.RollbackRecipeRequest,
+) (*assayv1.RollbackRecipeResponse, error) {
+	r, err := toRecipeRequest(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.RollbackRecipeResponse, error) {
+		active, changed, err := s.Catalog.RollBackRecipe(ctx, r, int(m.GetTo()))
+		return &assayv1.RollbackRecipeResponse{Revision: proto.FromRevision(active), Changed: changed}, err
+	})
+}
+
+// RetireRecipe implements assayv1.RecipeServiceServer.
+func (s *RecipeService) RetireRecipe(
+	ctx context.Context,
+	m *assayv1.RetireRecipeRequest,
+) (*assayv1.RetireRecipeResponse, error) {
+	resp, err := s.retire(ctx, m)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "RetireRecipe", err)
+	}
+	return resp, nil
+}
+
+func (s *RecipeService) retire(
+	ctx context.Context,
+	m *assayv1.RetireRecipeRequest,
+) (*assayv1.RetireRecipeResponse, error) {
+	r, err := toRecipeRequest(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	active, changed, err := s.Catalog.RetireRecipe(ctx, r, m.GetForce())
+	return &assayv1.RetireRecipeResponse{Revision: proto.FromRevision(active), Changed: changed}, err
+}
+
+func (s *RecipeService) registerChangeRoutes(mux transport.Router) {
+	mux.Handle("GET /v1/recipes/{name}/revisions", withoutBody(s.Errors,
+		func(r *http.Request) (*assayv1.ListRecipeRevisionsResponse, error) {
+			return s.listRevisions(r.PathValue("name"))
+		}))
+	mux.Handle("POST /v1/recipes", longRunning(s.Errors, withBody(s.Errors, "yaml, by and reason",
+		func(r *http.Request, body *assayv1.ApplyRecipeRequest) (*assayv1.ApplyRecipeResponse, error) {
+			var upload recipeUpload
+			if err := upload.add(body); err != nil {
+				return nil, err
+			}
+			return s.apply(r.Context(), upload.RecipeChange)
+		})))
+	mux.Handle("POST /v1/recipes/{name}/rollback", longRunning(s.Errors, withBody(s.Errors, "base, by and reason",
+		func(r *http.Request, body *assayv1.RollbackRecipeRequest) (*assayv1.RollbackRecipeResponse, error) {
+			body.Name = r.PathValue("name")
+			return s.rollback(r.Context(), body)
+		})))
+	mux.Handle("POST /v1/recipes/{name}/retire", withBody(s.Errors, "base, by and reason",
+		func(r *http.Request, body *assayv1.RetireRecipeRequest) (*assayv1.RetireRecipeResponse, error) {
+			body.Name = r.PathValue("name")
+			return s.retire(r.Context(), body)
+		}))
+}
