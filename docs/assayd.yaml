@@ -154,7 +154,7 @@ pipeline:
   # Maximum frames per commit.
   commit_group: 256
 
-# Image retention.
+# Disk space for this node's images, and the bucket.
 images:
   # Disk space for images, in bytes. Beyond it PASS images are deleted first, then unreviewed ones, then
   # reviewed ones. 0: only min_free applies.
@@ -162,35 +162,13 @@ images:
   # Free bytes to leave on the data disk for the database. Below it images are deleted, and new ones are not
   # written. 0: none.
   min_free: 512MiB
-  # Days to keep images of PASS frames (recipes say which are kept at all). 0: until the budget is used.
-  pass_days: 7
-  # Days to keep all other images. 0: until the budget is used.
-  days: 90
   # Keep images of simulated frames as if they were real. false: discard them.
   keep_simulated: false
   # S3-compatible bucket that also gets the images of called and undecided parts, and keeps them for
-  # images.days: https://s3.plant/bucket/prefix. Empty: none.
+  # retention.image_days: https://s3.plant/bucket/prefix. Empty: none.
   bucket: ""
   # File with the bucket's access key and secret key, one per line. Empty: none.
   bucket_credentials_file: ""
-
-# Result retention.
-retention:
-  # Days to keep results, parts and their images in the database of record.url. The shortest setting of all
-  # nodes applies. 0: for ever.
-  days: 0
-
-# Stations at which a PLC or assay hermes announces each part.
-arming:
-  # Armed stations, each as LINE/STATION, besides those under plc. There a frame without a run id belongs to the
-  # armed request, and is UNDETERMINED without one. List them on every node of a cluster.
-  stations: []
-  # How long a request waits for its images after it is armed. Give more than the time from armed to the last
-  # image's arrival, and on a moving belt less than the cycle time.
-  timeout: 5s
-  # How long no image must arrive after a fault, before a request is armed again; after a timeout, that timeout
-  # is added. A request that is made meanwhile expires unarmed. The same limits apply as for timeout.
-  settle: 1s
 
 # Modbus TCP and text interfaces for PLCs.
 plc:
@@ -222,66 +200,6 @@ plc:
     # Appended to each answer.
     line_end: "\r\n"
 
-# Alarms about stations, disks and consumers.
-alarms:
-  # The alarms to raise, the same on every node: [{kind: consecutive_defects, count: 5}, {kind: no_frames, line:
-  # line-1, for: 2m}]. Kinds, with their default limits: consecutive_defects (count 3), repeated_location (count
-  # 3, of 10, radius_px 20), late_answers (count 5, of 100), no_frames (for 5m), frozen_camera (count 3),
-  # disk_space (days 7), consumer_failing (for 5m). line and station narrow a rule, and disabled: true exempts
-  # them. Empty: none.
-  rules: []
-  # How long the trouble must be over before its alarm is cleared. 0: no delay.
-  clear_after: 30s
-
-# How frames are grouped into parts.
-parts:
-  # What your code readers send for a code that they could not read, besides the usual texts such as NoRead,
-  # ERROR and ?. Case and punctuation do not matter. Such a frame has no serial.
-  no_read: []
-  # How many runs a serial may have at one station within 10 minutes. Beyond that it is treated as a reader's
-  # error text: the interlock refuses it, and status warns. 0: any number.
-  max_runs: 8
-  # How many retests may clear a called defect without a recorded repair. Each must be taken at least 10 s after
-  # the run before it. A retest never clears an operator's rejection or a hold. 0: every defect needs a repair
-  # or a false call.
-  max_retests: 0
-  # Stations, each as LINE/STATION, whose serials are the ids of reusable carriers. There each run is a new
-  # part, so a bad part passes if it is measured again until an image is good.
-  carrier_stations: []
-  # Stations, each as LINE/STATION, at which several cameras take the same view on purpose. There a PASS of one
-  # camera replaces an earlier FAIL of another.
-  shared_stations: []
-
-# Shifts, for the statistics and the line view.
-stats:
-  # The plant's time zone, such as Asia/Shanghai, the same on every node. Empty: the host's.
-  time_zone: ""
-  # When each shift begins in that zone, as HH:MM on a quarter hour. A shift lasts until the next one. Empty:
-  # one shift from midnight.
-  shifts: ["06:00", "14:00", "22:00"]
-
-# Notifications about parts.
-delivery:
-  # Receivers that get a POST for each part: [{name: mes, url: "http://127.0.0.1:9000/parts", secret_file:
-  # mes.secret}]. The file holds one secret per line (openssl rand -base64 32); with two lines both sign.
-  # ca_file names the CA (PEM) of an https receiver, in place of those of the system. No proxy is used. line,
-  # station, lot, work_order, product, recipe and verdicts filter what is sent, and alarms: true adds alarms,
-  # here and in the lists below.
-  webhooks: []
-  # MQTT 5 brokers that get each part and the node's retained status: [{name: plant, url: "mqtts://broker:8883",
-  # user: assay, password_file: mqtt.password}]. Further keys: ca_file, allow_plaintext_password, topic
-  # (assay/{line}/{station}/part), alarm_topic (assay/{line}/{station}/alarm), status_topic (assay/nodes/{node},
-  # or none). See docs/brokers.md.
-  mqtt: []
-  # AMQP 1.0 brokers that get IPC-CFX UnitsInspected for each part: [{name: factory, url: "amqps://broker:5671",
-  # address: /exchanges/cfx, user: assay, password_file: cfx.password}]. Further keys: ca_file,
-  # allow_plaintext_password, virtual_host, handle (Assay.{line}.{station}).
-  cfx: []
-  # Existing folders that get files of parts: [{name: drop, folder: /mnt/mes/aoi, format: csv, per: lot}].
-  # format is csv or ndjson, per is lot or hour. quiet is the time from a lot's last event (10m), or from the
-  # end of the hour (1m), until the file is written.
-  files: []
-
 # Cluster membership.
 cluster:
   # Gossip addresses (listen.cluster) of the nodes, as host:port. Use the same list on every node; it may
@@ -306,3 +224,87 @@ log:
   level: "info"
   # text: human-readable lines. json: one object per entry, for log collectors.
   format: "text"
+
+# The sections below are the plant's settings. They are kept in the database, are the same on all nodes, and change
+# without a restart. Here they are what this file submits; 'assay settings export' shows those that are in effect.
+
+# How frames are grouped into parts.
+parts:
+  # What your code readers send for a code that they could not read, besides the usual texts such as NoRead,
+  # ERROR and ?. Case and punctuation do not matter. Such a frame has no serial.
+  no_read: []
+  # How many runs a serial may have at one station within 10 minutes. Beyond that it is treated as a reader's
+  # error text: the interlock refuses it, and status warns. 0: any number.
+  max_runs: 8
+  # How many retests may clear a called defect without a recorded repair. Each must be taken at least 10 s after
+  # the run before it. A retest never clears an operator's rejection or a hold. 0: every defect needs a repair
+  # or a false call.
+  max_retests: 0
+  # Stations, each as LINE/STATION, whose serials are the ids of reusable carriers. There each run is a new
+  # part, so a bad part passes if it is measured again until an image is good.
+  carrier_stations: []
+  # Stations, each as LINE/STATION, at which several cameras take the same view on purpose. There a PASS of one
+  # camera replaces an earlier FAIL of another.
+  shared_stations: []
+
+# Stations at which a PLC or assay hermes announces each part.
+arming:
+  # Armed stations, each as LINE/STATION, besides those under plc. There a frame without a run id belongs to the
+  # armed request, and is UNDETERMINED without one. In a cluster, list those under plc too.
+  stations: []
+  # How long a request waits for its images after it is armed. Give more than the time from armed to the last
+  # image's arrival, and on a moving belt less than the cycle time.
+  timeout: 5s
+  # How long no image must arrive after a fault, before a request is armed again; after a timeout, that timeout
+  # is added. A request that is made meanwhile expires unarmed. The same limits apply as for timeout.
+  settle: 1s
+
+# Alarms about stations, disks and consumers.
+alarms:
+  # The alarms to raise: [{kind: consecutive_defects, count: 5}, {kind: no_frames, line: line-1, for: 2m}].
+  # Kinds, with their default limits: consecutive_defects (count 3), repeated_location (count 3, of 10,
+  # radius_px 20), late_answers (count 5, of 100), no_frames (for 5m), frozen_camera (count 3), disk_space (days
+  # 7), consumer_failing (for 5m). line and station narrow a rule, and disabled: true exempts them. Empty: none.
+  rules: []
+  # How long the trouble must be over before its alarm is cleared. 0: no delay.
+  clear_after: 30s
+
+# Notifications about parts. Files and folders are those of the node that delivers, so name them by full paths.
+delivery:
+  # Receivers that get a POST for each part: [{name: mes, url: "http://127.0.0.1:9000/parts", secret_file:
+  # mes.secret}]. The file holds one secret per line (openssl rand -base64 32); with two lines both sign.
+  # ca_file names the CA (PEM) of an https receiver, in place of those of the system. No proxy is used. line,
+  # station, lot, work_order, product, recipe and verdicts filter what is sent, and alarms: true adds alarms,
+  # here and in the lists below. If the URL holds a token, write it into a file, and name that in url_file in
+  # place of url.
+  webhooks: []
+  # MQTT 5 brokers that get each part and the node's retained status: [{name: plant, url: "mqtts://broker:8883",
+  # user: assay, password_file: mqtt.password}]. Further keys: ca_file, allow_plaintext_password, topic
+  # (assay/{line}/{station}/part), alarm_topic (assay/{line}/{station}/alarm), status_topic (assay/nodes/{node},
+  # or none). See docs/brokers.md.
+  mqtt: []
+  # AMQP 1.0 brokers that get IPC-CFX UnitsInspected for each part: [{name: factory, url: "amqps://broker:5671",
+  # address: /exchanges/cfx, user: assay, password_file: cfx.password}]. Further keys: ca_file,
+  # allow_plaintext_password, virtual_host, handle (Assay.{line}.{station}).
+  cfx: []
+  # Existing folders that get files of parts: [{name: drop, folder: /mnt/mes/aoi, format: csv, per: lot}].
+  # format is csv or ndjson, per is lot or hour. quiet is the time from a lot's last event (10m), or from the
+  # end of the hour (1m), until the file is written.
+  files: []
+
+# Shifts, for the statistics and the line view.
+stats:
+  # The plant's time zone, such as Asia/Shanghai. Empty: that of the host that is asked, so set it in a cluster.
+  time_zone: ""
+  # When each shift begins in that zone, as HH:MM on a quarter hour. A shift lasts until the next one. Empty:
+  # one shift from midnight.
+  shifts: ["06:00", "14:00", "22:00"]
+
+# How long results and images are kept.
+retention:
+  # Days to keep results, parts and their images. It needs the shared database of record.url. 0: for ever.
+  days: 0
+  # Days to keep images of PASS frames (recipes say which are kept at all). 0: until images.budget is used.
+  pass_image_days: 7
+  # Days to keep all other images, also in the bucket. 0: until images.budget is used.
+  image_days: 90

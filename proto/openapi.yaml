@@ -2054,6 +2054,144 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List alarm events
+  /v1/settings:
+    get:
+      tags:
+        - Settings
+      description: Returns sections with their values.
+      operationId: getSettings
+      parameters:
+        - name: section
+          in: query
+          description: 'Empty: all.'
+          schema:
+            type: string
+        - name: revision
+          in: query
+          description: '0: the active one. Any other needs a section.'
+          schema:
+            type: integer
+            format: int32
+            minimum: 0
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GetSettingsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get settings
+    post:
+      tags:
+        - Settings
+      description: 'Replaces sections on all nodes, all or none. Status 412: a base is not the active revision. Status 409: a retention period would be shorter, and deleteHistory is not set.'
+      operationId: applySettings
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ApplySettingsRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ApplySettingsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Apply settings
+  /v1/settings/revisions:
+    get:
+      tags:
+        - Settings
+      description: Returns who changed what, when and why, the latest first.
+      operationId: listSettingsRevisions
+      parameters:
+        - name: section
+          in: query
+          description: 'Empty: all.'
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListSettingsRevisionsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List settings revisions
+  /v1/settings/rollback:
+    post:
+      tags:
+        - Settings
+      description: Adds a revision with the values of an earlier one.
+      operationId: rollbackSettings
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RollbackSettingsRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RollbackSettingsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Rollback settings
   /v1/recipes:
     get:
       tags:
@@ -3177,6 +3315,32 @@ components:
       required:
         - revision
         - changed
+    ApplySettingsRequest:
+      type: object
+      properties:
+        changes:
+          type: array
+          items:
+            $ref: '#/components/schemas/SettingsChange'
+        reason:
+          type: string
+          description: Required.
+        by:
+          type: string
+          description: The author, if the caller has no credential with a name.
+        deleteHistory:
+          type: boolean
+          description: Permits a shorter retention period. What that deletes, no rollback brings back.
+    ApplySettingsResponse:
+      type: object
+      properties:
+        outcomes:
+          type: array
+          items:
+            $ref: '#/components/schemas/SettingsOutcome'
+          description: In the order of the changes.
+      required:
+        - outcomes
     BlockingBoard:
       type: object
       properties:
@@ -3975,6 +4139,15 @@ components:
         - notJudged
         - otherModel
         - otherSettings
+    GetSettingsResponse:
+      type: object
+      properties:
+        sections:
+          type: array
+          items:
+            $ref: '#/components/schemas/SettingsSection'
+      required:
+        - sections
     GoodImageResponse:
       type: object
       properties:
@@ -4497,6 +4670,16 @@ components:
         - results
         - nextPageToken
         - totalSize
+    ListSettingsRevisionsResponse:
+      type: object
+      properties:
+        revisions:
+          type: array
+          items:
+            $ref: '#/components/schemas/Revision'
+          description: The latest first.
+      required:
+        - revisions
     Load:
       type: object
       properties:
@@ -5531,6 +5714,35 @@ components:
       required:
         - revision
         - changed
+    RollbackSettingsRequest:
+      type: object
+      properties:
+        section:
+          type: string
+        to:
+          type: integer
+          description: 'The revision whose values return. 0: the one before the active one.'
+          format: int32
+        base:
+          type: integer
+          description: 'The revision that the caller takes for active. 0: any.'
+          format: int32
+        reason:
+          type: string
+          description: This and the next two are as in ApplySettingsRequest.
+        by:
+          type: string
+        deleteHistory:
+          type: boolean
+    RollbackSettingsResponse:
+      type: object
+      properties:
+        outcome:
+          allOf:
+            - $ref: '#/components/schemas/SettingsOutcome'
+          nullable: true
+      required:
+        - outcome
     SaveThresholdsRequest:
       type: object
       properties:
@@ -5694,6 +5906,45 @@ components:
           $ref: '#/components/schemas/Part'
       required:
         - part
+    SettingsChange:
+      type: object
+      properties:
+        yaml:
+          type: string
+          description: The section under its name, as in a node's file; at most 256 KiB. Keys that are left out get their defaults.
+        base:
+          type: integer
+          description: The revision that the author started from. It does not matter if the values are those of the active one.
+          format: int32
+      description: New values for one section.
+    SettingsOutcome:
+      type: object
+      properties:
+        revision:
+          allOf:
+            - $ref: '#/components/schemas/Revision'
+          nullable: true
+        changed:
+          type: boolean
+          description: False if the active revision had these values already.
+      description: The active revision of a section after a change.
+      required:
+        - revision
+        - changed
+    SettingsSection:
+      type: object
+      properties:
+        revision:
+          allOf:
+            - $ref: '#/components/schemas/Revision'
+          nullable: true
+        yaml:
+          type: string
+          description: The section under its name, with every key.
+      description: One revision of one section, with its values.
+      required:
+        - revision
+        - yaml
     Source:
       description: |-
         The origin of a verdict.
@@ -6214,6 +6465,8 @@ tags:
     name: Reports
   - description: Trouble at a station, a disk or a consumer.
     name: Alarms
+  - description: 'The plant''s settings: parts, arming, alarms, delivery, stats and retention. Only an admin may read or change them.'
+    name: Settings
   - description: 'A recipe holds a product''s settings: model, thresholds and regions.'
     name: Recipes
   - description: The model repository. A version is uploaded over gRPC, with `assay models push`.

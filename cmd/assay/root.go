@@ -19,6 +19,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli/parts"
 	"github.com/assay-vision/assay/internal/cli/recipes"
 	"github.com/assay-vision/assay/internal/cli/results"
+	"github.com/assay-vision/assay/internal/cli/settingscmd"
 	"github.com/assay-vision/assay/internal/cli/status"
 	"github.com/assay-vision/assay/internal/cli/stream"
 	"github.com/assay-vision/assay/internal/cli/usage"
@@ -80,6 +81,7 @@ func addCommands(a *cli.App, root *cobra.Command) {
 	group("Operate",
 		status.Command(a),
 		admin.ClusterCommand(a),
+		settingscmd.Command(a),
 		stream.Command(a),
 		parts.JobCommand(a),
 		parts.ReleaseCommand(a),

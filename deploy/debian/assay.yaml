@@ -1,4 +1,5 @@
 # The node's configuration. `assayd config` describes every setting. After a change: systemctl restart assayd
+# The plant's settings, such as parts and retention, need no restart: see `assay settings --help`.
 
 node:
   data_dir: /var/lib/assay

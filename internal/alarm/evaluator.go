@@ -90,13 +90,9 @@ func (e *evaluator) disabled() bool {
 	return e.settings == "" && e.saved.Settings == "" && len(e.pending) == 0
 }
 
-// isStandby reports whether another node evaluates. A node without rules waits longer, so that one with rules is first.
+// isStandby reports whether another node evaluates.
 func (e *evaluator) isStandby() bool {
-	timeout := takeoverTimeout
-	if e.settings == "" {
-		timeout = 40 * takeoverTimeout
-	}
-	return e.shared && e.saved.Settings != "" && e.saved.Holder != e.m.cfg.Node && e.age < timeout
+	return e.shared && e.saved.Settings != "" && e.saved.Holder != e.m.cfg.Node && e.age < takeoverTimeout
 }
 
 // sync reads the active alarms. If the stored checkpoint differs from the known one, evaluation continues from the

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -53,12 +54,12 @@ type Sources struct {
 
 // Monitor evaluates the rules and knows the active alarms. Active, Bits and Warnings never wait.
 type Monitor struct {
-	cfg   Config
 	store Store
 	src   Sources
 	log   *slog.Logger
 
-	// Only step uses these.
+	mu          sync.Mutex // guards the next three, and is held during a step; readers use snapshot
+	cfg         Config
 	lines, disk *evaluator
 	recorded    []inspection.Alarm // active in the database, when it was last read
 
@@ -95,16 +96,10 @@ func New(
 		check: m.checkDisk,
 		saved: store.AlarmCheckpoint{Scope: "disk/" + cfg.Node},
 	}
+	m.setRules(cfg.Rules)
 	for _, e := range [...]*evaluator{m.lines, m.disk} {
-		e.rules = slices.DeleteFunc(
-			cfg.Rules.withDefaults(),
-			func(r Rule) bool {
-				return (r.Kind == inspection.AlarmDiskSpace) != (e == m.disk)
-			},
-		)
 		e.m = m
 		e.wallClock = st.WallClock
-		e.settings = e.rules.digest()
 		e.state = newState()
 		if err := e.sync(ctx); err != nil {
 			return nil, err
@@ -115,23 +110,58 @@ func New(
 	return m, reg.Register(collector{m})
 }
 
+func (m *Monitor) setRules(rules Rules) {
+	m.cfg.Rules = rules
+	for _, e := range [...]*evaluator{m.lines, m.disk} {
+		e.rules = slices.DeleteFunc(rules.withDefaults(), func(r Rule) bool {
+			return (r.Kind == inspection.AlarmDiskSpace) != (e == m.disk)
+		})
+		e.settings = e.rules.digest()
+	}
+}
+
+// Configure replaces Config.Rules and Config.ClearAfter. The alarms of a removed rule are cleared, and the other rules
+// go on counting. A new rule counts the results recorded after this call.
+func (m *Monitor) Configure(ctx context.Context, rules Rules, clearAfter time.Duration) error {
+	if err := rules.Validate(); err != nil {
+		return err
+	}
+	m.mu.Lock()
+	m.setRules(rules)
+	m.cfg.ClearAfter = clearAfter
+	m.mu.Unlock()
+	m.step(ctx, 0)
+	return nil
+}
+
 // Run evaluates until ctx ends. It is called once.
 func (m *Monitor) Run(ctx context.Context) {
 	ticker := time.NewTicker(evaluateInterval)
 	defer ticker.Stop()
-	for last := time.Now(); m.cfg.Shared || !m.lines.disabled() || !m.disk.disabled() || m.snapshot.Load().failing; {
+	for last := time.Now(); ; {
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
 			return
 		}
 		now := time.Now()
-		m.step(ctx, min(now.Sub(last), maxElapsed))
+		if !m.idle() {
+			m.step(ctx, min(now.Sub(last), maxElapsed))
+		}
 		last = now
 	}
 }
 
+// idle reports whether a step would have nothing to do.
+func (m *Monitor) idle() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return !m.cfg.Shared && m.lines.disabled() && m.disk.disabled() && !m.snapshot.Load().failing
+}
+
 func (m *Monitor) step(ctx context.Context, elapsed time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	err := inspection.CatchPanic(func() (err error) {
 		if !m.disk.disabled() {
 			err = m.disk.step(ctx, elapsed)
@@ -148,13 +178,6 @@ func (m *Monitor) step(ctx context.Context, elapsed time.Duration) {
 		if !m.snapshot.Load().failing {
 			m.log.Error("alarms are delayed; retrying", "error", err, "stack", inspection.PanicStack(err))
 		}
-	}
-	if e := m.lines; e.isStandby() && e.saved.Settings != e.settings {
-		v.warnings = append(
-			v.warnings,
-			fmt.Sprintf("node %s evaluates the alarms now, and has other alarms.rules than this node: "+
-				"configure them alike on all nodes", e.saved.Holder),
-		)
 	}
 	m.snapshot.Store(v)
 }
@@ -215,7 +238,7 @@ func (m *Monitor) Bits(line, station string) (bits uint16) {
 	return bits
 }
 
-// Warnings says why alarms may be late, or differ from this node's rules.
+// Warnings says why alarms may be late.
 func (m *Monitor) Warnings() []string {
 	return slices.Clone(m.snapshot.Load().warnings)
 }

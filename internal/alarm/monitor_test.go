@@ -43,11 +43,29 @@ func TestRemovingARuleClearsItsAlarm(t *testing.T) {
 	n.cfg.Rules = nil
 	n.restart()
 	n.expect("- -short", "no rules")
-	n.m.Run(t.Context()) // returns, because there is nothing to do
+	if !n.m.idle() {
+		t.Error("a monitor without rules and alarms goes on reading the store")
+	}
 	n.record("sss")
 	n.cfg.Rules = Rules{series}
 	n.restart()
 	n.expect("", "parts from the time without rules")
+}
+
+func TestRulesChangeWhileTheMonitorRuns(t *testing.T) {
+	n := open(t)
+	n.record("sss")
+	must(t, n.m.Configure(t.Context(), Rules{series}, 0))
+	n.expect("", "parts from before the rule")
+	n.record("ss")
+	n.run(1)
+	must(t, n.m.Configure(t.Context(), Rules{series, disk}, time.Hour))
+	n.record("s...")
+	n.expect("+short", "the count goes on beside a new rule")
+	n.run(5)
+	n.expect("", "the new off-delay")
+	must(t, n.m.Configure(t.Context(), nil, time.Hour))
+	n.expect("-short", "no rules")
 }
 
 func TestFullDiskDelaysOnlyAlarmRecording(t *testing.T) {
@@ -103,21 +121,15 @@ func TestIntegrationMonitorFailsOverToAnotherNode(t *testing.T) {
 	db := pgtest.Database(t)
 	a := openOn(t, db, "a", series)
 	b := openOn(t, db, "b", series)
-	bare := openOn(t, db, "c")
 	a.record("ss")
 	b.record("s")
 	for range 20 {
 		b.run(1)
-		bare.run(1)
 		a.run(1)
 	}
 	b.expect("+short", "parts from two nodes")
 	b.expectBits(1)
-	if bare.expectBits(1); len(bare.m.Warnings()) != 1 || len(b.m.Warnings()) != 0 {
-		t.Errorf("got warnings %q and %q, want one of the node without rules", bare.m.Warnings(), b.m.Warnings())
-	}
 	b.record("...")
-	bare.run(20)
 	b.expect("", "a hangs")
 	b.run(16)
 	b.expect("-short", "b took over")
@@ -156,7 +168,7 @@ func TestIntegrationAlarmsAboutAnotherNode(t *testing.T) {
 	cfg := store.JournalConfig{Lease: time.Minute, Size: 64 << 20, Cameras: cameras.NewRegistry(nil, time.Now)}
 	journal, err := store.OpenJournal(t.Context(), cfg, b.Store, prometheus.NewRegistry())
 	must(t, err)
-	c, lease, err := b.AcquireConsumer(t.Context(), "drop", "", time.Hour)
+	c, lease, err := b.AcquireConsumer(t.Context(), "drop", time.Hour)
 	must(t, err)
 	c.FailingSince = time.Now()
 	must(t, b.RenewConsumer(t.Context(), c, &lease, time.Hour))

@@ -43,29 +43,32 @@ func Default() Config {
 			PoisonAttempts: 3,
 			CommitGroup:    256,
 		},
-		Alarms: Alarms{Rules: List[AlarmRule]{}, ClearAfter: 30 * time.Second},
-		Images: Images{
-			Budget:   50 << 30,
-			MinFree:  512 << 20,
-			PassDays: 7,
-			Days:     90,
-		},
-		Arming: Arming{
-			Stations: []string{},
-			Timeout:  5 * time.Second,
-			Settle:   time.Second,
-		},
-		PLC: defaultPLC(),
+		Images:  Images{Budget: 50 << 30, MinFree: 512 << 20},
+		PLC:     defaultPLC(),
+		Cluster: Cluster{Join: []string{}, Name: "assay"},
+		Log:     Log{Level: "info", Format: "text"},
+		Plant:   DefaultPlant(),
+	}
+}
+
+// DefaultPlant returns the plant's settings where nobody has stated any.
+func DefaultPlant() Plant {
+	return Plant{
 		Parts: Parts{
 			NoRead:          []string{},
 			MaxRuns:         8,
 			CarrierStations: []string{},
 			SharedStations:  []string{},
 		},
-		Delivery: Delivery{List[Webhook]{}, List[MQTT]{}, List[CFX]{}, List[Files]{}},
-		Cluster:  Cluster{Join: []string{}, Name: "assay"},
-		Stats:    Stats{Shifts: []string{"06:00", "14:00", "22:00"}},
-		Log:      Log{Level: "info", Format: "text"},
+		Arming: Arming{
+			Stations: []string{},
+			Timeout:  5 * time.Second,
+			Settle:   time.Second,
+		},
+		Alarms:    Alarms{Rules: List[AlarmRule]{}, ClearAfter: 30 * time.Second},
+		Delivery:  Delivery{List[Webhook]{}, List[MQTT]{}, List[CFX]{}, List[Files]{}},
+		Stats:     Stats{Shifts: []string{"06:00", "14:00", "22:00"}},
+		Retention: Retention{PassImageDays: 7, ImageDays: 90},
 	}
 }
 

@@ -117,16 +117,21 @@ func (c Text) Templates() plc.Templates {
 	}
 }
 
-// ArmedStations returns the stations of the sections arming and plc. A station may occur twice.
-func (c Config) ArmedStations() (names []arming.Name) {
-	for _, s := range c.Arming.Stations {
+// Names returns the listed stations.
+func (c Arming) Names() (names []arming.Name) {
+	for _, s := range c.Stations {
 		line, station, _ := strings.Cut(s, "/")
 		names = append(names, arming.Name{Line: line, Station: station})
 	}
-	for _, s := range c.PLC.Modbus.Stations {
+	return names
+}
+
+// Stations returns the stations that have a PLC interface. A station may occur twice.
+func (c PLC) Stations() (names []arming.Name) {
+	for _, s := range c.Modbus.Stations {
 		names = append(names, arming.Name{Line: s.Line, Station: s.Station})
 	}
-	for _, s := range c.PLC.Text.Stations {
+	for _, s := range c.Text.Stations {
 		names = append(names, arming.Name{Line: s.Line, Station: s.Station})
 	}
 	return names

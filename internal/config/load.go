@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"reflect"
 	"slices"
 	"strings"
@@ -44,8 +45,12 @@ func LoadToJoin(path string, environ []string, set []string) (Config, error) {
 }
 
 func read(path string, environ []string, set []string) (Config, error) {
+	return readKeys(koanf.New("."), path, environ, set)
+}
+
+// readKeys leaves the keys that were stated in k.
+func readKeys(k *koanf.Koanf, path string, environ []string, set []string) (Config, error) {
 	cfg := Default()
-	k := koanf.New(".")
 	if path != "" {
 		if err := k.Load(file.Provider(path), yaml.Parser()); err != nil {
 			if errors.Is(err, fs.ErrNotExist) {
@@ -126,7 +131,7 @@ func pairs(set []string) (map[string]any, error) {
 	return m, nil
 }
 
-func decode(k *koanf.Koanf, cfg *Config) error {
+func decode(k *koanf.Koanf, cfg any) error {
 	err := k.UnmarshalWithConf("", cfg, koanf.UnmarshalConf{DecoderConfig: &mapstructure.DecoderConfig{
 		TagName:          "koanf",
 		Result:           cfg,
@@ -233,14 +238,11 @@ func fieldKeys(t reflect.Type, prefix string) []string {
 	return keys
 }
 
-func fields(t reflect.Type) func(yield func(reflect.StructField) bool) {
-	return func(yield func(reflect.StructField) bool) {
-		for i := range t.NumField() {
-			if !yield(t.Field(i)) {
-				return
-			}
-		}
-	}
+// fields returns the settings of a struct, and those of the structs that it embeds.
+func fields(t reflect.Type) iter.Seq[reflect.StructField] {
+	return slices.Values(slices.DeleteFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
+		return f.Anonymous || f.Tag.Get("koanf") == "-"
+	}))
 }
 
 // nearest returns the known key at the smallest edit distance.

@@ -16,23 +16,37 @@ import (
 //go:embed settings.go
 var settingsSource string
 
-// descriptions returns the doc comment of each field in settings.go, by "Type.Field".
+//go:embed plant.go
+var plantSource string
+
+// plantNote stands above the sections of Plant.
+const plantNote = `
+# The sections below are the plant's settings. They are kept in the database, are the same on all nodes, and change
+# without a restart. Here they are what this file submits; 'assay settings export' shows those that are in effect.
+`
+
+// descriptions returns the doc comment of each field in settings.go and plant.go, by "Type.Field".
 func descriptions() (map[string]string, error) {
-	file, err := parser.ParseFile(token.NewFileSet(), "settings.go", settingsSource, parser.ParseComments)
-	if err != nil {
-		return nil, err
-	}
 	docs := map[string]string{}
-	var typeName string
-	for node := range ast.Preorder(file) {
-		switch node := node.(type) {
-		case *ast.TypeSpec:
-			typeName = node.Name.Name
-		case *ast.Field:
-			for _, name := range node.Names {
-				docs[typeName+"."+name.Name] = node.Doc.Text()
+	for _, source := range []string{settingsSource, plantSource} {
+		file, err := parser.ParseFile(token.NewFileSet(), "", source, parser.ParseComments)
+		if err != nil {
+			return nil, err
+		}
+		var typeName string
+		for node := range ast.Preorder(file) {
+			switch node := node.(type) {
+			case *ast.TypeSpec:
+				typeName = node.Name.Name
+			case *ast.Field:
+				for _, name := range node.Names {
+					docs[typeName+"."+name.Name] = node.Doc.Text()
+				}
 			}
 		}
+	}
+	for f := range fields(reflect.TypeFor[Plant]()) { // Config embeds it
+		docs["Config."+f.Name] = docs["Plant."+f.Name]
 	}
 	return docs, nil
 }
@@ -62,6 +76,9 @@ func printFields(b *strings.Builder, docs map[string]string, v reflect.Value, in
 	for f := range fields(v.Type()) {
 		value := v.FieldByIndex(f.Index)
 		if indent == "" {
+			if f.Tag.Get("koanf") == Sections()[0] {
+				b.WriteString(plantNote)
+			}
 			b.WriteByte('\n')
 		}
 		for _, line := range wrap(docs[v.Type().Name()+"."+f.Name], 110-len(indent)) {

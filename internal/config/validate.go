@@ -10,27 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
 )
-
-func (c Parts) validate(p *problems) {
-	p.require(
-		c.MaxRuns >= 0 && c.MaxRuns <= 1000,
-		"parts.max_runs",
-		"is %d: give 1 to 1000, or 0 for any number",
-		c.MaxRuns,
-	)
-	p.require(c.MaxRetests >= 0 && c.MaxRetests <= 10, "parts.max_retests", "is %d: give 0 to 10", c.MaxRetests)
-	const noLine = "%q names no line: write it like line-1/station-1"
-	for _, s := range c.CarrierStations {
-		p.require(strings.Contains(s, "/"), "parts.carrier_stations", noLine, s)
-	}
-	for _, s := range c.SharedStations {
-		p.require(strings.Contains(s, "/"), "parts.shared_stations", noLine, s)
-	}
-}
 
 // Validate names every field that cannot work, with the remedy.
 func (c Config) Validate() error {
@@ -69,16 +50,12 @@ func (c Config) Validate() error {
 	)
 	atLeast(&p, "pipeline.commit_group", c.Pipeline.CommitGroup, 1)
 	p.require(c.Images.Budget >= 0 && c.Images.MinFree >= 0, "images.budget", "and min_free must not be negative")
-	p.require(c.Images.PassDays >= 0 && c.Images.Days >= 0, "images.days", "and pass_days must not be negative")
 
-	c.Parts.validate(&p)
-	c.validateArming(&p)
+	c.Plant.validate(&p, c.Record.URL != "")
 	c.PLC.validate(&p)
-	c.validateAlarms(&p)
 	c.validateCluster(&p)
-	c.Stats.validate(&p)
 	c.validateRecord(&p)
-	c.validateRetention(&p)
+	c.validateBucket(&p)
 	p.oneOf("log.level", c.Log.Level, "debug", "info", "warn", "error")
 	p.oneOf("log.format", c.Log.Format, "text", "json")
 	return p.err()
@@ -165,12 +142,6 @@ func (p problems) err() error {
 	return fmt.Errorf("configuration: %s", strings.Join(p, "; "))
 }
 
-func (c Config) validateAlarms(p *problems) {
-	_, err := c.Alarms.ParseRules()
-	p.require(err == nil, "alarms.rules", "%v", err)
-	p.require(c.Alarms.ClearAfter >= 0, "alarms.clear_after", "is negative: give 0 or more")
-}
-
 func (c Config) validateCluster(p *problems) {
 	local := true // all nodes are on this machine
 	for _, address := range c.Cluster.Join {
@@ -209,28 +180,6 @@ func (c Config) validateCluster(p *problems) {
 			l.key,
 			"%s cannot be reached by the other nodes of cluster.join: give an address of this machine",
 			l.address,
-		)
-	}
-}
-
-func (c Config) validateArming(p *problems) {
-	a := c.Arming
-	p.require(
-		a.Timeout > 0 && a.Timeout <= arming.MaxTimeout,
-		"arming.timeout",
-		"is %v: give more than 0, and at most 24h",
-		a.Timeout,
-	)
-	p.require(a.Settle > 0, "arming.settle", "is %v: give more than 0", a.Settle)
-	valid := func(s string) bool {
-		return s != "" && s == inspection.CleanName(s) && inspection.ValidName("name", s) == nil
-	}
-	for _, name := range c.ArmedStations() {
-		p.require(
-			valid(name.Line) && valid(name.Station),
-			"arming.stations",
-			"or plc has the station %q: name its line and its station",
-			name,
 		)
 	}
 }
@@ -283,6 +232,7 @@ func (c PLC) validate(p *problems) {
 			s.Listen,
 		)
 	}
+	validateStations(p, "plc", c.Stations())
 	err = c.Text.Templates().Validate()
 	p.require(err == nil, "plc.text", "%v", err)
 }
@@ -308,13 +258,7 @@ func (c Config) validateRecord(p *problems) {
 	p.require(err == nil, "record.url", "%v", err)
 }
 
-func (c Config) validateRetention(p *problems) {
-	p.require(c.Retention.Days >= 0, "retention.days", "is negative: give a number of days, or 0 for ever")
-	p.require(
-		c.Retention.Days <= 0 || c.Record.URL != "",
-		"retention.days",
-		"drops partitions, which SQLite does not have: set record.url, or remove it",
-	)
+func (c Config) validateBucket(p *problems) {
 	p.require(
 		(c.Images.Bucket == "") == (c.Images.BucketCredentialsFile == ""),
 		"images.bucket",
@@ -324,9 +268,4 @@ func (c Config) validateRetention(p *problems) {
 		err := c.Images.BucketConfig().Validate()
 		p.require(err == nil, "images.bucket", "%v", err)
 	}
-}
-
-func (c Stats) validate(p *problems) {
-	_, err := c.Calendar()
-	p.require(err == nil, "stats", "%v", err)
 }

@@ -45,7 +45,6 @@ func (c CFX) open(_ Node, st Store) (receiver, error) {
 		Subscription: c.Subscription,
 		kind:         "CFX broker",
 		address:      at.url.String(),
-		target:       fmt.Sprintln(at.url, c.VirtualHost, c.Address, c.Handle),
 		sink:         s,
 		sender:       s,
 	}, nil

@@ -41,9 +41,8 @@ type consumer struct {
 	rewindTo *uint64 // cursor of a requested replay; nil: none
 	sent     int64   // events accepted by the receiver since the start
 
-	failedAt         time.Time // start of the receiver's outage under this lease; zero: none
-	mismatchedHolder string    // the lease holder, if its settings differ
-	sinkErr          error     // the last error that sink.run reported on this node
+	failedAt time.Time // start of the receiver's outage under this lease; zero: none
+	sinkErr  error     // the last error that sink.run reported on this node
 }
 
 // rewind redelivers the events after cursor. It never moves forward, so no undelivered event is skipped.
@@ -198,19 +197,24 @@ func (c *consumer) advance(cursor uint64, checkpoint string) {
 	c.progress.Checkpoint = checkpoint
 }
 
-// recordFailure stores the receiver's last error. It logs and saves only the first failure of an outage.
-func (c *consumer) recordFailure(ctx context.Context, why error) {
+// markFailing notes the receiver's last error in memory, and reports whether an outage begins with it.
+func (c *consumer) markFailing(why error) (first bool) {
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	if c.failedAt.IsZero() {
 		c.failedAt = time.Now()
 	}
-	first := c.progress.FailingSince.IsZero()
+	first = c.progress.FailingSince.IsZero()
 	c.progress.LastError = inspection.TruncateDetail(why.Error())
 	if first {
 		c.progress.FailingSince = time.Now()
 	}
-	c.mu.Unlock()
-	if !first {
+	return first
+}
+
+// recordFailure stores the receiver's last error. It logs and saves only the first failure of an outage.
+func (c *consumer) recordFailure(ctx context.Context, why error) {
+	if !c.markFailing(why) {
 		return
 	}
 	c.log.Warn("a consumer is failing: parts are retried until it accepts them", "error", why)
@@ -247,6 +251,12 @@ func (c *consumer) runSink(ctx context.Context) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.sinkErr = err
+	}
+	if c.sink == nil {
+		err := c.obstacle(ctx)
+		c.log.Warn("a consumer is left to other nodes, and its events wait", "error", err)
+		report(err)
+		return
 	}
 	if err := inspection.CatchPanic(func() error {
 		c.sink.run(ctx, report)

@@ -15,7 +15,7 @@ const (
 	maxBackoffFactor  = 300 // longest pause, in units of Subscription.Pause
 )
 
-// Destination is a Webhook, MQTT, CFX or Files.
+// Destination is a Webhook, MQTT, CFX, Files or Unavailable.
 type Destination interface {
 	// open validates the settings. It does no I/O: a receiver that is down must not keep a node from starting.
 	open(Node, Store) (receiver, error)
@@ -27,6 +27,16 @@ type Subscription struct {
 	Filter inspection.PartQuery // only Line and Station apply to alarms
 	Alarms bool                 // also send alarms, with a cursor of their own
 	Pause  time.Duration        // before the second try, and the unit of all later pauses; 0 means 1 s
+	// Version must change whenever anything else of the destination does. See Outbox.Configure.
+	Version string
+}
+
+// CursorNames returns the name of the cursor of the parts, and that of the alarms if there is one.
+func (s Subscription) CursorNames() []string {
+	if s.Alarms {
+		return []string{s.Name, s.Name + alarmsSuffix}
+	}
+	return []string{s.Name}
 }
 
 func (s Subscription) retryPause() time.Duration {
@@ -48,11 +58,12 @@ func (s Subscription) pageQuery() inspection.PartQuery {
 // receiver is an opened Destination.
 type receiver struct {
 	Subscription
-	kind    string // for messages, such as "webhook"
-	address string // for the status: it contains no secret
-	target  string // the settings that must be the same on all nodes
-	sink    sink
+	kind    string     // for messages, such as "webhook"
+	address string     // for the status: it contains no secret
+	sink    sink       // nil: the destination is Unavailable
 	sender  partSender // nil where parts are delivered in batches
+	// obstacle says why this node should leave the lease to others. It may be nil.
+	obstacle func(context.Context) error
 }
 
 // sink implements one receiver's protocol. It is safe for concurrent use. Its errors appear in the node's status, so

@@ -54,12 +54,15 @@ func (f Files) open(Node, Store) (receiver, error) {
 	if err != nil {
 		return receiver{}, fmt.Errorf("%w: folder %s: %w", inspection.ErrInvalid, f.Name, err)
 	}
+	dir := newFolder(path)
 	return receiver{
 		Subscription: f.Subscription,
 		kind:         "folder",
 		address:      "file:" + path,
-		target:       fmt.Sprintln(path, f.Format, f.Per),
-		sink:         &fileSink{Files: f, dir: newFolder(path)},
+		sink:         &fileSink{Files: f, dir: dir},
+		obstacle: func(ctx context.Context) error {
+			return dir.withWatchdog(ctx, func(context.Context) error { return nil })
+		},
 	}, nil
 }
 

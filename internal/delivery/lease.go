@@ -2,9 +2,7 @@ package delivery
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -20,15 +18,16 @@ const (
 	yieldAfter = 30
 )
 
-// settingsDigest is a digest of what must be the same on all nodes, because they share the cursor.
-func (r receiver) settingsDigest() string {
-	f := r.Filter
-	text := fmt.Sprintf(
-		"%q %v",
-		[]string{r.target, f.Line, f.Station, f.Lot, f.WorkOrder, f.Product, f.Recipe},
-		f.Verdicts,
-	)
-	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text)))
+// serve delivers until ctx ends: alone, or in turns with the other nodes of a shared database.
+func (c *consumer) serve(ctx context.Context) {
+	switch {
+	case c.store.LeasesConsumers():
+		c.competeForLease(ctx)
+	case c.sink == nil:
+		c.markFailing(c.obstacle(ctx)) // not saved: it ends with the obstacle, even if no event follows
+	default:
+		c.runWithRetries(ctx)
+	}
 }
 
 // runWithRetries delivers new parts and retries dead letters until ctx ends.
@@ -44,8 +43,14 @@ func (c *consumer) runWithRetries(ctx context.Context) {
 // competeForLease tries to acquire the consumer's lease, and delivers while it holds it, until ctx ends.
 func (c *consumer) competeForLease(ctx context.Context) {
 	for failing := false; ctx.Err() == nil; syncutil.Sleep(ctx, saveInterval) {
+		if c.obstacle != nil {
+			if err := c.obstacle(ctx); err != nil {
+				c.standAside(ctx, err)
+				continue
+			}
+		}
 		requestedAt := time.Now()
-		state, lease, err := c.store.AcquireConsumer(ctx, c.Name, c.settingsDigest(), leaseDuration)
+		state, lease, err := c.store.AcquireConsumer(ctx, c.Name, leaseDuration)
 		if err != nil && !failing && ctx.Err() == nil {
 			c.log.Warn("a consumer's lease cannot be read; retrying", "error", err)
 		}
@@ -55,10 +60,6 @@ func (c *consumer) competeForLease(ctx context.Context) {
 		c.mu.Lock()
 		c.progress = state
 		c.failedAt = time.Time{}
-		c.mismatchedHolder = ""
-		if lease.Settings != c.settingsDigest() {
-			c.mismatchedHolder = lease.Holder
-		}
 		c.mu.Unlock()
 		if !lease.Held {
 			continue
@@ -110,20 +111,15 @@ func (c *consumer) shouldYield() bool {
 	return !c.failedAt.IsZero() && time.Since(c.failedAt) > yieldAfter*c.retryPause()
 }
 
-// settingsWarnings names a lease holder that has another configuration under this consumer's name.
-func (c *consumer) settingsWarnings() []string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.mismatchedHolder == "" {
-		return nil
-	}
-	return []string{
-		fmt.Sprintf(
-			"%s %s has another destination or filter on node %s, which notifies it now, so this node's are not used: "+
-				"configure it alike on all nodes, or give each its own name",
-			c.kind,
-			c.Name,
-			c.mismatchedHolder,
-		),
+// standAside follows the progress of the node that serves the consumer. If none does, the consumer is failing.
+func (c *consumer) standAside(ctx context.Context, why error) {
+	switch state, served, err := c.store.ConsumerElsewhere(ctx, c.Name, leaseDuration); {
+	case err != nil: // the store reports an outage itself
+	case served:
+		c.mu.Lock()
+		c.progress = state
+		c.mu.Unlock()
+	default:
+		c.markFailing(why)
 	}
 }

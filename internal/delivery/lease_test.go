@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -62,9 +61,6 @@ func TestIntegrationConsumerFailsOverToAnotherNode(t *testing.T) {
 	record(t, b, "2", inspection.Fail)
 	waitForAcks(t, standby)
 	viaB.waitForExactly()
-	if w := fmt.Sprint(standby.Warnings(t.Context())); !strings.Contains(w, "another destination or filter on node a") {
-		t.Errorf("got warnings %s, want the difference named", w)
-	}
 	must(t, standby.Replay(t.Context(), "mes", time.Unix(1, 0)))
 	viaA.waitForAttempts("2", 2)
 
@@ -78,7 +74,7 @@ func TestIntegrationHungLeaseHolderIsReplacedAndFenced(t *testing.T) {
 	a := openShared(t, db, "a")
 	b := openShared(t, db, "b")
 	m := newMES(t)
-	at, lease, err := a.AcquireConsumer(t.Context(), "mes", "", time.Second)
+	at, lease, err := a.AcquireConsumer(t.Context(), "mes", time.Second)
 	if err != nil || !lease.Held {
 		t.Fatalf("got %+v, %v; want the lease", lease, err)
 	}

@@ -32,7 +32,7 @@ func (c collector) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c collector) Collect(ch chan<- prometheus.Metric) {
-	for _, w := range c.o.consumers {
+	for _, w := range c.o.consumers() {
 		state, failing := w.state(), 0.0
 		if !state.FailingSince.IsZero() {
 			failing = time.Since(state.FailingSince).Seconds()

@@ -81,7 +81,6 @@ func (m MQTT) open(node Node, _ Store) (receiver, error) {
 		Subscription: m.Subscription,
 		kind:         "MQTT broker",
 		address:      at.url.String(),
-		target:       fmt.Sprintln(at.url, m.Topic, m.AlarmTopic),
 		sink:         s,
 		sender:       s,
 	}, nil

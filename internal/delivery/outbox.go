@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -28,11 +29,8 @@ type Store interface {
 	Consumer(ctx context.Context, name string) (store.Consumer, error)
 	SaveConsumer(ctx context.Context, c store.Consumer) error
 	LeasesConsumers() bool
-	AcquireConsumer(
-		ctx context.Context,
-		name, settings string,
-		ttl time.Duration,
-	) (store.Consumer, store.ConsumerLease, error)
+	AcquireConsumer(ctx context.Context, name string, ttl time.Duration) (store.Consumer, store.ConsumerLease, error)
+	ConsumerElsewhere(ctx context.Context, name string, ttl time.Duration) (store.Consumer, bool, error)
 	RenewConsumer(ctx context.Context, c store.Consumer, l *store.ConsumerLease, ttl time.Duration) error
 	RewindConsumer(ctx context.Context, name string, cursor uint64) error
 	AddDeadLetter(ctx context.Context, a inspection.RefusedPart) error
@@ -55,12 +53,16 @@ type Store interface {
 
 // Outbox delivers parts and alarms to each destination. It is safe for concurrent use.
 type Outbox struct {
-	store     Store
-	consumers []*consumer
+	node  Node
+	store Store
+	log   *slog.Logger
+
+	configuring sync.Mutex               // guards running, and is held while routes are started or stopped
+	running     context.Context          // that of Run; nil outside it
+	routes      atomic.Pointer[[]*route] // replaced, never changed
 }
 
-// New validates the destinations and returns an outbox that is ready to Run. It contacts none of them. A new
-// destination receives only the events recorded after this call.
+// New returns an outbox that is configured with the destinations, and ready to Run.
 func New(
 	ctx context.Context,
 	node Node,
@@ -69,72 +71,77 @@ func New(
 	log *slog.Logger,
 	reg prometheus.Registerer,
 ) (*Outbox, error) {
-	o := &Outbox{store: st}
-	for _, d := range destinations {
-		r, err := d.open(node, st)
-		if err != nil {
-			return nil, err
-		}
-		if err := o.add(r, false, log); err != nil {
-			return nil, err
-		}
-		if r.Alarms {
-			r.Name += alarmsSuffix
-			if err := o.add(r, true, log); err != nil {
-				return nil, err
-			}
-		}
-	}
-	for _, c := range o.consumers {
-		var err error
-		if c.progress, err = st.Consumer(ctx, c.Name); err != nil {
-			return nil, err
-		}
+	o := &Outbox{node: node, store: st, log: log}
+	o.routes.Store(new([]*route))
+	if err := o.Configure(ctx, destinations); err != nil {
+		return nil, err
 	}
 	return o, reg.Register(collector{o})
 }
 
-func (o *Outbox) add(r receiver, isAlarmConsumer bool, log *slog.Logger) error {
-	if r.Name == "" {
-		return fmt.Errorf(
-			"%w: %s %s has no name: set one, it identifies the saved cursor",
-			inspection.ErrInvalid,
-			r.kind,
-			r.address,
-		)
+// Configure validates the destinations, and makes them those of the outbox. It contacts none of them.
+//
+// A new name receives only the events recorded after this call. A destination with the name and Version of a present
+// one goes on undisturbed. Any other is stopped, as at the node's end, and its successor continues at its cursor.
+// After an error of the store some destinations may be missing: call it again.
+func (o *Outbox) Configure(ctx context.Context, destinations []Destination) error {
+	receivers, err := openAll(destinations, o.node, o.store)
+	if err != nil {
+		return err
 	}
-	if slices.ContainsFunc(o.consumers, func(c *consumer) bool {
-		return c.Name == r.Name
-	}) {
-		return fmt.Errorf("%w: two consumers are called %q: give each its own name", inspection.ErrInvalid, r.Name)
+	o.configuring.Lock()
+	defer o.configuring.Unlock()
+	present := *o.routes.Load()
+	var wanted []*route
+	for _, r := range receivers {
+		if i := slices.IndexFunc(present, func(p *route) bool {
+			return p.serves(r)
+		}); i >= 0 {
+			wanted = append(wanted, present[i])
+		} else {
+			wanted = append(wanted, newRoute(r, o.store, o.log))
+		}
 	}
-	o.consumers = append(o.consumers, &consumer{
-		receiver:        r,
-		isAlarmConsumer: isAlarmConsumer,
-		store:           o.store,
-		log:             log.With("consumer", r.Name),
-		wake:            make(chan struct{}, 1),
-	})
-	return inspection.ValidName("name", r.Name)
+	stopRoutes(slices.DeleteFunc(slices.Clone(present), func(p *route) bool {
+		return slices.Contains(wanted, p)
+	}))
+	var ready []*route
+	for _, r := range wanted {
+		if !slices.Contains(present, r) {
+			if failed := r.readCursors(ctx); failed != nil {
+				err = failed
+				continue
+			}
+			if o.running != nil {
+				r.start(o.running) //nolint:contextcheck // it outlives this call
+			}
+		}
+		ready = append(ready, r)
+	}
+	o.routes.Store(&ready)
+	return err
 }
 
 // Run delivers until ctx ends. It is called once.
 func (o *Outbox) Run(ctx context.Context) {
-	var all, sinks sync.WaitGroup
-	connected, disconnect := context.WithCancel(context.WithoutCancel(ctx)) // sinks outlive their consumers
-	for _, c := range o.consumers {
-		if !c.isAlarmConsumer {
-			sinks.Go(func() { c.runSink(connected) })
-		}
-		if o.store.LeasesConsumers() {
-			all.Go(func() { c.competeForLease(ctx) })
-		} else {
-			all.Go(func() { c.runWithRetries(ctx) })
-		}
+	o.configuring.Lock()
+	o.running = ctx
+	for _, r := range *o.routes.Load() {
+		r.start(ctx)
 	}
-	all.Wait()
-	disconnect()
-	sinks.Wait()
+	o.configuring.Unlock()
+	<-ctx.Done()
+	o.configuring.Lock()
+	defer o.configuring.Unlock()
+	o.running = nil
+	stopRoutes(*o.routes.Load())
+}
+
+func (o *Outbox) consumers() (all []*consumer) {
+	for _, r := range *o.routes.Load() {
+		all = append(all, r.consumers...)
+	}
+	return all
 }
 
 // maxPartsInWarning limits the dead letters that one warning lists.
@@ -143,8 +150,7 @@ const maxPartsInWarning = 3
 // Warnings lists failing receivers and dead letters. It gives ids and no serials, because the right to read the
 // status does not include the right to read parts.
 func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
-	for _, c := range o.consumers {
-		warnings = append(warnings, c.settingsWarnings()...)
+	for _, c := range o.consumers() {
 		if state := c.state(); !state.FailingSince.IsZero() {
 			warnings = append(
 				warnings,
@@ -185,7 +191,7 @@ func (o *Outbox) Warnings(ctx context.Context) (warnings []string) {
 
 // Deliveries returns the progress of each consumer.
 func (o *Outbox) Deliveries(ctx context.Context) (all []inspection.DeliveryStatus, err error) {
-	for _, c := range o.consumers {
+	for _, c := range o.consumers() {
 		state := c.state()
 		d := inspection.DeliveryStatus{
 			Name:         state.Name,
@@ -207,7 +213,7 @@ func (o *Outbox) Deliveries(ctx context.Context) (all []inspection.DeliveryStatu
 // Replay redelivers to the named consumer all parts with a frame, or all alarm events, at or after from. The request
 // survives a restart. It returns ErrNotFound for an unknown name.
 func (o *Outbox) Replay(ctx context.Context, name string, from time.Time) error {
-	for _, c := range o.consumers {
+	for _, c := range o.consumers() {
 		if c.Name != name {
 			continue
 		}
@@ -225,7 +231,7 @@ func (o *Outbox) Replay(ctx context.Context, name string, from time.Time) error 
 
 // Failing returns the consumers that accept nothing at present, without their backlog. It does not read the store.
 func (o *Outbox) Failing() (failing []inspection.DeliveryStatus) {
-	for _, c := range o.consumers {
+	for _, c := range o.consumers() {
 		if state := c.state(); !state.FailingSince.IsZero() {
 			failing = append(
 				failing,

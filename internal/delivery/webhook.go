@@ -74,7 +74,6 @@ func (w Webhook) open(Node, Store) (receiver, error) {
 		Subscription: w.Subscription,
 		kind:         "webhook",
 		address:      w.redactedURL(),
-		target:       w.URL,
 		sink:         s,
 		sender:       s,
 	}, w.validate()

@@ -2,7 +2,7 @@ package node
 
 import (
 	"context"
-	"strings"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/alarm"
@@ -10,7 +10,8 @@ import (
 )
 
 func (n *Node) openAlarms(ctx context.Context) error {
-	rules, err := n.cfg.Alarms.ParseRules()
+	c := n.settings.Current().Alarms
+	rules, err := c.ParseRules()
 	if err != nil {
 		return err
 	}
@@ -18,7 +19,7 @@ func (n *Node) openAlarms(ctx context.Context) error {
 		Node:       n.cfg.Name(),
 		Shared:     n.journal != nil,
 		Rules:      rules,
-		ClearAfter: n.cfg.Alarms.ClearAfter,
+		ClearAfter: c.ClearAfter,
 	}
 	n.alarms, err = alarm.New(ctx, cfg, n.store, alarm.Sources{
 		Orders:  n.jobs.current,
@@ -31,14 +32,18 @@ func (n *Node) openAlarms(ctx context.Context) error {
 	return err
 }
 
-// failingConsumers includes those that only another node is configured for.
-func (n *Node) failingConsumers(ctx context.Context) ([]string, error) {
-	names, err := n.store.FailingConsumers(ctx)
+// failingConsumers returns the plant's consumers that fail at any node. One that was removed fails no longer.
+func (n *Node) failingConsumers(ctx context.Context) (names []string, err error) {
+	cursors, err := n.store.FailingConsumers(ctx)
 	for _, d := range n.outbox.Failing() {
-		names = append(names, d.Name)
+		cursors = append(cursors, d.Name)
 	}
-	for i := range names { // a consumer has a second cursor for its alarms
-		names[i] = strings.TrimSuffix(names[i], "/alarms")
+	for _, s := range n.settings.Current().Delivery.Subscriptions() {
+		if slices.ContainsFunc(s.CursorNames(), func(name string) bool {
+			return slices.Contains(cursors, name)
+		}) {
+			names = append(names, s.Name)
+		}
 	}
 	return names, err
 }

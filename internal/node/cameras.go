@@ -15,7 +15,7 @@ func (n *Node) openCameras(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.cameras = cameras.NewRegistry(n.cfg.Parts.SharedStations, time.Now)
+	n.cameras = cameras.NewRegistry(n.sharedStations, time.Now)
 	n.cameras.LoadOffsets(offsets)
 	return nil
 }

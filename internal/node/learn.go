@@ -16,7 +16,7 @@ func (n *Node) newLearner(images learn.Images) *learn.Service {
 	deps := learn.Deps{
 		Node:      n.cfg.Name(),
 		ModelsDir: n.cfg.Models.Dir,
-		NoRead:    n.cfg.Parts.NoRead,
+		NoRead:    n.noReadTexts,
 		Results:   n.store,
 		Images:    images,
 		Catalog:   n.catalog,

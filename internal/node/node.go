@@ -29,6 +29,7 @@ import (
 	"github.com/assay-vision/assay/internal/revisions"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/cameras"
+	"github.com/assay-vision/assay/internal/settings"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/teach/learn"
@@ -51,6 +52,7 @@ type Node struct {
 	journal  *store.Journal // nil: there is no shared database
 	images   *images.Store
 	plant    *revisions.Log // the plant's configuration
+	settings *settings.Service
 	runtime  *ort.Runtime
 	engine   *inference.Engine
 	pipeline *pipeline.Coordinator
@@ -71,6 +73,8 @@ type Node struct {
 
 	stations *arming.Stations
 	plc      *plc.Server
+
+	followers []*settingsFollower
 
 	// for peers on a plain loopback port; nil: the node is standalone, or certs serves its peers
 	localCerts *certs.Manager
@@ -133,6 +137,9 @@ func (n *Node) openStore(ctx context.Context) error {
 	if n.plant, err = revisions.Open(ctx, st, filepath.Join(n.cfg.Node.DataDir, revisionsDir), n.log); err != nil {
 		return err
 	}
+	if err := n.openSettings(ctx); err != nil {
+		return err
+	}
 	if err := n.openCameras(ctx); err != nil {
 		return err
 	}
@@ -141,12 +148,10 @@ func (n *Node) openStore(ctx context.Context) error {
 	}
 	c := n.cfg.Images
 	files, err := images.New(ctx, images.Config{
-		PassDays:   c.PassDays,
-		Days:       c.Days,
-		Budget:     int64(c.Budget),
-		MinFree:    int64(c.MinFree),
-		ResultDays: n.cfg.Retention.Days,
-		Bucket:     c.BucketConfig(),
+		Budget:    int64(c.Budget),
+		MinFree:   int64(c.MinFree),
+		Retention: n.retention,
+		Bucket:    c.BucketConfig(),
 	}, st.ImageIndex(), n.log, n.reg)
 	if err != nil {
 		return err
@@ -279,9 +284,8 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Releases = n.store
 	deps.Alarms = alarmView{n.alarms, n.store}
 	deps.Statistics = n.store
-	if deps.Calendar, err = n.cfg.Stats.Calendar(); err != nil {
-		return err
-	}
+	deps.Calendar = n.calendar
+	deps.Settings = plantSettings{n.settings, n}
 	deps.Recording = n.recordingStatus
 	deps.Started = n.hasStarted
 	deps.ReadyFlags = n.stationsInUse
@@ -354,6 +358,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	work.Go(func() { n.stations.Run(ctx) })
 	work.Go(func() { n.alarms.Run(ctx) })
+	n.startSettingsTasks(ctx, &work)
 	n.startStatsFlush(ctx, &work)
 	n.startAccessTasks(ctx, &work)
 	n.startSharedRecordSync(ctx, &work)

@@ -8,14 +8,25 @@ import (
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
 	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/settings"
 )
 
-func (n *Node) openArming(context.Context) error {
-	c := arming.Config{
-		Stations: n.cfg.ArmedStations(),
-		Timeout:  n.cfg.Arming.Timeout,
-		Settle:   n.cfg.Arming.Settle,
+// armingConfig lists the plant's armed stations, and those that have a PLC at this node.
+func (n *Node) armingConfig(v *settings.Values) arming.Config {
+	return arming.Config{
+		Stations: append(v.Arming.Names(), n.cfg.PLC.Stations()...),
+		Timeout:  v.Arming.Timeout,
+		Settle:   v.Arming.Settle,
 	}
+}
+
+func (n *Node) configureArming(_ context.Context, v *settings.Values) error {
+	n.stations.Configure(n.armingConfig(v))
+	return nil
+}
+
+func (n *Node) openArming(context.Context) error {
+	c := n.armingConfig(n.settings.Current())
 	n.stations = arming.New(c, n.store, n.recorder(), n.log, n.reg)
 	n.onClose(n.stations.Close)
 	return nil

@@ -10,7 +10,7 @@ import (
 
 // knownStations returns the stations that are armed, or have a job order or a camera, by line and name.
 func (n *Node) knownStations() (all []station) {
-	for _, name := range n.cfg.ArmedStations() {
+	for _, name := range n.armingConfig(n.settings.Current()).Stations {
 		all = append(all, station{name.Line, name.Station})
 	}
 	for _, order := range n.jobs.current() {

@@ -14,13 +14,10 @@ import (
 // waitForStore opens the store. It waits for a shared database: after a power cut the node may be up first.
 func (n *Node) waitForStore(ctx context.Context) (*store.Store, error) {
 	cfg := store.Config{
-		Dir:      n.cfg.Node.DataDir,
-		Shared:   n.cfg.Record.Database(),
-		Node:     n.cfg.Name(),
-		NoRead:   n.cfg.Parts.NoRead,
-		MaxRuns:  n.cfg.Parts.MaxRuns,
-		Retests:  inspection.RetestPolicy{MaxRetests: n.cfg.Parts.MaxRetests},
-		Carriers: n.cfg.Parts.CarrierStations,
+		Dir:            n.cfg.Node.DataDir,
+		Shared:         n.cfg.Record.Database(),
+		Node:           n.cfg.Name(),
+		ParsePartRules: parsePartRules,
 	}
 	for try := 0; ; try++ {
 		st, err := store.Open(ctx, cfg, n.log, n.reg)

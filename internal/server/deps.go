@@ -73,16 +73,18 @@ type Deps struct {
 	TypicalImage api.TypicalImage // nil: no model has one
 	Served       oip.Models       // nil: no Open Inference Protocol
 
+	Settings api.Settings // nil: the plant's settings are not served
+
 	// Records.
 	Results    api.Results
 	Images     api.Images
 	Parts      api.Parts
 	Deliveries api.Deliveries
-	Queue      api.Queue    // nil: no claims, bulk decisions or event stream
-	Releases   api.Releases // nil: no part is ever held
-	Exporter   api.Exporter // nil: nothing is exported
-	Statistics Statistics   // may be nil
-	Calendar   stats.Calendar
+	Queue      api.Queue             // nil: no claims, bulk decisions or event stream
+	Releases   api.Releases          // nil: no part is ever held
+	Exporter   api.Exporter          // nil: nothing is exported
+	Statistics Statistics            // may be nil
+	Calendar   func() stats.Calendar // nil: UTC, with one shift a day
 
 	// Health.
 	Status     api.Status
@@ -141,6 +143,9 @@ func (d *Deps) applyDefaults() {
 	}
 	if d.Started == nil {
 		d.Started = func() bool { return true }
+	}
+	if d.Calendar == nil {
+		d.Calendar = func() stats.Calendar { return stats.Calendar{} }
 	}
 	if d.ReadyFlags == nil {
 		d.ReadyFlags = func() []inspection.StationStatus { return nil }

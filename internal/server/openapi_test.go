@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"context"
 	"encoding/json"
 	"maps"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/api"
 )
@@ -31,6 +33,13 @@ type clockOnly struct{ server.Statistics }
 
 func (clockOnly) WallClock() time.Time { return time.Now() }
 
+// adminKeys takes every key for that of an admin.
+type adminKeys struct{ server.Access }
+
+func (adminKeys) IdentifyKey(string) (access.Principal, context.Context, error) {
+	return access.Principal{Name: "anna", Role: access.Admin}, context.Background(), nil
+}
+
 // startDescribedServer starts a server that has every optional route. It returns the operations of the description that
 // the server serves, by method and path. The names of path parameters are left out.
 func startDescribedServer(t *testing.T) (*testServer, map[string]describedOperation) {
@@ -38,6 +47,8 @@ func startDescribedServer(t *testing.T) (*testServer, map[string]describedOperat
 	ts := startServerWith(t, nil, func(deps *server.Deps) {
 		deps.Products = struct{ products }{}
 		deps.Thresholds = struct{ api.Thresholds }{}
+		deps.Settings = struct{ api.Settings }{}
+		deps.Access = adminKeys{}
 		deps.Queue = struct{ api.Queue }{}
 		deps.Exporter = struct{ api.Exporter }{}
 		deps.Statistics = clockOnly{}
@@ -89,7 +100,7 @@ func TestOpenAPIDescribesExactlyTheQueryParameters(t *testing.T) {
 		slices.Sort(want)
 
 		method, path, _ := strings.Cut(strings.ReplaceAll(route, "{}", strings.Repeat("0", 32)), " ")
-		_, body := ts.do(t, method, path+"?unknown=1", "{}")
+		_, body := ts.do(t, method, path+"?unknown=1", "{}", "Authorization", "Bearer admin")
 		var refusal struct{ Message string }
 		if err := json.Unmarshal([]byte(body), &refusal); err != nil {
 			t.Fatalf("%s: %v in %s", route, err, body)

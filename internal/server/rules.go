@@ -158,6 +158,11 @@ var rules = ruleTable{
 		"/assay.v1.ClusterService/Forget",
 		"/assay.v1.PartService/ReleaseParts",
 		"POST /v1/releases",
+		// A consumer makes every node read the files, and write to the folder, that it names.
+		"/assay.v1.SettingsService/GetSettings", "GET /v1/settings",
+		"/assay.v1.SettingsService/ListSettingsRevisions", "GET /v1/settings/revisions",
+		"/assay.v1.SettingsService/ApplySettings", "POST /v1/settings",
+		"/assay.v1.SettingsService/RollbackSettings", "POST /v1/settings/rollback",
 		"/assay.v1.CertificateService/ListCertificates",
 		"/assay.v1.CertificateService/IssueCertificate",
 		"/assay.v1.CertificateService/RevokeCertificate",

@@ -186,7 +186,7 @@ func (w *wiring) recordServices() []service {
 
 // adminServices monitor and administer the node.
 func (w *wiring) adminServices(load api.CameraLoad) []service {
-	return []service{
+	all := []service{
 		&api.HealthService{
 			Readiness:    w.readiness,
 			Catalog:      w.deps.Catalog,
@@ -222,6 +222,10 @@ func (w *wiring) adminServices(load api.CameraLoad) []service {
 			Log:    w.deps.Log,
 		},
 	}
+	if w.deps.Settings != nil {
+		all = append(all, &api.SettingsService{Settings: w.deps.Settings, Errors: w.errs})
+	}
+	return all
 }
 
 func (w *wiring) inferenceService() *oip.Service {

@@ -17,14 +17,12 @@ type Config struct {
 	Readers int             // connections that answer queries; 0 means 4
 	// QueryTime is the timeout of a query, including the wait for a connection. 0 means 20 s.
 	QueryTime time.Duration
-	// NoRead lists what scanners send for an unreadable code. Such frames are parts without a serial.
-	NoRead []string
-	// MaxRuns is how many runs a serial may have within inspection.RepeatWindow before it is in doubt. 0: no limit.
-	MaxRuns int
-	// Retests says how often a called defect may be cleared without a repair. The zero value: never.
-	Retests inspection.RetestPolicy
-	// Carriers lists the stations, each as LINE/STATION, whose serials are those of reusable carriers.
-	Carriers    []string
+	// Parts are the rules until SetPartRules is called.
+	Parts PartRules
+	// ParsePartRules reads a revision of the settings' section parts. With it, commits of frames and the interlock use
+	// the revision that is active in their own transaction of a shared database. It may be nil.
+	ParsePartRules func(inspection.Revision) (PartRules, error)
+
 	BusyTimeout time.Duration    // how long SQLite waits for a lock that another program holds (a backup); 0 means 5 s
 	Now         func() time.Time // wall clock for received and recorded; nil means time.Now, or a shared database's
 }

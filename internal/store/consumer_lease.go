@@ -3,6 +3,8 @@ package store
 import (
 	"cmp"
 	"context"
+	"database/sql"
+	"errors"
 	"fmt"
 	"time"
 
@@ -22,7 +24,6 @@ const (
 // cursor that the database has.
 type ConsumerLease struct {
 	Holder   string // name of the node
-	Settings string // digest of the holder's configuration of the consumer
 	Held     bool   // by the caller
 	renewals int64
 }
@@ -34,21 +35,13 @@ func (s *Store) LeasesConsumers() bool { return s.cfg.shared() }
 // way.
 func (s *Store) AcquireConsumer(
 	ctx context.Context,
-	name, settings string,
+	name string,
 	ttl time.Duration,
 ) (c Consumer, l ConsumerLease, err error) {
 	var taken bool
-	read := func(ctx context.Context, q querier) error {
-		// A lease that ends further ahead than any may was written before the server's clock was set back.
-		isTaken := "l.holder <> $2 AND l.expires_at - " + serverMicros + " BETWEEN 1 AND $3"
-		columns := append(c.columns(), []column{
-			{"l.holder", &l.Holder},
-			{"l.settings", &l.Settings},
-			{"l.renewals", &l.renewals},
-			{isTaken, &taken},
-		}...)
-		const from = "consumers c JOIN consumer_leases l ON l.name = c.name WHERE c.name = $1"
-		return readRow(ctx, q, columns, from, name, s.cfg.Node, 2*ttl.Microseconds())
+	read := func(ctx context.Context, q querier) (err error) {
+		c, l, taken, err = s.readLease(ctx, q, name, ttl)
+		return err
 	}
 	if s.snapshot(ctx, s.nodePool, func(q querier) error {
 		return read(ctx, q)
@@ -64,13 +57,11 @@ func (s *Store) AcquireConsumer(
 		}
 		l = ConsumerLease{
 			Holder:   s.cfg.Node,
-			Settings: settings,
 			Held:     true,
 			renewals: l.renewals + 1,
 		}
 		return t.update("consumer_leases", []column{
 			{"holder", l.Holder},
-			{"settings", settings},
 			{"renewals", l.renewals},
 			{"backend", compute(serverBackend)},
 			{"expires_at", compute(serverMicros+" + %s", ttl.Microseconds())},
@@ -82,6 +73,43 @@ func (s *Store) AcquireConsumer(
 	return c, l, nil
 }
 
+// readLease returns a consumer's saved state and lease, and whether another node holds that.
+func (s *Store) readLease(
+	ctx context.Context,
+	q querier,
+	name string,
+	ttl time.Duration,
+) (c Consumer, l ConsumerLease, taken bool, err error) {
+	// A lease that ends further ahead than any may was written before the server's clock was set back.
+	isTaken := "l.holder <> $2 AND l.expires_at - " + serverMicros + " BETWEEN 1 AND $3"
+	columns := append(c.columns(), []column{
+		{"l.holder", &l.Holder},
+		{"l.renewals", &l.renewals},
+		{isTaken, &taken},
+	}...)
+	const from = "consumers c JOIN consumer_leases l ON l.name = c.name WHERE c.name = $1"
+	err = readRow(ctx, q, columns, from, name, s.cfg.Node, 2*ttl.Microseconds())
+	return c, l, taken, err
+}
+
+// ConsumerElsewhere returns a consumer's saved state if another node holds its lease, which lasts ttl. It takes none.
+func (s *Store) ConsumerElsewhere(
+	ctx context.Context,
+	name string,
+	ttl time.Duration,
+) (c Consumer, served bool, err error) {
+	err = s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
+		if c, _, served, err = s.readLease(ctx, q, name, ttl); errors.Is(err, sql.ErrNoRows) {
+			return nil
+		}
+		return err
+	})
+	if err != nil {
+		return Consumer{}, false, fmt.Errorf("store: lease of consumer %s: %w", name, err)
+	}
+	return c, served, nil
+}
+
 // createLease gives a consumer its rows, unless it has them.
 func (t *tx) createLease(name string) error {
 	// A database that was restored to before the consumer's first start cannot say what it has received.
@@ -91,7 +119,6 @@ func (t *tx) createLease(name string) error {
 	return t.insertIfNew("consumer_leases", []column{
 		{"name", name},
 		{"holder", ""},
-		{"settings", ""},
 		{"backend", ""},
 		{"renewals", 0},
 		{"expires_at", 0},

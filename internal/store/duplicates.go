@@ -97,7 +97,7 @@ func resendOf(counted []*resultRow) inspection.Resend {
 // Resend reports whether the record has an image for f's part and view. It is NotResent where the serial names no
 // single part, and where the record cannot be read.
 func (s *Store) Resend(ctx context.Context, f *inspection.Frame, xxh128 string) inspection.Resend {
-	if inspection.IsNoRead(f.Serial, s.cfg.NoRead) || s.w.hasCarriers(f.Key) {
+	if rules := s.w.rules.Load(); rules.isNoRead(f.Serial) || rules.hasCarriers(f.Key) {
 		return inspection.NotResent
 	}
 	var counted []*resultRow

@@ -64,7 +64,7 @@ func TestIntegrationRetentionRunsOnASharedDatabase(t *testing.T) {
 	s := openOn(t, pgtest.Database(t))
 	im, err := images.New(
 		t.Context(),
-		images.Config{Days: 1},
+		images.Config{Retention: images.Retention{Days: 1}.Fixed},
 		s.ImageIndex(),
 		slog.New(slog.DiscardHandler),
 		prometheus.NewRegistry(),

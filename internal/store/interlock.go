@@ -12,17 +12,19 @@ import (
 // one transaction and asks no other node. ErrNotFound if there is no run, ErrNotReady while a shared database is
 // away or the node cannot record.
 func (s *Store) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
-	if inspection.IsNoRead(serial, s.cfg.NoRead) { // also where parts were recorded under it before it was listed
+	run, err := s.interlockRun(ctx, line, station, serial, func(ctx context.Context, q querier) (*partRow, error) {
+		where := stationSerial{line, station, serial}
+		return s.readRun(ctx, q, where, latestRunQuery(q.dialect(), where), true)
+	})
+	// Parts may have been recorded under the text before it was listed. The read has brought the rules up to date.
+	if s.w.rules.Load().isNoRead(serial) {
 		return inspection.Part{}, fmt.Errorf(
 			"store: %q stands for a code that was not read: %w",
 			serial,
 			inspection.ErrNotFound,
 		)
 	}
-	return s.interlockRun(ctx, line, station, serial, func(ctx context.Context, q querier) (*partRow, error) {
-		where := stationSerial{line, station, serial}
-		return s.readRun(ctx, q, where, latestRunQuery(q.dialect(), where), true)
-	})
+	return run, err
 }
 
 // NamedRun is LatestRun for the run with a run id. It also finds a run that was replaced or has no serial.
@@ -56,8 +58,16 @@ func (s *Store) interlockRun(
 	defer cancel()
 	var p *partRow
 	err := s.snapshot(limited, s.nodePool, func(q querier) (err error) {
-		p, err = read(limited, q)
-		return err
+		shared, ok := pipelineOf(q)
+		if !ok {
+			p, err = read(limited, q)
+			return err
+		}
+		applyRules := s.w.rules.prefetch(shared)
+		if p, err = read(limited, q); err != nil {
+			return err
+		}
+		return applyRules(limited)
 	})
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
 		err = fmt.Errorf(

@@ -177,7 +177,7 @@ func (s *Store) dropDetached(ctx context.Context) error {
 }
 
 // ExpireResults begins a partition when a period is over, and drops those that are too old.
-func (s imageIndex) ExpireResults(ctx context.Context, ages images.ResultAges, clockInDoubt func() bool) error {
+func (s imageIndex) ExpireResults(ctx context.Context, ages images.ResultAges, mayDelete func() bool) error {
 	if err := s.rotatePartition(ctx, ages.Rotate.Revision); err != nil {
 		return fmt.Errorf("begin a partition: %w", err)
 	}
@@ -190,7 +190,7 @@ func (s imageIndex) ExpireResults(ctx context.Context, ages images.ResultAges, c
 	}
 	if bound != 0 {
 		held, upTo, err := s.heldResults(ctx, bound)
-		if err != nil || clockInDoubt() {
+		if err != nil || !mayDelete() {
 			return err
 		}
 		if err := s.detachPartitions(ctx, bound, held, upTo); err != nil {

@@ -88,7 +88,9 @@ func (t *tx) runShared(prefetch func(t *tx), fn func(t *tx) error) error {
 	t.prefetch(transactionScope{}, lockRevision.statement)
 	t.prefetch(transactionScope{}, boundsQuery.statement)
 	t.prefetch(transactionScope{}, serverQuery.statement)
+	var applyRules func(context.Context) error
 	if prefetch != nil {
+		applyRules = t.w.rules.prefetch(p)
 		prefetch(t)
 	}
 	var err error
@@ -100,6 +102,12 @@ func (t *tx) runShared(prefetch func(t *tx), fn func(t *tx) error) error {
 	}
 	if err := t.checkServer(); err != nil {
 		return err
+	}
+	if applyRules != nil {
+		if err := applyRules(t.ctx); err != nil {
+			return fmt.Errorf("begin: %w", err)
+		}
+		t.rules = t.w.rules.Load()
 	}
 	if err := fn(t); err != nil {
 		return err

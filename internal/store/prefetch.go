@@ -89,7 +89,7 @@ func (t *tx) prefetchRuns(items []preparedEntry) {
 		}
 		k := stationSerial{f.Key.Line, f.Key.Station, f.Serial}
 		switch at := (station{k.line, k.station}); {
-		case inspection.IsNoRead(f.Serial, t.w.noRead):
+		case t.rules.isNoRead(f.Serial):
 			if f.RunID != "" {
 				k.serial = ""
 				t.prefetch(partScope(f.RunID), namedRunQuery(t.dialect(), k, f.RunID).statement)

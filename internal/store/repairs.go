@@ -167,7 +167,7 @@ func (t *tx) applyRepairAndRetests(
 			parts = append(parts, &r.Part)
 		}
 	}
-	t.w.retests.Apply(parts)
+	t.rules.Retests.Apply(parts)
 	if unread != nil {
 		parts = append(parts, &unread.Part)
 	}

@@ -117,7 +117,7 @@ func TestIntegrationQueueKeepsAllPartsOfASerialInDoubt(t *testing.T) {
 }
 
 func testQueueKeepsAllPartsOfASerialInDoubt(f *reviewFixture) {
-	f.w.maxRuns = 3
+	f.SetPartRules(PartRules{MaxRuns: 3})
 	for i, want := range []int{1, 2, 3, 4, 5} {
 		f.add("E-17", inspection.Review)
 		if page, err := f.List(f.t.Context(), inspection.Query{Open: true}); err != nil || page.Left != want {

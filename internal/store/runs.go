@@ -107,17 +107,12 @@ func (m frameInfo) timeout() time.Duration {
 	return cmp.Or(max(m.spec.Timeout, 0), inspection.DefaultPartTimeout)
 }
 
-// hasCarriers reports whether the serials at a frame's station are those of reusable carriers.
-func (w *writer) hasCarriers(k inspection.FrameKey) bool {
-	return len(w.carriers) > 0 && slices.Contains(w.carriers, k.Line+"/"+k.Station)
-}
-
 func (t *tx) newRun(m frameInfo) *partRow {
 	f := m.frame
 	at := time.UnixMicro(m.received).UTC()
 	serial := f.Serial
 	wait := m.timeout()
-	if inspection.IsNoRead(serial, t.w.noRead) {
+	if t.rules.isNoRead(serial) {
 		serial = "" // or all parts that could not be read would be one
 	}
 	return &partRow{
@@ -132,7 +127,7 @@ func (t *tx) newRun(m frameInfo) *partRow {
 			First:   at,
 			Until:   at.Add(wait),
 			Order:   inspection.RunOrder{Start: m.at.Taken, Until: m.at.Taken.Add(wait)},
-			Carrier: t.w.hasCarriers(f.Key),
+			Carrier: t.rules.hasCarriers(f.Key),
 		},
 	}
 }
@@ -206,7 +201,7 @@ func (t *tx) reconcileRuns(
 	deciding = orderRuns(p, others)
 	if c.joins && len(others) > 0 && !p.Carrier {
 		numberRun(p, others)
-		p.SerialInDoubt = t.w.maxRuns > 0 && p.Order.TrackRepeats(others[0].Order, t.w.maxRuns)
+		p.SerialInDoubt = t.rules.MaxRuns > 0 && p.Order.TrackRepeats(others[0].Order, t.rules.MaxRuns)
 	}
 	if decided >= 0 && deciding != nil && all[decided] != deciding && !deciding.Carrier {
 		deciding.InheritRepairs(&all[decided].Part)

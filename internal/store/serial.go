@@ -52,7 +52,7 @@ func (t *tx) partOf(id inspection.ResultID) (*partRow, error) {
 }
 
 func (t *tx) checkSerial(serial string) error {
-	if inspection.IsNoRead(serial, t.w.noRead) {
+	if t.rules.isNoRead(serial) {
 		return fmt.Errorf(
 			"%w: serial %q stands for one that nobody could read: give the one that is on the part",
 			inspection.ErrInvalid,
@@ -209,7 +209,7 @@ func (t *tx) rewritePart(p *partRow, before inspection.Part) error {
 // one part. It ends when the id expires, when a view that the recipe lists comes again, or when a new part has the id.
 func (t *tx) withBoundSerial(m frameInfo) (*inspection.Frame, error) {
 	f, k := m.frame, m.frame.Key
-	if f.RunID == "" || f.Simulated || !inspection.IsNoRead(f.Serial, t.w.noRead) {
+	if f.RunID == "" || f.Simulated || !t.rules.isNoRead(f.Serial) {
 		return f, nil
 	}
 	const query = "SELECT serial FROM run_serials WHERE run_id = $1 AND line = $2 AND station = $3"

@@ -74,13 +74,13 @@ func (s *station) wait(d time.Duration) { <-time.After(d) }
 func (s *station) start() {
 	wall := func() time.Time { return time.Now().Add(s.nodeSkew) }
 	var err error
-	cfg := store.Config{Dir: s.dir, Now: wall, MaxRuns: s.maxRuns, Carriers: s.carriers}
-	cfg.Retests.MaxRetests = s.maxRetests
+	cfg := store.Config{Dir: s.dir, Now: wall, Parts: store.PartRules{MaxRuns: s.maxRuns, Carriers: s.carriers}}
+	cfg.Parts.Retests.MaxRetests = s.maxRetests
 	s.store, err = store.Open(background, cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	s.must(err)
 	offsets, err := s.store.ClockOffsets(background)
 	s.must(err)
-	s.registry = cameras.NewRegistry(s.shared, wall)
+	s.registry = cameras.NewRegistry(func() []string { return s.shared }, wall)
 	s.conns = map[string]*cameras.Conn{}
 	s.registry.LoadOffsets(offsets)
 }

@@ -17,6 +17,7 @@ type tx struct {
 	hasChanges   bool            // a revision was assigned
 	resultCounts map[countKey]countDelta
 	stats        statsTracker
+	rules        *PartRules
 	bounds       bounds     // only with a shared database
 	group        groupReads // only with a shared database
 

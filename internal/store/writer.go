@@ -18,14 +18,11 @@ type writer struct {
 	lock      chan struct{} // a mutex whose wait can be cancelled: take the token to write
 	turn      chan struct{} // see transact
 	db        *sql.DB
-	noRead    []string // what stands for a serial that could not be read
-	shared    bool     // the database is PostgreSQL
+	shared    bool // the database is PostgreSQL
 	dialect   dialect
 	imageNode string // see Config.imageNode
 
-	maxRuns     int // this and the next two: see Config
-	retests     inspection.RetestPolicy
-	carriers    []string
+	rules       latestRules
 	wall        func() time.Time
 	timeline    *timeline
 	journal     atomic.Pointer[Journal] // takes the receipts of this writer; nil: there is none
@@ -49,19 +46,17 @@ func newWriter(db *sql.DB, cfg Config) *writer {
 		lock:      make(chan struct{}, 1),
 		turn:      make(chan struct{}, 1),
 		db:        db,
-		noRead:    cfg.NoRead,
 		shared:    cfg.shared(),
 		dialect:   cfg.dialect(),
 		imageNode: cfg.imageNode(),
-		maxRuns:   cfg.MaxRuns,
-		retests:   cfg.Retests,
-		carriers:  cfg.Carriers,
 		wall:      cfg.Now,
 		timeline:  &timeline{},
 		stmts:     map[string]*sql.Stmt{},
 		execs:     map[string]driver.Stmt{},
 		inserts:   map[insertKind]*insertStatement{},
 	}
+	w.rules.parse = cfg.ParsePartRules
+	w.rules.Store(&cfg.Parts)
 	w.lock <- struct{}{}
 	return w
 }
@@ -138,6 +133,7 @@ func (w *writer) transactFirst(ctx context.Context, prefetch func(t *tx), fn fun
 		w:            w,
 		ctx:          context.WithoutCancel(ctx),
 		revision:     w.revision,
+		rules:        w.rules.Load(),
 		resultCounts: map[countKey]countDelta{},
 	}
 	defer func() { w.metrics.observeStatements(t.statements) }()

@@ -30,6 +30,8 @@ type node struct {
 	ended   chan struct{}
 	skew    time.Duration
 	env     []string // further variables of the process
+
+	settings []string // of this node only, as for --set
 }
 
 func (n *node) addr(port int) string { return fmt.Sprint("127.0.0.1:", n.mark+port) }
@@ -54,6 +56,9 @@ func (n *node) launch() {
 		"record.url=" + p.url, "record.password_file=" + p.primary.PasswordFile(),
 		"inference.threads=1", "inference.measure=0", "parts.max_runs=0", "images.min_free=0",
 	} {
+		cmd.Args = append(cmd.Args, "--set", setting)
+	}
+	for _, setting := range n.settings {
 		cmd.Args = append(cmd.Args, "--set", setting)
 	}
 	log, err := os.OpenFile(n.path(".log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)

@@ -50,6 +50,8 @@ var scenarios = []scenario{
 	{name: "db-sixteen-nodes", run: sixteenNodes},
 	{name: "db-pgbouncer", prepare: addPooler, run: databaseKilled},
 	{name: "power", run: powerCut},
+	{name: "no-read-on-one", run: noReadOnOneNode},
+	{name: "retention-joins", run: shortRetentionJoins},
 
 	{name: "without-lease", omit: "lease", run: cutDatabase},
 	{

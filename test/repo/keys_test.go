@@ -133,10 +133,12 @@ func tagged(t reflect.Type, tag, prefix string) []string {
 
 // TestSettingsExist holds what the guides say of the configuration against the keys that there are.
 func TestSettingsExist(t *testing.T) {
-	keys := tagged(reflect.TypeFor[config.Config](), "koanf", "")
-	var sections []string
-	for i := range reflect.TypeFor[config.Config]().NumField() {
-		sections = append(sections, reflect.TypeFor[config.Config]().Field(i).Tag.Get("koanf"))
+	var keys, sections []string
+	for _, f := range reflect.VisibleFields(reflect.TypeFor[config.Config]()) {
+		if section := f.Tag.Get("koanf"); !f.Anonymous && section != "-" {
+			sections = append(sections, section)
+			keys = append(keys, tagged(f.Type, "koanf", section+".")...)
+		}
 	}
 	mention := regexp.MustCompile("`((?:" + strings.Join(sections, "|") + ")\\.[a-z_]+)`|--set ([a-z_.]+)=")
 	mentions := 0

@@ -576,6 +576,70 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/settings": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get settings
+         * @description Returns sections with their values.
+         */
+        get: operations["getSettings"];
+        put?: never;
+        /**
+         * Apply settings
+         * @description Replaces sections on all nodes, all or none. Status 412: a base is not the active revision. Status 409: a retention period would be shorter, and deleteHistory is not set.
+         */
+        post: operations["applySettings"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/settings/revisions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List settings revisions
+         * @description Returns who changed what, when and why, the latest first.
+         */
+        get: operations["listSettingsRevisions"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/settings/rollback": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Rollback settings
+         * @description Adds a revision with the values of an earlier one.
+         */
+        post: operations["rollbackSettings"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/recipes": {
         parameters: {
             query?: never;
@@ -1126,6 +1190,19 @@ export interface components {
             /** @description False: it had this content already. */
             changed: boolean;
         };
+        ApplySettingsRequest: {
+            changes?: components["schemas"]["SettingsChange"][];
+            /** @description Required. */
+            reason?: string;
+            /** @description The author, if the caller has no credential with a name. */
+            by?: string;
+            /** @description Permits a shorter retention period. What that deletes, no rollback brings back. */
+            deleteHistory?: boolean;
+        };
+        ApplySettingsResponse: {
+            /** @description In the order of the changes. */
+            outcomes: components["schemas"]["SettingsOutcome"][];
+        };
         /** @description A board that blocks a conveyor. */
         BlockingBoard: {
             line: string;
@@ -1575,6 +1652,9 @@ export interface components {
              */
             otherSettings: number;
         };
+        GetSettingsResponse: {
+            sections: components["schemas"]["SettingsSection"][];
+        };
         /** @description The response of GET /v1/results/{id}/good: a good image to compare with. Both fields are empty if there is none. */
         GoodImageResponse: {
             /** @description The last good result of the same camera, recipe and view. */
@@ -1839,6 +1919,10 @@ export interface components {
              * @description With filter.open or held: how many results pass the filter now, on all pages. Otherwise 0.
              */
             totalSize: number;
+        };
+        ListSettingsRevisionsResponse: {
+            /** @description The latest first. */
+            revisions: components["schemas"]["Revision"][];
         };
         /** @description How busy a node is. */
         Load: {
@@ -2418,6 +2502,26 @@ export interface components {
             /** @description False: it had this content already. */
             changed: boolean;
         };
+        RollbackSettingsRequest: {
+            section?: string;
+            /**
+             * Format: int32
+             * @description The revision whose values return. 0: the one before the active one.
+             */
+            to?: number;
+            /**
+             * Format: int32
+             * @description The revision that the caller takes for active. 0: any.
+             */
+            base?: number;
+            /** @description This and the next two are as in ApplySettingsRequest. */
+            reason?: string;
+            by?: string;
+            deleteHistory?: boolean;
+        };
+        RollbackSettingsResponse: {
+            outcome: components["schemas"]["SettingsOutcome"] | null;
+        };
         SaveThresholdsRequest: {
             /** @description Of the revision that the caller saw, which is the base of the change. */
             digest: string;
@@ -2516,6 +2620,28 @@ export interface components {
         };
         SetSerialResponse: {
             part: components["schemas"]["Part"];
+        };
+        /** @description New values for one section. */
+        SettingsChange: {
+            /** @description The section under its name, as in a node's file; at most 256 KiB. Keys that are left out get their defaults. */
+            yaml?: string;
+            /**
+             * Format: int32
+             * @description The revision that the author started from. It does not matter if the values are those of the active one.
+             */
+            base?: number;
+        };
+        /** @description The active revision of a section after a change. */
+        SettingsOutcome: {
+            revision: components["schemas"]["Revision"] | null;
+            /** @description False if the active revision had these values already. */
+            changed: boolean;
+        };
+        /** @description One revision of one section, with its values. */
+        SettingsSection: {
+            revision: components["schemas"]["Revision"] | null;
+            /** @description The section under its name, with every key. */
+            yaml: string;
         };
         /**
          * @description The origin of a verdict.
@@ -2877,6 +3003,8 @@ export type Announcement = components['schemas']['Announcement'];
 export type AnswerTimes = components['schemas']['AnswerTimes'];
 export type ApplyRecipeRequest = components['schemas']['ApplyRecipeRequest'];
 export type ApplyRecipeResponse = components['schemas']['ApplyRecipeResponse'];
+export type ApplySettingsRequest = components['schemas']['ApplySettingsRequest'];
+export type ApplySettingsResponse = components['schemas']['ApplySettingsResponse'];
 export type BlockingBoard = components['schemas']['BlockingBoard'];
 export type Box = components['schemas']['Box'];
 export type BulkDecisionRequest = components['schemas']['BulkDecisionRequest'];
@@ -2908,6 +3036,7 @@ export type GetPartResponse = components['schemas']['GetPartResponse'];
 export type GetRecipeResponse = components['schemas']['GetRecipeResponse'];
 export type GetResultResponse = components['schemas']['GetResultResponse'];
 export type GetScoresResponse = components['schemas']['GetScoresResponse'];
+export type GetSettingsResponse = components['schemas']['GetSettingsResponse'];
 export type GoodImageResponse = components['schemas']['GoodImageResponse'];
 export type Heatmap = components['schemas']['Heatmap'];
 export type Identity = components['schemas']['Identity'];
@@ -2932,6 +3061,7 @@ export type ListProductsResponse = components['schemas']['ListProductsResponse']
 export type ListRecipeRevisionsResponse = components['schemas']['ListRecipeRevisionsResponse'];
 export type ListRecipesResponse = components['schemas']['ListRecipesResponse'];
 export type ListResultsResponse = components['schemas']['ListResultsResponse'];
+export type ListSettingsRevisionsResponse = components['schemas']['ListSettingsRevisionsResponse'];
 export type Load = components['schemas']['Load'];
 export type LoginRequest = components['schemas']['LoginRequest'];
 export type Mask = components['schemas']['Mask'];
@@ -2972,6 +3102,8 @@ export type RollbackModelRequest = components['schemas']['RollbackModelRequest']
 export type RollbackModelResponse = components['schemas']['RollbackModelResponse'];
 export type RollbackRecipeRequest = components['schemas']['RollbackRecipeRequest'];
 export type RollbackRecipeResponse = components['schemas']['RollbackRecipeResponse'];
+export type RollbackSettingsRequest = components['schemas']['RollbackSettingsRequest'];
+export type RollbackSettingsResponse = components['schemas']['RollbackSettingsResponse'];
 export type SaveThresholdsRequest = components['schemas']['SaveThresholdsRequest'];
 export type SaveThresholdsResponse = components['schemas']['SaveThresholdsResponse'];
 export type ScoredPart = components['schemas']['ScoredPart'];
@@ -2980,6 +3112,9 @@ export type SetJobRequest = components['schemas']['SetJobRequest'];
 export type SetJobResponse = components['schemas']['SetJobResponse'];
 export type SetSerialRequest = components['schemas']['SetSerialRequest'];
 export type SetSerialResponse = components['schemas']['SetSerialResponse'];
+export type SettingsChange = components['schemas']['SettingsChange'];
+export type SettingsOutcome = components['schemas']['SettingsOutcome'];
+export type SettingsSection = components['schemas']['SettingsSection'];
 export type Source = components['schemas']['Source'];
 export type StandingFinding = components['schemas']['StandingFinding'];
 export type StatsFigures = components['schemas']['StatsFigures'];
@@ -4410,6 +4545,128 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    getSettings: {
+        parameters: {
+            query?: {
+                /** @description Empty: all. */
+                section?: string;
+                /** @description 0: the active one. Any other needs a section. */
+                revision?: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetSettingsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    applySettings: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ApplySettingsRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ApplySettingsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    listSettingsRevisions: {
+        parameters: {
+            query?: {
+                /** @description Empty: all. */
+                section?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListSettingsRevisionsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    rollbackSettings: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RollbackSettingsRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RollbackSettingsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     listRecipes: {

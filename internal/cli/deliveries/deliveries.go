@@ -69,7 +69,7 @@ func printDeliveries(a *cli.App, resp *assayv1.ListDeliveriesResponse) error {
 	if len(resp.GetDeliveries()) == 0 {
 		fmt.Fprintln(
 			a.Out,
-			"No consumer is configured: name one in delivery.webhooks, mqtt, cfx or files of the node's configuration.",
+			"No consumer is configured: name one in delivery.webhooks, mqtt, cfx or files: see 'assay settings --help'.",
 		)
 		return nil
 	}

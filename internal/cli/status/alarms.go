@@ -19,7 +19,7 @@ func AlarmsCommand(a *cli.App) *cobra.Command {
 		Use:   "alarms",
 		Short: "Show the active alarms, or past ones (--history)",
 		Long: "Show the active alarms. --history shows when alarms were raised and cleared, the latest first.\n" +
-			"A node raises only the alarms that its setting alarms.rules lists.\n\n" + cli.ExitStatusHelp,
+			"Only the alarms that the plant's setting alarms.rules lists are raised.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay alarms\n" +
 			"  assay alarms --history --line line-1",
 		Args: cli.Args(0, 0, "none"),

@@ -56,7 +56,7 @@ func (n *simulatedNode) start() {
 	log := slog.New(slog.DiscardHandler)
 	cfg := store.Config{Dir: n.dir}
 	if n.without == repairIsRequired {
-		cfg.Retests.MaxRetests = 8
+		cfg.Parts.Retests.MaxRetests = 8
 	}
 	var err error
 	n.store, err = store.Open(n.t.Context(), cfg, log, nil)

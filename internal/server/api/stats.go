@@ -27,7 +27,7 @@ type Statistics interface {
 // StatsService serves production statistics. It has no gRPC form.
 type StatsService struct {
 	Statistics Statistics // nil: the node keeps none
-	Calendar   stats.Calendar
+	Calendar   func() stats.Calendar
 	Errors     *apierror.Reporter
 }
 
@@ -50,7 +50,8 @@ func (s *StatsService) buildReport(ctx context.Context, rawQuery string) (stats.
 		return stats.Report{}, fmt.Errorf("%w: this node keeps no statistics", inspection.ErrNotFound)
 	}
 	now := s.Statistics.WallClock()
-	q, err := parseStatsQuery(rawQuery, s.Calendar, now)
+	calendar := s.Calendar()
+	q, err := parseStatsQuery(rawQuery, calendar, now)
 	if err != nil {
 		return stats.Report{}, err
 	}
@@ -64,7 +65,7 @@ func (s *StatsService) buildReport(ctx context.Context, rawQuery string) (stats.
 	if err != nil {
 		return stats.Report{}, err
 	}
-	return s.Calendar.Report(q, sums, now), nil
+	return calendar.Report(q, sums, now), nil
 }
 
 // parseStatsQuery reads the query string of GET /v1/stats. The error is ErrInvalid.

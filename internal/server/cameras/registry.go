@@ -26,7 +26,7 @@ const (
 
 // Registry is safe for concurrent use.
 type Registry struct {
-	sharedStations []string
+	sharedStations func() []string
 	now            func() time.Time
 
 	mu                sync.Mutex
@@ -65,9 +65,9 @@ type view struct {
 	conflictAt  time.Time
 }
 
-// NewRegistry returns an empty registry. shared lists the stations, as LINE/STATION, whose cameras belong together.
-// now is the node's wall clock.
-func NewRegistry(shared []string, now func() time.Time) *Registry {
+// NewRegistry returns an empty registry. shared returns the stations, as LINE/STATION, whose cameras belong together;
+// it must not wait, and may be nil. now is the node's wall clock.
+func NewRegistry(shared func() []string, now func() time.Time) *Registry {
 	return &Registry{
 		sharedStations: shared,
 		now:            now,
@@ -251,7 +251,7 @@ func (r *Registry) claimants(v *view, camera string) []*Conn {
 
 // findConflict compares one session with the others of the view, and names the cameras involved.
 func (r *Registry) findConflict(v *view, own sender, session string) (conflict inspection.Conflict, senders []string) {
-	if slices.Contains(r.sharedStations, v.key.line+"/"+v.key.station) {
+	if r.sharedStations != nil && slices.Contains(r.sharedStations(), v.key.line+"/"+v.key.station) {
 		return inspection.NoConflict, nil
 	}
 	for _, other := range r.claimants(v, own.camera) {

@@ -93,7 +93,7 @@ func (im *Store) Warnings() (warnings []string) {
 	}
 	if at := im.evictedOpen.Load(); at != nil && time.Since(*at) < time.Hour {
 		warnings = append(warnings, "images that awaited review were deleted for space within the last hour: "+
-			"raise images.budget, free disk space, or lower images.days")
+			"raise images.budget, free disk space, or lower retention.image_days")
 	}
 	if fault := im.bucketFault.Load(); fault != nil {
 		warnings = append(warnings, *fault)
@@ -111,20 +111,41 @@ func (im *Store) cutoff(ctx context.Context, now time.Time, days int) (Cutoff, e
 	return Cutoff{Revision: revision, Wall: now.Add(-age).UnixMicro()}, err
 }
 
-// publishCutoffs lets the goroutines for the bucket and for partitions know what is old.
-func (im *Store) publishCutoffs(ctx context.Context, now time.Time) error {
-	objects, objectsErr := im.cutoff(ctx, now, im.cfg.Days)
-	rotate, rotateErr := im.cutoff(ctx, now, im.index.PartitionDays(im.cfg.ResultDays))
-	drop, dropErr := im.cutoff(ctx, now, im.cfg.ResultDays)
+// cutoffs say what was old at the last run of retention.
+type cutoffs struct {
+	periods Retention
+	objects Cutoff
+	results ResultAges
+}
 
-	im.bucketCutoff.Store(&objects)
-	im.resultAges.Store(&ResultAges{Rotate: rotate, Drop: drop, Days: im.cfg.ResultDays})
+// publishCutoffs lets the goroutines for the bucket and for partitions know what is old.
+func (im *Store) publishCutoffs(ctx context.Context, now time.Time, periods Retention) error {
+	objects, objectsErr := im.cutoff(ctx, now, periods.Days)
+	rotate, rotateErr := im.cutoff(ctx, now, im.index.PartitionDays(periods.ResultDays))
+	drop, dropErr := im.cutoff(ctx, now, periods.ResultDays)
+
+	im.cutoffs.Store(&cutoffs{periods, objects, ResultAges{
+		Rotate: rotate,
+		Drop:   drop,
+		Days:   periods.ResultDays,
+	}})
 	return errors.Join(objectsErr, rotateErr, dropErr)
+}
+
+// mayDelete reports whether what is old by these periods may be deleted now. They may have been lengthened meanwhile.
+func (im *Store) mayDelete(ctx context.Context, periods Retention) bool {
+	current, err := im.cfg.Retention(ctx)
+	return err == nil && current == periods && !im.clockInDoubt.Load()
 }
 
 // expire evicts the images that are older than their retention period.
 func (im *Store) expire(ctx context.Context, now time.Time) error {
-	if im.cfg.PassDays == 0 && im.cfg.Days == 0 && !im.owner.Shared {
+	periods, err := im.cfg.Retention(ctx)
+	if err != nil {
+		return fmt.Errorf("read the retention periods: %w", err)
+	}
+	if periods.PassDays == 0 && periods.Days == 0 && !im.owner.Shared {
+		im.cutoffs.Store(nil)
 		return nil
 	}
 	if err := im.advanceClock(ctx, now.Round(0)); err != nil {
@@ -133,14 +154,14 @@ func (im *Store) expire(ctx context.Context, now time.Time) error {
 	if im.clockInDoubt.Load() {
 		return nil
 	}
-	if err := im.publishCutoffs(ctx, now); err != nil {
+	if err := im.publishCutoffs(ctx, now, periods); err != nil {
 		return fmt.Errorf("read what is old: %w", err)
 	}
 	for rank, days := range [...]int{
-		RankPass:       im.cfg.PassDays,
-		RankBulk:       im.cfg.Days,
-		RankReviewed:   im.cfg.Days,
-		RankUnreviewed: im.cfg.Days,
+		RankPass:       periods.PassDays,
+		RankBulk:       periods.Days,
+		RankReviewed:   periods.Days,
+		RankUnreviewed: periods.Days,
 	} {
 		if days == 0 || days > int(im.clock.elapsed/oneDay) {
 			continue
@@ -152,7 +173,7 @@ func (im *Store) expire(ctx context.Context, now time.Time) error {
 			if err != nil {
 				return fmt.Errorf("find images older than %d days: %w", days, err)
 			}
-			if len(rows) == 0 {
+			if len(rows) == 0 || !im.mayDelete(ctx, periods) {
 				break
 			}
 			if err := im.evict(ctx, rows, causeAge); err != nil {

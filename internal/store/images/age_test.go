@@ -63,8 +63,7 @@ func (pc *agingPC) boot(wall time.Time) {
 	pc.monotonic.Store(0)
 	pc.im = storetest.OpenImages(pc.t, pc.s, images.Config{
 		SyncEvery:   time.Millisecond,
-		PassDays:    7,
-		Days:        90,
+		Retention:   images.Retention{PassDays: 7, Days: 90}.Fixed,
 		RetainEvery: time.Hour,
 		Monotonic:   func() time.Duration { return time.Duration(pc.monotonic.Load()) },
 	})

@@ -98,11 +98,12 @@ func (im *Store) uploadOne(ctx context.Context, o Object) error {
 // deleteObjects deletes the next batch of expired objects. Any node may do so, because the uploader may be gone.
 func (im *Store) deleteObjects(ctx context.Context) (more bool, err error) {
 	var before Cutoff
-	if c := im.bucketCutoff.Load(); c != nil && !im.clockInDoubt.Load() {
-		before = *c
+	old := im.cutoffs.Load()
+	if old != nil && !im.clockInDoubt.Load() {
+		before = old.objects
 	}
 	objects, err := im.index.ObsoleteObjects(ctx, before, bucketBatch)
-	if err != nil || len(objects) == 0 {
+	if err != nil || len(objects) == 0 || before != (Cutoff{}) && !im.mayDelete(ctx, old.periods) {
 		return false, err
 	}
 	for _, o := range objects {

@@ -127,7 +127,7 @@ func TestIntegrationBucketOutlivesTheNode(t *testing.T) {
 	s3 := newS3Server(t)
 	db := pgtest.Database(t)
 	ctx := t.Context()
-	cfg := images.Config{Bucket: s3.cfg, Days: 90}
+	cfg := images.Config{Bucket: s3.cfg, Retention: images.Retention{Days: 90}.Fixed}
 	s3.down.Store(true)
 	a := newAgingNode(t, db, "a", cfg)
 	b := newAgingNode(t, db, "b", cfg)
@@ -177,7 +177,12 @@ func TestIntegrationBucketOutlivesTheNode(t *testing.T) {
 func TestBucketOutlivesTheFile(t *testing.T) {
 	s3 := newS3Server(t)
 	s3.down.Store(true)
-	n := newAgingNode(t, postgres.Config{}, "a", images.Config{Bucket: s3.cfg, Days: 90})
+	n := newAgingNode(
+		t,
+		postgres.Config{},
+		"a",
+		images.Config{Bucket: s3.cfg, Retention: images.Retention{Days: 90}.Fixed},
+	)
 	n.keep(1, "A", inspection.Fail)
 	n.keep(2, "B", inspection.Fail)
 	noError(t, n.im.Close())

@@ -154,8 +154,8 @@ type UploadQueue interface {
 type ResultRetention interface {
 	// PartitionDays returns how many days one partition spans, if results are kept for resultDays.
 	PartitionDays(resultDays int) int
-	// ExpireResults begins and drops partitions. It deletes nothing once clockInDoubt reports true.
-	ExpireResults(ctx context.Context, ages ResultAges, clockInDoubt func() bool) error
+	// ExpireResults begins and drops partitions. It asks mayDelete just before it deletes anything.
+	ExpireResults(ctx context.Context, ages ResultAges, mayDelete func() bool) error
 	// FilesOfDeletedResults returns the paths of files that a node has yet to remove.
 	FilesOfDeletedResults(ctx context.Context, node string, limit int) ([]string, error)
 	// ForgetFiles records that such files were removed.

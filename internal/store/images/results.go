@@ -25,11 +25,12 @@ func (im *Store) runResultRetention(ctx context.Context) {
 
 // expireResults lets the database delete old results, and removes this node's files of them.
 func (im *Store) expireResults(ctx context.Context) error {
-	ages := im.resultAges.Load()
-	if ages == nil || im.clockInDoubt.Load() {
+	old := im.cutoffs.Load()
+	if old == nil || im.clockInDoubt.Load() {
 		return nil
 	}
-	if err := im.index.ExpireResults(ctx, *ages, im.clockInDoubt.Load); err != nil {
+	mayDelete := func() bool { return im.mayDelete(ctx, old.periods) }
+	if err := im.index.ExpireResults(ctx, old.results, mayDelete); err != nil {
 		return err
 	}
 

@@ -1,10 +1,12 @@
 package images_test
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -54,7 +56,7 @@ func TestIntegrationRetentionDropsWholeParts(t *testing.T) {
 	s3 := newS3Server(t)
 	db := pgtest.Database(t)
 	ctx := t.Context()
-	a := newAgingNode(t, db, "a", images.Config{ResultDays: 80})
+	a := newAgingNode(t, db, "a", images.Config{Retention: images.Retention{ResultDays: 80}.Fixed})
 	b := newAgingNode(t, db, "b", images.Config{Bucket: s3.cfg})
 	const pass, fail = inspection.Pass, inspection.Fail
 	tooLate := storetest.RunEntry(2, "OLD", "0", pass)
@@ -123,4 +125,30 @@ func TestIntegrationRetentionDropsWholeParts(t *testing.T) {
 	a.age(10, 18)
 	a.age(81, 0) // what was carried over goes with what held it
 	a.wantNumber(0, "count(*) FROM parts", "CAST(sum(bytes) AS BIGINT) FROM result_counts")
+}
+
+func TestIntegrationNothingIsDeletedByAReplacedRetention(t *testing.T) {
+	var days atomic.Int64
+	var away atomic.Bool
+	n := newAgingNode(t, pgtest.Database(t), "a", images.Config{
+		Retention: func(context.Context) (images.Retention, error) {
+			if away.Load() {
+				return images.Retention{ResultDays: int(days.Load())}, inspection.ErrNotReady
+			}
+			return images.Retention{ResultDays: int(days.Load())}, nil
+		},
+	})
+	days.Store(8)
+	record(t, n.s, storetest.RunEntry(1, "OLD", "1", inspection.Pass))
+	n.age(2, 1)
+	n.run(time.Hour)
+	n.run(10 * aDay) // the result is now old enough
+
+	days.Store(80)
+	n.left(1)
+	days.Store(8)
+	away.Store(true)
+	n.left(1)
+	away.Store(false)
+	n.left(0)
 }

@@ -26,21 +26,34 @@ import (
 type Config struct {
 	QueueBytes int64         // bytes of images that may wait for the disk; 0 means 64 MiB
 	SyncEvery  time.Duration // how long an image may wait for its group to be synced; 0 means 50 ms
-	PassDays   int           // days to keep images of PASS and of simulated frames; 0 means no limit
-	Days       int           // days to keep all other images; 0 means no limit
 	Budget     int64         // bytes that images may take; 0 means no limit
 	MinFree    int64         // bytes to leave free on the disk, so that the database can go on; 0 means none
 	// ReserveSize is the size in bytes of the file that is deleted to recover from a full disk. 0 means 8 MiB.
 	ReserveSize int64
 	RetainEvery time.Duration // how often retention runs; 0 means a minute
 
-	ResultDays int           // days to keep results in a shared database, and so their images at most; 0 means no limit
-	Bucket     bucket.Config // where images of called and undecided parts go too, for Days; zero means nowhere
+	// Retention returns the periods that apply now. It is called before anything is deleted for its age, which an error
+	// prevents. nil means no limits.
+	Retention func(context.Context) (Retention, error)
+	Bucket    bucket.Config // where images of called and undecided parts go too; zero means nowhere
 
 	Monotonic func() time.Duration // time since any fixed moment, by which images age; nil means the monotonic clock
 }
 
+// Retention is how many days things are kept. 0 means no limit.
+type Retention struct {
+	PassDays   int // images of PASS and of simulated frames
+	Days       int // all other images, also in the bucket
+	ResultDays int // results in a shared database, and so their images at most
+}
+
+// Fixed is a Config.Retention that never changes.
+func (r Retention) Fixed(context.Context) (Retention, error) { return r, nil }
+
 func (c Config) withDefaults() Config {
+	if c.Retention == nil {
+		c.Retention = Retention{}.Fixed
+	}
 	if c.QueueBytes == 0 {
 		c.QueueBytes = 64 << 20
 	}
@@ -65,13 +78,10 @@ func (c Config) Validate() error {
 	for name, v := range map[string]int64{
 		"queue bytes":        c.QueueBytes,
 		"sync interval":      int64(c.SyncEvery),
-		"pass days":          int64(c.PassDays),
-		"days":               int64(c.Days),
 		"budget":             c.Budget,
 		"reserve size":       c.ReserveSize,
 		"min free":           c.MinFree,
 		"retention interval": int64(c.RetainEvery),
-		"result days":        int64(c.ResultDays),
 	} {
 		if v < 0 {
 			return fmt.Errorf(
@@ -127,9 +137,8 @@ type Store struct {
 	rates     struct{ images, database growth } // for Forecast
 
 	clockInDoubt atomic.Bool
-	evictedOpen  atomic.Pointer[time.Time]  // when an image that awaited review was last evicted for space
-	resultAges   atomic.Pointer[ResultAges] // nil until retention has run
-	bucketCutoff atomic.Pointer[Cutoff]     // nil until retention has run
+	evictedOpen  atomic.Pointer[time.Time] // when an image that awaited review was last evicted for space
+	cutoffs      atomic.Pointer[cutoffs]   // nil until retention has run
 
 	bucket      *bucket.Bucket // nil: none
 	bucketFault atomic.Pointer[string]

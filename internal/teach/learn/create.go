@@ -133,7 +133,7 @@ func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (no
 		if err != nil {
 			return none, err
 		}
-		f := newFrame(r, s.deps.NoRead)
+		f := newFrame(r, s.noRead())
 		if f.label == defective || f.label == disputed || f.rejected {
 			return none, refusal(
 				"an operator found a defect in result %s (serial %q): leave it out",

@@ -32,6 +32,13 @@ type frame struct {
 	boxes        []inspection.Box // of confirmed and missed defects
 }
 
+func (s *Service) noRead() []string {
+	if s.deps.NoRead == nil {
+		return nil
+	}
+	return s.deps.NoRead()
+}
+
 // newFrame labels a result. noRead lists further serials that identify nothing.
 func newFrame(r inspection.Result, noRead []string) frame {
 	f := frame{

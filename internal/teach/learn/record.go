@@ -52,7 +52,7 @@ func (s *Service) decisions(ctx context.Context, p product, t models.Training) (
 		return cmp.Compare(a.Number, b.Number)
 	}
 	for _, r := range slices.SortedFunc(maps.Values(byID), byNumber) {
-		frames = append(frames, newFrame(r, s.deps.NoRead))
+		frames = append(frames, newFrame(r, s.noRead()))
 	}
 	return frames, nil
 }
@@ -67,7 +67,7 @@ func (s *Service) sampleControlSet(ctx context.Context, p product, pl *plan) (c 
 			return c, err
 		}
 		for _, r := range page.Results {
-			f := newFrame(r, s.deps.NoRead)
+			f := newFrame(r, s.noRead())
 			j := r.Primary()
 			if j.Source != inspection.SourceModel || j.Model != p.model.Ref || f.label == defective {
 				continue

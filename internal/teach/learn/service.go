@@ -51,8 +51,8 @@ type Worker interface {
 // Deps holds the dependencies of a Service.
 type Deps struct {
 	Node      string
-	ModelsDir string   // where the backbone of grade fine may be
-	NoRead    []string // see inspection.IsNoRead
+	ModelsDir string          // where the backbone of grade fine may be
+	NoRead    func() []string // see inspection.IsNoRead; may be nil
 	Results   Results
 	Images    Images
 	Catalog   Catalog

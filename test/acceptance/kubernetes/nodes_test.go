@@ -260,7 +260,7 @@ func testThreeNodes(k *kube) {
 	if k.starts != starts {
 		t.Error("pods were restarted")
 	}
-	k.rollOut(values, "config.images.days=30", func() {})
+	k.rollOut(values, "config.images.budget=30GiB", func() {})
 
 	t.Log("one credential works at each pod, and so do the PLC ports")
 	k.pushModel()
@@ -273,13 +273,13 @@ func testThreeNodes(k *kube) {
 
 	t.Log("a camera that knows one address gets verdicts throughout an update")
 	stream := k.newCamera(credential, podAddresses[0])
-	k.rollOut(values, "config.images.days=31", func() { k.judge(stream) })
+	k.rollOut(values, "config.images.budget=31GiB", func() { k.judge(stream) })
 	testutil.CloseCamera(t, stream)
 
 	testFaults(k, values, database)
 
 	t.Log("scaling down")
-	k.install(values, "--set", "config.images.days=31,replicas=2", "--wait")
+	k.install(values, "--set", "config.images.budget=31GiB,replicas=2", "--wait")
 	k.until("the third node has left", func() error {
 		if members := k.assay("line3-0", "cluster"); len(k.pods) != 2 || strings.Contains(members, podAddresses[2]) {
 			return errors.New(members)

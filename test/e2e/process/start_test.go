@@ -47,8 +47,8 @@ func TestStartupErrorsNameCauseAndRemedy(t *testing.T) {
 			return []string{"--set", "listen.grcp=127.0.0.1:7070"}, nil
 		}, []string{"listen.grcp", "did you mean", "listen.grpc", "assayd config"}},
 		{"a key of the file is unknown", func(t *testing.T, _ *testutil.Node) (args, env []string) {
-			return []string{"--config", testutil.TempFile(t, "assay.yaml", "images:\n  pass_day: 3\n")}, nil
-		}, []string{"images.pass_day", "did you mean", "images.pass_days", "assay.yaml"}},
+			return []string{"--config", testutil.TempFile(t, "assay.yaml", "retention:\n  image_day: 3\n")}, nil
+		}, []string{"retention.image_day", "did you mean", "retention.image_days", "assay.yaml"}},
 		{"a variable of the environment is unknown", func(*testing.T, *testutil.Node) (args, env []string) {
 			return nil, []string{"ASSAYD_NODE__NAM=x"}
 		}, []string{"node.nam", "did you mean", "node.name", "ASSAYD_"}},

@@ -410,7 +410,6 @@ CREATE TABLE consumers (
 CREATE TABLE consumer_leases (
     name       TEXT COLLATE "C" PRIMARY KEY,
     holder     TEXT COLLATE "C" NOT NULL,
-    settings   TEXT COLLATE "C" NOT NULL,
     backend    TEXT COLLATE "C" NOT NULL,
     renewals   BIGINT NOT NULL,
     expires_at BIGINT NOT NULL

@@ -457,7 +457,6 @@ CREATE TABLE consumers (
 CREATE TABLE consumer_leases (
     name       TEXT    PRIMARY KEY,
     holder     TEXT    NOT NULL,
-    settings   TEXT    NOT NULL,
     backend    TEXT    NOT NULL,
     renewals   INTEGER NOT NULL,
     expires_at INTEGER NOT NULL

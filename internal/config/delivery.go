@@ -1,0 +1,238 @@
+package config
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/delivery"
+	"github.com/assay-vision/assay/proto"
+)
+
+// maxSecretFile bounds a file that a consumer names, in bytes. A system's list of CAs has about 200 KiB.
+const maxSecretFile = 4 << 20
+
+// consumerSettings is a Webhook, MQTT, CFX or Files.
+type consumerSettings interface {
+	subscription() (delivery.Subscription, error)
+	// destination returns faults of the settings. Those of the files are left in files.
+	destination(s delivery.Subscription, files *secretFiles) (delivery.Destination, error)
+}
+
+func (c Delivery) consumers() (all []consumerSettings) {
+	for _, w := range c.Webhooks {
+		all = append(all, w)
+	}
+	for _, m := range c.MQTT {
+		all = append(all, m)
+	}
+	for _, x := range c.CFX {
+		all = append(all, x)
+	}
+	for _, f := range c.Files {
+		all = append(all, f)
+	}
+	return all
+}
+
+// Subscriptions returns those of all consumers.
+func (c Delivery) Subscriptions() (all []delivery.Subscription) {
+	for _, settings := range c.consumers() {
+		s, _ := settings.subscription() // Validate reports that
+		all = append(all, s)
+	}
+	return all
+}
+
+func (c Delivery) validate(p *problems) {
+	var all []delivery.Destination
+	for _, settings := range c.consumers() {
+		s, err := settings.subscription()
+		d, fault := settings.destination(s, &secretFiles{unread: true})
+		if err = cmp.Or(err, fault); err == nil {
+			all = append(all, d)
+		}
+		p.require(err == nil, "delivery", "has a fault in %q: %v", s.Name, err)
+	}
+	err := delivery.Validate(all)
+	p.require(err == nil, "delivery", "has a fault: %v", err)
+}
+
+// Destinations reads the files that valid settings name. A consumer whose files this node lacks or cannot use is a
+// delivery.Unavailable. Each Version covers the settings and the content of their files.
+func (c Delivery) Destinations() (all []delivery.Destination) {
+	for _, settings := range c.consumers() {
+		s, _ := settings.subscription() // Validate reports that
+		files := &secretFiles{content: map[string][]byte{}}
+		d, err := settings.destination(s, files)
+		if err = cmp.Or(files.err, err); err == nil {
+			err = delivery.Validate([]delivery.Destination{d})
+		}
+		s.Version = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%#v %q %v", settings, files.content, err)))
+		if err == nil {
+			d, err = settings.destination(s, files) // with its Version, and from the content that was read
+		}
+		if err != nil {
+			d = delivery.Unavailable{Subscription: s, Reason: fmt.Errorf("this node does not serve it: %w", err)}
+		}
+		all = append(all, d)
+	}
+	return all
+}
+
+func (c Consumer) subscription() (delivery.Subscription, error) {
+	s := delivery.Subscription{
+		Name:   c.Name,
+		Alarms: c.Alarms,
+		Filter: inspection.PartQuery{
+			Line:      c.Line,
+			Station:   c.Station,
+			Lot:       c.Lot,
+			WorkOrder: c.WorkOrder,
+			Product:   c.Product,
+			Recipe:    c.Recipe,
+		},
+	}
+	for _, name := range c.Verdicts {
+		v, err := inspection.ParseVerdict(strings.ToUpper(name))
+		if err != nil {
+			return s, err
+		}
+		s.Filter.Verdicts = append(s.Filter.Verdicts, v)
+	}
+	return s, nil
+}
+
+func (c Webhook) destination(s delivery.Subscription, files *secretFiles) (delivery.Destination, error) {
+	switch {
+	case c.SecretFile == "":
+		return nil, errors.New("it has no secret_file: name one, so that the receiver can verify the sender")
+	case (c.URL == "") == (c.URLFile == ""):
+		return nil, errors.New("it needs either url or url_file: set one of them")
+	case strings.ContainsAny(c.URL, "?#"):
+		return nil, errors.New("its url has a query, which may hold a token, and the database keeps all settings: " +
+			"write the URL into a file, and name that in url_file")
+	}
+	return delivery.Webhook{
+		Subscription: s,
+		URL:          cmp.Or(c.URL, files.line("url_file", c.URLFile, "https://unread")),
+		Secrets:      files.secrets(c.SecretFile),
+		RootCAs:      files.certificates(c.CAFile),
+	}, nil
+}
+
+func (c MQTT) destination(s delivery.Subscription, files *secretFiles) (delivery.Destination, error) {
+	return delivery.MQTT{
+		Subscription: s,
+		Broker:       c.broker(files),
+		Topic:        c.Topic,
+		AlarmTopic:   c.AlarmTopic,
+		StatusTopic:  c.StatusTopic,
+	}, nil
+}
+
+func (c CFX) destination(s delivery.Subscription, files *secretFiles) (delivery.Destination, error) {
+	return delivery.CFX{
+		Subscription: s,
+		Broker:       c.broker(files),
+		Address:      c.Address,
+		VirtualHost:  c.VirtualHost,
+		Handle:       c.Handle,
+	}, nil
+}
+
+func (c Files) destination(s delivery.Subscription, _ *secretFiles) (delivery.Destination, error) {
+	quiet, err := time.ParseDuration(cmp.Or(c.Quiet, "0"))
+	if err != nil {
+		return nil, fmt.Errorf("quiet %q is not a duration: write it with its unit, such as 10m", c.Quiet)
+	}
+	return delivery.Files{
+		Subscription: s,
+		Folder:       c.Folder,
+		Format:       c.Format,
+		Per:          c.Per,
+		Quiet:        quiet,
+	}, nil
+}
+
+func (c Broker) broker(files *secretFiles) delivery.Broker {
+	return delivery.Broker{
+		URL:                    c.URL,
+		User:                   c.User,
+		Password:               files.line("password_file", c.PasswordFile, "unread"),
+		RootCAs:                files.certificates(c.CAFile),
+		AllowPlaintextPassword: c.AllowPlaintextPassword,
+	}
+}
+
+// secretFiles reads the files of one consumer, each once. Its errors show nothing of their content.
+type secretFiles struct {
+	unread  bool              // only the settings are checked, with stand-ins for the files
+	content map[string][]byte // by path
+	err     error             // the first fault
+}
+
+func (f *secretFiles) fail(key, path string, err error) {
+	if err != nil && f.err == nil {
+		f.err = fmt.Errorf("%s %s: %w", key, path, err)
+	}
+}
+
+func (f *secretFiles) read(key, path string) []byte {
+	if text, ok := f.content[path]; ok {
+		return text
+	}
+	info, err := os.Stat(path)
+	if err == nil && (!info.Mode().IsRegular() || info.Size() > maxSecretFile) { // a device or a pipe may never end
+		err = errors.New("it is not a small regular file")
+	}
+	if err == nil {
+		f.content[path], err = os.ReadFile(path)
+	}
+	if err != nil {
+		f.fail(key, path, fmt.Errorf("%w: copy the file to this node", cmp.Or(errors.Unwrap(err), err)))
+	}
+	return f.content[path]
+}
+
+// line returns a file's text without the line end; empty for an empty path.
+func (f *secretFiles) line(key, path, standIn string) string {
+	if path == "" {
+		return ""
+	}
+	if f.unread {
+		return standIn
+	}
+	text := strings.TrimRight(string(inspection.PlainText(f.read(key, path))), "\r\n")
+	if text == "" {
+		f.fail(key, path, errors.New("the file is empty: write the secret into it"))
+	}
+	return text
+}
+
+func (f *secretFiles) secrets(path string) [][]byte {
+	if f.unread {
+		return [][]byte{nil}
+	}
+	secrets, err := proto.ParseSecrets(f.read("secret_file", path))
+	f.fail("secret_file", path, err)
+	return secrets
+}
+
+// certificates returns nil, which means the system's CAs, for an empty path.
+func (f *secretFiles) certificates(path string) *x509.CertPool {
+	if path == "" {
+		return nil
+	}
+	pool := x509.NewCertPool()
+	if !f.unread && !pool.AppendCertsFromPEM(inspection.PlainText(f.read("ca_file", path))) {
+		f.fail("ca_file", path, errors.New("it holds no certificate: export the CA's certificate as PEM (Base-64)"))
+	}
+	return pool
+}

@@ -1,0 +1,66 @@
+package config
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/knadh/koanf/v2"
+)
+
+// Source is where a running node's configuration came from. The zero value has no file, and states every section.
+type Source struct {
+	Path string // of the file; empty: there is none
+
+	environ, set []string
+	unstated     []string // sections of Plant
+	loaded       *Config  // as it was read, whatever its user has changed since
+}
+
+// LoadToRun is Load for a node that goes on watching its file. It sets Config.Source.
+func LoadToRun(path string, environ []string, set []string) (Config, error) {
+	k := koanf.New(".")
+	cfg, err := readKeys(k, path, environ, set)
+	if err != nil {
+		return cfg, err
+	}
+	cfg.Source = Source{
+		Path:    path,
+		environ: environ,
+		set:     set,
+		unstated: slices.DeleteFunc(Sections(), func(s string) bool {
+			return len(k.Cut(s).Keys()) > 0
+		}),
+		loaded: new(cfg),
+	}
+	return cfg, cfg.Validate()
+}
+
+// States reports whether the file, the environment or --set has any key of a section of Plant.
+func (s Source) States(section string) bool {
+	return !slices.Contains(s.unstated, section)
+}
+
+// Reload reads the file again, under the same environment and --set. restart lists the keys outside Plant that now have
+// another value.
+func (s Source) Reload() (cfg Config, restart []string, err error) {
+	if cfg, err = LoadToRun(s.Path, s.environ, s.set); err != nil {
+		return cfg, nil, err
+	}
+	own := cfg
+	own.Plant = s.loaded.Plant
+	return cfg, changedKeys(reflect.ValueOf(*s.loaded), reflect.ValueOf(own), ""), nil
+}
+
+func changedKeys(a, b reflect.Value, prefix string) (keys []string) {
+	for f := range fields(a.Type()) {
+		key := prefix + f.Tag.Get("koanf")
+		was := a.FieldByIndex(f.Index)
+		is := b.FieldByIndex(f.Index)
+		if f.Type.Kind() == reflect.Struct {
+			keys = append(keys, changedKeys(was, is, key+".")...)
+		} else if !reflect.DeepEqual(was.Interface(), is.Interface()) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}

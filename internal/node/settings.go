@@ -1,0 +1,209 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/settings"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/images"
+)
+
+// n.cfg.Plant is only what this node's file proposes. The plant's settings that are in effect are n.settings.Current().
+// Most components ask for them at each use. The others are told by a settingsFollower.
+
+// reconfigureEvery is how soon a follower tries again, and how soon a new or changed secret file is noticed.
+const reconfigureEvery = 2 * time.Second
+
+// settingsFollower tells one component of changes in one section.
+type settingsFollower struct {
+	section    string
+	readsFiles bool // configure is called even if the section has not changed
+	configure  func(context.Context, *settings.Values) error
+
+	mu       sync.Mutex // held during configure, so that older values never overtake newer ones
+	revision int        // that the component has
+}
+
+func (f *settingsFollower) update(ctx context.Context, s *settings.Service) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	v := s.Current()
+	if v.Revisions[f.section] == f.revision && !f.readsFiles {
+		return nil
+	}
+	if err := f.configure(ctx, v); err != nil {
+		return fmt.Errorf("section %s: %w", f.section, err)
+	}
+	f.revision = v.Revisions[f.section]
+	return nil
+}
+
+// openSettings comes before all that records a frame, answers an interlock or deletes anything.
+func (n *Node) openSettings(ctx context.Context) (err error) {
+	if n.settings, err = settings.Open(ctx, n.plant, n.cfg, n.log); err != nil {
+		return err
+	}
+	n.followers = []*settingsFollower{
+		{section: config.SectionParts, configure: n.configureStore},
+		{section: config.SectionArming, configure: n.configureArming},
+		{section: config.SectionAlarms, configure: n.configureAlarms},
+		{
+			section:    config.SectionDelivery,
+			configure:  n.configureDelivery,
+			readsFiles: true,
+		},
+	}
+	v := n.settings.Current()
+	for _, f := range n.followers { // the components are opened with these values, or with later ones
+		f.revision = v.Revisions[f.section]
+	}
+	return n.configureStore(ctx, v)
+}
+
+// startSettingsTasks watches the node's file and applies changes of the plant's settings, until ctx ends.
+func (n *Node) startSettingsTasks(ctx context.Context, work *sync.WaitGroup) {
+	work.Go(func() { n.settings.Run(ctx) })
+	for _, f := range n.followers { // each by itself: a consumer that is slow to stop must not delay the others
+		work.Go(func() { n.followSettings(ctx, f) })
+	}
+}
+
+func (n *Node) followSettings(ctx context.Context, f *settingsFollower) {
+	tick := time.NewTicker(reconfigureEvery)
+	defer tick.Stop()
+	for failing := false; ; {
+		changed := n.plant.Changed()
+		err := f.update(ctx, n.settings)
+		if err != nil && !failing && ctx.Err() == nil {
+			n.log.Error("a change of the plant's settings is not in effect yet; retrying", "error", err)
+		}
+		failing = err != nil
+		select {
+		case <-changed:
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (n *Node) configureStore(_ context.Context, v *settings.Values) error {
+	n.store.SetPartRules(partRules(v.Parts, v.Revisions[config.SectionParts]))
+	return nil
+}
+
+func (n *Node) configureAlarms(ctx context.Context, v *settings.Values) error {
+	rules, err := v.Alarms.ParseRules()
+	if err != nil {
+		return err
+	}
+	return n.alarms.Configure(ctx, rules, v.Alarms.ClearAfter)
+}
+
+func (n *Node) configureDelivery(ctx context.Context, v *settings.Values) error {
+	return n.outbox.Configure(ctx, v.Delivery.Destinations())
+}
+
+func partRules(c config.Parts, revision int) store.PartRules {
+	return store.PartRules{
+		Revision: revision,
+		NoRead:   c.NoRead,
+		MaxRuns:  c.MaxRuns,
+		Retests:  inspection.RetestPolicy{MaxRetests: c.MaxRetests},
+		Carriers: c.CarrierStations,
+	}
+}
+
+// parsePartRules is store.Config.ParsePartRules.
+func parsePartRules(r inspection.Revision) (store.PartRules, error) {
+	plant, _, err := settings.Parse(r.Body, true)
+	return partRules(plant.Parts, r.Number), err
+}
+
+func (n *Node) noReadTexts() []string { return n.settings.Current().Parts.NoRead }
+
+func (n *Node) sharedStations() []string {
+	return n.settings.Current().Parts.SharedStations
+}
+
+func (n *Node) calendar() stats.Calendar { return n.settings.Current().Calendar }
+
+// retention asks the database first: a node that was cut off must not delete by periods that have been lengthened.
+func (n *Node) retention(ctx context.Context) (images.Retention, error) {
+	if err := n.plant.Sync(ctx); err != nil {
+		return images.Retention{}, err
+	}
+	v := n.settings.Current()
+	return images.Retention{
+		PassDays:   v.Retention.PassImageDays,
+		Days:       v.Retention.ImageDays,
+		ResultDays: v.Retention.Days,
+	}, v.Unreadable[config.SectionRetention]
+}
+
+// settingsWarnings also names a PLC's station that only this node treats as armed.
+func (n *Node) settingsWarnings() []string {
+	warnings := n.settings.Warnings()
+	if n.journal == nil {
+		return warnings
+	}
+	listed := n.settings.Current().Arming.Names()
+	for _, name := range n.cfg.PLC.Stations() {
+		if !slices.Contains(listed, name) {
+			listed = append(listed, name)
+			warnings = append(warnings, fmt.Sprintf("station %s has a PLC at this node, and other nodes may judge its "+
+				"images without a request: add it to the plant's arming.stations", name))
+		}
+	}
+	return warnings
+}
+
+// plantSettings implements api.Settings. A change is in effect at this node when its call returns.
+type plantSettings struct {
+	*settings.Service
+	node *Node
+}
+
+func (p plantSettings) Apply(
+	ctx context.Context,
+	req inspection.SettingsRequest,
+	texts ...inspection.SettingsText,
+) ([]inspection.Revision, []bool, error) {
+	active, added, err := p.Service.Apply(ctx, req, texts...)
+	if err == nil {
+		p.updateFollowers(ctx)
+	}
+	return active, added, err
+}
+
+func (p plantSettings) Rollback(
+	ctx context.Context,
+	req inspection.SettingsRequest,
+	section string,
+	to, base int,
+) (inspection.Revision, bool, error) {
+	active, added, err := p.Service.Rollback(ctx, req, section, to, base)
+	if err == nil {
+		p.updateFollowers(ctx)
+	}
+	return active, added, err
+}
+
+// updateFollowers only logs a failure: the change is committed, and followSettings tries again.
+func (p plantSettings) updateFollowers(ctx context.Context) {
+	var err error
+	for _, f := range p.node.followers {
+		err = errors.Join(err, f.update(ctx, p.Service))
+	}
+	if err != nil {
+		p.node.log.Warn("a change of the plant's settings is not in effect yet; retrying", "error", err)
+	}
+}

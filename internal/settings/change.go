@@ -1,0 +1,140 @@
+package settings
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
+)
+
+// maxText bounds the YAML of a section, in bytes. Every node keeps every revision in memory.
+const maxText = 256 << 10
+
+// Apply replaces sections, all or none. It returns the active revision of each, and whether this call added it. Values
+// that are active already add nothing, whatever their base.
+//
+// ErrInvalid: a text has a fault. ErrStale: it is not based on the active revision. ErrRefused: it shortens a retention
+// period, and the request does not permit that.
+func (s *Service) Apply(
+	ctx context.Context,
+	req inspection.SettingsRequest,
+	texts ...inspection.SettingsText,
+) (active []inspection.Revision, added []bool, err error) {
+	if len(texts) == 0 {
+		return nil, nil, fmt.Errorf("%w: there is nothing to apply: send at least one section", inspection.ErrInvalid)
+	}
+	if err := s.plant.Sync(ctx); err != nil {
+		return nil, nil, err
+	}
+	var changes []inspection.ConfigChange
+	for i, text := range texts {
+		c, err := s.check(req, text)
+		if err == nil && slices.ContainsFunc(changes, func(o inspection.ConfigChange) bool {
+			return o.Name == c.Name
+		}) {
+			err = fmt.Errorf("%w: section %s is given twice: leave one out", inspection.ErrInvalid, c.Name)
+		}
+		if err != nil && len(texts) > 1 {
+			err = fmt.Errorf("file %d of %d: %w", i+1, len(texts), err)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		changes = append(changes, c)
+		added = append(added, c.Digest != s.plant.Active(c.Kind, c.Name).Digest)
+	}
+	if active, err = s.plant.Submit(ctx, changes...); err != nil {
+		return nil, nil, err
+	}
+	return active, added, nil
+}
+
+func (s *Service) check(req inspection.SettingsRequest, text inspection.SettingsText) (inspection.ConfigChange, error) {
+	if len(text.YAML) > maxText {
+		return inspection.ConfigChange{}, fmt.Errorf("%w: the section has %d bytes: at most %d are allowed",
+			inspection.ErrInvalid, len(text.YAML), maxText)
+	}
+	plant, section, err := Parse(text.YAML, s.shared)
+	if err != nil {
+		return inspection.ConfigChange{}, err
+	}
+	c, err := change(plant, section, req.Author, req.Reason)
+	c.Base = text.Base
+	active := s.plant.Active(c.Kind, section)
+	if err != nil || c.Digest == active.Digest {
+		return c, err
+	}
+	// Before the comparison, which is thus one with the revision that the change replaces.
+	if err := c.CheckBase(active); err != nil || section != config.SectionRetention || req.DeleteHistory {
+		return c, err
+	}
+	if cuts := shortened(s.Current().Retention, plant.Retention); cuts != "" {
+		return c, fmt.Errorf("%w: %s. Older records are then deleted within minutes, and no rollback brings them "+
+			"back: if you mean that, add --delete-history (delete_history in the API)", inspection.ErrRefused, cuts)
+	}
+	return c, nil
+}
+
+// shortened describes the periods that a change cuts. It is empty if there are none.
+func shortened(was, is config.Retention) string {
+	var cuts []string
+	for _, p := range []struct {
+		key     string
+		was, is int
+	}{
+		{"days", was.Days, is.Days},
+		{"pass_image_days", was.PassImageDays, is.PassImageDays},
+		{"image_days", was.ImageDays, is.ImageDays},
+	} {
+		switch {
+		case p.is == 0:
+		case p.was == 0:
+			cuts = append(cuts, fmt.Sprintf("retention.%s goes from no limit to %d", p.key, p.is))
+		case p.is < p.was:
+			cuts = append(cuts, fmt.Sprintf("retention.%s goes from %d to %d", p.key, p.was, p.is))
+		}
+	}
+	return strings.Join(cuts, ", and ")
+}
+
+// Rollback adds a revision of a section with the values of revision to; 0 means the one before the active one. base is
+// the revision that the caller takes for active; 0 means any. It returns the active revision, and whether this call
+// added it. The errors are those of Apply, and ErrNotFound.
+func (s *Service) Rollback(
+	ctx context.Context,
+	req inspection.SettingsRequest,
+	section string,
+	to, base int,
+) (active inspection.Revision, added bool, err error) {
+	if err := s.plant.Sync(ctx); err != nil {
+		return active, false, err
+	}
+	history, err := s.History(section)
+	if err != nil {
+		return active, false, err
+	}
+	i := len(history) - 2
+	if to != 0 {
+		i = slices.IndexFunc(history, func(r inspection.Revision) bool {
+			return r.Number == to
+		})
+	}
+	if i < 0 {
+		return active, false, fmt.Errorf(
+			"the revision of %s to go back to: %w: 'assay settings history %[1]s' lists all",
+			section,
+			inspection.ErrNotFound,
+		)
+	}
+	if base == 0 {
+		base = history[len(history)-1].Number
+	}
+	all, isNew, err := s.Apply(ctx, req, inspection.SettingsText{YAML: history[i].Body, Base: base})
+	if err != nil {
+		return active, false, err
+	}
+	return all[0], isNew[0], nil
+}

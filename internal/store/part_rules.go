@@ -1,0 +1,70 @@
+package store
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// PartRules say how frames become parts. They are the section parts of the plant's settings.
+type PartRules struct {
+	Revision int // of that section
+	// NoRead lists what scanners send for an unreadable code. Such frames are parts without a serial.
+	NoRead []string
+	// MaxRuns is how many runs a serial may have within inspection.RepeatWindow before it is in doubt. 0: no limit.
+	MaxRuns int
+	// Retests says how often a called defect may be cleared without a repair. The zero value: never.
+	Retests inspection.RetestPolicy
+	// Carriers lists the stations, each as LINE/STATION, whose serials are those of reusable carriers.
+	Carriers []string
+}
+
+func (r *PartRules) isNoRead(serial string) bool {
+	return inspection.IsNoRead(serial, r.NoRead)
+}
+
+// hasCarriers reports whether the serials at a frame's station are those of reusable carriers.
+func (r *PartRules) hasCarriers(k inspection.FrameKey) bool {
+	return len(r.Carriers) > 0 && slices.Contains(r.Carriers, k.Line+"/"+k.Station)
+}
+
+// SetPartRules applies rules to all later commits and interlock answers, unless the store has a later revision.
+func (s *Store) SetPartRules(r PartRules) { s.w.rules.adopt(&r) }
+
+// latestRules holds the rules with the highest revision that the store has seen.
+type latestRules struct {
+	atomic.Pointer[PartRules]
+	parse func(inspection.Revision) (PartRules, error) // see Config.ParsePartRules
+}
+
+func (l *latestRules) adopt(r *PartRules) {
+	for {
+		old := l.Load()
+		if r.Revision < old.Revision || l.CompareAndSwap(old, r) {
+			return
+		}
+	}
+}
+
+// prefetch asks the shared database for later rules, in the transaction's next round trip. The returned function
+// applies them. So a node that was cut off neither ships its journal nor answers an interlock by replaced rules.
+func (l *latestRules) prefetch(p pipeline) (apply func(context.Context) error) {
+	if l.parse == nil {
+		return func(context.Context) error { return nil }
+	}
+	const later = "WHERE kind = 'settings' AND name = 'parts' AND revision > $1 ORDER BY revision DESC LIMIT 1"
+	q := selectRevisions(later, l.Load().Revision)
+	p.prefetch(transactionScope{}, q.statement)
+	return func(ctx context.Context) error {
+		revision, err := q.first(ctx, p)
+		if err != nil || revision.Number == 0 {
+			return err
+		}
+		if rules, err := l.parse(revision); err == nil { // the node's status names a revision that it cannot read
+			l.adopt(&rules)
+		}
+		return nil
+	}
+}

@@ -1,0 +1,64 @@
+package store_test
+
+import (
+	"errors"
+	"log/slog"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+// Nobody calls SetPartRules here, as at a node that was cut off until a moment ago.
+func TestIntegrationInterlockAndCommitUseTheDatabasesPartRules(t *testing.T) {
+	ctx := t.Context()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	s, err := store.Open(ctx, store.Config{
+		Dir:    t.TempDir(),
+		Node:   "a",
+		Shared: pgtest.Database(t),
+		ParsePartRules: func(r inspection.Revision) (store.PartRules, error) {
+			return store.PartRules{Revision: r.Number, NoRead: []string{string(r.Body)}}, nil
+		},
+	}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	must(err)
+	defer s.Close()
+	listNoRead := func(base int, text string) {
+		_, err := s.AddRevisions(ctx, inspection.ConfigChange{
+			Kind:   inspection.RevisionSettings,
+			Name:   "parts",
+			Base:   base,
+			Digest: text,
+			Body:   []byte(text),
+			Author: "anna",
+			Reason: "test",
+		})
+		must(err)
+	}
+	first := storetest.RunEntry(1, "KEIN CODE", "1", inspection.Pass)
+	at := first.Key
+	must(s.Commit(ctx, []inspection.Entry{first}))
+	_, err = s.LatestRun(ctx, at.Line, at.Station, "KEIN CODE")
+	must(err)
+
+	listNoRead(0, "KEIN CODE")
+	if _, err := s.LatestRun(ctx, at.Line, at.Station, "KEIN CODE"); !errors.Is(err, inspection.ErrNotFound) {
+		t.Errorf("got %v, want ErrNotFound", err)
+	}
+
+	listNoRead(1, "LEER")
+	s.SetPartRules(store.PartRules{}) // an older revision
+	must(s.Commit(ctx, []inspection.Entry{storetest.RunEntry(2, "LEER", "2", inspection.Pass)}))
+	if run, err := s.NamedRun(ctx, at.Line, at.Station, "2"); err != nil || run.Serial != "" {
+		t.Errorf("got the serial %q, %v; want none", run.Serial, err)
+	}
+}
