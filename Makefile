@@ -147,6 +147,11 @@ test-brokers: ## MQTT through 20 restarts of mosquitto, and IPC-CFX through Rabb
 test-package: package ## Install, run, upgrade and remove the packages in fresh Debian roots (DEBIAN=12); needs root
 	@scripts/test-package.sh
 
+.PHONY: test-cluster-guide
+test-cluster-guide: build ## Type docs/cluster.md on three hosts in network namespaces, and count the steps; needs root
+	@scripts/setup.sh chaos
+	@scripts/test-cluster-guide.sh
+
 .PHONY: test-containers
 test-containers: ## Lint the Dockerfile; install and upgrade the Helm chart in a real control plane (CHART=one-node); needs root
 	@scripts/setup.sh containers

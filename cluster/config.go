@@ -22,7 +22,7 @@ type Config struct {
 	PublicHost    string        // under which cameras and browsers reach this node; empty: as in Advertise
 	Label         string        // cluster name; gossip with another label is ignored
 	Keys          [][]byte      // from ParseKeys; the first encrypts, all decrypt. Empty: plain text
-	Join          []string      // host:port of the seed nodes; may include this node
+	Join          []string      // host:port of seed nodes beside those of SetNodes; may include this node
 	Transport     Transport     // credentials for calls to other nodes
 	ProbeInterval time.Duration // period of failure detection and load gossip; 0 means one second
 }

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -32,8 +31,9 @@ const (
 	devicePollInterval = 50 * time.Millisecond
 )
 
-// Join publishes this node's gRPC and HTTP addresses and starts joining the seeds in Config.Join. It returns when a
-// member is found or every seed was tried once. It fails if a live node has this node's name. Call it once.
+// Join publishes this node's gRPC and HTTP addresses and starts joining the seeds of Config.Join and SetNodes. It
+// returns when a member is found or every seed was tried once. It fails if a live node has this node's name. Call it
+// once.
 func (m *Membership) Join(ctx context.Context, grpc, http string) error {
 	err := m.updateMeta(func(self *Member) {
 		self.GRPC = m.advertisedAddress(grpc)
@@ -55,14 +55,8 @@ func (m *Membership) Join(ctx context.Context, grpc, http string) error {
 	if m.cfg.Transport != nil {
 		m.wg.Go(func() { m.verifyMembers(loopCtx) })
 	}
-	addresses := slices.Compact(slices.Sorted(slices.Values(m.cfg.Join)))
-	tried := make(chan struct{}, len(addresses))
-	for _, address := range addresses {
-		m.wg.Go(func() {
-			m.joinLoop(loopCtx, address, sync.OnceFunc(func() { tried <- struct{}{} }))
-		})
-	}
-	for range addresses {
+	seeds, tried := m.joinSeeds(loopCtx)
+	for range seeds {
 		select {
 		case <-tried:
 		case <-ctx.Done():
@@ -135,6 +129,10 @@ func (m *Membership) joinLoop(ctx context.Context, address string, tried func())
 
 // joinAddress runs a push/pull with the nodes at one seed address, and returns the resolved addresses.
 func (m *Membership) joinAddress(ctx context.Context, address string) ([]netip.AddrPort, error) {
+	// Each node has all others as its seeds. Joining those that are members would cost the square of their number.
+	if at, err := netip.ParseAddrPort(address); err == nil && slices.Contains(m.roster.addresses(), at) {
+		return []netip.AddrPort{at}, nil
+	}
 	lookupCtx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	found, err := resolveAll(lookupCtx, address)
@@ -153,6 +151,7 @@ func (m *Membership) joinAddress(ctx context.Context, address string) ([]netip.A
 type joinFailure struct {
 	reason string
 	addrs  []netip.AddrPort
+	node   string // its name, if SetNodes gave one
 }
 
 // recordJoin stores the result of a join, and logs the first failure and the recovery.
@@ -162,10 +161,10 @@ func (m *Membership) recordJoin(address string, at []netip.AddrPort, err error) 
 	_, before := m.joinFailures[address]
 	switch {
 	case err != nil:
-		m.joinFailures[address] = joinFailure{firstErrorText(err), at}
+		m.joinFailures[address] = joinFailure{reason: firstErrorText(err), addrs: at}
 		if !before {
 			m.log.Warn(
-				"a node of cluster.join cannot be joined yet; it is tried again",
+				"a seed node cannot be joined yet; it is tried again",
 				"address",
 				address,
 				"error",
@@ -174,7 +173,7 @@ func (m *Membership) recordJoin(address string, at []netip.AddrPort, err error) 
 		}
 	case before:
 		delete(m.joinFailures, address)
-		m.log.Info("a node of cluster.join is joined", "address", address)
+		m.log.Info("a seed node is joined", "address", address)
 	}
 }
 
@@ -190,15 +189,30 @@ func firstErrorText(err error) string {
 // pendingJoinFailures returns the seeds that could not be joined, except those that have since joined this node.
 func (m *Membership) pendingJoinFailures() map[string]joinFailure {
 	here := m.roster.addresses()
+	seeds := m.seeds()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	left := maps.Clone(m.joinFailures)
-	maps.DeleteFunc(left, func(_ string, a joinFailure) bool {
-		return slices.ContainsFunc(a.addrs, func(at netip.AddrPort) bool {
+	left := map[string]joinFailure{}
+	for _, address := range seeds {
+		failure, failed := m.joinFailures[address]
+		if failed && !slices.ContainsFunc(failure.addrs, func(at netip.AddrPort) bool {
 			return slices.Contains(here, at)
-		})
-	})
+		}) {
+			failure.node = m.nodes[address]
+			left[address] = failure
+		}
+	}
 	return left
+}
+
+func (f joinFailure) warning(address string) string {
+	const same = "cluster.name and the keys must be the same on all nodes"
+	if f.node == "" {
+		return fmt.Sprintf("cluster.join: no node can be joined at %s: %s: start it, or correct the address; %s",
+			address, f.reason, same)
+	}
+	return fmt.Sprintf("node %s cannot be joined at %s: %s: start it, open that port, or if it is gone for good "+
+		"run 'assay cluster forget %[1]s'; %[4]s", f.node, address, f.reason, same)
 }
 
 // Warnings lists the problems that keep nodes from working together, each with its remedy.
@@ -206,15 +220,7 @@ func (m *Membership) Warnings() []string {
 	all := m.RejectionWarnings()
 	unjoined := m.pendingJoinFailures()
 	for _, address := range slices.Sorted(maps.Keys(unjoined)) {
-		all = append(
-			all,
-			fmt.Sprintf(
-				"cluster.join: no node can be joined at %s: %s: start it, or correct the address; "+
-					"cluster.name and the keys must be the same on all nodes",
-				address,
-				unjoined[address].reason,
-			),
-		)
+		all = append(all, unjoined[address].warning(address))
 	}
 	for _, peer := range m.roster.nameConflicts(m.gossipAddr.Addr()) {
 		all = append(

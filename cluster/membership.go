@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
 // Membership tracks the other nodes and announces this one by gossip. It is safe for concurrent use.
@@ -40,6 +41,8 @@ type Membership struct {
 	mu           sync.Mutex
 	self         Member                 // this node's metadata, without its load
 	joinFailures map[string]joinFailure // seeds whose last join failed
+	nodes        map[string]string      // from SetNodes
+	nodesChanged syncutil.Broadcast
 }
 
 // New opens the gossip listener. The node has no members and announces nothing until Join. The caller must call Close.

@@ -45,12 +45,16 @@ type MemberStatus struct {
 
 // JoinSecrets holds the secrets and settings that a joining node receives.
 type JoinSecrets struct {
-	CA      []byte   // with its private key, as PEM
-	Keys    []byte   // contents of the gossip key file
-	Cluster string   // its name
-	Join    []string // host:port of gossip
+	CA      []byte // with its private key, as PEM
+	Keys    []byte // contents of the gossip key file
+	Cluster string // its name
+	Gossip  string // host:port of the inviting node
 
-	RecordURL      string // of the shared database
+	NodeCertificate []byte // that the inviting node presents, as DER
+
+	RecordURL      string // of the shared database, without sslrootcert
+	RecordCA       []byte // contents of that file
+	RecordID       string // identifies the database
 	RecordPassword []byte // contents of the password file
 }
 
@@ -80,4 +84,12 @@ type Load struct {
 	InFlight int           // frames running or queued, including those from peers
 	Threads  int           // native threads that decode or infer
 	Wait     time.Duration // queue time of a frame that arrives now; zero until a run was measured
+}
+
+// NodeAddresses says where a node of the cluster is reached, each as host:port.
+type NodeAddresses struct {
+	Name   string   `json:"-"`
+	Gossip string   `json:"gossip,omitempty"`
+	GRPC   []string `json:"grpc,omitempty"` // for clients, in order of preference
+	HTTP   []string `json:"http,omitempty"`
 }

@@ -9,6 +9,8 @@ import (
 	"google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/resolver"
+	"google.golang.org/grpc/resolver/manual"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -112,4 +114,18 @@ func Connect(addr string, opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 		return nil, fmt.Errorf("connect to %s: %w", addr, err)
 	}
 	return conn, nil
+}
+
+// ConnectAny is Connect to the first of the addresses that answers.
+func ConnectAny(addrs []string, opts ...grpc.DialOption) (*grpc.ClientConn, error) {
+	if len(addrs) == 1 {
+		return Connect(addrs[0], opts...)
+	}
+	var state resolver.State
+	for _, addr := range addrs {
+		state.Addresses = append(state.Addresses, resolver.Address{Addr: addr, ServerName: addr})
+	}
+	list := manual.NewBuilderWithScheme("assay-nodes")
+	list.InitialState(state)
+	return Connect(list.Scheme()+":///nodes", append([]grpc.DialOption{grpc.WithResolvers(list)}, opts...)...)
 }

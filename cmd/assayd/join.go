@@ -1,51 +1,158 @@
 package main
 
 import (
+	"errors"
 	"fmt"
-	"strings"
+	"os"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
-	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/enroll"
+	"github.com/assay-vision/assay/internal/enroll/token"
+	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
-func joinCommand(load func() (config.Config, error)) *cobra.Command {
-	return &cobra.Command{
-		Use:   "join INVITATION",
-		Short: "Join a cluster before the node's first start",
-		Long: "Redeem an invitation from 'assay cluster invite', and store the cluster's secrets in the data\n" +
-			"directory. An invitation is valid for one hour and one node. Add the printed settings to the node's\n" +
-			"configuration.",
-		Example: "  assay cluster invite --out node2.invite            # on a node of the cluster\n" +
-			"  assayd join node2.invite >> assay.yaml             # on the new one",
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return fmt.Errorf("%w: give the file that 'assay cluster invite' printed", usage.Err)
+const (
+	enrollHelp = "The settings and secrets go into the folder cluster of the data directory. The node's configuration\n" +
+		"file is not changed, and overrides them. After that the node listens on all addresses.\n\n" +
+		"With the Debian package, run this with sudo and without --config: it restarts the service.\n" +
+		"Otherwise stop the node first, and give its --config and --set."
+	nameHelp = "the node's name in the cluster (default: node.name, or the host's)"
+)
+
+// noTokenArgument keeps a secret out of the shell's history and the list of processes.
+func noTokenArgument(_ *cobra.Command, args []string) error {
+	if len(args) > 0 {
+		return fmt.Errorf("%w: give no argument: the command asks for its secret, or reads standard input", usage.Err)
+	}
+	return nil
+}
+
+func initCommand(path *string, set *[]string) *cobra.Command {
+	var name, url, passwordFile string
+	cmd := &cobra.Command{
+		Use:   "init",
+		Short: "Make this node the first of a cluster",
+		Long: "Make this node the first of a cluster. It asks for the token from 'assay cluster create-database'.\n" +
+			"The node's results, recipes, settings, accounts and keys are copied into the database.\n\n" + enrollHelp,
+		Example: "  sudo assayd init\n" +
+			"  sudo assayd init --password-file db.password \\\n" +
+			"    --database 'postgres://assay@db1/assay?sslmode=verify-full&sslrootcert=ca.pem'",
+		Args: noTokenArgument,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			database := func() (token.Database, error) {
+				return askFor[token.Database](cmd, "the database's token")
 			}
-			return nil
-		},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			cfg, err := load()
+			if url != "" || passwordFile != "" {
+				own, err := readDatabase(url, passwordFile) // first: perhaps only root may read its files
+				if err != nil {
+					return err
+				}
+				database = func() (token.Database, error) { return own, nil }
+			}
+			n, err := localNode(cmd, *path, *set, name)
 			if err != nil {
 				return err
 			}
-			joined, err := node.Join(cmd.Context(), cfg, args[0])
-			if err != nil {
-				return err
-			}
-			out := fmt.Sprintf("cluster:\n  name: %q\n  join: [%s]\n", joined.Name, strings.Join(joined.Join, ", "))
-			if joined.KeyFile != "" {
-				out += fmt.Sprintf("  key_file: %q\n", joined.KeyFile)
-			}
-			if joined.Record.URL != "" {
-				out += "record:\n  # As on the inviting node: check the host, " +
-					"and copy the files that it names (sslrootcert).\n"
-				out += fmt.Sprintf("  url: %q\n  password_file: %q\n", joined.Record.URL, joined.Record.PasswordFile)
-			}
-			_, err = fmt.Fprint(cmd.OutOrStdout(), out)
-			return err
+			return n.Init(cmd.Context(), database)
 		},
 	}
+	cmd.Flags().StringVar(&name, "name", "", nameHelp)
+	cmd.Flags().StringVar(&url, "database", "", "`URL` of an empty database that you made yourself, as for record.url")
+	cmd.Flags().StringVar(&passwordFile, "password-file", "", "with --database: `FILE` with its user's password")
+	return cmd
+}
+
+func readDatabase(url, passwordFile string) (token.Database, error) {
+	if url == "" {
+		return token.Database{}, fmt.Errorf("%w: --password-file needs --database", usage.Err)
+	}
+	bare, ca, err := postgres.SplitCA(url)
+	var password []byte
+	if err == nil && passwordFile != "" {
+		password, err = os.ReadFile(passwordFile)
+	}
+	return token.Database{
+		URL:      bare,
+		CA:       string(ca),
+		Password: string(password),
+	}, err
+}
+
+func joinCommand(path *string, set *[]string) *cobra.Command {
+	var name string
+	var setAside bool
+	cmd := &cobra.Command{
+		Use:   "join",
+		Short: "Make this node a member of the cluster that invited it",
+		Long: "Make this node a member of a cluster. It asks for the invitation from 'assay cluster invite'.\n" +
+			"The node's own database and CA are moved into a folder of the data directory.\n\n" + enrollHelp,
+		Example: "  sudo assayd join\n" +
+			"  ssh pc1 sudo assay cluster invite | sudo assayd join",
+		Args: noTokenArgument,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			n, err := localNode(cmd, *path, *set, name)
+			if err != nil {
+				return err
+			}
+			return n.Join(cmd.Context(), setAside, func() (token.Invitation, error) {
+				return askFor[token.Invitation](cmd, "the invitation")
+			})
+		},
+	}
+	cmd.Flags().StringVar(&name, "name", "", nameHelp)
+	cmd.Flags().
+		BoolVar(&setAside, "set-aside", false, "join although the node has results, which the cluster will lack")
+	return cmd
+}
+
+// askFor reads a token from standard input. Ctrl-C ends the wait.
+func askFor[T token.Token](cmd *cobra.Command, what string) (T, error) {
+	if term.IsTerminal(int(os.Stdin.Fd())) {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Paste %s, and press Enter: ", what)
+	}
+	type result struct {
+		token T
+		err   error
+	}
+	read := make(chan result, 1)
+	go func() {
+		t, err := token.Read[T](cmd.InOrStdin())
+		read <- result{t, err}
+	}()
+	select {
+	case r := <-read:
+		return r.token, r.err
+	case <-cmd.Context().Done():
+		return *new(T), errors.New("interrupted: nothing was changed")
+	}
+}
+
+// localNode returns the node of these flags. Without any, that is the Debian package's, if it is installed.
+func localNode(cmd *cobra.Command, path string, set []string, name string) (enroll.Node, error) {
+	n := enroll.Node{Name: name, Out: cmd.OutOrStdout()}
+	if _, err := os.Stat(enroll.PackageConfig); err == nil && path == "" && len(set) == 0 {
+		path = enroll.PackageConfig
+	}
+	_, noSystemd := os.Stat("/run/systemd/system")
+	if path == enroll.PackageConfig && noSystemd == nil {
+		switch {
+		case os.Geteuid() != 0:
+			return n, errors.New("only root can restart the service: run this with sudo")
+		case len(set) > 0:
+			return n, fmt.Errorf("%w: the service would not get --set: write it into %s", usage.Err, path)
+		}
+		n.Service = enroll.Systemd{}
+	}
+	n.Preview = func(cluster map[string]any) (config.Config, error) {
+		return config.Preview(cluster, path, os.Environ(), set)
+	}
+	cfg, err := n.Preview(nil)
+	if err != nil {
+		return n, err
+	}
+	return n, enroll.ActAsOwner(cfg.Node.DataDir)
 }

@@ -91,9 +91,7 @@ func newRoot() *cobra.Command {
 			return cfg.Print(cmd.OutOrStdout())
 		},
 	})
-	root.AddCommand(goldenCommand(load), teachCommand(load), joinCommand(func() (config.Config, error) {
-		return config.LoadToJoin(path, os.Environ(), set)
-	}))
+	root.AddCommand(goldenCommand(load), teachCommand(load), initCommand(&path, &set), joinCommand(&path, &set))
 	root.AddCommand(backupCommand(load), restoreCommand(load), recordCommand(load), learnCommand(load), workerCommand())
 	root.AddCommand(devicesCommand(load), runtimeCommand(load))
 	return root

@@ -4,10 +4,10 @@
 node:
   data_dir: /var/lib/assay
 
-listen:
-  # Use 0.0.0.0 to admit cameras and browsers of other machines.
-  grpc: 127.0.0.1:7070
-  http: 127.0.0.1:7071
+# The node listens on 127.0.0.1, or on all addresses once it is in a cluster. To admit other machines without one:
+# listen:
+#   grpc: 0.0.0.0:7070
+#   http: 0.0.0.0:7071
 
 access:
   # Users of this machine need a credential too.

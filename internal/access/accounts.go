@@ -5,9 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
-	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -34,9 +32,6 @@ type Account struct {
 
 const (
 	accountKind = "account"
-	// sessionIdleTimeout is how long a session lasts after its last call. The page calls every few seconds while it is
-	// open.
-	sessionIdleTimeout = 30 * time.Minute
 	// minPasswordChars and maxPasswordBytes are the only rules for a password, as NIST SP 800-63B advises.
 	minPasswordChars = 8
 	maxPasswordBytes = 1000
@@ -70,25 +65,25 @@ type userTable struct {
 
 	byName, byAddress *throttle
 
+	shared    SessionStore  // nil: sessions live in memory only
+	lookingUp chan struct{} // semaphore of one: callers without a credential cause lookups in shared
+
 	mu       sync.Mutex
 	accounts map[string]Account
 	sessions map[string]*session // by the digest of their token
+	// loggedOut holds the digests of the sessions that shared has still to delete.
+	loggedOut map[string]bool
 }
 
-// session is one login.
-type session struct {
-	principal Principal
-	valid     context.Context
-	cancel    context.CancelCauseFunc
-	idle      *time.Timer
-}
-
-func newUserTable(store Store, log *slog.Logger) *userTable {
+func newUserTable(store Store, shared SessionStore, log *slog.Logger) *userTable {
 	users := &userTable{
-		log:      log,
-		hashing:  make(chan struct{}, 1),
-		accounts: map[string]Account{},
-		sessions: map[string]*session{},
+		log:       log,
+		hashing:   make(chan struct{}, 1),
+		accounts:  map[string]Account{},
+		sessions:  map[string]*session{},
+		shared:    shared,
+		lookingUp: make(chan struct{}, 1),
+		loggedOut: map[string]bool{},
 	}
 	users.byName = newThrottle(maxNameDelay)
 	users.byAddress = newThrottle(maxAddressDelay)
@@ -138,15 +133,6 @@ func (users *userTable) applyAccount(record inspection.SharedRecord) {
 				),
 			)
 		}
-	}
-}
-
-// endSession ends a session. mu is held.
-func (users *userTable) endSession(token string, cause error) {
-	if s := users.sessions[token]; s != nil {
-		delete(users.sessions, token)
-		s.idle.Stop()
-		s.cancel(cause)
 	}
 }
 
@@ -268,7 +254,7 @@ func (reg *Registry) LogIn(ctx context.Context, from, name, password string) (to
 	if err != nil {
 		return "", Principal{}, err
 	}
-	return users.startSession(a)
+	return users.startSession(ctx, a)
 }
 
 func (users *userTable) checkPassword(ctx context.Context, name, password string) (Account, error) {
@@ -287,57 +273,4 @@ func (users *userTable) checkPassword(ctx context.Context, name, password string
 		return Account{}, errBadLogin
 	}
 	return a, nil
-}
-
-func (users *userTable) startSession(a Account) (string, Principal, error) {
-	var bits [32]byte
-	_, _ = rand.Read(bits[:]) // never fails
-	token := base64.RawURLEncoding.EncodeToString(bits[:])
-	s := &session{principal: a.Principal}
-	s.valid, s.cancel = context.WithCancelCause(context.Background())
-	users.mu.Lock()
-	defer users.mu.Unlock()
-	if current := users.accounts[a.Name]; current.Removed || !current.At.Equal(a.At) {
-		return "", Principal{}, errBadLogin // the account changed during the password check
-	}
-	s.idle = time.AfterFunc(sessionIdleTimeout, func() {
-		users.mu.Lock()
-		defer users.mu.Unlock()
-		users.endSession(
-			hashSecret(token),
-			fmt.Errorf(
-				"%w: the session of %s was idle for %v: log in again",
-				inspection.ErrUnauthenticated,
-				a.Name,
-				sessionIdleTimeout,
-			),
-		)
-	})
-	users.sessions[hashSecret(token)] = s
-	return token, a.Principal, nil
-}
-
-// IdentifySession returns the principal of a session token, and a context that is cancelled with a cause when the
-// session ends. It returns ErrUnauthenticated for an unknown token.
-func (reg *Registry) IdentifySession(token string) (Principal, context.Context, error) {
-	users := reg.users
-	users.mu.Lock()
-	defer users.mu.Unlock()
-	s := users.sessions[hashSecret(token)]
-	if s == nil {
-		return Principal{}, nil, fmt.Errorf(
-			"%w: you are not logged in any more: log in again",
-			inspection.ErrUnauthenticated,
-		)
-	}
-	s.idle.Reset(sessionIdleTimeout)
-	return s.principal, s.valid, nil
-}
-
-// LogOut ends a session. It is idempotent.
-func (reg *Registry) LogOut(token string) {
-	users := reg.users
-	users.mu.Lock()
-	defer users.mu.Unlock()
-	users.endSession(hashSecret(token), errors.New("logged out"))
 }

@@ -34,7 +34,7 @@ func TestAccountSurvivesRestartButSessionDoesNot(t *testing.T) {
 	}
 	done()
 	reg, _ = openRegistry(t, dir)
-	if _, _, err := reg.IdentifySession(token); !errors.Is(err, inspection.ErrUnauthenticated) {
+	if _, _, err := reg.IdentifySession(t.Context(), token); !errors.Is(err, inspection.ErrUnauthenticated) {
 		t.Errorf("a session of before the restart: got %v, want ErrUnauthenticated", err)
 	}
 	if _, _, err := reg.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil {
@@ -106,7 +106,7 @@ func sessionEndCause(valid context.Context, t *testing.T) error {
 func TestSessionsEnd(t *testing.T) {
 	for how, end := range map[string]func(reg *access.Registry, token string) error{
 		"log out": func(reg *access.Registry, token string) error {
-			reg.LogOut(token)
+			reg.LogOut(t.Context(), token)
 			return nil
 		},
 		"the account removed": func(reg *access.Registry, _ string) error {
@@ -121,7 +121,7 @@ func TestSessionsEnd(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, valid, err := reg.IdentifySession(token)
+		_, valid, err := reg.IdentifySession(t.Context(), token)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -129,7 +129,7 @@ func TestSessionsEnd(t *testing.T) {
 			t.Fatal(err)
 		}
 		_ = sessionEndCause(valid, t)
-		if _, _, err := reg.IdentifySession(token); !errors.Is(err, inspection.ErrUnauthenticated) {
+		if _, _, err := reg.IdentifySession(t.Context(), token); !errors.Is(err, inspection.ErrUnauthenticated) {
 			t.Errorf("after %s: got %v, want ErrUnauthenticated", how, err)
 		}
 	}
@@ -153,7 +153,7 @@ func (a *memoryStore) SaveSharedRecords(
 // A session lasts while it is used. Wrong passwords make the next try wait, and never lock anybody out.
 func TestSessionTimeoutAndLoginBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		reg, err := access.Open(t.Context(), &memoryStore{}, discardLog)
+		reg, err := access.Open(t.Context(), &memoryStore{}, nil, discardLog)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -179,13 +179,13 @@ func TestSessionTimeoutAndLoginBackoff(t *testing.T) {
 		if _, _, err := reg.LogIn(t.Context(), "10.0.0.1", "anna", password); err != nil || time.Since(began) > 0 {
 			t.Errorf("after a right one: got %v after %v, want no waiting", err, time.Since(began))
 		}
-		_, valid, err := reg.IdentifySession(token)
+		_, valid, err := reg.IdentifySession(t.Context(), token)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for range 10 {
 			time.Sleep(20 * time.Minute)
-			if _, _, err = reg.IdentifySession(token); err != nil {
+			if _, _, err = reg.IdentifySession(t.Context(), token); err != nil {
 				t.Fatalf("a session that is used: got %v", err)
 			}
 		}
@@ -228,20 +228,35 @@ func TestAccountsAreMerged(t *testing.T) {
 	}
 }
 
-// An invitation is for one node.
+// An invitation is for one node and one hour, and each refusal says why.
 func TestInvitationIsUsedOnce(t *testing.T) {
-	reg, _ := openRegistry(t, t.TempDir())
-	key, expires := reg.Invite()
-	who, _, err := reg.IdentifyKey(key)
-	if err != nil || who.Role != access.Invited || time.Until(expires) > time.Hour {
-		t.Fatalf("got %+v until %v, %v", who, expires, err)
-	}
-	if !reg.RedeemInvitation(who.Name) || reg.RedeemInvitation(who.Name) {
-		t.Error("want it to be redeemed once")
-	}
-	if _, _, err := reg.IdentifyKey(key); !errors.Is(err, inspection.ErrUnauthenticated) {
-		t.Errorf("after it was used: got %v, want ErrUnauthenticated", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		reg := openNode(t, &memoryStore{}, nil)
+		refused := func(err error, why string) {
+			t.Helper()
+			if !errors.Is(err, inspection.ErrUnauthenticated) || !strings.Contains(err.Error(), why) ||
+				!strings.Contains(err.Error(), "assay cluster invite") {
+				t.Errorf("got %v, want ErrUnauthenticated with %q and the remedy", err, why)
+			}
+		}
+		key, expires := reg.Invite()
+		late, _ := reg.Invite()
+		who, _, err := reg.IdentifyKey(key)
+		if err != nil || who.Role != access.Invited || time.Until(expires) > time.Hour {
+			t.Fatalf("got %+v until %v, %v", who, expires, err)
+		}
+		if err := reg.RedeemInvitation(who.Name); err != nil {
+			t.Error(err)
+		}
+		refused(reg.RedeemInvitation(who.Name), "was used")
+		_, _, err = reg.IdentifyKey(key)
+		refused(err, "was used")
+		_, _, err = openNode(t, &memoryStore{}, nil).IdentifyKey(late)
+		refused(err, "has restarted")
+		time.Sleep(time.Hour)
+		_, _, err = reg.IdentifyKey(late)
+		refused(err, "expired")
+	})
 }
 
 func TestStaleNodeCannotOverwriteKey(t *testing.T) {
@@ -249,7 +264,7 @@ func TestStaleNodeCannotOverwriteKey(t *testing.T) {
 	anna := access.Principal{Name: "anna", Role: access.Viewer}
 	var registries [2]*access.Registry
 	for i := range registries {
-		reg, err := access.Open(t.Context(), shared, slog.New(slog.DiscardHandler))
+		reg, err := access.Open(t.Context(), shared, nil, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}

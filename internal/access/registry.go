@@ -39,13 +39,14 @@ type keyEntry struct {
 	cancel context.CancelCauseFunc
 }
 
-// Open loads the keys and accounts. Close must be called.
-func Open(ctx context.Context, store Store, log *slog.Logger) (*Registry, error) {
+// Open loads the keys and accounts. With nil sessions, a login holds only at this node, until it stops. Close must be
+// called.
+func Open(ctx context.Context, store Store, sessions SessionStore, log *slog.Logger) (*Registry, error) {
 	reg := &Registry{
 		log:      log,
 		keys:     map[string]*keyEntry{},
 		byDigest: map[string]*keyEntry{},
-		users:    newUserTable(store, log),
+		users:    newUserTable(store, sessions, log),
 	}
 	reg.recordTable = recordTable{
 		kind:    keyKind,
@@ -62,7 +63,7 @@ func Open(ctx context.Context, store Store, log *slog.Logger) (*Registry, error)
 	return reg, nil
 }
 
-// Close stops the expiry timers and ends all sessions.
+// Close stops the expiry timers and ends all sessions at this node.
 func (reg *Registry) Close() error {
 	reg.mu.Lock()
 	defer reg.mu.Unlock()
@@ -137,6 +138,11 @@ func (reg *Registry) IdentifyKey(key string) (Principal, context.Context, error)
 	reg.mu.Lock()
 	e := reg.byDigest[hashSecret(key)]
 	reg.mu.Unlock()
+	if strings.HasPrefix(key, invitationPrefix) {
+		if err := checkInvitation(e); err != nil {
+			return Principal{}, nil, err
+		}
+	}
 	switch {
 	case e == nil:
 		return Principal{}, nil, fmt.Errorf("%w: this node does not know the key", inspection.ErrUnauthenticated)

@@ -16,7 +16,7 @@ import (
 // withAccount runs a test in virtual time, in which a hash takes none.
 func withAccount(t *testing.T, test func(t *testing.T, reg *access.Registry)) {
 	synctest.Test(t, func(t *testing.T) {
-		reg, err := access.Open(t.Context(), &memoryStore{}, discardLog)
+		reg, err := access.Open(t.Context(), &memoryStore{}, nil, discardLog)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -20,7 +20,7 @@ const DefaultAddr = "127.0.0.1:7070"
 // target is a node's address and the credential for it.
 type target struct {
 	Addr    string   // host:port, or unix:PATH
-	others  []string // more addresses of the same node
+	others  []string // more addresses, of this node and of the others in its cluster
 	Options []grpc.DialOption
 }
 
@@ -77,11 +77,11 @@ func (a *App) withAddr(addr string) *App {
 // UseLocalNode targets a node that this command started, without a credential.
 func (a *App) UseLocalNode(addr string) { a.target = target{Addr: addr} }
 
-// Dial connects to the node.
+// Dial connects to the node, or to the first of a credential's addresses that answers.
 func (a *App) Dial() (*grpc.ClientConn, error) {
 	const maxResponseBytes = 64 << 20
 	options := []grpc.DialOption{grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxResponseBytes))}
-	return wire.Connect(a.Addr, append(options, a.Options...)...)
+	return wire.ConnectAny(a.Addresses(), append(options, a.Options...)...)
 }
 
 // Addresses are the addresses of the node, the best first.

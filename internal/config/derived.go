@@ -85,7 +85,8 @@ const ClusterPort = "7072"
 
 // GossipAddress is empty for a node without a cluster.
 func (c Config) GossipAddress() string {
-	if c.Listen.Cluster != "" || len(c.Cluster.Join) == 0 {
+	isMember := len(c.Cluster.Join) > 0 || c.Cluster.KeyFile != "" && c.Record.URL != ""
+	if c.Listen.Cluster != "" || !isMember {
 		return c.Listen.Cluster
 	}
 	host, _, _ := net.SplitHostPort(c.Listen.GRPC)

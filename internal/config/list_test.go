@@ -24,7 +24,7 @@ func TestListsOfNamesHaveOneSyntax(t *testing.T) {
 		`["[::1]:7072"]`:        {"[::1]:7072"},
 	} {
 		environ := []string{"ASSAYD_LISTEN__HOSTS=" + text}
-		cfg, err := read("", environ, []string{"parts.no_read=" + text})
+		cfg, err := Preview(nil, "", environ, []string{"parts.no_read=" + text})
 		if err != nil || !slices.Equal(cfg.Parts.NoRead, want) || !slices.Equal(cfg.Listen.Hosts, want) {
 			t.Errorf("%s: got %q and %q (%v), want %q", text, cfg.Parts.NoRead, cfg.Listen.Hosts, err, want)
 		}
@@ -32,7 +32,7 @@ func TestListsOfNamesHaveOneSyntax(t *testing.T) {
 		if err := cfg.Print(&printed); err != nil {
 			t.Fatal(err)
 		}
-		again, err := read(write(t, printed.String()), nil, nil)
+		again, err := Preview(nil, write(t, printed.String()), nil, nil)
 		if err != nil || !slices.Equal(again.Parts.NoRead, want) {
 			t.Errorf("%s: the printed list loads as %q (%v), want %q", text, again.Parts.NoRead, err, want)
 		}
@@ -43,7 +43,7 @@ func TestListsOfMappingsHaveTheSameSyntax(t *testing.T) {
 	const two = "{unit: 1, line: l, station: a}, {unit: 2, line: l, station: b}"
 	want := List[ModbusStation]{{Unit: 1, Line: "l", Station: "a"}, {Unit: 2, Line: "l", Station: "b"}}
 	for _, text := range []string{two, "[" + two + "]"} {
-		cfg, err := read("", nil, []string{"plc.modbus.stations=" + text})
+		cfg, err := Preview(nil, "", nil, []string{"plc.modbus.stations=" + text})
 		if err != nil || !reflect.DeepEqual(cfg.PLC.Modbus.Stations, want) {
 			t.Errorf("%s: got %v (%v), want %v", text, cfg.PLC.Modbus.Stations, err, want)
 		}
@@ -53,7 +53,7 @@ func TestListsOfMappingsHaveTheSameSyntax(t *testing.T) {
 func TestEmptyListOverridesTheFile(t *testing.T) {
 	path := write(t, "stats: {shifts: ['06:00']}\nalarms: {rules: [{kind: no_frames}]}\n")
 	for _, empty := range []string{"", "[]"} {
-		cfg, err := read(path, nil, []string{"stats.shifts=" + empty, "alarms.rules=" + empty})
+		cfg, err := Preview(nil, path, nil, []string{"stats.shifts=" + empty, "alarms.rules=" + empty})
 		if err != nil || len(cfg.Stats.Shifts)+len(cfg.Alarms.Rules) > 0 {
 			t.Errorf("%q: got %v and %v (%v), want empty lists", empty, cfg.Stats.Shifts, cfg.Alarms.Rules, err)
 		}
@@ -62,7 +62,13 @@ func TestEmptyListOverridesTheFile(t *testing.T) {
 
 func TestMalformedListIsRefused(t *testing.T) {
 	for _, set := range []string{"parts.no_read=[a, b", "parts.no_read=[{a: b}]", "alarms.rules=no_frames"} {
-		if _, err := read("", nil, []string{set}); err == nil || !strings.Contains(err.Error(), "is not a list") {
+		if _, err := Preview(
+			nil,
+			"",
+			nil,
+			[]string{set},
+		); err == nil ||
+			!strings.Contains(err.Error(), "is not a list") {
 			t.Errorf("%s: got %v, want a refusal", set, err)
 		}
 	}

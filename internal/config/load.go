@@ -23,33 +23,31 @@ import (
 // each pod beside a service called assayd.
 const EnvPrefix = "ASSAYD_"
 
-// Load applies the YAML file at path (empty: none), the environment and the key=value pairs of set on top of Default,
-// in this order. Unknown keys and invalid values are errors.
+// Load applies the data directory's ClusterFile if there is one, the YAML file at path (empty: none), the environment
+// and the key=value pairs of set on top of Default, in this order. Unknown keys and invalid values are errors.
 func Load(path string, environ []string, set []string) (Config, error) {
-	cfg, err := read(path, environ, set)
+	cfg, err := readKeys(koanf.New("."), path, environ, set)
 	if err != nil {
 		return cfg, err
 	}
 	return cfg, cfg.Validate()
 }
 
-// LoadToJoin is Load without the cluster settings, which are incomplete until Join has run.
-func LoadToJoin(path string, environ []string, set []string) (Config, error) {
-	cfg, err := read(path, environ, set)
-	if err != nil {
-		return cfg, err
-	}
-	cfg.Cluster = Default().Cluster
-	cfg.Listen.Cluster = ""
-	return cfg, cfg.Validate()
-}
-
-func read(path string, environ []string, set []string) (Config, error) {
-	return readKeys(koanf.New("."), path, environ, set)
-}
-
-// readKeys leaves the keys that were stated in k.
+// readKeys reads all sources. It leaves the keys that the user has stated in k.
 func readKeys(k *koanf.Koanf, path string, environ []string, set []string) (Config, error) {
+	cfg, err := readOwnKeys(k, path, environ, set)
+	if err != nil {
+		return cfg, err
+	}
+	cluster, err := readClusterFile(cfg.Node.DataDir)
+	if err != nil || cluster == nil {
+		return cfg, err
+	}
+	return decodeOver(cluster, k)
+}
+
+// readOwnKeys is readKeys without the ClusterFile.
+func readOwnKeys(k *koanf.Koanf, path string, environ []string, set []string) (Config, error) {
 	cfg := Default()
 	if path != "" {
 		if err := k.Load(file.Provider(path), yaml.Parser()); err != nil {

@@ -178,7 +178,7 @@ func (c Config) validateCluster(p *problems) {
 		p.require(
 			!IsLoopback(l.address),
 			l.key,
-			"%s cannot be reached by the other nodes of cluster.join: give an address of this machine",
+			"%s cannot be reached by the other nodes: give an address of this machine",
 			l.address,
 		)
 	}
@@ -245,7 +245,7 @@ func (c Config) validateRecord(p *problems) {
 			"is set without record.url: set both, or neither",
 		)
 		p.require(c.GossipAddress() == "", "record.url", "is empty, and the nodes of a cluster share one PostgreSQL: "+
-			"set the same record.url on every node (docs/operations.md), or remove cluster.join and listen.cluster")
+			"use 'assayd init' and 'assayd join' (docs/cluster.md), or remove cluster.join and listen.cluster")
 		return
 	}
 	p.require(

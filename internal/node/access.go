@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
@@ -15,7 +16,11 @@ import (
 // openAccess loads the credentials, and creates the node's certificate if a port needs TLS.
 func (n *Node) openAccess(ctx context.Context) error {
 	var err error
-	if n.access, err = access.Open(ctx, n.store, n.log); err != nil {
+	var sessions access.SessionStore
+	if n.journal != nil {
+		sessions = n.store
+	}
+	if n.access, err = access.Open(ctx, n.store, sessions, n.log); err != nil {
 		return err
 	}
 	n.onClose(func(context.Context) error { return n.access.Close() })
@@ -41,8 +46,18 @@ func (n *Node) openAccess(ctx context.Context) error {
 	return err
 }
 
-// startAccessTasks starts the goroutines that maintain certificates and watch the admin key file until ctx ends.
+// syncSessionsEvery is how soon a logout at another node ends the session here.
+const syncSessionsEvery = 2 * time.Second
+
+// startAccessTasks starts the goroutines that maintain certificates and sessions, and watch the admin key file, until
+// ctx ends.
 func (n *Node) startAccessTasks(ctx context.Context, work *sync.WaitGroup) {
+	if n.journal != nil {
+		const failure = "logouts are not exchanged with the other nodes: the known sessions stay valid"
+		work.Go(func() {
+			n.runEvery(ctx, syncSessionsEvery, failure, n.access.SyncSessions)
+		})
+	}
 	if n.certs != nil {
 		work.Go(func() { n.certs.Run(ctx) })
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -42,7 +41,7 @@ func (n *Node) openCluster(ctx context.Context) error {
 		Database:   database,
 		Version:    n.version,
 		Listen:     gossip,
-		Advertise:  c.Advertise,
+		Advertise:  n.advertisedHost(ctx),
 		PublicHost: n.cfg.Listen.PublicHost,
 		Label:      c.Name,
 		Join:       c.Join,
@@ -100,7 +99,13 @@ func (n *Node) joinCluster(ctx context.Context) error {
 	}
 	n.members.SetLoad(n.engine.Load)
 	n.members.SetDevices(n.engine.Devices)
-	return n.members.Join(ctx, n.GRPCAddr(), n.HTTPAddr())
+	n.addresses = inspection.NodeAddresses{Name: n.cfg.Name(), Gossip: n.members.Addr()}
+	n.addresses.GRPC, n.addresses.HTTP = n.server.ClientAddresses()
+	n.seedFromDirectory()
+	if err := n.members.Join(ctx, n.GRPCAddr(), n.HTTPAddr()); err != nil {
+		return err
+	}
+	return n.listSelf(ctx) // only now: a node that is refused for its name must not replace the other's addresses
 }
 
 // advertiseReady gossips which recipes this node can judge, and by which models, until ctx ends.
@@ -193,39 +198,6 @@ func (o clusterView) Changed() <-chan struct{} {
 		return nil
 	}
 	return o.n.members.Changed()
-}
-
-// Admission implements server.Cluster.
-func (o clusterView) Admission() (inspection.JoinSecrets, error) {
-	n := o.n
-	if n.members == nil || n.localCerts != nil {
-		return inspection.JoinSecrets{}, fmt.Errorf(
-			"%w: this node has no cluster on a network: set record.url, listen.cluster and cluster.key_file, "+
-				"and listen.grpc to an address that others reach",
-			inspection.ErrRefused,
-		)
-	}
-	a := inspection.JoinSecrets{
-		Cluster: n.cfg.Cluster.Name,
-		Join:    append([]string{n.members.Addr()}, n.cfg.Cluster.Join...),
-	}
-	var err error
-	if a.CA, err = n.certs.ExportCA(); err != nil {
-		return a, err
-	}
-	if n.cfg.Cluster.KeyFile != "" {
-		if a.Keys, err = os.ReadFile(n.cfg.Cluster.KeyFile); err != nil {
-			return a, fmt.Errorf("read cluster.key_file: %w", err)
-		}
-	}
-	if a.RecordURL = n.cfg.Record.URL; n.cfg.Record.PasswordFile != "" {
-		if a.RecordPassword, err = os.ReadFile(n.cfg.Record.PasswordFile); err != nil {
-			return a, fmt.Errorf("read record.password_file: %w", err)
-		}
-	}
-	slices.Sort(a.Join)
-	a.Join = slices.Compact(a.Join)
-	return a, nil
 }
 
 func (o clusterView) Warnings() []string {

@@ -25,19 +25,6 @@ func Import(ctx context.Context, cfg config.Config, dir string, out io.Writer) e
 	if err != nil {
 		return err
 	}
-
-	rows := report.Rows
-	fmt.Fprintf(
-		out,
-		"Imported %d results, %d parts and %d revisions of the configuration from %s\n",
-		rows["results"],
-		rows["parts"],
-		rows["config_revisions"],
-		dir,
-	)
-	if report.RestoreEvidence != "" {
-		fmt.Fprintf(out, "Later results may be missing (%s), so the parts are held: "+
-			"measure them again, or see 'assay release --help'\n", report.RestoreEvidence)
-	}
-	return nil
+	_, err = fmt.Fprint(out, report)
+	return err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/certs"
 	"github.com/assay-vision/assay/internal/alarm"
@@ -75,6 +76,7 @@ type Node struct {
 	plc      *plc.Server
 
 	followers []*settingsFollower
+	addresses inspection.NodeAddresses // this node's, in a cluster
 
 	// for peers on a plain loopback port; nil: the node is standalone, or certs serves its peers
 	localCerts *certs.Manager
@@ -365,6 +367,9 @@ func (n *Node) Run(ctx context.Context) error {
 	n.startLearnerTasks(ctx, &work)
 	work.Go(func() { n.outbox.Run(ctx) })
 	if n.members != nil {
+		work.Go(func() {
+			n.runEverySecond(ctx, "the database does not list this node", n.followDirectory)
+		})
 		work.Go(func() { n.advertiseReady(ctx) })
 		n.startTimelineGossip(ctx, &work)
 	}

@@ -66,7 +66,15 @@ func (n *Node) recorder() pipeline.Store {
 type leases struct{ n *Node }
 
 func (l leases) Forget(ctx context.Context, name, by string) error {
-	return l.n.store.Forget(ctx, name, by)
+	err := l.n.store.Forget(ctx, name, by)
+	if err != nil && !errors.Is(err, inspection.ErrNotFound) {
+		return err
+	}
+	// The directory alone may list a node: after a restore, or if the last attempt failed here.
+	if listed, errUnlist := l.n.unlist(ctx, name, by); listed || errUnlist != nil {
+		return errUnlist
+	}
+	return err
 }
 
 func (l leases) Warnings(ctx context.Context) []string {

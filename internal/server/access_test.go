@@ -81,7 +81,7 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 	log := slog.New(slog.DiscardHandler)
 	secure := &secureServer{}
 	var err error
-	if secure.registry, err = access.Open(t.Context(), &memoryRecords{}, log); err != nil {
+	if secure.registry, err = access.Open(t.Context(), &memoryRecords{}, nil, log); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = secure.registry.Close() })

@@ -28,9 +28,9 @@ type Authenticator interface {
 	IdentifyKey(key string) (access.Principal, context.Context, error)
 	// LogIn returns the token of a session and its principal, or ErrUnauthenticated. LogOut ends it.
 	LogIn(ctx context.Context, from, name, password string) (token string, who access.Principal, err error)
-	LogOut(token string)
+	LogOut(ctx context.Context, token string)
 	// IdentifySession is Identify for a session token.
-	IdentifySession(token string) (access.Principal, context.Context, error)
+	IdentifySession(ctx context.Context, token string) (access.Principal, context.Context, error)
 }
 
 // TLSProvider provides the node's TLS identity; see package certs.

@@ -34,7 +34,7 @@ type JobOrders interface {
 type Cluster interface {
 	ingest.Cluster
 	api.Cluster
-	api.JoinSecrets
+	api.Directory
 }
 
 // Statistics keeps production statistics.

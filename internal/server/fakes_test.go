@@ -421,8 +421,12 @@ func (m *fakeCluster) Changed() <-chan struct{} {
 }
 
 func (m *fakeCluster) Warnings() []string { return []string{"nobody answers"} }
-func (m *fakeCluster) Admission() (inspection.JoinSecrets, error) {
-	return inspection.JoinSecrets{CA: []byte("CA"), Cluster: "assay", Join: []string{"127.0.0.1:7072"}}, nil
+func (m *fakeCluster) Admission(context.Context) (inspection.JoinSecrets, error) {
+	return inspection.JoinSecrets{CA: []byte("CA"), Cluster: "assay", Gossip: "127.0.0.1:7072"}, nil
+}
+
+func (m *fakeCluster) OtherNodes(context.Context) ([]inspection.NodeAddresses, error) {
+	return nil, nil
 }
 
 // set replaces the members.

@@ -29,6 +29,7 @@ type Server struct {
 	routes    []string // every registered gRPC method and HTTP pattern
 	drain     *transport.Drain
 	viewer    *api.Viewer
+	endpoints api.Endpoints
 }
 
 // New validates cfg, listens on both addresses and returns a server that is ready to Serve. Close must be called, also
@@ -99,7 +100,13 @@ func assemble(cfg Config, deps Deps, lis *listeners) *Server {
 		routes:    append(grpcMethods(grpcServer.Server), mux.patterns...),
 		drain:     drain,
 		viewer:    w.viewer,
+		endpoints: w.endpoints,
 	}
+}
+
+// ClientAddresses returns this node's gRPC and HTTP addresses as credentials name them.
+func (s *Server) ClientAddresses() (grpc, http []string) {
+	return s.endpoints.ClientAddresses()
 }
 
 // endpoints says how clients reach the listeners.

@@ -211,6 +211,7 @@ func (w *wiring) adminServices(load api.CameraLoad) []service {
 		},
 		&api.AccessService{
 			Credentials: w.deps.Access,
+			Node:        w.cfg.Node,
 			Cluster:     w.deps.Cluster,
 			Endpoints:   w.endpoints,
 			Errors:      w.errs,

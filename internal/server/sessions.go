@@ -20,7 +20,7 @@ func (a *authenticator) identifyRequest(r *http.Request) (access.Principal, cont
 	authorization := r.Header.Get("Authorization")
 	// Browsers send cookies to every port of a host, so a port without login ignores them.
 	if cookie, err := r.Cookie(sessionCookie); err == nil && authorization == "" && r.TLS != nil {
-		return a.credentials.IdentifySession(cookie.Value)
+		return a.credentials.IdentifySession(r.Context(), cookie.Value)
 	}
 	return a.identify(a.identifyConn(r), authorization)
 }
@@ -30,7 +30,7 @@ func (a *authenticator) routeSessions(mux *router) {
 	mux.HandleFunc("POST /v1/login", a.handleLogin)
 	mux.HandleFunc("POST /v1/logout", func(w http.ResponseWriter, r *http.Request) {
 		if cookie, err := r.Cookie(sessionCookie); err == nil {
-			a.credentials.LogOut(cookie.Value)
+			a.credentials.LogOut(r.Context(), cookie.Value)
 		}
 		setSessionCookie(w, "", -1)
 		// Not "storage": it holds dispositions that are still to be sent.

@@ -47,6 +47,17 @@ type ImportReport struct {
 	RestoreEvidence string
 }
 
+// String returns the report as lines for the user.
+func (r ImportReport) String() string {
+	text := fmt.Sprintf("Imported %d results, %d parts and %d revisions of the configuration.\n",
+		r.Rows["results"], r.Rows["parts"], r.Rows["config_revisions"])
+	if r.RestoreEvidence != "" {
+		text += fmt.Sprintf("Later results may be missing (%s), so the parts are held: "+
+			"measure them again, or see 'assay release --help'\n", r.RestoreEvidence)
+	}
+	return text
+}
+
 // importer copies a SQLite database into a shared one.
 type importer struct {
 	cfg    Config

@@ -51,7 +51,6 @@ func (n *node) launch() {
 	for _, setting := range []string{
 		"node.name=" + n.name, "node.data_dir=" + n.dataDir(), "models.dir=" + p.Models, "recipes.dir=" + p.recipes(),
 		"listen.grpc=" + n.addr(grpcPort), "listen.http=" + n.addr(httpPort), "listen.cluster=" + n.addr(gossipPort),
-		"cluster.join=" + p.a.addr(gossipPort) + "," + p.b.addr(gossipPort) + "," + p.c.addr(gossipPort),
 		"cluster.local_ca_file=" + filepath.Join(p.Dir, "local-ca.pem"),
 		"record.url=" + p.url, "record.password_file=" + p.primary.PasswordFile(),
 		"inference.threads=1", "inference.measure=0", "parts.max_runs=0", "images.min_free=0",

@@ -52,6 +52,17 @@ var scenarios = []scenario{
 	{name: "power", run: powerCut},
 	{name: "no-read-on-one", run: noReadOnOneNode},
 	{name: "retention-joins", run: shortRetentionJoins},
+	{name: "first-node-off", run: firstNodeOff},
+	{
+		name:    "login-kill",
+		prepare: securePages,
+		run:     loginSurvivesKill,
+	},
+	{
+		name:    "login-restore",
+		prepare: securePages,
+		run:     logoutSurvivesRestore,
+	},
 
 	{name: "without-lease", omit: "lease", run: cutDatabase},
 	{

@@ -273,6 +273,9 @@ func (m *Manager) ServerTLSConfig() *tls.Config {
 // TrustAnchors returns the trust anchors with which a client verifies this node, as PEM.
 func (m *Manager) TrustAnchors() []byte { return m.state.Load().trust }
 
+// CertificateDER returns the certificate that this node presents.
+func (m *Manager) CertificateDER() []byte { return m.state.Load().cert.Leaf.Raw }
+
 // CertificatePEM returns the certificate that this node presents, as PEM.
 func (m *Manager) CertificatePEM() []byte {
 	return encodeCertificates(m.state.Load().cert.Leaf)

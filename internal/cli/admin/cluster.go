@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 
 	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/enroll/token"
 )
 
 // ClusterCommand returns "assay cluster".
@@ -53,11 +53,17 @@ func ClusterCommand(a *cli.App) *cobra.Command {
 			return nil
 		},
 	}
-	cmd.AddCommand(withSecretFile(a, &cobra.Command{
+	cmd.AddCommand(createDatabaseCommand(a), withSecretFile(a, inviteCommand(a)), forgetCommand(a))
+	return cmd
+}
+
+func inviteCommand(a *cli.App) *cobra.Command {
+	return &cobra.Command{
 		Use:   "invite",
-		Short: "Create an invitation for one new node, valid for an hour",
-		Long: "Create a single-use invitation that is valid for an hour. Run 'assayd join FILE' with it on the new\n" +
-			"node, and keep it secret. Requires the admin role: see 'assay keys --help'.\n\n" + cli.ExitStatusHelp,
+		Short: "Print an invitation for one new node, valid for an hour",
+		Long: "Print a single-use invitation. It is valid for an hour, while this node runs. Run 'assayd join' on the\n" +
+			"new node and paste it there. Keep it secret. Requires the admin role: see 'assay keys --help'.\n\n" +
+			cli.ExitStatusHelp,
 		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withAccess(a, cmd, "invite a node", func(ctx context.Context, c assayv1.AccessServiceClient) error {
@@ -65,18 +71,18 @@ func ClusterCommand(a *cli.App) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return printCredential(a, wire.Credential{
-					Name:      "a new node",
-					Role:      "invited",
-					Addresses: resp.GetAddresses(),
-					Key:       resp.GetKey(),
-					CA:        resp.GetCa(),
-				})
+				invitation := token.Invitation{
+					Addresses:   resp.GetAddresses(),
+					Key:         resp.GetKey(),
+					Certificate: resp.GetCertificateSha256(),
+				}
+				fmt.Fprintln(cmd.ErrOrStderr(), "Within an hour, run 'sudo assayd join' on the new node. "+
+					"It asks for this secret invitation:")
+				_, err = fmt.Fprintln(a.Out, token.Encode(invitation))
+				return err
 			})
 		},
-	}))
-	cmd.AddCommand(forgetCommand(a))
-	return cmd
+	}
 }
 
 func forgetCommand(a *cli.App) *cobra.Command {
@@ -86,7 +92,7 @@ func forgetCommand(a *cli.App) *cobra.Command {
 		Long: "A node that died may have results that the shared database lacks, so earlier parts of its stations\n" +
 			"are IN_DOUBT. Starting it again is the safe remedy. This command accepts the loss: a part whose FAIL\n" +
 			"was only on that node passes by its earlier PASS. Make sure that the node is off, and not just cut\n" +
-			"off. This is for admins.\n\n" + cli.ExitStatusHelp,
+			"off. The node also leaves the seed list and new credentials. This is for admins.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay cluster forget node-b\n" +
 			"  assay cluster forget line-1/aoi/top",
 		Args: cli.Args(1, 1, "a node or a camera"),
@@ -166,7 +172,7 @@ func printCluster(a *cli.App, resp *assayv1.ListMembersResponse) error {
 	if len(rows) == 1 && len(resp.GetWarnings()) == 0 {
 		_, err := fmt.Fprintln(
 			a.Out,
-			"\nThe node is standalone. To form a cluster, list the nodes in cluster.join on each of them.",
+			"\nThe node is alone. 'assayd init' starts a cluster, and 'assay cluster invite' adds a node.",
 		)
 		return err
 	}

@@ -45,7 +45,7 @@ line3-node2  -                 -
 	}
 	out.Reset()
 	err = printCluster(&cli.App{Out: &out}, &assayv1.ListMembersResponse{Members: []*assayv1.Member{a}})
-	if err != nil || !strings.Contains(out.String(), "cluster.join") {
+	if err != nil || !strings.Contains(out.String(), "assayd init") {
 		t.Errorf("a node alone: got %v\n%s", err, out.String())
 	}
 }

@@ -49,7 +49,7 @@ func createKeyCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create a key and print its credential file",
-		Long: "Create a key and print its credential file: the node's addresses, the key and the CA certificate.\n" +
+		Long: "Create a key and print its credential file: all nodes' addresses, the key and the CA certificate.\n" +
 			"The key is shown only once. Use the file with 'assay --as FILE' or $ASSAY_CREDENTIAL.\n\n" +
 			cli.ExitStatusHelp,
 		Example: "  assay keys create top --role camera --line L3 --out top.assay\n" +
@@ -119,7 +119,7 @@ func createKeyCommand(a *cli.App) *cobra.Command {
 		&addresses,
 		"address",
 		nil,
-		"host:port to put in the file, for a node behind a proxy or in a container (default: the node's own addresses)",
+		"host:port to put in the file, for a node behind a proxy or in a container (default: all nodes' addresses)",
 	)
 	return cmd
 }

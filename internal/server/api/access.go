@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -33,16 +32,18 @@ type Credentials interface {
 	RemoveAccount(ctx context.Context, by, name string) error
 	// Accounts returns all accounts by name, without their secrets.
 	Accounts() []access.Account
-	// Invite returns a single-use join key and its expiry. Redeem consumes it by principal name, and reports whether it
-	// was unused.
+	// Invite returns a single-use join key and its expiry.
 	Invite() (key string, expires time.Time)
-	RedeemInvitation(name string) bool
+	// RedeemInvitation consumes it by its principal's name. ErrUnauthenticated if it was used.
+	RedeemInvitation(name string) error
 }
 
-// JoinSecrets provides the secrets of a cluster.
-type JoinSecrets interface {
+// Directory knows the nodes of the cluster, and admits new ones.
+type Directory interface {
+	// OtherNodes returns the other nodes that were not forgotten, whether they run or not.
+	OtherNodes(ctx context.Context) ([]inspection.NodeAddresses, error)
 	// Admission returns what a new node needs to join. ErrRefused on a standalone node.
-	Admission() (inspection.JoinSecrets, error)
+	Admission(ctx context.Context) (inspection.JoinSecrets, error)
 }
 
 // Endpoints says how clients reach this node.
@@ -58,7 +59,8 @@ type Endpoints struct {
 type AccessService struct {
 	assayv1.UnsafeAccessServiceServer
 	Credentials Credentials
-	Cluster     JoinSecrets
+	Node        string // this node's name
+	Cluster     Directory
 	Endpoints   Endpoints
 	Errors      *apierror.Reporter
 	Log         *slog.Logger
@@ -76,6 +78,10 @@ func (s *AccessService) CreateKey(
 ) (*assayv1.CreateKeyResponse, error) {
 	k := r.GetKey()
 	err := proto.ValidTime("expires", k.GetExpires())
+	var others []inspection.NodeAddresses
+	if err == nil {
+		others, err = s.Cluster.OtherNodes(ctx)
+	}
 	var key string
 	if err == nil {
 		key, err = s.Credentials.CreateKey(ctx, access.Caller(ctx).Name, access.Principal{
@@ -89,13 +95,26 @@ func (s *AccessService) CreateKey(
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "CreateKey", err)
 	}
-	return &assayv1.CreateKeyResponse{
+	resp := &assayv1.CreateKeyResponse{
 		Key:       key,
-		Addresses: s.advertisedAddresses(s.Endpoints.GRPC),
-		Http:      s.advertisedAddresses(s.Endpoints.HTTP),
 		Ca:        s.trustedCAs(),
 		Plaintext: s.Endpoints.PlainGRPC,
-	}, nil
+	}
+	resp.Addresses, resp.Http = s.Endpoints.ClientAddresses()
+	for _, node := range others {
+		resp.Addresses = appendNew(resp.Addresses, node.GRPC)
+		resp.Http = appendNew(resp.Http, node.HTTP)
+	}
+	return resp, nil
+}
+
+func appendNew(list, more []string) []string {
+	for _, address := range more {
+		if !slices.Contains(list, address) {
+			list = append(list, address)
+		}
+	}
+	return list
 }
 
 // ListKeys implements assayv1.AccessServiceServer.
@@ -129,17 +148,22 @@ func (s *AccessService) RevokeKey(
 	return &assayv1.RevokeKeyResponse{}, nil
 }
 
+// ClientAddresses returns the addresses under which clients reach the gRPC and the HTTP listener.
+func (e Endpoints) ClientAddresses() (grpc, http []string) {
+	return e.advertisedAddresses(e.GRPC), e.advertisedAddresses(e.HTTP)
+}
+
 // advertisedAddresses returns a listener's addresses for clients, in order of preference. For a wildcard listener these
 // are listen.hosts, then the machine's IPv4 addresses, or its IPv6 addresses if it has none.
-func (s *AccessService) advertisedAddresses(address string) []string {
+func (e Endpoints) advertisedAddresses(address string) []string {
 	host, port, _ := net.SplitHostPort(address)
-	if s.Endpoints.PublicHost != "" {
-		return []string{net.JoinHostPort(s.Endpoints.PublicHost, port)}
+	if e.PublicHost != "" {
+		return []string{net.JoinHostPort(e.PublicHost, port)}
 	}
 	if ip, err := netip.ParseAddr(host); err != nil || !ip.IsUnspecified() {
 		return []string{address}
 	}
-	hosts := slices.Clone(s.Endpoints.Hosts)
+	hosts := slices.Clone(e.Hosts)
 	all, _ := net.InterfaceAddrs() // on error, fall back to the names or the address itself
 	var ips, ipv6 []string
 	for _, a := range all {
@@ -208,44 +232,6 @@ func (s *AccessService) RemoveAccount(
 		return nil, s.Errors.Status(ctx, "RemoveAccount", err)
 	}
 	return &assayv1.RemoveAccountResponse{}, nil
-}
-
-// Invite implements assayv1.AccessServiceServer.
-func (s *AccessService) Invite(ctx context.Context, _ *assayv1.InviteRequest) (*assayv1.InviteResponse, error) {
-	if _, err := s.Cluster.Admission(); err != nil {
-		return nil, s.Errors.Status(ctx, "Invite", err)
-	}
-	key, expires := s.Credentials.Invite()
-	return &assayv1.InviteResponse{
-		Key:       key,
-		Expires:   proto.FromTime(expires),
-		Addresses: s.advertisedAddresses(s.Endpoints.GRPC),
-		Ca:        s.trustedCAs(),
-	}, nil
-}
-
-// JoinCluster implements assayv1.AccessServiceServer.
-func (s *AccessService) JoinCluster(
-	ctx context.Context,
-	_ *assayv1.JoinClusterRequest,
-) (*assayv1.JoinClusterResponse, error) {
-	a, err := s.Cluster.Admission()
-	who := access.Caller(ctx)
-	if err == nil && who.Role == access.Invited && !s.Credentials.RedeemInvitation(who.Name) {
-		err = fmt.Errorf("%w: the invitation was used: ask for another one", inspection.ErrUnauthenticated)
-	}
-	if err != nil {
-		return nil, s.Errors.Status(ctx, "JoinCluster", err)
-	}
-	s.Log.InfoContext(ctx, "an invited node received the cluster's secrets", "peer", transport.PeerAddress(ctx))
-	return &assayv1.JoinClusterResponse{
-		Ca:             a.CA,
-		Keys:           a.Keys,
-		Cluster:        a.Cluster,
-		Join:           a.Join,
-		RecordUrl:      a.RecordURL,
-		RecordPassword: a.RecordPassword,
-	}, nil
 }
 
 // trustedCAs returns the CA certificates that verify this node, as PEM. It is empty for a node without TLS.

@@ -60,13 +60,14 @@ func (*InviteRequest) Descriptor() ([]byte, []int) {
 
 type InviteResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in CreateKeyResponse.
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Addresses     []string               `protobuf:"bytes,2,rep,name=addresses,proto3" json:"addresses,omitempty"`
-	Ca            string                 `protobuf:"bytes,3,opt,name=ca,proto3" json:"ca,omitempty"`
-	Expires       *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=expires,proto3" json:"expires,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// The gRPC addresses of this node, which alone knows the key.
+	Addresses []string `protobuf:"bytes,2,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	// SHA-256 of the certificate that it presents.
+	CertificateSha256 []byte                 `protobuf:"bytes,3,opt,name=certificate_sha256,json=certificateSha256,proto3" json:"certificate_sha256,omitempty"`
+	Expires           *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=expires,proto3" json:"expires,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *InviteResponse) Reset() {
@@ -113,11 +114,11 @@ func (x *InviteResponse) GetAddresses() []string {
 	return nil
 }
 
-func (x *InviteResponse) GetCa() string {
+func (x *InviteResponse) GetCertificateSha256() []byte {
 	if x != nil {
-		return x.Ca
+		return x.CertificateSha256
 	}
-	return ""
+	return nil
 }
 
 func (x *InviteResponse) GetExpires() *timestamppb.Timestamp {
@@ -128,7 +129,13 @@ func (x *InviteResponse) GetExpires() *timestamppb.Timestamp {
 }
 
 type JoinClusterRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The new node's name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The version of the protocol among nodes that its program speaks.
+	Protocol uint32 `protobuf:"varint,2,opt,name=protocol,proto3" json:"protocol,omitempty"`
+	// Leave out the secrets, and keep the invitation valid.
+	DryRun        bool `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -163,23 +170,49 @@ func (*JoinClusterRequest) Descriptor() ([]byte, []int) {
 	return file_assay_v1_access_proto_rawDescGZIP(), []int{2}
 }
 
-// Everything except the names is secret.
+func (x *JoinClusterRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *JoinClusterRequest) GetProtocol() uint32 {
+	if x != nil {
+		return x.Protocol
+	}
+	return 0
+}
+
+func (x *JoinClusterRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
 type JoinClusterResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The CA with its private key, as PEM. Each node signs its own certificate with it.
+	// Secret: the CA with its private key, as PEM. Each node signs its own certificate with it.
 	Ca []byte `protobuf:"bytes,1,opt,name=ca,proto3" json:"ca,omitempty"`
-	// The file that cluster.key_file names. Empty: the cluster gossips in plain text.
+	// Secret: the file that cluster.key_file names.
 	Keys []byte `protobuf:"bytes,2,opt,name=keys,proto3" json:"keys,omitempty"`
 	// cluster.name.
 	Cluster string `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	// host:port of gossip, for cluster.join.
-	Join []string `protobuf:"bytes,4,rep,name=join,proto3" json:"join,omitempty"`
-	// record.url of the inviting node.
+	// host:port of the inviting node's gossip.
+	Gossip string `protobuf:"bytes,4,opt,name=gossip,proto3" json:"gossip,omitempty"`
+	// record.url of the inviting node, without sslrootcert.
 	RecordUrl string `protobuf:"bytes,5,opt,name=record_url,json=recordUrl,proto3" json:"record_url,omitempty"`
-	// The file that its record.password_file names. Empty: there is none.
+	// Secret: the file that its record.password_file names. Empty: there is none.
 	RecordPassword []byte `protobuf:"bytes,6,opt,name=record_password,json=recordPassword,proto3" json:"record_password,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The file that sslrootcert names. Empty: there is none.
+	RecordCa []byte `protobuf:"bytes,7,opt,name=record_ca,json=recordCa,proto3" json:"record_ca,omitempty"`
+	// Identifies the database.
+	RecordId string `protobuf:"bytes,8,opt,name=record_id,json=recordId,proto3" json:"record_id,omitempty"`
+	// The inviting node's clock.
+	Time          *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=time,proto3" json:"time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JoinClusterResponse) Reset() {
@@ -233,11 +266,11 @@ func (x *JoinClusterResponse) GetCluster() string {
 	return ""
 }
 
-func (x *JoinClusterResponse) GetJoin() []string {
+func (x *JoinClusterResponse) GetGossip() string {
 	if x != nil {
-		return x.Join
+		return x.Gossip
 	}
-	return nil
+	return ""
 }
 
 func (x *JoinClusterResponse) GetRecordUrl() string {
@@ -250,6 +283,27 @@ func (x *JoinClusterResponse) GetRecordUrl() string {
 func (x *JoinClusterResponse) GetRecordPassword() []byte {
 	if x != nil {
 		return x.RecordPassword
+	}
+	return nil
+}
+
+func (x *JoinClusterResponse) GetRecordCa() []byte {
+	if x != nil {
+		return x.RecordCa
+	}
+	return nil
+}
+
+func (x *JoinClusterResponse) GetRecordId() string {
+	if x != nil {
+		return x.RecordId
+	}
+	return ""
+}
+
+func (x *JoinClusterResponse) GetTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Time
 	}
 	return nil
 }
@@ -755,9 +809,9 @@ type CreateKeyResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The key itself: 256 random bits after "assay_".
 	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// The node's gRPC addresses as host:port, in order of preference.
+	// The gRPC addresses as host:port, in order of preference: this node's, then those of all other nodes.
 	Addresses []string `protobuf:"bytes,2,rep,name=addresses,proto3" json:"addresses,omitempty"`
-	// The node's HTTP addresses as host:port.
+	// The HTTP addresses, likewise.
 	Http []string `protobuf:"bytes,3,rep,name=http,proto3" json:"http,omitempty"`
 	// Certificates to trust, as PEM. Empty: these addresses are loopback, and need neither TLS nor key.
 	Ca string `protobuf:"bytes,4,opt,name=ca,proto3" json:"ca,omitempty"`
@@ -997,21 +1051,27 @@ var File_assay_v1_access_proto protoreflect.FileDescriptor
 const file_assay_v1_access_proto_rawDesc = "" +
 	"\n" +
 	"\x15assay/v1/access.proto\x12\bassay.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x0f\n" +
-	"\rInviteRequest\"\x86\x01\n" +
+	"\rInviteRequest\"\xa5\x01\n" +
 	"\x0eInviteResponse\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n" +
-	"\taddresses\x18\x02 \x03(\tR\taddresses\x12\x0e\n" +
-	"\x02ca\x18\x03 \x01(\tR\x02ca\x124\n" +
-	"\aexpires\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\aexpires\"\x14\n" +
-	"\x12JoinClusterRequest\"\xaf\x01\n" +
+	"\taddresses\x18\x02 \x03(\tR\taddresses\x12-\n" +
+	"\x12certificate_sha256\x18\x03 \x01(\fR\x11certificateSha256\x124\n" +
+	"\aexpires\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\aexpires\"]\n" +
+	"\x12JoinClusterRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
+	"\bprotocol\x18\x02 \x01(\rR\bprotocol\x12\x17\n" +
+	"\adry_run\x18\x03 \x01(\bR\x06dryRun\"\x9d\x02\n" +
 	"\x13JoinClusterResponse\x12\x0e\n" +
 	"\x02ca\x18\x01 \x01(\fR\x02ca\x12\x12\n" +
 	"\x04keys\x18\x02 \x01(\fR\x04keys\x12\x18\n" +
-	"\acluster\x18\x03 \x01(\tR\acluster\x12\x12\n" +
-	"\x04join\x18\x04 \x03(\tR\x04join\x12\x1d\n" +
+	"\acluster\x18\x03 \x01(\tR\acluster\x12\x16\n" +
+	"\x06gossip\x18\x04 \x01(\tR\x06gossip\x12\x1d\n" +
 	"\n" +
 	"record_url\x18\x05 \x01(\tR\trecordUrl\x12'\n" +
-	"\x0frecord_password\x18\x06 \x01(\fR\x0erecordPassword\"\x8d\x01\n" +
+	"\x0frecord_password\x18\x06 \x01(\fR\x0erecordPassword\x12\x1b\n" +
+	"\trecord_ca\x18\a \x01(\fR\brecordCa\x12\x1b\n" +
+	"\trecord_id\x18\b \x01(\tR\brecordId\x12.\n" +
+	"\x04time\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x04time\"\x8d\x01\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x14\n" +
@@ -1100,35 +1160,36 @@ var file_assay_v1_access_proto_goTypes = []any{
 }
 var file_assay_v1_access_proto_depIdxs = []int32{
 	18, // 0: assay.v1.InviteResponse.expires:type_name -> google.protobuf.Timestamp
-	18, // 1: assay.v1.Account.created:type_name -> google.protobuf.Timestamp
-	4,  // 2: assay.v1.CreateAccountRequest.account:type_name -> assay.v1.Account
-	4,  // 3: assay.v1.ListAccountsResponse.accounts:type_name -> assay.v1.Account
-	18, // 4: assay.v1.Key.created:type_name -> google.protobuf.Timestamp
-	18, // 5: assay.v1.Key.expires:type_name -> google.protobuf.Timestamp
-	18, // 6: assay.v1.Key.at:type_name -> google.protobuf.Timestamp
-	11, // 7: assay.v1.CreateKeyRequest.key:type_name -> assay.v1.Key
-	11, // 8: assay.v1.ListKeysResponse.keys:type_name -> assay.v1.Key
-	12, // 9: assay.v1.AccessService.CreateKey:input_type -> assay.v1.CreateKeyRequest
-	14, // 10: assay.v1.AccessService.ListKeys:input_type -> assay.v1.ListKeysRequest
-	16, // 11: assay.v1.AccessService.RevokeKey:input_type -> assay.v1.RevokeKeyRequest
-	5,  // 12: assay.v1.AccessService.CreateAccount:input_type -> assay.v1.CreateAccountRequest
-	7,  // 13: assay.v1.AccessService.ListAccounts:input_type -> assay.v1.ListAccountsRequest
-	9,  // 14: assay.v1.AccessService.RemoveAccount:input_type -> assay.v1.RemoveAccountRequest
-	0,  // 15: assay.v1.AccessService.Invite:input_type -> assay.v1.InviteRequest
-	2,  // 16: assay.v1.AccessService.JoinCluster:input_type -> assay.v1.JoinClusterRequest
-	13, // 17: assay.v1.AccessService.CreateKey:output_type -> assay.v1.CreateKeyResponse
-	15, // 18: assay.v1.AccessService.ListKeys:output_type -> assay.v1.ListKeysResponse
-	17, // 19: assay.v1.AccessService.RevokeKey:output_type -> assay.v1.RevokeKeyResponse
-	6,  // 20: assay.v1.AccessService.CreateAccount:output_type -> assay.v1.CreateAccountResponse
-	8,  // 21: assay.v1.AccessService.ListAccounts:output_type -> assay.v1.ListAccountsResponse
-	10, // 22: assay.v1.AccessService.RemoveAccount:output_type -> assay.v1.RemoveAccountResponse
-	1,  // 23: assay.v1.AccessService.Invite:output_type -> assay.v1.InviteResponse
-	3,  // 24: assay.v1.AccessService.JoinCluster:output_type -> assay.v1.JoinClusterResponse
-	17, // [17:25] is the sub-list for method output_type
-	9,  // [9:17] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	18, // 1: assay.v1.JoinClusterResponse.time:type_name -> google.protobuf.Timestamp
+	18, // 2: assay.v1.Account.created:type_name -> google.protobuf.Timestamp
+	4,  // 3: assay.v1.CreateAccountRequest.account:type_name -> assay.v1.Account
+	4,  // 4: assay.v1.ListAccountsResponse.accounts:type_name -> assay.v1.Account
+	18, // 5: assay.v1.Key.created:type_name -> google.protobuf.Timestamp
+	18, // 6: assay.v1.Key.expires:type_name -> google.protobuf.Timestamp
+	18, // 7: assay.v1.Key.at:type_name -> google.protobuf.Timestamp
+	11, // 8: assay.v1.CreateKeyRequest.key:type_name -> assay.v1.Key
+	11, // 9: assay.v1.ListKeysResponse.keys:type_name -> assay.v1.Key
+	12, // 10: assay.v1.AccessService.CreateKey:input_type -> assay.v1.CreateKeyRequest
+	14, // 11: assay.v1.AccessService.ListKeys:input_type -> assay.v1.ListKeysRequest
+	16, // 12: assay.v1.AccessService.RevokeKey:input_type -> assay.v1.RevokeKeyRequest
+	5,  // 13: assay.v1.AccessService.CreateAccount:input_type -> assay.v1.CreateAccountRequest
+	7,  // 14: assay.v1.AccessService.ListAccounts:input_type -> assay.v1.ListAccountsRequest
+	9,  // 15: assay.v1.AccessService.RemoveAccount:input_type -> assay.v1.RemoveAccountRequest
+	0,  // 16: assay.v1.AccessService.Invite:input_type -> assay.v1.InviteRequest
+	2,  // 17: assay.v1.AccessService.JoinCluster:input_type -> assay.v1.JoinClusterRequest
+	13, // 18: assay.v1.AccessService.CreateKey:output_type -> assay.v1.CreateKeyResponse
+	15, // 19: assay.v1.AccessService.ListKeys:output_type -> assay.v1.ListKeysResponse
+	17, // 20: assay.v1.AccessService.RevokeKey:output_type -> assay.v1.RevokeKeyResponse
+	6,  // 21: assay.v1.AccessService.CreateAccount:output_type -> assay.v1.CreateAccountResponse
+	8,  // 22: assay.v1.AccessService.ListAccounts:output_type -> assay.v1.ListAccountsResponse
+	10, // 23: assay.v1.AccessService.RemoveAccount:output_type -> assay.v1.RemoveAccountResponse
+	1,  // 24: assay.v1.AccessService.Invite:output_type -> assay.v1.InviteResponse
+	3,  // 25: assay.v1.AccessService.JoinCluster:output_type -> assay.v1.JoinClusterResponse
+	18, // [18:26] is the sub-list for method output_type
+	10, // [10:18] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_access_proto_init() }

@@ -51,7 +51,7 @@ type AccessServiceClient interface {
 	// Invite creates a single-use key that lets a new node join the cluster within an hour.
 	Invite(ctx context.Context, in *InviteRequest, opts ...grpc.CallOption) (*InviteResponse, error)
 	// JoinCluster exchanges an invitation for the cluster's secrets and settings. FAILED_PRECONDITION on a standalone
-	// node.
+	// node or for another protocol, ALREADY_EXISTS if a node has that name. A refusal does not use up the invitation.
 	JoinCluster(ctx context.Context, in *JoinClusterRequest, opts ...grpc.CallOption) (*JoinClusterResponse, error)
 }
 
@@ -165,7 +165,7 @@ type AccessServiceServer interface {
 	// Invite creates a single-use key that lets a new node join the cluster within an hour.
 	Invite(context.Context, *InviteRequest) (*InviteResponse, error)
 	// JoinCluster exchanges an invitation for the cluster's secrets and settings. FAILED_PRECONDITION on a standalone
-	// node.
+	// node or for another protocol, ALREADY_EXISTS if a node has that name. A refusal does not use up the invitation.
 	JoinCluster(context.Context, *JoinClusterRequest) (*JoinClusterResponse, error)
 	mustEmbedUnimplementedAccessServiceServer()
 }

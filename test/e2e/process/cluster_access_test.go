@@ -1,29 +1,16 @@
 package process_test
 
 import (
-	"os/exec"
 	"strings"
 	"testing"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/store/pgtest"
-	"github.com/assay-vision/assay/internal/store/postgres"
 	"github.com/assay-vision/assay/internal/testutil"
-	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
-
-// startSecureMember starts a node that gossips with a key, and requires credentials on loopback too.
-func startSecureMember(n *testutil.Node, name, keyFile string, db postgres.Config, join ...string) {
-	n.T.Helper()
-	n.UseDatabase(db)
-	n.ListenCluster(join...)
-	n.Set("node.name="+name, "access.require=always", "cluster.key_file="+keyFile)
-	n.Start()
-}
 
 // countMembers returns how many nodes a node knows, including those that it refuses for their database.
 func countMembers(n *testutil.Node) int {
@@ -44,35 +31,21 @@ func countMembers(n *testutil.Node) int {
 func TestStolenGossipKeyGivesNoAccess(t *testing.T) {
 	t.Parallel()
 	gossipKey := testutil.TempFile(t, "cluster.key", "q83vASNFZ4mrze8BI0VniavN7wEjRWeJq83vASNFZ4k=\n")
-	a := testutil.NewChildNode(t)
-	b := testutil.NewChildNode(t)
-	intruder := testutil.NewChildNode(t)
-	startSecureMember(a, "a", gossipKey, pgtest.Database(t))
+	a := newSecureNode(t, "a")
+	a.UseDatabase(pgtest.Database(t))
+	a.Set("cluster.key_file=" + gossipKey)
+	a.Start()
 
 	// b is invited: one command there, and its node has what it needs.
-	invited, err := assayv1.NewAccessServiceClient(a.Conn()).Invite(a.Context(), &assayv1.InviteRequest{})
-	testutil.NoError(t, err)
-	invitation := writeCredential(t,
-		&proto.Credential{Addresses: invited.GetAddresses(), Key: invited.GetKey(), CA: invited.GetCa()})
-	join := func(n *testutil.Node, args ...string) *exec.Cmd {
-		args = append(args, "--set", "node.data_dir="+n.DataPath())
-		return testutil.Command(t, "assayd", append([]string{"join", invitation}, args...)...)
-	}
-	printed := testutil.MustRun(t, join(b, "--set", "listen.cluster=10.0.0.6:7072"))
-	testutil.WantText(t, printed, "join: ["+a.ClusterAddr()+"]")
-	if out, _, status := testutil.Run(t, join(intruder)); status == 0 {
-		t.Errorf("an invitation was used twice:\n%s", out)
-	}
-	testutil.WantText(t, string(testutil.ReadFile(t, b.DataPath("cluster.key"))), "q83vASNF")
-	cfg, err := config.Load(testutil.TempFile(t, "assay.yaml", printed), nil, nil)
-	if err != nil {
-		t.Fatalf("what join printed is no configuration: %v\n%s", err, printed)
-	}
-	shared := postgres.Config{URL: cfg.Record.URL, PasswordFile: cfg.Record.PasswordFile}
-	startSecureMember(b, "b", b.DataPath("cluster.key"), shared, a.ClusterAddr())
+	b := newSecureNode(t, "b")
+	mustEnroll(b, invite(a), "join")
+	b.Start()
 
 	// The intruder has the gossip key, and a CA and a database of its own.
-	startSecureMember(intruder, "intruder", gossipKey, pgtest.Database(t), a.ClusterAddr())
+	intruder := newSecureNode(t, "intruder")
+	intruder.UseDatabase(pgtest.Database(t))
+	intruder.Set("cluster.key_file="+gossipKey, "cluster.join="+a.ClusterAddr())
+	intruder.Start()
 	for _, n := range []*testutil.Node{a, b, intruder} {
 		n.WaitReady()
 		testutil.WaitFor(t, n.Config.Node.Name+" knows all three nodes", func() bool { return countMembers(n) == 3 })
@@ -87,7 +60,7 @@ func TestStolenGossipKeyGivesNoAccess(t *testing.T) {
 		return status.Code(err)
 	}
 	testutil.WaitFor(t, "b accepts a key that was created on a", func() bool { return listAtB() == codes.OK })
-	_, err = assayv1.NewAccessServiceClient(a.Conn()).RevokeKey(a.Context(), &assayv1.RevokeKeyRequest{Name: "anna"})
+	_, err := assayv1.NewAccessServiceClient(a.Conn()).RevokeKey(a.Context(), &assayv1.RevokeKeyRequest{Name: "anna"})
 	testutil.NoError(t, err)
 	testutil.WaitFor(t, "b refuses the revoked key", func() bool { return listAtB() == codes.Unauthenticated })
 	keys, err := assayv1.NewAccessServiceClient(intruder.Conn()).ListKeys(a.Context(), &assayv1.ListKeysRequest{})

@@ -592,6 +592,15 @@ CREATE TABLE commands (
 );
 CREATE INDEX commands_received ON commands (received);
 
+-- Logins to the page (ADR 0066).
+CREATE TABLE sessions (
+    digest     TEXT COLLATE "C" PRIMARY KEY, -- of the token
+    account    TEXT COLLATE "C" NOT NULL,
+    account_at BIGINT NOT NULL, -- shared_records.at of the account
+    generation TEXT COLLATE "C" NOT NULL, -- the session ends with it
+    used       BIGINT NOT NULL
+);
+
 -- Writes that bypassed the journal; see receipt.
 CREATE TABLE receipts (token TEXT COLLATE "C" PRIMARY KEY);
 

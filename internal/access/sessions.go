@@ -1,0 +1,238 @@
+package access
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// sessionIdleTimeout is how long a session lasts after its last call. The page calls every few seconds while it is
+	// open.
+	sessionIdleTimeout = 30 * time.Minute
+	// reportUseEvery is the least time between two writes that say that a session is in use.
+	reportUseEvery = time.Minute
+	// sessionStoreTimeout bounds the wait for the database in a login, a logout or the lookup of a token.
+	sessionStoreTimeout = 10 * time.Second
+	tokenBytes          = 32
+)
+
+// SessionStore shares sessions among the nodes of a cluster. store.Store implements it, and documents the methods.
+type SessionStore interface {
+	AddSession(ctx context.Context, session inspection.LoginSession) error
+	Sessions(ctx context.Context, digests ...string) ([]inspection.LoginSession, error)
+	UpdateSessions(ctx context.Context, idle map[string]time.Duration, loggedOut []string) error
+}
+
+// session is one login that this node has seen.
+type session struct {
+	principal Principal
+	valid     context.Context
+	cancel    context.CancelCauseFunc
+	idle      *time.Timer
+	used      time.Time // its last call here
+	reported  time.Time // the last call that the SessionStore knows of
+}
+
+var errNoSession = fmt.Errorf("%w: you are not logged in any more: log in again", inspection.ErrUnauthenticated)
+
+func (users *userTable) startSession(ctx context.Context, a Account) (string, Principal, error) {
+	var bits [tokenBytes]byte
+	_, _ = rand.Read(bits[:]) // never fails
+	token := base64.RawURLEncoding.EncodeToString(bits[:])
+	login := inspection.LoginSession{
+		Digest:    hashSecret(token),
+		Account:   a.Name,
+		AccountAt: a.At,
+	}
+	if users.shared != nil {
+		ctx, cancel := context.WithTimeout(ctx, sessionStoreTimeout)
+		defer cancel()
+		if err := users.shared.AddSession(ctx, login); err != nil {
+			users.log.Warn("a login holds only at this node, until the database is back", "name", a.Name, "error", err)
+		}
+	}
+	if !users.openSession(login) {
+		return "", Principal{}, errBadLogin // the account changed during the password check
+	}
+	return token, a.Principal, nil
+}
+
+// openSession makes a login valid at this node, unless its account has changed or it was logged out here.
+func (users *userTable) openSession(login inspection.LoginSession) bool {
+	users.mu.Lock()
+	defer users.mu.Unlock()
+	a, ok := users.accounts[login.Account]
+	if !ok || a.Removed || !a.At.Equal(login.AccountAt) || users.loggedOut[login.Digest] {
+		return false
+	}
+	if users.sessions[login.Digest] != nil {
+		return true
+	}
+	s := &session{principal: a.Principal, used: time.Now().Add(-login.Idle)}
+	s.reported = s.used
+	s.valid, s.cancel = context.WithCancelCause(context.Background())
+	s.idle = time.AfterFunc(sessionIdleTimeout, func() {
+		users.mu.Lock()
+		defer users.mu.Unlock()
+		users.endSession(login.Digest, fmt.Errorf("%w: the session of %s was idle for %v: log in again",
+			inspection.ErrUnauthenticated, a.Name, sessionIdleTimeout))
+	})
+	users.sessions[login.Digest] = s
+	return true
+}
+
+// endSession ends a session at this node. mu is held.
+func (users *userTable) endSession(digest string, cause error) {
+	if s := users.sessions[digest]; s != nil {
+		delete(users.sessions, digest)
+		s.idle.Stop()
+		s.cancel(cause)
+	}
+}
+
+// IdentifySession returns the principal of a session token, and a context that is cancelled with a cause when the
+// session ends. Only the first call with a token of another node reads the database. ErrUnauthenticated for an unknown
+// token.
+func (reg *Registry) IdentifySession(ctx context.Context, token string) (Principal, context.Context, error) {
+	users := reg.users
+	digest := hashSecret(token)
+	s := users.useSession(digest)
+	if s == nil && users.shared != nil && len(token) == base64.RawURLEncoding.EncodedLen(tokenBytes) {
+		// Without the database the answer is the same as for an unknown token, so that the page offers its login.
+		if err := users.adoptSession(ctx, digest); err != nil {
+			users.log.DebugContext(ctx, "a session cannot be looked up", "error", err)
+		}
+		s = users.useSession(digest)
+	}
+	if s == nil {
+		return Principal{}, nil, errNoSession
+	}
+	return s.principal, s.valid, nil
+}
+
+// useSession notes a call, and returns nil if this node has no such session.
+func (users *userTable) useSession(digest string) *session {
+	users.mu.Lock()
+	defer users.mu.Unlock()
+	s := users.sessions[digest]
+	if s != nil {
+		s.used = time.Now()
+		s.idle.Reset(sessionIdleTimeout)
+	}
+	return s
+}
+
+// adoptSession opens a session that began at another node, or before a restart.
+func (users *userTable) adoptSession(ctx context.Context, digest string) error {
+	ctx, cancel := context.WithTimeout(ctx, sessionStoreTimeout)
+	defer cancel()
+	select {
+	case users.lookingUp <- struct{}{}:
+		defer func() { <-users.lookingUp }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	found, err := users.shared.Sessions(ctx, digest)
+	if err != nil || len(found) == 0 || found[0].Idle >= sessionIdleTimeout || users.openSession(found[0]) {
+		return err
+	}
+	// The account may be newer than what this node has read.
+	records, err := users.store.SharedRecords(ctx)
+	if err == nil {
+		users.load(records)
+		users.openSession(found[0])
+	}
+	return err
+}
+
+// LogOut ends a session that IdentifySession has accepted. It is idempotent. If the database does not answer, the other
+// nodes learn of it by a later SyncSessions.
+func (reg *Registry) LogOut(ctx context.Context, token string) {
+	users := reg.users
+	digest := hashSecret(token)
+	users.mu.Lock()
+	// Anybody may call this, so an unknown token must cause no write.
+	shared := users.sessions[digest] != nil && users.shared != nil
+	if shared {
+		users.loggedOut[digest] = true
+	}
+	users.endSession(digest, errors.New("logged out"))
+	users.mu.Unlock()
+	if !shared {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, sessionStoreTimeout)
+	defer cancel()
+	if err := users.reportSessions(ctx); err != nil {
+		users.log.Warn("a logout reaches the other nodes only when the database is back", "error", err)
+	}
+}
+
+// SyncSessions reports this node's use of sessions, and ends those that have ended elsewhere. Call it every few seconds
+// if there is a SessionStore. It needs no database while the node has no session.
+func (reg *Registry) SyncSessions(ctx context.Context) error {
+	users := reg.users
+	errReport := users.reportSessions(ctx)
+	users.mu.Lock()
+	digests := slices.Collect(maps.Keys(users.sessions))
+	users.mu.Unlock()
+	if len(digests) == 0 {
+		return errReport
+	}
+	found, err := users.shared.Sessions(ctx, digests...)
+	if err != nil {
+		return err
+	}
+	stored := map[string]bool{}
+	for _, s := range found {
+		stored[s.Digest] = true
+	}
+	users.mu.Lock()
+	defer users.mu.Unlock()
+	for _, digest := range digests {
+		if !stored[digest] {
+			users.endSession(digest, errNoSession)
+		}
+	}
+	return errReport
+}
+
+// reportSessions writes the logouts and, if one is a minute old, the calls that the SessionStore does not know of.
+func (users *userTable) reportSessions(ctx context.Context) error {
+	users.mu.Lock()
+	loggedOut := slices.Collect(maps.Keys(users.loggedOut))
+	due := len(loggedOut) > 0
+	idle := map[string]time.Duration{}
+	used := map[*session]time.Time{}
+	for digest, s := range users.sessions {
+		if s.used.After(s.reported) {
+			idle[digest] = time.Since(s.used)
+			used[s] = s.used
+			due = due || time.Since(s.reported) >= reportUseEvery
+		}
+	}
+	users.mu.Unlock()
+	if !due {
+		return nil
+	}
+	if err := users.shared.UpdateSessions(ctx, idle, loggedOut); err != nil {
+		return err
+	}
+	users.mu.Lock()
+	defer users.mu.Unlock()
+	for s, at := range used {
+		s.reported = at
+	}
+	for _, digest := range loggedOut {
+		delete(users.loggedOut, digest)
+	}
+	return nil
+}

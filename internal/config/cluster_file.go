@@ -1,0 +1,88 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/knadh/koanf/parsers/yaml"
+	"github.com/knadh/koanf/providers/confmap"
+	"github.com/knadh/koanf/v2"
+)
+
+// ClusterDir, in the data directory, holds what `assayd init` and `assayd join` write: ClusterFile, and the secrets
+// that it names.
+const (
+	ClusterDir  = "cluster"
+	ClusterFile = "settings.yaml"
+)
+
+// clusterFileKeys may be in ClusterFile. The node's user can write that file, and root reads it too, so it must not be
+// able to name a library to load.
+var clusterFileKeys = []string{
+	"node.name", "listen.grpc", "listen.http", "record.url", "record.password_file", "cluster.name", "cluster.key_file",
+}
+
+// Preview returns what Load would if the ClusterFile held these settings, by their keys. It does not validate.
+func Preview(cluster map[string]any, path string, environ, set []string) (Config, error) {
+	own := koanf.New(".")
+	if cfg, err := readOwnKeys(own, path, environ, set); err != nil {
+		return cfg, err
+	}
+	return decodeOver(cluster, own)
+}
+
+// decodeOver applies the user's own keys on top of the cluster's.
+func decodeOver(cluster map[string]any, own *koanf.Koanf) (Config, error) {
+	cfg := Default()
+	all := koanf.New(".")
+	err := errors.Join(all.Load(confmap.Provider(cluster, "."), nil), all.Merge(own))
+	if err == nil {
+		err = decode(all, &cfg)
+	}
+	return cfg, err
+}
+
+// FormatClusterFile returns the content of a ClusterFile with these settings.
+func FormatClusterFile(cluster map[string]any) ([]byte, error) {
+	k := koanf.New(".")
+	if err := k.Load(confmap.Provider(cluster, "."), nil); err != nil {
+		return nil, err
+	}
+	text, err := k.Marshal(yaml.Parser())
+	const header = "# Written when this node entered its cluster. The node's own configuration overrides it.\n"
+	return append([]byte(header), text...), err
+}
+
+// readClusterFile returns the settings in a data directory's ClusterFile, or nil if there is none.
+func readClusterFile(dataDir string) (map[string]any, error) {
+	// A user who cannot enter the data directory cannot run the node either, but may list devices or settings.
+	if _, err := os.Stat(filepath.Join(dataDir, ClusterDir)); err != nil {
+		return nil, nil //nolint:nilerr // see above
+	}
+	path := filepath.Join(dataDir, ClusterDir, ClusterFile)
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	var tree map[string]any
+	if err == nil {
+		tree, err = yaml.Parser().Unmarshal(text)
+	}
+	k := koanf.New(".")
+	if err == nil {
+		err = k.Load(confmap.Provider(tree, ""), nil)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the cluster's settings %s: %w", path, err)
+	}
+	for _, key := range k.Keys() {
+		if !slices.Contains(clusterFileKeys, key) {
+			return nil, fmt.Errorf("%s sets %s: move that to the node's configuration file", path, key)
+		}
+	}
+	return k.All(), nil
+}

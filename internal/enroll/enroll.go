@@ -1,0 +1,222 @@
+// Package enroll turns a standalone node into a member of a cluster: Init starts a cluster, and Join enters one (ADR
+// 0066). Both check all that they can while the node still runs, and write only into its data directory. The package
+// runs no node.
+package enroll
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/assay-vision/assay/inspection/atomicfile"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+// The files beside config.ClusterFile.
+const (
+	gossipKeyFile  = "gossip.key"
+	passwordFile   = "database.password"
+	databaseCAFile = "database-ca.pem"
+)
+
+// maxSkew is the largest difference of clocks with which a node may enter. Verdicts do not depend on its clock, but
+// certificates and the expiry of keys do.
+const maxSkew = 5 * time.Minute
+
+// Service is what runs the node.
+type Service interface {
+	// Stop returns when the node has stopped.
+	Stop(ctx context.Context) error
+	// Start returns when the node serves.
+	Start(ctx context.Context) error
+}
+
+// Node is the node on this machine.
+type Node struct {
+	// Preview is config.Preview with the node's own sources of configuration.
+	Preview func(cluster map[string]any) (config.Config, error)
+	Name    string    // in the cluster; empty: the configured one
+	Service Service   // nil: the user stops and starts the node
+	Out     io.Writer // gets a report for the user
+}
+
+// enrollment is one run of Init or Join. It collects the cluster's files in a folder of their own. The rename of that
+// folder makes the node a member.
+type enrollment struct {
+	Node
+	dataDir, stage string
+	madeDataDir    bool
+
+	cluster  string // its name
+	url      string // of the database, without sslrootcert
+	hasCA    bool
+	password bool
+}
+
+// begin checks that the node is standalone. Call close after it has succeeded.
+func (n Node) begin() (*enrollment, error) {
+	cfg, err := n.Preview(nil)
+	if err != nil {
+		return nil, err
+	}
+	e := &enrollment{Node: n, cluster: cfg.Cluster.Name}
+	if e.dataDir, err = filepath.Abs(cfg.Node.DataDir); err != nil {
+		return nil, err
+	}
+	if _, err := os.Stat(e.finalDir()); err == nil {
+		return nil, fmt.Errorf(
+			"this node is in a cluster already: 'assay cluster' shows it; if this machine is a copy "+
+				"of a node, or is to enter another cluster, stop the node and empty %s",
+			e.dataDir,
+		)
+	}
+	if cfg.Record.URL != "" || cfg.Record.PasswordFile != "" {
+		return nil, errors.New("the node's configuration names a database already: " +
+			"go on with that one, or remove record.url and record.password_file from it")
+	}
+	_, err = os.Stat(e.dataDir)
+	e.madeDataDir = errors.Is(err, fs.ErrNotExist)
+	e.stage = e.finalDir() + ".new"
+	// An interrupted run may have left it.
+	if err := errors.Join(os.RemoveAll(e.stage), os.MkdirAll(e.stage, 0o700)); err != nil {
+		return nil, fmt.Errorf("%w: run this with sudo, or as the node's user", err)
+	}
+	return e, nil
+}
+
+func (e *enrollment) close() {
+	_ = os.RemoveAll(e.stage) // gone after a success
+	if e.madeDataDir {
+		_ = os.Remove(e.dataDir) // only if it is empty
+	}
+}
+
+func (e *enrollment) finalDir() string {
+	return filepath.Join(e.dataDir, config.ClusterDir)
+}
+
+func (e *enrollment) write(name string, content []byte) error {
+	return atomicfile.Write(filepath.Join(e.stage, name), content, 0o600)
+}
+
+// setDatabase stages the access to the database. ca and password may be empty.
+func (e *enrollment) setDatabase(url string, ca, password []byte) error {
+	e.url = url
+	if e.hasCA = len(ca) > 0; e.hasCA {
+		if err := e.write(databaseCAFile, ca); err != nil {
+			return err
+		}
+	}
+	if e.password = len(password) > 0; e.password {
+		return e.write(passwordFile, password)
+	}
+	return nil
+}
+
+// settings returns the content of config.ClusterFile for secrets that are in dir.
+func (e *enrollment) settings(dir string) map[string]any {
+	s := map[string]any{
+		"listen.grpc":      "0.0.0.0:7070",
+		"listen.http":      "0.0.0.0:7071",
+		"cluster.name":     e.cluster,
+		"cluster.key_file": filepath.Join(dir, gossipKeyFile),
+		"record.url":       e.url,
+	}
+	if e.hasCA {
+		s["record.url"] = postgres.WithCA(e.url, filepath.Join(dir, databaseCAFile))
+	}
+	if e.password {
+		s["record.password_file"] = filepath.Join(dir, passwordFile)
+	}
+	if e.Name != "" {
+		s["node.name"] = e.Name
+	}
+	return s
+}
+
+// check returns the configuration that the node would have with what is staged, or why it could not start with it.
+func (e *enrollment) check(ctx context.Context) (config.Config, error) {
+	want := e.settings(e.stage)
+	cfg, err := e.Preview(want)
+	if err != nil {
+		return cfg, err
+	}
+	for _, s := range [...]struct{ key, value string }{
+		{"record.url", cfg.Record.URL},
+		{"cluster.name", cfg.Cluster.Name},
+		{"cluster.key_file", cfg.Cluster.KeyFile},
+		{"node.name", cfg.Node.Name},
+	} {
+		if value, ok := want[s.key]; ok && value != s.value {
+			return cfg, fmt.Errorf("the node's configuration overrides %s: remove that setting from it", s.key)
+		}
+	}
+	if !cfg.RequiresAuth(cfg.Listen.GRPC) {
+		return cfg, errors.New("listen.grpc is on loopback, where other machines cannot reach it: " +
+			"remove that setting from the node's configuration")
+	}
+	if err := errors.Join(cfg.Validate(), cfg.CheckDirs()); err != nil {
+		return cfg, err
+	}
+	lis, err := new(net.ListenConfig).Listen(ctx, "tcp", cfg.GossipAddress())
+	if err == nil {
+		_ = lis.Close()
+	} else if errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, syscall.EADDRNOTAVAIL) {
+		return cfg, fmt.Errorf("the node cannot gossip: %w: set listen.cluster to a free port of this machine", err)
+	}
+	return cfg, nil
+}
+
+// checkClock compares this machine's clock with one that was just read.
+func checkClock(other time.Time, whose string) error {
+	if skew := time.Since(other).Abs(); skew > maxSkew {
+		return fmt.Errorf("this machine's clock shows %s, and that of %s %s: set the wrong one, "+
+			"for example with 'timedatectl set-ntp true'",
+			time.Now().UTC().Format(time.RFC3339), whose, other.UTC().Format(time.RFC3339))
+	}
+	return nil
+}
+
+// commit makes the node a member.
+func (e *enrollment) commit() error {
+	text, err := config.FormatClusterFile(e.settings(e.finalDir()))
+	if err == nil {
+		err = e.write(config.ClusterFile, text)
+	}
+	if err == nil {
+		err = os.Rename(e.stage, e.finalDir())
+	}
+	if err != nil {
+		return fmt.Errorf("write the cluster's settings: %w", err)
+	}
+	_ = atomicfile.SyncDir(e.dataDir) // the rename is done, so an error must not undo what came before it
+	return nil
+}
+
+// whileStopped stops the service, calls change, and starts the service again, also after an error or an interrupt.
+func (e *enrollment) whileStopped(ctx context.Context, change func() error) error {
+	if e.Service == nil {
+		err := change()
+		if err == nil {
+			fmt.Fprintln(e.Out, "Now start the node, with the same configuration as before.")
+		}
+		return err
+	}
+	err := e.Service.Stop(ctx)
+	if err == nil {
+		err = change()
+	}
+	errStart := e.Service.Start(context.WithoutCancel(ctx))
+	if err == nil && errStart != nil {
+		return fmt.Errorf("the node is set up, but does not run yet: %w", errStart)
+	}
+	return errors.Join(err, errStart)
+}

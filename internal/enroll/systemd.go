@@ -1,0 +1,56 @@
+package enroll
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"syscall"
+	"time"
+)
+
+// PackageConfig is the configuration file of the Debian package's service.
+const PackageConfig = "/etc/assay/assay.yaml"
+
+// serviceTimeout bounds a stop or a start. A node waits for its database without end.
+const serviceTimeout = 3 * time.Minute
+
+// Systemd is the Debian package's service. It needs root as the real user.
+type Systemd struct{}
+
+// Stop implements Service.
+func (Systemd) Stop(ctx context.Context) error { return systemctl(ctx, "stop") }
+
+// Start implements Service.
+func (Systemd) Start(ctx context.Context) error { return systemctl(ctx, "start") }
+
+func systemctl(ctx context.Context, verb string) error {
+	ctx, cancel := context.WithTimeout(ctx, serviceTimeout)
+	defer cancel()
+	user := os.Geteuid()
+	if err := syscall.Seteuid(0); err != nil {
+		return err
+	}
+	out, err := exec.CommandContext(ctx, "systemctl", verb, "assayd").CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("systemctl %s assayd: %w: %s: see why with 'journalctl -u assayd'",
+			verb, err, bytes.TrimSpace(out))
+	}
+	return errors.Join(err, syscall.Seteuid(user))
+}
+
+// ActAsOwner makes root work as the owner of a data directory from now on. So new files belong to the node, and a link
+// in the directory cannot lead root astray. It does nothing for other users, or if the directory is missing.
+func ActAsOwner(dir string) error {
+	var owner syscall.Stat_t
+	if missing := syscall.Stat(dir, &owner) != nil; missing || os.Geteuid() != 0 || owner.Uid == 0 {
+		return nil
+	}
+	err := errors.Join(syscall.Setgroups(nil), syscall.Setegid(int(owner.Gid)), syscall.Seteuid(int(owner.Uid)))
+	if err != nil {
+		return fmt.Errorf("act as the owner of %s: %w: run this as that user", dir, err)
+	}
+	return nil
+}

@@ -1,0 +1,103 @@
+package postgres
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+const rootCertParameter = "sslrootcert="
+
+// Addresses returns the servers as host:port. It is empty for an invalid URL.
+func (c Config) Addresses() (addresses []string) {
+	cfg, err := c.parse()
+	if err != nil {
+		return nil
+	}
+	for _, host := range byHost(cfg) {
+		addresses = append(addresses, net.JoinHostPort(host.Host, strconv.Itoa(int(host.Port))))
+	}
+	return addresses
+}
+
+// SplitCA returns a URL without its sslrootcert, and the content of that file, so that both can go to another machine.
+// ca is nil if the URL names no such file.
+func SplitCA(databaseURL string) (bare string, ca []byte, err error) {
+	base, query, _ := strings.Cut(databaseURL, "?")
+	params := strings.Split(query, "&")
+	i := slices.IndexFunc(params, func(p string) bool {
+		return strings.HasPrefix(p, rootCertParameter)
+	})
+	if i < 0 || params[i] == rootCertParameter+"system" {
+		return databaseURL, nil, nil
+	}
+	path, err := url.QueryUnescape(strings.TrimPrefix(params[i], rootCertParameter))
+	if err == nil {
+		ca, err = os.ReadFile(path)
+	}
+	if err != nil {
+		return "", nil, fmt.Errorf("read the database's CA (sslrootcert): %w", err)
+	}
+	return strings.TrimSuffix(base+"?"+strings.Join(slices.Delete(params, i, i+1), "&"), "?"), ca, nil
+}
+
+// WithCA returns a URL of SplitCA with the path of the CA's file.
+func WithCA(bare, path string) string {
+	separator := "?"
+	if strings.Contains(bare, "?") {
+		separator = "&"
+	}
+	escaped := strings.NewReplacer("%2F", "/", "+", "%20").Replace(url.QueryEscape(path))
+	return bare + separator + rootCertParameter + escaped
+}
+
+// invalidPassword are the SQLSTATEs by which PostgreSQL and PgBouncer admit a machine and a user, but not the password.
+var invalidPassword = []string{"28P01", "08P01"}
+
+// CheckConnection connects once. The error gives the reason and the remedy for a person who sets up a node. Without a
+// PasswordFile it succeeds if only the password is missing.
+func (c Config) CheckConnection(ctx context.Context) error {
+	t, err := c.load()
+	if err != nil {
+		return err
+	}
+	s, err := t.connect(ctx)
+	if err == nil {
+		s.close(ctx)
+		return nil
+	}
+	remedy := "start PostgreSQL there, and open its port in the firewall"
+	if pe, ok := errors.AsType[*pgconn.PgError](err); ok {
+		if slices.Contains(invalidPassword, pe.Code) && c.PasswordFile == "" {
+			return nil
+		}
+		remedy = "check the user, its password and the database's name, and admit this machine in pg_hba.conf " +
+			"(see --network of 'assay cluster create-database')"
+	} else if _, ok := errors.AsType[x509.HostnameError](err); ok {
+		remedy = "call it by a name that its certificate has, or add the name with 'assay cluster create-database NAME'"
+	} else if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		remedy = "check this machine's clock, and that sslrootcert is the CA of the server's certificate"
+	} else if _, ok := errors.AsType[*net.DNSError](err); ok && !isDialError(err) {
+		remedy = "this machine does not know that host name: correct it, or add it to the DNS or to /etc/hosts"
+	} else if isLocal(t.hosts[0].Host) {
+		remedy += "; for other machines, the URL must name the server by its name on the network"
+	}
+	reason := strings.Join(strings.Fields(err.Error()), " ") // the driver writes a line for each host
+	return fmt.Errorf("the database at %s cannot be used: %s: %s", strings.Join(c.Addresses(), ", "), reason, remedy)
+}
+
+// isDialError reports whether one of the hosts had an address. A replica's name need not be known yet.
+func isDialError(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial" && op.Addr != nil
+}

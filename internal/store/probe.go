@@ -1,0 +1,68 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/assay-vision/assay/internal/store/datadir"
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+// SharedState is what ProbeShared finds.
+type SharedState struct {
+	Clock    time.Time // the server's
+	ID       string    // as Store.DatabaseID; empty: the database has no tables yet
+	Imported bool      // it holds an import, and no node has started on it
+	InUse    bool      // a node has started on it
+}
+
+// ProbeShared reads the state of a shared database, and changes nothing.
+func ProbeShared(ctx context.Context, cfg postgres.Config) (state SharedState, err error) {
+	if err := cfg.CheckConnection(ctx); err != nil {
+		return state, err
+	}
+	db := postgres.Open(cfg, 1, roundTripTimeout)
+	defer db.Close()
+	var hasTables bool
+	err = readRow(ctx, db, []column{
+		{serverMicros, timeColumn{&state.Clock}},
+		{"to_regclass('database_file') IS NOT NULL", &hasTables},
+	}, "(SELECT 1) AS one")
+	if err == nil && hasTables {
+		var generation string
+		columns := []column{{"file_id", &state.ID}, {"generation", &generation}}
+		err = readRow(ctx, db, columns, "server, database_file")
+		state.Imported = generation == importedGeneration
+		state.InUse = generation != "" && !state.Imported
+	}
+	if err != nil {
+		return state, fmt.Errorf("read the shared database: %w", err)
+	}
+	return state, nil
+}
+
+// CountProductionResults returns how many results of real frames the SQLite database of a data directory holds. It is 0
+// if there is none. A node may run on the directory.
+func CountProductionResults(ctx context.Context, dir string) (count int64, err error) {
+	path := filepath.Join(dir, datadir.DatabaseFile)
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		return 0, nil
+	}
+	db, err := sql.Open("sqlite", "file:"+(&url.URL{Path: path}).EscapedPath()+"?mode=ro&_busy_timeout=5000")
+	if err != nil {
+		return 0, err
+	}
+	defer db.Close()
+	const query = "SELECT coalesce(sum(results), 0) FROM result_counts WHERE simulated = 0"
+	if err := db.QueryRowContext(ctx, query).Scan(&count); err != nil {
+		return 0, fmt.Errorf("count the results in %s: %w: %s", path, err, damagedRemedy)
+	}
+	return count, nil
+}

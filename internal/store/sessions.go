@@ -1,0 +1,87 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Login sessions are stored only in a shared database. A session counts only in the generation in which it began: a
+// later one may have lost its logout.
+const sessionCounts = "generation = (SELECT generation FROM server WHERE one = 1 AND incarnation = " + incarnation + ")"
+
+// sessionKeep is how long the row of an unused session stays. It is longer than any idle timeout.
+const sessionKeep = 2 * time.Hour
+
+// AddSession stores a new session, and deletes those that have long ended.
+func (s *Store) AddSession(ctx context.Context, session inspection.LoginSession) error {
+	err := s.w.transact(ctx, func(t *tx) error {
+		now := s.Now()
+		const prune = "DELETE FROM sessions WHERE used < $1"
+		if _, err := t.exec(prune, int64(now.Add(-sessionKeep))); err != nil {
+			return err
+		}
+		return t.upsert("sessions", []column{{"digest", session.Digest}}, []column{
+			{"account", session.Account},
+			{"account_at", session.AccountAt.UnixMicro()},
+			{"generation", t.server.generation},
+			{"used", int64(now)},
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("store: add a session: %w", err)
+	}
+	return nil
+}
+
+// Sessions returns those of the sessions with these digests that still count, with one query.
+func (s *Store) Sessions(ctx context.Context, digests ...string) ([]inspection.LoginSession, error) {
+	type row struct {
+		inspection.LoginSession
+		used inspection.Instant
+	}
+	q := selectRows(func(r *row) []column {
+		return []column{
+			{"digest", &r.Digest},
+			{"account", &r.Account},
+			{"account_at", timeColumn{&r.AccountAt}},
+			{"used", &r.used},
+		}
+	}, "sessions WHERE digest = ANY (string_to_array($1, ',')) AND "+sessionCounts, strings.Join(digests, ","))
+	rows, err := readAll(ctx, s, s.nodePool, q)
+	if err != nil {
+		return nil, fmt.Errorf("store: read sessions: %w", err)
+	}
+	sessions := make([]inspection.LoginSession, len(rows))
+	for i, r := range rows {
+		sessions[i] = r.LoginSession
+		sessions[i].Idle = s.Now().Sub(r.used)
+	}
+	return sessions, nil
+}
+
+// UpdateSessions notes how long ago sessions were used at this node, and deletes those that were logged out. Both are
+// named by their digests. It never adds a session.
+func (s *Store) UpdateSessions(ctx context.Context, idle map[string]time.Duration, loggedOut []string) error {
+	err := s.w.transact(ctx, func(t *tx) error {
+		for digest, ago := range idle {
+			const touch = "UPDATE sessions SET used = greatest(used, $2) WHERE digest = $1"
+			if _, err := t.exec(touch, digest, int64(s.Now().Add(-ago))); err != nil {
+				return err
+			}
+		}
+		for _, digest := range loggedOut {
+			if _, err := t.exec("DELETE FROM sessions WHERE digest = $1", digest); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("store: update sessions: %w", err)
+	}
+	return nil
+}

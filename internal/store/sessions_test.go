@@ -1,0 +1,47 @@
+package store
+
+import (
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+)
+
+func TestIntegrationSessionsEndWithTheGeneration(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	ctx := t.Context()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := func(when string, count int) []inspection.LoginSession {
+		t.Helper()
+		found, err := s.Sessions(ctx, "a", "b", "unknown")
+		if err != nil || len(found) != count {
+			t.Fatalf("%s: got %+v, %v; want %d sessions", when, found, err, count)
+		}
+		return found
+	}
+	at := time.UnixMicro(1234567)
+	for _, digest := range []string{"a", "b"} {
+		must(s.AddSession(ctx, inspection.LoginSession{Digest: digest, Account: "anna", AccountAt: at}))
+	}
+	want("after two logins", 2)
+
+	_, err := s.leases.ExecContext(ctx, "UPDATE sessions SET used = used - $1", time.Hour.Microseconds())
+	must(err)
+	must(s.UpdateSessions(ctx, map[string]time.Duration{"a": 20 * time.Minute, "unknown": 0}, []string{"b"}))
+	got := want("after a logout", 1)[0]
+	if got.Account != "anna" || !got.AccountAt.Equal(at) || got.Idle < 19*time.Minute || got.Idle >= time.Hour {
+		t.Errorf("got %+v, want anna's, used 20 minutes ago", got)
+	}
+
+	_, err = s.leases.ExecContext(ctx, "UPDATE server SET incarnation = 'that of a backup'")
+	must(err)
+	want("after a restore", 0)
+	must(s.UpdateSessions(ctx, map[string]time.Duration{"a": 0}, nil))
+	want("in the next generation", 0)
+}

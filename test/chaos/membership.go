@@ -1,0 +1,177 @@
+package chaos
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// firstNodeOff starts the other nodes while the first one is off. Only the database tells them of each other.
+func firstNodeOff(p *plant) {
+	for _, n := range p.nodes {
+		n.kill()
+	}
+	p.b.launch()
+	p.c.launch()
+	p.b.awaitMembers(2)
+	p.c.awaitMembers(2)
+	p.b.awaitReady()
+	p.c.awaitReady()
+	p.c.asAdmin(func(ctx context.Context, c assayv1.AccessServiceClient) error {
+		key, err := c.CreateKey(ctx, &assayv1.CreateKeyRequest{Key: &assayv1.Key{Name: "top", Role: "camera"}})
+		if err == nil && len(key.GetAddresses()) != len(p.nodes) {
+			err = fmt.Errorf("a credential names %q, and not all nodes", key.GetAddresses())
+		}
+		return err
+	})
+	p.wait(3)
+	p.a.start()
+	p.a.awaitMembers(3)
+	p.expectYes(3)
+}
+
+func (n *node) awaitMembers(count int) {
+	n.plant.await(fmt.Sprintf("node %s to have %d members", n.name, count), func() bool {
+		list := &assayv1.ListMembersResponse{}
+		return n.get("/v1/members", time.Second).decode(list) == nil && len(list.GetMembers()) == count
+	})
+}
+
+// asAdmin calls a node through its control.sock.
+func (n *node) asAdmin(call func(context.Context, assayv1.AccessServiceClient) error) {
+	conn, err := proto.Connect("unix:" + filepath.Join(n.dataDir(), "control.sock"))
+	n.plant.must(err)
+	defer conn.Close()
+	n.plant.must(call(n.plant.ctx, assayv1.NewAccessServiceClient(conn)))
+}
+
+// securePages moves the nodes' HTTP ports to TLS, where a session counts. The scenario's other calls get a key.
+func securePages(p *plant) {
+	key := rand.Text() + rand.Text()
+	file := filepath.Join(p.Dir, "admin.key")
+	p.must(os.WriteFile(file, []byte(key), 0o600))
+	for _, n := range p.nodes {
+		n.settings = append(
+			n.settings,
+			fmt.Sprint("listen.http=0.0.0.0:", n.mark+httpPort),
+			"access.admin_key_file="+file,
+		)
+	}
+	// Each of these nodes has a CA of its own.
+	tlsConfig := &tls.Config{InsecureSkipVerify: true}
+	p.client.Transport = secureTransport{key, &http.Transport{MaxIdleConnsPerHost: 8, TLSClientConfig: tlsConfig}}
+}
+
+type secureTransport struct {
+	key  string
+	next http.RoundTripper
+}
+
+func (t secureTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Scheme == "http" {
+		r = r.Clone(r.Context())
+		r.URL.Scheme = "https"
+		r.Header.Set("Authorization", "Bearer "+t.key)
+	}
+	return t.next.RoundTrip(r)
+}
+
+// browse makes a call as a browser does, with a session's cookie if there is one. It returns the status, and the cookie
+// that the node has set.
+func (n *node) browse(method, path, content string, session *http.Cookie) (status int, set *http.Cookie) {
+	p := n.plant
+	r, err := http.NewRequestWithContext(p.ctx, method, "https://"+n.addr(httpPort)+path, strings.NewReader(content))
+	p.must(err)
+	r.Header.Set("Content-Type", "application/json")
+	if session != nil {
+		r.AddCookie(session)
+	}
+	response, err := p.client.Do(r)
+	p.must(err)
+	defer response.Body.Close()
+	if cookies := response.Cookies(); len(cookies) > 0 {
+		set = cookies[0]
+	}
+	return response.StatusCode, set
+}
+
+const password = "correct horse"
+
+// logIn makes an account at this node, and returns a session of it.
+func (n *node) logIn(name string) *http.Cookie {
+	n.asAdmin(func(ctx context.Context, c assayv1.AccessServiceClient) error {
+		account := &assayv1.Account{Name: name, Role: "reviewer"}
+		_, err := c.CreateAccount(ctx, &assayv1.CreateAccountRequest{Account: account, Password: password})
+		return err
+	})
+	status, session := n.browse(
+		http.MethodPost,
+		"/v1/login",
+		fmt.Sprintf(`{"name":%q,"password":%q}`, name, password),
+		nil,
+	)
+	if status != http.StatusOK {
+		n.plant.must(fmt.Errorf("the login of %s at node %s got status %d", name, n.name, status))
+	}
+	return session
+}
+
+func (n *node) accepts(session *http.Cookie) bool {
+	status, _ := n.browse(http.MethodGet, "/v1/me", "", session)
+	return status == http.StatusOK
+}
+
+// wantSession ends the scenario unless each node at once accepts a session, or refuses it.
+func (p *plant) wantSession(what string, session *http.Cookie, want bool, nodes ...*node) {
+	for _, n := range nodes {
+		if n.accepts(session) != want {
+			p.must(fmt.Errorf("node %s answers wrongly to the session %s", n.name, what))
+		}
+	}
+}
+
+func loginSurvivesKill(p *plant) {
+	anna := p.b.logIn("anna")
+	ben := p.b.logIn("ben")
+	p.b.kill()
+	p.wantSession("of a node that was killed", anna, true, p.a, p.c)
+	p.wantSession("of a node that was killed", ben, true, p.a, p.c)
+	p.expectYes(3)
+	p.c.browse(http.MethodPost, "/v1/logout", "", anna)
+	p.c.asAdmin(func(ctx context.Context, c assayv1.AccessServiceClient) error {
+		_, err := c.RemoveAccount(ctx, &assayv1.RemoveAccountRequest{Name: "ben"})
+		return err
+	})
+	p.await("node a to end both sessions", func() bool {
+		return !p.a.accepts(anna) && !p.a.accepts(ben)
+	})
+	p.b.start()
+	p.wantSession("that was logged out", anna, false, p.nodes...)
+	p.wantSession("of a removed account", ben, false, p.nodes...)
+	p.expectYes(3)
+}
+
+// logoutSurvivesRestore restores a backup that has a session, and lacks its logout.
+func logoutSurvivesRestore(p *plant) {
+	anna := p.b.logIn("anna")
+	backup := p.primary.DataDir() + "-backup"
+	p.run(p.primary.Command(p.ctx, "pg_basebackup", "-D", backup, "--checkpoint=fast", "--no-sync"))
+	p.b.browse(http.MethodPost, "/v1/logout", "", anna)
+	p.killDatabase()
+	p.must(os.RemoveAll(p.primary.DataDir()))
+	p.must(os.Rename(backup, p.primary.DataDir()))
+	p.startDatabase()
+	p.wantSession("that was logged out", anna, false, p.nodes...)
+	p.expectYes(4)
+	p.wantSession("that was logged out", anna, false, p.nodes...)
+	p.wantSession("from after the restore", p.a.logIn("ben"), true, p.nodes...)
+}
