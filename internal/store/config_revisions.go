@@ -164,8 +164,19 @@ func (t *tx) revisionFloor() (floor int, err error) {
 	if err != nil || lost <= raised {
 		return floor, err
 	}
-	highest, err := selectValues[int]("SELECT coalesce(max(revision), 0) FROM config_revisions").one(t.ctx, t)
-	if err != nil {
+	return t.raiseRevisionFloor(lost)
+}
+
+// raiseRevisionFloor makes the numbers of all names jump over those that may have been lost at an instant.
+func (t *tx) raiseRevisionFloor(lost inspection.Instant) (floor int, err error) {
+	var highest int
+	const last = "(SELECT coalesce(max(revision), 0) FROM config_revisions)"
+	if err := readRow(
+		t.ctx,
+		t,
+		[]column{{"floor", &floor}, {last, &highest}},
+		"config_state WHERE one = 1",
+	); err != nil {
 		return 0, err
 	}
 	floor = max(max(floor, highest)+numberJump, int(t.w.wall().Sub(numberEpoch).Minutes()))

@@ -150,6 +150,9 @@ func (s *Store) readRun(
 	if p.Serial != "" && (bySerial || !p.Carrier) {
 		reads = append(reads, readNewerRequest(p))
 	}
+	if s.cfg.shared() && p.InDoubt == "" { // the only node of a database knows of each change at once
+		reads = append(reads, readOutdatedPasses(q.dialect(), p))
+	}
 	reads = append(reads, p.readResultIDs(q.dialect())...)
 	return p, reads.run(ctx, q)
 }

@@ -160,10 +160,13 @@ func (s *Store) recordStart(ctx context.Context) error {
 			return err
 		}
 		err := t.update("database_file", []column{{"file_id", found.FileID}, {"starts", starts}}, column{"one", 1})
-		if err != nil || !restored {
-			return err
+		if err == nil && restored {
+			err = t.recordRestore(evidence, s.cfg.Now())
 		}
-		return t.recordRestore(evidence, s.cfg.Now())
+		if err == nil && evidence != "" { // also where the backup has no result to hold
+			_, err = t.raiseRevisionFloor(t.w.timeline.now())
+		}
+		return err
 	})
 	if err == nil {
 		err = classify(found.Replace(starts))

@@ -1,0 +1,81 @@
+package store_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+)
+
+// revise adds a revision whose digest is its body.
+func revise(
+	t *testing.T,
+	s *store.Store,
+	kind inspection.RevisionKind,
+	name, body string,
+	base int,
+) inspection.Revision {
+	t.Helper()
+	added, err := s.AddRevisions(t.Context(), inspection.ConfigChange{
+		Kind:   kind,
+		Name:   name,
+		Base:   base,
+		Digest: body,
+		Body:   []byte(body),
+		Author: "anna",
+		Reason: "a test",
+	})
+	noError(t, err)
+	return added[0]
+}
+
+func TestIntegrationPassByAReplacedRevisionDoesNotCount(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	a := startNode(t, db, "a")
+	const recipe, activation = inspection.RevisionRecipe, inspection.RevisionActivation
+	loose := revise(t, a.store, recipe, "board", "model: net # loose", 0)
+	pinned := revise(t, a.store, recipe, "pinned", "model: net@1", 0)
+	revise(t, a.store, activation, "net", "1", 0)
+	pass := func(serial string, by inspection.Revision, version string) {
+		e := entryAt("A", serial, good)
+		e.Judgement.Node = "a"
+		e.Judgement.Recipe = inspection.RecipeRef{Name: by.Name, Revision: by.Number, Digest: by.Digest}
+		e.Judgement.Model = inspection.ModelRef{Name: "net", Version: version, Digest: version}
+		a.commit(e)
+	}
+	// date says for how many hours a second revision has been active.
+	date := func(name string, hours int) {
+		now := int64(a.store.Now())
+		execShared(t, db, fmt.Sprintf("UPDATE config_revisions SET since = %d WHERE name = '%s' AND revision = 2",
+			now-int64(hours)*3600e6, name))
+	}
+
+	pass("BEFORE", loose, "1")
+	strict := revise(t, a.store, recipe, "board", "model: net # strict", 1)
+	a.answers("A", "BEFORE", yes)
+	date("board", 1)
+	pass("OLD-RECIPE", loose, "1")
+	pass("NEW-RECIPE", strict, "1")
+	a.answers("A", "OLD-RECIPE", `node a passed it by revision 1 of recipe "board"`)
+	a.answers("A", "NEW-RECIPE", yes)
+
+	revise(t, a.store, activation, "net", "2", 1)
+	date("net", -1) // the node has not had the time to learn of it
+	pass("IN-GRACE", strict, "1")
+	a.answers("A", "IN-GRACE", yes)
+	date("net", 1)
+	pass("OLD-MODEL", strict, "1")
+	pass("NEW-MODEL", strict, "2")
+	pass("PINNED", pinned, "1")
+	a.answers("A", "OLD-MODEL", "passed it by model net@1")
+	a.answers("A", "NEW-MODEL", yes)
+	a.answers("A", "PINNED", yes)
+
+	pass("ROLLED-BACK", loose, "2")
+	a.answers("A", "ROLLED-BACK", "must be measured again")
+	revise(t, a.store, recipe, "board", loose.Digest, 2)
+	a.answers("A", "ROLLED-BACK", yes)
+}

@@ -1,0 +1,146 @@
+package store_test
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/revisions"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+// comesBack is the first word in the guide for a table whose rows the nodes write again.
+const comesBack = "replayed"
+
+// survival reads from the guide what a restore does to each table: the first word of the row that names it.
+func survival(t *testing.T) map[string]string {
+	t.Helper()
+	guide, err := os.ReadFile("../../docs/restore.md")
+	noError(t, err)
+	ways := map[string]string{}
+	row := regexp.MustCompile("(?m)^\\| (replayed|written back|held|renewed|lost) \\|[^|]+\\| (`[^|]+) \\|$")
+	for _, m := range row.FindAllSubmatch(guide, -1) {
+		for _, table := range regexp.MustCompile(`\w+`).FindAll(m[2], -1) {
+			if ways[string(table)] != "" {
+				t.Errorf("the guide names table %s twice", table)
+			}
+			ways[string(table)] = string(m[1])
+		}
+	}
+	return ways
+}
+
+func TestEveryTableSaysHowItSurvivesARestore(t *testing.T) {
+	files, err := filepath.Glob("migrations/*/*.sql")
+	noError(t, err)
+	var tables []string
+	for _, file := range files {
+		schema, err := os.ReadFile(file)
+		noError(t, err)
+		for _, m := range regexp.MustCompile(`(?m)^CREATE (?:UNLOGGED )?TABLE (\w+)`).FindAllSubmatch(schema, -1) {
+			tables = append(tables, string(m[1]))
+		}
+	}
+	slices.Sort(tables)
+	documented := slices.Sorted(maps.Keys(survival(t)))
+	if diff := cmp.Diff(slices.Compact(tables), documented); diff != "" || len(tables) == 0 {
+		t.Errorf("docs/restore.md must say for each table what a restore does to it (-schema +guide):\n%s", diff)
+	}
+}
+
+// Each table that the guide calls replayed gets rows after the backup, and must have them again after the restore.
+func TestIntegrationReplayedTablesComeBack(t *testing.T) {
+	t.Parallel()
+	server, db := pgtest.Server(t)
+	a := startNode(t, db, "a")
+	a.connect("A")
+	plant, err := revisions.Open(t.Context(), a.store, t.TempDir(), slog.New(slog.DiscardHandler))
+	noError(t, err)
+	count := func() map[string]int64 {
+		rows := map[string]int64{}
+		for table, way := range survival(t) {
+			if way == comesBack {
+				a.eventually("count "+table, func() (err error) {
+					rows[table], err = a.store.NumberForTest(t.Context(), "SELECT count(*) FROM "+table)
+					return err
+				})
+			}
+		}
+		return rows
+	}
+	restore := backUp(t, server)
+	before := count()
+
+	failed := entryAt("A", "BAD", bad)
+	sent := inspection.Announcement{Verdict: bad, Source: inspection.SourceCamera, Reason: inspection.ReasonDeadline}
+	gap := inspection.Drop{Key: cameraOf("A"), First: 1 << 40, Last: 1<<40 + 5, Reason: "NO_IMAGE"}
+	a.commit(failed, inspection.Entry{Key: failed.Key, Announcement: &sent}, inspection.Entry{Drop: &gap})
+	a.commit(requestAt("A", "NEXT", "1"))
+	a.eventually("a job order", func() error {
+		_, err := a.store.AddJobOrder(t.Context(), inspection.JobOrder{Line: "L1", Station: "B", Lot: "LOT"})
+		return err
+	})
+	template := []byte("an image")
+	_, err = plant.Submit(t.Context(), inspection.ConfigChange{
+		Kind:        inspection.RevisionRecipe,
+		Name:        "other",
+		Digest:      "1",
+		Body:        []byte("model: net"),
+		Attachments: []inspection.Attachment{{Key: "top", Digest: storetest.SHA256(template), Data: template}},
+		Author:      "anna",
+		Reason:      "a test",
+	})
+	noError(t, err)
+	a.measure("A", "LAST", good)
+	a.answers("A", "LAST", yes)
+	want := count()
+	for table, rows := range want {
+		if rows <= before[table] {
+			t.Errorf("table %s got no row after the backup: write one in this test", table)
+		}
+	}
+
+	restore()
+	a.eventually("the rows are back", func() error {
+		if err := plant.Sync(t.Context()); err != nil {
+			return err
+		}
+		if diff := cmp.Diff(want, count()); diff != "" {
+			return fmt.Errorf("rows by table (-before +after):\n%s", diff)
+		}
+		return nil
+	})
+}
+
+// A node that is off may know revisions that the restored database and the running nodes lack.
+func TestIntegrationRestoreReusesNoRevisionNumber(t *testing.T) {
+	t.Parallel()
+	server, db := pgtest.Server(t)
+	a, b := twoNodes(t, db)
+	const recipe = inspection.RevisionRecipe
+	revise(t, a.store, recipe, "r", "first", 0)
+	restore := backUp(t, server)
+	a.passesWhenMeasured("A", "SN")
+	b.passesWhenMeasured("B", "SN")
+	lost := revise(t, b.store, recipe, "r", "second", 1)
+	if lost.Number != 2 {
+		t.Errorf("after a restart that all nodes have seen, the next revision is %d, want 2", lost.Number)
+	}
+	b.stop()
+	restore()
+	a.measure("A", "LATER", good)
+	next := revise(t, a.store, recipe, "r", "third", 1)
+	if after := revise(t, a.store, recipe, "r", "fourth", next.Number); next.Number <= 1000 ||
+		after.Number != next.Number+1 {
+		t.Errorf("after the restore come revisions %d and %d, want one jump", next.Number, after.Number)
+	}
+}
