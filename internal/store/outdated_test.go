@@ -46,10 +46,10 @@ func TestIntegrationPassByAReplacedRevisionDoesNotCount(t *testing.T) {
 		e.Judgement.Model = inspection.ModelRef{Name: "net", Version: version, Digest: version}
 		a.commit(e)
 	}
-	// date says for how many hours a second revision has been active.
+	// date says how many hours ago the revisions of a name were made.
 	date := func(name string, hours int) {
 		now := int64(a.store.Now())
-		execShared(t, db, fmt.Sprintf("UPDATE config_revisions SET since = %d WHERE name = '%s' AND revision = 2",
+		execShared(t, db, fmt.Sprintf("UPDATE config_revisions SET since = %d WHERE name = '%s'",
 			now-int64(hours)*3600e6, name))
 	}
 
