@@ -37,6 +37,13 @@ func (b *Broadcast) Next() <-chan struct{} {
 	return b.next
 }
 
+// Awaited reports whether Next was called since the last Notify.
+func (b *Broadcast) Awaited() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.next != nil
+}
+
 // Notify closes the channels that Next has returned so far. It never blocks.
 func (b *Broadcast) Notify() {
 	b.mu.Lock()

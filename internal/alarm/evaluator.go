@@ -59,12 +59,14 @@ type evaluator struct {
 	saved store.AlarmCheckpoint
 	age   time.Duration // for how long saved was seen unchanged
 	state state
+
+	version string // Sources.Version before the last sync
 }
 
 // step evaluates what happened in the elapsed time, and records the outcome. Events that cannot be recorded stay
 // pending.
 func (e *evaluator) step(ctx context.Context, elapsed time.Duration) error {
-	readErr := e.sync(ctx)
+	readErr := e.syncChanged(ctx)
 	if readErr != nil && e.node == "" { // only the disk can be checked without the database
 		return readErr
 	}
@@ -95,6 +97,20 @@ func (e *evaluator) isStandby() bool {
 	return e.shared && e.saved.Settings != "" && e.saved.Holder != e.m.cfg.Node && e.age < takeoverTimeout
 }
 
+// syncChanged is sync without a read where nothing has changed.
+func (e *evaluator) syncChanged(ctx context.Context) error {
+	version := e.m.src.Version()
+	if version != "" && version == e.version {
+		e.setActive(e.m.recorded)
+		return nil
+	}
+	err := e.sync(ctx)
+	if err == nil {
+		e.version = version
+	}
+	return err
+}
+
 // sync reads the active alarms. If the stored checkpoint differs from the known one, evaluation continues from the
 // stored one. That happens after a start, another node's save, a restore, or a commit whose acknowledgement was lost.
 func (e *evaluator) sync(ctx context.Context) error {
@@ -116,13 +132,18 @@ func (e *evaluator) sync(ctx context.Context) error {
 			e.state = newState()
 		}
 	}
+	e.setActive(active)
+	return nil
+}
+
+// setActive takes the alarms that are active in the database.
+func (e *evaluator) setActive(active []inspection.Alarm) {
 	e.m.recorded = active
 	e.resolved = e.state.Resolved
 	e.active = slices.DeleteFunc(
 		applyEvents(active, e.pending),
 		func(a inspection.Alarm) bool { return a.Node != e.node },
 	)
-	return nil
 }
 
 func (e *evaluator) save(ctx context.Context) error {

@@ -65,6 +65,7 @@ func (n *testNode) restart() {
 	n.t.Helper()
 	var err error
 	n.m, err = New(n.t.Context(), n.cfg, n, Sources{
+		Version:   func() string { return "" },
 		Orders:    func() []inspection.JobOrder { return n.orders },
 		Failing:   func(context.Context) ([]string, error) { return n.failing, nil },
 		Disk:      func(context.Context) (images.DiskForecast, error) { return n.disk, nil },

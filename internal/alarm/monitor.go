@@ -50,6 +50,8 @@ type Sources struct {
 	Failing   func(context.Context) ([]string, error)            // the consumers that fail now, at any node
 	Disk      func(context.Context) (images.DiskForecast, error) // this node's
 	Recording func() bool                                        // a frame that arrives now reaches the database
+	// Version stays the same while no alarm and no checkpoint changes. Empty: that is not known.
+	Version func() string
 }
 
 // Monitor evaluates the rules and knows the active alarms. Active, Bits and Warnings never wait.

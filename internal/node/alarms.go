@@ -3,10 +3,12 @@ package node
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/alarm"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/images"
 )
 
 func (n *Node) openAlarms(ctx context.Context) error {
@@ -24,7 +26,8 @@ func (n *Node) openAlarms(ctx context.Context) error {
 	n.alarms, err = alarm.New(ctx, cfg, n.store, alarm.Sources{
 		Orders:  n.jobs.current,
 		Failing: n.failingConsumers,
-		Disk:    n.images.Forecast,
+		Disk:    n.diskForecaster(),
+		Version: func() string { return n.store.Version(store.TopicAlarms) },
 		Recording: func() bool {
 			return n.recordingStatus() == inspection.RecordingStatus{}
 		},
@@ -46,6 +49,26 @@ func (n *Node) failingConsumers(ctx context.Context) (names []string, err error)
 		}
 	}
 	return names, err
+}
+
+// forecastAge is how long a node of a cluster keeps a forecast of its disk. Each one reads the shared database.
+const forecastAge = 5 * time.Second
+
+// diskForecaster returns the alarms' source for the disk. It must not be called concurrently.
+func (n *Node) diskForecaster() func(context.Context) (images.DiskForecast, error) {
+	if n.journal == nil {
+		return n.images.Forecast
+	}
+	var last images.DiskForecast
+	var madeAt time.Time
+	return func(ctx context.Context) (_ images.DiskForecast, err error) {
+		if time.Since(madeAt) > forecastAge {
+			if last, err = n.images.Forecast(ctx); err == nil {
+				madeAt = time.Now()
+			}
+		}
+		return last, err
+	}
 }
 
 // alarmBits returns a station's active alarms for the PLC's alarm register.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/cameras"
+	"github.com/assay-vision/assay/internal/store"
 )
 
 func (n *Node) openCameras(ctx context.Context) error {
@@ -20,19 +21,27 @@ func (n *Node) openCameras(ctx context.Context) error {
 	return nil
 }
 
-// saveClockOffsets persists the cameras' clock offsets, so that stale images are still detected after a restart.
-func (n *Node) saveClockOffsets(ctx context.Context) error {
-	unsaved := n.cameras.UnsavedOffsets()
-	if len(unsaved) > 0 {
-		if err := n.store.SaveClockOffsets(ctx, unsaved); err != nil {
-			return err
-		}
-	} else if n.journal == nil { // else another node may have learned one
-		return nil
+// syncClockOffsets persists the cameras' clock offsets until ctx ends, so that stale images are still detected after a
+// restart. It also loads those that other nodes have learned.
+func (n *Node) syncClockOffsets(ctx context.Context) {
+	load := func(ctx context.Context) error {
+		offsets, err := n.store.ClockOffsets(ctx)
+		n.cameras.LoadOffsets(offsets)
+		return err
 	}
-	offsets, err := n.store.ClockOffsets(ctx)
-	n.cameras.LoadOffsets(offsets)
-	return err
+	loadChanged := n.whenChanged(store.TopicClockOffsets, load)
+	n.runEverySecond(ctx, "the clock offsets of cameras are not saved", func(ctx context.Context) error {
+		if unsaved := n.cameras.UnsavedOffsets(); len(unsaved) > 0 {
+			if err := n.store.SaveClockOffsets(ctx, unsaved); err != nil {
+				return err
+			}
+			return load(ctx)
+		}
+		if n.journal == nil {
+			return nil
+		}
+		return loadChanged(ctx)
+	})
 }
 
 // cameraWarnings names cameras and code readers that put parts in doubt.

@@ -99,13 +99,16 @@ func (j *jobOrders) add(orders []inspection.JobOrder) {
 // While the database is unreachable, the cached orders apply and the journal warns.
 func (j *jobOrders) poll(ctx context.Context) {
 	for known := ""; ; {
-		if version, err := j.store.JobOrdersVersion(ctx); err == nil && version != known {
+		next := j.store.NextPulse()
+		if version := j.store.Version(store.TopicJobOrders); version != "" && version != known {
 			if orders, err := j.store.JobOrders(ctx, orderHistory); err == nil {
 				known = version
 				j.add(orders)
 			}
 		}
-		if !syncutil.Sleep(ctx, store.JobOrderDelay/4) {
+		select {
+		case <-next:
+		case <-ctx.Done():
 			return
 		}
 	}

@@ -351,9 +351,7 @@ func (n *Node) Run(ctx context.Context) error {
 	work.Go(func() {
 		n.runEverySecond(ctx, "clock changes are not being detected", n.store.WatchClock)
 	})
-	work.Go(func() {
-		n.runEverySecond(ctx, "the clock offsets of cameras are not saved", n.saveClockOffsets)
-	})
+	work.Go(func() { n.syncClockOffsets(ctx) })
 	if n.journal != nil {
 		work.Go(func() { n.jobs.poll(ctx) })
 		work.Go(func() { n.followRevisions(ctx) })

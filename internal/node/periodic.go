@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"time"
+
+	"github.com/assay-vision/assay/internal/store"
 )
 
 // runEverySecond calls do once a second until ctx ends, and logs the first of consecutive errors.
@@ -28,6 +30,29 @@ func (n *Node) runEvery(ctx context.Context, interval time.Duration, failure str
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+// rereadEvery is how often a node reads a topic that seems unchanged. That repeats work that failed without an error.
+const rereadEvery = time.Minute
+
+// whenChanged returns a function that calls read only if the topic may have changed since read last succeeded. It is
+// for one goroutine.
+func (n *Node) whenChanged(topic store.Topic, read func(context.Context) error) func(context.Context) error {
+	var known string
+	var readAt time.Time
+	return func(ctx context.Context) error {
+		version := n.store.Version(topic)
+		if version != "" && version == known && time.Since(readAt) < rereadEvery {
+			return nil
+		}
+		known = ""
+		if err := read(ctx); err != nil {
+			return err
+		}
+		known = version
+		readAt = time.Now()
+		return nil
 	}
 }
 

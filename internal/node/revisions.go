@@ -3,17 +3,19 @@ package node
 import (
 	"context"
 	"time"
+
+	"github.com/assay-vision/assay/internal/store"
 )
 
 const (
 	// revisionsDir, in the data directory, holds the node's copy of the plant's configuration.
 	revisionsDir = "revisions"
-	// followEvery is how soon a node learns of a change that another node made.
-	followEvery = 500 * time.Millisecond
+	// followEvery is how often a node looks whether its heartbeat has seen a change that another node made.
+	followEvery = 250 * time.Millisecond
 )
 
 // followRevisions keeps the node's configuration that of the shared database until ctx ends.
 func (n *Node) followRevisions(ctx context.Context) {
 	const failure = "changes of recipes, models and settings do not reach this node: the last known ones stay in effect"
-	n.runEvery(ctx, followEvery, failure, n.plant.Sync)
+	n.runEvery(ctx, followEvery, failure, n.whenChanged(store.TopicConfig, n.plant.Sync))
 }

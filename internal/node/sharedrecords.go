@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/atomicfile"
+	"github.com/assay-vision/assay/internal/store"
 )
 
 const (
@@ -27,8 +28,7 @@ const (
 // sharedRecordCache caches the administrative changes in the shared database: keys, users, certificates and
 // activations. It writes back what the database lacks, so neither a failover nor a restore undoes a revocation.
 type sharedRecordCache struct {
-	known       atomic.Pointer[[]inspection.SharedRecord] // replaced, never changed
-	lastContact atomic.Pointer[time.Time]                 // the last read of the database; nil: it failed
+	known atomic.Pointer[[]inspection.SharedRecord] // replaced, never changed
 
 	syncing sync.Mutex
 	saved   []inspection.SharedRecord // in sharedRecordsFile
@@ -67,12 +67,13 @@ func (n *Node) startSharedRecordSync(ctx context.Context, work *sync.WaitGroup) 
 	if n.shared == nil {
 		return
 	}
+	syncChanged := n.sharedRecordFollower()
 	work.Go(func() {
 		n.runEverySecond(
 			ctx,
 			"keys, users and activations are not synchronized: the cached ones stay in effect",
 			func(ctx context.Context) error {
-				return errors.Join(n.syncSharedRecords(ctx), n.saveSharedRecords())
+				return errors.Join(syncChanged(ctx), n.saveSharedRecords())
 			},
 		)
 		if err := n.saveSharedRecords(); err != nil {
@@ -108,10 +109,29 @@ func (n *Node) syncSharedRecords(ctx context.Context) error {
 	defer cancel()
 	stored, err := n.store.SharedRecords(ctx)
 	if err != nil {
-		n.shared.lastContact.Store(nil)
 		return err
 	}
-	n.shared.lastContact.Store(new(time.Now()))
+	return n.applySharedRecords(ctx, stored)
+}
+
+// sharedRecordFollower returns a syncSharedRecords that reads the records only when they have changed.
+func (n *Node) sharedRecordFollower() func(context.Context) error {
+	var stored []inspection.SharedRecord
+	read := n.whenChanged(store.TopicSharedRecords, func(ctx context.Context) (err error) {
+		stored, err = n.store.SharedRecords(ctx)
+		return err
+	})
+	return func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, sharedRecordsTimeout)
+		defer cancel()
+		if err := read(ctx); err != nil {
+			return err
+		}
+		return n.applySharedRecords(ctx, stored)
+	}
+}
+
+func (n *Node) applySharedRecords(ctx context.Context, stored []inspection.SharedRecord) (err error) {
 	n.shared.syncing.Lock()
 	known := n.mergeSharedRecords(stored)
 	n.shared.syncing.Unlock()
@@ -147,9 +167,5 @@ func (n *Node) saveSharedRecords() error {
 
 // databaseUnreachable reports whether the node has a shared database and does not reach it.
 func (n *Node) databaseUnreachable() bool {
-	if n.shared == nil {
-		return false
-	}
-	at := n.shared.lastContact.Load()
-	return at == nil || time.Since(*at) > unreachableAfter
+	return n.shared != nil && !n.store.AnsweredWithin(unreachableAfter)
 }

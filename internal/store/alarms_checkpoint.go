@@ -97,7 +97,7 @@ func (s *Store) FailingConsumers(ctx context.Context) ([]string, error) {
 
 // KnownNodes names the nodes of a shared database, except those that were forgotten. With SQLite it is empty.
 func (s *Store) KnownNodes(ctx context.Context) ([]string, error) {
-	return s.sharedNames(ctx, "SELECT node FROM journals WHERE forgotten = ''")
+	return s.sharedNames(ctx, "SELECT node FROM "+s.dialect().liveRows("journals", "id")+" WHERE forgotten = ''")
 }
 
 func (s *Store) sharedNames(ctx context.Context, query string, args ...any) (names []string, err error) {

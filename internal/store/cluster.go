@@ -23,7 +23,10 @@ type clusterState struct {
 	registrations []registration
 }
 
-// reads returns the queries that fill p. The terms select registrations.
+var knownJournals = selectJournals("forgotten = '' ORDER BY node")
+
+// reads returns the queries that fill p. The terms select registrations. Each table needs a trigger for topicCluster,
+// or the heartbeat misses its changes.
 func (p *clusterState) reads(clock *timeline, terms string, args ...any) readBatch {
 	return readBatch{
 		{serverQuery.statement, func(ctx context.Context, from rowSource) (err error) {
@@ -31,28 +34,9 @@ func (p *clusterState) reads(clock *timeline, terms string, args ...any) readBat
 			p.now = max(p.server.now(), clock.now()) // the server's clock may have been set back a moment ago
 			return err
 		}},
-		selectJournals("forgotten = '' ORDER BY node").allInto(&p.journals),
+		knownJournals.allInto(&p.journals),
 		selectRegistrations(terms+" ORDER BY line, station, camera", args...).allInto(&p.registrations),
 	}
-}
-
-// readClusterState is the reading half of a heartbeat. While it fails, other calls fail at once instead of waiting.
-func (s *Store) readClusterState(ctx context.Context) (p clusterState, err error) {
-	server, err := s.syncClock(ctx)
-	if err == nil {
-		err = sharedSnapshot(ctx, s.leases, func(q querier) error {
-			return p.reads(s.w.timeline, "").run(ctx, q)
-		})
-	}
-	if errors.Is(err, inspection.ErrNotReady) {
-		s.w.unreachable.Store(true)
-		return p, err
-	}
-	s.w.unreachable.Store(false)
-	// that reading was checked for a step
-	p.server.clock = server.clock
-	p.server.offset = server.offset
-	return p, err
 }
 
 func (p *clusterState) journal(id string) journalRow {

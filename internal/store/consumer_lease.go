@@ -39,14 +39,12 @@ func (s *Store) AcquireConsumer(
 	ttl time.Duration,
 ) (c Consumer, l ConsumerLease, err error) {
 	var taken bool
-	read := func(ctx context.Context, q querier) (err error) {
+	read := func(ctx context.Context, q rowSource) (err error) {
 		c, l, taken, err = s.readLease(ctx, q, name, ttl)
 		return err
 	}
-	if s.snapshot(ctx, s.nodePool, func(q querier) error {
-		return read(ctx, q)
-	}) == nil && taken {
-		return c, l, nil // a node that stands by takes no write lock
+	if s.w.checkReachable() == nil && read(ctx, s.nodePool.db) == nil && taken {
+		return c, l, nil // a node that stands by needs one statement, and no write lock
 	}
 	err = s.w.transact(ctx, func(t *tx) error {
 		if err := t.createLease(name); err != nil {
@@ -76,7 +74,7 @@ func (s *Store) AcquireConsumer(
 // readLease returns a consumer's saved state and lease, and whether another node holds that.
 func (s *Store) readLease(
 	ctx context.Context,
-	q querier,
+	q rowSource,
 	name string,
 	ttl time.Duration,
 ) (c Consumer, l ConsumerLease, taken bool, err error) {

@@ -23,6 +23,11 @@ type dialect interface {
 	// cancellable makes a query end with its context, also between two rows.
 	cancellable(query string) string
 
+	// liveRow is the condition for one row of a hot table, given the terms for its key. See hotTables.
+	liveRow(table, key string) string
+	// liveRows stands for a hot table of which all rows are read. keys are the columns of its key.
+	liveRows(table string, keys ...string) string
+
 	// inIntegers and inStrings test whether a column is in list, which is the placeholder of a jsonList.
 	inIntegers(column, list string) string
 	inStrings(column, list string) string
@@ -65,6 +70,10 @@ func (sqliteDialect) mergeScans(scans []string, order, limit string) string {
 func (sqliteDialect) cancellable(query string) string {
 	return "WITH found AS MATERIALIZED (" + query + ") SELECT * FROM found"
 }
+
+func (sqliteDialect) liveRow(_, key string) string { return key }
+
+func (sqliteDialect) liveRows(table string, _ ...string) string { return table }
 
 func (sqliteDialect) inIntegers(column, list string) string {
 	return column + " IN (SELECT value FROM json_each(" + list + "))"
@@ -112,6 +121,20 @@ func (postgresDialect) mergeScans(scans []string, order, limit string) string {
 
 // cancellable has nothing to do: the driver reads all rows at once.
 func (postgresDialect) cancellable(query string) string { return query }
+
+// liveRow compares with >=, so that an UPDATE that had to wait for another one follows the row into its next band.
+func (postgresDialect) liveRow(table, key string) string {
+	return key + " AND band >= " + lastBand(table, key)
+}
+
+// liveRows is a loose index scan: it jumps from the last band of one key to that of the next.
+func (postgresDialect) liveRows(table string, keys ...string) string {
+	last := " ORDER BY " + strings.Join(keys, " DESC, ") + " DESC, band DESC LIMIT 1"
+	below := "(" + strings.Join(keys, ", ") + ") < (live." + strings.Join(keys, ", live.") + ")"
+	return "(WITH RECURSIVE live AS ((SELECT * FROM " + table + last + ") UNION ALL " +
+		"SELECT earlier.* FROM live, LATERAL (SELECT * FROM " + table + " WHERE " + below + last + ") earlier) " +
+		"SELECT * FROM live) " + table
+}
 
 func (postgresDialect) inIntegers(column, list string) string {
 	return column + " = ANY (ARRAY(SELECT " + jsonElements(list) + "::bigint))"

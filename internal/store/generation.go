@@ -18,7 +18,6 @@ type serverRow struct {
 	current    bool   // false: the server has another incarnation, and no node has begun a generation for it
 	since      inspection.Instant
 	dataLoss   inspection.Instant // when a node last found that commits were lost
-	orders     int64              // changes with each job order
 	clock      time.Time
 	offset     int64 // of the timeline from clock, in microseconds
 }
@@ -37,7 +36,6 @@ func (r *serverRow) columns() []column {
 		{"incarnation = " + incarnation, &r.current},
 		{"since", &r.since},
 		{"data_loss", &r.dataLoss},
-		{"orders", &r.orders},
 		{serverMicros, timeColumn{&r.clock}},
 		{"clock_offset", &r.offset},
 	}
@@ -47,7 +45,11 @@ func scanServer(rows *sql.Rows) (r serverRow, err error) {
 	if err := scanColumns(rows, r.columns()); err != nil {
 		return r, err
 	}
-	return r, checkCompatible(r.oldest, sharedSchemaVersion)
+	return r, r.check()
+}
+
+func (r *serverRow) check() error {
+	return checkCompatible(r.oldest, sharedSchemaVersion)
 }
 
 // checkServer begins each write transaction. The first one after a restart of the server begins a generation.

@@ -59,7 +59,7 @@ func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o i
 }
 
 // insertJobOrders writes those that are not there yet.
-func (t *tx) insertJobOrders(orders ...inspection.JobOrder) (err error) {
+func (t *tx) insertJobOrders(orders ...inspection.JobOrder) error {
 	for _, o := range orders {
 		err := t.insertIfNew("job_orders", []column{
 			{"line", o.Line},
@@ -80,22 +80,10 @@ func (t *tx) insertJobOrders(orders ...inspection.JobOrder) (err error) {
 			return err
 		}
 	}
-	if t.w.shared && len(orders) > 0 {
+	if t.w.shared {
 		t.orders = append(t.orders, orders...)
-		_, err = t.exec("UPDATE server SET orders = orders + 1")
 	}
-	return err
-}
-
-// JobOrdersVersion returns a text that changes whenever any node changes the job orders of a shared database.
-func (s *Store) JobOrdersVersion(ctx context.Context) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, shortTimeout)
-	defer cancel()
-	if err := s.w.checkReachable(); err != nil {
-		return "", err
-	}
-	r, err := serverQuery.one(ctx, s.nodePool.db)
-	return fmt.Sprint(r.generation, r.orders), err
+	return nil
 }
 
 // JobOrders returns the last n job orders of each station.

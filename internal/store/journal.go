@@ -53,6 +53,7 @@ type Journal struct {
 	process string  // distinguishes this process from one with a copy of the file
 
 	connected map[uint64]inspection.Instant // see connectedAt
+	cluster   clusterCache                  // only the heartbeat uses it
 	batch     shipmentSize                  // only the shipper uses it
 
 	appending sync.Mutex // held while a record is written
@@ -122,6 +123,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 	}
 	j.writer = newWriter(postgres.Open(s.cfg.Shared, 1, max(shortTimeout, 2*cfg.Lease)), s.cfg)
 	j.writer.timeline = s.w.timeline
+	j.writer.deadlines = s.w.deadlines
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	j.stop = stop
 	j.work.Go(func() { j.shipLoop(background) })

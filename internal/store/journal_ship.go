@@ -34,6 +34,15 @@ type journalRow struct {
 }
 
 func selectJournals(terms string, args ...any) query[journalRow] {
+	return selectJournalsFrom(postgresDialect{}.liveRows("journals", "id")+" WHERE "+terms, args...)
+}
+
+// selectJournal selects the row of one journal, which a restored database may lack.
+func selectJournal(id string) query[journalRow] {
+	return selectJournalsFrom("journals WHERE "+postgresDialect{}.liveRow("journals", "id = $1"), id)
+}
+
+func selectJournalsFrom(from string, args ...any) query[journalRow] {
 	return selectRows(func(r *journalRow) []column {
 		return []column{
 			{"id", &r.id},
@@ -47,18 +56,13 @@ func selectJournals(terms string, args ...any) query[journalRow] {
 			{"data_loss", &r.dataLoss},
 			{"last_process", &r.lastProcess},
 		}
-	}, "journals WHERE "+terms, args...)
-}
-
-// rowQuery selects this journal's row, which a restored database may lack.
-func (j *Journal) rowQuery() query[journalRow] {
-	return selectJournals("id = $1", j.file.id)
+	}, from, args...)
 }
 
 // renameIfCopy gives a journal from a backup another identity. The original may have had more, so the copy must not
 // clear its in-doubt marks.
 func (j *Journal) renameIfCopy(ctx context.Context) error {
-	row, err := j.rowQuery().first(ctx, j.store.leases)
+	row, err := selectJournal(j.file.id).first(ctx, j.store.leases)
 	if err != nil || !j.file.copied && row.position <= j.last && row.starts < j.file.starts {
 		return err
 	}
@@ -224,7 +228,7 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 	var row journalRow
 	var server postgres.Position
 	err = j.writer.transactFirst(ctx, func(t *tx) {
-		t.prefetch(transactionScope{}, j.rowQuery().statement)
+		t.prefetch(transactionScope{}, selectJournal(j.file.id).statement)
 		t.prefetchShipment(b, items)
 	}, func(t *tx) (err error) {
 		if row, err = j.attach(t, known); err != nil {
@@ -239,7 +243,7 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 		row.generation = t.server.generation
 		server = t.serverPosition()
 		// A node that was forgotten is known again from here on: its heartbeat must find the row.
-		return t.update("journals", []column{
+		return t.updateHot("journals", []column{
 			{"position", row.position},
 			{"node", j.store.cfg.Node},
 			{"starts", j.file.starts},
@@ -269,7 +273,7 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 // prepare checks the entries of a batch, and brings their capture times up to date with the timeline.
 func (j *Journal) prepare(ctx context.Context, b shipment) ([]preparedEntry, error) {
 	if time.Since(j.writer.timeline.Load().local) > j.cfg.Lease { // an epoch may have begun meanwhile
-		if _, err := j.store.syncClock(ctx); err != nil {
+		if _, err := j.store.syncClock(ctx, ""); err != nil {
 			return nil, err
 		}
 	}
@@ -289,7 +293,7 @@ func (j *Journal) prepare(ctx context.Context, b shipment) ([]preparedEntry, err
 
 // attach reads the journal's row, and tells all interlocks when the database has less than it confirmed.
 func (j *Journal) attach(t *tx, known journalRow) (journalRow, error) {
-	row, err := j.rowQuery().first(t.ctx, t)
+	row, err := selectJournal(j.file.id).first(t.ctx, t)
 	switch {
 	case err != nil:
 		return row, err

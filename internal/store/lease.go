@@ -95,7 +95,7 @@ func (j *Journal) renew(ctx context.Context) error {
 	shipped := j.shipped
 	renewed := j.renewed
 	j.mu.Unlock()
-	p, err := j.store.readClusterState(ctx)
+	p, err := j.readClusterState(ctx)
 	if err != nil {
 		return err
 	}
@@ -178,8 +178,9 @@ func (j *Journal) writeLease(ctx context.Context, l lease) error {
 		{"data_loss", 0},
 		{"forgotten", ""},
 		{"last_process", l.lastProcess},
-	}, column{"id", j.file.id}, column{"process", j.process})
+	}, column{"process", j.process})
 	terms := filterSQL{args: renewal.args}
+	terms.terms = append(terms.terms, p.dialect().liveRow("journals", "id = "+terms.addArg(j.file.id)))
 	terms.addTerm("position >= %s", l.position)
 	terms.addTerm("EXISTS (SELECT 1 FROM server WHERE generation = %s AND incarnation = "+incarnation+")", l.generation)
 	r, err := p.ExecContext(ctx, renewal.text+" AND "+strings.Join(terms.terms, " AND "), terms.args...)

@@ -165,6 +165,9 @@ func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNe
 		p.Event = revision
 	}
 	p.storedRework = p.reworkJSON()
+	if !p.Complete && !p.Closed {
+		t.trackDeadline(p.deadline)
+	}
 
 	columns, err := p.changingColumns()
 	if err != nil {
@@ -187,6 +190,24 @@ const closeBatch = 200
 // CloseParts closes incomplete parts whose timeout has passed, and returns their number. It also closes the
 // requests that a killed node left open.
 func (s *Store) CloseParts(ctx context.Context) (closed int, err error) {
+	if !s.cfg.shared() {
+		return s.closeOverdue(ctx)
+	}
+	now := s.Now()
+	from := s.w.deadlines.advance(now)
+	found, err := s.anyOverdue(ctx, from, now)
+	if err != nil {
+		err = fmt.Errorf("store: look for overdue parts: %w", err)
+	} else if found {
+		closed, err = s.closeOverdue(ctx)
+	}
+	if err != nil {
+		s.w.deadlines.lower(from)
+	}
+	return closed, err
+}
+
+func (s *Store) closeOverdue(ctx context.Context) (closed int, err error) {
 	if err := s.closeOverdueRequests(ctx); err != nil {
 		return 0, fmt.Errorf("store: close requests: %w", err)
 	}

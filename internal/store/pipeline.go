@@ -74,7 +74,7 @@ func sharedSnapshot(ctx context.Context, db *sql.DB, fn func(q querier) error) e
 	return fn(p)
 }
 
-var lockRevision = selectValues[uint64]("SELECT revision FROM revision_counter WHERE one = 1 FOR UPDATE")
+var lockRevision = selectValues[uint64](lastRevisionSQL(postgresDialect{}) + " FOR UPDATE")
 
 // runShared is a write transaction on PostgreSQL. It first locks the row of the last revision. That makes it the only
 // writer of all nodes, and the order of revisions that of commits. Each later statement sees all earlier commits.
@@ -114,6 +114,9 @@ func (t *tx) runShared(prefetch func(t *tx), fn func(t *tx) error) error {
 	}
 	if err := t.flushCounters(); err != nil {
 		return err
+	}
+	if t.firstDeadline != 0 {
+		defer t.w.deadlines.lower(t.firstDeadline) // after the commit, so that the next search finds the row
 	}
 	return t.commitWithReceipt(func() error {
 		if _, err := p.ExecContext(t.ctx, "COMMIT"); err != nil {

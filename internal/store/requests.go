@@ -13,6 +13,8 @@ import (
 func (t *tx) openRequest(it *preparedEntry, now time.Time) error {
 	r := it.Request
 	at := t.w.timeline.Load().entryCaptureTime(it.Entry)
+	deadline := at.Received.Add(r.Lifetime)
+	t.trackDeadline(deadline)
 	err := t.insertIfNew("open_requests", []column{
 		{"run_id", r.RunID},
 		{"line", r.Line},
@@ -21,7 +23,7 @@ func (t *tx) openRequest(it *preparedEntry, now time.Time) error {
 		{"recipe", r.Recipe},
 		{"received", receivedAt(it.Received, now)},
 		{"requested", int64(at.Latest)},
-		{"deadline", int64(at.Received.Add(r.Lifetime))},
+		{"deadline", int64(deadline)},
 	})
 	if err == nil && r.Number != 0 {
 		station := []column{{"line", r.Line}, {"station", r.Station}}
@@ -62,7 +64,8 @@ func readNewerRequest(p *partRow) batchedRead {
 func (s *Store) IsLastRequest(ctx context.Context, r inspection.ArmRequest) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, shortTimeout)
 	defer cancel()
-	const query = "SELECT number FROM last_requests WHERE line = $1 AND station = $2 AND number = $3 AND serial = $4"
+	query := "SELECT number FROM last_requests WHERE number = $3 AND serial = $4 AND " +
+		s.dialect().liveRow("last_requests", "line = $1 AND station = $2")
 	same, err := readAll(ctx, s, s.nodePool, selectValues[int64](query, r.Line, r.Station, int64(r.Number), r.Serial))
 	if err != nil {
 		return false, fmt.Errorf("store: read the last request of %s/%s: %w", r.Line, r.Station, err)

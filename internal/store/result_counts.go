@@ -49,6 +49,11 @@ func (t *tx) addToCounts(of countScope, v inspection.Verdict, state string, resu
 	t.resultCounts[k] = countDelta{d.results + results, d.bytes + bytes}
 }
 
+// countRows stands for all rows of result_counts.
+func countRows(d dialect) string {
+	return d.liveRows("result_counts", "image_node", "simulated", "verdict", "image_state")
+}
+
 func (s imageIndex) Totals(ctx context.Context) (images.Totals, error) {
 	type counted struct {
 		countDelta
@@ -65,7 +70,7 @@ func (s imageIndex) Totals(ctx context.Context) (images.Totals, error) {
 			{"results", &c.results},
 			{"bytes", &c.bytes},
 		}
-	}, "result_counts"))
+	}, countRows(s.dialect())))
 	if err != nil {
 		return images.Totals{}, fmt.Errorf("store: read the result counts: %w", err)
 	}

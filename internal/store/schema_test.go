@@ -37,7 +37,7 @@ func queryStrings(t *testing.T, q rowSource, query string) (values []string) {
 func TestIntegrationSchemasMatch(t *testing.T) {
 	// tables that SQLite does not need
 	const onlyShared = "'frame_keys', 'server', 'journals', 'registrations', 'receipts', 'holds', 'partitions', " +
-		"'commands', 'expired_images', 'sessions'"
+		"'change_stamps', 'commands', 'expired_images', 'sessions'"
 	// results.changed only carries a CHECK.
 	lite := queryStrings(t, openOn(t, postgres.Config{}).queryPool.db, `SELECT m.name || '.' || c.name || ' ' ||
 			replace(c.type, 'BIGINT', 'INTEGER')
@@ -53,6 +53,7 @@ func TestIntegrationSchemasMatch(t *testing.T) {
 				WHEN 'bytea' THEN 'BLOB' WHEN 'double precision' THEN 'REAL' ELSE data_type END
 		FROM information_schema.columns
 		WHERE table_schema = current_schema AND table_name !~ '_1$' AND table_name NOT IN ('schema_versions', `+onlyShared+`)
+			AND column_name NOT IN ('updates', 'band')
 		UNION ALL SELECT 'index ' || indexname FROM pg_indexes
 		WHERE schemaname = current_schema AND indexname !~ '_p?key$|^called_defects_result$'
 			AND tablename !~ '_1$' AND tablename NOT IN (`+onlyShared+`)`,

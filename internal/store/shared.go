@@ -7,18 +7,12 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/store/datadir"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
-const (
-	// pollEvery is how soon watchers learn of other nodes' commits. Unlike NOTIFY, polling adds nothing to a commit
-	// and misses nothing over a reconnect.
-	pollEvery = 50 * time.Millisecond
-	// roundTripTimeout ends the wait for a server that does not answer. It is longer than the lock timeout.
-	roundTripTimeout = 30 * time.Second
-)
+// roundTripTimeout ends the wait for a server that does not answer. It is longer than the lock timeout.
+const roundTripTimeout = 30 * time.Second
 
 func (c Config) shared() bool { return c.Shared.URL != "" }
 
@@ -84,31 +78,6 @@ func refuseShared(dir string) error {
 			"set it again, or name an empty directory in node.data_dir", dir)
 	}
 	return nil
-}
-
-// poll wakes watchers when any node has committed.
-func (s *Store) poll(ctx context.Context) {
-	var last uint64
-	for failing, wait := false, pollEvery; ; {
-		if !syncutil.Sleep(ctx, wait) {
-			return
-		}
-		revision, err := readRevision(ctx, s.nodePool.db)
-		switch {
-		case ctx.Err() != nil:
-			return
-		case err != nil && !failing:
-			s.log.Error("the shared database does not answer", "error", err)
-			failing, wait = true, 10*pollEvery
-		case err == nil && failing:
-			s.log.Info("the shared database answers again")
-			failing, wait = false, pollEvery
-		}
-		if err == nil && revision != last {
-			last = revision
-			s.changes.Notify()
-		}
-	}
 }
 
 // DatabaseID identifies the shared database, however its URL is spelled. Replicas and backups have the same ID.

@@ -39,13 +39,17 @@ func newInsertStatement(d dialect, kind insertKind, names []string) *insertState
 	for i := range names {
 		placeholders[i] = d.placeholder(i + 1)
 	}
+	columns := strings.Join(names, ", ")
+	values := strings.Join(placeholders, ", ")
+	key := strings.Join(names[:kind.keys], ", ")
+	if kind.keys > 0 && hasBands(d, kind.table) { // the write lock keeps the row in its band meanwhile
+		sameKey := "(" + key + ") = (" + strings.Join(placeholders[:kind.keys], ", ") + ")"
+		columns += ", band"
+		values += ", coalesce(" + lastBand(kind.table, sameKey) + ", 0)"
+		key += ", band"
+	}
 	s := &insertStatement{names: names}
-	s.text = fmt.Sprintf(
-		"INSERT INTO %s (%s) VALUES (%s)",
-		kind.table,
-		strings.Join(names, ", "),
-		strings.Join(placeholders, ", "),
-	)
+	s.text = fmt.Sprintf("INSERT INTO %s (%s) VALUES (%s)", kind.table, columns, values)
 
 	switch kind.conflict {
 	case conflictFails:
@@ -62,7 +66,6 @@ func newInsertStatement(d dialect, kind insertKind, names []string) *insertState
 			}
 			assignments = append(assignments, name+" = "+value)
 		}
-		key := strings.Join(names[:kind.keys], ", ")
 		s.text += " ON CONFLICT (" + key + ") DO UPDATE SET " + strings.Join(assignments, ", ")
 	}
 	return s

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -38,6 +39,8 @@ type Store struct {
 	// Only with a shared database.
 	names       []string // that the node has had on this data directory
 	stopPolling func()
+	lastPulse   atomic.Pointer[pulse] // nil: it failed
+	pulsed      syncutil.Broadcast
 
 	clock   clockWatch
 	closing chan struct{}

@@ -23,12 +23,13 @@ type timeline struct{ atomic.Pointer[clockSync] }
 
 // clockSync is one moment by both clocks. It is never changed.
 type clockSync struct {
-	local       time.Time
-	at          inspection.Instant
-	uncertainty time.Duration      // at may be off by this much; 0 where the timeline is this process's own
-	wall        time.Time          // by a shared database's clock
-	epochs      []epoch            // the newest first
-	first       inspection.Instant // since when this process watches a shared database's clock
+	local         time.Time
+	at            inspection.Instant
+	uncertainty   time.Duration      // at may be off by this much; 0 where the timeline is this process's own
+	wall          time.Time          // by a shared database's clock
+	epochs        []epoch            // the newest first
+	epochsVersion string             // of topicEpochs, when they were read
+	first         inspection.Instant // since when this process watches a shared database's clock
 }
 
 // epoch begins where no monotonic clock connects the timeline with its past, as after a restart.
@@ -100,7 +101,10 @@ const firstInstant = inspection.Instant(1 << 50)
 // resumeTimeline goes on after the last instant that was recorded.
 func (s *Store) resumeTimeline(ctx context.Context) error {
 	if s.cfg.shared() {
-		_, err := s.syncClock(ctx)
+		p, err := s.syncClock(ctx, "")
+		if err == nil {
+			s.lastPulse.Store(&p)
+		}
 		return err
 	}
 	sync := &clockSync{local: time.Now()}

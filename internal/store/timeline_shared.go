@@ -30,42 +30,61 @@ func (s *Store) sharedWall() time.Time {
 // clockSample is one reading of the server's clock.
 type clockSample struct {
 	clockSync
-	server serverRow
-	newest inspection.Instant // that was recorded
+	pulse  pulse
+	newest inspection.Instant // that was recorded; read only with the epochs
 }
 
-func (s *Store) sampleClock(ctx context.Context) (c clockSample, err error) {
+// sampleClock reads the pulse, with the row of a journal. It reads the epochs only if they have changed.
+func (s *Store) sampleClock(ctx context.Context, journal string) (c clockSample, err error) {
+	if known := s.w.timeline.Load(); known != nil {
+		before := time.Now()
+		if c.pulse, err = s.readPulse(ctx, s.leases, journal); err != nil {
+			return c, err
+		}
+		if c.setClock(before); c.epochsVersion == known.epochsVersion {
+			c.epochs = slices.Clone(known.epochs)
+			return c, nil
+		}
+	}
 	err = sharedSnapshot(ctx, s.leases, func(q querier) error {
 		const newestInstant = `SELECT greatest(instant, (SELECT max(renewed) FROM journals), (SELECT max(start) FROM epochs))
 			FROM revision_counter`
 		before := time.Now()
 		err := readBatch{
-			serverQuery.oneInto(&c.server),
+			pulseQuery(journal).oneInto(&c.pulse),
 			epochsQuery.allInto(&c.epochs),
 			selectValues[inspection.Instant](newestInstant).oneInto(&c.newest),
 		}.run(ctx, q)
-
-		c.uncertainty = time.Since(before)/2 + time.Microsecond
-		c.local = before.Add(c.uncertainty)
-		c.at = c.server.now()
-		c.wall = c.server.clock
+		c.setClock(before)
 		return err
 	})
 	return c, err
 }
 
-// syncClock ties this process's monotonic clock to the timeline.
-func (s *Store) syncClock(ctx context.Context) (serverRow, error) {
+// setClock takes the server's time from the pulse, which was asked for at before.
+func (c *clockSample) setClock(before time.Time) {
+	c.uncertainty = time.Since(before)/2 + time.Microsecond
+	c.local = before.Add(c.uncertainty)
+	c.at = c.pulse.server.now()
+	c.wall = c.pulse.server.clock
+	c.epochsVersion = c.pulse.version(topicEpochs)
+}
+
+// syncClock ties this process's monotonic clock to the timeline, and returns the pulse with the row of a journal.
+func (s *Store) syncClock(ctx context.Context, journal string) (pulse, error) {
 	s.syncing.Lock()
 	defer s.syncing.Unlock()
-	c, err := s.sampleClock(ctx)
+	c, err := s.sampleClock(ctx, journal)
 	if err != nil {
-		return serverRow{}, fmt.Errorf("read the database's clock: %w", err)
+		return pulse{}, fmt.Errorf("read the database's clock: %w", err)
 	}
 	known := s.w.timeline.Load()
 	if raise, begin := c.correction(known); raise > 0 || begin != nil {
-		if c, err = s.correctClock(ctx, c, raise, begin); err != nil {
-			return serverRow{}, fmt.Errorf("follow a step of the database's clock: %w", err)
+		if err = s.correctClock(ctx, c.pulse.server, raise, begin); err == nil {
+			c, err = s.sampleClock(ctx, journal)
+		}
+		if err != nil {
+			return pulse{}, fmt.Errorf("follow a step of the database's clock: %w", err)
 		}
 	}
 	c.markContinuousEpochs(known)
@@ -79,7 +98,7 @@ func (s *Store) syncClock(ctx context.Context) (serverRow, error) {
 		}
 	}
 	s.w.timeline.Store(&c.clockSync)
-	return c.server, nil
+	return c.pulse, nil
 }
 
 // correction compares a sample with the previous state, which is nil at the start.
@@ -123,15 +142,10 @@ func (c *clockSync) markContinuousEpochs(known *clockSync) {
 	}
 }
 
-func (s *Store) correctClock(
-	ctx context.Context,
-	c clockSample,
-	raise time.Duration,
-	begin *epoch,
-) (clockSample, error) {
+func (s *Store) correctClock(ctx context.Context, server serverRow, raise time.Duration, begin *epoch) error {
 	if begin != nil {
 		if _, err := s.leases.ExecContext(ctx, insertEpoch, int64(begin.start), int64(begin.gap)); err != nil {
-			return c, err
+			return err
 		}
 	}
 	if raise > 0 {
@@ -143,13 +157,13 @@ func (s *Store) correctClock(
 		if _, err := s.leases.ExecContext(
 			ctx,
 			"UPDATE server SET clock_offset = $2 WHERE clock_offset = $1",
-			c.server.offset,
-			c.server.offset+raise.Microseconds(),
+			server.offset,
+			server.offset+raise.Microseconds(),
 		); err != nil {
-			return c, err
+			return err
 		}
 	}
-	return s.sampleClock(ctx)
+	return nil
 }
 
 // uncertaintyAt bounds the error of instant(t). It is 0 for a store whose timeline is this process's own.

@@ -25,6 +25,8 @@ type tx struct {
 	gaps         []*inspection.Entry // see readGaps
 	dispositions map[int64]int       // by part, see dispositionsOfPart
 
+	firstDeadline inspection.Instant // see trackDeadline; 0: none
+
 	// On a shared database.
 	arrival arrival // only from transact
 	server  serverRow
@@ -123,7 +125,7 @@ func (t *tx) flushCounters() error {
 		if err := t.writeEpoch(); err != nil {
 			return fmt.Errorf("write the epoch: %w", err)
 		}
-		err := t.update("revision_counter", []column{
+		err := t.updateHot("revision_counter", []column{
 			{"revision", t.revision},
 			{"instant", int64(t.w.timeline.now())},
 			{"wall", t.w.wall().UnixMicro()},

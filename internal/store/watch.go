@@ -104,8 +104,12 @@ func (s *Store) watchStart(ctx context.Context, cursor string) (changeCursor, er
 	return changeCursor{revision, history}, nil
 }
 
-func readRevision(ctx context.Context, from rowSource) (uint64, error) {
-	return selectValues[uint64]("SELECT revision FROM revision_counter WHERE one = 1").one(ctx, from)
+func lastRevisionSQL(d dialect) string {
+	return "SELECT revision FROM revision_counter WHERE " + d.liveRow("revision_counter", "one = 1")
+}
+
+func readRevision(ctx context.Context, q querier) (uint64, error) {
+	return selectValues[uint64](lastRevisionSQL(q.dialect())).one(ctx, q)
 }
 
 // changedAfter returns the next changes after a cursor, at most watchPage, and their lineage.

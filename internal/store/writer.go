@@ -25,6 +25,7 @@ type writer struct {
 	rules       latestRules
 	wall        func() time.Time
 	timeline    *timeline
+	deadlines   *deadlineFloor
 	journal     atomic.Pointer[Journal] // takes the receipts of this writer; nil: there is none
 	unreachable atomic.Bool             // the last heartbeat did not reach the shared database
 	diskFull    atomic.Bool             // the disk refused a write of the database or the journal; see trackDiskFull
@@ -51,6 +52,7 @@ func newWriter(db *sql.DB, cfg Config) *writer {
 		imageNode: cfg.imageNode(),
 		wall:      cfg.Now,
 		timeline:  &timeline{},
+		deadlines: &deadlineFloor{},
 		stmts:     map[string]*sql.Stmt{},
 		execs:     map[string]driver.Stmt{},
 		inserts:   map[insertKind]*insertStatement{},

@@ -244,6 +244,7 @@ CREATE TABLE open_requests (
     deadline  BIGINT NOT NULL
 );
 CREATE INDEX open_requests_serial ON open_requests (serial, line, station);
+CREATE INDEX open_requests_deadline ON open_requests (deadline);
 
 CREATE TABLE last_requests (
     line    TEXT COLLATE "C" NOT NULL,
@@ -548,7 +549,6 @@ CREATE TABLE server (
     generation   TEXT COLLATE "C" NOT NULL DEFAULT '',
     since        BIGINT NOT NULL DEFAULT 0,
     data_loss    BIGINT NOT NULL DEFAULT 0,
-    orders       BIGINT NOT NULL DEFAULT 0,
     clock_offset BIGINT NOT NULL DEFAULT 0
 );
 INSERT INTO server (one, oldest_version) VALUES (1, 1);
@@ -612,6 +612,69 @@ CREATE TABLE holds (
     entry  TEXT COLLATE "C" NOT NULL -- JSON of an entry that was refused, or empty
 );
 CREATE INDEX holds_serial ON holds (serial, since);
+
+-- == Hot rows (ADR 0065); see hotTables
+
+-- +goose StatementBegin
+CREATE FUNCTION count_update() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    NEW.updates := OLD.updates + 1;
+    NEW.band := NEW.updates / 64;
+    RETURN NEW;
+END $$;
+
+-- Adds the column band to the end of each table's primary key.
+DO $$
+DECLARE
+    hot TEXT;
+    key TEXT;
+BEGIN
+    FOREACH hot IN ARRAY ARRAY['journals', 'last_requests', 'result_counts', 'revision_counter',
+                               'stats_defects', 'stats_locations', 'stats_parts'] LOOP
+        SELECT pg_get_constraintdef(oid) INTO key FROM pg_constraint WHERE conrelid = hot::regclass AND contype = 'p';
+        EXECUTE format('ALTER TABLE %1$s ADD updates BIGINT NOT NULL DEFAULT 0, ADD band BIGINT NOT NULL DEFAULT 0;
+            ALTER TABLE %1$s DROP CONSTRAINT %1$s_pkey, ADD %2$s, band);
+            CREATE TRIGGER bands BEFORE UPDATE ON %1$s FOR EACH ROW EXECUTE FUNCTION count_update()',
+            hot, rtrim(key, ')'));
+    END LOOP;
+END $$;
+-- +goose StatementEnd
+
+-- == What has changed (ADR 0065); see Topic
+
+-- The stamps of a topic differ after each commit that changed it. It has one, or more after concurrent changes.
+CREATE TABLE change_stamps (
+    topic TEXT COLLATE "C" NOT NULL,
+    stamp TEXT COLLATE "C" NOT NULL,
+    PRIMARY KEY (topic, stamp)
+);
+
+-- +goose StatementBegin
+-- It waits for no other transaction: a node that hangs must not hold up the heartbeats of the others.
+CREATE FUNCTION stamp_change() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    DELETE FROM change_stamps WHERE topic = TG_ARGV[0]
+        AND stamp = ANY (ARRAY(SELECT stamp FROM change_stamps WHERE topic = TG_ARGV[0] FOR UPDATE SKIP LOCKED));
+    INSERT INTO change_stamps VALUES (TG_ARGV[0], gen_random_uuid());
+    RETURN NULL;
+END $$;
+-- +goose StatementEnd
+
+CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON alarms EXECUTE FUNCTION stamp_change('alarms');
+CREATE TRIGGER stamp AFTER UPDATE OR DELETE ON alarm_checkpoints EXECUTE FUNCTION stamp_change('alarms');
+CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON camera_clocks EXECUTE FUNCTION stamp_change('camera_clocks');
+CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON config_state EXECUTE FUNCTION stamp_change('config');
+CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON epochs EXECUTE FUNCTION stamp_change('epochs');
+CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON job_orders EXECUTE FUNCTION stamp_change('job_orders');
+CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON shared_records EXECUTE FUNCTION stamp_change('shared_records');
+CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON registrations EXECUTE FUNCTION stamp_change('cluster');
+CREATE TRIGGER stamp AFTER INSERT OR DELETE ON journals EXECUTE FUNCTION stamp_change('cluster');
+-- Any update but a shipment or a renewal.
+CREATE TRIGGER stamp_update AFTER UPDATE ON journals FOR EACH ROW WHEN (
+    (OLD.expires = 0) <> (NEW.expires = 0) OR
+    to_jsonb(OLD) - '{position,renewed,expires,updates,band}'::text[] <>
+    to_jsonb(NEW) - '{position,renewed,expires,updates,band}'::text[]
+) EXECUTE FUNCTION stamp_change('cluster');
 
 -- == Constraints across partitions
 
@@ -767,9 +830,12 @@ BEGIN
             AND (SELECT n FROM parts WHERE run_id = s.run_id AND run_id <> '' AND serial = s.serial LIMIT 1) IS NULL),
         ranges AS (DELETE FROM gaps WHERE (line, station, camera, session, last) IN
             (SELECT line, station, camera, session, seq FROM gone WHERE stub = 1)),
-        counts AS (INSERT INTO result_counts (image_node, simulated, verdict, image_state, results, bytes)
-            SELECT image_node, simulated, effective_verdict, image_state, -count(*), -sum(image_size) FROM gone GROUP BY 1, 2, 3, 4
-            ON CONFLICT (image_node, simulated, verdict, image_state)
+        counts AS (INSERT INTO result_counts (image_node, simulated, verdict, image_state, results, bytes, band)
+            SELECT image_node, simulated, effective_verdict, image_state, -count(*), -sum(image_size),
+                coalesce((SELECT band FROM result_counts c WHERE (c.image_node, c.simulated, c.verdict, c.image_state) =
+                    (g.image_node, g.simulated, g.effective_verdict, g.image_state) ORDER BY band DESC LIMIT 1), 0)
+            FROM gone g GROUP BY 1, 2, 3, 4
+            ON CONFLICT (image_node, simulated, verdict, image_state, band)
             DO UPDATE SET results = result_counts.results + excluded.results, bytes = result_counts.bytes + excluded.bytes)
         SELECT max(n) FROM batch$q$, p.id) INTO done USING p.cleaned;
     UPDATE partitions SET cleaned = coalesce(done, next) WHERE id = p.id;

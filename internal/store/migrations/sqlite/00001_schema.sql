@@ -274,6 +274,7 @@ CREATE TABLE open_requests (
     deadline  INTEGER NOT NULL -- timeline: from then on no node handles the request
 ) WITHOUT ROWID;
 CREATE INDEX open_requests_serial ON open_requests (serial, line, station);
+CREATE INDEX open_requests_deadline ON open_requests (deadline);
 
 -- The last request that a PLC numbered, so that a restarted node recognises a cyclic write of it.
 CREATE TABLE last_requests (

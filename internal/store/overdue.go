@@ -1,0 +1,58 @@
+package store
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// sweepEvery is how often a node looks at all deadlines, for those that a node wrote late and did not live to close.
+const sweepEvery = time.Minute
+
+// deadlineFloor is the time up to which a node has seen that no part and no request is overdue. Beside an open reader,
+// PostgreSQL's indexes keep each deadline that was met, so a search from the beginning would take longer and longer.
+type deadlineFloor struct {
+	mu    sync.Mutex
+	at    inspection.Instant
+	swept time.Time
+}
+
+// advance moves the floor up to now, and returns where it was.
+func (f *deadlineFloor) advance(now inspection.Instant) (from inspection.Instant) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	from = f.at
+	f.at = now
+	if time.Since(f.swept) > sweepEvery {
+		f.swept = time.Now()
+		return 0
+	}
+	return from
+}
+
+// lower makes the next search include a deadline.
+func (f *deadlineFloor) lower(deadline inspection.Instant) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.at = min(f.at, deadline)
+}
+
+// trackDeadline must see the deadline of each part or request that a transaction leaves open.
+func (t *tx) trackDeadline(deadline inspection.Instant) {
+	if t.firstDeadline == 0 || deadline < t.firstDeadline {
+		t.firstDeadline = deadline
+	}
+}
+
+// anyOverdue reports whether a part or a request of the shared database has a deadline in a range. It is one statement.
+func (s *Store) anyOverdue(ctx context.Context, from, to inspection.Instant) (bool, error) {
+	if err := s.w.checkReachable(); err != nil {
+		return false, err
+	}
+	const query = `SELECT EXISTS (SELECT FROM open_requests WHERE deadline BETWEEN $1 AND $2)
+		OR EXISTS (SELECT FROM parts WHERE complete = 0 AND closed = 0 AND deadline BETWEEN $1 AND $2)`
+	found, err := selectValues[bool](query, int64(from), int64(to)).one(ctx, s.nodePool.db)
+	return found, s.mapClosed(err)
+}

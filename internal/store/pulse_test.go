@@ -1,0 +1,98 @@
+package store
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/testutil/poll"
+)
+
+func TestIntegrationAChangeStampsOnlyItsTopic(t *testing.T) {
+	db := pgtest.Database(t)
+	ctx := t.Context()
+	writer := openOn(t, db)
+	reader := openOn(t, db)
+	var journal *Journal
+	renewed := func() error {
+		before := journal.RenewedForTest()
+		poll.Until(t, "the lease is renewed", func() error {
+			if journal.RenewedForTest() == before {
+				return errors.New("not yet")
+			}
+			return nil
+		})
+		return journal.Commit(ctx, newParts(1, 1))
+	}
+	topics := []Topic{
+		TopicAlarms, TopicClockOffsets, TopicConfig, TopicJobOrders, TopicSharedRecords, topicEpochs, topicCluster,
+	}
+	sql := func(text string) func() error {
+		return func() error { return writer.ExecForTest(ctx, text) }
+	}
+	for _, c := range []struct {
+		what  string
+		topic Topic
+		do    func() error
+	}{
+		{"a node starts", topicCluster, func() (err error) {
+			journal, err = OpenJournal(ctx, JournalConfig{Lease: time.Minute}, writer, prometheus.NewRegistry())
+			return err
+		}},
+		{"it renews its lease and ships", "", renewed},
+		{"it stops", topicCluster, func() error { return journal.Close(ctx) }},
+		{"it is forgotten", topicCluster, func() error { return writer.Forget(ctx, "a", "Li") }},
+		{"a camera moves", topicCluster, sql("UPDATE registrations SET moved = 1")},
+		{"an alarm", TopicAlarms, func() error { return writer.RecordAlarms(ctx, inspection.Alarm{ID: "x"}) }},
+		{"a checkpoint", TopicAlarms, func() error {
+			_, err := writer.SaveAlarmState(ctx, AlarmCheckpoint{Scope: "lines"}, nil)
+			return err
+		}},
+		{"a clock offset", TopicClockOffsets, func() error {
+			return writer.SaveClockOffsets(ctx, map[inspection.CameraName]time.Duration{{}: 1})
+		}},
+		{"a revision", TopicConfig, func() error {
+			return writer.RestoreRevisions(ctx, inspection.Revision{Kind: "recipe", Number: 1, Body: []byte("x")})
+		}},
+		{"a job order", TopicJobOrders, func() error {
+			_, err := writer.AddJobOrder(ctx, inspection.JobOrder{Line: "l", Station: "s"})
+			return err
+		}},
+		{"a key", TopicSharedRecords, func() error {
+			_, err := writer.SaveSharedRecords(ctx, inspection.SharedRecord{Count: 1, Body: []byte("x")})
+			return err
+		}},
+		{"an epoch", topicEpochs, sql("INSERT INTO epochs VALUES (1, 1)")},
+	} {
+		before, err := reader.readPulse(ctx, reader.nodePool.db, "")
+		noError(t, errors.Join(err, c.do()))
+		after, err := reader.readPulse(ctx, reader.nodePool.db, "")
+		noError(t, err)
+		for _, topic := range topics {
+			if got := before.version(topic) != after.version(topic); got != (topic == c.topic) {
+				t.Errorf("%s: topic %s changed: got %v, want %v", c.what, topic, got, !got)
+			}
+		}
+	}
+}
+
+func TestIntegrationAPartThatArrivesOverdueIsClosed(t *testing.T) {
+	s := openOn(t, pgtest.Database(t))
+	ctx := t.Context()
+	_, err := s.CloseParts(ctx)
+	noError(t, err)
+	late := newParts(1, 1)
+	late[0].Received = time.Now().Add(-time.Hour)
+	late[0].Frame.View = "top"
+	late[0].Part = inspection.PartSpec{Views: []string{"top", "bottom"}, Timeout: time.Second}
+	past := s.Now().Add(-time.Hour)
+	late[0].At = inspection.CaptureTime{Earliest: past, Taken: past, Latest: past, Received: past}
+	noError(t, s.Commit(ctx, late))
+	if closed, err := s.CloseParts(ctx); err != nil || closed != 1 {
+		t.Errorf("got %d closed parts, %v; want 1", closed, err)
+	}
+}
