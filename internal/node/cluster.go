@@ -60,6 +60,7 @@ func (n *Node) openCluster(ctx context.Context) error {
 		return err
 	}
 	n.onClose(n.members.Close)
+	n.openRelay()
 	return nil
 }
 

@@ -274,6 +274,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		Cameras:    n.cameras,
 		Leases:     leases{n},
 		PeerEngine: n.peerEngine(),
+		PeerWriter: n.peerWriter(),
 		Log:        n.log,
 		Registerer: n.reg,
 		Gatherer:   n.reg,

@@ -61,6 +61,7 @@ type Deps struct {
 	// Frames.
 	Pipeline   ingest.Pipeline
 	PeerEngine ingest.Engine     // nil: other nodes send no frames
+	PeerWriter ingest.PeerWriter // nil: this node writes for no other
 	Cameras    *cameras.Registry // nil: a private registry
 	Stations   *arming.Stations  // nil: no station is armed
 	JobOrders  JobOrders

@@ -119,6 +119,7 @@ var rules = ruleTable{
 		"DELETE /v1/models/{name}/versions/{version}",
 	},
 	{access.Peer, scopeNode}: {
+		"/assay.v1.PeerService/Write",
 		"/assay.v1.PeerService/Judge",
 		"/assay.v1.PeerService/CopyModel",
 	},

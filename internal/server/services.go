@@ -69,6 +69,7 @@ func (w *wiring) services() []service {
 	}
 	if w.deps.PeerEngine != nil {
 		deps := ingest.PeerDeps{
+			Writer: w.deps.PeerWriter,
 			Engine: w.deps.PeerEngine,
 			Models: models,
 			Budget: budget,

@@ -54,7 +54,11 @@ func (s *Store) AlarmState(
 // another node has saved since, or the database went back in time, and nothing was recorded.
 func (s *Store) SaveAlarmState(ctx context.Context, c AlarmCheckpoint, events []inspection.Alarm) (string, error) {
 	token := rand.Text() // a counter would repeat after a restore
-	err := s.w.transact(ctx, func(t *tx) error {
+	transact := s.w.transact
+	if len(events) == 0 {
+		transact = s.w.transactUnordered
+	}
+	err := transact(ctx, func(t *tx) error {
 		err := t.insertIfNew("alarm_checkpoints", []column{
 			{"scope", c.Scope},
 			{"token", ""},

@@ -173,7 +173,7 @@ func (t *tx) insertResult(
 		return 0, err
 	}
 
-	t.addToCounts(countScope{t.w.imageNode, originOf(f.Simulated)}, e.Verdict, imageState(im), +1, im.Size)
+	t.addToCounts(countScope{t.imageNode, originOf(f.Simulated)}, e.Verdict, imageState(im), +1, im.Size)
 	t.stats.countNewFrame(it, m.received, duplicate)
 	if to.part == nil {
 		return n, nil
@@ -222,7 +222,7 @@ func (t *tx) frameColumns(f *inspection.Frame, im inspection.ImageInfo, ref stri
 		{"image_xxh128", im.XXH128},
 		{"image_sha256", im.SHA256},
 		{"image_ref", ref},
-		{"image_node", t.w.imageNode},
+		{"image_node", t.imageNode},
 		{"image_state", imageState(im)},
 	}
 }
@@ -257,7 +257,7 @@ func (t *tx) fillFrame(r *resultRow, it *preparedEntry, now time.Time) error {
 	r.Frame.Simulated = f.Simulated
 	r.imageState = state
 	r.Image.Size = im.Size
-	r.Image.Node = t.w.imageNode
+	r.Image.Node = t.imageNode
 	t.addToCounts(r.countScope(), r.Effective.Verdict, state, +1, im.Size)
 	if err := t.assignPart(r, t.describeFrame(it, f, now)); err != nil {
 		return err
@@ -411,7 +411,7 @@ func (t *tx) insertStub(it *preparedEntry, simulated bool, now time.Time) (*resu
 		stub:       true,
 		imageState: stateNone,
 		Result: inspection.Result{
-			Image:     inspection.ImageInfo{Node: t.w.imageNode},
+			Image:     inspection.ImageInfo{Node: t.imageNode},
 			ID:        it.id,
 			Frame:     *f,
 			Effective: e,

@@ -126,7 +126,7 @@ func (t *tx) createLease(name string) error {
 // RenewConsumer saves a consumer's state and extends its lease to ttl from now; 0 releases it. ErrStale: the lease has
 // ended, and nothing was saved.
 func (s *Store) RenewConsumer(ctx context.Context, c Consumer, l *ConsumerLease, ttl time.Duration) error {
-	err := s.w.transact(ctx, func(t *tx) error {
+	err := s.w.transactUnordered(ctx, func(t *tx) error {
 		found, err := t.tryUpdate("consumer_leases", []column{
 			{"renewals", l.renewals + 1},
 			{"expires_at", compute(serverMicros+" + %s", ttl.Microseconds())},
@@ -146,14 +146,15 @@ func (s *Store) RenewConsumer(ctx context.Context, c Consumer, l *ConsumerLease,
 // RewindConsumer moves a consumer's cursor back, never forward, and makes the holder of its lease begin there.
 func (s *Store) RewindConsumer(ctx context.Context, name string, cursor uint64) error {
 	err := s.w.transact(ctx, func(t *tx) error {
-		if _, err := t.exec(
+		// The lease first, as in RenewConsumer, or the two could deadlock.
+		if _, err := t.exec("UPDATE consumer_leases SET renewals = renewals + 1 WHERE name = $1", name); err != nil {
+			return err
+		}
+		_, err := t.exec(
 			"UPDATE consumers SET checkpoint = '', cursor = CASE WHEN cursor > $2 THEN $2 ELSE cursor END WHERE name = $1",
 			name,
 			int64(cursor),
-		); err != nil {
-			return err
-		}
-		_, err := t.exec("UPDATE consumer_leases SET renewals = renewals + 1 WHERE name = $1", name)
+		)
 		return err
 	})
 	if err != nil {

@@ -27,24 +27,36 @@ func (s imageIndex) Owner() images.Owner {
 }
 
 func (s imageIndex) ChangeStates(ctx context.Context, marks []images.StateChange) error {
-	prefetch := func(t *tx) {
-		for _, m := range marks {
-			t.prefetch(m.ID, imageStateQuery(m.ID).statement) // consumed by the change itself
-			if leavesDisk(m) {
-				t.prefetch(m.ID, uploadedObjectQuery(m.ID).statement)
-			}
-		}
-	}
-	err := s.w.transactFirst(ctx, prefetch, func(t *tx) error {
-		for _, m := range marks {
-			if err := t.changeImageState(m); err != nil {
-				return err
-			}
-		}
+	if j := s.w.journal.Load(); j != nil && j.tryRelay(ctx, func() relayRequest {
+		return relayRequest{Images: marks}
+	}) {
 		return nil
+	}
+	err := s.w.transactFirst(ctx, func(t *tx) {
+		t.prefetchImageStates(marks)
+	}, func(t *tx) error {
+		return t.changeImageStates(marks)
 	})
 	if err != nil {
 		return fmt.Errorf("mark %d images: %w", len(marks), err)
+	}
+	return nil
+}
+
+func (t *tx) prefetchImageStates(marks []images.StateChange) {
+	for _, m := range marks {
+		t.prefetch(m.ID, imageStateQuery(m.ID).statement) // consumed by the change itself
+		if leavesDisk(m) {
+			t.prefetch(m.ID, uploadedObjectQuery(m.ID).statement)
+		}
+	}
+}
+
+func (t *tx) changeImageStates(marks []images.StateChange) error {
+	for _, m := range marks {
+		if err := t.changeImageState(m); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -71,7 +83,7 @@ func (t *tx) changeImageState(m images.StateChange) error {
 		return nil
 	case err != nil || r.imageState != m.From.String():
 		return err
-	case r.Image.Node != t.w.imageNode && (m.To != inspection.ImageKept || m.XXH128 != r.Image.XXH128):
+	case r.Image.Node != t.imageNode && (m.To != inspection.ImageKept || m.XXH128 != r.Image.XXH128):
 		return nil // only a node that has the same bytes on disk takes an image over
 	}
 	if leavesDisk(m) {
@@ -87,7 +99,7 @@ func (t *tx) changeImageState(m images.StateChange) error {
 			)
 		}
 	}
-	return t.writeImageState(&r, m, t.w.imageNode)
+	return t.writeImageState(&r, m, t.imageNode)
 }
 
 func leavesDisk(m images.StateChange) bool {
@@ -206,7 +218,7 @@ func (s imageIndex) SaveCheckpoint(ctx context.Context, c images.Checkpoint) err
 	const upsert = `INSERT INTO age_checkpoints (node, elapsed, wall, revision)
 		VALUES ($1, $2, $3, (SELECT revision FROM revision_counter))
 		ON CONFLICT (node, elapsed) DO UPDATE SET wall = excluded.wall`
-	return s.w.transact(ctx, func(t *tx) error {
+	return s.w.transactUnordered(ctx, func(t *tx) error {
 		_, err := t.exec(upsert, s.cfg.imageNode(), c.Elapsed.Microseconds(), c.Wall.UnixMicro())
 		return err
 	})

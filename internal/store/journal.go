@@ -69,6 +69,7 @@ type Journal struct {
 	renewed    inspection.Instant // the last renewal that the database confirmed
 	leaseEnd   time.Time          // from then on every lease that may have reached the database is over
 	registered map[uint64]bool    // connections that the last renewal registered
+	relay      Relay              // nil: there is none
 	failure    error              // of the last attempt to ship
 	server     postgres.Position  // that the shipper last wrote to
 	stations   stationLog
@@ -124,6 +125,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 	j.writer = newWriter(postgres.Open(s.cfg.Shared, 1, max(shortTimeout, 2*cfg.Lease)), s.cfg)
 	j.writer.timeline = s.w.timeline
 	j.writer.deadlines = s.w.deadlines
+	j.writer.metrics = s.w.metrics
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	j.stop = stop
 	j.work.Go(func() { j.shipLoop(background) })

@@ -215,7 +215,7 @@ func (j *Journal) shipOneByOne(ctx context.Context, b shipment) error {
 // position than the batch expects, it only takes note of that.
 func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 	items, err := j.prepare(ctx, b)
-	if err != nil {
+	if err != nil || j.relayShipment(ctx, b, items) {
 		return err
 	}
 	j.mu.Lock()
@@ -345,7 +345,7 @@ func (t *tx) applyShipment(b shipment, items []preparedEntry) error {
 	now := t.w.wall()
 	if b.trimmed {
 		if err := t.recordRestore(
-			"the database is older than the journal of node "+t.w.imageNode+" reaches",
+			"the database is older than the journal of node "+t.imageNode+" reaches",
 			now,
 		); err != nil {
 			return err

@@ -194,6 +194,9 @@ func (s *Store) CloseParts(ctx context.Context) (closed int, err error) {
 		return s.closeOverdue(ctx)
 	}
 	now := s.Now()
+	if s.isFar() {
+		now = now.Add(-farCloseDelay)
+	}
 	from := s.w.deadlines.advance(now)
 	found, err := s.anyOverdue(ctx, from, now)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"fmt"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store/postgres"
 )
 
@@ -125,6 +126,43 @@ func (t *tx) runShared(prefetch func(t *tx), fn func(t *tx) error) error {
 		t.w.metrics.observeCommit(&t.stats)
 		return nil
 	})
+}
+
+// transactUnordered is transact without the write lock of a shared database, so no other node's frames wait for it.
+// fn must assign no revision. It may write only rows that no other node writes, or that it guards by compare-and-swap.
+func (w *writer) transactUnordered(ctx context.Context, fn func(t *tx) error) error {
+	if !w.shared {
+		return w.transact(ctx, fn)
+	}
+	if err := w.checkReachable(); err != nil {
+		return err
+	}
+	select {
+	case <-w.lock:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	defer func() { w.lock <- struct{}{} }()
+	if w.done {
+		return fmt.Errorf("store: %w", inspection.ErrClosed)
+	}
+	t := &tx{w: w, ctx: context.WithoutCancel(ctx), imageNode: w.node}
+	if err := w.connect(t.ctx); err != nil {
+		return fmt.Errorf("connect to the database: %w", err)
+	}
+	p := t.pipeline()
+	defer p.reset(t.ctx)
+	err := p.queue("BEGIN ISOLATION LEVEL READ COMMITTED")
+	if err == nil {
+		t.server, err = serverQuery.one(t.ctx, p)
+	}
+	if err == nil {
+		err = fn(t)
+	}
+	if err == nil {
+		_, err = p.ExecContext(t.ctx, "COMMIT")
+	}
+	return err
 }
 
 // transactionScope is the scope of prefetched answers that are used before the transaction can change them.

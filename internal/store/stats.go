@@ -158,7 +158,7 @@ func (t *tx) writeStats(ds statsDeltas) error {
 			{"station", keyText(k.station)},
 			{"recipe", keyText(k.recipe)},
 			{"lot", keyText(k.lot)},
-			{"node", t.w.imageNode},
+			{"node", t.imageNode},
 		}
 		for i, name := range k.table.keys {
 			key = append(key, column{name, k.keys[i]})

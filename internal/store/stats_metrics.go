@@ -1,6 +1,8 @@
 package store
 
 import (
+	"sync"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
@@ -14,12 +16,12 @@ const (
 	otherLabel      = "(other)"
 )
 
-// lineMetrics count what this node commits. They only rise, so unlike the statistics they never take anything back. The
-// writer's lock guards them.
+// lineMetrics count what this node commits. They only rise, so unlike the statistics they never take anything back.
 type lineMetrics struct {
 	parts, firstRuns, firstPass, called, decided *prometheus.CounterVec
 	statements                                   prometheus.Histogram
 
+	mu                 sync.Mutex // the journal has a writer of its own
 	ofParts, ofDefects boundedCounters
 }
 
@@ -99,6 +101,8 @@ func (m *lineMetrics) observeCommit(s *statsTracker) {
 	if m == nil {
 		return
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	for _, c := range s.parts {
 		if p := c.after; p.Total() > c.before.Total() {
 			m.ofParts.add(labelSet{p.line, p.station, p.recipe}, maxPartLabels, m.partCounters,

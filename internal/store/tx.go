@@ -13,6 +13,7 @@ import (
 type tx struct {
 	w            *writer
 	ctx          context.Context // never cancelled
+	imageNode    string          // Config.imageNode of the node that the transaction is for
 	revision     uint64          // last one assigned; 0: not read yet
 	hasChanges   bool            // a revision was assigned
 	resultCounts map[countKey]countDelta

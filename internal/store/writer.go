@@ -15,12 +15,12 @@ import (
 
 // writer is the only connection that writes, with its prepared statements.
 type writer struct {
-	lock      chan struct{} // a mutex whose wait can be cancelled: take the token to write
-	turn      chan struct{} // see transact
-	db        *sql.DB
-	shared    bool // the database is PostgreSQL
-	dialect   dialect
-	imageNode string // see Config.imageNode
+	lock    chan struct{} // a mutex whose wait can be cancelled: take the token to write
+	turn    chan struct{} // see transact
+	db      *sql.DB
+	shared  bool // the database is PostgreSQL
+	dialect dialect
+	node    string // see tx.imageNode
 
 	rules       latestRules
 	wall        func() time.Time
@@ -49,7 +49,7 @@ func newWriter(db *sql.DB, cfg Config) *writer {
 		db:        db,
 		shared:    cfg.shared(),
 		dialect:   cfg.dialect(),
-		imageNode: cfg.imageNode(),
+		node:      cfg.imageNode(),
 		wall:      cfg.Now,
 		timeline:  &timeline{},
 		deadlines: &deadlineFloor{},
@@ -134,6 +134,7 @@ func (w *writer) transactFirst(ctx context.Context, prefetch func(t *tx), fn fun
 	t := &tx{
 		w:            w,
 		ctx:          context.WithoutCancel(ctx),
+		imageNode:    w.node,
 		revision:     w.revision,
 		rules:        w.rules.Load(),
 		resultCounts: map[countKey]countDelta{},

@@ -38,6 +38,7 @@ type PeerDeps struct {
 	Engine Engine
 	Models ModelReceiver
 	Budget *Budget
+	Writer PeerWriter // nil: there is no shared database
 	Drain  *transport.Drain
 	Errors *apierror.Reporter
 }

@@ -55,6 +55,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.ModelService/ProfileModel", "/assay.v1.ProductService/Learn", "POST /v1/products/{name}/learn",
 	"POST /v1/products",
 	// Only other nodes may call these.
+	"/assay.v1.PeerService/Write",
 	"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/CopyModel",
 }
 

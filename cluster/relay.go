@@ -1,0 +1,84 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// relayPause is how long a member is not asked again after it failed or refused.
+const relayPause = 5 * time.Second
+
+// Relay passes this node's database writes to another node. It stays with one member for as long as that one accepts
+// them. It is safe for concurrent use.
+type Relay struct {
+	version string
+	members func() []Member
+	conns   connPool
+
+	mu      sync.Mutex
+	current string               // ID of the member that accepted last
+	failed  map[string]time.Time // by ID
+}
+
+// NewRelay returns the relay of a node with this program version. Close must be called.
+func NewRelay(version string, members func() []Member, to Transport) *Relay {
+	return &Relay{
+		version: version,
+		members: members,
+		conns:   connPool{transport: to},
+		failed:  map[string]time.Time{},
+	}
+}
+
+// Close ends the connections to other nodes.
+func (r *Relay) Close(context.Context) error {
+	r.conns.retain(nil)
+	return nil
+}
+
+// Send asks one member to commit a request. After an error the outcome is unknown, and the next call asks another.
+func (r *Relay) Send(ctx context.Context, request []byte) error {
+	members := r.members()
+	r.conns.retain(members)
+	m, ok := r.choose(members)
+	if !ok {
+		return errors.New("no other node of this version is available")
+	}
+	conn, err := r.conns.get(m)
+	if err == nil {
+		_, err = assayv1.NewPeerServiceClient(conn).Write(ctx, &assayv1.WriteRequest{Transaction: request})
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err != nil {
+		r.failed[m.ID] = time.Now()
+		return fmt.Errorf("node %s: %w", m.Name, err)
+	}
+	r.current = m.ID
+	return nil
+}
+
+// choose leaves out other versions, which could drop a field of the request without an error.
+func (r *Relay) choose(members []Member) (_ Member, ok bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.failed, func(_ string, at time.Time) bool {
+		return time.Since(at) > relayPause
+	})
+	usable := slices.DeleteFunc(slices.Clone(members), func(m Member) bool {
+		_, failed := r.failed[m.ID]
+		return failed || m.Version != r.version || m.Draining || m.GRPC == ""
+	})
+	if len(usable) == 0 {
+		return Member{}, false
+	}
+	i := slices.IndexFunc(usable, func(m Member) bool { return m.ID == r.current })
+	return usable[max(i, 0)], true
+}

@@ -1,0 +1,26 @@
+package ingest
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// PeerWriter commits the transactions of nodes that are far from the shared database. store.Journal implements it.
+type PeerWriter interface {
+	WriteForPeer(ctx context.Context, request []byte) error
+}
+
+// Write commits a transaction of another node.
+func (s *PeerService) Write(ctx context.Context, req *assayv1.WriteRequest) (*assayv1.WriteResponse, error) {
+	err := fmt.Errorf("%w: node %s has no shared database", inspection.ErrRefused, s.node)
+	if s.deps.Writer != nil {
+		err = s.deps.Writer.WriteForPeer(ctx, req.GetTransaction())
+	}
+	if err != nil {
+		return nil, s.deps.Errors.Status(ctx, "Write", err)
+	}
+	return &assayv1.WriteResponse{}, nil
+}

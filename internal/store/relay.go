@@ -1,0 +1,172 @@
+package store
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/images"
+)
+
+// All nodes wait while one holds the write lock, and a transaction holds it for one round trip or more. So a node that
+// is far from the database lets a near one write for it. That is only ever a shortcut: after any error, and for
+// anything unusual, the node writes by itself. See ADR 0065.
+
+const (
+	// farRoundTrip is the round trip to the database above which a node is far from it.
+	farRoundTrip = 5 * time.Millisecond
+	// farCloseDelay is how long a far node leaves an overdue part to the other nodes.
+	farCloseDelay = 3 * time.Second
+)
+
+// Relay passes a request to Journal.WriteForPeer of another node. After an error the outcome is unknown.
+type Relay func(ctx context.Context, request []byte) error
+
+// relayRequest is a transaction of another node. Both nodes run the same version of the program.
+type relayRequest struct {
+	Node       string
+	Generation string // of the database that the node is attached to
+	Shipment   *relayedShipment
+	Images     []images.StateChange
+}
+
+// relayedShipment continues a journal whose row is as its node left it.
+type relayedShipment struct {
+	Journal, Process string
+	Renewed          inspection.Instant
+	From, To         int64
+	Entries          []inspection.Entry // of all records, with their final capture times
+	Records          []journalRecord    // without entries
+}
+
+// roundTrip is the shortest recent round trip to the shared database.
+func (s *Store) roundTrip() time.Duration { return 2 * s.w.timeline.Load().uncertainty }
+
+func (s *Store) isFar() bool { return s.roundTrip() > farRoundTrip }
+
+// SetRelay sets how this node reaches others while it is far from the database. nil: it does not.
+func (j *Journal) SetRelay(relay Relay) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.relay = relay
+}
+
+// tryRelay reports whether another node has committed the request.
+func (j *Journal) tryRelay(ctx context.Context, request func() relayRequest) bool {
+	j.mu.Lock()
+	relay := j.relay
+	attached := j.attached
+	generation := j.generation
+	j.mu.Unlock()
+	if relay == nil || !attached || !j.store.isFar() {
+		return false
+	}
+	r := request()
+	r.Node = j.store.cfg.Node
+	r.Generation = generation
+	body, err := json.Marshal(r)
+	if err == nil {
+		ctx, cancel := context.WithTimeout(ctx, shipTime+3*j.store.roundTrip())
+		defer cancel()
+		err = relay(ctx, body)
+	}
+	if err != nil {
+		j.store.log.Debug("no other node writes for this one, which is far from the database", "error", err)
+	}
+	return err == nil
+}
+
+// relayShipment is applyAndAdvance by another node. It reports whether that succeeded.
+func (j *Journal) relayShipment(ctx context.Context, b shipment, items []preparedEntry) bool {
+	if b.to == b.from || b.trimmed || b.generation != "" || len(b.refused) > 0 {
+		return false
+	}
+	if !j.tryRelay(ctx, func() relayRequest {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		s := &relayedShipment{
+			Journal: j.file.id,
+			Process: j.process,
+			Renewed: j.renewed,
+			From:    b.from,
+			To:      b.to,
+			Records: slices.Clone(b.records),
+		}
+		for i := range s.Records {
+			s.Records[i].Entries = nil
+		}
+		for _, it := range items {
+			s.Entries = append(s.Entries, *it.Entry)
+		}
+		return relayRequest{Shipment: s}
+	}) {
+		return false
+	}
+	j.store.changes.Notify()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.shipped = b.to
+	return true
+}
+
+// WriteForPeer commits what another node has passed to its Relay, in that node's name. A request may be repeated or
+// come late. ErrRefused: this node is far from the database too. ErrStale: the database is not as that node expects.
+func (j *Journal) WriteForPeer(ctx context.Context, request []byte) error {
+	if j.store.isFar() {
+		return fmt.Errorf("%w: node %s is far from the database too", inspection.ErrRefused, j.store.cfg.Node)
+	}
+	var r relayRequest
+	if err := json.Unmarshal(request, &r); err != nil {
+		return fmt.Errorf("%w: the request of another node: %w", inspection.ErrInvalid, err)
+	}
+	s := r.Shipment
+	if s == nil {
+		s = &relayedShipment{}
+	}
+	items, err := prepare(s.Entries)
+	if err != nil {
+		return err
+	}
+	b := shipment{records: s.Records}
+	err = j.writer.transactFirst(ctx, func(t *tx) {
+		t.prefetchImageStates(r.Images)
+		if r.Shipment != nil {
+			t.prefetch(transactionScope{}, selectJournal(s.Journal).statement)
+			t.prefetchShipment(b, items)
+		}
+	}, func(t *tx) error {
+		// The two nodes may be connected to different servers, of which one is a former primary.
+		if t.server.generation != r.Generation {
+			return fmt.Errorf("%w: the database has another generation", inspection.ErrStale)
+		}
+		t.imageNode = r.Node
+		if r.Shipment != nil {
+			if err := t.continueJournal(s, b, items); err != nil {
+				return err
+			}
+		}
+		return t.changeImageStates(r.Images)
+	})
+	if err != nil {
+		return fmt.Errorf("store: write for node %s: %w", r.Node, err)
+	}
+	j.store.changes.Notify()
+	return nil
+}
+
+func (t *tx) continueJournal(s *relayedShipment, b shipment, items []preparedEntry) error {
+	row, err := selectJournal(s.Journal).first(t.ctx, t)
+	if err != nil {
+		return err
+	}
+	if row.process != s.Process || row.position != s.From || row.renewed < s.Renewed {
+		return fmt.Errorf("%w: the journal's row has changed", inspection.ErrStale)
+	}
+	if err := t.applyShipment(b, items); err != nil {
+		return err
+	}
+	return t.updateHot("journals", []column{{"position", s.To}, {"forgotten", ""}}, column{"id", s.Journal})
+}

@@ -1,0 +1,114 @@
+package store_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/sim/pgserver"
+	"github.com/assay-vision/assay/internal/store/images"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/postgres"
+)
+
+// farFrom returns a way to a database that is never near.
+func farFrom(t *testing.T, db postgres.Config) postgres.Config {
+	t.Helper()
+	u, err := url.Parse(db.URL)
+	noError(t, err)
+	proxy, err := pgserver.NewDelayProxy(t.Context(), u.Host, 8*time.Millisecond)
+	noError(t, err)
+	t.Cleanup(func() { noError(t, proxy.Close()) })
+	u.Host = proxy.Addr()
+	db.URL = u.String()
+	return db
+}
+
+func TestIntegrationAFarNodeWritesThroughANearOne(t *testing.T) {
+	db := pgtest.Database(t)
+	near := startNode(t, db, "near")
+	far := startNode(t, farFrom(t, db), "far")
+	far.connect("S1")
+	var mu sync.Mutex
+	var committed []string
+	// relayed repeats write until near has committed a request that contains what write returns.
+	relayed := func(what string, relay func(ctx context.Context, request string) error, write func() string) string {
+		far.journal.SetRelay(func(ctx context.Context, request []byte) error { return relay(ctx, string(request)) })
+		var found string
+		far.eventually(what, func() error {
+			mark := write()
+			mu.Lock()
+			defer mu.Unlock()
+			for _, found = range committed {
+				if strings.Contains(found, mark) {
+					return nil
+				}
+			}
+			return errors.New("the far node wrote by itself")
+		})
+		return found
+	}
+	pass := func(ctx context.Context, request string) error {
+		err := near.journal.WriteForPeer(ctx, []byte(request))
+		if err == nil {
+			mu.Lock()
+			defer mu.Unlock()
+			committed = append(committed, request)
+		}
+		return err
+	}
+	var last inspection.Entry
+	measure := func() string {
+		last = entryAt("S1", fmt.Sprint("SN", journalSeq.Load()), inspection.Fail)
+		last.Image.State = inspection.ImagePending
+		far.commit(last)
+		return last.Image.XXH128
+	}
+	check := func(state inspection.ImageState) {
+		t.Helper()
+		r, err := near.store.Get(t.Context(), last.Key.ID())
+		if noError(t, err); len(r.Judgements) != 1 || r.Image.Node != "far" || r.Image.State != state {
+			t.Errorf("got %d judgements and an image that is %v at %q, want 1 and %v at far",
+				len(r.Judgements), r.Image.State, r.Image.Node, state)
+		}
+	}
+
+	request := relayed("a frame is relayed", pass, measure)
+	check(inspection.ImagePending)
+	relayed("the answer of the relay is lost", func(ctx context.Context, request string) error {
+		return errors.Join(pass(ctx, request), context.DeadlineExceeded)
+	}, measure)
+	check(inspection.ImagePending)
+	relayed("an image's state is relayed", pass, func() string {
+		measure()
+		shed := images.StateChange{ID: last.Key.ID(), From: inspection.ImagePending, To: inspection.ImageShed}
+		noError(t, far.store.ImageIndex().ChangeStates(t.Context(), []images.StateChange{shed}))
+		return `"Images":[{"ID":"` + string(shed.ID)
+	})
+	check(inspection.ImageShed)
+
+	for what, request := range map[string]string{
+		"a request that comes late":     request,
+		"a request for another primary": `{"Node": "far", "Generation": "other"}`,
+	} {
+		near.eventually(what+" is refused", func() error {
+			err := near.journal.WriteForPeer(t.Context(), []byte(request))
+			if err == nil {
+				t.Fatalf("%s was committed", what)
+			}
+			if errors.Is(err, inspection.ErrStale) {
+				return nil
+			}
+			return err // on a busy machine it may seem far for a moment
+		})
+	}
+	if err := far.journal.WriteForPeer(t.Context(), []byte(request)); !errors.Is(err, inspection.ErrRefused) {
+		t.Errorf("a far node as the relay: got %v, want ErrRefused", err)
+	}
+}
