@@ -192,7 +192,7 @@ bench: setup ## Measure throughput and deadlines against ONNX Runtime alone (BEN
 	@scripts/bench.sh
 
 .PHONY: bench-cluster
-bench-cluster: setup ## Measure how four nodes share their work (BENCH=forwarding-latency, BENCH_QUICK=1), 10 minutes
+bench-cluster: setup ## Measure how nodes share their work, and what they cost the database (BENCH=far-node, BENCH_BASE=COMMIT), 10 minutes
 	@scripts/setup.sh postgres
 	@scripts/bench-cluster.sh
 

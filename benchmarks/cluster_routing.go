@@ -29,21 +29,22 @@ func unequalNodes(ctx context.Context, s *suite) error {
 	if err != nil {
 		return err
 	}
-	run := func(recipe string) (good float64, fault string, err error) {
-		return sendRoundRobin(ctx, nodes, table, recipe)
+	run := func(o loadgen.Options) (good float64, fault string, err error) {
+		o.Budget = 10 * sampleDelay
+		return sendRoundRobin(ctx, nodes, table, o)
 	}
 	var pairs []pair
 	var routed, turns []float64
-	before, fault, err := run(localRecipe)
+	before, fault, err := run(stayingOptions())
 	for range s.Pairs {
 		if err != nil {
 			return err
 		}
-		good, why, err := run(clusterModel)
+		good, why, err := run(clusterOptions())
 		if err != nil {
 			return err
 		}
-		after, later, err := run(localRecipe)
+		after, later, err := run(stayingOptions())
 		if err != nil {
 			return err
 		}
@@ -76,7 +77,7 @@ func sendRoundRobin(
 	ctx context.Context,
 	nodes []*nodeProcess,
 	table loadgen.Schedule,
-	recipe string,
+	o loadgen.Options,
 ) (good float64, fault string, err error) {
 	var mu sync.Mutex
 	var all []loadgen.Outcome
@@ -86,14 +87,12 @@ func sendRoundRobin(
 		for k := i; k < len(table); k += len(nodes) {
 			share = append(share, table[k])
 		}
-		c, dialErr := n.dialTCP(ctx, recipe, 8)
+		c, dialErr := n.dialTCP(ctx, clusterModel, 8)
 		if dialErr != nil {
 			return 0, "", dialErr
 		}
 		work.Go(func() {
 			defer c.Close()
-			o := clusterOptions()
-			o.Budget = 10 * sampleDelay
 			out, runErr := c.RunOpenLoop(ctx, share, o)
 			mu.Lock()
 			defer mu.Unlock()

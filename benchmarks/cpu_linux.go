@@ -23,6 +23,23 @@ func processCPU(pid int) (time.Duration, error) {
 	return time.Duration(ts.Nano()), nil
 }
 
+// treeCPU is the CPU time of a process and of all that it started, including its children that have ended.
+func treeCPU(root int) (sum time.Duration) {
+	for _, pid := range processTree(root) {
+		used, _ := processCPU(pid) // one that has just ended counts below
+		sum += used
+	}
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", root))
+	// After the name: cutime and cstime, in ticks of 10 ms.
+	if fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:])); len(fields) > 14 {
+		for _, field := range fields[13:15] {
+			ticks, _ := strconv.Atoi(field)
+			sum += time.Duration(ticks) * 10 * time.Millisecond
+		}
+	}
+	return sum
+}
+
 // contextSwitches sums up how often the threads of a process went to sleep, each of which somebody had to wake up
 // again. Threads that ended do not count.
 func contextSwitches(pid int) (n int) {

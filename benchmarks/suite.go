@@ -21,6 +21,8 @@ type Config struct {
 	Program string // assayd
 	// assayd built with -tags assay_failpoint, whose models can sleep. The cluster and GPU benchmarks need it.
 	FailpointProgram string
+	// FailpointProgram of an earlier commit. Some cluster benchmarks measure it too; empty: none
+	BaseProgram string
 	// a program that calls Receive when it is given -receive and an address; forwarding-latency needs it
 	Receiver string
 	Models   string        // folder of the benchmarks' networks
@@ -75,6 +77,9 @@ const (
 	idForwardingLatency = "forwarding-latency"
 	idUnequalNodes      = "unequal-nodes"
 	idSlowNode          = "slow-node"
+	idIdleStatements    = "idle-statements"
+	idOpenReader        = "open-reader"
+	idFarNode           = "far-node"
 )
 
 func benchmarks() []benchmark {
@@ -92,6 +97,9 @@ func benchmarks() []benchmark {
 		},
 		{id: idUnequalNodes, run: unequalNodes, cluster: true},
 		{id: idSlowNode, run: slowNode, cluster: true},
+		{id: idIdleStatements, run: idleStatements, cluster: true},
+		{id: idOpenReader, run: openReader, cluster: true},
+		{id: idFarNode, run: farNode, cluster: true},
 	}
 }
 

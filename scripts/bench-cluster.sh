@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# Measures four nodes on this machine (benchmarks/cluster.go): who gets which frame, and what forwarding costs. Their
-# models sleep, so two cores are enough. At most 10 minutes. BENCH, BENCH_QUICK, BENCH_PAIRS, BENCH_UNIT and BENCH_OUT
-# are those of bench.sh.
+# Measures several nodes on this machine (benchmarks/README.md): who gets which frame, and what they cost their
+# database. Their models sleep, so two cores are enough. BENCH, BENCH_QUICK, BENCH_PAIRS, BENCH_UNIT and BENCH_OUT are
+# those of bench.sh.
+#
+#   BENCH_BASE=COMMIT   measured in turn with this tree; empty: none. It is built once, and kept in build/bench
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -10,6 +12,26 @@ priority=(chrt --rr 1)
 "${priority[@]}" true 2>/dev/null || { priority=(); echo "bench-cluster: there is no real-time priority here: run it as root or with CAP_SYS_NICE" >&2; }
 pairs=5 unit=4s
 [ -z "${BENCH_QUICK:-}" ] || { pairs=1 unit=1s; }
-all=cluster-scaling,forwarding-latency,unequal-nodes,slow-node
+all=cluster-scaling,forwarding-latency,unequal-nodes,slow-node,idle-statements,open-reader,far-node
+
+# build_base PROGRAM builds the assayd of BENCH_BASE, with failpoints.
+build_base() (
+	. scripts/env.sh
+	source=$(mktemp -d)
+	trap 'rm -rf "$source"' EXIT
+	git archive "$BENCH_BASE" | tar -x -C "$source"
+	GOFLAGS="${GOFLAGS/-tags=/-tags=assay_failpoint,}" go build -C "$source" -o "$1" ./cmd/assayd
+)
+
+export BENCH_BASE=${BENCH_BASE-9025aff2} # the last commit before ADR 0065
+if [ -z "$BENCH_BASE" ]; then
+	:
+elif commit=$(git rev-parse --verify --quiet --short=8 "$BENCH_BASE^{commit}"); then
+	export BENCH_BASE_PROGRAM=$PWD/build/bench/assayd-$commit
+	[ -x "$BENCH_BASE_PROGRAM" ] || build_base "$BENCH_BASE_PROGRAM"
+else
+	echo "bench-cluster: commit $BENCH_BASE is not in this clone: fetch it, or run with BENCH_BASE= to compare with none" >&2
+	exit 1
+fi
 BENCH=${BENCH:-$all} BENCH_QUICK='' BENCH_PAIRS=${BENCH_PAIRS:-$pairs} BENCH_UNIT=${BENCH_UNIT:-$unit} \
 	BENCH_PRIORITY="${priority[*]}" exec scripts/bench.sh

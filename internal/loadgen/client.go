@@ -233,7 +233,7 @@ func (s *stream) send() {
 		source := req.run.options.Frames[req.outcome.FrameIndex]
 		header := proto.FromFrame(source)
 		header.Seq = seq
-		header.Attempt = 1
+		header.Attempt = max(header.Attempt, 1)
 		header.Simulated = req.run.options.Simulated
 		if source.Serial == "" { // every frame is of a part of its own, as on a line
 			header.Serial = s.session + "-" + strconv.FormatUint(seq, 10)

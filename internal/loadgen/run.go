@@ -12,7 +12,7 @@ import (
 
 // Options say what is sent.
 type Options struct {
-	// Frames are sent cyclically, none by one camera twice in a row unless there is no other. Key, attempt,
+	// Frames are sent cyclically, none by one camera twice in a row unless there is no other. Key,
 	// budget and Simulated of each are set by the run; their images are the caller's and must stay for as long as the
 	// client is open.
 	Frames []inspection.Frame

@@ -18,8 +18,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
@@ -181,7 +179,7 @@ func (s *Server) Command(ctx context.Context, program string, args ...string) *e
 
 // Exec runs SQL in a database as the superuser.
 func (s *Server) Exec(ctx context.Context, database, sql string) error {
-	conn, err := pgconn.Connect(ctx, s.URL(database)+"&password="+s.password)
+	conn, err := s.connect(ctx, database)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,310 @@
+package benchmarks
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/loadgen"
+)
+
+// These benchmarks measure what a plant costs its shared database. See ADR 0065.
+
+const (
+	idleNodes = 16
+	// idleBar is a fifth of the 1,293 statements/s that were counted when the bar was set.
+	idleBar = 258
+	// readerCommits is how many commits the open reader has outlasted.
+	readerCommits = 400_000
+	farRoundTrip  = 100 * time.Millisecond
+	// costPairs bounds the pairs of a figure that is far from its bar either way.
+	costPairs = 3
+)
+
+// idleStatements counts the statements/s of 16 nodes without cameras.
+func idleStatements(ctx context.Context, s *suite) error {
+	rates := map[build]float64{}
+	for _, b := range s.builds() {
+		length := 15 * s.Unit // some work is done once a minute
+		if b.base {
+			length = 2 * s.Unit // what that misses makes the comparison stricter
+		}
+		rate, cpu, err := s.countIdle(ctx, b, length)
+		if err != nil {
+			return err
+		}
+		rates[b] = rate
+		row := b.row(idIdleStatements, "statements/s of 16 idle nodes", Bar{Limit: idleBar, AtMost: true},
+			summarize([]pair{{figure: rate, before: 1, after: 1}}, figureOnly))
+		row.Raw = "-"
+		row.note("over %v; PostgreSQL used %.1f %% of a core", length, 100*cpu)
+		s.add(row)
+	}
+	if builds := s.builds(); len(builds) > 1 {
+		base := rates[builds[1]]
+		row := newRow(idIdleStatements, "the same / those of the base", Bar{Limit: 0.2, AtMost: true}, "",
+			summarize([]pair{{figure: rates[builds[0]], before: base, after: base}}, ratio))
+		row.Raw = fmt.Sprintf("%.0f statements/s", base)
+		s.add(row)
+	}
+	return nil
+}
+
+// countIdle returns the statements/s of idle nodes, and the share of a core that PostgreSQL uses.
+func (s *suite) countIdle(ctx context.Context, b build, length time.Duration) (rate, cpu float64, err error) {
+	p, err := s.startPlant(ctx, plantConfig{
+		program:  b.program,
+		delays:   slices.Repeat([]time.Duration{sampleDelay}, idleNodes),
+		postgres: []string{"shared_preload_libraries=pg_stat_statements", "max_connections=300"},
+	})
+	defer p.stop()
+	if err != nil {
+		return 0, 0, err
+	}
+	syncutil.Sleep(ctx, s.Unit)
+	const reset = "CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset()"
+	if err := p.database.Exec(ctx, plantDatabase, reset); err != nil {
+		return 0, 0, err
+	}
+	began := time.Now()
+	before := treeCPU(p.database.PID())
+	syncutil.Sleep(ctx, length)
+	used := treeCPU(p.database.PID()) - before
+	seconds := time.Since(began).Seconds()
+	text, err := p.database.Value(ctx, plantDatabase, "SELECT sum(calls) FROM pg_stat_statements")
+	if err != nil {
+		return 0, 0, err
+	}
+	calls, err := strconv.ParseFloat(text, 64)
+	return calls / seconds, used.Seconds() / seconds, err
+}
+
+// replayUpdates does to a table what so many commits of one part do: it updates the row that was written last. Real
+// commits would take the base an hour. So would these updates, unless the table's unique check is off meanwhile.
+const replayUpdates = `UPDATE pg_index SET indisunique = false WHERE indexrelid = '%[1]s_pkey'::regclass;
+DO $$ DECLARE at tid := (SELECT ctid FROM %[1]s ORDER BY xmin::text::bigint DESC LIMIT 1); BEGIN
+	ASSERT at IS NOT NULL;
+	FOR i IN 1..%[3]d LOOP
+		UPDATE %[1]s SET %[2]s = %[2]s WHERE ctid = at RETURNING ctid INTO at;
+	END LOOP;
+END $$;
+UPDATE pg_index SET indisunique = true WHERE indexrelid = '%[1]s_pkey'::regclass`
+
+// outlastCommits gives the plant's database the old row versions that an open reader keeps over readerCommits.
+func (p *plant) outlastCommits(ctx context.Context) error {
+	p.nodes[0].stop()
+	for _, hot := range [...]struct{ table, column string }{
+		{"revision_counter", "revision"},
+		{"journals", "position"},
+		{"result_counts", "results"},
+		{"stats_parts", "pass"},
+	} {
+		replay := fmt.Sprintf(replayUpdates, hot.table, hot.column, readerCommits)
+		if err := p.database.Exec(ctx, plantDatabase, replay); err != nil {
+			return fmt.Errorf("update %s: %w", hot.table, err)
+		}
+	}
+	// A server would have done this long before, and must not do it during a run.
+	for _, statement := range [...]string{"VACUUM ANALYZE", "CHECKPOINT"} {
+		if err := p.database.Exec(ctx, plantDatabase, statement); err != nil {
+			return err
+		}
+	}
+	n, err := startNodeProcess(ctx, p.nodes[0].config)
+	if err == nil {
+		p.nodes[0] = n
+	}
+	return err
+}
+
+// cpuOfAPart returns PostgreSQL's CPU time for a part in ms, with one part in flight and so a commit for each.
+func (p *plant) cpuOfAPart(ctx context.Context, length time.Duration) (float64, error) {
+	c, err := p.nodes[0].dialTCP(ctx, clusterModel, 1)
+	if err != nil {
+		return 0, err
+	}
+	defer c.Close()
+	o := clusterOptions()
+	o.Window = 1
+	if _, err := c.RunClosedLoop(ctx, length/8, o); err != nil { // connects, and prepares the statements
+		return 0, err
+	}
+	before := treeCPU(p.database.PID())
+	out, err := c.RunClosedLoop(ctx, length, o)
+	used := treeCPU(p.database.PID()) - before
+	if err == nil && slices.ContainsFunc(out, func(o loadgen.Outcome) bool {
+		return !o.Recorded
+	}) {
+		err = fmt.Errorf("a part was not recorded: %s", reasons(out))
+	}
+	return ms(used) / float64(len(out)), err
+}
+
+// openReader measures PostgreSQL's CPU time for a part beside a reader that has been open for long, over that without.
+func openReader(ctx context.Context, s *suite) error {
+	plants, stop, err := s.startPlants(ctx, plantConfig{delays: []time.Duration{time.Microsecond}})
+	defer stop()
+	if err != nil {
+		return err
+	}
+	inTurn := func() (cpu [][]float64, _ error) {
+		cpu = make([][]float64, len(plants))
+		for range min(s.Pairs, costPairs) {
+			for i, p := range plants {
+				one, err := p.cpuOfAPart(ctx, s.Unit/2)
+				if err != nil {
+					return nil, err
+				}
+				cpu[i] = append(cpu[i], one)
+			}
+		}
+		return cpu, nil
+	}
+	without, err := inTurn()
+	if err != nil {
+		return err
+	}
+	for _, p := range plants {
+		end, err := p.database.OpenReader(ctx, plantDatabase)
+		if err != nil {
+			return err
+		}
+		defer end()
+		if err := p.outlastCommits(ctx); err != nil {
+			return err
+		}
+	}
+	with, err := inTurn()
+	if err != nil {
+		return err
+	}
+	for i, b := range s.builds() {
+		usual := spreadOf(without[i]).Median
+		var pairs []pair
+		for _, cpu := range with[i] {
+			pairs = append(pairs, pair{figure: cpu, before: usual, after: usual})
+		}
+		row := b.row(idOpenReader, "PostgreSQL's CPU for a part, a reader open for 400,000 commits / no reader",
+			Bar{Limit: 2, AtMost: true}, summarize(pairs, ratio))
+		row.Raw = fmt.Sprintf("%.2f ms", usual)
+		s.add(row)
+	}
+	return nil
+}
+
+// twoLines is a run of a line at the plant's first node, beside a line at another node.
+type twoLines struct {
+	p90, p99 float64 // of the first line's answer times, in ms
+	otherP50 float64
+	fault    string
+}
+
+// runTwoLines sends 50 frames/s to the first node and 20 to another. Each line's frames stay at its node.
+func (p *plant) runTwoLines(ctx context.Context, other int, length time.Duration) (r twoLines, _ error) {
+	var outcomes [2][]loadgen.Outcome
+	var errs [2]error
+	var work sync.WaitGroup
+	for i, line := range [...]struct {
+		node int
+		rate float64
+	}{{0, 50}, {other, 20}} {
+		work.Go(func() {
+			outcomes[i], errs[i] = p.runLine(ctx, line.node, line.rate, length)
+		})
+	}
+	work.Wait()
+	if err := cmp.Or(errs[:]...); err != nil {
+		return r, err
+	}
+	var times []time.Duration
+	for _, o := range outcomes[0] {
+		times = append(times, o.Latency())
+	}
+	slices.Sort(times)
+	own := loadgen.NewReport(outcomes[0])
+	return twoLines{
+		p90:      ms(stats.Quantile(times, 0.9)),
+		p99:      ms(own.P99),
+		otherP50: ms(loadgen.NewReport(outcomes[1]).P50),
+		fault:    lagFault(own),
+	}, nil
+}
+
+func (p *plant) runLine(ctx context.Context, node int, rate float64, length time.Duration) ([]loadgen.Outcome, error) {
+	table, err := loadgen.Poisson(rate, length, uint64(rate))
+	if err != nil {
+		return nil, err
+	}
+	if p.lines[node] == nil {
+		camera := cameraConfig(p.nodes[node].grpc, clusterModel, 4)
+		camera.Line = fmt.Sprint("line-", node)
+		if p.lines[node], err = loadgen.Dial(ctx, camera); err != nil {
+			return nil, err
+		}
+	}
+	out, err := p.lines[node].RunOpenLoop(ctx, table, stayingOptions())
+	if err == nil && slices.ContainsFunc(out, func(o loadgen.Outcome) bool {
+		return !o.Judged || !o.Recorded
+	}) {
+		err = fmt.Errorf("a frame at node %d was not judged and recorded: %s", node+1, reasons(out))
+	}
+	return out, err
+}
+
+// farNode measures a line's p90 answer time while another line's node is far from the database, over that while the
+// other line runs at a near node.
+func farNode(ctx context.Context, s *suite) error {
+	const near, far = 1, 2
+	delays := slices.Repeat([]time.Duration{sampleDelay / 4}, 3)
+	plants, stop, err := s.startPlants(ctx, plantConfig{delays: delays, lastIsFar: true})
+	defer stop()
+	if err != nil {
+		return err
+	}
+	for _, p := range plants { // connects, and prepares the statements
+		if _, err := p.runTwoLines(ctx, far, s.Unit/2); err != nil {
+			return err
+		}
+	}
+	runs := make([][]twoLines, len(plants)) // near, far, near and so on
+	for turn := range 2*min(s.Pairs, costPairs) + 1 {
+		for i, p := range plants {
+			r, err := p.runTwoLines(ctx, [...]int{near, far}[turn%2], s.Unit)
+			if err != nil {
+				return err
+			}
+			runs[i] = append(runs[i], r)
+		}
+	}
+	for i, b := range s.builds() {
+		s.add(farNodeRow(b, runs[i]))
+	}
+	return nil
+}
+
+func farNodeRow(b build, runs []twoLines) Row {
+	var pairs []pair
+	var nearP99, farP99, farP50 []float64
+	for k := 1; k < len(runs); k += 2 {
+		before := runs[k-1]
+		with := runs[k]
+		after := runs[k+1]
+		pairs = append(pairs, pair{with.p90, before.p90, after.p90, cmp.Or(before.fault, with.fault, after.fault)})
+		nearP99 = append(nearP99, after.p99)
+		farP99 = append(farP99, with.p99)
+		farP50 = append(farP50, with.otherP50)
+	}
+	j := summarize(pairs, ratio)
+	row := b.row(idFarNode, "a line's p90 answer time, another line's node 100 ms from the database / near it",
+		Bar{Limit: 1.2, AtMost: true}, j)
+	row.Raw = fmt.Sprintf("%.1f ms", j.raw.Median)
+	row.note("p99 %.1f ms instead of %.1f; p50 of the far line %.0f ms",
+		spreadOf(farP99).Median, spreadOf(nearP99).Median, spreadOf(farP50).Median)
+	return row
+}

@@ -1,0 +1,191 @@
+package benchmarks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/loadgen"
+	"github.com/assay-vision/assay/internal/sim/pgserver"
+)
+
+const plantDatabase = "postgres"
+
+// build is an assayd with failpoints.
+type build struct {
+	program string
+	base    bool // of an earlier commit, for comparison
+}
+
+// builds returns the program that is measured, and then the base if there is one.
+func (s *suite) builds() []build {
+	if s.BaseProgram == "" {
+		return []build{{program: s.FailpointProgram}}
+	}
+	return []build{{program: s.FailpointProgram}, {program: s.BaseProgram, base: true}}
+}
+
+// row is newRow for a build. The base has no bar.
+func (b build) row(id, what string, bar Bar, j pairSummary) Row {
+	if b.base {
+		return newRow(id, "base: "+what, Bar{}, "", j)
+	}
+	return newRow(id, what, bar, "", j)
+}
+
+// plantConfig says how nodes and their database are started.
+type plantConfig struct {
+	program   string
+	delays    []time.Duration // of a sample, for each node
+	postgres  []string        // settings of the server
+	lastIsFar bool            // the last node is farRoundTrip from the database
+}
+
+// plant is a PostgreSQL with the nodes that share it.
+type plant struct {
+	database *pgserver.Server
+	proxy    *pgserver.DelayProxy // nil: no node is far
+	nodes    []*nodeProcess
+	lines    []*loadgen.Client // by node; see runLine
+}
+
+func (p *plant) stop() {
+	closeClients(p.lines)
+	var stopping sync.WaitGroup
+	for _, n := range p.nodes {
+		stopping.Go(n.stop)
+	}
+	stopping.Wait()
+	if p.proxy != nil {
+		_ = p.proxy.Close()
+	}
+	if p.database != nil {
+		_ = p.database.Close()
+	}
+}
+
+// startCluster starts a PostgreSQL and nodes that share it, each with its delay. stop ends them, also after an error.
+func (s *suite) startCluster(
+	ctx context.Context,
+	delays ...time.Duration,
+) (nodes []*nodeProcess, stop func(), err error) {
+	p, err := s.startPlant(ctx, plantConfig{program: s.FailpointProgram, delays: delays})
+	return p.nodes, p.stop, err
+}
+
+// startPlants starts a plant for each of builds. stop ends them, also after an error.
+func (s *suite) startPlants(ctx context.Context, c plantConfig) (plants []*plant, stop func(), err error) {
+	for _, b := range s.builds() {
+		c.program = b.program
+		var p *plant
+		p, err = s.startPlant(ctx, c)
+		if plants = append(plants, p); err != nil {
+			break
+		}
+	}
+	return plants, func() {
+		for _, p := range plants {
+			p.stop()
+		}
+	}, err
+}
+
+// startPlant returns when all nodes know each other. The plant must be stopped, also after an error.
+func (s *suite) startPlant(ctx context.Context, c plantConfig) (p *plant, err error) {
+	p = &plant{lines: make([]*loadgen.Client, len(c.delays))}
+	if c.program == "" {
+		return p, errNoFailpoints
+	}
+	dir, err := os.MkdirTemp(s.Dir, "")
+	if err != nil {
+		return p, err
+	}
+	if p.database, err = pgserver.Start(ctx, c.postgres...); err != nil {
+		return p, err
+	}
+	if c.lastIsFar {
+		if p.proxy, err = pgserver.NewDelayProxy(ctx, p.database.Addr(), farRoundTrip); err != nil {
+			return p, err
+		}
+	}
+	if err := p.startNodes(ctx, c, dir, s.Models); err != nil {
+		return p, err
+	}
+	for _, n := range p.nodes {
+		for {
+			members, err := n.metric(ctx, "assay_cluster_members")
+			if err == nil && int(members) == len(p.nodes)-1 {
+				break
+			}
+			if !syncutil.Sleep(ctx, 100*time.Millisecond) {
+				return p, errors.Join(ctx.Err(), err)
+			}
+		}
+	}
+	return p, nil
+}
+
+func (p *plant) startNodes(ctx context.Context, c plantConfig, dir, models string) error {
+	recipes := filepath.Join(dir, "recipes")
+	if err := writeClusterRecipe(recipes); err != nil {
+		return err
+	}
+	join := ""
+	for i, delay := range c.delays {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return err
+		}
+		gossip := l.Addr().String()
+		_ = l.Close()
+		if join == "" {
+			join = gossip
+		}
+		url := p.database.URL(plantDatabase)
+		if c.lastIsFar && i == len(c.delays)-1 {
+			url = strings.Replace(url, p.database.Addr(), p.proxy.Addr(), 1)
+		}
+		node := nodeConfig{
+			program: c.program,
+			dir:     filepath.Join(dir, fmt.Sprint(i)),
+			recipes: recipes,
+			models:  models,
+			env:     []string{"ASSAY_FAILPOINT=sleep:" + delay.String()},
+			overrides: []string{
+				fmt.Sprintf("node.name=node-%d", i+1),
+				"listen.cluster=" + gossip,
+				"cluster.join=" + join,
+				"cluster.local_ca_file=" + filepath.Join(dir, "local-ca.pem"),
+				fmt.Sprint("inference.threads=", nodeThreads),
+				"inference.measure=0",
+				"record.url=" + url,
+				"record.password_file=" + p.database.PasswordFile(),
+			},
+		}
+		if err := os.MkdirAll(node.dir, 0o750); err != nil {
+			return err
+		}
+		n, err := startNodeProcess(ctx, node)
+		if err != nil {
+			return err
+		}
+		p.nodes = append(p.nodes, n)
+	}
+	return nil
+}
+
+func writeClusterRecipe(dir string) error {
+	const text = "name: %[1]s\nmodel: %[1]s\nreport_at: %[2]v\nbudget: 60s\nfallback: REVIEW\nkeep: {pass: none}\n" +
+		"classes:\n  \"*\": {ignore: true}\n"
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, clusterModel+".yaml"), fmt.Appendf(nil, text, clusterModel, reportAt), 0o600)
+}

@@ -1,0 +1,48 @@
+package pgserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+func (s *Server) connect(ctx context.Context, database string) (*pgconn.PgConn, error) {
+	return pgconn.Connect(ctx, s.URL(database)+"&password="+s.password)
+}
+
+// PID is that of the process which starts all others of the server. It must be running.
+func (s *Server) PID() int { return s.process.Pid }
+
+// Value runs a query for one value as the superuser, and returns it as text.
+func (s *Server) Value(ctx context.Context, database, sql string) (string, error) {
+	conn, err := s.connect(ctx, database)
+	if err != nil {
+		return "", err
+	}
+	result := conn.ExecParams(ctx, sql, nil, nil, nil, nil).Read()
+	if err := errors.Join(result.Err, conn.Close(ctx)); err != nil {
+		return "", err
+	}
+	if len(result.Rows) != 1 || len(result.Rows[0]) != 1 {
+		return "", fmt.Errorf("%.40q gave %d rows, want one value", sql, len(result.Rows))
+	}
+	return string(result.Rows[0][0]), nil
+}
+
+// OpenReader holds a snapshot of a database, as pg_dump does, until end is called.
+func (s *Server) OpenReader(ctx context.Context, database string) (end func(), _ error) {
+	conn, err := s.connect(ctx, database)
+	if err != nil {
+		return nil, err
+	}
+	end = func() {
+		_ = conn.Close(context.WithoutCancel(ctx))
+	} // the socket is closed in any case
+	if err := conn.Exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT 1").Close(); err != nil {
+		end()
+		return nil, err
+	}
+	return end, nil
+}
