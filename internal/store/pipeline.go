@@ -137,6 +137,7 @@ func (w *writer) transactUnordered(ctx context.Context, fn func(t *tx) error) er
 	if err := w.checkReachable(); err != nil {
 		return err
 	}
+	defer w.releaseShared()
 	select {
 	case <-w.lock:
 	case <-ctx.Done():
