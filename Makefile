@@ -42,7 +42,7 @@ demo-teach: build ## Teach a product from 20 good images, learn from an operator
 	@bin/assay demo --teach --dir build/demo-teach
 
 .PHONY: demo-cluster
-demo-cluster: build ## Three nodes share the work of one camera, and one of them is killed (DEMO_SECONDS=5 ends it early)
+demo-cluster: build ## Nodes share one camera and a new product, and survive two kills (DEMO_SECONDS=5 ends it early)
 	@scripts/setup.sh postgres
 	@bin/assay-lab cluster
 

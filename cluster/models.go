@@ -2,97 +2,151 @@ package cluster
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 const (
-	copyTimeout = 5 * time.Minute
-	copyChunk   = 256 << 10
+	// stallTimeout ends a transfer that makes no progress. A slow one may take any time.
+	stallTimeout = 10 * time.Second
+	// memberCheck is how soon a call to a node that has left the cluster is given up.
+	memberCheck = 500 * time.Millisecond
 )
 
-// Versions returns the versions of a model on each other node that answers, by node.
-func (p *Peers) Versions(ctx context.Context, model string) map[string][]inspection.ModelRef {
-	all := map[string][]inspection.ModelRef{}
-	for _, member := range p.liveMembers() {
-		conn, err := p.conns.get(member)
-		if err != nil {
-			continue
-		}
-		call, cancel := context.WithTimeout(ctx, recipesTimeout)
-		resp, err := assayv1.NewModelServiceClient(conn).ListModels(call, &assayv1.ListModelsRequest{})
-		cancel()
-		if err != nil {
-			continue
-		}
-		all[member.Name] = nil
-		for _, m := range resp.GetModels() {
-			if ref := proto.ToModelRef(m.GetRef()); ref.Name == model {
-				all[member.Name] = append(all[member.Name], ref)
-			}
-		}
+var (
+	errLeft    = errors.New("it has left the cluster")
+	errStalled = fmt.Errorf("nothing came for %v", stallTimeout)
+)
+
+// Nodes returns the names of the other running nodes, sorted.
+func (p *Peers) Nodes() (names []string) {
+	for _, m := range p.liveMembers() {
+		names = append(names, m.Name)
 	}
-	return all
+	slices.Sort(names)
+	return names
 }
 
-// CopyModel sends a version's files, by path, to another node. It activates nothing. The error wraps ErrRefused.
-func (p *Peers) CopyModel(ctx context.Context, node string, ref inspection.ModelRef, files map[string][]byte) error {
-	if err := p.copyModel(ctx, node, ref, files); err != nil {
-		return fmt.Errorf("%w: node %s did not take %s@%s: %s",
-			inspection.ErrRefused, node, ref.Name, ref.Version, status.Convert(err).Message())
-	}
-	return nil
-}
-
-func (p *Peers) copyModel(ctx context.Context, node string, ref inspection.ModelRef, files map[string][]byte) error {
+func (p *Peers) peerService(node string) (assayv1.PeerServiceClient, error) {
 	members := p.liveMembers()
 	i := slices.IndexFunc(members, func(m Member) bool { return m.Name == node })
 	if i < 0 {
-		return errors.New("it has left the cluster: try again")
+		return nil, errLeft
 	}
 	conn, err := p.conns.get(members[i])
 	if err != nil {
-		return err
+		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
-	defer cancel()
-	stream, err := assayv1.NewPeerServiceClient(conn).CopyModel(ctx)
+	return assayv1.NewPeerServiceClient(conn), nil
+}
+
+// FetchModelFile reads a file of the model version with this digest from a node. It takes no more than size bytes. The
+// caller must check them. The error is worded for a status line that names the node.
+func (p *Peers) FetchModelFile(ctx context.Context, node, digest, name string, size int64) ([]byte, error) {
+	client, err := p.peerService(node)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stall := time.AfterFunc(stallTimeout, func() { cancel(errStalled) })
+	defer stall.Stop()
+	var data []byte
+	stream, err := client.FetchModelFile(ctx, &assayv1.FetchModelFileRequest{Digest: digest, Name: name})
+	for err == nil {
+		var resp *assayv1.FetchModelFileResponse
+		resp, err = stream.Recv()
+		stall.Reset(stallTimeout)
+		if data = append(data, resp.GetChunk()...); int64(len(data)) > size {
+			return nil, fmt.Errorf("its %s is damaged", name)
+		}
+	}
+	switch {
+	case errors.Is(err, io.EOF):
+		return data, nil
+	case status.Code(err) == codes.NotFound:
+		return nil, errors.New("it does not have the version")
+	case status.Code(err) == codes.FailedPrecondition:
+		return nil, fmt.Errorf("its %s is damaged", name)
+	case len(data) > 0:
+		return nil, fmt.Errorf("the transfer of %s broke off after %d of %d bytes (%s)",
+			name, len(data), size, callFailure(ctx, err))
+	}
+	return nil, fmt.Errorf("it does not answer (%s)", callFailure(ctx, err))
+}
+
+func callFailure(ctx context.Context, err error) string {
+	if cause := context.Cause(ctx); cause != nil {
+		return cause.Error()
+	}
+	return status.Convert(err).Message()
+}
+
+// WarmModel has the other running nodes fetch, load and warm a version, and waits for them until ctx ends. It returns
+// by name why a node is not ready. The error wraps inspection.ErrRefused if the node has tried, and recipes that judge
+// there would stop. forRecipe means that a recipe is about to name the version, which is not activated.
+func (p *Peers) WarmModel(ctx context.Context, ref inspection.ModelRef, forRecipe bool) map[string]error {
+	req := &assayv1.WarmModelRequest{Model: proto.FromModelRef(ref), ForRecipe: forRecipe}
+	failed := map[string]error{}
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for _, node := range p.Nodes() {
+		wg.Go(func() {
+			err := inspection.CatchPanic(func() error {
+				return p.warmModel(ctx, node, req)
+			})
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				failed[node] = err
+			}
+		})
+	}
+	wg.Wait()
+	return failed
+}
+
+func (p *Peers) warmModel(ctx context.Context, node string, req *assayv1.WarmModelRequest) error {
+	client, err := p.peerService(node)
 	if err != nil {
 		return err
 	}
-	header := &assayv1.PushHeader{Name: ref.Name, Version: ref.Version}
-	messages := []*assayv1.PushModelRequest{{Message: &assayv1.PushModelRequest_Header{Header: header}}}
-	for name, data := range files {
-		file := &assayv1.PushFile{
-			Name:   name,
-			Size:   int64(len(data)),
-			Sha256: fmt.Sprintf("%x", sha256.Sum256(data)),
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watcher.Go(func() { // the connection to a PC that lost power stays open
+		for syncutil.Sleep(ctx, memberCheck) {
+			if !slices.Contains(p.Nodes(), node) {
+				cancel(errLeft)
+			}
 		}
-		messages = append(messages, &assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_File{File: file}})
-		for chunk := range slices.Chunk(data, copyChunk) {
-			messages = append(
-				messages,
-				&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Chunk{Chunk: chunk}},
-			)
-		}
+	})
+	_, err = client.WarmModel(ctx, req)
+	switch {
+	case err == nil:
+		return nil
+	case status.Code(err) == codes.FailedPrecondition:
+		return refusalError(status.Convert(err).Message())
 	}
-	for _, m := range messages {
-		if err := stream.Send(m); errors.Is(err, io.EOF) {
-			break // the response has the reason
-		} else if err != nil {
-			return err
-		}
-	}
-	_, err = stream.CloseAndRecv()
-	return err
+	return errors.New(callFailure(ctx, err))
 }
+
+// refusalError is another node's ErrRefused, in its words.
+type refusalError string
+
+func (e refusalError) Error() string { return string(e) }
+
+func (refusalError) Unwrap() error { return inspection.ErrRefused }

@@ -18,10 +18,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-const (
-	recipesTimeout = 2 * time.Second
-	imageTimeout   = 20 * time.Second
-)
+const imageTimeout = 20 * time.Second
 
 // Images opens the images stored on this node. For an image on another node, Open returns ErrNotFound and an ImageInfo
 // that names the node.
@@ -29,7 +26,7 @@ type Images interface {
 	Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error)
 }
 
-// Peers fetches from other nodes what the shared database does not have: images, and which recipes are ready.
+// Peers fetches from other nodes what the shared database does not have: images and model files.
 // It is safe for concurrent use.
 type Peers struct {
 	name    string

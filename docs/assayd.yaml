@@ -94,8 +94,8 @@ limits:
 
 # The model repository and the runtime.
 models:
-  # Model repository: <dir>/<name>/<version>/model.onnx and model.yaml. It takes precedence over the built-in
-  # models, and stores pushed versions. Empty: models in the data directory.
+  # Folder whose versions the node adds to the plant when it starts: <dir>/<name>/<version>/model.onnx and model.yaml. A
+  # version that the plant has already is never replaced. The node does not write there. Empty: none.
   dir: ""
   # Largest model version that may be pushed, all its files together.
   upload_bytes: 512MiB

@@ -2,33 +2,36 @@ package inspection
 
 import "time"
 
-// ActivationKind is the operation that changed a model's active version.
+// ActivationKind is the operation that changed a model's active version, or the set of its versions.
 type ActivationKind string
 
 // The kinds of activation, as they are stored and sent.
 const (
-	ActivationSet      ActivationKind = "activate"
-	ActivationRollback ActivationKind = "rollback"
-	ActivationKeep     ActivationKind = "keep"   // a model's first push pins the version that was active by default
-	ActivationRemove   ActivationKind = "remove" // the only version was removed, so none is active
+	ActivationSet        ActivationKind = "activate"
+	ActivationRollback   ActivationKind = "rollback"
+	ActivationDeactivate ActivationKind = "deactivate" // the only version was removed, so none is active
+	ActivationAdd        ActivationKind = "add"        // version To was added, which activates nothing
+	ActivationRemove     ActivationKind = "remove"     // version From was removed
 )
 
-// Activation is one recorded change of the active version of a model.
+// Activation is one entry of a model's history. As a request it names the target in Model and To, and the requester in
+// By, Peer and Reason. Its JSON form is the Body of a Revision of the kind RevisionActivation.
 type Activation struct {
-	Model  string         `json:"model"`
-	Act    ActivationKind `json:"act"`
-	From   string         `json:"from"`   // the previous version; empty: none was active
-	To     string         `json:"to"`     // empty: none is active
-	Digest string         `json:"digest"` // digest of To; empty if that version was broken or there is none
-	// FromDigest is the digest of From. It is empty if it was not known when the activation was recorded.
-	FromDigest string    `json:"from_digest"`
-	At         time.Time `json:"at"`
-	By         string    `json:"by"`   // the requester's name
-	Peer       string    `json:"peer"` // the requester's network address
-	Reason     string    `json:"reason"`
-}
+	Model      string         `json:"-"`
+	Act        ActivationKind `json:"act"`
+	From       string         `json:"from"`        // the previous version; empty: none was active
+	FromDigest string         `json:"from_digest"` // digest of From
+	To         string         `json:"to"`          // empty: none is active
+	Digest     string         `json:"digest"`      // digest of To
+	Peer       string         `json:"peer"`        // the requester's network address
+	// Warning names the running nodes that were not ready for the version when it became active.
+	Warning string `json:"warning,omitempty"`
 
-// Same reports whether two records are of one activation.
-func (a Activation) Same(b Activation) bool {
-	return a.Model == b.Model && a.To == b.To && a.Digest == b.Digest && a.At.Equal(b.At)
+	// Base is, in a request, the revision that the requester knows as the active one. 0 means the one that is active
+	// when the request arrives.
+	Base     int       `json:"-"`
+	Revision int       `json:"-"` // its number
+	At       time.Time `json:"-"`
+	By       string    `json:"-"` // the requester's name
+	Reason   string    `json:"-"`
 }

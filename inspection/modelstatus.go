@@ -1,6 +1,7 @@
 package inspection
 
 import (
+	"context"
 	"io"
 	"time"
 )
@@ -90,6 +91,6 @@ type RunEstimate struct {
 type ModelUpload interface {
 	io.Writer
 	File(name string, size int64, sha256 string) error
-	Commit() (ref ModelRef, existed bool, err error)
+	Commit(ctx context.Context) (ref ModelRef, existed bool, err error)
 	Close() error
 }

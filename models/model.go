@@ -25,9 +25,9 @@ type Model struct {
 	text []byte
 }
 
-// load reads one version folder, checks its manifest and takes its digest.
-func load(root Root, name, version string) (*Model, error) {
-	m := &Model{root: root, dir: path.Join(name, version)}
+// loadFolder reads the version in one folder of a root, checks its manifest and takes its digest.
+func loadFolder(root Root, dir, name, version string) (*Model, error) {
+	m := &Model{root: root, dir: dir}
 	var err error
 	if m.text, err = m.readFile(ManifestFile); err != nil {
 		return nil, err
@@ -116,6 +116,11 @@ func (m *Model) File(name string) ([]byte, error) {
 	return files[i].data, nil
 }
 
+// Open opens a file of the version without checking it. The caller must close it.
+func (m *Model) Open(name string) (fs.File, error) {
+	return m.root.FS.Open(path.Join(m.dir, name))
+}
+
 // checkedFiles reads all files, and fails if they no longer have the version's digest.
 func (m *Model) checkedFiles() ([]file, error) {
 	files, err := m.files()
@@ -125,7 +130,7 @@ func (m *Model) checkedFiles() ([]file, error) {
 	if got := digest(files); got != m.Ref.Digest {
 		return nil, fmt.Errorf(
 			"%w: model %s@%s in %s changed on disk: SHA-256 %.12s…, was %.12s… when the repository was opened: "+
-				"restore its files, or give the change a version of its own",
+				"push the version again, or give the change a version of its own",
 			inspection.ErrInvalid,
 			m.Ref.Name,
 			m.Ref.Version,

@@ -5,15 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -24,6 +21,9 @@ const (
 	ManifestFile = "model.yaml"
 	ActiveFile   = "active" // beside the versions; holds the number of the active one
 )
+
+// ErrFetching means that the files of a version are not here yet. It wraps inspection.ErrNotReady.
+var ErrFetching = fmt.Errorf("%w: the model is being fetched", inspection.ErrNotReady)
 
 // Root is one place that holds models: a file system laid out as <name>/<version>/{model.onnx, model.yaml}, and the
 // name under which errors and lists speak of it.
@@ -39,55 +39,54 @@ func Dir(dir string) Root { return Root{Name: dir, FS: os.DirFS(dir)} }
 type Entry struct {
 	Name    string
 	Version string
-	Root    string // name of the root that holds it
+	Digest  string // empty if it is not known
+	Root    string // name of the root in which it was found; may be empty
 	Active  bool   // it is what Get(Name, "") answers with
-	// Note explains an ignored active file, or why this version is no longer active.
-	Note  string
-	Model *Model // nil where Err is set
-	Err   error
+	Note    string // for people, such as why its files are not used
+	Model   *Model // nil where Err is set
+	Err     error  // why the version is broken, or ErrFetching
 }
 
-// Repository is the set of model versions in its roots. Open scans them once; later changes must go through the
-// repository. It is safe for concurrent use: readers see copy-on-write snapshots.
-type Repository struct {
-	roots    []Root
-	writable *writable // nil: nothing is pushed, activated or removed
+// Ref returns the entry's name, version and digest.
+func (e Entry) Ref() inspection.ModelRef {
+	return inspection.ModelRef{
+		Name:    e.Name,
+		Version: e.Version,
+		Digest:  e.Digest,
+	}
+}
 
-	mu      sync.Mutex // serializes writers, and is held over their I/O
+// Repository is a set of model versions, of which at most one of each model is active. The zero value is not usable:
+// see Open. It is safe for concurrent use: readers see immutable snapshots.
+type Repository struct {
+	roots   []Root
 	current atomic.Pointer[snapshot]
 }
 
 // Open reads every model version in roots: it checks the manifests and takes the digests, but does not load a graph. A
 // version that two roots hold is taken from the first of them. A broken version is kept with its error and hides no
-// other; only a root that cannot be listed fails Open. The error wraps inspection.ErrInvalid. Such a repository is
-// read-only; see OpenWritable.
+// other; only a root that cannot be listed fails Open. The error wraps inspection.ErrInvalid.
 func Open(roots ...Root) (*Repository, error) {
-	r := &Repository{roots: roots}
-	return r, r.read()
-}
-
-// read takes the first snapshot.
-func (r *Repository) read() error {
 	s := &snapshot{broken: map[string]error{}}
-	for _, root := range r.roots {
+	for _, root := range roots {
 		if err := s.scan(root); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	s.sort()
 	for _, name := range s.names() {
-		s.resolveActive(name, r.roots, r.log())
+		s.resolveActive(name, roots)
 	}
+	r := &Repository{roots: roots}
 	r.current.Store(s)
-	return nil
+	return r, nil
 }
 
-// activations returns the activation log, or nil for a read-only repository.
-func (r *Repository) log() *activationLog {
-	if r.writable == nil {
-		return nil
-	}
-	return r.writable.log
+// Replace makes entries the repository's whole content, at once.
+func (r *Repository) Replace(entries []Entry) {
+	s := &snapshot{entries: slices.Clone(entries)}
+	s.sort()
+	r.current.Store(s)
 }
 
 // List returns every version found, good or broken, by name and version.
@@ -97,12 +96,16 @@ func (r *Repository) List() []Entry { return slices.Clone(r.current.Load().entri
 func (r *Repository) Names() []string { return r.current.Load().names() }
 
 // Get returns a model version; the version "" means the active one. The error wraps inspection.ErrUnknownModel and says
-// what there is instead, or what is wrong with the version asked for.
+// what there is instead, or what is wrong with the version asked for. It wraps ErrFetching instead if
+// the files are not here yet.
 func (r *Repository) Get(name, version string) (*Model, error) {
 	s := r.current.Load()
 	for _, e := range s.entries {
 		if e.Name != name || version != e.Version && (version != "" || !e.Active) {
 			continue
+		}
+		if errors.Is(e.Err, ErrFetching) {
+			return nil, fmt.Errorf("%w (%s@%s)", e.Err, name, e.Version)
 		}
 		if e.Err != nil {
 			return nil, fmt.Errorf("%w: %s@%s is broken: %w", inspection.ErrUnknownModel, name, e.Version, e.Err)
@@ -119,10 +122,6 @@ func (r *Repository) Get(name, version string) (*Model, error) {
 type snapshot struct {
 	entries []Entry          // by name, then version
 	broken  map[string]error // by model name: what is wrong with the model as a whole
-}
-
-func (s *snapshot) clone() *snapshot {
-	return &snapshot{entries: slices.Clone(s.entries), broken: maps.Clone(s.broken)}
 }
 
 func (s *snapshot) sort() {
@@ -193,44 +192,20 @@ func loadEntry(root Root, name, version string) Entry {
 			version,
 		)
 	default:
-		e.Model, e.Err = load(root, name, version)
+		e.Model, e.Err = loadFolder(root, path.Join(name, version), name, version)
+	}
+	if e.Err == nil {
+		e.Digest = e.Model.Ref.Digest
 	}
 	return e
 }
 
-// resolveActive marks the active version of a model: the last one activated, else the one in the first active file,
-// else the highest. A broken version can be active, so that a node never silently falls back to an older model. If the
-// activated version's digest has changed, no version is active.
-func (s *snapshot) resolveActive(name string, roots []Root, log *activationLog) {
+// resolveActive marks the active version of a model: the one in the first active file, else the highest. A broken
+// version can be active, so that a node never silently falls back to an older model.
+func (s *snapshot) resolveActive(name string, roots []Root) {
 	want, from, err := readActiveFile(name, roots)
-	note, remedy := "", "write"
-	last, ok := log.last(name)
-	if ok {
-		if from != "" && want != last.To {
-			note = fmt.Sprintf(
-				"%s says %q and is not looked at any more: version %s was activated on %s by %s",
-				from,
-				want,
-				last.To,
-				last.At.Format(time.RFC3339),
-				last.By,
-			)
-		}
-		want = last.To
-		from = "the record of activations"
-		err = nil
-		remedy = "activate"
-	}
-	switch {
-	case err != nil:
+	if err != nil {
 		s.broken[name] = err
-		return
-	case from != "" && want == "":
-		s.broken[name] = fmt.Errorf(
-			"%w: no version is active: activate one of %s",
-			inspection.ErrInvalid,
-			strings.Join(s.versions(name), ", "),
-		)
 		return
 	}
 	best := -1
@@ -240,40 +215,16 @@ func (s *snapshot) resolveActive(name string, roots []Root, log *activationLog) 
 		}
 	}
 	switch {
-	case best >= 0 && last.Digest != "" && s.entries[best].Model != nil && s.entries[best].Model.Ref.Digest != last.Digest:
-		err := digestMismatchError(
-			s.entries[best].Model.Ref,
-			last.Digest,
-			fmt.Sprintf("was activated on %s by %s", last.At.Format(time.RFC3339), last.By),
-		)
-		s.entries[best].Note = err.Error()
-		s.broken[name] = fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
 	case best >= 0:
 		s.entries[best].Active = true
-		s.entries[best].Note = note
 	case from != "":
 		s.broken[name] = fmt.Errorf(
-			"%w: %s says %q, and there is no such version: %s one of %s",
+			"%w: %s says %q, and there is no such version: write one of %s",
 			inspection.ErrInvalid,
 			from,
 			want,
-			remedy,
 			strings.Join(s.versions(name), ", "),
 		)
-	}
-}
-
-// refreshActive marks the active version of name anew.
-func (s *snapshot) refreshActive(name string, roots []Root, log *activationLog) {
-	delete(s.broken, name)
-	for i := range s.entries {
-		if s.entries[i].Name == name {
-			s.entries[i].Active = false
-			s.entries[i].Note = ""
-		}
-	}
-	if len(s.versions(name)) > 0 {
-		s.resolveActive(name, roots, log)
 	}
 }
 
@@ -306,7 +257,12 @@ func (s *snapshot) names() []string {
 
 // unknownModelError is the error for a version that is not there.
 func (s *snapshot) unknownModelError(name, version string, roots []Root) error {
-	if vs := s.versions(name); len(vs) > 0 {
+	vs := s.versions(name)
+	if len(vs) > 0 && version == "" {
+		return fmt.Errorf("%w: %s: no version is active: activate one of %s",
+			inspection.ErrUnknownModel, name, strings.Join(vs, ", "))
+	}
+	if len(vs) > 0 {
 		return fmt.Errorf(
 			"%w: %s has no version %q; it has %s",
 			inspection.ErrUnknownModel,
@@ -319,6 +275,9 @@ func (s *snapshot) unknownModelError(name, version string, roots []Root) error {
 	if names == "" {
 		names = "none"
 	}
+	if len(roots) == 0 {
+		return fmt.Errorf("%w: %q; the models are: %s", inspection.ErrUnknownModel, name, names)
+	}
 	var in []string
 	for _, root := range roots {
 		in = append(in, root.Name)
@@ -330,24 +289,6 @@ func (s *snapshot) unknownModelError(name, version string, roots []Root) error {
 		strings.Join(in, ", "),
 		names,
 	)
-}
-
-// active returns the version of name that is active, "" where none is.
-func (s *snapshot) active(name string) string {
-	for _, e := range s.entries {
-		if e.Name == name && e.Active {
-			return e.Version
-		}
-	}
-	return ""
-}
-
-// digest returns the digest of a version, "" where there is none or it is broken.
-func (s *snapshot) digest(name, version string) string {
-	if i := s.find(name, version); i >= 0 && s.entries[i].Model != nil {
-		return s.entries[i].Model.Ref.Digest
-	}
-	return ""
 }
 
 func (s *snapshot) find(name, version string) int {

@@ -151,18 +151,3 @@ func (m *Model) Contents() (map[string][]byte, error) {
 	}
 	return out, nil
 }
-
-// HighestVersion returns the highest version of a model that was ever activated or is on disk now; 0 if there is none.
-// It sees versions that `assayd teach` wrote after the repository was opened.
-func (r *Repository) HighestVersion(name string) (highest int) {
-	for _, a := range r.History(name) {
-		highest = max(highest, versionNumber(a.From), versionNumber(a.To))
-	}
-	for _, root := range r.roots {
-		dirs, _ := fs.ReadDir(root.FS, name) // most roots lack the model
-		for _, d := range dirs {
-			highest = max(highest, versionNumber(d.Name()))
-		}
-	}
-	return highest
-}

@@ -6,27 +6,26 @@ import (
 	"errors"
 	"fmt"
 	"hash"
-	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
-// Upload stages a new version in a hidden folder until Commit. The caller must call Close, which removes an
-// uncommitted upload. It is not safe for concurrent use.
+// Upload stages a new version in a hidden folder until Keep. The caller must call Close, which removes what was not
+// kept. It is not safe for concurrent use.
 type Upload struct {
-	repository    *Repository
+	store         *Store
 	name, version string
-	root          string // the folder of the upload; the files are in <root>/<name>/<version>, as in a repository
-	files         []string
+	dir           string
+	files         []FileInfo
 	remaining     int64 // bytes that may still come
 	file          *incomingFile
+	release       func() // frees the upload's slot; nil after Close
 }
 
 // maxFiles is how many files an upload may bring: three for each golden image, the manifest, and a few graphs.
@@ -41,12 +40,10 @@ type incomingFile struct {
 	remaining int64  // bytes that are still to come
 }
 
-// BeginUpload begins an upload. The error wraps inspection.ErrInvalid (no name or version), ErrRefused (a read-only
-// repository), ErrOverloaded (too many at the same time) or ErrDiskFull.
-func (r *Repository) BeginUpload(name, version string) (*Upload, error) {
+// BeginUpload begins an upload. The error wraps inspection.ErrInvalid (no name or version), ErrRefused (the folder is
+// read-only), ErrOverloaded (too many at the same time) or ErrDiskFull.
+func (s *Store) BeginUpload(name, version string) (*Upload, error) {
 	switch {
-	case r.writable == nil:
-		return nil, errReadOnly
 	case !validName(name) || len(name) > inspection.MaxName:
 		return nil, fmt.Errorf(
 			"%w: name %.80q: use a-z, 0-9, _ and -, and begin with a letter or digit",
@@ -61,7 +58,7 @@ func (r *Repository) BeginUpload(name, version string) (*Upload, error) {
 		)
 	}
 	select {
-	case r.writable.uploads <- struct{}{}:
+	case s.uploads <- struct{}{}:
 	default:
 		return nil, fmt.Errorf(
 			"%w: %d versions are being uploaded: wait for one to end",
@@ -70,22 +67,25 @@ func (r *Repository) BeginUpload(name, version string) (*Upload, error) {
 		)
 	}
 	u := &Upload{
-		repository: r,
-		name:       name,
-		version:    version,
-		remaining:  r.writable.MaxBytes,
+		store:     s,
+		name:      name,
+		version:   version,
+		remaining: s.cfg.MaxBytes,
+		release:   func() { <-s.uploads },
 	}
 	var err error
-	if u.root, err = os.MkdirTemp(r.writable.Dir, uploadPrefix); err == nil {
-		err = os.MkdirAll(u.dir(), 0o750)
-	}
-	if err != nil {
+	if u.dir, err = os.MkdirTemp(s.cfg.Dir, uploadPrefix); err != nil {
 		return nil, errors.Join(writeError("begin the upload", err), u.Close())
 	}
 	return u, nil
 }
 
-func (u *Upload) dir() string { return filepath.Join(u.root, u.name, u.version) }
+// Files lists the files that were begun so far.
+func (u *Upload) Files() []FileInfo { return slices.Clone(u.files) }
+
+func (u *Upload) has(name string) bool {
+	return slices.ContainsFunc(u.files, func(f FileInfo) bool { return f.Name == name })
+}
 
 // File begins the next file: its path within the version's folder, its size in bytes and its SHA-256, hexadecimal. The
 // one before must be whole. Errors wrap inspection.ErrInvalid or ErrDiskFull.
@@ -101,7 +101,7 @@ func (u *Upload) File(name string, size int64, sha string) error {
 			inspection.ErrInvalid,
 			name,
 		)
-	case slices.Contains(u.files, name):
+	case u.has(name):
 		return fmt.Errorf("%w: file %s is sent twice", inspection.ErrInvalid, name)
 	case size < 1 || size > u.remaining:
 		return fmt.Errorf(
@@ -110,7 +110,7 @@ func (u *Upload) File(name string, size int64, sha string) error {
 			name,
 			size,
 			u.remaining,
-			u.repository.writable.MaxBytes,
+			u.store.cfg.MaxBytes,
 		)
 	case len(u.files) >= maxFiles:
 		return fmt.Errorf("%w: file %s is one too many: no version has so many files", inspection.ErrInvalid, name)
@@ -120,7 +120,10 @@ func (u *Upload) File(name string, size int64, sha string) error {
 			return fmt.Errorf("file %s: %w", name, err)
 		}
 	}
-	at := filepath.Join(u.dir(), filepath.FromSlash(name))
+	if err := u.store.checkRoom(size); err != nil {
+		return err
+	}
+	at := filepath.Join(u.dir, filepath.FromSlash(name))
 	if err := os.MkdirAll(filepath.Dir(at), 0o750); err != nil {
 		return writeError("write "+name, err)
 	}
@@ -128,7 +131,7 @@ func (u *Upload) File(name string, size int64, sha string) error {
 	if err != nil {
 		return writeError("write "+name, err)
 	}
-	u.files = append(u.files, name)
+	u.files = append(u.files, FileInfo{Name: name, Size: size, SHA256: strings.ToLower(sha)})
 	u.remaining = u.remaining - size
 	u.file = &incomingFile{
 		name:      name,
@@ -192,25 +195,22 @@ func (u *Upload) finish() error {
 	return nil
 }
 
-// Commit checks the version and brings it into the repository, where it is known from then on and not active. A version
-// that is there already with the same digest is no error: existed is true. Errors wrap inspection.ErrInvalid, ErrExists
-// (there is another one of that name), ErrRefused or ErrDiskFull; the repository is unchanged then.
-func (u *Upload) Commit() (ref inspection.ModelRef, existed bool, err error) {
+// Check validates the uploaded version, and returns its digest. Errors wrap inspection.ErrInvalid or ErrDiskFull.
+func (u *Upload) Check() (inspection.ModelRef, error) {
 	if err := u.finish(); err != nil {
-		return ref, false, err
+		return inspection.ModelRef{}, err
 	}
 	m, err := u.check()
 	if err != nil {
-		return ref, false, err
+		return inspection.ModelRef{}, err
 	}
-	existed, err = u.repository.install(u, m)
-	return m.Ref, existed, err
+	return m.Ref, nil
 }
 
 // check reads what was uploaded as a version of a repository would be.
 func (u *Upload) check() (*Model, error) {
 	for _, name := range []string{ManifestFile, GraphFile} {
-		if !slices.Contains(u.files, name) {
+		if !u.has(name) {
 			return nil, fmt.Errorf(
 				"%w: %s was not sent: a version needs %s and %s",
 				inspection.ErrInvalid,
@@ -220,7 +220,7 @@ func (u *Upload) check() (*Model, error) {
 			)
 		}
 	}
-	text, err := os.ReadFile(filepath.Join(u.dir(), ManifestFile))
+	text, err := os.ReadFile(filepath.Join(u.dir, ManifestFile))
 	if err != nil {
 		return nil, writeError("read what was sent", err)
 	}
@@ -230,16 +230,16 @@ func (u *Upload) check() (*Model, error) {
 	}
 	listed := manifest.Files()
 	for _, name := range listed {
-		if !slices.Contains(u.files, name) {
+		if !u.has(name) {
 			return nil, fmt.Errorf("%w: %s was not sent, and the manifest lists it", inspection.ErrInvalid, name)
 		}
 	}
-	for _, name := range u.files {
-		if !slices.Contains(listed, name) {
-			return nil, fmt.Errorf("%w: the manifest does not list %s: leave it out", inspection.ErrInvalid, name)
+	for _, f := range u.files {
+		if !slices.Contains(listed, f.Name) {
+			return nil, fmt.Errorf("%w: the manifest does not list %s: leave it out", inspection.ErrInvalid, f.Name)
 		}
 	}
-	m, err := load(Root{Name: "upload", FS: os.DirFS(u.root)}, u.name, u.version)
+	m, err := loadFolder(Root{Name: "upload", FS: os.DirFS(u.dir)}, ".", u.name, u.version)
 	if err != nil {
 		return nil, err
 	}
@@ -267,122 +267,32 @@ func (u *Upload) checkGraphs(m *Model) error {
 	return nil
 }
 
-// Close removes what was not committed.
-func (u *Upload) Close() error {
-	if u.repository == nil {
+// Keep moves the files into the store, durably, under the digest that Check returned. An intact copy that is there
+// stays. Errors wrap inspection.ErrInvalid, ErrRefused or ErrDiskFull.
+func (u *Upload) Keep(digest string) error {
+	if err := u.finish(); err != nil {
+		return err
+	}
+	s := u.store
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.Intact(digest, u.files) {
 		return nil
 	}
-	var errs []error
-	if u.file != nil {
-		errs = append(errs, u.file.out.Close())
+	if err := s.remove(digest); err != nil {
+		return err
 	}
-	if u.root != "" {
-		errs = append(errs, os.RemoveAll(u.root))
-	}
-	<-u.repository.writable.uploads
-	u.repository = nil
-	return errors.Join(errs...)
-}
-
-// install moves a validated version into the repository. A model's first push pins its active version in the log;
-// otherwise the next start would activate the highest version.
-func (r *Repository) install(u *Upload, m *Model) (existed bool, err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	now := r.current.Load()
-	w := r.writable
-	if i := now.find(u.name, u.version); i >= 0 {
-		e := now.entries[i]
-		switch {
-		case e.Model != nil && e.Model.Ref.Digest == m.Ref.Digest:
-			return true, nil
-		case e.Model != nil:
-			return false, fmt.Errorf(
-				"%w: %s@%s has other files (digest %.12s…, these have %.12s…): "+
-					"a version that is there is never changed, so give this one a number of its own",
-				inspection.ErrExists,
-				u.name,
-				u.version,
-				e.Model.Ref.Digest,
-				m.Ref.Digest,
-			)
-		}
-		return false, fmt.Errorf(
-			"%w: %s@%s is there and broken: remove it first",
-			inspection.ErrExists,
-			u.name,
-			u.version,
-		)
-	}
-	if _, recorded := w.log.last(u.name); !recorded {
-		keep := inspection.Activation{
-			Model:  u.name,
-			Act:    inspection.ActivationKeep,
-			To:     now.active(u.name),
-			At:     time.Now().UTC(),
-			By:     "the node",
-			Reason: fmt.Sprintf("version %s is pushed, which activates nothing", u.version),
-		}
-		keep.Digest = now.digest(u.name, keep.To)
-		keep.From = keep.To
-		keep.FromDigest = keep.Digest
-		if err := w.log.add(keep); err != nil {
-			return false, err
-		}
-	}
-	err = w.moveIntoPlace(u)
-	if errors.Is(err, fs.ErrExist) {
-		err = w.acceptExisting(u, m)
-	}
-	if err != nil {
-		return false, writeError("bring the version to its place", err)
-	}
-	m.root = w.root
-	next := now.clone()
-	next.entries = append(next.entries, Entry{
-		Name:    u.name,
-		Version: u.version,
-		Root:    w.root.Name,
-		Model:   m,
-	})
-	next.sort()
-	next.refreshActive(u.name, r.roots, w.log)
-	r.current.Store(next)
-	return false, nil
-}
-
-// acceptExisting accepts a version folder that appeared while the node ran, for example from `assay models import`, if
-// it has the uploaded digest. Other files are never replaced.
-func (w *writable) acceptExisting(u *Upload, m *Model) error {
-	existing, err := load(w.root, u.name, u.version)
-	switch {
-	case err != nil:
-		return fmt.Errorf(
-			"%w: %s@%s is in the model repository and is broken: remove it first: %w",
-			inspection.ErrExists,
-			u.name,
-			u.version,
-			err,
-		)
-	case existing.Ref.Digest != m.Ref.Digest:
-		return fmt.Errorf(
-			"%w: %s@%s is in the model repository with other files (digest %.12s…, these have %.12s…): "+
-				"give this one a number of its own",
-			inspection.ErrExists,
-			u.name,
-			u.version,
-			existing.Ref.Digest,
-			m.Ref.Digest,
-		)
+	if err := u.moveTo(s.dir(digest)); err != nil {
+		return writeError("bring the version to its place", err)
 	}
 	return nil
 }
 
-// moveIntoPlace renames the folder of an upload, which is on disk, to that of its version, and makes the names durable.
-func (w *writable) moveIntoPlace(u *Upload) error {
-	dirs := []string{u.dir()}
-	for _, name := range u.files {
-		if d := filepath.Dir(filepath.Join(u.dir(), filepath.FromSlash(name))); !slices.Contains(dirs, d) {
+// moveTo renames the upload's folder, whose files are on disk, and makes the names durable.
+func (u *Upload) moveTo(target string) error {
+	dirs := []string{u.dir}
+	for _, f := range u.files {
+		if d := filepath.Dir(filepath.Join(u.dir, filepath.FromSlash(f.Name))); !slices.Contains(dirs, d) {
 			dirs = append(dirs, d)
 		}
 	}
@@ -391,16 +301,25 @@ func (w *writable) moveIntoPlace(u *Upload) error {
 			return err
 		}
 	}
-	modelDir := filepath.Join(w.Dir, u.name)
-	if err := os.MkdirAll(modelDir, 0o750); err != nil {
+	if err := os.Rename(u.dir, target); err != nil {
 		return err
 	}
-	at := filepath.Join(modelDir, u.version)
-	if err := os.Rename(u.dir(), at); err != nil {
-		return err
+	return atomicfile.SyncDir(filepath.Dir(target))
+}
+
+// Close removes what was not kept. It may be called again.
+func (u *Upload) Close() error {
+	if u.release == nil {
+		return nil
 	}
-	if err := errors.Join(atomicfile.SyncDir(modelDir), atomicfile.SyncDir(w.Dir)); err != nil {
-		return errors.Join(err, os.RemoveAll(at))
+	var errs []error
+	if u.file != nil {
+		errs = append(errs, u.file.out.Close())
 	}
-	return nil
+	if u.dir != "" {
+		errs = append(errs, os.RemoveAll(u.dir))
+	}
+	u.release()
+	u.release = nil
+	return errors.Join(errs...)
 }

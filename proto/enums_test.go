@@ -31,7 +31,8 @@ func TestStringSetsMatchTheirEnums(t *testing.T) {
 		inspection.RealDefect, inspection.FalseCall, inspection.Escape, inspection.Withdrawn,
 		inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad)
 	checkEnum(t, proto.FromActivationKind,
-		inspection.ActivationSet, inspection.ActivationRollback, inspection.ActivationKeep, inspection.ActivationRemove)
+		inspection.ActivationSet, inspection.ActivationRollback, inspection.ActivationDeactivate,
+		inspection.ActivationAdd, inspection.ActivationRemove)
 
 	outcome := func(o inspection.LearningOutcome) assayv1.LearningOutcome {
 		return proto.FromLearningReport(inspection.LearningReport{Outcome: o}).GetOutcome()

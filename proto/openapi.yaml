@@ -2673,7 +2673,7 @@ paths:
     delete:
       tags:
         - Models
-      description: Removes a version that was pushed, unless it is in use.
+      description: Removes a version from all nodes, unless it is in use.
       operationId: removeModel
       parameters:
         - name: name
@@ -2684,6 +2684,24 @@ paths:
         - name: version
           in: path
           required: true
+          schema:
+            type: string
+        - name: by
+          in: query
+          description: The requester's name, for the audit trail.
+          schema:
+            type: string
+            enum:
+              - hour
+              - lot
+              - line
+              - station
+              - recipe
+              - class
+              - location
+        - name: reason
+          in: query
+          description: For the audit trail.
           schema:
             type: string
       responses:
@@ -2741,6 +2759,11 @@ paths:
           description: The previous page's next_page_token.
           schema:
             type: string
+        - name: with_versions
+          in: query
+          description: Also list when versions were added and removed.
+          schema:
+            type: boolean
       responses:
         "200":
           description: OK
@@ -3089,6 +3112,10 @@ components:
         reason:
           type: string
           description: For the audit trail.
+        base:
+          type: integer
+          description: 'The revision of the activation that this one replaces. 0: the one that is active when the request arrives.'
+          format: int32
       required:
         - version
       example:
@@ -3132,13 +3159,13 @@ components:
           $ref: '#/components/schemas/ActivationAction'
         from:
           type: string
-          description: 'The version before. Empty: none was active.'
+          description: 'The version before, or the removed one. Empty: none was active.'
         to:
           type: string
-          description: 'Empty: none is active.'
+          description: 'The version that became active, or the added one. Empty: none.'
         digest:
           type: string
-          description: Of the version that became active.
+          description: Of the version that became active, or was added.
         time:
           type: string
           format: date-time
@@ -3151,7 +3178,14 @@ components:
           description: The requester's network address.
         reason:
           type: string
-      description: One recorded change of a model's active version.
+        revision:
+          type: integer
+          description: Its number among the model's activations, or among the revisions of the added or removed version.
+          format: int32
+        warning:
+          type: string
+          description: Names the running nodes that were not ready for the version. They answer by the fallback until they are.
+      description: One entry of a model's history.
       required:
         - name
         - action
@@ -3162,17 +3196,21 @@ components:
         - by
         - peer
         - reason
+        - revision
+        - warning
     ActivationAction:
       description: |-
-        What changed a model's active version.
+        What changed a model's active version, or the set of its versions.
 
-        - `ACTIVATION_ACTION_KEEP`: A model's first push pinned the version that was active by default.
-        - `ACTIVATION_ACTION_REMOVE`: The only version was removed.
+        - `ACTIVATION_ACTION_DEACTIVATE`: The only version was removed, so none is active.
+        - `ACTIVATION_ACTION_ADD`: A version was added. That activates nothing.
+        - `ACTIVATION_ACTION_REMOVE`: A version was removed.
       enum:
         - ACTIVATION_ACTION_UNSPECIFIED
         - ACTIVATION_ACTION_ACTIVATE
         - ACTIVATION_ACTION_ROLLBACK
-        - ACTIVATION_ACTION_KEEP
+        - ACTIVATION_ACTION_DEACTIVATE
+        - ACTIVATION_ACTION_ADD
         - ACTIVATION_ACTION_REMOVE
       type: string
     Alarm:
@@ -4881,6 +4919,7 @@ components:
         The state of a model version on this node.
 
         - `MODEL_STATE_UNLOADED`: In the repository, named by no recipe.
+        - `MODEL_STATE_LOADING`: Being fetched or loaded.
         - `MODEL_STATE_READY`: Loaded and warmed for every batch size, and its golden set gave the expected answers here.
         - `MODEL_STATE_FAILED`: Could not be loaded; the message says why.
       enum:
@@ -5668,6 +5707,10 @@ components:
         reason:
           type: string
           description: For the audit trail.
+        base:
+          type: integer
+          description: 'The revision of the activation to undo. 0: the one that is active when the request arrives.'
+          format: int32
     RollbackModelResponse:
       type: object
       properties:

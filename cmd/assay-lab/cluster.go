@@ -29,7 +29,8 @@ const (
 	triggerInterval  = 1200 * time.Millisecond
 )
 
-// runCluster lets three nodes share the work of one camera, and kills the one that holds its stream.
+// runCluster lets three nodes share the work of one camera, and kills the one that holds its stream. It goes on
+// with showNewProduct.
 func runCluster(ctx context.Context, a *cli.App, opts demo.Options) error {
 	source, err := synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, opts.Boards))
 	if err != nil {
@@ -45,7 +46,13 @@ func runCluster(ctx context.Context, a *cli.App, opts demo.Options) error {
 		return err
 	}
 	defer database.Close()
-	nodes, err := startCluster(ctx, opts.Dir, database)
+	// Any node may be killed, and the others must find it again at its address.
+	gossip, err := childnode.FreeAddrs(clusterNodes + 1)
+	if err != nil {
+		return err
+	}
+	plant := clusterPlant{dir: opts.Dir, database: database, gossip: gossip}
+	nodes, err := plant.start(ctx)
 	defer func() {
 		for _, n := range nodes {
 			n.Stop()
@@ -84,9 +91,16 @@ func runCluster(ctx context.Context, a *cli.App, opts demo.Options) error {
 		len(latencies),
 		cli.FormatMillis(slices.Max(latencies)),
 	)
+	if err := sum.check(); err != nil {
+		return err
+	}
+	if err := showNewProduct(ctx, a, plant, &nodes); err != nil {
+		return err
+	}
 	if opts.Stay != 0 {
 		demo.PrintHints(a, "Where to look next, while the nodes are up:", demo.Hints{
 			{assayPath() + " --addr " + nodes[1].GRPC + " cluster", "the nodes and their load"},
+			{assayPath() + " --addr " + nodes[1].GRPC + " models history", "who added and activated which model"},
 			{
 				assayPath() + " --addr " + nodes[1].GRPC + " results",
 				"the results of all nodes; 'results ID' names who recorded and who judged",
@@ -94,78 +108,11 @@ func runCluster(ctx context.Context, a *cli.App, opts demo.Options) error {
 		})
 		demo.Wait(ctx, opts.Stay)
 	}
-	return sum.check()
+	return nil
 }
 
 // childNodes are the nodes of a cluster, by their names.
 type childNodes []*childnode.Node
-
-// startCluster starts nodes that name each other, and waits until each can judge and knows the others. Those that were
-// started are returned with an error too.
-func startCluster(ctx context.Context, dir string, database *pgserver.Server) (nodes childNodes, err error) {
-	program, err := childnode.Program()
-	if err != nil {
-		return nil, err
-	}
-	// Any node may be killed, and the others must find it again at its address.
-	gossip, err := childnode.FreeAddrs(clusterNodes)
-	if err != nil {
-		return nil, err
-	}
-	for i, at := range gossip {
-		settings, err := childnode.FixedPorts()
-		if err != nil {
-			return nodes, err
-		}
-		settings = append(
-			settings,
-			"node.name="+nodeName(i),
-			"recipes.dir="+filepath.Join(dir, "recipes"),
-			"listen.cluster="+at,
-			fmt.Sprintf("cluster.join=%s,%s", gossip[0], gossip[1]),
-			"record.url="+database.URL("postgres"),
-			"record.password_file="+database.PasswordFile(),
-			"cluster.local_ca_file="+filepath.Join(dir, "local-ca.pem"),
-			"inference.threads=1",
-			"inference.measure=0", // they share a machine, and would measure each other
-		)
-		n, err := childnode.Launch(ctx, program, filepath.Join(dir, nodeName(i)), settings...)
-		if err != nil {
-			return nodes, err
-		}
-		nodes = append(nodes, n)
-	}
-	for i, n := range nodes { // all of them first: the others would wait in vain for one that has ended
-		if err := n.WaitReady(ctx, demo.ReportWaiting); err != nil {
-			return nodes, fmt.Errorf("%s: %w", nodeName(i), err)
-		}
-	}
-	for i, n := range nodes {
-		if err := waitJoined(ctx, n); err != nil {
-			return nodes, fmt.Errorf("%s: %w", nodeName(i), err)
-		}
-	}
-	return nodes, nil
-}
-
-// nodeName is the name of a node, counted from 0.
-func nodeName(i int) string { return fmt.Sprintf("node-%d", i+1) }
-
-// waitJoined waits until a node can judge and knows all others.
-func waitJoined(ctx context.Context, n *childnode.Node) error {
-	if err := n.WaitReady(ctx, demo.ReportWaiting); err != nil {
-		return err
-	}
-	conn, err := n.Dial()
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	return pollUntil(ctx, "the nodes know each other", func(ctx context.Context) (bool, error) {
-		resp, err := assayv1.NewClusterServiceClient(conn).ListMembers(ctx, &assayv1.ListMembersRequest{})
-		return len(resp.GetMembers()) == clusterNodes, err
-	})
-}
 
 // pollUntil polls until a condition holds.
 func pollUntil(ctx context.Context, what string, condition func(context.Context) (bool, error)) error {

@@ -47,7 +47,9 @@ func clusterCommand(a *cli.App) *cobra.Command {
 		Use:   "cluster",
 		Short: "Show how three nodes share the work, and lose nothing when one is killed",
 		Long: "Start PostgreSQL and three nodes, send boards from one camera, and kill the node that holds\n" +
-			"its stream. The demo then checks that each frame is recorded exactly once.\n\n" + exitStatusHelp,
+			"its stream. The demo then checks that each frame is recorded exactly once.\n\n" +
+			"Next, a product is taught at the first node, and an empty fourth node joins. The first is killed,\n" +
+			"and the product's parts must still be judged.\n\n" + exitStatusHelp,
 	})
 	cmd.Flags().IntVar(&o.Boards, "boards", clusterBoards, "boards to send")
 	return cmd

@@ -56,7 +56,7 @@ type Catalog struct {
 	folder      *recipe.Folder // nil: no directory of recipes is configured
 	retireDelay time.Duration
 	log         *slog.Logger
-	publish     Publisher
+	versions    *Versions // set by NewVersions; nil: models do not change
 
 	wg        sync.WaitGroup // background goroutines, such as those of retire
 	firstScan chan struct{}  // closed when the recipes are known
@@ -126,9 +126,6 @@ func New(
 		done:        make(chan struct{}),
 		active:      map[string]*binding{},
 		unsubmitted: map[string]bool{},
-	}
-	c.publish = func(_ context.Context, a inspection.Activation) (inspection.Activation, bool, error) {
-		return c.models.Activate(a)
 	}
 	if cfg.Dir != "" {
 		c.folder = recipe.NewFolder(cfg.Dir)

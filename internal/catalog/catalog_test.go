@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ import (
 	"github.com/assay-vision/assay/internal/revisions"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/testutil/poll"
+	"github.com/assay-vision/assay/models"
 )
 
 // fakeEngine stands for the engine where a test must hold a load, or see what is pinned.
@@ -30,7 +32,8 @@ type fakeEngine struct {
 
 	prepareOn func(r *inspection.Recipe) error // as prepare
 	hold      func(ctx context.Context) error  // as prepare
-	held      int                              // versions held, by the test's goroutine alone
+	held      atomic.Int32                     // versions held
+	repo      *models.Repository               // may be nil
 
 	mu   sync.Mutex
 	pins map[int]int // by revision; 0 is that of a change that is being checked
@@ -42,8 +45,24 @@ func (e *fakeEngine) Prepare(ctx context.Context, r *inspection.Recipe) (inspect
 			return inspection.ModelRef{}, err
 		}
 	}
-	e.pin(r, 1)
-	return inspection.ModelRef{Name: r.Model.Name, Version: "1", Digest: "d"}, nil
+	ref, err := e.ref(r.Model.Name, r.Model.Version)
+	if err == nil {
+		e.pin(r, 1)
+	}
+	return ref, err
+}
+
+// ref resolves a version as the engine does. Without a repository every version exists, and the first is active.
+func (e *fakeEngine) ref(name, version string) (inspection.ModelRef, error) {
+	if e.repo == nil {
+		version = cmp.Or(version, "1")
+		return inspection.ModelRef{Name: name, Version: version, Digest: "d" + version}, nil
+	}
+	m, err := e.repo.Get(name, version)
+	if err != nil {
+		return inspection.ModelRef{}, err
+	}
+	return m.Ref, nil
 }
 
 func (e *fakeEngine) Release(r *inspection.Recipe, _ inspection.ModelRef) {
@@ -60,7 +79,7 @@ func (e *fakeEngine) PrepareOn(_ context.Context, r *inspection.Recipe, version 
 		}
 	}
 	e.pin(r, 1)
-	return inspection.ModelRef{Name: r.Model.Name, Version: version, Digest: "d" + version}, nil
+	return e.ref(r.Model.Name, version)
 }
 
 func (e *fakeEngine) Hold(ctx context.Context, name, version string) (inspection.ModelRef, func(), error) {
@@ -69,8 +88,9 @@ func (e *fakeEngine) Hold(ctx context.Context, name, version string) (inspection
 			return inspection.ModelRef{}, nil, err
 		}
 	}
-	e.held++
-	return inspection.ModelRef{Name: name, Version: version, Digest: "d" + version}, func() { e.held-- }, nil
+	e.held.Add(1)
+	ref, err := e.ref(name, version)
+	return ref, func() { e.held.Add(-1) }, err
 }
 
 func (e *fakeEngine) Models() []inference.Status { return nil }

@@ -151,7 +151,8 @@ func (c *Catalog) submit(
 		return active, false, err
 	}
 	if r != nil {
-		model, err := c.engine.Prepare(ctx, r)
+		c.awaitModelFiles(ctx, r.Model)
+		model, err := c.prepareChange(ctx, r)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, inspection.ErrClosed) {
 			c.log.Warn("a change of a recipe is refused", "recipe", r.Name, "by", change.Author, "error", err)
 			err = fmt.Errorf("%w: it cannot judge, so nothing was changed: %w", inspection.ErrRefused, err)

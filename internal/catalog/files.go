@@ -166,7 +166,7 @@ func (c *Catalog) submitFile(ctx context.Context, f fileStatus, hurry bool) {
 
 // commitFile checks a file's recipe, and then submits it.
 func (c *Catalog) commitFile(ctx context.Context, f fileStatus) (revisions.FileStatus, error) {
-	model, err := c.engine.Prepare(ctx, f.Recipe)
+	model, err := c.prepareChange(ctx, f.Recipe)
 	if err != nil {
 		return revisions.FileStatus{}, err
 	}

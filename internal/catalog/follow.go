@@ -4,132 +4,209 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
-// activationRetry is the pause before a version that failed to load is tried again.
-const activationRetry = 30 * time.Second
+const (
+	// warmLifetime is how long a version stays ready for an activation that does not come.
+	warmLifetime = activationWait + 3*time.Minute
+	// sourceRetry is the pause before Warm looks again for a node that has the version.
+	sourceRetry = time.Second
+)
 
-// Publisher records an activation, as models.Repository.Activate does.
-type Publisher func(context.Context, inspection.Activation) (recorded inspection.Activation, changed bool, err error)
-
-// SetPublisher records activations through p instead of the local repository. Call it before Run.
-func (c *Catalog) SetPublisher(p Publisher) { c.publish = p }
-
-// Follower returns a function that applies the activations of all nodes. One goroutine calls it periodically; its error
-// names the versions that cannot judge here. read returns each model's history, the oldest activation first.
-func (c *Catalog) Follower(read func() map[string][]inspection.Activation) func(context.Context) error {
-	return activationFollower{
-		catalog:  c,
-		read:     read,
-		attempts: map[string]activationAttempt{},
-	}.follow
+// warmVersion is a version that is loaded and prepared for the recipes that would follow it, so that its activation
+// holds up no frame.
+type warmVersion struct {
+	release  func()
+	bindings []*binding
+	expires  time.Time
 }
 
-// activationFollower applies activations made on any node.
-type activationFollower struct {
-	catalog  *Catalog
-	read     func() map[string][]inspection.Activation
-	attempts map[string]activationAttempt // by model
+// Run keeps the recipes on the versions that the plant has activated, until ctx ends.
+func (v *Versions) Run(ctx context.Context) {
+	expiry := time.NewTicker(time.Minute)
+	defer expiry.Stop()
+	models := v.registry.Changed()
+	v.catalog.ModelsChanged()
+	for {
+		recipes := v.catalog.changed.Next() // one may have been prepared for the version that was just replaced
+		v.follow()
+		select {
+		case <-models:
+			models = v.registry.Changed()
+			v.follow() // first, so that the catalog need not prepare what is warm
+			v.catalog.ModelsChanged()
+		case <-recipes:
+		case <-expiry.C:
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
-// activationAttempt is the last try to follow an activation.
-type activationAttempt struct {
-	activation inspection.Activation
-	local      *models.Model // this node's copy of the version; nil if it had none
-	at         time.Time
-	err        error
+// follow switches the recipes whose version is no longer the plant's. Where the new one is not warm, frames wait for it
+// until their deadline, and then get the fallback: the old version may have been replaced because it misses defects.
+func (v *Versions) follow() {
+	c := v.catalog
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	// Each model is resolved once, so that a version is either installed or waited for.
+	wanted := map[inspection.ModelSelector]inspection.ModelRef{}
+	resolve := func(s inspection.ModelSelector) inspection.ModelRef {
+		if _, ok := wanted[s]; !ok {
+			wanted[s] = v.registry.Resolve(s)
+		}
+		return wanted[s]
+	}
+	for ref, w := range v.warm {
+		switch {
+		case resolve(inspection.ModelSelector{Name: ref.Name}) == ref:
+			c.installAll(w.bindings)
+			w.bindings = nil
+			v.replaceWarm(ref, nil)
+		case time.Now().After(w.expires):
+			v.replaceWarm(ref, nil)
+		}
+	}
+	v.preloaded = slices.DeleteFunc(v.preloaded, func(w *warmVersion) bool {
+		expired := time.Now().After(w.expires)
+		if expired {
+			w.release()
+		}
+		return expired
+	})
+	for _, b := range c.readyBindings() {
+		if b.model != resolve(b.recipe.Model) && c.replaceIf(b, &binding{candidate: b.candidate, err: errLoading}) {
+			c.log.Info("recipe waits for the model version that is active now", "recipe", b.recipe.Name)
+		}
+	}
 }
 
-func (f activationFollower) follow(ctx context.Context) error {
-	c := f.catalog
-	done, err := c.lockSwitch(ctx)
+func (c *Catalog) readyBindings() []*binding {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return slices.DeleteFunc(slices.Collect(maps.Values(c.active)), func(b *binding) bool {
+		return b.err != nil
+	})
+}
+
+// warmUp loads, warms and checks a version, prepares it for every recipe that does not pin one, and keeps it for
+// follow.
+func (v *Versions) warmUp(ctx context.Context, ref inspection.ModelRef) error {
+	c := v.catalog
+	_, release, err := c.engine.Hold(ctx, ref.Name, ref.Version)
 	if err != nil {
 		return err
 	}
-	defer done()
-	var errs []error
-	// read under the switch lock, so that it includes this node's last activation
-	for model, history := range f.read() {
-		a := history[len(history)-1]
-		last := f.attempts[model]
-		local, _ := c.models.Get(model, a.To) // applyActivation reports why there is none
-		if !last.activation.Same(a) || last.local != local || last.err != nil && time.Since(last.at) > activationRetry {
-			last = activationAttempt{
-				activation: a,
-				local:      local,
-				err:        c.applyActivation(ctx, history),
-				at:         time.Now(),
-			}
-			f.attempts[model] = last
-		}
-		errs = append(errs, last.err)
+	bindings, err := c.prepareOn(ctx, ref)
+	if err != nil {
+		c.releaseAll(bindings)
+		release()
+		return err
 	}
-	return errors.Join(errs...)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.replaceWarm(ref, &warmVersion{
+		release:  release,
+		bindings: bindings,
+		expires:  time.Now().Add(warmLifetime),
+	})
+	return nil
 }
 
-// applyActivation applies the last activation of a history. The previous version keeps judging while the new one
-// loads. If loading fails, the recipes use their fallback verdict: the old version may have been replaced because it
-// misses defects.
-func (c *Catalog) applyActivation(ctx context.Context, history []inspection.Activation) error {
-	a := history[len(history)-1]
-	err := c.models.Adopt(history)
-	outdated := slices.DeleteFunc(c.outdatedBindings(inspection.ModelRef{
-		Name:    a.Model,
-		Version: a.To,
-		Digest:  a.Digest,
-	}),
-		func(r *binding) bool {
-			return errors.Is(r.err, errLoading)
-		}) // those will load the active version
-	if len(outdated) == 0 {
+// replaceWarm releases what is kept of a version, and keeps next, which may be nil. mu is held.
+func (v *Versions) replaceWarm(ref inspection.ModelRef, next *warmVersion) {
+	if old := v.warm[ref]; old != nil {
+		v.catalog.releaseAll(old.bindings)
+		old.release()
+		delete(v.warm, ref)
+	}
+	if next != nil {
+		v.warm[ref] = next
+	}
+}
+
+func (v *Versions) discard(ref inspection.ModelRef) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.replaceWarm(ref, nil)
+}
+
+// awaitModelFiles lets a recipe name a version that was pushed to another node a moment ago.
+func (c *Catalog) awaitModelFiles(ctx context.Context, s inspection.ModelSelector) {
+	if c.versions == nil {
+		return
+	}
+	ref := c.versions.registry.Resolve(s)
+	if m, err := c.models.Get(s.Name, s.Version); ref.Name != "" && (err != nil || m.Ref != ref) {
+		_, _ = c.versions.registry.Obtain(ctx, ref.Name, ref.Version) // Prepare says if it is still missing
+	}
+}
+
+// prepareChange prepares a revision that is about to be committed. If it takes a working recipe to another model, the
+// other nodes load that first, so that their frames need not wait for it.
+func (c *Catalog) prepareChange(ctx context.Context, r *inspection.Recipe) (inspection.ModelRef, error) {
+	model, err := c.engine.Prepare(ctx, r)
+	if err != nil || c.versions == nil {
+		return model, err
+	}
+	if _, before, err := c.Resolve(r.Name); err != nil || before == model {
+		return model, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, recipeWait)
+	defer cancel()
+	for node, err := range c.versions.peers.WarmModel(ctx, model, true) {
+		c.log.Warn("a node is not ready for a recipe's new model", "recipe", r.Name, "node", node, "error", err)
+	}
+	return model, nil
+}
+
+// preload keeps a version loaded for a revision of a recipe that is about to come.
+func (v *Versions) preload(ctx context.Context, ref inspection.ModelRef) error {
+	_, release, err := v.catalog.engine.Hold(ctx, ref.Name, ref.Version)
+	if err != nil {
 		return err
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.preloaded = append(v.preloaded, &warmVersion{release: release, expires: time.Now().Add(warmLifetime)})
+	return nil
+}
+
+// Warm implements ingest.Models. It fetches a version that another node is about to activate, and warms it if recipes
+// would follow it. The error wraps inspection.ErrRefused if recipes that judge now would stop, and else ErrNotReady.
+// With forRecipe it only loads the version, and returns any error as it is.
+func (v *Versions) Warm(ctx context.Context, ref inspection.ModelRef, forRecipe bool) error {
+	_, err := v.registry.Obtain(ctx, ref.Name, ref.Version)
+	// This node may have just joined, and not know the holder yet.
+	for errors.Is(err, inspection.ErrNotReady) && syncutil.Sleep(ctx, sourceRetry) {
+		_, err = v.registry.Obtain(ctx, ref.Name, ref.Version)
+	}
+	if forRecipe {
+		if err != nil {
+			return err
+		}
+		return v.preload(ctx, ref)
+	}
+	following := v.catalog.outdatedBindings(ref)
+	if err == nil && len(following) > 0 {
+		err = v.warmUp(ctx, ref)
+		v.follow() // the activation may not have waited
 	}
 	if err == nil {
-		err = c.loadActive(ctx, a.Model)
+		return nil
 	}
-	if err == nil || ctx.Err() != nil {
-		return err
+	// err is not wrapped: the caller tells these two cases apart by the code.
+	if ctx.Err() == nil && slices.ContainsFunc(following, func(b *binding) bool {
+		return b.err == nil
+	}) {
+		return fmt.Errorf("%w: it cannot judge with %s@%s, so its lines would stop (%s)",
+			inspection.ErrRefused, ref.Name, ref.Version, err.Error())
 	}
-	err = fmt.Errorf(
-		"%w: %s@%s was activated for all nodes by %s and cannot judge on this one: push it here, or roll back (%s)",
-		inspection.ErrNotReady,
-		a.Model,
-		a.To,
-		a.By,
-		err.Error(),
-	)
-	for i, r := range outdated {
-		outdated[i] = &binding{candidate: r.candidate, err: err}
-	}
-	c.installAll(outdated)
-	return err
-}
-
-func (c *Catalog) loadActive(ctx context.Context, model string) error {
-	ref, release, err := c.engine.Hold(ctx, model, "")
-	if err != nil {
-		return err
-	}
-	defer release()
-	next, err := c.prepareOn(ctx, ref)
-	if err != nil {
-		c.releaseAll(next)
-		return err
-	}
-	c.installAll(next)
-	c.log.Info(
-		"model version is active, as on the other nodes",
-		"model",
-		model,
-		"to",
-		ref.Version,
-		"digest",
-		ref.Digest,
-	)
-	return nil
+	return fmt.Errorf("%w: %s", inspection.ErrNotReady, err.Error())
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/models"
 )
 
 // The pauses after which a recipe that cannot judge is tried again.
@@ -182,6 +183,9 @@ func (c *Catalog) loadRecipes(ctx context.Context) {
 		waiting, changed := c.unready()
 		next := map[*binding]backoff{}
 		for _, b := range waiting {
+			if ctx.Err() != nil {
+				return
+			}
 			retry := retries[b]
 			if errors.Is(b.err, errLoading) || retry.due() {
 				b = c.load(ctx, b)
@@ -220,7 +224,7 @@ func (c *Catalog) expectModels() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, b := range c.active {
-		if errors.Is(b.err, inspection.ErrUnknownModel) {
+		if errors.Is(b.err, inspection.ErrUnknownModel) || errors.Is(b.err, models.ErrFetching) {
 			c.setBinding(name, &binding{candidate: b.candidate, err: errLoading})
 		}
 	}

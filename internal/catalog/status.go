@@ -217,9 +217,18 @@ func (c *Catalog) Models() []inspection.ModelStatus {
 
 func modelStatus(e models.Entry, loaded map[inspection.ModelRef]inference.Status) inspection.ModelStatus {
 	s := inspection.ModelStatus{
-		Ref:    inspection.ModelRef{Name: e.Name, Version: e.Version},
+		Ref: inspection.ModelRef{
+			Name:    e.Name,
+			Version: e.Version,
+			Digest:  e.Digest,
+		},
 		Active: e.Active,
 		State:  inspection.ModelUnloaded,
+	}
+	if errors.Is(e.Err, models.ErrFetching) {
+		s.State = inspection.ModelLoading
+		s.Message = strings.TrimSuffix("it is being fetched: "+e.Note, ": ")
+		return s
 	}
 	if e.Err != nil {
 		s.State = inspection.ModelFailed

@@ -4,10 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/catalog/registry"
 )
 
 // lockSwitch acquires the lock that serializes activations of revisions and versions. It returns ctx's error, or
@@ -30,142 +36,213 @@ func (c *Catalog) shutdown() {
 	c.wg.Wait()
 }
 
-// withShutdown returns a context that ends when ctx does or when Run ends.
-func (c *Catalog) withShutdown(ctx context.Context) (context.Context, context.CancelFunc) {
+// untilShutdown returns a context that ends when ctx does or when Run ends, or inspection.ErrClosed after that.
+func (c *Catalog) untilShutdown(ctx context.Context) (context.Context, context.CancelFunc, error) {
+	select {
+	case <-c.done:
+		return nil, nil, fmt.Errorf("recipes: %w", inspection.ErrClosed)
+	default:
+	}
 	ctx, cancel := context.WithCancel(ctx)
-	stop := make(chan struct{})
-	c.wg.Go(func() {
+	go func() {
 		select {
 		case <-c.done:
 			cancel()
-		case <-stop:
+		case <-ctx.Done():
 		}
-	})
-	return ctx, func() {
-		cancel()
-		close(stop)
+	}()
+	return ctx, cancel, nil
+}
+
+// How long a change waits for the other nodes. A rollback is urgent, and must not wait for long.
+const (
+	activationWait = 2 * time.Minute
+	recipeWait     = 30 * time.Second
+	rollbackWait   = 10 * time.Second
+)
+
+// Peers are the other nodes of a cluster. cluster.Peers implements it, and documents the method.
+type Peers interface {
+	WarmModel(ctx context.Context, ref inspection.ModelRef, forRecipe bool) map[string]error
+}
+
+// Versions changes the plant's model versions, and keeps a catalog's recipes on the active ones. It implements
+// api.Versions and ingest.Models, and is safe for concurrent use.
+type Versions struct {
+	catalog  *Catalog
+	registry *registry.Registry
+	peers    Peers
+
+	activating chan struct{} // semaphore: this node makes one activation at a time
+
+	mu        sync.Mutex // guards the next two, and is held while bindings are switched
+	warm      map[inspection.ModelRef]*warmVersion
+	preloaded []*warmVersion // for revisions of recipes; they have no bindings
+}
+
+// NewVersions connects a catalog with the registry whose repository it uses. Call it before the catalog's Run.
+func NewVersions(c *Catalog, r *registry.Registry, peers Peers) *Versions {
+	c.versions = &Versions{
+		catalog:    c,
+		registry:   r,
+		peers:      peers,
+		activating: make(chan struct{}, 1),
+		warm:       map[inspection.ModelRef]*warmVersion{},
 	}
+	return c.versions
 }
 
 // BeginUpload implements api.Versions.
-func (c *Catalog) BeginUpload(name, version string) (inspection.ModelUpload, error) {
-	u, err := c.models.BeginUpload(name, version)
-	if err != nil {
-		return nil, err
-	}
-	return u, nil
+func (v *Versions) BeginUpload(by inspection.Activation) (inspection.ModelUpload, error) {
+	return v.registry.BeginUpload(by)
+}
+
+// Activations implements api.Versions.
+func (v *Versions) Activations(name string, withVersions bool) []inspection.Activation {
+	return v.registry.Activations(name, withVersions)
+}
+
+// NextVersion returns a number above all that a model's versions have ever had.
+func (v *Versions) NextVersion(name string) string {
+	return v.registry.NextVersion(name)
+}
+
+// SendFile implements ingest.Models.
+func (v *Versions) SendFile(digest, name string, w io.Writer) error {
+	return v.registry.SendFile(digest, name, w)
 }
 
 // Activate implements api.Versions.
-func (c *Catalog) Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
-	done, err := c.lockSwitch(ctx)
-	if err != nil {
-		return inspection.Activation{}, false, err
-	}
-	defer done()
-	return c.switchTo(ctx, inspection.Activation{
-		Model:  by.Model,
-		Act:    inspection.ActivationSet,
-		To:     by.To,
-		By:     by.By,
-		Peer:   by.Peer,
-		Reason: by.Reason,
-	})
+func (v *Versions) Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
+	return v.ActivateIf(ctx, by, func() error { return nil })
+}
+
+// ActivateIf is Activate with a last check, which is called when all nodes are ready. Its error prevents the
+// activation.
+func (v *Versions) ActivateIf(
+	ctx context.Context,
+	by inspection.Activation,
+	check func() error,
+) (inspection.Activation, bool, error) {
+	by.Act = inspection.ActivationSet
+	return v.change(ctx, by, check)
 }
 
 // Rollback implements api.Versions.
-func (c *Catalog) Rollback(ctx context.Context, by inspection.Activation) (inspection.Activation, error) {
-	done, err := c.lockSwitch(ctx)
-	if err != nil {
-		return inspection.Activation{}, err
-	}
-	defer done()
-	before, err := c.models.PreviousVersion(by.Model)
-	if err != nil {
-		return inspection.Activation{}, err
-	}
-	a, _, err := c.switchTo(ctx, inspection.Activation{
-		Model:  by.Model,
-		Act:    inspection.ActivationRollback,
-		To:     before,
-		By:     by.By,
-		Peer:   by.Peer,
-		Reason: by.Reason,
-	})
+func (v *Versions) Rollback(ctx context.Context, by inspection.Activation) (inspection.Activation, error) {
+	by.Act = inspection.ActivationRollback
+	a, _, err := v.change(ctx, by, func() error { return nil })
 	return a, err
 }
 
-// switchTo activates a version. It loads, warms and checks the model, prepares every recipe that does not pin a
-// version, records the activation, and then switches all these recipes atomically. On any error the previous version
-// stays active.
-func (c *Catalog) switchTo(ctx context.Context, a inspection.Activation) (inspection.Activation, bool, error) {
-	ctx, cancel := c.withShutdown(ctx)
+// change makes an activation or a rollback, and logs the outcome. On any error the previous version stays active.
+func (v *Versions) change(
+	ctx context.Context,
+	by inspection.Activation,
+	check func() error,
+) (_ inspection.Activation, changed bool, _ error) {
+	c := v.catalog
+	select {
+	case v.activating <- struct{}{}:
+		defer func() { <-v.activating }()
+	case <-ctx.Done():
+		return by, false, ctx.Err()
+	}
+	ctx, cancel, err := c.untilShutdown(ctx)
+	if err != nil {
+		return by, false, err
+	}
 	defer cancel()
 	start := time.Now()
-	ref, release, err := c.engine.Hold(ctx, a.Model, a.To)
+	a, changed, err := v.activate(ctx, by, check)
 	if err != nil {
-		return a, false, c.activationError(a, err)
+		c.log.Warn("model version is not activated",
+			"model", by.Model, "version", by.To, "by", by.By, "peer", by.Peer, "error", err)
+		if active := v.registry.Active(by.Model).To; active != "" {
+			return by, false, fmt.Errorf("%w; version %s stays active", err, active)
+		}
+		return by, false, fmt.Errorf("%w; no version is active", err)
 	}
-	defer release()
-	next, err := c.prepareOn(ctx, ref)
-	if err != nil {
-		c.releaseAll(next)
-		return a, false, c.activationError(a, err)
-	}
-	done, changed, err := c.publish(ctx, a)
-	if err != nil {
-		c.releaseAll(next)
-		return a, false, c.activationError(a, err)
-	}
-	c.installAll(next)
-	c.log.Info(
-		"model version is active",
-		"model",
-		done.Model,
-		"act",
-		done.Act,
-		"from",
-		done.From,
-		"to",
-		done.To,
-		"digest",
-		done.Digest,
-		"changed",
-		changed,
-		"by",
-		done.By,
-		"peer",
-		done.Peer,
-		"reason",
-		done.Reason,
-		"recipes",
-		len(next),
-		"took",
-		time.Since(start).Round(time.Millisecond),
-	)
-	return done, changed, nil
+	c.log.Info("model version is activated", "model", a.Model, "act", a.Act, "from", a.From, "to", a.To,
+		"digest", a.Digest, "changed", changed, "by", a.By, "peer", a.Peer, "reason", a.Reason, "warning", a.Warning,
+		"took", time.Since(start).Round(time.Millisecond))
+	return a, changed, nil
 }
 
-// activationError logs a failed activation, and adds to err which version stays active.
-func (c *Catalog) activationError(a inspection.Activation, err error) error {
-	current := "no version is active"
-	if m, gerr := c.models.Get(a.Model, ""); gerr == nil {
-		current = fmt.Sprintf("version %s stays active", m.Ref.Version)
+// activate warms a version here and on the other nodes, records the activation, and switches this node's recipes.
+func (v *Versions) activate(
+	ctx context.Context,
+	by inspection.Activation,
+	check func() error,
+) (_ inspection.Activation, changed bool, err error) {
+	if err := v.registry.Sync(ctx); err != nil {
+		return by, false, err
 	}
-	c.log.Warn(
-		"model version is not activated",
-		"model",
-		a.Model,
-		"version",
-		a.To,
-		"by",
-		a.By,
-		"peer",
-		a.Peer,
-		"error",
-		err,
-	)
-	return fmt.Errorf("%w; %s", err, current)
+	base := v.registry.Active(by.Model)
+	if by.Base != 0 && by.Base != base.Revision {
+		return by, false, fmt.Errorf("%w: the request is based on revision %d, but revision %d is active (%s: %s): "+
+			"see 'assay models history %s'", inspection.ErrStale, by.Base, base.Revision, base.By, base.Reason, by.Model)
+	}
+	if by.Act == inspection.ActivationRollback {
+		if by.To, err = v.registry.Previous(by.Model, base); err != nil {
+			return by, false, err
+		}
+	}
+	ref, err := v.registry.Obtain(ctx, by.Model, by.To)
+	if err != nil {
+		return by, false, err
+	}
+	defer v.discard(ref) // unless follow has put it to use
+	if err := v.warmUp(ctx, ref); err != nil {
+		return by, false, err
+	}
+	if base.To == ref.Version && base.Digest == ref.Digest {
+		v.follow()
+		return base, false, nil
+	}
+	if by.Warning, err = v.warmPeers(ctx, ref, by.Act); err != nil {
+		return by, false, err
+	}
+	if err := check(); err != nil {
+		return by, false, err
+	}
+	done, err := v.catalog.lockSwitch(ctx)
+	if err != nil {
+		return by, false, err
+	}
+	defer done()
+	if err := v.warmUp(ctx, ref); err != nil { // for the recipes that have changed meanwhile
+		return by, false, err
+	}
+	a, err := v.registry.Activate(ctx, base, ref, by)
+	v.follow()
+	return a, err == nil, err
+}
+
+// warmPeers has the other running nodes warm a version. The warning names those that were not ready in time. The error
+// names those that have tried and failed, because their lines would stop. Nothing prevents a rollback.
+func (v *Versions) warmPeers(
+	ctx context.Context,
+	ref inspection.ModelRef,
+	act inspection.ActivationKind,
+) (warning string, _ error) {
+	wait := activationWait
+	if act == inspection.ActivationRollback {
+		wait = rollbackWait
+	}
+	waiting, cancel := context.WithTimeoutCause(ctx, wait, fmt.Errorf("it took more than %v", wait))
+	defer cancel()
+	failed := v.peers.WarmModel(waiting, ref, false)
+	var warnings []string
+	for _, node := range slices.Sorted(maps.Keys(failed)) {
+		err := failed[node]
+		if errors.Is(err, inspection.ErrRefused) && act != inspection.ActivationRollback {
+			return "", fmt.Errorf("node %s: %w: mend that, or stop that node", node, err)
+		}
+		warnings = append(warnings,
+			fmt.Sprintf("node %s was not ready for the version, and gives no PASS until it is (%v)", node, err))
+	}
+	return strings.Join(warnings, "; "), ctx.Err()
 }
 
 // prepareOn prepares a version for the recipes that do not pin one, and returns their new bindings. A recipe that was
@@ -237,27 +314,30 @@ func (c *Catalog) installAll(next []*binding) {
 }
 
 // RemoveModel implements api.Versions.
-func (c *Catalog) RemoveModel(ctx context.Context, name, version string) error {
+func (v *Versions) RemoveModel(ctx context.Context, by inspection.Activation) error {
+	c := v.catalog
+	if err := v.registry.Sync(ctx); err != nil {
+		return err
+	}
 	done, err := c.lockSwitch(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	if err := c.checkUnused(name, version); err != nil {
+	v.discard(v.registry.Resolve(inspection.ModelSelector{Name: by.Model, Version: by.To}))
+	if err := c.checkUnused(by.Model, by.To, v.registry.Active(by.Model).To == by.To); err != nil {
 		return err
 	}
-	if err := c.models.Remove(name, version); err != nil {
+	if err := v.registry.Remove(ctx, by); err != nil {
 		return err
 	}
-	c.log.Info("model version is removed", "model", name, "version", version)
+	c.log.Info("model version is removed", "model", by.Model, "version", by.To, "by", by.By, "reason", by.Reason)
 	return nil
 }
 
-// checkUnused fails if a recipe or the engine uses a version. The repository itself protects an active version that
+// checkUnused fails if a recipe or the engine uses a version. The registry itself protects an active version that
 // has siblings.
-func (c *Catalog) checkUnused(name, version string) error {
-	active, err := c.models.Get(name, "")
-	isActive := err == nil && active.Ref.Version == version
+func (c *Catalog) checkUnused(name, version string, isActive bool) error {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	for _, r := range c.active {
@@ -296,9 +376,4 @@ func (c *Catalog) checkUnused(name, version string) error {
 		}
 	}
 	return nil
-}
-
-// Activations implements api.Versions.
-func (c *Catalog) Activations(name string) []inspection.Activation {
-	return c.models.History(name)
 }

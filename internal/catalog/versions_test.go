@@ -3,43 +3,73 @@ package catalog
 import (
 	"context"
 	"errors"
-	"os"
-	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/fstest"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/catalog/registry"
 	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/models/onnx/onnxtest"
 )
 
 const testManifest = "task: detect\ninputs: [{name: x, layout: NCHW, width: 8, height: 8, color: gray, resize: none}]\n" +
 	"output: {decoder: ssd, tensors: {scores: s, boxes: b}}\nlabels: [spot]\n"
 
-// withVersions returns a fixture with two versions of model m. Version 1 is active.
-func withVersions(t *testing.T) *fixture {
+// versionsFixture is a catalog with two versions of model m. Version 1 is active.
+type versionsFixture struct {
+	*fixture
+	*Versions
+	// warmPeers plays the other nodes.
+	warmPeers func(ctx context.Context, forRecipe bool) map[string]error
+}
+
+func withVersions(t *testing.T) *versionsFixture {
 	t.Helper()
 	fsys := fstest.MapFS{"m/active": {Data: []byte("1")}}
 	for _, v := range []string{"1", "2"} {
-		fsys["m/"+v+"/model.onnx"] = &fstest.MapFile{Data: []byte("g" + v)}
-		fsys["m/"+v+"/model.yaml"] = &fstest.MapFile{Data: []byte(testManifest)}
+		fsys["m/"+v+"/model.onnx"] = &fstest.MapFile{Data: onnxtest.YOLO(0).File(t)}
+		fsys["m/"+v+"/model.yaml"] = &fstest.MapFile{Data: []byte(testManifest + "# " + v)}
 	}
-	dir := t.TempDir()
-	repo, err := models.OpenWritable(
-		models.WritableConfig{
-			Dir:      filepath.Join(dir, "models"),
-			Record:   filepath.Join(dir, "activations.jsonl"),
-			MaxBytes: 1 << 20,
-		},
-		models.Root{Name: "here", FS: fsys},
-	)
+	s := &versionsFixture{
+		fixture:   newFixture(t, time.Hour),
+		warmPeers: func(context.Context, bool) map[string]error { return nil },
+	}
+	found, errFound := models.Open(models.Root{Name: "here", FS: fsys})
+	copies, errCopies := models.OpenStore(models.StoreConfig{Dir: t.TempDir()})
+	if err := errors.Join(errFound, errCopies); err != nil {
+		t.Fatal(err)
+	}
+	r, err := registry.New(t.Context(), registry.Deps{Plant: s.plant, Store: copies, Found: found, Log: s.log})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newFixture(t, time.Hour)
-	s.models = repo
+	s.models = r.Repository()
+	s.engine.repo = s.models
+	s.Versions = NewVersions(s.Catalog, r, s)
+	var running sync.WaitGroup
+	running.Go(func() { s.Versions.Run(t.Context()) })
+	t.Cleanup(running.Wait)
 	return s
+}
+
+func (s *versionsFixture) WarmModel(ctx context.Context, _ inspection.ModelRef, forRecipe bool) map[string]error {
+	return s.warmPeers(ctx, forRecipe)
+}
+
+// activateElsewhere commits an activation of version 2, as another node does.
+func (s *versionsFixture) activateElsewhere() {
+	s.t.Helper()
+	if _, err := s.registry.Activate(s.t.Context(), s.registry.Active("m"), s.two(), toTwo); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *versionsFixture) two() inspection.ModelRef {
+	return s.registry.Resolve(inspection.ModelSelector{Name: "m", Version: "2"})
 }
 
 // recipe adds a recipe of its own name.
@@ -100,16 +130,16 @@ func TestActivateRollsBackWhenOneRecipeFails(t *testing.T) {
 	}
 	if got := s.engine.pinned(
 		1,
-	); got != 3 || s.version("a")+s.version("b")+s.version("c") != "111" || len(s.Activations("m")) != 0 ||
-		s.engine.held != 0 {
+	); got != 3 || s.version("a")+s.version("b")+s.version("c") != "111" || len(s.Activations("m", false)) != 1 ||
+		s.engine.held.Load() != 0 {
 		t.Errorf(
 			"%d pins, %d held, versions %s %s %s, record %v; want as before",
 			got,
-			s.engine.held,
+			s.engine.held.Load(),
 			s.version("a"),
 			s.version("b"),
 			s.version("c"),
-			s.Activations("m"),
+			s.Activations("m", false),
 		)
 	}
 }
@@ -225,8 +255,8 @@ func TestShutdownCancelsActivation(t *testing.T) {
 	}()
 	<-loading
 	stop()
-	if err := <-failed; !errors.Is(err, context.Canceled) || len(s.Activations("m")) != 0 {
-		t.Errorf("got %v, record %v; want it given up", err, s.Activations("m"))
+	if err := <-failed; !errors.Is(err, context.Canceled) || len(s.Activations("m", false)) != 1 {
+		t.Errorf("got %v, record %v; want it given up", err, s.Activations("m", false))
 	}
 	if _, _, err := s.Activate(t.Context(), toTwo); !errors.Is(err, inspection.ErrClosed) {
 		t.Errorf("after the end: got %v, want ErrClosed", err)
@@ -268,28 +298,7 @@ func TestActivateWaitsForLoadingRevision(t *testing.T) {
 // The only version of a model is removed although it is active, unless a recipe names the model.
 func TestRemoveOnlyVersionUnlessInUse(t *testing.T) {
 	for _, named := range []bool{true, false} {
-		dir := t.TempDir()
-		at := filepath.Join(dir, "models", "m", "1")
-		if err := os.MkdirAll(at, 0o750); err != nil {
-			t.Fatal(err)
-		}
-		for name, text := range map[string]string{"model.onnx": "g", "model.yaml": testManifest} {
-			if err := os.WriteFile(filepath.Join(at, name), []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
-		repo, err := models.OpenWritable(
-			models.WritableConfig{
-				Dir:      filepath.Join(dir, "models"),
-				Record:   filepath.Join(dir, "activations.jsonl"),
-				MaxBytes: 1 << 20,
-			},
-		)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s := newFixture(t, time.Hour)
-		s.models = repo
+		s := withVersions(t)
 		if named {
 			s.recipe("a")
 		}
@@ -297,16 +306,125 @@ func TestRemoveOnlyVersionUnlessInUse(t *testing.T) {
 		if named {
 			s.waitFor("it judges", func() bool { return s.version("a") == "1" })
 		}
-		err = s.RemoveModel(t.Context(), "m", "1")
-		_, withdrawn := repo.Get("m", "1")
+		if err := s.RemoveModel(t.Context(), toTwo); err != nil {
+			t.Fatal(err)
+		}
+		err := s.RemoveModel(t.Context(), inspection.Activation{Model: "m", To: "1", By: "ann"})
+		_, withdrawn := s.models.Get("m", "1")
+		const says = `recipe "a" names m: activate another one first`
 		if named &&
-			(!errors.Is(err, inspection.ErrRefused) || !strings.Contains(
-				err.Error(), `recipe "a" names m: activate another one first`,
-			) || withdrawn != nil) {
+			(!errors.Is(err, inspection.ErrRefused) || !strings.Contains(err.Error(), says) || withdrawn != nil) {
 			t.Errorf("named: got %v, %v; want ErrRefused that names the recipe", err, withdrawn)
 		}
 		if !named && (err != nil || !errors.Is(withdrawn, inspection.ErrUnknownModel)) {
 			t.Errorf("not named: got %v, %v; want it removed", err, withdrawn)
 		}
+	}
+}
+
+// judging returns a fixture whose recipe a judges. From then on, each load of a model waits for the channel.
+func judging(t *testing.T) (_ *versionsFixture, loaded chan<- error) {
+	s := withVersions(t)
+	outcome := make(chan error, 1)
+	s.engine.prepare = func(ctx context.Context, _ *inspection.Recipe) error {
+		select {
+		case err := <-outcome:
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	outcome <- nil
+	s.recipe("a")
+	s.start()
+	s.waitFor("it judges", func() bool { return s.version("a") == "1" })
+	return s, outcome
+}
+
+func TestReplacedVersionDoesNotJudgeWhileTheNewOneLoads(t *testing.T) {
+	s, loaded := judging(t)
+	s.activateElsewhere()
+	s.waitFor("frames wait", func() bool {
+		_, _, err := s.Resolve("a")
+		return errors.Is(err, errLoading)
+	})
+	loaded <- nil
+	s.waitFor("version 2 judges", func() bool { return s.version("a") == "2" })
+}
+
+func TestWarmVersionTakesOverWithoutLoading(t *testing.T) {
+	s, _ := judging(t)
+	if err := s.Warm(t.Context(), s.two(), false); err != nil || s.version("a") != "1" {
+		t.Fatalf("got %v, a on %q; want it still on 1", err, s.version("a"))
+	}
+	s.activateElsewhere()
+	s.waitFor("version 2 judges, and is held no longer", func() bool {
+		return s.version("a") == "2" && s.engine.held.Load() == 0
+	})
+}
+
+func TestWarmRefusesWhatWouldStopARecipe(t *testing.T) {
+	s, _ := judging(t)
+	s.engine.hold = func(context.Context) error { return inspection.ErrGolden }
+	if err := s.Warm(t.Context(), s.two(), false); !errors.Is(err, inspection.ErrRefused) {
+		t.Errorf("got %v, want ErrRefused", err)
+	}
+}
+
+func TestActivationWaitsForTheOtherNodes(t *testing.T) {
+	s, _ := judging(t)
+	answer := func(err error) {
+		s.warmPeers = func(ctx context.Context, _ bool) map[string]error {
+			if _, bounded := ctx.Deadline(); !bounded {
+				t.Error("the wait has no limit")
+			}
+			return map[string]error{"b": err}
+		}
+	}
+	answer(inspection.ErrRefused)
+	_, _, err := s.Activate(t.Context(), toTwo)
+	if !errors.Is(err, inspection.ErrRefused) || s.version("a") != "1" || s.engine.held.Load() != 0 {
+		t.Errorf("b cannot load it: got %v, a on %q; want a refusal", err, s.version("a"))
+	}
+	answer(errors.New("it is silent"))
+	a, _, err := s.Activate(t.Context(), toTwo)
+	if err != nil || !strings.Contains(a.Warning, "node b was not ready") || s.version("a") != "2" {
+		t.Errorf("b is silent: got %+v, %v; want it activated with a warning", a, err)
+	}
+	answer(inspection.ErrRefused)
+	if a, err := s.Rollback(t.Context(), toTwo); err != nil || a.Warning == "" || s.version("a") != "1" {
+		t.Errorf("a rollback: got %+v, %v; want it done with a warning", a, err)
+	}
+
+	s.warmPeers = func(context.Context, bool) map[string]error {
+		one := s.registry.Resolve(inspection.ModelSelector{Name: "m", Version: "1"})
+		_, err := s.registry.Activate(t.Context(), s.registry.Active("m"), one, toTwo)
+		return map[string]error{"b": err}
+	}
+	if _, _, err := s.Activate(t.Context(), toTwo); !errors.Is(err, inspection.ErrStale) || s.version("a") != "1" {
+		t.Errorf("another activation came between: got %v, a on %q; want ErrStale", err, s.version("a"))
+	}
+}
+
+func TestOtherNodesLoadARecipesNewModelFirst(t *testing.T) {
+	s := withVersions(t)
+	s.recipe("a")
+	s.start()
+	s.waitFor("it judges", func() bool { return s.version("a") == "1" })
+	var asked []string // by which version the recipe judged then
+	s.warmPeers = func(_ context.Context, forRecipe bool) map[string]error {
+		if forRecipe {
+			asked = append(asked, s.version("a"))
+		}
+		return nil
+	}
+	for i, text := range []string{recipeText("a", "2s"), strings.Replace(recipeText("a", "2s"), ": m\n", ": m@2\n", 1)} {
+		change := inspection.RecipeChange{YAML: []byte(text), Base: i + 1, By: "ann", Reason: "a test"}
+		if _, _, err := s.ApplyRecipe(t.Context(), change); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !slices.Equal(asked, []string{"1"}) || s.version("a") != "2" {
+		t.Errorf("asked at %q, a on %q; want one request, before the switch to 2", asked, s.version("a"))
 	}
 }

@@ -163,15 +163,15 @@ func (o clusterView) Members() []inspection.MemberStatus {
 }
 
 // readyRecipes describes the recipes that a member has ready, such as "board by pcb-pair@2". Gossip names them only by
-// digests, so a recipe whose model this node lacks is left out.
+// digests.
 func (o clusterView) readyRecipes(
 	recipes []inspection.RecipeStatus,
 	has func(inspection.RecipeStatus, inspection.ModelRef) bool,
 ) (ready []string) {
 	for _, r := range recipes {
 		model := r.Model
-		if m, err := o.n.models.Get(r.Recipe.Model.Name, r.Recipe.Model.Version); !r.Ready && err == nil {
-			model = m.Ref
+		if !r.Ready {
+			model = o.n.models.Resolve(r.Recipe.Model)
 		}
 		if model.Digest != "" && has(r, model) {
 			ready = append(ready, fmt.Sprintf("%s by %s@%s", r.Recipe.Name, model.Name, model.Version))

@@ -1,16 +1,9 @@
 package node
 
 import (
-	"context"
-	"sync"
-	"time"
-
 	"github.com/assay-vision/assay/internal/teach/learn"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 )
-
-// distributeInterval is how soon a node that was off receives the versions that were learned meanwhile.
-const distributeInterval = 3 * time.Second
 
 func (n *Node) newLearner(images learn.Images) *learn.Service {
 	deps := learn.Deps{
@@ -20,25 +13,10 @@ func (n *Node) newLearner(images learn.Images) *learn.Service {
 		Results:   n.store,
 		Images:    images,
 		Catalog:   n.catalog,
-		Models:    n.models,
+		Models:    n.models.Repository(),
+		Versions:  n.versions,
 		Worker:    worker.Runner{Config: TeachConfig(n.cfg)},
 		Log:       n.log,
 	}
-	if n.peers != nil {
-		deps.Peers = n.peers
-	}
 	return learn.New(deps)
-}
-
-// startLearnerTasks starts the goroutines that watch for contradicted training images and copy learned versions to
-// other nodes, until ctx ends.
-func (n *Node) startLearnerTasks(ctx context.Context, work *sync.WaitGroup) {
-	work.Go(func() { n.learner.WatchContradictions(ctx) })
-	if n.peers != nil {
-		work.Go(
-			func() {
-				n.runEvery(ctx, distributeInterval, "a learned version is not on every node", n.learner.Distribute)
-			},
-		)
-	}
 }

@@ -1,46 +1,88 @@
 package node
 
 import (
-	"errors"
+	"context"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/catalog/registry"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/store/bucket"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/models"
 )
 
-// Names within the data directory.
 const (
-	pushedModels    = "models"            // versions that were pushed, where models.dir is not set
-	activationsFile = "activations.jsonl" // which version of each model became active when, by whom and why
+	// modelsDir, in the data directory, holds the node's copy of each model version.
+	modelsDir = "models"
+	// modelsReserve is the free space that a model must leave for results, in bytes.
+	modelsReserve = 16 << 20
 )
 
-// openModels opens the repository: models.dir, what was pushed into the data directory, and the built-in models.
-func openModels(cfg config.Config) (*models.Repository, error) {
-	pushedDir := filepath.Join(cfg.Node.DataDir, pushedModels)
-	w := models.WritableConfig{
-		Dir:      cfg.Models.Dir,
-		Record:   filepath.Join(cfg.Node.DataDir, activationsFile),
-		MaxBytes: int64(cfg.Models.UploadBytes),
+// openModels adds the versions of models.dir and the bundled ones to the plant, and reads the node's copies.
+func (n *Node) openModels(ctx context.Context) error {
+	roots := []models.Root{models.Shipped()}
+	if dir := n.cfg.Models.Dir; dir != "" {
+		roots = []models.Root{models.Dir(dir), models.Shipped()}
 	}
-	var readOnly []models.Root
-	if w.Dir == "" {
-		w.Dir = pushedDir
-	} else if _, err := os.Stat(pushedDir); err == nil {
-		readOnly = append(readOnly, models.Dir(pushedDir))
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("open the model repository: %w", err)
+	deps := registry.Deps{
+		Node:  n.cfg.Name(),
+		Plant: n.plant,
+		Peers: modelPeers{n},
+		Log:   n.log,
 	}
-	repo, err := models.OpenWritable(w, append(readOnly, models.Shipped())...)
+	var err error
+	if deps.Found, err = models.Open(roots...); err != nil {
+		return fmt.Errorf("open models.dir: %w", err)
+	}
+	deps.Store, err = models.OpenStore(models.StoreConfig{
+		Dir:      filepath.Join(n.cfg.Node.DataDir, modelsDir),
+		MaxBytes: int64(n.cfg.Models.UploadBytes),
+		Room: func() (int64, error) {
+			free, err := n.store.DiskFree()
+			return free - modelsReserve, err
+		},
+	})
 	if err != nil {
-		return nil, fmt.Errorf("open the model repository (models.dir): %w", err)
+		return err
 	}
-	return repo, nil
+	if n.cfg.Images.Bucket != "" {
+		b, err := bucket.Open(n.cfg.Images.BucketConfig())
+		if err != nil {
+			return err
+		}
+		deps.Bucket = b
+		n.onClose(func(context.Context) error {
+			b.Close()
+			return nil
+		})
+	}
+	n.models, err = registry.New(ctx, deps)
+	return err
+}
+
+// modelPeers is Node.peers, which is opened after the models, and is nil on a standalone node.
+type modelPeers struct{ n *Node }
+
+func (p modelPeers) Nodes() []string {
+	if p.n.peers == nil {
+		return nil
+	}
+	return p.n.peers.Nodes()
+}
+
+func (p modelPeers) FetchModelFile(ctx context.Context, node, digest, name string, size int64) ([]byte, error) {
+	return p.n.peers.FetchModelFile(ctx, node, digest, name, size)
+}
+
+func (p modelPeers) WarmModel(ctx context.Context, ref inspection.ModelRef, forRecipe bool) map[string]error {
+	if p.n.peers == nil {
+		return nil
+	}
+	return p.n.peers.WarmModel(ctx, ref, forRecipe)
 }
 
 // TeachConfig returns the settings under which package teach runs models as this node would on the CPU.

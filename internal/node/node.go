@@ -21,6 +21,7 @@ import (
 	"github.com/assay-vision/assay/internal/access/certs"
 	"github.com/assay-vision/assay/internal/alarm"
 	"github.com/assay-vision/assay/internal/catalog"
+	"github.com/assay-vision/assay/internal/catalog/registry"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/delivery"
 	"github.com/assay-vision/assay/internal/export"
@@ -35,7 +36,6 @@ import (
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/teach/learn"
 	"github.com/assay-vision/assay/internal/thresholds"
-	"github.com/assay-vision/assay/models"
 	"github.com/assay-vision/assay/web"
 )
 
@@ -57,7 +57,8 @@ type Node struct {
 	runtime  *ort.Runtime
 	engine   *inference.Engine
 	pipeline *pipeline.Coordinator
-	models   *models.Repository
+	models   *registry.Registry
+	versions *catalog.Versions
 	catalog  *catalog.Catalog
 	served   *catalog.ServedModels
 	learner  *learn.Service
@@ -111,8 +112,9 @@ func New(ctx context.Context, cfg config.Config, version string, log *slog.Logge
 		n.openStats,         // closes after the last answer
 		n.openAccess,        // loads keys from the store; the cluster and the server need its certificates
 		n.openDelivery,      // before the first frame, so that a new webhook misses no part
+		n.openModels,        // submits those of models.dir; Run fetches the missing ones
 		n.openEngine,        // also makes the catalog; no model is loaded before Run
-		n.openSharedRecords, // needs access and catalog: applies missed revocations and activations before any call
+		n.openSharedRecords, // needs access: applies missed revocations before any call
 		n.openCluster,       // only listens; the pipeline's router needs the member list
 		n.openPipeline,      // after engine and store, so that it drains while both are still open
 		n.openArming,        // closes after the server, and records the requests that are left
@@ -163,11 +165,8 @@ func (n *Node) openStore(ctx context.Context) error {
 	return nil
 }
 
-func (n *Node) openEngine(context.Context) error {
-	repo, err := openModels(n.cfg)
-	if err != nil {
-		return err
-	}
+func (n *Node) openEngine(context.Context) (err error) {
+	repo := n.models.Repository()
 	n.runtime, err = OpenRuntime(n.cfg, n.log)
 	if err != nil {
 		return err
@@ -192,10 +191,10 @@ func (n *Node) openEngine(context.Context) error {
 		return err
 	}
 	n.onClose(func(context.Context) error { return n.engine.Close() })
-	n.models = repo
 	n.served = catalog.NewServedModels(n.engine, repo, n.cfg.Models.Serve, n.log)
 	files := catalog.Config{Node: n.cfg.Name(), Dir: n.cfg.Recipes.Dir}
 	n.catalog = catalog.New(files, n.engine, repo, n.store, n.plant, n.log)
+	n.versions = catalog.NewVersions(n.catalog, n.models, modelPeers{n})
 	return nil
 }
 
@@ -265,7 +264,8 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps := server.Deps{
 		Pipeline:   n.pipeline,
 		Catalog:    n.catalog,
-		Versions:   n.catalog,
+		Versions:   n.versions,
+		PeerModels: n.versions,
 		Deliveries: n.outbox,
 		JobOrders:  n.jobs,
 		Status:     n,
@@ -300,7 +300,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Images = n.imageSource()
 	deps.Stations = n.stations
 	deps.Queue = n.store
-	deps.TypicalImage = (&learn.TypicalImages{Models: n.models}).Of
+	deps.TypicalImage = (&learn.TypicalImages{Models: n.models.Repository()}).Of
 	n.learner = n.newLearner(deps.Images)
 	deps.Products = n.learner
 	deps.Thresholds = thresholds.New(thresholds.Deps{Parts: n.store, Catalog: n.catalog})
@@ -357,13 +357,15 @@ func (n *Node) Run(ctx context.Context) error {
 		work.Go(func() { n.jobs.poll(ctx) })
 		work.Go(func() { n.followRevisions(ctx) })
 	}
+	work.Go(func() { n.models.Run(ctx) })
+	work.Go(func() { n.versions.Run(ctx) })
 	work.Go(func() { n.stations.Run(ctx) })
 	work.Go(func() { n.alarms.Run(ctx) })
 	n.startSettingsTasks(ctx, &work)
 	n.startStatsFlush(ctx, &work)
 	n.startAccessTasks(ctx, &work)
 	n.startSharedRecordSync(ctx, &work)
-	n.startLearnerTasks(ctx, &work)
+	work.Go(func() { n.learner.WatchContradictions(ctx) })
 	work.Go(func() { n.outbox.Run(ctx) })
 	if n.members != nil {
 		work.Go(func() {

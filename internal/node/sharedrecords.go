@@ -25,8 +25,8 @@ const (
 	unreachableAfter = 3 * time.Second
 )
 
-// sharedRecordCache caches the administrative changes in the shared database: keys, users, certificates and
-// activations. It writes back what the database lacks, so neither a failover nor a restore undoes a revocation.
+// sharedRecordCache caches the administrative changes in the shared database: keys, users and certificates.
+// It writes back what the database lacks, so neither a failover nor a restore undoes a revocation.
 type sharedRecordCache struct {
 	known atomic.Pointer[[]inspection.SharedRecord] // replaced, never changed
 
@@ -34,7 +34,7 @@ type sharedRecordCache struct {
 	saved   []inspection.SharedRecord // in sharedRecordsFile
 }
 
-// openSharedRecords applies the changes made while the node was down, before it serves or loads a model.
+// openSharedRecords applies the changes made while the node was down, before it serves.
 func (n *Node) openSharedRecords(ctx context.Context) error {
 	if n.cfg.Record.URL == "" {
 		return nil
@@ -50,16 +50,7 @@ func (n *Node) openSharedRecords(ctx context.Context) error {
 	}
 	n.shared = &sharedRecordCache{saved: saved}
 	n.shared.known.Store(&saved)
-	n.catalog.SetPublisher(n.publishActivation)
-	if err := n.syncSharedRecords(ctx); err != nil {
-		return err
-	}
-	for _, history := range n.activations() {
-		if err := n.models.Adopt(history); err != nil {
-			return err
-		}
-	}
-	return nil
+	return n.syncSharedRecords(ctx)
 }
 
 // startSharedRecordSync starts the goroutines that apply other nodes' changes until ctx ends.
@@ -71,18 +62,14 @@ func (n *Node) startSharedRecordSync(ctx context.Context, work *sync.WaitGroup) 
 	work.Go(func() {
 		n.runEverySecond(
 			ctx,
-			"keys, users and activations are not synchronized: the cached ones stay in effect",
+			"keys, users and certificates are not synchronized: the cached ones stay in effect",
 			func(ctx context.Context) error {
 				return errors.Join(syncChanged(ctx), n.saveSharedRecords())
 			},
 		)
 		if err := n.saveSharedRecords(); err != nil {
-			n.log.Warn("the copy of keys, users and activations is not saved", "error", err)
+			n.log.Warn("the copy of keys, users and certificates is not saved", "error", err)
 		}
-	})
-	follow := n.catalog.Follower(n.activations)
-	work.Go(func() {
-		n.runEverySecond(ctx, "an activated model version cannot judge here", follow)
 	})
 }
 

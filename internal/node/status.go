@@ -29,6 +29,8 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	s.Warnings = append(s.Warnings, n.plant.Warnings()...)
 	s.Warnings = append(s.Warnings, n.settingsWarnings()...)
 	s.Notes = append(s.Notes, n.settings.Notes()...)
+	s.Warnings = append(s.Warnings, n.models.Warnings()...)
+	s.Notes = append(s.Notes, n.models.Notes()...)
 	s.Warnings = append(s.Warnings, n.served.NotReadyReasons()...)
 	s.Warnings = append(s.Warnings, n.learner.Warnings()...)
 	s.Warnings = append(s.Warnings, deviceWarnings(s.Devices)...)

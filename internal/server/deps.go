@@ -62,6 +62,7 @@ type Deps struct {
 	Pipeline   ingest.Pipeline
 	PeerEngine ingest.Engine     // nil: other nodes send no frames
 	PeerWriter ingest.PeerWriter // nil: this node writes for no other
+	PeerModels ingest.Models     // required with PeerEngine
 	Cameras    *cameras.Registry // nil: a private registry
 	Stations   *arming.Stations  // nil: no station is armed
 	JobOrders  JobOrders

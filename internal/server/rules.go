@@ -121,7 +121,8 @@ var rules = ruleTable{
 	{access.Peer, scopeNode}: {
 		"/assay.v1.PeerService/Write",
 		"/assay.v1.PeerService/Judge",
-		"/assay.v1.PeerService/CopyModel",
+		"/assay.v1.PeerService/FetchModelFile",
+		"/assay.v1.PeerService/WarmModel",
 	},
 	{access.RunModels, scopeNode}: {
 		"/inference.GRPCInferenceService/ServerMetadata",

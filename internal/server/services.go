@@ -71,7 +71,7 @@ func (w *wiring) services() []service {
 		deps := ingest.PeerDeps{
 			Writer: w.deps.PeerWriter,
 			Engine: w.deps.PeerEngine,
-			Models: models,
+			Models: w.deps.PeerModels,
 			Budget: budget,
 			Drain:  w.drain,
 			Errors: w.errs,

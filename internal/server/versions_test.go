@@ -43,7 +43,7 @@ func (u *fakeUpload) File(name string, size int64, sha string) error {
 	return nil
 }
 
-func (u *fakeUpload) Commit() (inspection.ModelRef, bool, error) {
+func (u *fakeUpload) Commit(context.Context) (inspection.ModelRef, bool, error) {
 	u.committed = u.fail == nil
 	return inspection.ModelRef{Name: u.name, Version: u.version, Digest: "abc"}, true, u.fail
 }
@@ -53,10 +53,10 @@ func (u *fakeUpload) Close() error {
 	return nil
 }
 
-func (v *fakeVersions) BeginUpload(name, version string) (inspection.ModelUpload, error) {
+func (v *fakeVersions) BeginUpload(by inspection.Activation) (inspection.ModelUpload, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	u := &fakeUpload{name: name, version: version, fail: v.err}
+	u := &fakeUpload{name: by.Model, version: by.To, fail: v.err}
 	v.uploads = append(v.uploads, u)
 	return u, nil
 }
@@ -77,12 +77,12 @@ func (v *fakeVersions) Rollback(_ context.Context, by inspection.Activation) (in
 	return by, v.err
 }
 
-func (v *fakeVersions) RemoveModel(_ context.Context, name, version string) error {
-	v.removed = append(v.removed, name+"@"+version)
+func (v *fakeVersions) RemoveModel(_ context.Context, by inspection.Activation) error {
+	v.removed = append(v.removed, by.Model+"@"+by.To)
 	return v.err
 }
 
-func (v *fakeVersions) Activations(name string) []inspection.Activation {
+func (v *fakeVersions) Activations(name string, _ bool) []inspection.Activation {
 	var out []inspection.Activation
 	for _, a := range v.activations {
 		if name == "" || a.Model == name {

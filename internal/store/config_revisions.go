@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -128,7 +129,9 @@ func (s *Store) AddRevisions(ctx context.Context, changes ...inspection.ConfigCh
 func (t *tx) addRevision(c inspection.ConfigChange) (inspection.Revision, error) {
 	const latest = "WHERE kind = $1 AND name = $2 ORDER BY revision DESC LIMIT 1"
 	active, err := selectRevisions(latest, string(c.Kind), c.Name).first(t.ctx, t)
-	if err != nil || active.Digest == c.Digest {
+	// Two versions of a model may have the same files, so the digest alone does not identify an activation.
+	same := active.Digest == c.Digest && (c.Kind != inspection.RevisionActivation || bytes.Equal(active.Body, c.Body))
+	if err != nil || same {
 		return active, err
 	}
 	if err := c.CheckBase(active); err != nil {

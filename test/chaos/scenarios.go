@@ -63,6 +63,7 @@ var scenarios = []scenario{
 		prepare: securePages,
 		run:     logoutSurvivesRestore,
 	},
+	{name: "model-pushed", run: modelPushed},
 
 	{name: "without-lease", omit: "lease", run: cutDatabase},
 	{

@@ -856,7 +856,7 @@ export interface paths {
         post?: never;
         /**
          * Remove model
-         * @description Removes a version that was pushed, unless it is in use.
+         * @description Removes a version from all nodes, unless it is in use.
          */
         delete: operations["removeModel"];
         options?: never;
@@ -1065,6 +1065,11 @@ export interface components {
             by?: string;
             /** @description For the audit trail. */
             reason?: string;
+            /**
+             * Format: int32
+             * @description The revision of the activation that this one replaces. 0: the one that is active when the request arrives.
+             */
+            base?: number;
         };
         ActivateModelResponse: {
             activation: components["schemas"]["Activation"];
@@ -1079,15 +1084,15 @@ export interface components {
         ActivateProposalResponse: {
             activation: components["schemas"]["Activation"];
         };
-        /** @description One recorded change of a model's active version. */
+        /** @description One entry of a model's history. */
         Activation: {
             name: string;
             action: components["schemas"]["ActivationAction"];
-            /** @description The version before. Empty: none was active. */
+            /** @description The version before, or the removed one. Empty: none was active. */
             from: string;
-            /** @description Empty: none is active. */
+            /** @description The version that became active, or the added one. Empty: none. */
             to: string;
-            /** @description Of the version that became active. */
+            /** @description Of the version that became active, or was added. */
             digest: string;
             /** Format: date-time */
             time: string | null;
@@ -1096,15 +1101,23 @@ export interface components {
             /** @description The requester's network address. */
             peer: string;
             reason: string;
+            /**
+             * Format: int32
+             * @description Its number among the model's activations, or among the revisions of the added or removed version.
+             */
+            revision: number;
+            /** @description Names the running nodes that were not ready for the version. They answer by the fallback until they are. */
+            warning: string;
         };
         /**
-         * @description What changed a model's active version.
+         * @description What changed a model's active version, or the set of its versions.
          *
-         *     - `ACTIVATION_ACTION_KEEP`: A model's first push pinned the version that was active by default.
-         *     - `ACTIVATION_ACTION_REMOVE`: The only version was removed.
+         *     - `ACTIVATION_ACTION_DEACTIVATE`: The only version was removed, so none is active.
+         *     - `ACTIVATION_ACTION_ADD`: A version was added. That activates nothing.
+         *     - `ACTIVATION_ACTION_REMOVE`: A version was removed.
          * @enum {string}
          */
-        ActivationAction: "ACTIVATION_ACTION_UNSPECIFIED" | "ACTIVATION_ACTION_ACTIVATE" | "ACTIVATION_ACTION_ROLLBACK" | "ACTIVATION_ACTION_KEEP" | "ACTIVATION_ACTION_REMOVE";
+        ActivationAction: "ACTIVATION_ACTION_UNSPECIFIED" | "ACTIVATION_ACTION_ACTIVATE" | "ACTIVATION_ACTION_ROLLBACK" | "ACTIVATION_ACTION_DEACTIVATE" | "ACTIVATION_ACTION_ADD" | "ACTIVATION_ACTION_REMOVE";
         /** @description An alarm as of one of its two events. */
         Alarm: {
             /** @description A UUID, the same in both events. */
@@ -2027,6 +2040,7 @@ export interface components {
          * @description The state of a model version on this node.
          *
          *     - `MODEL_STATE_UNLOADED`: In the repository, named by no recipe.
+         *     - `MODEL_STATE_LOADING`: Being fetched or loaded.
          *     - `MODEL_STATE_READY`: Loaded and warmed for every batch size, and its golden set gave the expected answers here.
          *     - `MODEL_STATE_FAILED`: Could not be loaded; the message says why.
          * @enum {string}
@@ -2468,6 +2482,11 @@ export interface components {
             by?: string;
             /** @description For the audit trail. */
             reason?: string;
+            /**
+             * Format: int32
+             * @description The revision of the activation to undo. 0: the one that is active when the request arrives.
+             */
+            base?: number;
         };
         RollbackModelResponse: {
             activation: components["schemas"]["Activation"];
@@ -5109,7 +5128,12 @@ export interface operations {
     };
     removeModel: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description The requester's name, for the audit trail. */
+                by?: "hour" | "lot" | "line" | "station" | "recipe" | "class" | "location";
+                /** @description For the audit trail. */
+                reason?: string;
+            };
             header?: never;
             path: {
                 name: string;
@@ -5156,6 +5180,8 @@ export interface operations {
                 page_size?: number;
                 /** @description The previous page's next_page_token. */
                 page_token?: string;
+                /** @description Also list when versions were added and removed. */
+                with_versions?: boolean;
             };
             header?: never;
             path?: never;

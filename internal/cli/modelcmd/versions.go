@@ -29,12 +29,13 @@ const activationTimeout = 10 * time.Minute
 
 func pushCommand(a *cli.App) *cobra.Command {
 	named := ""
+	var s auditFlags
 	cmd := &cobra.Command{
 		Use:   "push folder",
-		Short: "Upload a model version to the node",
+		Short: "Add a model version to the plant",
 		Long: "Upload a model version without activating it. The folder's path ends in NAME/VERSION, as in a model\n" +
 			"repository. Versions are immutable: pushing the same files again has no effect, and different files\n" +
-			"are rejected.\n\n" + cli.ExitStatusHelp,
+			"are rejected. The other nodes of a cluster fetch the version at once.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay models push my-models/scratch-net/2\n" +
 			"  assay models push export/ --name scratch-net@3",
 		Args: cli.Args(1, 1, "one folder"),
@@ -50,14 +51,22 @@ func pushCommand(a *cli.App) *cobra.Command {
 					return err
 				}
 			}
-			return push(cmd.Context(), a, dir, name, version)
+			return push(cmd.Context(), a, dir, &assayv1.PushHeader{
+				Name:    name,
+				Version: version,
+				By:      s.by,
+				Reason:  s.reason,
+			})
 		},
 	}
 	cmd.Flags().StringVar(&named, "name", "", "name@version (default: from the folder's path)")
+	s.register(cmd)
 	return cmd
 }
 
-func push(ctx context.Context, a *cli.App, dir, name, version string) error {
+func push(ctx context.Context, a *cli.App, dir string, header *assayv1.PushHeader) error {
+	name := header.GetName()
+	version := header.GetVersion()
 	at := filepath.Join(dir, models.ManifestFile)
 	text, err := os.ReadFile(at)
 	if err != nil {
@@ -80,11 +89,7 @@ func push(ctx context.Context, a *cli.App, dir, name, version string) error {
 		return a.WrapError(action, err)
 	}
 	send := func(m *assayv1.PushModelRequest) error { return stream.Send(m) }
-	err = send(
-		&assayv1.PushModelRequest{
-			Message: &assayv1.PushModelRequest_Header{Header: &assayv1.PushHeader{Name: name, Version: version}},
-		},
-	)
+	err = send(&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Header{Header: header}})
 	for _, file := range manifest.Files() {
 		if err == nil {
 			err = sendFile(dir, file, send)
@@ -160,11 +165,19 @@ func sendFile(dir, name string, send func(*assayv1.PushModelRequest) error) erro
 }
 
 // auditFlags holds the author and reason of a change.
-type auditFlags struct{ by, reason string }
+type auditFlags struct {
+	by, reason string
+	base       int32
+}
 
 func (s *auditFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.by, "by", cli.CurrentUser(), "your name, for the audit trail")
 	cmd.Flags().StringVar(&s.reason, "reason", "", "reason, for the audit trail")
+}
+
+func (s *auditFlags) registerWithBase(cmd *cobra.Command) {
+	s.register(cmd)
+	cmd.Flags().Int32Var(&s.base, "base", 0, "refuse unless this revision of 'assay models history' is the active one")
 }
 
 func activateCommand(a *cli.App) *cobra.Command {
@@ -172,8 +185,8 @@ func activateCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "activate name@version",
 		Short: "Activate a model version",
-		Long: "Activate a model version for all recipes that name the model without a version. The node first loads\n" +
-			"it, warms it up and checks it against its golden set. The previous version stays active until then,\n" +
+		Long: "Activate a model version for all recipes that name the model without a version. The nodes first load\n" +
+			"it, warm it up and check it against its golden set. The previous version stays active until then,\n" +
 			"and on any error. The change is recorded: see 'assay models history'.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay models activate scratch-net@2 --reason \"trained on the new lot\"",
 		Args:    cli.Args(1, 1, "name@version"),
@@ -194,6 +207,7 @@ func activateCommand(a *cli.App) *cobra.Command {
 							Version: version,
 							By:      s.by,
 							Reason:  s.reason,
+							Base:    s.base,
 						},
 					)
 					if err != nil {
@@ -211,7 +225,7 @@ func activateCommand(a *cli.App) *cobra.Command {
 			)
 		},
 	}
-	s.register(cmd)
+	s.registerWithBase(cmd)
 	return cmd
 }
 
@@ -235,6 +249,7 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 							Name:   args[0],
 							By:     s.by,
 							Reason: s.reason,
+							Base:   s.base,
 						},
 					)
 					if err != nil {
@@ -248,15 +263,16 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 			)
 		},
 	}
-	s.register(cmd)
+	s.registerWithBase(cmd)
 	return cmd
 }
 
 func removeCommand(a *cli.App) *cobra.Command {
-	return &cobra.Command{
+	var s auditFlags
+	cmd := &cobra.Command{
 		Use:   "rm name@version",
-		Short: "Remove a model version that was pushed",
-		Long: "Remove a model version that was pushed, and that is not active, named by a recipe, or judging.\n\n" +
+		Short: "Remove a model version from all nodes",
+		Long: "Remove a model version from all nodes. It must not be active, named by a recipe, judging, or bundled.\n\n" +
 			cli.ExitStatusHelp,
 		Args: cli.Args(1, 1, "name@version"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -269,7 +285,12 @@ func removeCommand(a *cli.App) *cobra.Command {
 				a,
 				time.Minute,
 				func(ctx context.Context, c assayv1.ModelServiceClient) error {
-					_, err := c.RemoveModel(ctx, &assayv1.RemoveModelRequest{Name: name, Version: version})
+					_, err := c.RemoveModel(ctx, &assayv1.RemoveModelRequest{
+						Name:    name,
+						Version: version,
+						By:      s.by,
+						Reason:  s.reason,
+					})
 					if err != nil {
 						return a.WrapError("remove", err)
 					}
@@ -278,13 +299,15 @@ func removeCommand(a *cli.App) *cobra.Command {
 			)
 		},
 	}
+	s.register(cmd)
+	return cmd
 }
 
 func historyCommand(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "history [name]",
-		Short: "Show which model version became active when, by whom and why",
-		Long: "Show which version of a model, or of all, became active when, by whom and why, the latest first.\n\n" +
+		Short: "Show who added, activated and removed model versions, when and why",
+		Long: "Show who added, activated and removed the versions of a model, or of all, the latest first.\n\n" +
 			cli.ExitStatusHelp,
 		Args: cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -295,7 +318,11 @@ func historyCommand(a *cli.App) *cobra.Command {
 				func(ctx context.Context, c assayv1.ModelServiceClient) error {
 					resp, err := c.ListActivations(
 						ctx,
-						&assayv1.ListActivationsRequest{Name: strings.Join(args, ""), PageSize: 1000},
+						&assayv1.ListActivationsRequest{
+							Name:         strings.Join(args, ""),
+							PageSize:     1000,
+							WithVersions: true,
+						},
 					)
 					if err != nil {
 						return a.WrapError("list activations", err)
@@ -320,6 +347,7 @@ func printHistory(a *cli.App, all []*assayv1.Activation) error {
 			cli.FormatTime(x.GetTime().AsTime()),
 			cli.Sanitize(x.GetName()),
 			proto.EnumName(x.GetAction()),
+			activationRevision(x),
 			cli.OrDash(x.GetFrom()),
 			cli.OrDash(x.GetTo()),
 			fmt.Sprintf("%.12s", x.GetDigest()),
@@ -332,13 +360,14 @@ func printHistory(a *cli.App, all []*assayv1.Activation) error {
 		return nil
 	}
 	if len(rows) == 0 {
-		_, err := fmt.Fprintln(a.Out, "Nothing was activated yet.")
+		_, err := fmt.Fprintln(a.Out, "There is no such model: 'assay models' lists them.")
 		return err
 	}
 	return a.PrintGrid([]cli.Column{
 		{Name: "TIME"},
 		{Name: "MODEL", Width: 32},
 		{Name: "ACTION"},
+		{Name: "REV"},
 		{Name: "FROM"},
 		{Name: "TO"},
 		{Name: "DIGEST", DropPriority: 1},
@@ -346,6 +375,16 @@ func printHistory(a *cli.App, all []*assayv1.Activation) error {
 		{Name: "PEER", DropPriority: 2},
 		{Name: "REASON"},
 	}, rows)
+}
+
+// activationRevision returns the number for --base. Additions and removals are numbered apart, and get none.
+func activationRevision(x *assayv1.Activation) string {
+	switch x.GetAction() {
+	case assayv1.ActivationAction_ACTIVATION_ACTION_ADD, assayv1.ActivationAction_ACTIVATION_ACTION_REMOVE:
+		return "-"
+	default:
+		return fmt.Sprint(x.GetRevision())
+	}
 }
 
 func printActivation(a *cli.App, x *assayv1.Activation) error {
@@ -356,6 +395,9 @@ func printActivation(a *cli.App, x *assayv1.Activation) error {
 		x.GetTo(),
 		cli.OrDash(x.GetFrom()),
 	)
+	if err == nil && x.GetWarning() != "" {
+		_, err = fmt.Fprintf(a.Out, "Warning: %s\n", cli.Sanitize(x.GetWarning()))
+	}
 	return err
 }
 

@@ -31,15 +31,16 @@ type ModelCatalog interface {
 // into the audit trail. For errors see proto/assay/v1/models.proto.
 type Versions interface {
 	// BeginUpload starts the upload of a version.
-	BeginUpload(name, version string) (inspection.ModelUpload, error)
+	BeginUpload(by inspection.Activation) (inspection.ModelUpload, error)
 	// Activate makes by.To the active version; changed is false if it had already been activated. ctx ends the attempt.
 	Activate(ctx context.Context, by inspection.Activation) (done inspection.Activation, changed bool, err error)
 	// Rollback activates the version that was active before.
 	Rollback(ctx context.Context, by inspection.Activation) (inspection.Activation, error)
 	// RemoveModel removes an unused version.
-	RemoveModel(ctx context.Context, name, version string) error
-	// Activations returns the history of a model, or of all models for "", newest first.
-	Activations(name string) []inspection.Activation
+	RemoveModel(ctx context.Context, by inspection.Activation) error
+	// Activations returns the history of a model, or of all models for "", newest first. withVersions adds when
+	// versions were added and removed.
+	Activations(name string, withVersions bool) []inspection.Activation
 }
 
 // ModelService lists, profiles, uploads and activates models.

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -46,11 +47,12 @@ func (s *ModelService) push(
 			inspection.ErrInvalid,
 		)
 	}
-	if err := validateVersion(header.GetName(), header.GetVersion()); err != nil {
+	by, err := versionChange(stream.Context(), header, transport.PeerAddress(stream.Context()))
+	if err != nil {
 		return nil, err
 	}
 	what := fmt.Sprintf("push model %s@%s", header.GetName(), header.GetVersion())
-	up, err := s.Versions.BeginUpload(header.GetName(), header.GetVersion())
+	up, err := s.Versions.BeginUpload(by)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
@@ -66,7 +68,7 @@ func (s *ModelService) push(
 	if err := receiveFiles(stream, up); err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
-	ref, existed, err := up.Commit()
+	ref, existed, err := up.Commit(stream.Context())
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
@@ -80,6 +82,26 @@ func (s *ModelService) push(
 		"peer", transport.PeerAddress(stream.Context()),
 	)
 	return &assayv1.PushModelResponse{Model: proto.FromModelRef(ref), Existed: existed}, nil
+}
+
+// versionRequest asks to add or remove a version.
+type versionRequest interface {
+	GetName() string
+	GetVersion() string
+	GetBy() string
+	GetReason() string
+}
+
+// versionChange validates a request that came from an address.
+func versionChange(ctx context.Context, r versionRequest, from string) (inspection.Activation, error) {
+	by := inspection.Activation{
+		Model:  r.GetName(),
+		To:     r.GetVersion(),
+		By:     cmp.Or(auditName(ctx, r.GetBy()), "a local caller"),
+		Peer:   from,
+		Reason: r.GetReason(),
+	}
+	return by, errors.Join(validateVersion(by.Model, by.To), validateAuthor(by.By, by.Reason))
 }
 
 // receiveFiles reads the files of an upload until the stream ends.
@@ -136,6 +158,7 @@ func (s *ModelService) activate(
 		By:     by,
 		Peer:   from,
 		Reason: r.GetReason(),
+		Base:   int(r.GetBase()),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("activate model %s@%s: %w", r.GetName(), r.GetVersion(), err)
@@ -171,6 +194,7 @@ func (s *ModelService) rollback(
 			By:     by,
 			Peer:   from,
 			Reason: r.GetReason(),
+			Base:   int(r.GetBase()),
 		},
 	)
 	if err != nil {
@@ -184,18 +208,19 @@ func (s *ModelService) RemoveModel(
 	ctx context.Context,
 	r *assayv1.RemoveModelRequest,
 ) (*assayv1.RemoveModelResponse, error) {
-	if err := s.remove(ctx, r.GetName(), r.GetVersion()); err != nil {
+	if err := s.remove(ctx, r, transport.PeerAddress(ctx)); err != nil {
 		return nil, s.Errors.Status(ctx, "RemoveModel", err)
 	}
 	return &assayv1.RemoveModelResponse{}, nil
 }
 
-func (s *ModelService) remove(ctx context.Context, name, version string) error {
-	if err := validateVersion(name, version); err != nil {
+func (s *ModelService) remove(ctx context.Context, r *assayv1.RemoveModelRequest, from string) error {
+	by, err := versionChange(ctx, r, from)
+	if err != nil {
 		return err
 	}
-	if err := s.Versions.RemoveModel(ctx, name, version); err != nil {
-		return fmt.Errorf("remove model %s@%s: %w", name, version, err)
+	if err := s.Versions.RemoveModel(ctx, by); err != nil {
+		return fmt.Errorf("remove model %s@%s: %w", by.Model, by.To, err)
 	}
 	return nil
 }
@@ -218,7 +243,7 @@ func (s *ModelService) listActivations(r *assayv1.ListActivationsRequest) (*assa
 	if err != nil {
 		return nil, err
 	}
-	rest := s.Versions.Activations(r.GetName())
+	rest := s.Versions.Activations(r.GetName(), r.GetWithVersions())
 	if before > 0 && before < uint64(len(rest)) {
 		rest = rest[len(rest)-int(before):]
 	}
@@ -236,15 +261,17 @@ func (s *ModelService) listActivations(r *assayv1.ListActivationsRequest) (*assa
 
 func fromActivation(a inspection.Activation) *assayv1.Activation {
 	return &assayv1.Activation{
-		Name:   a.Model,
-		Action: proto.FromActivationKind(a.Act),
-		From:   a.From,
-		To:     a.To,
-		Digest: a.Digest,
-		Time:   proto.FromTime(a.At),
-		By:     a.By,
-		Peer:   a.Peer,
-		Reason: a.Reason,
+		Name:     a.Model,
+		Action:   proto.FromActivationKind(a.Act),
+		From:     a.From,
+		To:       a.To,
+		Digest:   a.Digest,
+		Time:     proto.FromTime(a.At),
+		By:       a.By,
+		Peer:     a.Peer,
+		Reason:   a.Reason,
+		Revision: int32(a.Revision),
+		Warning:  a.Warning,
 	}
 }
 
@@ -267,9 +294,10 @@ func (s *ModelService) registerRoutes(mux transport.Router) {
 		withoutBody(s.Errors, func(r *http.Request) (*assayv1.ListActivationsResponse, error) {
 			req := &assayv1.ListActivationsRequest{}
 			err := readQuery(r.URL.RawQuery, map[string]func(string) error{
-				"name":       textField(&req.Name),
-				"page_size":  numberField(&req.PageSize),
-				"page_token": textField(&req.PageToken),
+				"name":          textField(&req.Name),
+				"page_size":     numberField(&req.PageSize),
+				"page_token":    textField(&req.PageToken),
+				"with_versions": boolField(&req.WithVersions),
 			})
 			if err != nil {
 				return nil, err
@@ -280,7 +308,15 @@ func (s *ModelService) registerRoutes(mux transport.Router) {
 	mux.HandleFunc("POST /v1/models/{name}/activate", s.handleActivate)
 	mux.HandleFunc("POST /v1/models/{name}/rollback", s.handleRollback)
 	mux.HandleFunc("DELETE /v1/models/{name}/versions/{version}", func(w http.ResponseWriter, r *http.Request) {
-		if err := s.remove(r.Context(), r.PathValue("name"), r.PathValue("version")); err != nil {
+		req := &assayv1.RemoveModelRequest{Name: r.PathValue("name"), Version: r.PathValue("version")}
+		err := readQuery(r.URL.RawQuery, map[string]func(string) error{
+			"by":     textField(&req.By),
+			"reason": textField(&req.Reason),
+		})
+		if err == nil {
+			err = s.remove(r.Context(), req, r.RemoteAddr)
+		}
+		if err != nil {
 			s.Errors.WriteHTTP(w, r, err)
 			return
 		}
@@ -293,6 +329,7 @@ type activationBody struct {
 	Version string `json:"version"`
 	By      string `json:"by"`
 	Reason  string `json:"reason"`
+	Base    int32  `json:"base"`
 }
 
 // readActivationBody reads the body and clears the deadlines, because loading a model takes long.
@@ -303,7 +340,7 @@ func readActivationBody(w http.ResponseWriter, r *http.Request) (activationBody,
 	if err := d.Decode(&a); err != nil {
 		//nolint:errorlint // only the message is wanted
 		return a, fmt.Errorf(
-			"%w: the body is not a JSON object with version, by and reason: %v",
+			"%w: the body is not a JSON object with version, by, reason and base: %v",
 			inspection.ErrInvalid,
 			err,
 		)
@@ -329,6 +366,7 @@ func (s *ModelService) handleActivate(w http.ResponseWriter, r *http.Request) {
 			Version: a.Version,
 			By:      a.By,
 			Reason:  a.Reason,
+			Base:    a.Base,
 		},
 		r.RemoteAddr,
 	)
@@ -357,6 +395,7 @@ func (s *ModelService) handleRollback(w http.ResponseWriter, r *http.Request) {
 			Name:   r.PathValue("name"),
 			By:     a.By,
 			Reason: a.Reason,
+			Base:   a.Base,
 		},
 		r.RemoteAddr,
 	)

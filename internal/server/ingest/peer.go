@@ -28,15 +28,10 @@ type Engine interface {
 	Forecast(job inspection.Job) inspection.Forecast
 }
 
-// ModelReceiver takes the upload of a model version.
-type ModelReceiver interface {
-	PushModel(grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse]) error
-}
-
 // PeerDeps are the dependencies of a PeerService.
 type PeerDeps struct {
 	Engine Engine
-	Models ModelReceiver
+	Models Models
 	Budget *Budget
 	Writer PeerWriter // nil: there is no shared database
 	Drain  *transport.Drain
@@ -146,13 +141,6 @@ func (s *PeerService) forecastNext(job inspection.Job) inspection.Forecast {
 		job.Deadline = time.Now().Add(job.Deadline.Sub(job.Received))
 	}
 	return s.deps.Engine.Forecast(job)
-}
-
-// CopyModel receives a model version that another node has trained.
-func (s *PeerService) CopyModel(
-	stream grpc.ClientStreamingServer[assayv1.PushModelRequest, assayv1.PushModelResponse],
-) error {
-	return s.deps.Models.PushModel(stream)
 }
 
 func (s *PeerService) countFrame(err error) {

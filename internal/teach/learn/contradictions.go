@@ -80,7 +80,7 @@ func (s *Service) watchedVersions() (watched []watchedVersion) {
 	for _, name := range s.deps.Models.Names() {
 		recipes := map[string]*inspection.Recipe{}
 		inUse := map[string]bool{} // by version
-		for _, a := range s.deps.Models.History(name) {
+		for _, a := range s.deps.Versions.Activations(name, false) {
 			if a.From != "" && time.Since(a.At) < replacedWatchPeriod {
 				inUse[a.From] = false
 			}

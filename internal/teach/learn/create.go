@@ -37,7 +37,7 @@ func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out in
 	if err := validate(req); err != nil {
 		return out, err
 	}
-	if err := s.checkNameFree(ctx, req.Name); err != nil {
+	if err := s.checkNameFree(req.Name); err != nil {
 		return out, err
 	}
 	trained, err := s.trainFirst(ctx, req)
@@ -86,15 +86,12 @@ func validate(req inspection.NewProduct) error {
 
 // checkNameFree returns ErrExists if a recipe or model uses the name. A model left by an interrupted Create does not
 // count.
-func (s *Service) checkNameFree(ctx context.Context, name string) error {
+func (s *Service) checkNameFree(name string) error {
 	taken := slices.ContainsFunc(s.deps.Catalog.Recipes(), func(r inspection.RecipeStatus) bool {
 		return r.Recipe.Name == name || r.Recipe.Model.Name == name
 	}) || slices.ContainsFunc(s.deps.Models.List(), func(e models.Entry) bool {
 		return e.Name == name && (e.Model == nil || e.Model.Manifest.Training.By == "")
 	})
-	if !taken && s.deps.Peers != nil { // activations are cluster-wide, and an offline node may have a recipe
-		taken = s.nextVersion(ctx, name) != "1"
-	}
 	if taken {
 		return fmt.Errorf("%w: a recipe or model is named %s: choose another name", inspection.ErrExists, name)
 	}
@@ -195,24 +192,26 @@ func (s *Service) publish(
 	t worker.Trained,
 	text string,
 ) (ref inspection.ModelRef, _ error) {
-	if err := s.checkNameFree(ctx, req.Name); err != nil { // training took a while
-		return ref, err
-	}
-	ref, err := s.install(req.Name, s.nextVersion(ctx, req.Name), t, req.By)
-	if err != nil {
+	if err := s.checkNameFree(req.Name); err != nil { // training took a while
 		return ref, err
 	}
 	reason := fmt.Sprintf("new product, taught from %d images", len(t.Training.Images))
 	if t.Hidden > maxHidden {
 		reason += fmt.Sprintf("; accepted that regions hide %.0f %% of them", 100*t.Hidden)
 	}
-	if _, _, err := s.deps.Catalog.Activate(context.WithoutCancel(ctx), inspection.Activation{
-		Model:  ref.Name,
-		To:     ref.Version,
+	by := inspection.Activation{
+		Model:  req.Name,
+		To:     s.deps.Versions.NextVersion(req.Name),
 		By:     req.By,
 		Peer:   req.Peer,
 		Reason: reason,
-	}); err != nil {
+	}
+	ref, err := s.install(ctx, by, t)
+	if err != nil {
+		return ref, err
+	}
+	// This also waits until the other nodes have the files.
+	if _, _, err := s.deps.Versions.Activate(context.WithoutCancel(ctx), by); err != nil {
 		return ref, err
 	}
 	change := inspection.RecipeChange{

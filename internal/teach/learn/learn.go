@@ -179,7 +179,7 @@ func (s *Service) judge(ctx context.Context, p product, files map[string][]byte,
 func (s *Service) propose(ctx context.Context, r round, c *candidate, by string) error {
 	name := r.model.Ref.Name
 	earlier := s.proposal(r.product)
-	c.report.Version = s.nextVersion(ctx, name)
+	c.report.Version = s.deps.Versions.NextVersion(name)
 	c.Training.BaseDigest = r.model.Ref.Digest
 	c.Training.Comparison = &c.report
 	for _, f := range r.frames[max(len(r.frames)-maxConsidered, 0):] {
@@ -187,11 +187,19 @@ func (s *Service) propose(ctx context.Context, r round, c *candidate, by string)
 			c.Training.Considered = append(c.Training.Considered, f.id)
 		}
 	}
-	if _, err := s.install(name, c.report.Version, c.Trained, by); err != nil {
+	change := inspection.Activation{
+		Model:  name,
+		To:     c.report.Version,
+		By:     by,
+		Reason: "learned from decisions on version " + r.model.Ref.Version,
+	}
+	if _, err := s.install(ctx, change, c.Trained); err != nil {
 		return err
 	}
 	if earlier != nil {
-		if err := s.deps.Catalog.RemoveModel(ctx, name, earlier.Ref.Version); err != nil {
+		change.To = earlier.Ref.Version
+		change.Reason = "the proposal was replaced by version " + c.report.Version
+		if err := s.deps.Versions.RemoveModel(ctx, change); err != nil {
 			s.deps.Log.WarnContext(
 				ctx,
 				"an earlier proposal stays",

@@ -26,20 +26,20 @@ type Images interface {
 	Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error)
 }
 
-// Catalog knows the active recipes, and activates versions. catalog.Catalog implements it.
+// Catalog knows the active recipes. catalog.Catalog implements it.
 type Catalog interface {
 	Recipes() []inspection.RecipeStatus
 	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.Revision, changed bool, err error)
-	Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error)
-	RemoveModel(ctx context.Context, name, version string) error
 }
 
-// Peers are the other nodes of a cluster. cluster.Peers implements it.
-type Peers interface {
-	// Versions returns the versions of a model on each node that answers, by node.
-	Versions(ctx context.Context, model string) map[string][]inspection.ModelRef
-	// CopyModel sends a version's files, by path, to a node.
-	CopyModel(ctx context.Context, node string, ref inspection.ModelRef, files map[string][]byte) error
+// Versions changes the plant's model versions. catalog.Versions implements it, and documents the methods.
+type Versions interface {
+	BeginUpload(by inspection.Activation) (inspection.ModelUpload, error)
+	Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error)
+	ActivateIf(ctx context.Context, by inspection.Activation, check func() error) (inspection.Activation, bool, error)
+	RemoveModel(ctx context.Context, by inspection.Activation) error
+	Activations(name string, withVersions bool) []inspection.Activation
+	NextVersion(name string) string
 }
 
 // Worker trains and runs versions. worker.Runner implements it.
@@ -57,7 +57,7 @@ type Deps struct {
 	Images    Images
 	Catalog   Catalog
 	Models    *models.Repository
-	Peers     Peers // nil: the node is not in a cluster
+	Versions  Versions
 	Worker    Worker
 	Log       *slog.Logger
 }

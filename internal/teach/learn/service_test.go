@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/catalog/registry"
+	"github.com/assay-vision/assay/internal/revisions"
+	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
@@ -21,34 +25,44 @@ type serviceFixture struct {
 	*Service
 	t       *testing.T
 	results []inspection.Result
-	onCopy  func()
+	onWarm  func() // while the other nodes warm a version
 }
 
 // newServiceFixture has version 1 active, which learned the frame a1.
 func newServiceFixture(t *testing.T) *serviceFixture {
 	t.Helper()
-	p := &serviceFixture{t: t, onCopy: func() {}}
-	dir := t.TempDir()
-	repo, err := models.OpenWritable(
-		models.WritableConfig{Dir: filepath.Join(dir, "m"), Record: filepath.Join(dir, "r"), MaxBytes: 1 << 30},
-	)
+	p := &serviceFixture{t: t, onWarm: func() {}}
+	log := slog.New(slog.DiscardHandler)
+	db, err := store.Open(t.Context(), store.Config{Dir: t.TempDir()}, log, prometheus.NewRegistry())
 	p.check(err)
+	t.Cleanup(func() { p.check(db.Close()) })
+	deps := registry.Deps{Log: log}
+	deps.Plant, err = revisions.Open(t.Context(), db, t.TempDir(), log)
+	p.check(err)
+	deps.Store, err = models.OpenStore(models.StoreConfig{Dir: t.TempDir(), MaxBytes: 1 << 30})
+	p.check(err)
+	deps.Found, err = models.Open()
+	p.check(err)
+	plant, err := registry.New(t.Context(), deps)
+	p.check(err)
+	versions := fakeVersions{plant, p}
 	p.Service = New(Deps{
-		Results: p,
-		Catalog: fakeCatalog{repo},
-		Models:  repo,
-		Peers:   p,
-		Worker:  p,
-		Log:     slog.New(slog.DiscardHandler),
+		Results:  p,
+		Catalog:  fakeCatalog{},
+		Models:   plant.Repository(),
+		Versions: versions,
+		Worker:   p,
+		Log:      log,
 	})
 	p.decide("a1", inspection.FalseCall)
 	first, err := p.Train(t.Context(), worker.TrainTask{New: []worker.Example{
 		{Key: "first"}, {Key: "a1", Origin: newFrame(p.results[0], nil).origin()},
 	}}, nil)
 	p.check(err)
-	_, err = p.install("part", "1", first, "eve")
+	by := inspection.Activation{Model: "part", To: "1", By: "eve"}
+	_, err = p.install(t.Context(), by, first)
 	p.check(err)
-	_, _, err = repo.Activate(inspection.Activation{Model: "part", To: "1", By: "eve"})
+	_, _, err = versions.Activate(t.Context(), by)
 	p.check(err)
 	return p
 }
@@ -101,15 +115,6 @@ func (p *serviceFixture) DecidedResults(
 	), nil
 }
 
-func (*serviceFixture) Versions(context.Context, string) map[string][]inspection.ModelRef {
-	return map[string][]inspection.ModelRef{"peer": nil}
-}
-
-func (p *serviceFixture) CopyModel(context.Context, string, inspection.ModelRef, map[string][]byte) error {
-	p.onCopy()
-	return nil
-}
-
 func (*serviceFixture) Train(_ context.Context, t worker.TrainTask, _ worker.Source) (out worker.Trained, _ error) {
 	e := taught.Extractor{Size: taught.SizeFor(1, taught.MinSide)}
 	graph, err := e.Graph(
@@ -143,7 +148,7 @@ func (*serviceFixture) Judge(_ context.Context, t worker.JudgeTask, _ worker.Sou
 	return calls, nil
 }
 
-type fakeCatalog struct{ repo *models.Repository }
+type fakeCatalog struct{}
 
 func (fakeCatalog) Recipes() []inspection.RecipeStatus {
 	return []inspection.RecipeStatus{{
@@ -152,15 +157,37 @@ func (fakeCatalog) Recipes() []inspection.RecipeStatus {
 	}}
 }
 
-func (c fakeCatalog) Activate(_ context.Context, a inspection.Activation) (inspection.Activation, bool, error) {
-	return c.repo.Activate(a)
-}
-
 func (fakeCatalog) ApplyRecipe(context.Context, inspection.RecipeChange) (inspection.Revision, bool, error) {
 	return inspection.Revision{}, false, errors.ErrUnsupported
 }
 
-func (fakeCatalog) RemoveModel(context.Context, string, string) error { return nil }
+// fakeVersions activates a version without loading it.
+type fakeVersions struct {
+	*registry.Registry
+	fixture *serviceFixture
+}
+
+func (v fakeVersions) Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
+	return v.ActivateIf(ctx, by, func() error { return nil })
+}
+
+func (v fakeVersions) ActivateIf(
+	ctx context.Context,
+	by inspection.Activation,
+	check func() error,
+) (inspection.Activation, bool, error) {
+	v.fixture.onWarm()
+	if err := check(); err != nil {
+		return by, false, err
+	}
+	ref := v.Resolve(inspection.ModelSelector{Name: by.Model, Version: by.To})
+	a, err := v.Registry.Activate(ctx, v.Active(by.Model), ref, by)
+	return a, true, err
+}
+
+func (v fakeVersions) RemoveModel(ctx context.Context, by inspection.Activation) error {
+	return v.Remove(ctx, by)
+}
 
 func TestLearnRetractsDespiteHarmfulDecisions(t *testing.T) {
 	p := newServiceFixture(t)
@@ -177,7 +204,7 @@ func TestLearnRetractsDespiteHarmfulDecisions(t *testing.T) {
 
 func TestActivateRechecksProposal(t *testing.T) {
 	for name, tc := range map[string]struct {
-		frame   string // decided while the version is copied to the other node
+		frame   string // decided while the other nodes warm the version
 		kinds   []inspection.DispositionKind
 		refusal string
 	}{
@@ -189,7 +216,7 @@ func TestActivateRechecksProposal(t *testing.T) {
 			p := newServiceFixture(t)
 			p.decide("b1 b2", inspection.FalseCall)
 			p.learn(inspection.OutcomeBetter)
-			p.onCopy = func() { p.decide(tc.frame, tc.kinds...) }
+			p.onWarm = func() { p.decide(tc.frame, tc.kinds...) }
 			_, err := p.Activate(t.Context(), inspection.Activation{Model: "part", To: "2", By: "eve"})
 			want := "1"
 			if tc.refusal == "" {

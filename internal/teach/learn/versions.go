@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -16,7 +15,7 @@ import (
 
 // proposal returns the latest version that won against the active one and was never activated, or nil.
 func (s *Service) proposal(p product) *models.Model {
-	history := s.deps.Models.History(p.model.Ref.Name)
+	history := s.deps.Versions.Activations(p.model.Ref.Name, false)
 	for _, e := range slices.Backward(s.deps.Models.List()) {
 		if e.Name != p.model.Ref.Name || e.Model == nil {
 			continue
@@ -32,28 +31,18 @@ func (s *Service) proposal(p product) *models.Model {
 	return nil
 }
 
-// nextVersion returns a version number above all that this node and the running peers have used.
-func (s *Service) nextVersion(ctx context.Context, name string) string {
-	highest := s.deps.Models.HighestVersion(name)
-	if s.deps.Peers != nil {
-		for _, refs := range s.deps.Peers.Versions(ctx, name) {
-			for _, ref := range refs {
-				n, _ := strconv.Atoi(ref.Version) // 0 for a broken one
-				highest = max(highest, n)
-			}
-		}
-	}
-	return strconv.Itoa(highest + 1)
-}
-
-// install stores a version like a model push: atomically, and without activating it, even after a restart.
-func (s *Service) install(name, version string, t worker.Trained, by string) (ref inspection.ModelRef, err error) {
-	t.Training.By = by
+// install adds version by.To of by.Model like a model push: atomically, and without activating it.
+func (s *Service) install(
+	ctx context.Context,
+	by inspection.Activation,
+	t worker.Trained,
+) (ref inspection.ModelRef, err error) {
+	t.Training.By = by.By
 	t.Training.At = time.Now().UTC().Format(time.RFC3339)
 	if t.Files[models.ManifestFile], err = models.WithTraining(t.Files[models.ManifestFile], t.Training); err != nil {
 		return ref, err
 	}
-	up, err := s.deps.Models.BeginUpload(name, version)
+	up, err := s.deps.Versions.BeginUpload(by)
 	if err != nil {
 		return ref, err
 	}
@@ -66,7 +55,7 @@ func (s *Service) install(name, version string, t worker.Trained, by string) (re
 			return ref, err
 		}
 	}
-	ref, _, err = up.Commit()
+	ref, _, err = up.Commit(ctx)
 	return ref, err
 }
 
@@ -86,15 +75,6 @@ func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspec
 	if err := s.recheck(ctx, p, m, checked); err != nil {
 		return a, err
 	}
-	if err := s.distribute(ctx, m); err != nil {
-		return a, err
-	}
-	if err := s.recheck(ctx, p, m, checked); err != nil { // the steps above can take minutes
-		return a, err
-	}
-	if _, _, err := s.openProposal(a); err != nil { // somebody may have rolled back meanwhile
-		return a, err
-	}
 	r := m.Manifest.Training.Comparison
 	a.Reason = fmt.Sprintf(
 		"learned from decisions: held-out false calls %d -> %d of %d, missed defects %d -> %d of %d",
@@ -105,7 +85,13 @@ func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspec
 		r.Candidate.Missed,
 		r.HeldOut.Defective,
 	)
-	a, _, err = s.deps.Catalog.Activate(ctx, a)
+	a, _, err = s.deps.Versions.ActivateIf(ctx, a, func() error { // the other nodes may have taken minutes
+		if err := s.recheck(ctx, p, m, checked); err != nil {
+			return err
+		}
+		_, _, err := s.openProposal(a) // somebody may have rolled back before the activation began
+		return err
+	})
 	return a, err
 }
 
@@ -173,35 +159,4 @@ func (s *Service) recheck(ctx context.Context, p product, m *models.Model, check
 		)
 	}
 	return nil
-}
-
-// distribute copies a version to the running nodes that lack it.
-func (s *Service) distribute(ctx context.Context, m *models.Model) error {
-	if s.deps.Peers == nil {
-		return nil
-	}
-	var errs []error
-	for node, refs := range s.deps.Peers.Versions(ctx, m.Ref.Name) {
-		if slices.Contains(refs, m.Ref) {
-			continue
-		}
-		files, err := m.Contents()
-		if err != nil {
-			return err
-		}
-		errs = append(errs, s.deps.Peers.CopyModel(ctx, node, m.Ref, files))
-	}
-	return errors.Join(errs...)
-}
-
-// Distribute copies the active versions that were taught on a node to the peers that lack them. A node that was offline
-// during an activation answers with the fallback until it has the copy.
-func (s *Service) Distribute(ctx context.Context) error {
-	var errs []error
-	for _, p := range s.products() {
-		if p.model.Manifest.Training.By != "" {
-			errs = append(errs, s.distribute(ctx, p.model))
-		}
-	}
-	return errors.Join(errs...)
 }

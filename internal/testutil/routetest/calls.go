@@ -56,7 +56,7 @@ var fixedSizeRoutes = []string{
 	"POST /v1/products",
 	// Only other nodes may call these.
 	"/assay.v1.PeerService/Write",
-	"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/CopyModel",
+	"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/FetchModelFile", "/assay.v1.PeerService/WarmModel",
 }
 
 // The seq of the first frame of each group of seededRecords.

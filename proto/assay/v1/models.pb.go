@@ -30,7 +30,8 @@ const (
 	ModelState_MODEL_STATE_UNSPECIFIED ModelState = 0
 	// In the repository, named by no recipe.
 	ModelState_MODEL_STATE_UNLOADED ModelState = 1
-	ModelState_MODEL_STATE_LOADING  ModelState = 2
+	// Being fetched or loaded.
+	ModelState_MODEL_STATE_LOADING ModelState = 2
 	// Loaded and warmed for every batch size, and its golden set gave the expected answers here.
 	ModelState_MODEL_STATE_READY ModelState = 3
 	// Could not be loaded; the message says why.
@@ -82,17 +83,19 @@ func (ModelState) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_models_proto_rawDescGZIP(), []int{0}
 }
 
-// What changed a model's active version.
+// What changed a model's active version, or the set of its versions.
 type ActivationAction int32
 
 const (
 	ActivationAction_ACTIVATION_ACTION_UNSPECIFIED ActivationAction = 0
 	ActivationAction_ACTIVATION_ACTION_ACTIVATE    ActivationAction = 1
 	ActivationAction_ACTIVATION_ACTION_ROLLBACK    ActivationAction = 2
-	// A model's first push pinned the version that was active by default.
-	ActivationAction_ACTIVATION_ACTION_KEEP ActivationAction = 3
-	// The only version was removed.
-	ActivationAction_ACTIVATION_ACTION_REMOVE ActivationAction = 4
+	// The only version was removed, so none is active.
+	ActivationAction_ACTIVATION_ACTION_DEACTIVATE ActivationAction = 3
+	// A version was added. That activates nothing.
+	ActivationAction_ACTIVATION_ACTION_ADD ActivationAction = 4
+	// A version was removed.
+	ActivationAction_ACTIVATION_ACTION_REMOVE ActivationAction = 5
 )
 
 // Enum value maps for ActivationAction.
@@ -101,15 +104,17 @@ var (
 		0: "ACTIVATION_ACTION_UNSPECIFIED",
 		1: "ACTIVATION_ACTION_ACTIVATE",
 		2: "ACTIVATION_ACTION_ROLLBACK",
-		3: "ACTIVATION_ACTION_KEEP",
-		4: "ACTIVATION_ACTION_REMOVE",
+		3: "ACTIVATION_ACTION_DEACTIVATE",
+		4: "ACTIVATION_ACTION_ADD",
+		5: "ACTIVATION_ACTION_REMOVE",
 	}
 	ActivationAction_value = map[string]int32{
 		"ACTIVATION_ACTION_UNSPECIFIED": 0,
 		"ACTIVATION_ACTION_ACTIVATE":    1,
 		"ACTIVATION_ACTION_ROLLBACK":    2,
-		"ACTIVATION_ACTION_KEEP":        3,
-		"ACTIVATION_ACTION_REMOVE":      4,
+		"ACTIVATION_ACTION_DEACTIVATE":  3,
+		"ACTIVATION_ACTION_ADD":         4,
+		"ACTIVATION_ACTION_REMOVE":      5,
 	}
 )
 
@@ -1055,7 +1060,11 @@ type PushHeader struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// A whole number from 1 on.
-	Version       string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
+	Version string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
+	// The requester's name, for the audit trail.
+	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	// For the audit trail.
+	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1100,6 +1109,20 @@ func (x *PushHeader) GetName() string {
 func (x *PushHeader) GetVersion() string {
 	if x != nil {
 		return x.Version
+	}
+	return ""
+}
+
+func (x *PushHeader) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *PushHeader) GetReason() string {
+	if x != nil {
+		return x.Reason
 	}
 	return ""
 }
@@ -1229,7 +1252,9 @@ type ActivateModelRequest struct {
 	// The requester's name, for the audit trail.
 	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
 	// For the audit trail.
-	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The revision of the activation that this one replaces. 0: the one that is active when the request arrives.
+	Base          int32 `protobuf:"varint,5,opt,name=base,proto3" json:"base,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1292,6 +1317,13 @@ func (x *ActivateModelRequest) GetReason() string {
 	return ""
 }
 
+func (x *ActivateModelRequest) GetBase() int32 {
+	if x != nil {
+		return x.Base
+	}
+	return 0
+}
+
 type ActivateModelResponse struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Activation *Activation            `protobuf:"bytes,1,opt,name=activation,proto3" json:"activation,omitempty"`
@@ -1351,7 +1383,9 @@ type RollbackModelRequest struct {
 	// The requester's name, for the audit trail.
 	By string `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
 	// For the audit trail.
-	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The revision of the activation to undo. 0: the one that is active when the request arrives.
+	Base          int32 `protobuf:"varint,4,opt,name=base,proto3" json:"base,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1407,6 +1441,13 @@ func (x *RollbackModelRequest) GetReason() string {
 	return ""
 }
 
+func (x *RollbackModelRequest) GetBase() int32 {
+	if x != nil {
+		return x.Base
+	}
+	return 0
+}
+
 type RollbackModelResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Activation    *Activation            `protobuf:"bytes,1,opt,name=activation,proto3" json:"activation,omitempty"`
@@ -1452,9 +1493,13 @@ func (x *RollbackModelResponse) GetActivation() *Activation {
 }
 
 type RemoveModelRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Version string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
+	// The requester's name, for the audit trail.
+	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	// For the audit trail.
+	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1503,6 +1548,20 @@ func (x *RemoveModelRequest) GetVersion() string {
 	return ""
 }
 
+func (x *RemoveModelRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *RemoveModelRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 type RemoveModelResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1546,7 +1605,9 @@ type ListActivationsRequest struct {
 	// 1 to 1000; 0 means 100.
 	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// The previous page's next_page_token.
-	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// Also list when versions were added and removed.
+	WithVersions  bool `protobuf:"varint,4,opt,name=with_versions,json=withVersions,proto3" json:"with_versions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1602,6 +1663,13 @@ func (x *ListActivationsRequest) GetPageToken() string {
 	return ""
 }
 
+func (x *ListActivationsRequest) GetWithVersions() bool {
+	if x != nil {
+		return x.WithVersions
+	}
+	return false
+}
+
 type ListActivationsResponse struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Activations []*Activation          `protobuf:"bytes,1,rep,name=activations,proto3" json:"activations,omitempty"`
@@ -1655,23 +1723,27 @@ func (x *ListActivationsResponse) GetNextPageToken() string {
 	return ""
 }
 
-// One recorded change of a model's active version.
+// One entry of a model's history.
 type Activation struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Name   string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Action ActivationAction       `protobuf:"varint,2,opt,name=action,proto3,enum=assay.v1.ActivationAction" json:"action,omitempty"`
-	// The version before. Empty: none was active.
+	// The version before, or the removed one. Empty: none was active.
 	From string `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
-	// Empty: none is active.
+	// The version that became active, or the added one. Empty: none.
 	To string `protobuf:"bytes,4,opt,name=to,proto3" json:"to,omitempty"`
-	// Of the version that became active.
+	// Of the version that became active, or was added.
 	Digest string                 `protobuf:"bytes,5,opt,name=digest,proto3" json:"digest,omitempty"`
 	Time   *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=time,proto3" json:"time,omitempty"`
 	// The requester's name.
 	By string `protobuf:"bytes,7,opt,name=by,proto3" json:"by,omitempty"`
 	// The requester's network address.
-	Peer          string `protobuf:"bytes,8,opt,name=peer,proto3" json:"peer,omitempty"`
-	Reason        string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
+	Peer   string `protobuf:"bytes,8,opt,name=peer,proto3" json:"peer,omitempty"`
+	Reason string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Its number among the model's activations, or among the revisions of the added or removed version.
+	Revision int32 `protobuf:"varint,10,opt,name=revision,proto3" json:"revision,omitempty"`
+	// Names the running nodes that were not ready for the version. They answer by the fallback until they are.
+	Warning       string `protobuf:"bytes,11,opt,name=warning,proto3" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1769,6 +1841,20 @@ func (x *Activation) GetReason() string {
 	return ""
 }
 
+func (x *Activation) GetRevision() int32 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *Activation) GetWarning() string {
+	if x != nil {
+		return x.Warning
+	}
+	return ""
+}
+
 var File_assay_v1_models_proto protoreflect.FileDescriptor
 
 const file_assay_v1_models_proto_rawDesc = "" +
@@ -1847,48 +1933,55 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\x06header\x18\x01 \x01(\v2\x14.assay.v1.PushHeaderH\x00R\x06header\x12(\n" +
 	"\x04file\x18\x02 \x01(\v2\x12.assay.v1.PushFileH\x00R\x04file\x12\x16\n" +
 	"\x05chunk\x18\x03 \x01(\fH\x00R\x05chunkB\t\n" +
-	"\amessage\":\n" +
+	"\amessage\"b\n" +
 	"\n" +
 	"PushHeader\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\tR\aversion\"J\n" +
+	"\aversion\x18\x02 \x01(\tR\aversion\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"J\n" +
 	"\bPushFile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x03R\x04size\x12\x16\n" +
 	"\x06sha256\x18\x03 \x01(\tR\x06sha256\"W\n" +
 	"\x11PushModelResponse\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x18\n" +
-	"\aexisted\x18\x02 \x01(\bR\aexisted\"l\n" +
+	"\aexisted\x18\x02 \x01(\bR\aexisted\"\x80\x01\n" +
 	"\x14ActivateModelRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"g\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x12\n" +
+	"\x04base\x18\x05 \x01(\x05R\x04base\"g\n" +
 	"\x15ActivateModelResponse\x124\n" +
 	"\n" +
 	"activation\x18\x01 \x01(\v2\x14.assay.v1.ActivationR\n" +
 	"activation\x12\x18\n" +
-	"\achanged\x18\x02 \x01(\bR\achanged\"R\n" +
+	"\achanged\x18\x02 \x01(\bR\achanged\"f\n" +
 	"\x14RollbackModelRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason\"M\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x12\n" +
+	"\x04base\x18\x04 \x01(\x05R\x04base\"M\n" +
 	"\x15RollbackModelResponse\x124\n" +
 	"\n" +
 	"activation\x18\x01 \x01(\v2\x14.assay.v1.ActivationR\n" +
-	"activation\"B\n" +
+	"activation\"j\n" +
 	"\x12RemoveModelRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\tR\aversion\"\x15\n" +
-	"\x13RemoveModelResponse\"h\n" +
+	"\aversion\x18\x02 \x01(\tR\aversion\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x15\n" +
+	"\x13RemoveModelResponse\"\x8d\x01\n" +
 	"\x16ListActivationsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x03 \x01(\tR\tpageToken\"y\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\x12#\n" +
+	"\rwith_versions\x18\x04 \x01(\bR\fwithVersions\"y\n" +
 	"\x17ListActivationsResponse\x126\n" +
 	"\vactivations\x18\x01 \x03(\v2\x14.assay.v1.ActivationR\vactivations\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xfc\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xb2\x02\n" +
 	"\n" +
 	"Activation\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x122\n" +
@@ -1899,20 +1992,24 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\x04time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x0e\n" +
 	"\x02by\x18\a \x01(\tR\x02by\x12\x12\n" +
 	"\x04peer\x18\b \x01(\tR\x04peer\x12\x16\n" +
-	"\x06reason\x18\t \x01(\tR\x06reason*\x8b\x01\n" +
+	"\x06reason\x18\t \x01(\tR\x06reason\x12\x1a\n" +
+	"\brevision\x18\n" +
+	" \x01(\x05R\brevision\x12\x18\n" +
+	"\awarning\x18\v \x01(\tR\awarning*\x8b\x01\n" +
 	"\n" +
 	"ModelState\x12\x1b\n" +
 	"\x17MODEL_STATE_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14MODEL_STATE_UNLOADED\x10\x01\x12\x17\n" +
 	"\x13MODEL_STATE_LOADING\x10\x02\x12\x15\n" +
 	"\x11MODEL_STATE_READY\x10\x03\x12\x16\n" +
-	"\x12MODEL_STATE_FAILED\x10\x04*\xaf\x01\n" +
+	"\x12MODEL_STATE_FAILED\x10\x04*\xd0\x01\n" +
 	"\x10ActivationAction\x12!\n" +
 	"\x1dACTIVATION_ACTION_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aACTIVATION_ACTION_ACTIVATE\x10\x01\x12\x1e\n" +
-	"\x1aACTIVATION_ACTION_ROLLBACK\x10\x02\x12\x1a\n" +
-	"\x16ACTIVATION_ACTION_KEEP\x10\x03\x12\x1c\n" +
-	"\x18ACTIVATION_ACTION_REMOVE\x10\x042\xf9\x04\n" +
+	"\x1aACTIVATION_ACTION_ROLLBACK\x10\x02\x12 \n" +
+	"\x1cACTIVATION_ACTION_DEACTIVATE\x10\x03\x12\x19\n" +
+	"\x15ACTIVATION_ACTION_ADD\x10\x04\x12\x1c\n" +
+	"\x18ACTIVATION_ACTION_REMOVE\x10\x052\xf9\x04\n" +
 	"\fModelService\x12G\n" +
 	"\n" +
 	"ListModels\x12\x1b.assay.v1.ListModelsRequest\x1a\x1c.assay.v1.ListModelsResponse\x12A\n" +

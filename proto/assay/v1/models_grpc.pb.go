@@ -33,7 +33,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// The model repository of a node.
+// The plant's model versions, and their state on this node. A change applies to all nodes.
 type ModelServiceClient interface {
 	ListModels(ctx context.Context, in *ListModelsRequest, opts ...grpc.CallOption) (*ListModelsResponse, error)
 	// NOT_FOUND when the name or version is unknown.
@@ -44,16 +44,19 @@ type ModelServiceClient interface {
 	ProfileModel(ctx context.Context, in *ProfileModelRequest, opts ...grpc.CallOption) (*ProfileModelResponse, error)
 	// Uploads a version without activating it. The stream is one header, then each file's name followed by its bytes.
 	// Uploading identical files again succeeds. ALREADY_EXISTS if the version exists with different files,
-	// INVALID_ARGUMENT for an invalid version. A failed upload leaves nothing behind.
+	// INVALID_ARGUMENT for an invalid version. A failed upload leaves nothing behind. The other nodes fetch the version.
 	PushModel(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[PushModelRequest, PushModelResponse], error)
 	// Sets the version that recipes without @version use. It is first loaded, warmed up and checked against its golden
-	// set for each recipe. The switch is recorded before it takes effect, and loses no frame. On error the previous
-	// version stays active: NOT_FOUND for an unknown version, FAILED_PRECONDITION if the golden check fails,
-	// INVALID_ARGUMENT if it cannot be loaded or does not fit a recipe.
+	// set for each recipe, here and on the other running nodes. Those get two minutes. The switch is recorded before it
+	// takes effect, and loses no frame. On error the previous version stays active: NOT_FOUND for an unknown version,
+	// FAILED_PRECONDITION if the golden check fails or another node cannot run it, INVALID_ARGUMENT if it cannot be
+	// loaded or does not fit a recipe. It is also refused if another activation came first.
 	ActivateModel(ctx context.Context, in *ActivateModelRequest, opts ...grpc.CallOption) (*ActivateModelResponse, error)
-	// Activates the version that was active before the present one. FAILED_PRECONDITION when none was.
+	// Activates the version that was active before the present one. FAILED_PRECONDITION when none was. Other nodes
+	// get ten seconds, and cannot prevent it.
 	RollbackModel(ctx context.Context, in *RollbackModelRequest, opts ...grpc.CallOption) (*RollbackModelResponse, error)
-	// Removes a version that was pushed. FAILED_PRECONDITION while it is active, named by a recipe, or judging.
+	// Removes a version from all nodes. FAILED_PRECONDITION while it is active, named by a recipe, or judging, and for
+	// a bundled one.
 	RemoveModel(ctx context.Context, in *RemoveModelRequest, opts ...grpc.CallOption) (*RemoveModelResponse, error)
 	// The recorded activations, the latest first.
 	ListActivations(ctx context.Context, in *ListActivationsRequest, opts ...grpc.CallOption) (*ListActivationsResponse, error)
@@ -154,7 +157,7 @@ func (c *modelServiceClient) ListActivations(ctx context.Context, in *ListActiva
 // All implementations must embed UnimplementedModelServiceServer
 // for forward compatibility.
 //
-// The model repository of a node.
+// The plant's model versions, and their state on this node. A change applies to all nodes.
 type ModelServiceServer interface {
 	ListModels(context.Context, *ListModelsRequest) (*ListModelsResponse, error)
 	// NOT_FOUND when the name or version is unknown.
@@ -165,16 +168,19 @@ type ModelServiceServer interface {
 	ProfileModel(context.Context, *ProfileModelRequest) (*ProfileModelResponse, error)
 	// Uploads a version without activating it. The stream is one header, then each file's name followed by its bytes.
 	// Uploading identical files again succeeds. ALREADY_EXISTS if the version exists with different files,
-	// INVALID_ARGUMENT for an invalid version. A failed upload leaves nothing behind.
+	// INVALID_ARGUMENT for an invalid version. A failed upload leaves nothing behind. The other nodes fetch the version.
 	PushModel(grpc.ClientStreamingServer[PushModelRequest, PushModelResponse]) error
 	// Sets the version that recipes without @version use. It is first loaded, warmed up and checked against its golden
-	// set for each recipe. The switch is recorded before it takes effect, and loses no frame. On error the previous
-	// version stays active: NOT_FOUND for an unknown version, FAILED_PRECONDITION if the golden check fails,
-	// INVALID_ARGUMENT if it cannot be loaded or does not fit a recipe.
+	// set for each recipe, here and on the other running nodes. Those get two minutes. The switch is recorded before it
+	// takes effect, and loses no frame. On error the previous version stays active: NOT_FOUND for an unknown version,
+	// FAILED_PRECONDITION if the golden check fails or another node cannot run it, INVALID_ARGUMENT if it cannot be
+	// loaded or does not fit a recipe. It is also refused if another activation came first.
 	ActivateModel(context.Context, *ActivateModelRequest) (*ActivateModelResponse, error)
-	// Activates the version that was active before the present one. FAILED_PRECONDITION when none was.
+	// Activates the version that was active before the present one. FAILED_PRECONDITION when none was. Other nodes
+	// get ten seconds, and cannot prevent it.
 	RollbackModel(context.Context, *RollbackModelRequest) (*RollbackModelResponse, error)
-	// Removes a version that was pushed. FAILED_PRECONDITION while it is active, named by a recipe, or judging.
+	// Removes a version from all nodes. FAILED_PRECONDITION while it is active, named by a recipe, or judging, and for
+	// a bundled one.
 	RemoveModel(context.Context, *RemoveModelRequest) (*RemoveModelResponse, error)
 	// The recorded activations, the latest first.
 	ListActivations(context.Context, *ListActivationsRequest) (*ListActivationsResponse, error)

@@ -27,7 +27,7 @@ func TestLabClusterLosesNoFrame(t *testing.T) {
 	t.Parallel()
 	out := runLab(t, []string{"ASSAYD_MODELS__DIR=" + blindModels(t)}, "cluster", "--boards", "24", "--stay", "0")
 	testutil.WantText(t, out, "SIGKILL", "slowest yes", "Of 24 frames", "the same 24 results on each node",
-		"lost 0  twice 0  PASS without a model 0")
+		"lost 0  twice 0  PASS without a model 0", "node-4 has fetched", "All 8 covers were judged without node-1")
 }
 
 // runLab runs a demo of assay-lab, which must succeed, and returns its output.

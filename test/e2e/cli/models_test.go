@@ -59,10 +59,11 @@ func TestModelsPushesActivatesAndRollsBack(t *testing.T) {
 			[]string{"version 2 is active, 1 was before"},
 		},
 		{[]string{"activate", "pcb-pair@2"}, 0, []string{"is active already"}},
+		{[]string{"rollback", "pcb-pair", "--base", "1"}, 1, []string{"but revision 2 is active (ann: new lot)"}},
 		{[]string{"rm", "pcb-pair@2"}, 1, []string{"is the active version"}},
 		{[]string{"rollback", "pcb-pair", "--by", "bob"}, 0, []string{"version 1 is active, 2 was before"}},
-		{[]string{"history", "pcb-pair"}, 0, []string{"rollback", "bob", "activate", "ann", "new lot", "keep"}},
-		{[]string{"history", "nobody"}, 0, []string{"Nothing was activated yet."}},
+		{[]string{"history", "pcb-pair"}, 0, []string{"rollback", "bob", "activate", "ann", "new lot", "add"}},
+		{[]string{"history", "nobody"}, 0, []string{"There is no such model"}},
 		{[]string{"activate", "pcb-pair"}, 2, []string{"write name@version"}},
 	} {
 		out, errs, status := n.Assay(append([]string{"models"}, step.args...)...)

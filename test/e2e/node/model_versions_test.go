@@ -110,7 +110,7 @@ func judgingVersion(n *testutil.Node, s *camera.Stream) string {
 	return n.Result(o.Answer.ID).Judgements[0].Model.Version
 }
 
-// withoutModelsDir is the default: the shipped model judges, and pushed versions go into the data directory.
+// withoutModelsDir is the default: the shipped model judges.
 func withoutModelsDir(c *config.Config) { c.Models.Dir = "" }
 
 func TestModelVersionIsPushedActivatedAndRolledBack(t *testing.T) {
@@ -160,7 +160,7 @@ func TestModelVersionIsPushedActivatedAndRolledBack(t *testing.T) {
 	want := []string{
 		"rollback 2>1 bob worse",
 		"activate 1>2 ann a test",
-		"keep 1>1 the node version 2 is pushed, which activates nothing",
+		"activate >1 node node-under-test the model's first active version, bundled with Assay",
 	}
 	if !slices.Equal(history, want) {
 		t.Errorf("the record says %q, want %q", history, want)
@@ -249,8 +249,7 @@ func TestGraphDamagedOnDiskIsNotActivated(t *testing.T) {
 	t.Parallel()
 	n := testutil.StartNode(t, withoutModelsDir)
 	s := n.NewCamera("cam-1")
-	mustPush(n, "2", "two")
-	at := n.DataPath("models", "pcb-pair", "2", "model.onnx")
+	at := n.DataPath("models", mustPush(n, "2", "two").GetDigest(), "model.onnx")
 	graph := testutil.ReadFile(t, at)
 	graph[len(graph)/2] ^= 0xff
 	testutil.WriteFile(t, at, graph)
@@ -261,6 +260,11 @@ func TestGraphDamagedOnDiskIsNotActivated(t *testing.T) {
 	if got := judgingVersion(n, s); got != "1" {
 		t.Errorf("version %s judges, want 1", got)
 	}
+	if warnings := n.Status().GetWarnings(); !testutil.AnyContains(warnings, "pcb-pair@2", "push it again") {
+		t.Errorf("got %q, want the version and the remedy", warnings)
+	}
+	mustPush(n, "2", "two")
+	mustActivate(n, "2")
 }
 
 func TestRemoveRefusesVersionsInUse(t *testing.T) {

@@ -11,51 +11,6 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-func TestActivationAppliesToAllNodes(t *testing.T) {
-	t.Parallel()
-	a, b := startPair(t)
-	waitVersion := func(n *testutil.Node, version string) {
-		t.Helper()
-		testutil.Eventually(t, "the node judges by version "+version, func() error {
-			if r := n.Recipe(testutil.Boards); r.GetModel().GetVersion() != version || r.GetReady() != (version != "") {
-				return fmt.Errorf("%v", r)
-			}
-			return nil
-		})
-	}
-	mustPush(a, "2", "two")
-	if _, err := activate(a, "2"); !testutil.ContainsAll(fmt.Sprint(err), "not on node b", "push it there") {
-		t.Fatalf("b lacks the version: got %v, want a refusal", err)
-	}
-	b.Stop()
-	mustActivate(a, "2")
-	b.Start()
-	testutil.Eventually(t, "b says that it lacks the version", func() error {
-		if reasons := b.Status().GetReasons(); !testutil.AnyContains(reasons, "no such version") {
-			return fmt.Errorf("%q", reasons)
-		}
-		return nil
-	})
-	rollBack := func() {
-		_, err := a.Models().RollbackModel(a.Context(), &assayv1.RollbackModelRequest{Name: "pcb-pair", By: "ann"})
-		testutil.NoError(t, err)
-	}
-	rollBack()
-	waitVersion(b, "1")
-	rollBack() // to 2 again, while b runs
-	waitVersion(b, "")
-	if reasons := b.Status().GetReasons(); !testutil.AnyContains(reasons, "pcb-pair@2", "push it here") {
-		t.Errorf("got %q, want the version and the remedy", reasons)
-	}
-	mustPush(b, "2", "two")
-	waitVersion(b, "2")
-	mustActivate(b, "1")
-	waitVersion(a, "1")
-	if got := activations(b); len(got) != 4 {
-		t.Errorf("b has the history %v, want all four activations", got)
-	}
-}
-
 func TestRevocationSurvivesADatabaseRestore(t *testing.T) {
 	t.Parallel()
 	server, db := pgtest.Server(t)

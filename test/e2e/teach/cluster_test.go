@@ -28,7 +28,8 @@ func TestClusterSharesALearnedVersion(t *testing.T) {
 	for i := range 3 {
 		b.decide(100+i, parts.Stamped, "judged_good")
 	}
-	a.learn("better")
+	b.learn("better") // from the training images that it has fetched
+	testutil.WaitFor(t, "a has the proposal", func() bool { return a.product().GetProposal() != nil })
 	check(a.activate("2"))
 	number := 200
 	testutil.Eventually(t, "b judges by version 2", func() error {

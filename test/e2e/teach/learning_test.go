@@ -38,7 +38,8 @@ func (l line) apply(text string) error {
 }
 
 func (l line) training(version string) models.Training {
-	text := must(os.ReadFile(filepath.Join(l.Config.Node.DataDir, "models", "cover", version, models.ManifestFile)))
+	resp := must(l.Models().GetModel(l.Context(), &assayv1.GetModelRequest{Name: "cover", Version: version}))
+	text := []byte(resp.GetManifest())
 	return must(models.ParseManifest("", text)).Training
 }
 
@@ -187,7 +188,8 @@ func TestDoubtfulImagesAreNamedBeforeTheyAreLearned(t *testing.T) {
 		_, err := l.create(files[:3], field)
 		wantError(t, err, want)
 	}
-	left := must(filepath.Glob(l.DataPath("models", "*")))
+	left := must(l.Models().ListActivations(l.Context(),
+		&assayv1.ListActivationsRequest{Name: "cover", WithVersions: true})).GetActivations()
 	if len(left) > 0 || !testutil.AnyContains(l.Status().GetReasons(), "there is no recipe") {
 		t.Errorf("refused requests left %v, or a recipe", left)
 	}

@@ -1,0 +1,86 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/cli/demo"
+	"github.com/assay-vision/assay/internal/sim/pgserver"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// clusterPlant is what the nodes of the demo share.
+type clusterPlant struct {
+	dir      string
+	database *pgserver.Server
+	gossip   []string // by node
+}
+
+// launch starts node i, counted from 0, with a folder of recipes or with "" for none.
+func (p clusterPlant) launch(ctx context.Context, i int, recipes string) (*childnode.Node, error) {
+	program, err := childnode.Program()
+	if err != nil {
+		return nil, err
+	}
+	settings, err := childnode.FixedPorts()
+	if err != nil {
+		return nil, err
+	}
+	settings = append(
+		settings,
+		"node.name="+nodeName(i),
+		"recipes.dir="+recipes,
+		"listen.cluster="+p.gossip[i],
+		fmt.Sprintf("cluster.join=%s,%s", p.gossip[0], p.gossip[1]),
+		"record.url="+p.database.URL("postgres"),
+		"record.password_file="+p.database.PasswordFile(),
+		"cluster.local_ca_file="+filepath.Join(p.dir, "local-ca.pem"),
+		"inference.threads=1",
+		"inference.measure=0", // they share a machine, and would measure each other
+	)
+	return childnode.Launch(ctx, program, filepath.Join(p.dir, nodeName(i)), settings...)
+}
+
+// start starts the first nodes, and waits until each can judge and knows the others. Those that were started are
+// returned with an error too.
+func (p clusterPlant) start(ctx context.Context) (nodes childNodes, err error) {
+	for i := range clusterNodes {
+		n, err := p.launch(ctx, i, filepath.Join(p.dir, "recipes"))
+		if err != nil {
+			return nodes, err
+		}
+		nodes = append(nodes, n)
+	}
+	for i, n := range nodes { // all of them first: the others would wait in vain for one that has ended
+		if err := n.WaitReady(ctx, demo.ReportWaiting); err != nil {
+			return nodes, fmt.Errorf("%s: %w", nodeName(i), err)
+		}
+	}
+	for i, n := range nodes {
+		if err := waitJoined(ctx, n); err != nil {
+			return nodes, fmt.Errorf("%s: %w", nodeName(i), err)
+		}
+	}
+	return nodes, nil
+}
+
+// nodeName is the name of a node, counted from 0.
+func nodeName(i int) string { return fmt.Sprintf("node-%d", i+1) }
+
+// waitJoined waits until a node can judge and knows all others.
+func waitJoined(ctx context.Context, n *childnode.Node) error {
+	if err := n.WaitReady(ctx, demo.ReportWaiting); err != nil {
+		return err
+	}
+	conn, err := n.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return pollUntil(ctx, "the nodes know each other", func(ctx context.Context) (bool, error) {
+		resp, err := assayv1.NewClusterServiceClient(conn).ListMembers(ctx, &assayv1.ListMembersRequest{})
+		return len(resp.GetMembers()) == clusterNodes, err
+	})
+}

@@ -1,0 +1,162 @@
+package registry
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+// upload is a version on its way into the plant.
+type upload struct {
+	*models.Upload
+	registry *Registry
+	by       inspection.Activation
+}
+
+// BeginUpload begins to add version by.To of by.Model. It activates nothing. Errors are those of
+// models.Store.BeginUpload.
+func (r *Registry) BeginUpload(by inspection.Activation) (inspection.ModelUpload, error) {
+	u, err := r.deps.Store.BeginUpload(by.Model, by.To)
+	if err != nil {
+		return nil, err
+	}
+	return upload{u, r, by}, nil
+}
+
+// Commit checks the version, keeps its files, and then announces it. If the plant has it already, existed is true, and
+// the files replace a missing or damaged copy. Errors wrap inspection.ErrInvalid, ErrExists (the number has other
+// files), ErrDiskFull, or ErrNotReady if the database is away.
+func (u upload) Commit(ctx context.Context) (ref inspection.ModelRef, existed bool, err error) {
+	if ref, err = u.Check(); err != nil {
+		return ref, false, err
+	}
+	r := u.registry
+	r.keeping.Lock()
+	defer r.keeping.Unlock()
+	if err := r.deps.Plant.Sync(ctx); err != nil {
+		return ref, false, err
+	}
+	v, existed := r.find(ref.Name, ref.Version)
+	if existed && v.Digest != ref.Digest {
+		return ref, false, existsError(v, ref)
+	}
+	if err := u.Keep(ref.Digest); err != nil {
+		return ref, false, err
+	}
+	if !existed {
+		body := versionBody{Files: u.Files(), Peer: u.by.Peer}
+		_, err = r.deps.Plant.Submit(ctx, change(v.Revision, ref.Digest, body, u.by))
+		v = r.latest(ref.Name, ref.Version)
+	}
+	if errors.Is(err, inspection.ErrStale) && v.exists() {
+		err = existsError(v, ref)
+	}
+	if err != nil {
+		return ref, false, err // the files stay: the database may have committed before it went away
+	}
+	r.load(v)
+	r.refresh()
+	return ref, existed, nil
+}
+
+func existsError(v version, pushed inspection.ModelRef) error {
+	return fmt.Errorf("%w: %s has other files (digest %.12s…, these have %.12s…): "+
+		"a version that is there is never changed, so give this one a number of its own",
+		inspection.ErrExists, v.Name, v.Digest, pushed.Digest)
+}
+
+// Previous returns the version that was active before an activation of a model. The error wraps
+// inspection.ErrUnknownModel, or ErrRefused if there was none or its number has other files now.
+func (r *Registry) Previous(model string, active inspection.Activation) (string, error) {
+	if !slices.Contains(r.repo.Names(), model) {
+		_, err := r.repo.Get(model, "")
+		return "", err
+	}
+	if active.From == "" {
+		return "", fmt.Errorf("%w: no version of %s was active before the present one: activate one by its number",
+			inspection.ErrRefused, model)
+	}
+	if v, ok := r.find(model, active.From); ok && v.Digest != active.FromDigest {
+		return "", fmt.Errorf(
+			"%w: %s with the digest %.12s… was active before the present one, and now it has %.12s…: "+
+				"activate %[2]s if that shall judge, or remove it and push the one that was recorded",
+			inspection.ErrRefused,
+			v.Name,
+			active.FromDigest,
+			v.Digest,
+		)
+	}
+	return active.From, nil
+}
+
+// Activate records that ref is the active version on all nodes, in place of the activation base. by gives Act, By,
+// Peer, Reason and Warning. The caller has checked that the version can judge. The error wraps inspection.ErrStale if
+// another activation or the version's removal came first, or ErrNotReady if the database is away.
+func (r *Registry) Activate(
+	ctx context.Context,
+	base inspection.Activation,
+	ref inspection.ModelRef,
+	by inspection.Activation,
+) (inspection.Activation, error) {
+	by.Model = ref.Name
+	by.To = ref.Version
+	by.Digest = ref.Digest
+	by.Base = base.Revision
+	by.From = base.To
+	by.FromDigest = base.Digest
+	v, ok := r.find(ref.Name, ref.Version)
+	if !ok || v.Digest != ref.Digest {
+		return by, fmt.Errorf("%w: %s was removed meanwhile: push it again", inspection.ErrStale, v.Name)
+	}
+	// This change adds nothing while the version exists. Otherwise it is stale, and so prevents the activation.
+	stillThere := change(v.Revision, v.Digest, json.RawMessage(v.Body), by)
+	active, err := r.deps.Plant.Submit(ctx, stillThere, activationChange(by))
+	r.refresh()
+	if errors.Is(err, inspection.ErrStale) {
+		err = fmt.Errorf("%w: somebody changed the versions of %s at the same time: see 'assay models history %[2]s'",
+			inspection.ErrStale, ref.Name)
+	}
+	if err != nil {
+		return by, err
+	}
+	return activationOf(active[1]), nil
+}
+
+// Remove removes version by.To of by.Model from all nodes. The caller has checked that no recipe needs it. The active
+// version is removed only if it is the model's last. The error wraps inspection.ErrUnknownModel, ErrRefused, ErrStale
+// or ErrNotReady.
+func (r *Registry) Remove(ctx context.Context, by inspection.Activation) error {
+	v, ok := r.find(by.Model, by.To)
+	if !ok {
+		_, err := r.repo.Get(by.Model, by.To)
+		return cmp.Or(err, inspection.ErrUnknownModel)
+	}
+	active := r.Active(by.Model)
+	hasSiblings := slices.ContainsFunc(r.versions(), func(other version) bool {
+		return other.ref().Name == by.Model && other.Name != v.Name
+	})
+	if active.To == by.To && hasSiblings {
+		return fmt.Errorf("%w: %s is the active version: activate another one first", inspection.ErrRefused, v.Name)
+	}
+	if e, _ := r.foundEntry(v.ref()); isBundled(e) && e.Digest == v.Digest {
+		return fmt.Errorf("%w: %s is part of the program: it cannot be removed", inspection.ErrRefused, v.Name)
+	}
+	changes := []inspection.ConfigChange{change(r.latest(by.Model, by.To).Revision, "", versionBody{Peer: by.Peer}, by)}
+	if active.To == by.To {
+		by.Act = inspection.ActivationDeactivate
+		by.Base = active.Revision
+		by.From = active.To
+		by.FromDigest = active.Digest
+		by.To = ""
+		changes = append(changes, activationChange(by))
+	}
+	_, err := r.deps.Plant.Submit(ctx, changes...)
+	r.refresh()
+	return err
+}

@@ -1,0 +1,282 @@
+package registry
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+const (
+	// A failed attempt may have transferred much, so the pause after it grows with the time that it took.
+	pauseFactor        = 10
+	minPause, maxPause = time.Second, 30 * time.Second
+	// chunkBytes is how much of a file is sent at a time.
+	chunkBytes = 256 << 10
+)
+
+// Peers are the other nodes of a cluster. cluster.Peers implements it, and documents the methods.
+type Peers interface {
+	Nodes() []string
+	FetchModelFile(ctx context.Context, node, digest, name string, size int64) ([]byte, error)
+}
+
+// source is one place that may have the files of a version. Its bytes are not trusted.
+type source struct {
+	name string
+	read func(ctx context.Context, f models.FileInfo) ([]byte, error)
+}
+
+// noSourceError says what each source answered. It wraps inspection.ErrNotReady.
+type noSourceError struct{ answers []string }
+
+func (e noSourceError) Error() string {
+	return cmp.Or(strings.Join(e.answers, "; "), "no other node is running, and there is no bucket") +
+		": start a node that has the version, or push it again"
+}
+
+func (noSourceError) Unwrap() error { return inspection.ErrNotReady }
+
+func (r *Registry) sources(v version) []source {
+	sources := r.foundSources(v)
+	if peers := r.deps.Peers; peers != nil {
+		for _, node := range peers.Nodes() {
+			sources = append(
+				sources,
+				source{"node " + node, func(ctx context.Context, f models.FileInfo) ([]byte, error) {
+					return peers.FetchModelFile(ctx, node, v.Digest, f.Name, f.Size)
+				}},
+			)
+		}
+	}
+	if r.deps.Bucket != nil {
+		sources = append(sources, r.bucketSource(v))
+	}
+	return sources
+}
+
+// runFetcher fetches each version as soon as it is announced, until ctx ends.
+func (r *Registry) runFetcher(ctx context.Context) {
+	for {
+		changed := r.changed.Next()
+		damaged := r.damaged.Next()
+		start := time.Now()
+		var retry <-chan time.Time
+		if !r.fetchMissing(ctx) {
+			retry = time.After(min(max(pauseFactor*time.Since(start), minPause), maxPause))
+		}
+		select {
+		case <-changed:
+		case <-damaged:
+		case <-retry:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// fetchMissing tries once to get all that is missing, the active versions first. It reports whether nothing is left.
+func (r *Registry) fetchMissing(ctx context.Context) (done bool) {
+	done = r.submitFound(ctx)
+	all := r.versions()
+	for _, active := range []bool{true, false} {
+		for _, v := range all {
+			ref := v.ref()
+			if (r.Active(ref.Name).To == ref.Version) == active && !r.isStored(ref) && r.obtain(ctx, v) != nil {
+				done = false
+			}
+		}
+	}
+	return done
+}
+
+func (r *Registry) localCopy(ref inspection.ModelRef) localCopy {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.local[ref]
+}
+
+func (r *Registry) isStored(ref inspection.ModelRef) bool {
+	local := r.localCopy(ref)
+	return local.fault == nil && (local.model != nil || local.broken != nil)
+}
+
+// Obtain returns one of the plant's versions once its files are on this node. It checks them, and fetches them if they
+// are missing or damaged. The error wraps inspection.ErrUnknownModel, ErrDiskFull, or ErrNotReady if the database or
+// all sources are away.
+func (r *Registry) Obtain(ctx context.Context, model, number string) (inspection.ModelRef, error) {
+	if err := r.Sync(ctx); err != nil {
+		return inspection.ModelRef{}, err
+	}
+	if v, ok := r.find(model, number); ok {
+		if err := r.obtain(ctx, v); err != nil && r.localCopy(v.ref()).model == nil {
+			return inspection.ModelRef{}, fmt.Errorf("%s is not on node %s: %w", v.Name, r.deps.Node, err)
+		}
+	}
+	m, err := r.repo.Get(model, number)
+	if err != nil {
+		return inspection.ModelRef{}, err
+	}
+	return m.Ref, nil
+}
+
+// obtain makes sure that the store has an intact copy of a version.
+func (r *Registry) obtain(ctx context.Context, v version) error {
+	defer r.refresh()
+	if r.load(v) {
+		return nil
+	}
+	select {
+	case r.fetching <- struct{}{}:
+		defer func() { <-r.fetching }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if r.load(v) { // it has arrived meanwhile
+		return nil
+	}
+	return r.fetch(ctx, v, r.sources(v))
+}
+
+// load reads a version from the store, and reports whether an intact copy is there.
+func (r *Registry) load(v version) bool {
+	body, err := v.body()
+	if err != nil || !r.deps.Store.Has(v.Digest) {
+		return false
+	}
+	local := localCopy{files: body.Files}
+	local.model, local.broken = r.deps.Store.Load(v.ref())
+	if local.broken != nil && !r.deps.Store.Intact(v.Digest, body.Files) {
+		return false
+	}
+	stored := r.isStored(v.ref())
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !stored {
+		r.local[v.ref()] = local
+	}
+	return true
+}
+
+// fetch copies a version from the sources into the store, and notes the outcome.
+func (r *Registry) fetch(ctx context.Context, v version, sources []source) error {
+	ref := v.ref()
+	body, err := v.body()
+	if err == nil {
+		err = r.deps.Store.Put(v.Digest, body.Files, func(f models.FileInfo) ([]byte, error) {
+			return readFromAny(ctx, sources, f)
+		})
+	}
+	if err == nil && !r.load(v) {
+		err = errors.New("its files are damaged as soon as they are written: check the data disk")
+	}
+	if err == nil {
+		r.deps.Log.Info("model version is on this node", "model", ref.Name, "version", ref.Version,
+			"digest", ref.Digest, "from", sources[0].name)
+		return nil
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	before := r.local[ref]
+	if before.fault == nil {
+		r.deps.Log.Warn("model version cannot be fetched", "model", ref.Name, "version", ref.Version, "error", err)
+	}
+	// A full disk stops no line that can read the found files. A model that is in memory needs no files, and one that
+	// is loaded later checks them.
+	r.local[ref] = localCopy{
+		model: cmp.Or(r.foundModel(ref), before.model),
+		files: body.Files,
+		fault: err,
+	}
+	return err
+}
+
+// readFromAny returns a file from the first source that has it intact. It moves the sources that fail to the end, so
+// that the next file does not wait for them.
+func readFromAny(ctx context.Context, sources []source, f models.FileInfo) ([]byte, error) {
+	var answers []string
+	for range sources {
+		s := sources[0]
+		data, err := s.read(ctx, f)
+		if err == nil && models.Describe(f.Name, data) != f {
+			err = fmt.Errorf("its %s is damaged", f.Name)
+		}
+		if err == nil {
+			return data, nil
+		}
+		answers = append(answers, fmt.Sprintf("%s: %v", s.name, err))
+		copy(sources, sources[1:])
+		sources[len(sources)-1] = s
+	}
+	return nil, noSourceError{answers}
+}
+
+// SendFile writes one file of the version with this digest to w. The error wraps inspection.ErrNotFound, or ErrRefused
+// if the file turns out to be damaged. The node then repairs its copy.
+func (r *Registry) SendFile(digest, name string, w io.Writer) error {
+	m, f := r.findFile(digest, name)
+	if m == nil {
+		return fmt.Errorf("%w: this node has no such model file", inspection.ErrNotFound)
+	}
+	file, err := m.Open(name)
+	if err != nil {
+		return r.reportDamage(m.Ref, name)
+	}
+	defer file.Close()
+	sum := sha256.New()
+	chunk := make([]byte, min(chunkBytes, f.Size+1))
+	for err == nil {
+		var n int
+		n, err = file.Read(chunk)
+		sum.Write(chunk[:n])
+		if _, err := w.Write(chunk[:n]); err != nil {
+			return err
+		}
+	}
+	if hex.EncodeToString(sum.Sum(nil)) != f.SHA256 { // also after a read error
+		return r.reportDamage(m.Ref, name)
+	}
+	return nil
+}
+
+func (r *Registry) findFile(digest, name string) (*models.Model, models.FileInfo) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for ref, local := range r.local {
+		if ref.Digest != digest || local.model == nil {
+			continue
+		}
+		if i := slices.IndexFunc(local.files, func(f models.FileInfo) bool {
+			return f.Name == name
+		}); i >= 0 {
+			return local.model, local.files[i]
+		}
+	}
+	return nil, models.FileInfo{}
+}
+
+// reportDamage has the fetcher repair a copy, and returns the error for whoever asked for the file.
+func (r *Registry) reportDamage(ref inspection.ModelRef, file string) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if local, ok := r.local[ref]; ok && local.fault == nil {
+		r.deps.Log.Error("a model file is damaged, and is fetched again",
+			"model", ref.Name, "version", ref.Version, "file", file)
+		local.fault = fmt.Errorf("its %s is damaged", file)
+		r.local[ref] = local
+		r.damaged.Notify()
+	}
+	return fmt.Errorf("%w: %s is damaged on this node", inspection.ErrRefused, file)
+}

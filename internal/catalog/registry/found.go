@@ -1,0 +1,206 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+func isBundled(e models.Entry) bool { return e.Root == models.Shipped().Name }
+
+func folderOf(e models.Entry) string { return filepath.Join(e.Root, e.Name, e.Version) }
+
+// checkFound returns the found versions. A new one whose graph cannot be read is broken: a file that was cut off while
+// it was copied must not take the version's number for good.
+func (r *Registry) checkFound() []models.Entry {
+	found := r.deps.Found.List()
+	for i, e := range found {
+		if isBundled(e) || !r.isNew(e) {
+			continue
+		}
+		graph, err := e.Model.Graph()
+		if err == nil {
+			_, err = models.ReadSelfContained(graph)
+		}
+		if err != nil {
+			found[i].Model = nil
+			found[i].Err = fmt.Errorf("model %s@%s in %s: %w", e.Name, e.Version, folderOf(e), err)
+		}
+	}
+	return found
+}
+
+// isNew reports whether the plant lacks a found version. Files that the plant has removed are not new.
+func (r *Registry) isNew(e models.Entry) bool {
+	v := r.latest(e.Name, e.Version)
+	return e.Err == nil && !v.exists() &&
+		!slices.ContainsFunc(r.deps.Plant.History(v.Kind, v.Name), func(earlier inspection.Revision) bool {
+			return earlier.Digest == e.Digest
+		})
+}
+
+// submitFound adds the found versions that the plant lacks, and reports whether that is done.
+func (r *Registry) submitFound(ctx context.Context) bool {
+	// After a stale change the log has the revisions of the node that was first.
+	const attempts = 5
+	err := inspection.ErrStale
+	for i := 0; i < attempts && errors.Is(err, inspection.ErrStale); i++ {
+		var changes []inspection.ConfigChange
+		if changes, err = r.foundChanges(); err == nil && len(changes) > 0 {
+			_, err = r.deps.Plant.Submit(ctx, changes...)
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err == nil {
+		r.submitFault = nil
+		return true
+	}
+	if r.submitFault == nil {
+		r.deps.Log.Warn("new model versions are not in the database yet", "error", err)
+	}
+	r.submitFault = fmt.Errorf("new versions from models.dir or this release are not in the database yet: %w", err)
+	return false
+}
+
+// foundChanges lists the new versions. A model without an active version also gets one, but only together with a new
+// version. So a version that was pushed does not become active by a restart.
+func (r *Registry) foundChanges() (changes []inspection.ConfigChange, _ error) {
+	for _, e := range r.found {
+		if !r.isNew(e) {
+			continue
+		}
+		contents, err := e.Model.Contents()
+		if err != nil {
+			return nil, err
+		}
+		var body versionBody
+		for _, name := range slices.Sorted(maps.Keys(contents)) {
+			body.Files = append(body.Files, models.Describe(name, contents[name]))
+		}
+		a := inspection.Activation{
+			Model:  e.Name,
+			Act:    inspection.ActivationSet,
+			To:     e.Version,
+			Digest: e.Digest,
+			By:     "node " + r.deps.Node,
+			Reason: "found in models.dir",
+		}
+		if isBundled(e) {
+			a.Reason = "bundled with Assay"
+		}
+		changes = append(changes, change(r.latest(e.Name, e.Version).Revision, e.Digest, body, a))
+		if active := r.Active(e.Name); e.Active && active.To == "" {
+			a.Base = active.Revision
+			a.Reason = "the model's first active version, " + a.Reason
+			changes = append(changes, activationChange(a))
+		}
+	}
+	return changes, nil
+}
+
+// unsubmittedEntries lists the found versions that are broken, so that a recipe that names one learns why.
+func (r *Registry) unsubmittedEntries() (entries []models.Entry) {
+	for _, e := range r.found {
+		if _, known := r.find(e.Name, e.Version); e.Err != nil && !known {
+			e.Active = e.Active && r.Active(e.Name).To == ""
+			entries = append(entries, e)
+		}
+	}
+	return entries
+}
+
+// foundEntry returns what was found under a version's name and number, whatever its files.
+func (r *Registry) foundEntry(ref inspection.ModelRef) (models.Entry, bool) {
+	i := slices.IndexFunc(r.found, func(e models.Entry) bool {
+		return e.Name == ref.Name && e.Version == ref.Version
+	})
+	if i < 0 {
+		return models.Entry{}, false
+	}
+	return r.found[i], true
+}
+
+// foundModel returns the found model with exactly this digest, or nil.
+func (r *Registry) foundModel(ref inspection.ModelRef) *models.Model {
+	if e, _ := r.foundEntry(ref); e.Digest == ref.Digest {
+		return e.Model
+	}
+	return nil
+}
+
+func (r *Registry) foundSources(v version) []source {
+	m := r.foundModel(v.ref())
+	if m == nil {
+		return nil
+	}
+	return []source{{"models.dir", func(_ context.Context, f models.FileInfo) ([]byte, error) {
+		file, err := m.Open(f.Name)
+		if err != nil {
+			return nil, err
+		}
+		defer file.Close()
+		return io.ReadAll(file)
+	}}}
+}
+
+// foundNote explains where the plant does not do what the found files suggest.
+func (r *Registry) foundNote(ref inspection.ModelRef, active inspection.Activation) string {
+	e, ok := r.foundEntry(ref)
+	switch {
+	case !ok:
+		return ""
+	case e.Digest != ref.Digest && isBundled(e):
+		return "this release bundles other files under this number, and they are not used"
+	case e.Digest != ref.Digest:
+		return r.unusedFolder(e)
+	case e.Active && active.To != ref.Version && !isBundled(e):
+		return fmt.Sprintf("models.dir does not activate it: run 'assay models activate %s@%s'", ref.Name, ref.Version)
+	}
+	return ""
+}
+
+// Notes names the found versions that somebody may expect to judge: bundled files that are not used, and the choice of
+// models.dir if it was never activated.
+func (r *Registry) Notes() (notes []string) {
+	for _, e := range r.found {
+		v, known := r.find(e.Name, e.Version)
+		if !known {
+			continue
+		}
+		wasActive := slices.ContainsFunc(r.Activations(e.Name, false), func(a inspection.Activation) bool {
+			return a.To == e.Version
+		})
+		same := v.Digest == e.Digest
+		if note := r.foundNote(v.ref(), r.Active(e.Name)); note != "" && (same && !wasActive || !same && isBundled(e)) {
+			notes = append(notes, fmt.Sprintf("model %s: %s", v.Name, note))
+		}
+	}
+	return notes
+}
+
+// foundWarnings names the folders in models.dir that have other files than the plant's version of that number. Bundled
+// files get only a note, because nobody can change them.
+func (r *Registry) foundWarnings() (warnings []string) {
+	for _, e := range r.found {
+		if v, known := r.find(e.Name, e.Version); known && v.Digest != e.Digest && !isBundled(e) {
+			warnings = append(warnings, r.unusedFolder(e))
+		}
+	}
+	return warnings
+}
+
+func (r *Registry) unusedFolder(e models.Entry) string {
+	v, _ := r.find(e.Name, e.Version)
+	next := versionName(e.Name, r.NextVersion(e.Name))
+	return fmt.Sprintf("%s is not used, because the plant's %s has other files (%s: %s), and a version never changes: "+
+		"move the folder to %s, push that, and run 'assay models activate %s'; or delete the folder",
+		folderOf(e), v.Name, v.Author, v.Reason, filepath.Join(e.Root, e.Name, r.NextVersion(e.Name)), next)
+}

@@ -1,0 +1,195 @@
+package registry
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+// noDigest is the digest of a revision that removes a version, or leaves no version active.
+const noDigest = "none"
+
+// versionBody is the Body of a revision of the kind RevisionModel.
+type versionBody struct {
+	Files []models.FileInfo `json:"files"`          // none: the version is removed
+	Peer  string            `json:"peer,omitempty"` // the requester's network address
+}
+
+// version is a revision that adds or removes a model version.
+type version struct{ inspection.Revision }
+
+func versionName(model, number string) string { return model + "@" + number }
+
+func (v version) ref() inspection.ModelRef {
+	model, number, _ := strings.Cut(v.Name, "@")
+	return inspection.ModelRef{
+		Name:    model,
+		Version: number,
+		Digest:  v.Digest,
+	}
+}
+
+func (v version) exists() bool { return v.Number != 0 && v.Digest != noDigest }
+
+func (v version) body() (b versionBody, err error) {
+	if err := json.Unmarshal(v.Body, &b); err != nil {
+		return b, fmt.Errorf("%s cannot be read: %w: remove the version, and push it again", v.Key(), err)
+	}
+	return b, nil
+}
+
+// change returns the change that makes body the next revision after base.
+func change(base inspection.Revision, digest string, body any, by inspection.Activation) inspection.ConfigChange {
+	text, _ := json.Marshal(body) // only strings and numbers
+	return inspection.ConfigChange{
+		Kind:   base.Kind,
+		Name:   base.Name,
+		Base:   base.Number,
+		Digest: cmp.Or(digest, noDigest),
+		Body:   text,
+		Author: by.By,
+		Reason: cmp.Or(by.Reason, "no reason was given"),
+	}
+}
+
+func activationChange(a inspection.Activation) inspection.ConfigChange {
+	base := inspection.Revision{
+		Kind:   inspection.RevisionActivation,
+		Name:   a.Model,
+		Number: a.Base,
+	}
+	return change(base, a.Digest, a, a)
+}
+
+// activationOf reads a revision of the kind RevisionActivation. One that cannot be read leaves no version active.
+func activationOf(r inspection.Revision) inspection.Activation {
+	var a inspection.Activation
+	if json.Unmarshal(r.Body, &a) != nil {
+		a = inspection.Activation{}
+	}
+	return withOrigin(a, r.Name, r)
+}
+
+func withOrigin(a inspection.Activation, model string, r inspection.Revision) inspection.Activation {
+	a.Model = model
+	a.Revision = r.Number
+	a.At = r.At
+	a.By = r.Author
+	a.Reason = r.Reason
+	return a
+}
+
+// Active returns a model's latest activation. If there is none, its Revision is 0.
+func (r *Registry) Active(model string) inspection.Activation {
+	return activationOf(r.deps.Plant.Active(inspection.RevisionActivation, model))
+}
+
+// latest returns the latest revision of a version. If there is none, it has only kind and name.
+func (r *Registry) latest(model, number string) version {
+	name := versionName(model, number)
+	v := version{r.deps.Plant.Active(inspection.RevisionModel, name)}
+	v.Kind = inspection.RevisionModel
+	v.Name = name
+	return v
+}
+
+// find returns a version as the plant has it. The active version stays, even if another node removed it in the moment
+// of its activation.
+func (r *Registry) find(model, number string) (version, bool) {
+	v := r.latest(model, number)
+	if a := r.Active(model); a.To == number && a.Digest != v.Digest {
+		for _, earlier := range slices.Backward(r.deps.Plant.History(inspection.RevisionModel, v.Name)) {
+			if earlier.Digest == a.Digest {
+				return version{earlier}, true
+			}
+		}
+	}
+	return v, v.exists()
+}
+
+// versions returns all versions that the plant has.
+func (r *Registry) versions() (all []version) {
+	for _, revision := range r.deps.Plant.AllActive(inspection.RevisionModel) {
+		ref := version{revision}.ref()
+		if v, ok := r.find(ref.Name, ref.Version); ok {
+			all = append(all, v)
+		}
+	}
+	return all
+}
+
+// Resolve returns the version that a recipe's selector means now, whether or not this node has its files. It returns
+// the zero value if there is none.
+func (r *Registry) Resolve(s inspection.ModelSelector) inspection.ModelRef {
+	if v, ok := r.find(s.Name, cmp.Or(s.Version, r.Active(s.Name).To)); ok {
+		return v.ref()
+	}
+	return inspection.ModelRef{}
+}
+
+// NextVersion returns a number above all that a model's versions have ever had.
+func (r *Registry) NextVersion(model string) string {
+	highest := 0
+	for _, revision := range r.deps.Plant.AllActive(inspection.RevisionModel) {
+		if ref := (version{revision}).ref(); ref.Name == model {
+			number, _ := strconv.Atoi(ref.Version) // it was checked before it was submitted
+			highest = max(highest, number)
+		}
+	}
+	return strconv.Itoa(highest + 1)
+}
+
+// Activations returns the history of a model, or with "" of all, the latest first. withVersions adds when versions were
+// added and removed.
+func (r *Registry) Activations(model string, withVersions bool) (history []inspection.Activation) {
+	kinds := []inspection.RevisionKind{inspection.RevisionActivation}
+	if withVersions {
+		kinds = append(kinds, inspection.RevisionModel)
+	}
+	var all []inspection.Revision
+	for _, kind := range kinds {
+		for _, active := range r.deps.Plant.AllActive(kind) {
+			if name, _, _ := strings.Cut(active.Name, "@"); model == "" || name == model {
+				revisions := slices.Clone(r.deps.Plant.History(kind, active.Name))
+				slices.Reverse(revisions)
+				all = append(all, revisions...)
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b inspection.Revision) int {
+		return cmp.Compare(b.Since, a.Since)
+	})
+	for _, revision := range all {
+		if revision.Kind == inspection.RevisionActivation {
+			history = append(history, activationOf(revision))
+		} else {
+			history = append(history, version{revision}.historyEntry())
+		}
+	}
+	return history
+}
+
+func (v version) historyEntry() inspection.Activation {
+	ref := v.ref()
+	body, _ := v.body() // only the address would be missing
+	a := inspection.Activation{
+		Act:    inspection.ActivationAdd,
+		To:     ref.Version,
+		Digest: ref.Digest,
+		Peer:   body.Peer,
+	}
+	if !v.exists() {
+		a = inspection.Activation{
+			Act:  inspection.ActivationRemove,
+			From: ref.Version,
+			Peer: body.Peer,
+		}
+	}
+	return withOrigin(a, ref.Name, v.Revision)
+}

@@ -1,0 +1,57 @@
+package ingest
+
+import (
+	"context"
+	"io"
+	"slices"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Models is what other nodes ask of this node's model versions. For errors see proto/assay/v1/peer.proto.
+type Models interface {
+	// SendFile writes one file of the version with this digest to w.
+	SendFile(digest, name string, w io.Writer) error
+	// Warm makes a version ready for its activation, or for a recipe that is about to name it.
+	Warm(ctx context.Context, ref inspection.ModelRef, forRecipe bool) error
+}
+
+// FetchModelFile implements assayv1.PeerServiceServer.
+func (s *PeerService) FetchModelFile(
+	r *assayv1.FetchModelFileRequest,
+	stream grpc.ServerStreamingServer[assayv1.FetchModelFileResponse],
+) error {
+	w := &chunkWriter{stream: stream}
+	err := s.deps.Models.SendFile(r.GetDigest(), r.GetName(), w)
+	if err == nil || w.err != nil {
+		return w.err
+	}
+	return s.deps.Errors.Status(stream.Context(), "FetchModelFile", err)
+}
+
+// chunkWriter sends each write as one message.
+type chunkWriter struct {
+	stream grpc.ServerStreamingServer[assayv1.FetchModelFileResponse]
+	err    error // of the stream
+}
+
+func (w *chunkWriter) Write(b []byte) (int, error) {
+	if w.err = w.stream.Send(&assayv1.FetchModelFileResponse{Chunk: slices.Clone(b)}); w.err != nil {
+		return 0, w.err
+	}
+	return len(b), nil
+}
+
+// WarmModel implements assayv1.PeerServiceServer.
+func (s *PeerService) WarmModel(ctx context.Context, r *assayv1.WarmModelRequest) (*assayv1.WarmModelResponse, error) {
+	ctx, cancel := s.deps.Drain.Context(ctx)
+	defer cancel()
+	if err := s.deps.Models.Warm(ctx, proto.ToModelRef(r.GetModel()), r.GetForRecipe()); err != nil {
+		return nil, s.deps.Errors.Status(ctx, "WarmModel", err)
+	}
+	return &assayv1.WarmModelResponse{}, nil
+}

@@ -1,0 +1,202 @@
+package models
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/atomicfile"
+)
+
+// FileInfo describes one file of a version.
+type FileInfo struct {
+	Name   string `json:"name"`   // within the version's folder, with slashes
+	Size   int64  `json:"size"`   // bytes
+	SHA256 string `json:"sha256"` // hexadecimal
+}
+
+// Describe returns the FileInfo of a file with this content.
+func Describe(name string, data []byte) FileInfo {
+	sum := sha256.Sum256(data)
+	return FileInfo{
+		Name:   name,
+		Size:   int64(len(data)),
+		SHA256: hex.EncodeToString(sum[:]),
+	}
+}
+
+// StoreConfig configures a Store.
+type StoreConfig struct {
+	Dir      string // is made if it is missing
+	MaxBytes int64  // of the files of one upload together
+	// Room returns how many more bytes the store may take from its disk. nil: all that are free.
+	Room func() (int64, error)
+}
+
+// Store keeps model versions on disk, each in a folder that is named after its digest. A folder appears whole or not at
+// all. The store is safe for concurrent use.
+type Store struct {
+	cfg     StoreConfig
+	uploads chan struct{} // semaphore of the uploads in flight
+	mu      sync.Mutex    // is held while a version's folder is replaced or removed
+}
+
+// maxUploads is how many versions may be uploaded at the same time.
+const maxUploads = 4
+
+// Prefixes of temporary folders.
+const (
+	uploadPrefix  = ".upload-"
+	removedPrefix = ".removed-"
+)
+
+// OpenStore opens a store, and removes the leftovers of interrupted transfers and removals.
+func OpenStore(cfg StoreConfig) (*Store, error) {
+	if err := os.MkdirAll(cfg.Dir, 0o750); err != nil {
+		return nil, writeError("make the folder of models", err)
+	}
+	entries, err := os.ReadDir(cfg.Dir)
+	if err != nil {
+		return nil, fmt.Errorf("read the folder of models: %w", err)
+	}
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), uploadPrefix) && !strings.HasPrefix(e.Name(), removedPrefix) {
+			continue
+		}
+		if err := os.RemoveAll(filepath.Join(cfg.Dir, e.Name())); err != nil {
+			return nil, writeError("remove what an upload left", err)
+		}
+	}
+	return &Store{cfg: cfg, uploads: make(chan struct{}, maxUploads)}, nil
+}
+
+// dir returns a version's folder. What is no digest cannot lead out of the store.
+func (s *Store) dir(digest string) string {
+	if sum, err := hex.DecodeString(digest); err != nil || len(sum) != sha256.Size {
+		digest = "invalid"
+	}
+	return filepath.Join(s.cfg.Dir, digest)
+}
+
+// Has reports whether the store has a folder for a digest, intact or not.
+func (s *Store) Has(digest string) bool {
+	_, err := os.Stat(s.dir(digest))
+	return err == nil
+}
+
+// Load reads a version. The error wraps inspection.ErrInvalid if its files are missing or have another digest, or if
+// this program does not understand its manifest.
+func (s *Store) Load(ref inspection.ModelRef) (*Model, error) {
+	m, err := loadFolder(Dir(s.dir(ref.Digest)), ".", ref.Name, ref.Version)
+	if err != nil {
+		return nil, err
+	}
+	if m.Ref != ref {
+		return nil, fmt.Errorf("%w: the files in %s are damaged", inspection.ErrInvalid, s.dir(ref.Digest))
+	}
+	return m, nil
+}
+
+// Intact reports whether the store has exactly these files under a digest.
+func (s *Store) Intact(digest string, files []FileInfo) bool {
+	folder := os.DirFS(s.dir(digest))
+	for _, f := range files {
+		if data, err := fs.ReadFile(folder, f.Name); err != nil || Describe(f.Name, data) != f {
+			return false
+		}
+	}
+	return len(files) > 0
+}
+
+// Put stores a version whose files are known, and replaces a damaged copy. It returns read's error unchanged. Others
+// wrap inspection.ErrInvalid (read returned other bytes), ErrDiskFull or ErrRefused. A failure leaves nothing behind.
+func (s *Store) Put(digest string, files []FileInfo, read func(FileInfo) ([]byte, error)) (err error) {
+	var size int64
+	for _, f := range files {
+		size += f.Size
+	}
+	if err := s.checkRoom(size); err != nil {
+		return err
+	}
+	u := &Upload{store: s, remaining: math.MaxInt64, release: func() {}}
+	defer func() { err = errors.Join(err, u.Close()) }()
+	if u.dir, err = os.MkdirTemp(s.cfg.Dir, uploadPrefix); err != nil {
+		return writeError("make a folder", err)
+	}
+	for _, f := range files {
+		data, err := read(f)
+		if err == nil {
+			err = u.File(f.Name, f.Size, f.SHA256)
+		}
+		if err == nil {
+			_, err = u.Write(data)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return u.Keep(digest)
+}
+
+// checkRoom keeps a model from taking the space that results need.
+func (s *Store) checkRoom(size int64) error {
+	if s.cfg.Room == nil {
+		return nil
+	}
+	if room, err := s.cfg.Room(); err == nil && room < size { // if it is unknown, the write will tell
+		const mib = 1 << 20
+		return fmt.Errorf("%w: %d MiB more are needed in %s: free some space",
+			inspection.ErrDiskFull, (size-room+mib-1)/mib, s.cfg.Dir)
+	}
+	return nil
+}
+
+// Remove deletes a version's files. A missing version is no error.
+func (s *Store) Remove(digest string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.remove(digest)
+}
+
+func (s *Store) remove(digest string) error {
+	dir := s.dir(digest)
+	trash := filepath.Join(s.cfg.Dir, removedPrefix+filepath.Base(dir))
+	err := os.RemoveAll(trash)
+	if err == nil {
+		err = os.Rename(dir, trash)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		err = errors.Join(atomicfile.SyncDir(s.cfg.Dir), os.RemoveAll(trash))
+	}
+	if err != nil {
+		return writeError("remove a version's files", err)
+	}
+	return nil
+}
+
+// writeError classifies a file system error and adds the remedy.
+func writeError(doing string, err error) error {
+	switch {
+	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
+		return fmt.Errorf("%s: %w: %w: free some space", doing, inspection.ErrDiskFull, err)
+	case errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS):
+		return fmt.Errorf(
+			"%s: %w: the node may not write there: let its user write into the data directory",
+			doing,
+			inspection.ErrRefused,
+		)
+	}
+	return fmt.Errorf("%s: %w", doing, err)
+}

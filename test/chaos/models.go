@@ -1,0 +1,118 @@
+package chaos
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// pushedProduct names a model, its recipe and its station. No node has them in a folder.
+const pushedProduct = "pushed"
+
+// modelPushed gives a new model and its recipe to node b only, while node c is off. Then b dies, and the product's
+// camera fails over to c, which must have got both from elsewhere. The running line changes its model too.
+func modelPushed(p *plant) {
+	p.ledger.timeStations(everyStation)
+	p.c.kill()
+	digest := p.b.pushAndActivate(pushedProduct, "1")
+	p.b.pushAndActivate("tiny", "2")
+	const recipe = `{"by": "chaos", "reason": "a new product", ` +
+		`"yaml": "{name: %s, model: %[1]s, budget: 5s, fallback: REVIEW, classes: {'*': {reject_at: 0.5}}}"}`
+	p.b.mustPost("/v1/recipes", fmt.Sprintf(recipe, pushedProduct))
+
+	cfg := camera.DefaultStream()
+	cfg.Line = lineName
+	cfg.Station = pushedProduct
+	cfg.Camera = views[0]
+	cfg.Recipe = pushedProduct
+	cfg.Addrs = []string{p.b.addr(grpcPort), p.c.addr(grpcPort)}
+	stream, err := camera.NewStream(cfg, p.log)
+	p.must(err)
+	p.expectProduct(stream, "before", digest)
+
+	p.b.kill()
+	p.c.start()
+	p.await("node c to have the product", func() bool {
+		var list assayv1.ListRecipesResponse
+		ready := p.c.get("/v1/recipes", time.Second).decode(&list) == nil
+		for _, r := range list.GetRecipes() {
+			ready = ready && r.GetReady()
+		}
+		return ready
+	})
+	p.expectProduct(stream, "after", digest)
+	p.must(stream.Close(p.ctx))
+	p.b.launch()
+	p.expectYes(3)
+}
+
+// expectProduct sends a defective and a good part. The model must judge both, and only the good one may get a yes.
+func (p *plant) expectProduct(stream *camera.Stream, batch, digest string) {
+	serial := func(v inspection.Verdict) string {
+		return fmt.Sprint(pushedProduct, "-", batch, "-", v)
+	}
+	for _, want := range []inspection.Verdict{inspection.Fail, inspection.Pass} {
+		ticket, err := stream.Send(p.ctx, inspection.Frame{Serial: serial(want), Image: paint(want == inspection.Fail)})
+		p.must(err)
+		o, err := ticket.Settled(p.ctx)
+		p.must(err)
+		if o.Answer == nil || o.Answer.Judgement.Verdict != want || o.Answer.Judgement.Model.Digest != digest {
+			p.must(
+				fmt.Errorf("part %s is %v (%s), want %v by the pushed model", serial(want), o.Verdict, o.Reason, want),
+			)
+		}
+	}
+	allowed := func(v inspection.Verdict) bool {
+		path := fmt.Sprintf("/v1/interlock?line=%s&station=%s&serial=%s", lineName, pushedProduct, serial(v))
+		return p.a.get(path, 5*time.Second).status == http.StatusOK
+	}
+	p.await("the yes for "+serial(inspection.Pass), func() bool {
+		return allowed(inspection.Pass)
+	})
+	if allowed(inspection.Fail) {
+		p.must(fmt.Errorf("the defective part %s has a yes", serial(inspection.Fail)))
+	}
+}
+
+func (n *node) mustPost(path, body string) {
+	if r := n.call(http.MethodPost, path, body, waitTimeout); r.status != http.StatusOK {
+		n.plant.must(fmt.Errorf("POST %s at node %s: status %d: %s", path, n.name, r.status, r.body))
+	}
+}
+
+// pushAndActivate pushes the model "tiny" under a name, with a digest of its own, and returns that.
+func (n *node) pushAndActivate(name, version string) string {
+	p := n.plant
+	conn, err := grpc.NewClient(n.addr(grpcPort), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	p.must(err)
+	defer conn.Close()
+	push, err := assayv1.NewModelServiceClient(conn).PushModel(p.ctx)
+	p.must(err)
+	header := &assayv1.PushHeader{Name: name, Version: version, By: "chaos"}
+	p.must(push.Send(&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Header{Header: header}}))
+	for _, file := range []string{models.GraphFile, models.ManifestFile} {
+		data, err := os.ReadFile(filepath.Join(p.Models, "tiny", "1", file))
+		p.must(err)
+		if file == models.ManifestFile {
+			data = fmt.Appendf(data, "# pushed as %s@%s\n", name, version)
+		}
+		f := models.Describe(file, data)
+		announced := &assayv1.PushFile{Name: f.Name, Size: f.Size, Sha256: f.SHA256}
+		p.must(push.Send(&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_File{File: announced}}))
+		p.must(push.Send(&assayv1.PushModelRequest{Message: &assayv1.PushModelRequest_Chunk{Chunk: data}}))
+	}
+	pushed, err := push.CloseAndRecv()
+	p.must(err)
+	n.mustPost("/v1/models/"+name+"/activate", fmt.Sprintf(`{"version": %q, "by": "chaos"}`, version))
+	return pushed.GetModel().GetDigest()
+}

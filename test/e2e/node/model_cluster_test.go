@@ -1,0 +1,84 @@
+package node_test
+
+import (
+	"fmt"
+	"os"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+func waitVersion(n *testutil.Node, version string) {
+	n.T.Helper()
+	testutil.Eventually(n.T, "the node judges by version "+version, func() error {
+		if r := n.Recipe(testutil.Boards); r.GetModel().GetVersion() != version || !r.GetReady() {
+			return fmt.Errorf("%v", r)
+		}
+		return nil
+	})
+}
+
+func TestModelVersionsReachAllNodes(t *testing.T) {
+	t.Parallel()
+	a, b := startPair(t)
+
+	// While b's data directory takes no version, an activation would stop its lines.
+	testutil.NoError(t, os.Rename(b.DataPath("models"), b.DataPath("elsewhere")))
+	two := mustPush(a, "2", "two")
+	_, err := activate(a, "2")
+	if status.Code(err) != codes.FailedPrecondition ||
+		!testutil.ContainsAll(err.Error(), "node b", "its lines would stop", "version 1 stays active") {
+		t.Errorf("got %v, want a refusal that names b", err)
+	}
+	testutil.NoError(t, os.Rename(b.DataPath("elsewhere"), b.DataPath("models")))
+
+	resp, err := activate(a, "2")
+	if err != nil || resp.GetActivation().GetWarning() != "" {
+		t.Fatalf("got %v, %v; want it activated without a warning", resp, err)
+	}
+	// b had the version warm before the activation was committed.
+	m, err := b.Models().GetModel(b.Context(), &assayv1.GetModelRequest{Name: "pcb-pair", Version: "2"})
+	if err != nil || m.GetModel().GetState() != assayv1.ModelState_MODEL_STATE_READY {
+		t.Errorf("at b the version is %v (%v), want ready", m.GetModel().GetState(), err)
+	}
+	waitVersion(b, "2")
+	if testutil.ContainsAll(b.Log(), "recipe waits for the model version") {
+		t.Error("b held up its frames")
+	}
+
+	// b misses an activation, and returns when the only holder is away.
+	b.Stop()
+	mustPush(a, "3", "three")
+	mustActivate(a, "3")
+	a.Stop()
+	b.Start()
+	testutil.Eventually(t, "b says that it lacks the version", func() error {
+		s := b.Status()
+		if s.GetReady() || !testutil.AnyContains(s.GetWarnings(), "pcb-pair@3 is not on this node", "start a node") {
+			return fmt.Errorf("%q, %q", s.GetReasons(), s.GetWarnings())
+		}
+		return nil
+	})
+	if r := b.Recipe(testutil.Boards); r.GetReady() {
+		t.Errorf("b judges by %v, want no version", r.GetModel())
+	}
+	a.Start()
+	waitVersion(b, "3")
+	if o := b.Judge(b.NewCamera("cam-1"), b.BadBoard(inspection.FormatPNG)); o.Source != inspection.SourceModel {
+		t.Errorf("a frame is %v by %v, want the model's verdict", o.Verdict, o.Source)
+	}
+
+	// A damaged copy is repaired from the other node.
+	testutil.NoError(t, os.Truncate(b.DataPath("models", two.GetDigest(), "model.onnx"), 100))
+	_, err = b.Models().RollbackModel(b.Context(), &assayv1.RollbackModelRequest{Name: "pcb-pair", By: "ann"})
+	testutil.NoError(t, err)
+	waitVersion(a, "2")
+	if got := activations(a); len(got) != 4 {
+		t.Errorf("a has the history %v, want all four activations", got)
+	}
+}
