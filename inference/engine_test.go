@@ -334,8 +334,10 @@ func TestInstancesAreReferenceCounted(t *testing.T) {
 	second.Digest = "another"
 	second.Name = "second"
 	job := prepareRecipe(t, e, first)
+	loaded := e.BlockLoading() // these two need nothing loaded, so they must not wait
 	jobTwo := prepareRecipe(t, e, second)
 	prepareRecipe(t, e, first) // once more
+	loaded()
 	states := e.Models()
 	if len(states) != 1 || states[0].State != inference.StateReady || states[0].Device != "cpu" ||
 		len(states[0].Recipes) != 2 ||
