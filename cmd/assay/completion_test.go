@@ -48,7 +48,7 @@ func TestCompletionListsNamesOrNothing(t *testing.T) {
 			t.Errorf("%q: got %q, %v; want %q", line, out.String(), err, want)
 		}
 	}
-	expect("recipes ", "") // the port accepts connections, and nobody answers
+	expect("recipes export ", "") // the port accepts connections, and nobody answers
 
 	timeout = time.Minute // for a busy machine
 	server := grpc.NewServer()
@@ -56,7 +56,8 @@ func TestCompletionListsNamesOrNothing(t *testing.T) {
 	assayv1.RegisterRecipeServiceServer(server, fakeNode{})
 	go func() { _ = server.Serve(listener) }()
 	defer server.Stop()
-	expect("recipes ", "bottle\ncap\n")
+	expect("recipes export ", "bottle\ncap\n")
+	expect("recipes b", "bottle\n")
 	expect("recipes cap ", "")
 	expect("stream --recipe b", "bottle\n")
 	expect("models activate ", "net@1\nnet@2\n")
