@@ -102,6 +102,7 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 		deps.Statistics = echoStatistics{}
 		deps.Exporter = echoService{}
 		deps.Thresholds = echoService{}
+		deps.Settings = noSettings{}
 		for _, f := range replace {
 			f(deps)
 		}
@@ -119,6 +120,31 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 	}
 	t.Cleanup(func() { _ = secure.tlsConn.Close() })
 	return secure
+}
+
+// noSettings has no section, and takes no change.
+type noSettings struct{}
+
+func (noSettings) Active() []inspection.Revision { return nil }
+
+func (noSettings) History(string) ([]inspection.Revision, error) { return nil, inspection.ErrNotFound }
+
+func (noSettings) Apply(
+	context.Context,
+	inspection.SettingsRequest,
+	...inspection.SettingsText,
+) ([]inspection.Revision, []bool, error) {
+	return nil, nil, inspection.ErrInvalid
+}
+
+func (noSettings) Rollback(
+	context.Context,
+	inspection.SettingsRequest,
+	string,
+	int,
+	int,
+) (inspection.Revision, bool, error) {
+	return inspection.Revision{}, false, inspection.ErrNotFound
 }
 
 func (secure *secureServer) createKey(t *testing.T, p access.Principal) string {
