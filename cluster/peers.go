@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -89,12 +88,7 @@ func (p *Peers) fetchResult(
 	node string,
 	id inspection.ResultID,
 ) (*assayv1.GetResultResponse, error) {
-	members := p.liveMembers()
-	i := slices.IndexFunc(members, func(m Member) bool { return m.Name == node })
-	if i < 0 {
-		return nil, errors.New("it is not in the cluster now")
-	}
-	conn, err := p.conns.get(members[i])
+	conn, err := p.Connect(node)
 	if err != nil {
 		return nil, err
 	}

@@ -41,7 +41,8 @@ func (s StationStatus) Ready() bool { return s.Cause == "" }
 // Station holds the inputs of a station's readiness check.
 type Station struct {
 	Line, Name string
-	Armed      bool // a line controller announces its parts
+	Armed      bool           // a line controller announces its parts
+	Holder     *StationHolder // of an armed station in a cluster; else nil
 	Order      JobOrder
 	Cameras    StationCameras
 	Recipes    []RecipeStatus // all of this node
@@ -67,7 +68,25 @@ func (s Station) Status() StationStatus {
 	default:
 		status.Cause, status.Reason = s.checkRecipes()
 	}
+	if status.Ready() {
+		status.Cause, status.Reason = s.checkHolder()
+	}
 	return status
+}
+
+// checkHolder checks that the requests of an armed station meet its images at this node.
+func (s Station) checkHolder() (StopCause, string) {
+	switch h := s.Holder; {
+	case h == nil, h.Confirmed:
+		return "", ""
+	case h.Here:
+		return CauseNode, "this node has lost its lease: check the server that record.url names"
+	case h.Node == "":
+		return CauseNode, "no node holds the station yet: if this lasts, check the server that record.url names"
+	default:
+		return CauseNode, fmt.Sprintf("node %s holds the station, and a camera is connected to this one: "+
+			"if this lasts, let the camera reach that node", h.Node)
+	}
 }
 
 // checkCameras checks the cameras at all nodes, because a part needs every view.

@@ -84,5 +84,10 @@ func (a *App) Dial() (*grpc.ClientConn, error) {
 	return wire.ConnectAny(a.Addresses(), append(options, a.Options...)...)
 }
 
+// DialNode connects to another node of the cluster, with the same credential.
+func (a *App) DialNode(addr string) (*grpc.ClientConn, error) {
+	return a.withAddr(addr).Dial()
+}
+
 // Addresses are the addresses of the node, the best first.
 func (t target) Addresses() []string { return append([]string{t.Addr}, t.others...) }

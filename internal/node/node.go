@@ -298,7 +298,8 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Results = n.store
 	deps.Parts = pipelineParts{armedParts{n.store, n.stations}, n}
 	deps.Images = n.imageSource()
-	deps.Stations = n.stations
+	deps.Stations = n.stationRouter()
+	deps.Modbus = n.serveModbus
 	deps.Queue = n.store
 	deps.TypicalImage = (&learn.TypicalImages{Models: n.models.Repository()}).Of
 	n.learner = n.newLearner(deps.Images)

@@ -27,7 +27,7 @@ func (n *Node) configureArming(_ context.Context, v *settings.Values) error {
 
 func (n *Node) openArming(context.Context) error {
 	c := n.armingConfig(n.settings.Current())
-	n.stations = arming.New(c, n.store, n.recorder(), n.log, n.reg)
+	n.stations = arming.New(c, n.armingCluster(), n.store, n.recorder(), n.log, n.reg)
 	n.onClose(n.stations.Close)
 	return nil
 }
@@ -45,6 +45,7 @@ func (p armedParts) LatestRun(ctx context.Context, line, station, serial string)
 func (n *Node) openPLC(context.Context) (err error) {
 	c := n.cfg.PLC
 	cfg := plc.Config{
+		Router:    new(n.stationRouter()),
 		Modbus:    c.Modbus.Listen,
 		Units:     map[uint8]plc.Unit{},
 		Ready:     n.readyForPart,

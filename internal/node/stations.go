@@ -27,7 +27,12 @@ func (n *Node) knownStations() (all []station) {
 
 // stationStatus returns a station's ready flag. It reads only memory.
 func (n *Node) stationStatus(at station, cameras inspection.StationCameras) inspection.StationStatus {
+	var holder *inspection.StationHolder
+	if h, shared := n.stations.Holder(at.line, at.name); shared {
+		holder = &h
+	}
 	return inspection.Station{
+		Holder:    holder,
 		Line:      at.line,
 		Name:      at.name,
 		Armed:     n.stations.Station(at.line, at.name) != nil,

@@ -10,7 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
-	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/control"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/cameras"
 	"github.com/assay-vision/assay/internal/server/ingest"
@@ -64,7 +64,8 @@ type Deps struct {
 	PeerWriter ingest.PeerWriter // nil: this node writes for no other
 	PeerModels ingest.Models     // required with PeerEngine
 	Cameras    *cameras.Registry // nil: a private registry
-	Stations   *arming.Stations  // nil: no station is armed
+	Stations   control.Router    // the zero value: no station is armed
+	Modbus     api.ModbusServer  // nil: other nodes forward no Modbus requests
 	JobOrders  JobOrders
 
 	// Recipes and models.

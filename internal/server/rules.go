@@ -26,6 +26,7 @@ var rules = ruleTable{
 	{access.Observe, scopeLine}: {
 		"/assay.v1.AlarmService/ListAlarms",
 		"/assay.v1.AlarmService/ListAlarmEvents",
+		"/assay.v1.StationService/ListHolders",
 		"GET /v1/alarms",
 		"GET /v1/alarms/events",
 	},
@@ -119,6 +120,8 @@ var rules = ruleTable{
 		"DELETE /v1/models/{name}/versions/{version}",
 	},
 	{access.Peer, scopeNode}: {
+		"/assay.v1.HolderService/ForwardArm",
+		"/assay.v1.HolderService/ForwardModbus",
 		"/assay.v1.PeerService/Write",
 		"/assay.v1.PeerService/Judge",
 		"/assay.v1.PeerService/FetchModelFile",

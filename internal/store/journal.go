@@ -56,6 +56,8 @@ type Journal struct {
 	cluster   clusterCache                  // only the heartbeat uses it
 	batch     shipmentSize                  // only the shipper uses it
 
+	holders StationLeases
+
 	appending sync.Mutex // held while a record is written
 
 	mu         sync.Mutex
@@ -84,11 +86,12 @@ type Journal struct {
 
 // journalRecord is the unit of a journal. Its JSON outlives an upgrade: rename no field, also of the types inside.
 type journalRecord struct {
-	Epoch   inspection.Instant    `json:"epoch,omitempty"` // the newest one that the capture times know of
-	Entries []inspection.Entry    `json:"entries,omitempty"`
-	Marks   []journalImageState   `json:"marks,omitempty"`
-	Orders  []inspection.JobOrder `json:"orders,omitempty"`
-	Receipt *receipt              `json:"receipt,omitempty"`
+	Epoch   inspection.Instant       `json:"epoch,omitempty"` // the newest one that the capture times know of
+	Entries []inspection.Entry       `json:"entries,omitempty"`
+	Marks   []journalImageState      `json:"marks,omitempty"`
+	Orders  []inspection.JobOrder    `json:"orders,omitempty"`
+	Terms   []inspection.StationTerm `json:"terms,omitempty"`
+	Receipt *receipt                 `json:"receipt,omitempty"`
 }
 
 // journalImageState is the new state of a pending image.
@@ -118,6 +121,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 	}
 	j.confirmed = j.last
 	j.stations = newStationLog(j.last)
+	j.holders.init(j)
 	j.connected = map[uint64]inspection.Instant{}
 	if err := j.renameIfCopy(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("store: open the journal: %w", err), j.file.db.Close())

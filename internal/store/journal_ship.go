@@ -235,7 +235,7 @@ func (j *Journal) applyAndAdvance(ctx context.Context, b shipment) error {
 			return err
 		}
 		if row.position == b.from && (b.generation == "" || b.generation == t.server.generation) {
-			if err := t.applyShipment(b, items); err != nil {
+			if err := t.applyFenced(j.file.id, b, items); err != nil {
 				return err
 			}
 			row.position = b.to
@@ -326,6 +326,7 @@ func (j *Journal) attach(t *tx, known journalRow) (journalRow, error) {
 
 func (t *tx) prefetchShipment(b shipment, items []preparedEntry) {
 	t.prefetchFrames(items)
+	t.prefetchTerms(items)
 	frames := map[inspection.ResultID]bool{}
 	for _, it := range items {
 		if frames[it.id] = true; it.Frame != nil && it.Frame.Capture.Order != 0 {

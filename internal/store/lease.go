@@ -96,6 +96,7 @@ func (j *Journal) renew(ctx context.Context) error {
 	renewed := j.renewed
 	j.mu.Unlock()
 	p, err := j.readClusterState(ctx)
+	j.holders.observeRead(p.server, err)
 	if err != nil {
 		return err
 	}
@@ -139,6 +140,7 @@ func (j *Journal) renew(ctx context.Context) error {
 	if err := j.writeLease(ctx, l); err != nil {
 		return err
 	}
+	j.holders.observeRenewal(&p, l)
 	j.mu.Lock()
 	j.renewed = l.renewed
 	j.registered = map[uint64]bool{}

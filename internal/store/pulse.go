@@ -38,6 +38,7 @@ const (
 	TopicSharedRecords Topic = "shared_records"
 
 	topicEpochs  Topic = "epochs"
+	topicTerms   Topic = "terms"   // the holders of armed stations
 	topicCluster Topic = "cluster" // all that clusterState.reads selects, except renewals and positions
 )
 

@@ -165,7 +165,7 @@ func (t *tx) continueJournal(s *relayedShipment, b shipment, items []preparedEnt
 	if row.process != s.Process || row.position != s.From || row.renewed < s.Renewed {
 		return fmt.Errorf("%w: the journal's row has changed", inspection.ErrStale)
 	}
-	if err := t.applyShipment(b, items); err != nil {
+	if err := t.applyFenced(s.Journal, b, items); err != nil {
 		return err
 	}
 	return t.updateHot("journals", []column{{"position", s.To}, {"forgotten", ""}}, column{"id", s.Journal})

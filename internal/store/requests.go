@@ -76,6 +76,11 @@ func (s *Store) IsLastRequest(ctx context.Context, r inspection.ArmRequest) (boo
 // readOverdueRequests returns a gap for each request that has outlived its node, at most closeBatch.
 func readOverdueRequests(ctx context.Context, q querier, now inspection.Instant) ([]inspection.Entry, error) {
 	const why = "no image of the request was recorded, probably because its node stopped: inspect the part again"
+	return readRequestGaps(ctx, q, why, "deadline <= $1 LIMIT $2", int64(now), closeBatch)
+}
+
+// readRequestGaps returns a gap for each open request that the terms select.
+func readRequestGaps(ctx context.Context, q querier, why, terms string, args ...any) ([]inspection.Entry, error) {
 	type overdue struct {
 		inspection.OpenRequest
 		received  time.Time
@@ -91,7 +96,7 @@ func readOverdueRequests(ctx context.Context, q querier, now inspection.Instant)
 			{"received", timeColumn{&r.received}},
 			{"requested", &r.requested},
 		}
-	}, "open_requests WHERE deadline <= $1 LIMIT $2", int64(now), closeBatch).all(ctx, q)
+	}, "open_requests WHERE "+terms, args...).all(ctx, q)
 
 	var gaps []inspection.Entry
 	for _, r := range requests {
@@ -125,14 +130,19 @@ func (s *Store) closeOverdueRequests(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		for i := range gaps {
-			if err := t.apply(&preparedEntry{Entry: &gaps[i], id: gaps[i].Key.ID()}, s.cfg.Now()); err != nil {
-				return err
-			}
-			if err := t.closeRequest(gaps[i].Drop.RunID); err != nil { // its run may have begun before a replay
-				return err
-			}
-		}
-		return nil
+		return t.applyRequestGaps(gaps)
 	})
+}
+
+// applyRequestGaps records gaps that the store has made for requests, and closes these.
+func (t *tx) applyRequestGaps(gaps []inspection.Entry) error {
+	for i := range gaps {
+		if err := t.apply(&preparedEntry{Entry: &gaps[i], id: gaps[i].Key.ID()}, t.w.wall()); err != nil {
+			return err
+		}
+		if err := t.closeRequest(gaps[i].Drop.RunID); err != nil { // its run may have begun before a replay
+			return err
+		}
+	}
+	return nil
 }

@@ -37,7 +37,7 @@ func queryStrings(t *testing.T, q rowSource, query string) (values []string) {
 func TestIntegrationSchemasMatch(t *testing.T) {
 	// tables that SQLite does not need
 	const onlyShared = "'frame_keys', 'server', 'journals', 'registrations', 'receipts', 'holds', 'partitions', " +
-		"'change_stamps', 'commands', 'expired_images', 'sessions'"
+		"'change_stamps', 'commands', 'expired_images', 'sessions', 'station_terms'"
 	// results.changed only carries a CHECK.
 	lite := queryStrings(t, openOn(t, postgres.Config{}).queryPool.db, `SELECT m.name || '.' || c.name || ' ' ||
 			replace(c.type, 'BIGINT', 'INTEGER')

@@ -77,6 +77,7 @@ type ledger struct {
 	waiting  []*part // good parts whose yes is timed, the oldest first
 	inRepair []*part // their repair is to be recorded
 	returned []*part // from the bench, to be measured again
+	belt     []*beltPart
 	timed    func(*station) bool
 	row      Row
 }
@@ -399,6 +400,7 @@ func (l *ledger) drained(now time.Time) bool {
 func (l *ledger) diskLost(node int, since time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.excuseBelt(since)
 	for _, f := range l.frames {
 		f.onLostDisk = f.recorded && f.run.part.station.homes[f.camera] == node &&
 			(f.settled.IsZero() || f.settled.After(since))
@@ -445,7 +447,7 @@ func (l *ledger) audit(results []*assayv1.Result, parts []*assayv1.Part, followe
 	}
 	for _, p := range parts {
 		name := p.GetSerial() + "/" + p.GetRunId()
-		if runs[name]++; runs[name] > 1 {
+		if runs[name]++; runs[name] > 1 && name != "/" { // the belt's stray images have neither
 			row.Twice++
 			row.notef("run %s is listed as two parts", name)
 		}

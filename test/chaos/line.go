@@ -47,6 +47,7 @@ func otherStation(s *station) bool { return !s.uses(victim) }
 // line is the cameras of all stations, from power-on to power-off.
 type line struct {
 	streams          []*camera.Stream
+	belt             belt
 	stop             context.CancelFunc
 	powerCut         atomic.Bool
 	sending, tickets sync.WaitGroup
@@ -56,6 +57,7 @@ func (p *plant) startLine() {
 	ctx, stop := context.WithCancel(p.ctx)
 	l := &line{stop: stop}
 	p.line = l
+	p.startBelt(ctx, l)
 	for _, s := range stations {
 		var streams []*camera.Stream
 		for i, home := range s.homes {
@@ -133,7 +135,7 @@ func (p *plant) stopLine(grace time.Duration) {
 	l.powerCut.Store(grace == 0)
 	ctx, cancel := context.WithTimeout(p.ctx, grace)
 	defer cancel()
-	for _, s := range l.streams {
+	for _, s := range append(l.streams, l.belt.camera) {
 		_ = s.Close(ctx) // the tickets say what was given up
 	}
 	l.tickets.Wait()

@@ -151,5 +151,7 @@ func (p *plant) audit() Row {
 	p.mes.mu.Lock()
 	followed := maps.Clone(p.mes.parts)
 	p.mes.mu.Unlock()
-	return p.ledger.audit(results, parts, followed)
+	row := p.ledger.audit(results, parts, followed)
+	p.ledger.auditBelt(&row, results, parts)
+	return row
 }

@@ -18,7 +18,8 @@ import (
 const (
 	grpcPort = iota
 	httpPort
-	gossipPort
+	modbusPort
+	gossipPort // the last one
 )
 
 // node is an assayd process with its disk and clock.
@@ -57,7 +58,7 @@ func (n *node) launch() {
 	} {
 		cmd.Args = append(cmd.Args, "--set", setting)
 	}
-	for _, setting := range n.settings {
+	for _, setting := range append(n.beltSettings(), n.settings...) {
 		cmd.Args = append(cmd.Args, "--set", setting)
 	}
 	log, err := os.OpenFile(n.path(".log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)

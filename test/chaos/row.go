@@ -10,7 +10,7 @@ const (
 	maxTimeToPass = 10 * time.Second // the bar for a good part that is measured after a fault
 	maxNotes      = 8
 	clockFormat   = "15:04:05.000"
-	rowFormat     = "%-20v %6v %4v %9v %5v %9v %9v %11v %7v %10v %9v %10v %7v  %v"
+	rowFormat     = "%-20v %6v %4v %9v %5v %9v %9v %11v %7v %10v %9v %10v %7v %7v  %v"
 )
 
 // Row is the result of a scenario. benchmarks/README.md explains the columns.
@@ -22,10 +22,12 @@ type Row struct {
 	Questions, FalseYes, Missed       int
 	Fallbacks, Remeasured, Repairs    int
 	Timed                             int // good parts whose yes was timed
+	BeltGood, BeltPassed              int // good parts that reached the belt's gate, and those that passed it
 	SlowestYes, SlowestOther          time.Duration
 
-	Error string   // why the scenario could not be played to its end
-	Notes []string // the first violations
+	Remark string   // what the scenario measured
+	Error  string   // why the scenario could not be played to its end
+	Notes  []string // the first violations
 }
 
 func (r *Row) notef(format string, args ...any) {
@@ -58,12 +60,15 @@ func (r Row) Failure() string {
 // Header is the line above the rows.
 func Header() string {
 	return fmt.Sprintf(rowFormat, "scenario", "frames", "lost", "with disk", "twice", "questions", "false yes",
-		"slowest yes", "others", "MES missed", "fallbacks", "remeasured", "repairs", "result")
+		"slowest yes", "others", "MES missed", "fallbacks", "remeasured", "repairs", "belt", "result")
 }
 
 // String is a line of the table, followed by the notes of a failure.
 func (r Row) String() string {
 	result := "ok"
+	if r.Remark != "" {
+		result += ": " + r.Remark
+	}
 	if failure := r.Failure(); failure != "" {
 		result = strings.Join(append([]string{"FAILED: " + failure}, r.Notes...), "\n    ")
 	}
@@ -83,6 +88,7 @@ func (r Row) String() string {
 			"-",
 			"-",
 			"-",
+			"-",
 			result,
 		)
 	}
@@ -90,5 +96,6 @@ func (r Row) String() string {
 		return fmt.Sprintf("%.1f s", d.Seconds())
 	}
 	return fmt.Sprintf(rowFormat, r.Scenario, r.Frames, r.Lost, r.LostWithDisk, r.Twice, r.Questions, r.FalseYes,
-		seconds(r.SlowestYes), seconds(r.SlowestOther), r.Missed, r.Fallbacks, r.Remeasured, r.Repairs, result)
+		seconds(r.SlowestYes), seconds(r.SlowestOther), r.Missed, r.Fallbacks, r.Remeasured, r.Repairs,
+		fmt.Sprint(r.BeltPassed, "/", r.BeltGood), result)
 }

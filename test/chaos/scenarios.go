@@ -65,6 +65,12 @@ var scenarios = []scenario{
 	},
 	{name: "model-pushed", run: modelPushed},
 
+	{name: "holder-kill", run: holderKilled},
+	{name: "holder-stop", run: holderStopped},
+	{name: "holder-db-away", run: holderWithoutDatabase},
+	{name: "holder-cut", run: holderCutOff},
+	{name: "holder-freeze", run: holderFrozen},
+
 	{name: "without-lease", omit: "lease", run: cutDatabase},
 	{
 		name: "without-registration",

@@ -53,6 +53,9 @@ func (s *Stream) connect() *link {
 	addrs := s.addresses()
 	for _, addr := range addrs {
 		l, err := s.dial(s.ctx, addr)
+		if err == nil {
+			l = s.preferHolder(l)
+		}
 		if err == nil && !s.acceptLink(l) {
 			err = fmt.Errorf("connect to %s: recipe %s: %w", addr, s.cfg.Recipe, inspection.ErrNotReady)
 			l.close(err)
@@ -311,7 +314,7 @@ const (
 )
 
 // startFailback dials the home node every HomeRetry while l is connected to another one. While l's node cannot record
-// or judge, it dials all other nodes.
+// or judge, it dials all other nodes. The camera of an armed station has no home: it follows the holder.
 func (s *Stream) startFailback(l *link) failback {
 	h := failback{found: make(chan *link, 1), done: make(chan struct{})}
 	ctx, stop := context.WithCancel(s.ctx)
@@ -330,14 +333,19 @@ func (s *Stream) startFailback(l *link) failback {
 			case <-ctx.Done():
 				return
 			case <-home:
-				next, home = s.firstHealthy(ctx, s.cfg.Addrs[:1]), homeDue()
+				if l.holder.Load().StationHolder == nil {
+					next = s.firstHealthy(ctx, s.cfg.Addrs[:1], false)
+				}
+				home = homeDue()
 			case <-check:
 				if check = time.After(nodeCheck); l.cannotRecord.Load() || l.cannotJudge.Load() {
 					others := slices.DeleteFunc(s.addresses(), func(addr string) bool {
 						return addr == l.addr
 					})
-					next = s.firstHealthy(ctx, others)
+					next = s.firstHealthy(ctx, others, false)
 					check = time.After(failoverRetry)
+				} else if news := l.holder.Load(); news.inDoubt() {
+					next = s.findHolder(ctx, l, news)
 				}
 			}
 		}
@@ -346,15 +354,21 @@ func (s *Stream) startFailback(l *link) failback {
 	return h
 }
 
-// firstHealthy returns a link to the first node that can both judge and record, or nil.
-func (s *Stream) firstHealthy(ctx context.Context, addrs []string) *link {
-	for _, addr := range addrs {
-		l, err := s.dial(ctx, addr)
+// firstHealthy returns a link to the first node that can both judge and record, or nil. With mustHold, the node must
+// also confirm that it holds the station, and any holder that a node names is tried too.
+func (s *Stream) firstHealthy(ctx context.Context, addrs []string, mustHold bool) *link {
+	for i := 0; i < len(addrs); i++ {
+		l, err := s.dial(ctx, addrs[i])
 		if err != nil {
 			continue
 		}
-		if !l.cannotJudge.Load() && !l.welcome.GetCannotRecord() && !l.welcome.GetDatabaseUnreachable() {
+		holder := l.welcome.GetHolder()
+		records := !l.welcome.GetCannotRecord() && !l.welcome.GetDatabaseUnreachable()
+		if !l.cannotJudge.Load() && records && (!mustHold || holder.GetConfirmed()) {
 			return l
+		}
+		if named := holder.GetAddress(); mustHold && named != "" && !slices.Contains(addrs, named) {
+			addrs = append(slices.Clip(addrs), named)
 		}
 		l.close(inspection.ErrNotReady)
 	}

@@ -36,7 +36,8 @@ type fakeNode struct {
 	// promised time between signs of life, of which none comes; 0: no promise
 	alive time.Duration
 
-	full, away atomic.Bool // what its Welcome says of the disk and the database
+	full, away atomic.Bool                           // what its Welcome says of the disk and the database
+	holder     atomic.Pointer[assayv1.StationHolder] // and of an armed station
 
 	mu        sync.Mutex
 	hellos    []*assayv1.Hello
@@ -152,6 +153,7 @@ func (n *fakeNode) take(c *call, msg *assayv1.InspectRequest, image string) erro
 			HeartbeatInterval: proto.FromDuration(n.alive),
 			Recipes:           []*assayv1.RecipeSummary{terms},
 		}
+		w.Holder = n.holder.Load()
 		w.CannotRecord = n.full.Load()
 		w.DatabaseUnreachable = n.away.Load()
 		if m.Hello.GetRecipe() == "" {

@@ -35,6 +35,7 @@ type link struct {
 	// From the node's last Welcome or RecipeAssignment.
 	cannotRecord atomic.Bool
 	cannotJudge  atomic.Bool // the stream's recipe is unknown or not ready
+	holder       atomic.Pointer[holderNews]
 
 	// Guarded by the Stream's mu.
 	credits      int
@@ -112,7 +113,7 @@ func (l *link) handshake(startedAt time.Time, hello *assayv1.Hello) error {
 		return fmt.Errorf("the node's first message is %T and not a welcome", resp.GetMessage())
 	}
 	l.welcome = resp.GetWelcome()
-	l.cannotRecord.Store(l.welcome.GetCannotRecord())
+	l.noteWelcome(l.welcome)
 	return nil
 }
 
@@ -296,7 +297,7 @@ func (s *Stream) handleResponse(l *link, resp *assayv1.InspectResponse) {
 		l.cannotJudge.Store(!s.canJudge(&assayv1.Welcome{Assigned: m.Assigned}))
 		s.applyAssignment(m.Assigned)
 	case *assayv1.InspectResponse_Welcome:
-		l.cannotRecord.Store(m.Welcome.GetCannotRecord())
+		l.noteWelcome(m.Welcome)
 		l.cannotJudge.Store(!s.canJudge(m.Welcome))
 		s.applyWelcome(m.Welcome)
 	}
@@ -305,7 +306,10 @@ func (s *Stream) handleResponse(l *link, resp *assayv1.InspectResponse) {
 
 // applyWelcome stores the peers and recipe limits of a Welcome.
 func (s *Stream) applyWelcome(w *assayv1.Welcome) {
-	s.peers = w.GetPeers()
+	// A holder that is cut off loses its peers, just when the camera needs them.
+	if h := w.GetHolder(); h == nil || h.GetConfirmed() || len(w.GetPeers()) > 0 {
+		s.peers = w.GetPeers()
+	}
 	s.applyAssignment(w.GetAssigned())
 	for _, r := range w.GetRecipes() {
 		s.limits[r.GetName()] = s.parseLimits(r)

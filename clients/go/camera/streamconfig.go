@@ -14,7 +14,7 @@ import (
 // StreamConfig holds a camera's identity, the addresses of its nodes, and its buffer limits and timeouts.
 type StreamConfig struct {
 	// Addrs are host:port of nodes, in the order to try. The first is the home node, to which the stream fails back.
-	// The peers that a node names are tried after these.
+	// The peers that a node names are tried after these. At an armed station the stream follows the holder instead.
 	Addrs []string
 	// Line, Station and Camera identify the camera. All three are required.
 	Line, Station, Camera string

@@ -32,7 +32,9 @@ WATCHDOG_INTERVAL = 0.25  # between two checks that the node is alive
 MAX_QUIET = 4  # a node that was silent for so many times what it promised hangs
 BACKOFF = (0.05, 5.0)  # between two connections that failed
 RESEND_BACKOFF = (0.2, 10.0)  # until a frame that was not recorded is sent again
-FAILOVER_INTERVAL = 1.0  # between two searches for another node, while this one cannot record or judge
+FAILOVER_INTERVAL = 1.0  # between two searches for another node, while this one cannot serve the camera
+QUICK_SEARCHES = 15  # for a holder; after these the database is probably away, and the search slows down
+SLOW_SEARCH_INTERVAL = 5.0
 NOTE_RESEND_INTERVAL = 5.0  # until a note that was not acknowledged is sent again
 
 # The proxy of the environment is the office's way to the Internet: frames go straight to the node. A pool of its own,
@@ -71,6 +73,11 @@ def _stamp(sent: pb.SendTime, now: float) -> None:
     sent.wall.GetCurrentTime()
 
 
+def _in_doubt(welcome: pb.Welcome) -> bool:
+    """Whether another node holds the camera's armed station, or may do so."""
+    return welcome.HasField("holder") and not welcome.holder.confirmed
+
+
 def _inspect(channel: grpc.Channel) -> grpc.StreamStreamMultiCallable[pb.InspectRequest, pb.InspectResponse]:
     return channel.stream_stream(
         "/assay.v1.InspectionService/Inspect",
@@ -82,14 +89,16 @@ def _inspect(channel: grpc.Channel) -> grpc.StreamStreamMultiCallable[pb.Inspect
 class _Link:
     """One stream to one node."""
 
-    def __init__(self, address: str) -> None:
+    def __init__(self, address: str, chosen: bool) -> None:
         self.address = address
+        self.chosen = chosen  # the stream before was left for it
         self.welcome: pb.Welcome | None = None
         self.credits = 0
         self.quiet = 0  # looks since the node said anything
         self.over = False
-        self.left_for = ""  # address of the node to go on with, because this one cannot record or judge
+        self.left_for = ""  # address of the node to go on with, because this one cannot serve the camera
         self.searched = False  # the other nodes were asked once whether they can
+        self.searches = 0  # since the last welcome
         self.notes_sent: dict[tuple[str, int], float] = {}
         self.cancel: Callable[[], object] = lambda: None
 
@@ -131,6 +140,7 @@ class Camera:
         # By "announced" or "dropped" and seq, until recorded.
         self._notes: dict[tuple[str, int], pb.InspectRequest] = {}
         self._link: _Link | None = None
+        self._unreached = ""  # the last address that was chosen and gave no welcome
         self._error = "no node has answered yet"
         self._closed = False
         tasks = (self._run, self._watch, self._leave)
@@ -321,11 +331,11 @@ class Camera:
         return welcome.assigned.recipe.ready or not welcome.assigned.HasField("recipe")
 
     def _to_leave(self) -> _Link | None:
-        """The stream, if its node cannot record or judge."""
+        """The stream, if its node cannot record or judge, or may not hold the armed station."""
         link = self._link
         if not link or not link.welcome or link.left_for:
             return None
-        return link if link.welcome.cannot_record or not self._judges(link.welcome) else None
+        return link if _in_doubt(link.welcome) or link.welcome.cannot_record or not self._judges(link.welcome) else None
 
     def _answered(self, answer: pb.Answer) -> None:
         frame = self._kept.get(answer.seq)
@@ -349,10 +359,18 @@ class Camera:
         link.quiet = 0
         kind = message.WhichOneof("message")
         if kind == "welcome":
+            holder = message.welcome.holder.address
+            if link.welcome is None and not link.chosen and holder not in ("", self._unreached):
+                link.left_for = holder  # before any frame goes to the wrong node
+                link.cancel()
+            if link.left_for:
+                return
+            link.searches = 0
             if link.welcome is None:  # a later one tells of changes, and leaves the credits alone
                 link.credits = message.welcome.credits
             link.welcome = message.welcome
-            self._addresses = self._configured + [a for a in message.welcome.peers if a not in self._configured]
+            if message.welcome.peers or not _in_doubt(message.welcome):  # a holder that is cut off loses its peers
+                self._addresses = self._configured + [a for a in message.welcome.peers if a not in self._configured]
             self._terms = {terms.name: terms for terms in message.welcome.recipes}
         elif kind == "assigned" and link.welcome:
             link.welcome.assigned.CopyFrom(message.assigned)
@@ -374,7 +392,7 @@ class Camera:
         """Keeps a stream to one of the nodes open, to the next one when it breaks."""
         pause, chosen = BACKOFF[0], ""
         for turn in itertools.count():
-            link = _Link(chosen or self._addresses[turn % len(self._addresses)])
+            link = _Link(chosen or self._addresses[turn % len(self._addresses)], bool(chosen))
             with self._changed:
                 if self._closed:
                     return
@@ -392,8 +410,10 @@ class Camera:
                 self._error = (
                     "it takes the connection and says nothing" if silent else f"{e.code().name}: {e.details()}"
                 )
-                log.warning("%s: %s", link.address, "it cannot record or judge" if link.left_for else self._error)
+                log.warning("%s: %s", link.address, f"moving to {link.left_for}" if link.left_for else self._error)
             with self._changed:
+                if link.chosen:
+                    self._unreached = "" if link.welcome else link.address
                 link.over, self._link, chosen = True, None, link.left_for
                 for frame in self._kept.values():
                     if frame.sent:  # and no answer to it will come
@@ -422,30 +442,44 @@ class Camera:
                     link.cancel()
 
     def _leave(self) -> None:
-        """Ends a stream whose node cannot record or judge, once another node is found that can."""
+        """Ends a stream whose node cannot serve the camera, once another node is found that can."""
         while True:
             with self._changed:
                 self._changed.wait_for(lambda: self._closed or self._to_leave())
                 if self._closed or (link := self._to_leave()) is None:
                     return
-            others = (a for a in self._addresses if a != link.address)
-            found = next((a for a in others if not self._closed and self._healthy(a)), "")
-            with self._changed:
-                link.left_for, link.searched = found, True
-                self._changed.notify_all()
-                if found:
-                    link.cancel()
-                self._changed.wait_for(lambda: self._closed, FAILOVER_INTERVAL)
+                welcome = link.welcome or pb.Welcome()
+                must_hold = self._judges(welcome) and not welcome.cannot_record
+                others = [a for a in dict.fromkeys([welcome.holder.address, *self._addresses]) if a]
+            asked = (a for a in others if a != link.address and not self._closed and link.welcome is welcome)
+            found = next((a for a in asked if self._healthy(a, must_hold)), "")
+            self._end_search(link, found, must_hold)
 
-    def _healthy(self, address: str) -> bool:
-        """Asks a node whether it would judge and record."""
+    def _end_search(self, link: _Link, found: str, for_holder: bool) -> None:
+        """Moves to the node that was found, and waits until the next search is due."""
+        with self._changed:
+            link.left_for, link.searched = found, True
+            link.searches += 1
+            self._changed.notify_all()
+            if found:
+                link.cancel()
+            slow = for_holder and link.searches > QUICK_SEARCHES
+            pause = SLOW_SEARCH_INTERVAL if slow else FAILOVER_INTERVAL
+            self._changed.wait_for(lambda: self._closed or link.searches == 0, pause)
+
+    def _healthy(self, address: str, must_hold: bool) -> bool:
+        """Asks a node whether it would judge and record, and perhaps whether it holds the station."""
         hello = pb.InspectRequest(hello=self._hello)
         _stamp(hello.hello.sent, time.monotonic())
         try:
             with self._channel(address) as channel:
                 for message in _inspect(channel)(iter([hello]), timeout=HELLO_TIMEOUT):
                     welcome = message.welcome
-                    return self._judges(welcome) and not (welcome.cannot_record or welcome.database_unreachable)
+                    with self._changed:  # the next search tries the holder that it names
+                        if welcome.holder.address not in ("", *self._addresses):
+                            self._addresses = [*self._addresses, welcome.holder.address]
+                    records = not (welcome.cannot_record or welcome.database_unreachable)
+                    return self._judges(welcome) and records and (welcome.holder.confirmed or not must_hold)
         except grpc.RpcError as e:
             log.debug("%s: %s", address, e)
         return False

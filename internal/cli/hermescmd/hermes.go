@@ -29,7 +29,7 @@ func Command(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "hermes",
 		Short: "Hand boards on with their verdict in an SMT line (IPC-HERMES-9852)",
-		Long: "Hand boards on with their verdict in an SMT line (IPC-HERMES-9852). The node must list the station\n" +
+		Long: "Hand boards on with their verdict in an SMT line (IPC-HERMES-9852). The station must be listed\n" +
 			"in arming.stations. See docs/hermes.md.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay hermes hop --line smt-1 --station aoi --upstream 10.0.0.11:50101 --allow 10.0.0.13",
 		Args:    usage.Mistyped,
@@ -83,6 +83,8 @@ func laneCommand(a *cli.App, machine bool, cmd *cobra.Command) *cobra.Command {
 			return err
 		}
 		defer conn.Close()
+		flags.Nodes = a.Addresses()
+		flags.Dial = a.DialNode
 		b, err := bridge.New(flags.Config, conn, log)
 		if err != nil {
 			return err

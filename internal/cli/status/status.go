@@ -120,6 +120,13 @@ func printStatus(a *cli.App, s *assayv1.GetStatusResponse) error {
 		}
 		fmt.Fprintf(a.Out, "STATION %s/%s: %s\n", st.GetLine(), st.GetStation(), state)
 	}
+	for _, h := range s.GetHolders() {
+		holder := "node " + h.GetNode()
+		if h.GetNode() == "" {
+			holder = "none, until a camera or a controller connects"
+		}
+		fmt.Fprintf(a.Out, "HOLDER of %s/%s: %s\n", h.GetLine(), h.GetStation(), holder)
+	}
 	for _, b := range s.GetWaiting() {
 		fmt.Fprintln(a.Out, cli.WaitingLine(b))
 	}

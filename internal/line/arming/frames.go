@@ -16,7 +16,7 @@ const (
 	clockTick = 16 * time.Millisecond
 
 	noRequestReason = "the station was not armed at this node when the image was taken: " +
-		"trigger after armed, and connect camera and PLC to the same node"
+		"trigger after armed, and let the camera reach the station's holder"
 )
 
 // assignment caches the request that a frame got at its first delivery, so that a redelivery gets the same one.

@@ -31,6 +31,7 @@ type Station struct {
 	name     Name
 	store    Store
 	recorder Recorder
+	hasLease func() bool
 	log      *slog.Logger
 	faults   prometheus.Counter
 
@@ -72,7 +73,8 @@ func (s *Station) Arm(req inspection.ArmRequest) (_ *Request, err error) {
 	r := &request{runID: inspection.ArmedRunPrefix + rand.Text(), serial: req.Serial}
 	s.step(func(now time.Time) {
 		if s.term == nil {
-			err = fmt.Errorf("%w: this node takes no requests for %s: see assay status", inspection.ErrNotReady, s.name)
+			err = fmt.Errorf("%w: this node does not hold %s: connect its camera, and try again",
+				inspection.ErrNotReady, s.name)
 			return
 		}
 		r.timeout = cmp.Or(req.Timeout, s.seq.timeout)
@@ -123,25 +125,27 @@ func (s *Station) IsRepeat(ctx context.Context, req inspection.ArmRequest) (bool
 	return s.store.IsLastRequest(ctx, s.normalize(req))
 }
 
-// Withdraw withdraws the request with a run id; see Request.Withdraw. ErrNotFound if this process has not made it.
+// Withdraw withdraws the request with a run id; see Request.Withdraw. ErrNotFound unless it was made in this term.
 func (s *Station) Withdraw(runID string) error {
-	if s.withdraw(func(r *request) bool { return r.runID == runID }) {
+	if s.withdraw(func(r *request) bool { return r.runID == runID }) != nil {
 		return nil
 	}
-	return fmt.Errorf("request %q of %s: %w: withdraw it at the node that made it",
+	return fmt.Errorf("request %q of %s: %w: it is from before a restart or a takeover, so reject the part",
 		runID, s.name, inspection.ErrNotFound)
 }
 
-// WithdrawSerial withdraws the newest request with a serial. It reports whether this process has made one.
-func (s *Station) WithdrawSerial(serial string) bool {
-	return s.withdraw(func(r *request) bool { return r.serial == serial })
+// WithdrawSerial withdraws the newest request with a serial, and returns it. ErrNotFound if this term has none.
+func (s *Station) WithdrawSerial(serial string) (*Request, error) {
+	if r := s.withdraw(func(r *request) bool { return r.serial == serial }); r != nil {
+		return &Request{station: s, request: r}, nil
+	}
+	return nil, fmt.Errorf("request for %q at %s: %w", serial, s.name, inspection.ErrNotFound)
 }
 
-func (s *Station) withdraw(match func(*request) bool) (found bool) {
+func (s *Station) withdraw(match func(*request) bool) (found *request) {
 	s.step(func(now time.Time) {
-		if r := s.find(match); r != nil {
-			s.seq.withdraw(r, now)
-			found = true
+		if found = s.find(match); found != nil {
+			s.seq.withdraw(found, now)
 		}
 	})
 	return found

@@ -19,6 +19,8 @@ import (
 // MaxTimeout bounds how long one request keeps a station armed.
 const MaxTimeout = 24 * time.Hour
 
+const stoppedReason = "the node stopped"
+
 // Name identifies a station.
 type Name struct{ Line, Station string }
 
@@ -55,6 +57,7 @@ type Stations struct {
 	recorder Recorder
 	log      *slog.Logger
 	faults   *prometheus.CounterVec
+	keeper   *keeper       // nil: there is no shared database, and this node holds all its stations
 	added    chan struct{} // wakes Run
 
 	mu    sync.Mutex
@@ -62,8 +65,16 @@ type Stations struct {
 	all   []*Station // also those that are no longer armed: they may have faults to record
 }
 
-// New returns the stations, none of them armed yet. reg may be nil. Call Run, then Close.
-func New(cfg Config, store Store, recorder Recorder, log *slog.Logger, reg prometheus.Registerer) *Stations {
+// New returns the stations, none of them armed yet. cluster is nil without a shared database, and reg may be nil.
+// Call Run, then Close.
+func New(
+	cfg Config,
+	cluster *Cluster,
+	store Store,
+	recorder Recorder,
+	log *slog.Logger,
+	reg prometheus.Registerer,
+) *Stations {
 	s := &Stations{
 		store:    store,
 		recorder: recorder,
@@ -73,6 +84,9 @@ func New(cfg Config, store Store, recorder Recorder, log *slog.Logger, reg prome
 			Name: "assay_arming_faults_total",
 			Help: "Requests whose images were missing or may show another part.",
 		}, []string{"line", "station"}),
+	}
+	if cluster != nil {
+		s.keeper = newKeeper(*cluster, s)
 	}
 	s.Configure(cfg)
 	return s
@@ -91,15 +105,33 @@ func (s *Stations) Configure(cfg Config) {
 			st.seq.settle = cfg.Settle
 			signal(st.resetTimer)
 		})
-		st.beginTerm()
 		s.armed[name] = st
 	}
+	s.syncTerms()
+}
+
+// syncTerms lets just the armed stations that this node holds take requests. It is called under mu.
+func (s *Stations) syncTerms() {
 	for _, st := range s.all {
+		record := inspection.StationTerm{Own: true}
+		if s.keeper != nil {
+			record = s.keeper.term(st.name)
+		}
 		if s.armed[st.name] == nil {
 			st.endTerm("the station was removed from arming.stations")
+			continue
+		}
+		if term := st.Term(); term != nil && (!record.Own || term.since != record.Since) {
+			st.endTerm("another node took the station over")
+		}
+		if record.Own {
+			st.beginTerm(record)
 		}
 	}
 }
+
+// hasLease reports whether it is certain that no other node has taken over a station of this one.
+func (s *Stations) hasLease() bool { return s.keeper == nil || s.keeper.Leases.Valid() }
 
 // findOrAdd is called under mu.
 func (s *Stations) findOrAdd(name Name) *Station {
@@ -112,6 +144,7 @@ func (s *Stations) findOrAdd(name Name) *Station {
 		name:         name,
 		store:        s.store,
 		recorder:     s.recorder,
+		hasLease:     s.hasLease,
 		log:          s.log.With("line", name.Line, "station", name.Station),
 		faults:       s.faults.WithLabelValues(name.Line, name.Station),
 		resetTimer:   make(chan struct{}, 1),
@@ -152,10 +185,13 @@ func (s *Stations) Names() []Name {
 	return slices.Collect(maps.Keys(s.armed))
 }
 
-// Run times requests out, records them and their faults, and follows changes of parts, until ctx ends.
+// Run times requests out, records them and their faults, and follows changes of parts and holders, until ctx ends.
 func (s *Stations) Run(ctx context.Context) {
 	var work sync.WaitGroup
 	defer work.Wait()
+	if s.keeper != nil {
+		work.Go(func() { s.keeper.run(ctx) })
+	}
 	for running := 0; ctx.Err() == nil; {
 		for _, st := range s.list()[running:] {
 			work.Go(func() { st.timerLoop(ctx) })
@@ -170,10 +206,14 @@ func (s *Stations) Run(ctx context.Context) {
 	}
 }
 
-// Close records the requests that still lack images as UNDETERMINED.
+// Close records the requests that still lack images as UNDETERMINED, and hands this node's stations over. Run must
+// have returned.
 func (s *Stations) Close(ctx context.Context) (err error) {
+	if s.keeper != nil {
+		s.keeper.releaseAll(ctx)
+	}
 	for _, st := range s.list() {
-		st.endTerm("the node stopped")
+		st.endTerm(stoppedReason)
 		err = errors.Join(err, st.recordPending(ctx))
 	}
 	return err

@@ -4,12 +4,18 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // Term is a period in which this node takes the requests of a station. No request outlives its term.
 type Term struct {
-	ctx context.Context
-	end context.CancelFunc
+	// Abrupt means that the node before has failed. The store may lack its last requests.
+	Abrupt bool
+
+	since inspection.Instant
+	ctx   context.Context
+	end   context.CancelFunc
 }
 
 // Bind returns a child of ctx that also ends with the term.
@@ -28,12 +34,12 @@ func (s *Station) Term() *Term {
 }
 
 // beginTerm lets the station take requests, unless it does already.
-func (s *Station) beginTerm() {
+func (s *Station) beginTerm(record inspection.StationTerm) {
 	s.step(func(time.Time) {
 		if s.term != nil {
 			return
 		}
-		s.term = &Term{}
+		s.term = &Term{Abrupt: record.Abrupt, since: record.Since}
 		s.term.ctx, s.term.end = context.WithCancel(context.Background())
 		signal(s.termBegan)
 	})
@@ -58,6 +64,22 @@ func (s *Station) endTerm(why string) {
 		s.seq.history = nil
 		s.seq.last = nil
 		s.requests = nil
+	})
+}
+
+// NoteAbsence tells the station that the controller of the next request may have been at another node. Without a lease
+// that node may have taken over, and may still be armed for an earlier part. So this one arms nothing until such a
+// request has timed out.
+func (s *Station) NoteAbsence() {
+	if s.hasLease() {
+		return
+	}
+	s.step(func(now time.Time) {
+		if until := now.Add(2*s.seq.timeout + s.seq.settle); until.After(s.seq.quietUntil) {
+			s.seq.quietUntil = until
+			s.seq.quietReason = "the node has no lease, and the controller may have left a request at another one: " +
+				"see assay status"
+		}
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/netip"
 	"slices"
@@ -27,9 +28,6 @@ func (s *Server) listenModbus() error {
 	if s.cfg.Modbus == "" {
 		return nil
 	}
-	for id, cfg := range s.cfg.Units {
-		s.units[id] = s.newUnit(cfg)
-	}
 	bound, err := s.listen(s.cfg.Modbus, s.serveModbus)
 	if err != nil {
 		return fmt.Errorf("serve Modbus: %w: change plc.modbus.listen; port 502 needs CAP_NET_BIND_SERVICE", err)
@@ -39,25 +37,20 @@ func (s *Server) listenModbus() error {
 }
 
 // serveModbus answers the requests of one connection in their order.
-func (s *Server) serveModbus(_ context.Context, conn net.Conn, host netip.Addr) {
+func (s *Server) serveModbus(ctx context.Context, conn net.Conn, host netip.Addr) {
 	for conn.SetDeadline(time.Now().Add(idleTimeout)) == nil {
 		h, request, err := readMessage(conn)
 		if err != nil {
 			return
 		}
-		values, err := s.execute(host, h.Unit, request) //nolint:contextcheck // a request outlives its connection
-		if writeMessage(conn, h, responsePDU(request, values, err)) != nil {
+		if writeMessage(conn, h, s.respond(ctx, host, h.Unit, request)) != nil {
 			return
 		}
 	}
 }
 
 // execute carries out a request PDU, and returns the registers that it reads. A refused request changes nothing.
-func (s *Server) execute(host netip.Addr, unitID uint8, pdu []byte) ([]uint16, error) {
-	u := s.units[unitID]
-	if u == nil {
-		return nil, errUnknownUnit
-	}
+func (u *unit) execute(from origin, pdu []byte) ([]uint16, error) {
 	c, err := parseCall(pdu)
 	if err != nil {
 		return nil, err
@@ -80,7 +73,7 @@ func (s *Server) execute(host netip.Addr, unitID uint8, pdu []byte) ([]uint16, e
 		return nil, errIllegalDataAddress
 	}
 	if c.write.quantity > 0 {
-		if err := u.write(host, c.write.address, c.values); err != nil {
+		if err := u.write(from, c.write.address, c.values); err != nil {
 			return nil, err
 		}
 	}
@@ -108,26 +101,36 @@ func (u *unit) readInputs() []uint16 {
 	return in[:]
 }
 
-// unit connects a station's registers to its requests. It outlives connections.
+// unit connects a station's registers to its requests. It outlives connections, and lasts for one term.
 type unit struct {
 	server  *Server
 	station *arming.Station
+	term    *arming.Term // nil: the station has no holder, so the slots are empty and writes are refused
 
 	mu                       sync.Mutex
 	registers                registers
 	requests                 map[*partRequest]watchedRequest // of the slots
-	numberWritten            bool                            // the request number was written since the node started
+	numberWritten            bool                            // the request number was written in this term
 	writer                   netip.Addr
+	via                      string // the node that forwarded the last request
 	lastWrite, lastHeartbeat time.Time
 }
 
-func (s *Server) newUnit(cfg Unit) *unit {
-	u := &unit{
-		server:   s,
-		station:  cfg.Station,
-		requests: map[*partRequest]watchedRequest{},
+// unitOf returns the registers of a station's current term.
+func (s *Server) unitOf(station *arming.Station) *unit {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	term := station.Term()
+	u := s.units[station]
+	if u == nil || u.term != term {
+		u = &unit{
+			server:   s,
+			station:  station,
+			term:     term,
+			requests: map[*partRequest]watchedRequest{},
+		}
+		s.units[station] = u
 	}
-	u.registers.format = cfg.Format
 	return u
 }
 
@@ -145,7 +148,10 @@ func (u *unit) heartbeatStopped() bool {
 	return !u.lastHeartbeat.IsZero() && time.Since(u.lastHeartbeat) > silenceTimeout
 }
 
-func (u *unit) write(host netip.Addr, address int, values []uint16) (err error) {
+func (u *unit) write(from origin, address int, values []uint16) (err error) {
+	if u.term == nil {
+		return errTargetFailed
+	}
 	var problem string
 	defer func() { // outside mu
 		if problem != "" {
@@ -154,18 +160,10 @@ func (u *unit) write(host netip.Addr, address int, values []uint16) (err error) 
 	}()
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if host != u.writer {
-		if time.Since(u.lastWrite) < silenceTimeout {
-			problem = fmt.Sprintf(
-				"%s wrote while %s controls the station: give each PLC its own unit id",
-				host,
-				u.writer,
-			)
-			return errServerDeviceBusy
-		}
-		u.registers.serialKnown = false
+	if problem = u.admit(from, address, values); problem != "" {
+		return errServerDeviceBusy
 	}
-	u.writer = host
+	previous := u.registers.last
 	u.lastWrite = time.Now()
 	before := u.registers.holding
 	p := u.registers.write(address, values)
@@ -181,12 +179,16 @@ func (u *unit) write(host netip.Addr, address int, values []uint16) (err error) 
 		}
 	}
 	if p != nil {
+		if previous == nil || p.number != previous.number%math.MaxUint16+1 {
+			u.station.NoteAbsence() // the numbers in between went elsewhere
+		}
+		u.via = from.via
 		u.arm(p)
 		if text := cmp.Or(p.protocolError, p.warning); text != "" {
 			problem = fmt.Sprintf("request %d: %s", p.number, text)
 		}
 	}
-	u.numberWritten = u.numberWritten || address <= HoldingRequest && address+len(values) > HoldingRequest
+	u.numberWritten = u.numberWritten || writesNumber(address, values)
 	// Withdraw is edge-triggered: a cyclic write may still carry an old number when that number is used again.
 	if number := after[HoldingWithdraw]; number != before[HoldingWithdraw] {
 		if request, found := u.requests[u.registers.byNumber(number)]; found {
@@ -196,6 +198,24 @@ func (u *unit) write(host netip.Addr, address int, values []uint16) (err error) 
 	return nil
 }
 
+// admit makes the sender of a write the unit's writer, or returns why not. It is called under mu.
+func (u *unit) admit(from origin, address int, values []uint16) (problem string) {
+	if u.isStale(from, address, values) {
+		return fmt.Sprintf("request %d came by another node after request %d, and is ignored: "+
+			"write 0 when the PLC starts", values[HoldingRequest-address], u.registers.last.number)
+	}
+	if from.host != u.writer {
+		if time.Since(u.lastWrite) < silenceTimeout {
+			return fmt.Sprintf("%s wrote while %s controls the station: give each PLC its own unit id",
+				from.host, u.writer)
+		}
+		u.registers.serialKnown = false
+	}
+	u.writer = from.host
+	u.registers.format = from.format
+	return ""
+}
+
 // submit makes the request of a part. It is called under mu.
 func (u *unit) submit(p *partRequest) (*arming.Request, error) {
 	req := inspection.ArmRequest{Serial: p.serial, Number: p.number}
@@ -203,10 +223,17 @@ func (u *unit) submit(p *partRequest) (*arming.Request, error) {
 	if inspection.ValidName("serial", req.Serial) != nil {
 		req.Serial = ""
 	}
+	if !u.numberWritten && u.term.Abrupt {
+		return nil, errors.New(
+			"it may have been made before this node took over, and is not armed: use the next number",
+		)
+	}
 	if !u.numberWritten {
 		// After a store error the request counts as new. At worst that causes a missed trigger.
 		if repeats, err := u.station.IsRepeat(u.server.ctx, req); err == nil && repeats {
-			return nil, errors.New("it was made before the node started, and is not armed again: use the next number")
+			return nil, errors.New(
+				"it was made before the node started or took over, and is not armed again: use the next number",
+			)
 		}
 	}
 	return u.station.Arm(req)
@@ -221,7 +248,7 @@ func (u *unit) arm(p *partRequest) {
 		u.registers.update(p, undetermined, false)
 		return
 	}
-	ctx, stop := context.WithCancel(u.server.ctx)
+	ctx, stop := u.term.Bind(u.server.ctx)
 	u.requests[p] = watchedRequest{request, stop}
 	update := func(state inspection.ArmState) {
 		u.mu.Lock()

@@ -36,7 +36,7 @@ const (
 	errIllegalDataValue    exception = 3
 	errServerDeviceFailure exception = 4
 	errServerDeviceBusy    exception = 6
-	errUnknownUnit         exception = 11 // "gateway target device failed to respond"
+	errTargetFailed        exception = 11 // "gateway target device failed to respond": no such unit, or no holder
 )
 
 func (e exception) Error() string {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -14,14 +15,17 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/control"
 )
 
 // maxConnections bounds the connections of one port. A PLC that restarts leaves dead ones behind.
 const maxConnections = 256
 
-// Config says where PLCs connect. All fields of an interface in use are required.
+// Config says where PLCs connect. All fields of an interface in use are required. Ready and Alarms are also used for
+// the Modbus requests that other nodes forward.
 type Config struct {
-	Allow []netip.Prefix // the clients' addresses; empty: nobody
+	Router *control.Router // always required
+	Allow  []netip.Prefix  // the clients' addresses; empty: nobody
 
 	Modbus string                            // host:port; empty: off
 	Units  map[uint8]Unit                    // by unit id
@@ -58,7 +62,6 @@ type Server struct {
 	cfg     Config
 	log     *slog.Logger
 	started time.Time
-	units   map[uint8]*unit
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
 	work    sync.WaitGroup
@@ -68,6 +71,7 @@ type Server struct {
 	textAddrs  map[*arming.Station]net.Addr
 
 	mu       sync.Mutex
+	units    map[*arming.Station]*unit
 	warnings map[string]warning // the latest of each subject
 }
 
@@ -82,7 +86,7 @@ func Listen(cfg Config, log *slog.Logger) (*Server, error) {
 		cfg:       cfg,
 		log:       log,
 		started:   time.Now(),
-		units:     map[uint8]*unit{},
+		units:     map[*arming.Station]*unit{},
 		warnings:  map[string]warning{},
 		textAddrs: map[*arming.Station]net.Addr{},
 	}
@@ -210,8 +214,11 @@ func (s *Server) warn(subject, text string) {
 
 // Warnings names PLCs whose heartbeat has stopped, and problems of the last ten minutes.
 func (s *Server) Warnings() (warnings []string) {
-	for _, u := range s.units {
-		if u.heartbeatStopped() {
+	s.mu.Lock()
+	units := slices.Collect(maps.Values(s.units))
+	s.mu.Unlock()
+	for _, u := range units {
+		if u.term == u.station.Term() && u.heartbeatStopped() {
 			warnings = append(warnings, u.subject()+": its heartbeat has stopped: check that it runs and is connected")
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/arming/armingtest"
+	"github.com/assay-vision/assay/internal/line/control"
 	"github.com/assay-vision/assay/internal/testutil/poll"
 )
 
@@ -52,6 +53,7 @@ func serve(t *testing.T, line *armingtest.Line, allow string, templates Template
 	allowed, err := ParseAllow([]string{allow})
 	must(t, err)
 	f.server, err = Listen(Config{
+		Router:    &control.Router{Stations: line.Stations},
 		Allow:     allowed,
 		Modbus:    "127.0.0.1:0",
 		Units:     map[uint8]Unit{1: {Station: f.Station}},
@@ -141,9 +143,9 @@ func TestRegisterMap(t *testing.T) {
 
 func TestSecondPLCTakesOverOnlyFromASilentOne(t *testing.T) {
 	f := start(t, "127.0.0.0/8", DefaultTemplates())
-	u := f.server.units[1]
-	first := netip.MustParseAddr("127.0.0.2")
-	second := netip.MustParseAddr("127.0.0.3")
+	u := f.server.unitOf(f.Station)
+	first := origin{host: netip.MustParseAddr("127.0.0.2")}
+	second := origin{host: netip.MustParseAddr("127.0.0.3")}
 	must(t, u.write(first, 0, append(block("A", 0), 1)))
 	u.lastWrite = u.lastWrite.Add(waitTimeout)
 	if err := u.write(second, HoldingRequest, []uint16{1}); !errors.Is(err, errServerDeviceBusy) {

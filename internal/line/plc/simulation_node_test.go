@@ -61,14 +61,14 @@ func (n *simulatedNode) start() {
 	var err error
 	n.store, err = store.Open(n.t.Context(), cfg, log, nil)
 	must(n.t, err)
-	stations := arming.New(n.cfg, n.store, n, log, nil)
+	stations := arming.New(n.cfg, nil, n.store, n, log, nil)
 	n.station = stations.Station(simulatedLine, simulatedStation)
 	server, err := Listen(Config{
 		Ready:  func(_, _ string) bool { return true },
 		Alarms: func(_, _ string) uint16 { return 0 },
 	}, log)
 	must(n.t, err)
-	n.unit = server.newUnit(Unit{Station: n.station})
+	n.unit = server.unitOf(n.station)
 	ctx, cancel := context.WithCancel(n.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { stations.Run(ctx) })
@@ -108,7 +108,7 @@ func (n *simulatedNode) Lookup(ctx context.Context, key inspection.FrameKey) (in
 }
 
 func (n *simulatedNode) write(holding [HoldingCount]uint16) {
-	must(n.t, n.unit.write(netip.IPv6Loopback(), 0, holding[:]))
+	must(n.t, n.unit.write(origin{host: netip.IPv6Loopback()}, 0, holding[:]))
 }
 
 func (n *simulatedNode) armed(number uint16) bool {

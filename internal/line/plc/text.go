@@ -15,6 +15,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 const (
@@ -24,7 +26,7 @@ const (
 
 func (s *Server) listenText(address string, station *arming.Station) error {
 	bound, err := s.listen(address, func(ctx context.Context, conn net.Conn, _ netip.Addr) {
-		c := &session{server: s, station: station, conn: conn}
+		c := &session{server: s, station: station.Name(), conn: conn}
 		c.serve(ctx)
 	})
 	s.textAddrs[station] = bound
@@ -36,10 +38,11 @@ func (s *Server) listenText(address string, station *arming.Station) error {
 
 // session is one connection of the text interface.
 type session struct {
-	server   *Server
-	station  *arming.Station
-	conn     net.Conn
-	answered chan struct{} // closed when all requests so far have their result
+	server    *Server
+	station   arming.Name
+	conn      net.Conn
+	answered  chan struct{} // closed when all requests so far have their result
+	triggered bool          // it has made a request
 }
 
 // serve executes the commands of a connection. Requests stay armed when it ends: their images may be in flight, and the
@@ -60,9 +63,7 @@ func (c *session) serve(ctx context.Context) {
 		case "TRIG":
 			err = c.handleTrigger(ctx, serial)
 		case "WITHDRAW": // the request's RESULT is its answer
-			if !c.station.WithdrawSerial(serial) {
-				err = errors.New("this node has no request with that serial: withdraw only after TRIG")
-			}
+			err = c.handleWithdraw(ctx, serial)
 		case "ASK":
 			c.handleAsk(ctx, serial)
 		}
@@ -113,52 +114,101 @@ func (c *session) send(template string, pairs ...string) {
 	}
 }
 
-// handleTrigger arms the station. It sends exactly one result per request, in the order of the requests.
-func (c *session) handleTrigger(ctx context.Context, serial string) error {
-	request, err := c.station.Arm(inspection.ArmRequest{Serial: serial})
-	if err != nil {
-		return err
-	}
-	templates := &c.server.cfg.Templates
-	previous := c.answered
-	done := make(chan struct{})
-	c.answered = done
-	c.server.spawn(func() {
-		defer close(done)
-		if await(ctx, request, inspection.ArmArmed); request.Armed() {
-			c.send(templates.Armed, "{serial}", serial)
+var errReached = errors.New("the phase is reached")
+
+// await makes a call, and returns the first state in or after a phase. After an error the state is the last one seen.
+// accepted, if not nil, is called at the first state.
+func (c *session) await(
+	ctx context.Context,
+	call *assayv1.ForwardArmRequest,
+	phase assayv1.ArmPhase,
+	accepted func(),
+) (last *assayv1.ForwardArmResponse, err error) {
+	call.Request.Line = c.station.Line
+	call.Request.Station = c.station.Station
+	err = c.server.cfg.Router.Arm(ctx, call, func(m *assayv1.ForwardArmResponse) error {
+		if last == nil && accepted != nil {
+			accepted()
 		}
-		<-previous
-		state := await(ctx, request, inspection.ArmDecided)
-		ok := "NG"
-		if state.OK {
-			ok = "OK"
+		if last = m; m.GetState().GetPhase() >= phase {
+			return errReached
 		}
-		c.send(templates.Result, "{serial}", serial, "{verdict}", state.Verdict.String(), "{ok}", ok,
-			"{code}", strconv.Itoa(int(state.Verdict)), "{defects}", strconv.Itoa(state.Defects))
+		return nil
 	})
-	return nil
+	if errors.Is(err, errReached) {
+		return last, nil
+	}
+	return last, err
 }
 
-// await returns the first state in or after a phase, or UNDETERMINED when ctx ends.
-func await(ctx context.Context, request *arming.Request, phase inspection.ArmPhase) inspection.ArmState {
-	for state := range request.States(ctx) {
-		if state.Phase >= phase {
-			return state
-		}
+// handleTrigger arms the station. It sends exactly one result per request that the holder has accepted, in their order.
+func (c *session) handleTrigger(ctx context.Context, serial string) error {
+	call := &assayv1.ForwardArmRequest{
+		Request:     &assayv1.ArmRequest{Serial: serial},
+		Detached:    true,
+		Reconnected: !c.triggered,
 	}
-	return inspection.ArmState{}
+	previous := c.answered
+	done := make(chan struct{})
+	accepted := make(chan error, 1)
+	c.server.spawn(func() {
+		defer close(done)
+		last, err := c.await(ctx, call, assayv1.ArmPhase_ARM_PHASE_ARMED, func() {
+			accepted <- nil
+		})
+		if last == nil {
+			accepted <- err
+			return
+		}
+		if last.GetArmed() {
+			c.send(c.server.cfg.Templates.Armed, "{serial}", serial)
+		}
+		<-previous
+		c.sendResult(ctx, serial, last.GetState().GetRunId())
+	})
+	select {
+	case err := <-accepted:
+		if err == nil {
+			c.answered = done
+			c.triggered = true
+		}
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// sendResult sends the verdict of a request. It is UNDETERMINED if the holder changes or fails before.
+func (c *session) sendResult(ctx context.Context, serial, runID string) {
+	call := &assayv1.ForwardArmRequest{Request: &assayv1.ArmRequest{RunId: runID}}
+	last, err := c.await(ctx, call, assayv1.ArmPhase_ARM_PHASE_DECIDED, nil)
+	if err != nil {
+		last = nil
+	}
+	state := last.GetState()
+	verdict := proto.ToVerdict(state.GetVerdict())
+	ok := "NG"
+	if state.GetOk() {
+		ok = "OK"
+	}
+	c.send(c.server.cfg.Templates.Result, "{serial}", serial, "{verdict}", verdict.String(), "{ok}", ok,
+		"{code}", strconv.Itoa(int(verdict)), "{defects}", strconv.Itoa(int(state.GetDefects())))
+}
+
+func (c *session) handleWithdraw(ctx context.Context, serial string) error {
+	call := &assayv1.ForwardArmRequest{Request: &assayv1.ArmRequest{Serial: serial, Withdraw: true}}
+	_, err := c.await(ctx, call, assayv1.ArmPhase_ARM_PHASE_WAITING, nil)
+	if errors.Is(err, inspection.ErrNotFound) {
+		return errors.New("this node has no request with that serial: withdraw only after TRIG")
+	}
+	return err
 }
 
 func (c *session) handleAsk(ctx context.Context, serial string) {
-	answer := inspection.InterlockResult{Refusal: "UNAVAILABLE"}
-	switch latest, err := c.station.LatestRun(ctx, serial); {
-	case err == nil:
-		answer = inspection.MayPass(&latest, inspection.InterlockConditions{})
-	case errors.Is(err, inspection.ErrNotFound):
-		answer = inspection.MayPass(nil, inspection.InterlockConditions{})
-	default:
-		c.server.warn("PLC of "+c.station.Name().String(), err.Error())
+	answer, err := c.server.cfg.Router.Ask(ctx, c.station.Line, c.station.Station, serial)
+	if err != nil {
+		answer = inspection.InterlockResult{Refusal: "UNAVAILABLE"}
+		c.server.warn("PLC of "+c.station.String(), err.Error())
 	}
 	template := c.server.cfg.Templates.NG
 	if answer.Yes {

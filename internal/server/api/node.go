@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -27,6 +28,7 @@ type NodeService struct {
 	Readiness *Readiness
 	Load      CameraLoad
 	Alarms    Alarms
+	Stations  *arming.Stations // nil: no station is armed
 }
 
 // Register adds the service.
@@ -65,5 +67,6 @@ func (s *NodeService) GetStatus(ctx context.Context, _ *assayv1.GetStatusRequest
 		},
 		Waiting:  s.Readiness.waiting.list(access.Caller(ctx)),
 		Stations: s.Readiness.readyFlags(ctx),
+		Holders:  visibleHolders(ctx, s.Stations),
 	}, nil
 }

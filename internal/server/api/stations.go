@@ -8,94 +8,123 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/control"
 	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Stations finds armed stations.
-type Stations interface {
-	// Station returns nil for a station that is not armed.
-	Station(line, station string) *arming.Station
-}
+// ModbusServer answers a Modbus request that the node via has forwarded; see plc.Server.ServeForwarded.
+type ModbusServer func(via string, req *assayv1.ForwardModbusRequest) (pdu []byte, err error)
 
-// StationService arms stations for one part at a time.
+// StationService arms stations for one part at a time. It also serves the calls that other nodes forward.
 type StationService struct {
 	assayv1.UnsafeStationServiceServer
-	Stations Stations
-	Drain    *transport.Drain
-	Errors   *apierror.Reporter
+	assayv1.UnsafeHolderServiceServer
+	Router  *control.Router
+	Modbus  ModbusServer // nil: there is none
+	Cluster Cluster
+	Drain   *transport.Drain
+	Errors  *apierror.Reporter
 }
 
-// Register adds the service.
+// Register adds the services.
 func (s *StationService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
 	assayv1.RegisterStationServiceServer(server, s)
+	assayv1.RegisterHolderServiceServer(server, s)
 }
 
 // Arm sends the states of one request until the caller leaves or the node shuts down.
 func (s *StationService) Arm(r *assayv1.ArmRequest, stream grpc.ServerStreamingServer[assayv1.ArmResponse]) error {
-	ctx, cancel := s.Drain.Context(stream.Context())
-	defer cancel()
-	request, err := s.arm(ctx, inspection.ArmRequest{
-		Line:    inspection.CleanName(r.GetLine()),
-		Station: inspection.CleanName(r.GetStation()),
-		Serial:  r.GetSerial(),
-		Timeout: proto.ToDuration(r.GetTimeout()),
-	}, r.GetRunId(), r.GetWithdraw())
-	if err != nil {
-		return s.Errors.Status(ctx, "Arm", err)
-	}
-	if r.GetRunId() == "" {
-		defer request.Cancel()
-	}
-	for state := range request.States(ctx) {
-		resp := &assayv1.ArmResponse{
-			RunId:   state.RunID,
-			Phase:   assayv1.ArmPhase(state.Phase),
-			Ok:      state.OK,
-			Verdict: proto.FromVerdict(state.Verdict),
-			Detail:  state.Why,
-			Defects: uint32(state.Defects),
-			Fault:   state.Fault,
-		}
-		if state.Part != nil {
-			resp.Part = proto.FromPart(*state.Part)
-		}
-		if err := stream.Send(resp); err != nil {
+	r.Line = inspection.CleanName(r.GetLine())
+	r.Station = inspection.CleanName(r.GetStation())
+	return s.serve(stream.Context(), "Arm", func(ctx context.Context) error {
+		if _, err := allowedLines(ctx, []string{r.GetLine()}); err != nil {
 			return err
 		}
+		if r.GetWithdraw() && r.GetRunId() == "" {
+			return fmt.Errorf("%w: withdraw needs a run_id: give that of the request", inspection.ErrInvalid)
+		}
+		return s.Router.Arm(ctx, &assayv1.ForwardArmRequest{Request: r}, func(m *assayv1.ForwardArmResponse) error {
+			return leftOnError(stream.Send(m.GetState()))
+		})
+	})
+}
+
+// ForwardArm implements assayv1.HolderServiceServer.
+func (s *StationService) ForwardArm(
+	r *assayv1.ForwardArmRequest,
+	stream grpc.ServerStreamingServer[assayv1.ForwardArmResponse],
+) error {
+	return s.serve(stream.Context(), "ForwardArm", func(ctx context.Context) error {
+		return s.Router.ArmHere(ctx, r, func(m *assayv1.ForwardArmResponse) error {
+			return leftOnError(stream.Send(m))
+		})
+	})
+}
+
+// leftOnError maps the error of a Send, which has ended the stream, to the caller's leaving.
+func leftOnError(err error) error {
+	if err != nil {
+		return context.Canceled
 	}
+	return nil
+}
+
+// serve runs a stream that only an error or the node's shutdown ends, and returns its status.
+func (s *StationService) serve(ctx context.Context, method string, run func(context.Context) error) error {
+	ctx, cancel := s.Drain.Context(ctx)
+	defer cancel()
+	err := run(ctx)
 	if errors.Is(context.Cause(ctx), transport.ErrDraining) {
 		return transport.ErrDraining
 	}
-	return s.Errors.Status(ctx, "Arm", ctx.Err())
+	return s.Errors.Status(ctx, method, err)
 }
 
-func (s *StationService) arm(
+// ForwardModbus implements assayv1.HolderServiceServer.
+func (s *StationService) ForwardModbus(
 	ctx context.Context,
-	r inspection.ArmRequest,
-	runID string,
-	withdraw bool,
-) (*arming.Request, error) {
-	if _, err := allowedLines(ctx, []string{r.Line}); err != nil {
-		return nil, err
-	}
-	station := s.Stations.Station(r.Line, r.Station)
+	r *assayv1.ForwardModbusRequest,
+) (_ *assayv1.ForwardModbusResponse, err error) {
+	resp := &assayv1.ForwardModbusResponse{}
 	switch {
-	case station == nil:
-		return nil, fmt.Errorf(
-			"%w: %q is not an armed station: add it to the node's arming.stations",
-			inspection.ErrRefused,
-			r.Line+"/"+r.Station,
-		)
-	case withdraw && runID == "":
-		return nil, fmt.Errorf("%w: withdraw needs a run_id: give that of the request", inspection.ErrInvalid)
-	case withdraw:
-		return station.Follow(runID), station.Withdraw(runID)
-	case runID != "":
-		return station.Follow(runID), inspection.ValidName("run_id", runID)
+	case s.Modbus == nil:
+		err = inspection.ErrUnavailable
+	case ctx.Err() != nil: // the PLC has got an exception for it, and has gone on
+		err = ctx.Err()
+	default:
+		resp.Pdu, err = s.Modbus(access.Caller(ctx).Name, r)
 	}
-	return station.Arm(r)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ForwardModbus", err)
+	}
+	return resp, nil
+}
+
+// ListHolders implements assayv1.StationServiceServer.
+func (s *StationService) ListHolders(
+	ctx context.Context,
+	_ *assayv1.ListHoldersRequest,
+) (*assayv1.ListHoldersResponse, error) {
+	resp := &assayv1.ListHoldersResponse{Holders: visibleHolders(ctx, s.Router.Stations)}
+	for _, m := range s.Cluster.Members()[1:] {
+		if m.Verified && !m.Draining {
+			resp.Peers = append(resp.Peers, m.GRPC)
+		}
+	}
+	return resp, nil
+}
+
+// visibleHolders returns the holders of the stations that the caller may see.
+func visibleHolders(ctx context.Context, stations *arming.Stations) (holders []*assayv1.StationHolder) {
+	for _, h := range stations.Holders() {
+		if access.Caller(ctx).CanAccessLine(h.Line) {
+			holders = append(holders, proto.FromStationHolder(h))
+		}
+	}
+	return holders
 }

@@ -134,6 +134,7 @@ func (st *stream) receiveHello() error {
 
 	st.key = proto.HelloKey(h)
 	st.recipe = inspection.CleanName(h.GetRecipe())
+	st.simulated = h.GetSimulated()
 	st.key.CleanNames()
 	first := st.key
 	first.Seq = 1
@@ -160,10 +161,12 @@ func (st *stream) receiveHello() error {
 	st.registerCamera(h, report)
 
 	lastSent := sentState{
-		peersChanged: st.svc.deps.Cluster.Changed(),
-		peers:        st.failoverPeers(),
-		recording:    st.svc.deps.Recording(),
-		recipes:      st.svc.deps.Catalog.Recipes(),
+		peersChanged:  st.svc.deps.Cluster.Changed(),
+		peers:         st.svc.failoverPeers(),
+		holderChanged: st.svc.deps.Stations.HoldersChanged(),
+		holder:        st.holder(),
+		recording:     st.svc.deps.Recording(),
+		recipes:       st.svc.deps.Catalog.Recipes(),
 	}
 	if st.recipe == "" {
 		lastSent.orderChanged = st.svc.deps.JobOrders.Changed()
@@ -212,6 +215,9 @@ func (st *stream) newWelcome(lastSent sentState) outgoing {
 	}
 	for _, r := range lastSent.recipes {
 		w.Recipes = append(w.Recipes, newRecipeSummary(r))
+	}
+	if lastSent.holder.Station != "" {
+		w.Holder = proto.FromStationHolder(lastSent.holder)
 	}
 	if lastSent.orderChanged != nil {
 		w.Assigned = newAssignment(lastSent.recipes, lastSent.recipe)

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 
@@ -30,13 +31,28 @@ func (st *stream) armedStation() *arming.Station {
 	return st.svc.deps.Stations.Station(st.key.Line, st.key.Station)
 }
 
-// failoverPeers returns the nodes that the camera may fail over to. No other node knows the requests of an armed
-// station.
-func (st *stream) failoverPeers() []string {
-	if st.armedStation() != nil {
-		return nil
+// holder returns the holder of the camera's station, or the zero value if the camera may use any node. It also offers
+// this node as the holder, if it can serve the camera.
+func (st *stream) holder() inspection.StationHolder {
+	stations := st.svc.deps.Stations
+	h, shared := stations.Holder(st.key.Line, st.key.Station)
+	if !shared || st.simulated {
+		return inspection.StationHolder{}
 	}
-	return st.svc.failoverPeers()
+	if !h.Confirmed && st.canServe() {
+		stations.NoteCamera(st.ctx, st.key.Line, st.key.Station)
+		h, _ = stations.Holder(st.key.Line, st.key.Station)
+	}
+	return h
+}
+
+// canServe reports whether this node can judge and record the camera's frames.
+func (st *stream) canServe() bool {
+	recipe := cmp.Or(st.recipe, st.currentOrder().Recipe)
+	loading := slices.ContainsFunc(st.svc.deps.Catalog.Recipes(), func(r inspection.RecipeStatus) bool {
+		return r.Recipe.Name == recipe && !r.Ready
+	})
+	return !loading && !st.svc.deps.Recording().DiskFailing
 }
 
 // failoverPeers returns a camera's failover addresses. They are shuffled to spread the cameras of a failed node.

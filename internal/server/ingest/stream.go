@@ -41,6 +41,7 @@ type stream struct {
 
 	key           inspection.FrameKey // of its frames, without Seq; set by Hello
 	recipe        string              // the default for its frames
+	simulated     bool                // Hello says that all its frames are
 	camera        *cameras.Conn       // set by Hello; owned by the receiving goroutine
 	helloReceived atomic.Bool         // Hello was accepted
 
@@ -139,16 +140,18 @@ func (st *stream) write(m outgoing) error {
 
 // sentState is the state last sent to a camera, with the channels that signal changes to it.
 type sentState struct {
-	peersChanged <-chan struct{}
-	peers        []string
-	recording    inspection.RecordingStatus
-	recipes      []inspection.RecipeStatus
-	orderChanged <-chan struct{} // nil: the camera names its recipe itself
-	recipe       string          // of the station's job order
+	peersChanged  <-chan struct{}
+	peers         []string
+	recording     inspection.RecordingStatus
+	recipes       []inspection.RecipeStatus
+	holderChanged <-chan struct{}
+	holder        inspection.StationHolder // the zero value: the camera may use any node
+	orderChanged  <-chan struct{}          // nil: the camera names its recipe itself
+	recipe        string                   // of the station's job order
 }
 
 // sendUpdates sends heartbeats until the stream ends, independently of models and disk. It also sends a new Welcome
-// when the peers, the recipes or the recording state change, and the recipe of a new job order.
+// when the peers, the recipes, the recording state or the station's holder change, and the recipe of a new job order.
 func (st *stream) sendUpdates(lastSent sentState) {
 	tick := time.NewTicker(heartbeatInterval)
 	defer tick.Stop()
@@ -164,9 +167,12 @@ func (st *stream) sendUpdates(lastSent sentState) {
 				lastSent.recipes = recipes
 				st.enqueue(st.newWelcome(lastSent))
 			}
+			st.updateHolder(&lastSent)
+		case <-lastSent.holderChanged:
+			st.updateHolder(&lastSent)
 		case <-lastSent.peersChanged:
 			lastSent.peersChanged = st.svc.deps.Cluster.Changed()
-			if peers := st.failoverPeers(); !sameSet(peers, lastSent.peers) {
+			if peers := st.svc.failoverPeers(); !sameSet(peers, lastSent.peers) {
 				lastSent.peers = peers
 				st.enqueue(st.newWelcome(lastSent))
 			}
@@ -185,6 +191,15 @@ func (st *stream) sendUpdates(lastSent sentState) {
 		case <-st.ctx.Done():
 			return
 		}
+	}
+}
+
+// updateHolder sends a new Welcome if the station's holder has changed.
+func (st *stream) updateHolder(lastSent *sentState) {
+	lastSent.holderChanged = st.svc.deps.Stations.HoldersChanged()
+	if holder := st.holder(); holder != lastSent.holder {
+		lastSent.holder = holder
+		st.enqueue(st.newWelcome(*lastSent))
 	}
 }
 

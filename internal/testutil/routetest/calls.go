@@ -55,6 +55,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.ModelService/ProfileModel", "/assay.v1.ProductService/Learn", "POST /v1/products/{name}/learn",
 	"POST /v1/products",
 	// Only other nodes may call these.
+	"/assay.v1.HolderService/ForwardArm", "/assay.v1.HolderService/ForwardModbus",
 	"/assay.v1.PeerService/Write",
 	"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/FetchModelFile", "/assay.v1.PeerService/WarmModel",
 }
@@ -127,6 +128,7 @@ func largestCalls() []routeCall {
 		{route: "/assay.v1.ResultService/WatchResults", body: `{"cursor": "0"}`},
 		{route: "/assay.v1.PartService/WatchParts", body: `{"cursor": "0", "pageSize": 1000}`},
 		{route: "/assay.v1.StationService/Arm", body: arm},
+		{route: "/assay.v1.StationService/ListHolders"},
 	}...)
 }
 

@@ -85,6 +85,8 @@ type GetStatusResponse struct {
 	Reasons []string `protobuf:"bytes,12,rep,name=reasons,proto3" json:"reasons,omitempty"`
 	// The stations that are in use, by line and name. They do not affect ready.
 	Stations []*StationStatus `protobuf:"bytes,30,rep,name=stations,proto3" json:"stations,omitempty"`
+	// The armed stations of a cluster, by line and name.
+	Holders []*StationHolder `protobuf:"bytes,31,rep,name=holders,proto3" json:"holders,omitempty"`
 	// The CPU and each device that models.providers selects. They do not affect ready.
 	Devices       []*Device `protobuf:"bytes,13,rep,name=devices,proto3" json:"devices,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -229,6 +231,13 @@ func (x *GetStatusResponse) GetReasons() []string {
 func (x *GetStatusResponse) GetStations() []*StationStatus {
 	if x != nil {
 		return x.Stations
+	}
+	return nil
+}
+
+func (x *GetStatusResponse) GetHolders() []*StationHolder {
+	if x != nil {
+		return x.Holders
 	}
 	return nil
 }
@@ -437,8 +446,8 @@ var File_assay_v1_node_proto protoreflect.FileDescriptor
 
 const file_assay_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x13assay/v1/node.proto\x12\bassay.v1\x1a\x15assay/v1/alarms.proto\x1a\x17assay/v1/conveyor.proto\x1a\x16assay/v1/devices.proto\x1a\x1egoogle/protobuf/duration.proto\"\x12\n" +
-	"\x10GetStatusRequest\"\xa3\x06\n" +
+	"\x13assay/v1/node.proto\x12\bassay.v1\x1a\x15assay/v1/alarms.proto\x1a\x17assay/v1/conveyor.proto\x1a\x16assay/v1/devices.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\x12\n" +
+	"\x10GetStatusRequest\"\xd6\x06\n" +
 	"\x11GetStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x121\n" +
@@ -456,7 +465,8 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\awaiting\x18\x14 \x03(\v2\x16.assay.v1.WaitingBoardR\awaiting\x12H\n" +
 	"\tlibraries\x18\v \x03(\v2*.assay.v1.GetStatusResponse.LibrariesEntryR\tlibraries\x12\x18\n" +
 	"\areasons\x18\f \x03(\tR\areasons\x123\n" +
-	"\bstations\x18\x1e \x03(\v2\x17.assay.v1.StationStatusR\bstations\x12*\n" +
+	"\bstations\x18\x1e \x03(\v2\x17.assay.v1.StationStatusR\bstations\x121\n" +
+	"\aholders\x18\x1f \x03(\v2\x17.assay.v1.StationHolderR\aholders\x12*\n" +
 	"\adevices\x18\r \x03(\v2\x10.assay.v1.DeviceR\adevices\x1a9\n" +
 	"\vFramesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -515,7 +525,8 @@ var file_assay_v1_node_proto_goTypes = []any{
 	(*durationpb.Duration)(nil), // 7: google.protobuf.Duration
 	(*Alarm)(nil),               // 8: assay.v1.Alarm
 	(*WaitingBoard)(nil),        // 9: assay.v1.WaitingBoard
-	(*Device)(nil),              // 10: assay.v1.Device
+	(*StationHolder)(nil),       // 10: assay.v1.StationHolder
+	(*Device)(nil),              // 11: assay.v1.Device
 }
 var file_assay_v1_node_proto_depIdxs = []int32{
 	7,  // 0: assay.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
@@ -525,15 +536,16 @@ var file_assay_v1_node_proto_depIdxs = []int32{
 	9,  // 4: assay.v1.GetStatusResponse.waiting:type_name -> assay.v1.WaitingBoard
 	5,  // 5: assay.v1.GetStatusResponse.libraries:type_name -> assay.v1.GetStatusResponse.LibrariesEntry
 	2,  // 6: assay.v1.GetStatusResponse.stations:type_name -> assay.v1.StationStatus
-	10, // 7: assay.v1.GetStatusResponse.devices:type_name -> assay.v1.Device
-	6,  // 8: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
-	0,  // 9: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
-	1,  // 10: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
-	10, // [10:11] is the sub-list for method output_type
-	9,  // [9:10] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	10, // 7: assay.v1.GetStatusResponse.holders:type_name -> assay.v1.StationHolder
+	11, // 8: assay.v1.GetStatusResponse.devices:type_name -> assay.v1.Device
+	6,  // 9: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
+	0,  // 10: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
+	1,  // 11: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
+	11, // [11:12] is the sub-list for method output_type
+	10, // [10:11] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_node_proto_init() }
@@ -544,6 +556,7 @@ func file_assay_v1_node_proto_init() {
 	file_assay_v1_alarms_proto_init()
 	file_assay_v1_conveyor_proto_init()
 	file_assay_v1_devices_proto_init()
+	file_assay_v1_types_proto_init()
 	file_assay_v1_node_proto_msgTypes[3].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

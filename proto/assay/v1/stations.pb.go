@@ -79,6 +79,96 @@ func (ArmPhase) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_stations_proto_rawDescGZIP(), []int{0}
 }
 
+type ListHoldersRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListHoldersRequest) Reset() {
+	*x = ListHoldersRequest{}
+	mi := &file_assay_v1_stations_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListHoldersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListHoldersRequest) ProtoMessage() {}
+
+func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_stations_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListHoldersRequest.ProtoReflect.Descriptor instead.
+func (*ListHoldersRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_stations_proto_rawDescGZIP(), []int{0}
+}
+
+type ListHoldersResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The armed stations of the caller's lines, by line and name. Empty on a node without a shared database.
+	Holders []*StationHolder `protobuf:"bytes,1,rep,name=holders,proto3" json:"holders,omitempty"`
+	// The other nodes that are alive: host:port.
+	Peers         []string `protobuf:"bytes,2,rep,name=peers,proto3" json:"peers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListHoldersResponse) Reset() {
+	*x = ListHoldersResponse{}
+	mi := &file_assay_v1_stations_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListHoldersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListHoldersResponse) ProtoMessage() {}
+
+func (x *ListHoldersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_stations_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListHoldersResponse.ProtoReflect.Descriptor instead.
+func (*ListHoldersResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_stations_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ListHoldersResponse) GetHolders() []*StationHolder {
+	if x != nil {
+		return x.Holders
+	}
+	return nil
+}
+
+func (x *ListHoldersResponse) GetPeers() []string {
+	if x != nil {
+		return x.Peers
+	}
+	return nil
+}
+
 type ArmRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Both are required.
@@ -98,7 +188,7 @@ type ArmRequest struct {
 
 func (x *ArmRequest) Reset() {
 	*x = ArmRequest{}
-	mi := &file_assay_v1_stations_proto_msgTypes[0]
+	mi := &file_assay_v1_stations_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -110,7 +200,7 @@ func (x *ArmRequest) String() string {
 func (*ArmRequest) ProtoMessage() {}
 
 func (x *ArmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_stations_proto_msgTypes[0]
+	mi := &file_assay_v1_stations_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -123,7 +213,7 @@ func (x *ArmRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArmRequest.ProtoReflect.Descriptor instead.
 func (*ArmRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_stations_proto_rawDescGZIP(), []int{0}
+	return file_assay_v1_stations_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ArmRequest) GetLine() string {
@@ -191,7 +281,7 @@ type ArmResponse struct {
 
 func (x *ArmResponse) Reset() {
 	*x = ArmResponse{}
-	mi := &file_assay_v1_stations_proto_msgTypes[1]
+	mi := &file_assay_v1_stations_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -203,7 +293,7 @@ func (x *ArmResponse) String() string {
 func (*ArmResponse) ProtoMessage() {}
 
 func (x *ArmResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_stations_proto_msgTypes[1]
+	mi := &file_assay_v1_stations_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -216,7 +306,7 @@ func (x *ArmResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArmResponse.ProtoReflect.Descriptor instead.
 func (*ArmResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_stations_proto_rawDescGZIP(), []int{1}
+	return file_assay_v1_stations_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ArmResponse) GetRunId() string {
@@ -279,7 +369,11 @@ var File_assay_v1_stations_proto protoreflect.FileDescriptor
 
 const file_assay_v1_stations_proto_rawDesc = "" +
 	"\n" +
-	"\x17assay/v1/stations.proto\x12\bassay.v1\x1a\x14assay/v1/parts.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\xba\x01\n" +
+	"\x17assay/v1/stations.proto\x12\bassay.v1\x1a\x14assay/v1/parts.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\x14\n" +
+	"\x12ListHoldersRequest\"^\n" +
+	"\x13ListHoldersResponse\x121\n" +
+	"\aholders\x18\x01 \x03(\v2\x17.assay.v1.StationHolderR\aholders\x12\x14\n" +
+	"\x05peers\x18\x02 \x03(\tR\x05peers\"\xba\x01\n" +
 	"\n" +
 	"ArmRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
@@ -301,9 +395,10 @@ const file_assay_v1_stations_proto_rawDesc = "" +
 	"\x11ARM_PHASE_WAITING\x10\x00\x12\x13\n" +
 	"\x0fARM_PHASE_ARMED\x10\x01\x12\x18\n" +
 	"\x14ARM_PHASE_INSPECTING\x10\x02\x12\x15\n" +
-	"\x11ARM_PHASE_DECIDED\x10\x032F\n" +
+	"\x11ARM_PHASE_DECIDED\x10\x032\x92\x01\n" +
 	"\x0eStationService\x124\n" +
-	"\x03Arm\x12\x14.assay.v1.ArmRequest\x1a\x15.assay.v1.ArmResponse0\x01B6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x03Arm\x12\x14.assay.v1.ArmRequest\x1a\x15.assay.v1.ArmResponse0\x01\x12J\n" +
+	"\vListHolders\x12\x1c.assay.v1.ListHoldersRequest\x1a\x1d.assay.v1.ListHoldersResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_stations_proto_rawDescOnce sync.Once
@@ -318,27 +413,33 @@ func file_assay_v1_stations_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_stations_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_stations_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_assay_v1_stations_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_assay_v1_stations_proto_goTypes = []any{
 	(ArmPhase)(0),               // 0: assay.v1.ArmPhase
-	(*ArmRequest)(nil),          // 1: assay.v1.ArmRequest
-	(*ArmResponse)(nil),         // 2: assay.v1.ArmResponse
-	(*durationpb.Duration)(nil), // 3: google.protobuf.Duration
-	(Verdict)(0),                // 4: assay.v1.Verdict
-	(*Part)(nil),                // 5: assay.v1.Part
+	(*ListHoldersRequest)(nil),  // 1: assay.v1.ListHoldersRequest
+	(*ListHoldersResponse)(nil), // 2: assay.v1.ListHoldersResponse
+	(*ArmRequest)(nil),          // 3: assay.v1.ArmRequest
+	(*ArmResponse)(nil),         // 4: assay.v1.ArmResponse
+	(*StationHolder)(nil),       // 5: assay.v1.StationHolder
+	(*durationpb.Duration)(nil), // 6: google.protobuf.Duration
+	(Verdict)(0),                // 7: assay.v1.Verdict
+	(*Part)(nil),                // 8: assay.v1.Part
 }
 var file_assay_v1_stations_proto_depIdxs = []int32{
-	3, // 0: assay.v1.ArmRequest.timeout:type_name -> google.protobuf.Duration
-	0, // 1: assay.v1.ArmResponse.phase:type_name -> assay.v1.ArmPhase
-	4, // 2: assay.v1.ArmResponse.verdict:type_name -> assay.v1.Verdict
-	5, // 3: assay.v1.ArmResponse.part:type_name -> assay.v1.Part
-	1, // 4: assay.v1.StationService.Arm:input_type -> assay.v1.ArmRequest
-	2, // 5: assay.v1.StationService.Arm:output_type -> assay.v1.ArmResponse
-	5, // [5:6] is the sub-list for method output_type
-	4, // [4:5] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	5, // 0: assay.v1.ListHoldersResponse.holders:type_name -> assay.v1.StationHolder
+	6, // 1: assay.v1.ArmRequest.timeout:type_name -> google.protobuf.Duration
+	0, // 2: assay.v1.ArmResponse.phase:type_name -> assay.v1.ArmPhase
+	7, // 3: assay.v1.ArmResponse.verdict:type_name -> assay.v1.Verdict
+	8, // 4: assay.v1.ArmResponse.part:type_name -> assay.v1.Part
+	3, // 5: assay.v1.StationService.Arm:input_type -> assay.v1.ArmRequest
+	1, // 6: assay.v1.StationService.ListHolders:input_type -> assay.v1.ListHoldersRequest
+	4, // 7: assay.v1.StationService.Arm:output_type -> assay.v1.ArmResponse
+	2, // 8: assay.v1.StationService.ListHolders:output_type -> assay.v1.ListHoldersResponse
+	7, // [7:9] is the sub-list for method output_type
+	5, // [5:7] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_stations_proto_init() }
@@ -354,7 +455,7 @@ func file_assay_v1_stations_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_stations_proto_rawDesc), len(file_assay_v1_stations_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   2,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,7 +19,8 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	StationService_Arm_FullMethodName = "/assay.v1.StationService/Arm"
+	StationService_Arm_FullMethodName         = "/assay.v1.StationService/Arm"
+	StationService_ListHolders_FullMethodName = "/assay.v1.StationService/ListHolders"
 )
 
 // StationServiceClient is the client API for StationService service.
@@ -35,9 +36,13 @@ type StationServiceClient interface {
 	// A request that waits through a fault of the station expires unarmed, and a new request displaces one that still
 	// waits. An expired, displaced or withdrawn request leaves its part UNDETERMINED.
 	//
-	// FAILED_PRECONDITION: the station is not in the node's arming.stations. NOT_FOUND: withdraw names a request that
-	// this node has not made since it started.
+	// Any node of a cluster serves the call, through the station's holder.
+	//
+	// FAILED_PRECONDITION: the station is not in arming.stations. UNAVAILABLE: it has no holder yet, or the holder has
+	// changed or does not answer. NOT_FOUND: withdraw names a request from before the holder started or took over.
 	Arm(ctx context.Context, in *ArmRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ArmResponse], error)
+	// Answers from the node's memory, also while the shared database is away.
+	ListHolders(ctx context.Context, in *ListHoldersRequest, opts ...grpc.CallOption) (*ListHoldersResponse, error)
 }
 
 type stationServiceClient struct {
@@ -67,6 +72,16 @@ func (c *stationServiceClient) Arm(ctx context.Context, in *ArmRequest, opts ...
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type StationService_ArmClient = grpc.ServerStreamingClient[ArmResponse]
 
+func (c *stationServiceClient) ListHolders(ctx context.Context, in *ListHoldersRequest, opts ...grpc.CallOption) (*ListHoldersResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListHoldersResponse)
+	err := c.cc.Invoke(ctx, StationService_ListHolders_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // StationServiceServer is the server API for StationService service.
 // All implementations must embed UnimplementedStationServiceServer
 // for forward compatibility.
@@ -80,9 +95,13 @@ type StationServiceServer interface {
 	// A request that waits through a fault of the station expires unarmed, and a new request displaces one that still
 	// waits. An expired, displaced or withdrawn request leaves its part UNDETERMINED.
 	//
-	// FAILED_PRECONDITION: the station is not in the node's arming.stations. NOT_FOUND: withdraw names a request that
-	// this node has not made since it started.
+	// Any node of a cluster serves the call, through the station's holder.
+	//
+	// FAILED_PRECONDITION: the station is not in arming.stations. UNAVAILABLE: it has no holder yet, or the holder has
+	// changed or does not answer. NOT_FOUND: withdraw names a request from before the holder started or took over.
 	Arm(*ArmRequest, grpc.ServerStreamingServer[ArmResponse]) error
+	// Answers from the node's memory, also while the shared database is away.
+	ListHolders(context.Context, *ListHoldersRequest) (*ListHoldersResponse, error)
 	mustEmbedUnimplementedStationServiceServer()
 }
 
@@ -95,6 +114,9 @@ type UnimplementedStationServiceServer struct{}
 
 func (UnimplementedStationServiceServer) Arm(*ArmRequest, grpc.ServerStreamingServer[ArmResponse]) error {
 	return status.Error(codes.Unimplemented, "method Arm not implemented")
+}
+func (UnimplementedStationServiceServer) ListHolders(context.Context, *ListHoldersRequest) (*ListHoldersResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListHolders not implemented")
 }
 func (UnimplementedStationServiceServer) mustEmbedUnimplementedStationServiceServer() {}
 func (UnimplementedStationServiceServer) testEmbeddedByValue()                        {}
@@ -128,13 +150,36 @@ func _StationService_Arm_Handler(srv interface{}, stream grpc.ServerStream) erro
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type StationService_ArmServer = grpc.ServerStreamingServer[ArmResponse]
 
+func _StationService_ListHolders_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListHoldersRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StationServiceServer).ListHolders(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: StationService_ListHolders_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StationServiceServer).ListHolders(ctx, req.(*ListHoldersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // StationService_ServiceDesc is the grpc.ServiceDesc for StationService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
 var StationService_ServiceDesc = grpc.ServiceDesc{
 	ServiceName: "assay.v1.StationService",
 	HandlerType: (*StationServiceServer)(nil),
-	Methods:     []grpc.MethodDesc{},
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "ListHolders",
+			Handler:    _StationService_ListHolders_Handler,
+		},
+	},
 	Streams: []grpc.StreamDesc{
 		{
 			StreamName:    "Arm",

@@ -1286,6 +1286,95 @@ func (x *EffectiveVerdict) GetReason() string {
 	return ""
 }
 
+// The node that matches images to the requests of an armed station, as the answering node knows it.
+type StationHolder struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Line    string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
+	Station string                 `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
+	// Empty: there is none. A node takes the station when a camera or a controller reaches it.
+	Node string `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
+	// host:port of its gRPC port. Empty: it is the answering node, is not in the cluster, or has lost its lease.
+	Address string `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
+	// Grows with each change of the holder.
+	Term int64 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
+	// The answering node is the holder, and its lease proves that no other has taken over.
+	Confirmed     bool `protobuf:"varint,6,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StationHolder) Reset() {
+	*x = StationHolder{}
+	mi := &file_assay_v1_types_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StationHolder) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StationHolder) ProtoMessage() {}
+
+func (x *StationHolder) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StationHolder.ProtoReflect.Descriptor instead.
+func (*StationHolder) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *StationHolder) GetLine() string {
+	if x != nil {
+		return x.Line
+	}
+	return ""
+}
+
+func (x *StationHolder) GetStation() string {
+	if x != nil {
+		return x.Station
+	}
+	return ""
+}
+
+func (x *StationHolder) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *StationHolder) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *StationHolder) GetTerm() int64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *StationHolder) GetConfirmed() bool {
+	if x != nil {
+		return x.Confirmed
+	}
+	return false
+}
+
 var File_assay_v1_types_proto protoreflect.FileDescriptor
 
 const file_assay_v1_types_proto_rawDesc = "" +
@@ -1373,7 +1462,14 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x10EffectiveVerdict\x12+\n" +
 	"\averdict\x18\x01 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x10.assay.v1.SourceR\x06source\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason*[\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\"\x9d\x01\n" +
+	"\rStationHolder\x12\x12\n" +
+	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
+	"\astation\x18\x02 \x01(\tR\astation\x12\x12\n" +
+	"\x04node\x18\x03 \x01(\tR\x04node\x12\x18\n" +
+	"\aaddress\x18\x04 \x01(\tR\aaddress\x12\x12\n" +
+	"\x04term\x18\x05 \x01(\x03R\x04term\x12\x1c\n" +
+	"\tconfirmed\x18\x06 \x01(\bR\tconfirmed*[\n" +
 	"\aVerdict\x12\x18\n" +
 	"\x14VERDICT_UNDETERMINED\x10\x00\x12\x10\n" +
 	"\fVERDICT_PASS\x10\x01\x12\x12\n" +
@@ -1416,7 +1512,7 @@ func file_assay_v1_types_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_assay_v1_types_proto_goTypes = []any{
 	(Verdict)(0),                  // 0: assay.v1.Verdict
 	(Source)(0),                   // 1: assay.v1.Source
@@ -1434,8 +1530,9 @@ var file_assay_v1_types_proto_goTypes = []any{
 	(*RecipeRef)(nil),             // 13: assay.v1.RecipeRef
 	(*Judgement)(nil),             // 14: assay.v1.Judgement
 	(*EffectiveVerdict)(nil),      // 15: assay.v1.EffectiveVerdict
-	(*durationpb.Duration)(nil),   // 16: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 17: google.protobuf.Timestamp
+	(*StationHolder)(nil),         // 16: assay.v1.StationHolder
+	(*durationpb.Duration)(nil),   // 17: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 18: google.protobuf.Timestamp
 }
 var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 0: assay.v1.Defect.box:type_name -> assay.v1.Box
@@ -1443,14 +1540,14 @@ var file_assay_v1_types_proto_depIdxs = []int32{
 	0,  // 2: assay.v1.Defect.verdict:type_name -> assay.v1.Verdict
 	8,  // 3: assay.v1.Defect.mask:type_name -> assay.v1.Mask
 	6,  // 4: assay.v1.Heatmap.area:type_name -> assay.v1.Box
-	16, // 5: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
-	16, // 6: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
-	16, // 7: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
-	16, // 8: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
-	16, // 9: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
-	16, // 10: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
-	16, // 11: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
-	16, // 12: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
+	17, // 5: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
+	17, // 6: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
+	17, // 7: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
+	17, // 8: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
+	17, // 9: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
+	17, // 10: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
+	17, // 11: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
+	17, // 12: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
 	2,  // 13: assay.v1.Judgement.role:type_name -> assay.v1.Role
 	0,  // 14: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
 	1,  // 15: assay.v1.Judgement.source:type_name -> assay.v1.Source
@@ -1459,7 +1556,7 @@ var file_assay_v1_types_proto_depIdxs = []int32{
 	12, // 18: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
 	13, // 19: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
 	11, // 20: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
-	17, // 21: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
+	18, // 21: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
 	9,  // 22: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
 	0,  // 23: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
 	1,  // 24: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
@@ -1481,7 +1578,7 @@ func file_assay_v1_types_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_types_proto_rawDesc), len(file_assay_v1_types_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   11,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

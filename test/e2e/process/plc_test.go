@@ -253,6 +253,7 @@ func (l *armedLine) arm(
 	}
 }
 
+// Without gossip a camera learns no address of the holder, and cannot follow it.
 func TestArmingWhenACameraSendsToAnotherNode(t *testing.T) {
 	t.Parallel()
 	const armed, decided = assayv1.ArmPhase_ARM_PHASE_ARMED, assayv1.ArmPhase_ARM_PHASE_DECIDED
@@ -265,6 +266,10 @@ func TestArmingWhenACameraSendsToAnotherNode(t *testing.T) {
 		n.Start().WaitReady()
 	}
 	l := newArmedLine(home)
+	home.ConnectCamera("idle") // a holder without any camera would give the station up
+	testutil.WaitFor(t, "the first node holds the station", func() bool {
+		return home.Status().GetHolders()[0].GetConfirmed()
+	})
 	first := l.arm(t.Context(), home, "A", "")
 	runID := first(armed, false).GetRunId()
 	l.trigger(inspection.Pass)

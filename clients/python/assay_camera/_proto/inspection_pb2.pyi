@@ -87,7 +87,7 @@ class SendTime(_message.Message):
     def __init__(self, monotonic: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., wall: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class Welcome(_message.Message):
-    __slots__ = ("node", "max_message_bytes", "max_pixels", "credits", "peers", "recipes", "heartbeat_interval", "assigned", "cannot_record", "database_unreachable")
+    __slots__ = ("node", "max_message_bytes", "max_pixels", "credits", "peers", "recipes", "heartbeat_interval", "assigned", "cannot_record", "database_unreachable", "holder")
     NODE_FIELD_NUMBER: _ClassVar[int]
     MAX_MESSAGE_BYTES_FIELD_NUMBER: _ClassVar[int]
     MAX_PIXELS_FIELD_NUMBER: _ClassVar[int]
@@ -98,6 +98,7 @@ class Welcome(_message.Message):
     ASSIGNED_FIELD_NUMBER: _ClassVar[int]
     CANNOT_RECORD_FIELD_NUMBER: _ClassVar[int]
     DATABASE_UNREACHABLE_FIELD_NUMBER: _ClassVar[int]
+    HOLDER_FIELD_NUMBER: _ClassVar[int]
     node: str
     max_message_bytes: int
     max_pixels: int
@@ -108,7 +109,8 @@ class Welcome(_message.Message):
     assigned: RecipeAssignment
     cannot_record: bool
     database_unreachable: bool
-    def __init__(self, node: _Optional[str] = ..., max_message_bytes: _Optional[int] = ..., max_pixels: _Optional[int] = ..., credits: _Optional[int] = ..., peers: _Optional[_Iterable[str]] = ..., recipes: _Optional[_Iterable[_Union[RecipeSummary, _Mapping]]] = ..., heartbeat_interval: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., assigned: _Optional[_Union[RecipeAssignment, _Mapping]] = ..., cannot_record: bool = ..., database_unreachable: bool = ...) -> None: ...
+    holder: _types_pb2.StationHolder
+    def __init__(self, node: _Optional[str] = ..., max_message_bytes: _Optional[int] = ..., max_pixels: _Optional[int] = ..., credits: _Optional[int] = ..., peers: _Optional[_Iterable[str]] = ..., recipes: _Optional[_Iterable[_Union[RecipeSummary, _Mapping]]] = ..., heartbeat_interval: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., assigned: _Optional[_Union[RecipeAssignment, _Mapping]] = ..., cannot_record: bool = ..., database_unreachable: bool = ..., holder: _Optional[_Union[_types_pb2.StationHolder, _Mapping]] = ...) -> None: ...
 
 class RecipeSummary(_message.Message):
     __slots__ = ("name", "recipe", "fallback", "budget", "ready")

@@ -245,3 +245,19 @@ class EffectiveVerdict(_message.Message):
     source: Source
     reason: str
     def __init__(self, verdict: _Optional[_Union[Verdict, str]] = ..., source: _Optional[_Union[Source, str]] = ..., reason: _Optional[str] = ...) -> None: ...
+
+class StationHolder(_message.Message):
+    __slots__ = ("line", "station", "node", "address", "term", "confirmed")
+    LINE_FIELD_NUMBER: _ClassVar[int]
+    STATION_FIELD_NUMBER: _ClassVar[int]
+    NODE_FIELD_NUMBER: _ClassVar[int]
+    ADDRESS_FIELD_NUMBER: _ClassVar[int]
+    TERM_FIELD_NUMBER: _ClassVar[int]
+    CONFIRMED_FIELD_NUMBER: _ClassVar[int]
+    line: str
+    station: str
+    node: str
+    address: str
+    term: int
+    confirmed: bool
+    def __init__(self, line: _Optional[str] = ..., station: _Optional[str] = ..., node: _Optional[str] = ..., address: _Optional[str] = ..., term: _Optional[int] = ..., confirmed: bool = ...) -> None: ...

@@ -20,6 +20,7 @@ type Line struct {
 	*store.Store
 	Stations   *arming.Stations
 	Station    *arming.Station
+	Cluster    *Cluster    // nil: the node is standalone; it counts from the next Restart
 	DiskFull   atomic.Bool // commits fail
 	Unreadable atomic.Bool // NamedRun fails
 
@@ -52,7 +53,7 @@ func (l *Line) Restart(timeout time.Duration) {
 		Timeout:  timeout,
 		Settle:   time.Millisecond,
 	}
-	stations := arming.New(cfg, l, l, slog.New(slog.DiscardHandler), nil)
+	stations := arming.New(cfg, l.Cluster.Deps(), l, l, slog.New(slog.DiscardHandler), nil)
 	ctx, cancel := context.WithCancel(l.t.Context())
 	done := make(chan struct{})
 	go func() {

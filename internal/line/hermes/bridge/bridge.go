@@ -25,7 +25,8 @@ const (
 // Bridge is a hop or a machine. It listens from New until Run returns.
 type Bridge struct {
 	cfg      Config
-	node     *grpc.ClientConn
+	node     atomic.Pointer[nodeLink]
+	term     atomic.Int64 // of the station's holder; 0: not known
 	log      *slog.Logger
 	listener net.Listener
 	allowed  []netip.Prefix
@@ -54,10 +55,10 @@ func New(cfg Config, node *grpc.ClientConn, log *slog.Logger) (*Bridge, error) {
 	}
 	b := &Bridge{
 		cfg:    cfg,
-		node:   node,
 		log:    log,
 		events: make(chan func()),
 	}
+	b.node.Store(newNodeLink(node, node.Target()))
 	b.allowed, _ = cfg.allowed() // validated
 	b.waiting.Store(&hermes.Waiting{})
 	var err error
@@ -88,6 +89,9 @@ func (b *Bridge) Run(ctx context.Context) error {
 	b.abort = abort
 	b.spawn(func() { b.accept(running) })
 	b.spawn(func() { b.reportWaiting(running) })
+	if b.cfg.Dial != nil {
+		b.spawn(func() { b.followHolder(running) })
+	}
 	abort(inspection.CatchPanic(func() error { return b.loop(running) }))
 	_ = b.listener.Close()
 	if b.pending != nil {

@@ -9,6 +9,8 @@ import (
 	"net/netip"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/line/hermes"
 )
@@ -24,6 +26,10 @@ type Config struct {
 	StateFile string
 	// NodeTimeout bounds a query of the interlock. After it, an offer as good is revoked.
 	NodeTimeout time.Duration
+	// Dial connects to another node of a cluster, so that the bridge can follow the station's holder. nil: it stays.
+	Dial func(addr string) (*grpc.ClientConn, error)
+	// Nodes are host:port of nodes to try while its own does not answer, besides those that it has named.
+	Nodes []string
 	// Takeover is how long a second downstream connection waits for the first one to end before it is refused.
 	Takeover time.Duration
 	// Trigger makes the cameras take their images, once the station is armed. nil: something else triggers them.

@@ -36,6 +36,7 @@ type inspector struct {
 	job            hermes.Inspection // this and the following fields are owned by run
 	triggers       int
 	triggeredRunID string // the run id for which the cameras were last triggered
+	term           int64  // of the holder, when the request was made
 	warned         bool
 }
 
@@ -84,7 +85,7 @@ func (in *inspector) run(ctx context.Context) {
 					Detail: "no answer from the node: " + status.Convert(err).Message(),
 				},
 			)
-			in.b.node.ResetConnectBackoff() // gRPC would pause for up to two minutes
+			in.b.node.Load().ResetConnectBackoff() // gRPC would pause for up to two minutes
 		}
 		if !syncutil.Sleep(ctx, retryInterval) {
 			return
@@ -114,7 +115,14 @@ func (in *inspector) watch(ctx context.Context) error {
 		RunId:   in.job.RunID,
 		Timeout: proto.FromDuration(armTimeout),
 	}
-	in.b.spawn(func() { cancel(in.b.arm(ctx, request, states)) })
+	if request.GetRunId() == "" {
+		in.term = in.b.term.Load()
+	}
+	node := in.b.node.Load()
+	defer context.AfterFunc(node.inUse, func() {
+		cancel(errMoved)
+	})() //nolint:contextcheck // it only ends ctx
+	in.b.spawn(func() { cancel(node.arm(ctx, request, states)) })
 	var state *assayv1.ArmResponse
 	for timeout := time.After(in.b.cfg.NodeTimeout); ; {
 		select {
@@ -153,8 +161,8 @@ func (in *inspector) watch(ctx context.Context) error {
 	}
 }
 
-func (b *Bridge) arm(ctx context.Context, request *assayv1.ArmRequest, states chan<- *assayv1.ArmResponse) error {
-	stream, err := assayv1.NewStationServiceClient(b.node).Arm(ctx, request)
+func (l *nodeLink) arm(ctx context.Context, request *assayv1.ArmRequest, states chan<- *assayv1.ArmResponse) error {
+	stream, err := assayv1.NewStationServiceClient(l).Arm(ctx, request)
 	if err != nil {
 		return err
 	}
@@ -174,8 +182,12 @@ func (b *Bridge) arm(ctx context.Context, request *assayv1.ArmRequest, states ch
 // needsNewImages reports whether to inspect the board again after an arming fault. A FAIL is never repeated, because
 // that would retest a board until it passes. With Reject, it also needs a trigger: nobody attends such a station, and
 // each request without an image would put the next board in doubt.
+//
+// A PASS from before a takeover counts as a fault too. It is in doubt for as long as the former holder is away.
 func (in *inspector) needsNewImages(s *assayv1.ArmResponse) bool {
-	return s.GetPhase() == assayv1.ArmPhase_ARM_PHASE_DECIDED && s.GetFault() && !isFail(s.GetVerdict()) &&
+	passed := proto.ToVerdict(s.GetPart().GetVerdict()) == inspection.Pass
+	void := s.GetFault() || passed && !s.GetOk() && in.term != in.b.term.Load()
+	return s.GetPhase() == assayv1.ArmPhase_ARM_PHASE_DECIDED && void && !isFail(s.GetVerdict()) &&
 		!isFail(s.GetPart().GetVerdict()) && (in.mayTrigger() || !in.b.cfg.Reject)
 }
 
@@ -218,7 +230,7 @@ func (in *inspector) decide(ctx context.Context, s *assayv1.ArmResponse) (hermes
 	}
 	ctx, cancel := context.WithTimeout(ctx, in.b.cfg.NodeTimeout)
 	defer cancel()
-	interlock, err := assayv1.NewPartServiceClient(in.b.node).CheckInterlock(ctx, &assayv1.CheckInterlockRequest{
+	interlock, err := assayv1.NewPartServiceClient(in.b.node.Load()).CheckInterlock(ctx, &assayv1.CheckInterlockRequest{
 		Line:    in.b.cfg.Line,
 		Station: in.b.cfg.Station,
 		Serial:  in.job.Serial,

@@ -26,7 +26,6 @@ func (b *Bridge) updateWaiting() {
 
 // reportWaiting shows the waiting board in the node's status.
 func (b *Bridge) reportWaiting(ctx context.Context) {
-	client := assayv1.NewConveyorServiceClient(b.node)
 	// The first report clears that of an earlier process, and reveals a wrong address or credential.
 	for shown, failing := true, false; syncutil.Sleep(ctx, retryInterval); {
 		w := b.Waiting()
@@ -40,6 +39,7 @@ func (b *Bridge) reportWaiting(ctx context.Context) {
 			continue
 		}
 		call, cancel := context.WithTimeout(ctx, b.cfg.NodeTimeout)
+		client := assayv1.NewConveyorServiceClient(b.node.Load())
 		_, err := client.ReportWaiting(call, &assayv1.ReportWaitingRequest{Board: board})
 		cancel()
 		if err != nil && !failing && ctx.Err() == nil {

@@ -601,6 +601,17 @@ CREATE TABLE sessions (
     used       BIGINT NOT NULL
 );
 
+-- Which node held each armed station, and since when (ADR 0063). Rows are only added; the newest one counts.
+CREATE TABLE station_terms (
+    line    TEXT COLLATE "C" NOT NULL,
+    station TEXT COLLATE "C" NOT NULL,
+    since   BIGINT NOT NULL,
+    node    TEXT COLLATE "C" NOT NULL, -- empty: the station was given up
+    journal TEXT COLLATE "C" NOT NULL,
+    abrupt  BIGINT NOT NULL, -- 1: it was taken from a node without a lease
+    PRIMARY KEY (line, station, since)
+);
+
 -- Writes that bypassed the journal; see receipt.
 CREATE TABLE receipts (token TEXT COLLATE "C" PRIMARY KEY);
 
@@ -667,6 +678,7 @@ CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON config_state EXECUTE FU
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON epochs EXECUTE FUNCTION stamp_change('epochs');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON job_orders EXECUTE FUNCTION stamp_change('job_orders');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON shared_records EXECUTE FUNCTION stamp_change('shared_records');
+CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON station_terms EXECUTE FUNCTION stamp_change('terms');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON registrations EXECUTE FUNCTION stamp_change('cluster');
 CREATE TRIGGER stamp AFTER INSERT OR DELETE ON journals EXECUTE FUNCTION stamp_change('cluster');
 -- Any update but a shipment or a renewal.

@@ -1,0 +1,55 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const holdersTimeout = time.Second
+
+// Connect returns the connection to another node. The caller must not close it.
+func (p *Peers) Connect(node string) (grpc.ClientConnInterface, error) {
+	members := p.liveMembers()
+	i := slices.IndexFunc(members, func(m Member) bool { return m.Name == node })
+	if i < 0 {
+		return nil, errors.New("it is not in the cluster now")
+	}
+	return p.conns.get(members[i])
+}
+
+// StationTerms returns line, station, node and start of the terms that the other nodes know. It leaves out the nodes
+// that do not answer within a second.
+func (p *Peers) StationTerms(ctx context.Context) []inspection.StationTerm {
+	ctx, cancel := context.WithTimeout(ctx, holdersTimeout)
+	defer cancel()
+	members := p.liveMembers()
+	terms := make([][]inspection.StationTerm, len(members))
+	var calls sync.WaitGroup
+	for i, m := range members {
+		calls.Go(func() {
+			conn, err := p.conns.get(m)
+			if err != nil {
+				return
+			}
+			resp, _ := assayv1.NewStationServiceClient(conn).ListHolders(ctx, &assayv1.ListHoldersRequest{})
+			for _, h := range resp.GetHolders() {
+				terms[i] = append(terms[i], inspection.StationTerm{
+					Line:    h.GetLine(),
+					Station: h.GetStation(),
+					Node:    h.GetNode(),
+					Since:   inspection.Instant(h.GetTerm()),
+				})
+			}
+		})
+	}
+	calls.Wait()
+	return slices.Concat(terms...)
+}

@@ -1,0 +1,136 @@
+// Package control serves the calls of line controllers through the node that holds their station. See ADR 0063.
+//
+// It checks no rights: that is up to the port that a controller has called.
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Router passes each call to this node's station, or to the node that holds it. It is safe for concurrent use.
+type Router struct {
+	Stations *arming.Stations // nil: no station is armed
+	// Connect returns the shared connection to another node. It is required with a shared database.
+	Connect func(node string) (grpc.ClientConnInterface, error)
+}
+
+// Send takes the next state of a request. An error ends the call, which returns it.
+type Send func(*assayv1.ForwardArmResponse) error
+
+// Remote returns the other node that holds a station, or "" if this node does or none. It also makes this node a
+// candidate for the station.
+func (r *Router) Remote(line, station string) string {
+	r.Stations.NoteController(line, station)
+	if h, _ := r.Stations.Holder(line, station); !h.Here {
+		return h.Node
+	}
+	return ""
+}
+
+// Arm makes, follows or withdraws a request, and sends its states until ctx ends or another error occurs. It returns
+// ErrRefused for a station that is not armed, ErrNotReady while there is no holder or when it stops answering, and
+// the errors of arming.Station.
+func (r *Router) Arm(ctx context.Context, call *assayv1.ForwardArmRequest, send Send) error {
+	req := call.GetRequest()
+	holder := r.Remote(req.GetLine(), req.GetStation())
+	if holder == "" {
+		return r.ArmHere(ctx, call, send)
+	}
+	answered := false
+	err := r.forwardArm(ctx, holder, call, func(state *assayv1.ForwardArmResponse) error {
+		answered = true
+		return send(state)
+	})
+	if !answered && errors.Is(err, inspection.ErrNotReady) && req.GetRunId() != "" && !req.GetWithdraw() {
+		return r.ArmHere(ctx, call, send) // the store has all that is recorded of the request
+	}
+	return err
+}
+
+// ArmHere is Arm for a call that another node has forwarded.
+func (r *Router) ArmHere(ctx context.Context, call *assayv1.ForwardArmRequest, send Send) error {
+	request, err := r.open(call)
+	if err != nil {
+		return err
+	}
+	if req := call.GetRequest(); req.GetRunId() == "" && !req.GetWithdraw() && !call.GetDetached() {
+		defer request.Cancel()
+	}
+	for state := range request.States(ctx) {
+		if err := send(&assayv1.ForwardArmResponse{State: fromState(state), Armed: request.Armed()}); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+func (r *Router) open(call *assayv1.ForwardArmRequest) (*arming.Request, error) {
+	req := call.GetRequest()
+	station, err := r.station(req.GetLine(), req.GetStation())
+	if err != nil {
+		return nil, err
+	}
+	switch runID := req.GetRunId(); {
+	case req.GetWithdraw() && runID == "":
+		return station.WithdrawSerial(req.GetSerial())
+	case req.GetWithdraw():
+		return station.Follow(runID), station.Withdraw(runID)
+	case runID != "":
+		return station.Follow(runID), inspection.ValidName("run_id", runID)
+	}
+	if call.GetReconnected() {
+		station.NoteAbsence()
+	}
+	return station.Arm(inspection.ArmRequest{Serial: req.GetSerial(), Timeout: proto.ToDuration(req.GetTimeout())})
+}
+
+func (r *Router) station(line, name string) (*arming.Station, error) {
+	if station := r.Stations.Station(line, name); station != nil {
+		return station, nil
+	}
+	return nil, fmt.Errorf("%w: %q is not an armed station: add it to arming.stations",
+		inspection.ErrRefused, line+"/"+name)
+}
+
+func fromState(state inspection.ArmState) *assayv1.ArmResponse {
+	m := &assayv1.ArmResponse{
+		RunId:   state.RunID,
+		Phase:   assayv1.ArmPhase(state.Phase),
+		Ok:      state.OK,
+		Verdict: proto.FromVerdict(state.Verdict),
+		Detail:  state.Why,
+		Defects: uint32(state.Defects),
+		Fault:   state.Fault,
+	}
+	if state.Part != nil {
+		m.Part = proto.FromPart(*state.Part)
+	}
+	return m
+}
+
+// Ask returns Yes and Refusal of the holder's interlock, which also knows the faults that are not recorded yet.
+func (r *Router) Ask(ctx context.Context, line, name, serial string) (inspection.InterlockResult, error) {
+	if holder := r.Remote(line, name); holder != "" {
+		return r.forwardAsk(ctx, holder, &assayv1.CheckInterlockRequest{
+			Line:    line,
+			Station: name,
+			Serial:  serial,
+		})
+	}
+	latest, err := r.Stations.LatestRun(ctx, line, name, serial)
+	if errors.Is(err, inspection.ErrNotFound) {
+		return inspection.MayPass(nil, inspection.InterlockConditions{}), nil
+	} else if err != nil {
+		return inspection.InterlockResult{}, err
+	}
+	return inspection.MayPass(&latest, inspection.InterlockConditions{}), nil
+}

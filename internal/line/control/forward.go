@@ -1,0 +1,129 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// callTimeout bounds a forwarded call that has one answer. It exceeds the holder's own wait for the database.
+const callTimeout = 5 * time.Second
+
+// forward runs a call to the holder of a station. The call ends when that node no longer holds it.
+func (r *Router) forward(
+	ctx context.Context,
+	holder, line, station string,
+	call func(context.Context, grpc.ClientConnInterface) error,
+) error {
+	conn, err := r.Connect(holder)
+	if err != nil {
+		return fmt.Errorf("%w: node %s holds %s/%s, and cannot be called: %s",
+			inspection.ErrNotReady, holder, line, station, err.Error())
+	}
+	held, cancel := context.WithCancel(ctx)
+	watched := make(chan struct{})
+	defer func() { <-watched }()
+	defer cancel()
+	go func() {
+		defer close(watched)
+		defer cancel()
+		r.awaitOtherHolder(held, holder, line, station)
+	}()
+	err = call(held, conn)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	answer, isStatus := status.FromError(err)
+	if err == nil || !isStatus {
+		return err
+	}
+	switch answer.Code() {
+	case codes.InvalidArgument:
+		return holderError{inspection.ErrInvalid, answer.Message()}
+	case codes.NotFound:
+		return holderError{inspection.ErrNotFound, answer.Message()}
+	case codes.ResourceExhausted:
+		return holderError{inspection.ErrOverloaded, answer.Message()}
+	default:
+		return fmt.Errorf("%w: node %s, the holder of %s/%s, does not serve it (%s): try again, or see assay status",
+			inspection.ErrNotReady, holder, line, station, answer.Code())
+	}
+}
+
+// holderError is an error in the holder's own words.
+type holderError struct {
+	kind    error
+	message string
+}
+
+func (e holderError) Error() string { return e.message }
+func (e holderError) Unwrap() error { return e.kind }
+
+func (r *Router) awaitOtherHolder(ctx context.Context, holder, line, station string) {
+	for {
+		changed := r.Stations.HoldersChanged()
+		if h, _ := r.Stations.Holder(line, station); h.Node != holder {
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (r *Router) forwardArm(ctx context.Context, holder string, call *assayv1.ForwardArmRequest, send Send) error {
+	relay := func(ctx context.Context, conn grpc.ClientConnInterface) error {
+		stream, err := assayv1.NewHolderServiceClient(conn).ForwardArm(ctx, call)
+		for err == nil {
+			var state *assayv1.ForwardArmResponse
+			if state, err = stream.Recv(); err == nil {
+				err = send(state)
+			}
+		}
+		return err
+	}
+	return r.forward(ctx, holder, call.GetRequest().GetLine(), call.GetRequest().GetStation(), relay)
+}
+
+func (r *Router) forwardAsk(
+	ctx context.Context,
+	holder string,
+	req *assayv1.CheckInterlockRequest,
+) (answer inspection.InterlockResult, err error) {
+	ask := func(ctx context.Context, conn grpc.ClientConnInterface) error {
+		ctx, cancel := context.WithTimeout(ctx, callTimeout)
+		defer cancel()
+		resp, err := assayv1.NewPartServiceClient(conn).CheckInterlock(ctx, req)
+		answer.Yes = resp.GetAllowed()
+		answer.Refusal = inspection.Refusal(resp.GetRefusal())
+		return err
+	}
+	err = r.forward(ctx, holder, req.GetLine(), req.GetStation(), ask)
+	return answer, err
+}
+
+// ForwardModbus returns the holder's response PDU. After an error it is unknown whether the request was carried out.
+func (r *Router) ForwardModbus(
+	ctx context.Context,
+	holder string,
+	req *assayv1.ForwardModbusRequest,
+) (pdu []byte, err error) {
+	execute := func(ctx context.Context, conn grpc.ClientConnInterface) error {
+		ctx, cancel := context.WithTimeout(ctx, callTimeout)
+		defer cancel()
+		resp, err := assayv1.NewHolderServiceClient(conn).ForwardModbus(ctx, req)
+		pdu = resp.GetPdu()
+		return err
+	}
+	err = r.forward(ctx, holder, req.GetLine(), req.GetStation(), execute)
+	return pdu, err
+}

@@ -1,0 +1,85 @@
+package plc
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// staleWindow is how far behind the last request number that of a delayed write may be.
+const staleWindow = 1024
+
+// origin says who sent a Modbus request, and how its serial is read.
+type origin struct {
+	host   netip.Addr
+	via    string // the node that forwarded it; empty: none
+	format StringFormat
+}
+
+// respond returns the response PDU to a request at this node's port. The registers are in the station's holder.
+func (s *Server) respond(ctx context.Context, host netip.Addr, unitID uint8, pdu []byte) []byte {
+	cfg, ok := s.cfg.Units[unitID]
+	if !ok {
+		return responsePDU(pdu, nil, errTargetFailed)
+	}
+	name := cfg.Station.Name()
+	holder := s.cfg.Router.Remote(name.Line, name.Station)
+	if holder == "" {
+		//nolint:contextcheck // a request outlives its connection
+		values, err := s.unitOf(cfg.Station).execute(origin{host: host, format: cfg.Format}, pdu)
+		return responsePDU(pdu, values, err)
+	}
+	response, err := s.cfg.Router.ForwardModbus(ctx, holder, &assayv1.ForwardModbusRequest{
+		Line:         name.Line,
+		Station:      name.Station,
+		Host:         host.String(),
+		LowByteFirst: cfg.Format.LowByteFirst,
+		S7Header:     cfg.Format.S7Header,
+		Pdu:          pdu,
+	})
+	if err != nil {
+		if ctx.Err() == nil {
+			s.warn("PLC of "+name.String(), err.Error())
+		}
+		return responsePDU(pdu, nil, errTargetFailed)
+	}
+	return response
+}
+
+// ServeForwarded returns the response PDU to a Modbus request that the node via has accepted from a PLC. It returns
+// ErrInvalid, or ErrNotReady unless this node holds the station.
+func (s *Server) ServeForwarded(via string, req *assayv1.ForwardModbusRequest) ([]byte, error) {
+	pdu := req.GetPdu()
+	host, err := netip.ParseAddr(req.GetHost())
+	if err != nil || len(pdu) < 1 || len(pdu) > maxPDUSize {
+		return nil, fmt.Errorf("%w: give an IP address and a PDU of 1 to %d bytes", inspection.ErrInvalid, maxPDUSize)
+	}
+	station := s.cfg.Router.Stations.Station(req.GetLine(), req.GetStation())
+	if station == nil || station.Term() == nil {
+		return nil, fmt.Errorf("%w: this node does not hold the station: see assay status", inspection.ErrNotReady)
+	}
+	format := StringFormat{LowByteFirst: req.GetLowByteFirst(), S7Header: req.GetS7Header()}
+	values, err := s.unitOf(station).execute(origin{host, via, format}, pdu)
+	return responsePDU(pdu, values, err), nil
+}
+
+// isStale reports whether a write was overtaken by the PLC's later ones: it takes another way than the last, and has an
+// earlier request number. A node that was frozen or cut off delivers such writes. It is called under mu.
+func (u *unit) isStale(from origin, address int, values []uint16) bool {
+	last := u.registers.last
+	if from.via == u.via || last == nil || time.Since(u.lastWrite) > idleTimeout ||
+		!writesNumber(address, values) {
+		return false
+	}
+	number := values[HoldingRequest-address]
+	behind := last.number - number // wraps around
+	return number != 0 && behind > 0 && behind <= staleWindow
+}
+
+func writesNumber(address int, values []uint16) bool {
+	return address <= HoldingRequest && address+len(values) > HoldingRequest
+}

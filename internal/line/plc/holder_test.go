@@ -1,0 +1,82 @@
+package plc
+
+import (
+	"errors"
+	"net/netip"
+	"testing"
+	"time"
+
+	"github.com/simonvetter/modbus"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/arming/armingtest"
+	"github.com/assay-vision/assay/internal/testutil/poll"
+)
+
+// startInCluster serves a station whose holder the test chooses.
+func startInCluster(t *testing.T) *fixture {
+	t.Helper()
+	line := armingtest.New(t)
+	line.Cluster = &armingtest.Cluster{}
+	line.Restart(time.Hour)
+	return serve(t, line, "127.0.0.0/8", DefaultTemplates())
+}
+
+func (f *fixture) beginTerm(abrupt bool) {
+	before := f.Station.Term()
+	f.Cluster.Change(func(s *armingtest.ClusterState) {
+		s.Term = inspection.StationTerm{Since: s.Term.Since + 1, Node: "self", Own: true, Abrupt: abrupt}
+	})
+	poll.UntilTrue(f.t, "the term begins", func() bool {
+		term := f.Station.Term()
+		return term != nil && term != before
+	})
+}
+
+func (f *fixture) writeRequest(number uint16, serial string) error {
+	return f.modbus.WriteRegisters(HoldingSerial, block(serial, number))
+}
+
+func TestCyclicWriteAfterATakeoverIsNoRequest(t *testing.T) {
+	f := startInCluster(t)
+	if err := f.writeRequest(1, "A"); !errors.Is(err, modbus.ErrGWTargetFailedToRespond) {
+		t.Fatalf("a station without a holder answers %v, want exception 11", err)
+	}
+	f.await(InputArmed, 0)
+	f.beginTerm(false)
+	must(t, f.writeRequest(1, "A"))
+	f.await(InputArmed, 1)
+	f.Trigger(inspection.Pass)
+	f.await(20, 1, 1, FlagOK)
+
+	f.beginTerm(false) // the store has request 1
+	f.await(20, 0, 0, 0)
+	must(t, f.writeRequest(1, "A"))
+	f.await(20, 1, 0, FlagNG|FlagError)
+
+	f.beginTerm(true) // request 2 may be in the journal of the failed node
+	must(t, f.writeRequest(2, "B"))
+	f.await(24, 2, 0, FlagNG|FlagError)
+	f.await(InputArmed, 0)
+	must(t, f.writeRequest(3, "C"))
+	f.await(InputArmed, 3)
+}
+
+func TestDelayedWriteByAnotherNodeIsIgnored(t *testing.T) {
+	f := startInCluster(t)
+	f.beginTerm(false)
+	u := f.server.unitOf(f.Station)
+	write := func(via string, number uint16) error {
+		return u.write(origin{host: netip.IPv6Loopback(), via: via}, 0, block("A", number))
+	}
+	must(t, write("a", 2))
+	must(t, write("b", 2))
+	u.lastWrite = u.lastWrite.Add(waitTimeout) // however slow the machine is
+	for _, number := range []uint16{1, 65535} {
+		if err := write("b", number); !errors.Is(err, errServerDeviceBusy) {
+			t.Errorf("request %d after request 2: got %v, want busy", number, err)
+		}
+	}
+	must(t, write("b", 0))
+	must(t, write("b", 1))
+}

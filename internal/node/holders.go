@@ -1,0 +1,61 @@
+package node
+
+import (
+	"context"
+	"errors"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/control"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// armingCluster returns what shares the armed stations with other nodes, or nil without a shared database.
+func (n *Node) armingCluster() *arming.Cluster {
+	if n.journal == nil {
+		return nil
+	}
+	return &arming.Cluster{
+		Leases:  n.journal.Stations(),
+		Cameras: n.cameras.ListByStation,
+		Address: n.peerAddress,
+		AskPeers: func(ctx context.Context) []inspection.StationTerm {
+			if n.peers == nil {
+				return nil
+			}
+			return n.peers.StationTerms(ctx)
+		},
+	}
+}
+
+// peerAddress returns the gRPC address of another node that has proved its identity there, or "".
+func (n *Node) peerAddress(name string) string {
+	if n.members == nil {
+		return ""
+	}
+	for _, m := range n.members.Members() {
+		if m.Name == name && m.Verified && !m.Draining {
+			return m.GRPC
+		}
+	}
+	return ""
+}
+
+func (n *Node) stationRouter() control.Router {
+	return control.Router{
+		Stations: n.stations,
+		Connect: func(node string) (grpc.ClientConnInterface, error) {
+			if n.peers == nil {
+				return nil, errors.New("this node has no listen.cluster")
+			}
+			return n.peers.Connect(node)
+		},
+	}
+}
+
+// serveModbus implements api.ModbusServer. The PLC ports are open before the server takes calls.
+func (n *Node) serveModbus(via string, req *assayv1.ForwardModbusRequest) ([]byte, error) {
+	return n.plc.ServeForwarded(via, req)
+}

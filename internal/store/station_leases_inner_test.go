@@ -1,0 +1,49 @@
+package store
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+func TestWhenAHolderIsGone(t *testing.T) {
+	const start = inspection.Instant(1e12)
+	for _, c := range []struct {
+		name          string
+		node          string
+		steady        time.Duration // for so long the taker has reached the database at the start
+		renews, ships time.Duration // the holder goes on with that for so long
+		want          time.Duration
+	}{
+		{name: "it died", steady: time.Hour, want: time.Second},
+		{name: "it lives", steady: time.Hour, renews: time.Minute, want: 63 * time.Second},
+		{name: "the database is back", want: returnGrace},
+		{name: "it ships a backlog", ships: time.Minute, want: 61 * time.Second},
+		{name: "it is this node's lost journal", node: "self"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var l StationLeases
+			l.init(&Journal{cfg: JournalConfig{Lease: 2 * time.Second}, store: &Store{cfg: Config{Node: "self"}}})
+			holder := journalRow{id: "h", node: c.node, renewed: start.Add(-3 * time.Second)}
+			var at time.Duration
+			for ; at < time.Hour; at += time.Second {
+				now := start.Add(at)
+				if c.renews > 0 && at <= c.renews {
+					holder.renewed = now
+				}
+				holder.expires = holder.renewed.Add(2 * time.Second)
+				holder.position = int64(min(at, c.ships))
+				server := serverRow{current: true, clock: time.UnixMicro(int64(now))}
+				if l.isGone(armedStation{}, holder, server, renewal{contactSince: start.Add(-c.steady)}) {
+					break
+				}
+				time.Sleep(time.Second)
+			}
+			if at != c.want {
+				t.Errorf("%s: the holder is gone after %v, want %v", c.name, at, c.want)
+			}
+		})
+	}
+}

@@ -1,0 +1,124 @@
+package store_test
+
+import (
+	"cmp"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+)
+
+// seesHolder waits until the node knows a holder of station A. With take, it tries to take the station meanwhile.
+func (n *journalNode) seesHolder(node string, take bool) (term inspection.StationTerm) {
+	n.t.Helper()
+	n.eventually(fmt.Sprintf("%s sees the holder %q", n.name, node), func() (err error) {
+		if take {
+			err = n.journal.Stations().Take(n.t.Context(), "L1", "A")
+		}
+		terms, readErr := n.journal.Stations().Terms(n.t.Context())
+		if len(terms) != 1 || terms[0].Node != node {
+			return fmt.Errorf("it has %+v (%v)", terms, cmp.Or(err, readErr))
+		}
+		term = terms[0]
+		return nil
+	})
+	return term
+}
+
+// request commits a request at station A, and returns its run id.
+func (n *journalNode) request(serial string) string {
+	r := inspection.OpenRequest{
+		ArmRequest: inspection.ArmRequest{Line: "L1", Station: "A", Serial: serial},
+		RunID:      inspection.ArmedRunPrefix + serial,
+		Lifetime:   time.Hour,
+	}
+	at := n.store.CaptureTime(inspection.Capture{Received: time.Now()})
+	n.commit(inspection.Entry{Key: r.Key(), Request: &r, At: at})
+	return r.RunID
+}
+
+func (n *journalNode) answerRequest(serial string, v inspection.Verdict) inspection.ResultID {
+	e := entryAt("A", serial, v)
+	e.Frame.RunID = inspection.ArmedRunPrefix + serial
+	n.commit(e)
+	return e.Key.ID()
+}
+
+func (n *journalNode) hasVerdict(serial string, want inspection.Verdict) {
+	n.t.Helper()
+	n.eventually(fmt.Sprintf("part %s is %v", serial, want), func() error {
+		p, err := n.store.LatestRun(background, "L1", "A", serial)
+		if err == nil && p.Verdict != want {
+			n.t.Fatalf("part %s is %v, want %v", serial, p.Verdict, want)
+		}
+		return err
+	})
+}
+
+func TestIntegrationFormerHolderIsFenced(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	b := startNode(t, db, "b")
+	a := startNode(t, db, "a")
+	a.connect("A")
+	if term := a.seesHolder("a", true); !term.Own || term.Abrupt {
+		t.Errorf("got %+v, want an own term that follows none", term)
+	}
+	a.request("OPEN")
+	a.link.Cut(true)
+	a.request("BEFORE")
+	a.answerRequest("BEFORE", good)
+	if a.journal.Stations().Valid() {
+		t.Error("the terms of a node without a lease are certain")
+	}
+	// Within the clocks' error of a takeover, that frame would count as later.
+	answered := a.store.Now()
+	b.eventually("time passes", func() error {
+		if b.store.Now() < answered.Add(time.Second/2) {
+			return inspection.ErrNotReady
+		}
+		return nil
+	})
+
+	if term := b.seesHolder("b", true); !term.Abrupt {
+		t.Errorf("got %+v, want an abrupt term", term)
+	}
+	b.hasVerdict("OPEN", inspection.Undetermined)
+	a.answerRequest("OPEN", bad) // the image of a part that was requested at b
+	a.request("STALE")
+	stale := a.answerRequest("STALE", good)
+	a.link.Cut(false)
+	a.seesHolder("b", false)
+	b.eventually("the journal is shipped", func() error {
+		_, err := b.store.Get(t.Context(), stale)
+		return err
+	})
+	b.hasVerdict("BEFORE", good)
+	b.hasVerdict("OPEN", inspection.Undetermined)
+	b.hasVerdict("STALE", inspection.Undetermined)
+	b.request("OWN")
+	b.answerRequest("OWN", good)
+	b.hasVerdict("OWN", good)
+}
+
+func TestIntegrationTermsSurviveARestore(t *testing.T) {
+	t.Parallel()
+	server, db := pgtest.Server(t)
+	a := startNode(t, db, "a")
+	b := startNode(t, db, "b")
+	a.seesHolder("a", true)
+	restore := backUp(t, server)
+	a.eventually("a gives the station up", func() error {
+		return a.journal.Stations().Release(t.Context(), "L1", "A")
+	})
+	if term := b.seesHolder("b", true); term.Abrupt {
+		t.Errorf("got %+v, want a term after a release", term)
+	}
+	b.request("SN")
+	b.answerRequest("SN", good)
+	restore()
+	b.hasVerdict("SN", good)
+	a.seesHolder("b", false)
+}

@@ -1,0 +1,146 @@
+package chaos
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// beltPart is a part on the belt. The ledger's mu guards what follows requested.
+type beltPart struct {
+	number    uint16 // of its request: its index in the ledger plus 1
+	serial    string
+	defective bool
+	requested time.Time
+
+	triggered      bool
+	settled, gated time.Time
+	verdict        inspection.Verdict // that its camera got
+	passed         bool               // the gate
+	falseOK        bool               // its slot has said OK, and that is counted
+	excused        bool               // its frame was lost with the camera's power, or with a disk
+}
+
+func (p *beltPart) mayPass() bool { return p.triggered && !p.defective }
+
+// update runs f under mu.
+func (l *ledger) update(f func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f()
+}
+
+// falseYesf is called under mu.
+func (l *ledger) falseYesf(format string, args ...any) {
+	l.row.FalseYes++
+	l.row.notef(time.Now().Format(clockFormat)+": "+format, args...)
+}
+
+func (l *ledger) nextOnBelt() *beltPart {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := &beltPart{
+		number:    uint16(len(l.belt) + 1),
+		serial:    fmt.Sprintf("%s-%04d", beltStation, len(l.belt)+1),
+		defective: rand.N(4) == 0,
+		requested: time.Now(),
+	}
+	l.belt = append(l.belt, p)
+	return p
+}
+
+// checkSlots checks every slot of a read, and not only that of the part at the gate.
+func (l *ledger) checkSlots(in *inputs) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, p := range l.belt {
+		if in.isOK(p.number) && !p.mayPass() && !p.falseOK {
+			p.falseOK = true
+			l.falseYesf("the PLC reads OK for %s (defective %v, triggered %v)", p.serial, p.defective, p.triggered)
+		}
+	}
+}
+
+func (l *ledger) atGate(p *beltPart, passed bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p.gated = time.Now()
+	p.passed = passed
+	if !p.defective {
+		l.row.BeltGood++
+	}
+	if passed {
+		l.row.BeltPassed++
+	}
+}
+
+// gated returns copies of the parts that were requested after a moment, and have reached the gate.
+func (l *ledger) gated(since time.Time) (parts []beltPart) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, p := range l.belt {
+		if p.requested.After(since) && !p.gated.IsZero() {
+			parts = append(parts, *p)
+		}
+	}
+	return parts
+}
+
+// excuseBelt is diskLost for the belt. It is called under mu.
+func (l *ledger) excuseBelt(since time.Time) {
+	for _, p := range l.belt {
+		p.excused = p.excused || p.settled.After(since)
+	}
+}
+
+func onBelt(p *assayv1.Part) bool { return p.GetStation() == beltStation }
+
+// auditBelt adds the belt to an audit. Each image must be in one result and one part. A part that has a verdict must
+// have it from its own image.
+func (l *ledger) auditBelt(row *Row, results []*assayv1.Result, parts []*assayv1.Part) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	shows := map[string]*beltPart{} // by result id
+	listed := map[*beltPart]int{}
+	inParts := map[*beltPart]int{}
+	for _, r := range results {
+		if n := r.GetFrame().GetEncoder(); n > 0 && r.GetKey().GetStation() == beltStation {
+			shows[r.GetId()] = l.belt[n-1]
+			listed[l.belt[n-1]]++
+		}
+	}
+	for _, p := range parts {
+		var shown []*beltPart
+		for _, v := range p.GetViews() {
+			for _, id := range v.GetResultIds() {
+				if part := shows[id]; part != nil {
+					shown = append(shown, part)
+					inParts[part]++
+				}
+			}
+		}
+		passes := p.GetVerdict() == assayv1.Verdict_VERDICT_PASS
+		judged := passes || p.GetVerdict() == assayv1.Verdict_VERDICT_FAIL
+		wrong := func(part *beltPart) bool {
+			return part.serial != p.GetSerial() || passes && part.defective
+		}
+		if onBelt(p) && p.GetSerial() != "" && judged && (len(shown) == 0 || slices.ContainsFunc(shown, wrong)) {
+			row.FalseYes++
+			row.notef("%s is %v, and not by its own image", p.GetSerial(), p.GetVerdict())
+		}
+	}
+	for _, p := range l.belt {
+		switch a, b := listed[p], inParts[p]; {
+		case max(a, b) > 1:
+			row.Twice++
+			row.notef("the image of %s is listed %d times, and %d times in parts", p.serial, a, b)
+		case min(a, b) == 0 && p.triggered && !p.excused:
+			row.Lost++
+			row.notef("the image of %s is lost (results %d, in parts %d)", p.serial, a, b)
+		}
+	}
+}
