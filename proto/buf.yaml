@@ -17,9 +17,7 @@ lint:
     - third_party
   ignore_only:
     # PeerService.Judge takes frames as cameras send them, so that one codec leaves the image where it lies.
-    # PeerService.CopyModel is ModelService.PushModel under another access rule.
     RPC_REQUEST_STANDARD_NAME: [assay/v1/peer.proto]
-    RPC_RESPONSE_STANDARD_NAME: [assay/v1/peer.proto]
 breaking:
   use:
     - FILE

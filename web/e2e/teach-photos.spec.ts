@@ -81,7 +81,7 @@ test("an engineer teaches from photos, and a reviewer's false calls are learned"
   expect((await calledAmong(newFalseCalls)).length).toBeLessThan(newFalseCalls.length)
   expect(await calledAmong(defective)).toEqual(defective)
 
-  const manifest = readFileSync(node.path('data/models/cell/2/model.yaml'), 'utf8')
+  const manifest = readFileSync(node.modelPath('cell@2', 'model.yaml'), 'utf8')
   expect(manifest).toMatch(/by: eve.*operators: \[anna\]/s)
   expect(manifest.includes('grade fine')).toBe(Boolean(fineModelsDir))
 })

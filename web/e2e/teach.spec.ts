@@ -122,7 +122,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
 
     const scores = (await node.result('cover-204')).judgements[0].defects.map((d) => d.score)
     expect(Math.max(...scores), 'too near the threshold to pass on every CPU').toBeLessThan(0.48)
-    const manifest = readFileSync(node.path('data/models/pump-cover/2/model.yaml'), 'utf8')
+    const manifest = readFileSync(node.modelPath('pump-cover@2', 'model.yaml'), 'utf8')
     expect(manifest).toContain('operators: [Li Na]')
   })
 })
@@ -163,6 +163,6 @@ test('a product is taught from the next 20 frames of a camera', async ({ node, p
   await page.getByLabel('I accept that no defect is found there').check()
   await submit(review, 'Create product')
 
-  expect(readdirSync(node.path('data/models/lid/1/good'))).toHaveLength(19)
-  expect(readFileSync(node.path('data/models/lid/1/model.yaml'), 'utf8')).toContain('width: 256')
+  expect(readdirSync(node.modelPath('lid@1', 'good'))).toHaveLength(19)
+  expect(readFileSync(node.modelPath('lid@1', 'model.yaml'), 'utf8')).toContain('width: 256')
 })

@@ -2,13 +2,19 @@ package node_test
 
 import (
 	"fmt"
+	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"testing"
 
+	"github.com/johannesboyne/gofakes3"
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -81,4 +87,35 @@ func TestModelVersionsReachAllNodes(t *testing.T) {
 	if got := activations(a); len(got) != 4 {
 		t.Errorf("a has the history %v, want all four activations", got)
 	}
+}
+
+func TestModelVersionOutlivesItsNodeInTheBucket(t *testing.T) {
+	t.Parallel()
+	objects := s3mem.New()
+	testutil.NoError(t, objects.CreateBucket("plant"))
+	s3 := httptest.NewServer(gofakes3.New(objects).Server())
+	t.Cleanup(s3.Close)
+	db := pgtest.Database(t)
+	newNode := func(name string) *testutil.Node {
+		n := testutil.NewNode(t, withoutModelsDir, func(c *config.Config) {
+			c.Node.Name = name
+			c.Images.Bucket = s3.URL + "/plant"
+			c.Images.BucketCredentialsFile = testutil.WriteFile(
+				t,
+				filepath.Join(t.TempDir(), "keys"),
+				"access\nsecret\n",
+			)
+		})
+		n.UseDatabase(db)
+		return n
+	}
+	a := newNode("a")
+	a.Config.Models.Dir = t.TempDir()
+	a.UseTinyModel("tiny").Start().WaitReady()
+	testutil.Eventually(t, "the version is in the bucket", func() error {
+		_, err := objects.HeadObject("plant", "models/"+a.Recipe("tiny").GetModel().GetDigest()+"/.complete")
+		return err
+	})
+	a.Stop()
+	newNode("b").Start().WaitReady()
 }

@@ -1,5 +1,5 @@
 // An assayd as a child process, in a temporary folder of its own.
-import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from '@playwright/test'
@@ -55,6 +55,18 @@ export class AssayNode {
 
   path(...parts: string[]): string {
     return join(this.dir, ...parts)
+  }
+
+  /** A path in the node's copy of a model version, such as `lid@1`. Its revision names the folder. */
+  modelPath(version: string, file: string): string {
+    const revisions = this.path('data/revisions')
+    for (const name of readdirSync(revisions, { recursive: true, encoding: 'utf8' })) {
+      if (!name.endsWith('.revision.json')) continue
+      const text = readFileSync(join(revisions, name), 'utf8')
+      const revision = JSON.parse(text) as { name: string; digest: string }
+      if (revision.name === version) return this.path('data/models', revision.digest, file)
+    }
+    throw new Error(`the node has no model ${version}`)
   }
 
   /** Starts the node. After a restart it has the same URL, so that an open page finds it again. */
