@@ -153,5 +153,6 @@ func (p *plant) audit() Row {
 	p.mes.mu.Unlock()
 	row := p.ledger.audit(results, parts, followed)
 	p.ledger.auditBelt(&row, results, parts)
+	p.auditRecipes(results, &row)
 	return row
 }

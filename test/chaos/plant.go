@@ -45,6 +45,7 @@ type plant struct {
 	a, b, c          *node
 	line             *line
 	mes              mes
+	changes          recipeChanges
 	ledger           *ledger
 }
 
@@ -121,24 +122,25 @@ func (p *plant) start() {
 		go n.recordRepairs()
 	}
 	go p.follow()
+	go p.changeRecipes()
 	p.startLine()
 	p.expectYes(3)
 }
 
 func (p *plant) recipes() string { return filepath.Join(p.Dir, "recipes") }
 
+// recipeText is the recipe of the stations with so many cameras.
+func recipeText(cameras int) string {
+	const text = "name: views-%d\nmodel: tiny\nviews: [%s]\nbudget: 1s\nfallback: REVIEW\nclasses:\n" +
+		"  \"*\": {reject_at: 0.5}\n"
+	return fmt.Sprintf(text, cameras, strings.Join(views[:cameras], ", "))
+}
+
 func (p *plant) writeRecipes() {
-	const recipe = "name: %s\nmodel: tiny\nviews: [%s]\nbudget: 1s\nfallback: REVIEW\nclasses:\n  \"*\": {reject_at: 0.5}\n"
 	p.must(os.Mkdir(p.recipes(), 0o750))
 	for i := range views {
-		name := fmt.Sprint("views-", i+1)
-		p.must(
-			os.WriteFile(
-				filepath.Join(p.recipes(), name+".yaml"),
-				fmt.Appendf(nil, recipe, name, strings.Join(views[:i+1], ", ")),
-				0o600,
-			),
-		)
+		file := filepath.Join(p.recipes(), fmt.Sprintf("views-%d.yaml", i+1))
+		p.must(os.WriteFile(file, []byte(recipeText(i+1)), 0o600))
 	}
 }
 

@@ -10,7 +10,7 @@ const (
 	maxTimeToPass = 10 * time.Second // the bar for a good part that is measured after a fault
 	maxNotes      = 8
 	clockFormat   = "15:04:05.000"
-	rowFormat     = "%-20v %6v %4v %9v %5v %9v %9v %11v %7v %10v %9v %10v %7v %7v  %v"
+	rowFormat     = "%-20v %6v %4v %9v %5v %9v %9v %11v %7v %10v %9v %10v %7v %7v %7v  %v"
 )
 
 // Row is the result of a scenario. benchmarks/README.md explains the columns.
@@ -22,6 +22,7 @@ type Row struct {
 	Questions, FalseYes, Missed       int
 	Fallbacks, Remeasured, Repairs    int
 	Timed                             int // good parts whose yes was timed
+	RecipeChanges                     int // that a node confirmed
 	BeltGood, BeltPassed              int // good parts that reached the belt's gate, and those that passed it
 	SlowestYes, SlowestOther          time.Duration
 
@@ -48,7 +49,7 @@ func (r Row) Failure() string {
 	case r.FalseYes > 0:
 		return "a defective part passed"
 	case r.Lost+r.Twice > 0:
-		return "frames were lost or recorded twice"
+		return "frames or recipe revisions were lost or recorded twice"
 	case r.Missed > 0:
 		return "the MES missed changes"
 	case r.SlowestYes > maxTimeToPass || r.Timed == 0:
@@ -60,7 +61,7 @@ func (r Row) Failure() string {
 // Header is the line above the rows.
 func Header() string {
 	return fmt.Sprintf(rowFormat, "scenario", "frames", "lost", "with disk", "twice", "questions", "false yes",
-		"slowest yes", "others", "MES missed", "fallbacks", "remeasured", "repairs", "belt", "result")
+		"slowest yes", "others", "MES missed", "fallbacks", "remeasured", "repairs", "belt", "recipes", "result")
 }
 
 // String is a line of the table, followed by the notes of a failure.
@@ -89,6 +90,7 @@ func (r Row) String() string {
 			"-",
 			"-",
 			"-",
+			"-",
 			result,
 		)
 	}
@@ -97,5 +99,5 @@ func (r Row) String() string {
 	}
 	return fmt.Sprintf(rowFormat, r.Scenario, r.Frames, r.Lost, r.LostWithDisk, r.Twice, r.Questions, r.FalseYes,
 		seconds(r.SlowestYes), seconds(r.SlowestOther), r.Missed, r.Fallbacks, r.Remeasured, r.Repairs,
-		fmt.Sprint(r.BeltPassed, "/", r.BeltGood), result)
+		fmt.Sprint(r.BeltPassed, "/", r.BeltGood), r.RecipeChanges, result)
 }
