@@ -25,4 +25,4 @@ isolated+=("PATH=$PATH" "ASSAY_ONNXRUNTIME_LIB=$ASSAY_ONNXRUNTIME_LIB" "ASSAY_HE
 # The pods' user must be able to run them.
 (umask 022; go build -ldflags='-s -w' -o build/kubernetes/ ./cmd/assayd ./cmd/assay)
 go test -tags gocv_specific_modules,acceptance -vet=off -c -o build/kubernetes/test ./test/acceptance/kubernetes
-"${isolated[@]}" build/kubernetes/test -test.v -test.timeout=30m -test.run "/${CHART:-}"
+"${isolated[@]}" build/kubernetes/test -test.v -test.timeout=30m -test.run "/(${CHART:-})"
