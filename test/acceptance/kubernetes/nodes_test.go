@@ -294,14 +294,14 @@ func testFaults(k *kube, values string, database *pgserver.Server) {
 	t := k.t
 	t.Log("a mistake in the configuration stops one pod, and a rollback mends it")
 	k.leastReady = 3
-	k.install(values, "--set", "config.images.dayz=1")
+	k.install(values, "--set", "config.images.budgte=1")
 	k.until("the last pod is replaced", func() error {
 		if c := k.pods["line3-2"]; c == nil || c.ready || c.signalled {
 			return errors.New("it is not")
 		}
 		return nil
 	})
-	k.untilExited("line3-2", "images.dayz")
+	k.untilExited("line3-2", "images.budgte")
 	k.mustHelm("rollback", "line3", "--wait")
 	k.untilAllReady()
 	if k.leastReady != 2 {
