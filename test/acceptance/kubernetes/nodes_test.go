@@ -133,13 +133,19 @@ func (k *kube) judgeAt(credential *proto.Credential, address string) {
 func (k *kube) pushModel() {
 	k.shell(fmt.Sprintf("cp -r %s %s", testutil.RepoPath("benchmarks/models/tiny"), k.pods["line3-0"].volumes["tmp"]))
 	k.assay("line3-0", "models", "push", "/tmp/tiny/1")
+	k.assay("line3-0", "models", "activate", "tiny@1", "--reason", "the first version")
 }
 
 // untilJudging waits until these pods have loaded the recipe.
 func (k *kube) untilJudging(names ...string) {
 	k.t.Helper()
 	for _, name := range names {
-		k.untilAssay(name, "status --json", `"ready": true`)
+		k.until(name+" judges", func() error {
+			if stdout, stderr, status := k.tryAssay(name, "status"); status != 0 {
+				return errors.New(stdout + stderr)
+			}
+			return nil
+		})
 	}
 }
 
@@ -323,7 +329,7 @@ func testFaults(k *kube, values string, database *pgserver.Server) {
 	k.leastReady = 3
 	testutil.NoError(t, database.Kill())
 	for _, name := range podNames {
-		k.untilAssay(name, "status", "database")
+		k.untilAssay(name, "status", "wait in this node's journal")
 	}
 	if k.sync(); k.leastReady != 3 {
 		t.Errorf("%d pods stayed ready, want all", k.leastReady)

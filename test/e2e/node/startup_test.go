@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
@@ -64,33 +63,26 @@ func TestMissingDirectoryIsReportedBeforeAnythingIsOpened(t *testing.T) {
 func TestStartedProbe(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Database(t)
-	a := joinCluster(testutil.NewNode(t), "a", db).Start()
-	a.WaitHTTPOK("/startedz")
-	if a.Readiness().Ready {
-		t.Fatal("a node without a recipe is ready, so this test shows nothing")
-	}
-	a.Stop()
-	a.UseTinyModel(testutil.Boards).Start().WaitReady()
+	early := joinCluster(testutil.NewNode(t), "early", db).Start()
+	early.WaitHTTPOK("/startedz")
+	testutil.NoError(t, os.RemoveAll(early.DataPath("models"))) // so it can store no model
 
-	// A file in the place of its folder keeps the model from this node.
-	b := joinCluster(testutil.NewNode(t), "b", db, a).UseTinyModel(testutil.Boards)
-	model := filepath.Join(b.Config.Models.Dir, "tiny")
-	testutil.NoError(t, os.RemoveAll(model))
-	testutil.WriteFile(t, model, "")
-	b.Start()
-	testutil.WaitFor(t, "b has given up the recipe", func() bool {
-		return testutil.AnyContains(b.Readiness().Reasons, testutil.Boards, "tiny")
-	})
-	if status, _ := b.Get("/startedz"); status != http.StatusServiceUnavailable {
-		t.Errorf("got %d from a node that cannot judge beside one that can, want 503", status)
+	// Only this node has the model, and only in its memory.
+	able := joinCluster(testutil.NewNode(t), "able", db, early).UseTinyModel(testutil.Boards).Start().WaitReady()
+	testutil.NoError(t, os.RemoveAll(able.DataPath("models")), os.RemoveAll(able.Config.Models.Dir))
+	testutil.WaitFor(t, "the recipe is a revision", func() bool { return able.Recipe(testutil.Boards).GetRevision() > 0 })
+
+	late := joinCluster(testutil.NewNode(t), "late", db, able).Start()
+	for n, want := range map[*testutil.Node]int{early: http.StatusOK, late: http.StatusServiceUnavailable} {
+		testutil.WaitFor(t, "the node lacks the model", func() bool {
+			return testutil.AnyContains(n.Readiness().Reasons, testutil.Boards, "tiny")
+		})
+		if got, _ := n.Get("/startedz"); got != want {
+			t.Errorf("got %d from the %s node, want %d", got, n.Config.Name(), want)
+		}
 	}
-	a.Stop()
-	b.WaitHTTPOK("/startedz")
-	a.Start().WaitReady()
-	waitMembers(t, b, "a")
-	if status, _ := b.Get("/startedz"); status != http.StatusOK {
-		t.Errorf("got %d from a node that had started, want 200", status)
-	}
+	able.Stop()
+	late.WaitHTTPOK("/startedz")
 }
 
 // A node that cannot start gives back what it opened: the directory's lock and the first of its ports.
