@@ -377,3 +377,13 @@ func (k *kube) untilAssay(name, command string, parts ...string) (output string)
 	})
 	return output
 }
+
+func (k *kube) untilAssaySucceeds(name string, args ...string) {
+	k.t.Helper()
+	k.until(fmt.Sprintf("assay %s succeeds in %s", args, name), func() error {
+		if stdout, stderr, status := k.tryAssay(name, args...); status != 0 {
+			return fmt.Errorf("exit status %d\n%s%s", status, stdout, stderr)
+		}
+		return nil
+	})
+}

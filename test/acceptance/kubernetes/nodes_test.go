@@ -35,6 +35,7 @@ config:
   inference: {threads: 1, measure: 0s}
   images: {min_free: 0}
   limits: {frame_pixels: 20000000}
+  arming: {stations: [l3/press, l3/gate]}
   plc:
     allow: [192.168.7.2]
     modbus: {listen: "0.0.0.0:502", stations: [{unit: 1, line: l3, station: press}]}
@@ -140,12 +141,7 @@ func (k *kube) pushModel() {
 func (k *kube) untilJudging(names ...string) {
 	k.t.Helper()
 	for _, name := range names {
-		k.until(name+" judges", func() error {
-			if stdout, stderr, status := k.tryAssay(name, "status"); status != 0 {
-				return errors.New(stdout + stderr)
-			}
-			return nil
-		})
+		k.untilAssaySucceeds(name, "status")
 	}
 }
 
@@ -286,13 +282,9 @@ func testThreeNodes(k *kube) {
 
 	t.Log("scaling down")
 	k.install(values, "--set", "config.images.budget=31GiB,replicas=2", "--wait")
-	k.until("the third node has left", func() error {
-		if members := k.assay("line3-0", "cluster"); len(k.pods) != 2 || strings.Contains(members, podAddresses[2]) {
-			return errors.New(members)
-		}
-		return nil
-	})
-	k.assay("line3-0", "cluster", "forget", "line3-2")
+	k.untilAssay("line3-0", "cluster", "assay cluster forget line3-2")
+	k.untilAssaySucceeds("line3-0", "cluster", "forget", "line3-2")
+	k.untilAssaySucceeds("line3-0", "cluster") // no warning is left
 	k.judgeAt(credential, podAddresses[1])
 }
 
