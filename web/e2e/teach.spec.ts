@@ -68,12 +68,12 @@ test('a product is taught from dropped images, learns a false call, and passes t
     await expect(page.getByText('Images with warnings: 1.')).toBeVisible()
     const warned = page.getByRole('listitem').filter({ hasText: 'empty fixture' })
     await expect(warned).toContainText('cover-400.jpg')
-    expect(readdirSync(node.path('recipes'))).toEqual([])
+    expect(await node.cli(['recipes', 'history'])).toContain('There is no revision yet.')
     await audit(review, 'new-product', axeViolations)
 
     await submit(review, 'Create despite warnings')
     await expect(review.section('Least like the others')).toBeVisible()
-    expect(readFileSync(node.path('recipes/pump-cover.yaml'), 'utf8')).toMatch(
+    expect(await node.cli(['recipes', 'pump-cover'])).toMatch(
       /kind: exclude.*\[\[\d, \d\], \[1(19|20|21), \d\]/,
     )
   })
