@@ -94,8 +94,9 @@ limits:
 
 # The model repository and the runtime.
 models:
-  # Folder whose versions the node adds to the plant when it starts: <dir>/<name>/<version>/model.onnx and model.yaml. A
-  # version that the plant has already is never replaced. The node does not write there. Empty: none.
+  # Folder whose versions the node adds to the plant when it starts: <dir>/<name>/<version>/model.onnx and
+  # model.yaml. A version that the plant has already is never replaced. The node does not write there. Empty:
+  # none.
   dir: ""
   # Largest model version that may be pushed, all its files together.
   upload_bytes: 512MiB

@@ -37,7 +37,7 @@ func (c *Catalog) followFiles(ctx context.Context, interval time.Duration) {
 	}
 	retries := time.Tick(firstRetry)
 	modelsChanged := c.modelsChanged.Next()
-	for hurry := false; ; {
+	for hurry := false; ctx.Err() == nil; {
 		changed := c.plant.Changed()
 		for _, f := range c.fileStatuses() {
 			if f.Err == nil {
