@@ -221,6 +221,9 @@ linters:
         linters: [funlen]
       - path: _test\.go
         linters: [funlen, gocyclo, errcheck, contextcheck, exhaustive]
+      # A plant carries its context, as a test does.
+      - path: ^test/chaos/
+        linters: [contextcheck]
 
 formatters:
   enable:

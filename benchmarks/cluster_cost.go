@@ -175,7 +175,7 @@ func openReader(ctx context.Context, s *suite) error {
 		if err != nil {
 			return err
 		}
-		defer end()
+		defer end() //nolint:revive // the readers of all plants stay open together
 		if err := p.outlastCommits(ctx); err != nil {
 			return err
 		}

@@ -58,11 +58,11 @@ func (c *Catalog) loadSteps() loadSteps {
 }
 
 // notReadyReason returns why a recipe is not ready, and what it waits for.
-func (r *binding) notReadyReason(steps loadSteps) string {
-	if step := steps[r.recipe.Model.Name]; step != "" && errors.Is(r.err, errLoading) {
-		return fmt.Sprintf("%v: %s", r.err, step)
+func (b *binding) notReadyReason(steps loadSteps) string {
+	if step := steps[b.recipe.Model.Name]; step != "" && errors.Is(b.err, errLoading) {
+		return fmt.Sprintf("%v: %s", b.err, step)
 	}
-	return r.err.Error()
+	return b.err.Error()
 }
 
 // warnings lists why a recipe's files are not used, and what else needs attention. mu must be held.

@@ -119,8 +119,8 @@ func (c Text) Templates() plc.Templates {
 }
 
 // Names returns the listed stations.
-func (c Arming) Names() (names []arming.Name) {
-	for _, s := range c.Stations {
+func (a Arming) Names() (names []arming.Name) {
+	for _, s := range a.Stations {
 		line, station, _ := strings.Cut(s, "/")
 		names = append(names, arming.Name{Line: line, Station: station})
 	}

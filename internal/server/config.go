@@ -58,9 +58,6 @@ func Default() Config {
 
 // Validate names the first field that cannot work, with the remedy.
 func (c Config) Validate() error {
-	invalid := func(format string, args ...any) error {
-		return fmt.Errorf("%w: server: "+format, append([]any{inspection.ErrInvalid}, args...)...)
-	}
 	switch {
 	case c.Node == "":
 		return invalid("Node is empty: name the node")
@@ -84,6 +81,14 @@ func (c Config) Validate() error {
 	case c.HelloTimeout <= 0 || c.PollInterval <= 0:
 		return invalid("HelloTimeout is %v and PollInterval %v: both must be positive", c.HelloTimeout, c.PollInterval)
 	}
+	return c.validateAddresses()
+}
+
+func invalid(format string, args ...any) error {
+	return fmt.Errorf("%w: server: "+format, append([]any{inspection.ErrInvalid}, args...)...)
+}
+
+func (c Config) validateAddresses() error {
 	for _, name := range c.Hosts {
 		if name == "" || strings.ContainsAny(name, ":/* ") && net.ParseIP(name) == nil {
 			return invalid(

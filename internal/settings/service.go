@@ -150,7 +150,7 @@ func (s *Service) readSection(v *Values, section string) inspection.Revision {
 		}
 		if v.Unreadable[section] == nil {
 			v.Unreadable[section] = fmt.Errorf("this node cannot use %s (%v): upgrade the node, "+
-				"or run 'assay settings rollback %s'", r.Key(), err, section) //nolint:errorlint // not the caller's fault
+				"or run 'assay settings rollback %s'", r.Key(), err, section)
 		}
 	}
 	return inspection.Revision{}

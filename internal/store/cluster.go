@@ -99,12 +99,8 @@ func (p *clusterState) listDoubts(began inspection.Instant, station string) (dou
 		switch {
 		case p.inCurrentGeneration(j):
 		case j.mayHaveLost(station) && !p.isReplaced(j):
-			of := ""
-			if own, known := j.ownStations(); known {
-				of = " of " + strings.Join(own, ", ")
-			}
-			doubt(j, "the database lost commits, and no part%s passes until node %s has shipped its journal again",
-				of, j.node)
+			doubt(j, "the database lost commits, and %s passes until node %s has shipped its journal again",
+				j.describeStopped(), j.node)
 		case j.mayHaveLost(station) && began <= j.dataLoss:
 			doubt(
 				j,
@@ -145,6 +141,14 @@ func (p *clusterState) listDoubts(began inspection.Instant, station string) (dou
 		}
 	}
 	return slices.Compact(doubts)
+}
+
+// describeStopped names the parts that wait for a journal after the database lost commits.
+func (j journalRow) describeStopped() string {
+	if own, known := j.ownStations(); known {
+		return "no part of " + strings.Join(own, ", ")
+	}
+	return "no part"
 }
 
 // Warnings says what keeps parts from passing anywhere in the plant, each with the remedy.

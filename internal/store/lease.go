@@ -141,15 +141,20 @@ func (j *Journal) renew(ctx context.Context) error {
 		return err
 	}
 	j.holders.observeRenewal(&p, l)
+	j.noteRenewal(l)
+	return j.syncRemoteCameras(ctx, p, conns)
+}
+
+// noteRenewal takes note of a lease that the database has.
+func (j *Journal) noteRenewal(l lease) {
 	j.mu.Lock()
+	defer j.mu.Unlock()
 	j.renewed = l.renewed
 	j.registered = map[uint64]bool{}
 	for _, c := range l.conns {
 		j.registered[c.ID] = true
 	}
 	j.notify()
-	j.mu.Unlock()
-	return j.syncRemoteCameras(ctx, p, conns)
 }
 
 // inUse returns the connections to register. Cameras also probe nodes, and hang up without a frame.

@@ -147,21 +147,22 @@ func (w *writer) transactUnordered(ctx context.Context, fn func(t *tx) error) er
 	if w.done {
 		return fmt.Errorf("store: %w", inspection.ErrClosed)
 	}
-	t := &tx{w: w, ctx: context.WithoutCancel(ctx), imageNode: w.node}
-	if err := w.connect(t.ctx); err != nil {
+	ctx = context.WithoutCancel(ctx)
+	t := &tx{w: w, ctx: ctx, imageNode: w.node}
+	if err := w.connect(ctx); err != nil {
 		return fmt.Errorf("connect to the database: %w", err)
 	}
 	p := t.pipeline()
-	defer p.reset(t.ctx)
+	defer p.reset(ctx)
 	err := p.queue("BEGIN ISOLATION LEVEL READ COMMITTED")
 	if err == nil {
-		t.server, err = serverQuery.one(t.ctx, p)
+		t.server, err = serverQuery.one(ctx, p)
 	}
 	if err == nil {
 		err = fn(t)
 	}
 	if err == nil {
-		_, err = p.ExecContext(t.ctx, "COMMIT")
+		_, err = p.ExecContext(ctx, "COMMIT")
 	}
 	return err
 }

@@ -1,7 +1,7 @@
 package store_test
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -19,7 +19,7 @@ func (n *journalNode) seesHolder(node string, take bool) (term inspection.Statio
 		}
 		terms, readErr := n.journal.Stations().Terms(n.t.Context())
 		if len(terms) != 1 || terms[0].Node != node {
-			return fmt.Errorf("it has %+v (%v)", terms, cmp.Or(err, readErr))
+			return errors.Join(fmt.Errorf("it has %+v", terms), err, readErr)
 		}
 		term = terms[0]
 		return nil

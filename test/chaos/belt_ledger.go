@@ -133,6 +133,11 @@ func (l *ledger) auditBelt(row *Row, results []*assayv1.Result, parts []*assayv1
 			row.notef("%s is %v, and not by its own image", p.GetSerial(), p.GetVerdict())
 		}
 	}
+	l.countBeltImages(row, listed, inParts)
+}
+
+// countBeltImages checks how often each part's image is in results and in parts. mu is held.
+func (l *ledger) countBeltImages(row *Row, listed, inParts map[*beltPart]int) {
 	for _, p := range l.belt {
 		switch a, b := listed[p], inParts[p]; {
 		case max(a, b) > 1:

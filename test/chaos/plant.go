@@ -71,7 +71,7 @@ func Run(ctx context.Context, cfg Config, name string, log *slog.Logger) Row {
 	p.ctx = ctx
 	p.end = end
 	audited := make(chan Row, 1)
-	go func() { //nolint:contextcheck // the plant carries it
+	go func() {
 		p.start()
 		p.scenario.run(p)
 		audited <- p.finish()

@@ -63,7 +63,8 @@ func (s *Stream) preferHolder(l *link) *link {
 func (s *Stream) findHolder(ctx context.Context, l *link, news *holderNews) *link {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(news.current, cancel)() //nolint:contextcheck // it only ends ctx
+	stop := context.AfterFunc(news.current, cancel) //nolint:contextcheck // it only ends ctx
+	defer stop()
 	var named []string
 	if addr := news.GetAddress(); addr != "" {
 		named = []string{addr}

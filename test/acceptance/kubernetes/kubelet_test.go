@@ -277,12 +277,12 @@ func (k *kube) report(c *container) {
 func (c *container) String() string { return fmt.Sprint(c.ip, " ready: ", c.ready) }
 
 func (c *container) passes(p probe) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), testutil.Timeout)
+	defer cancel()
 	for _, port := range c.Spec.Containers[0].Ports {
 		if port.Name != p.HTTPGet.Port {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), testutil.Timeout)
-		defer cancel()
 		url := fmt.Sprintf("%s://%s:%d%s", p.HTTPGet.Scheme, c.ip, port.ContainerPort, p.HTTPGet.Path)
 		request, _ := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 		request.Close = true

@@ -119,9 +119,10 @@ func (in *inspector) watch(ctx context.Context) error {
 		in.term = in.b.term.Load()
 	}
 	node := in.b.node.Load()
-	defer context.AfterFunc(node.inUse, func() {
+	stop := context.AfterFunc(node.inUse, func() {
 		cancel(errMoved)
-	})() //nolint:contextcheck // it only ends ctx
+	}) //nolint:contextcheck // it only ends ctx
+	defer stop()
 	in.b.spawn(func() { cancel(node.arm(ctx, request, states)) })
 	var state *assayv1.ArmResponse
 	for timeout := time.After(in.b.cfg.NodeTimeout); ; {
