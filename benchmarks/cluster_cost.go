@@ -87,7 +87,8 @@ func (s *suite) countIdle(ctx context.Context, b build, length time.Duration) (r
 
 // replayUpdates does to a table what so many commits of one part do: it updates the row that was written last. Real
 // commits would take the base an hour. So would these updates, unless the table's unique check is off meanwhile.
-const replayUpdates = `UPDATE pg_index SET indisunique = false WHERE indexrelid = '%[1]s_pkey'::regclass;
+const replayUpdates = `SET enable_seqscan = off;
+UPDATE pg_index SET indisunique = false WHERE indexrelid = '%[1]s_pkey'::regclass;
 DO $$ DECLARE at tid := (SELECT ctid FROM %[1]s ORDER BY xmin::text::bigint DESC LIMIT 1); BEGIN
 	ASSERT at IS NOT NULL;
 	FOR i IN 1..%[3]d LOOP
