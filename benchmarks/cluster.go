@@ -14,7 +14,8 @@ import (
 const (
 	sampleDelay  = 40 * time.Millisecond // of a sample, on the fastest node
 	nodeThreads  = 2
-	clusterModel = "conv1" // 128 x 128 px in colour, raw: 49 kB a frame
+	// clusterModel computes next to nothing. Real work would wait for the cores that all nodes and PostgreSQL share.
+	clusterModel = "tiny"
 )
 
 // maxClusterLag is how late the generator may be, at the 99th percentile, before a run is void: a quarter of the
@@ -32,7 +33,7 @@ func lagFault(r loadgen.Report) string {
 func clusterNotes() map[string]string {
 	return map[string]string{
 		"nodes": fmt.Sprintf(
-			"each has %d threads, runs a small network and then sleeps %v a frame; the slower ones sleep longer",
+			"each has %d threads, runs a tiny network and then sleeps %v a frame; the slower ones sleep longer",
 			nodeThreads,
 			sampleDelay,
 		),
@@ -49,6 +50,7 @@ func clusterNotes() map[string]string {
 // nodeCapacity is what a node judges a second whose samples sleep for so long.
 func nodeCapacity(delay time.Duration) float64 { return nodeThreads / delay.Seconds() }
 
+// clusterOptions send frames of 128 x 128 px in colour, raw: 49 kB each.
 func clusterOptions() loadgen.Options {
 	return loadgen.Options{Frames: paintedFrames(128, 3), Margin: time.Millisecond}
 }
@@ -99,7 +101,7 @@ func clusterScaling(ctx context.Context, s *suite) error {
 		return err
 	}
 	runs := make([][]busyRun, len(plants)) // one node, all, one and so on
-	for turn := range 2*s.Pairs + 1 {
+	for turn := range 2*min(s.Pairs, costPairs) + 1 {
 		for i, p := range plants {
 			r, err := p.keepBusy(ctx, [...]int{1, nodes}[turn%2], s.Unit)
 			if err != nil {

@@ -23,7 +23,7 @@ const (
 	// readerCommits is how many commits the open reader has outlasted.
 	readerCommits = 400_000
 	farRoundTrip  = 100 * time.Millisecond
-	// costPairs bounds the pairs of a figure that is far from its bar either way.
+	// costPairs bounds the pairs of a figure that is measured for two builds.
 	costPairs = 3
 )
 

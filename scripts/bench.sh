@@ -19,7 +19,7 @@ go build -o build/bench/assayd ./cmd/assayd
 GOFLAGS="${GOFLAGS/-tags=/-tags=assay_failpoint,}" go build -o build/bench/assayd-failpoints ./cmd/assayd
 go build -o build/bench/bench ./benchmarks/cmd/bench
 commit=$(git describe --always --dirty 2>/dev/null || echo unversioned)
-exec ${BENCH_PRIORITY:-} build/bench/bench -assayd build/bench/assayd -failpoints build/bench/assayd-failpoints \
+exec build/bench/bench -assayd build/bench/assayd -failpoints build/bench/assayd-failpoints \
 	-models benchmarks/models -only "${BENCH:-}" -pairs "${BENCH_PAIRS:-$pairs}" -unit "${BENCH_UNIT:-$unit}" \
 	-profiles "${BENCH_PROFILES:-}" -out "${BENCH_OUT:-build/bench}" \
 	-base "${BENCH_BASE_PROGRAM:-}" -commit "$commit${BENCH_BASE_PROGRAM:+ beside $BENCH_BASE}"
