@@ -12,8 +12,8 @@ import (
 // Nodes of these benchmarks sleep for most of a frame, so that two cores hold four of them: what is measured is who
 // gets which frame.
 const (
-	sampleDelay  = 40 * time.Millisecond // of a sample, on the fastest node
-	nodeThreads  = 2
+	sampleDelay = 40 * time.Millisecond // of a sample, on the fastest node
+	nodeThreads = 2
 	// clusterModel computes next to nothing. Real work would wait for the cores that all nodes and PostgreSQL share.
 	clusterModel = "tiny"
 )

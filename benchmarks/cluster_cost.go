@@ -284,7 +284,15 @@ func farNode(ctx context.Context, s *suite) error {
 		}
 	}
 	for i, b := range s.builds() {
-		s.add(farNodeRow(b, runs[i]))
+		row := farNodeRow(b, runs[i])
+		node := plants[i].nodes[far]
+		if direct, err := node.metric(ctx, "assay_store_far_writes_total"); err == nil { // the base has none
+			row.note("the far node wrote %.0f times by itself", direct)
+			if direct > 0 {
+				s.logf("the end of the far node's log:\n%s", node.logTail())
+			}
+		}
+		s.add(row)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -57,6 +58,8 @@ type Journal struct {
 	batch     shipmentSize                  // only the shipper uses it
 
 	holders StationLeases
+
+	relayFailed atomic.Bool // the last attempt did, and that is logged
 
 	appending sync.Mutex // held while a record is written
 

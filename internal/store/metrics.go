@@ -10,6 +10,7 @@ type metrics struct {
 	commitSeconds prometheus.Histogram
 	commitEntries prometheus.Histogram
 	commitErrors  *prometheus.CounterVec
+	farWrites     prometheus.Counter
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
@@ -29,5 +30,9 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 			Name: "assay_store_commit_errors_total",
 			Help: "Groups of which nothing was recorded, by cause: disk, refused, other.",
 		}, []string{"cause"}),
+		farWrites: f.NewCounter(prometheus.CounterOpts{
+			Name: "assay_store_far_writes_total",
+			Help: "Writes that this node made by itself although it is far from the shared database. All nodes wait.",
+		}),
 	}
 }

@@ -61,7 +61,11 @@ func (j *Journal) tryRelay(ctx context.Context, request func() relayRequest) boo
 	attached := j.attached
 	generation := j.generation
 	j.mu.Unlock()
-	if relay == nil || !attached || !j.store.isFar() {
+	if relay == nil || !j.store.isFar() {
+		return false
+	}
+	if !attached {
+		j.store.m.farWrites.Inc()
 		return false
 	}
 	r := request()
@@ -74,7 +78,11 @@ func (j *Journal) tryRelay(ctx context.Context, request func() relayRequest) boo
 		err = relay(ctx, body)
 	}
 	if err != nil {
-		j.store.log.Debug("no other node writes for this one, which is far from the database", "error", err)
+		j.store.m.farWrites.Inc()
+	}
+	if failedBefore := j.relayFailed.Swap(err != nil); err != nil && !failedBefore {
+		j.store.log.Info("this node is far from the database, and no nearer one writes for it",
+			"round_trip", j.store.roundTrip(), "error", err)
 	}
 	return err == nil
 }
