@@ -39,7 +39,7 @@ listen:
   # balancer of Kubernetes. Credentials and failover name it. Other nodes do not use it. Empty: there is no NAT.
   public_host: ""
   # host:port for gossip among nodes, UDP and TCP. Port 0: any free one. Empty: port 7072 on the host of
-  # listen.grpc if cluster.join is set; otherwise the node runs standalone.
+  # listen.grpc if cluster.key_file or cluster.join is set; otherwise the node runs standalone.
   cluster: ""
   # Serve Go profiles under /debug/pprof/ on the HTTP port, for go tool pprof.
   pprof: false
@@ -203,13 +203,14 @@ plc:
 
 # Cluster membership.
 cluster:
-  # Gossip addresses (listen.cluster) of the nodes, as host:port. Use the same list on every node; it may
-  # include the node itself. Empty: the node contacts no others, but they may contact it.
+  # Further gossip addresses (listen.cluster) to contact, as host:port; they may include the node itself. Empty:
+  # only the nodes that the database lists, which is enough.
   join: []
   # Name of the cluster, the same on every node. Nodes of other clusters are ignored.
   name: "assay"
   # Host, or host:port of the gossip, under which the other nodes and their cameras reach this one. Empty: the
-  # host that listen.* name, or the machine's private address.
+  # host that listen.* name, or else the address from which the node reaches the database, or the machine's
+  # private one.
   advertise: ""
   # File with the key that encrypts gossip, the same on every node: create one with openssl rand -base64 32.
   # With several lines, the first key encrypts and all decrypt. Empty: plain text, which is refused unless all
