@@ -35,7 +35,7 @@ config:
   inference: {threads: 1, measure: 0s}
   images: {min_free: 0}
   limits: {frame_pixels: 20000000}
-  arming: {stations: [l3/press, l3/gate]}
+  arming: {stations: [l3/press, l3/gate], timeout: 10m}
   plc:
     allow: [192.168.7.2]
     modbus: {listen: "0.0.0.0:502", stations: [{unit: 1, line: l3, station: press}]}
@@ -93,13 +93,13 @@ func (k *kube) newCredential() *proto.Credential {
 }
 
 // newCamera returns a camera in the plant that knows one address.
-func (k *kube) newCamera(credential *proto.Credential, address string) *camera.Stream {
+func (k *kube) newCamera(credential *proto.Credential, station, address string) *camera.Stream {
 	options, err := credential.DialOptions()
 	testutil.NoError(k.t, err)
 	cfg := camera.DefaultStream()
 	cfg.Addrs = []string{address}
 	cfg.Line = "l3"
-	cfg.Station = "aoi"
+	cfg.Station = station
 	cfg.Camera = "top"
 	cfg.Recipe = "cover"
 	cfg.Budget = testutil.LongBudget
@@ -110,11 +110,16 @@ func (k *kube) newCamera(credential *proto.Credential, address string) *camera.S
 	return stream
 }
 
-// judge sends a new part, and requires a recorded PASS. No pod starts meanwhile.
 func (k *kube) judge(stream *camera.Stream) {
 	k.t.Helper()
+	k.judgePart(stream, fmt.Sprint("SN", time.Now().UnixNano()))
+}
+
+// judgePart sends a frame, and requires a recorded PASS. No pod starts meanwhile.
+func (k *kube) judgePart(stream *camera.Stream, serial string) {
+	k.t.Helper()
 	frame := testutil.NewPartSource(k.t, 1).Frame(0)
-	frame.Serial = fmt.Sprint("SN", time.Now().UnixNano())
+	frame.Serial = serial
 	frame.Reference = ""
 	ticket, err := stream.Send(testutil.Context(k.t), frame)
 	testutil.NoError(k.t, err)
@@ -125,7 +130,7 @@ func (k *kube) judge(stream *camera.Stream) {
 
 func (k *kube) judgeAt(credential *proto.Credential, address string) {
 	k.t.Helper()
-	stream := k.newCamera(credential, address)
+	stream := k.newCamera(credential, "aoi", address)
 	k.judge(stream)
 	testutil.CloseCamera(k.t, stream)
 }
@@ -267,6 +272,7 @@ func testThreeNodes(k *kube) {
 	t.Log("one credential works at each pod, and so do the PLC ports")
 	k.pushModel()
 	k.untilJudging(podNames...)
+	testArmedStation(k, credential)
 	for _, address := range append(podAddresses, "192.168.8.20:7070") {
 		k.judgeAt(credential, address)
 		k.untilPLCIsServed(strings.TrimSuffix(address, ":7070"))
@@ -274,7 +280,7 @@ func testThreeNodes(k *kube) {
 	t.Log(k.assay("line3-0", "cluster"), k.assay("line3-0", "status"))
 
 	t.Log("a camera that knows one address gets verdicts throughout an update")
-	stream := k.newCamera(credential, podAddresses[0])
+	stream := k.newCamera(credential, "aoi", podAddresses[0])
 	k.rollOut(values, "config.images.budget=31GiB", func() { k.judge(stream) })
 	testutil.CloseCamera(t, stream)
 
@@ -286,6 +292,28 @@ func testThreeNodes(k *kube) {
 	k.untilAssaySucceeds("line3-0", "cluster", "forget", "line3-2")
 	k.untilAssaySucceeds("line3-0", "cluster") // no warning is left
 	k.judgeAt(credential, podAddresses[1])
+}
+
+// The PLC's pod forwards its requests to the camera's.
+func testArmedStation(k *kube, credential *proto.Credential) {
+	stream := k.newCamera(credential, "gate", podAddresses[1])
+	testutil.NoError(k.t, stream.Connect(testutil.Context(k.t)))
+	k.untilAssay("line3-2", "status", "HOLDER of l3/gate: node line3-1")
+	plc, err := dialFromPlant(testutil.Context(k.t), "192.168.8.12:7080")
+	testutil.NoError(k.t, err)
+	defer plc.Close()
+	testutil.NoError(k.t, plc.SetDeadline(time.Now().Add(testutil.Timeout)))
+	answers := bufio.NewScanner(plc)
+	want := func(answer string) {
+		if answers.Scan(); answers.Text() != answer {
+			k.t.Fatalf("the PLC got %q (%v), want %q", answers.Text(), answers.Err(), answer)
+		}
+	}
+	fmt.Fprint(plc, "TRIG GATE1\r\n")
+	want("ARMED GATE1")
+	k.judgePart(stream, "GATE1")
+	want("RESULT GATE1 PASS")
+	testutil.CloseCamera(k.t, stream)
 }
 
 func testFaults(k *kube, values string, database *pgserver.Server) {
