@@ -60,6 +60,9 @@ func (j *Journal) tryRelay(ctx context.Context, request func() relayRequest) boo
 	relay := j.relay
 	attached := j.attached
 	generation := j.generation
+	if j.store.Fence().Check(j.server) != nil { // only a write of its own tells the journal of the new server
+		attached = false
+	}
 	j.mu.Unlock()
 	if relay == nil || !j.store.isFar() {
 		return false

@@ -49,13 +49,14 @@ func (s *Store) openShared(ctx context.Context) (err error) {
 	}
 	s.leases = postgres.Open(cfg.Shared, 2, shortTimeout)
 	s.w = newWriter(postgres.Open(cfg.Shared, 1, roundTripTimeout), cfg)
+	var readers postgres.IdleSessions
 	if s.queryPool, err = newReader(
 		ctx,
-		postgres.Open(cfg.Shared, cfg.Readers, cfg.QueryTime+roundTripTimeout),
+		readers.Open(cfg.Shared, cfg.Readers, cfg.QueryTime+roundTripTimeout),
 	); err != nil {
 		return err
 	}
-	if s.nodePool, err = newReader(ctx, postgres.Open(cfg.Shared, nodeReaders, roundTripTimeout)); err != nil {
+	if s.nodePool, err = newReader(ctx, readers.Open(cfg.Shared, nodeReaders, roundTripTimeout)); err != nil {
 		return err
 	}
 	background, cancel := context.WithCancel(context.WithoutCancel(ctx))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -76,8 +77,10 @@ func acceptRestore(p *plant) {
 	p.await("node a to refuse the restored database", func() bool {
 		return strings.Contains(string(p.a.get("/v1/members", 5*time.Second).body), "assayd record accept")
 	})
-	p.command(p.Assayd, "record", "accept", "--set", "node.data_dir="+p.a.dataDir(),
+	accept := exec.CommandContext(p.ctx, p.Assayd, "record", "accept", "--set", "node.data_dir="+p.a.dataDir(),
 		"--set", "record.url="+p.url, "--set", "record.password_file="+p.primary.PasswordFile())
+	accept.Env = append(os.Environ(), "ASSAY_CLOCK_FILE="+p.a.path(".clock"))
+	p.run(accept)
 	p.c.start()
 	p.expectYes(3)
 }
@@ -210,6 +213,7 @@ func sixteenNodes(p *plant) {
 			port := 7100 + 10*len(all)
 			n := &node{plant: p, host: host{fmt.Sprint("n", len(all)), port, ""}}
 			n.start()
+			go n.pollInterlock(time.Second, p.ledger.pickRejected)
 			all = append(all[:len(all):len(all)], n)
 		}
 		for _, n := range all { // opens sessions that are idle afterwards

@@ -160,6 +160,9 @@ func (c *Conn) ResetSession(ctx context.Context) error {
 
 // Close implements driver.Conn.
 func (c *Conn) Close() error {
+	if c.pg != nil && c.idle() && c.shared.put(c.pg) {
+		c.pg = nil
+	}
 	c.disconnect(context.Background())
 	return nil
 }

@@ -19,7 +19,7 @@ const idleTimeout = 5 * time.Second
 // timeout bounds one round trip. Errors of the pool wrap inspection.ErrNotReady where a retry may succeed, and
 // inspection.ErrInvalid where the server refuses the data.
 func Open(cfg Config, conns int, timeout time.Duration) *sql.DB {
-	db := sql.OpenDB(connector{cfg, timeout})
+	db := sql.OpenDB(connector{cfg: cfg, timeout: timeout})
 	db.SetMaxOpenConns(conns)
 	db.SetMaxIdleConns(conns)
 	db.SetConnMaxIdleTime(idleTimeout)
@@ -29,6 +29,13 @@ func Open(cfg Config, conns int, timeout time.Duration) *sql.DB {
 type connector struct {
 	cfg     Config
 	timeout time.Duration
+	shared  *IdleSessions // nil: the pool keeps its own
+}
+
+// Close is called when the pool is closed.
+func (c connector) Close() error {
+	c.shared.close()
+	return nil
 }
 
 func (c connector) Driver() driver.Driver { return stdlib.GetDefaultDriver() }
@@ -36,6 +43,7 @@ func (c connector) Driver() driver.Driver { return stdlib.GetDefaultDriver() }
 func (c connector) Connect(context.Context) (driver.Conn, error) {
 	return &Conn{
 		connector:  c,
+		pg:         c.shared.take(),
 		prefetched: map[string]*request{},
 	}, nil
 }
