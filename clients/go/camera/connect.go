@@ -334,7 +334,7 @@ func (s *Stream) startFailback(l *link) failback {
 				return
 			case <-home:
 				if l.holder.Load().StationHolder == nil {
-					next = s.firstHealthy(ctx, s.cfg.Addrs[:1], false)
+					next = s.firstHealthy(ctx, s.cfg.Addrs[:1], nil)
 				}
 				home = homeDue()
 			case <-check:
@@ -342,7 +342,7 @@ func (s *Stream) startFailback(l *link) failback {
 					others := slices.DeleteFunc(s.addresses(), func(addr string) bool {
 						return addr == l.addr
 					})
-					next = s.firstHealthy(ctx, others, false)
+					next = s.firstHealthy(ctx, others, nil)
 					check = time.After(failoverRetry)
 				} else if news := l.holder.Load(); news.inDoubt() {
 					next = s.findHolder(ctx, l, news)
@@ -354,9 +354,12 @@ func (s *Stream) startFailback(l *link) failback {
 	return h
 }
 
-// firstHealthy returns a link to the first node that can both judge and record, or nil. With mustHold, the node must
-// also confirm that it holds the station, and any holder that a node names is tried too.
-func (s *Stream) firstHealthy(ctx context.Context, addrs []string, mustHold bool) *link {
+// firstHealthy returns a link to the first node that can both judge and record, or nil. With holderFor, the node must
+// also confirm that it holds the station, and any holder that a node names is tried too. That never is the node of
+// holderFor: without its database it takes frames only by a camera's newest connection, which must be the registered
+// one.
+func (s *Stream) firstHealthy(ctx context.Context, addrs []string, holderFor *link) *link {
+	mustHold := holderFor != nil
 	for i := 0; i < len(addrs); i++ {
 		l, err := s.dial(ctx, addrs[i])
 		if err != nil {
@@ -367,7 +370,12 @@ func (s *Stream) firstHealthy(ctx context.Context, addrs []string, mustHold bool
 		if !l.cannotJudge.Load() && records && (!mustHold || holder.GetConfirmed()) {
 			return l
 		}
-		if named := holder.GetAddress(); mustHold && named != "" && !slices.Contains(addrs, named) {
+		if mustHold && l.welcome.GetNode() == holderFor.welcome.GetNode() {
+			holderFor.aliases = append(holderFor.aliases, l.addr)
+		}
+		named := holder.GetAddress()
+		if mustHold && named != "" && holder.GetNode() != holderFor.welcome.GetNode() &&
+			!slices.Contains(addrs, named) {
 			addrs = append(slices.Clip(addrs), named)
 		}
 		l.close(inspection.ErrNotReady)

@@ -50,7 +50,7 @@ func (s *Stream) preferHolder(l *link) *link {
 	if addr == "" || silent {
 		return l
 	}
-	holder := s.firstHealthy(s.ctx, []string{addr}, true)
+	holder := s.firstHealthy(s.ctx, []string{addr}, l)
 	if holder == nil {
 		return l
 	}
@@ -71,7 +71,7 @@ func (s *Stream) findHolder(ctx context.Context, l *link, news *holderNews) *lin
 	}
 	addrs := named
 	for round, pause := 0, failoverRetry; ; round++ {
-		if holder := s.firstHealthy(ctx, addrs, true); holder != nil {
+		if holder := s.firstHealthy(ctx, addrs, l); holder != nil {
 			return holder
 		}
 		if round == quickSearches {
@@ -81,7 +81,7 @@ func (s *Stream) findHolder(ctx context.Context, l *link, news *holderNews) *lin
 			return nil
 		}
 		addrs = slices.Concat(named, slices.DeleteFunc(s.addresses(), func(addr string) bool {
-			return addr == l.addr || addr == news.GetAddress()
+			return addr == l.addr || addr == news.GetAddress() || slices.Contains(l.aliases, addr)
 		}))
 	}
 }

@@ -17,7 +17,10 @@ func TestStreamFollowsTheHolder(t *testing.T) {
 		n.peers = []string{peer.addr}
 		n.holder.Store(confirmed)
 		n.frame = func(c *call, h *assayv1.FrameHeader) error { // it loses its lease and its peers
-			w := &assayv1.Welcome{Holder: &assayv1.StationHolder{}}
+			w := &assayv1.Welcome{
+				Holder:  &assayv1.StationHolder{},
+				Recipes: []*assayv1.RecipeSummary{{Name: "board", Ready: true}},
+			}
 			if err := c.send(
 				&assayv1.InspectResponse{Message: &assayv1.InspectResponse_Welcome{Welcome: w}},
 			); err != nil {
@@ -26,13 +29,19 @@ func TestStreamFollowsTheHolder(t *testing.T) {
 			return c.answer(h.GetSeq(), inspection.Pass, true)
 		}
 	})
-	home := newNode(t, func(n *fakeNode) { n.holder.Store(&assayv1.StationHolder{Address: holder.addr}) })
+	home := newNode(
+		t,
+		func(n *fakeNode) { n.holder.Store(&assayv1.StationHolder{Node: holder.addr, Address: holder.addr}) },
+	)
 	s := connected(t, testStream(t, func(c *StreamConfig) { c.HomeRetry = time.Millisecond }, home.addr))
 	settled(t, send(t, s, testFrame("a")))
 	poll.UntilTrue(t, "the other node is asked", func() bool { return next.greetings() > 0 })
 	next.holder.Store(confirmed)
 	poll.UntilTrue(t, "the camera moves", func() bool { return s.Stats().Connects > 1 })
 	settled(t, send(t, s, testFrame("b")))
+	if got := holder.greetings(); got != 1 {
+		t.Errorf("the camera connected %d times to its own node, want once", got)
+	}
 	if a, b, c := len(home.deliveries()), len(holder.deliveries()), len(next.deliveries()); a != 0 || b != 1 || c != 1 {
 		t.Errorf("got %d frames at home, %d at the holder and %d at the next one, want 0, 1 and 1", a, b, c)
 	}

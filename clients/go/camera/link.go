@@ -37,6 +37,8 @@ type link struct {
 	cannotJudge  atomic.Bool // the stream's recipe is unknown or not ready
 	holder       atomic.Pointer[holderNews]
 
+	aliases []string // other addresses of its node, which the search for the holder has found and then skips
+
 	// Guarded by the Stream's mu.
 	credits      int
 	inFlight     map[uint64]time.Time // by seq: when the unanswered frame counts as stalled

@@ -99,6 +99,7 @@ class _Link:
         self.left_for = ""  # address of the node to go on with, because this one cannot serve the camera
         self.searched = False  # the other nodes were asked once whether they can
         self.searches = 0  # since the last welcome
+        self.own_addresses = {address}  # of its node, as far as searches have found them
         self.notes_sent: dict[tuple[str, int], float] = {}
         self.cancel: Callable[[], object] = lambda: None
 
@@ -451,8 +452,8 @@ class Camera:
                 welcome = link.welcome or pb.Welcome()
                 must_hold = self._judges(welcome) and not welcome.cannot_record
                 others = [a for a in dict.fromkeys([welcome.holder.address, *self._addresses]) if a]
-            asked = (a for a in others if a != link.address and not self._closed and link.welcome is welcome)
-            found = next((a for a in asked if self._healthy(a, must_hold)), "")
+            asked = (a for a in others if a not in link.own_addresses and not self._closed and link.welcome is welcome)
+            found = next((a for a in asked if self._healthy(a, must_hold, link)), "")
             self._end_search(link, found, must_hold)
 
     def _end_search(self, link: _Link, found: str, for_holder: bool) -> None:
@@ -467,16 +468,21 @@ class Camera:
             pause = SLOW_SEARCH_INTERVAL if slow else FAILOVER_INTERVAL
             self._changed.wait_for(lambda: self._closed or link.searches == 0, pause)
 
-    def _healthy(self, address: str, must_hold: bool) -> bool:
-        """Asks a node whether it would judge and record, and perhaps whether it holds the station."""
+    def _healthy(self, address: str, must_hold: bool, link: _Link) -> bool:
+        """Asks a node whether it would judge and record, and perhaps whether it holds the station. The next search
+        tries the holder that it names, but never the link's node: without its database, that takes frames only by a
+        camera's newest connection."""
+        own_node = link.welcome.node if link.welcome else ""
         hello = pb.InspectRequest(hello=self._hello)
         _stamp(hello.hello.sent, time.monotonic())
         try:
             with self._channel(address) as channel:
                 for message in _inspect(channel)(iter([hello]), timeout=HELLO_TIMEOUT):
                     welcome = message.welcome
-                    with self._changed:  # the next search tries the holder that it names
-                        if welcome.holder.address not in ("", *self._addresses):
+                    if must_hold and welcome.node == own_node:
+                        link.own_addresses.add(address)
+                    with self._changed:
+                        if welcome.holder.node != own_node and welcome.holder.address not in ("", *self._addresses):
                             self._addresses = [*self._addresses, welcome.holder.address]
                     records = not (welcome.cannot_record or welcome.database_unreachable)
                     return self._judges(welcome) and records and (welcome.holder.confirmed or not must_hold)
