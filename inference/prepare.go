@@ -158,10 +158,13 @@ func (e *Engine) load(ctx context.Context, m *models.Model) (*loadedModel, error
 		e.mu.Unlock()
 		return l, nil
 	}
-	e.states[m.Ref.Digest] = &Status{
-		Model:      m.Ref,
-		State:      StateLoading,
-		BatchSizes: m.Manifest.BatchSizes,
+	// A model that failed keeps its reason while it is tried again, which may happen every few seconds.
+	if last := e.states[m.Ref.Digest]; last == nil || last.State != StateFailed {
+		e.states[m.Ref.Digest] = &Status{
+			Model:      m.Ref,
+			State:      StateLoading,
+			BatchSizes: m.Manifest.BatchSizes,
+		}
 	}
 	e.mu.Unlock()
 
@@ -175,6 +178,7 @@ func (e *Engine) load(ctx context.Context, m *models.Model) (*loadedModel, error
 		state.Message = err.Error()
 		return nil, err
 	}
+	state.Model = m.Ref // two versions may have one digest
 	state.Message = ""
 	state.State = StateReady
 	e.loaded[m.Ref.Digest] = l

@@ -16,7 +16,7 @@ type State string
 const (
 	StateLoading State = "loading" // Message names the step; empty while the graph is opened
 	StateReady   State = "ready"   // loaded, and warm for every batch size
-	StateFailed  State = "failed"  // Message says why; the next Prepare tries again
+	StateFailed  State = "failed"  // Message says why, also while the next Prepare tries again
 )
 
 // Status describes one model of the engine.

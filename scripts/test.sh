@@ -14,7 +14,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 concurrent=(
   ./clients/go/camera/... ./cluster/... ./inspection/syncutil ./internal/access/... ./internal/alarm
   ./internal/capture/agent ./internal/capture/files ./internal/catalog ./internal/delivery/... ./internal/line/arming/...
-  ./internal/line/hermes/... ./internal/loadgen ./internal/pipeline ./internal/server/... ./proto/shm
+  ./internal/line/hermes/... ./internal/loadgen ./internal/pipeline ./internal/server/... ./internal/settings
+  ./proto/shm
 )
 # These compute too much for that. They run in full without the race detector, and with -short under it.
 concurrent_short=(./internal/store/... ./internal/line/plc ./inference)

@@ -84,7 +84,7 @@ func fillEveryTable(t *testing.T) string {
 		"INSERT INTO age_checkpoints VALUES ('', 1, 2, 3)",
 		"INSERT INTO bucket_images VALUES ('id', 1, 2, 'object', 1)",
 		"UPDATE bucket_cursor SET revision = 1",
-		"INSERT INTO consumer_leases VALUES ('mes', 'a', 'b', 'c', 1, 2)",
+		"INSERT INTO consumer_leases VALUES ('mes', 'a', 'b', 1, 2)",
 	))
 	noError(t, s.Close())
 	return dir

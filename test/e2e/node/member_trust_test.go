@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -33,14 +34,20 @@ import (
 
 // fakeMember is a gRPC server that announces itself by gossip as node x, and counts the calls that reach it.
 type fakeMember struct {
-	calls atomic.Int64
-	admin *grpc.ClientConn // to the real node
+	calls       atomic.Int64
+	admin       *grpc.ClientConn // to the real node
+	activations int
 }
 
-// startSeed starts a node that others can join.
+// startSeed starts a node that others can join. It has the versions 1 and 2 of a model that loads at once.
 func startSeed(t *testing.T, change func(*config.Config)) *testutil.Node {
 	t.Helper()
-	return joinCluster(testutil.NewNode(t, change), "a", pgtest.Database(t)).Start()
+	n := testutil.NewNode(t, change)
+	tiny := os.DirFS(testutil.RepoPath("benchmarks", "models", "tiny", "1"))
+	for _, version := range []string{"1", "2"} {
+		testutil.NoError(t, os.CopyFS(filepath.Join(n.Config.Models.Dir, "tiny", version), tiny))
+	}
+	return joinCluster(n, "a", pgtest.Database(t)).Start()
 }
 
 func (p *fakeMember) join(t *testing.T, n *testutil.Node, creds credentials.TransportCredentials) {
@@ -66,11 +73,17 @@ func (p *fakeMember) join(t *testing.T, n *testutil.Node, creds credentials.Tran
 	testutil.NoError(t, m.Join(t.Context(), lis.Addr().String(), ""))
 }
 
-// reached makes the node ask every member for its recipes, and reports whether a call arrived.
+// reached activates the other version, which the node asks every member to warm, and reports whether a call arrived.
 func (p *fakeMember) reached(t *testing.T) bool {
 	t.Helper()
 	before := p.calls.Load()
-	_, err := assayv1.NewClusterServiceClient(p.admin).ListMembers(t.Context(), &assayv1.ListMembersRequest{})
+	_, err := assayv1.NewModelServiceClient(p.admin).ActivateModel(t.Context(), &assayv1.ActivateModelRequest{
+		Name:    "tiny",
+		Version: fmt.Sprint(1 + p.activations%2),
+		By:      "ann",
+		Reason:  "a test",
+	})
+	p.activations++
 	testutil.NoError(t, err)
 	return p.calls.Load() > before
 }
