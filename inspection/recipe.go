@@ -1,6 +1,7 @@
 package inspection
 
 import (
+	"bytes"
 	"maps"
 	"time"
 )
@@ -51,7 +52,8 @@ func (r *Recipe) Ref() RecipeRef {
 func (r *Recipe) SameReference(other *Recipe) bool {
 	return r.Tiling == other.Tiling && r.Reference.Align == other.Reference.Align &&
 		maps.EqualFunc(r.Reference.Templates, other.Reference.Templates, func(a, b Template) bool {
-			return a.Digest == b.Digest
+			// A recipe that a program has built may lack digests.
+			return a.Digest == b.Digest && (a.Digest != "" || bytes.Equal(a.Data, b.Data))
 		})
 }
 
