@@ -10,21 +10,22 @@ import (
 
 func (j *Journal) registerMetrics(reg prometheus.Registerer) {
 	gauge := func(name, help string, value func() float64) {
-		promauto.With(reg).NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
+		opts := prometheus.GaugeOpts{Name: "assay_store_" + name, Help: help}
+		promauto.With(reg).NewGaugeFunc(opts, func() float64 {
 			j.mu.Lock()
 			defer j.mu.Unlock()
 			return value()
 		})
 	}
-	gauge("assay_store_journal_backlog", "Records of the journal that the shared database does not have yet.",
+	gauge("journal_backlog", "Records of the journal that the shared database does not have yet.",
 		func() float64 { return float64(j.last - j.shipped) })
-	gauge("assay_store_journal_backlog_seconds", "Age of the backlog; 0 without one.", func() float64 {
+	gauge("journal_backlog_seconds", "Age of the backlog; 0 without one.", func() float64 {
 		if j.shipped == j.last || j.caughtUp.IsZero() {
 			return 0
 		}
 		return time.Since(j.caughtUp).Seconds()
 	})
-	gauge("assay_store_stations_in_doubt", "Stations of the plant at which no part passes, because a node is away.",
+	gauge("stations_in_doubt", "Stations of the plant at which no part passes, because a node is away.",
 		func() float64 { return float64(j.inDoubt) })
 }
 

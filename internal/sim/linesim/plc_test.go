@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/line/arming/armingtest"
+	"github.com/assay-vision/assay/internal/line/control"
 	"github.com/assay-vision/assay/internal/line/plc"
 )
 
@@ -23,6 +24,7 @@ func must(t *testing.T, err error) {
 func serveModbus(t *testing.T, line *armingtest.Line) string {
 	t.Helper()
 	server, err := plc.Listen(plc.Config{
+		Router: &control.Router{Stations: line.Stations},
 		Allow:  []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")},
 		Modbus: "127.0.0.1:0",
 		Units:  map[uint8]plc.Unit{1: {Station: line.Station}},
