@@ -119,9 +119,7 @@ func (in *inspector) watch(ctx context.Context) error {
 		in.term = in.b.term.Load()
 	}
 	node := in.b.node.Load()
-	stop := context.AfterFunc(node.inUse, func() {
-		cancel(errMoved)
-	}) //nolint:contextcheck // it only ends ctx
+	stop := context.AfterFunc(node.inUse, func() { cancel(errMoved) }) //nolint:contextcheck // it only ends ctx
 	defer stop()
 	in.b.spawn(func() { cancel(node.arm(ctx, request, states)) })
 	var state *assayv1.ArmResponse
