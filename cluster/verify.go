@@ -21,11 +21,16 @@ const reverifyIntervals = 10
 // connection has its own handshake. Cameras do: they fail over to the addresses that a node lists, and trust the
 // verdicts from there.
 func (m *Membership) verifyMembers(ctx context.Context) {
-	for round := 0; ctx.Err() == nil; round++ {
+	// Only time makes a verified member due again. Members change often: each one does with each new recipe revision.
+	for reverified := time.Now(); ctx.Err() == nil; {
 		changed := m.Changed()
+		due := time.Since(reverified) >= reverifyIntervals*m.cfg.ProbeInterval
+		if due {
+			reverified = time.Now()
+		}
 		var handshakes sync.WaitGroup
 		for _, peer := range m.Members() {
-			if !peer.Verified || round%reverifyIntervals == 0 {
+			if !peer.Verified || due {
 				handshakes.Go(func() { m.verify(ctx, peer) })
 			}
 		}

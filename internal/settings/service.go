@@ -25,7 +25,8 @@ type Values struct {
 	// values are then those of the latest revision that it can use.
 	Unreadable map[string]error
 
-	replaced <-chan struct{} // closed when the log has another revision of any kind
+	digests  map[string]string // by section, of the revision that the values are from
+	replaced <-chan struct{}   // closed when the log has another revision of any kind
 }
 
 // Service reads and changes the plant's settings. It is safe for concurrent use.
@@ -121,11 +122,19 @@ func (s *Service) read() *Values {
 	s.reading.Lock()
 	defer s.reading.Unlock()
 	old := s.values.Load()
+	replaced := s.plant.Changed()
+	if old != nil && s.isActive(old) { // a recipe or model has changed, and frames must not wait for the parser
+		same := *old
+		same.replaced = replaced
+		s.values.Store(&same)
+		return &same
+	}
 	v := &Values{
 		Plant:      config.DefaultPlant(),
 		Revisions:  map[string]int{},
 		Unreadable: map[string]error{},
-		replaced:   s.plant.Changed(),
+		digests:    map[string]string{},
+		replaced:   replaced,
 	}
 	for _, section := range config.Sections() {
 		r := s.readSection(v, section)
@@ -139,6 +148,13 @@ func (s *Service) read() *Values {
 	return v
 }
 
+// isActive reports whether v is from the active revision of each section.
+func (s *Service) isActive(v *Values) bool {
+	return !slices.ContainsFunc(s.Active(), func(r inspection.Revision) bool {
+		return r.Number != v.Revisions[r.Name] || r.Digest != v.digests[r.Name]
+	})
+}
+
 // readSection puts the latest usable revision of a section into v, and returns it.
 func (s *Service) readSection(v *Values, section string) inspection.Revision {
 	for _, r := range slices.Backward(s.plant.History(inspection.RevisionSettings, section)) {
@@ -146,6 +162,7 @@ func (s *Service) readSection(v *Values, section string) inspection.Revision {
 		if err == nil && name == section {
 			v.CopySection(section, parsed)
 			v.Revisions[section] = r.Number
+			v.digests[section] = r.Digest
 			return r
 		}
 		if v.Unreadable[section] == nil {
