@@ -71,9 +71,12 @@ test('sliders move by pointer and keyboard, and a saved revision does what was f
     await forecast(page, 'Defective, missed'),
   ]
   await review.button(save).click()
-  await expect(page.getByText('Saved. Revision 2 is active for all nodes.')).toBeVisible()
+  // The node started from a copy of its data, and revision numbers jump after a restore.
+  const saved = await page.getByText(/^Saved\. Revision \d+ is active for all nodes\.$/).innerText()
+  const revision = Number(/\d+/.exec(saved)![0])
+  expect(revision).toBeGreaterThan(1)
 
-  await expect.poll(() => node.cli(['thresholds', recipe])).toContain('revision 2')
+  await expect.poll(() => node.cli(['thresholds', recipe])).toContain(`revision ${revision}`)
   const report = await node.cli(['thresholds', recipe, '--class=short'])
   expect(report).toMatch(new RegExp(expectedRow.join(' +')))
   expect(report).toMatch(/^proposed +0\.\d.*Li Na: set short to .*: Operators check weak shorts/ms)
