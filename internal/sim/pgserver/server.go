@@ -53,9 +53,18 @@ func (s *Server) StartReplica(ctx context.Context) (*Server, error) {
 	return replica.start(ctx, s)
 }
 
-// Promote makes a replica a primary, and waits for that for up to a minute. It fails on a primary.
+// Promote makes a replica a primary, and waits for that until ctx ends. It fails on a primary.
 func (s *Server) Promote(ctx context.Context) error {
-	return s.Exec(ctx, "postgres", "DO $$ BEGIN ASSERT pg_promote(), 'the replica was not promoted in time'; END $$")
+	// pg_promote must not wait itself: its snapshot may hold up the replay that it waits for, until it is cancelled.
+	if err := s.Exec(ctx, "postgres", "SELECT pg_promote(wait => false)"); err != nil {
+		return err
+	}
+	for syncutil.Sleep(ctx, 10*time.Millisecond) {
+		if recovering, err := s.Value(ctx, "postgres", "SELECT pg_is_in_recovery()"); err != nil || recovering == "f" {
+			return err
+		}
+	}
+	return ctx.Err()
 }
 
 // start copies the data of primary, or with nil begins without any.
