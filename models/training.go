@@ -37,10 +37,15 @@ type TrainingImage struct {
 	Operators []string            `yaml:"operators,omitempty,flow"` // who decided on that frame
 	// Part holds hashes of serial, run and image bytes. Frames that share one are never held out against this version.
 	Part    []string  `yaml:"part,omitempty,flow"`
-	Defects []Corners `yaml:"defects,omitempty,flow"` // px of File; default: the part is good
+	Defects []Corners `yaml:"defects,omitempty,flow"` // px of File; a box implies Bad
+	Bad     bool      `yaml:"bad,omitempty"`          // the part is defective; default: it is good
+	Class   string    `yaml:"class,omitempty"`        // of its defect; default: nobody named it
 	// Added marks a good image that the first version did not have. It cannot raise the threshold.
 	Added bool `yaml:"added,omitempty"`
 }
+
+// Defective reports whether the image shows a bad part.
+func (t TrainingImage) Defective() bool { return t.Bad || len(t.Defects) > 0 }
 
 // Corners is a box in a manifest: x1, y1, x2, y2.
 type Corners []float64

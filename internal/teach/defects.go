@@ -13,7 +13,9 @@ import (
 type DefectImage struct {
 	Name  string
 	Image inspection.Image
-	Boxes []inspection.Box // around confirmed defects, px of Image; a box may cover the whole image
+	Boxes []inspection.Box // around confirmed defects, px of Image; none: the defect may be anywhere
+	Class string           // empty: nobody named it
+	Part  string           // see GoodImage
 }
 
 // LearnedDefect is a DefectImage resized to the model's input. It is stored for training the next version.
@@ -21,7 +23,9 @@ type LearnedDefect struct {
 	Name    string
 	Resized *image.NRGBA
 	Boxes   []inspection.Box // px of Resized
-	Score   float64          // below 0.5 the model passes this image, although it learned from it
+	Class   string
+	Part    string
+	Score   float64 // below 0.5 the model passes this image, although it learned from it
 }
 
 // loadDefects puts each image into m.Defects or m.Skipped.
@@ -53,7 +57,7 @@ func (m *Model) loadDefect(l *loader, d DefectImage) (LearnedDefect, error) {
 	if m.Grade != taught.Fine {
 		return LearnedDefect{}, errors.New("only grade fine learns from defects")
 	}
-	out := LearnedDefect{Name: d.Name, Resized: im.resized}
+	out := LearnedDefect{Name: d.Name, Resized: im.resized, Class: d.Class, Part: d.Part}
 	w := float64(m.Size.Width)
 	h := float64(m.Size.Height)
 	x := w / float64(im.facts.Width)

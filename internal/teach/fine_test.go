@@ -60,7 +60,7 @@ func engineScore(t *testing.T, m *Model, im GoodImage) float64 {
 func withoutPlate(t *testing.T, number int, boxes ...inspection.Box) DefectImage {
 	t.Helper()
 	c := cover(t, number, parts.MissingPlate)
-	return DefectImage{c.Name, c.Image, boxes}
+	return DefectImage{Name: c.Name, Image: c.Image, Boxes: boxes}
 }
 
 var middle = inspection.Box{X1: parts.Side / 4, Y1: parts.Side / 4, X2: parts.Side * 3 / 4, Y2: parts.Side * 3 / 4}
@@ -118,7 +118,7 @@ func TestTrainRebuildsAFineModelFromItsFiles(t *testing.T) {
 		Backbone:   first.Graph,
 		BaseDecode: first.Decode,
 		Good:       readable(kept),
-		Defects:    []DefectImage{{d.Name, asPNG(t, "", d.Resized).Image, d.Boxes}},
+		Defects:    []DefectImage{{Name: d.Name, Image: asPNG(t, "", d.Resized).Image, Boxes: d.Boxes}},
 	}, slog.New(slog.DiscardHandler)))
 	if !bytes.Equal(first.Graph, second.Graph) {
 		t.Error("the kept images and backbone give another graph")

@@ -31,6 +31,8 @@ type Config struct {
 type GoodImage struct {
 	Name  string
 	Image inspection.Image
+	// Part, if not empty, names the part. Images of one part are held out together, such as the crops of one frame.
+	Part string
 	// FromBase marks a training image of the base version. It already has that version's input size, which is kept.
 	FromBase bool
 	Added    bool // with FromBase: its ScoredImage.Added in that version
@@ -54,6 +56,8 @@ type Request struct {
 	// BaseDecode is the decode of the base version's input, which the new version keeps. Images with GoodImage.FromBase
 	// require it, because they were decoded in that way.
 	BaseDecode models.Decode
+	// BankImages is the size of a memory bank in images' worth of patches; 0 means 8. The search time grows with it.
+	BankImages int
 	// FloatOnly saves the time for the int8 graph.
 	FloatOnly bool
 	// RandomBank, if not 0, replaces the coreset by this many random patches. Evaluations use it as a baseline.
@@ -99,6 +103,10 @@ type Model struct {
 	Images        []ScoredImage     // the good images that could be decoded
 	Defects       []LearnedDefect   // what the linear head learned from
 	Skipped       []SkippedImage    // the images that could not be used
+	// Validation says how the model judges images that it has not learned.
+	Validation Validation
+	// Classes lists the defect classes that the model names, sorted. It calls any other defect "anomaly".
+	Classes []string
 	// NearDuplicates counts the training images that seem to show the same part as another one.
 	NearDuplicates int
 	// Hidden is the share, 0..1, of the images that Request.Ignore hides: of their area or of their edges, whichever is
@@ -170,6 +178,7 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 		set:        set,
 		defects:    m.Defects,
 		randomBank: req.RandomBank,
+		bankImages: cmp.Or(req.BankImages, bankImages),
 	}
 	if t.extractor.Mask, err = m.mask(req); err != nil {
 		return nil, err

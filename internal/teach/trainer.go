@@ -29,6 +29,7 @@ type trainer struct {
 	set        trainingSet
 	defects    []LearnedDefect
 	randomBank int           // see Request
+	bankImages int           // see Request
 	withInt8   bool          // the model also gets an int8 graph
 	backbones  []features    // the small one first
 	banks      []*memoryBank // one for each backbone, set by fit
@@ -108,8 +109,8 @@ func (t *trainer) screen(ctx context.Context) (excluded, outliers []bool, err er
 // fit trains on these good images and all defects. It also returns each image's leave-one-out patch distances.
 func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, maps [][]float64, err error) {
 	patches := t.extractor.Size.Patches()
-	size := bankImages * patches
-	random := bankImages * patches / 2
+	size := t.bankImages * patches
+	random := size / 2
 	if t.randomBank > 0 {
 		size = t.randomBank
 		random = t.randomBank
