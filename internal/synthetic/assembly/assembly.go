@@ -1,0 +1,180 @@
+// Package assembly draws pump housings as a monochrome camera sees them on a belt, at any angle. A housing has four
+// screws, a seal, a machined face and a Data Matrix with its serial. Screw slots, grain, light and sensor noise differ
+// from part to part.
+//
+// It must not know models or nodes: it draws, others teach and judge.
+package assembly
+
+import (
+	"bytes"
+	"fmt"
+	"image"
+	"image/jpeg"
+	"math"
+	"math/rand/v2"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Side is the width and height of an image at scale 1, px.
+const Side = 960
+
+// maxShift is how far New moves a part from the centre along each axis, px. The part stays in the image at any angle.
+const maxShift = 60
+
+// SerialPattern is the regular expression that the code of a good part matches.
+const SerialPattern = "^PC[0-9]{8}$"
+
+// Fault is what is wrong with a part.
+type Fault string
+
+// The faults.
+const (
+	Good           Fault = ""
+	MissingScrew   Fault = "missing screw"
+	MissingSeal    Fault = "missing seal"
+	Scratch        Fault = "scratch"
+	WrongCode      Fault = "wrong code" // another product's label: it does not match SerialPattern
+	UnreadableCode Fault = "unreadable code"
+	Absent         Fault = "empty belt" // no fault of a part, so Faults omits it
+)
+
+// Faults lists all that can be wrong with a part.
+func Faults() []Fault {
+	return []Fault{MissingScrew, MissingSeal, Scratch, WrongCode, UnreadableCode}
+}
+
+// Region is a place on the part that one tool checks.
+type Region struct {
+	Name string
+	Tool string
+	Box  inspection.Box // px of the template at scale 1
+}
+
+// Regions lists screw-1 to screw-4 (tool screws), seal (seal), face (surface) and mark (serial).
+func Regions() []Region {
+	var regions []Region
+	for i, at := range screws {
+		regions = append(regions, Region{fmt.Sprintf("screw-%d", i+1), "screws", at.square(40)})
+	}
+	return append(regions,
+		Region{"seal", "seal", port.square(88)},
+		Region{"face", "surface", face.square(faceHalf - 6)},
+		Region{"mark", "serial", label.square(labelHalf + 6)},
+	)
+}
+
+// Part describes one image. The same Part gives the same image.
+type Part struct {
+	Seed uint64 // of slots, grain, light, noise and the scratch
+	// Angle turns the part about the centre of the image, clockwise, in degrees. ShiftX and ShiftY then move it, in px at
+	// scale 1.
+	Angle, ShiftX, ShiftY float64
+	Code                  string // the text of the Data Matrix
+	Fault                 Fault
+	Screw                 int     // which one MissingScrew leaves out, 0 to 3
+	Scale                 float64 // px of the image for each px at scale 1; 0 means 1
+}
+
+// New returns the part of a number, with a random pose. Its code is "PC" and the last eight digits of the number.
+func New(number uint64, fault Fault) Part {
+	r := rand.New(rand.NewPCG(number, 0x706f7365)) //nolint:gosec // a drawing, no secret
+	p := Part{
+		Seed:   number,
+		Angle:  360*r.Float64() - 180,
+		ShiftX: maxShift * (2*r.Float64() - 1),
+		ShiftY: maxShift * (2*r.Float64() - 1),
+		Code:   fmt.Sprintf("PC%08d", number%1e8),
+		Fault:  fault,
+		Screw:  r.IntN(len(screws)),
+	}
+	if fault == WrongCode {
+		p.Code = "VL" + p.Code[2:]
+	}
+	return p
+}
+
+// Template returns a good part that lies upright in the centre. Regions are drawn on its image.
+func Template() Part { return Part{Code: "PC00000000"} }
+
+// FaultyRegion returns the name of the region that holds the fault, or "".
+func (p Part) FaultyRegion() string {
+	switch p.Fault {
+	case MissingScrew:
+		return fmt.Sprintf("screw-%d", p.Screw+1)
+	case MissingSeal:
+		return "seal"
+	case Scratch:
+		return "face"
+	case WrongCode, UnreadableCode:
+		return "mark"
+	default:
+		return ""
+	}
+}
+
+// ToImage maps a point of the template at scale 1 to this part's image. Pixel (0, 0) spans 0 to 1.
+func (p Part) ToImage(at inspection.Point) inspection.Point {
+	sin, cos := math.Sincos(p.Angle * math.Pi / 180)
+	x := at.X - Side/2
+	y := at.Y - Side/2
+	return inspection.Point{
+		X: (Side/2 + p.ShiftX + x*cos - y*sin) * p.scale(),
+		Y: (Side/2 + p.ShiftY + x*sin + y*cos) * p.scale(),
+	}
+}
+
+func (p Part) scale() float64 {
+	if p.Scale == 0 {
+		return 1
+	}
+	return p.Scale
+}
+
+// Draw draws the part. It fails if a Data Matrix cannot hold the code.
+func (p Part) Draw() (*image.Gray, error) {
+	r := rand.New(rand.NewPCG(p.Seed, 0x6c6f6f6b)) //nolint:gosec // a drawing, no secret
+	h, err := newHousing(p, r)
+	if err != nil {
+		return nil, err
+	}
+	scale := p.scale()
+	side := int(math.Round(Side * scale))
+	sin, cos := math.Sincos(p.Angle * math.Pi / 180)
+	// The lamp belongs to the station, so its gradient does not turn with the part.
+	gain := 0.95 + 0.1*r.Float64()
+	gradient := (0.02 + 0.03*r.Float64()) / Side
+	travel := Side * r.Float64()
+	out := image.NewGray(image.Rect(0, 0, side, side))
+	for row := range side {
+		y := (float64(row)+0.5)/scale - Side/2
+		belt := beltAt(y + travel)
+		for column := range side {
+			x := (float64(column)+0.5)/scale - Side/2
+			v := belt
+			if p.Fault != Absent {
+				dx := x - p.ShiftX
+				dy := y - p.ShiftY
+				v = h.greyAt(vec{dx*cos + dy*sin, dy*cos - dx*sin}, belt)
+			}
+			bits := r.Uint64()
+			noise := float64(bits&0xff+bits>>8&0xff)/51 - 5 // triangular, standard deviation 2
+			out.Pix[row*side+column] = uint8(min(max(v*(gain+gradient*x)+noise, 0), 255))
+		}
+	}
+	return out, nil
+}
+
+// beltAt is the grey of the ribbed belt at a distance along it.
+func beltAt(distance float64) float64 { return 48 + 5*math.Sin(distance/5) }
+
+// JPEG draws the part as a camera would send it.
+func (p Part) JPEG() ([]byte, error) {
+	im, err := p.Draw()
+	if err != nil {
+		return nil, err
+	}
+	var b bytes.Buffer
+	err = jpeg.Encode(&b, im, &jpeg.Options{Quality: 90})
+	return b.Bytes(), err
+}
