@@ -76,7 +76,7 @@ func (m *lightingMonitor) warnings(now time.Time) (out []string) {
 			name += ", view " + s.view
 		}
 		out = append(out, fmt.Sprintf("lighting differs at camera %s: its images are %s, so good parts may be called: "+
-			"check lamp and exposure, or add good parts in this light with assayd teach --add", name, h.latest))
+			"check lamp and exposure, or add good parts in this light with assayd learn", name, h.latest))
 	}
 	slices.Sort(out)
 	return out

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -36,12 +35,10 @@ const reviewScore = 0.5
 // teachFlags are the flags of "assayd teach".
 type teachFlags struct {
 	name      string
-	add       bool
 	recursive bool
 	levels    string
 	models    string
 	recipes   string
-	base      baseVersion
 
 	grade      string
 	defects    string
@@ -60,11 +57,10 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 			"The model calls whatever is unlike all of them, for a person to review. It finds missing and broken\n" +
 			"parts, but not fine cracks or small pits. Outliers among the images are listed: if one shows a bad\n" +
 			"part, remove it and teach again.\n\n" +
-			"--add extends the previous version. Each new image then counts as good, even if it is an outlier.",
-		Example: "  assayd teach --name bottle good-bottles/\n" +
-			"  assayd teach --name bottle --add more-good-bottles/",
+			"'assayd learn' adds images to a model, or changes its grade.",
+		Example: "  assayd teach --name bottle good-bottles/",
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) == 0 && (!t.add || t.defects == "" && t.grade == "") {
+			if len(args) == 0 {
 				return fmt.Errorf("%w: no images: name a folder of images of good parts", usage.Err)
 			}
 			return nil
@@ -79,7 +75,6 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&t.name, "name", "", "name of the product: a-z, 0-9, _ and -; also that of the model and the recipe")
-	f.BoolVar(&t.add, "add", false, "add the images to those of the previous version")
 	f.BoolVar(&t.recursive, "recursive", false, "include subfolders")
 	f.StringVar(
 		&t.levels,
@@ -98,8 +93,7 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 		&t.grade,
 		"grade",
 		"",
-		"standard, or fine, which is slower and needs the file of 'make fine' (default: "+
-			"standard; --add keeps the grade)",
+		"standard, or fine, which is slower and needs the file of 'make fine' (default: standard)",
 	)
 	f.StringVar(&t.defects, "defects", "", "COCO file with boxes around real defects to learn from; needs grade fine")
 	f.IntVar(
@@ -126,40 +120,26 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 }
 
 func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, paths []string) error {
-	newest, previous, err := t.findPreviousVersion()
+	newest, err := t.newestVersion()
 	if err != nil {
 		return err
 	}
-	req, err := t.buildRequest(ctx, out, cfg.Models.Dir, filepath.Dir(previous))
+	req, err := t.buildRequest(ctx, out, cfg.Models.Dir)
 	if err != nil {
 		return err
 	}
-	if t.base, err = readBase(previous); err != nil {
-		return err
-	}
-	good, err := t.listImages(previous, paths)
+	good, err := t.listImages(paths)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "Learning from %d images ...\n", good.count+len(req.Defects))
 	req.Good = good.all(ctx)
 	start := time.Now()
-	model, err := teach.Train(ctx, node.TeachConfig(cfg), t.base.extend(req), slog.New(slog.DiscardHandler))
+	model, err := teach.Train(ctx, node.TeachConfig(cfg), req, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return fmt.Errorf("teach %s: %w", t.name, err)
 	}
 
-	hasNewDefects := len(model.Defects) > len(t.base.defects)
-	hasNewImages := slices.ContainsFunc(model.Images, func(p teach.ScoredImage) bool {
-		return filepath.Dir(p.Name) != previous
-	})
-	if t.add && t.grade == "" && !hasNewDefects && !hasNewImages {
-		good.printWarnings(out, model)
-		return fmt.Errorf(
-			"%s knows all that these images show, and no version was made: add others",
-			filepath.Dir(previous),
-		)
-	}
 	version := newest + 1
 	if err := t.writeVersion(ctx, cfg, version, model); err != nil {
 		return err
@@ -177,7 +157,7 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 		return err
 	}
 	good.printWarnings(out, model)
-	if err := t.reportOutliers(out, version, model); err != nil {
+	if err := t.reportOutliers(out, model); err != nil {
 		return err
 	}
 	warnAboutTrainingSet(out, model)
@@ -231,14 +211,15 @@ func warnAboutTrainingSet(out io.Writer, model *teach.Model) {
 	if learned < recommendedImages {
 		fmt.Fprintf(
 			out,
-			"\nWarning: with %d good images, fewer than %d, many good parts may be called: add more with --add.\n",
+			"\nWarning: with %d good images, fewer than %d, many good parts may be called: "+
+				"add more with 'assayd learn'.\n",
 			learned,
 			recommendedImages,
 		)
 	}
 }
 
-// warnAboutMissedDefects names the known defects that pass, and says what --add cannot check.
+// warnAboutMissedDefects names the known defects that pass.
 func (t teachFlags) warnAboutMissedDefects(out io.Writer, model *teach.Model) {
 	var missed string
 	for _, d := range model.Defects {
@@ -251,32 +232,24 @@ func (t teachFlags) warnAboutMissedDefects(out io.Writer, model *teach.Model) {
 			"Check that no good image shows such a defect. Otherwise lower review_at, "+
 			"or teach again with a larger --size.\n", missed)
 	}
-	if t.add {
-		fmt.Fprintln(
-			out,
-			"\nDefects that resemble an added image now score lower. "+
-				"Try known bad parts before you activate this version:\n"+
-				"only 'assayd learn' compares versions on confirmed defects.",
-		)
-	}
 }
 
 func (t teachFlags) modelDir() string { return filepath.Join(t.models, t.name) }
 
-// findPreviousVersion returns the newest version, or 0. With --add it also returns the folder of its good images.
-func (t teachFlags) findPreviousVersion() (newest int, good string, err error) {
+// newestVersion checks the name, and returns the number of the model's newest version, or 0.
+func (t teachFlags) newestVersion() (newest int, err error) {
 	switch {
 	case t.name == "":
-		return 0, "", fmt.Errorf("%w: the product has no name: give one, such as --name bottle", usage.Err)
+		return 0, fmt.Errorf("%w: the product has no name: give one, such as --name bottle", usage.Err)
 	case !models.ValidName(t.name):
-		return 0, "", fmt.Errorf(
+		return 0, fmt.Errorf(
 			"%w: --name %q: use a-z, 0-9, _ and -, and begin with a letter or digit",
 			usage.Err,
 			t.name,
 		)
 	}
 	if _, err := fs.Stat(models.Shipped().FS, t.name); err == nil {
-		return 0, "", fmt.Errorf(
+		return 0, fmt.Errorf(
 			"%w: --name %q: a model of this name comes with every node, and this one would take its place: "+
 				"choose another name",
 			usage.Err,
@@ -285,7 +258,7 @@ func (t teachFlags) findPreviousVersion() (newest int, good string, err error) {
 	}
 	entries, err := os.ReadDir(t.modelDir())
 	if err != nil && !os.IsNotExist(err) {
-		return 0, "", fmt.Errorf("look for versions: %w", err)
+		return 0, fmt.Errorf("look for versions: %w", err)
 	}
 	for _, e := range entries {
 		if n, err := strconv.Atoi(e.Name()); err == nil {
@@ -293,23 +266,17 @@ func (t teachFlags) findPreviousVersion() (newest int, good string, err error) {
 		}
 	}
 	if newest == 0 {
-		if t.add {
-			return 0, "", fmt.Errorf("%w: --add: %s holds no version yet: leave --add out", usage.Err, t.modelDir())
-		}
-		return 0, "", nil
+		return 0, nil
 	}
-	good = filepath.Join(t.modelDir(), strconv.Itoa(newest), goodFolder)
+	good := filepath.Join(t.modelDir(), strconv.Itoa(newest), goodFolder)
 	if _, err := os.Stat(good); err != nil {
-		return 0, "", fmt.Errorf(
+		return 0, fmt.Errorf(
 			"%w: %s was not made by teach, for it keeps no good images: choose another --name",
 			usage.Err,
 			filepath.Dir(good),
 		)
 	}
-	if !t.add {
-		good = ""
-	}
-	return newest, good, nil
+	return newest, nil
 }
 
 // writeRecipe writes a new recipe. An existing one is kept, and checked against the model.
@@ -327,7 +294,7 @@ func (t teachFlags) writeRecipe(out io.Writer, model *teach.Model) error {
 		return nil
 	}
 	if err == nil {
-		_, err = f.WriteString(teach.RecipeText(t.name, model.Limits(), models.Boxes(t.base.training.Ignore)))
+		_, err = f.WriteString(teach.RecipeText(t.name, model.Limits(), nil))
 		if closeErr := f.Close(); err == nil {
 			err = closeErr
 		}
@@ -369,18 +336,6 @@ func (t teachFlags) printNextSteps(out io.Writer, version int) {
 		t.name,
 		version,
 	)
-}
-
-// addCommandLine returns the command that adds images to this model.
-func (t teachFlags) addCommandLine() string {
-	args := []string{os.Args[0], "teach", "--name", t.name}
-	if t.models != "my-models" {
-		args = append(args, "--models", shellQuote(t.models))
-	}
-	if t.recipes != "my-recipes" {
-		args = append(args, "--recipes", shellQuote(t.recipes))
-	}
-	return strings.Join(append(args, "--add"), " ")
 }
 
 // shellQuote quotes a path for a POSIX shell, if it needs that.

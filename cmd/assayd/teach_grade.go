@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/assay-vision/assay/inspection"
@@ -14,22 +13,12 @@ import (
 	"github.com/assay-vision/assay/internal/eval"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/taught"
-	"github.com/assay-vision/assay/models"
 )
 
-// buildRequest returns all of a training request but its good images. previous is the folder of the version that --add
-// builds on.
-func (t teachFlags) buildRequest(
-	ctx context.Context,
-	out io.Writer,
-	modelsDir, previous string,
-) (req teach.Request, err error) {
-	if t.add && t.size != 0 {
-		return req, fmt.Errorf("%w: --size with --add: a version keeps its images only at its own size: "+
-			"teach again from the original images", usage.Err)
-	}
+// buildRequest returns all of a training request but its good images.
+func (t teachFlags) buildRequest(ctx context.Context, out io.Writer, modelsDir string) (req teach.Request, err error) {
 	req = teach.Request{Side: t.size, RandomBank: t.randomBank}
-	if req.Grade, req.Backbone, err = t.chooseGrade(out, modelsDir, previous); err != nil || t.defects == "" {
+	if req.Grade, req.Backbone, err = t.chooseGrade(out, modelsDir); err != nil || t.defects == "" {
 		return req, err
 	}
 	if req.Grade != taught.Fine {
@@ -39,16 +28,10 @@ func (t teachFlags) buildRequest(
 	return req, err
 }
 
-func (t teachFlags) chooseGrade(out io.Writer, modelsDir, previous string) (taught.Grade, []byte, error) {
+func (t teachFlags) chooseGrade(out io.Writer, modelsDir string) (taught.Grade, []byte, error) {
 	grade := taught.Grade(t.grade)
 	if grade != "" && grade != taught.Standard && grade != taught.Fine {
 		return "", nil, fmt.Errorf("%w: --grade %q: want standard or fine", usage.Err, grade)
-	}
-	if t.add && grade != taught.Standard {
-		graph, err := os.ReadFile(filepath.Join(previous, models.GraphFile))
-		if err != nil || taught.GradeOf(graph) == taught.Fine {
-			return taught.Fine, graph, err
-		}
 	}
 	if grade != taught.Fine {
 		return taught.Standard, nil, nil
@@ -84,7 +67,7 @@ func (t teachFlags) readDefects(ctx context.Context, out io.Writer) (defects []t
 	}
 	for i, im := range set.Images {
 		name := filepath.Join(set.Dir, im.File)
-		file, err := t.listImages("", []string{name})
+		file, err := t.listImages([]string{name})
 		if err != nil {
 			return nil, fmt.Errorf("--defects: %w", err)
 		}

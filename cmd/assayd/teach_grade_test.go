@@ -45,28 +45,14 @@ func TestTeachGrades(t *testing.T) {
 	if !strings.Contains(out, teach.FineHint) {
 		t.Errorf("without the backbone, teach says %q", out)
 	}
-	for _, flag := range []string{"--defects=" + coco, "--size=320", "--grade=finest"} {
-		_, err := runCommand(t, "teach", "--name", "cover", "--models", home, "--add", flag, home)
+	for _, flag := range []string{"--defects=" + coco, "--grade=finest"} {
+		_, err := runCommand(t, "teach", "--name", "cover", "--models", home, flag, home)
 		if name, _, _ := strings.Cut(flag, "="); !errors.Is(err, usage.Err) || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v, want a usage error", flag, err)
 		}
 	}
-	step("2", "3 good images, grade fine", "--add", "--grade", "fine", "--set", "models.dir="+modelsDir)
-	step("3", "3 good images and 1 with defects, grade fine", "--add", "--defects", coco) // the backbone of version 2
-}
-
-func TestTeachRemembersWhichImagesWereAdded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("teaches models")
-	}
-	home := t.TempDir()
-	teachIn(t, home, "--size=128", covers(t, 0, 3))
-	teachIn(t, home, "--add", covers(t, 3, 1))
-	out := teachIn(t, home, "--add", covers(t, 4, 1))
-	manifest, _ := os.ReadFile(filepath.Join(home, "cover", "3", "model.yaml"))
-	if strings.Count(string(manifest), "added: true") != 2 || !strings.Contains(out, "Try known bad parts") {
-		t.Errorf("want two added images and a warning, got:\n%s\n%s", manifest, out)
-	}
+	step("2", "3 good images and 1 with defects, grade fine",
+		"--grade=fine", "--size=128", "--set", "models.dir="+modelsDir, "--defects", coco, covers(t, 0, 3))
 }
 
 func TestTeachNamesKnownDefectsThatPass(t *testing.T) {

@@ -19,23 +19,19 @@ import (
 // holds a few thousand patches in any case.
 const maxTrainingImages = 1000
 
-// goodImages are the training images: those of the previous version, then those on the command line.
+// goodImages are the training images on the command line.
 type goodImages struct {
-	folders  []files.FolderConfig
-	previous bool // the first folder is the previous version's
-	count    int
-	skipped  []files.SkippedFile
+	folders []files.FolderConfig
+	count   int
+	skipped []files.SkippedFile
 }
 
-// listImages counts the images without reading them. previous is the previous version's folder of images, or empty.
-func (t teachFlags) listImages(previous string, paths []string) (goodImages, error) {
-	g := goodImages{previous: previous != ""}
+// listImages counts the images without reading them.
+func (t teachFlags) listImages(paths []string) (goodImages, error) {
+	var g goodImages
 	levels, err := t.parseLevels()
 	if err != nil {
 		return g, err
-	}
-	if g.previous {
-		paths = append([]string{previous}, paths...)
 	}
 	for _, path := range paths {
 		cfg := files.FolderConfig{
@@ -75,7 +71,7 @@ func (t teachFlags) listImages(previous string, paths []string) (goodImages, err
 // all yields each image, or why it cannot be read. It may be ranged over again.
 func (g goodImages) all(ctx context.Context) iter.Seq2[teach.GoodImage, error] {
 	return func(yield func(teach.GoodImage, error) bool) {
-		for i, cfg := range g.folders {
+		for _, cfg := range g.folders {
 			folder, err := files.NewFolder(cfg)
 			if err != nil {
 				yield(teach.GoodImage{Name: cfg.Dir}, err)
@@ -91,9 +87,8 @@ func (g goodImages) all(ctx context.Context) iter.Seq2[teach.GoodImage, error] {
 					err = bad.Err // the image is named beside it
 				}
 				p := teach.GoodImage{
-					Name:     filepath.Join(cfg.Dir, acquisition.Name),
-					Image:    acquisition.Frame.Image,
-					FromBase: g.previous && i == 0,
+					Name:  filepath.Join(cfg.Dir, acquisition.Name),
+					Image: acquisition.Frame.Image,
 				}
 				if !yield(p, err) || ctx.Err() != nil {
 					return

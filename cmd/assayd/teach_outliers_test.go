@@ -60,14 +60,6 @@ func TestTeachExcludesClustersOfOutliers(t *testing.T) {
 		strings.Contains(out, "will PASS") || strings.Contains(out, "same part") {
 		t.Errorf("teach says %q, want the 5 copies left out and called, and 10 different parts learned", out)
 	}
-	out = teachIn(t, home, "--add", empty)
-	warning, named, _ := strings.Cut(out, "These differ most")
-	if strings.Count(named, "copy-") != 3 || !strings.Contains(out, "with 13 good") {
-		t.Errorf("teach --add says %q, want the 3 copies learned, and named", out)
-	}
-	if !strings.Contains(warning, "below min_contrast") {
-		t.Errorf("teach --add says %q, want a warning that the recipe's limits refuse the copies", out)
-	}
 }
 
 func TestTeachWarnsAboutNearDuplicates(t *testing.T) {

@@ -45,7 +45,7 @@ func runCommand(t *testing.T, args ...string) (string, error) {
 	return out.String(), err
 }
 
-// The second version keeps the images of the first, and the user's edits of the recipe stay.
+// Teaching again makes the next version, and the user's edits of the recipe stay.
 func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -77,25 +77,7 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 	if err := os.WriteFile(recipe, []byte("mine"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	teach("--add", covers(t, 3, 1))
-	_, err := runCommand(
-		t,
-		"teach",
-		"--name",
-		"cover",
-		"--models",
-		models,
-		"--recipes",
-		recipes,
-		"--add",
-		covers(t, 3, 1),
-	)
-	if err == nil || !strings.Contains(err.Error(), "add others") {
-		t.Errorf("the same image again: %v, want to be asked for others", err)
-	}
-	if _, err := os.Stat(filepath.Join(models, "cover", "3")); err == nil {
-		t.Error("there is a version that learned nothing")
-	}
+	teach("--size=128", covers(t, 3, 4))
 	for version, images := range map[string]int{"1": 3, "2": 4} {
 		kept, err := os.ReadDir(filepath.Join(models, "cover", version, goodFolder))
 		if err != nil || len(kept) != images {
@@ -156,7 +138,6 @@ func TestTeachRejectsBadArguments(t *testing.T) {
 		"no name":        {[]string{good}, "--name"},
 		"a path as name": {[]string{"--name", "../x", good}, "--name"},
 		"a shipped name": {[]string{"--name", "steel", good}, "comes with every node"},
-		"add to nothing": {[]string{"--name", "x", "--models", t.TempDir(), "--add", good}, "leave --add out"},
 	} {
 		_, err := runCommand(t, append([]string{"teach"}, c.args...)...)
 		if !errors.Is(err, usage.Err) || !strings.Contains(err.Error(), c.want) {

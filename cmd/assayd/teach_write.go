@@ -17,6 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/models"
 )
 
 // writeVersion fills a temporary folder and then renames it, so that a node never loads half a version.
@@ -30,7 +31,7 @@ func (t teachFlags) writeVersion(ctx context.Context, cfg config.Config, version
 	}
 	defer func() { _ = os.RemoveAll(temp) }()
 	dir := filepath.Join(temp, t.name, strconv.Itoa(version))
-	files, _, err := model.Version(ctx, node.TeachConfig(cfg), t.base.training, t.base.origins)
+	files, _, err := model.Version(ctx, node.TeachConfig(cfg), models.Training{}, nil)
 	if err == nil {
 		err = teach.WriteFiles(dir, files)
 	}
@@ -58,7 +59,7 @@ func writePNG(name string, im image.Image) error {
 }
 
 // reportOutliers lists the good images that would be called, and writes a heatmap of each.
-func (t teachFlags) reportOutliers(out io.Writer, version int, model *teach.Model) error {
+func (t teachFlags) reportOutliers(out io.Writer, model *teach.Model) error {
 	dir := filepath.Join(t.modelDir(), "outliers")
 	if err := os.RemoveAll(dir); err != nil {
 		return fmt.Errorf("draw the outliers: %w", err)
@@ -97,22 +98,18 @@ func (t teachFlags) reportOutliers(out io.Writer, version int, model *teach.Mode
 		fmt.Fprintf(
 			out,
 			"\nThese are unlike the rest (an empty fixture, a bad part, another product?) and were left out:\n"+
-				"%sIf the parts are good after all, add them:\n  %s %s\n",
+				"%sIf the parts are good after all, add them once a node runs:\n  %s learn %s %s\n",
 			strings.Join(outliers, ""),
-			t.addCommandLine(),
+			os.Args[0],
+			t.name,
 			strings.Join(names, " "),
 		)
 	}
 	if len(suspects) > 0 {
-		undo := ""
-		if t.add { // the next version would learn from this one's images
-			undo = fmt.Sprintf(", delete %s", shellQuote(filepath.Join(t.modelDir(), strconv.Itoa(version))))
-		}
 		fmt.Fprintf(
 			out,
-			"\nThese differ most from the others. If a part is not good, take its image out%s and teach again, "+
+			"\nThese differ most from the others. If a part is not good, take its image out and teach again, "+
 				"or parts like it will pass:\n%s",
-			undo,
 			strings.Join(suspects, ""),
 		)
 	}

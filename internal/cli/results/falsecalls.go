@@ -92,7 +92,7 @@ func saveFalseCalls(
 				"before a model learns from them.",
 		)
 	case saved > 0:
-		fmt.Fprintln(a.Out, "A model that was made by 'assayd teach' learns from them with --add: docs/teach.md.")
+		fmt.Fprintln(a.Out, "A model that was made by 'assayd teach' learns from them with 'assayd learn'.")
 	}
 	return nil
 }

@@ -122,7 +122,7 @@ const resultsHelp = "List the newest results, show one by id, or follow changes 
 	"--image FILE writes one result's annotated image. Called defects are red (FAIL) or amber (REVIEW),\n" +
 	"with number, class and score. Other candidates are grey. Masks and the heatmap are overlaid.\n\n" +
 	"--false-calls FOLDER exports all matching images that the model called and an operator passed. Use\n" +
-	"them for retraining with 'assayd teach --add'.\n\n" +
+	"them for retraining.\n\n" +
 	"Exit status: 0 success, 1 an error, 2 wrong usage."
 
 // resultColumns are what resultRow fills.
