@@ -26,6 +26,8 @@ var (
 	ErrImage = errors.New("bad image")
 	// ErrImageTooLarge means that the image header exceeds the pixel or byte limits. It matches ErrImage.
 	ErrImageTooLarge = errImageTooLarge{}
+	// ErrNotLocated means that a frame does not show exactly one whole part in one pose, within the recipe's range.
+	ErrNotLocated = errors.New("the part was not located")
 	// ErrModelOutput means that a model's output is missing, has the wrong shape, or holds a non-finite value.
 	ErrModelOutput = errors.New("bad model output")
 	// ErrDiskFull means that the data directory is full. Nothing is recorded until space is freed.

@@ -88,7 +88,7 @@ const (
 	ReasonCount         Reason = "COUNT"          // more called defects than the recipe allows
 	ReasonImageLimits   Reason = "IMAGE_LIMITS"   // mean, contrast or sharpness out of the recipe's limits
 	ReasonRepeatedImage Reason = "REPEATED_IMAGE" // identical to the previous frame: a frozen camera
-	ReasonAlignment     Reason = "ALIGNMENT"      // shifted against the reference beyond the recipe's limit
+	ReasonAlignment     Reason = "ALIGNMENT"      // not located, or shifted beyond the recipe's limit
 	// ReasonReference means that the frame's template is missing, or that the image does not resemble it.
 	ReasonReference     Reason = "REFERENCE"
 	ReasonImage         Reason = "IMAGE"           // the image is invalid or damaged
@@ -172,6 +172,7 @@ type ImageFacts struct {
 	ShiftX    float64 `json:"shift_x,omitempty"`
 	ShiftY    float64 `json:"shift_y,omitempty"`
 	Repeated  bool    `json:"repeated,omitempty"`
+	Pose      *Pose   `json:"pose,omitempty"` // with AlignRigid; nil if the part was not located
 }
 
 // Observation is an engine's output for one frame, and the input of Recipe.Judge. The zero value is judged

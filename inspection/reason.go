@@ -12,6 +12,7 @@ var reasons = [...]struct {
 }{
 	{ErrImageTooLarge, ReasonImageTooLarge},
 	{ErrImage, ReasonImage},
+	{ErrNotLocated, ReasonAlignment},
 	{ErrModelOutput, ReasonModelOutput},
 	{ErrUnknownRecipe, ReasonUnknownRecipe},
 	{ErrUnknownModel, ReasonModelNotReady},

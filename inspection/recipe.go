@@ -51,6 +51,8 @@ func (r *Recipe) Ref() RecipeRef {
 // SameReference reports whether two recipes have the same templates, and align and tile them alike.
 func (r *Recipe) SameReference(other *Recipe) bool {
 	return r.Tiling == other.Tiling && r.Reference.Align == other.Reference.Align &&
+		(r.Reference.Align != AlignRigid ||
+			r.Reference.MaxShiftPx == other.Reference.MaxShiftPx && r.Reference.Search.equal(other.Reference.Search)) &&
 		maps.EqualFunc(r.Reference.Templates, other.Reference.Templates, func(a, b Template) bool {
 			// A recipe that a program has built may lack digests.
 			return a.Digest == b.Digest && (a.Digest != "" || bytes.Equal(a.Data, b.Data))
@@ -96,9 +98,10 @@ type Align uint8
 const (
 	AlignNone        Align = iota // no alignment
 	AlignTranslation              // the shift is measured and undone, up to the limit
+	AlignRigid                    // position and angle are found, and the part is cut out upright
 )
 
-var alignNames = [...]string{AlignNone: "none", AlignTranslation: "translation"}
+var alignNames = [...]string{AlignNone: "none", AlignTranslation: "translation", AlignRigid: "rigid"}
 
 // String returns the name as the recipe's YAML writes it.
 func (a Align) String() string { return enumName(alignNames[:], uint8(a), "Align") }
@@ -106,9 +109,12 @@ func (a Align) String() string { return enumName(alignNames[:], uint8(a), "Align
 // ReferenceSpec is the recipe's set of defect-free templates.
 type ReferenceSpec struct {
 	// Templates are keyed by reference key: the file name without extension. Empty: the model uses none.
-	Templates  map[string]Template
-	Align      Align
-	MaxShiftPx float64 // a frame shifted further, in pixels of the frame, is refused with ReasonAlignment
+	Templates map[string]Template
+	Align     Align
+	// MaxShiftPx refuses a frame that is shifted further, in pixels of the frame, with ReasonAlignment. With AlignRigid
+	// it is the distance of the template's centre from the frame's, and 0 means anywhere.
+	MaxShiftPx float64
+	Search     // with AlignRigid
 }
 
 // Template is one template image as it was read when the recipe was parsed.

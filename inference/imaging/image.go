@@ -38,6 +38,9 @@ func (p *Image) Height() int { return p.h }
 // Channels returns 1 for grey and 3 for colour.
 func (p *Image) Channels() int { return p.c }
 
+// IsRGB reports whether three channels are in the order red, green, blue. Otherwise blue comes first.
+func (p *Image) IsRGB() bool { return p.rgb }
+
 // Padded reports whether the image came from a JPEG with bytes too many before its markers, as many USB cameras write
 // them.
 func (p *Image) Padded() bool { return p.padded }

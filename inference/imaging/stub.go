@@ -101,6 +101,12 @@ func (p *Image) Height() int { return 0 }
 // Channels returns 0.
 func (p *Image) Channels() int { return 0 }
 
+// IsRGB returns false.
+func (p *Image) IsRGB() bool { return false }
+
+// Warp fails.
+func (p *Image) Warp(*Image, image.Rectangle, inspection.Pose, Backdrop) error { return errMissing }
+
 // Padded returns false.
 func (p *Image) Padded() bool { return false }
 

@@ -157,36 +157,6 @@ func (d *recipeParser) names() {
 	d.recipe.Model = inspection.ModelSelector{Name: name, Version: version}
 }
 
-func (d *recipeParser) reference() {
-	n := d.root.fields["reference"]
-	if n == nil {
-		return
-	}
-	d.ref = d.object(n, "reference", "folder", "align", "max_shift_px")
-	if d.ref.require("folder", "name the folder with the template images, relative to this file") {
-		if s := d.ref.scalar("folder", "text", "put it in quotes", "!!str"); s != nil {
-			d.folder = s.Value
-			if d.folder == "" {
-				d.fail(s, "reference.folder", "name the folder with the template images", "it is empty")
-			}
-		}
-	}
-	spec := &d.recipe.Reference
-	if d.ref.choice("align", "none", "translation") == "translation" {
-		spec.Align = inspection.AlignTranslation
-		if d.ref.require("max_shift_px", "state beyond which shift in pixels a frame is refused") {
-			spec.MaxShiftPx = d.ref.number("max_shift_px", 0, 10_000, 0)
-		}
-	} else if d.ref.has("max_shift_px") {
-		d.fail(
-			d.ref.at("max_shift_px"),
-			"reference.max_shift_px",
-			"set align: translation, or remove the line",
-			"no shift is measured with align: none",
-		)
-	}
-}
-
 func (d *recipeParser) image() {
 	n := d.root.fields["image"]
 	if n == nil {

@@ -405,7 +405,7 @@ func TestParseFaults(t *testing.T) {
 			"no shift is measured with align: none",
 		},
 		{"align without shift", with("reference: {align: translation}"), "reference.max_shift_px: it is missing"},
-		{"align", with("reference: {align: affine}"), `"affine" is not allowed: use one of none, translation`},
+		{"align", with("reference: {align: affine}"), `"affine" is not allowed: use one of none, translation, rigid`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

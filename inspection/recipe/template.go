@@ -131,5 +131,6 @@ func (d *recipeParser) addTemplates(templates []inspection.Template) {
 	}
 	if len(set) > 0 {
 		d.recipe.Reference.Templates = set
+		d.checkAreaTemplates()
 	}
 }

@@ -1,0 +1,94 @@
+package inspection
+
+import (
+	"math"
+	"slices"
+)
+
+// Pose is where a part lies in a frame: a point p of its template is at Rotate(Angle)*p + (X, Y). Both are in px, with
+// the origin at the top left corner of the first pixel. The zero value is the identity.
+type Pose struct {
+	X     float64 `json:"x"`
+	Y     float64 `json:"y"`
+	Angle float64 `json:"angle"` // degrees, -180..180, clockwise on the screen
+	Score float64 `json:"score"` // share of the patterns' edges that were found, 0..1
+}
+
+// ToFrame maps a point of the template to the frame.
+func (p Pose) ToFrame(q Point) Point {
+	sin, cos := math.Sincos(p.Angle * math.Pi / 180)
+	return Point{X: cos*q.X - sin*q.Y + p.X, Y: sin*q.X + cos*q.Y + p.Y}
+}
+
+// ToTemplate maps a point of the frame to the template.
+func (p Pose) ToTemplate(q Point) Point {
+	sin, cos := math.Sincos(p.Angle * math.Pi / 180)
+	x := q.X - p.X
+	y := q.Y - p.Y
+	return Point{X: cos*x + sin*y, Y: cos*y - sin*x}
+}
+
+// BoxToFrame returns the smallest box of the frame around a box of the template. It is not clipped.
+func (p Pose) BoxToFrame(b Box) Box { return mapBox(b, p.ToFrame) }
+
+// BoxToTemplate returns the smallest box of the template around a box of the frame. It is not clipped.
+func (p Pose) BoxToTemplate(b Box) Box { return mapBox(b, p.ToTemplate) }
+
+func mapBox(b Box, to func(Point) Point) Box {
+	corners := BoxArea(b).Polygon
+	for i, c := range corners {
+		corners[i] = to(c)
+	}
+	return Area{Polygon: corners}.Bounds()
+}
+
+// Area is a polygon in px of a template: a pattern, or a piece of the part's mask.
+type Area struct {
+	Template string // the template's key; empty: every template
+	Polygon  []Point
+}
+
+// BoxArea returns a box as an area of every template.
+func BoxArea(b Box) Area {
+	return Area{Polygon: []Point{{b.X1, b.Y1}, {b.X2, b.Y1}, {b.X2, b.Y2}, {b.X1, b.Y2}}}
+}
+
+// Bounds returns the smallest box around the area.
+func (a Area) Bounds() Box {
+	b := Box{X1: math.Inf(1), Y1: math.Inf(1), X2: math.Inf(-1), Y2: math.Inf(-1)}
+	for _, p := range a.Polygon {
+		b = Box{X1: min(b.X1, p.X), Y1: min(b.Y1, p.Y), X2: max(b.X2, p.X), Y2: max(b.Y2, p.Y)}
+	}
+	return b
+}
+
+// Contains reports whether a point is inside the area. The result is undefined on its edge.
+func (a Area) Contains(p Point) bool { return Region{Polygon: a.Polygon}.contains(p) }
+
+func (a Area) equal(other Area) bool {
+	return a.Template == other.Template && slices.Equal(a.Polygon, other.Polygon)
+}
+
+// Round is the Search.Symmetry of a part that looks alike at every angle. Only its position is found.
+const Round = -1
+
+// Search says how AlignRigid finds a part.
+type Search struct {
+	MaxAngleDeg float64 // a part that is turned further, either way, is refused
+	MinScore    float64 // the least Pose.Score of a match
+	// Symmetry is the number of poses in a full turn that look alike, or Round. Of these the most upright one is taken.
+	// 0 or 1: the part has one pose.
+	Symmetry int
+	// Patterns are the areas whose edges are searched for. Each weighs the same, whatever its size. None: the whole part.
+	Patterns []Area
+	// Mask is the outline of the part, which must lie within the frame. None: the part fills the template.
+	Mask []Area
+	// MaskMarginPx is how far around the mask the frame is still inspected.
+	MaskMarginPx float64
+}
+
+func (s Search) equal(other Search) bool {
+	return s.MaxAngleDeg == other.MaxAngleDeg && s.MinScore == other.MinScore && s.Symmetry == other.Symmetry &&
+		s.MaskMarginPx == other.MaskMarginPx &&
+		slices.EqualFunc(s.Patterns, other.Patterns, Area.equal) && slices.EqualFunc(s.Mask, other.Mask, Area.equal)
+}
