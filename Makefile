@@ -26,6 +26,10 @@ build: setup ## Build bin/assayd and bin/assay, with the operator's page in it a
 fine: ## Download DINOv2-small and write the backbone for `assayd teach --grade fine` (MODELS=my-models)
 	@scripts/fine.sh "$(or $(MODELS),my-models)"
 
+.PHONY: codes
+codes: ## Build zxing-cpp, which a recipe with a code tool needs, and lay it beside the programs; 1 minute
+	@scripts/setup.sh codes
+
 .PHONY: clean
 clean: ## Remove what was built; .tools with its downloads stays
 	rm -rf bin build web/dist

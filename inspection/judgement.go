@@ -252,6 +252,8 @@ type Judgement struct {
 	Device  string      `json:"device,omitempty"` // Device.ID of what ran the model; empty if none ran
 	Timings Timings     `json:"timings"`
 	At      time.Time   `json:"at"` // wall clock; for display only
+
+	Codes []CodeReading `json:"codes,omitempty"` // one for each region with a code tool
 }
 
 // Called returns the defects that the recipe called.

@@ -20,6 +20,12 @@ export ASSAY_ONNXRUNTIME_LIB="${ASSAY_ONNXRUNTIME_LIB:-$ASSAY_ONNXRUNTIME_OWN}"
 # For the Python scripts that load ONNX Runtime. A node switches its telemetry off by itself.
 export ORT_DISABLE_TELEMETRY=1
 
+# The zxing-cpp that `scripts/setup.sh codes` builds. It is loaded when a recipe reads a code, and a value that is
+# already set wins.
+export ASSAY_ZXING_VERSION=3.1.1
+export ASSAY_ZXING_OWN="$ASSAY_ROOT/.tools/zxing/$ASSAY_ZXING_VERSION/libZXing.so.4"
+export ASSAY_ZXING_LIB="${ASSAY_ZXING_LIB:-$ASSAY_ZXING_OWN}"
+
 # The brokers that scripts/setup.sh provides for tests and demos.
 export ASSAY_MOSQUITTO="${ASSAY_MOSQUITTO:-$ASSAY_ROOT/.tools/mosquitto/usr/sbin/mosquitto}"
 export ASSAY_PGBOUNCER="${ASSAY_PGBOUNCER:-$ASSAY_ROOT/.tools/pgbouncer/usr/sbin/pgbouncer}"

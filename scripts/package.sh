@@ -3,7 +3,7 @@
 # docs/install.md.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-unset ASSAY_ONNXRUNTIME_LIB # the pinned one ships
+unset ASSAY_ONNXRUNTIME_LIB ASSAY_ZXING_LIB # the pinned ones ship
 . scripts/env.sh
 umask 022
 

@@ -1,5 +1,6 @@
 // Prints the SPDX 2.3 bill of materials of a program: node scripts/sbom.mjs NAME VERSION FILE
-// Scanners see only its Go modules. This adds what else is inside: static OpenCV, the page, ONNX Runtime and models.
+// Scanners see only its Go modules. This adds what else is inside: static OpenCV, the page, ONNX Runtime,
+// zxing-cpp and models.
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
@@ -41,6 +42,10 @@ if (name === 'assayd') {
   add('github/microsoft', 'onnxruntime', `v${process.env.ASSAY_ONNXRUNTIME_VERSION}`, {
     licenseDeclared: 'MIT',
     checksums: checksums('bin/libonnxruntime.so.1'),
+  })
+  add('github/zxing-cpp', 'zxing-cpp', `v${process.env.ASSAY_ZXING_VERSION}`, {
+    licenseDeclared: 'Apache-2.0 AND BSD-3-Clause',
+    checksums: checksums('bin/libZXing.so.4'),
   })
   for (const [path, entry] of Object.entries(
     JSON.parse(readFileSync('web/package-lock.json')).packages,

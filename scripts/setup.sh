@@ -36,6 +36,10 @@ if [ "${1:-}" = chaos ]; then debian_packages+=(nftables iproute2); fi
 if [ "${1:-}" = containers ]; then debian_packages+=(nftables iproute2 openssl); fi
 if [ "${1:-}" = cameras ]; then debian_packages+=(libaravis-0.8-0 aravis-tools nftables iproute2 ffmpeg); fi
 if [ "${1:-}" = fuzz ]; then debian_packages+=(clang libclang-rt-dev); fi # libFuzzer
+# zxing-cpp is built only for what reads codes. A library of the user's own (ASSAY_ZXING_LIB) takes its place.
+zxing=
+if [[ "${1:-}" =~ ^(tests|codes|package)$ ]] && [ "$ASSAY_ZXING_LIB" = "$ASSAY_ZXING_OWN" ]; then zxing=yes; fi
+if [ -n "$zxing" ] && [ ! -f "$ASSAY_ZXING_OWN" ]; then debian_packages+=(cmake ca-certificates curl); fi
 if [ "${1:-}" = package ]; then debian_packages+=(zip); fi
 if [ "${1:-}" = test-package ]; then debian_packages+=(debootstrap systemd-container procps ffmpeg); fi
 
@@ -135,6 +139,11 @@ install_from_conda_forge() {
 
 need_programs
 install_debian_packages
+if [ -n "$zxing" ]; then # it compiles while the rest downloads
+  scripts/zxing.sh &
+  zxing=$!
+  trap wait EXIT
+fi
 install_onnxruntime
 if [ "${1:-}" = tests ]; then unpack_server nginx; fi
 if [[ "${1:-}" =~ ^(tests|chaos)$ ]]; then unpack_server pgbouncer; fi
@@ -148,3 +157,9 @@ if [ "${1:-}" = containers ]; then
   install_from_conda_forge .tools/helm3/bin/helm kubernetes-helm=3.19.0
 fi
 if [ "${1:-}" = dashboard ]; then unpack_server prometheus; fi
+if [ -n "$zxing" ]; then
+  wait "$zxing"
+  # A program finds the library beside itself.
+  library=bin/$(basename "$ASSAY_ZXING_OWN")
+  cmp -s "$ASSAY_ZXING_OWN" "$library" || install -D -m 0644 "$ASSAY_ZXING_OWN" "$library"
+fi

@@ -1,5 +1,5 @@
 name: assayd
-description: Assay node for automated visual inspection, with its models and ONNX Runtime
+description: Assay node for automated visual inspection, with its models, ONNX Runtime and zxing-cpp
 depends:
   - assay (= ${PACKAGE_VERSION})
   - passwd
@@ -25,6 +25,7 @@ contents:
   - {src: build/stage/copyright, dst: /usr/share/doc/assayd/copyright}
   - {src: build/stage/sbom.spdx.json, dst: /usr/share/doc/assayd/sbom.spdx.json}
   - {src: bin/libonnxruntime.so.1, dst: /usr/lib/assay/libonnxruntime.so.1}
+  - {src: bin/libZXing.so.4, dst: /usr/lib/assay/libZXing.so.4}
   - {src: deploy/prometheus/*, dst: /usr/share/assay/prometheus/, file_info: {mode: 0644}}
   - {src: deploy/grafana/*, dst: /usr/share/assay/grafana/, file_info: {mode: 0644}}
   - {src: docs/*.md, dst: /usr/share/doc/assayd/, file_info: {mode: 0644}}

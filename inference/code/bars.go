@@ -1,0 +1,121 @@
+package code
+
+import (
+	"image"
+	"iter"
+	"math"
+	"slices"
+)
+
+const (
+	// blockSide is the side, in pixels, of the blocks whose orientation is measured.
+	blockSide = 24
+	// minCoherence is how parallel the edges in a block of bars are: 1 for perfect stripes, 0 for noise.
+	minCoherence = 0.8
+	// maxDirections bounds the turned copies of an image.
+	maxDirections = 3
+	// sameDirection is the difference, in degrees, within which one scan serves two directions.
+	sameDirection = 2
+	// scanPitch is the distance, in pixels, between the scan lines of a turned copy.
+	scanPitch = 2
+)
+
+// barVariants yields an image, and copies whose rows cross its bars, each in both polarities. zxing-cpp scans only
+// along rows and columns, and only for dark bars.
+func barVariants(im *image.Gray) iter.Seq[*image.Gray] {
+	return func(yield func(*image.Gray) bool) {
+		if !yield(im) || !yield(inverted(im)) {
+			return
+		}
+		for _, degrees := range barDirections(im) {
+			if math.Abs(math.Remainder(degrees, 90)) <= sameDirection {
+				continue
+			}
+			turned := scanLines(im, degrees)
+			if !yield(turned) || !yield(inverted(turned)) {
+				return
+			}
+		}
+	}
+}
+
+// barDirections returns the strongest directions across parallel edges, in degrees clockwise from the x axis. They are
+// the peaks of a histogram in which each coherent block votes for its orientation.
+func barDirections(im *image.Gray) (directions []float64) {
+	var votes [180]float64
+	for top := 1; top < im.Rect.Dy()-1; top += blockSide {
+		for left := 1; left < im.Rect.Dx()-1; left += blockSide {
+			degrees, strength := blockOrientation(im, left, top)
+			bin := int(math.Round(degrees)) + len(votes)
+			for d := -sameDirection; d <= sameDirection; d++ { // a triangular kernel
+				votes[(bin+d)%len(votes)] += strength * (sameDirection + 1 - math.Abs(float64(d)))
+			}
+		}
+	}
+	for len(directions) < maxDirections {
+		peak := slices.Index(votes[:], slices.Max(votes[:]))
+		if votes[peak] == 0 {
+			break
+		}
+		directions = append(directions, float64(peak))
+		for d := -2 * sameDirection; d <= 2*sameDirection; d++ {
+			votes[(peak+d+len(votes))%len(votes)] = 0
+		}
+	}
+	return directions
+}
+
+// blockOrientation evaluates the structure tensor of a block, from Scharr gradients at a quarter of its pixels. It
+// returns the direction of the gradients, from -90 to 90 degrees, and their magnitude, which is 0 without coherence.
+func blockOrientation(im *image.Gray, left, top int) (degrees, strength float64) {
+	var xx, yy, xy int64
+	for y := top; y < min(top+blockSide, im.Rect.Dy()-1); y += 2 {
+		above, here, below := row(im, y-1), row(im, y), row(im, y+1)
+		for x := left; x < min(left+blockSide, len(here)-1); x += 2 {
+			falling := int64(below[x+1]) - int64(above[x-1])
+			rising := int64(above[x+1]) - int64(below[x-1])
+			gx := 3*(falling+rising) + 10*(int64(here[x+1])-int64(here[x-1]))
+			gy := 3*(falling-rising) + 10*(int64(below[x])-int64(above[x]))
+			xx += gx * gx
+			yy += gy * gy
+			xy += gx * gy
+		}
+	}
+	anisotropy := math.Hypot(float64(xx-yy), float64(2*xy))
+	if anisotropy <= minCoherence*float64(xx+yy) {
+		return 0, 0
+	}
+	return math.Atan2(float64(2*xy), float64(xx-yy)) * 90 / math.Pi, math.Sqrt(anisotropy)
+}
+
+// scanLines samples the whole image along parallel lines in a direction, with bilinear interpolation. Each line becomes
+// a row. Beyond the image its border is repeated, so that a quiet zone continues.
+func scanLines(im *image.Gray, degrees float64) *image.Gray {
+	sin, cos := math.Sincos(degrees * math.Pi / 180)
+	w, h := float64(im.Rect.Dx()), float64(im.Rect.Dy())
+	length := w*math.Abs(cos) + h*math.Abs(sin)
+	breadth := w*math.Abs(sin) + h*math.Abs(cos)
+	out := newGray(int(length), int(breadth/scanPitch))
+
+	const one = 1 << 16 // positions are fixed-point numbers
+	lastX := int64(im.Rect.Dx()-1)*one - 1
+	lastY := int64(im.Rect.Dy()-1)*one - 1
+	stepX, stepY := int64(cos*one), int64(sin*one)
+	for line := range out.Rect.Dy() {
+		across := float64(line*scanPitch) - breadth/2
+		x := int64((w/2 - length/2*cos - across*sin) * one)
+		y := int64((h/2 - length/2*sin + across*cos) * one)
+		pixels := row(out, line)
+		for i := range pixels {
+			cx, cy := min(max(x, 0), lastX), min(max(y, 0), lastY)
+			fx, fy := cx&(one-1), cy&(one-1)
+			p := im.Pix[int(cy>>16)*im.Stride+int(cx>>16):]
+			upper := int64(p[0])*(one-fx) + int64(p[1])*fx
+			lower := int64(p[im.Stride])*(one-fx) + int64(p[im.Stride+1])*fx
+			pixels[i] = byte((upper*(one-fy) + lower*fy + one*one/2) >> 32)
+			x += stepX
+			y += stepY
+		}
+	}
+	return out
+}
