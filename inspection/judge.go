@@ -3,7 +3,6 @@ package inspection
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -22,7 +21,10 @@ import (
 //	image unlike what the model was made for            UNDETERMINED  REFERENCE; nothing is called, see below
 //	a class without a rule at or above report_at        UNDETERMINED  UNKNOWN_CLASS
 //	a full list that may lack what would be called      UNDETERMINED  MODEL_OUTPUT; not where a defect fails the frame
+//	a view that no tool checks                          UNDETERMINED  REFERENCE
+//	a tool's region that reaches beyond the image       UNDETERMINED  ALIGNMENT, IMAGE_LIMITS; nothing is called in it
 //	a called defect                                     FAIL, REVIEW  DEFECT
+//	a wrong count, or a code that is unread or wrong    FAIL          DEFECT, with the region's box
 //	a classifier's ignored classes score too little     REVIEW        DEFECT; the likeliest other class is called
 //	more called defects than allowed                    FAIL          COUNT, also where one of them fails by itself
 //	none of these                                       PASS
@@ -38,6 +40,9 @@ import (
 // longer side is below the minimum size, it is entirely inside one exclude region, or the view has include regions and
 // it touches none. A minimum size in mm counts as reached if the view has no scale. Regions move with the measured
 // shift; boxes stay in pixels of the frame.
+//
+// With tools, each region is judged by its tool's rules, and a defect must touch that region. Include regions then
+// limit only the regions that they overlap.
 //
 // With cross-class suppression (Observation.CrossClassIoU), the called defect with the strictest verdict survives, then
 // the one with the highest score. max_count applies before suppression, max_defects after it.
@@ -62,36 +67,38 @@ func (r *Recipe) Judge(o Observation) Ruling {
 	}
 	c := &evaluation{
 		recipe:   r,
+		tool:     r.Tool(""),
 		view:     o.View,
 		facts:    o.Facts,
 		scale:    r.Scale(o.View),
 		lighting: o.Lighting,
 	}
 	c.checkImageFacts(o.Facts)
-	if o.InputMismatch != "" {
-		c.refuse(ReasonReference, "%s", o.InputMismatch)
+	c.geometryValid = true
+	c.checkInput(o.InputMismatch)
+	if !c.checkSize(o) {
+		c.invalidateGeometry()
 	}
-	if c.geometryValid = c.checkSize(o) && o.InputMismatch == ""; !c.geometryValid {
-		c.scale = 0
+	if len(r.Tools) > 0 {
+		c.evaluateTools(o)
+	} else {
+		c.evaluateCandidates(o)
+		c.checkMaxCounts(c.called)
+		c.completeOutput(o)
 	}
-	for i := range o.Candidates {
-		c.evaluateCandidate(i, o.Candidates[i])
-	}
-	c.checkTruncation(o.TruncationScore)
-	c.checkMaxCounts()
-	c.suppressOverlaps(o.CrossClassIoU)
 	c.checkMaxDefects()
-	for _, distribution := range o.Distributions {
-		c.checkIgnoredScore(distribution)
-	}
 	ruling := c.ruling()
+	ruling.Regions = c.regions
+	ruling.Codes = c.codes
 	ruling.Heatmap = o.Heatmap
 	return ruling
 }
 
-// evaluation is the state of one call of Judge.
+// evaluation is the state of one call of Judge, or of one region within it.
 type evaluation struct {
 	recipe        *Recipe
+	tool          Tool
+	region        *Region // the tool's; nil: the whole image
 	view          string
 	facts         *ImageFacts // nil: the image was not measured
 	lighting      string
@@ -101,7 +108,9 @@ type evaluation struct {
 	called        []Defect
 	kept          []Defect
 	exceeded      []string // one message per exceeded count limit
-	ignoredDetail string   // why min_ignored_score called a defect; empty if it did not
+	notes []string // one message for each defect that no class threshold has called
+	regions []RegionResult
+	codes []CodeReading
 }
 
 // refusal is a reason that rules out PASS.
@@ -176,6 +185,37 @@ func (c *evaluation) checkMinimum(name string, value float64, limit *float64) {
 	}
 }
 
+// checkInput refuses an image that does not suit the model. mismatch says why, or is empty.
+func (c *evaluation) checkInput(mismatch string) {
+	if mismatch != "" {
+		c.refuse(ReasonReference, "%s", mismatch)
+		c.invalidateGeometry()
+	}
+}
+
+// invalidateGeometry makes all candidates mere evidence.
+func (c *evaluation) invalidateGeometry() {
+	c.geometryValid = false
+	c.scale = 0
+}
+
+// evaluateCandidates applies the class rules to a model's output.
+func (c *evaluation) evaluateCandidates(o Observation) {
+	for i := range o.Candidates {
+		c.evaluateCandidate(i, o.Candidates[i])
+	}
+	c.checkTruncation(o.TruncationScore)
+}
+
+// completeOutput applies the rules that look at all candidates of a model's output together.
+func (c *evaluation) completeOutput(o Observation) {
+	c.suppressOverlaps(o.CrossClassIoU)
+	c.checkExpected()
+	for _, distribution := range o.Distributions {
+		c.checkIgnoredScore(distribution)
+	}
+}
+
 // evaluateCandidate validates one candidate and applies its class rule.
 func (c *evaluation) evaluateCandidate(i int, k Candidate) {
 	switch {
@@ -191,7 +231,7 @@ func (c *evaluation) evaluateCandidate(i int, k Candidate) {
 	}
 	d, callable := c.locate(k)
 	report := reaches(k.Score, c.recipe.ReportAt)
-	rule, known := c.recipe.Rule(k.Class)
+	rule, known := c.tool.Rule(k.Class)
 	if known {
 		d.Code = rule.Code
 		d.Severity = rule.Severity
@@ -209,36 +249,13 @@ func (c *evaluation) evaluateCandidate(i int, k Candidate) {
 	}
 }
 
-// locate converts a candidate to an uncalled defect, and reports whether the regions allow calling it.
-func (c *evaluation) locate(k Candidate) (d Defect, callable bool) {
-	d = Defect{
-		Class:   k.Class,
-		Score:   k.Score,
-		Box:     k.Box,
-		Mask:    k.Mask,
-		Verdict: Pass,
-		Unit:    c.recipe.ViewUnits[c.view],
-	}
-	if c.scale > 0 && finite(c.scale) {
-		s := c.scale
-		d.BoxMM = &Box{
-			X1: k.Box.X1 / s,
-			Y1: k.Box.Y1 / s,
-			X2: k.Box.X2 / s,
-			Y2: k.Box.Y2 / s,
-		}
-	}
-	callable = c.geometryValid && c.assignRegion(&d)
-	return d, callable
-}
-
 // checkIgnoredScore calls the likeliest defect class for REVIEW if a classifier's ignored classes together score below
 // min_ignored_score. A model that is sure of a defect, but not of its kind, reaches no class's threshold.
 func (c *evaluation) checkIgnoredScore(distribution []Candidate) {
 	var topDefect *Candidate
 	ignored, ignores := 0.0, false
 	for i, k := range distribution {
-		if rule, _ := c.recipe.Rule(k.Class); rule.Ignore {
+		if rule, _ := c.tool.Rule(k.Class); rule.Ignore {
 			ignored += k.Score
 			ignores = true
 		} else if topDefect == nil || k.Score > topDefect.Score {
@@ -254,27 +271,22 @@ func (c *evaluation) checkIgnoredScore(distribution []Candidate) {
 	}) {
 		return
 	}
-	rule, _ := c.recipe.Rule(d.Class)
+	rule, _ := c.tool.Rule(d.Class)
 	d.Code = rule.Code
 	d.Severity = rule.Severity
 	d.Called = true
 	d.Verdict = Review
-	at, _ := slices.BinarySearchFunc(c.called, d, compareDefects)
-	c.called = slices.Insert(c.called, at, d)
 	c.kept = slices.DeleteFunc(c.kept, func(other Defect) bool {
 		return other.Class == d.Class && other.Box == d.Box
 	})
-	c.ignoredDetail = fmt.Sprintf("the ignored classes together score %.3f, min_ignored_score is %g",
-		ignored, c.recipe.MinIgnoredScore)
+	c.call(d, fmt.Sprintf("the ignored classes together score %.3f, min_ignored_score is %g",
+		ignored, c.recipe.MinIgnoredScore))
 }
 
 // classVerdict returns a class rule's verdict on a defect: FAIL, REVIEW, or PASS if it is not called.
 func (c *evaluation) classVerdict(rule ClassRule, d Defect, callable bool) Verdict {
-	size := max(d.Box.W(), d.Box.H()) + sizeEpsilon
 	switch {
-	case rule.Ignore, !callable, size < rule.MinSizePx:
-		return Pass
-	case d.BoxMM != nil && size/c.scale < rule.MinSizeMM: // not BoxMM, whose edges are rounded separately
+	case rule.Ignore, !callable, !c.largeEnough(rule, d):
 		return Pass
 	case reaches(d.Score, rule.RejectAt):
 		return Fail
@@ -284,73 +296,20 @@ func (c *evaluation) classVerdict(rule ClassRule, d Defect, callable bool) Verdi
 	return Pass
 }
 
+// largeEnough reports whether a defect's longer side reaches the rule's minimum size.
+func (c *evaluation) largeEnough(rule ClassRule, d Defect) bool {
+	b := *cmp.Or(d.TemplateBox, &d.Box)
+	size := max(b.W(), b.H()) + sizeEpsilon
+	// not by BoxMM, whose edges are rounded separately
+	return !(size < rule.MinSizePx || d.BoxMM != nil && size/c.scale < rule.MinSizeMM)
+}
+
 // sizeEpsilon absorbs rounding errors in box sizes, in px, so that a defect exactly at a size limit is always called.
 const sizeEpsilon = 1e-3
 
 // reaches reports whether score >= threshold. It compares in float32, as models compute: float32(0.9) is below 0.9.
 func reaches(score, threshold float64) bool {
 	return !(float32(score) < float32(threshold))
-}
-
-// assignRegion sets a defect's region and unit, and reports whether it may be called there. An exclude region that
-// covers it takes precedence. Among the include regions that it touches, the one that contains its centre wins, or else
-// the first.
-func (c *evaluation) assignRegion(d *Defect) bool {
-	var region *Region
-	centred, includes := false, false
-	box := c.facts.toTemplate(d.Box)
-	centre := Box{X1: (box.X1 + box.X2) / 2, Y1: (box.Y1 + box.Y2) / 2}
-	centre.X2 = centre.X1
-	centre.Y2 = centre.Y1
-	for i := range c.recipe.Regions {
-		g := &c.recipe.Regions[i]
-		if !g.applies(c.view) {
-			continue
-		}
-		if g.Exclude {
-			if g.covers(box) {
-				d.Region = g.Name
-				d.Unit = cmp.Or(g.Unit, d.Unit)
-				return false
-			}
-			continue
-		}
-		includes = true
-		if !centred && g.touches(box) {
-			at := g.touches(centre)
-			if region == nil || at {
-				region, centred = g, at
-			}
-		}
-	}
-	if region != nil {
-		d.Region = region.Name
-		d.Unit = cmp.Or(region.Unit, d.Unit)
-	}
-	return !includes || region != nil
-}
-
-// checkTruncation refuses a full detection list that may have omitted a callable defect, unless the frame fails anyway.
-// On a panel it always does: the omitted defect may be in a unit that would otherwise be good.
-func (c *evaluation) checkTruncation(truncationScore float64) {
-	if truncationScore <= 0 ||
-		len(c.recipe.Units()) < 2 && slices.ContainsFunc(c.called, func(d Defect) bool {
-			return d.Verdict == Fail
-		}) {
-		return
-	}
-	for _, class := range slices.Sorted(maps.Keys(c.recipe.Classes)) {
-		if rule := c.recipe.Classes[class]; !rule.Ignore && reaches(truncationScore, rule.ReviewAt) {
-			c.refuse(
-				ReasonModelOutput,
-				"the model's list is full, down to score %.3f: a weaker %s may be missing, which is called from %g",
-				truncationScore,
-				class,
-				rule.ReviewAt,
-			)
-			return
-		}
-	}
 }
 
 // suppressOverlaps sorts the defects and applies cross-class non-maximum suppression.
@@ -379,17 +338,18 @@ func (c *evaluation) checkMaxDefects() {
 	slices.Sort(c.exceeded)
 }
 
-// checkMaxCounts checks the called defects of each class against its max_count.
-func (c *evaluation) checkMaxCounts() {
-	byClass := map[string]int{}
-	for _, d := range c.called {
-		byClass[d.Class]++
+// checkMaxCounts checks the called defects of each tool and class against its max_count.
+func (c *evaluation) checkMaxCounts(called []Defect) {
+	type key struct{ tool, class string }
+	counts := map[key]int{}
+	for _, d := range called {
+		counts[key{d.Tool, d.Class}]++
 	}
-	for class, n := range byClass {
-		if rule, _ := c.recipe.Rule(class); rule.MaxCount > 0 && n > rule.MaxCount {
+	for k, n := range counts {
+		if rule, _ := c.recipe.Tool(k.tool).Rule(k.class); rule.MaxCount > 0 && n > rule.MaxCount {
 			c.exceeded = append(
 				c.exceeded,
-				fmt.Sprintf("%d of class %s were called, its max_count is %d", n, class, rule.MaxCount),
+				fmt.Sprintf("%d of class %s were called, its max_count is %d", n, k.class, rule.MaxCount),
 			)
 		}
 	}
@@ -414,9 +374,7 @@ func (c *evaluation) ruling() Ruling {
 			),
 		)
 	}
-	if c.ignoredDetail != "" {
-		details = append(details, c.ignoredDetail)
-	}
+	details = append(details, c.notes[:min(len(c.notes), maxRefusalDetails)]...)
 	if len(c.exceeded) > 0 {
 		verdicts = append(verdicts, Fail)
 		details = append(details, c.exceeded...)
@@ -491,6 +449,7 @@ func compareDefects(a, b Defect) int {
 		cmp.Compare(a.Class, b.Class),
 		cmp.Compare(a.Box.Y1, b.Box.Y1), cmp.Compare(a.Box.X1, b.Box.X1),
 		cmp.Compare(a.Box.Y2, b.Box.Y2), cmp.Compare(a.Box.X2, b.Box.X2),
+		cmp.Compare(a.Region, b.Region),
 	)
 }
 

@@ -139,6 +139,8 @@ type Candidate struct {
 	Score float64 `json:"score"`
 	Box   Box     `json:"box"`
 	Mask  *Mask   `json:"mask,omitempty"` // segmentation mask; nil if the model has none
+	// TemplateBox is as in Defect.
+	TemplateBox *Box `json:"template_box,omitempty"`
 }
 
 // Defect is a candidate after the recipe was applied. Uncalled candidates at or above report_at are kept as evidence,
@@ -156,6 +158,11 @@ type Defect struct {
 	Called   bool    `json:"called"`
 	Verdict  Verdict `json:"verdict"`        // of this defect alone: FAIL, REVIEW, or PASS if not called
 	Mask     *Mask   `json:"mask,omitempty"` // segmentation mask; nil if the model has none
+	Tool     string  `json:"tool,omitempty"` // that found it; empty for a recipe without tools
+	// TemplateBox is the box on the upright part, in pixels of the template, if the part was located. Sizes and regions
+	// refer to it, because Box grows when the part is turned.
+	TemplateBox *Box        `json:"template_box,omitempty"`
+	Count       *WrongCount `json:"count,omitempty"` // set if the defect is a wrong count, and not a model's candidate
 }
 
 // ImageFacts are measurements of the decoded image. Width and Height are in pixels. Mean and Contrast (the standard
@@ -196,6 +203,11 @@ type Observation struct {
 	// TruncationScore is the score up to which a full output list may have omitted detections; 0: the list is complete.
 	TruncationScore float64
 	Heatmap         *Heatmap // the anomaly map, if any; kept as evidence, no effect on the verdict
+	// Regions has the output for each region with a tool, by the region's name. Of each, only the fields of a model's or
+	// a code reader's output are read.
+	Regions map[string]Observation
+	Codes   []Code   // what a code tool has read in its region
+	Stated  Identity // the serial and the lot that the frame came with
 }
 
 // Ruling is the result of Recipe.Judge.
@@ -206,7 +218,9 @@ type Ruling struct {
 	Detail  string // human-readable explanation; for PASS, empty or a LightingNote
 	// Defects lists the called defects, then at most max_candidates uncalled ones.
 	Defects []Defect
-	Heatmap *Heatmap // copied from the Observation
+	Heatmap *Heatmap       // copied from the Observation
+	Regions []RegionResult // without their models
+	Codes []CodeReading
 }
 
 // Timings are the durations of a frame's processing steps, on the judging node's monotonic clock. Zero means that the
@@ -220,13 +234,6 @@ type Timings struct {
 	ComputeOutput time.Duration `json:"compute_output_ns,omitempty"` // outputs to candidates to ruling
 	Forward       time.Duration `json:"forward_ns,omitempty"`        // to a peer and back, without its own work
 	Commit        time.Duration `json:"commit_ns,omitempty"`         // until the record was on disk
-}
-
-// ModelRef names the model version that judged.
-type ModelRef struct {
-	Name    string `json:"name"`
-	Version string `json:"version"`
-	Digest  string `json:"digest"` // SHA-256 over the version's files, hexadecimal
 }
 
 // RecipeRef identifies the recipe revision that was applied.
@@ -245,6 +252,7 @@ type Judgement struct {
 	Detail  string      `json:"detail,omitempty"`
 	Defects []Defect    `json:"defects,omitempty"`
 	Heatmap *Heatmap    `json:"heatmap,omitempty"`
+	Regions []RegionResult `json:"regions,omitempty"` // those with a tool, in the recipe's order
 	Facts   *ImageFacts `json:"facts,omitempty"`
 	Model   ModelRef    `json:"model"`
 	Recipe  RecipeRef   `json:"recipe"`

@@ -12,6 +12,11 @@ func (r Ruling) Judgement(job Job, node string, facts *ImageFacts, t Timings, at
 	j.Detail = r.Detail
 	j.Defects = r.Defects
 	j.Heatmap = r.Heatmap
+	j.Regions = r.Regions
+	for i, g := range j.Regions {
+		j.Regions[i].Model = job.Recipe.ModelOf(g.Tool, job.Model)
+	}
+	j.Codes = r.Codes
 	j.Facts = facts
 	j.Timings = t
 	return j

@@ -15,14 +15,15 @@ type Recipe struct {
 
 	Noun map[string]string // what the review page calls a part, by language tag; absent: "part"
 
-	Model     ModelSelector
+	Model     ModelSelector // zero if there are Tools
 	Reference ReferenceSpec
 	Image     ImageLimits
 	Tiling    Tiling
 
 	PxPerMM map[string]float64 // by view; "*" stands for every other view; absent: sizes in mm are refused at parse
 	Regions []Region
-	Classes map[string]ClassRule // by model label; "*" applies to all other labels
+	Classes map[string]ClassRule // by model label; "*" applies to all other labels; empty if there are Tools
+	Tools   map[string]Tool      // by name; empty: Model and Classes are one tool on the whole image
 
 	ViewUnits map[string]string // by view: the one unit of a multi-unit part that it shows
 
@@ -152,6 +153,7 @@ type Region struct {
 	Exclude bool
 	Unit    string // the unit of a multi-unit part (a board of a panel) that the region covers
 	Polygon []Point
+	Tool    string // the key in Recipe.Tools of what checks it; empty for an include or exclude region
 }
 
 // NeverReject is a ClassRule.RejectAt that no score reaches: only a person can fail the part.
@@ -168,6 +170,10 @@ type ClassRule struct {
 	Severity  int               // 1 (cosmetic) .. 5 (safety), for sorting and statistics
 	Code      string            // the plant's defect code
 	Labels    map[string]string // by language tag: "en", "zh-CN"
+	// Expect is how many of this class each region must have; nil: any number. Ignore is then set, because one that is
+	// found is no defect.
+	Expect    *Count
+	PresentAt float64 // minimum score to be counted
 }
 
 // KeepPolicy says which images of PASS frames are kept; images of all other frames always are.
@@ -177,13 +183,9 @@ type KeepPolicy struct {
 	PassBytesPerSecond float64
 }
 
-// Rule returns the rule for a model label, and false when the recipe has none.
+// Rule returns the rule for a model label, and false when the recipe has none. See Tool for a recipe with tools.
 func (r *Recipe) Rule(class string) (ClassRule, bool) {
-	if c, ok := r.Classes[class]; ok {
-		return c, true
-	}
-	c, ok := r.Classes["*"]
-	return c, ok
+	return r.Tool("").Rule(class)
 }
 
 // Scale returns the pixels per millimetre of a view, and 0 when the recipe states none.

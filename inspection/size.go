@@ -40,7 +40,7 @@ func (r *Recipe) PixelSettings(view string) []string {
 	add(
 		slices.ContainsFunc(
 			slices.Collect(maps.Values(r.Classes)),
-			func(c ClassRule) bool { return c.MinSizePx > 0 && !c.Ignore },
+			func(c ClassRule) bool { return c.MinSizePx > 0 && (!c.Ignore || c.Expect != nil) },
 		),
 		"min_size_px",
 	)

@@ -92,7 +92,7 @@ func (r *Recipe) unitVerdict(f Result, unit string) Verdict {
 	ds := ActiveDispositions(f.Dispositions)
 	for i, j := range f.Judgements {
 		for _, d := range j.Defects {
-			if r.inOtherUnitsOnly(f.Frame.View, unit, j.Facts.toTemplate(d.Box)) {
+			if r.inOtherUnitsOnly(f.Frame.View, unit, j.Facts.templateBox(d)) {
 				ds = append(ds, Disposition{Kind: FalseCall, Judgement: i, DefectID: d.ID})
 			}
 		}

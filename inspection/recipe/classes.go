@@ -11,15 +11,16 @@ import (
 // languageTag matches the BCP 47 tags that the page uses: a language, then subtags.
 var languageTag = regexp.MustCompile(`^[A-Za-z]{2,3}(-[A-Za-z0-9]{2,8})*$`)
 
-func (d *recipeParser) classes() {
-	if !d.root.require("classes", `give each of the model's labels a rule, or all of them one under "*"`) {
-		return
+// classes reads the classes of a recipe or of a tool.
+func (d *recipeParser) classes(owner object) map[string]inspection.ClassRule {
+	if !owner.require("classes", `give each of the model's labels a rule, or all of them one under "*"`) {
+		return nil
 	}
-	o := d.object(d.root.at("classes"), "classes")
+	o := d.object(owner.at("classes"), owner.name("classes"))
 	if o.node.Kind == yaml.MappingNode && len(o.node.Content) == 0 {
-		d.fail(o.node, "classes", `give each of the model's labels a rule, or all of them one under "*"`, "it is empty")
+		d.fail(o.node, o.path, `give each of the model's labels a rule, or all of them one under "*"`, "it is empty")
 	}
-	d.recipe.Classes = map[string]inspection.ClassRule{}
+	rules := map[string]inspection.ClassRule{}
 	for _, label := range o.keys {
 		if err := inspection.ValidName("label", label); err != nil || label == "" {
 			d.fail(
@@ -30,11 +31,12 @@ func (d *recipeParser) classes() {
 			)
 			continue
 		}
-		d.recipe.Classes[label] = d.class(o.at(label), o.name(label))
+		rules[label] = d.class(o.at(label), o.name(label), label)
 	}
+	return rules
 }
 
-func (d *recipeParser) class(n *yaml.Node, path string) inspection.ClassRule {
+func (d *recipeParser) class(n *yaml.Node, path, label string) inspection.ClassRule {
 	o := d.object(
 		n,
 		path,
@@ -47,6 +49,8 @@ func (d *recipeParser) class(n *yaml.Node, path string) inspection.ClassRule {
 		"code",
 		"label",
 		"ignore",
+		"expect",
+		"present_at",
 	)
 	c := inspection.ClassRule{
 		Ignore:    o.flag("ignore"),
@@ -62,15 +66,17 @@ func (d *recipeParser) class(n *yaml.Node, path string) inspection.ClassRule {
 		Severity: o.integer("severity", 1, 5, DefaultSeverity, "write 1 (cosmetic) to 5 (safety)"),
 		Code:     o.text("code"),
 	}
-	d.thresholds(o, &c)
+	if !d.expect(o, label, &c) {
+		d.thresholds(o, &c)
+	}
 	if o.has("min_size_px") && o.has("min_size_mm") {
 		d.fail(o.at("min_size_mm"), o.name("min_size_mm"), "keep one of the two", "min_size_px is set as well")
 	}
 	if o.has("min_size_mm") {
 		d.requireScale(o)
 	}
-	if label := o.fields["label"]; label != nil {
-		c.Labels = d.labels(d.object(label, o.name("label")))
+	if names := o.fields["label"]; names != nil {
+		c.Labels = d.labels(d.object(names, o.name("label")))
 	}
 	return c
 }

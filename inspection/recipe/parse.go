@@ -19,6 +19,7 @@ const (
 	DefaultReportAt      = 0.05    // floor of kept candidates where the recipe states none
 	DefaultMaxCandidates = 100     // candidates kept beyond the called ones where the recipe states none
 	DefaultSeverity      = 3       // of a class that states none: the middle of 1 (cosmetic) .. 5 (safety)
+	DefaultPresentAt = 0.5 // score from which an expected class is counted where it states none
 	// DefaultMinIgnoredScore requires a classifier to rate a part more likely good than defective.
 	DefaultMinIgnoredScore = 0.5
 
@@ -102,6 +103,7 @@ func read(source string, data []byte) *recipeParser {
 		"px_per_mm",
 		"regions",
 		"classes",
+		"tools",
 		"report_at",
 		"max_candidates",
 		"max_defects",
@@ -124,10 +126,11 @@ func read(source string, data []byte) *recipeParser {
 	d.image()
 	d.tiling()
 	d.scale()
-	d.regions()
 	d.report()
-	d.classes()
+	d.tools()
+	d.regions()
 	d.policies()
+	d.checkCoverage()
 	return d
 }
 
@@ -138,23 +141,6 @@ func (d *recipeParser) names() {
 			d.fail(d.root.at("name"), "name", "use another separator", "%q holds a slash", d.recipe.Name)
 		}
 	}
-	if !d.root.require(
-		"model",
-		`name a model of the repository, as in model: pcb-pair, or one version of it, as in model: pcb-pair@1`,
-	) {
-		return
-	}
-	text := d.root.text("model")
-	if text == "" {
-		return
-	}
-	name, version, pinned := strings.Cut(text, "@")
-	if name == "" || (pinned && version == "") || strings.ContainsAny(text, `/\`) || strings.Contains(version, "@") ||
-		strings.HasPrefix(text, ".") {
-		d.fail(d.root.at("model"), "model", "write name or name@version", "%q is not a model name", text)
-		return
-	}
-	d.recipe.Model = inspection.ModelSelector{Name: name, Version: version}
 }
 
 func (d *recipeParser) image() {
@@ -273,7 +259,7 @@ func (d *recipeParser) regions() {
 	seen := map[string]bool{}
 	for i, n := range d.root.list("regions") {
 		path := "regions[" + strconv.Itoa(i) + "]"
-		o := d.object(n, path, "name", "view", "kind", "unit", "polygon")
+		o := d.object(n, path, "name", "view", "kind", "tool", "unit", "box", "polygon")
 		g := inspection.Region{View: o.text("view"), Unit: o.text("unit")}
 		if o.require("name", "name the region; defects in it will say so") {
 			g.Name = o.text("name")
@@ -285,12 +271,8 @@ func (d *recipeParser) regions() {
 		if g.View != "" {
 			d.checkView(o.at("view"), o.name("view"), g.View)
 		}
-		if o.require("kind", "write include or exclude") {
-			g.Exclude = o.choice("kind", "include", "exclude") == "exclude"
-		}
-		if o.require("polygon", "write its corners in pixels, as in [[0, 0], [640, 0], [640, 480]]") {
-			g.Polygon = d.polygon(o.at("polygon"), o.name("polygon"))
-		}
+		d.regionTool(o, &g)
+		g.Polygon = d.shape(o)
 		d.recipe.Regions = append(d.recipe.Regions, g)
 	}
 }

@@ -1,0 +1,98 @@
+package inspection
+
+import "cmp"
+
+// locate converts a candidate to an uncalled defect, and reports whether the regions allow calling it.
+func (c *evaluation) locate(k Candidate) (d Defect, callable bool) {
+	d = c.newDefect(k)
+	callable = c.geometryValid && c.assignRegion(&d)
+	return d, callable
+}
+
+// newDefect converts a candidate to an uncalled defect.
+func (c *evaluation) newDefect(k Candidate) Defect {
+	d := Defect{
+		Class:       k.Class,
+		Score:       k.Score,
+		Box:         k.Box,
+		TemplateBox: k.TemplateBox,
+		Mask:        k.Mask,
+		Verdict:     Pass,
+		Unit:        c.recipe.ViewUnits[c.view],
+	}
+	if g := c.region; g != nil {
+		d.Tool = g.Tool
+		d.Region = g.Name
+		d.Unit = cmp.Or(g.Unit, d.Unit)
+	}
+	if c.scale > 0 && finite(c.scale) {
+		s := c.scale
+		d.BoxMM = &Box{
+			X1: k.Box.X1 / s,
+			Y1: k.Box.Y1 / s,
+			X2: k.Box.X2 / s,
+			Y2: k.Box.Y2 / s,
+		}
+	}
+	return d
+}
+
+// assignRegion sets a defect's region and unit, and reports whether it may be called there. An exclude region that
+// covers it takes precedence. Among the include regions that it touches, the one that contains its centre wins, or else
+// the first. A tool's defect always names the tool's region.
+func (c *evaluation) assignRegion(d *Defect) bool {
+	var region *Region
+	centred, includes := false, false
+	box := c.facts.templateBox(*d)
+	if c.region != nil && !c.region.touches(box) {
+		return false
+	}
+	for i := range c.recipe.Regions {
+		g := &c.recipe.Regions[i]
+		switch {
+		case g.Tool != "" || !g.applies(c.view):
+		case g.Exclude:
+			if g.covers(box) {
+				c.place(d, g)
+				return false
+			}
+		case c.region == nil || g.Overlaps(*c.region):
+			includes = true
+			if !centred && g.touches(box) {
+				at := g.touches(box.centre())
+				if region == nil || at {
+					region, centred = g, at
+				}
+			}
+		}
+	}
+	if region != nil {
+		c.place(d, region)
+	}
+	return !includes || region != nil
+}
+
+// place puts a defect into an include or exclude region.
+func (c *evaluation) place(d *Defect, g *Region) {
+	d.Unit = cmp.Or(g.Unit, d.Unit)
+	if c.region == nil {
+		d.Region = g.Name
+	}
+}
+
+// templateBox returns a defect's box in the coordinates of the recipe's regions.
+func (f *ImageFacts) templateBox(d Defect) Box {
+	if d.TemplateBox != nil {
+		return *d.TemplateBox
+	}
+	return f.toTemplate(d.Box)
+}
+
+// aroundInFrame returns the box, in pixels of the frame, around points in the coordinates of the recipe's regions.
+func (f *ImageFacts) aroundInFrame(points []Point) Box {
+	moved := make([]Point, len(points))
+	for i, p := range points {
+		moved[i] = f.toFrame(p)
+	}
+	return boxAround(moved...)
+}

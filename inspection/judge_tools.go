@@ -1,0 +1,226 @@
+package inspection
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// evaluateTools applies each tool to its regions of the view.
+func (c *evaluation) evaluateTools(o Observation) {
+	regions := c.recipe.ToolRegions(c.view)
+	if len(regions) == 0 {
+		c.refuse(ReasonReference, "no tool checks view %q: correct the frame's view, or give it a region", c.view)
+	}
+	var counted []Defect // max_count holds for all regions of a tool together
+	for i := range regions {
+		g := &regions[i]
+		part := &evaluation{
+			recipe:        c.recipe,
+			tool:          c.recipe.Tools[g.Tool],
+			region:        g,
+			view:          c.view,
+			facts:         c.facts,
+			scale:         c.scale,
+			geometryValid: c.geometryValid,
+			codes:         c.codes,
+		}
+		output := o.Regions[g.Name]
+		switch {
+		case !c.geometryValid && len(c.refusals) > 0 && !output.Completed: // the reason is known
+			c.regions = append(c.regions, part.regionResult())
+			continue
+		case !part.checkInFrame(*g):
+		case !output.Completed:
+			part.refuse(ReasonModelOutput, "tool %s did not finish", g.Tool)
+		case part.tool.Code != nil:
+			part.evaluateCode(output.Codes, o.Stated)
+		default:
+			part.checkInput(output.InputMismatch)
+			part.evaluateCandidates(output)
+			counted = append(counted, part.called...)
+			part.completeOutput(output)
+		}
+		c.merge(part, output.Lighting)
+	}
+	c.checkMaxCounts(counted)
+	c.suppressOverlaps(0)
+}
+
+// merge adds the evaluation of a region to that of its frame.
+func (c *evaluation) merge(part *evaluation, lighting string) {
+	name := part.region.Name
+	c.regions = append(c.regions, part.regionResult())
+	c.called = append(c.called, part.called...)
+	c.kept = append(c.kept, part.kept...)
+	c.codes = part.codes
+	for _, r := range part.refusals {
+		c.refuse(r.reason, "region %s: %s", name, r.detail)
+	}
+	for _, note := range part.notes {
+		c.notes = append(c.notes, fmt.Sprintf("region %s: %s", name, note))
+	}
+	c.lighting = cmp.Or(c.lighting, lighting)
+}
+
+// regionResult sums up the evaluation of one region.
+func (c *evaluation) regionResult() RegionResult {
+	crop := c.region.Rect()
+	out := RegionResult{
+		Name:    c.region.Name,
+		Tool:    c.region.Tool,
+		Box:     c.regionBox(),
+		Crop:    BoxOf(crop),
+		Verdict: Pass,
+	}
+	if len(c.refusals) > 0 || !c.geometryValid {
+		out.Verdict = Undetermined
+	}
+	for _, d := range slices.Concat(c.called, c.kept) {
+		out.Verdict = Strictest(out.Verdict, d.Verdict)
+		if rule, _ := c.tool.Rule(d.Class); d.Called || !rule.Ignore && c.admits(d, rule) {
+			out.Score = max(out.Score, d.Score)
+		}
+	}
+	return out
+}
+
+// regionBox returns the box around the region, or the whole image without one, in pixels of the frame.
+func (c *evaluation) regionBox() Box {
+	if c.facts == nil {
+		return Box{}
+	}
+	frame := Placement{Width: c.facts.Width, Height: c.facts.Height}
+	if c.region == nil {
+		return Box{X2: float64(frame.Width), Y2: float64(frame.Height)}
+	}
+	return frame.Clip(c.facts.aroundInFrame(c.region.Polygon))
+}
+
+// frameTolerance is how far a region may reach beyond the frame, in px. It absorbs the error of locating.
+const frameTolerance = 1
+
+// checkInFrame refuses a region that the frame does not show completely, and reports whether it does.
+func (c *evaluation) checkInFrame(g Region) bool {
+	if c.facts == nil { // checkImageFacts has refused the frame
+		return false
+	}
+	frame := Box{
+		X1: -frameTolerance,
+		Y1: -frameTolerance,
+		X2: float64(c.facts.Width) + frameTolerance,
+		Y2: float64(c.facts.Height) + frameTolerance,
+	}
+	switch {
+	case frame.encloses(c.facts.aroundInFrame(g.Polygon)):
+		return true
+	case c.recipe.Reference.Align == AlignNone:
+		c.refuse(ReasonImageLimits, "it reaches beyond the image of %v: draw it inside",
+			Size{c.facts.Width, c.facts.Height})
+	default:
+		c.refuse(ReasonAlignment, "it reaches beyond the image: place the part so that the camera sees all of it")
+	}
+	return false
+}
+
+// evaluateCode applies a code tool to the codes that were found in its region.
+func (c *evaluation) evaluateCode(found []Code, stated Identity) {
+	reading := c.tool.Code.Judge(found, stated, c.codes)
+	reading.Tool = c.region.Tool
+	reading.Region = c.region.Name
+	c.codes = append(c.codes, reading)
+	if reading.Fault != "" && c.geometryValid {
+		c.call(c.regionDefect(reading.Fault), reading.Detail)
+	}
+}
+
+// checkExpected calls a defect for each class of which there are too few or too many. It runs after suppression, so
+// that one object does not count for two classes.
+func (c *evaluation) checkExpected() {
+	var classes []string
+	for class, rule := range c.tool.Classes {
+		if rule.Expect != nil && c.geometryValid {
+			classes = append(classes, class)
+		}
+	}
+	slices.Sort(classes)
+	for _, class := range classes {
+		rule := c.tool.Classes[class]
+		found := 0
+		for _, d := range c.kept {
+			if d.Class == class && reaches(d.Score, rule.PresentAt) && c.admits(d, rule) && c.holdsCentre(d) {
+				found++
+			}
+		}
+		if rule.Expect.Min <= found && found <= rule.Expect.Max {
+			continue
+		}
+		d := c.regionDefect(ClassSurplus)
+		if found < rule.Expect.Min {
+			d.Class = ClassMissing
+		}
+		d.Code = rule.Code
+		d.Severity = rule.Severity
+		d.Count = &WrongCount{Class: class, Found: found, Expected: *rule.Expect}
+		c.call(d, fmt.Sprintf("%d of class %s found, %v expected", found, class, rule.Expect))
+	}
+}
+
+// admits reports whether a kept candidate is large enough, and is where the regions let it count.
+func (c *evaluation) admits(d Defect, rule ClassRule) bool {
+	return c.largeEnough(rule, d) && c.assignRegion(&d)
+}
+
+// holdsCentre reports whether an object belongs to the region, and not to a neighbour that the crop shows too.
+func (c *evaluation) holdsCentre(d Defect) bool {
+	return c.region == nil || c.region.touches(c.facts.templateBox(d).centre())
+}
+
+// regionDefect returns a defect that fails the whole region.
+func (c *evaluation) regionDefect(class string) Defect {
+	k := Candidate{Class: class, Score: 1, Box: c.regionBox()}
+	if c.region != nil && c.recipe.Reference.Align != AlignNone {
+		k.TemplateBox = new(c.region.Box())
+	}
+	d := c.newDefect(k)
+	d.Called = true
+	d.Verdict = Fail
+	return d
+}
+
+// call adds a called defect in its place, with its explanation.
+func (c *evaluation) call(d Defect, note string) {
+	at, _ := slices.BinarySearchFunc(c.called, d, compareDefects)
+	c.called = slices.Insert(c.called, at, d)
+	c.notes = append(c.notes, note)
+}
+
+// checkTruncation refuses a full detection list that may have omitted a callable defect, or an object that counts,
+// unless the frame fails anyway. On a panel it always does: the omitted defect may be in a unit that would otherwise be
+// good.
+func (c *evaluation) checkTruncation(truncationScore float64) {
+	if truncationScore <= 0 ||
+		len(c.recipe.Units()) < 2 && slices.ContainsFunc(c.called, func(d Defect) bool {
+			return d.Verdict == Fail
+		}) {
+		return
+	}
+	for _, class := range slices.Sorted(maps.Keys(c.tool.Classes)) {
+		rule := c.tool.Classes[class]
+		from, matters := rule.ReviewAt, !rule.Ignore
+		if rule.Expect != nil {
+			from, matters = rule.PresentAt, rule.Expect.Max != NoMaximum
+		}
+		if matters && reaches(truncationScore, from) {
+			c.refuse(
+				ReasonModelOutput,
+				"the model's list is full, down to score %.3f: a weaker %s may be missing, which is called from %g",
+				truncationScore,
+				class,
+				from,
+			)
+			return
+		}
+	}
+}

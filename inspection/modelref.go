@@ -1,0 +1,54 @@
+package inspection
+
+import "strings"
+
+// ModelRef names the model version that judged. For a recipe with several models it names them all, in the order of
+// Recipe.Models: each field then lists their values, joined by "+". So two nodes judge alike exactly if their
+// references are equal, however many models there are.
+type ModelRef struct {
+	Name    string `json:"name"`
+	Version string `json:"version"`
+	Digest  string `json:"digest"` // SHA-256 over the version's files, hexadecimal
+}
+
+// ModelSeparator joins the fields of several models. No name, version or digest contains it.
+const ModelSeparator = "+"
+
+// noModels is the digest of a recipe that needs no model: the SHA-256 of nothing. It is not empty, because the zero
+// ModelRef means that the recipe is not ready.
+const noModels = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+
+// JoinModels returns the reference that names all these versions.
+func JoinModels(refs ...ModelRef) ModelRef {
+	if len(refs) == 0 {
+		return ModelRef{Digest: noModels}
+	}
+	all := refs[0]
+	for _, m := range refs[1:] {
+		all.Name += ModelSeparator + m.Name
+		all.Version += ModelSeparator + m.Version
+		all.Digest += ModelSeparator + m.Digest
+	}
+	return all
+}
+
+// Members undoes JoinModels. The zero reference has none.
+func (m ModelRef) Members() (refs []ModelRef) {
+	for m.Name != "" {
+		var one ModelRef
+		one.Name, m.Name, _ = strings.Cut(m.Name, ModelSeparator)
+		one.Version, m.Version, _ = strings.Cut(m.Version, ModelSeparator)
+		one.Digest, m.Digest, _ = strings.Cut(m.Digest, ModelSeparator)
+		refs = append(refs, one)
+	}
+	return refs
+}
+
+// Label writes the versions for a person, as in "pump-face@2, screw-seat@1".
+func (m ModelRef) Label() string {
+	var labels []string
+	for _, one := range m.Members() {
+		labels = append(labels, one.Name+"@"+one.Version)
+	}
+	return strings.Join(labels, ", ")
+}

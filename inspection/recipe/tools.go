@@ -1,0 +1,220 @@
+package recipe
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// maxToolRegions bounds the regions with a tool, because each one is a sample in the queue and a row of the result.
+const maxToolRegions = 256
+
+// tools reads either the recipe's model and classes, or its tools.
+func (d *recipeParser) tools() {
+	if !d.root.has("tools") {
+		d.recipe.Model = d.model(d.root)
+		d.recipe.Classes = d.classes(d.root)
+		return
+	}
+	for _, key := range []string{"model", "classes"} {
+		if d.root.has(key) {
+			d.fail(d.root.at(key), key, "move it into a tool", "the recipe has tools as well")
+		}
+	}
+	o := d.object(d.root.at("tools"), "tools")
+	if o.node.Kind == yaml.MappingNode && len(o.node.Content) == 0 {
+		d.fail(o.node, "tools", "write name: {model: ..., classes: ...} lines", "it is empty")
+	}
+	d.recipe.Tools = map[string]inspection.Tool{}
+	for _, name := range o.keys {
+		if err := inspection.ValidName("tool", name); err != nil || name == "" || strings.Contains(name, "/") {
+			d.fail(o.at(name), o.name(clip(name)), "write a short name without a slash", "it is not a valid name")
+			continue
+		}
+		d.recipe.Tools[name] = d.tool(o.at(name), o.name(name))
+	}
+}
+
+func (d *recipeParser) tool(n *yaml.Node, path string) inspection.Tool {
+	if _, code := child(n, "code"); code != nil && n.Kind == yaml.MappingNode {
+		return inspection.Tool{Code: d.codeTool(d.object(n, path, "code", "sets", "matches"))}
+	}
+	o := d.object(n, path, "model", "classes", "code")
+	return inspection.Tool{Model: d.model(o), Classes: d.classes(o)}
+}
+
+// model reads the model of a recipe or of a tool.
+func (d *recipeParser) model(o object) (s inspection.ModelSelector) {
+	if !o.require(
+		"model",
+		`name a model of the repository, as in model: pcb-pair, or one version of it, as in model: pcb-pair@1`,
+	) {
+		return s
+	}
+	text := o.text("model")
+	if text == "" {
+		return s
+	}
+	name, version, pinned := strings.Cut(text, "@")
+	if name == "" || (pinned && version == "") || strings.ContainsAny(text, `/\`+inspection.ModelSeparator) ||
+		strings.Contains(version, "@") || strings.HasPrefix(text, ".") {
+		d.fail(o.at("model"), o.name("model"), "write name or name@version", "%q is not a model name", text)
+		return s
+	}
+	return inspection.ModelSelector{Name: name, Version: version}
+}
+
+// regionTool reads what a region is for: a tool, or a kind.
+func (d *recipeParser) regionTool(o object, g *inspection.Region) {
+	if o.has("kind") {
+		g.Exclude = o.choice("kind", "include", "exclude") == "exclude"
+	}
+	if !o.has("tool") {
+		o.require("kind", "write include or exclude, or name the region's tool")
+		return
+	}
+	g.Tool = o.text("tool")
+	_, known := d.recipe.Tools[g.Tool]
+	switch {
+	case g.Exclude:
+		d.fail(o.at("kind"), o.name("kind"), "remove kind or tool", "an exclude region has no tool")
+	case g.Tool == "" || known:
+	case len(d.recipe.Tools) == 0:
+		d.fail(o.at("tool"), o.name("tool"), "define it under tools", "the recipe has no tools")
+	default:
+		d.fail(o.at("tool"), o.name("tool"), suggest(g.Tool, d.toolNames()), "%q is not among the tools", g.Tool)
+	}
+}
+
+// shape reads a region's box or polygon.
+func (d *recipeParser) shape(o object) []inspection.Point {
+	const remedy = "write box: [left, top, right, bottom] in pixels"
+	if !o.has("box") {
+		if o.require("polygon", "write its corners in pixels, as in [[0, 0], [640, 0], [640, 480]], or "+remedy) {
+			return d.polygon(o.at("polygon"), o.name("polygon"))
+		}
+		return nil
+	}
+	if o.has("polygon") {
+		d.fail(o.at("polygon"), o.name("polygon"), "keep one of the two", "box is set as well")
+	}
+	before := len(d.errs)
+	var sides []float64
+	for _, n := range o.list("box") {
+		x, _ := d.value(n, o.name("box"), -maxCoordinate, maxCoordinate)
+		sides = append(sides, x)
+	}
+	switch {
+	case len(d.errs) > before:
+	case len(sides) != 4:
+		d.fail(o.at("box"), o.name("box"), remedy, "it has %d numbers", len(sides))
+	case sides[2] <= sides[0] || sides[3] <= sides[1]:
+		d.fail(o.at("box"), o.name("box"), remedy+", not a width and a height", "%v has no area", sides)
+	default:
+		return inspection.Box{X1: sides[0], Y1: sides[1], X2: sides[2], Y2: sides[3]}.Corners()
+	}
+	return nil
+}
+
+// checkCoverage reports what a recipe with tools names but would never check.
+func (d *recipeParser) checkCoverage() {
+	r := &d.recipe
+	if len(r.Tools) == 0 || len(d.errs) > 0 {
+		return
+	}
+	checked := slices.DeleteFunc(slices.Clone(r.Regions), func(g inspection.Region) bool { return g.Tool == "" })
+	if len(checked) > maxToolRegions {
+		d.fail(d.root.at("regions"), "regions", "let one region cover several objects, and count them with expect",
+			"%d have a tool, at most %d may", len(checked), maxToolRegions)
+	}
+	for _, name := range d.toolNames() {
+		if !slices.ContainsFunc(checked, func(g inspection.Region) bool { return g.Tool == name }) {
+			_, n := child(d.root.at("tools"), name)
+			d.fail(n, "tools."+name, "add a region with tool: "+name+", or remove the tool", "no region has this tool")
+		}
+	}
+	for _, view := range r.Views {
+		if len(r.ToolRegions(view)) == 0 {
+			d.fail(d.root.at("views"), "views", "give it a region with a tool", "no tool checks view %q", view)
+		}
+	}
+	for i, n := range d.root.list("regions") {
+		d.checkRegion(n, "regions["+strconv.Itoa(i)+"]", r.Regions[i], checked)
+	}
+	if d.root.has("tiling") {
+		d.fail(d.root.at("tiling"), "tiling", "remove it, and divide a large area into several regions of one tool",
+			"the recipe has tools, whose regions are cut out instead of tiles")
+	}
+}
+
+// checkRegion reports an include region that no tool looks at, and a tool's region that no image can show.
+func (d *recipeParser) checkRegion(n *yaml.Node, field string, g inspection.Region, checked []inspection.Region) {
+	if g.Tool == "" {
+		if !g.Exclude && !slices.ContainsFunc(checked, g.Overlaps) {
+			d.fail(n, field, "name its tool", "include region %q is outside every region with a tool", g.Name)
+		}
+		return
+	}
+	b := g.Box()
+	size, _ := d.recipe.SizeOf(g.View)
+	framed := size != inspection.Size{} && d.recipe.Reference.Align == inspection.AlignNone
+	if b.X1 < 0 || b.Y1 < 0 || framed && (b.X2 > float64(size.Width) || b.Y2 > float64(size.Height)) {
+		d.fail(n, field, "draw it inside", "region %q reaches beyond the image", g.Name)
+	}
+}
+
+func (d *recipeParser) toolNames() (names []string) {
+	for name := range d.recipe.Tools {
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	return names
+}
+
+// expect reads a class that must be present, and reports whether it is one.
+func (d *recipeParser) expect(o object, label string, c *inspection.ClassRule) bool {
+	if !o.has("expect") {
+		if o.has("present_at") {
+			d.fail(o.at("present_at"), o.name("present_at"), "add expect, or remove it", "nothing is counted")
+		}
+		return false
+	}
+	for _, key := range []string{"review_at", "reject_at", "max_count", "ignore"} {
+		if o.has(key) {
+			d.fail(o.at(key), o.name(key), "remove it, or remove expect", "an expected class is counted, not called")
+		}
+	}
+	if label == "*" {
+		d.fail(o.at("expect"), o.name("expect"), "name the class to count", `"*" cannot be counted`)
+	}
+	c.Ignore = true
+	c.Expect = d.count(o)
+	c.PresentAt = o.number("present_at", 0, 1, DefaultPresentAt)
+	if c.PresentAt < d.recipe.ReportAt {
+		d.fail(o.at("present_at"), o.name("present_at"), "raise it, or set report_at lower",
+			"%g is below report_at %g, under which nothing is kept", c.PresentAt, d.recipe.ReportAt)
+	}
+	return true
+}
+
+// count reads expect: a number, or a mapping with min and max.
+func (d *recipeParser) count(o object) *inspection.Count {
+	const remedy = "write a number, or a range as in {min: 1} or {min: 2, max: 4}"
+	if o.at("expect").Kind != yaml.MappingNode {
+		n := o.integer("expect", 0, maxCount, 0, remedy)
+		return &inspection.Count{Min: n, Max: n}
+	}
+	ends := d.object(o.at("expect"), o.name("expect"), "min", "max")
+	c := inspection.Count{
+		Min: ends.integer("min", 0, maxCount, 0, remedy),
+		Max: ends.integer("max", 0, maxCount, inspection.NoMaximum, remedy),
+	}
+	if c.Min > c.Max || c == (inspection.Count{Max: inspection.NoMaximum}) {
+		d.fail(ends.node, ends.path, remedy, "it allows no count, or every count")
+	}
+	return &c
+}

@@ -1,0 +1,168 @@
+package inspection
+
+import (
+	"cmp"
+	"fmt"
+	"image"
+	"maps"
+	"math"
+	"slices"
+)
+
+// Tool says how the regions that name it are checked: by a model with its class rules, or by reading a code.
+type Tool struct {
+	Model   ModelSelector        // zero for a code tool
+	Classes map[string]ClassRule // as Recipe.Classes
+	Code *CodeSpec // set for a code tool
+}
+
+// NoMaximum is a Count.Max that does not limit.
+const NoMaximum = math.MaxInt32
+
+// Count is a range of whole numbers, both ends included.
+type Count struct {
+	Min int `json:"min"`
+	Max int `json:"max"`
+}
+
+// String writes "4", "2 to 4" or "at least 1".
+func (c Count) String() string {
+	switch c.Max {
+	case c.Min:
+		return fmt.Sprint(c.Min)
+	case NoMaximum:
+		return fmt.Sprintf("at least %d", c.Min)
+	}
+	return fmt.Sprintf("%d to %d", c.Min, c.Max)
+}
+
+// The classes of a defect that stands for a wrong count.
+const (
+	ClassMissing = "missing" // fewer were found than ClassRule.Expect demands
+	ClassSurplus = "surplus" // more were found
+)
+
+// WrongCount says what a defect of ClassMissing or ClassSurplus has counted.
+type WrongCount struct {
+	Class    string `json:"class"` // the model's label
+	Found    int    `json:"found"`
+	Expected Count  `json:"expected"`
+}
+
+// RegionResult is what a tool found in one of its regions.
+type RegionResult struct {
+	Name    string   `json:"name"`
+	Tool    string   `json:"tool"`
+	Model   ModelRef `json:"model,omitzero"` // zero for a code tool
+	Box     Box      `json:"box"`            // around the region, in pixels of the frame
+	Crop Box `json:"crop"` // Region.Rect: what the tool saw, in the coordinates of the recipe's regions
+	Verdict Verdict  `json:"verdict"`        // of this region alone
+	Score   float64  `json:"score"`          // the highest of a defect class, called or not; 0 below report_at
+}
+
+// Box returns the smallest box around the region.
+func (g Region) Box() Box { return boxAround(g.Polygon...) }
+
+// Rect returns the whole pixels of Box. They are the crop that the region's tool sees.
+func (g Region) Rect() image.Rectangle {
+	b := g.Box()
+	return image.Rect(int(math.Floor(b.X1)), int(math.Floor(b.Y1)), int(math.Ceil(b.X2)), int(math.Ceil(b.Y2)))
+}
+
+// BoxOf returns the box of whole pixels.
+func BoxOf(r image.Rectangle) Box {
+	return Box{X1: float64(r.Min.X), Y1: float64(r.Min.Y), X2: float64(r.Max.X), Y2: float64(r.Max.Y)}
+}
+
+// Overlaps reports whether the region shares a view, and at least one point, with the box around another.
+func (g Region) Overlaps(other Region) bool {
+	return (other.View == "" || g.applies(other.View)) && g.touches(other.Box())
+}
+
+// ToolRegions returns the regions of a view that have a tool, in the recipe's order.
+func (r *Recipe) ToolRegions(view string) (regions []Region) {
+	for _, g := range r.Regions {
+		if g.Tool != "" && g.applies(view) {
+			regions = append(regions, g)
+		}
+	}
+	return regions
+}
+
+// ModelTools returns the names of the tools that have a model, sorted. A recipe without tools is one tool, named "".
+func (r *Recipe) ModelTools() []string {
+	if len(r.Tools) == 0 {
+		return []string{""}
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.Tools)), func(name string) bool {
+		return r.Tools[name].Model.Name == ""
+	})
+}
+
+// Tool returns a tool by its name. The name "" stands for the recipe's own model and classes.
+func (r *Recipe) Tool(name string) Tool {
+	if name == "" {
+		return Tool{Model: r.Model, Classes: r.Classes}
+	}
+	return r.Tools[name]
+}
+
+// Rule returns the rule for a model label, and false when the tool has none.
+func (t Tool) Rule(class string) (ClassRule, bool) {
+	if c, ok := t.Classes[class]; ok {
+		return c, true
+	}
+	c, ok := t.Classes["*"]
+	return c, ok
+}
+
+// ForTool returns the recipe as one tool sees it: a recipe without tools that has this tool's model and classes, and
+// none of the other tools' regions. It is for reading settings, and must not be prepared. For "" it returns r.
+func (r *Recipe) ForTool(name string) *Recipe {
+	if name == "" {
+		return r
+	}
+	one := *r
+	one.Model = r.Tools[name].Model
+	one.Classes = r.Tools[name].Classes
+	one.Tools = nil
+	one.Regions = slices.DeleteFunc(slices.Clone(r.Regions), func(g Region) bool {
+		return g.Tool != "" && g.Tool != name
+	})
+	return &one
+}
+
+// Models returns the models that the recipe needs, each once, sorted. A recipe that only reads codes needs none.
+func (r *Recipe) Models() []ModelSelector {
+	var all []ModelSelector
+	for _, name := range r.ModelTools() {
+		all = append(all, r.Tool(name).Model)
+	}
+	slices.SortFunc(all, func(a, b ModelSelector) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Version, b.Version))
+	})
+	return slices.Compact(all)
+}
+
+// ResolveModels returns the versions that resolve gives for Models, joined. It is zero if one of them is.
+func (r *Recipe) ResolveModels(resolve func(ModelSelector) ModelRef) ModelRef {
+	var refs []ModelRef
+	for _, s := range r.Models() {
+		ref := resolve(s)
+		if ref == (ModelRef{}) {
+			return ref
+		}
+		refs = append(refs, ref)
+	}
+	return JoinModels(refs...)
+}
+
+// ModelOf returns a tool's version out of all, the joined versions of Models. It is zero if the tool has no model.
+func (r *Recipe) ModelOf(tool string, all ModelRef) ModelRef {
+	members := all.Members()
+	at := slices.Index(r.Models(), r.Tool(tool).Model)
+	if at < 0 || at >= len(members) {
+		return ModelRef{}
+	}
+	return members[at]
+}
