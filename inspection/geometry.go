@@ -17,30 +17,11 @@ func (b Box) encloses(inner Box) bool {
 	return b.X1 <= inner.X1 && b.Y1 <= inner.Y1 && inner.X2 <= b.X2 && inner.Y2 <= b.Y2
 }
 
-// Corners returns the box as a polygon, clockwise from the top left.
-func (b Box) Corners() []Point {
-	return []Point{{b.X1, b.Y1}, {b.X2, b.Y1}, {b.X2, b.Y2}, {b.X1, b.Y2}}
-}
-
 // centre returns a box without area at the centre of b.
 func (b Box) centre() Box {
 	x := (b.X1 + b.X2) / 2
 	y := (b.Y1 + b.Y2) / 2
 	return Box{X1: x, Y1: y, X2: x, Y2: y}
-}
-
-// boxAround returns the smallest box that holds the points, and the zero box for none.
-func boxAround(points ...Point) (b Box) {
-	for i, p := range points {
-		if i == 0 {
-			b = Box{X1: p.X, Y1: p.Y, X2: p.X, Y2: p.Y}
-		}
-		b.X1 = min(b.X1, p.X)
-		b.Y1 = min(b.Y1, p.Y)
-		b.X2 = max(b.X2, p.X)
-		b.Y2 = max(b.Y2, p.Y)
-	}
-	return b
 }
 
 // applies reports whether the region applies to a view.
@@ -129,6 +110,9 @@ func crossRange(p, q Point, b Box) (lo, hi float64) {
 // is rounded to whole pixels, as for the model input. The result is clamped to the template, so a region that touches
 // the border extends beyond it. Without a measured shift the box is unchanged.
 func (f *ImageFacts) toTemplate(b Box) Box {
+	if f != nil && f.Pose != nil {
+		return f.Pose.BoxToTemplate(b)
+	}
 	if f == nil || !f.Aligned || !finite(f.ShiftX, f.ShiftY) {
 		return b
 	}
@@ -149,6 +133,9 @@ func unshift(from, to, shift float64, length int) (float64, float64) {
 
 // toFrame maps a point of a region to the frame.
 func (f *ImageFacts) toFrame(p Point) Point {
+	if f.Pose != nil {
+		return f.Pose.ToFrame(p)
+	}
 	if f.Aligned && finite(f.ShiftX, f.ShiftY) {
 		return Point{X: p.X + math.Round(f.ShiftX), Y: p.Y + math.Round(f.ShiftY)}
 	}

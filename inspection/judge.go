@@ -14,7 +14,7 @@ import (
 //	no recipe, or the model did not finish              UNDETERMINED  UNKNOWN_RECIPE, MODEL_OUTPUT; candidates ignored
 //	facts missing or not finite                         UNDETERMINED  MODEL_OUTPUT
 //	a candidate that is NaN, inverted or outside 0..1   UNDETERMINED  MODEL_OUTPUT; it is not kept
-//	shift unknown or beyond the limit                   UNDETERMINED  ALIGNMENT
+//	shift unknown or beyond the limit, or no pose       UNDETERMINED  ALIGNMENT
 //	image repeated, or out of the recipe's limits       UNDETERMINED  REPEATED_IMAGE, IMAGE_LIMITS
 //	image of another size than the recipe is for        UNDETERMINED  IMAGE_LIMITS; nothing is called, see below
 //	pixel settings without a stated image size          UNDETERMINED  IMAGE_LIMITS
@@ -73,8 +73,8 @@ func (r *Recipe) Judge(o Observation) Ruling {
 		scale:    r.Scale(o.View),
 		lighting: o.Lighting,
 	}
-	c.checkImageFacts(o.Facts)
 	c.geometryValid = true
+	c.checkImageFacts(o.Facts, o.NotLocated)
 	c.checkInput(o.InputMismatch)
 	if !c.checkSize(o) {
 		c.invalidateGeometry()
@@ -108,9 +108,9 @@ type evaluation struct {
 	called        []Defect
 	kept          []Defect
 	exceeded      []string // one message per exceeded count limit
-	notes []string // one message for each defect that no class threshold has called
-	regions []RegionResult
-	codes []CodeReading
+	notes         []string // one message for each defect that no class threshold has called
+	regions       []RegionResult
+	codes         []CodeReading
 }
 
 // refusal is a reason that rules out PASS.
@@ -132,7 +132,7 @@ const maxRefusalDetails = 5
 
 // checkImageFacts checks the image against the recipe's limits. The comparisons are written so that a NaN limit
 // refuses.
-func (c *evaluation) checkImageFacts(f *ImageFacts) {
+func (c *evaluation) checkImageFacts(f *ImageFacts, notLocated string) {
 	if f == nil {
 		c.refuse(ReasonModelOutput, "the image was not measured")
 		return
@@ -163,6 +163,10 @@ func (c *evaluation) checkImageFacts(f *ImageFacts) {
 				limit,
 			)
 		}
+	}
+	if p := f.Pose; c.recipe.Reference.Align == AlignRigid && (p == nil || !finite(p.X, p.Y, p.Angle)) {
+		c.refuse(ReasonAlignment, "%s", cmp.Or(notLocated, "the part was not located"))
+		c.invalidateGeometry()
 	}
 	l := c.recipe.Image
 	if l.RefuseRepeated && f.Repeated {

@@ -94,5 +94,5 @@ func (f *ImageFacts) aroundInFrame(points []Point) Box {
 	for i, p := range points {
 		moved[i] = f.toFrame(p)
 	}
-	return boxAround(moved...)
+	return Area{Polygon: moved}.Bounds()
 }

@@ -190,6 +190,7 @@ type Observation struct {
 	Facts         *ImageFacts // nil: not measured, so the frame cannot pass
 	Compared      bool        // the frame was compared with its template, so their sizes match
 	InputMismatch string      // why the image does not suit the model; empty: it does
+	NotLocated    string      // why Facts has no Pose
 	// Lighting says how the lighting differs from the training images. It appears in Detail and does not affect the
 	// verdict.
 	Lighting   string
@@ -220,7 +221,7 @@ type Ruling struct {
 	Defects []Defect
 	Heatmap *Heatmap       // copied from the Observation
 	Regions []RegionResult // without their models
-	Codes []CodeReading
+	Codes   []CodeReading
 }
 
 // Timings are the durations of a frame's processing steps, on the judging node's monotonic clock. Zero means that the
@@ -245,21 +246,21 @@ type RecipeRef struct {
 
 // Judgement is one inspector's verdict on a frame, with its evidence. It is appended, never changed.
 type Judgement struct {
-	Role    Role        `json:"role"`
-	Verdict Verdict     `json:"verdict"`
-	Source  Source      `json:"source"`
-	Reason  Reason      `json:"reason,omitempty"`
-	Detail  string      `json:"detail,omitempty"`
-	Defects []Defect    `json:"defects,omitempty"`
-	Heatmap *Heatmap    `json:"heatmap,omitempty"`
+	Role    Role           `json:"role"`
+	Verdict Verdict        `json:"verdict"`
+	Source  Source         `json:"source"`
+	Reason  Reason         `json:"reason,omitempty"`
+	Detail  string         `json:"detail,omitempty"`
+	Defects []Defect       `json:"defects,omitempty"`
+	Heatmap *Heatmap       `json:"heatmap,omitempty"`
 	Regions []RegionResult `json:"regions,omitempty"` // those with a tool, in the recipe's order
-	Facts   *ImageFacts `json:"facts,omitempty"`
-	Model   ModelRef    `json:"model"`
-	Recipe  RecipeRef   `json:"recipe"`
-	Node    string      `json:"node"`
-	Device  string      `json:"device,omitempty"` // Device.ID of what ran the model; empty if none ran
-	Timings Timings     `json:"timings"`
-	At      time.Time   `json:"at"` // wall clock; for display only
+	Facts   *ImageFacts    `json:"facts,omitempty"`
+	Model   ModelRef       `json:"model"`
+	Recipe  RecipeRef      `json:"recipe"`
+	Node    string         `json:"node"`
+	Device  string         `json:"device,omitempty"` // Device.ID of what ran the model; empty if none ran
+	Timings Timings        `json:"timings"`
+	At      time.Time      `json:"at"` // wall clock; for display only
 
 	Codes []CodeReading `json:"codes,omitempty"` // one for each region with a code tool
 }

@@ -72,6 +72,6 @@ func (l ImageLimits) YAML() string {
 // Violation says which limit of mean, contrast or sharpness an image breaks, or is empty.
 func (l ImageLimits) Violation(f ImageFacts) string {
 	c := evaluation{recipe: &Recipe{Image: l}}
-	c.checkImageFacts(&f)
+	c.checkImageFacts(&f, "")
 	return strings.Join(refusalDetails(c.refusals), "; ")
 }

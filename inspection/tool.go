@@ -13,7 +13,7 @@ import (
 type Tool struct {
 	Model   ModelSelector        // zero for a code tool
 	Classes map[string]ClassRule // as Recipe.Classes
-	Code *CodeSpec // set for a code tool
+	Code    *CodeSpec            // set for a code tool
 }
 
 // NoMaximum is a Count.Max that does not limit.
@@ -55,13 +55,13 @@ type RegionResult struct {
 	Tool    string   `json:"tool"`
 	Model   ModelRef `json:"model,omitzero"` // zero for a code tool
 	Box     Box      `json:"box"`            // around the region, in pixels of the frame
-	Crop Box `json:"crop"` // Region.Rect: what the tool saw, in the coordinates of the recipe's regions
+	Crop    Box      `json:"crop"`           // Region.Rect: what the tool saw, in the coordinates of the recipe's regions
 	Verdict Verdict  `json:"verdict"`        // of this region alone
 	Score   float64  `json:"score"`          // the highest of a defect class, called or not; 0 below report_at
 }
 
 // Box returns the smallest box around the region.
-func (g Region) Box() Box { return boxAround(g.Polygon...) }
+func (g Region) Box() Box { return Area{Polygon: g.Polygon}.Bounds() }
 
 // Rect returns the whole pixels of Box. They are the crop that the region's tool sees.
 func (g Region) Rect() image.Rectangle {

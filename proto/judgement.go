@@ -22,6 +22,8 @@ func FromJudgement(j inspection.Judgement) *assayv1.Judgement {
 		Timings:    FromTimings(j.Timings),
 		At:         FromTime(j.At),
 		Heatmap:    FromHeatmap(j.Heatmap),
+		Regions:    mapSlice(j.Regions, fromRegionResult),
+		Codes:      mapSlice(j.Codes, fromCodeReading),
 	}
 }
 
@@ -42,6 +44,8 @@ func ToJudgement(j *assayv1.Judgement) inspection.Judgement {
 		Timings: ToTimings(j.GetTimings()),
 		At:      ToTime(j.GetAt()),
 		Heatmap: ToHeatmap(j.GetHeatmap()),
+		Regions: mapSlice(j.GetRegions(), toRegionResult),
+		Codes:   mapSlice(j.GetCodes(), toCodeReading),
 	}
 }
 
@@ -59,45 +63,44 @@ func mapSlice[A, B any](in []A, convert func(A) B) []B {
 
 // FromDefect returns the message for a defect.
 func FromDefect(d inspection.Defect) *assayv1.Defect {
-	m := &assayv1.Defect{
-		Id:       fromInt(d.ID),
-		Class:    d.Class,
-		Code:     d.Code,
-		Severity: fromInt(d.Severity),
-		Score:    d.Score,
-		Box:      FromBox(d.Box),
-		Region:   d.Region,
-		Unit:     d.Unit,
-		Called:   d.Called,
-		Verdict:  FromVerdict(d.Verdict),
-		Mask:     FromMask(d.Mask),
+	return &assayv1.Defect{
+		Id:          fromInt(d.ID),
+		Class:       d.Class,
+		Code:        d.Code,
+		Severity:    fromInt(d.Severity),
+		Score:       d.Score,
+		Box:         FromBox(d.Box),
+		Region:      d.Region,
+		Unit:        d.Unit,
+		Called:      d.Called,
+		Verdict:     FromVerdict(d.Verdict),
+		Mask:        FromMask(d.Mask),
+		BoxMm:       fromOptional(d.BoxMM, FromBox),
+		Tool:        d.Tool,
+		TemplateBox: fromOptional(d.TemplateBox, FromBox),
+		Count:       fromOptional(d.Count, fromWrongCount),
 	}
-	if d.BoxMM != nil {
-		m.BoxMm = FromBox(*d.BoxMM)
-	}
-	return m
 }
 
 // ToDefect returns the defect in a message.
 func ToDefect(m *assayv1.Defect) inspection.Defect {
-	d := inspection.Defect{
-		ID:       int(m.GetId()),
-		Class:    m.GetClass(),
-		Code:     m.GetCode(),
-		Severity: int(m.GetSeverity()),
-		Score:    m.GetScore(),
-		Box:      ToBox(m.GetBox()),
-		Region:   m.GetRegion(),
-		Unit:     m.GetUnit(),
-		Called:   m.GetCalled(),
-		Verdict:  ToVerdict(m.GetVerdict()),
-		Mask:     ToMask(m.GetMask()),
+	return inspection.Defect{
+		ID:          int(m.GetId()),
+		Class:       m.GetClass(),
+		Code:        m.GetCode(),
+		Severity:    int(m.GetSeverity()),
+		Score:       m.GetScore(),
+		Box:         ToBox(m.GetBox()),
+		Region:      m.GetRegion(),
+		Unit:        m.GetUnit(),
+		Called:      m.GetCalled(),
+		Verdict:     ToVerdict(m.GetVerdict()),
+		Mask:        ToMask(m.GetMask()),
+		BoxMM:       toOptional(m.GetBoxMm(), ToBox),
+		Tool:        m.GetTool(),
+		TemplateBox: toOptional(m.GetTemplateBox(), ToBox),
+		Count:       toOptional(m.GetCount(), toWrongCount),
 	}
-	if m.GetBoxMm() != nil {
-		mm := ToBox(m.GetBoxMm())
-		d.BoxMM = &mm
-	}
-	return d
 }
 
 // FromMask returns the message for a mask, and nil for none.
@@ -180,6 +183,7 @@ func FromImageStats(f *inspection.ImageFacts) *assayv1.ImageStats {
 		ShiftX:    f.ShiftX,
 		ShiftY:    f.ShiftY,
 		Repeated:  f.Repeated,
+		Pose:      fromOptional(f.Pose, fromPose),
 	}
 }
 
@@ -198,6 +202,7 @@ func ToImageStats(f *assayv1.ImageStats) *inspection.ImageFacts {
 		ShiftX:    f.ShiftX,
 		ShiftY:    f.ShiftY,
 		Repeated:  f.Repeated,
+		Pose:      toOptional(f.Pose, toPose),
 	}
 }
 

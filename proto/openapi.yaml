@@ -3590,6 +3590,15 @@ components:
           additionalProperties:
             type: string
           description: 'Display names, by language tag: en, zh-CN.'
+        expect:
+          allOf:
+            - $ref: '#/components/schemas/CountRange'
+          description: 'How many of this class each region must have. If present, ignore is true: one that is found is no defect.'
+          nullable: true
+        presentAt:
+          type: number
+          description: Minimum score to be counted.
+          format: double
       description: Thresholds and severity for one class of a model.
       required:
         - ignore
@@ -3601,6 +3610,8 @@ components:
         - severity
         - code
         - labels
+        - expect
+        - presentAt
     ClassScores:
       type: object
       properties:
@@ -3629,6 +3640,36 @@ components:
         - current
         - proposal
         - weakestConfirmed
+    CodeReading:
+      type: object
+      properties:
+        tool:
+          type: string
+        region:
+          type: string
+        text:
+          type: string
+          description: Empty unless exactly one code was read.
+        serial:
+          type: string
+          description: These two are set if the tool sets or matches them, and the code has the right form.
+        lot:
+          type: string
+        fault:
+          type: string
+          description: 'code_unread, code_ambiguous, code_wrong or code_mismatch. Empty: the code is right.'
+        detail:
+          type: string
+          description: Explains the fault to a person.
+      description: What a code tool found in one of its regions.
+      required:
+        - tool
+        - region
+        - text
+        - serial
+        - lot
+        - fault
+        - detail
     ConfirmedDefect:
       type: object
       properties:
@@ -3662,6 +3703,20 @@ components:
         - upper
         - exact
         - beyond
+    CountRange:
+      type: object
+      properties:
+        min:
+          type: integer
+          format: int32
+        max:
+          type: integer
+          description: '2147483647: no limit.'
+          format: int32
+      description: A range of whole numbers, both ends included.
+      required:
+        - min
+        - max
     CreateProductForm:
       type: object
       properties:
@@ -3786,6 +3841,19 @@ components:
             - $ref: '#/components/schemas/Mask'
           description: Absent where the model gives none.
           nullable: true
+        tool:
+          type: string
+          description: The recipe's tool that found it. Empty for a recipe without tools.
+        templateBox:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: The box on the upright part, in pixels of the template. Absent unless the part was located.
+          nullable: true
+        count:
+          allOf:
+            - $ref: '#/components/schemas/WrongCount'
+          description: Present if the defect is a wrong count. Its class is then missing or surplus, and its box is the region's.
+          nullable: true
       description: A model's candidate after the recipe was applied.
       required:
         - id
@@ -3800,6 +3868,9 @@ components:
         - called
         - verdict
         - mask
+        - tool
+        - templateBox
+        - count
     DefectCounts:
       type: object
       properties:
@@ -4343,6 +4414,11 @@ components:
         repeated:
           type: boolean
           description: Its pixels equal those of the same camera's frame before.
+        pose:
+          allOf:
+            - $ref: '#/components/schemas/Pose'
+          description: 'Absent unless the recipe has align: rigid, and the part was located.'
+          nullable: true
       description: Measurements of the decoded image.
       required:
         - width
@@ -4354,6 +4430,7 @@ components:
         - shiftX
         - shiftY
         - repeated
+        - pose
     ImageWarning:
       description: |-
         A problem with a training image.
@@ -4466,6 +4543,16 @@ components:
         device:
           type: string
           description: 'The device of that node that ran the model: cpu, cuda:0, webgpu:0, openvino:GPU. Empty if no model ran.'
+        regions:
+          type: array
+          items:
+            $ref: '#/components/schemas/RegionResult'
+          description: The regions with a tool, in the recipe's order.
+        codes:
+          type: array
+          items:
+            $ref: '#/components/schemas/CodeReading'
+          description: One for each region of a code tool.
       description: One inspector's assessment of a frame.
       required:
         - role
@@ -4482,6 +4569,8 @@ components:
         - at
         - heatmap
         - device
+        - regions
+        - codes
     LearnRequest:
       type: object
       properties:
@@ -4909,7 +4998,7 @@ components:
         digest:
           type: string
           description: SHA-256 over the version's files, hexadecimal.
-      description: The model version that judged.
+      description: The model version that judged. For a recipe with several models, each field lists their values, joined by "+". For a recipe that only reads codes, name and version are empty.
       required:
         - name
         - version
@@ -5182,6 +5271,29 @@ components:
       required:
         - x
         - "y"
+    Pose:
+      type: object
+      properties:
+        x:
+          type: number
+          format: double
+        y:
+          type: number
+          format: double
+        angle:
+          type: number
+          description: Degrees, -180 to 180, clockwise on the screen.
+          format: double
+        score:
+          type: number
+          description: Share of the patterns' edges that were found, 0 to 1.
+          format: double
+      description: 'Where a part lies in a frame: a point p of its template is at rotate(angle) * p + (x, y), in pixels.'
+      required:
+        - x
+        - "y"
+        - angle
+        - score
     Product:
       type: object
       properties:
@@ -5329,6 +5441,11 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/Region'
+        tools:
+          type: object
+          additionalProperties:
+            $ref: '#/components/schemas/Tool'
+          description: By name. A recipe with tools has no model_selector and no classes of its own.
         noun:
           type: object
           additionalProperties:
@@ -5351,6 +5468,7 @@ components:
         - classes
         - pxPerMm
         - regions
+        - tools
         - noun
     RecipeRef:
       type: object
@@ -5484,13 +5602,56 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/Point'
-      description: A polygon in pixels of the original frame.
+        tool:
+          type: string
+          description: What checks the region. Empty for an include or exclude region.
+      description: A polygon in pixels of the original frame, or of the template if the recipe aligns.
       required:
         - name
         - view
         - exclude
         - unit
         - polygon
+        - tool
+    RegionResult:
+      type: object
+      properties:
+        name:
+          type: string
+        tool:
+          type: string
+        model:
+          allOf:
+            - $ref: '#/components/schemas/ModelRef'
+          description: Empty for a code tool.
+          nullable: true
+        box:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: Around the region, in pixels of the frame.
+          nullable: true
+        crop:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: 'What the tool saw, in the coordinates of the recipe''s regions: pixels of the template, if the recipe aligns.'
+          nullable: true
+        verdict:
+          description: Of this region alone.
+          allOf:
+            - $ref: '#/components/schemas/Verdict'
+        score:
+          type: number
+          description: The highest of a defect class, called or not; 0 below report_at.
+          format: double
+      description: What a tool found in one of its regions.
+      required:
+        - name
+        - tool
+        - model
+        - box
+        - crop
+        - verdict
+        - score
     ReleaseClaimResponse:
       type: object
       properties: {}
@@ -6331,6 +6492,31 @@ components:
         - computeOutput
         - forward
         - commit
+    Tool:
+      type: object
+      properties:
+        modelSelector:
+          type: string
+          description: model or model@version, as written. Empty for a code tool.
+        model:
+          allOf:
+            - $ref: '#/components/schemas/ModelRef'
+          description: What the selector resolves to now.
+          nullable: true
+        classes:
+          type: object
+          additionalProperties:
+            $ref: '#/components/schemas/ClassRule'
+          description: As in Recipe.
+        codeFormat:
+          type: string
+          description: datamatrix, qr or code128. Empty for a tool with a model.
+      description: 'How the regions that name it are checked: by a model, or by reading a code.'
+      required:
+        - modelSelector
+        - model
+        - classes
+        - codeFormat
     Truth:
       description: |-
         What operators found on a part: the ground truth for one class.
@@ -6424,6 +6610,24 @@ components:
       required:
         - parts
         - cursor
+    WrongCount:
+      type: object
+      properties:
+        class:
+          type: string
+          description: The model's label.
+        found:
+          type: integer
+          format: int32
+        expected:
+          allOf:
+            - $ref: '#/components/schemas/CountRange'
+          nullable: true
+      description: What a region has too few or too many of.
+      required:
+        - class
+        - found
+        - expected
   securitySchemes:
     apiKey:
       type: http

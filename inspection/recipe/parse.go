@@ -19,7 +19,7 @@ const (
 	DefaultReportAt      = 0.05    // floor of kept candidates where the recipe states none
 	DefaultMaxCandidates = 100     // candidates kept beyond the called ones where the recipe states none
 	DefaultSeverity      = 3       // of a class that states none: the middle of 1 (cosmetic) .. 5 (safety)
-	DefaultPresentAt = 0.5 // score from which an expected class is counted where it states none
+	DefaultPresentAt     = 0.5     // score from which an expected class is counted where it states none
 	// DefaultMinIgnoredScore requires a classifier to rate a part more likely good than defective.
 	DefaultMinIgnoredScore = 0.5
 
@@ -272,7 +272,7 @@ func (d *recipeParser) regions() {
 			d.checkView(o.at("view"), o.name("view"), g.View)
 		}
 		d.regionTool(o, &g)
-		g.Polygon = d.shape(o)
+		g.Polygon = d.outline(o)
 		d.recipe.Regions = append(d.recipe.Regions, g)
 	}
 }

@@ -90,36 +90,6 @@ func (d *recipeParser) regionTool(o object, g *inspection.Region) {
 	}
 }
 
-// shape reads a region's box or polygon.
-func (d *recipeParser) shape(o object) []inspection.Point {
-	const remedy = "write box: [left, top, right, bottom] in pixels"
-	if !o.has("box") {
-		if o.require("polygon", "write its corners in pixels, as in [[0, 0], [640, 0], [640, 480]], or "+remedy) {
-			return d.polygon(o.at("polygon"), o.name("polygon"))
-		}
-		return nil
-	}
-	if o.has("polygon") {
-		d.fail(o.at("polygon"), o.name("polygon"), "keep one of the two", "box is set as well")
-	}
-	before := len(d.errs)
-	var sides []float64
-	for _, n := range o.list("box") {
-		x, _ := d.value(n, o.name("box"), -maxCoordinate, maxCoordinate)
-		sides = append(sides, x)
-	}
-	switch {
-	case len(d.errs) > before:
-	case len(sides) != 4:
-		d.fail(o.at("box"), o.name("box"), remedy, "it has %d numbers", len(sides))
-	case sides[2] <= sides[0] || sides[3] <= sides[1]:
-		d.fail(o.at("box"), o.name("box"), remedy+", not a width and a height", "%v has no area", sides)
-	default:
-		return inspection.Box{X1: sides[0], Y1: sides[1], X2: sides[2], Y2: sides[3]}.Corners()
-	}
-	return nil
-}
-
 // checkCoverage reports what a recipe with tools names but would never check.
 func (d *recipeParser) checkCoverage() {
 	r := &d.recipe

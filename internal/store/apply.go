@@ -300,6 +300,8 @@ func (t *tx) insertJudgement(result int64, index int, received int64, j *judgeme
 		{"reason", j.Reason},
 		{"detail", j.Detail},
 		{"defects", j.defects},
+		{"regions", j.regions},
+		{"codes", j.codes},
 		{"facts", j.facts},
 		{"timings", j.timings},
 		{"model_name", j.Model.Name},

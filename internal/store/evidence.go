@@ -103,6 +103,8 @@ func judgementsQuery(d dialect, results string, detail heatmapDetail) query[stor
 			{"j.reason", &j.Reason},
 			{"j.detail", &j.Detail},
 			{"j.defects", jsonColumn{&j.Defects}},
+			{"j.regions", jsonColumn{&j.Regions}},
+			{"j.codes", jsonColumn{&j.Codes}},
 			{"j.facts", jsonColumn{&j.Facts}},
 			{"j.timings", jsonColumn{&j.Timings}},
 			{"j.model_name", &j.Model.Name},
@@ -177,7 +179,7 @@ func dispositionsQuery(d dialect, results string) query[storedDisposition] {
 // judgementRow is a judgement encoded for storage, before the transaction begins.
 type judgementRow struct {
 	inspection.Judgement
-	defects, facts, timings, heatmap any // JSON or nil; the heatmap's without its image
+	defects, regions, codes, facts, timings, heatmap any // JSON or nil; the heatmap's without its image
 }
 
 // heatmapPNG is the heatmap's PNG, or nil.
@@ -211,6 +213,8 @@ func encodeJudgement(j inspection.Judgement) (*judgementRow, error) {
 		into  *any
 	}{
 		{"defects", len(j.Defects) == 0, j.Defects, &r.defects},
+		{"regions", len(j.Regions) == 0, j.Regions, &r.regions},
+		{"codes", len(j.Codes) == 0, j.Codes, &r.codes},
 		{"facts", j.Facts == nil, j.Facts, &r.facts},
 		{"timings", j.Timings == inspection.Timings{}, j.Timings, &r.timings},
 		{"heatmap", j.Heatmap == nil, j.Heatmap.WithoutPNG(), &r.heatmap},
@@ -241,6 +245,8 @@ func (r *judgementRow) equals(other inspection.Judgement) bool {
 		a.Device == b.Device &&
 		micros(a.At) == micros(b.At) &&
 		r.defects == o.defects &&
+		r.regions == o.regions &&
+		r.codes == o.codes &&
 		r.facts == o.facts &&
 		r.timings == o.timings &&
 		r.heatmap == o.heatmap

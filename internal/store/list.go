@@ -303,18 +303,25 @@ func (s *filterSQL) addRowFilters(q inspection.Query) {
 		s.terms = append(s.terms, flaggedResult)
 	}
 	if q.Model != "" || q.ModelVersion != "" {
-		var of []string
-		if q.Model != "" {
-			of = append(of, "j.model_name = "+s.addArg(q.Model))
-		}
-		if q.ModelVersion != "" {
-			of = append(of, "j.model_version = "+s.addArg(q.ModelVersion))
-		}
-		s.terms = append(
-			s.terms,
-			"EXISTS (SELECT 1 FROM judgements j WHERE j.n "+judgementsOf("r.n")+" AND "+strings.Join(of, " AND ")+")",
-		)
+		s.restrictToModel(q.Model, q.ModelVersion)
 	}
+}
+
+// restrictToModel restricts the selection to what a model has judged, alone or as one of a recipe's tools. An empty
+// name or version stands for any.
+func (s *filterSQL) restrictToModel(name, version string) {
+	var alone []string
+	inRegion := "" // as the JSON of an inspection.RegionResult has it
+	if name != "" {
+		alone = append(alone, "j.model_name = "+s.addArg(name))
+		inRegion = `"model":{"name":"` + name + `",`
+	}
+	if version != "" {
+		alone = append(alone, "j.model_version = "+s.addArg(version))
+		inRegion += `"version":"` + version + `",`
+	}
+	s.terms = append(s.terms, "EXISTS (SELECT 1 FROM judgements j WHERE j.n "+judgementsOf("r.n")+
+		" AND ("+strings.Join(alone, " AND ")+" OR replace(j.regions, "+s.addArg(inRegion)+", '') <> j.regions))")
 }
 
 // restrictToLines restricts the selection to the given lines, if any.

@@ -188,7 +188,7 @@ func TestSchemaConstraintsRefuseInvalidRows(t *testing.T) {
 				"effective_verdict, effective_source, received, recorded, revision) VALUES (9, 'y', 'a', 'b', 'c', " +
 				"'d', 1, 'FAIL', 'model', 0, 0, 8)",
 			"another's judgement": "INSERT INTO judgements SELECT 2 << 20, result, role, verdict, " +
-				"source, reason, detail, defects, facts, timings, model_name, model_version, model_digest, " +
+				"source, reason, detail, defects, regions, codes, facts, timings, model_name, model_version, model_digest, " +
 				"recipe_name, recipe_revision, recipe_digest, node, device, at, heatmap, " +
 				"heatmap_png FROM judgements WHERE result = 1",
 			"an unknown kind of disposition": "INSERT INTO dispositions (result, kind, judgement, defect_id, " +

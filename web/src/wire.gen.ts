@@ -1351,6 +1351,13 @@ export interface components {
             labels: {
                 [key: string]: string;
             };
+            /** @description How many of this class each region must have. If present, ignore is true: one that is found is no defect. */
+            expect: components["schemas"]["CountRange"] | null;
+            /**
+             * Format: double
+             * @description Minimum score to be counted.
+             */
+            presentAt: number;
         };
         ClassScores: {
             class: string;
@@ -1361,6 +1368,20 @@ export interface components {
             proposal: components["schemas"]["ThresholdOutcome"] | null;
             /** @description The confirmed defect with the lowest score that the current thresholds call; absent if there is none. It may be older than parts, or scored by an earlier version of the model. */
             weakestConfirmed: components["schemas"]["ConfirmedDefect"] | null;
+        };
+        /** @description What a code tool found in one of its regions. */
+        CodeReading: {
+            tool: string;
+            region: string;
+            /** @description Empty unless exactly one code was read. */
+            text: string;
+            /** @description These two are set if the tool sets or matches them, and the code has the right form. */
+            serial: string;
+            lot: string;
+            /** @description code_unread, code_ambiguous, code_wrong or code_mismatch. Empty: the code is right. */
+            fault: string;
+            /** @description Explains the fault to a person. */
+            detail: string;
         };
         ConfirmedDefect: {
             /** @description The id of its result. */
@@ -1378,6 +1399,16 @@ export interface components {
             exact: boolean;
             /** @description The sample is outside the limits. */
             beyond: boolean;
+        };
+        /** @description A range of whole numbers, both ends included. */
+        CountRange: {
+            /** Format: int32 */
+            min: number;
+            /**
+             * Format: int32
+             * @description 2147483647: no limit.
+             */
+            max: number;
         };
         /** @description A multipart form. */
         CreateProductForm: {
@@ -1455,6 +1486,12 @@ export interface components {
             verdict: components["schemas"]["Verdict"];
             /** @description Absent where the model gives none. */
             mask: components["schemas"]["Mask"] | null;
+            /** @description The recipe's tool that found it. Empty for a recipe without tools. */
+            tool: string;
+            /** @description The box on the upright part, in pixels of the template. Absent unless the part was located. */
+            templateBox: components["schemas"]["Box"] | null;
+            /** @description Present if the defect is a wrong count. Its class is then missing or surplus, and its box is the region's. */
+            count: components["schemas"]["WrongCount"] | null;
         };
         /** @description Defects, by what operators decided. */
         DefectCounts: {
@@ -1763,6 +1800,8 @@ export interface components {
             shiftY: number;
             /** @description Its pixels equal those of the same camera's frame before. */
             repeated: boolean;
+            /** @description Absent unless the recipe has align: rigid, and the part was located. */
+            pose: components["schemas"]["Pose"] | null;
         };
         /**
          * @description A problem with a training image.
@@ -1824,6 +1863,10 @@ export interface components {
             heatmap: components["schemas"]["Heatmap"] | null;
             /** @description The device of that node that ran the model: cpu, cuda:0, webgpu:0, openvino:GPU. Empty if no model ran. */
             device: string;
+            /** @description The regions with a tool, in the recipe's order. */
+            regions: components["schemas"]["RegionResult"][];
+            /** @description One for each region of a code tool. */
+            codes: components["schemas"]["CodeReading"][];
         };
         LearnRequest: {
             /** @description The requester's name. With a credential, its name is recorded instead. */
@@ -2029,7 +2072,7 @@ export interface components {
             /** Format: int32 */
             channels: number;
         };
-        /** @description The model version that judged. */
+        /** @description The model version that judged. For a recipe with several models, each field lists their values, joined by "+". For a recipe that only reads codes, name and version are empty. */
         ModelRef: {
             name: string;
             version: string;
@@ -2194,6 +2237,23 @@ export interface components {
             /** Format: double */
             y: number;
         };
+        /** @description Where a part lies in a frame: a point p of its template is at rotate(angle) * p + (x, y), in pixels. */
+        Pose: {
+            /** Format: double */
+            x: number;
+            /** Format: double */
+            y: number;
+            /**
+             * Format: double
+             * @description Degrees, -180 to 180, clockwise on the screen.
+             */
+            angle: number;
+            /**
+             * Format: double
+             * @description Share of the patterns' edges that were found, 0 to 1.
+             */
+            score: number;
+        };
         Product: {
             /** @description The active version. */
             model: components["schemas"]["ModelRef"];
@@ -2273,6 +2333,10 @@ export interface components {
                 [key: string]: number;
             };
             regions: components["schemas"]["Region"][];
+            /** @description By name. A recipe with tools has no model_selector and no classes of its own. */
+            tools: {
+                [key: string]: components["schemas"]["Tool"];
+            };
             /** @description What the review page calls a part, by language tag: en, zh-CN. */
             noun: {
                 [key: string]: string;
@@ -2361,7 +2425,7 @@ export interface components {
             /** @description The run that decides at each station concerned. */
             parts: components["schemas"]["Part"][];
         };
-        /** @description A polygon in pixels of the original frame. */
+        /** @description A polygon in pixels of the original frame, or of the template if the recipe aligns. */
         Region: {
             name: string;
             /** @description Empty: every view. */
@@ -2371,6 +2435,26 @@ export interface components {
             /** @description The unit in this region, for a multi-unit part such as a panel of boards. */
             unit: string;
             polygon: components["schemas"]["Point"][];
+            /** @description What checks the region. Empty for an include or exclude region. */
+            tool: string;
+        };
+        /** @description What a tool found in one of its regions. */
+        RegionResult: {
+            name: string;
+            tool: string;
+            /** @description Empty for a code tool. */
+            model: components["schemas"]["ModelRef"] | null;
+            /** @description Around the region, in pixels of the frame. */
+            box: components["schemas"]["Box"] | null;
+            /** @description What the tool saw, in the coordinates of the recipe's regions: pixels of the template, if the recipe aligns. */
+            crop: components["schemas"]["Box"] | null;
+            /** @description Of this region alone. */
+            verdict: components["schemas"]["Verdict"];
+            /**
+             * Format: double
+             * @description The highest of a defect class, called or not; 0 below report_at.
+             */
+            score: number;
         };
         /** @description Its fields carry no information. */
         ReleaseClaimResponse: Record<string, never>;
@@ -2867,6 +2951,19 @@ export interface components {
             /** @example 1.5s */
             commit: string | null;
         };
+        /** @description How the regions that name it are checked: by a model, or by reading a code. */
+        Tool: {
+            /** @description model or model@version, as written. Empty for a code tool. */
+            modelSelector: string;
+            /** @description What the selector resolves to now. */
+            model: components["schemas"]["ModelRef"] | null;
+            /** @description As in Recipe. */
+            classes: {
+                [key: string]: components["schemas"]["ClassRule"];
+            };
+            /** @description datamatrix, qr or code128. Empty for a tool with a model. */
+            codeFormat: string;
+        };
         /**
          * @description What operators found on a part: the ground truth for one class.
          *
@@ -2927,6 +3024,14 @@ export interface components {
             parts: components["schemas"]["Part"][];
             /** @description Pass it in a new request to resume after these parts. */
             cursor: string;
+        };
+        /** @description What a region has too few or too many of. */
+        WrongCount: {
+            /** @description The model's label. */
+            class: string;
+            /** Format: int32 */
+            found: number;
+            expected: components["schemas"]["CountRange"] | null;
         };
     };
     responses: {
@@ -3034,8 +3139,10 @@ export type Claim = components['schemas']['Claim'];
 export type ClaimResponse = components['schemas']['ClaimResponse'];
 export type ClassRule = components['schemas']['ClassRule'];
 export type ClassScores = components['schemas']['ClassScores'];
+export type CodeReading = components['schemas']['CodeReading'];
 export type ConfirmedDefect = components['schemas']['ConfirmedDefect'];
 export type ControlLimits = components['schemas']['ControlLimits'];
+export type CountRange = components['schemas']['CountRange'];
 export type CreateProductForm = components['schemas']['CreateProductForm'];
 export type CreateProductResponse = components['schemas']['CreateProductResponse'];
 export type Defect = components['schemas']['Defect'];
@@ -3094,6 +3201,7 @@ export type Part = components['schemas']['Part'];
 export type PartCounts = components['schemas']['PartCounts'];
 export type PartView = components['schemas']['PartView'];
 export type Point = components['schemas']['Point'];
+export type Pose = components['schemas']['Pose'];
 export type Product = components['schemas']['Product'];
 export type QueueStatus = components['schemas']['QueueStatus'];
 export type Readiness = components['schemas']['Readiness'];
@@ -3106,6 +3214,7 @@ export type RecordPartDispositionsResponse = components['schemas']['RecordPartDi
 export type RecordRepairRequest = components['schemas']['RecordRepairRequest'];
 export type RecordRepairResponse = components['schemas']['RecordRepairResponse'];
 export type Region = components['schemas']['Region'];
+export type RegionResult = components['schemas']['RegionResult'];
 export type ReleaseClaimResponse = components['schemas']['ReleaseClaimResponse'];
 export type ReleasePartsRequest = components['schemas']['ReleasePartsRequest'];
 export type ReleasePartsResponse = components['schemas']['ReleasePartsResponse'];
@@ -3144,12 +3253,14 @@ export type TemplateFile = components['schemas']['TemplateFile'];
 export type ThresholdOutcome = components['schemas']['ThresholdOutcome'];
 export type Thresholds = components['schemas']['Thresholds'];
 export type Timings = components['schemas']['Timings'];
+export type Tool = components['schemas']['Tool'];
 export type Truth = components['schemas']['Truth'];
 export type UnitResult = components['schemas']['UnitResult'];
 export type Verdict = components['schemas']['Verdict'];
 export type VersionScore = components['schemas']['VersionScore'];
 export type WaitTime = components['schemas']['WaitTime'];
 export type WatchPartsResponse = components['schemas']['WatchPartsResponse'];
+export type WrongCount = components['schemas']['WrongCount'];
 export type ResponseBadRequest = components['responses']['BadRequest'];
 export type ResponseUnauthorized = components['responses']['Unauthorized'];
 export type ResponseForbidden = components['responses']['Forbidden'];

@@ -121,13 +121,48 @@ func fromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 		Message:       st.Message,
 		PxPerMm:       r.PxPerMM,
 		Noun:          r.Noun,
-		Classes:       map[string]*assayv1.ClassRule{},
+		Classes:       fromClasses(r.Classes),
+		Tools:         fromTools(st),
 	}
 	if st.Revision.Number != 0 {
 		out.Revision = proto.FromRevision(st.Revision)
 	}
-	for class, c := range r.Classes {
-		out.Classes[class] = &assayv1.ClassRule{
+	for _, g := range r.Regions {
+		region := &assayv1.Region{
+			Name:    g.Name,
+			View:    g.View,
+			Exclude: g.Exclude,
+			Unit:    g.Unit,
+			Tool:    g.Tool,
+		}
+		for _, p := range g.Polygon {
+			region.Polygon = append(region.Polygon, &assayv1.Point{X: p.X, Y: p.Y})
+		}
+		out.Regions = append(out.Regions, region)
+	}
+	return out
+}
+
+func fromTools(st inspection.RecipeStatus) map[string]*assayv1.Tool {
+	tools := map[string]*assayv1.Tool{}
+	for name, t := range st.Recipe.Tools {
+		if t.Code != nil {
+			tools[name] = &assayv1.Tool{CodeFormat: t.Code.Format.String()}
+			continue
+		}
+		tools[name] = &assayv1.Tool{
+			ModelSelector: t.Model.String(),
+			Model:         proto.FromModelRef(st.Recipe.ModelOf(name, st.Model)),
+			Classes:       fromClasses(t.Classes),
+		}
+	}
+	return tools
+}
+
+func fromClasses(rules map[string]inspection.ClassRule) map[string]*assayv1.ClassRule {
+	out := map[string]*assayv1.ClassRule{}
+	for class, c := range rules {
+		out[class] = &assayv1.ClassRule{
 			Ignore:    c.Ignore,
 			ReviewAt:  c.ReviewAt,
 			RejectAt:  c.RejectAt,
@@ -137,19 +172,11 @@ func fromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 			Severity:  int32(c.Severity),
 			Code:      c.Code,
 			Labels:    c.Labels,
+			PresentAt: c.PresentAt,
 		}
-	}
-	for _, g := range r.Regions {
-		region := &assayv1.Region{
-			Name:    g.Name,
-			View:    g.View,
-			Exclude: g.Exclude,
-			Unit:    g.Unit,
+		if c.Expect != nil {
+			out[class].Expect = proto.FromCount(*c.Expect)
 		}
-		for _, p := range g.Polygon {
-			region.Polygon = append(region.Polygon, &assayv1.Point{X: p.X, Y: p.Y})
-		}
-		out.Regions = append(out.Regions, region)
 	}
 	return out
 }

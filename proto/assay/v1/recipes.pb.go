@@ -51,6 +51,8 @@ type Recipe struct {
 	// By view; "*" stands for every other view. Empty where the recipe states none.
 	PxPerMm map[string]float64 `protobuf:"bytes,14,rep,name=px_per_mm,json=pxPerMm,proto3" json:"px_per_mm,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
 	Regions []*Region          `protobuf:"bytes,15,rep,name=regions,proto3" json:"regions,omitempty"`
+	// By name. A recipe with tools has no model_selector and no classes of its own.
+	Tools map[string]*Tool `protobuf:"bytes,16,rep,name=tools,proto3" json:"tools,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// What the review page calls a part, by language tag: en, zh-CN.
 	Noun          map[string]string `protobuf:"bytes,20,rep,name=noun,proto3" json:"noun,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
@@ -192,11 +194,91 @@ func (x *Recipe) GetRegions() []*Region {
 	return nil
 }
 
+func (x *Recipe) GetTools() map[string]*Tool {
+	if x != nil {
+		return x.Tools
+	}
+	return nil
+}
+
 func (x *Recipe) GetNoun() map[string]string {
 	if x != nil {
 		return x.Noun
 	}
 	return nil
+}
+
+// How the regions that name it are checked: by a model, or by reading a code.
+type Tool struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// model or model@version, as written. Empty for a code tool.
+	ModelSelector string `protobuf:"bytes,1,opt,name=model_selector,json=modelSelector,proto3" json:"model_selector,omitempty"`
+	// What the selector resolves to now.
+	Model *ModelRef `protobuf:"bytes,2,opt,name=model,proto3" json:"model,omitempty"`
+	// As in Recipe.
+	Classes map[string]*ClassRule `protobuf:"bytes,3,rep,name=classes,proto3" json:"classes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// datamatrix, qr or code128. Empty for a tool with a model.
+	CodeFormat    string `protobuf:"bytes,4,opt,name=code_format,json=codeFormat,proto3" json:"code_format,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Tool) Reset() {
+	*x = Tool{}
+	mi := &file_assay_v1_recipes_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Tool) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Tool) ProtoMessage() {}
+
+func (x *Tool) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_recipes_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Tool.ProtoReflect.Descriptor instead.
+func (*Tool) Descriptor() ([]byte, []int) {
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Tool) GetModelSelector() string {
+	if x != nil {
+		return x.ModelSelector
+	}
+	return ""
+}
+
+func (x *Tool) GetModel() *ModelRef {
+	if x != nil {
+		return x.Model
+	}
+	return nil
+}
+
+func (x *Tool) GetClasses() map[string]*ClassRule {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
+}
+
+func (x *Tool) GetCodeFormat() string {
+	if x != nil {
+		return x.CodeFormat
+	}
+	return ""
 }
 
 // Thresholds and severity for one class of a model.
@@ -218,14 +300,18 @@ type ClassRule struct {
 	// The plant's defect code.
 	Code string `protobuf:"bytes,8,opt,name=code,proto3" json:"code,omitempty"`
 	// Display names, by language tag: en, zh-CN.
-	Labels        map[string]string `protobuf:"bytes,9,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Labels map[string]string `protobuf:"bytes,9,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// How many of this class each region must have. If present, ignore is true: one that is found is no defect.
+	Expect *CountRange `protobuf:"bytes,10,opt,name=expect,proto3" json:"expect,omitempty"`
+	// Minimum score to be counted.
+	PresentAt     float64 `protobuf:"fixed64,11,opt,name=present_at,json=presentAt,proto3" json:"present_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClassRule) Reset() {
 	*x = ClassRule{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[1]
+	mi := &file_assay_v1_recipes_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -237,7 +323,7 @@ func (x *ClassRule) String() string {
 func (*ClassRule) ProtoMessage() {}
 
 func (x *ClassRule) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[1]
+	mi := &file_assay_v1_recipes_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -250,7 +336,7 @@ func (x *ClassRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClassRule.ProtoReflect.Descriptor instead.
 func (*ClassRule) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{1}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ClassRule) GetIgnore() bool {
@@ -316,7 +402,21 @@ func (x *ClassRule) GetLabels() map[string]string {
 	return nil
 }
 
-// A polygon in pixels of the original frame.
+func (x *ClassRule) GetExpect() *CountRange {
+	if x != nil {
+		return x.Expect
+	}
+	return nil
+}
+
+func (x *ClassRule) GetPresentAt() float64 {
+	if x != nil {
+		return x.PresentAt
+	}
+	return 0
+}
+
+// A polygon in pixels of the original frame, or of the template if the recipe aligns.
 type Region struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -325,15 +425,17 @@ type Region struct {
 	// True: what is wholly inside is not called. False: only what touches an include region is.
 	Exclude bool `protobuf:"varint,3,opt,name=exclude,proto3" json:"exclude,omitempty"`
 	// The unit in this region, for a multi-unit part such as a panel of boards.
-	Unit          string   `protobuf:"bytes,4,opt,name=unit,proto3" json:"unit,omitempty"`
-	Polygon       []*Point `protobuf:"bytes,5,rep,name=polygon,proto3" json:"polygon,omitempty"`
+	Unit    string   `protobuf:"bytes,4,opt,name=unit,proto3" json:"unit,omitempty"`
+	Polygon []*Point `protobuf:"bytes,5,rep,name=polygon,proto3" json:"polygon,omitempty"`
+	// What checks the region. Empty for an include or exclude region.
+	Tool          string `protobuf:"bytes,6,opt,name=tool,proto3" json:"tool,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Region) Reset() {
 	*x = Region{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[2]
+	mi := &file_assay_v1_recipes_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -345,7 +447,7 @@ func (x *Region) String() string {
 func (*Region) ProtoMessage() {}
 
 func (x *Region) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[2]
+	mi := &file_assay_v1_recipes_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -358,7 +460,7 @@ func (x *Region) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Region.ProtoReflect.Descriptor instead.
 func (*Region) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Region) GetName() string {
@@ -396,6 +498,13 @@ func (x *Region) GetPolygon() []*Point {
 	return nil
 }
 
+func (x *Region) GetTool() string {
+	if x != nil {
+		return x.Tool
+	}
+	return ""
+}
+
 type Point struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	X             float64                `protobuf:"fixed64,1,opt,name=x,proto3" json:"x,omitempty"`
@@ -406,7 +515,7 @@ type Point struct {
 
 func (x *Point) Reset() {
 	*x = Point{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[3]
+	mi := &file_assay_v1_recipes_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -418,7 +527,7 @@ func (x *Point) String() string {
 func (*Point) ProtoMessage() {}
 
 func (x *Point) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[3]
+	mi := &file_assay_v1_recipes_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -431,7 +540,7 @@ func (x *Point) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Point.ProtoReflect.Descriptor instead.
 func (*Point) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Point) GetX() float64 {
@@ -456,7 +565,7 @@ type ListRecipesRequest struct {
 
 func (x *ListRecipesRequest) Reset() {
 	*x = ListRecipesRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[4]
+	mi := &file_assay_v1_recipes_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -468,7 +577,7 @@ func (x *ListRecipesRequest) String() string {
 func (*ListRecipesRequest) ProtoMessage() {}
 
 func (x *ListRecipesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[4]
+	mi := &file_assay_v1_recipes_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -481,7 +590,7 @@ func (x *ListRecipesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipesRequest.ProtoReflect.Descriptor instead.
 func (*ListRecipesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{5}
 }
 
 type ListRecipesResponse struct {
@@ -495,7 +604,7 @@ type ListRecipesResponse struct {
 
 func (x *ListRecipesResponse) Reset() {
 	*x = ListRecipesResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[5]
+	mi := &file_assay_v1_recipes_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -507,7 +616,7 @@ func (x *ListRecipesResponse) String() string {
 func (*ListRecipesResponse) ProtoMessage() {}
 
 func (x *ListRecipesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[5]
+	mi := &file_assay_v1_recipes_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -520,7 +629,7 @@ func (x *ListRecipesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipesResponse.ProtoReflect.Descriptor instead.
 func (*ListRecipesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListRecipesResponse) GetRecipes() []*Recipe {
@@ -548,7 +657,7 @@ type GetRecipeRequest struct {
 
 func (x *GetRecipeRequest) Reset() {
 	*x = GetRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[6]
+	mi := &file_assay_v1_recipes_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -560,7 +669,7 @@ func (x *GetRecipeRequest) String() string {
 func (*GetRecipeRequest) ProtoMessage() {}
 
 func (x *GetRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[6]
+	mi := &file_assay_v1_recipes_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -573,7 +682,7 @@ func (x *GetRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRecipeRequest.ProtoReflect.Descriptor instead.
 func (*GetRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetRecipeRequest) GetName() string {
@@ -602,7 +711,7 @@ type GetRecipeResponse struct {
 
 func (x *GetRecipeResponse) Reset() {
 	*x = GetRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[7]
+	mi := &file_assay_v1_recipes_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -614,7 +723,7 @@ func (x *GetRecipeResponse) String() string {
 func (*GetRecipeResponse) ProtoMessage() {}
 
 func (x *GetRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[7]
+	mi := &file_assay_v1_recipes_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -627,7 +736,7 @@ func (x *GetRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRecipeResponse.ProtoReflect.Descriptor instead.
 func (*GetRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetRecipeResponse) GetRecipe() *Recipe {
@@ -666,7 +775,7 @@ type TemplateFile struct {
 
 func (x *TemplateFile) Reset() {
 	*x = TemplateFile{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[8]
+	mi := &file_assay_v1_recipes_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -678,7 +787,7 @@ func (x *TemplateFile) String() string {
 func (*TemplateFile) ProtoMessage() {}
 
 func (x *TemplateFile) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[8]
+	mi := &file_assay_v1_recipes_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -691,7 +800,7 @@ func (x *TemplateFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TemplateFile.ProtoReflect.Descriptor instead.
 func (*TemplateFile) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *TemplateFile) GetName() string {
@@ -725,7 +834,7 @@ type ListRecipeRevisionsRequest struct {
 
 func (x *ListRecipeRevisionsRequest) Reset() {
 	*x = ListRecipeRevisionsRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[9]
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -737,7 +846,7 @@ func (x *ListRecipeRevisionsRequest) String() string {
 func (*ListRecipeRevisionsRequest) ProtoMessage() {}
 
 func (x *ListRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[9]
+	mi := &file_assay_v1_recipes_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -750,7 +859,7 @@ func (x *ListRecipeRevisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipeRevisionsRequest.ProtoReflect.Descriptor instead.
 func (*ListRecipeRevisionsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListRecipeRevisionsRequest) GetName() string {
@@ -770,7 +879,7 @@ type ListRecipeRevisionsResponse struct {
 
 func (x *ListRecipeRevisionsResponse) Reset() {
 	*x = ListRecipeRevisionsResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[10]
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -782,7 +891,7 @@ func (x *ListRecipeRevisionsResponse) String() string {
 func (*ListRecipeRevisionsResponse) ProtoMessage() {}
 
 func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[10]
+	mi := &file_assay_v1_recipes_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -795,7 +904,7 @@ func (x *ListRecipeRevisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecipeRevisionsResponse.ProtoReflect.Descriptor instead.
 func (*ListRecipeRevisionsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListRecipeRevisionsResponse) GetRevisions() []*Revision {
@@ -816,7 +925,7 @@ type ExportRecipeRequest struct {
 
 func (x *ExportRecipeRequest) Reset() {
 	*x = ExportRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -828,7 +937,7 @@ func (x *ExportRecipeRequest) String() string {
 func (*ExportRecipeRequest) ProtoMessage() {}
 
 func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[11]
+	mi := &file_assay_v1_recipes_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -841,7 +950,7 @@ func (x *ExportRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ExportRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ExportRecipeRequest) GetName() string {
@@ -871,7 +980,7 @@ type ExportRecipeResponse struct {
 
 func (x *ExportRecipeResponse) Reset() {
 	*x = ExportRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -883,7 +992,7 @@ func (x *ExportRecipeResponse) String() string {
 func (*ExportRecipeResponse) ProtoMessage() {}
 
 func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[12]
+	mi := &file_assay_v1_recipes_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -896,7 +1005,7 @@ func (x *ExportRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ExportRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ExportRecipeResponse) GetRevision() *Revision {
@@ -939,7 +1048,7 @@ type ApplyRecipeRequest struct {
 
 func (x *ApplyRecipeRequest) Reset() {
 	*x = ApplyRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -951,7 +1060,7 @@ func (x *ApplyRecipeRequest) String() string {
 func (*ApplyRecipeRequest) ProtoMessage() {}
 
 func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[13]
+	mi := &file_assay_v1_recipes_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -964,7 +1073,7 @@ func (x *ApplyRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeRequest.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ApplyRecipeRequest) GetYaml() string {
@@ -1014,7 +1123,7 @@ type ApplyRecipeResponse struct {
 
 func (x *ApplyRecipeResponse) Reset() {
 	*x = ApplyRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1026,7 +1135,7 @@ func (x *ApplyRecipeResponse) String() string {
 func (*ApplyRecipeResponse) ProtoMessage() {}
 
 func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[14]
+	mi := &file_assay_v1_recipes_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1039,7 +1148,7 @@ func (x *ApplyRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyRecipeResponse.ProtoReflect.Descriptor instead.
 func (*ApplyRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ApplyRecipeResponse) GetRevision() *Revision {
@@ -1073,7 +1182,7 @@ type RollbackRecipeRequest struct {
 
 func (x *RollbackRecipeRequest) Reset() {
 	*x = RollbackRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1085,7 +1194,7 @@ func (x *RollbackRecipeRequest) String() string {
 func (*RollbackRecipeRequest) ProtoMessage() {}
 
 func (x *RollbackRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[15]
+	mi := &file_assay_v1_recipes_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1098,7 +1207,7 @@ func (x *RollbackRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRecipeRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RollbackRecipeRequest) GetName() string {
@@ -1148,7 +1257,7 @@ type RollbackRecipeResponse struct {
 
 func (x *RollbackRecipeResponse) Reset() {
 	*x = RollbackRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1160,7 +1269,7 @@ func (x *RollbackRecipeResponse) String() string {
 func (*RollbackRecipeResponse) ProtoMessage() {}
 
 func (x *RollbackRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[16]
+	mi := &file_assay_v1_recipes_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1173,7 +1282,7 @@ func (x *RollbackRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRecipeResponse.ProtoReflect.Descriptor instead.
 func (*RollbackRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RollbackRecipeResponse) GetRevision() *Revision {
@@ -1207,7 +1316,7 @@ type RetireRecipeRequest struct {
 
 func (x *RetireRecipeRequest) Reset() {
 	*x = RetireRecipeRequest{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1219,7 +1328,7 @@ func (x *RetireRecipeRequest) String() string {
 func (*RetireRecipeRequest) ProtoMessage() {}
 
 func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[17]
+	mi := &file_assay_v1_recipes_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1232,7 +1341,7 @@ func (x *RetireRecipeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeRequest.ProtoReflect.Descriptor instead.
 func (*RetireRecipeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RetireRecipeRequest) GetName() string {
@@ -1282,7 +1391,7 @@ type RetireRecipeResponse struct {
 
 func (x *RetireRecipeResponse) Reset() {
 	*x = RetireRecipeResponse{}
-	mi := &file_assay_v1_recipes_proto_msgTypes[18]
+	mi := &file_assay_v1_recipes_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1294,7 +1403,7 @@ func (x *RetireRecipeResponse) String() string {
 func (*RetireRecipeResponse) ProtoMessage() {}
 
 func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_recipes_proto_msgTypes[18]
+	mi := &file_assay_v1_recipes_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1307,7 +1416,7 @@ func (x *RetireRecipeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireRecipeResponse.ProtoReflect.Descriptor instead.
 func (*RetireRecipeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_recipes_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RetireRecipeResponse) GetRevision() *Revision {
@@ -1328,7 +1437,7 @@ var File_assay_v1_recipes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\xc5\x06\n" +
+	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\xc2\a\n" +
 	"\x06Recipe\x12%\n" +
 	"\x03ref\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x03ref\x12%\n" +
 	"\x0emodel_selector\x18\x02 \x01(\tR\rmodelSelector\x12(\n" +
@@ -1347,17 +1456,31 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\aloading\x18\f \x01(\bR\aloading\x127\n" +
 	"\aclasses\x18\r \x03(\v2\x1d.assay.v1.Recipe.ClassesEntryR\aclasses\x129\n" +
 	"\tpx_per_mm\x18\x0e \x03(\v2\x1d.assay.v1.Recipe.PxPerMmEntryR\apxPerMm\x12*\n" +
-	"\aregions\x18\x0f \x03(\v2\x10.assay.v1.RegionR\aregions\x12.\n" +
+	"\aregions\x18\x0f \x03(\v2\x10.assay.v1.RegionR\aregions\x121\n" +
+	"\x05tools\x18\x10 \x03(\v2\x1b.assay.v1.Recipe.ToolsEntryR\x05tools\x12.\n" +
 	"\x04noun\x18\x14 \x03(\v2\x1a.assay.v1.Recipe.NounEntryR\x04noun\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\x1a:\n" +
 	"\fPxPerMmEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\x1a7\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01\x1aH\n" +
+	"\n" +
+	"ToolsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12$\n" +
+	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\x1a7\n" +
 	"\tNounEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xde\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x80\x02\n" +
+	"\x04Tool\x12%\n" +
+	"\x0emodel_selector\x18\x01 \x01(\tR\rmodelSelector\x12(\n" +
+	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x125\n" +
+	"\aclasses\x18\x03 \x03(\v2\x1b.assay.v1.Tool.ClassesEntryR\aclasses\x12\x1f\n" +
+	"\vcode_format\x18\x04 \x01(\tR\n" +
+	"codeFormat\x1aO\n" +
+	"\fClassesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
+	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\"\xab\x03\n" +
 	"\tClassRule\x12\x16\n" +
 	"\x06ignore\x18\x01 \x01(\bR\x06ignore\x12\x1b\n" +
 	"\treview_at\x18\x02 \x01(\x01R\breviewAt\x12\x1b\n" +
@@ -1367,16 +1490,21 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\tmax_count\x18\x06 \x01(\x05R\bmaxCount\x12\x1a\n" +
 	"\bseverity\x18\a \x01(\x05R\bseverity\x12\x12\n" +
 	"\x04code\x18\b \x01(\tR\x04code\x127\n" +
-	"\x06labels\x18\t \x03(\v2\x1f.assay.v1.ClassRule.LabelsEntryR\x06labels\x1a9\n" +
+	"\x06labels\x18\t \x03(\v2\x1f.assay.v1.ClassRule.LabelsEntryR\x06labels\x12,\n" +
+	"\x06expect\x18\n" +
+	" \x01(\v2\x14.assay.v1.CountRangeR\x06expect\x12\x1d\n" +
+	"\n" +
+	"present_at\x18\v \x01(\x01R\tpresentAt\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x89\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9d\x01\n" +
 	"\x06Region\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04view\x18\x02 \x01(\tR\x04view\x12\x18\n" +
 	"\aexclude\x18\x03 \x01(\bR\aexclude\x12\x12\n" +
 	"\x04unit\x18\x04 \x01(\tR\x04unit\x12)\n" +
-	"\apolygon\x18\x05 \x03(\v2\x0f.assay.v1.PointR\apolygon\"#\n" +
+	"\apolygon\x18\x05 \x03(\v2\x0f.assay.v1.PointR\apolygon\x12\x12\n" +
+	"\x04tool\x18\x06 \x01(\tR\x04tool\"#\n" +
 	"\x05Point\x12\f\n" +
 	"\x01x\x18\x01 \x01(\x01R\x01x\x12\f\n" +
 	"\x01y\x18\x02 \x01(\x01R\x01y\"\x14\n" +
@@ -1454,79 +1582,89 @@ func file_assay_v1_recipes_proto_rawDescGZIP() []byte {
 	return file_assay_v1_recipes_proto_rawDescData
 }
 
-var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_assay_v1_recipes_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_assay_v1_recipes_proto_goTypes = []any{
 	(*Recipe)(nil),                      // 0: assay.v1.Recipe
-	(*ClassRule)(nil),                   // 1: assay.v1.ClassRule
-	(*Region)(nil),                      // 2: assay.v1.Region
-	(*Point)(nil),                       // 3: assay.v1.Point
-	(*ListRecipesRequest)(nil),          // 4: assay.v1.ListRecipesRequest
-	(*ListRecipesResponse)(nil),         // 5: assay.v1.ListRecipesResponse
-	(*GetRecipeRequest)(nil),            // 6: assay.v1.GetRecipeRequest
-	(*GetRecipeResponse)(nil),           // 7: assay.v1.GetRecipeResponse
-	(*TemplateFile)(nil),                // 8: assay.v1.TemplateFile
-	(*ListRecipeRevisionsRequest)(nil),  // 9: assay.v1.ListRecipeRevisionsRequest
-	(*ListRecipeRevisionsResponse)(nil), // 10: assay.v1.ListRecipeRevisionsResponse
-	(*ExportRecipeRequest)(nil),         // 11: assay.v1.ExportRecipeRequest
-	(*ExportRecipeResponse)(nil),        // 12: assay.v1.ExportRecipeResponse
-	(*ApplyRecipeRequest)(nil),          // 13: assay.v1.ApplyRecipeRequest
-	(*ApplyRecipeResponse)(nil),         // 14: assay.v1.ApplyRecipeResponse
-	(*RollbackRecipeRequest)(nil),       // 15: assay.v1.RollbackRecipeRequest
-	(*RollbackRecipeResponse)(nil),      // 16: assay.v1.RollbackRecipeResponse
-	(*RetireRecipeRequest)(nil),         // 17: assay.v1.RetireRecipeRequest
-	(*RetireRecipeResponse)(nil),        // 18: assay.v1.RetireRecipeResponse
-	nil,                                 // 19: assay.v1.Recipe.ClassesEntry
-	nil,                                 // 20: assay.v1.Recipe.PxPerMmEntry
-	nil,                                 // 21: assay.v1.Recipe.NounEntry
-	nil,                                 // 22: assay.v1.ClassRule.LabelsEntry
-	(*RecipeRef)(nil),                   // 23: assay.v1.RecipeRef
-	(*ModelRef)(nil),                    // 24: assay.v1.ModelRef
-	(Verdict)(0),                        // 25: assay.v1.Verdict
-	(*durationpb.Duration)(nil),         // 26: google.protobuf.Duration
-	(*Revision)(nil),                    // 27: assay.v1.Revision
+	(*Tool)(nil),                        // 1: assay.v1.Tool
+	(*ClassRule)(nil),                   // 2: assay.v1.ClassRule
+	(*Region)(nil),                      // 3: assay.v1.Region
+	(*Point)(nil),                       // 4: assay.v1.Point
+	(*ListRecipesRequest)(nil),          // 5: assay.v1.ListRecipesRequest
+	(*ListRecipesResponse)(nil),         // 6: assay.v1.ListRecipesResponse
+	(*GetRecipeRequest)(nil),            // 7: assay.v1.GetRecipeRequest
+	(*GetRecipeResponse)(nil),           // 8: assay.v1.GetRecipeResponse
+	(*TemplateFile)(nil),                // 9: assay.v1.TemplateFile
+	(*ListRecipeRevisionsRequest)(nil),  // 10: assay.v1.ListRecipeRevisionsRequest
+	(*ListRecipeRevisionsResponse)(nil), // 11: assay.v1.ListRecipeRevisionsResponse
+	(*ExportRecipeRequest)(nil),         // 12: assay.v1.ExportRecipeRequest
+	(*ExportRecipeResponse)(nil),        // 13: assay.v1.ExportRecipeResponse
+	(*ApplyRecipeRequest)(nil),          // 14: assay.v1.ApplyRecipeRequest
+	(*ApplyRecipeResponse)(nil),         // 15: assay.v1.ApplyRecipeResponse
+	(*RollbackRecipeRequest)(nil),       // 16: assay.v1.RollbackRecipeRequest
+	(*RollbackRecipeResponse)(nil),      // 17: assay.v1.RollbackRecipeResponse
+	(*RetireRecipeRequest)(nil),         // 18: assay.v1.RetireRecipeRequest
+	(*RetireRecipeResponse)(nil),        // 19: assay.v1.RetireRecipeResponse
+	nil,                                 // 20: assay.v1.Recipe.ClassesEntry
+	nil,                                 // 21: assay.v1.Recipe.PxPerMmEntry
+	nil,                                 // 22: assay.v1.Recipe.ToolsEntry
+	nil,                                 // 23: assay.v1.Recipe.NounEntry
+	nil,                                 // 24: assay.v1.Tool.ClassesEntry
+	nil,                                 // 25: assay.v1.ClassRule.LabelsEntry
+	(*RecipeRef)(nil),                   // 26: assay.v1.RecipeRef
+	(*ModelRef)(nil),                    // 27: assay.v1.ModelRef
+	(Verdict)(0),                        // 28: assay.v1.Verdict
+	(*durationpb.Duration)(nil),         // 29: google.protobuf.Duration
+	(*Revision)(nil),                    // 30: assay.v1.Revision
+	(*CountRange)(nil),                  // 31: assay.v1.CountRange
 }
 var file_assay_v1_recipes_proto_depIdxs = []int32{
-	23, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
-	24, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
-	25, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
-	26, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
-	27, // 4: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
-	19, // 5: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
-	20, // 6: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
-	2,  // 7: assay.v1.Recipe.regions:type_name -> assay.v1.Region
-	21, // 8: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
-	22, // 9: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
-	3,  // 10: assay.v1.Region.polygon:type_name -> assay.v1.Point
-	0,  // 11: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
-	0,  // 12: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
-	8,  // 13: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
-	27, // 14: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
-	27, // 15: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
-	8,  // 16: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
-	8,  // 17: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
-	27, // 18: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
-	27, // 19: assay.v1.RollbackRecipeResponse.revision:type_name -> assay.v1.Revision
-	27, // 20: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
-	1,  // 21: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
-	4,  // 22: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
-	6,  // 23: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
-	9,  // 24: assay.v1.RecipeService.ListRecipeRevisions:input_type -> assay.v1.ListRecipeRevisionsRequest
-	11, // 25: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
-	13, // 26: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
-	15, // 27: assay.v1.RecipeService.RollbackRecipe:input_type -> assay.v1.RollbackRecipeRequest
-	17, // 28: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
-	5,  // 29: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
-	7,  // 30: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
-	10, // 31: assay.v1.RecipeService.ListRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
-	12, // 32: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
-	14, // 33: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
-	16, // 34: assay.v1.RecipeService.RollbackRecipe:output_type -> assay.v1.RollbackRecipeResponse
-	18, // 35: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
-	29, // [29:36] is the sub-list for method output_type
-	22, // [22:29] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	26, // 0: assay.v1.Recipe.ref:type_name -> assay.v1.RecipeRef
+	27, // 1: assay.v1.Recipe.model:type_name -> assay.v1.ModelRef
+	28, // 2: assay.v1.Recipe.fallback:type_name -> assay.v1.Verdict
+	29, // 3: assay.v1.Recipe.budget:type_name -> google.protobuf.Duration
+	30, // 4: assay.v1.Recipe.revision:type_name -> assay.v1.Revision
+	20, // 5: assay.v1.Recipe.classes:type_name -> assay.v1.Recipe.ClassesEntry
+	21, // 6: assay.v1.Recipe.px_per_mm:type_name -> assay.v1.Recipe.PxPerMmEntry
+	3,  // 7: assay.v1.Recipe.regions:type_name -> assay.v1.Region
+	22, // 8: assay.v1.Recipe.tools:type_name -> assay.v1.Recipe.ToolsEntry
+	23, // 9: assay.v1.Recipe.noun:type_name -> assay.v1.Recipe.NounEntry
+	27, // 10: assay.v1.Tool.model:type_name -> assay.v1.ModelRef
+	24, // 11: assay.v1.Tool.classes:type_name -> assay.v1.Tool.ClassesEntry
+	25, // 12: assay.v1.ClassRule.labels:type_name -> assay.v1.ClassRule.LabelsEntry
+	31, // 13: assay.v1.ClassRule.expect:type_name -> assay.v1.CountRange
+	4,  // 14: assay.v1.Region.polygon:type_name -> assay.v1.Point
+	0,  // 15: assay.v1.ListRecipesResponse.recipes:type_name -> assay.v1.Recipe
+	0,  // 16: assay.v1.GetRecipeResponse.recipe:type_name -> assay.v1.Recipe
+	9,  // 17: assay.v1.GetRecipeResponse.templates:type_name -> assay.v1.TemplateFile
+	30, // 18: assay.v1.ListRecipeRevisionsResponse.revisions:type_name -> assay.v1.Revision
+	30, // 19: assay.v1.ExportRecipeResponse.revision:type_name -> assay.v1.Revision
+	9,  // 20: assay.v1.ExportRecipeResponse.template:type_name -> assay.v1.TemplateFile
+	9,  // 21: assay.v1.ApplyRecipeRequest.templates:type_name -> assay.v1.TemplateFile
+	30, // 22: assay.v1.ApplyRecipeResponse.revision:type_name -> assay.v1.Revision
+	30, // 23: assay.v1.RollbackRecipeResponse.revision:type_name -> assay.v1.Revision
+	30, // 24: assay.v1.RetireRecipeResponse.revision:type_name -> assay.v1.Revision
+	2,  // 25: assay.v1.Recipe.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	1,  // 26: assay.v1.Recipe.ToolsEntry.value:type_name -> assay.v1.Tool
+	2,  // 27: assay.v1.Tool.ClassesEntry.value:type_name -> assay.v1.ClassRule
+	5,  // 28: assay.v1.RecipeService.ListRecipes:input_type -> assay.v1.ListRecipesRequest
+	7,  // 29: assay.v1.RecipeService.GetRecipe:input_type -> assay.v1.GetRecipeRequest
+	10, // 30: assay.v1.RecipeService.ListRecipeRevisions:input_type -> assay.v1.ListRecipeRevisionsRequest
+	12, // 31: assay.v1.RecipeService.ExportRecipe:input_type -> assay.v1.ExportRecipeRequest
+	14, // 32: assay.v1.RecipeService.ApplyRecipe:input_type -> assay.v1.ApplyRecipeRequest
+	16, // 33: assay.v1.RecipeService.RollbackRecipe:input_type -> assay.v1.RollbackRecipeRequest
+	18, // 34: assay.v1.RecipeService.RetireRecipe:input_type -> assay.v1.RetireRecipeRequest
+	6,  // 35: assay.v1.RecipeService.ListRecipes:output_type -> assay.v1.ListRecipesResponse
+	8,  // 36: assay.v1.RecipeService.GetRecipe:output_type -> assay.v1.GetRecipeResponse
+	11, // 37: assay.v1.RecipeService.ListRecipeRevisions:output_type -> assay.v1.ListRecipeRevisionsResponse
+	13, // 38: assay.v1.RecipeService.ExportRecipe:output_type -> assay.v1.ExportRecipeResponse
+	15, // 39: assay.v1.RecipeService.ApplyRecipe:output_type -> assay.v1.ApplyRecipeResponse
+	17, // 40: assay.v1.RecipeService.RollbackRecipe:output_type -> assay.v1.RollbackRecipeResponse
+	19, // 41: assay.v1.RecipeService.RetireRecipe:output_type -> assay.v1.RetireRecipeResponse
+	35, // [35:42] is the sub-list for method output_type
+	28, // [28:35] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_recipes_proto_init() }
@@ -1542,7 +1680,7 @@ func file_assay_v1_recipes_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_recipes_proto_rawDesc), len(file_assay_v1_recipes_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

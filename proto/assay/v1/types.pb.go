@@ -477,7 +477,13 @@ type Defect struct {
 	// The verdict that this defect alone would cause.
 	Verdict Verdict `protobuf:"varint,11,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
 	// Absent where the model gives none.
-	Mask          *Mask `protobuf:"bytes,12,opt,name=mask,proto3" json:"mask,omitempty"`
+	Mask *Mask `protobuf:"bytes,12,opt,name=mask,proto3" json:"mask,omitempty"`
+	// The recipe's tool that found it. Empty for a recipe without tools.
+	Tool string `protobuf:"bytes,13,opt,name=tool,proto3" json:"tool,omitempty"`
+	// The box on the upright part, in pixels of the template. Absent unless the part was located.
+	TemplateBox *Box `protobuf:"bytes,14,opt,name=template_box,json=templateBox,proto3" json:"template_box,omitempty"`
+	// Present if the defect is a wrong count. Its class is then missing or surplus, and its box is the region's.
+	Count         *WrongCount `protobuf:"bytes,15,opt,name=count,proto3" json:"count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -596,6 +602,409 @@ func (x *Defect) GetMask() *Mask {
 	return nil
 }
 
+func (x *Defect) GetTool() string {
+	if x != nil {
+		return x.Tool
+	}
+	return ""
+}
+
+func (x *Defect) GetTemplateBox() *Box {
+	if x != nil {
+		return x.TemplateBox
+	}
+	return nil
+}
+
+func (x *Defect) GetCount() *WrongCount {
+	if x != nil {
+		return x.Count
+	}
+	return nil
+}
+
+// A range of whole numbers, both ends included.
+type CountRange struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Min   int32                  `protobuf:"varint,1,opt,name=min,proto3" json:"min,omitempty"`
+	// 2147483647: no limit.
+	Max           int32 `protobuf:"varint,2,opt,name=max,proto3" json:"max,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CountRange) Reset() {
+	*x = CountRange{}
+	mi := &file_assay_v1_types_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CountRange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CountRange) ProtoMessage() {}
+
+func (x *CountRange) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CountRange.ProtoReflect.Descriptor instead.
+func (*CountRange) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *CountRange) GetMin() int32 {
+	if x != nil {
+		return x.Min
+	}
+	return 0
+}
+
+func (x *CountRange) GetMax() int32 {
+	if x != nil {
+		return x.Max
+	}
+	return 0
+}
+
+// What a region has too few or too many of.
+type WrongCount struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The model's label.
+	Class         string      `protobuf:"bytes,1,opt,name=class,proto3" json:"class,omitempty"`
+	Found         int32       `protobuf:"varint,2,opt,name=found,proto3" json:"found,omitempty"`
+	Expected      *CountRange `protobuf:"bytes,3,opt,name=expected,proto3" json:"expected,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WrongCount) Reset() {
+	*x = WrongCount{}
+	mi := &file_assay_v1_types_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WrongCount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WrongCount) ProtoMessage() {}
+
+func (x *WrongCount) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WrongCount.ProtoReflect.Descriptor instead.
+func (*WrongCount) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *WrongCount) GetClass() string {
+	if x != nil {
+		return x.Class
+	}
+	return ""
+}
+
+func (x *WrongCount) GetFound() int32 {
+	if x != nil {
+		return x.Found
+	}
+	return 0
+}
+
+func (x *WrongCount) GetExpected() *CountRange {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
+}
+
+// What a tool found in one of its regions.
+type RegionResult struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Tool  string                 `protobuf:"bytes,2,opt,name=tool,proto3" json:"tool,omitempty"`
+	// Empty for a code tool.
+	Model *ModelRef `protobuf:"bytes,3,opt,name=model,proto3" json:"model,omitempty"`
+	// Around the region, in pixels of the frame.
+	Box *Box `protobuf:"bytes,4,opt,name=box,proto3" json:"box,omitempty"`
+	// What the tool saw, in the coordinates of the recipe's regions: pixels of the template, if the recipe aligns.
+	Crop *Box `protobuf:"bytes,5,opt,name=crop,proto3" json:"crop,omitempty"`
+	// Of this region alone.
+	Verdict Verdict `protobuf:"varint,6,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
+	// The highest of a defect class, called or not; 0 below report_at.
+	Score         float64 `protobuf:"fixed64,7,opt,name=score,proto3" json:"score,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RegionResult) Reset() {
+	*x = RegionResult{}
+	mi := &file_assay_v1_types_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RegionResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RegionResult) ProtoMessage() {}
+
+func (x *RegionResult) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RegionResult.ProtoReflect.Descriptor instead.
+func (*RegionResult) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *RegionResult) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RegionResult) GetTool() string {
+	if x != nil {
+		return x.Tool
+	}
+	return ""
+}
+
+func (x *RegionResult) GetModel() *ModelRef {
+	if x != nil {
+		return x.Model
+	}
+	return nil
+}
+
+func (x *RegionResult) GetBox() *Box {
+	if x != nil {
+		return x.Box
+	}
+	return nil
+}
+
+func (x *RegionResult) GetCrop() *Box {
+	if x != nil {
+		return x.Crop
+	}
+	return nil
+}
+
+func (x *RegionResult) GetVerdict() Verdict {
+	if x != nil {
+		return x.Verdict
+	}
+	return Verdict_VERDICT_UNDETERMINED
+}
+
+func (x *RegionResult) GetScore() float64 {
+	if x != nil {
+		return x.Score
+	}
+	return 0
+}
+
+// What a code tool found in one of its regions.
+type CodeReading struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Tool   string                 `protobuf:"bytes,1,opt,name=tool,proto3" json:"tool,omitempty"`
+	Region string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
+	// Empty unless exactly one code was read.
+	Text string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	// These two are set if the tool sets or matches them, and the code has the right form.
+	Serial string `protobuf:"bytes,4,opt,name=serial,proto3" json:"serial,omitempty"`
+	Lot    string `protobuf:"bytes,5,opt,name=lot,proto3" json:"lot,omitempty"`
+	// code_unread, code_ambiguous, code_wrong or code_mismatch. Empty: the code is right.
+	Fault string `protobuf:"bytes,6,opt,name=fault,proto3" json:"fault,omitempty"`
+	// Explains the fault to a person.
+	Detail        string `protobuf:"bytes,7,opt,name=detail,proto3" json:"detail,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CodeReading) Reset() {
+	*x = CodeReading{}
+	mi := &file_assay_v1_types_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CodeReading) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CodeReading) ProtoMessage() {}
+
+func (x *CodeReading) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CodeReading.ProtoReflect.Descriptor instead.
+func (*CodeReading) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *CodeReading) GetTool() string {
+	if x != nil {
+		return x.Tool
+	}
+	return ""
+}
+
+func (x *CodeReading) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *CodeReading) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *CodeReading) GetSerial() string {
+	if x != nil {
+		return x.Serial
+	}
+	return ""
+}
+
+func (x *CodeReading) GetLot() string {
+	if x != nil {
+		return x.Lot
+	}
+	return ""
+}
+
+func (x *CodeReading) GetFault() string {
+	if x != nil {
+		return x.Fault
+	}
+	return ""
+}
+
+func (x *CodeReading) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+// Where a part lies in a frame: a point p of its template is at rotate(angle) * p + (x, y), in pixels.
+type Pose struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	X     float64                `protobuf:"fixed64,1,opt,name=x,proto3" json:"x,omitempty"`
+	Y     float64                `protobuf:"fixed64,2,opt,name=y,proto3" json:"y,omitempty"`
+	// Degrees, -180 to 180, clockwise on the screen.
+	Angle float64 `protobuf:"fixed64,3,opt,name=angle,proto3" json:"angle,omitempty"`
+	// Share of the patterns' edges that were found, 0 to 1.
+	Score         float64 `protobuf:"fixed64,4,opt,name=score,proto3" json:"score,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Pose) Reset() {
+	*x = Pose{}
+	mi := &file_assay_v1_types_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Pose) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Pose) ProtoMessage() {}
+
+func (x *Pose) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_types_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Pose.ProtoReflect.Descriptor instead.
+func (*Pose) Descriptor() ([]byte, []int) {
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Pose) GetX() float64 {
+	if x != nil {
+		return x.X
+	}
+	return 0
+}
+
+func (x *Pose) GetY() float64 {
+	if x != nil {
+		return x.Y
+	}
+	return 0
+}
+
+func (x *Pose) GetAngle() float64 {
+	if x != nil {
+		return x.Angle
+	}
+	return 0
+}
+
+func (x *Pose) GetScore() float64 {
+	if x != nil {
+		return x.Score
+	}
+	return 0
+}
+
 // Which pixels of the frame belong to a defect: COCO's compressed run lengths, as pycocotools reads them.
 type Mask struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -609,7 +1018,7 @@ type Mask struct {
 
 func (x *Mask) Reset() {
 	*x = Mask{}
-	mi := &file_assay_v1_types_proto_msgTypes[3]
+	mi := &file_assay_v1_types_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -621,7 +1030,7 @@ func (x *Mask) String() string {
 func (*Mask) ProtoMessage() {}
 
 func (x *Mask) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[3]
+	mi := &file_assay_v1_types_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -634,7 +1043,7 @@ func (x *Mask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mask.ProtoReflect.Descriptor instead.
 func (*Mask) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Mask) GetWidth() int32 {
@@ -675,7 +1084,7 @@ type Heatmap struct {
 
 func (x *Heatmap) Reset() {
 	*x = Heatmap{}
-	mi := &file_assay_v1_types_proto_msgTypes[4]
+	mi := &file_assay_v1_types_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -687,7 +1096,7 @@ func (x *Heatmap) String() string {
 func (*Heatmap) ProtoMessage() {}
 
 func (x *Heatmap) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[4]
+	mi := &file_assay_v1_types_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -700,7 +1109,7 @@ func (x *Heatmap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heatmap.ProtoReflect.Descriptor instead.
 func (*Heatmap) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Heatmap) GetPng() []byte {
@@ -747,14 +1156,16 @@ type ImageStats struct {
 	ShiftX  float64 `protobuf:"fixed64,7,opt,name=shift_x,json=shiftX,proto3" json:"shift_x,omitempty"`
 	ShiftY  float64 `protobuf:"fixed64,8,opt,name=shift_y,json=shiftY,proto3" json:"shift_y,omitempty"`
 	// Its pixels equal those of the same camera's frame before.
-	Repeated      bool `protobuf:"varint,9,opt,name=repeated,proto3" json:"repeated,omitempty"`
+	Repeated bool `protobuf:"varint,9,opt,name=repeated,proto3" json:"repeated,omitempty"`
+	// Absent unless the recipe has align: rigid, and the part was located.
+	Pose          *Pose `protobuf:"bytes,10,opt,name=pose,proto3" json:"pose,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImageStats) Reset() {
 	*x = ImageStats{}
-	mi := &file_assay_v1_types_proto_msgTypes[5]
+	mi := &file_assay_v1_types_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -766,7 +1177,7 @@ func (x *ImageStats) String() string {
 func (*ImageStats) ProtoMessage() {}
 
 func (x *ImageStats) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[5]
+	mi := &file_assay_v1_types_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -779,7 +1190,7 @@ func (x *ImageStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageStats.ProtoReflect.Descriptor instead.
 func (*ImageStats) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ImageStats) GetWidth() int32 {
@@ -845,6 +1256,13 @@ func (x *ImageStats) GetRepeated() bool {
 	return false
 }
 
+func (x *ImageStats) GetPose() *Pose {
+	if x != nil {
+		return x.Pose
+	}
+	return nil
+}
+
 // The time that a frame spent in each stage on the judging node.
 type Timings struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -862,7 +1280,7 @@ type Timings struct {
 
 func (x *Timings) Reset() {
 	*x = Timings{}
-	mi := &file_assay_v1_types_proto_msgTypes[6]
+	mi := &file_assay_v1_types_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -874,7 +1292,7 @@ func (x *Timings) String() string {
 func (*Timings) ProtoMessage() {}
 
 func (x *Timings) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[6]
+	mi := &file_assay_v1_types_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -887,7 +1305,7 @@ func (x *Timings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timings.ProtoReflect.Descriptor instead.
 func (*Timings) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Timings) GetReceive() *durationpb.Duration {
@@ -946,7 +1364,8 @@ func (x *Timings) GetCommit() *durationpb.Duration {
 	return nil
 }
 
-// The model version that judged.
+// The model version that judged. For a recipe with several models, each field lists their values, joined by "+". For a
+// recipe that only reads codes, name and version are empty.
 type ModelRef struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -959,7 +1378,7 @@ type ModelRef struct {
 
 func (x *ModelRef) Reset() {
 	*x = ModelRef{}
-	mi := &file_assay_v1_types_proto_msgTypes[7]
+	mi := &file_assay_v1_types_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -971,7 +1390,7 @@ func (x *ModelRef) String() string {
 func (*ModelRef) ProtoMessage() {}
 
 func (x *ModelRef) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[7]
+	mi := &file_assay_v1_types_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -984,7 +1403,7 @@ func (x *ModelRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ModelRef.ProtoReflect.Descriptor instead.
 func (*ModelRef) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ModelRef) GetName() string {
@@ -1023,7 +1442,7 @@ type RecipeRef struct {
 
 func (x *RecipeRef) Reset() {
 	*x = RecipeRef{}
-	mi := &file_assay_v1_types_proto_msgTypes[8]
+	mi := &file_assay_v1_types_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1035,7 +1454,7 @@ func (x *RecipeRef) String() string {
 func (*RecipeRef) ProtoMessage() {}
 
 func (x *RecipeRef) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[8]
+	mi := &file_assay_v1_types_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1048,7 +1467,7 @@ func (x *RecipeRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecipeRef.ProtoReflect.Descriptor instead.
 func (*RecipeRef) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RecipeRef) GetName() string {
@@ -1092,14 +1511,18 @@ type Judgement struct {
 	// Absent where the model gives none.
 	Heatmap *Heatmap `protobuf:"bytes,13,opt,name=heatmap,proto3" json:"heatmap,omitempty"`
 	// The device of that node that ran the model: cpu, cuda:0, webgpu:0, openvino:GPU. Empty if no model ran.
-	Device        string `protobuf:"bytes,14,opt,name=device,proto3" json:"device,omitempty"`
+	Device string `protobuf:"bytes,14,opt,name=device,proto3" json:"device,omitempty"`
+	// The regions with a tool, in the recipe's order.
+	Regions []*RegionResult `protobuf:"bytes,20,rep,name=regions,proto3" json:"regions,omitempty"`
+	// One for each region of a code tool.
+	Codes         []*CodeReading `protobuf:"bytes,21,rep,name=codes,proto3" json:"codes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Judgement) Reset() {
 	*x = Judgement{}
-	mi := &file_assay_v1_types_proto_msgTypes[9]
+	mi := &file_assay_v1_types_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1111,7 +1534,7 @@ func (x *Judgement) String() string {
 func (*Judgement) ProtoMessage() {}
 
 func (x *Judgement) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[9]
+	mi := &file_assay_v1_types_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1124,7 +1547,7 @@ func (x *Judgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Judgement.ProtoReflect.Descriptor instead.
 func (*Judgement) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Judgement) GetRole() Role {
@@ -1225,6 +1648,20 @@ func (x *Judgement) GetDevice() string {
 	return ""
 }
 
+func (x *Judgement) GetRegions() []*RegionResult {
+	if x != nil {
+		return x.Regions
+	}
+	return nil
+}
+
+func (x *Judgement) GetCodes() []*CodeReading {
+	if x != nil {
+		return x.Codes
+	}
+	return nil
+}
+
 // The effective verdict and what decided it.
 type EffectiveVerdict struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1237,7 +1674,7 @@ type EffectiveVerdict struct {
 
 func (x *EffectiveVerdict) Reset() {
 	*x = EffectiveVerdict{}
-	mi := &file_assay_v1_types_proto_msgTypes[10]
+	mi := &file_assay_v1_types_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1249,7 +1686,7 @@ func (x *EffectiveVerdict) String() string {
 func (*EffectiveVerdict) ProtoMessage() {}
 
 func (x *EffectiveVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[10]
+	mi := &file_assay_v1_types_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1262,7 +1699,7 @@ func (x *EffectiveVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EffectiveVerdict.ProtoReflect.Descriptor instead.
 func (*EffectiveVerdict) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *EffectiveVerdict) GetVerdict() Verdict {
@@ -1305,7 +1742,7 @@ type StationHolder struct {
 
 func (x *StationHolder) Reset() {
 	*x = StationHolder{}
-	mi := &file_assay_v1_types_proto_msgTypes[11]
+	mi := &file_assay_v1_types_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1317,7 +1754,7 @@ func (x *StationHolder) String() string {
 func (*StationHolder) ProtoMessage() {}
 
 func (x *StationHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_types_proto_msgTypes[11]
+	mi := &file_assay_v1_types_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1330,7 +1767,7 @@ func (x *StationHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StationHolder.ProtoReflect.Descriptor instead.
 func (*StationHolder) Descriptor() ([]byte, []int) {
-	return file_assay_v1_types_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_types_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *StationHolder) GetLine() string {
@@ -1390,7 +1827,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x02x1\x18\x01 \x01(\x01R\x02x1\x12\x0e\n" +
 	"\x02y1\x18\x02 \x01(\x01R\x02y1\x12\x0e\n" +
 	"\x02x2\x18\x03 \x01(\x01R\x02x2\x12\x0e\n" +
-	"\x02y2\x18\x04 \x01(\x01R\x02y2\"\xd0\x02\n" +
+	"\x02y2\x18\x04 \x01(\x01R\x02y2\"\xc2\x03\n" +
 	"\x06Defect\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x05R\x02id\x12\x14\n" +
 	"\x05class\x18\x02 \x01(\tR\x05class\x12\x12\n" +
@@ -1404,7 +1841,40 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x06called\x18\n" +
 	" \x01(\bR\x06called\x12+\n" +
 	"\averdict\x18\v \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\"\n" +
-	"\x04mask\x18\f \x01(\v2\x0e.assay.v1.MaskR\x04mask\"L\n" +
+	"\x04mask\x18\f \x01(\v2\x0e.assay.v1.MaskR\x04mask\x12\x12\n" +
+	"\x04tool\x18\r \x01(\tR\x04tool\x120\n" +
+	"\ftemplate_box\x18\x0e \x01(\v2\r.assay.v1.BoxR\vtemplateBox\x12*\n" +
+	"\x05count\x18\x0f \x01(\v2\x14.assay.v1.WrongCountR\x05count\"0\n" +
+	"\n" +
+	"CountRange\x12\x10\n" +
+	"\x03min\x18\x01 \x01(\x05R\x03min\x12\x10\n" +
+	"\x03max\x18\x02 \x01(\x05R\x03max\"j\n" +
+	"\n" +
+	"WrongCount\x12\x14\n" +
+	"\x05class\x18\x01 \x01(\tR\x05class\x12\x14\n" +
+	"\x05found\x18\x02 \x01(\x05R\x05found\x120\n" +
+	"\bexpected\x18\x03 \x01(\v2\x14.assay.v1.CountRangeR\bexpected\"\xe7\x01\n" +
+	"\fRegionResult\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04tool\x18\x02 \x01(\tR\x04tool\x12(\n" +
+	"\x05model\x18\x03 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x1f\n" +
+	"\x03box\x18\x04 \x01(\v2\r.assay.v1.BoxR\x03box\x12!\n" +
+	"\x04crop\x18\x05 \x01(\v2\r.assay.v1.BoxR\x04crop\x12+\n" +
+	"\averdict\x18\x06 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\x14\n" +
+	"\x05score\x18\a \x01(\x01R\x05score\"\xa5\x01\n" +
+	"\vCodeReading\x12\x12\n" +
+	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x16\n" +
+	"\x06region\x18\x02 \x01(\tR\x06region\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\x12\x16\n" +
+	"\x06serial\x18\x04 \x01(\tR\x06serial\x12\x10\n" +
+	"\x03lot\x18\x05 \x01(\tR\x03lot\x12\x14\n" +
+	"\x05fault\x18\x06 \x01(\tR\x05fault\x12\x16\n" +
+	"\x06detail\x18\a \x01(\tR\x06detail\"N\n" +
+	"\x04Pose\x12\f\n" +
+	"\x01x\x18\x01 \x01(\x01R\x01x\x12\f\n" +
+	"\x01y\x18\x02 \x01(\x01R\x01y\x12\x14\n" +
+	"\x05angle\x18\x03 \x01(\x01R\x05angle\x12\x14\n" +
+	"\x05score\x18\x04 \x01(\x01R\x05score\"L\n" +
 	"\x04Mask\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\x05R\x05width\x12\x16\n" +
 	"\x06height\x18\x02 \x01(\x05R\x06height\x12\x16\n" +
@@ -1413,7 +1883,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x03png\x18\x01 \x01(\fR\x03png\x12!\n" +
 	"\x04area\x18\x02 \x01(\v2\r.assay.v1.BoxR\x04area\x12\x10\n" +
 	"\x03low\x18\x03 \x01(\x01R\x03low\x12\x12\n" +
-	"\x04high\x18\x04 \x01(\x01R\x04high\"\xf0\x01\n" +
+	"\x04high\x18\x04 \x01(\x01R\x04high\"\x94\x02\n" +
 	"\n" +
 	"ImageStats\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\x05R\x05width\x12\x16\n" +
@@ -1424,7 +1894,9 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\aaligned\x18\x06 \x01(\bR\aaligned\x12\x17\n" +
 	"\ashift_x\x18\a \x01(\x01R\x06shiftX\x12\x17\n" +
 	"\ashift_y\x18\b \x01(\x01R\x06shiftY\x12\x1a\n" +
-	"\brepeated\x18\t \x01(\bR\brepeated\"\xcc\x03\n" +
+	"\brepeated\x18\t \x01(\bR\brepeated\x12\"\n" +
+	"\x04pose\x18\n" +
+	" \x01(\v2\x0e.assay.v1.PoseR\x04pose\"\xcc\x03\n" +
 	"\aTimings\x123\n" +
 	"\areceive\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\areceive\x12/\n" +
 	"\x05queue\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05queue\x121\n" +
@@ -1441,7 +1913,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\tRecipeRef\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x05R\brevision\x12\x16\n" +
-	"\x06digest\x18\x03 \x01(\tR\x06digest\"\xa2\x04\n" +
+	"\x06digest\x18\x03 \x01(\tR\x06digest\"\x81\x05\n" +
 	"\tJudgement\x12\"\n" +
 	"\x04role\x18\x01 \x01(\x0e2\x0e.assay.v1.RoleR\x04role\x12+\n" +
 	"\averdict\x18\x02 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
@@ -1458,7 +1930,9 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\atimings\x18\v \x01(\v2\x11.assay.v1.TimingsR\atimings\x12*\n" +
 	"\x02at\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12+\n" +
 	"\aheatmap\x18\r \x01(\v2\x11.assay.v1.HeatmapR\aheatmap\x12\x16\n" +
-	"\x06device\x18\x0e \x01(\tR\x06device\"\x81\x01\n" +
+	"\x06device\x18\x0e \x01(\tR\x06device\x120\n" +
+	"\aregions\x18\x14 \x03(\v2\x16.assay.v1.RegionResultR\aregions\x12+\n" +
+	"\x05codes\x18\x15 \x03(\v2\x15.assay.v1.CodeReadingR\x05codes\"\x81\x01\n" +
 	"\x10EffectiveVerdict\x12+\n" +
 	"\averdict\x18\x01 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x10.assay.v1.SourceR\x06source\x12\x16\n" +
@@ -1512,7 +1986,7 @@ func file_assay_v1_types_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_assay_v1_types_proto_goTypes = []any{
 	(Verdict)(0),                  // 0: assay.v1.Verdict
 	(Source)(0),                   // 1: assay.v1.Source
@@ -1522,49 +1996,64 @@ var file_assay_v1_types_proto_goTypes = []any{
 	(*FrameKey)(nil),              // 5: assay.v1.FrameKey
 	(*Box)(nil),                   // 6: assay.v1.Box
 	(*Defect)(nil),                // 7: assay.v1.Defect
-	(*Mask)(nil),                  // 8: assay.v1.Mask
-	(*Heatmap)(nil),               // 9: assay.v1.Heatmap
-	(*ImageStats)(nil),            // 10: assay.v1.ImageStats
-	(*Timings)(nil),               // 11: assay.v1.Timings
-	(*ModelRef)(nil),              // 12: assay.v1.ModelRef
-	(*RecipeRef)(nil),             // 13: assay.v1.RecipeRef
-	(*Judgement)(nil),             // 14: assay.v1.Judgement
-	(*EffectiveVerdict)(nil),      // 15: assay.v1.EffectiveVerdict
-	(*StationHolder)(nil),         // 16: assay.v1.StationHolder
-	(*durationpb.Duration)(nil),   // 17: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 18: google.protobuf.Timestamp
+	(*CountRange)(nil),            // 8: assay.v1.CountRange
+	(*WrongCount)(nil),            // 9: assay.v1.WrongCount
+	(*RegionResult)(nil),          // 10: assay.v1.RegionResult
+	(*CodeReading)(nil),           // 11: assay.v1.CodeReading
+	(*Pose)(nil),                  // 12: assay.v1.Pose
+	(*Mask)(nil),                  // 13: assay.v1.Mask
+	(*Heatmap)(nil),               // 14: assay.v1.Heatmap
+	(*ImageStats)(nil),            // 15: assay.v1.ImageStats
+	(*Timings)(nil),               // 16: assay.v1.Timings
+	(*ModelRef)(nil),              // 17: assay.v1.ModelRef
+	(*RecipeRef)(nil),             // 18: assay.v1.RecipeRef
+	(*Judgement)(nil),             // 19: assay.v1.Judgement
+	(*EffectiveVerdict)(nil),      // 20: assay.v1.EffectiveVerdict
+	(*StationHolder)(nil),         // 21: assay.v1.StationHolder
+	(*durationpb.Duration)(nil),   // 22: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 23: google.protobuf.Timestamp
 }
 var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 0: assay.v1.Defect.box:type_name -> assay.v1.Box
 	6,  // 1: assay.v1.Defect.box_mm:type_name -> assay.v1.Box
 	0,  // 2: assay.v1.Defect.verdict:type_name -> assay.v1.Verdict
-	8,  // 3: assay.v1.Defect.mask:type_name -> assay.v1.Mask
-	6,  // 4: assay.v1.Heatmap.area:type_name -> assay.v1.Box
-	17, // 5: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
-	17, // 6: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
-	17, // 7: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
-	17, // 8: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
-	17, // 9: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
-	17, // 10: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
-	17, // 11: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
-	17, // 12: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
-	2,  // 13: assay.v1.Judgement.role:type_name -> assay.v1.Role
-	0,  // 14: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
-	1,  // 15: assay.v1.Judgement.source:type_name -> assay.v1.Source
-	7,  // 16: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
-	10, // 17: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
-	12, // 18: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
-	13, // 19: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
-	11, // 20: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
-	18, // 21: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
-	9,  // 22: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
-	0,  // 23: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
-	1,  // 24: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
-	25, // [25:25] is the sub-list for method output_type
-	25, // [25:25] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	13, // 3: assay.v1.Defect.mask:type_name -> assay.v1.Mask
+	6,  // 4: assay.v1.Defect.template_box:type_name -> assay.v1.Box
+	9,  // 5: assay.v1.Defect.count:type_name -> assay.v1.WrongCount
+	8,  // 6: assay.v1.WrongCount.expected:type_name -> assay.v1.CountRange
+	17, // 7: assay.v1.RegionResult.model:type_name -> assay.v1.ModelRef
+	6,  // 8: assay.v1.RegionResult.box:type_name -> assay.v1.Box
+	6,  // 9: assay.v1.RegionResult.crop:type_name -> assay.v1.Box
+	0,  // 10: assay.v1.RegionResult.verdict:type_name -> assay.v1.Verdict
+	6,  // 11: assay.v1.Heatmap.area:type_name -> assay.v1.Box
+	12, // 12: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
+	22, // 13: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
+	22, // 14: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
+	22, // 15: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
+	22, // 16: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
+	22, // 17: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
+	22, // 18: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
+	22, // 19: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
+	22, // 20: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
+	2,  // 21: assay.v1.Judgement.role:type_name -> assay.v1.Role
+	0,  // 22: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
+	1,  // 23: assay.v1.Judgement.source:type_name -> assay.v1.Source
+	7,  // 24: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
+	15, // 25: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
+	17, // 26: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
+	18, // 27: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
+	16, // 28: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
+	23, // 29: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
+	14, // 30: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
+	10, // 31: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
+	11, // 32: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
+	0,  // 33: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
+	1,  // 34: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
+	35, // [35:35] is the sub-list for method output_type
+	35, // [35:35] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_types_proto_init() }
@@ -1578,7 +2067,7 @@ func file_assay_v1_types_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_types_proto_rawDesc), len(file_assay_v1_types_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   12,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

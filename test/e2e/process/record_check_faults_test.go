@@ -43,7 +43,7 @@ func TestRecordCheckDetectsEveryFault(t *testing.T) {
 		{"a frame is recorded twice", "recorded twice", executeSQL(`DROP INDEX results_id`, copyRow)},
 		{"a frame is judged twice", "2 primary judgements", executeSQL(
 			`INSERT INTO judgements SELECT n + 1, result, role, verdict, source, reason, detail,
-			defects, facts, timings, model_name,
+			defects, regions, codes, facts, timings, model_name,
 				model_version, model_digest, recipe_name, recipe_revision, recipe_digest,
 			node, device, at, heatmap, heatmap_png FROM judgements WHERE result = 3`)},
 		{"a frame is not judged", "0 primary judgements", executeSQL(`DELETE FROM judgements WHERE result = 3`)},

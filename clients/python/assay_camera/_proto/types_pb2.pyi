@@ -94,7 +94,7 @@ class Box(_message.Message):
     def __init__(self, x1: _Optional[float] = ..., y1: _Optional[float] = ..., x2: _Optional[float] = ..., y2: _Optional[float] = ...) -> None: ...
 
 class Defect(_message.Message):
-    __slots__ = ("id", "code", "severity", "score", "box", "box_mm", "region", "unit", "called", "verdict", "mask")
+    __slots__ = ("id", "code", "severity", "score", "box", "box_mm", "region", "unit", "called", "verdict", "mask", "tool", "template_box", "count")
     ID_FIELD_NUMBER: _ClassVar[int]
     CLASS_FIELD_NUMBER: _ClassVar[int]
     CODE_FIELD_NUMBER: _ClassVar[int]
@@ -107,6 +107,9 @@ class Defect(_message.Message):
     CALLED_FIELD_NUMBER: _ClassVar[int]
     VERDICT_FIELD_NUMBER: _ClassVar[int]
     MASK_FIELD_NUMBER: _ClassVar[int]
+    TOOL_FIELD_NUMBER: _ClassVar[int]
+    TEMPLATE_BOX_FIELD_NUMBER: _ClassVar[int]
+    COUNT_FIELD_NUMBER: _ClassVar[int]
     id: int
     code: str
     severity: int
@@ -118,7 +121,75 @@ class Defect(_message.Message):
     called: bool
     verdict: Verdict
     mask: Mask
-    def __init__(self, id: _Optional[int] = ..., code: _Optional[str] = ..., severity: _Optional[int] = ..., score: _Optional[float] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., box_mm: _Optional[_Union[Box, _Mapping]] = ..., region: _Optional[str] = ..., unit: _Optional[str] = ..., called: bool = ..., verdict: _Optional[_Union[Verdict, str]] = ..., mask: _Optional[_Union[Mask, _Mapping]] = ..., **kwargs) -> None: ...
+    tool: str
+    template_box: Box
+    count: WrongCount
+    def __init__(self, id: _Optional[int] = ..., code: _Optional[str] = ..., severity: _Optional[int] = ..., score: _Optional[float] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., box_mm: _Optional[_Union[Box, _Mapping]] = ..., region: _Optional[str] = ..., unit: _Optional[str] = ..., called: bool = ..., verdict: _Optional[_Union[Verdict, str]] = ..., mask: _Optional[_Union[Mask, _Mapping]] = ..., tool: _Optional[str] = ..., template_box: _Optional[_Union[Box, _Mapping]] = ..., count: _Optional[_Union[WrongCount, _Mapping]] = ..., **kwargs) -> None: ...
+
+class CountRange(_message.Message):
+    __slots__ = ("min", "max")
+    MIN_FIELD_NUMBER: _ClassVar[int]
+    MAX_FIELD_NUMBER: _ClassVar[int]
+    min: int
+    max: int
+    def __init__(self, min: _Optional[int] = ..., max: _Optional[int] = ...) -> None: ...
+
+class WrongCount(_message.Message):
+    __slots__ = ("found", "expected")
+    CLASS_FIELD_NUMBER: _ClassVar[int]
+    FOUND_FIELD_NUMBER: _ClassVar[int]
+    EXPECTED_FIELD_NUMBER: _ClassVar[int]
+    found: int
+    expected: CountRange
+    def __init__(self, found: _Optional[int] = ..., expected: _Optional[_Union[CountRange, _Mapping]] = ..., **kwargs) -> None: ...
+
+class RegionResult(_message.Message):
+    __slots__ = ("name", "tool", "model", "box", "crop", "verdict", "score")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    TOOL_FIELD_NUMBER: _ClassVar[int]
+    MODEL_FIELD_NUMBER: _ClassVar[int]
+    BOX_FIELD_NUMBER: _ClassVar[int]
+    CROP_FIELD_NUMBER: _ClassVar[int]
+    VERDICT_FIELD_NUMBER: _ClassVar[int]
+    SCORE_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    tool: str
+    model: ModelRef
+    box: Box
+    crop: Box
+    verdict: Verdict
+    score: float
+    def __init__(self, name: _Optional[str] = ..., tool: _Optional[str] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., box: _Optional[_Union[Box, _Mapping]] = ..., crop: _Optional[_Union[Box, _Mapping]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., score: _Optional[float] = ...) -> None: ...
+
+class CodeReading(_message.Message):
+    __slots__ = ("tool", "region", "text", "serial", "lot", "fault", "detail")
+    TOOL_FIELD_NUMBER: _ClassVar[int]
+    REGION_FIELD_NUMBER: _ClassVar[int]
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    SERIAL_FIELD_NUMBER: _ClassVar[int]
+    LOT_FIELD_NUMBER: _ClassVar[int]
+    FAULT_FIELD_NUMBER: _ClassVar[int]
+    DETAIL_FIELD_NUMBER: _ClassVar[int]
+    tool: str
+    region: str
+    text: str
+    serial: str
+    lot: str
+    fault: str
+    detail: str
+    def __init__(self, tool: _Optional[str] = ..., region: _Optional[str] = ..., text: _Optional[str] = ..., serial: _Optional[str] = ..., lot: _Optional[str] = ..., fault: _Optional[str] = ..., detail: _Optional[str] = ...) -> None: ...
+
+class Pose(_message.Message):
+    __slots__ = ("x", "y", "angle", "score")
+    X_FIELD_NUMBER: _ClassVar[int]
+    Y_FIELD_NUMBER: _ClassVar[int]
+    ANGLE_FIELD_NUMBER: _ClassVar[int]
+    SCORE_FIELD_NUMBER: _ClassVar[int]
+    x: float
+    y: float
+    angle: float
+    score: float
+    def __init__(self, x: _Optional[float] = ..., y: _Optional[float] = ..., angle: _Optional[float] = ..., score: _Optional[float] = ...) -> None: ...
 
 class Mask(_message.Message):
     __slots__ = ("width", "height", "counts")
@@ -143,7 +214,7 @@ class Heatmap(_message.Message):
     def __init__(self, png: _Optional[bytes] = ..., area: _Optional[_Union[Box, _Mapping]] = ..., low: _Optional[float] = ..., high: _Optional[float] = ...) -> None: ...
 
 class ImageStats(_message.Message):
-    __slots__ = ("width", "height", "mean", "contrast", "sharpness", "aligned", "shift_x", "shift_y", "repeated")
+    __slots__ = ("width", "height", "mean", "contrast", "sharpness", "aligned", "shift_x", "shift_y", "repeated", "pose")
     WIDTH_FIELD_NUMBER: _ClassVar[int]
     HEIGHT_FIELD_NUMBER: _ClassVar[int]
     MEAN_FIELD_NUMBER: _ClassVar[int]
@@ -153,6 +224,7 @@ class ImageStats(_message.Message):
     SHIFT_X_FIELD_NUMBER: _ClassVar[int]
     SHIFT_Y_FIELD_NUMBER: _ClassVar[int]
     REPEATED_FIELD_NUMBER: _ClassVar[int]
+    POSE_FIELD_NUMBER: _ClassVar[int]
     width: int
     height: int
     mean: float
@@ -162,7 +234,8 @@ class ImageStats(_message.Message):
     shift_x: float
     shift_y: float
     repeated: bool
-    def __init__(self, width: _Optional[int] = ..., height: _Optional[int] = ..., mean: _Optional[float] = ..., contrast: _Optional[float] = ..., sharpness: _Optional[float] = ..., aligned: bool = ..., shift_x: _Optional[float] = ..., shift_y: _Optional[float] = ..., repeated: bool = ...) -> None: ...
+    pose: Pose
+    def __init__(self, width: _Optional[int] = ..., height: _Optional[int] = ..., mean: _Optional[float] = ..., contrast: _Optional[float] = ..., sharpness: _Optional[float] = ..., aligned: bool = ..., shift_x: _Optional[float] = ..., shift_y: _Optional[float] = ..., repeated: bool = ..., pose: _Optional[_Union[Pose, _Mapping]] = ...) -> None: ...
 
 class Timings(_message.Message):
     __slots__ = ("receive", "queue", "decode", "compute_input", "compute_infer", "compute_output", "forward", "commit")
@@ -205,7 +278,7 @@ class RecipeRef(_message.Message):
     def __init__(self, name: _Optional[str] = ..., revision: _Optional[int] = ..., digest: _Optional[str] = ...) -> None: ...
 
 class Judgement(_message.Message):
-    __slots__ = ("role", "verdict", "source", "reason", "detail", "defects", "image_stats", "model", "recipe", "node", "timings", "at", "heatmap", "device")
+    __slots__ = ("role", "verdict", "source", "reason", "detail", "defects", "image_stats", "model", "recipe", "node", "timings", "at", "heatmap", "device", "regions", "codes")
     ROLE_FIELD_NUMBER: _ClassVar[int]
     VERDICT_FIELD_NUMBER: _ClassVar[int]
     SOURCE_FIELD_NUMBER: _ClassVar[int]
@@ -220,6 +293,8 @@ class Judgement(_message.Message):
     AT_FIELD_NUMBER: _ClassVar[int]
     HEATMAP_FIELD_NUMBER: _ClassVar[int]
     DEVICE_FIELD_NUMBER: _ClassVar[int]
+    REGIONS_FIELD_NUMBER: _ClassVar[int]
+    CODES_FIELD_NUMBER: _ClassVar[int]
     role: Role
     verdict: Verdict
     source: Source
@@ -234,7 +309,9 @@ class Judgement(_message.Message):
     at: _timestamp_pb2.Timestamp
     heatmap: Heatmap
     device: str
-    def __init__(self, role: _Optional[_Union[Role, str]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., source: _Optional[_Union[Source, str]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., defects: _Optional[_Iterable[_Union[Defect, _Mapping]]] = ..., image_stats: _Optional[_Union[ImageStats, _Mapping]] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., recipe: _Optional[_Union[RecipeRef, _Mapping]] = ..., node: _Optional[str] = ..., timings: _Optional[_Union[Timings, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., heatmap: _Optional[_Union[Heatmap, _Mapping]] = ..., device: _Optional[str] = ...) -> None: ...
+    regions: _containers.RepeatedCompositeFieldContainer[RegionResult]
+    codes: _containers.RepeatedCompositeFieldContainer[CodeReading]
+    def __init__(self, role: _Optional[_Union[Role, str]] = ..., verdict: _Optional[_Union[Verdict, str]] = ..., source: _Optional[_Union[Source, str]] = ..., reason: _Optional[str] = ..., detail: _Optional[str] = ..., defects: _Optional[_Iterable[_Union[Defect, _Mapping]]] = ..., image_stats: _Optional[_Union[ImageStats, _Mapping]] = ..., model: _Optional[_Union[ModelRef, _Mapping]] = ..., recipe: _Optional[_Union[RecipeRef, _Mapping]] = ..., node: _Optional[str] = ..., timings: _Optional[_Union[Timings, _Mapping]] = ..., at: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., heatmap: _Optional[_Union[Heatmap, _Mapping]] = ..., device: _Optional[str] = ..., regions: _Optional[_Iterable[_Union[RegionResult, _Mapping]]] = ..., codes: _Optional[_Iterable[_Union[CodeReading, _Mapping]]] = ...) -> None: ...
 
 class EffectiveVerdict(_message.Message):
     __slots__ = ("verdict", "source", "reason")

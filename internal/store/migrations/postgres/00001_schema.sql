@@ -89,6 +89,8 @@ CREATE TABLE judgements (
     reason          TEXT COLLATE "C" NOT NULL,
     detail          TEXT COLLATE "C" NOT NULL,
     defects         TEXT COLLATE "C",
+    regions         TEXT COLLATE "C",
+    codes           TEXT COLLATE "C",
     facts           TEXT COLLATE "C",
     timings         TEXT COLLATE "C",
     model_name      TEXT COLLATE "C" NOT NULL,

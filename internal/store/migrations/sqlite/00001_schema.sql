@@ -100,6 +100,8 @@ CREATE TABLE judgements (
     reason          TEXT    NOT NULL,
     detail          TEXT    NOT NULL,
     defects         TEXT, -- JSON: the called defects and the retained candidates
+    regions         TEXT, -- JSON: the result of each region with a tool
+    codes           TEXT, -- JSON: what the code tools have read
     facts           TEXT, -- JSON
     timings         TEXT, -- JSON
     model_name      TEXT    NOT NULL,

@@ -1,0 +1,104 @@
+package proto
+
+import (
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// fromOptional converts a value that may be absent.
+func fromOptional[A, M any](v *A, convert func(A) *M) *M {
+	if v == nil {
+		return nil
+	}
+	return convert(*v)
+}
+
+// toOptional converts a message that may be absent.
+func toOptional[M, A any](m *M, convert func(*M) A) *A {
+	if m == nil {
+		return nil
+	}
+	return new(convert(m))
+}
+
+// FromCount returns the message for a range.
+func FromCount(c inspection.Count) *assayv1.CountRange {
+	return &assayv1.CountRange{Min: fromInt(c.Min), Max: fromInt(c.Max)}
+}
+
+func fromWrongCount(c inspection.WrongCount) *assayv1.WrongCount {
+	return &assayv1.WrongCount{
+		Class:    c.Class,
+		Found:    fromInt(c.Found),
+		Expected: FromCount(c.Expected),
+	}
+}
+
+func toWrongCount(m *assayv1.WrongCount) inspection.WrongCount {
+	return inspection.WrongCount{
+		Class:    m.GetClass(),
+		Found:    int(m.GetFound()),
+		Expected: inspection.Count{Min: int(m.GetExpected().GetMin()), Max: int(m.GetExpected().GetMax())},
+	}
+}
+
+func fromRegionResult(g inspection.RegionResult) *assayv1.RegionResult {
+	return &assayv1.RegionResult{
+		Name:    g.Name,
+		Tool:    g.Tool,
+		Model:   FromModelRef(g.Model),
+		Box:     FromBox(g.Box),
+		Crop:    FromBox(g.Crop),
+		Verdict: FromVerdict(g.Verdict),
+		Score:   g.Score,
+	}
+}
+
+func toRegionResult(m *assayv1.RegionResult) inspection.RegionResult {
+	return inspection.RegionResult{
+		Name:    m.GetName(),
+		Tool:    m.GetTool(),
+		Model:   ToModelRef(m.GetModel()),
+		Box:     ToBox(m.GetBox()),
+		Crop:    ToBox(m.GetCrop()),
+		Verdict: ToVerdict(m.GetVerdict()),
+		Score:   m.GetScore(),
+	}
+}
+
+func fromCodeReading(r inspection.CodeReading) *assayv1.CodeReading {
+	return &assayv1.CodeReading{
+		Tool:   r.Tool,
+		Region: r.Region,
+		Text:   r.Text,
+		Serial: r.Serial,
+		Lot:    r.Lot,
+		Fault:  r.Fault,
+		Detail: r.Detail,
+	}
+}
+
+func toCodeReading(m *assayv1.CodeReading) inspection.CodeReading {
+	return inspection.CodeReading{
+		Tool:   m.GetTool(),
+		Region: m.GetRegion(),
+		Text:   m.GetText(),
+		Serial: m.GetSerial(),
+		Lot:    m.GetLot(),
+		Fault:  m.GetFault(),
+		Detail: m.GetDetail(),
+	}
+}
+
+func fromPose(p inspection.Pose) *assayv1.Pose {
+	return &assayv1.Pose{X: p.X, Y: p.Y, Angle: p.Angle, Score: p.Score}
+}
+
+func toPose(m *assayv1.Pose) inspection.Pose {
+	return inspection.Pose{
+		X:     m.GetX(),
+		Y:     m.GetY(),
+		Angle: m.GetAngle(),
+		Score: m.GetScore(),
+	}
+}
