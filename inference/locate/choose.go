@@ -1,0 +1,178 @@
+package locate
+
+import (
+	"errors"
+	"fmt"
+	"image"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// minLead is how much better than another a pose must score to be told from it.
+const minLead = 0.05
+
+var (
+	errAmbiguous = errors.New("it fits in two poses")
+	errFlipped   = errors.New("it lies flipped, or is the mirror image of the template")
+	errCutOff    = errors.New("it lies partly outside the frame: check the trigger and the guides")
+)
+
+// choose returns the one pose that a frame's matches show, or why there is none. matches are sorted by score.
+//
+// A pose beyond the range, or a mirrored one, refuses the frame only if it is clearly the better one. So a range tells
+// the poses of a symmetric part apart, but a part that lies the wrong way round is still noticed.
+func (l *Locator) choose(matches []match, frame image.Point) (match, error) {
+	top := 0.0
+	if len(matches) > 0 {
+		top = matches[0].score
+	}
+	matches = slices.DeleteFunc(slices.Clone(matches), func(m match) bool {
+		return m.score < l.spec.MinScore-minLead
+	})
+	if top < l.spec.MinScore || len(matches) == 0 {
+		return match{}, fmt.Errorf("nothing matches template %q (best score %.2f, min_score is %g): "+
+			"check that the part is there, whole and lit", l.key, top, l.spec.MinScore)
+	}
+	i := slices.IndexFunc(matches, func(m match) bool {
+		return m.score >= l.spec.MinScore && l.fault(m, frame) == nil
+	})
+	if i < 0 {
+		return match{}, l.likeliestFault(matches, frame)
+	}
+	best := matches[i]
+	chosen := best
+	for _, m := range slices.Delete(matches, i, i+1) {
+		if err := l.objection(best, m, frame); err != nil {
+			return match{}, err
+		}
+		if l.equivalent(best, m) && m.score > best.score-minLead && l.fault(m, frame) == nil &&
+			turnBetween(m.angle, 0) < turnBetween(chosen.angle, 0) {
+			chosen = m
+		}
+	}
+	return chosen, nil
+}
+
+// likeliestFault returns the fault of the best match. A part is called flipped only if that is clearly so.
+func (l *Locator) likeliestFault(matches []match, frame image.Point) error {
+	for _, m := range matches {
+		if err := l.fault(m, frame); err != nil && !m.mirrored && m.score > matches[0].score-minLead {
+			return err
+		}
+	}
+	return l.fault(matches[0], frame)
+}
+
+// objection returns why another match rules out the best one, or nil.
+func (l *Locator) objection(best, other match, frame image.Point) error {
+	switch {
+	case !l.samePart(best, other):
+		if other.score >= l.spec.MinScore && l.beyondShift(other, frame) <= 0 && l.whole(other, frame) {
+			a := l.centre(best)
+			b := l.centre(other)
+			return fmt.Errorf("%w, as two parts would: at (%.0f, %.0f) and at (%.0f, %.0f)",
+				errAmbiguous, a.X, a.Y, b.X, b.Y)
+		}
+	case l.excess(other, frame) > 0:
+		if other.score > best.score+minLead {
+			return l.fault(other, frame)
+		}
+	case other.score <= best.score-minLead:
+	case !l.whole(other, frame):
+		return errCutOff
+	case !l.equivalent(best, other):
+		return fmt.Errorf("%w, %.0f degrees and %.0f px apart, with scores %.2f and %.2f", errAmbiguous,
+			turnBetween(best.angle, other.angle)*180/math.Pi, distance(l.centre(best), l.centre(other)),
+			best.score, other.score)
+	}
+	return nil
+}
+
+// fault returns why a match is not acceptable by itself, or nil.
+func (l *Locator) fault(m match, frame image.Point) error {
+	switch {
+	case m.mirrored:
+		return errFlipped
+	case l.beyondAngle(m) > 0:
+		return fmt.Errorf("it is turned by %.1f degrees, max_angle_deg is %g", l.pose(m).Angle, l.spec.MaxAngleDeg)
+	case l.beyondShift(m, frame) > 0:
+		return fmt.Errorf("it is shifted by %.1f px, max_shift_px is %g", l.shift(m, frame), l.spec.MaxShiftPx)
+	case !l.whole(m, frame):
+		return errCutOff
+	}
+	return nil
+}
+
+// excess returns by how many px a match is beyond the range. It is not positive within it, and infinite if mirrored.
+func (l *Locator) excess(m match, frame image.Point) float64 {
+	if m.mirrored {
+		return math.Inf(1)
+	}
+	return max(l.beyondAngle(m)*l.radius, l.beyondShift(m, frame))
+}
+
+func (l *Locator) beyondAngle(m match) float64 {
+	if l.spec.MaxAngleDeg >= 180 {
+		return 0
+	}
+	return turnBetween(m.angle, 0) - l.spec.MaxAngleDeg*math.Pi/180
+}
+
+func (l *Locator) beyondShift(m match, frame image.Point) float64 {
+	if l.spec.MaxShiftPx == 0 {
+		return 0
+	}
+	return l.shift(m, frame) - l.spec.MaxShiftPx
+}
+
+// shift returns how far the part's centre is from where it would be with the template centred in the frame.
+func (l *Locator) shift(m match, frame image.Point) float64 {
+	home := centreOf(l.part)
+	home.X += float64(frame.X-l.bounds.Dx()) / 2
+	home.Y += float64(frame.Y-l.bounds.Dy()) / 2
+	return distance(l.centre(m), home)
+}
+
+// toFrame maps a point of the template, also for a mirrored match.
+func (l *Locator) toFrame(m match, p inspection.Point) inspection.Point {
+	place := l.place(m, 0)
+	e := place.apply(edge{x: p.X, y: p.Y})
+	return inspection.Point{X: e.x, Y: e.y}
+}
+
+// centre returns the part's centre in the frame.
+func (l *Locator) centre(m match) inspection.Point { return l.toFrame(m, centreOf(l.part)) }
+
+// whole reports whether the mask lies within the frame.
+func (l *Locator) whole(m match, frame image.Point) bool {
+	for _, a := range l.mask {
+		seen := inspection.Area{Polygon: make([]inspection.Point, len(a.Polygon))}
+		for i, p := range a.Polygon {
+			seen.Polygon[i] = l.toFrame(m, p)
+		}
+		if !inFrame(seen, inspection.Pose{}, frame) {
+			return false
+		}
+	}
+	return true
+}
+
+// samePart reports whether the centre of b lies on the part of a. Two parts cannot lie so.
+func (l *Locator) samePart(a, b match) bool {
+	from := l.centre(a)
+	to := l.centre(b)
+	apart := inspection.Pose{X: from.X, Y: from.Y, Angle: a.angle * 180 / math.Pi}.ToTemplate(to)
+	return math.Abs(apart.X) < l.part.W()/2 && math.Abs(apart.Y) < l.part.H()/2
+}
+
+// equivalent reports whether two matches differ by a turn that the stated symmetry allows.
+func (l *Locator) equivalent(a, b match) bool {
+	if l.spec.Symmetry < 2 || a.mirrored != b.mirrored || !l.samePart(a, b) {
+		return false
+	}
+	const slack = 0.1 // of the turn from one pose to the next
+	turns := turnBetween(a.angle, b.angle) / (2 * math.Pi) * float64(l.spec.Symmetry)
+	return turns > 1-slack && math.Abs(turns-math.Round(turns)) < slack
+}

@@ -1,0 +1,151 @@
+package locate
+
+import (
+	"bytes"
+	"fmt"
+	"image"
+	"image/png"
+	"math"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Cutter cuts from encoded frames the crops that a node would inspect, for teaching and learning. It is not safe for
+// concurrent use.
+type Cutter struct {
+	ref         inspection.ReferenceSpec
+	worker      *imaging.Worker
+	locators    map[string]*Locator
+	frame, crop *imaging.Image
+}
+
+// NewCutter returns a cutter for a recipe's reference; Close frees it. The error wraps inspection.ErrUnavailable.
+func NewCutter(ref inspection.ReferenceSpec) (*Cutter, error) {
+	w, err := imaging.NewWorker(imaging.Limits{})
+	if err != nil {
+		return nil, err
+	}
+	return &Cutter{
+		ref:      ref,
+		worker:   w,
+		locators: map[string]*Locator{},
+		frame:    imaging.NewImage(),
+		crop:     imaging.NewImage(),
+	}, nil
+}
+
+// Close frees the cutter's memory. It may be called twice.
+func (c *Cutter) Close() {
+	c.worker.Close()
+	c.frame.Close()
+	c.crop.Close()
+}
+
+// Crops returns areas of the template with the given key, upright and as PNG, and the part's pose. No areas means the
+// whole template. Without inspection.AlignRigid the pose is the identity, and the template is the frame. Errors are
+// those of decoding, New, Locate and Cut.
+func (c *Cutter) Crops(
+	frame inspection.Image,
+	key string,
+	areas ...image.Rectangle,
+) (crops []inspection.Image, pose inspection.Pose, err error) {
+	defer c.frame.Clear() // it may have borrowed the bytes
+	if err := c.worker.DecodeFor(frame, []imaging.Spec{{Colour: imaging.RGB}}, true, c.frame); err != nil {
+		return nil, pose, err
+	}
+	whole := image.Rect(0, 0, c.frame.Width(), c.frame.Height())
+	cut := func(area image.Rectangle) error { return c.crop.Warp(c.frame, area, pose, imaging.Backdrop{}) }
+	if c.ref.Align == inspection.AlignRigid {
+		l, err := c.locator(key)
+		if err != nil {
+			return nil, pose, err
+		}
+		if pose, err = l.Locate(c.frame); err != nil {
+			return nil, pose, err
+		}
+		whole = l.Bounds()
+		cut = func(area image.Rectangle) error { return l.Cut(c.crop, c.frame, pose, area) }
+	}
+	if len(areas) == 0 {
+		areas = []image.Rectangle{whole}
+	}
+	for _, area := range areas {
+		if err := cut(area); err != nil {
+			return nil, pose, err
+		}
+		data, err := encodePNG(rasterOf(c.crop), png.BestSpeed)
+		if err != nil {
+			return nil, pose, err
+		}
+		crops = append(crops, inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, data)})
+	}
+	return crops, pose, nil
+}
+
+// Frame returns what a node measures of a frame for the recipe's image limits. Errors are those of decoding.
+func (c *Cutter) Frame(frame inspection.Image) (inspection.ImageFacts, error) {
+	defer c.frame.Clear()
+	if err := c.worker.DecodeFor(frame, []imaging.Spec{{Colour: imaging.RGB}}, true, c.frame); err != nil {
+		return inspection.ImageFacts{}, err
+	}
+	return c.worker.Measure(c.frame)
+}
+
+func (c *Cutter) locator(key string) (*Locator, error) {
+	if l := c.locators[key]; l != nil {
+		return l, nil
+	}
+	l, err := New(c.worker, c.ref, key)
+	if err == nil {
+		c.locators[key] = l
+	}
+	return l, err
+}
+
+func encodePNG(r raster, level png.CompressionLevel) ([]byte, error) {
+	bounds := image.Rect(0, 0, r.w, r.h)
+	var im image.Image = &image.Gray{Pix: r.pix, Stride: r.w, Rect: bounds}
+	if r.c == 3 {
+		colour := image.NewNRGBA(bounds)
+		for i := range r.w * r.h {
+			p := colour.Pix[4*i:][:4]
+			copy(p, r.pix[3*i:][:3])
+			if !r.rgb {
+				p[0], p[2] = p[2], p[0]
+			}
+			p[3] = math.MaxUint8
+		}
+		im = colour
+	}
+	var data bytes.Buffer
+	if err := (&png.Encoder{CompressionLevel: level}).Encode(&data, im); err != nil {
+		return nil, fmt.Errorf("encode a crop: %w", err)
+	}
+	return data.Bytes(), nil
+}
+
+// Turn returns copy k of n of an image, turned clockwise by k/n of a full turn about its centre. The border repeats
+// outwards. An image that is not square is turned as if it were stretched to a square. Half turns, and quarter turns of
+// a square, only move pixels. Copy 0 is im itself.
+func Turn(im *image.NRGBA, k, n int) *image.NRGBA {
+	if k == 0 {
+		return im
+	}
+	w := im.Rect.Dx()
+	h := im.Rect.Dy()
+	out := image.NewNRGBA(image.Rect(0, 0, w, h))
+	sin, cos := math.Sincos(2 * math.Pi * float64(k) / float64(n))
+	plane := raster{pix: make([]byte, w*h), w: w, h: h, c: 1}
+	for channel := range 4 {
+		for i := range plane.pix {
+			plane.pix[i] = im.Pix[i/w*im.Stride+i%w*4+channel]
+		}
+		for i := range plane.pix {
+			x := (float64(i%w)+0.5)/float64(w) - 0.5
+			y := (float64(i/w)+0.5)/float64(h) - 0.5
+			out.Pix[4*i+channel] = uint8(plane.at((cos*x+sin*y+0.5)*float64(w), (cos*y-sin*x+0.5)*float64(h)) + 0.5)
+		}
+	}
+	return out
+}

@@ -1,0 +1,136 @@
+package locate
+
+import (
+	"image"
+	"math"
+	"slices"
+)
+
+const (
+	// minStrength is the least step of a pattern's edge, in grey values. Sensor noise stays below it.
+	minStrength = 8
+	// minRelativeStrength leaves out the edges that are much fainter than a pattern's strongest: grain and shading.
+	minRelativeStrength = 0.2
+	// minContrast is the share of its strength in the template that an edge must have in the frame.
+	minContrast = 0.3
+	// maxSkew is the tangent of the most by which an edge's direction may differ: 31 degrees.
+	maxSkew = 0.6
+	// reach is how far an edge is searched for on each side, in px of a level.
+	reach = 2
+)
+
+// edge is a point on an edge, in px of one level of the pyramid.
+type edge struct {
+	x, y     float64
+	nx, ny   float64 // unit normal, from dark to bright
+	strength float64 // grey values
+}
+
+// probe searches along e's normal for the nearest edge of the same direction and polarity. It returns the signed
+// distance to it, to a fraction of a pixel.
+func (r *raster) probe(e edge) (offset float64, found bool) {
+	if e.x < 0 || e.y < 0 || e.x > float64(r.w) || e.y > float64(r.h) {
+		return 0, false
+	}
+	const centre = reach + 2
+	var profile [2*centre + 1]float64
+	sample := func(i int) {
+		t := float64(i - centre)
+		profile[i] = r.at(e.x+t*e.nx, e.y+t*e.ny)
+	}
+	for i := centre - 2; i <= centre+2; i++ {
+		sample(i)
+	}
+	for _, step := range [...]int{0, 1, -1, 2, -2} {
+		i := centre + step
+		if step > 0 {
+			sample(i + 2)
+		} else if step < 0 {
+			sample(i - 2)
+		}
+		before := profile[i] - profile[i-2]
+		rise := profile[i+1] - profile[i-1]
+		after := profile[i+2] - profile[i]
+		if rise < minContrast*e.strength || rise < before || rise <= after {
+			continue
+		}
+		offset = float64(step) + (before-after)/(2*(before-2*rise+after))
+		x := e.x + offset*e.nx
+		y := e.y + offset*e.ny
+		if sideways := r.at(x-e.ny, y+e.nx) - r.at(x+e.ny, y-e.nx); math.Abs(sideways) <= maxSkew*rise {
+			return offset, true
+		}
+	}
+	return 0, false
+}
+
+// edgesIn returns the edge points of a grey raster within a rectangle, where inside allows them.
+func (r *raster) edgesIn(area image.Rectangle, inside func(x, y float64) bool) []edge {
+	area = area.Intersect(image.Rect(0, 0, r.w, r.h))
+	var edges []edge
+	strongest := 0.0
+	for y := area.Min.Y; y < area.Max.Y; y++ {
+		for x := area.Min.X; x < area.Max.X; x++ {
+			gx, gy := r.gradient(x, y)
+			strength := math.Sqrt(gx*gx + gy*gy)
+			if strength < max(minStrength, minRelativeStrength*strongest) {
+				continue
+			}
+			e := edge{float64(x) + 0.5, float64(y) + 0.5, gx / strength, gy / strength, strength}
+			offset, found := r.probe(e)
+			e.x += offset * e.nx
+			e.y += offset * e.ny
+			if found && math.Abs(offset) <= 0.5 && inside(e.x, e.y) {
+				edges = append(edges, e)
+				strongest = max(strongest, strength)
+			}
+		}
+	}
+	return slices.DeleteFunc(edges, func(e edge) bool { return e.strength < minRelativeStrength*strongest })
+}
+
+// spread returns at most n edges: the strongest one in each cell of the finest grid that leaves so few.
+func spread(edges []edge, n int) []edge {
+	if len(edges) <= n {
+		return edges
+	}
+	for cell := max(math.Sqrt(float64(len(edges))/float64(n)), 1.2); ; cell *= 1.15 {
+		var kept []edge
+		index := map[image.Point]int{}
+		for _, e := range edges {
+			at := image.Pt(int(e.x/cell), int(e.y/cell))
+			if i, taken := index[at]; !taken {
+				index[at] = len(kept)
+				kept = append(kept, e)
+			} else if e.strength > kept[i].strength {
+				kept[i] = e
+			}
+			if len(kept) > n {
+				break
+			}
+		}
+		if len(kept) <= n {
+			return kept
+		}
+	}
+}
+
+// solve solves a system of linear equations by Gauss-Jordan elimination, in place. Each row holds its coefficients and
+// then its right side, which becomes the solution. The matrix must be positive definite.
+func solve(rows ...[]float64) {
+	for i, pivot := range rows {
+		scale := 1 / pivot[i]
+		for k := range pivot {
+			pivot[k] *= scale
+		}
+		for j, row := range rows {
+			if j == i {
+				continue
+			}
+			factor := row[i]
+			for k := range row {
+				row[k] -= factor * pivot[k]
+			}
+		}
+	}
+}

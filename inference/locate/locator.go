@@ -1,0 +1,228 @@
+package locate
+
+import (
+	"errors"
+	"fmt"
+	"image"
+	"slices"
+	"sync"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Locator finds the part of one template in frames. It is safe for concurrent use, and holds only Go memory.
+type Locator struct {
+	*shape
+	key      string
+	spec     inspection.ReferenceSpec
+	bounds   image.Rectangle   // of the template
+	part     inspection.Box    // around the mask, or the template
+	mask     []inspection.Area // none: the part fills the template
+	backdrop imaging.Backdrop
+	scratch  sync.Pool // of *scratch
+}
+
+// scratch is the memory of one search.
+type scratch struct {
+	frame  pyramid
+	ballot ballot
+}
+
+// New prepares the search for the template with the given key. The error wraps inspection.ErrInvalid if the template
+// is missing or damaged, if a pattern has no edges, or if the template itself fits in two poses: every frame would then
+// be refused.
+func New(w *imaging.Worker, ref inspection.ReferenceSpec, key string) (*Locator, error) {
+	t, ok := ref.Templates[key]
+	if !ok {
+		return nil, fmt.Errorf("%w: the recipe has no template %q", inspection.ErrInvalid, key)
+	}
+	decoded := imaging.NewImage()
+	defer decoded.Close()
+	err := w.Decode(inspection.Image{Format: t.Format, Data: inspection.NewBuffer(nil, t.Data)}, imaging.RGB, decoded)
+	var l *Locator
+	if err == nil {
+		l, err = newLocator(rasterOf(decoded), ref, key)
+	}
+	if err == nil {
+		err = l.checkUnique(rasterOf(decoded))
+	}
+	if err != nil {
+		//nolint:errorlint // err may be an ErrImage, which is a frame's fault
+		return nil, fmt.Errorf("%w: template %q: %v", inspection.ErrInvalid, key, err)
+	}
+	return l, nil
+}
+
+// newLocator is New for a template in colour.
+func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Locator, error) {
+	ref.Templates = nil
+	l := &Locator{
+		key:    key,
+		spec:   ref,
+		bounds: image.Rect(0, 0, template.w, template.h),
+		mask:   areasOf(ref.Mask, key),
+	}
+	l.scratch.New = func() any { return new(scratch) }
+	l.part = boxOf(l.bounds)
+	patterns := areasOf(ref.Patterns, key)
+	if len(patterns) == 0 {
+		patterns = []inspection.Area{inspection.BoxArea(l.part)}
+	}
+	onPart := func(inspection.Point, float64) bool { return true }
+	if len(l.mask) > 0 {
+		part := boundsOf(l.mask)
+		if part.X1 < 0 || part.Y1 < 0 || part.X2 > l.part.X2 || part.Y2 > l.part.Y2 {
+			return nil, fmt.Errorf(
+				"the mask reaches outside it: keep the mask within %d x %d px",
+				template.w,
+				template.h,
+			)
+		}
+		l.part = part
+		distances := distancesFrom(l.mask, template.w, template.h)
+		onPart = distances.within
+		l.backdrop.Keep = distances.fade(ref.MaskMarginPx)
+	}
+	l.backdrop.RGB = surroundings(template, l.backdrop.Keep)
+	var err error
+	if l.shape, err = newShape(templatePyramid(template), patterns, onPart); err != nil {
+		return nil, err
+	}
+	l.round = ref.Symmetry == inspection.Round
+	return l, nil
+}
+
+// checkUnique searches the template for its own part.
+func (l *Locator) checkUnique(template raster) error {
+	s := new(scratch)
+	if _, err := l.choose(l.search(s, template), l.bounds.Size()); errors.Is(err, errAmbiguous) {
+		return fmt.Errorf("%w: add a pattern on a feature that tells them apart, narrow max_angle_deg or "+
+			"max_shift_px, or state the part's symmetry", err)
+	}
+	return nil
+}
+
+// areasOf returns the areas that apply to a template.
+func areasOf(areas []inspection.Area, key string) []inspection.Area {
+	return slices.DeleteFunc(slices.Clone(areas), func(a inspection.Area) bool {
+		return a.Template != "" && a.Template != key
+	})
+}
+
+func boundsOf(areas []inspection.Area) inspection.Box {
+	var all inspection.Area
+	for _, a := range areas {
+		all.Polygon = append(all.Polygon, a.Polygon...)
+	}
+	return all.Bounds()
+}
+
+func boxOf(r image.Rectangle) inspection.Box {
+	return inspection.Box{X1: float64(r.Min.X), Y1: float64(r.Min.Y), X2: float64(r.Max.X), Y2: float64(r.Max.Y)}
+}
+
+// Bounds returns the whole template, in its own px.
+func (l *Locator) Bounds() image.Rectangle { return l.bounds }
+
+// Locate returns the pose of the part in a frame that was decoded in full. The error wraps inspection.ErrNotLocated,
+// and tells an operator why: no match, two equally good poses, two parts, a flipped part, a pose beyond the range, or a
+// mask that leaves the frame.
+func (l *Locator) Locate(frame *imaging.Image) (inspection.Pose, error) {
+	s, _ := l.scratch.Get().(*scratch)
+	defer l.scratch.Put(s)
+	matches := l.search(s, rasterOf(frame))
+	defer func() { s.frame[0] = raster{} }() // it may have borrowed the frame's bytes
+	best, err := l.choose(matches, image.Pt(frame.Width(), frame.Height()))
+	if err != nil {
+		return inspection.Pose{}, fmt.Errorf("%w: %w", inspection.ErrNotLocated, err)
+	}
+	return l.pose(l.polish(s.frame, best)), nil
+}
+
+// Limits of a search.
+const (
+	// maxInRange and maxOthers bound the poses that are refined, and so the time. Poses beyond the range are counted
+	// apart, so that they displace none within it.
+	maxInRange, maxOthers = 48, 16
+	// coarseShare is the share of min_score that a pose needs before the last level, where it is still inexact.
+	coarseShare = 0.65
+	// hopeless is how far a pose may score below another of the same part before it is dropped.
+	hopeless = 0.35
+)
+
+// search returns the poses that the frame may show, the best first, also those beyond the range. It leaves the frame's
+// pyramid in s.
+func (l *Locator) search(s *scratch, frame raster) []match {
+	s.frame = s.frame.build(frame, l.coarsest())
+	if r := s.frame[l.coarsest()]; r.w < 2 || r.h < 2 {
+		return nil
+	}
+	floor := coarseShare * l.spec.MinScore
+	size := image.Pt(frame.w, frame.h)
+	var inRange, others []match
+	for _, m := range s.ballot.run(l.shape, &s.frame[l.top], floor) {
+		if l.excess(m, size) <= samePose*scaleOf(l.top) {
+			inRange = append(inRange, m)
+		} else {
+			others = append(others, m)
+		}
+	}
+	matches := append(l.distinct(inRange, l.top, maxInRange), l.distinct(others, l.top, maxOthers)...)
+	for level := l.top; level >= min(l.decisive, l.top); level-- {
+		matches = l.promising(matches, floor)
+		for i, m := range matches {
+			matches[i] = l.refine(s.frame, m, level)
+		}
+		matches = l.distinct(matches, level, len(matches))
+	}
+	for i, m := range matches {
+		matches[i].score = l.score(s.frame, m)
+	}
+	slices.SortStableFunc(matches, byScore)
+	return matches
+}
+
+// promising drops the matches that cannot become the pose, a rival of it, or a second part.
+func (l *Locator) promising(matches []match, floor float64) []match {
+	if len(matches) == 0 {
+		return nil
+	}
+	best := slices.MinFunc(matches, byScore)
+	return slices.DeleteFunc(matches, func(m match) bool {
+		return m.score < floor || m.score < best.score-hopeless && l.samePart(best, m)
+	})
+}
+
+// polish refines the chosen match down to the frame's own pixels. It keeps the score.
+func (l *Locator) polish(frame pyramid, m match) match {
+	score := m.score
+	for level := min(l.decisive, l.top) - 1; level >= 0; level-- {
+		m = l.refine(frame, m, level)
+	}
+	m, _ = l.step(&frame[0], m, 0)
+	m.score = score
+	return m
+}
+
+// Cut makes dst the upright image of an area of the template, at the frame's resolution and in its channels. A point c
+// of dst is at pose.ToFrame(c + area.Min). Beyond the mask's margin dst has one flat colour, that of the template's
+// background. pose must come from Locate. The error wraps inspection.ErrNotLocated if something that would be inspected
+// lies outside the frame.
+func (l *Locator) Cut(dst, frame *imaging.Image, pose inspection.Pose, area image.Rectangle) error {
+	size := image.Pt(frame.Width(), frame.Height())
+	if len(l.mask) == 0 && !inFrame(inspection.BoxArea(boxOf(area)), pose, size) {
+		return fmt.Errorf("%w: the area %v of template %q lies partly outside the frame: move the part or the "+
+			"camera; if that is only background, give the recipe a mask", inspection.ErrNotLocated, area, l.key)
+	}
+	return dst.Warp(frame, area, pose, l.backdrop)
+}
+
+// inFrame reports whether an area of the template lies within a frame, but for rounding.
+func inFrame(a inspection.Area, pose inspection.Pose, frame image.Point) bool {
+	const slack = 1 // px
+	return !slices.ContainsFunc(a.Polygon, func(p inspection.Point) bool {
+		p = pose.ToFrame(p)
+		return !(p.X >= -slack && p.Y >= -slack && p.X <= float64(frame.X)+slack && p.Y <= float64(frame.Y)+slack)
+	})
+}

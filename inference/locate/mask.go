@@ -1,0 +1,85 @@
+package locate
+
+import (
+	"image"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// distances holds each pixel's distance from a set of pixels, in px.
+type distances struct {
+	w, h int
+	at   []float32
+}
+
+// distancesFrom returns the distances from a mask in a template of w x h px.
+func distancesFrom(mask []inspection.Area, w, h int) distances {
+	set := newBitmap(w, h)
+	for _, a := range mask {
+		set.fill(a.Polygon)
+	}
+	return set.distances()
+}
+
+// within reports whether a point is at most limit px from the set.
+func (d distances) within(p inspection.Point, limit float64) bool {
+	x := min(max(int(p.X), 0), d.w-1)
+	y := min(max(int(p.Y), 0), d.h-1)
+	return float64(d.at[y*d.w+x]) <= limit
+}
+
+// fade returns 255 on the set and in the inner half of a margin around it, and falls to 0 over the outer half. A hard
+// rim would be an edge that changes with the belt's brightness.
+func (d distances) fade(margin float64) *image.Alpha {
+	alpha := image.NewAlpha(image.Rect(0, 0, d.w, d.h))
+	for i, at := range d.at {
+		share := (margin + 1 - float64(at)) / (margin/2 + 1)
+		alpha.Pix[i] = uint8(min(max(share, 0), 1)*math.MaxUint8 + 0.5)
+	}
+	return alpha
+}
+
+// surroundings returns the mean colour of a template where the mask fades, and else of its border.
+func surroundings(template raster, keep *image.Alpha) (rgb [3]uint8) {
+	var sum [3]int
+	n := 0
+	add := func(i int) {
+		for k := range sum {
+			sum[k] += int(template.pix[3*i+k])
+		}
+		n++
+	}
+	if keep != nil {
+		for i, share := range keep.Pix {
+			if share > 0 && share < math.MaxUint8 {
+				add(i)
+			}
+		}
+	}
+	if n == 0 {
+		for _, i := range borderOf(template.w, template.h) {
+			add(i)
+		}
+	}
+	for k := range sum {
+		rgb[k] = uint8((sum[k] + n/2) / n)
+	}
+	if !template.rgb {
+		slices.Reverse(rgb[:])
+	}
+	return rgb
+}
+
+// borderOf returns the indices of the outermost pixels of an image.
+func borderOf(w, h int) []int {
+	var border []int
+	for x := range w {
+		border = append(border, x, (h-1)*w+x)
+	}
+	for y := 1; y < h-1; y++ {
+		border = append(border, y*w, y*w+w-1)
+	}
+	return border
+}

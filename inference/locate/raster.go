@@ -1,0 +1,169 @@
+package locate
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/assay-vision/assay/inference/imaging"
+)
+
+// raster is a view of packed 8-bit pixels. Pixel (0, 0) spans 0 to 1 on both axes.
+type raster struct {
+	pix     []byte
+	w, h, c int
+	rgb     bool // red comes first, not blue
+}
+
+func rasterOf(p *imaging.Image) raster {
+	return raster{pix: p.Bytes(), w: p.Width(), h: p.Height(), c: p.Channels(), rgb: p.IsRGB()}
+}
+
+// The weights of the channels in a grey value (BT.601), in 64ths.
+const lumaRed, lumaGreen, lumaBlue = 19, 38, 7
+
+// outerWeights returns the weights of the first and the third channel.
+func (r *raster) outerWeights() (first, third int) {
+	if r.rgb {
+		return lumaRed, lumaBlue
+	}
+	return lumaBlue, lumaRed
+}
+
+// grey returns the grey value of the pixel with index i.
+func (r *raster) grey(i int) float64 {
+	if r.c == 1 {
+		return float64(r.pix[i])
+	}
+	first, third := r.outerWeights()
+	p := r.pix[3*i:][:3]
+	return float64(first*int(p[0])+lumaGreen*int(p[1])+third*int(p[2])) / 64
+}
+
+// at interpolates the grey value bilinearly. The border repeats outwards.
+func (r *raster) at(x, y float64) float64 {
+	x -= 0.5
+	y -= 0.5
+	column := int(x)
+	row := int(y)
+	right := 1
+	below := r.w
+	if x < 0 || column >= r.w-1 {
+		column = min(max(column, 0), r.w-1)
+		right = 0
+	}
+	if y < 0 || row >= r.h-1 {
+		row = min(max(row, 0), r.h-1)
+		below = 0
+	}
+	i := row*r.w + column
+	var a, b, c, d float64
+	if r.c == 1 { // grey is too large to be inlined
+		a = float64(r.pix[i])
+		b = float64(r.pix[i+right])
+		c = float64(r.pix[i+below])
+		d = float64(r.pix[i+below+right])
+	} else {
+		a = r.grey(i)
+		b = r.grey(i + right)
+		c = r.grey(i + below)
+		d = r.grey(i + below + right)
+	}
+	fx := x - float64(column)
+	upper := a + fx*(b-a)
+	return upper + (y-float64(row))*(c+fx*(d-c)-upper)
+}
+
+// gradient is the Sobel operator on a grey raster, scaled so that a step gives its height.
+func (r *raster) gradient(x, y int) (gx, gy float64) {
+	left := max(x-1, 0)
+	right := min(x+1, r.w-1)
+	above := r.pix[max(y-1, 0)*r.w:]
+	here := r.pix[y*r.w:]
+	below := r.pix[min(y+1, r.h-1)*r.w:]
+	falling := int(below[right]) - int(above[left])
+	rising := int(above[right]) - int(below[left])
+	gx = float64(falling+rising+2*(int(here[right])-int(here[left]))) / 4
+	gy = float64(falling-rising+2*(int(below[x])-int(above[x]))) / 4
+	return gx, gy
+}
+
+// paddedGrey returns a grey copy whose sides are multiples of n px. The border repeats.
+func (r *raster) paddedGrey(n int) raster {
+	out := raster{w: (r.w + n - 1) / n * n, h: (r.h + n - 1) / n * n, c: 1}
+	out.pix = make([]byte, out.w*out.h)
+	for y := range out.h {
+		for x := range out.w {
+			out.pix[y*out.w+x] = uint8(r.grey(min(y, r.h-1)*r.w+min(x, r.w-1)) + 0.5)
+		}
+	}
+	return out
+}
+
+// pyramid holds an image at level 0, and at each further level a grey copy of half the size.
+type pyramid []raster
+
+// build makes the levels up to top. It reuses p's memory, and borrows base.
+func (p pyramid) build(base raster, top int) pyramid {
+	for len(p) <= top {
+		p = append(p, raster{})
+	}
+	p[0] = base
+	for k := 1; k <= top; k++ {
+		p[k].halve(&p[k-1])
+	}
+	return p
+}
+
+// evenBytes selects every other byte of a word, which makes four lanes of 16 bits.
+const evenBytes = 0x00ff00ff00ff00ff
+
+// halve makes r the grey means of src's blocks of 2 x 2 px. This reads the whole frame, so it works on words.
+func (r *raster) halve(src *raster) {
+	r.w = src.w / 2
+	r.h = src.h / 2
+	r.c = 1
+	r.pix = slices.Grow(r.pix[:0], r.w*r.h)[:r.w*r.h]
+	stride := src.w * src.c
+	for y := range r.h {
+		out := r.pix[y*r.w:][:r.w]
+		upper := src.pix[2*y*stride:][:stride]
+		lower := src.pix[(2*y+1)*stride:][:stride]
+		var x int
+		if src.c == 1 {
+			x = halveGreyRow(out, upper, lower)
+		} else {
+			first, third := src.outerWeights()
+			x = halveColourRow(out, upper, lower, uint64(first), uint64(third))
+		}
+		for ; x < r.w; x++ {
+			i := 2*y*src.w + 2*x
+			out[x] = uint8((src.grey(i)+src.grey(i+1)+src.grey(i+src.w)+src.grey(i+src.w+1))/4 + 0.5)
+		}
+	}
+}
+
+// halveGreyRow writes four pixels at a time, and returns how many it wrote.
+func halveGreyRow(out, upper, lower []byte) (x int) {
+	for ; x+4 <= len(out); x += 4 {
+		a := binary.LittleEndian.Uint64(upper[2*x : 2*x+8])
+		b := binary.LittleEndian.Uint64(lower[2*x : 2*x+8])
+		sum := a&evenBytes + a>>8&evenBytes + b&evenBytes + b>>8&evenBytes
+		mean := (sum + 0x0002000200020002) >> 2 & evenBytes
+		mean = (mean | mean>>8) & 0x0000ffff0000ffff
+		binary.LittleEndian.PutUint32(out[x:x+4], uint32(mean|mean>>16))
+	}
+	return x
+}
+
+// halveColourRow returns how many pixels it wrote. A multiplication adds the weighted lanes up in the highest one.
+func halveColourRow(out, upper, lower []byte, first, third uint64) (x int) {
+	even := first<<48 | third<<32 | lumaGreen<<16
+	odd := lumaGreen<<48 | first<<32 | third<<16
+	for ; x+1 < len(out); x++ {
+		a := binary.LittleEndian.Uint64(upper[6*x : 6*x+8])
+		b := binary.LittleEndian.Uint64(lower[6*x : 6*x+8])
+		sum := (a&evenBytes+b&evenBytes)*even + (a>>8&evenBytes+b>>8&evenBytes)*odd
+		out[x] = uint8((sum + 1<<55) >> 56)
+	}
+	return x
+}

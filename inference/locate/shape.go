@@ -1,0 +1,150 @@
+package locate
+
+import (
+	"errors"
+	"fmt"
+	"image"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Sizes that choose a level of the pyramid, in px of that level.
+const (
+	voteRadius   = 14 // of all patterns together, at least, where poses are listed
+	scoreRadius  = 48 // the same, where they are scored
+	patternSide  = 32 // the longer side of one pattern, at least, where it is scored
+	maxTopRadius = 2 * scoreRadius
+)
+
+// Numbers of edge points.
+const (
+	minEdges      = 12  // of a pattern
+	maxEdges      = 160 // of a pattern at one level
+	maxFinalEdges = 400 // at level 0, which decides the accuracy
+	maxVoters     = 64  // of all patterns; votes are counted in 7 bits
+)
+
+// shape is the edges of a template's patterns, at each level of its pyramid. It is read-only.
+type shape struct {
+	pivot    inspection.Point // centre of the edges, px of the template
+	radius   float64          // of the edges about the pivot, px of the template
+	patterns []pattern
+	top      int    // the level at which poses are listed
+	voters   []edge // at that level
+	decisive int    // the finest level at which a pattern is scored
+	round    bool   // the angle is always 0
+}
+
+type pattern struct {
+	edges [][]edge // by level
+	level int      // at which it is scored
+}
+
+// scaleOf returns the size of a level's pixel in px of level 0.
+func scaleOf(level int) float64 { return float64(int(1) << level) }
+
+// levelFor returns the coarsest level at which a length still has the wanted number of px.
+func levelFor(length, want float64) int {
+	return max(int(math.Floor(math.Log2(max(length, 1)/want))), 0)
+}
+
+// templatePyramid returns the levels of a template. They are padded, so that none loses the last rows or columns.
+func templatePyramid(template raster) pyramid {
+	top := levelFor(math.Hypot(float64(template.w), float64(template.h))/2, voteRadius)
+	return pyramid{}.build(template.paddedGrey(1<<top), top)
+}
+
+// edgesOf returns all edges of an area at a level. onPart says whether a point of the template is within a distance
+// of the part.
+func (p pyramid) edgesOf(a inspection.Area, level int, onPart func(inspection.Point, float64) bool) []edge {
+	scale := scaleOf(level)
+	b := a.Bounds()
+	rect := image.Rect(int(b.X1/scale), int(b.Y1/scale), int(b.X2/scale)+1, int(b.Y2/scale)+1)
+	return p[level].edgesIn(rect, func(x, y float64) bool {
+		at := inspection.Point{X: x * scale, Y: y * scale}
+		return onPart(at, scale+2) && a.Contains(at)
+	})
+}
+
+// newShape extracts the edges of the patterns. Its error says which pattern is of no use.
+func newShape(levels pyramid, areas []inspection.Area, onPart func(inspection.Point, float64) bool) (*shape, error) {
+	s := &shape{}
+	var points inspection.Area
+	for i, a := range areas {
+		var p pattern
+		for level := range levels {
+			limit := maxEdges
+			if level == 0 {
+				limit = maxFinalEdges
+			}
+			p.edges = append(p.edges, spread(levels.edgesOf(a, level, onPart), limit))
+		}
+		finest := slices.IndexFunc(p.edges, enough)
+		if finest < 0 {
+			return nil, fmt.Errorf("pattern %d has almost no edges: put it on an outline, a hole or a print", i+1)
+		}
+		for _, e := range p.edges[finest] {
+			points.Polygon = append(
+				points.Polygon,
+				inspection.Point{X: e.x * scaleOf(finest), Y: e.y * scaleOf(finest)},
+			)
+		}
+		s.patterns = append(s.patterns, p)
+	}
+	s.pivot = centreOf(points.Bounds())
+	for _, p := range points.Polygon {
+		s.radius = max(s.radius, distance(p, s.pivot))
+	}
+	s.decisive = len(levels)
+	for i := range s.patterns {
+		p := &s.patterns[i]
+		b := areas[i].Bounds()
+		p.level = min(levelFor(s.radius, scoreRadius), levelFor(max(b.W(), b.H()), patternSide), len(levels)-1)
+		for p.level > 0 && !enough(p.edges[p.level]) {
+			p.level--
+		}
+		if !enough(p.edges[p.level]) { // a blurred edge is steep only in a smaller image
+			p.level = slices.IndexFunc(p.edges, enough)
+		}
+		s.decisive = min(s.decisive, p.level)
+	}
+	return s, s.chooseVoters(min(levelFor(s.radius, voteRadius), len(levels)-1))
+}
+
+func enough(edges []edge) bool { return len(edges) >= minEdges }
+
+// chooseVoters takes the coarsest level, from top down, that has enough edges. Each pattern gets an equal share.
+func (s *shape) chooseVoters(top int) error {
+	for s.top = top; s.top >= 0 && s.radius/scaleOf(s.top) <= maxTopRadius; s.top-- {
+		s.voters = nil
+		for _, p := range s.patterns {
+			s.voters = append(s.voters, spread(p.edges[s.top], max(maxVoters/len(s.patterns), 1))...)
+		}
+		if enough(s.voters) {
+			return nil
+		}
+	}
+	return errors.New("the patterns are too fine for their distance: add a larger one, such as the part's outline")
+}
+
+// coarsest returns the highest level that a search reads.
+func (s *shape) coarsest() int {
+	level := s.top
+	for _, p := range s.patterns {
+		level = max(level, p.level)
+	}
+	return level
+}
+
+// tolerance is how far from its place an edge still counts, in px of a level: 2 % of the radius, for real parts differ.
+func (s *shape) tolerance(level int) float64 {
+	return min(max(s.radius/scaleOf(level)/scoreRadius, 1), reach)
+}
+
+func centreOf(b inspection.Box) inspection.Point {
+	return inspection.Point{X: (b.X1 + b.X2) / 2, Y: (b.Y1 + b.Y2) / 2}
+}
+
+func distance(a, b inspection.Point) float64 { return math.Hypot(a.X-b.X, a.Y-b.Y) }

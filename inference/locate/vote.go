@@ -1,0 +1,124 @@
+package locate
+
+import (
+	"encoding/binary"
+	"math"
+	"math/bits"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	directions    = 32  // bins of an edge's direction
+	directionSlop = 2   // bins on each side that count as the same direction
+	turnStep      = 1.5 // px that the outermost edge moves from one angle to the next
+)
+
+// ballot is a generalised Hough transform, one angle at a time: each edge pixel of the frame votes for the places of
+// the pivot at which it would be one of the shape's edges. Its memory is reused.
+type ballot struct {
+	edges  [directions][]int32 // the frame's edge pixels by direction, as indices of votes
+	votes  []uint8             // the frame with a border, so that no vote falls outside
+	stride int
+	border int
+	peaks  []match
+}
+
+func directionOf(x, y float64) int {
+	return int(math.Atan2(y, x)*directions/(2*math.Pi)+directions+0.5) % directions
+}
+
+// run returns the poses, at all angles and on both sides, for which at least the given share of the voters is found.
+// They are valid until the next run.
+func (b *ballot) run(s *shape, frame *raster, share float64) []match {
+	radius := s.radius / scaleOf(s.top)
+	b.collect(s, frame)
+	b.peaks = b.peaks[:0]
+	need := min(max(int(share*float64(len(s.voters))), 1), maxVoters)
+	if s.round {
+		b.count(s, match{}, need)
+		return b.peaks
+	}
+	angles := 4 * int(math.Ceil(2*math.Pi*max(radius, voteRadius)/turnStep/4))
+	for i := range angles {
+		angle := 2 * math.Pi * float64(i) / float64(angles)
+		b.count(s, match{angle: angle}, need)
+		b.count(s, match{angle: angle, mirrored: true}, need)
+	}
+	return b.peaks
+}
+
+// collect lists the frame's edge pixels.
+func (b *ballot) collect(s *shape, frame *raster) {
+	if frame.c != 1 { // a tiny part is searched for at level 0
+		frame = new(frame.paddedGrey(1))
+	}
+	weakest := math.Inf(1)
+	far := 0.0
+	place := s.place(match{}, s.top)
+	for _, e := range s.voters {
+		weakest = min(weakest, e.strength)
+		e = place.apply(e)
+		far = max(far, math.Hypot(e.x, e.y))
+	}
+	least := minContrast * weakest
+	b.border = int(far) + 3
+	b.stride = frame.w + 2*b.border
+	size := (b.stride*(frame.h+2*b.border) + 7) / 8 * 8
+	b.votes = slices.Grow(b.votes[:0], size)[:size]
+	for d := range b.edges {
+		b.edges[d] = b.edges[d][:0]
+	}
+	for y := range frame.h {
+		for x := range frame.w {
+			if gx, gy := frame.gradient(x, y); gx*gx+gy*gy >= least*least {
+				d := directionOf(gx, gy)
+				b.edges[d] = append(b.edges[d], int32((y+b.border)*b.stride+x+b.border))
+			}
+		}
+	}
+}
+
+// count adds the local maxima with at least need votes, for the angle and side of m, to the peaks.
+func (b *ballot) count(s *shape, m match, need int) {
+	votes := b.votes
+	clear(votes)
+	place := s.place(m, s.top)
+	for _, e := range s.voters {
+		e = place.apply(e)
+		offset := int32(int(math.Round(e.y))*b.stride + int(math.Round(e.x)))
+		own := directionOf(e.nx, e.ny)
+		for d := own - directionSlop; d <= own+directionSlop; d++ {
+			for _, at := range b.edges[(d+directions)%directions] {
+				votes[at-offset]++
+			}
+		}
+	}
+	// Eight cells are tested at once: adding 128 - need sets the top bit of those that have enough.
+	const ones, topBits = 0x0101010101010101, 0x8080808080808080
+	lift := uint64(128-need) * ones
+	scale := scaleOf(s.top)
+	for word := 0; word < len(votes); word += 8 {
+		for high := (binary.LittleEndian.Uint64(votes[word:]) + lift) & topBits; high != 0; high &= high - 1 {
+			if i := word + bits.TrailingZeros64(high)/8; b.isPeak(i) {
+				m.at = inspection.Point{
+					X: (float64(i%b.stride-b.border) + 0.5) * scale,
+					Y: (float64(i/b.stride-b.border) + 0.5) * scale,
+				}
+				m.score = float64(votes[i]) / float64(len(s.voters))
+				b.peaks = append(b.peaks, m)
+			}
+		}
+	}
+}
+
+// isPeak reports whether no neighbour of a cell has more votes. Of equal ones the first wins.
+func (b *ballot) isPeak(i int) bool {
+	for _, step := range [...]int{1, b.stride - 1, b.stride, b.stride + 1} {
+		if b.votes[i-step] >= b.votes[i] || b.votes[i+step] > b.votes[i] {
+			return false
+		}
+	}
+	return true
+}
