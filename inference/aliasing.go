@@ -70,14 +70,22 @@ func (e *Engine) warnAliasing(l *loadedModel, size image.Point) {
 	}
 }
 
-// warnAliasingForRecipe checks a recipe's tile size and template sizes.
+// warnAliasingForRecipe checks the sizes of a recipe's regions, tiles and templates.
 func (e *Engine) warnAliasingForRecipe(in *instance) {
+	if in.model == nil {
+		for _, g := range in.recipe.Regions {
+			if l := in.tools[g.Tool]; l != nil {
+				e.warnAliasing(l, g.Rect().Size())
+			}
+		}
+		return
+	}
 	tile := image.Pt(in.recipe.Tiling.Width, in.recipe.Tiling.Height)
 	if tile != (image.Point{}) {
 		e.warnAliasing(in.model, tile)
 	}
-	for _, ts := range in.templates {
-		if size := ts[0].Size(); tile == (image.Point{}) || size.X <= tile.X && size.Y <= tile.Y {
+	for _, ref := range in.references {
+		if size := ref.templates[0].Size(); tile == (image.Point{}) || size.X <= tile.X && size.Y <= tile.Y {
 			e.warnAliasing(in.model, size)
 		}
 	}

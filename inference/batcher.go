@@ -126,6 +126,45 @@ func newBatcher(config BatcherConfig, log *slog.Logger, m *metrics) (*Batcher, e
 // those of Fill, the run and Read. After an error the caller must not touch the task, because a worker may still use
 // it.
 func (b *Batcher) Do(ctx context.Context, session Session, opts TaskOptions, task Task) error {
+	req := newRequest(ctx, session, opts, task)
+	b.mu.Lock()
+	last, err := b.push(req)
+	b.mu.Unlock()
+	if err != nil {
+		task.Release()
+		return err
+	}
+	return b.await(ctx, req, last)
+}
+
+// queuedTask is one task of doAll, with its result.
+type queuedTask struct {
+	task Task
+	opts TaskOptions
+	err  error
+}
+
+// doAll is Do for several tasks. They enter the queue at once, so that no worker takes the first before it can share a
+// batch with the others.
+func (b *Batcher) doAll(ctx context.Context, session Session, tasks []queuedTask) {
+	requests := make([]*request, len(tasks))
+	lastStarts := make([]time.Time, len(tasks))
+	b.mu.Lock()
+	for i, t := range tasks {
+		requests[i] = newRequest(ctx, session, t.opts, t.task)
+		lastStarts[i], tasks[i].err = b.push(requests[i])
+	}
+	b.mu.Unlock()
+	for i, t := range tasks {
+		if t.err != nil {
+			t.task.Release()
+			continue
+		}
+		tasks[i].err = b.await(ctx, requests[i], lastStarts[i])
+	}
+}
+
+func newRequest(ctx context.Context, session Session, opts TaskOptions, task Task) *request {
 	req := &request{
 		ctx:      ctx,
 		session:  session,
@@ -136,11 +175,12 @@ func (b *Batcher) Do(ctx context.Context, session Session, opts TaskOptions, tas
 	}
 	req.queued = opts.toSample(session, req.enqueued)
 	req.queued.Value = req
-	last, err := b.push(req)
-	if err != nil {
-		task.Release()
-		return err
-	}
+	return req
+}
+
+// await waits for the reply to a queued request. last is as push returned it.
+func (b *Batcher) await(ctx context.Context, req *request, last time.Time) error {
+	task := req.task
 	var expiry <-chan time.Time
 	var timer *time.Timer
 	if !last.IsZero() {
@@ -240,13 +280,12 @@ var (
 	errDropped = fmt.Errorf("too late to be judged in time: %w", inspection.ErrDeadline)
 )
 
-// push queues a request. last is the latest time at which it can start, or zero if it has no deadline.
+// push queues a request. last is the latest time at which it can start, or zero if it has no deadline. mu must be
+// held.
 func (b *Batcher) push(req *request) (last time.Time, err error) {
 	if err := req.ctx.Err(); err != nil {
 		return last, err
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
 	if b.closed {
 		return last, fmt.Errorf("inference: %w", inspection.ErrClosed)
 	}

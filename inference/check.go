@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assay-vision/assay/inference/code"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -84,6 +85,45 @@ func CheckRecipe(r *inspection.Recipe, m *models.Model) error {
 		)
 	}
 	return nil
+}
+
+// checkTools checks each tool of a recipe against its model, which is in sources in the order of Recipe.Models, and
+// loads the code reader if a tool needs it.
+func checkTools(r *inspection.Recipe, sources []*models.Model) error {
+	if len(r.Tools) == 0 {
+		return CheckRecipe(r, sources[0])
+	}
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(r.Tools)) {
+		var err error
+		if t := r.Tools[name]; t.Code != nil {
+			err = code.Load()
+		} else {
+			err = checkTool(r.ForTool(name), sources[slices.Index(r.Models(), t.Model)])
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("tool %s: %w", name, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// checkTool is CheckRecipe for the result of Recipe.ForTool.
+func checkTool(r *inspection.Recipe, m *models.Model) error {
+	if len(m.Manifest.Training.Ignore) > 0 {
+		return fmt.Errorf("%w: model %s was taught to ignore parts of whole frames: teach one from this tool's crops",
+			inspection.ErrInvalid, m.Ref.Label())
+	}
+	for _, g := range r.Regions {
+		size := g.Rect().Size()
+		for _, in := range m.Manifest.Inputs {
+			if g.Tool != "" && in.Resize == models.ResizeNone && (size.X != in.Width || size.Y != in.Height) {
+				return fmt.Errorf("%w: region %s is %d x %d px, and model %s takes only %d x %d: give it that size",
+					inspection.ErrInvalid, g.Name, size.X, size.Y, m.Ref.Label(), in.Width, in.Height)
+			}
+		}
+	}
+	return CheckRecipe(r, m)
 }
 
 // checkTiling lists why a model cannot judge an image in such tiles.

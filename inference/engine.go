@@ -52,7 +52,8 @@ type Engine struct {
 	batcher      *Batcher // the CPU's
 	workerStates []*workerState
 	limits       imaging.Limits
-	tileSlots    *classSemaphore
+	tileSlots    *classSemaphore // bounds the decoded frames that tiles or regions share
+	frameImages  imagePool
 
 	devices       []*device // in the configured order, with the CPU
 	cpu           *device
@@ -80,7 +81,9 @@ var _ inspection.Inspector = (*Engine)(nil)
 // workerState holds one worker's reusable image buffers.
 type workerState struct {
 	imaging *imaging.Worker
-	image   *imaging.Image
+	image   *imaging.Image // what a model without tools sees: the frame, or the upright part
+	// crop is a tool's region, or the frame out of which the upright part is cut. converted is it in another colour.
+	crop, converted *imaging.Image
 }
 
 // New returns an engine without any recipe; see Prepare. node names this node in judgements. The error wraps
@@ -95,19 +98,20 @@ func New(
 ) (*Engine, error) {
 	config = config.orDefault()
 	e := &Engine{
-		node:      node,
-		runtime:   rt,
-		models:    repo,
-		log:       log,
-		metrics:   newMetrics(reg),
-		threads:   config.Threads,
-		limits:    config.Image,
-		planning:  config.Planning,
-		tileSlots: newClassSemaphore(config.Threads, config.Queue, "to be cut into tiles"),
-		instances: map[instanceKey]*instance{},
-		loaded:    map[string]*loadedModel{},
-		resident:  map[*loadedModel]bool{},
-		states:    map[string]*Status{},
+		node:        node,
+		runtime:     rt,
+		models:      repo,
+		log:         log,
+		metrics:     newMetrics(reg),
+		threads:     config.Threads,
+		limits:      config.Image,
+		planning:    config.Planning,
+		tileSlots:   newClassSemaphore(config.Threads, config.Queue, "to be cut into tiles or regions"),
+		frameImages: imagePool{limit: config.Threads},
+		instances:   map[instanceKey]*instance{},
+		loaded:      map[string]*loadedModel{},
+		resident:    map[*loadedModel]bool{},
+		states:      map[string]*Status{},
 
 		autoPlacement: config.Devices.Auto,
 	}
@@ -128,7 +132,12 @@ func New(
 			e.closeWorkerStates()
 			return nil, err
 		}
-		e.workerStates = append(e.workerStates, &workerState{imaging: w, image: imaging.NewImage()})
+		e.workerStates = append(e.workerStates, &workerState{
+			imaging:   w,
+			image:     imaging.NewImage(),
+			crop:      imaging.NewImage(),
+			converted: imaging.NewImage(),
+		})
 	}
 	e.running, e.stop = context.WithCancel(context.Background())
 	if err := e.startDevices(config); err != nil {
@@ -159,54 +168,33 @@ func (e *Engine) inspect(ctx context.Context, job inspection.Job) (inspection.Ju
 	if err != nil {
 		return inspection.Judgement{}, err
 	}
-	templates, ok := in.templates[job.Frame.ReferenceKey()]
-	if !ok && in.usesReference {
+	ref := in.referenceFor(&job.Frame)
+	if ref == nil {
 		e.releaseInstance(in)
 		return inspection.RuleJudgement(job, inspection.ReasonReference, missingTemplate(job), e.node, time.Now()), nil
 	}
-	grid, err := e.tileGrid(in, job.Frame.Image)
+	if in.model == nil {
+		return e.inspectTools(ctx, &job, in, ref)
+	}
+	grid, err := e.tileGrid(in, ref, job.Frame.Image)
 	if err != nil {
 		e.releaseInstance(in)
 		return inspection.Judgement{}, err
 	}
 	opts := taskOptionsOf(&job)
-	s := newFrameTask(e, in, in.model.newRoute(opts, followingTiles(opts, in, grid)), &job.Frame, templates)
+	s := newFrameTask(e, in, in.model.newRoute(opts, followingTiles(opts, in, grid)), &job.Frame, ref)
 	if len(grid.Tiles) > 1 {
 		err = e.inspectTiled(ctx, opts, s, grid)
 	} else {
 		err = s.route.do(ctx, opts, s)
 	}
+	if errors.Is(err, inspection.ErrNotLocated) {
+		return s.judgeNotLocated(&job, err), nil
+	}
 	if err != nil {
 		return inspection.Judgement{}, err
 	}
-	start := time.Now()
-	heatmap, err := encodeHeatmap(s.answer.Heatmap)
-	if err != nil {
-		return inspection.Judgement{}, err
-	}
-	facts := s.facts // copied, so that the judgement does not keep the frame alive
-	facts.Repeated = job.Repeated
-	ruling := job.Recipe.Judge(inspection.Observation{
-		Completed:       true,
-		View:            job.Frame.View,
-		Facts:           &facts,
-		Compared:        in.usesReference,
-		InputMismatch:   s.outOfDomain,
-		Candidates:      s.answer.Candidates,
-		CrossClassIoU:   in.model.agnosticIoU,
-		TruncationScore: s.answer.TruncatedAt,
-		Heatmap:         heatmap,
-		Lighting:        s.lighting,
-		Distributions:   s.distributions,
-	})
-	if in.model.lighting.IsSet() {
-		in.model.lightingMonitor.observe(&job.Frame, s.lighting, start)
-	}
-	s.timings.ComputeOutput += time.Since(start)
-	e.observe(s.timings)
-	judgement := ruling.Judgement(job, e.node, &facts, s.timings, time.Now())
-	judgement.Device = s.route.device()
-	return judgement, nil
+	return s.judge(&job)
 }
 
 // taskOptionsOf returns the scheduling options of a frame.
@@ -284,6 +272,9 @@ func (e *Engine) closeWorkerStates() {
 	for _, t := range e.workerStates {
 		t.imaging.Close()
 		t.image.Close()
+		t.crop.Close()
+		t.converted.Close()
 	}
+	e.frameImages.close()
 	e.workerStates = nil
 }

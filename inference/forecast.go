@@ -5,7 +5,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// Forecast estimates when a frame, with all its tiles, would be judged if it arrived now. A job without an image
+// Forecast estimates when a frame, with all its tiles or regions, would be judged if it arrived now. A job without an image
 // stands for one sample without decoding. The result is zero if the job's recipe and model are not prepared, no run
 // was measured, or the image is invalid. It reads at most the image header.
 func (e *Engine) Forecast(job inspection.Job) inspection.Forecast {
@@ -18,14 +18,17 @@ func (e *Engine) Forecast(job inspection.Job) inspection.Forecast {
 	if in == nil {
 		return inspection.Forecast{}
 	}
+	opts := taskOptionsOf(&job)
+	if in.model == nil {
+		return e.forecastTools(in, opts)
+	}
 	var grid tiling.Grid
-	if job.Frame.Image.Data.Len() > 0 {
+	if ref := in.referenceFor(&job.Frame); ref != nil && job.Frame.Image.Data.Len() > 0 {
 		var err error
-		if grid, err = e.tileGrid(in, job.Frame.Image); err != nil {
+		if grid, err = e.tileGrid(in, ref, job.Frame.Image); err != nil {
 			return inspection.Forecast{}
 		}
 	}
-	opts := taskOptionsOf(&job)
 	_, f := in.model.chooseReplica(opts, followingTiles(opts, in, grid))
 	return f
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -16,6 +17,7 @@ type frameTask struct {
 	in          *instance
 	route       *route
 	templates   []*imaging.Template  // one for each input; nil where nothing is compared
+	locator     *locate.Locator      // nil unless the recipe aligns rigidly
 	image       inspection.Image     // holds a reference to its bytes
 	enqueued    time.Time            // when it was queued
 	filled      time.Time            // when Fill ended
@@ -34,13 +36,14 @@ type frameTask struct {
 var _ Task = (*frameTask)(nil)
 
 // newFrameTask returns a frame's task. Release drops its references to the frame's bytes and to in.
-func newFrameTask(e *Engine, in *instance, r *route, f *inspection.Frame, templates []*imaging.Template) *frameTask {
+func newFrameTask(e *Engine, in *instance, r *route, f *inspection.Frame, ref *reference) *frameTask {
 	s := &frameTask{
 		engine:    e,
 		in:        in,
 		route:     r,
 		image:     f.Image,
-		templates: templates,
+		templates: ref.templates,
+		locator:   ref.locator,
 		enqueued:  time.Now(),
 	}
 	s.image.Data.Ref()
@@ -58,11 +61,11 @@ func (s *frameTask) Fill(worker int, slots [][]byte) error {
 	}
 	decoded := time.Now()
 	s.timings.Decode = decoded.Sub(start)
-	s.engine.recordAliasing(
-		s.in.model,
-		image.Pt(s.facts.Width, s.facts.Height),
-		image.Pt(t.image.Width(), t.image.Height()),
-	)
+	seen := image.Pt(s.facts.Width, s.facts.Height)
+	if s.locator != nil {
+		seen = s.locator.Bounds().Size()
+	}
+	s.engine.recordAliasing(s.in.model, seen, image.Pt(t.image.Width(), t.image.Height()))
 	shift, err := s.align(t)
 	if err != nil {
 		return err
@@ -93,19 +96,34 @@ func (s *frameTask) imageFor(t *workerState) *imaging.Image {
 	return t.image
 }
 
-// decode turns the bytes into pixels and measures them.
+// decode turns the bytes into pixels and measures them. With a locator, the model then sees only the upright part.
 func (s *frameTask) decode(t *workerState) error {
-	full := s.sharedImage != nil || s.in.recipe.Reference.Align == inspection.AlignTranslation
+	full := s.sharedImage != nil || s.in.recipe.Reference.Align != inspection.AlignNone
 	p := s.imageFor(t)
-	err := t.imaging.DecodeFor(s.image, s.in.model.specs, full, p)
+	frame := p
+	if s.locator != nil {
+		frame = t.crop
+		defer frame.Clear() // it may have borrowed the frame's bytes
+	}
+	err := t.imaging.DecodeFor(s.image, s.in.model.specs, full, frame)
 	if err != nil {
 		return err
 	}
-	if p.Padded() {
+	if frame.Padded() {
 		s.engine.metrics.padded.Inc()
 	}
-	if s.facts, err = t.imaging.Measure(p); err != nil {
+	if s.facts, err = t.imaging.Measure(frame); err != nil {
 		return err
+	}
+	if s.locator != nil {
+		pose, err := s.locator.Locate(frame)
+		if err != nil {
+			return err
+		}
+		if err := s.locator.Cut(p, frame, pose, s.locator.Bounds()); err != nil {
+			return err
+		}
+		s.facts.Pose = &pose
 	}
 	if trained := s.in.model.lighting; trained.IsSet() {
 		s.lighting = trained.Deviation(t.imaging.MeanColour(p))
@@ -128,27 +146,38 @@ func (s *frameTask) align(t *workerState) (shift imaging.Shift, err error) {
 		s.facts.ShiftX = shift.X
 		s.facts.ShiftY = shift.Y
 	}
-	limits := s.in.model.madeFor
-	if limits.MaxDifference == 0 { // the model takes no template
-		return shift, nil
+	s.outOfDomain, err = s.in.model.checkDomain(t.imaging, template, p, shift)
+	return shift, err
+}
+
+// checkDomain says why an image is too unlike its template for the model, or returns "". template may be nil.
+func (l *loadedModel) checkDomain(
+	w *imaging.Worker,
+	template *imaging.Template,
+	p *imaging.Image,
+	shift imaging.Shift,
+) (why string, err error) {
+	limits := l.madeFor
+	if template == nil || limits.MaxDifference == 0 { // the model takes no template
+		return "", nil
 	}
 	const remedy = "check that the part is there, lit, and of this template, and that model %s is made for it"
-	match, err := t.imaging.Compare(template, p, shift)
+	match, err := w.Compare(template, p, shift)
 	switch {
 	case err != nil:
 	case match.Difference > limits.MaxDifference:
-		s.outOfDomain = fmt.Sprintf("%.0f %% of the image differs from its template %q, at most %.0f %% may: "+remedy,
-			100*match.Difference, template.Key(), 100*limits.MaxDifference, s.in.model.ref.Name)
+		why = fmt.Sprintf("%.0f %% of the image differs from its template %q, at most %.0f %% may: "+remedy,
+			100*match.Difference, template.Key(), 100*limits.MaxDifference, l.ref.Name)
 	case match.Similarity < limits.MinSimilarity:
-		s.outOfDomain = fmt.Sprintf(
+		why = fmt.Sprintf(
 			"the layout of the image differs from its template %q, similarity %.2f is below %g: "+remedy,
 			template.Key(),
 			match.Similarity,
 			limits.MinSimilarity,
-			s.in.model.ref.Name,
+			l.ref.Name,
 		)
 	}
-	return shift, err
+	return why, err
 }
 
 // Read implements Task. Waiting for the rest of the batch counts as queueing.
@@ -170,4 +199,60 @@ func (s *frameTask) Read(outs []decode.Output, at int, start, end time.Time) (er
 func (s *frameTask) Release() {
 	s.image.Data.Release()
 	s.engine.releaseInstance(s.in)
+}
+
+// judge applies the recipe to the finished task.
+func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err error) {
+	start := time.Now()
+	facts := s.facts // copied, so that the judgement does not keep the frame alive
+	facts.Repeated = job.Repeated
+	o := inspection.Observation{
+		Completed:       true,
+		View:            job.Frame.View,
+		Facts:           &facts,
+		Compared:        s.in.usesReference,
+		InputMismatch:   s.outOfDomain,
+		Candidates:      s.answer.Candidates,
+		CrossClassIoU:   s.in.model.agnosticIoU,
+		TruncationScore: s.answer.TruncatedAt,
+		Lighting:        s.lighting,
+		Distributions:   s.distributions,
+	}
+	scores := s.answer.Heatmap
+	if s.locator != nil {
+		size := inspection.Size{Width: facts.Width, Height: facts.Height}
+		view := cropView{area: s.locator.Bounds(), part: *facts.Pose, frame: size}
+		if err := view.observationToFrame(&o, job.Recipe.ReportAt); err != nil {
+			return inspection.Judgement{}, err
+		}
+		if scores != nil {
+			scores = composeMaps([]cropMap{{scores, view}})
+		}
+	}
+	if o.Heatmap, err = encodeHeatmap(scores); err != nil {
+		return inspection.Judgement{}, err
+	}
+	ruling := job.Recipe.Judge(o)
+	if s.in.model.lighting.IsSet() {
+		s.in.model.lightingMonitor.observe(&job.Frame, s.lighting, start)
+	}
+	s.timings.ComputeOutput += time.Since(start)
+	s.engine.observe(s.timings)
+	judgement := ruling.Judgement(*job, s.engine.node, &facts, s.timings, time.Now())
+	judgement.Device = s.route.device()
+	return judgement, nil
+}
+
+// judgeNotLocated applies the recipe to a frame without a part. Its image limits may name the cause, such as a lamp.
+func (s *frameTask) judgeNotLocated(job *inspection.Job, why error) inspection.Judgement {
+	facts := s.facts
+	facts.Repeated = job.Repeated
+	ruling := job.Recipe.Judge(inspection.Observation{
+		Completed:  true,
+		View:       job.Frame.View,
+		Facts:      &facts,
+		Compared:   true,
+		NotLocated: why.Error(),
+	})
+	return ruling.Judgement(*job, s.engine.node, &facts, s.timings, time.Now())
 }

@@ -15,17 +15,21 @@ import (
 // instanceKey identifies an instance by the digests of its recipe and model.
 type instanceKey struct{ recipe, model string }
 
-// instance is a recipe prepared on its model. It is immutable except for its counters, which Engine.mu guards.
+// instance is a recipe prepared on its models. It is immutable except for its counters, which Engine.mu guards.
 type instance struct {
 	key           instanceKey
 	recipe        *inspection.Recipe
-	model         *loadedModel
-	templates     map[string][]*imaging.Template // by reference key, one for each input of the model
-	usesReference bool                           // a frame cannot be judged without a template
+	ref           inspection.ModelRef     // of all its models
+	models        []*loadedModel          // in the order of Recipe.Models
+	model         *loadedModel            // the only one; nil if the recipe has tools
+	tools         map[string]*loadedModel // by tool; a code tool has none
+	colour        imaging.Colour          // in which a frame is decoded for all tools
+	references    map[string]*reference   // by reference key; nil unless usesReference
+	usesReference bool                    // a frame cannot be judged without a template
 
 	pins int // Prepare calls minus Release calls
 	jobs int // frames in flight
-	// templateUsers counts the instances that share templates.
+	// templateUsers counts the instances that share references.
 	templateUsers *int
 }
 
@@ -55,6 +59,17 @@ type loadedModel struct {
 	lightingMonitor lightingMonitor
 }
 
+// noReference is the reference of an instance that uses none.
+var noReference = &reference{}
+
+// referenceFor returns the reference that a frame selects, or nil if the recipe lacks it.
+func (in *instance) referenceFor(f *inspection.Frame) *reference {
+	if !in.usesReference {
+		return noReference
+	}
+	return in.references[f.ReferenceKey()]
+}
+
 // acquireInstance finds a job's instance and counts the job as in flight.
 func (e *Engine) acquireInstance(r *inspection.Recipe, m inspection.ModelRef) (*instance, error) {
 	e.mu.Lock()
@@ -65,12 +80,11 @@ func (e *Engine) acquireInstance(r *inspection.Recipe, m inspection.ModelRef) (*
 	in := e.instances[instanceKey{r.Digest, m.Digest}]
 	if in == nil || in.pins == 0 {
 		return nil, fmt.Errorf(
-			"%w: recipe %s (%.12s…) with model %s@%s (%.12s…) was not prepared on this node",
+			"%w: recipe %s (%.12s…) with model %s (%.12s…) was not prepared on this node",
 			inspection.ErrNotReady,
 			r.Name,
 			r.Digest,
-			m.Name,
-			m.Version,
+			m.Label(),
 			m.Digest,
 		)
 	}
@@ -92,7 +106,7 @@ func (e *Engine) Prepared(recipe, model string) (*inspection.Recipe, inspection.
 			model,
 		)
 	}
-	return in.recipe, in.model.ref, nil
+	return in.recipe, in.ref, nil
 }
 
 // releaseInstance ends a job, and frees its instance if that is now unused.
@@ -115,16 +129,20 @@ func (e *Engine) removeIfUnused(in *instance) bool {
 	return true
 }
 
-// freeInstance frees a removed instance and releases its model.
+// freeInstance frees a removed instance and releases its models.
 func (e *Engine) freeInstance(in *instance) {
 	e.mu.Lock()
 	*in.templateUsers--
 	last := *in.templateUsers == 0
 	e.mu.Unlock()
 	if last {
-		closeTemplates(in.templates)
+		for _, ref := range in.references {
+			ref.close()
+		}
 	}
-	e.releaseModel(in.model)
+	for _, l := range in.models {
+		e.releaseModel(l)
+	}
 }
 
 // releaseModel drops one reference to a model, and unloads it with the last.
@@ -161,12 +179,4 @@ func (l *loadedModel) closeReplicas() {
 		}
 	}
 	l.cpu.close()
-}
-
-func closeTemplates(all map[string][]*imaging.Template) {
-	for _, ts := range all {
-		for _, t := range ts {
-			t.Close()
-		}
-	}
 }

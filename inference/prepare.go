@@ -1,11 +1,11 @@
 package inference
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"image"
-	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inference/decode"
@@ -14,22 +14,23 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// Prepare makes a recipe ready. It checks the recipe against its model, loads and warms the model if needed, checks
-// its golden set, and decodes the templates. Inspect then accepts jobs with this recipe and the returned ModelRef,
+// Prepare makes a recipe ready. It checks the recipe against its models, loads and warms them if needed, checks
+// their golden sets, and decodes the templates. Inspect then accepts jobs with this recipe and the returned ModelRef,
 // until each Prepare is matched by a Release.
 //
 // Loading runs outside the worker pool, so it stops no line. A recipe with the model and the reference of a prepared
 // one is ready at once. Errors wrap inspection.ErrUnknownModel, ErrInvalid, ErrGolden,
-// ErrUnavailable or ErrClosed, and leave nothing loaded.
+// ErrUnavailable, ErrNotReady (the code reader is missing) or ErrClosed, and leave nothing loaded.
 func (e *Engine) Prepare(ctx context.Context, r *inspection.Recipe) (inspection.ModelRef, error) {
-	ref, err := e.prepare(ctx, r, r.Model.Version)
+	ref, err := e.prepare(ctx, r, "")
 	if err != nil {
 		return inspection.ModelRef{}, fmt.Errorf("prepare recipe %s: %w", r.Name, err)
 	}
 	return ref, nil
 }
 
-// PrepareOn is Prepare with another version of the model than the one that the recipe names now.
+// PrepareOn is Prepare with another version of the model than the one that the recipe names now. For several
+// models, version lists one for each of Recipe.Models as a joined inspection.ModelRef does; an empty one is the recipe's.
 func (e *Engine) PrepareOn(ctx context.Context, r *inspection.Recipe, version string) (inspection.ModelRef, error) {
 	ref, err := e.prepare(ctx, r, version)
 	if err != nil {
@@ -60,42 +61,31 @@ func (e *Engine) Hold(ctx context.Context, name, version string) (ref inspection
 	return m.Ref, func() { e.releaseModel(l) }, nil
 }
 
-func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, version string) (inspection.ModelRef, error) {
-	m, err := e.models.Get(r.Model.Name, version)
+func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, versions string) (inspection.ModelRef, error) {
+	sources, ref, err := e.findModels(r, versions)
 	if err != nil {
 		return inspection.ModelRef{}, err
 	}
-	if err := CheckRecipe(r, m); err != nil {
+	if err := checkTools(r, sources); err != nil {
 		return inspection.ModelRef{}, err
 	}
-	key := instanceKey{r.Digest, m.Ref.Digest}
+	key := instanceKey{r.Digest, ref.Digest}
 	if ready, err := e.pin(key, r); ready || err != nil { // without waiting for another model to load
-		return m.Ref, err
+		return ref, err
 	}
 	e.loadMu.Lock()
 	defer e.loadMu.Unlock()
 	if ready, err := e.pin(key, r); ready || err != nil {
-		return m.Ref, err
-	}
-	model, err := e.load(ctx, m)
-	if err != nil {
-		return inspection.ModelRef{}, err
+		return ref, err
 	}
 	in := &instance{
 		key:           key,
 		recipe:        r,
-		model:         model,
+		ref:           ref,
 		pins:          1,
 		templateUsers: new(1),
-		usesReference: needsReference(model.specs) || r.Reference.Align != inspection.AlignNone,
 	}
-	if in.usesReference {
-		in.templates, err = e.decodeTemplates(r, model.specs)
-		if err == nil {
-			err = checkTemplateContrast(in.templates, m)
-		}
-	}
-	if err != nil {
+	if err := e.loadInstance(ctx, in, sources); err != nil {
 		e.freeInstance(in)
 		return inspection.ModelRef{}, err
 	}
@@ -103,7 +93,54 @@ func (e *Engine) prepare(ctx context.Context, r *inspection.Recipe, version stri
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.instances[key] = in
-	return m.Ref, nil
+	return ref, nil
+}
+
+// findModels returns the versions of Recipe.Models, and their joined reference. versions is as for PrepareOn.
+func (e *Engine) findModels(r *inspection.Recipe, versions string) ([]*models.Model, inspection.ModelRef, error) {
+	var sources []*models.Model
+	var refs []inspection.ModelRef
+	for _, s := range r.Models() {
+		var version string
+		version, versions, _ = strings.Cut(versions, inspection.ModelSeparator)
+		m, err := e.models.Get(s.Name, cmp.Or(version, s.Version))
+		if err != nil {
+			return nil, inspection.ModelRef{}, err
+		}
+		sources = append(sources, m)
+		refs = append(refs, m.Ref)
+	}
+	return sources, inspection.JoinModels(refs...), nil
+}
+
+// loadInstance loads an instance's models and references. On error the caller must free it. Engine.loadMu must be held.
+func (e *Engine) loadInstance(ctx context.Context, in *instance, sources []*models.Model) error {
+	r := in.recipe
+	in.usesReference = r.Reference.Align != inspection.AlignNone
+	in.colour = imaging.Gray
+	for _, m := range sources {
+		l, err := e.load(ctx, m)
+		if err != nil {
+			return err
+		}
+		in.models = append(in.models, l)
+		in.usesReference = in.usesReference || needsReference(l.specs)
+		if in.colour == imaging.Gray {
+			in.colour = l.specs[0].Colour
+		}
+	}
+	if len(r.Tools) == 0 {
+		in.model = in.models[0]
+	} else {
+		in.tools = map[string]*loadedModel{}
+		for _, name := range r.ModelTools() {
+			in.tools[name] = in.models[slices.Index(r.Models(), r.Tools[name].Model)]
+		}
+	}
+	if !in.usesReference {
+		return nil
+	}
+	return e.prepareReferences(in)
 }
 
 // pin counts one more use of an instance that needs no loading, and reports whether there is one. A recipe that differs
@@ -128,7 +165,9 @@ func (e *Engine) pin(key instanceKey, r *inspection.Recipe) (bool, error) {
 		in.pins = 1
 		in.jobs = 0
 		*in.templateUsers++
-		in.model.refs++
+		for _, l := range in.models {
+			l.refs++
+		}
 		e.instances[key] = &in
 		return true, nil
 	}
@@ -270,48 +309,4 @@ func newLoadedModel(m *models.Model) (*loadedModel, error) {
 		l.agnosticIoU = m.Manifest.NMS.IoU
 	}
 	return l, nil
-}
-
-// decodeTemplates decodes a recipe's templates for every input of a model.
-func (e *Engine) decodeTemplates(r *inspection.Recipe, specs []imaging.Spec) (map[string][]*imaging.Template, error) {
-	w, err := imaging.NewWorker(e.limits)
-	if err != nil {
-		return nil, err
-	}
-	defer w.Close()
-	out := map[string][]*imaging.Template{}
-	tile := image.Pt(r.Tiling.Width, r.Tiling.Height)
-	for key, t := range r.Reference.Templates {
-		for _, spec := range specs {
-			made, err := w.NewTiledTemplate(t, spec, r.Reference.Align == inspection.AlignTranslation, tile)
-			if err != nil {
-				closeTemplates(out)
-				return nil, err
-			}
-			out[key] = append(out[key], made)
-		}
-	}
-	return out, nil
-}
-
-// checkTemplateContrast rejects templates with less contrast than the model's made_for section requires. The error
-// wraps inspection.ErrInvalid.
-func checkTemplateContrast(templates map[string][]*imaging.Template, m *models.Model) error {
-	for _, key := range slices.Sorted(maps.Keys(templates)) {
-		if has, want := templates[key][0].Contrast(), m.Manifest.MadeFor.MinContrast; has < want {
-			return fmt.Errorf(
-				"%w: template %q is not like the images that model %s is made for (%s): "+
-					"its dark and bright parts are %.0f grey values apart, at least %.0f are wanted: "+
-					"name a model that is made for this product; or, if it is, "+
-					"give the camera more light or contrast, and capture a new template",
-				inspection.ErrInvalid,
-				key,
-				m.Ref.Name,
-				m.Manifest.Description,
-				has,
-				want,
-			)
-		}
-	}
-	return nil
 }

@@ -148,6 +148,27 @@ func (t *route) do(ctx context.Context, opts TaskOptions, task Task) error {
 	return t.runOrFailOver(ctx, opts, task, slots)
 }
 
+// doAll is do for several samples at the same time.
+func (t *route) doAll(ctx context.Context, tasks []queuedTask) {
+	r := t.replica
+	if r.device.isCPU() {
+		r.device.batcher.doAll(ctx, r.session, tasks)
+		for _, q := range tasks {
+			if q.err == nil {
+				r.device.samples.Inc()
+			}
+		}
+		return
+	}
+	var wg sync.WaitGroup
+	for i, q := range tasks {
+		wg.Go(func() {
+			tasks[i].err = inspection.CatchPanic(func() error { return t.do(ctx, q.opts, q.task) })
+		})
+	}
+	wg.Wait()
+}
+
 // runOrFailOver runs a staged sample on the accelerator, and on the CPU if that run fails or hangs.
 func (t *route) runOrFailOver(ctx context.Context, opts TaskOptions, task Task, slots [][]byte) error {
 	r := t.replica

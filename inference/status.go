@@ -52,7 +52,7 @@ func (e *Engine) Models() []Status {
 			l.describe(&c)
 		}
 		for _, in := range e.instances {
-			if in.key.model == digest && in.pins > 0 {
+			if in.pins > 0 && slices.Contains(in.models, e.loaded[digest]) {
 				c.Recipes = append(c.Recipes, in.recipe.Ref())
 			}
 		}

@@ -31,12 +31,16 @@ type tiledFrame struct {
 }
 
 // tileGrid returns an image's tiles, or an empty grid if it runs whole. Errors wrap inspection.ErrImage.
-func (e *Engine) tileGrid(in *instance, im inspection.Image) (tiling.Grid, error) {
+func (e *Engine) tileGrid(in *instance, ref *reference, im inspection.Image) (tiling.Grid, error) {
 	t := in.recipe.Tiling
 	if t == (inspection.Tiling{}) {
 		return tiling.Grid{}, nil
 	}
 	h, err := imaging.ReadHeader(im, e.limits)
+	if ref.locator != nil { // the upright part is cut into tiles
+		h.Width = ref.locator.Bounds().Dx()
+		h.Height = ref.locator.Bounds().Dy()
+	}
 	if err != nil || tiling.Fits(t, h.Width, h.Height) {
 		return tiling.Grid{}, err
 	}

@@ -321,8 +321,8 @@ func TestTileHeatmapsAreStitched(t *testing.T) {
 	in := e.instances[instanceKey{j.Recipe.Digest, j.Model.Digest}]
 	in.model.decoder = heatmapDecoder{in.model.decoder}
 	in.jobs++
-	smp := newFrameTask(e, in, &route{model: in.model, replica: in.model.cpu}, &j.Frame, nil)
-	g, err := e.tileGrid(in, j.Frame.Image)
+	smp := newFrameTask(e, in, &route{model: in.model, replica: in.model.cpu}, &j.Frame, noReference)
+	g, err := e.tileGrid(in, noReference, j.Frame.Image)
 	mustSucceed(t, err)
 	mustSucceed(t, e.inspectTiled(context.Background(), TaskOptions{}, smp, g))
 	want := &decode.Map{Width: 50, Height: 40, Values: repeatFloat(1, 2000), Area: inspection.Box{X2: 100, Y2: 80}}
@@ -342,11 +342,11 @@ func startTiledFrame(t *testing.T, e *Engine, j inspection.Job) *tiledFrame {
 	t.Helper()
 	in, err := e.acquireInstance(j.Recipe, j.Model)
 	mustSucceed(t, err)
-	g, err := e.tileGrid(in, j.Frame.Image)
+	g, err := e.tileGrid(in, noReference, j.Frame.Image)
 	mustSucceed(t, err)
 	mustSucceed(t, e.tileSlots.acquire(t.Context(), j.Class, nil))
 	f := newTiledFrame(
-		newFrameTask(e, in, &route{model: in.model, replica: in.model.cpu}, &j.Frame, nil),
+		newFrameTask(e, in, &route{model: in.model, replica: in.model.cpu}, &j.Frame, noReference),
 		TaskOptions{},
 		g,
 	)

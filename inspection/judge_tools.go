@@ -13,6 +13,9 @@ func (c *evaluation) evaluateTools(o Observation) {
 	if len(regions) == 0 {
 		c.refuse(ReasonReference, "no tool checks view %q: correct the frame's view, or give it a region", c.view)
 	}
+	if c.recipe.Reference.Align == AlignRigid && (c.facts == nil || c.facts.Pose == nil) {
+		return // checkImageFacts has refused the frame, and the regions are nowhere
+	}
 	var counted []Defect // max_count holds for all regions of a tool together
 	for i := range regions {
 		g := &regions[i]
@@ -32,6 +35,8 @@ func (c *evaluation) evaluateTools(o Observation) {
 			c.regions = append(c.regions, part.regionResult())
 			continue
 		case !part.checkInFrame(*g):
+		case output.NotLocated != "":
+			part.refuse(ReasonAlignment, "%s", output.NotLocated)
 		case !output.Completed:
 			part.refuse(ReasonModelOutput, "tool %s did not finish", g.Tool)
 		case part.tool.Code != nil:

@@ -190,7 +190,7 @@ type Observation struct {
 	Facts         *ImageFacts // nil: not measured, so the frame cannot pass
 	Compared      bool        // the frame was compared with its template, so their sizes match
 	InputMismatch string      // why the image does not suit the model; empty: it does
-	NotLocated    string      // why Facts has no Pose
+	NotLocated    string      // why Facts has no Pose, or why a region could not be cut out
 	// Lighting says how the lighting differs from the training images. It appears in Detail and does not affect the
 	// verdict.
 	Lighting   string

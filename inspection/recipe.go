@@ -49,9 +49,10 @@ func (r *Recipe) Ref() RecipeRef {
 	return RecipeRef{Name: r.Name, Revision: r.Revision, Digest: r.Digest}
 }
 
-// SameReference reports whether two recipes have the same templates, and align and tile them alike.
+// SameReference reports whether two recipes have the same templates, align and tile them alike, and cut the same
+// regions for the same models.
 func (r *Recipe) SameReference(other *Recipe) bool {
-	return r.Tiling == other.Tiling && r.Reference.Align == other.Reference.Align &&
+	return r.sameCrops(other) && r.Tiling == other.Tiling && r.Reference.Align == other.Reference.Align &&
 		(r.Reference.Align != AlignRigid ||
 			r.Reference.MaxShiftPx == other.Reference.MaxShiftPx && r.Reference.Search.equal(other.Reference.Search)) &&
 		maps.EqualFunc(r.Reference.Templates, other.Reference.Templates, func(a, b Template) bool {

@@ -166,3 +166,14 @@ func (r *Recipe) ModelOf(tool string, all ModelRef) ModelRef {
 	}
 	return members[at]
 }
+
+// sameCrops reports whether two recipes give the same crops to the same models, and read codes in the same regions.
+func (r *Recipe) sameCrops(other *Recipe) bool {
+	withTool := func(regions []Region) []Region {
+		return slices.DeleteFunc(slices.Clone(regions), func(g Region) bool { return g.Tool == "" })
+	}
+	return slices.EqualFunc(withTool(r.Regions), withTool(other.Regions), func(a, b Region) bool {
+		return a.Name == b.Name && a.Tool == b.Tool && a.View == b.View && a.Rect() == b.Rect() &&
+			r.Tools[a.Tool].Model == other.Tools[b.Tool].Model
+	})
+}

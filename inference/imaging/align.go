@@ -42,7 +42,7 @@ func (w *Worker) downsample(gray *Image, dst *gocv.Mat) error {
 // ok is false if an image has no contrast. t must have been created with aligns. The error wraps inspection.ErrImage
 // if the sizes differ.
 func (w *Worker) Align(t *Template, p *Image) (s Shift, ok bool, err error) {
-	if err := t.checkSize(p); err != nil {
+	if err := t.CheckSize(p); err != nil {
 		return Shift{}, false, err
 	}
 	gray, err := w.grayOf(p)

@@ -25,7 +25,7 @@ const (
 // Compare measures how well p matches the template moved by shift. Of large images some rows are looked at. An error
 // wraps inspection.ErrImage when the sizes differ.
 func (w *Worker) Compare(t *Template, p *Image, shift Shift) (Match, error) {
-	if err := t.checkSize(p); err != nil {
+	if err := t.CheckSize(p); err != nil {
 		return Match{}, err
 	}
 	// components count as pixels

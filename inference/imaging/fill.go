@@ -53,7 +53,7 @@ func (w *Worker) reference(t *Template, spec Spec, p *Image, shift Shift) (*Imag
 	if t == nil {
 		return nil, fmt.Errorf("%w: the model compares with a template, and none was given", inspection.ErrInvalid)
 	}
-	if err := t.checkSize(p); err != nil {
+	if err := t.CheckSize(p); err != nil {
 		return nil, err
 	}
 	dx := int(math.Round(shift.X))

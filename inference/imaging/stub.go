@@ -86,6 +86,12 @@ func (w *Worker) Compare(*Template, *Image, Shift) (Match, error) {
 // MeanColour is black.
 func (w *Worker) MeanColour(*Image) (rgb [3]float64) { return rgb }
 
+// Grey fails.
+func (w *Worker) Grey(*Image) (*image.Gray, error) { return nil, errMissing }
+
+// TemplateOf fails.
+func (w *Worker) TemplateOf(string, *Image, Spec) (*Template, error) { return nil, errMissing }
+
 // Image is 8-bit pixels.
 type Image struct{}
 
@@ -113,6 +119,9 @@ func (p *Image) Padded() bool { return false }
 // Bytes returns nil.
 func (p *Image) Bytes() []byte { return nil }
 
+// For fails.
+func (p *Image) For(Spec, *Image) (*Image, error) { return nil, errMissing }
+
 // Clear does nothing.
 func (p *Image) Clear() {}
 
@@ -124,6 +133,9 @@ type Template struct{}
 
 // Contrast returns 0.
 func (t *Template) Contrast() float64 { return 0 }
+
+// CheckSize fails.
+func (t *Template) CheckSize(*Image) error { return errMissing }
 
 // Key returns "".
 func (t *Template) Key() string { return "" }

@@ -97,8 +97,8 @@ func (t *Template) Close() {
 	}
 }
 
-// checkSize rejects a frame whose decoded size differs from the template's.
-func (t *Template) checkSize(p *Image) error {
+// CheckSize returns an error that wraps inspection.ErrImage if a frame's decoded size differs from the template's.
+func (t *Template) CheckSize(p *Image) error {
 	if p.w != t.full.w || p.h != t.full.h {
 		return fmt.Errorf(
 			"%w: image is %d x %d px, its template %q is %d x %d: set the camera back to that size (binning, "+

@@ -59,7 +59,7 @@ func (w *Worker) FillTile(
 				inspection.ErrInvalid,
 			)
 		}
-		if err := t.checkSize(p); err != nil {
+		if err := t.CheckSize(p); err != nil {
 			return place, err
 		}
 		if reference, err = w.fitTile(&w.tileRef, &w.fittedRef, spec, &t.full, tile, shift); err != nil {

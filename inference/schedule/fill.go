@@ -10,7 +10,8 @@ import (
 type Source struct {
 	Recipe, View string
 	Format       inspection.ImageFormat
-	Tile         bool // a tile of an image that is already decoded
+	Tile         bool   // a tile of an image that is already decoded
+	Tool         string // the tool whose crops are cut from an image that is already decoded
 }
 
 // fillRate is an EWMA of the time per byte to decode an image and fill the tensor, for one Source.

@@ -23,7 +23,8 @@ import (
 type Engine interface {
 	// Prepare loads and warms the model that the recipe names, and pins it for this recipe until Release.
 	Prepare(ctx context.Context, r *inspection.Recipe) (inspection.ModelRef, error)
-	// PrepareOn is Prepare with another version of the model than the one that the recipe names now.
+	// PrepareOn is Prepare with another version of the model than the one that the recipe names now. For
+	// several models, version is joined as in inspection.ModelRef; an empty one is the recipe's.
 	PrepareOn(ctx context.Context, r *inspection.Recipe, version string) (inspection.ModelRef, error)
 	// Hold loads, warms and checks a version for no recipe, and keeps it until release is called, once.
 	Hold(ctx context.Context, name, version string) (ref inspection.ModelRef, release func(), err error)

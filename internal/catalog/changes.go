@@ -151,7 +151,9 @@ func (c *Catalog) submit(
 		return active, false, err
 	}
 	if r != nil {
-		c.awaitModelFiles(ctx, r.Model)
+		for _, s := range r.Models() {
+			c.awaitModelFiles(ctx, s)
+		}
 		model, err := c.prepareChange(ctx, r)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, inspection.ErrClosed) {
 			c.log.Warn("a change of a recipe is refused", "recipe", r.Name, "by", change.Author, "error", err)

@@ -66,8 +66,16 @@ func (v *Versions) follow() {
 	for ref, w := range v.warm {
 		switch {
 		case resolve(inspection.ModelSelector{Name: ref.Name}) == ref:
-			c.installAll(w.bindings)
-			w.bindings = nil
+			var current []*binding
+			w.bindings = slices.DeleteFunc(w.bindings, func(b *binding) bool {
+				// Another model of the recipe may have been replaced since it was warmed.
+				isCurrent := b.model == b.recipe.ResolveModels(resolve)
+				if isCurrent {
+					current = append(current, b)
+				}
+				return isCurrent
+			})
+			c.installAll(current)
 			v.replaceWarm(ref, nil)
 		case time.Now().After(w.expires):
 			v.replaceWarm(ref, nil)
@@ -81,7 +89,8 @@ func (v *Versions) follow() {
 		return expired
 	})
 	for _, b := range c.readyBindings() {
-		if b.model != resolve(b.recipe.Model) && c.replaceIf(b, &binding{candidate: b.candidate, err: errLoading}) {
+		outdated := b.model != b.recipe.ResolveModels(resolve)
+		if outdated && c.replaceIf(b, &binding{candidate: b.candidate, err: errLoading}) {
 			c.log.Info("recipe waits for the model version that is active now", "recipe", b.recipe.Name)
 		}
 	}
@@ -155,13 +164,19 @@ func (c *Catalog) prepareChange(ctx context.Context, r *inspection.Recipe) (insp
 	if err != nil || c.versions == nil {
 		return model, err
 	}
-	if _, before, err := c.Resolve(r.Name); err != nil || before == model {
-		return model, nil
+	_, before, notReady := c.Resolve(r.Name)
+	if notReady != nil || before == model {
+		return model, nil //nolint:nilerr // the old revision's fault is not the new one's
 	}
 	ctx, cancel := context.WithTimeout(ctx, recipeWait)
 	defer cancel()
-	for node, err := range c.versions.peers.WarmModel(ctx, model, true) {
-		c.log.Warn("a node is not ready for a recipe's new model", "recipe", r.Name, "node", node, "error", err)
+	for _, one := range model.Members() {
+		if slices.Contains(before.Members(), one) {
+			continue
+		}
+		for node, err := range c.versions.peers.WarmModel(ctx, one, true) {
+			c.log.Warn("a node is not ready for a recipe's new model", "recipe", r.Name, "node", node, "error", err)
+		}
 	}
 	return model, nil
 }

@@ -11,36 +11,49 @@ import (
 // WithoutGoldenDefect returns the model versions in use whose golden set has no defect that reaches a threshold of
 // their recipes.
 func (c *Catalog) WithoutGoldenDefect() []inspection.ModelRef {
+	var refs []inspection.ModelRef
+	detecting := map[inspection.ModelRef]bool{}
+	for _, u := range c.modelUses() {
+		if !slices.Contains(refs, u.ref) {
+			refs = append(refs, u.ref)
+		}
+		m, err := c.models.Get(u.ref.Name, u.ref.Version)
+		if err == nil && detectsGoldenDefect(u.tool, m.Manifest.Golden) {
+			detecting[u.ref] = true
+		}
+	}
+	return slices.DeleteFunc(refs, func(ref inspection.ModelRef) bool {
+		return detecting[ref]
+	})
+}
+
+// modelUse is a model version with the rules of one tool that it judges for.
+type modelUse struct {
+	ref  inspection.ModelRef
+	tool inspection.Tool
+}
+
+// modelUses lists the tools of the ready recipes, by the recipes' names.
+func (c *Catalog) modelUses() (uses []modelUse) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	var refs []inspection.ModelRef
-	inFlight := map[inspection.ModelRef]bool{}
 	for _, name := range slices.Sorted(maps.Keys(c.active)) {
 		b := c.active[name]
 		if b.err != nil {
 			continue
 		}
-		if !slices.Contains(refs, b.model) {
-			refs = append(refs, b.model)
-		}
-		if m, err := c.models.Get(
-			b.model.Name,
-			b.model.Version,
-		); err == nil &&
-			detectsGoldenDefect(b.recipe, m.Manifest.Golden) {
-			inFlight[b.model] = true
+		for _, tool := range b.recipe.ModelTools() {
+			uses = append(uses, modelUse{b.recipe.ModelOf(tool, b.model), b.recipe.Tool(tool)})
 		}
 	}
-	return slices.DeleteFunc(refs, func(ref inspection.ModelRef) bool {
-		return inFlight[ref]
-	})
+	return uses
 }
 
-// detectsGoldenDefect reports whether an expected candidate of a golden set reaches a threshold of a recipe.
-func detectsGoldenDefect(r *inspection.Recipe, set models.Golden) bool {
+// detectsGoldenDefect reports whether an expected candidate of a golden set reaches a threshold of a tool.
+func detectsGoldenDefect(t inspection.Tool, set models.Golden) bool {
 	for _, p := range set.Images {
 		for _, k := range p.Expect {
-			if calledBy(r)(k.Class, k.Score) {
+			if calledBy(t)(k.Class, k.Score) {
 				return true
 			}
 		}
@@ -51,25 +64,20 @@ func detectsGoldenDefect(r *inspection.Recipe, set models.Golden) bool {
 // WithoutGoldenGoodPart returns the model versions in use whose golden set has no part that one of their recipes would
 // pass, although the model can pass one.
 func (c *Catalog) WithoutGoldenGoodPart() []inspection.ModelRef {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
 	var refs []inspection.ModelRef
-	for _, b := range c.active {
-		if b.err != nil || slices.Contains(refs, b.model) {
-			continue
-		}
-		m, err := c.models.Get(b.model.Name, b.model.Version)
-		if err == nil && m.Manifest.GoldenLacksGoodPart(calledBy(b.recipe)) {
-			refs = append(refs, b.model)
+	for _, u := range c.modelUses() {
+		m, err := c.models.Get(u.ref.Name, u.ref.Version)
+		if err == nil && !slices.Contains(refs, u.ref) && m.Manifest.GoldenLacksGoodPart(calledBy(u.tool)) {
+			refs = append(refs, u.ref)
 		}
 	}
 	return refs
 }
 
-// calledBy returns a function that reports whether a candidate reaches a threshold of a recipe.
-func calledBy(r *inspection.Recipe) func(class string, score float64) bool {
+// calledBy returns a function that reports whether a candidate reaches a threshold of a tool.
+func calledBy(t inspection.Tool) func(class string, score float64) bool {
 	return func(class string, score float64) bool {
-		rule, ok := r.Rule(class)
+		rule, ok := t.Rule(class)
 		return ok && !rule.Ignore && score >= min(rule.ReviewAt, rule.RejectAt)
 	}
 }

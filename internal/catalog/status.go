@@ -59,8 +59,10 @@ func (c *Catalog) loadSteps() loadSteps {
 
 // notReadyReason returns why a recipe is not ready, and what it waits for.
 func (b *binding) notReadyReason(steps loadSteps) string {
-	if step := steps[b.recipe.Model.Name]; step != "" && errors.Is(b.err, errLoading) {
-		return fmt.Sprintf("%v: %s", b.err, step)
+	for _, m := range b.recipe.Models() {
+		if step := steps[m.Name]; step != "" && errors.Is(b.err, errLoading) {
+			return fmt.Sprintf("%v: %s", b.err, step)
+		}
 	}
 	return b.err.Error()
 }

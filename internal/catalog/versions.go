@@ -250,7 +250,7 @@ func (v *Versions) warmPeers(
 func (c *Catalog) prepareOn(ctx context.Context, ref inspection.ModelRef) ([]*binding, error) {
 	var next []*binding
 	for _, r := range c.outdatedBindings(ref) {
-		got, err := c.engine.PrepareOn(ctx, r.recipe, ref.Version)
+		got, err := c.engine.PrepareOn(ctx, r.recipe, versionsWith(r.recipe, ref))
 		switch {
 		case err == nil:
 			next = append(next, &binding{
@@ -264,14 +264,26 @@ func (c *Catalog) prepareOn(ctx context.Context, ref inspection.ModelRef) ([]*bi
 	return next, nil
 }
 
+// versionsWith returns the argument of Engine.PrepareOn by which a recipe follows ref, and keeps its other models.
+func versionsWith(r *inspection.Recipe, ref inspection.ModelRef) string {
+	var versions []string
+	for _, s := range r.Models() {
+		if s == (inspection.ModelSelector{Name: ref.Name}) {
+			s.Version = ref.Version
+		}
+		versions = append(versions, s.Version)
+	}
+	return strings.Join(versions, inspection.ModelSeparator)
+}
+
 // outdatedBindings returns the bindings that follow the model's active version but do not use ref yet.
 func (c *Catalog) outdatedBindings(ref inspection.ModelRef) []*binding {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	var out []*binding
 	for _, r := range c.active {
-		m := r.recipe.Model
-		if m.Name == ref.Name && m.Version == "" && (r.err != nil || r.model != ref) {
+		at := slices.Index(r.recipe.Models(), inspection.ModelSelector{Name: ref.Name})
+		if at >= 0 && (r.err != nil || r.model.Members()[at] != ref) {
 			out = append(out, r)
 		}
 	}
@@ -341,10 +353,9 @@ func (c *Catalog) checkUnused(name, version string, isActive bool) error {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	for _, r := range c.active {
-		m := r.recipe.Model
+		named := r.recipe.Models()
 		switch {
-		case m.Name != name:
-		case m.Version == version:
+		case slices.Contains(named, inspection.ModelSelector{Name: name, Version: version}):
 			return fmt.Errorf(
 				"%w: recipe %q names %s@%s: change it first",
 				inspection.ErrRefused,
@@ -352,7 +363,7 @@ func (c *Catalog) checkUnused(name, version string, isActive bool) error {
 				name,
 				version,
 			)
-		case m.Version == "" && isActive:
+		case isActive && slices.Contains(named, inspection.ModelSelector{Name: name}):
 			return fmt.Errorf(
 				"%w: %s@%s is the active version, and recipe %q names %s: activate another one first, or change the recipe",
 				inspection.ErrRefused,

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -171,10 +172,10 @@ func (o clusterView) readyRecipes(
 	for _, r := range recipes {
 		model := r.Model
 		if !r.Ready {
-			model = o.n.models.Resolve(r.Recipe.Model)
+			model = r.Recipe.ResolveModels(o.n.models.Resolve)
 		}
 		if model.Digest != "" && has(r, model) {
-			ready = append(ready, fmt.Sprintf("%s by %s@%s", r.Recipe.Name, model.Name, model.Version))
+			ready = append(ready, r.Recipe.Name+" by "+cmp.Or(model.Label(), "its code tools"))
 		}
 	}
 	return ready

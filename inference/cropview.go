@@ -1,0 +1,160 @@
+package inference
+
+import (
+	"image"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// cropView says where an upright crop comes from, and maps a model's answer about it back to the frame.
+type cropView struct {
+	area  image.Rectangle // in the coordinates of the recipe's regions
+	part  inspection.Pose // from those coordinates to the frame
+	frame inspection.Size
+}
+
+// pose maps pixels of the crop to the frame.
+func (v cropView) pose() inspection.Pose {
+	origin := v.part.ToFrame(inspection.Point{X: float64(v.area.Min.X), Y: float64(v.area.Min.Y)})
+	return inspection.Pose{X: origin.X, Y: origin.Y, Angle: v.part.Angle}
+}
+
+// toFrame maps candidates in place. It first drops those below floor, because mapping a mask is costly.
+func (v cropView) toFrame(candidates []inspection.Candidate, floor float64) (_ []inspection.Candidate, err error) {
+	candidates = slices.DeleteFunc(candidates, func(k inspection.Candidate) bool {
+		return float32(k.Score) < float32(floor) // as the recipe compares
+	})
+	pose := v.pose()
+	origin := inspection.Pose{X: float64(v.area.Min.X), Y: float64(v.area.Min.Y)}
+	for i := range candidates {
+		k := &candidates[i]
+		if v.part != (inspection.Pose{}) {
+			k.TemplateBox = new(origin.BoxToFrame(k.Box))
+		}
+		k.Box = v.clip(pose.BoxToFrame(k.Box))
+		if k.Mask == nil {
+			continue
+		}
+		if k.Mask, err = k.Mask.InFrame(pose, v.frame); err != nil {
+			return nil, err
+		}
+	}
+	return candidates, nil
+}
+
+// observationToFrame maps the candidates and the distributions of an observation in place.
+func (v cropView) observationToFrame(o *inspection.Observation, reportAt float64) (err error) {
+	for _, distribution := range o.Distributions {
+		if _, err := v.toFrame(distribution, 0); err != nil {
+			return err
+		}
+	}
+	o.Candidates, err = v.toFrame(o.Candidates, reportAt)
+	return err
+}
+
+func (v cropView) clip(b inspection.Box) inspection.Box {
+	return inspection.Placement{Width: v.frame.Width, Height: v.frame.Height}.Clip(b)
+}
+
+// cropMap is the anomaly map of a crop.
+type cropMap struct {
+	*decode.Map
+	view cropView
+}
+
+// composedSide is the longer side of a composed map, in cells. A recorded heatmap has no more.
+const composedSide = 256
+
+// composeMaps draws the maps of crops into one map of the frame, by bilinear interpolation. Where they overlap, the
+// higher score wins. Between them is the lowest score. It returns nil for none.
+func composeMaps(maps []cropMap) *decode.Map {
+	if len(maps) == 0 {
+		return nil
+	}
+	var corners []inspection.Point
+	cell, lowest := math.Inf(1), float32(math.Inf(1))
+	for _, m := range maps {
+		corners = append(corners, inspection.BoxArea(m.inFrame()).Polygon...)
+		cell = min(cell, m.Area.W()/float64(m.Width), m.Area.H()/float64(m.Height))
+		lowest = min(lowest, slices.Min(m.Values))
+	}
+	out := &decode.Map{Area: inspection.Area{Polygon: corners}.Bounds()}
+	if out.Area.W() <= 0 || out.Area.H() <= 0 {
+		return nil
+	}
+	cell = max(cell, max(out.Area.W(), out.Area.H())/composedSide)
+	out.Width = min(int(math.Ceil(out.Area.W()/cell)), composedSide)
+	out.Height = min(int(math.Ceil(out.Area.H()/cell)), composedSide)
+	out.Values = slices.Repeat([]float32{lowest}, out.Width*out.Height)
+	for _, m := range maps {
+		m.drawInto(out)
+	}
+	return out
+}
+
+// inFrame returns the box around the map, in pixels of the frame.
+func (m cropMap) inFrame() inspection.Box {
+	return m.view.clip(m.view.pose().BoxToFrame(m.Area))
+}
+
+// drawInto raises the cells of a frame's map that m covers to m's scores.
+func (m cropMap) drawInto(out *decode.Map) {
+	pose := m.view.pose()
+	cellW := out.Area.W() / float64(out.Width)
+	cellH := out.Area.H() / float64(out.Height)
+	cellAt := func(p inspection.Point) (x, y int) {
+		x = min(max(int((p.X-out.Area.X1)/cellW), 0), out.Width-1)
+		y = min(max(int((p.Y-out.Area.Y1)/cellH), 0), out.Height-1)
+		return x, y
+	}
+	perX := float64(m.Width) / m.Area.W()
+	perY := float64(m.Height) / m.Area.H()
+	sin, cos := math.Sincos(pose.Angle * math.Pi / 180)
+	b := m.inFrame()
+	left, top := cellAt(inspection.Point{X: b.X1, Y: b.Y1})
+	right, bottom := cellAt(inspection.Point{X: b.X2, Y: b.Y2})
+	for y := top; y <= bottom; y++ {
+		p := pose.ToTemplate(inspection.Point{
+			X: out.Area.X1 + (float64(left)+0.5)*cellW,
+			Y: out.Area.Y1 + (float64(y)+0.5)*cellH,
+		})
+		for x := left; x <= right; x++ {
+			u := (p.X - m.Area.X1) * perX
+			v := (p.Y - m.Area.Y1) * perY
+			if u >= 0 && v >= 0 && u < float64(m.Width) && v < float64(m.Height) {
+				out.Values[y*out.Width+x] = max(out.Values[y*out.Width+x], m.interpolate(u, v))
+			}
+			p.X += cos * cellW
+			p.Y -= sin * cellW
+		}
+	}
+	// Sampling may miss the peak, which is what the operator looks for.
+	peak := slices.Index(m.Values, slices.Max(m.Values))
+	if peak < 0 { // NaN, which the heatmap refuses
+		return
+	}
+	x, y := cellAt(pose.ToFrame(inspection.Point{
+		X: m.Area.X1 + (float64(peak%m.Width)+0.5)/perX,
+		Y: m.Area.Y1 + (float64(peak/m.Width)+0.5)/perY,
+	}))
+	out.Values[y*out.Width+x] = max(out.Values[y*out.Width+x], m.Values[peak])
+}
+
+// interpolate returns the score at a position in cells, counted from the map's corner.
+func (m cropMap) interpolate(u, v float64) float32 {
+	u = max(u-0.5, 0)
+	v = max(v-0.5, 0)
+	x := int(u)
+	y := int(v)
+	next := min(x+1, m.Width-1)
+	upper := m.Values[y*m.Width:]
+	lower := m.Values[min(y+1, m.Height-1)*m.Width:]
+	across := float32(u - float64(x))
+	a := upper[x] + across*(upper[next]-upper[x])
+	b := lower[x] + across*(lower[next]-lower[x])
+	return a + float32(v-float64(y))*(b-a)
+}

@@ -1,0 +1,47 @@
+package inference
+
+import (
+	"sync"
+
+	"github.com/assay-vision/assay/inference/imaging"
+)
+
+// imagePool keeps the memory of decoded frames, so that a frame does not pay the page faults of a new image.
+type imagePool struct {
+	mu    sync.Mutex
+	idle  []*imaging.Image
+	limit int
+}
+
+func (p *imagePool) get() *imaging.Image {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.idle) == 0 {
+		return imaging.NewImage()
+	}
+	last := p.idle[len(p.idle)-1]
+	p.idle = p.idle[:len(p.idle)-1]
+	return last
+}
+
+func (p *imagePool) put(im *imaging.Image) {
+	im.Clear() // it may have borrowed the frame's bytes
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.idle) >= p.limit {
+		im.Close()
+		return
+	}
+	p.idle = append(p.idle, im)
+}
+
+// close frees the idle images, and from then on each one that is put.
+func (p *imagePool) close() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, im := range p.idle {
+		im.Close()
+	}
+	p.idle = nil
+	p.limit = 0
+}

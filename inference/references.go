@@ -1,0 +1,161 @@
+package inference
+
+import (
+	"fmt"
+	"image"
+	"maps"
+	"slices"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/locate"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+// reference is one template of a recipe, prepared for all its uses. It is read-only. The zero value stands for a
+// recipe that uses none.
+type reference struct {
+	// templates is the whole image: once for each input of the model, or once in grey if the recipe has tools.
+	templates []*imaging.Template
+	locator   *locate.Locator // with inspection.AlignRigid
+	// crops has the regions whose model compares with a template, by name, once for each input.
+	crops map[string][]*imaging.Template
+}
+
+// prepareReferences fills in.references. On error the caller must free them. Errors wrap inspection.ErrInvalid.
+func (e *Engine) prepareReferences(in *instance) error {
+	w, err := imaging.NewWorker(e.limits)
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	r := in.recipe
+	in.references = map[string]*reference{}
+	for _, key := range slices.Sorted(maps.Keys(r.Reference.Templates)) {
+		ref := &reference{}
+		in.references[key] = ref
+		if r.Reference.Align == inspection.AlignRigid {
+			if ref.locator, err = locate.New(w, r.Reference, key); err != nil {
+				return err
+			}
+		}
+		if in.model != nil {
+			err = ref.prepareForModel(w, in, key)
+		} else {
+			err = ref.prepareForTools(w, in, key)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (ref *reference) prepareForModel(w *imaging.Worker, in *instance, key string) error {
+	r := in.recipe
+	tile := image.Pt(r.Tiling.Width, r.Tiling.Height)
+	shifts := r.Reference.Align == inspection.AlignTranslation
+	for _, spec := range in.model.specs {
+		t, err := w.NewTiledTemplate(r.Reference.Templates[key], spec, shifts, tile)
+		if err != nil {
+			return err
+		}
+		ref.templates = append(ref.templates, t)
+	}
+	return checkTemplateContrast(ref.templates[0], in.model.source)
+}
+
+func (ref *reference) prepareForTools(w *imaging.Worker, in *instance, key string) error {
+	r := in.recipe
+	t := r.Reference.Templates[key]
+	shifts := r.Reference.Align == inspection.AlignTranslation
+	neverFitted := image.Pt(1, 1)
+	whole, err := w.NewTiledTemplate(t, imaging.Spec{Colour: imaging.Gray}, shifts, neverFitted)
+	if err != nil {
+		return err
+	}
+	ref.templates = append(ref.templates, whole)
+	pixels := imaging.NewImage()
+	defer pixels.Close()
+	encoded := inspection.Image{Format: t.Format, Data: inspection.NewBuffer(nil, t.Data)}
+	if err := w.Decode(encoded, in.colour, pixels); err != nil {
+		return err
+	}
+	ref.crops = map[string][]*imaging.Template{}
+	for _, g := range r.Regions {
+		switch {
+		case g.Tool == "":
+		case g.Rect().In(image.Rectangle{Max: whole.Size()}):
+			err = ref.cropTemplate(w, key, pixels, g, in.tools[g.Tool])
+		case g.View == key || len(r.Reference.Templates) == 1:
+			// Among several templates, a small one may be for another view. Its frames are judged one by one.
+			err = fmt.Errorf("%w: region %s reaches beyond template %q of %d x %d px: draw it inside",
+				inspection.ErrInvalid, g.Name, key, pixels.Width(), pixels.Height())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// cropTemplate cuts a region out of the template as out of a frame, if its model compares the two.
+func (ref *reference) cropTemplate(
+	w *imaging.Worker,
+	key string,
+	pixels *imaging.Image,
+	g inspection.Region,
+	model *loadedModel,
+) error {
+	if model == nil || !needsReference(model.specs) {
+		return nil
+	}
+	crop := imaging.NewImage()
+	defer crop.Close()
+	if err := ref.cut(crop, pixels, inspection.Pose{}, g.Rect()); err != nil {
+		return err
+	}
+	for _, spec := range model.specs {
+		t, err := w.TemplateOf(key, crop, spec)
+		if err != nil {
+			return err
+		}
+		ref.crops[g.Name] = append(ref.crops[g.Name], t)
+	}
+	return checkTemplateContrast(ref.crops[g.Name][0], model.source)
+}
+
+// cut makes dst the upright image of an area of the part.
+func (ref *reference) cut(dst, frame *imaging.Image, pose inspection.Pose, area image.Rectangle) error {
+	if ref.locator != nil {
+		return ref.locator.Cut(dst, frame, pose, area)
+	}
+	return dst.Warp(frame, area, pose, imaging.Backdrop{})
+}
+
+func (ref *reference) close() {
+	for _, t := range slices.Concat(append(slices.Collect(maps.Values(ref.crops)), ref.templates)...) {
+		t.Close()
+	}
+}
+
+// checkTemplateContrast rejects a template with less contrast than the model's made_for section requires. The error
+// wraps inspection.ErrInvalid.
+func checkTemplateContrast(t *imaging.Template, m *models.Model) error {
+	has, want := t.Contrast(), m.Manifest.MadeFor.MinContrast
+	if has >= want {
+		return nil
+	}
+	return fmt.Errorf(
+		"%w: template %q is not like the images that model %s is made for (%s): "+
+			"its dark and bright parts are %.0f grey values apart, at least %.0f are wanted: "+
+			"name a model that is made for this product; or, if it is, "+
+			"give the camera more light or contrast, and capture a new template",
+		inspection.ErrInvalid,
+		t.Key(),
+		m.Ref.Name,
+		m.Manifest.Description,
+		has,
+		want,
+	)
+}

@@ -1,0 +1,208 @@
+package inference
+
+import (
+	"errors"
+	"fmt"
+	"image"
+	"math"
+	"time"
+
+	"github.com/assay-vision/assay/inference/code"
+	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// locateTask is the first Task of a frame with tools. It decodes and measures the frame, and finds the part.
+type locateTask struct {
+	frame    *toolFrame
+	enqueued time.Time
+}
+
+var _ Task = (*locateTask)(nil)
+
+// Fill implements Task.
+func (t *locateTask) Fill(worker int, _ [][]byte) (err error) {
+	f := t.frame
+	w := f.engine.workerStates[worker].imaging
+	start := time.Now()
+	f.timings.Queue = start.Sub(t.enqueued)
+	if err := w.DecodeFor(f.image, []imaging.Spec{{Colour: f.in.colour}}, true, f.pixels); err != nil {
+		return err
+	}
+	if f.pixels.Padded() {
+		f.engine.metrics.padded.Inc()
+	}
+	if f.facts, err = w.Measure(f.pixels); err != nil {
+		return err
+	}
+	decoded := time.Now()
+	f.timings.Decode = decoded.Sub(start)
+	err = t.locate(w)
+	f.timings.ComputeInput = time.Since(decoded)
+	if errors.Is(err, inspection.ErrNotLocated) {
+		f.notLocated = err.Error()
+		return nil
+	}
+	return err
+}
+
+// locate finds the pose that the recipe's alignment asks for.
+func (t *locateTask) locate(w *imaging.Worker) error {
+	f := t.frame
+	switch {
+	case f.reference.locator != nil:
+		pose, err := f.reference.locator.Locate(f.pixels)
+		if err != nil {
+			return err
+		}
+		f.pose = pose
+		f.facts.Pose = &pose
+	case f.in.recipe.Reference.Align == inspection.AlignTranslation:
+		shift, aligned, err := w.Align(f.reference.templates[0], f.pixels)
+		if err != nil {
+			return err
+		}
+		f.facts.Aligned = aligned
+		f.facts.ShiftX = shift.X
+		f.facts.ShiftY = shift.Y
+		f.pose = inspection.Pose{X: math.Round(shift.X), Y: math.Round(shift.Y)} // as the recipe moves its regions
+	case f.in.usesReference:
+		return f.reference.templates[0].CheckSize(f.pixels)
+	}
+	return nil
+}
+
+// Read implements Task.
+func (t *locateTask) Read([]decode.Output, int, time.Time, time.Time) error { return nil }
+
+// Release implements Task.
+func (t *locateTask) Release() { t.frame.release() }
+
+// regionTask is the Task of one region with a tool, and holds its results.
+type regionTask struct {
+	frame  *toolFrame // nil until it is queued
+	region inspection.Region
+	area   image.Rectangle
+	model  *loadedModel // nil: it reads a code
+
+	place    inspection.Placement // of the crop, in the first input
+	lighting string
+	answer   decode.Answer
+	output   inspection.Observation // in pixels of the frame
+	started  time.Time              // when its batch began to run
+	timings  inspection.Timings
+	err      error // set by the frame's goroutine: why it did not finish
+}
+
+var _ Task = (*regionTask)(nil)
+
+// bytes stands for the cost of Fill, which grows with the area.
+func (t *regionTask) bytes() int { return t.area.Dx() * t.area.Dy() }
+
+func (t *regionTask) view() cropView {
+	if t.frame == nil {
+		return cropView{}
+	}
+	size := inspection.Size{Width: t.frame.facts.Width, Height: t.frame.facts.Height}
+	return cropView{area: t.area, part: t.frame.pose, frame: size}
+}
+
+// Fill implements Task. It cuts the region upright out of the frame, and fills the sample or reads the code.
+func (t *regionTask) Fill(worker int, slots [][]byte) error {
+	f := t.frame
+	th := f.engine.workerStates[worker]
+	start := time.Now()
+	if err := f.reference.cut(th.crop, f.pixels, f.pose, t.area); err != nil {
+		return err
+	}
+	if t.model == nil {
+		t.timings.ComputeInput = time.Since(start)
+		return t.readCodes(th)
+	}
+	err := t.fillSample(th, slots)
+	t.timings.ComputeInput = time.Since(start)
+	return err
+}
+
+func (t *regionTask) readCodes(th *workerState) error {
+	t.started = time.Now()
+	grey, err := th.imaging.Grey(th.crop)
+	if err != nil {
+		return err
+	}
+	t.output.Codes, err = code.Read(grey, t.frame.in.recipe.Tools[t.region.Tool].Code)
+	t.timings.ComputeInfer = time.Since(t.started)
+	return err
+}
+
+func (t *regionTask) fillSample(th *workerState, slots [][]byte) error {
+	t.frame.engine.recordAliasing(t.model, t.area.Size(), t.area.Size())
+	if trained := t.model.lighting; trained.IsSet() {
+		t.lighting = trained.Deviation(th.imaging.MeanColour(th.crop))
+	}
+	templates := t.frame.reference.crops[t.region.Name]
+	if templates == nil && needsReference(t.model.specs) {
+		return fmt.Errorf("%w: it reaches beyond the frame's template: draw it inside", inspection.ErrNotLocated)
+	}
+	for i, spec := range t.model.specs {
+		crop, err := th.crop.For(spec, th.converted)
+		if err != nil {
+			return err
+		}
+		var template *imaging.Template
+		if templates != nil {
+			template = templates[i]
+		}
+		place, err := th.imaging.Fill(slots[i], spec, crop, template, imaging.Shift{})
+		if err != nil {
+			return err
+		}
+		if i > 0 {
+			continue
+		}
+		t.place = place
+		if t.output.InputMismatch, err = t.model.checkDomain(th.imaging, template, crop, imaging.Shift{}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Read implements Task. It maps the model's answer back to the frame.
+func (t *regionTask) Read(outs []decode.Output, at int, start, end time.Time) (err error) {
+	if t.model == nil {
+		t.output.Completed = true
+		return nil
+	}
+	t.started = start
+	t.timings.ComputeInfer = end.Sub(start)
+	from := time.Now()
+	if t.answer, err = t.model.decoder.Decode(outs, at, t.place); err != nil {
+		return fmt.Errorf("read the model's answer: %w", err)
+	}
+	o := &t.output
+	o.Candidates = t.answer.Candidates
+	o.Distributions = [][]inspection.Candidate{t.answer.Distribution}
+	o.CrossClassIoU = t.model.agnosticIoU
+	o.TruncationScore = t.answer.TruncatedAt
+	o.Lighting = t.lighting
+	err = t.view().observationToFrame(o, t.frame.in.recipe.ReportAt)
+	o.Completed = err == nil
+	t.timings.ComputeOutput = time.Since(from)
+	return err
+}
+
+// Release implements Task.
+func (t *regionTask) Release() { t.frame.release() }
+
+// observation returns what the recipe is to know of the region, and the error if its tool did not finish.
+func (t *regionTask) observation() (inspection.Observation, error) {
+	switch {
+	case t.output.Completed || t.err == nil:
+		return t.output, nil
+	case errors.Is(t.err, inspection.ErrNotLocated):
+		return inspection.Observation{NotLocated: t.err.Error()}, nil
+	}
+	return inspection.Observation{}, fmt.Errorf("tool %s in region %s: %w", t.region.Tool, t.region.Name, t.err)
+}

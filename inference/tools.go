@@ -1,0 +1,345 @@
+package inference
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"image"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/assay-vision/assay/inference/decode"
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/schedule"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// toolFrame is a frame of a recipe with tools. One worker decodes it and locates the part. Then each region is a task
+// of its own, which cuts its crop from the shared pixels. It is reference counted, and can outlive its caller.
+type toolFrame struct {
+	engine    *Engine
+	in        *instance
+	reference *reference
+	opts      TaskOptions
+	image     inspection.Image // holds a reference to its bytes
+	pixels    *imaging.Image
+	refs      atomic.Int64 // unreleased tasks, plus the caller
+
+	regions []*regionTask
+	groups  []*toolGroup
+
+	facts      inspection.ImageFacts
+	pose       inspection.Pose // from the recipe's regions to the frame
+	notLocated string
+	timings    inspection.Timings // of decoding and locating
+}
+
+// toolGroup holds the regions that share a model, or those of one code tool.
+type toolGroup struct {
+	model   *loadedModel // nil: a code tool
+	regions []*regionTask
+	opts    TaskOptions // of its first region
+	route   *route
+}
+
+// planTools returns the regions of a frame's view, and the same regions in their groups.
+func planTools(in *instance, frame TaskOptions) (regions []*regionTask, groups []*toolGroup) {
+	for _, g := range in.recipe.ToolRegions(frame.Source.View) {
+		t := &regionTask{region: g, area: g.Rect(), model: in.tools[g.Tool]}
+		regions = append(regions, t)
+		at := slices.IndexFunc(groups, func(other *toolGroup) bool {
+			return other.model == t.model && (t.model != nil || other.opts.Source.Tool == g.Tool)
+		})
+		if at < 0 {
+			at = len(groups)
+			opts := TaskOptions{Class: frame.Class, Deadline: frame.Deadline, Source: frame.Source}
+			opts.Source.Format = inspection.FormatRaw
+			opts.Source.Tool = g.Tool
+			groups = append(groups, &toolGroup{model: t.model, opts: opts})
+		}
+		groups[at].regions = append(groups[at].regions, t)
+	}
+	for _, g := range groups {
+		g.opts.Following = len(g.regions) - 1
+		for _, t := range g.regions {
+			g.opts.Bytes += t.bytes() / len(g.regions)
+		}
+	}
+	return regions, groups
+}
+
+// reservation describes n samples of the group.
+func (g *toolGroup) reservation(n int) schedule.Reservation[Session] {
+	return schedule.Reservation[Session]{
+		Class:     g.opts.Class,
+		Deadline:  g.opts.Deadline,
+		Source:    g.opts.Source,
+		Bytes:     g.opts.Bytes,
+		Remaining: n,
+	}
+}
+
+// forecastTools adds up the steps of a frame with tools. It is unknown until each of its models has run.
+func (e *Engine) forecastTools(in *instance, opts TaskOptions) inspection.Forecast {
+	total := e.batcher.Forecast(stagingSession{}, opts, schedule.Reservation[Session]{})
+	_, groups := planTools(in, opts)
+	for _, g := range groups {
+		var f inspection.Forecast
+		if following := g.reservation(g.opts.Following); g.model == nil {
+			f = e.batcher.Forecast(stagingSession{}, g.opts, following)
+		} else {
+			_, f = g.model.chooseReplica(g.opts, following)
+		}
+		if !f.Known() {
+			return f
+		}
+		total.Wait = max(total.Wait, f.Wait)
+		total.Takes += f.Takes
+		total.Each += f.Each
+	}
+	return total
+}
+
+// inspectTools judges a frame of a recipe with tools. It releases in.
+func (e *Engine) inspectTools(
+	ctx context.Context,
+	job *inspection.Job,
+	in *instance,
+	ref *reference,
+) (inspection.Judgement, error) {
+	enqueued := time.Now()
+	f := &toolFrame{engine: e, in: in, reference: ref, opts: taskOptionsOf(job), image: job.Frame.Image}
+	f.regions, f.groups = planTools(in, f.opts)
+	for _, g := range f.groups {
+		if g.model != nil {
+			var release func()
+			g.route = g.model.newRoute(g.opts, g.reservation(g.opts.Following))
+			g.opts.Reservation, release = g.route.reserve(g.reservation(len(g.regions)))
+			defer release()
+		}
+	}
+	if err := e.tileSlots.acquire(ctx, job.Class, f.latestAdmission); err != nil {
+		e.metrics.countRejection(job.Class, err)
+		e.releaseInstance(in)
+		return inspection.Judgement{}, err
+	}
+	f.image.Data.Ref()
+	f.pixels = e.frameImages.get()
+	f.refs.Store(1)
+	defer f.release()
+
+	f.refs.Add(1)
+	locating := &locateTask{frame: f, enqueued: enqueued}
+	if err := e.batcher.Do(ctx, stagingSession{}, f.locateOptions(), locating); err != nil {
+		return inspection.Judgement{}, err
+	}
+	if f.notLocated == "" {
+		f.runGroups(ctx)
+	}
+	if err := ctx.Err(); err != nil { // workers may still write the results
+		return inspection.Judgement{}, err
+	}
+	return f.judge(job)
+}
+
+// locateOptions returns the options of the first step. Its deadline leaves the time that the slowest model needs.
+func (f *toolFrame) locateOptions() TaskOptions {
+	opts := f.opts
+	for _, g := range f.groups {
+		if g.route == nil {
+			continue
+		}
+		if last, ok := g.route.latestAdmission(g.opts); ok && last.Before(opts.Deadline) {
+			opts.Deadline = last
+		}
+	}
+	return opts
+}
+
+func (f *toolFrame) latestAdmission() (time.Time, bool) {
+	return f.engine.batcher.LatestAdmission(stagingSession{}, f.locateOptions())
+}
+
+// runGroups runs all regions that the frame shows, and leaves an error in each that did not finish.
+func (f *toolFrame) runGroups(ctx context.Context) {
+	var wg sync.WaitGroup
+	for _, g := range f.groups {
+		visible := slices.DeleteFunc(slices.Clone(g.regions), func(t *regionTask) bool { return !f.mayShow(t.area) })
+		wg.Go(func() {
+			if err := inspection.CatchPanic(func() error { return f.runGroup(ctx, g, visible) }); err != nil {
+				for _, t := range visible {
+					t.err = cmp.Or(t.err, err)
+				}
+			}
+		})
+	}
+	wg.Wait()
+}
+
+// mayShow rules out an area that is far larger than the frame, so that it is not allocated. The recipe decides exactly
+// whether the frame shows a region.
+func (f *toolFrame) mayShow(area image.Rectangle) bool {
+	const rounding = 4 // px
+	return area.Dx()*area.Dy() <= 4*(f.facts.Width+rounding)*(f.facts.Height+rounding)
+}
+
+// runGroup queues a group's regions, as many at a time as keep the device busy. It returns an error only if it leaves
+// some of them out.
+func (f *toolFrame) runGroup(ctx context.Context, g *toolGroup, regions []*regionTask) error {
+	atOnce := 2 * f.engine.threads
+	if g.route != nil {
+		atOnce = f.engine.threads * max(slices.Max(g.route.replica.session.BatchSizes()), 2)
+	}
+	following := len(regions)
+	for chunk := range slices.Chunk(regions, max(atOnce, minRegionsAtOnce)) {
+		tasks := make([]queuedTask, len(chunk))
+		for i, t := range chunk {
+			following--
+			t.frame = f
+			tasks[i] = queuedTask{task: t, opts: g.opts}
+			tasks[i].opts.Following = following
+			tasks[i].opts.Bytes = t.bytes()
+		}
+		f.refs.Add(int64(len(tasks)))
+		if g.route == nil {
+			f.engine.batcher.doAll(ctx, stagingSession{}, tasks)
+		} else {
+			g.route.doAll(ctx, tasks)
+		}
+		var failed error
+		for i, t := range chunk {
+			if t.err = tasks[i].err; !errors.Is(t.err, inspection.ErrNotLocated) {
+				failed = cmp.Or(failed, t.err)
+			}
+		}
+		if failed != nil && following > 0 {
+			return failed
+		}
+	}
+	return nil
+}
+
+// minRegionsAtOnce lets the regions of a usual part enter the queue together, also on a node with few threads.
+const minRegionsAtOnce = 16
+
+// judge applies the recipe to what the tools have found. A tool that did not finish gives its error, and so the
+// fallback, unless another one fails the frame.
+func (f *toolFrame) judge(job *inspection.Job) (inspection.Judgement, error) {
+	start := time.Now()
+	facts := f.facts // copied, so that the judgement does not keep the frame alive
+	facts.Repeated = job.Repeated
+	o := inspection.Observation{
+		Completed:  true,
+		View:       job.Frame.View,
+		Facts:      &facts,
+		Compared:   f.in.usesReference,
+		NotLocated: f.notLocated,
+		Stated:     job.Frame.Identity(),
+		Regions:    make(map[string]inspection.Observation, len(f.regions)),
+	}
+	timings := f.timings
+	var unfinished error
+	for _, t := range f.regions {
+		output, err := t.observation()
+		o.Regions[t.region.Name] = output
+		unfinished = cmp.Or(unfinished, err)
+		timings.ComputeInput += t.timings.ComputeInput
+		timings.ComputeOutput += t.timings.ComputeOutput
+	}
+	timings.ComputeInfer = f.inferenceTime()
+	ruling := job.Recipe.Judge(o)
+	if unfinished != nil && ruling.Verdict != inspection.Fail {
+		if len(ruling.Codes) == 0 || errors.Is(unfinished, inspection.ErrClosed) {
+			return inspection.Judgement{}, unfinished
+		}
+		j := inspection.ErrorJudgement(*job, unfinished, f.engine.node, time.Now())
+		j.Codes = ruling.Codes // the part must be known as not judged under its serial
+		j.Facts = &facts
+		return j, nil
+	}
+	var err error
+	if ruling.Heatmap, err = encodeHeatmap(f.heatmap(ruling.Regions)); err != nil {
+		return inspection.Judgement{}, err
+	}
+	f.observeLighting(&job.Frame, start)
+	timings.ComputeOutput += time.Since(start)
+	f.engine.observe(timings)
+	j := ruling.Judgement(*job, f.engine.node, &facts, timings, time.Now())
+	j.Device = f.device()
+	return j, nil
+}
+
+// inferenceTime sums the runs of the networks and of the code reader. A batch counts once.
+func (f *toolFrame) inferenceTime() (sum time.Duration) {
+	for i, t := range f.regions {
+		if !slices.ContainsFunc(f.regions[:i], func(other *regionTask) bool { return other.started.Equal(t.started) }) {
+			sum += t.timings.ComputeInfer
+		}
+	}
+	return sum
+}
+
+// heatmap returns the maps of the tool with the worst region, because the raw scores of two models cannot share a
+// scale. If that region is called, the map shows only the called ones, and so in more detail.
+func (f *toolFrame) heatmap(results []inspection.RegionResult) *decode.Map {
+	mapOf := func(g inspection.RegionResult) cropMap {
+		t := f.regions[slices.IndexFunc(f.regions, func(t *regionTask) bool { return t.region.Name == g.Name })]
+		return cropMap{t.answer.Heatmap, t.view()}
+	}
+	results = slices.DeleteFunc(slices.Clone(results), func(g inspection.RegionResult) bool {
+		return mapOf(g).Map == nil
+	})
+	if len(results) == 0 {
+		return nil
+	}
+	worst := results[0]
+	for _, g := range results {
+		if g.Verdict.StricterThan(worst.Verdict) || g.Verdict == worst.Verdict && g.Score > worst.Score {
+			worst = g
+		}
+	}
+	var shown []cropMap
+	for _, g := range results {
+		if g.Tool == worst.Tool && (g.Verdict != inspection.Pass || worst.Verdict == inspection.Pass) {
+			shown = append(shown, mapOf(g))
+		}
+	}
+	return composeMaps(shown)
+}
+
+// observeLighting notes the frame once for each model that knows the lighting of its training images.
+func (f *toolFrame) observeLighting(frame *inspection.Frame, now time.Time) {
+	for _, g := range f.groups {
+		if g.model == nil || !g.model.lighting.IsSet() || f.notLocated != "" {
+			continue
+		}
+		deviation := ""
+		for _, t := range g.regions {
+			deviation = cmp.Or(deviation, t.lighting)
+		}
+		g.model.lightingMonitor.observe(frame, deviation, now)
+	}
+}
+
+// device returns the first accelerator that ran a model, else the CPU, or "" if no model ran.
+func (f *toolFrame) device() (id string) {
+	for _, g := range f.groups {
+		if g.route != nil && f.notLocated == "" && (id == "" || id == CPU) {
+			id = g.route.device()
+		}
+	}
+	return id
+}
+
+// release drops one reference. The last one gives back the decoded image and the frame's bytes.
+func (f *toolFrame) release() {
+	if f.refs.Add(-1) > 0 {
+		return
+	}
+	f.engine.frameImages.put(f.pixels)
+	f.engine.tileSlots.release(f.opts.Class)
+	f.image.Data.Release()
+	f.engine.releaseInstance(f.in)
+}
