@@ -45,6 +45,11 @@ demo-teach: build ## Teach a product from 20 good images, learn from an operator
 	@rm -rf build/demo-teach
 	@bin/assay demo --teach --dir build/demo-teach
 
+.PHONY: demo-assembly
+demo-assembly: build ## Teach and inspect assemblies at any angle: screws, seal, surface and serial (SEED=2 draws others)
+	@scripts/setup.sh codes
+	@. scripts/env.sh; bin/assay-lab assembly $(if $(SEED),--seed $(SEED))
+
 .PHONY: demo-cluster
 demo-cluster: build ## Nodes share one camera and a new product, and survive two kills (DEMO_SECONDS=5 ends it early)
 	@scripts/setup.sh postgres

@@ -1,8 +1,9 @@
-// Command assay-lab runs the large demos: a cluster, an SMT line, and a line with an MES. It launches PostgreSQL,
-// mosquitto and RabbitMQ and simulates machines, so it is not packaged.
+// Command assay-lab runs the large demos: an assembly, a cluster, an SMT line, and a line with an MES. It launches
+// PostgreSQL, mosquitto and RabbitMQ and simulates machines, so it is not packaged.
 package main
 
 import (
+	"context"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -35,11 +36,25 @@ func newRoot() *cobra.Command {
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	usage.CheckFlags(root)
-	root.AddCommand(clusterCommand(a), hermesCommand(a), mesCommand(a))
+	root.AddCommand(assemblyCommand(a), clusterCommand(a), hermesCommand(a), mesCommand(a))
 	return root
 }
 
 const exitStatusHelp = "Exit status: 0 success, 1 an error, 2 wrong usage, 3 a check of the demo failed."
+
+func assemblyCommand(a *cli.App) *cobra.Command {
+	var seed uint64
+	run := func(ctx context.Context, a *cli.App, o demo.Options) error { return runAssembly(ctx, a, o, seed) }
+	cmd := demoCommand(a, &demo.Options{}, run, &cobra.Command{
+		Use:   "assembly",
+		Short: "Teach and inspect assemblies at any angle: four screws, a seal, a surface and a Data Matrix",
+		Long: "Draw pump housings at any angle, teach a recipe's tools from some, and inspect others. The demo\n" +
+			"checks that each fault is rejected in its region, and that serials come from the images.\n\n" +
+			exitStatusHelp,
+	})
+	cmd.Flags().Uint64Var(&seed, "seed", 1, "selects the parts, both for teaching and for the lot")
+	return cmd
+}
 
 func clusterCommand(a *cli.App) *cobra.Command {
 	var o demo.Options

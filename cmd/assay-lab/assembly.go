@@ -1,0 +1,164 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/childnode"
+	"github.com/assay-vision/assay/internal/cli/demo"
+	"github.com/assay-vision/assay/internal/synthetic"
+	"github.com/assay-vision/assay/internal/synthetic/assembly"
+)
+
+const assemblyProduct = "housing"
+
+// assemblyRecipe takes the regions and the serial's pattern. It is written before any part is drawn: 0.5 is the
+// threshold that teaching proposes.
+const assemblyRecipe = `name: ` + assemblyProduct + `
+noun: {en: housing, zh-CN: 泵壳}
+reference: {folder: templates, align: rigid}
+regions:
+%stools:
+  screws:
+    model: screw-seat
+    classes:
+      seated: {expect: 1, present_at: 0.8, labels: {en: Seated screw, zh-CN: 已装螺钉}}
+      "*": {reject_at: 0.5}
+  seal: {model: seal-seat, classes: {"*": {reject_at: 0.5}}}
+  surface: {model: pump-face, classes: {"*": {reject_at: 0.5}}}
+  serial: {code: {format: datamatrix, pattern: %q}, sets: serial}
+budget: 2s
+fallback: REVIEW
+keep: {pass: all}
+`
+
+// The sizes of the training set and of the lot.
+const (
+	taughtGood     = 20
+	taughtPerFault = 8
+	lotGood        = 30
+	lotPerFault    = 6
+	numbersPerSeed = 1000 // the first half is for teaching
+)
+
+// runAssembly sets up a product with four tools from labelled images, and inspects a lot that teaching has not seen.
+func runAssembly(ctx context.Context, a *cli.App, o demo.Options, seed uint64) error {
+	fmt.Fprintf(a.Out, "Drawing pump housings at any angle into %s ...\n", o.Dir)
+	recipe, err := writeAssemblyRecipe(filepath.Join(o.Dir, "recipes"))
+	if err != nil {
+		return err
+	}
+	if err := writeLabelledHousings(filepath.Join(o.Dir, "labelled"), seed*numbersPerSeed+1); err != nil {
+		return err
+	}
+	fmt.Fprintf(a.Out, "\n$ cat recipes/%s.yaml\n%s", assemblyProduct, recipe)
+
+	program, err := childnode.Program()
+	if err != nil {
+		return err
+	}
+	args := []string{"teach", "--recipe", "recipes/" + assemblyProduct + ".yaml", "--models", "models", "labelled"}
+	fmt.Fprintf(a.Out, "\n$ assayd %s\n", strings.Join(args, " "))
+	teach := exec.CommandContext(ctx, program, args...)
+	teach.Dir = o.Dir
+	teach.Stdout = a.Out
+	teach.Stderr = os.Stderr
+	if err := teach.Run(); err != nil {
+		return fmt.Errorf("assayd teach: %w", err)
+	}
+
+	models := "models.dir=" + filepath.Join(o.Dir, "models")
+	node, err := childnode.Start(ctx, program, o.Dir, demo.ReportWaiting, models, "inference.measure=0s")
+	if err != nil {
+		return err
+	}
+	defer node.Stop()
+	a.UseLocalNode(node.GRPC)
+	lot := newHousingLot(seed*numbersPerSeed + numbersPerSeed/2)
+	fmt.Fprintf(a.Out, "\nA node is up. %d new housings and an empty belt pass its camera, which sends no serials.\n\n",
+		len(lot)-1)
+	if err := inspectHousings(ctx, a, lot); err != nil {
+		return err
+	}
+	if o.Stay == 0 {
+		fmt.Fprintf(a.Out, "\n'%s assembly --stay 600' keeps the node up, to see the results on its page.\n",
+			cli.ProgramPath())
+		return nil
+	}
+	fmt.Fprintf(a.Out, "\nThe results, with their regions: http://%s/#/results\n  %s --addr %s results\n",
+		node.HTTP, assayPath(), node.GRPC)
+	demo.Wait(ctx, o.Stay)
+	return nil
+}
+
+// writeAssemblyRecipe writes what an engineer would: a recipe, and one image of a good part as its template.
+func writeAssemblyRecipe(dir string) (text string, _ error) {
+	var regions strings.Builder
+	for _, r := range assembly.Regions() {
+		b := r.Box
+		fmt.Fprintf(&regions, "  - {name: %s, tool: %s, box: [%g, %g, %g, %g]}\n", r.Name, r.Tool, b.X1, b.Y1, b.X2, b.Y2)
+	}
+	text = fmt.Sprintf(assemblyRecipe, regions.String(), assembly.SerialPattern)
+	upright, err := assembly.Template().Draw()
+	if err != nil {
+		return "", err
+	}
+	template, err := synthetic.PNG(upright)
+	return text, errors.Join(
+		err,
+		writeInFolder(filepath.Join(dir, "templates"), assemblyProduct+".png", template),
+		writeInFolder(dir, assemblyProduct+".yaml", []byte(text)),
+	)
+}
+
+// writeLabelledHousings sorts images into good/ and CLASS/REGION/, as `assayd teach --recipe` reads them.
+func writeLabelledHousings(dir string, first uint64) error {
+	classes := map[assembly.Fault]string{
+		assembly.Good:         "good",
+		assembly.MissingScrew: "missing",
+		assembly.MissingSeal:  "missing",
+		assembly.Scratch:      "scratch",
+	}
+	faults := slices.Concat(
+		slices.Repeat([]assembly.Fault{assembly.Good}, taughtGood),
+		slices.Repeat([]assembly.Fault{assembly.MissingScrew, assembly.MissingSeal, assembly.Scratch}, taughtPerFault),
+	)
+	for _, p := range housings(first, faults) {
+		data, err := p.JPEG()
+		if err != nil {
+			return err
+		}
+		if err := writeInFolder(filepath.Join(dir, classes[p.Fault], p.FaultyRegion()), p.Code+".jpg", data); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func newHousingLot(first uint64) []assembly.Part {
+	round := slices.Concat(slices.Repeat([]assembly.Fault{assembly.Good}, lotGood/lotPerFault), assembly.Faults())
+	return housings(first, append(slices.Repeat(round, lotPerFault), assembly.Absent))
+}
+
+// housings returns one part for each fault, numbered from first.
+func housings(first uint64, faults []assembly.Fault) []assembly.Part {
+	parts := make([]assembly.Part, len(faults))
+	for i, fault := range faults {
+		parts[i] = assembly.New(first+uint64(i), fault)
+	}
+	return parts
+}
+
+func writeInFolder(dir, name string, data []byte) error {
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, name), data, 0o600)
+}

@@ -1,0 +1,176 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/demo"
+	"github.com/assay-vision/assay/internal/synthetic/assembly"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// maxFalseCallShare of the parts may have a call in a good region. Without a bound, rejecting everything would pass.
+const maxFalseCallShare = 0.1
+
+// inspectHousings sends a lot, and compares what the node recorded with what was drawn.
+func inspectHousings(ctx context.Context, a *cli.App, lot []assembly.Part) (err error) {
+	s, err := a.OpenStream(ctx, cli.CameraFlags{
+		Line:           "demo",
+		Station:        "assembly",
+		Camera:         "cam-1",
+		Recipe:         assemblyProduct,
+		ConnectTimeout: demo.FrameTimeout,
+	}, nil)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		err = errors.Join(err, cli.CloseStream(ctx, s, demo.FrameTimeout))
+	}()
+	conn, err := a.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	score := housingScore{rows: map[assembly.Fault]*housingRow{}}
+	for _, p := range lot {
+		data, err := p.JPEG()
+		if err != nil {
+			return err
+		}
+		ticket, err := s.Send(ctx, inspection.Frame{
+			Budget: demo.FrameTimeout,
+			Image:  inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)},
+		})
+		if err != nil {
+			return err
+		}
+		o, err := ticket.Settled(ctx)
+		if err != nil {
+			return err
+		}
+		resp, err := assayv1.NewResultServiceClient(conn).GetResult(ctx, &assayv1.GetResultRequest{Id: string(o.Answer.ID)})
+		if err != nil {
+			return a.WrapError("read the result of "+p.Code, err)
+		}
+		score.add(p, o.Answer.Judgement, resp.GetResult().GetFrame().GetSerial())
+	}
+	return score.report(a, len(lot))
+}
+
+// housingRow counts the parts with one kind of fault.
+type housingRow struct {
+	parts, found, falseCalls, serials int
+	verdicts                          map[inspection.Verdict]int
+}
+
+// housingScore compares judgements with the truth.
+type housingScore struct {
+	rows                map[assembly.Fault]*housingRow
+	falseCalls          int
+	offsetPx, offsetDeg float64 // the largest errors of a pose
+	failures            []string
+}
+
+// add counts one part. serial is what the node recorded for it.
+func (s *housingScore) add(p assembly.Part, j inspection.Judgement, serial string) {
+	row := cmp.Or(s.rows[p.Fault], &housingRow{verdicts: map[inspection.Verdict]int{}})
+	s.rows[p.Fault] = row
+	row.parts++
+	row.verdicts[j.Verdict]++
+	fail := func(format string, args ...any) {
+		s.failures = append(s.failures, fmt.Sprintf("%s (%s) ", p.Code, faultName(p.Fault))+fmt.Sprintf(format, args...))
+	}
+	if p.Fault == assembly.Absent {
+		if j.Verdict != inspection.Undetermined {
+			fail("got %s, want UNDETERMINED", j.Verdict)
+		}
+		return
+	}
+	if j.Source != inspection.SourceModel || j.Facts == nil || j.Facts.Pose == nil {
+		fail("was not judged: %s %s", j.Reason, j.Detail)
+		return
+	}
+	s.addPose(p, *j.Facts.Pose)
+
+	region := p.FaultyRegion()
+	if j.Verdict == inspection.Fail && slices.ContainsFunc(j.Called(), func(d inspection.Defect) bool {
+		return d.Verdict == inspection.Fail && d.Region == region && liesIn(d.Box, p, region)
+	}) {
+		row.found++
+	} else if p.Fault != assembly.Good {
+		fail("got %s, want FAIL in %s", j.Verdict, region)
+	}
+	if slices.ContainsFunc(j.Called(), func(d inspection.Defect) bool { return d.Region != region }) {
+		row.falseCalls++
+		s.falseCalls++
+	}
+
+	want := p.Code
+	if region == "mark" {
+		want = ""
+	}
+	if serial != want {
+		fail("has the serial %q, want %q", serial, want)
+	} else if serial != "" {
+		row.serials++
+	}
+}
+
+func (s *housingScore) addPose(p assembly.Part, pose inspection.Pose) {
+	centre := inspection.Point{X: assembly.Side / 2, Y: assembly.Side / 2}
+	got := pose.ToFrame(centre)
+	want := p.ToImage(centre)
+	s.offsetPx = max(s.offsetPx, math.Hypot(got.X-want.X, got.Y-want.Y))
+	s.offsetDeg = max(s.offsetDeg, math.Abs(math.Remainder(pose.Angle-p.Angle, 360)))
+}
+
+// liesIn reports whether the centre of a box of the frame is where a region of the part was drawn.
+func liesIn(b inspection.Box, p assembly.Part, region string) bool {
+	origin := p.ToImage(inspection.Point{})
+	drawn := inspection.Pose{X: origin.X, Y: origin.Y, Angle: p.Angle}
+	at := drawn.ToTemplate(inspection.Point{X: (b.X1 + b.X2) / 2, Y: (b.Y1 + b.Y2) / 2})
+	return slices.ContainsFunc(assembly.Regions(), func(r assembly.Region) bool {
+		return r.Name == region && r.Box.X1 <= at.X && at.X <= r.Box.X2 && r.Box.Y1 <= at.Y && at.Y <= r.Box.Y2
+	})
+}
+
+func faultName(f assembly.Fault) string { return cmp.Or(string(f), "good") }
+
+// report prints the table. It returns a cli.CheckError if a promise of the demo is broken.
+func (s *housingScore) report(a *cli.App, parts int) error {
+	var columns []cli.Column
+	for _, name := range []string{"IN TRUTH", "PARTS", "PASS", "FAIL", "RIGHT REGION", "FALSE CALLS", "SERIAL READ"} {
+		columns = append(columns, cli.Column{Name: name})
+	}
+	var cells [][]string
+	for _, fault := range slices.Concat([]assembly.Fault{assembly.Good}, assembly.Faults()) {
+		r := s.rows[fault]
+		line := []string{faultName(fault)}
+		for _, n := range []int{r.parts, r.verdicts[inspection.Pass], r.verdicts[inspection.Fail], r.found, r.falseCalls, r.serials} {
+			line = append(line, strconv.Itoa(n))
+		}
+		cells = append(cells, line)
+	}
+	if err := a.PrintGrid(columns, cells); err != nil {
+		return err
+	}
+	fmt.Fprintf(a.Out, "\nA false call is a call in a good region. Each pose is within %.2f px and %.2f degrees.\n",
+		s.offsetPx, s.offsetDeg)
+	if float64(s.falseCalls) > maxFalseCallShare*float64(parts) {
+		s.failures = append(s.failures, fmt.Sprintf("%d of %d parts have a false call", s.falseCalls, parts))
+	}
+	if len(s.failures) > 0 {
+		return &cli.CheckError{Reason: strings.Join(s.failures, "\n")}
+	}
+	_, err := fmt.Fprintln(a.Out, "Every fault is rejected in its region, and the empty belt is UNDETERMINED.")
+	return err
+}
