@@ -1,4 +1,5 @@
 // The URLs of a result's images.
+import { isLost, locatedPose } from '../viewer/pose.ts'
 import type { Box, GoodImageResponse, Result } from '../wire.gen.ts'
 import { fetchJSON, recipeRevisionURL, resultURL } from './http.ts'
 
@@ -47,13 +48,15 @@ export function typicalImageOf(result: Result): ImageSource {
   return { url, thumbnailURL: url, size: imageOf(result).size, stretched: true }
 }
 
-/** The template that a result was compared with, given the keys of its recipe's templates. It has the result's size. */
+/** The template that a result was compared with, given the keys of its recipe's templates. */
 export function templateOf(result: Result, keys: string[]): ImageSource | undefined {
   const recipe = result.judgements.find((j) => j.recipe?.name)?.recipe
   const key = result.frame?.reference || result.frame?.view || keys[0]
   if (!recipe || !key || !keys.includes(key)) return
   const url = templateURL(recipe, key)
-  return toSource(result, url, url)
+  const source = toSource(result, url, url)
+  // Tiles need the image's size, and the template of a located part may be smaller than the frame.
+  return locatedPose(result) || isLost(result) ? { ...source, tilesURL: undefined } : source
 }
 
 export const fetchGoodImage = (id: string, signal: AbortSignal) =>

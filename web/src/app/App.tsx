@@ -10,11 +10,12 @@ import {
 import { canChangeRecipes, hasEngineerRole, hasReviewerRole } from '../auth/api.ts'
 import { LoginDialog, LogoutDialog, OperatorDialog } from '../auth/AuthDialogs.tsx'
 import { useIdentity } from '../auth/useIdentity.ts'
-import { pickLabel, textsFor } from '../i18n/index.ts'
+import { builtInLabel, pickLabel, textsFor } from '../i18n/index.ts'
 import { ProductsView } from '../products/ProductsView.tsx'
 import { ConflictDialogs } from '../review/ConflictDialogs.tsx'
 import { ReviewView } from '../review/ReviewView.tsx'
 import { listNames, scopeOf } from '../state/lists.ts'
+import { rulesOf } from '../state/rules.ts'
 import type { ReviewStore } from '../state/store.ts'
 import { Banner } from './Banner.tsx'
 import { AppContext, type AppContextValue } from './context.ts'
@@ -79,8 +80,8 @@ export function App({ store }: { store: ReviewStore }) {
       isEngineer: hasEngineerRole(identity),
       canDecide: hasReviewerRole(identity),
       operator,
-      classLabel: (item, name) =>
-        pickLabel(store.recipeOf(item)?.classes[name]?.labels, language, name),
+      classLabel: (item, name, tool) =>
+        pickLabel(rulesOf(store.recipeOf(item), tool)[name]?.labels, language, builtInLabel(name, t)),
     }),
     [store, snapshot, t, language, identity, operator],
   )

@@ -15,7 +15,7 @@ export interface AppContextValue {
   /** The operator's name. Empty until it is known. */
   operator: string
   /** The display name of a defect class, from the item's recipe. */
-  classLabel(item: ReviewItem, className: string): string
+  classLabel(item: ReviewItem, className: string, tool?: string): string
 }
 
 export const AppContext = createContext<AppContextValue | null>(null)

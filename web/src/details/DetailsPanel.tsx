@@ -4,17 +4,21 @@ import { href } from '../app/route.ts'
 import { formatDateTime, type Texts } from '../i18n/index.ts'
 import {
   activeDispositions,
+  hasScore,
   operatorOf,
   parseVerdict,
+  readCode,
   type CalledDefect,
   type ReviewItem,
 } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { EngineerDetails } from '../ui/EngineerDetails.tsx'
-import type { ClassRule, Result } from '../wire.gen.ts'
+import { locatedPose } from '../viewer/pose.ts'
+import type { ClassRule, ModelRef, Result, WrongCount } from '../wire.gen.ts'
 import { Comparisons } from './Comparisons.tsx'
 import { DispositionList } from './DispositionList.tsx'
 import { explainVerdict } from './explanation.ts'
+import { RegionList } from './RegionList.tsx'
 import { Repairs } from './Repairs.tsx'
 
 /** Mirrors inspection.LightingNote. */
@@ -40,6 +44,7 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
       <Repairs key={item.id} item={item} />
       {needsWholeDecision && <StatusHint>{t.stillOpen}</StatusHint>}
       <PartSection result={item.result} />
+      <RegionList item={item} />
       <VerdictSection item={item} />
       <Comparisons item={item} box={defect?.box} />
       <DispositionList item={item} dispositions={activeDispositions(item.dispositions)} />
@@ -70,22 +75,29 @@ function ResultSummary({ item }: { item: ReviewItem }) {
 
 function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefect }) {
   const { t, store, classLabel } = useApp()
-  const rule = store.ruleOf(item, defect.class)
+  const rule = store.ruleOf(item, defect)
+  const { count } = defect
   const score = `${t.score} ${defect.score.toFixed(2)}`
   return (
     <div>
       <VerdictBadge verdict={defect.verdict} />
-      <h1>{classLabel(item, defect.class)}</h1>
+      <h1>{classLabel(item, defect.class, defect.tool)}</h1>
+      {count && (
+        <p>{`${classLabel(item, count.class, defect.tool)}: ${t.counted(count.found, formatExpected(count))}`}</p>
+      )}
+      {hasScore(defect) && (
       <div className="score-gauge" role="img" aria-label={score}>
         <b>{score}</b>
         {rule && <ThresholdTrack rule={rule} score={defect.score} />}
-      </div>
+      </div>)}
       <DefinitionList
         rows={[
-          [t.size, formatSize(defect)],
+          [t.size, hasScore(defect) ? formatSize(defect) : ''],
+[t.codeRead, readCode(item.result, defect.region)],
           [t.code, defect.code],
           [t.severity, defect.severity ? t.severityOutOfFive(defect.severity) : ''],
           [t.region, [defect.region, defect.unit].filter(Boolean).join(', ')],
+[t.tool, defect.tool],
         ]}
       />
     </div>
@@ -135,6 +147,7 @@ function VerdictSection({ item }: { item: ReviewItem }) {
   const { result } = item
   const judgement = result.judgements.find((j) => j.model?.name) ?? result.judgements.at(0)
   const { recipe, model, detail, node, device } = judgement ?? {}
+  const pose = locatedPose(result)
   const announced = result.announced.at(0)
   const verdict = announced ? parseVerdict(announced.verdict) : item.verdict
   return (
@@ -145,7 +158,8 @@ function VerdictSection({ item }: { item: ReviewItem }) {
       <DefinitionList
         rows={[
           [t.recipe, recipe && `${recipe.name}, ${recipe.revision}`],
-          [t.model, model?.name && `${model.name}@${model.version}`],
+          [t.model, model?.name && formatModels(model)],
+[t.turnedBy, pose && `${pose.angle.toFixed(1)}°`],
           [t.judgedOn, device && `${node}, ${device}`],
           [t.verdictAfter, formatLatency(result, announced?.at ?? judgement?.at, t)],
         ]}
@@ -168,6 +182,21 @@ function DefinitionList({ rows }: { rows: [string, string | null | undefined][] 
       ))}
     </dl>
   )
+}
+
+/** Mirrors inspection.NoMaximum. */
+const noMaximum = 2 ** 31 - 1
+
+function formatExpected({ expected }: WrongCount): string {
+  const { min = 0, max = 0 } = expected ?? {}
+  if (min === max) return `${min}`
+  return max === noMaximum ? `≥ ${min}` : `${min}–${max}`
+}
+
+/** The models of several tools come joined by "+". Mirrors inspection.ModelRef.Members. */
+function formatModels({ name, version }: ModelRef): string {
+  const versions = version.split('+')
+  return name.split('+').map((member, i) => `${member}@${versions[i]}`).join(', ')
 }
 
 function formatSize({ box, boxMm }: CalledDefect): string {

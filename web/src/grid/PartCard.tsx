@@ -104,7 +104,7 @@ function Tile({
     <span ref={element}>
       <Thumbnail item={item} box={defect?.box} width={256} onLoad={() => setLoaded(true)} />
       <span className="item-row">
-        <span>{defect ? classLabel(item, defect.class) : t.wholeImage}</span>
+        <span>{defect ? classLabel(item, defect.class, defect.tool) : t.wholeImage}</span>
         <span className="end">{defect?.score.toFixed(2)}</span>
       </span>
     </span>

@@ -27,6 +27,10 @@ export function pickLabel(
   return (tag && labels?.[tag]) || fallback
 }
 
+/** The label of a class that the node itself calls, or else the name. */
+export const builtInLabel = (name: string, t: Texts) =>
+  Object.entries(t.builtInClasses).find(([key]) => key === name)?.[1] ?? name
+
 /** An RFC 3339 time, in the browser's time zone. */
 export const formatDateTime = (at: string, language: Language) =>
   new Date(at).toLocaleString(localeOf(language), { dateStyle: 'medium', timeStyle: 'short' })

@@ -1,5 +1,5 @@
 import { useApp } from '../app/context.ts'
-import type { CalledDefect, ReviewItem } from '../state/item.ts'
+import { hasScore, type CalledDefect, type ReviewItem } from '../state/item.ts'
 import { DispositionBadge } from '../ui/badges.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
 
@@ -34,7 +34,7 @@ function DefectCard({
   const { store, t, classLabel } = useApp()
   const defect = item.defects[index]
   const disposition = store.decisionsOf(item).defects[index]
-  const label = classLabel(item, defect.class)
+  const label = classLabel(item, defect.class, defect.tool)
   const revealIfSelected = (element: HTMLElement | null) => {
     if (isSelected) element?.scrollIntoView({ block: 'nearest', inline: 'nearest' })
   }
@@ -51,11 +51,12 @@ function DefectCard({
       <Thumbnail item={item} box={defect.box} />
       <span>
         <span className="defect-class">{label}</span>
+        {defect.tool && <span className="defect-class muted">{defect.region}</span>}
         <span className="defect-status">
           {disposition ? (
             <DispositionBadge kind={disposition.kind} />
           ) : (
-            <ScoreMeter item={item} defect={defect} />
+            hasScore(defect) && <ScoreMeter item={item} defect={defect} />
           )}
         </span>
       </span>
@@ -65,7 +66,7 @@ function DefectCard({
 
 /** The score against the recipe's review and reject thresholds. */
 function ScoreMeter({ item, defect }: { item: ReviewItem; defect: CalledDefect }) {
-  const rule = useApp().store.ruleOf(item, defect.class)
+  const rule = useApp().store.ruleOf(item, defect)
   const thresholds = rule
     ? [rule.reviewAt, rule.rejectAt].filter((threshold) => threshold <= 1)
     : []

@@ -116,7 +116,7 @@ function QueueEntry({ item, isCurrent }: { item: ReviewItem; isCurrent: boolean 
         </span>
         {shownDefect && (
           <span className="item-row">
-            <span>{classLabel(item, shownDefect.class)}</span>
+            <span>{classLabel(item, shownDefect.class, shownDefect.tool)}</span>
             {item.defects.length > 1 && <b>{`+${item.defects.length - 1}`}</b>}
           </span>
         )}

@@ -1,6 +1,7 @@
 import { useApp } from '../app/context.ts'
 import type { Texts } from '../i18n/index.ts'
 import type { ReviewItem } from '../state/item.ts'
+import { rulesOf } from '../state/rules.ts'
 import { Dialog } from '../ui/Dialog.tsx'
 import { maxCommentLength, TextPrompt } from '../ui/TextPrompt.tsx'
 import type { Box } from '../wire.gen.ts'
@@ -36,8 +37,8 @@ export function MissedDefectDialog({
   onClose(): void
 }) {
   const { t, store, classLabel } = useApp()
-  const rules = store.recipeOf(item)?.classes ?? {}
-  const recipeClasses = Object.keys(rules).filter((name) => name !== '*' && !rules[name].ignore)
+  const rules = rulesOf(store.recipeOf(item))
+  const recipeClasses = Object.keys(rules).filter((name) => name !== '*' && !rules[name].ignore && !rules[name].expect)
   const classes = [...new Set([...recipeClasses, ...item.defects.map((defect) => defect.class)])]
 
   const choose = (name: string) => {

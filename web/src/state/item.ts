@@ -37,6 +37,9 @@ export interface CalledDefect {
   mask?: wire.Mask
   boxMm?: wire.Box
   region: string
+  tool: string
+  /** Set if the defect is a wrong count. */
+  count?: wire.WrongCount
   unit: string
   verdict: Verdict
 }
@@ -133,6 +136,7 @@ function mergeCalledDefects(result: wire.Result): CalledDefect[] {
       const match = merged.find(
         (other) =>
           other.class === defect.class &&
+          other.tool === defect.tool &&
           other.refs.every((r) => r.judgement !== index) &&
           intersectionOverUnion(other.box, box) > sameDefectIoU,
       )
@@ -161,10 +165,26 @@ function toCalledDefect(defect: wire.Defect, box: wire.Box, ref: DefectRef): Cal
     mask: defect.mask ?? undefined,
     boxMm: defect.boxMm ?? undefined,
     region: defect.region,
+    tool: defect.tool,
+    count: defect.count ?? undefined,
     unit: defect.unit,
     verdict: parseVerdict(defect.verdict),
   }
 }
+
+const judgementOfTools = (result: wire.Result) =>
+  result.judgements.find((j) => j.role !== 'ROLE_SHADOW' && j.regions.length > 0)
+
+/** What tools found in their regions. It is empty for a recipe without tools. */
+export const regionResults = (result: wire.Result) => judgementOfTools(result)?.regions ?? []
+
+/** The text of the code that was read in a region. */
+export const readCode = (result: wire.Result, region: string) =>
+  judgementOfTools(result)?.codes.find((code) => code.region === region)?.text
+
+/** A wrong count and a wrong code come from a rule, so their score says nothing. */
+export const hasScore = (defect: CalledDefect) =>
+  !defect.count && !(defect.tool && defect.class.startsWith('code_'))
 
 export function intersectionOverUnion(a: wire.Box, b: wire.Box): number {
   const width = Math.min(a.x2, b.x2) - Math.max(a.x1, b.x1)

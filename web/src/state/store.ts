@@ -7,6 +7,7 @@ import type { Clock, MissedDefect, ReviewEvent } from './events.ts'
 import type { DispositionKind, ReviewItem } from './item.ts'
 import { RecipeCache } from './recipeCache.ts'
 import { initialState, reduce } from './reducer.ts'
+import { rulesOf } from './rules.ts'
 import { decisionsOf, needsReview } from './selectors.ts'
 import type { Notice, State } from './state.ts'
 import { BrowserStorage } from './storage.ts'
@@ -59,9 +60,9 @@ export class ReviewStore {
     return this.needsReview(item) ? this.state.snapshot.claimedByOthers.get(item.id) : undefined
   }
 
-  ruleOf(item: ReviewItem, className: string): ClassRule | undefined {
-    const classes = this.recipeOf(item)?.classes
-    return classes?.[className] ?? classes?.['*']
+  ruleOf(item: ReviewItem, defect: CalledDefect): ClassRule | undefined {
+    const rules = rulesOf(this.recipeOf(item), defect.tool)
+    return rules[defect.class] ?? rules['*']
   }
 
   showNotice(notice: Notice): void {

@@ -2,7 +2,8 @@ import OpenSeadragon from 'openseadragon'
 import { useEffect, useRef, type SyntheticEvent } from 'react'
 import type { ImageSource } from '../api/images.ts'
 import { useLatest } from '../ui/hooks.ts'
-import type { Point, Size } from './geometry.ts'
+import type { Size } from './geometry.ts'
+import { identity, type Pose } from './pose.ts'
 import type { Viewport } from './useViewport.ts'
 
 // OpenSeadragon inserts a style element, which the content security policy forbids, unless it finds one with this
@@ -11,13 +12,11 @@ const styleMarker = document.createElementNS(null, 'style')
 styleMarker.setAttribute('data-openseadragon-mobile-css', '')
 document.head.append(styleMarker)
 
-const noShift: Point = { x: 0, y: 0 }
-
 interface Props {
   source: ImageSource
   viewport: Viewport
-  /** Image pixels by which it is moved to align with the part's image. */
-  shift?: Point
+  /** Aligns it with the part's image. An image in tiles is moved, but not turned. */
+  pose?: Pose
   /** It is loaded, but not shown. */
   hidden?: boolean
   className?: string
@@ -43,7 +42,7 @@ const containerProps = ({ source, hidden, className = '' }: Props) => ({
 
 /** An img element, which draws a prefetched image at once. */
 function PlainImage(props: Props) {
-  const { source, viewport, shift = noShift } = props
+  const { source, viewport, pose = identity } = props
   const { x, y, zoom } = viewport.transform
   const onLoad = ({ currentTarget }: SyntheticEvent<HTMLImageElement>) => {
     props.onSize?.({ width: currentTarget.naturalWidth, height: currentTarget.naturalHeight })
@@ -61,7 +60,7 @@ function PlainImage(props: Props) {
         onLoad={onLoad}
         style={{
           ...(source.stretched && source.size),
-          transform: `scale(${zoom}) translate(${shift.x - x}px,${shift.y - y}px)`,
+          transform: `scale(${zoom}) translate(${pose.x - x}px,${pose.y - y}px) rotate(${pose.angle}deg)`,
           imageRendering: isMagnified(viewport) ? 'pixelated' : 'auto',
         }}
       />
@@ -71,7 +70,7 @@ function PlainImage(props: Props) {
 
 function applyViewport(
   viewer: OpenSeadragon.Viewer | null,
-  { viewport, shift = noShift, hidden }: Props,
+  { viewport, pose = identity, hidden }: Props,
 ): void {
   if (!viewer?.isOpen() || hidden) return
   viewer.drawer.setImageSmoothingEnabled(!isMagnified(viewport))
@@ -80,12 +79,12 @@ function applyViewport(
   const { x, y, zoom } = viewport.transform
   const { width } = viewport.imageSize
   viewer.viewport.zoomTo((zoom * width) / viewer.viewport.getContainerSize().x, undefined, true)
-  viewer.viewport.panTo(new OpenSeadragon.Point((x - shift.x) / width, (y - shift.y) / width), true)
+  viewer.viewport.panTo(new OpenSeadragon.Point((x - pose.x) / width, (y - pose.y) / width), true)
 }
 
 /** A deep-zoom image, which loads only the visible tiles. */
 function TiledImage(props: Props) {
-  const { source, viewport, shift, hidden } = props
+  const { source, viewport, pose, hidden } = props
   const container = useRef<HTMLDivElement>(null)
   const viewerRef = useRef<OpenSeadragon.Viewer>(null)
   const latest = useLatest(props)
@@ -131,7 +130,7 @@ function TiledImage(props: Props) {
 
   useEffect(
     () => applyViewport(viewerRef.current, latest.current),
-    [latest, viewport.transform, viewport.imageSize.width, shift?.x, shift?.y, hidden],
+    [latest, viewport.transform, viewport.imageSize.width, pose?.x, pose?.y, hidden],
   )
   return <div ref={container} {...containerProps(props)} />
 }

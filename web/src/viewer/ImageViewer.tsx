@@ -5,12 +5,13 @@ import type { Texts } from '../i18n/index.ts'
 import type { ImageStatus } from '../state/display.ts'
 import type { ReviewItem } from '../state/item.ts'
 import type { Box } from '../wire.gen.ts'
-import type { Point } from './geometry.ts'
 import { Heatmap } from './Heatmap.tsx'
 import { ImageLayer } from './ImageLayer.tsx'
 import { toCSSFilter, type Layers } from './layers.ts'
 import { Minimap } from './Minimap.tsx'
 import { DefectOverlay, MissedDefectOverlay, ScaleBar } from './overlays.tsx'
+import { locatedPose, poseOf, type Pose } from './pose.ts'
+import { RegionOverlay } from './RegionOverlay.tsx'
 import { useGestures } from './useGestures.ts'
 import { useImageFailure, usePendingImage } from './useImage.ts'
 import type { Reference } from './useReference.ts'
@@ -34,7 +35,8 @@ interface Props extends PaneProps {
 export function ImageViewer({ isDrawing, onBoxDrawn, ...pane }: Props) {
   const { item, reference, defectIndex, viewport } = pane
   const { draftBox, handlers } = useGestures(viewport, isDrawing, onBoxDrawn)
-  const template = reference?.kind === 'reference' ? reference.source : undefined
+  const resemblesImage = reference?.kind === 'reference' && !locatedPose(item.result)
+  const template = resemblesImage ? reference.source : undefined
   const minimap = (
     <Minimap item={item} template={template} defectIndex={defectIndex} viewport={viewport} />
   )
@@ -68,7 +70,7 @@ function PartPane(props: PaneProps & { draftBox?: Box; children: ReactNode }) {
             key={source.url}
             source={source}
             viewport={viewport}
-            shift={alignmentShift(item, reference)}
+            pose={referencePose(item, reference)}
             hidden={!layers.flicker && !layers.difference}
             className={layers.flicker ? 'flicker' : 'difference'}
           />
@@ -77,6 +79,7 @@ function PartPane(props: PaneProps & { draftBox?: Box; children: ReactNode }) {
       {layers.heatmap && !layers.flicker && (
         <Heatmap key={item.id} item={item} viewport={viewport} opacity={layers.heatmapOpacity} />
       )}
+      {layers.boxes && <RegionOverlay item={item} viewport={viewport} />}
       <DefectOverlay
         item={item}
         defectIndex={defectIndex}
@@ -98,15 +101,13 @@ function ReferencePane(props: PaneProps & { reference: Reference; children: Reac
   const { t } = useApp()
   const { source } = reference
   const title = t[reference.kind]
-  const shift = alignmentShift(item, reference)
-  const subtitle = shift
-    ? `${t.aligned}, ${formatSigned(shift.x)} ${formatSigned(shift.y)} px`
-    : reference.serial
+  const pose = referencePose(item, reference)
+  const subtitle = pose ? `${t.aligned}, ${formatAlignment(item, pose)}` : reference.serial
   return (
     <div className="pane" role="figure" aria-label={title}>
       <div className="adjusted" style={{ filter: toCSSFilter(layers.adjustments) }}>
         {source && (
-          <ReferenceImage key={source.url} source={source} viewport={viewport} shift={shift} />
+          <ReferenceImage key={source.url} source={source} viewport={viewport} pose={pose} />
         )}
       </div>
       <DefectOverlay item={item} defectIndex={defectIndex} viewport={viewport} showAll={false} />
@@ -124,11 +125,12 @@ function partPaneTitle(layers: Layers, reference: Reference | undefined, t: Text
   return reference?.source && layers.difference ? t.difference : t.thisPart
 }
 
-/** The shift that aligns the template with the part. Other references are not aligned. */
-function alignmentShift(item: ReviewItem, reference?: Reference): Point | undefined {
-  const facts = item.result.judgements.find((j) => j.imageStats?.aligned)?.imageStats
-  return facts && reference?.kind === 'reference' ? { x: facts.shiftX, y: facts.shiftY } : undefined
-}
+/** The pose that aligns the template with the part. Other references are not aligned. */
+const referencePose = (item: ReviewItem, reference?: Reference) =>
+  reference?.kind === 'reference' ? poseOf(item.result) : undefined
+
+const formatAlignment = (item: ReviewItem, { x, y, angle }: Pose) =>
+  locatedPose(item.result) ? `${formatSigned(angle)}°` : `${formatSigned(x)} ${formatSigned(y)} px`
 
 function formatSigned(value: number): string {
   const digits = Math.abs(value).toFixed(1)

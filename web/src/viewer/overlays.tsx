@@ -1,6 +1,6 @@
 // What is drawn over an image. Each outline lies on a wider halo, so that it shows on black, white and copper.
 import { useApp } from '../app/context.ts'
-import type { CalledDefect, ReviewItem } from '../state/item.ts'
+import { hasScore, type CalledDefect, type ReviewItem } from '../state/item.ts'
 import type { Box } from '../wire.gen.ts'
 import { imageToPane, scaleBar, type Point, type Size } from './geometry.ts'
 import { maskToPath } from './mask.ts'
@@ -115,7 +115,7 @@ function DefectLabel({
   item: ReviewItem
   marker: Marker
 }) {
-  const label = useApp().classLabel(item, defect.class)
+  const label = useApp().classLabel(item, defect.class, defect.tool)
   const position = { left: Math.max(0, rect.x), top: Math.max(0, rect.y - labelHeight) }
   // The key guards against page translators: see VerdictBadge.
   return (
@@ -128,7 +128,7 @@ function DefectLabel({
       {isSelected && (
         <>
           {' '}
-          {label} <i>{defect.score.toFixed(2)}</i>
+          {label} {hasScore(defect) && <i>{defect.score.toFixed(2)}</i>}
         </>
       )}
     </span>

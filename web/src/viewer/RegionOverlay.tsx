@@ -1,0 +1,38 @@
+import { useApp } from '../app/context.ts'
+import { parseVerdict, regionResults, type ReviewItem } from '../state/item.ts'
+import { identity, poseOf, toFrame } from './pose.ts'
+import type { Viewport } from './useViewport.ts'
+
+/** The outlines of the regions that tools have checked, where they were on the part. */
+export function RegionOverlay({ item, viewport }: { item: ReviewItem; viewport: Viewport }) {
+  const regions = useApp().store.recipeOf(item)?.regions ?? []
+  const checked = regionResults(item.result)
+  if (checked.length === 0) return null
+
+  const { transform, paneSize } = viewport
+  const pose = poseOf(item.result) ?? identity
+  const outlineOf = (name: string) =>
+    regions
+      .find((region) => region.name === name)
+      ?.polygon.map((corner) => {
+        const { x, y } = toFrame(pose, corner)
+        const left = (x - transform.x) * transform.zoom + paneSize.width / 2
+        const top = (y - transform.y) * transform.zoom + paneSize.height / 2
+        return `${left},${top}`
+      })
+      .join(' ')
+  return (
+    <svg className="overlay" aria-hidden="true">
+      {checked.map(({ name, verdict }) => (
+        <g key={name}>
+          <polygon points={outlineOf(name)} className="halo" />
+          <polygon
+            points={outlineOf(name)}
+            className={`region verdict-${parseVerdict(verdict)}`}
+            data-region={name}
+          />
+        </g>
+      ))}
+    </svg>
+  )
+}
