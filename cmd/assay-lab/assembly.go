@@ -23,7 +23,10 @@ const assemblyProduct = "housing"
 // threshold that teaching proposes.
 const assemblyRecipe = `name: ` + assemblyProduct + `
 noun: {en: housing, zh-CN: 泵壳}
-reference: {folder: templates, align: rigid}
+reference:
+  folder: templates
+  align: rigid
+  mask: [{box: [160, 260, 800, 700]}]
 regions:
 %stools:
   screws:
@@ -92,7 +95,7 @@ func runAssembly(ctx context.Context, a *cli.App, o demo.Options, seed uint64) e
 			cli.ProgramPath())
 		return nil
 	}
-	fmt.Fprintf(a.Out, "\nThe results, with their regions: http://%s/#/results\n  %s --addr %s results\n",
+	fmt.Fprintf(a.Out, "\nThe results, with their regions: http://%s/#results\n  %s --addr %s results\n",
 		node.HTTP, assayPath(), node.GRPC)
 	demo.Wait(ctx, o.Stay)
 	return nil
@@ -103,7 +106,16 @@ func writeAssemblyRecipe(dir string) (text string, _ error) {
 	var regions strings.Builder
 	for _, r := range assembly.Regions() {
 		b := r.Box
-		fmt.Fprintf(&regions, "  - {name: %s, tool: %s, box: [%g, %g, %g, %g]}\n", r.Name, r.Tool, b.X1, b.Y1, b.X2, b.Y2)
+		fmt.Fprintf(
+			&regions,
+			"  - {name: %s, tool: %s, box: [%g, %g, %g, %g]}\n",
+			r.Name,
+			r.Tool,
+			b.X1,
+			b.Y1,
+			b.X2,
+			b.Y2,
+		)
 	}
 	text = fmt.Sprintf(assemblyRecipe, regions.String(), assembly.SerialPattern)
 	upright, err := assembly.Template().Draw()
@@ -135,7 +147,11 @@ func writeLabelledHousings(dir string, first uint64) error {
 		if err != nil {
 			return err
 		}
-		if err := writeInFolder(filepath.Join(dir, classes[p.Fault], p.FaultyRegion()), p.Code+".jpg", data); err != nil {
+		if err := writeInFolder(
+			filepath.Join(dir, classes[p.Fault], p.FaultyRegion()),
+			p.Code+".jpg",
+			data,
+		); err != nil {
 			return err
 		}
 	}

@@ -57,7 +57,8 @@ func inspectHousings(ctx context.Context, a *cli.App, lot []assembly.Part) (err 
 		if err != nil {
 			return err
 		}
-		resp, err := assayv1.NewResultServiceClient(conn).GetResult(ctx, &assayv1.GetResultRequest{Id: string(o.Answer.ID)})
+		resp, err := assayv1.NewResultServiceClient(conn).
+			GetResult(ctx, &assayv1.GetResultRequest{Id: string(o.Answer.ID)})
 		if err != nil {
 			return a.WrapError("read the result of "+p.Code, err)
 		}
@@ -87,7 +88,10 @@ func (s *housingScore) add(p assembly.Part, j inspection.Judgement, serial strin
 	row.parts++
 	row.verdicts[j.Verdict]++
 	fail := func(format string, args ...any) {
-		s.failures = append(s.failures, fmt.Sprintf("%s (%s) ", p.Code, faultName(p.Fault))+fmt.Sprintf(format, args...))
+		s.failures = append(
+			s.failures,
+			fmt.Sprintf("%s (%s) ", p.Code, faultName(p.Fault))+fmt.Sprintf(format, args...),
+		)
 	}
 	if p.Fault == assembly.Absent {
 		if j.Verdict != inspection.Undetermined {

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // dataset is an archive of images, to which the annotations are added at the end.
@@ -42,7 +44,7 @@ func (s *dataset) classes() []string {
 	seen := map[string]bool{}
 	for _, ex := range s.examples {
 		for _, l := range ex.labels {
-			seen[l.class] = true
+			seen[l.category()] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(seen))
@@ -57,6 +59,9 @@ type cocoImage struct {
 	Recipe    string `json:"recipe"`
 	Revision  int    `json:"recipe_revision"`
 	Reference string `json:"reference,omitempty"`
+	View      string `json:"view,omitempty"`
+
+	Pose *inspection.Pose `json:"pose,omitempty"`
 }
 
 type cocoAnnotation struct {
@@ -66,6 +71,8 @@ type cocoAnnotation struct {
 	Box      [4]float64 `json:"bbox"`
 	Area     float64    `json:"area"`
 	IsCrowd  int        `json:"iscrowd"`
+	Region   string     `json:"region,omitempty"`
+	Tool     string     `json:"tool,omitempty"`
 }
 
 // writeCOCO numbers from 1: see findings/coco-id-zero.sh.
@@ -93,15 +100,19 @@ func (s *dataset) writeCOCO() error {
 				ex.recipe.Name,
 				ex.recipe.Revision,
 				ex.reference,
+				ex.view,
+				ex.pose,
 			},
 		)
 		for _, l := range ex.labels {
 			annotations = append(annotations, cocoAnnotation{
 				ID:       len(annotations) + 1,
 				Image:    i + 1,
-				Category: slices.Index(classes, l.class) + 1,
+				Category: slices.Index(classes, l.category()) + 1,
 				Box:      [4]float64{l.box.X1, l.box.Y1, l.box.W(), l.box.H()},
 				Area:     l.box.W() * l.box.H(),
+				Region:   l.region,
+				Tool:     l.tool,
 			})
 		}
 	}
@@ -128,7 +139,7 @@ func (s *dataset) writeYOLO() error {
 			text = fmt.Appendf(
 				text,
 				"%d %.7f %.7f %.7f %.7f\n",
-				slices.Index(classes, l.class),
+				slices.Index(classes, l.category()),
 				(b.X1+b.X2)/2/w,
 				(b.Y1+b.Y2)/2/h,
 				b.W()/w,

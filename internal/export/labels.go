@@ -28,17 +28,27 @@ const (
 )
 
 type label struct {
-	class string
-	box   inspection.Box
+	class        string
+	box          inspection.Box
+	region, tool string // empty without tools
+}
+
+// category is the class, after its tool if it has one: a missing screw does not look like a missing seal.
+func (l label) category() string {
+	if l.tool == "" {
+		return l.class
+	}
+	return l.tool + "/" + l.class
 }
 
 // example is an image in the archive.
 type example struct {
-	id                           inspection.ResultID
-	extension, serial, reference string
-	recipe                       inspection.RecipeRef
-	width, height                int
-	labels                       []label
+	id                                 inspection.ResultID
+	extension, serial, view, reference string
+	recipe                             inspection.RecipeRef
+	width, height                      int
+	pose                               *inspection.Pose
+	labels                             []label
 }
 
 // labelsOf returns all defects of a frame, or the reason why they are not all known. Training treats unlabelled areas
@@ -52,7 +62,8 @@ func labelsOf(r inspection.Result) (labels []label, leftOut string) {
 		return nil, skippedNotJudged
 	}
 	for _, d := range f.Defects {
-		l := label{cmp.Or(d.By.Class, d.Class), d.Box}
+		g := regionOf(r, d)
+		l := label{cmp.Or(d.By.Class, d.Class), d.Box, g.Name, g.Tool}
 		switch {
 		case d.Decision == "":
 			return nil, skippedUndecided
@@ -142,10 +153,12 @@ func (e *Exporter) addExample(ctx context.Context, set *dataset, r inspection.Re
 		id:        r.ID,
 		extension: ".png",
 		serial:    r.Frame.Serial,
+		view:      r.Frame.View,
 		reference: r.Frame.ReferenceKey(),
 		recipe:    judgementOf(r).Recipe,
 		width:     h.Width,
 		height:    h.Height,
+		pose:      poseOf(judgementOf(r)),
 		labels:    labels,
 	}
 	// Boxes refer to the upright image, and not every loader applies the EXIF orientation.

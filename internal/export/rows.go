@@ -1,6 +1,7 @@
 package export
 
 import (
+	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -126,6 +127,11 @@ type resultRow struct {
 	author
 	Node   string `column:"node"`
 	Device string `column:"device"`
+
+	PoseX     *float64 `column:"pose_x"`
+	PoseY     *float64 `column:"pose_y"`
+	PoseAngle *float64 `column:"pose_angle"`
+	Codes     string   `column:"codes_read"`
 }
 
 type author struct {
@@ -156,6 +162,18 @@ func newResultRow(r inspection.Result) resultRow {
 	if r.Image.Size > 0 {
 		row.Image = r.Image.State.String()
 	}
+	if p := poseOf(j); p != nil {
+		row.PoseX = &p.X
+		row.PoseY = &p.Y
+		row.PoseAngle = &p.Angle
+	}
+	var codes []string
+	for _, c := range j.Codes {
+		if c.Text != "" {
+			codes = append(codes, c.Text)
+		}
+	}
+	row.Codes = strings.Join(codes, "\n")
 	return row
 }
 
@@ -178,6 +196,9 @@ type defectRow struct {
 	DecidedClass string   `column:"operator_class"`
 	DecidedCode  string   `column:"operator_code"`
 	author
+	Tool    string `column:"tool"`
+	Counted string `column:"counted_class"`
+	Found   *int   `column:"counted"`
 }
 
 // eachDefect writes a result's defects of one class, or of all if it is empty.
@@ -208,6 +229,16 @@ func eachDefect(r inspection.Result, class string, write func(defectRow) error) 
 			row.DefectID = &d.ID
 			row.Score = &d.Score
 		}
+		if g := regionOf(r, d); g.Tool != "" {
+			row.Region = g.Name
+			row.Tool = g.Tool
+			row.Model = g.Model.Name
+			row.Version = g.Model.Version
+		}
+		if d.Count != nil {
+			row.Counted = d.Count.Class
+			row.Found = &d.Count.Found
+		}
 		if b := d.Box; b != (inspection.Box{}) {
 			row.X1 = &b.X1
 			row.Y1 = &b.Y1
@@ -219,6 +250,26 @@ func eachDefect(r inspection.Result, class string, write func(defectRow) error) 
 		}
 	}
 	return nil
+}
+
+// regionOf returns the region with a tool in which a defect was found or missed. It is zero if there is none.
+func regionOf(r inspection.Result, d truth.Defect) inspection.RegionResult {
+	if d.Decision == inspection.Escape {
+		return truth.RegionAt(judgementOf(r), d.Box)
+	}
+	for _, g := range r.Judgements[d.Judgement].Regions {
+		if g.Name == d.Region {
+			return g
+		}
+	}
+	return inspection.RegionResult{}
+}
+
+func poseOf(j inspection.Judgement) *inspection.Pose {
+	if j.Facts == nil {
+		return nil
+	}
+	return j.Facts.Pose
 }
 
 // judgementOf prefers a model's late judgement to the fallback before it.

@@ -26,6 +26,24 @@ test('a location is mapped onto shifted parts, with whether a defect is called t
   ])
 })
 
+test('a location follows the pose of a turned part, and a part that was not found has none', () => {
+  const turned = (id: string, x: number, y: number, angle: number) =>
+    result(id, 0, 0, {
+      judgements: [judgement([], { imageStats: imageStats({ pose: { x, y, angle, score: 1 } }) })],
+    })
+  const lost = result('lost', 0, 0, { judgements: [judgement([], { reason: 'ALIGNMENT' })] })
+  // The box's centre is (20, 10) on the template.
+  const found = findSameLocations(turned('here', 50, 0, 90), { x1: 35, y1: 15, x2: 45, y2: 25 }, [
+    turned('upright', 0, 0, 0),
+    turned('half', 100, 100, 180),
+    lost,
+  ])
+  expect(found.map(({ box }) => [box.x1, box.y1].map(Math.round))).toEqual([
+    [15, 5],
+    [75, 85],
+  ])
+})
+
 test('other products, views and sizes are not compared', () => {
   const here = shiftedResult('here', 0, 50)
   const frame = here.frame!

@@ -125,7 +125,7 @@ func annotations(j *assayv1.Judgement) []chart.Annotation {
 			},
 			Called: d.GetCalled(),
 			Fails:  d.GetVerdict() == assayv1.Verdict_VERDICT_FAIL,
-			Text:   fmt.Sprintf("%d %s %.2f", d.GetId(), d.GetClass(), d.GetScore()),
+			Text:   fmt.Sprintf("%d %s %.2f", d.GetId(), defectName(d), d.GetScore()),
 		}
 		if m := d.GetMask(); m != nil {
 			f.Mask = &inspection.Mask{

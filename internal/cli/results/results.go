@@ -293,7 +293,7 @@ func calledClasses(defects []*assayv1.Defect) []string {
 	var names []string
 	for _, d := range defects {
 		if d.GetCalled() {
-			names = append(names, d.GetClass())
+			names = append(names, defectName(d))
 		}
 	}
 	return names

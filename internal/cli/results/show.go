@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -120,10 +121,8 @@ func printJudgement(a *cli.App, i int, j *assayv1.Judgement) error {
 	}
 	fmt.Fprintf(
 		a.Out,
-		"  model %s@%s %.12s, recipe %s revision %d %.12s, node %s, device %s\n",
-		j.GetModel().GetName(),
-		j.GetModel().GetVersion(),
-		j.GetModel().GetDigest(),
+		"  model %s, recipe %s revision %d %.12s, node %s, device %s\n",
+		formatModels(j.GetModel()),
 		j.GetRecipe().GetName(),
 		j.GetRecipe().GetRevision(),
 		j.GetRecipe().GetDigest(),
@@ -149,6 +148,10 @@ func printJudgement(a *cli.App, i int, j *assayv1.Judgement) error {
 		}
 		fmt.Fprintln(a.Out)
 	}
+	if p := j.GetImageStats().GetPose(); p != nil {
+		fmt.Fprintf(a.Out, "  pose: turned by %.2f degrees, template's origin at %.1f, %.1f px, score %.2f\n",
+			p.GetAngle(), p.GetX(), p.GetY(), p.GetScore())
+	}
 	if h := j.GetHeatmap(); h != nil {
 		fmt.Fprintf(
 			a.Out,
@@ -158,7 +161,53 @@ func printJudgement(a *cli.App, i int, j *assayv1.Judgement) error {
 			h.GetHigh(),
 		)
 	}
+	if err := printRegions(a, j); err != nil {
+		return err
+	}
 	return printDefects(a, j.GetDefects())
+}
+
+func formatModels(ref *assayv1.ModelRef) string {
+	var names []string
+	for _, m := range proto.ToModelRef(ref).Members() {
+		names = append(names, fmt.Sprintf("%s@%s %.12s", m.Name, m.Version, m.Digest))
+	}
+	return cli.OrDash(strings.Join(names, " + "))
+}
+
+// printRegions prints what each tool found in its regions.
+func printRegions(a *cli.App, j *assayv1.Judgement) error {
+	if len(j.GetRegions()) == 0 {
+		return nil
+	}
+	codes := map[string]string{}
+	for _, c := range j.GetCodes() {
+		codes[c.GetRegion()] = c.GetText()
+	}
+	return a.PrintTable("  REGION\tTOOL\tMODEL\tVERDICT\tSCORE\tCODE READ", func(w io.Writer) {
+		for _, g := range j.GetRegions() {
+			model := proto.ToModelRef(g.GetModel()).Label()
+			score := "-"
+			if model != "" {
+				score = fmt.Sprintf("%.3f", g.GetScore())
+			}
+			fmt.Fprintf(w, "  %s\t%s\t%s\t%s\t%s\t%s\n",
+				cli.Sanitize(g.GetName()), cli.Sanitize(g.GetTool()), cli.OrDash(model),
+				cli.VerdictName(g.GetVerdict()), score, cli.Sanitize(cli.OrDash(codes[g.GetName()])))
+		}
+	})
+}
+
+// defectName returns a defect's class, with what it has counted and the region of its tool.
+func defectName(d *assayv1.Defect) string {
+	name := d.GetClass()
+	if c := d.GetCount(); c != nil {
+		name += " " + c.GetClass()
+	}
+	if d.GetTool() != "" {
+		name += " in " + d.GetRegion()
+	}
+	return name
 }
 
 // enumName returns the name of an enum value in lower case, without its prefix.
@@ -189,7 +238,7 @@ func printDefects(a *cli.App, defects []*assayv1.Defect) error {
 				w,
 				"  %d\t%s\t%.3f\t%s\t%s\t%s\t%s",
 				d.GetId(),
-				cli.Sanitize(d.GetClass()),
+				cli.Sanitize(defectName(d)),
 				d.GetScore(),
 				called,
 				verdict,

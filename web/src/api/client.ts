@@ -20,7 +20,10 @@ import { defaultTimeout, fetchJSON, recipeRevisionURL, resultURL } from './http.
 import { watchResults } from './stream.ts'
 
 /** What the review view reads of a recipe. */
-export type ReviewRecipe = Pick<Recipe, 'references' | 'classes' | 'pxPerMm' | 'noun' | 'tools' | 'regions'>
+export type ReviewRecipe = Pick<
+  Recipe,
+  'references' | 'classes' | 'pxPerMm' | 'noun' | 'tools' | 'regions'
+>
 
 export type BulkKind = 'judged_good' | 'judged_bad' | 'inconclusive'
 

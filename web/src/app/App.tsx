@@ -81,7 +81,11 @@ export function App({ store }: { store: ReviewStore }) {
       canDecide: hasReviewerRole(identity),
       operator,
       classLabel: (item, name, tool) =>
-        pickLabel(rulesOf(store.recipeOf(item), tool)[name]?.labels, language, builtInLabel(name, t)),
+        pickLabel(
+          rulesOf(store.recipeOf(item), tool)[name]?.labels,
+          language,
+          builtInLabel(name, t),
+        ),
     }),
     [store, snapshot, t, language, identity, operator],
   )

@@ -86,18 +86,19 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
         <p>{`${classLabel(item, count.class, defect.tool)}: ${t.counted(count.found, formatExpected(count))}`}</p>
       )}
       {hasScore(defect) && (
-      <div className="score-gauge" role="img" aria-label={score}>
-        <b>{score}</b>
-        {rule && <ThresholdTrack rule={rule} score={defect.score} />}
-      </div>)}
+        <div className="score-gauge" role="img" aria-label={score}>
+          <b>{score}</b>
+          {rule && <ThresholdTrack rule={rule} score={defect.score} />}
+        </div>
+      )}
       <DefinitionList
         rows={[
           [t.size, hasScore(defect) ? formatSize(defect) : ''],
-[t.codeRead, readCode(item.result, defect.region)],
+          [t.codeRead, readCode(item.result, defect.region)],
           [t.code, defect.code],
           [t.severity, defect.severity ? t.severityOutOfFive(defect.severity) : ''],
           [t.region, [defect.region, defect.unit].filter(Boolean).join(', ')],
-[t.tool, defect.tool],
+          [t.tool, defect.tool],
         ]}
       />
     </div>
@@ -159,7 +160,7 @@ function VerdictSection({ item }: { item: ReviewItem }) {
         rows={[
           [t.recipe, recipe && `${recipe.name}, ${recipe.revision}`],
           [t.model, model?.name && formatModels(model)],
-[t.turnedBy, pose && `${pose.angle.toFixed(1)}°`],
+          [t.turnedBy, pose && `${pose.angle.toFixed(1)}°`],
           [t.judgedOn, device && `${node}, ${device}`],
           [t.verdictAfter, formatLatency(result, announced?.at ?? judgement?.at, t)],
         ]}
@@ -196,10 +197,14 @@ function formatExpected({ expected }: WrongCount): string {
 /** The models of several tools come joined by "+". Mirrors inspection.ModelRef.Members. */
 function formatModels({ name, version }: ModelRef): string {
   const versions = version.split('+')
-  return name.split('+').map((member, i) => `${member}@${versions[i]}`).join(', ')
+  return name
+    .split('+')
+    .map((member, i) => `${member}@${versions[i]}`)
+    .join(', ')
 }
 
-function formatSize({ box, boxMm }: CalledDefect): string {
+function formatSize({ box: inFrame, templateBox, boxMm }: CalledDefect): string {
+  const box = templateBox ?? inFrame // a box grows when the part is turned
   if (boxMm) return `${(boxMm.x2 - boxMm.x1).toFixed(2)} × ${(boxMm.y2 - boxMm.y1).toFixed(2)} mm`
   return `${Math.round(box.x2 - box.x1)} × ${Math.round(box.y2 - box.y1)} px`
 }

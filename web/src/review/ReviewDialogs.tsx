@@ -38,7 +38,9 @@ export function MissedDefectDialog({
 }) {
   const { t, store, classLabel } = useApp()
   const rules = rulesOf(store.recipeOf(item))
-  const recipeClasses = Object.keys(rules).filter((name) => name !== '*' && !rules[name].ignore && !rules[name].expect)
+  const recipeClasses = Object.keys(rules).filter(
+    (name) => name !== '*' && !rules[name].ignore && !rules[name].expect,
+  )
   const classes = [...new Set([...recipeClasses, ...item.defects.map((defect) => defect.class)])]
 
   const choose = (name: string) => {

@@ -36,6 +36,8 @@ export interface CalledDefect {
   box: wire.Box
   mask?: wire.Mask
   boxMm?: wire.Box
+  /** The box on the upright part, if it was located. */
+  templateBox?: wire.Box
   region: string
   tool: string
   /** Set if the defect is a wrong count. */
@@ -164,6 +166,7 @@ function toCalledDefect(defect: wire.Defect, box: wire.Box, ref: DefectRef): Cal
     box,
     mask: defect.mask ?? undefined,
     boxMm: defect.boxMm ?? undefined,
+    templateBox: defect.templateBox ?? undefined,
     region: defect.region,
     tool: defect.tool,
     count: defect.count ?? undefined,

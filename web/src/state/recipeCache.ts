@@ -3,7 +3,14 @@ import type { ApiClient, ReviewRecipe } from '../api/client.ts'
 import { RefusedError } from '../api/http.ts'
 import type { ReviewItem } from './item.ts'
 
-const emptyRecipe: ReviewRecipe = { references: [], classes: {}, pxPerMm: {}, noun: {}, tools: {}, regions: [] }
+const emptyRecipe: ReviewRecipe = {
+  references: [],
+  classes: {},
+  pxPerMm: {},
+  noun: {},
+  tools: {},
+  regions: [],
+}
 const retryDelay = 3000 // milliseconds
 
 export class RecipeCache {

@@ -1,0 +1,89 @@
+package truth
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Region is what operators found in one region with a tool.
+type Region struct {
+	inspection.RegionResult
+	Truth   inspection.Truth // good, defective or undecided
+	Defects []Defect         // confirmed or missed in this region
+	// Suspect marks an undecided region that may hold the defect for which the frame was rejected.
+	Suspect bool
+}
+
+// Regions applies a result's dispositions to the regions of its tools. It returns nil without tools.
+//
+//	the frame is good                              every region is good
+//	a defect is confirmed, or an escape is drawn   its region is defective
+//	all calls in a region are false calls          it is good, unless the frame has a defect without a place
+//	the frame is judged bad as a whole             no region is decided, since a call may be false and the defect elsewhere
+//
+// A frame with only one region is defective there, however it was rejected.
+func Regions(r inspection.Result) (regions []Region) {
+	at := ScoredJudgementIndex(r)
+	if at < 0 {
+		return nil
+	}
+	j := r.Judgements[at]
+	f := Of(r)
+	var confirmed, cleared, open []Defect
+	for _, d := range f.Defects {
+		if d.Decision == inspection.Escape {
+			d.Region = RegionAt(j, d.Box).Name
+		}
+		switch {
+		case d.Decision == inspection.FalseCall:
+			cleared = append(cleared, d)
+		case d.Decision == "", d.By.AppliesToWholeFrame():
+			open = append(open, d)
+		default:
+			confirmed = append(confirmed, d)
+		}
+	}
+	unplaced := f.Truth == inspection.TruthDefective &&
+		(len(confirmed) == 0 || len(within(confirmed, "")) > 0)
+
+	for _, g := range j.Regions {
+		region := Region{RegionResult: g, Truth: inspection.TruthUndecided, Defects: within(confirmed, g.Name)}
+		switch {
+		case f.Truth == inspection.TruthGood:
+			region.Truth = inspection.TruthGood
+			region.Defects = nil
+		case len(region.Defects) > 0, unplaced && len(j.Regions) == 1:
+			region.Truth = inspection.TruthDefective
+		case unplaced:
+			region.Suspect = true
+		case len(within(cleared, g.Name)) > 0 && len(within(open, g.Name)) == 0:
+			region.Truth = inspection.TruthGood
+		}
+		regions = append(regions, region)
+	}
+	return regions
+}
+
+func within(defects []Defect, region string) []Defect {
+	return slices.DeleteFunc(slices.Clone(defects), func(d Defect) bool { return d.Region != region })
+}
+
+// RegionAt returns the smallest of a judgement's regions that holds the centre of a box of the frame. It is zero if
+// there is none, or if the box is.
+func RegionAt(j inspection.Judgement, b inspection.Box) inspection.RegionResult {
+	centre := inspection.Point{X: (b.X1 + b.X2) / 2, Y: (b.Y1 + b.Y2) / 2}
+	if j.Facts != nil && j.Facts.Pose != nil {
+		centre = j.Facts.Pose.ToTemplate(centre)
+	}
+	around := slices.DeleteFunc(slices.Clone(j.Regions), func(g inspection.RegionResult) bool {
+		return !inspection.BoxArea(g.Crop).Contains(centre)
+	})
+	if len(around) == 0 || b == (inspection.Box{}) {
+		return inspection.RegionResult{}
+	}
+	return slices.MinFunc(around, func(a, b inspection.RegionResult) int {
+		return cmp.Compare(a.Crop.W()*a.Crop.H(), b.Crop.W()*b.Crop.H())
+	})
+}
