@@ -120,3 +120,40 @@ func TestLabels(t *testing.T) {
 		t.Errorf("an image on a node that is off: got %v, want the export to fail", err)
 	}
 }
+
+func TestExportsNameToolRegionPoseAndCode(t *testing.T) {
+	// The part is turned by half a turn, so the escape at the left of the frame is in the region at the right.
+	r := decided("housing",
+		dispositionJSON{Kind: inspection.RealDefect, DefectID: 1},
+		dispositionJSON{Kind: inspection.FalseCall, DefectID: 2},
+		dispositionJSON{Kind: inspection.Escape, Class: "dent", Box: inspection.Box{X2: 10, Y2: 10}},
+	)
+	r.Judgements = r.Judgements[:1]
+	j := &r.Judgements[0]
+	j.Facts = &inspection.ImageFacts{Pose: &inspection.Pose{X: 100, Y: 50, Angle: 180}}
+	j.Codes = []inspection.CodeReading{{Text: "PC1"}}
+	j.Regions = []inspection.RegionResult{
+		{Name: "screw-1", Tool: "screws", Model: inspection.ModelRef{Name: "seat"}},
+		{Name: "face", Tool: "surface", Crop: inspection.Box{X1: 50, X2: 100, Y2: 50}},
+	}
+	j.Defects[0].Region = "screw-1"
+	for _, c := range []struct {
+		table, format string
+		want          []string
+	}{
+		{"results", "ndjson", []string{`"pose_angle":180`, `"codes_read":"PC1"`}},
+		{"defects", "ndjson", []string{`"model":"seat"`, `"tool":"screws"`, `"region":"face"`}},
+		{"labels", "coco", []string{`"screws/short"`, `"surface/dent"`, `"region":"face"`, `"angle":180`}},
+	} {
+		var out bytes.Buffer // an archive is not compressed
+		req := inspection.ExportRequest{Table: c.table, Format: c.format}
+		if _, err := New(onePage(r), rawImages{}).Export(t.Context(), req, &out); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range c.want {
+			if !strings.Contains(out.String(), want) {
+				t.Errorf("%s lack %s", c.table, want)
+			}
+		}
+	}
+}

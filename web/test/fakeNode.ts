@@ -69,7 +69,14 @@ export function createFakeNode(results: Result[]) {
       results.filter((result) => result.frame?.serial === serial),
     listMembers: async () => ({ members: [], warnings: [], differences: [] }),
     getReadiness: async () => ({ ready: true, reasons: [], warnings: [] }),
-    getRecipe: async () => ({ references: [], classes: {}, pxPerMm: {}, noun: {} }),
+    getRecipe: async () => ({
+      references: [],
+      classes: {},
+      pxPerMm: {},
+      noun: {},
+      tools: {},
+      regions: [],
+    }),
     addDispositions: async (
       id: string,
       operator: string,

@@ -16,6 +16,9 @@ export const defect = (id: number, overrides: Partial<Defect> = {}): Defect => (
   called: true,
   verdict: 'VERDICT_FAIL',
   mask: null,
+  tool: '',
+  templateBox: null,
+  count: null,
   ...overrides,
 })
 
@@ -42,6 +45,8 @@ export const judgement = (defects: Defect[], overrides: Partial<Judgement> = {})
     commit: null,
   },
   heatmap: null,
+  regions: [],
+  codes: [],
   at: null,
   ...overrides,
 })
@@ -104,6 +109,7 @@ export const imageStats = (overrides: Partial<ImageStats>): ImageStats => ({
   shiftX: 0,
   shiftY: 0,
   repeated: false,
+  pose: null,
   ...overrides,
 })
 
