@@ -33,7 +33,16 @@ func CheckRecipe(r *inspection.Recipe, m *models.Model) error {
 		)
 	}
 	for _, class := range slices.Sorted(maps.Keys(r.Classes)) {
-		if class != "*" && !slices.Contains(labels, class) {
+		switch expect := r.Classes[class].Expect; {
+		case class == "*", slices.Contains(labels, class):
+		case expect != nil && m.Manifest.Task == models.TaskAnomaly:
+			if expect.Min != 1 {
+				fail(
+					"classes.%s.expect: an anomaly model cannot count, and only knows its good appearance: write 1",
+					class,
+				)
+			}
+		default:
 			fail("classes.%s: the model has no such label; it has %s", class, strings.Join(labels, ", "))
 		}
 	}
@@ -85,6 +94,14 @@ func CheckRecipe(r *inspection.Recipe, m *models.Model) error {
 		)
 	}
 	return nil
+}
+
+// anomalyLabels returns inspection.Observation.AnomalyLabels.
+func anomalyLabels(m *models.Manifest) []string {
+	if m.Task != models.TaskAnomaly {
+		return nil
+	}
+	return m.Labels
 }
 
 // checkTools checks each tool of a recipe against its model, which is in sources in the order of Recipe.Models, and

@@ -213,6 +213,7 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 		Compared:        s.in.usesReference,
 		InputMismatch:   s.outOfDomain,
 		Candidates:      s.answer.Candidates,
+		AnomalyLabels:   anomalyLabels(&s.in.model.source.Manifest),
 		CrossClassIoU:   s.in.model.agnosticIoU,
 		TruncationScore: s.answer.TruncatedAt,
 		Lighting:        s.lighting,

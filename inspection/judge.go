@@ -214,7 +214,7 @@ func (c *evaluation) evaluateCandidates(o Observation) {
 // completeOutput applies the rules that look at all candidates of a model's output together.
 func (c *evaluation) completeOutput(o Observation) {
 	c.suppressOverlaps(o.CrossClassIoU)
-	c.checkExpected()
+	c.checkExpected(o)
 	for _, distribution := range o.Distributions {
 		c.checkIgnoredScore(distribution)
 	}

@@ -142,7 +142,7 @@ func (c *evaluation) evaluateCode(found []Code, stated Identity) {
 
 // checkExpected calls a defect for each class of which there are too few or too many. It runs after suppression, so
 // that one object does not count for two classes.
-func (c *evaluation) checkExpected() {
+func (c *evaluation) checkExpected(o Observation) {
 	var classes []string
 	for class, rule := range c.tool.Classes {
 		if rule.Expect != nil && c.geometryValid {
@@ -157,6 +157,9 @@ func (c *evaluation) checkExpected() {
 			if d.Class == class && reaches(d.Score, rule.PresentAt) && c.admits(d, rule) && c.holdsCentre(d) {
 				found++
 			}
+		}
+		if o.AnomalyLabels != nil && !slices.Contains(o.AnomalyLabels, class) {
+			found = c.countGoodAppearance(o, rule)
 		}
 		if rule.Expect.Min <= found && found <= rule.Expect.Max {
 			continue

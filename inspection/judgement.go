@@ -198,6 +198,9 @@ type Observation struct {
 	// Distributions has the scores of all classes of a softmax classifier, however low: one list for the frame, or one
 	// for each tile. Other models have no lists, or empty ones.
 	Distributions [][]Candidate
+	// AnomalyLabels are the labels of an anomaly model, and nil for other models. Any other class that a rule expects
+	// names the good appearance: see Presence.
+	AnomalyLabels []string
 	// CrossClassIoU is the IoU threshold of cross-class non-maximum suppression, which runs after the class rules. 0:
 	// no suppression.
 	CrossClassIoU float64

@@ -32,7 +32,7 @@ regions:
   screws:
     model: screw-seat
     classes:
-      seated: {expect: 1, present_at: 0.8, labels: {en: Seated screw, zh-CN: 已装螺钉}}
+      seated: {expect: 1, present_at: 0.8, label: {en: Seated screw, zh-CN: 已装螺钉}}
       "*": {reject_at: 0.5}
   seal: {model: seal-seat, classes: {"*": {reject_at: 0.5}}}
   surface: {model: pump-face, classes: {"*": {reject_at: 0.5}}}

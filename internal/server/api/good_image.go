@@ -38,9 +38,10 @@ func (s *QueueService) resultFromPath(r *http.Request) (inspection.Result, error
 }
 
 // findTypicalImage returns the most typical training image of the model that judged a result, or ErrNotFound.
+// The models of tools know only crops, which do not match a frame.
 func (s *QueueService) findTypicalImage(res inspection.Result) (inspection.Template, error) {
 	for _, j := range res.Judgements {
-		if j.Model.Name != "" && j.Role != inspection.RoleShadow && s.TypicalImage != nil {
+		if len(j.Regions) == 0 && j.Model.Name != "" && j.Role != inspection.RoleShadow && s.TypicalImage != nil {
 			return s.TypicalImage(j.Model)
 		}
 	}

@@ -1,0 +1,166 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"image"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inference/locate"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/files"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/models"
+)
+
+// crops are the training images of one model.
+type crops struct {
+	good    []teach.GoodImage
+	defects []teach.DefectImage
+}
+
+// cropSet cuts labelled frames into the crops of a recipe's tools.
+type cropSet struct {
+	recipe  *inspection.Recipe
+	cutter  *locate.Cutter
+	byModel map[string]*crops // it has the models that are to be taught
+	frames  int
+	skipped []files.SkippedFile
+}
+
+// classFolder holds frames with one label. class is empty for good parts.
+type classFolder struct{ dir, class string }
+
+// classFolders returns the subfolders of dir, each named after a class. Without any, dir holds good parts.
+func classFolders(dir string) (folders []classFolder, loose []files.SkippedFile, _ error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%w: %w: name a folder of images", usage.Err, err)
+	}
+	for _, e := range entries {
+		path := filepath.Join(dir, e.Name())
+		switch info, err := os.Stat(path); { // it follows links
+		case strings.HasPrefix(e.Name(), "."):
+		case err != nil || !info.IsDir():
+			loose = append(loose, files.SkippedFile{Name: path, Reason: "it has no label: move it into a subfolder"})
+		case models.IsGoodLabel(e.Name()):
+			folders = append(folders, classFolder{dir: path})
+		default:
+			folders = append(folders, classFolder{path, e.Name()})
+		}
+	}
+	switch {
+	case len(folders) == 0:
+		return []classFolder{{dir: dir}}, nil, nil
+	case !slices.ContainsFunc(folders, func(f classFolder) bool { return f.class == "" }):
+		return nil, nil, fmt.Errorf("%w: %s has subfolders, and none is named good: put the good parts into %s",
+			usage.Err, dir, filepath.Join(dir, "good"))
+	}
+	return folders, loose, nil
+}
+
+// readFolder adds the frames of one class. cfg names their folder.
+func (s *cropSet) readFolder(ctx context.Context, cfg files.FolderConfig, class string) error {
+	folder, err := files.NewFolder(cfg)
+	if err != nil {
+		return err
+	}
+	defer folder.Close()
+	if s.frames += folder.Len(); s.frames > maxTrainingImages {
+		return fmt.Errorf(
+			"%w: more than %d images: some hundred that differ teach as much",
+			usage.Err,
+			maxTrainingImages,
+		)
+	}
+	for _, f := range folder.Skipped() {
+		s.skipped = append(s.skipped, files.SkippedFile{Name: filepath.Join(cfg.Dir, f.Name), Reason: f.Reason})
+	}
+	for {
+		a, err := folder.Next(ctx)
+		var unreadable *camera.AcquisitionError
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil
+		case errors.As(err, &unreadable):
+			err = unreadable.Err
+		case err != nil:
+			return err
+		default:
+			err = s.add(cfg.Dir, a, class)
+		}
+		if errors.Is(err, usage.Err) {
+			return err
+		}
+		if err != nil {
+			s.skipped = append(s.skipped, files.SkippedFile{Name: filepath.Join(cfg.Dir, a.Name), Reason: err.Error()})
+		}
+	}
+}
+
+// add cuts one frame. A good one gives all its crops. A defective one gives only that of the defect, because nobody
+// has said that its other regions are good.
+func (s *cropSet) add(dir string, a camera.Acquisition, class string) error {
+	file := filepath.Join(dir, a.Name)
+	regions := s.recipe.ToolRegions(a.Frame.View)
+	if len(regions) == 0 {
+		return fmt.Errorf("no tool checks view %q: give its view in a %s", a.Frame.View, files.FramesCSV)
+	}
+	if class != "" {
+		g, err := defectRegion(regions, dir, a.Name)
+		if err != nil {
+			return err
+		}
+		regions = []inspection.Region{g}
+	}
+	regions = slices.DeleteFunc(regions, func(g inspection.Region) bool { return s.cropsOf(g) == nil })
+	if len(regions) == 0 {
+		return nil // it is for another tool
+	}
+	var areas []image.Rectangle
+	for _, g := range regions {
+		areas = append(areas, g.Rect())
+	}
+	images, _, err := s.cutter.Crops(a.Frame.Image, a.Frame.ReferenceKey(), areas...)
+	if err != nil {
+		return err
+	}
+	part := cmp.Or(a.Frame.Serial, file)
+	for i, g := range regions {
+		name := file + "#" + g.Name
+		if to := s.cropsOf(g); class == "" {
+			to.good = append(to.good, teach.GoodImage{Name: name, Image: images[i], Part: part})
+		} else {
+			to.defects = append(to.defects, teach.DefectImage{Name: name, Image: images[i], Class: class, Part: part})
+		}
+	}
+	return nil
+}
+
+// cropsOf returns where a region's crops go, or nil if its tool is not taught.
+func (s *cropSet) cropsOf(g inspection.Region) *crops {
+	return s.byModel[s.recipe.Tools[g.Tool].Model.Name]
+}
+
+// defectRegion returns the region after which a file's subfolder of dir is named. A single region needs no subfolder.
+func defectRegion(regions []inspection.Region, dir, file string) (inspection.Region, error) {
+	subfolder, _, nested := strings.Cut(filepath.ToSlash(file), "/")
+	var names []string
+	for _, g := range regions {
+		if nested && g.Name == subfolder || len(regions) == 1 {
+			return g, nil
+		}
+		names = append(names, g.Name)
+	}
+	return inspection.Region{}, fmt.Errorf(
+		"%w: %s does not say where its defect is: move it into %s, where REGION is one of %s",
+		usage.Err, filepath.Join(dir, file), filepath.Join(dir, "REGION"), strings.Join(names, ", "))
+}

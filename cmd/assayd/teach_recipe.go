@@ -1,0 +1,266 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/locate"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/capture/files"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/node"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/models"
+)
+
+// partFalseCalls is the share of good parts that all regions together may call, where no defects say better.
+const partFalseCalls = 0.1
+
+// taughtTool is a new version of the model that one or more tools name.
+type taughtTool struct {
+	name    string // of the model
+	version int
+	model   *teach.Model
+}
+
+// runRecipe teaches each model of a recipe's tools from the crops of their regions.
+func (t teachFlags) runRecipe(ctx context.Context, out io.Writer, cfg config.Config, dirs []string) error {
+	r, _, err := recipe.Load(t.recipe)
+	if err != nil {
+		return err
+	}
+	versions, err := t.nextVersions(out, r)
+	if err != nil {
+		return err
+	}
+	req := teach.Request{}
+	if req.Grade, req.Backbone, err = t.chooseGrade(out, cfg.Models.Dir); err != nil {
+		return err
+	}
+	names := slices.Sorted(maps.Keys(versions))
+	set, err := t.cutFolders(ctx, r, names, dirs)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "Learning %s from %d images ...\n", strings.Join(names, ", "), set.frames)
+	if len(set.skipped) > 0 {
+		fmt.Fprintln(out, "Nothing is learned from these:")
+	}
+	for _, f := range set.skipped {
+		fmt.Fprintf(out, "  %s: %s\n", f.Name, f.Reason)
+	}
+
+	var tools []taughtTool
+	for _, name := range names {
+		model, err := t.trainTool(ctx, cfg, req, r, name, set.byModel[name])
+		if err != nil {
+			return fmt.Errorf("teach %s: %w", name, err)
+		}
+		tools = append(tools, taughtTool{name, versions[name], model})
+	}
+	for _, tool := range tools { // only now, so that a failure leaves no recipe half taught
+		t.name = tool.name
+		if err := t.writeVersion(ctx, cfg, tool.version, tool.model); err != nil {
+			return err
+		}
+	}
+	return t.reportTools(out, r, tools)
+}
+
+// nextVersions returns the version that each model will get. Without --tool it leaves out models that were not taught.
+func (t teachFlags) nextVersions(out io.Writer, r *inspection.Recipe) (map[string]int, error) {
+	if len(r.Tools) == 0 {
+		return nil, fmt.Errorf("%w: %s has no tools: teach its model with --name %s", usage.Err, t.recipe, r.Model.Name)
+	}
+	tools := r.ModelTools()
+	if t.tool != "" {
+		if !slices.Contains(tools, t.tool) {
+			return nil, fmt.Errorf("%w: --tool %q: the recipe's tools with a model are %s",
+				usage.Err, t.tool, strings.Join(tools, ", "))
+		}
+		tools = []string{t.tool}
+	}
+	versions := map[string]int{}
+	for _, tool := range tools {
+		t.name = r.Tools[tool].Model.Name
+		newest, err := t.newestVersion()
+		if err != nil {
+			fmt.Fprintf(out, "Tool %s is left as it is: %v\n", tool, err)
+			continue
+		}
+		versions[t.name] = newest + 1
+	}
+	if len(versions) == 0 {
+		return nil, fmt.Errorf("%w: no tool can be taught: give one a model with a new name", usage.Err)
+	}
+	return versions, nil
+}
+
+func (t teachFlags) cutFolders(ctx context.Context, r *inspection.Recipe, names, dirs []string) (*cropSet, error) {
+	levels, err := t.parseLevels()
+	if err != nil {
+		return nil, err
+	}
+	cutter, err := locate.NewCutter(r.Reference)
+	if err != nil {
+		return nil, err
+	}
+	defer cutter.Close()
+	set := &cropSet{recipe: r, cutter: cutter, byModel: map[string]*crops{}}
+	for _, name := range names {
+		set.byModel[name] = &crops{}
+	}
+	for _, dir := range dirs {
+		folders, loose, err := classFolders(dir)
+		if err != nil {
+			return nil, err
+		}
+		set.skipped = append(set.skipped, loose...)
+		for _, f := range folders {
+			cfg := files.FolderConfig{Dir: f.dir, NoSerial: true, Recursive: true, Levels: levels}
+			if err := set.readFolder(ctx, cfg, f.class); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return set, nil
+}
+
+// trainTool trains one model. Its input has about the size of its largest region, since enlarging adds no detail.
+func (t teachFlags) trainTool(
+	ctx context.Context,
+	cfg config.Config,
+	req teach.Request,
+	r *inspection.Recipe,
+	name string,
+	c *crops,
+) (*teach.Model, error) {
+	area := 0.0
+	regions := 0
+	for _, g := range r.Regions {
+		model := r.Tools[g.Tool].Model.Name
+		if model == name {
+			area = max(area, g.Box().W()*g.Box().H())
+		}
+		if model != "" {
+			regions++
+		}
+	}
+	if req.Side = t.size; t.size == 0 {
+		req.Side = min(max(int(math.Sqrt(area)), taught.MinSide), req.Grade.DefaultSide())
+	}
+	req.Defects = c.defects
+	req.Good = func(yield func(teach.GoodImage, error) bool) {
+		for _, im := range c.good {
+			if !yield(im, nil) {
+				return
+			}
+		}
+	}
+	model, err := teach.Train(ctx, node.TeachConfig(cfg), req, slog.New(slog.DiscardHandler))
+	if err != nil || model.Validation.Defective >= teach.MinDefects {
+		return model, err
+	}
+	// Each region is one more chance of a false call, so they share the rate (Bonferroni).
+	return model, model.Rethreshold(scoreAboveGood(model.Validation, partFalseCalls/float64(regions)))
+}
+
+// scoreAboveGood returns the score that this share of later good images will reach, or just above all that were seen if
+// they are too few to tell.
+func scoreAboveGood(v teach.Validation, share float64) float64 {
+	var good []float64
+	for _, s := range v.Scores {
+		if !s.Defective {
+			good = append(good, s.Score)
+		}
+	}
+	slices.Sort(good)
+	rank := min(int(math.Ceil((1-share)*float64(len(good)+1))), len(good))
+	const margin = 0.001 // a score at the threshold is called
+	return good[rank-1] + margin
+}
+
+// reportTools prints how each tool did on held-out parts at the recipe's thresholds, and what to do next.
+func (t teachFlags) reportTools(out io.Writer, r *inspection.Recipe, tools []taughtTool) error {
+	fmt.Fprintln(out, "\nEach crop was scored by a model that had not seen its part:")
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "TOOL\tMODEL\tINPUT\tGOOD CROPS CALLED\tDEFECTS MISSED")
+	var warnings []string
+	for _, name := range r.ModelTools() {
+		at := slices.IndexFunc(tools, func(tool taughtTool) bool { return tool.name == r.Tools[name].Model.Name })
+		if at < 0 {
+			continue
+		}
+		tool := tools[at]
+		v := tool.model.Validation
+		falseCalls, escapes := heldOutErrors(r.Tools[name], v)
+		fmt.Fprintf(table, "%s\t%s@%d\t%d x %d\t%d of %d\t%d of %d\n", name, tool.name, tool.version,
+			tool.model.Size.Width, tool.model.Size.Height, falseCalls, v.Good, escapes, v.Defective)
+		if err := t.checkTool(r.ForTool(name), tool); err != nil {
+			warnings = append(warnings, fmt.Sprintf("\nWarning: tool %s will not use this model: %v\n", name, err))
+		}
+	}
+	_ = table.Flush()
+	fmt.Fprint(out, strings.Join(warnings, ""))
+
+	for _, tool := range tools {
+		t.name = tool.name
+		for _, s := range tool.model.Skipped {
+			fmt.Fprintf(out, "Nothing was learned from %s: %v\n", s.Name, s.Err)
+		}
+		if err := t.reportOutliers(out, tool.model); err != nil {
+			return err
+		}
+	}
+	fmt.Fprintf(out, "\nNext, start a node:\n  %s --set models.dir=%s --set recipes.dir=%s\n"+
+		"A node that runs already takes each model with 'assay models push' and 'assay models activate'.\n",
+		os.Args[0], shellQuote(t.models), shellQuote(filepath.Dir(t.recipe)))
+	return nil
+}
+
+// heldOutErrors applies a tool's rules to the held-out scores.
+func heldOutErrors(tool inspection.Tool, v teach.Validation) (falseCalls, escapes int) {
+	rule, hasRule := tool.Rule("anomaly")
+	for _, s := range v.Scores {
+		called := hasRule && !rule.Ignore && s.Score >= rule.ReviewAt
+		for _, c := range tool.Classes {
+			called = called || c.Expect != nil && inspection.Presence(s.Score) < c.PresentAt
+		}
+		if called && !s.Defective {
+			falseCalls++
+		} else if !called && s.Defective {
+			escapes++
+		}
+	}
+	return falseCalls, escapes
+}
+
+// checkTool checks a tool against its new version, as a node will. r is the result of Recipe.ForTool.
+func (t teachFlags) checkTool(r *inspection.Recipe, tool taughtTool) error {
+	version := strconv.Itoa(tool.version)
+	if r.Model.Version != "" && r.Model.Version != version {
+		return fmt.Errorf("it names version %s: write model: %s to follow the active one", r.Model.Version, tool.name)
+	}
+	manifest, err := models.ParseManifest(models.ManifestFile, tool.model.Manifest)
+	if err != nil {
+		return err
+	}
+	return inference.CheckRecipe(r, &models.Model{
+		Ref:      inspection.ModelRef{Name: tool.name, Version: version},
+		Manifest: manifest,
+	})
+}
