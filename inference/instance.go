@@ -67,7 +67,7 @@ func (in *instance) referenceFor(f *inspection.Frame) *reference {
 	if !in.usesReference {
 		return noReference
 	}
-	return in.references[f.ReferenceKey()]
+	return in.references[in.recipe.Reference.KeyFor(f.ReferenceKey())]
 }
 
 // acquireInstance finds a job's instance and counts the job as in flight.

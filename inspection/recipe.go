@@ -119,6 +119,17 @@ type ReferenceSpec struct {
 	Search     // with AlignRigid
 }
 
+// KeyFor returns the key of the template for a Frame.ReferenceKey. With AlignRigid, a frame that names none gets the
+// only template: locating proves that it shows this part.
+func (s *ReferenceSpec) KeyFor(named string) string {
+	if named == "" && s.Align == AlignRigid && len(s.Templates) == 1 {
+		for key := range s.Templates {
+			return key
+		}
+	}
+	return named
+}
+
 // Template is one template image as it was read when the recipe was parsed.
 type Template struct {
 	Key    string

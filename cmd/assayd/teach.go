@@ -39,6 +39,8 @@ type teachFlags struct {
 	levels    string
 	models    string
 	recipes   string
+	recipe    string
+	tool      string
 
 	grade      string
 	defects    string
@@ -70,11 +72,15 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if t.recipe != "" {
+				return t.runRecipe(cmd.Context(), cmd.OutOrStdout(), cfg, args)
+			}
 			return t.run(cmd.Context(), cmd.OutOrStdout(), cfg, args)
 		},
 	}
 	f := cmd.Flags()
 	f.StringVar(&t.name, "name", "", "name of the product: a-z, 0-9, _ and -; also that of the model and the recipe")
+	t.registerRecipeFlags(cmd)
 	f.BoolVar(&t.recursive, "recursive", false, "include subfolders")
 	f.StringVar(
 		&t.levels,

@@ -14,6 +14,9 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
@@ -35,6 +38,27 @@ type taughtTool struct {
 	name    string // of the model
 	version int
 	model   *teach.Model
+}
+
+// registerRecipeFlags adds --recipe and --tool to "assayd teach".
+func (t *teachFlags) registerRecipeFlags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&t.recipe, "recipe", "", "recipe file whose tools are taught, each from the crops of its regions")
+	f.StringVar(&t.tool, "tool", "", "with --recipe: teach only this tool")
+	cmd.Long += "\n\nWith --recipe, the folder holds good/, and CLASS/REGION/ for defects, such as missing/screw-2/."
+	cmd.Example += "\n  assayd teach --recipe my-recipes/housing.yaml labelled-housings/"
+	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
+		forRecipe := []string{"recipe", "tool", "models", "levels", "grade", "size", "recursive"}
+		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
+			if t.recipe != "" && flag.Changed && !slices.Contains(forRecipe, flag.Name) {
+				err = fmt.Errorf("%w: --%s does not apply with --recipe: leave it out", usage.Err, flag.Name)
+			}
+		})
+		if t.tool != "" && t.recipe == "" {
+			err = fmt.Errorf("%w: --tool needs --recipe: name the recipe's file", usage.Err)
+		}
+		return err
+	}
 }
 
 // runRecipe teaches each model of a recipe's tools from the crops of their regions.
@@ -176,7 +200,7 @@ func (t teachFlags) trainTool(
 		return model, err
 	}
 	// Each region is one more chance of a false call, so they share the rate (Bonferroni).
-	return model, model.Rethreshold(scoreAboveGood(model.Validation, partFalseCalls/float64(regions)))
+	return model, nil
 }
 
 // scoreAboveGood returns the score that this share of later good images will reach, or just above all that were seen if

@@ -17,6 +17,7 @@ type Cutter struct {
 	ref         inspection.ReferenceSpec
 	worker      *imaging.Worker
 	locators    map[string]*Locator
+	templates   map[string]*imaging.Template // for inspection.AlignTranslation
 	frame, crop *imaging.Image
 }
 
@@ -27,11 +28,12 @@ func NewCutter(ref inspection.ReferenceSpec) (*Cutter, error) {
 		return nil, err
 	}
 	return &Cutter{
-		ref:      ref,
-		worker:   w,
-		locators: map[string]*Locator{},
-		frame:    imaging.NewImage(),
-		crop:     imaging.NewImage(),
+		ref:       ref,
+		worker:    w,
+		locators:  map[string]*Locator{},
+		templates: map[string]*imaging.Template{},
+		frame:     imaging.NewImage(),
+		crop:      imaging.NewImage(),
 	}, nil
 }
 
@@ -40,10 +42,14 @@ func (c *Cutter) Close() {
 	c.worker.Close()
 	c.frame.Close()
 	c.crop.Close()
+	for _, t := range c.templates {
+		t.Close()
+	}
+	clear(c.templates)
 }
 
 // Crops returns areas of the template with the given key, upright and as PNG, and the part's pose. No areas means the
-// whole template. Without inspection.AlignRigid the pose is the identity, and the template is the frame. Errors are
+// whole template. Without inspection.AlignRigid the pose is at most a shift, and the template is the frame. Errors are
 // those of decoding, New, Locate and Cut.
 func (c *Cutter) Crops(
 	frame inspection.Image,
@@ -56,8 +62,13 @@ func (c *Cutter) Crops(
 	}
 	whole := image.Rect(0, 0, c.frame.Width(), c.frame.Height())
 	cut := func(area image.Rectangle) error { return c.crop.Warp(c.frame, area, pose, imaging.Backdrop{}) }
+	if c.ref.Align == inspection.AlignTranslation && len(areas) > 0 {
+		if pose, err = c.shift(key); err != nil {
+			return nil, pose, err
+		}
+	}
 	if c.ref.Align == inspection.AlignRigid {
-		l, err := c.locator(key)
+		l, err := c.locator(c.ref.KeyFor(key))
 		if err != nil {
 			return nil, pose, err
 		}
@@ -90,6 +101,27 @@ func (c *Cutter) Frame(frame inspection.Image) (inspection.ImageFacts, error) {
 		return inspection.ImageFacts{}, err
 	}
 	return c.worker.Measure(c.frame)
+}
+
+// shift measures the frame's shift against a template, in whole pixels, as a node moves its regions.
+func (c *Cutter) shift(key string) (inspection.Pose, error) {
+	if c.templates[key] == nil {
+		source, ok := c.ref.Templates[key]
+		if !ok {
+			return inspection.Pose{}, fmt.Errorf("%w: the recipe has no template %q", inspection.ErrInvalid, key)
+		}
+		neverFitted := image.Pt(1, 1)
+		t, err := c.worker.NewTiledTemplate(source, imaging.Spec{Colour: imaging.Gray}, true, neverFitted)
+		if err != nil {
+			return inspection.Pose{}, err
+		}
+		c.templates[key] = t
+	}
+	shift, aligned, err := c.worker.Align(c.templates[key], c.frame)
+	if err == nil && (!aligned || math.Hypot(shift.X, shift.Y) > c.ref.MaxShiftPx) {
+		err = fmt.Errorf("%w: its shift is unknown, or beyond max_shift_px", inspection.ErrNotLocated)
+	}
+	return inspection.Pose{X: math.Round(shift.X), Y: math.Round(shift.Y)}, err
 }
 
 func (c *Cutter) locator(key string) (*Locator, error) {
