@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 )
 
 // Tool says how the regions that name it are checked: by a model with its class rules, or by reading a code.
@@ -114,6 +115,29 @@ func (t Tool) Rule(class string) (ClassRule, bool) {
 	}
 	c, ok := t.Classes["*"]
 	return c, ok
+}
+
+// ClassKey names an entry of a tool's classes within its recipe: "screws/seated", or only the class for the tool "".
+func ClassKey(tool, class string) string {
+	if tool == "" {
+		return class
+	}
+	return tool + "/" + class
+}
+
+// SplitClassKey undoes ClassKey. A tool's name has no slash, but a class may.
+func (r *Recipe) SplitClassKey(key string) (tool, class string) {
+	if tool, class, ok := strings.Cut(key, "/"); ok && len(r.Tools) > 0 {
+		return tool, class
+	}
+	return "", key
+}
+
+// RuleByKey returns the entry that a ClassKey names. Unlike Rule, it does not fall back to "*".
+func (r *Recipe) RuleByKey(key string) (ClassRule, bool) {
+	tool, class := r.SplitClassKey(key)
+	rule, ok := r.Tool(tool).Classes[class]
+	return rule, ok
 }
 
 // ForTool returns the recipe as one tool sees it: a recipe without tools that has this tool's model and classes, and

@@ -19,9 +19,9 @@ import (
 // ErrLayout means that a valid recipe is written in a way that SetThresholds cannot edit.
 var ErrLayout = errors.New("the recipe's layout cannot be edited automatically")
 
-// SetThresholds returns a recipe's text with new thresholds for one entry of classes. It edits the text in place,
-// because encoding the YAML again would lose blank lines and alignment. The error wraps inspection.ErrInvalid or
-// ErrLayout.
+// SetThresholds returns a recipe's text with new thresholds for one entry of classes, named as by inspection.ClassKey.
+// It edits the text in place, because encoding the YAML again would lose blank lines and alignment. The error wraps
+// inspection.ErrInvalid or ErrLayout.
 func SetThresholds(text []byte, class string, to inspection.Thresholds) ([]byte, error) {
 	want := read("the recipe", text)
 	if len(want.errs) > 0 {
@@ -31,7 +31,8 @@ func SetThresholds(text []byte, class string, to inspection.Thresholds) ([]byte,
 		return nil, err
 	}
 	body, _ := bytes.CutPrefix(text, []byte("\ufeff"))
-	e := editor{text: string(body), class: class, newline: "\n"}
+	tool, class := want.recipe.SplitClassKey(class)
+	e := editor{text: string(body), tool: tool, class: class, newline: "\n"}
 	if strings.Contains(e.text, "\r\n") {
 		e.newline = "\r\n"
 	}
@@ -44,10 +45,11 @@ func SetThresholds(text []byte, class string, to inspection.Thresholds) ([]byte,
 	edited := slices.Concat(text[:len(text)-len(body)], []byte(e.text))
 
 	// Verify the edit: the new text must parse to the same recipe, except for the two thresholds.
-	rule := want.recipe.Classes[class]
+	rules := want.recipe.Tool(tool).Classes
+	rule := rules[class]
 	rule.ReviewAt = to.ReviewAt
 	rule.RejectAt = to.RejectAt
-	want.recipe.Classes[class] = rule
+	rules[class] = rule
 	if got := read(
 		"the recipe",
 		edited,
@@ -59,7 +61,7 @@ func SetThresholds(text []byte, class string, to inspection.Thresholds) ([]byte,
 }
 
 func checkThresholds(r *inspection.Recipe, class string, to inspection.Thresholds) error {
-	switch rule, ok := r.Classes[class]; {
+	switch rule, ok := r.RuleByKey(class); {
 	case !ok || rule.Ignore:
 		return fmt.Errorf(
 			"%w: class %.80q has no thresholds: name a key of classes that is not ignored",
@@ -87,7 +89,7 @@ func checkThresholds(r *inspection.Recipe, class string, to inspection.Threshold
 }
 
 // editor edits the thresholds of one class in YAML text. An edit whose key is not found does nothing.
-type editor struct{ text, class, newline string }
+type editor struct{ text, tool, class, newline string }
 
 // entry locates "key: number" by byte offsets.
 type entry struct {
@@ -96,7 +98,12 @@ type entry struct {
 }
 
 func (e *editor) find(name string) (at entry, ok bool) {
-	_, classes := child((&reader{}).document([]byte(e.text)), "classes")
+	owner := (&reader{}).document([]byte(e.text))
+	if e.tool != "" {
+		_, tools := child(owner, "tools")
+		_, owner = child(tools, e.tool)
+	}
+	_, classes := child(owner, "classes")
 	_, class := child(classes, e.class)
 	key, value := child(class, name)
 	if key == nil {

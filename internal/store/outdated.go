@@ -2,6 +2,8 @@ package store
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,6 +22,7 @@ type outdatedPass struct {
 	recipe         inspection.RecipeRef
 	model          inspection.ModelRef
 	recipeReplaced bool
+	modelsReplaced string // their names, joined by inspection.ModelSeparator
 	recipeYAML     []byte
 }
 
@@ -35,6 +38,34 @@ func isReplaced(kind inspection.RevisionKind, name, digest, instant string) stri
 	)
 }
 
+// replacedModels is SQL for the names of the models of judgement j that isReplaced holds for, joined, or else the empty
+// string.
+func replacedModels(instant string) string {
+	lists := func(list, member string) string {
+		const framed = "'" + inspection.ModelSeparator + "' || %s || '" + inspection.ModelSeparator + "'"
+		list = fmt.Sprintf(framed, list)
+		return fmt.Sprintf("replace(%[1]s, %[2]s, '') <> %[1]s", list, fmt.Sprintf(framed, member))
+	}
+	// Only several models need a look at all activations.
+	several := fmt.Sprintf(`(SELECT coalesce(string_agg(a.name, '%[1]s'), '') FROM config_revisions a
+		WHERE a.kind = '%[2]s' AND a.since < %[3]s AND %[4]s AND NOT %[5]s
+		AND NOT EXISTS (SELECT 1 FROM config_revisions c WHERE c.kind = a.kind AND c.name = a.name
+			AND c.revision > a.revision AND (c.since < %[3]s OR %[6]s)))`,
+		inspection.ModelSeparator,
+		inspection.RevisionActivation,
+		instant,
+		lists("j.model_name", "a.name"),
+		lists("j.model_digest", "a.digest"),
+		lists("j.model_digest", "c.digest"),
+	)
+	return fmt.Sprintf("(CASE WHEN replace(j.model_name, '%s', '') <> j.model_name THEN %s WHEN %s THEN j.model_name "+
+		"ELSE '' END)",
+		inspection.ModelSeparator,
+		several,
+		isReplaced(inspection.RevisionActivation, "j.model_name", "j.model_digest", instant),
+	)
+}
+
 // readOutdatedPasses is a read that puts a run in doubt if one of its frames was passed by a recipe revision or model
 // version that had been replaced ChangeGrace before the run reached its node.
 func readOutdatedPasses(d dialect, p *partRow) batchedRead {
@@ -43,12 +74,12 @@ func readOutdatedPasses(d dialect, p *partRow) batchedRead {
 	args = append(args, int64(received.Add(-ChangeGrace)))
 	instant := d.placeholder(len(args))
 	recipeReplaced := isReplaced(inspection.RevisionRecipe, "j.recipe_name", "j.recipe_digest", instant)
-	modelReplaced := isReplaced(inspection.RevisionActivation, "j.model_name", "j.model_digest", instant)
+	modelsReplaced := replacedModels(instant)
 	recipeYAML := fmt.Sprintf(`(SELECT c.body FROM config_revisions c
 		WHERE c.kind = '%s' AND c.name = j.recipe_name AND c.revision = j.recipe_revision)`, inspection.RevisionRecipe)
 	from := fmt.Sprintf("(SELECT r.n FROM %s LIMIT %d) f", frames, maxPartResults) +
 		d.lookupJoin("judgements", "j", "j.n "+judgementsOf("f.n")) +
-		" WHERE j.verdict = 'PASS' AND (" + recipeReplaced + " OR " + modelReplaced + ")"
+		" WHERE j.verdict = 'PASS' AND (" + recipeReplaced + " OR " + modelsReplaced + " <> '')"
 
 	return selectRows(func(o *outdatedPass) []column {
 		return []column{
@@ -58,25 +89,37 @@ func readOutdatedPasses(d dialect, p *partRow) batchedRead {
 			{"j.model_name", &o.model.Name},
 			{"j.model_version", &o.model.Version},
 			{recipeReplaced, &o.recipeReplaced},
+			{modelsReplaced, &o.modelsReplaced},
 			{recipeYAML, &o.recipeYAML},
 		}
 	}, from, args...).then(func(passes []outdatedPass) {
 		for _, o := range passes {
-			if o.recipeReplaced || !o.pinsVersion() {
+			if o.recipeReplaced || o.followsReplacedModel() {
 				p.InDoubt = o.doubt()
 			}
 		}
 	})
 }
 
-// pinsVersion reports whether the recipe names a version of its model, so that activations do not concern it.
-func (o outdatedPass) pinsVersion() bool {
-	var recipe struct{ Model string }
-	return yaml.Unmarshal(o.recipeYAML, &recipe) == nil && strings.Contains(recipe.Model, "@")
+// followsReplacedModel reports whether the recipe needs the active version of a replaced model. Activations do not
+// concern a model whose version it names.
+func (o outdatedPass) followsReplacedModel() bool {
+	type tool struct{ Model string }
+	var recipe struct {
+		Model string
+		Tools map[string]tool
+	}
+	if yaml.Unmarshal(o.recipeYAML, &recipe) != nil || len(recipe.Tools) == 0 {
+		return !strings.Contains(recipe.Model, "@")
+	}
+	replaced := strings.Split(o.modelsReplaced, inspection.ModelSeparator)
+	return slices.ContainsFunc(slices.Collect(maps.Values(recipe.Tools)), func(t tool) bool {
+		return slices.Contains(replaced, t.Model)
+	})
 }
 
 func (o outdatedPass) doubt() string {
-	by := fmt.Sprintf("model %s@%s", o.model.Name, o.model.Version)
+	by := "model " + o.model.Label()
 	if o.recipeReplaced {
 		by = fmt.Sprintf("revision %d of recipe %q", o.recipe.Revision, o.recipe.Name)
 	}

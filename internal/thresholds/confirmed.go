@@ -22,7 +22,7 @@ func (s *Service) weakestConfirmed(ctx context.Context, r *replay) (map[string]*
 	weakest := map[string]*inspection.ConfirmedDefect{}
 	for _, result := range results {
 		scored := truth.ScoredJudgementIndex(result)
-		if scored < 0 || result.Judgements[scored].Model.Name != r.recipe.Model.Name {
+		if scored < 0 {
 			continue
 		}
 		f, _ := r.frame(result, r.recipe) // a defect counts also where tighter image limits would refuse its image
@@ -30,13 +30,24 @@ func (s *Service) weakestConfirmed(ctx context.Context, r *replay) (map[string]*
 		for _, c := range f.candidates {
 			defect := inspection.ConfirmedDefect{Result: result.ID, Score: c.Score}
 			known := weakest[c.key]
-			if c.isDefect() && defect.CalledBy(thresholdsOf(r.recipe, c.key)) &&
+			sameModel := modelName(result.Judgements[scored], c.Tool) == r.recipe.Tool(c.Tool).Model.Name
+			if sameModel && c.isDefect() && defect.CalledBy(thresholdsOf(r.recipe, c.key)) &&
 				(known == nil || c.Score < known.Score) {
 				weakest[c.key] = &defect
 			}
 		}
 	}
 	return weakest, nil
+}
+
+// modelName returns the model that has judged for a tool.
+func modelName(j inspection.Judgement, tool string) string {
+	for _, g := range j.Regions {
+		if g.Tool == tool {
+			return g.Model.Name
+		}
+	}
+	return j.Model.Name
 }
 
 // checkConfirmed refuses a change after which a confirmed defect would no longer be called, unless that is accepted.

@@ -12,40 +12,67 @@ import (
 type replay struct {
 	recipe     *inspection.Recipe
 	permissive inspection.Recipe // the recipe with thresholds of 0: it calls whatever regions and sizes allow
-	classes    []string          // the keys that are not ignored, sorted
+	classes    []string          // the entries that are not ignored, as by inspection.ClassKey, sorted
 }
 
 func newReplay(recipe *inspection.Recipe) *replay {
 	r := &replay{recipe: recipe, permissive: *recipe}
-	r.permissive.Classes = map[string]inspection.ClassRule{}
-	for _, name := range slices.Sorted(maps.Keys(recipe.Classes)) {
-		rule := recipe.Classes[name]
-		rule.ReviewAt = 0
-		rule.RejectAt = 0
-		if r.permissive.Classes[name] = rule; !rule.Ignore {
-			r.classes = append(r.classes, name)
-		}
+	r.permissive.Classes = r.permit("")
+	r.permissive.Tools = map[string]inspection.Tool{}
+	for _, name := range slices.Sorted(maps.Keys(recipe.Tools)) {
+		r.permissive.Tools[name] = inspection.Tool{Classes: r.permit(name)} // codes are not read again
 	}
 	return r
 }
 
-// key returns the key in the recipe's classes that applies to a label. An empty label has a key only if the recipe has
-// a single class.
-func (r *replay) key(label string) string {
+// permit returns a tool's classes with thresholds of 0 and without counts, and lists those that have thresholds.
+func (r *replay) permit(tool string) map[string]inspection.ClassRule {
+	rules := maps.Clone(r.recipe.Tool(tool).Classes)
+	for _, class := range slices.Sorted(maps.Keys(rules)) {
+		rule := rules[class]
+		rule.ReviewAt = 0
+		rule.RejectAt = 0
+		rule.Expect = nil
+		if rules[class] = rule; !rule.Ignore {
+			r.classes = append(r.classes, inspection.ClassKey(tool, class))
+		}
+	}
+	return rules
+}
+
+// noThreshold is the key of a defect that fails its frame under any thresholds: a wrong count or code. No class has it,
+// because a label has no control characters.
+const noThreshold = "\x00"
+
+// keyOf returns the key of the entry whose thresholds decide a recorded defect.
+func (r *replay) keyOf(d inspection.Defect) string {
+	if d.Count != nil || r.recipe.Tool(d.Tool).Code != nil {
+		return noThreshold
+	}
+	return r.key(d.Tool, d.Class)
+}
+
+// key returns the key of the tool's entry that applies to a label. An empty label has a key only if the recipe has a
+// single class.
+func (r *replay) key(tool, label string) string {
 	if label == "" && len(r.classes) == 1 {
 		return r.classes[0]
 	}
-	if _, ok := r.recipe.Classes[label]; ok || label == "" {
-		return label
+	if label == "" {
+		return ""
 	}
-	return "*"
+	if _, ok := r.recipe.Tool(tool).Classes[label]; !ok {
+		label = "*"
+	}
+	return inspection.ClassKey(tool, label)
 }
 
 type frame struct {
 	truth.Frame
 	candidates []candidate // that a threshold could call, by descending score
-	floor      float64     // scores below it were not recorded
-	defective  []string    // keys of the classes in which operators found a defect
+	regions    []inspection.RegionResult
+	floor      float64  // scores below it were not recorded
+	defective  []string // keys of the classes in which operators found a defect
 }
 
 type candidate struct {
@@ -62,31 +89,49 @@ func (c candidate) isDefect() bool {
 // the image.
 func (r *replay) frame(result inspection.Result, judgedBy *inspection.Recipe) (frame, bool) {
 	j := result.Judgements[truth.ScoredJudgementIndex(result)]
-	o := inspection.Observation{
-		Completed: true,
-		View:      result.Frame.View,
-		Facts:     j.Facts,
-		Compared:  len(r.recipe.Reference.Templates) > 0,
-	}
-	for _, d := range j.Defects {
-		o.Candidates = append(o.Candidates, inspection.Candidate{
-			Class: d.Class,
-			Score: d.Score,
-			Box:   d.Box,
-		})
-	}
-	ruling := r.permissive.Judge(o)
-	f := frame{Frame: truth.Of(result), floor: floorOf(j, judgedBy)}
-	for _, d := range (inspection.Judgement{Defects: ruling.Defects}).Called() {
-		c := candidate{Defect: d, key: r.key(d.Class)}
+	ruling := r.permissive.Judge(r.observation(result.Frame.View, j))
+	f := frame{Frame: truth.Of(result), regions: j.Regions, floor: floorOf(j, judgedBy)}
+	always := slices.DeleteFunc(slices.Clone(j.Called()), func(d inspection.Defect) bool {
+		return r.keyOf(d) != noThreshold
+	})
+	for _, d := range append(always, inspection.Judgement{Defects: ruling.Defects}.Called()...) {
+		c := candidate{Defect: d, key: r.keyOf(d)}
 		for _, found := range f.Defects {
-			if found.Class == d.Class && found.Box == d.Box && !c.isDefect() {
+			if found.Tool == d.Tool && found.Class == d.Class && found.Box == d.Box && !c.isDefect() {
 				c.decision = found.Decision
 			}
 		}
 		f.candidates = append(f.candidates, c)
 	}
 	return f, ruling.Source == inspection.SourceModel
+}
+
+// observation restores what the models have given from a judgement.
+func (r *replay) observation(view string, j inspection.Judgement) inspection.Observation {
+	byRegion := map[string][]inspection.Candidate{}
+	for _, d := range j.Defects {
+		if r.keyOf(d) == noThreshold {
+			continue
+		}
+		region := ""
+		if d.Tool != "" {
+			region = d.Region
+		}
+		k := inspection.Candidate{Class: d.Class, Score: d.Score, Box: d.Box, TemplateBox: d.TemplateBox}
+		byRegion[region] = append(byRegion[region], k)
+	}
+	o := inspection.Observation{
+		Completed:  true,
+		View:       view,
+		Facts:      j.Facts,
+		Compared:   len(r.recipe.Reference.Templates) > 0,
+		Candidates: byRegion[""],
+		Regions:    map[string]inspection.Observation{},
+	}
+	for _, g := range j.Regions {
+		o.Regions[g.Name] = inspection.Observation{Completed: true, Candidates: byRegion[g.Name]}
+	}
+	return o
 }
 
 // floorOf returns the score below which a judgement may lack candidates, because of report_at or max_candidates.
@@ -96,8 +141,10 @@ func floorOf(j inspection.Judgement, judgedBy *inspection.Recipe) float64 {
 	if len(uncalled) < judgedBy.MaxCandidates {
 		return floor
 	}
-	for _, rule := range judgedBy.Classes { // called defects are always recorded
-		floor = max(floor, rule.ReviewAt)
+	for _, tool := range judgedBy.ModelTools() {
+		for _, rule := range judgedBy.Tool(tool).Classes { // called defects are always recorded
+			floor = max(floor, rule.ReviewAt)
+		}
 	}
 	if len(uncalled) > 0 {
 		floor = min(floor, uncalled[len(uncalled)-1].Score+1e-6) // one with the same score may have been cut
@@ -112,11 +159,11 @@ func (r *replay) locate(frames []frame) {
 		f := &frames[i]
 		for _, d := range f.Defects {
 			if d.Decision == inspection.RealDefect {
-				f.defective = append(f.defective, r.key(d.Class))
+				f.defective = append(f.defective, r.keyOf(d.Defect))
 				located = true
 			}
 			if d.Decision == inspection.Escape {
-				f.markEscape(r.key(d.By.Class), d.Box)
+				f.markEscape(r.escapeKeys(f, d.By.Class, d.Box), d.Box)
 				located = true
 			}
 		}
@@ -124,25 +171,39 @@ func (r *replay) locate(frames []frame) {
 	// A decision on a part is recorded on all its frames. Use it only if no frame has a located defect.
 	for i := range frames {
 		if f := &frames[i]; !located && f.Truth == inspection.TruthDefective {
-			f.markEscape(r.key(""), inspection.Box{})
+			f.markEscape(r.escapeKeys(f, "", inspection.Box{}), inspection.Box{})
 		}
 	}
 }
 
+// escapeKeys returns the entries that an escape with a label may belong to: one for each tool that looks at its box.
+// There are none if the label says nothing.
+func (r *replay) escapeKeys(f *frame, label string, box inspection.Box) (keys []string) {
+	for _, tool := range r.recipe.ModelTools() {
+		looks := tool == "" || slices.ContainsFunc(f.regions, func(g inspection.RegionResult) bool {
+			return g.Tool == tool && (box == inspection.Box{} || overlap(g.Box, box))
+		})
+		if key := r.key(tool, label); looks && key != "" {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
 // markEscape assigns an escape to the highest-scoring candidate of its class at its location. Either the class or the
 // location may be unknown.
-func (f *frame) markEscape(key string, box inspection.Box) {
+func (f *frame) markEscape(keys []string, box inspection.Box) {
 	anywhere := box == inspection.Box{}
-	if key == "" && anywhere {
+	if len(keys) == 0 && anywhere {
 		return
 	}
 	if i := slices.IndexFunc(f.candidates, func(c candidate) bool {
-		return c.decision == "" && (key == "" || c.key == key) && (anywhere || overlap(c.Box, box))
+		return c.decision == "" && (len(keys) == 0 || slices.Contains(keys, c.key)) && (anywhere || overlap(c.Box, box))
 	}); i >= 0 {
 		f.candidates[i].decision = inspection.Escape
-		key = f.candidates[i].key
+		keys = []string{f.candidates[i].key}
 	}
-	f.defective = append(f.defective, key)
+	f.defective = append(f.defective, keys...)
 }
 
 func overlap(a, b inspection.Box) bool {
@@ -230,13 +291,17 @@ type counter struct {
 
 // exceeds counts c, and reports whether that breaks max_count or max_defects.
 func (n *counter) exceeds(c candidate) bool {
-	n.byLabel[c.Class]++
+	label := inspection.ClassKey(c.Tool, c.Class)
+	n.byLabel[label]++
 	n.all++
-	ofLabel := n.recipe.Classes[c.key].MaxCount
+	rule, _ := n.recipe.RuleByKey(c.key)
+	ofLabel := rule.MaxCount
 	ofAll := n.recipe.MaxDefects
-	return ofLabel > 0 && n.byLabel[c.Class] > ofLabel || ofAll > 0 && n.all > ofAll
+	return ofLabel > 0 && n.byLabel[label] > ofLabel || ofAll > 0 && n.all > ofAll
 }
 
-func thresholdsOf(r *inspection.Recipe, class string) inspection.Thresholds {
-	return inspection.Thresholds{ReviewAt: r.Classes[class].ReviewAt, RejectAt: r.Classes[class].RejectAt}
+// thresholdsOf returns the thresholds of an entry. Those of noThreshold are 0, which every score reaches.
+func thresholdsOf(r *inspection.Recipe, key string) inspection.Thresholds {
+	rule, _ := r.RuleByKey(key)
+	return inspection.Thresholds{ReviewAt: rule.ReviewAt, RejectAt: rule.RejectAt}
 }

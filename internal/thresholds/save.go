@@ -51,8 +51,8 @@ func (s *Service) edit(ctx context.Context, c inspection.ThresholdChange) (none 
 		return none, fmt.Errorf("%w: revision %d is active, which is not the one that you saw: reload",
 			inspection.ErrStale, active.Recipe.Revision)
 	case c.ModelDigest != "" && active.Model.Digest != c.ModelDigest:
-		return none, fmt.Errorf("%w: the scores that you saw are not those of %s@%s, which judges now: reload",
-			inspection.ErrStale, active.Model.Name, active.Model.Version)
+		return none, fmt.Errorf("%w: the scores that you saw are not those of %s, which judges now: reload",
+			inspection.ErrStale, active.Model.Label())
 	}
 	edited, err := recipe.SetThresholds([]byte(text), c.Class, c.To)
 	if errors.Is(err, recipe.ErrLayout) {

@@ -48,7 +48,7 @@ type Service struct{ deps Deps }
 // New returns a service. It starts nothing.
 func New(deps Deps) *Service { return &Service{deps: deps} }
 
-// Scores reports on the last q.Limit parts of q.Recipe (1 to 10,000; 0 means 1000), for one key of its classes or, if
+// Scores reports on the last q.Limit parts of q.Recipe (1 to 10,000; 0 means 1000), for one inspection.ClassKey or, if
 // class is empty, for all. Errors wrap inspection.ErrInvalid, ErrUnknownRecipe, ErrNotFound or ErrNotReady.
 func (s *Service) Scores(
 	ctx context.Context,
@@ -171,8 +171,13 @@ func (c *collector) frames(ctx context.Context, p inspection.Part, results []ins
 
 // sameInput reports whether two revisions preprocess a frame identically.
 func sameInput(a, b *inspection.Recipe, template string) bool {
-	return a.Name == b.Name && a.Tiling == b.Tiling && a.Reference.Align == b.Reference.Align &&
-		a.Reference.Templates[template].Digest == b.Reference.Templates[template].Digest
+	only := func(r inspection.Recipe) *inspection.Recipe {
+		r.Reference.Templates = map[string]inspection.Template{
+			template: {Digest: r.Reference.Templates[template].Digest},
+		}
+		return &r
+	}
+	return a == b || a.Name == b.Name && only(*a).SameReference(only(*b))
 }
 
 func (c *collector) revision(ctx context.Context, ref inspection.RecipeRef) *inspection.Recipe {

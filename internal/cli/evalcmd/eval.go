@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/eval"
@@ -271,6 +272,10 @@ func (r *evalRun) checkReportAt(reportAt float64) error {
 func fetchModel(ctx context.Context, a *cli.App, conn *grpc.ClientConn, run *evalRun) (*assayv1.Model, error) {
 	ctx, cancel := cli.CallContext(ctx)
 	defer cancel()
+	if name := run.model.GetName(); name == "" || strings.Contains(name, inspection.ModelSeparator) {
+		return nil, fmt.Errorf("recipe %s does not have exactly one model: evaluate each with a recipe of its own",
+			run.recipe.GetName())
+	}
 	resp, err := assayv1.NewModelServiceClient(conn).
 		GetModel(ctx, &assayv1.GetModelRequest{Name: run.model.GetName(), Version: run.model.GetVersion()})
 	if err != nil {

@@ -3,6 +3,8 @@ package recipes
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -99,7 +101,7 @@ func printRecipeTable(a *cli.App, recipes []*assayv1.Recipe) error {
 			cli.VerdictName(r.GetFallback()),
 			fmt.Sprint(len(r.GetReferences())),
 			fmt.Sprintf("%.12s", r.GetRef().GetDigest()),
-			r.GetModelSelector() + " -> " + cli.OrDash(r.GetModel().GetVersion()),
+			modelsOf(r),
 		})
 		notes.Add(name, r.GetMessage())
 	}
@@ -114,4 +116,24 @@ func printRecipeTable(a *cli.App, recipes []*assayv1.Recipe) error {
 		{Name: "MODEL"},
 	}, rows)
 	return errors.Join(err, a.PrintNotes(notes))
+}
+
+// modelsOf lists a recipe's models as written, each with the version that judges.
+func modelsOf(r *assayv1.Recipe) string {
+	describe := func(selector string, model *assayv1.ModelRef) string {
+		return selector + " -> " + cli.OrDash(model.GetVersion())
+	}
+	if len(r.GetTools()) == 0 {
+		return describe(r.GetModelSelector(), r.GetModel())
+	}
+	var all []string
+	for _, t := range r.GetTools() {
+		if t.GetCodeFormat() != "" {
+			all = append(all, t.GetCodeFormat())
+		} else {
+			all = append(all, describe(t.GetModelSelector(), t.GetModel()))
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(slices.Compact(all), ", ")
 }
