@@ -72,6 +72,9 @@ func (a Area) equal(other Area) bool {
 // Round is the Search.Symmetry of a part that looks alike at every angle. Only its position is found.
 const Round = -1
 
+// MaxSymmetry is the highest Search.Symmetry. A part with more equal poses counts as Round.
+const MaxSymmetry = 8
+
 // Search says how AlignRigid finds a part.
 type Search struct {
 	MaxAngleDeg float64 // a part that is turned further, either way, is refused

@@ -1,6 +1,7 @@
 package locate
 
 import (
+	"image"
 	"math"
 	"slices"
 
@@ -63,4 +64,79 @@ func (b bitmap) distances() distances {
 		slices.Reverse(d.at)
 	}
 	return d
+}
+
+// closed bridges gaps of up to twice the radius, in px, and fills all holes.
+func (b bitmap) closed(radius float32) bitmap {
+	gaps := newBitmap(b.w, b.h)
+	for i, d := range b.distances().at {
+		gaps.set[i] = d > radius
+	}
+	outside := newBitmap(b.w, b.h)
+	for _, i := range borderOf(b.w, b.h) {
+		gaps.flood(i, outside.set)
+	}
+	out := newBitmap(b.w, b.h)
+	for i, d := range outside.distances().at {
+		out.set[i] = d > radius || b.set[i]
+	}
+	return out
+}
+
+// flood returns the pixels that are connected to one by their sides, and marks them as seen. It skips seen ones.
+func (b bitmap) flood(start int, seen []bool) []int {
+	if !b.set[start] || seen[start] {
+		return nil
+	}
+	seen[start] = true
+	pixels := []int{start}
+	for next := 0; next < len(pixels); next++ {
+		for _, step := range headings {
+			x := pixels[next]%b.w + step.X
+			y := pixels[next]/b.w + step.Y
+			if i := y*b.w + x; b.has(x, y) && !seen[i] {
+				seen[i] = true
+				pixels = append(pixels, i)
+			}
+		}
+	}
+	return pixels
+}
+
+// headings are east, south, west and north: each is a right turn from the one before.
+var headings = [4]image.Point{{X: 1}, {Y: 1}, {X: -1}, {Y: -1}}
+
+// pieces returns the connected components, the largest first. Each begins with the left pixel of its top row.
+func (b bitmap) pieces() [][]int {
+	var pieces [][]int
+	seen := make([]bool, len(b.set))
+	for i := range b.set {
+		if piece := b.flood(i, seen); piece != nil {
+			pieces = append(pieces, piece)
+		}
+	}
+	slices.SortStableFunc(pieces, func(a, b []int) int { return len(b) - len(a) })
+	return pieces
+}
+
+// outline follows the sides of a piece's pixels clockwise, from its first pixel, and returns their corners.
+func (b bitmap) outline(first int) []inspection.Point {
+	// rightOf is the pixel ahead and to the right of a corner, by heading.
+	rightOf := [4]image.Point{{}, {X: -1}, {X: -1, Y: -1}, {Y: -1}}
+	start := image.Pt(first%b.w, first/b.w)
+	var corners []inspection.Point
+	for at, heading := start, 0; ; {
+		corners = append(corners, inspection.Point{X: float64(at.X), Y: float64(at.Y)})
+		if at = at.Add(headings[heading]); at == start {
+			return corners
+		}
+		right := at.Add(rightOf[heading])
+		left := at.Add(rightOf[(heading+3)%4])
+		switch {
+		case !b.has(right.X, right.Y):
+			heading = (heading + 1) % 4
+		case b.has(left.X, left.Y):
+			heading = (heading + 3) % 4
+		}
+	}
 }

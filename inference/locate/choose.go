@@ -148,10 +148,7 @@ func (l *Locator) centre(m match) inspection.Point { return l.toFrame(m, centreO
 // whole reports whether the mask lies within the frame.
 func (l *Locator) whole(m match, frame image.Point) bool {
 	for _, a := range l.mask {
-		seen := inspection.Area{Polygon: make([]inspection.Point, len(a.Polygon))}
-		for i, p := range a.Polygon {
-			seen.Polygon[i] = l.toFrame(m, p)
-		}
+		seen := mapped(a, func(p inspection.Point) inspection.Point { return l.toFrame(m, p) })
 		if !inFrame(seen, inspection.Pose{}, frame) {
 			return false
 		}

@@ -14,8 +14,6 @@ import (
 const (
 	DefaultMinScore     = 0.6 // of a match
 	DefaultMaskMarginPx = 8
-	// MaxSymmetry is the most equal poses that reference.symmetry takes. A part with more counts as round.
-	MaxSymmetry = 8
 
 	lowestMinScore = 0.4 // clutter reaches this by chance
 	maxAreas       = 64  // patterns, and pieces of the mask
@@ -77,7 +75,13 @@ func (d *recipeParser) rigid() {
 		spec.Symmetry = inspection.Round
 		return
 	}
-	spec.Symmetry = d.ref.integer("symmetry", 1, MaxSymmetry, 0, "write the number of poses that look alike, or round")
+	spec.Symmetry = d.ref.integer(
+		"symmetry",
+		1,
+		inspection.MaxSymmetry,
+		0,
+		"write the number of poses that look alike, or round",
+	)
 }
 
 // areas reads the patterns or the mask.

@@ -1,0 +1,217 @@
+package locate
+
+import (
+	"errors"
+	"image"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// layout is where a proposed template lies in the seed image, and its mask.
+type layout struct {
+	toSeed  inspection.Pose
+	bounds  image.Rectangle
+	mask    []inspection.Area // px of the template
+	margin  float64
+	clutter float64 // see Proposal
+}
+
+// grid is a square of cells over the seed's part, each as large as a thumbnail's pixel.
+type grid struct {
+	origin inspection.Point // px of the seed
+	cell   float64
+	side   int
+}
+
+func (g grid) toSeed(p inspection.Point) inspection.Point {
+	return inspection.Point{X: g.origin.X + p.X*g.cell, Y: g.origin.Y + p.Y*g.cell}
+}
+
+// each calls visit with every cell's index and its place in a thumbnail, whose frame shows the seed at a pose.
+func (g grid) each(pose inspection.Pose, visit func(i int, x, y float64)) {
+	first := pose.ToFrame(g.toSeed(inspection.Point{X: 0.5, Y: 0.5}))
+	sin, cos := math.Sincos(pose.Angle * math.Pi / 180)
+	for i := range g.side * g.side {
+		x := float64(i % g.side)
+		y := float64(i / g.side)
+		visit(i, first.X/g.cell+cos*x-sin*y, first.Y/g.cell+sin*x+cos*y)
+	}
+}
+
+// occupied returns the cells that belong to the part. Those are foreground in a quarter of the images, so that a patch
+// on one image's belt does not count. Or they are on an edge of the images' median: a belt does not move with the part,
+// so such an edge is the part's, even if it has the belt's colour.
+func (s *survey) occupied(g grid) bitmap {
+	const minShare = 0.25
+	votes := make([]int, g.side*g.side)
+	greys := make([][]float64, len(votes))
+	layers := 0
+	for n, sight := range s.sights {
+		t := &s.sample.thumbnails[sight.image]
+		for turn := range s.turns() {
+			layers++
+			g.each(s.poseOf(sight, n+turn), func(i int, x, y float64) {
+				if x >= 0 && y >= 0 && t.foreground.has(int(x), int(y)) {
+					votes[i]++
+				}
+				if turn == 0 {
+					greys[i] = append(greys[i], t.grey.at(x, y))
+				}
+			})
+		}
+	}
+	median := raster{w: g.side, h: g.side, c: 1}
+	for _, values := range greys {
+		median.pix = append(median.pix, uint8(quantile(values, 0.5)))
+	}
+	out := newBitmap(g.side, g.side)
+	for i := range out.set {
+		out.set[i] = float64(votes[i]) >= minShare*float64(layers)
+	}
+	// The part's own outline is left out: it would widen the mask, and a whole part might not fit into the frame.
+	const blur = 2 // cells
+	for i, d := range out.distances().at {
+		gx, gy := median.gradient(i%g.side, i/g.side)
+		out.set[i] = out.set[i] || d > blur && math.Hypot(gx, gy) >= minStrength
+	}
+	return out.closed(blur)
+}
+
+// aroundMask lays the template out around the part's mask.
+func (s *survey) aroundMask() (layout, error) {
+	const (
+		gridReach   = 1.5  // radii
+		marginShare = 0.08 // of the radius: room for a burr, and for good parts that are a little larger
+		minPiece    = 0.02 // of the largest piece
+		maxPieces   = 8
+	)
+	cell := float64(s.sample.cell)
+	half := math.Ceil(gridReach * s.radius / cell)
+	g := grid{inspection.Point{X: s.pivot.X - half*cell, Y: s.pivot.Y - half*cell}, cell, 2 * int(half)}
+	cells := s.occupied(g)
+	pieces := cells.pieces()
+	if len(pieces) == 0 {
+		return layout{}, errNoBackground
+	}
+	lay := layout{margin: math.Ceil(max(marginShare*s.radius, 3*cell))}
+	var outlines []inspection.Area
+	kept := newBitmap(g.side, g.side)
+	for _, piece := range pieces[:min(len(pieces), maxPieces)] {
+		if float64(len(piece)) >= max(minPiece*float64(len(pieces[0])), 9) {
+			outlines = append(outlines, mapped(inspection.Area{Polygon: cells.outline(piece[0])}, g.toSeed))
+			cells.flood(piece[0], kept.set)
+		}
+	}
+	if len(outlines) == 0 {
+		return layout{}, errNoBackground
+	}
+	lay.clutter = s.clutter(g, kept.distances(), lay.margin)
+	turn, box := s.upright(outlines)
+	box = grown(box, lay.margin)
+	lay.bounds = image.Rect(0, 0, int(math.Ceil(box.W())), int(math.Ceil(box.H())))
+	centre := centreOf(box)
+	corner := inspection.Pose{X: centre.X - float64(lay.bounds.Dx())/2, Y: centre.Y - float64(lay.bounds.Dy())/2}
+	lay.toSeed = then(corner, turn)
+	for _, a := range outlines {
+		lay.mask = append(
+			lay.mask,
+			inspection.Area{Polygon: simplify(mapped(a, lay.toSeed.ToTemplate).Polygon, 1.2*cell)},
+		)
+	}
+	return lay, nil
+}
+
+// upright returns the turn from the template to the seed that gives the smallest box around the outlines, and that box.
+// For a symmetric part the box is centred on the axis, so that a turned crop shows the part in the same place.
+func (s *survey) upright(outlines []inspection.Area) (turn inspection.Pose, box inspection.Box) {
+	const worthwhile = 0.95 // of the area as the seed lies
+	var hull inspection.Area
+	for _, a := range outlines {
+		hull.Polygon = convexHull(append(hull.Polygon, a.Polygon...))
+	}
+	boxAt := func(p inspection.Pose) inspection.Box {
+		b := mapped(hull, p.ToTemplate).Bounds()
+		if s.equal == 0 {
+			return b
+		}
+		axis := p.ToTemplate(s.axis)
+		w := max(axis.X-b.X1, b.X2-axis.X)
+		h := max(axis.Y-b.Y1, b.Y2-axis.Y)
+		if s.equal != 2 {
+			w = max(w, h)
+			h = w
+		}
+		return inspection.Box{X1: axis.X - w, Y1: axis.Y - h, X2: axis.X + w, Y2: axis.Y + h}
+	}
+	box = boxAt(turn)
+	limit := worthwhile * box.W() * box.H()
+	for quarter := -180; quarter < 180; quarter++ {
+		p := inspection.Pose{Angle: float64(quarter) / 4}
+		if b := boxAt(p); b.W()*b.H() < limit {
+			turn = p
+			box = b
+			limit = b.W() * b.H()
+		}
+	}
+	return turn, box
+}
+
+// clutter returns the median share of an image's strong edges that lie further than margin px from the mask.
+func (s *survey) clutter(g grid, mask distances, margin float64) float64 {
+	const strong = 3 * minStrength
+	var shares []float64
+	for _, sight := range s.sights {
+		t := &s.sample.thumbnails[sight.image]
+		pose := s.poseOf(sight, 0)
+		var all, beyond float64
+		for i := range t.grey.pix {
+			if gx, gy := t.grey.gradient(i%t.grey.w, i/t.grey.w); gx*gx+gy*gy < strong*strong {
+				continue
+			}
+			all++
+			p := pose.ToTemplate(inspection.Point{X: float64(i%t.grey.w) * g.cell, Y: float64(i/t.grey.w) * g.cell})
+			p = inspection.Point{X: (p.X - g.origin.X) / g.cell, Y: (p.Y - g.origin.Y) / g.cell}
+			if !mask.within(p, margin/g.cell) {
+				beyond++
+			}
+		}
+		shares = append(shares, beyond/max(all, 1))
+	}
+	return quantile(shares, 0.5)
+}
+
+// commonArea lays the template out over the middle of the seed, as far as every image shows it, less some room for
+// later parts. It is for a part that fills the frame.
+func (s *survey) commonArea() (layout, error) {
+	const room, least = 0.95, 0.3
+	centre := inspection.Point{X: float64(s.seed.w) / 2, Y: float64(s.seed.h) / 2}
+	w := centre.X
+	h := centre.Y
+	if s.equal != 0 {
+		centre = s.axis
+		w = min(w, h)
+		h = w
+	}
+	for share := 1.0; share >= least; share -= 0.01 {
+		box := inspection.Box{
+			X1: centre.X - share*w,
+			Y1: centre.Y - share*h,
+			X2: centre.X + share*w,
+			Y2: centre.Y + share*h,
+		}
+		if slices.ContainsFunc(s.sights, func(sight sight) bool {
+			f := s.sample.frames[sight.image]
+			return !inFrame(inspection.BoxArea(box), s.poseOf(sight, 0), image.Pt(f.Width(), f.Height()))
+		}) {
+			continue
+		}
+		size := image.Pt(int(room*box.W()), int(room*box.H()))
+		return layout{
+			toSeed: inspection.Pose{X: centre.X - float64(size.X)/2, Y: centre.Y - float64(size.Y)/2},
+			bounds: image.Rectangle{Max: size},
+		}, nil
+	}
+	return layout{}, errors.New("the images show too little of the part in common: widen the camera's field of view")
+}

@@ -1,0 +1,126 @@
+package locate
+
+import (
+	"cmp"
+	"image"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// side is the cross product (b-a) x (p-a): positive if p is to the right of the line from a to b, on the screen.
+func side(a, b, p inspection.Point) float64 { return (b.X-a.X)*(p.Y-a.Y) - (b.Y-a.Y)*(p.X-a.X) }
+
+// simplify returns a polygon with fewer corners, on whole pixels, that is within about tolerance px of the given one.
+// Where that would touch itself, which a recipe does not allow, it returns the convex hull.
+func simplify(polygon []inspection.Point, tolerance float64) []inspection.Point {
+	ring := make([]inspection.Point, len(polygon), len(polygon)+1)
+	for i, p := range polygon {
+		ring[i] = inspection.Point{X: math.Round(p.X), Y: math.Round(p.Y)}
+	}
+	ring = append(ring, ring[0])
+	half := len(ring) / 2
+	if out := append(thin(ring[:half+1], tolerance), thin(ring[half:], tolerance)...); isSimple(out) {
+		return out
+	}
+	return convexHull(ring)
+}
+
+// thin is the Ramer-Douglas-Peucker algorithm. It leaves out the line's last point.
+func thin(line []inspection.Point, tolerance float64) []inspection.Point {
+	first := line[0]
+	last := line[len(line)-1]
+	furthest := 0
+	limit := tolerance * distance(first, last)
+	for i, p := range line {
+		if d := math.Abs(side(first, last, p)); d > limit {
+			furthest = i
+			limit = d
+		}
+	}
+	if furthest == 0 {
+		return []inspection.Point{first}
+	}
+	return append(thin(line[:furthest+1], tolerance), thin(line[furthest:], tolerance)...)
+}
+
+// isSimple reports whether a polygon has an area and no side meets another but its neighbours.
+func isSimple(polygon []inspection.Point) bool {
+	n := len(polygon)
+	for i, a := range polygon {
+		b := polygon[(i+1)%n]
+		if side(a, b, polygon[(i+2)%n]) == 0 {
+			return false
+		}
+		for j := i + 2; j < n && (j+1)%n != i; j++ {
+			c := polygon[j]
+			d := polygon[(j+1)%n]
+			if side(a, b, c)*side(a, b, d) <= 0 && side(c, d, a)*side(c, d, b) <= 0 && !apartOnALine(a, b, c, d) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// apartOnALine reports whether the boxes around the segments ab and cd are disjoint.
+func apartOnALine(a, b, c, d inspection.Point) bool {
+	return max(a.X, b.X) < min(c.X, d.X) || max(c.X, d.X) < min(a.X, b.X) ||
+		max(a.Y, b.Y) < min(c.Y, d.Y) || max(c.Y, d.Y) < min(a.Y, b.Y)
+}
+
+// convexHull is Andrew's monotone chain.
+func convexHull(points []inspection.Point) []inspection.Point {
+	sorted := slices.SortedFunc(slices.Values(points), func(a, b inspection.Point) int {
+		return cmp.Or(cmp.Compare(a.X, b.X), cmp.Compare(a.Y, b.Y))
+	})
+	var hull []inspection.Point
+	for range 2 {
+		base := len(hull)
+		for _, p := range sorted {
+			for len(hull) >= base+2 && side(hull[len(hull)-2], hull[len(hull)-1], p) <= 0 {
+				hull = hull[:len(hull)-1]
+			}
+			hull = append(hull, p)
+		}
+		hull = hull[:len(hull)-1]
+		slices.Reverse(sorted)
+	}
+	return hull
+}
+
+// mapped returns an area with each corner mapped.
+func mapped(a inspection.Area, to func(inspection.Point) inspection.Point) inspection.Area {
+	out := inspection.Area{Template: a.Template, Polygon: make([]inspection.Point, len(a.Polygon))}
+	for i, p := range a.Polygon {
+		out.Polygon[i] = to(p)
+	}
+	return out
+}
+
+// then returns the pose that applies inner first, and then outer.
+func then(inner, outer inspection.Pose) inspection.Pose {
+	origin := outer.ToFrame(inspection.Point{X: inner.X, Y: inner.Y})
+	return inspection.Pose{X: origin.X, Y: origin.Y, Angle: inner.Angle + outer.Angle}
+}
+
+// turnAbout returns the pose that turns by an angle in degrees about a point.
+func turnAbout(centre inspection.Point, angle float64) inspection.Pose {
+	turned := inspection.Pose{Angle: angle}.ToFrame(centre)
+	return inspection.Pose{X: centre.X - turned.X, Y: centre.Y - turned.Y, Angle: angle}
+}
+
+func grown(b inspection.Box, by float64) inspection.Box {
+	return inspection.Box{X1: b.X1 - by, Y1: b.Y1 - by, X2: b.X2 + by, Y2: b.Y2 + by}
+}
+
+// wholePixels returns the smallest rectangle of whole pixels around a box.
+func wholePixels(b inspection.Box) image.Rectangle {
+	return image.Rect(int(math.Floor(b.X1)), int(math.Floor(b.Y1)), int(math.Ceil(b.X2)), int(math.Ceil(b.Y2)))
+}
+
+// quantile returns the value below which a share of the values lies, by nearest rank. values must not be empty.
+func quantile(values []float64, share float64) float64 {
+	return slices.Sorted(slices.Values(values))[int(share*float64(len(values)-1)+0.5)]
+}

@@ -1,0 +1,198 @@
+package locate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"image"
+	"image/png"
+	"slices"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+)
+
+// TemplateKey is the key of a proposal's template.
+const TemplateKey = "part"
+
+// proposedScore is a proposal's min_score. It is low because the model sees the whole part: one that lacks a large piece
+// is better located and called than UNDETERMINED.
+const proposedScore = 0.5
+
+// ErrStill is returned by Propose for parts that lie alike in all images.
+var ErrStill = errors.New("the parts lie alike in all images")
+
+// Proposal says how to locate a product.
+type Proposal struct {
+	// Reference has one template, a PNG: the median of the upright images, cut to the part.
+	Reference inspection.ReferenceSpec
+	// Clutter is the share, 0..1, of the images' strong edges that lie beyond the mask's margin. If it is high, the
+	// background is not plain, or the mask misses a piece of the part.
+	Clutter float64
+}
+
+// Turns returns how many turned copies of a crop show what a located frame may show, the crop itself included.
+func Turns(search inspection.Search) int {
+	if search.Symmetry == inspection.Round {
+		return inspection.MaxSymmetry
+	}
+	return max(search.Symmetry, 1)
+}
+
+// Propose finds a template, patterns and a mask with which nearly all images of the sample are located.
+//
+// The first pattern is the whole part. If that fits in several poses, further patterns go on the features that tell
+// them apart. Without such features the proposal states the part's symmetry: see Turns.
+//
+// Unless always is set, it returns ErrStill if the parts need no locating, and fails if the part fills the images. With
+// always, such a part gets no mask, and the template is what all images show of it. Other errors say why the images
+// cannot be located, or come from ctx.
+func (s *Sample) Propose(ctx context.Context, always bool) (Proposal, error) {
+	if len(s.frames) < 2 {
+		return Proposal{}, fmt.Errorf("%d images can be read: give 20 or more", len(s.frames))
+	}
+	seed, err := s.seed()
+	free := err == nil
+	frame := boxOf(image.Rect(0, 0, s.frames[seed].Width(), s.frames[seed].Height()))
+	part := grown(frame, -min(frame.W(), frame.H())/5)
+	switch {
+	case free:
+		b := grown(s.thumbnails[seed].bounds(), 2)
+		cell := float64(s.cell)
+		part = inspection.Box{X1: b.X1 * cell, Y1: b.Y1 * cell, X2: b.X2 * cell, Y2: b.Y2 * cell}
+	case !always:
+		return Proposal{}, err
+	}
+	sv, err := newSurvey(ctx, s, seed, part)
+	if err != nil {
+		return Proposal{}, err
+	}
+	if !sv.findKeys() {
+		sv.findSymmetry()
+	}
+	if !always && !sv.moves() {
+		return Proposal{}, ErrStill
+	}
+	var lay layout
+	if free {
+		lay, err = sv.aroundMask()
+	} else {
+		lay, err = sv.commonArea()
+	}
+	if err != nil {
+		return Proposal{}, err
+	}
+	return sv.proposal(ctx, lay)
+}
+
+// proposal makes the template of a layout, and tries it on the images.
+func (s *survey) proposal(ctx context.Context, lay layout) (Proposal, error) {
+	template, err := s.median(lay)
+	if err != nil {
+		return Proposal{}, err
+	}
+	data, err := encodePNG(template, png.DefaultCompression)
+	if err != nil {
+		return Proposal{}, err
+	}
+	ref := inspection.ReferenceSpec{
+		Templates: map[string]inspection.Template{
+			TemplateKey: {Key: TemplateKey, Format: inspection.FormatPNG, Data: data},
+		},
+		Align: inspection.AlignRigid,
+		Search: inspection.Search{
+			MaxAngleDeg:  180,
+			MinScore:     proposedScore,
+			Symmetry:     s.equal,
+			Patterns:     []inspection.Area{inspection.BoxArea(boxOf(lay.bounds))},
+			Mask:         lay.mask,
+			MaskMarginPx: lay.margin,
+		},
+	}
+	for _, key := range s.keys {
+		// Patterns are upright in the template, so the square keeps its centre and its size.
+		at := lay.toSeed.ToTemplate(centreOf(key))
+		box := grown(inspection.Box{X1: at.X, Y1: at.Y, X2: at.X, Y2: at.Y}, key.W()/2)
+		ref.Patterns = append(ref.Patterns, inspection.BoxArea(boxOf(wholePixels(box).Intersect(lay.bounds))))
+	}
+	if err := s.try(ctx, ref); err != nil {
+		return Proposal{}, err
+	}
+	return Proposal{Reference: ref, Clutter: lay.clutter}, nil
+}
+
+// try locates the sample's images, and checks that good parts score well above min_score.
+func (s *survey) try(ctx context.Context, ref inspection.ReferenceSpec) error {
+	const room = 0.15
+	l, err := New(s.sample.worker, ref, TemplateKey)
+	if err != nil {
+		return err
+	}
+	var scores []float64
+	var refusal error
+	for _, frame := range s.sample.frames {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if pose, err := l.Locate(frame); err != nil {
+			refusal = err
+		} else {
+			scores = append(scores, pose.Score)
+		}
+	}
+	if err := mostOf(len(scores), len(s.sample.frames), fmt.Sprint(refusal)); err != nil {
+		return err
+	}
+	if worst := quantile(scores, worstShare); worst < ref.MinScore+room {
+		return fmt.Errorf("the parts differ too much in shape or size: good ones score as low as %.2f", worst)
+	}
+	return nil
+}
+
+// median returns the template: the median of some upright images. What differs between good parts, such as a serial
+// number or the belt, leaves no edges in it. It is grey if they all are.
+func (s *survey) median(lay layout) (raster, error) {
+	const maxImages = 11
+	var layers []raster
+	for i, sight := range s.sights[:min(len(s.sights), maxImages)] {
+		upright := imaging.NewImage()
+		defer upright.Close() //nolint:revive // all are needed to the end
+		backdrop := imaging.Backdrop{RGB: surroundings(s.sample.thumbnails[sight.image].colour, nil)}
+		err := upright.Warp(s.sample.frames[sight.image], lay.bounds, then(lay.toSeed, s.poseOf(sight, i)), backdrop)
+		if err != nil {
+			return raster{}, err
+		}
+		layers = append(layers, rasterOf(upright))
+	}
+	out := raster{pix: make([]byte, len(layers[0].pix)), w: layers[0].w, h: layers[0].h, c: 3, rgb: true}
+	isGrey := !slices.ContainsFunc(layers, hasColour)
+	if isGrey {
+		out.c = 1
+		out.pix = out.pix[:out.w*out.h]
+	}
+	values := make([]byte, len(layers))
+	for i := range out.pix {
+		for k, layer := range layers {
+			switch {
+			case isGrey:
+				values[k] = layer.pix[3*i]
+			case layer.rgb:
+				values[k] = layer.pix[i]
+			default:
+				values[k] = layer.pix[i+2-i%3*2]
+			}
+		}
+		slices.Sort(values)
+		out.pix[i] = values[len(values)/2]
+	}
+	return out, nil
+}
+
+func hasColour(r raster) bool {
+	for p := r.pix; len(p) >= 3; p = p[3:] {
+		if p[0] != p[1] || p[1] != p[2] {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,158 @@
+package locate
+
+import (
+	"math"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// thumbnailSide is the longer side of a thumbnail, at most, in px.
+const thumbnailSide = 320
+
+// thumbnail is a small copy of a good image, in which the part is told from the background.
+type thumbnail struct {
+	colour, grey raster
+	foreground   bitmap // what differs from the background
+	part         []int  // its largest piece; nil if there is none
+	touches      bool   // that piece touches the border
+}
+
+// newThumbnail shrinks an image in colour by a whole factor.
+func newThumbnail(frame raster, factor int) thumbnail {
+	small := raster{w: max(frame.w/factor, 1), h: max(frame.h/factor, 1), c: 3, rgb: frame.rgb}
+	sums := make([]int, 3*small.w*small.h)
+	for y := range min(small.h*factor, frame.h) {
+		row := frame.pix[3*y*frame.w:][:3*frame.w]
+		for x := range small.w {
+			sum := sums[3*(y/factor*small.w+x):][:3]
+			for block := row[3*x*factor : min(3*(x+1)*factor, len(row))]; len(block) >= 3; block = block[3:] {
+				sum[0] += int(block[0])
+				sum[1] += int(block[1])
+				sum[2] += int(block[2])
+			}
+		}
+	}
+	for _, sum := range sums {
+		small.pix = append(small.pix, uint8((sum+factor*factor/2)/(factor*factor)))
+	}
+	t := thumbnail{colour: small, grey: small.paddedGrey(1), foreground: foregroundOf(small).closed(1)}
+	if pieces := t.foreground.pieces(); len(pieces) > 0 {
+		t.part = pieces[0]
+	}
+	for _, i := range t.part {
+		x := i % small.w
+		y := i / small.w
+		t.touches = t.touches || x == 0 || y == 0 || x == small.w-1 || y == small.h-1
+	}
+	return t
+}
+
+// foregroundOf returns the pixels that differ from the background, which is what the border mostly shows. The threshold
+// is low: a shadow in the mask costs little, and a piece of the part outside it would never be inspected.
+func foregroundOf(im raster) bitmap {
+	const leastDifference, borderShare, safety = 12, 0.75, 3
+	border := borderOf(im.w, im.h)
+	values := make([]float64, len(border))
+	var background [3]shading
+	for k := range background {
+		for j, i := range border {
+			values[j] = float64(im.pix[3*i+k])
+		}
+		background[k][0] = quantile(values, 0.5)
+	}
+	difference := func(i int) (d float64) {
+		terms := shadingTerms(im, i)
+		for k, s := range background {
+			d = max(d, math.Abs(float64(im.pix[3*i+k])-s.at(terms)))
+		}
+		return d
+	}
+	threshold := func() float64 {
+		for j, i := range border {
+			values[j] = difference(i)
+		}
+		return max(leastDifference, safety*quantile(values, borderShare))
+	}
+	limit := threshold()
+	var plain []int
+	for j, i := range border {
+		if values[j] <= limit {
+			plain = append(plain, i)
+		}
+	}
+	for k := range background {
+		background[k] = fitShading(im, k, plain)
+	}
+	limit = threshold()
+	out := newBitmap(im.w, im.h)
+	for i := range out.set {
+		out.set[i] = difference(i) > limit
+	}
+	return out
+}
+
+// shading models one channel of a background: a level, a slope along each axis, and the vignetting of the lens.
+type shading [4]float64
+
+func shadingTerms(im raster, i int) shading {
+	x := (float64(i%im.w) - float64(im.w)/2) / float64(im.w+im.h) * 4
+	y := (float64(i/im.w) - float64(im.h)/2) / float64(im.w+im.h) * 4
+	return shading{1, x, y, x*x + y*y}
+}
+
+func (s shading) at(terms shading) float64 {
+	return s[0] + s[1]*terms[1] + s[2]*terms[2] + s[3]*terms[3]
+}
+
+// fitShading fits one channel to the given pixels by least squares.
+func fitShading(im raster, channel int, pixels []int) (s shading) {
+	const ridge = 1e-3
+	rows := [4][5]float64{{ridge}, {1: ridge}, {2: ridge}, {3: ridge}}
+	for _, i := range pixels {
+		terms := shadingTerms(im, i)
+		for a, term := range terms {
+			for b, other := range terms {
+				rows[a][b] += term * other
+			}
+			rows[a][4] += term * float64(im.pix[3*i+channel])
+		}
+	}
+	solve(rows[0][:], rows[1][:], rows[2][:], rows[3][:])
+	for i := range s {
+		s[i] = rows[i][4]
+	}
+	return s
+}
+
+// bounds returns the box around the part, in px of the thumbnail.
+func (t *thumbnail) bounds() inspection.Box {
+	return inspection.Area{Polygon: t.foreground.outline(t.part[0])}.Bounds()
+}
+
+// rings splits a thumbnail's gradients into those across and along circles about the centre that fits them best. It
+// returns that centre, the share of their energy that is across, and each pixel's gradient along.
+func (t *thumbnail) rings() (centre inspection.Point, share float64, along []float64) {
+	g := &t.grey
+	rows := [2][3]float64{{1}, {1: 1}}
+	for i := range g.pix { // the point nearest to the normals of all edges
+		gx, gy := g.gradient(i%g.w, i/g.w)
+		terms := [3]float64{gy, -gx, gy*float64(i%g.w) - gx*float64(i/g.w)}
+		for k, term := range terms {
+			rows[0][k] += terms[0] * term
+			rows[1][k] += terms[1] * term
+		}
+	}
+	solve(rows[0][:], rows[1][:])
+	centre = inspection.Point{X: rows[0][2], Y: rows[1][2]}
+	var all, turning float64
+	along = make([]float64, len(g.pix))
+	for i := range g.pix {
+		gx, gy := g.gradient(i%g.w, i/g.w)
+		x := float64(i%g.w) - centre.X
+		y := float64(i/g.w) - centre.Y
+		along[i] = (gy*x - gx*y) / max(math.Hypot(x, y), 1)
+		turning += along[i] * along[i]
+		all += gx*gx + gy*gy
+	}
+	return centre, 1 - (turning+1)/(all+1), along
+}
