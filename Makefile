@@ -196,6 +196,12 @@ eval-taught: build ## Accuracy and speed of taught models; fails where a bar is 
 	@$(if $(ARGS),true,build/eval-taught/venv/bin/python models/training/eval_int8.py $(EVAL_DATA))
 	@build/eval-taught/venv/bin/python models/training/eval_taught.py $(EVAL_DATA) $(ARGS)
 
+.PHONY: eval-codes
+eval-codes: codes ## Read real and generated codes through a node; fails where a bar is missed (INSPECTION_DATA=DIR)
+	@. scripts/env.sh; INSPECTION_DATA=$$(realpath -m "$(or $(INSPECTION_DATA),../shared/data)") \
+	  go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -timeout=60m -v -run '^TestCodeBars$$' ./test/acceptance
+	@. scripts/env.sh; go test -vet=off -run '^$$' -bench Read -benchtime 5x ./inference/code
+
 .PHONY: bench
 bench: setup ## Measure throughput and deadlines against ONNX Runtime alone (BENCH=throughput, BENCH_QUICK=1)
 	@scripts/bench.sh

@@ -15,7 +15,7 @@ type Refusal string
 const (
 	RefusalNotInspected Refusal = "NOT_INSPECTED" // the part has no run at this station
 	RefusalRestored     Refusal = "RESTORED"      // it was measured before the store was restored from a backup
-	RefusalSerial       Refusal = "SERIAL"        // many parts have this serial
+	RefusalSerial       Refusal = "SERIAL"        // many parts have this serial, or two serials have its run id
 	RefusalOld          Refusal = "OLD"           // the latest run is older than required, or was replaced
 	RefusalRecipe       Refusal = "RECIPE"        // it was judged by another recipe
 	RefusalVerdict      Refusal = "VERDICT"       // it is not good
@@ -54,6 +54,13 @@ func MayPass(latest *Part, conditions InterlockConditions) InterlockResult {
 		)
 	case latest.SerialInDoubt:
 		return refuse(RefusalSerial, "%s", SerialDoubt(latest.Serial))
+	case latest.MixesParts():
+		return refuse(
+			RefusalSerial,
+			"two serials were read under run id %q within part_timeout, so the images of two parts may be mixed: "+
+				"give each part a run id of its own, and measure the part again",
+			latest.RunID,
+		)
 	case latest.Replaced:
 		return refuse(RefusalOld, "run %d of the part was replaced by a later one: ask by its serial", latest.Run)
 	case !conditions.Since.IsZero() && !latest.First.After(conditions.Since):

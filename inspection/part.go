@@ -153,10 +153,11 @@ func (p *Part) recompute() {
 	}
 }
 
-// OwnVerdict returns the strictest verdict of the run's own frames. A missing view counts as UNDETERMINED.
+// OwnVerdict returns the strictest verdict of the run's own frames. A missing view counts as UNDETERMINED, and so
+// does a doubt about which frames are its own.
 func (p *Part) OwnVerdict() Verdict {
 	verdict := Pass
-	if !p.Complete || len(p.Views) == 0 {
+	if !p.Complete || len(p.Views) == 0 || p.MixesParts() {
 		verdict = Undetermined
 	}
 	for _, t := range p.Views {

@@ -183,6 +183,7 @@ type Entry struct {
 	Request      *OpenRequest `json:",omitempty"`
 	Simulated    bool         // classifies an entry that arrives before its frame
 	Part         PartSpec     // of the frame's recipe
+	SerialRead   bool         `json:",omitempty"` // Frame.Serial was read from the image
 }
 
 // Answer is the node's reply to the camera for one frame.

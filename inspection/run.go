@@ -18,6 +18,7 @@ type RunOrder struct {
 	LastBad Instant     `json:"bad,omitempty"` // receipt of the last frame that was not PASS; 0: none
 	Sources []RunSource `json:"sources,omitempty"`
 	Recent  []Instant   `json:"recent,omitempty"` // Start of the serial's runs within RepeatWindow before this one
+	IDUse   RunIDUse    `json:"id,omitempty"`
 }
 
 // RunSource describes the newest image of one view and one camera session in a run.
@@ -105,6 +106,7 @@ func (o *RunOrder) HasView(view string) bool {
 func (o *RunOrder) merge(other RunOrder) {
 	o.Latest = max(o.Latest, other.Latest)
 	o.LastBad = max(o.LastBad, other.LastBad)
+	o.IDUse = max(o.IDUse, other.IDUse)
 	for _, s := range other.Sources {
 		o.AddSource(s)
 	}

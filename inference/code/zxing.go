@@ -2,8 +2,6 @@ package code
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"image"
@@ -123,12 +121,6 @@ func open(path string) (*library, error) {
 		l.SetFormats(l.options[format], &f.id, 1)
 	}
 	return l, nil
-}
-
-// Ref names the reader, for a judgement that no network took part in.
-func Ref() inspection.ModelRef {
-	digest := sha256.Sum256([]byte("zxing-cpp " + version))
-	return inspection.ModelRef{Name: "zxing-cpp", Version: version, Digest: hex.EncodeToString(digest[:])}
 }
 
 // decode returns all symbols of a format that the library finds in an image as it is.

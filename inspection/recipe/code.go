@@ -2,6 +2,7 @@ package recipe
 
 import (
 	"regexp"
+	"slices"
 
 	"go.yaml.in/yaml/v3"
 
@@ -78,6 +79,23 @@ func codeUses(tool object, key string, use inspection.CodeUse, spec *inspection.
 			tool.fail(n, tool.name(key), remedy, "%s is named twice", n.Value)
 		default:
 			*known = use
+		}
+	}
+}
+
+// checkSerialReachesViews reports a recipe under which a serial could pass without one of its images. A frame without
+// a code gets its serial through the run id, and only views makes the part wait for it.
+func (d *recipeParser) checkSerialReachesViews(checked []inspection.Region) {
+	r := &d.recipe
+	reads := func(g inspection.Region) bool { return r.ReadsSerial(g.View) }
+	if !slices.ContainsFunc(checked, reads) {
+		return
+	}
+	for _, g := range checked {
+		if !reads(g) && (len(r.Views) == 0 || g.View != "" && !slices.Contains(r.Views, g.View)) {
+			d.fail(d.root.at("views"), "views", "list all views of a part, so that it waits for each",
+				"only some views show the code that sets the serial, and region %q is checked in others", g.Name)
+			return
 		}
 	}
 }

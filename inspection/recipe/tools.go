@@ -115,6 +115,7 @@ func (d *recipeParser) checkCoverage() {
 	for i, n := range d.root.list("regions") {
 		d.checkRegion(n, "regions["+strconv.Itoa(i)+"]", r.Regions[i], checked)
 	}
+	d.checkSerialReachesViews(checked)
 	if d.root.has("tiling") {
 		d.fail(d.root.at("tiling"), "tiling", "remove it, and divide a large area into several regions of one tool",
 			"the recipe has tools, whose regions are cut out instead of tiles")

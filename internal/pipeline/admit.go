@@ -54,6 +54,9 @@ func (c *Coordinator) findOrAdd(job inspection.Job, checksum string) (f *inFligh
 	if f.hasSlot {
 		c.slots++
 	}
+	if awaitsSerial(&f.job) {
+		c.pending.addUnidentified(f)
+	}
 	c.frames[job.Frame.Key] = f
 	c.metrics.inFlight.Set(float64(len(c.frames)))
 	c.work.Add(1) // under mu, so that Close waits for the frame
@@ -99,5 +102,6 @@ func (c *Coordinator) finish(f *inFlightFrame) {
 	delete(c.frames, f.job.Frame.Key)
 	c.metrics.inFlight.Set(float64(len(c.frames)))
 	c.mu.Unlock()
+	c.pending.removeUnidentified(f)
 	close(f.done)
 }

@@ -13,8 +13,13 @@ func (c *Coordinator) commit(
 	f *inFlightFrame,
 	rec inspection.Result,
 	j inspection.Judgement,
+	read inspection.Identity,
 ) (inspection.Result, error) {
-	frame := &f.job.Frame
+	frame, serialRead := withIdentity(&f.job.Frame, read)
+	if serialRead {
+		c.pending.update(frame, f.job.Received, true)
+	}
+	c.pending.removeUnidentified(f)
 	announced := c.announced.take(frame.Key)
 	rec.Judgements = append(slices.Clone(rec.Judgements), j)
 	rec.Announced = append(slices.Clone(rec.Announced), announced...)
@@ -23,19 +28,23 @@ func (c *Coordinator) commit(
 	received := c.cfg.Now().Add(-time.Since(f.job.Received)).Round(0)
 
 	entries := []inspection.Entry{{
-		Key:       frame.Key,
-		Frame:     frame,
-		Received:  received,
-		Image:     info,
-		Judgement: &j,
-		Simulated: frame.Simulated,
-		Part:      f.job.Recipe.PartSpec(),
+		Key:        frame.Key,
+		Frame:      frame,
+		Received:   received,
+		Image:      info,
+		Judgement:  &j,
+		Simulated:  frame.Simulated,
+		Part:       f.job.Recipe.PartSpec(),
+		SerialRead: serialRead,
 	}}
 	entries = append(entries, announcementEntries(frame.Key, announced, frame.Simulated)...)
 	took, err := c.committer.commit(entries, c.commitBy(f.job))
 	if err != nil {
 		c.cacheAnnouncements(frame.Key, announced...)
 		return rec, err
+	}
+	if serialRead {
+		c.pending.update(frame, f.job.Received, false)
 	}
 
 	rec.Judgements[len(rec.Judgements)-1].Timings.Commit = took

@@ -18,6 +18,7 @@ type inFlightFrame struct {
 	done         chan struct{}   // closed when it ended; answer and err are valid then
 	engineDone   <-chan struct{} // closed when the engine has answered; nil: it was not asked
 	engineResult engineResult    // valid when engineDone is closed
+	identified   chan struct{}   // closed when its code is read, or will not be; nil: it does not await its serial
 
 	answer inspection.Answer
 	err    error // nothing is recorded

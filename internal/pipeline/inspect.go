@@ -22,7 +22,7 @@ func (c *Coordinator) Inspect(ctx context.Context, job inspection.Job) (inspecti
 	if job.Received.IsZero() {
 		job.Received = time.Now()
 	}
-	c.pending.update(&job, true)
+	c.pending.update(&job.Frame, job.Received, true)
 	checksum := xxh128Of(job.Frame.Image.Data)
 	due := c.replyTimer(job)
 	defer due.stop()
@@ -53,12 +53,14 @@ func (c *Coordinator) Inspect(ctx context.Context, job inspection.Job) (inspecti
 				return
 			}
 
-			// 3. Judge. If the engine is too slow, the judgement is the recipe's fallback.
+			// 3. Judge. If the engine is too slow, the judgement is the recipe's fallback. A code in the image
+			// may name the part.
 			judgement, late := c.judge(f)
+			read, late := c.identify(f, &judgement, late)
 			f.setVerdict(judgement.Verdict)
 
 			// 4. Commit, and only then release the verdict.
-			rec, err = c.commit(f, rec, judgement)
+			rec, err = c.commit(f, rec, judgement, read)
 			if err != nil {
 				c.abandon(f, err)
 			} else {
@@ -71,7 +73,7 @@ func (c *Coordinator) Inspect(ctx context.Context, job inspection.Job) (inspecti
 	// 5. Reply with the recorded verdict, or at the deadline with a fallback that is never PASS.
 	answer, err := c.reply(ctx, f, job, joined, due)
 	if answer.Recorded {
-		c.pending.update(&job, false)
+		c.pending.update(&job.Frame, job.Received, false)
 	}
 	return answer, err
 }

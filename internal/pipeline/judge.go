@@ -39,7 +39,7 @@ func (c *Coordinator) judge(f *inFlightFrame) (j inspection.Judgement, late <-ch
 	deadline := c.decideBy(f.job) // a later judgement would miss the reply
 	by := c.timerAt(deadline)
 	defer by.stop()
-	answer := c.startInspect(f, deadline)
+	answer := c.startInspect(f, f.job.Class, deadline)
 	select {
 	case <-answer:
 		if f.engineResult.err != nil {
@@ -96,13 +96,14 @@ func (c *Coordinator) precheck(f *inFlightFrame) (inspection.Judgement, bool) {
 }
 
 // startInspect calls the engine in a new goroutine. The returned channel closes when it has answered.
-func (c *Coordinator) startInspect(f *inFlightFrame, deadline time.Time) <-chan struct{} {
+func (c *Coordinator) startInspect(f *inFlightFrame, class inspection.Class, deadline time.Time) <-chan struct{} {
 	answered := make(chan struct{})
 	f.engineDone = answered
 	go func() {
 		defer close(answered)
 		f.engineResult.err = inspection.CatchPanic(func() error {
 			job := f.job
+			job.Class = class
 			job.Deadline = deadline
 			job.Frame.Image.Data = f.image
 			if job.RefusesRepeats() {

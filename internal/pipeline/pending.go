@@ -3,6 +3,7 @@ package pipeline
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -19,8 +20,9 @@ const (
 
 // pendingFrames lists, by serial, the frames that the node has received and not yet confirmed to their cameras.
 type pendingFrames struct {
-	mu       sync.Mutex
-	bySerial map[stationSerial][]pendingFrame
+	mu           sync.Mutex
+	bySerial     map[stationSerial][]pendingFrame
+	unidentified []*inFlightFrame // they await their serial, so each may show any part
 }
 
 type stationSerial struct{ line, station, serial string }
@@ -31,8 +33,7 @@ type pendingFrame struct {
 }
 
 // update removes a frame, and lists it again if it is still pending.
-func (p *pendingFrames) update(job *inspection.Job, pending bool) {
-	f := &job.Frame
+func (p *pendingFrames) update(f *inspection.Frame, received time.Time, pending bool) {
 	if f.Serial == "" || f.Simulated {
 		return
 	}
@@ -43,7 +44,7 @@ func (p *pendingFrames) update(job *inspection.Job, pending bool) {
 		return known.key == f.Key
 	})
 	if pending {
-		frames = append(frames[max(0, len(frames)-maxPendingFrames+1):], pendingFrame{f.Key, job.Received})
+		frames = append(frames[max(0, len(frames)-maxPendingFrames+1):], pendingFrame{f.Key, received})
 	}
 	delete(p.bySerial, at)
 	if len(frames) == 0 {
@@ -58,9 +59,52 @@ func (p *pendingFrames) update(job *inspection.Job, pending bool) {
 	p.bySerial[at] = frames
 }
 
+func (p *pendingFrames) addUnidentified(f *inFlightFrame) {
+	f.identified = make(chan struct{})
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.unidentified = append(p.unidentified, f)
+}
+
+// removeUnidentified may be called for any frame, and twice.
+func (p *pendingFrames) removeUnidentified(f *inFlightFrame) {
+	if f.identified == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if i := slices.Index(p.unidentified, f); i >= 0 {
+		p.unidentified = slices.Delete(p.unidentified, i, i+1)
+		close(f.identified)
+	}
+}
+
+// awaitIdentified waits for the codes of the frames that a station has in flight now. Later frames do not delay it.
+func (p *pendingFrames) awaitIdentified(ctx context.Context, line, station string) error {
+	p.mu.Lock()
+	frames := slices.Clone(p.unidentified)
+	p.mu.Unlock()
+	for _, f := range frames {
+		if key := &f.job.Frame.Key; key.Line != line || key.Station != station {
+			continue
+		}
+		select {
+		case <-f.identified:
+		case <-ctx.Done():
+			return fmt.Errorf("wait for the code in frame %s: %w", f.job.Frame.Key, context.Cause(ctx))
+		}
+	}
+	return nil
+}
+
 // Unrecorded returns when the node last received a frame of a serial that the record lacks, by the monotonic clock.
 // It returns the zero time if there is none. Such a frame is being judged, or its commit failed.
+//
+// It first waits for the station's frames whose serial has yet to be read from their image.
 func (c *Coordinator) Unrecorded(ctx context.Context, line, station, serial string) (received time.Time, err error) {
+	if err := c.pending.awaitIdentified(ctx, line, station); err != nil {
+		return time.Time{}, err
+	}
 	c.pending.mu.Lock()
 	frames := slices.Clone(c.pending.bySerial[stationSerial{line, station, serial}])
 	c.pending.mu.Unlock()

@@ -26,7 +26,10 @@ func (t *tx) apply(it *preparedEntry, now time.Time) error {
 		if err != nil {
 			return err
 		}
-		return t.appendJudgement(r, it.judgement)
+		if err := t.appendJudgement(r, it.judgement); err != nil {
+			return err
+		}
+		return t.bindLateSerial(r, it.Judgement)
 	case it.Announcement != nil:
 		return t.recordAnnouncement(it, now)
 	case it.Request != nil:
@@ -65,6 +68,9 @@ func (t *tx) recordFrame(it *preparedEntry, now time.Time) error {
 			inferred:  true,
 		}
 	}
+	if it.idUse, err = t.bindReadSerial(it, now); err != nil {
+		return err
+	}
 	effect := inspection.Effective([]inspection.Judgement{*it.Judgement}, nil, nil)
 	n, err := t.insertResult(it, it.Frame, it.Image, effect, false, now)
 	if err != nil {
@@ -93,7 +99,7 @@ func (t *tx) recordFrame(it *preparedEntry, now time.Time) error {
 	incoming := it.Image.XXH128
 	known := r.Image.XXH128
 	if incoming == "" || known == "" || incoming == known {
-		return nil
+		return t.bindLateSerial(r, it.Judgement)
 	}
 	return t.recordConflict(r, incoming, *it.Judgement)
 }

@@ -10,8 +10,9 @@ import (
 type preparedEntry struct {
 	*inspection.Entry
 	id        inspection.ResultID
-	inferred  bool          // see frameInfo
-	judgement *judgementRow // of a frame or alone
+	inferred  bool                // see frameInfo
+	idUse     inspection.RunIDUse // see bindReadSerial
+	judgement *judgementRow       // of a frame or alone
 }
 
 // prepare checks entries and encodes what they hold. It fails on the first entry that breaks a rule, naming it.

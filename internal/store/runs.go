@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -20,6 +19,7 @@ type frameInfo struct {
 	received int64 // as its result has it
 	at       inspection.CaptureTime
 	inferred bool // the frame did not state its serial: its run id did
+	idUse    inspection.RunIDUse
 }
 
 // describeFrame describes an entry's frame.
@@ -32,6 +32,7 @@ func (t *tx) describeFrame(it *preparedEntry, f *inspection.Frame, now time.Time
 		received: receivedAt(it.Received, now),
 		at:       t.w.timeline.Load().entryCaptureTime(it.Entry),
 		inferred: it.inferred,
+		idUse:    it.idUse,
 	}
 }
 
@@ -93,7 +94,7 @@ func (t *tx) runOf(m frameInfo) (to placement, err error) {
 
 // accepts reports whether a frame with the run's id belongs to it. Cameras use their ids again.
 func (p *partRow) accepts(m frameInfo) bool {
-	if strings.HasPrefix(p.RunID, inspection.ArmedRunPrefix) { // the node makes these, each for one part
+	if isArmed(p.RunID) { // the node makes these, each for one part
 		return true
 	}
 	if p.Serial == "" { // the id is all that identifies the part
@@ -135,6 +136,7 @@ func (t *tx) newRun(m frameInfo) *partRow {
 // observe notes when a frame of a run was taken.
 func (p *partRow) observe(m frameInfo, v inspection.Verdict) {
 	p.Order.Observe(m.at, v)
+	p.NoteRunID(m.idUse)
 	// A second image under a run id alone may show another part: it does not make the run a newer one.
 	if m.judged != nil && (!m.inferred || !p.Order.HasView(m.frame.View)) {
 		p.Order.AddSource(inspection.SourceOf(m.frame, m.at))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -68,11 +67,11 @@ func (t *tx) bindSerial(p *partRow, serial string) error {
 		return err
 	}
 	if p.RunID != "" {
-		run := []column{{"run_id", p.RunID}, {"line", p.Line}, {"station", p.Station}}
-		if err := t.upsert("run_serials", run, []column{{"serial", serial}}); err != nil {
-			return fmt.Errorf("write the serial of a run: %w", err)
+		if err := t.writeBinding(p.Line, p.Station, p.RunID, serial); err != nil {
+			return err
 		}
 	}
+	t.invalidatePart(p) // under its run id, by which it will no longer be found
 	runs, err := t.runsOf(&inspection.Part{
 		Serial:  serial,
 		Line:    p.Line,
@@ -206,25 +205,15 @@ func (t *tx) rewritePart(p *partRow, before inspection.Part) error {
 }
 
 // withBoundSerial returns a frame with the serial that was bound to its run id, or the frame as it is. A binding serves
-// one part. It ends when the id expires, when a view that the recipe lists comes again, or when a new part has the id.
+// one part. It ends when the id expires, when a new part has the id, and as bindingEndsWith says.
 func (t *tx) withBoundSerial(m frameInfo) (*inspection.Frame, error) {
 	f, k := m.frame, m.frame.Key
 	if f.RunID == "" || f.Simulated || !t.rules.isNoRead(f.Serial) {
 		return f, nil
 	}
-	const query = "SELECT serial FROM run_serials WHERE run_id = $1 AND line = $2 AND station = $3"
-	serials, err := selectValues[string](query, f.RunID, k.Line, k.Station).all(t.ctx, t)
-	if err != nil || len(serials) == 0 {
+	bound, err := t.boundRun(m)
+	if err != nil || bound == nil || bound.bindingEndsWith(f) {
 		return f, err
-	}
-	bound, err := namedRunQuery(t.dialect(), stationSerial{k.Line, k.Station, serials[0]}, f.RunID).first(t.ctx, t)
-	if err != nil || bound == nil {
-		return f, err
-	}
-	viewAgain := slices.Contains(bound.Asked, f.View) && bound.Order.HasView(f.View)
-	armed := strings.HasPrefix(f.RunID, inspection.ArmedRunPrefix)
-	if !armed && (viewAgain || !bound.Order.Continues(m.at.Taken, m.timeout())) {
-		return f, nil
 	}
 	next, err := namedRunQuery(t.dialect(), stationSerial{k.Line, k.Station, ""}, f.RunID).first(t.ctx, t)
 	if err != nil || next != nil && next.n > bound.n {
@@ -233,4 +222,24 @@ func (t *tx) withBoundSerial(m frameInfo) (*inspection.Frame, error) {
 	known := *f
 	known.Serial = bound.Serial
 	return &known, nil
+}
+
+// bindingEndsWith reports whether a frame that has only the id of a run with a bound serial begins another part.
+func (p *partRow) bindingEndsWith(f *inspection.Frame) bool {
+	switch {
+	case isArmed(f.RunID), !p.Order.HasView(f.View), p.Order.IDUse == inspection.RunIDUnique:
+		return false
+	case p.Order.IDUse == inspection.RunIDPlain:
+		return slices.Contains(p.Asked, f.View)
+	}
+	return f.Recipe == p.Recipe
+}
+
+// writeBinding binds a serial to a run id.
+func (t *tx) writeBinding(line, station, runID, serial string) error {
+	run := []column{{"run_id", runID}, {"line", line}, {"station", station}}
+	if err := t.upsert("run_serials", run, []column{{"serial", serial}}); err != nil {
+		return fmt.Errorf("write the serial of a run: %w", err)
+	}
+	return nil
 }

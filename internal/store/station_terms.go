@@ -2,7 +2,6 @@ package store
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -77,7 +76,7 @@ func requestOf(e *inspection.Entry) (r inspection.OpenRequest, ok bool) {
 	switch f := e.Frame; {
 	case e.Request != nil:
 		return *e.Request, true
-	case f != nil && strings.HasPrefix(f.RunID, inspection.ArmedRunPrefix):
+	case f != nil && isArmed(f.RunID):
 		r.Line = f.Key.Line
 		r.Station = f.Key.Station
 		r.Serial = f.Serial
@@ -159,8 +158,10 @@ func (t *tx) fence(journal string, items []preparedEntry) (gaps []inspection.Ent
 		gaps = append(gaps, gap)
 		if it.Frame != nil {
 			it.Frame = new(*it.Frame) // the journal's record may be applied again
-			it.Frame.Serial = ""
 			it.Frame.RunID = ""
+			if !it.SerialRead { // else the image itself says which part it shows
+				it.Frame.Serial = ""
+			}
 		}
 	}
 	return gaps, nil

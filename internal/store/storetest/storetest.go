@@ -87,6 +87,8 @@ func Run(t *testing.T, open func(t *testing.T) Store) {
 		"parts of stations":                  partsOfStations,
 		"parts with frames":                  partsWithFrames,
 		"runs of parts":                      runsOfParts,
+		"serials that were read":             readSerials,
+		"serial of a second judgement":       serialOfASecondJudgement,
 		"parts in their order":               partOrder,
 		"what is no part":                    framesWithoutPart,
 		"parts of evidence":                  partsOfEvidence,

@@ -1,0 +1,130 @@
+// Package codetest draws codes for tests. Its encoder is independent of the library that reads them.
+package codetest
+
+import (
+	"fmt"
+	"image"
+	"image/color"
+	"math"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/boombuler/barcode"
+	"github.com/boombuler/barcode/code128"
+	"github.com/boombuler/barcode/datamatrix"
+	"github.com/boombuler/barcode/qr"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	light, dark = 200, 50
+	noise       = 4  // standard deviation, in grey levels
+	barHeight   = 14 // of a Code 128, in modules: a flat one
+	dotRadius   = 0.36
+)
+
+// Mark is a code on a surface.
+type Mark struct {
+	Format inspection.CodeFormat
+	// Text is the content. A leading GS (0x1D) makes a GS1 Data Matrix or a GS1-128, with FNC1 for each GS.
+	Text     string
+	X, Y     float64 // of its centre, in pixels
+	ModulePx float64
+	Degrees  float64 // clockwise
+	Mirrored bool
+	Dotted   bool
+}
+
+// Draw returns a light, noisy image with dark marks.
+func Draw(t testing.TB, width, height int, marks ...Mark) *image.Gray {
+	t.Helper()
+	im := image.NewGray(image.Rect(0, 0, width, height))
+	random := rand.New(rand.NewPCG(1, 2))
+	for i := range im.Pix {
+		im.Pix[i] = byte(light + noise*random.NormFloat64())
+	}
+	for _, m := range marks {
+		symbol, err := m.encode()
+		if err != nil {
+			t.Fatalf("encode %q: %v", m.Text, err)
+		}
+		m.draw(im, symbol)
+	}
+	return im
+}
+
+// Invert makes the marks of an image light on dark, and returns it.
+func Invert(im *image.Gray) *image.Gray {
+	for i, v := range im.Pix {
+		im.Pix[i] = ^v
+	}
+	return im
+}
+
+// Raw returns an image as a monochrome camera sends it.
+func Raw(im *image.Gray) inspection.Image {
+	return inspection.Image{
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.Mono8,
+		Width:       im.Rect.Dx(),
+		Height:      im.Rect.Dy(),
+		Stride:      im.Stride,
+		Data:        inspection.NewBuffer(nil, im.Pix),
+	}
+}
+
+// encode returns the symbol with one pixel for each module.
+func (m Mark) encode() (image.Image, error) {
+	withFNC1 := func(fnc1 string) string {
+		if !strings.HasPrefix(m.Text, "\x1d") {
+			return m.Text
+		}
+		return strings.ReplaceAll(m.Text, "\x1d", fnc1)
+	}
+	switch m.Format {
+	case inspection.CodeDataMatrix:
+		return datamatrix.Encode(withFNC1(string([]byte{datamatrix.FNC1})))
+	case inspection.CodeQR:
+		return qr.Encode(m.Text, qr.M, qr.Auto)
+	case inspection.Code128:
+		bars, err := code128.Encode(withFNC1(string(code128.FNC1)))
+		if err != nil {
+			return nil, err
+		}
+		return barcode.Scale(bars, bars.Bounds().Dx(), barHeight)
+	}
+	return nil, fmt.Errorf("no encoder for %s", m.Format)
+}
+
+// draw darkens each pixel by the share of four samples that fall on a dark module.
+func (m Mark) draw(im *image.Gray, symbol image.Image) {
+	w, h := float64(symbol.Bounds().Dx()), float64(symbol.Bounds().Dy())
+	sin, cos := math.Sincos(m.Degrees * math.Pi / 180)
+	isDark := func(x, y float64) bool {
+		u := w/2 + ((x-m.X)*cos+(y-m.Y)*sin)/m.ModulePx
+		v := h/2 + ((y-m.Y)*cos-(x-m.X)*sin)/m.ModulePx
+		if m.Mirrored {
+			u = w - u
+		}
+		if u < 0 || v < 0 || u >= w || v >= h {
+			return false
+		}
+		if m.Dotted && math.Hypot(u-math.Floor(u)-0.5, v-math.Floor(v)-0.5) > dotRadius {
+			return false
+		}
+		return color.GrayModel.Convert(symbol.At(int(u), int(v))) == color.Gray{}
+	}
+	reach := int(math.Hypot(w, h)*m.ModulePx/2) + 1
+	area := image.Rect(-reach, -reach, reach, reach).Add(image.Pt(int(m.X), int(m.Y))).Intersect(im.Rect)
+	for y := area.Min.Y; y < area.Max.Y; y++ {
+		for x := area.Min.X; x < area.Max.X; x++ {
+			for _, d := range [...][2]float64{{0.25, 0.25}, {0.75, 0.25}, {0.25, 0.75}, {0.75, 0.75}} {
+				if isDark(float64(x)+d[0], float64(y)+d[1]) {
+					im.Pix[im.PixOffset(x, y)] -= (light - dark) / 4
+				}
+			}
+		}
+	}
+}

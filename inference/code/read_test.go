@@ -1,0 +1,157 @@
+package code
+
+import (
+	"errors"
+	"fmt"
+	"image"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inference/code/codetest"
+	"github.com/assay-vision/assay/inspection"
+)
+
+func texts(t testing.TB, im *image.Gray, spec inspection.CodeSpec) (all []string) {
+	t.Helper()
+	codes, err := Read(im, &spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range codes {
+		all = append(all, c.Text())
+	}
+	slices.Sort(all)
+	return all
+}
+
+var specs = map[string]inspection.CodeSpec{
+	"datamatrix": {Format: inspection.CodeDataMatrix},
+	"dotted":     {Format: inspection.CodeDataMatrix, Dotted: true, ModulePx: 10},
+	"qr":         {Format: inspection.CodeQR},
+	"code128":    {Format: inspection.Code128},
+}
+
+func markOf(spec inspection.CodeSpec, text string, x, y, degrees float64) codetest.Mark {
+	m := codetest.Mark{Format: spec.Format, Text: text, X: x, Y: y, ModulePx: 5, Degrees: degrees, Dotted: spec.Dotted}
+	if spec.Dotted {
+		m.ModulePx = spec.ModulePx
+	} else if spec.Format == inspection.Code128 {
+		m.ModulePx = 2.5
+	}
+	return m
+}
+
+func TestReadsAtAnyAngleInBothPolarities(t *testing.T) {
+	for name, spec := range specs {
+		for _, degrees := range []float64{0, 12, 45, 90, 163, 290} {
+			im := codetest.Draw(t, 400, 380, markOf(spec, "PC00001234", 205, 190, degrees))
+			for _, polarity := range []string{"dark", "light"} {
+				if got := texts(t, im, spec); !slices.Equal(got, []string{"PC00001234"}) {
+					t.Errorf("%s, %s, %v degrees: got %q", name, polarity, degrees, got)
+				}
+				codetest.Invert(im)
+			}
+		}
+	}
+}
+
+// The second code is found although the first needs no preparation.
+func TestReadsEachDistinctCode(t *testing.T) {
+	for name, spec := range specs {
+		for second, want := range map[string][]string{"PC2": {"PC1", "PC2"}, "PC1": {"PC1"}} {
+			im := codetest.Draw(t, 520, 300, markOf(spec, "PC1", 130, 150, 0), markOf(spec, second, 390, 150, 35))
+			if got := texts(t, im, spec); !slices.Equal(got, want) {
+				t.Errorf("%s: got %q, want %q", name, got, want)
+			}
+		}
+	}
+}
+
+func TestReadsOnlyItsFormat(t *testing.T) {
+	for drawn, of := range specs {
+		im := codetest.Draw(t, 260, 200, markOf(of, "PC1", 130, 100, 0))
+		for name, spec := range specs {
+			if got := texts(t, im, spec); spec.Format != of.Format && got != nil {
+				t.Errorf("%s read %q from a %s", name, got, drawn)
+			}
+		}
+	}
+}
+
+func TestKeepsSeparatorsAndBrackets(t *testing.T) {
+	const fields = "0104012345678901" + "10A(21)B\x1d" + "21S7"
+	for _, name := range []string{"datamatrix", "code128"} {
+		for text, gs1 := range map[string]bool{"\x1d" + fields: true, fields: false} {
+			spec := specs[name]
+			codes, err := Read(codetest.Draw(t, 900, 200, markOf(spec, text, 450, 100, 0)), &spec)
+			if err != nil || len(codes) != 1 || string(codes[0].Data) != fields || codes[0].GS1 != gs1 {
+				t.Errorf("%s %q: got %+v, %v", name, text, codes, err)
+			}
+		}
+	}
+}
+
+func TestReadsOnlyWithinASubImage(t *testing.T) {
+	for name, spec := range specs {
+		im := codetest.Draw(t, 500, 220, markOf(spec, "PC1", 120, 110, 0), markOf(spec, "PC2", 375, 115, 20))
+		before := slices.Clone(im.Pix)
+		corner := im.SubImage(image.Rect(250, 10, 500, 220)).(*image.Gray)
+		if got := texts(t, corner, spec); !slices.Equal(got, []string{"PC2"}) {
+			t.Errorf("%s: got %q, want PC2", name, got)
+		}
+		if !slices.Equal(im.Pix, before) {
+			t.Errorf("%s changed the image", name)
+		}
+	}
+}
+
+func TestSmallImagesHaveNoCode(t *testing.T) {
+	for name, spec := range specs {
+		for _, size := range []image.Point{{0, 0}, {1, 300}, {8, 8}, {9, 300}, {300, 21}} {
+			if got := texts(t, codetest.Draw(t, size.X, size.Y), spec); got != nil {
+				t.Errorf("%s, %v: got %q", name, size, got)
+			}
+		}
+	}
+}
+
+func TestMissingLibraryIsNotReady(t *testing.T) {
+	_, err := open("/nonexistent/" + libraryName)
+	if !errors.Is(err, inspection.ErrNotReady) || !strings.Contains(err.Error(), "make codes") {
+		t.Errorf("got %v, want ErrNotReady with the remedy", err)
+	}
+	if pinned := os.Getenv("ASSAY_ZXING_VERSION"); pinned != "" && pinned != version {
+		t.Errorf("scripts/env.sh pins %s, and the package %s", pinned, version)
+	}
+}
+
+// BenchmarkRead measures a region with a turned code, and one whose code is cut in half.
+func BenchmarkRead(b *testing.B) {
+	for _, name := range []string{"datamatrix", "dotted", "qr", "code128"} {
+		for _, size := range []image.Point{{512, 512}, {2448, 2048}} {
+			for _, outcome := range []string{"read", "no-read"} {
+				b.Run(fmt.Sprintf("%s/%dx%d/%s", name, size.X, size.Y, outcome), func(b *testing.B) {
+					spec := specs[name]
+					if spec.Dotted && size.X > 1000 {
+						spec.ModulePx = 30
+					}
+					m := markOf(spec, "PC00001234", 256, 256, 30)
+					if spec.Dotted {
+						m.X, m.Y = float64(size.X/2), float64(size.Y/2)
+					}
+					if outcome == "no-read" {
+						m.X = 0
+					}
+					im := codetest.Draw(b, size.X, size.Y, m)
+					for b.Loop() {
+						if got := texts(b, im, spec); (got != nil) != (outcome == "read") {
+							b.Fatalf("got %q", got)
+						}
+					}
+				})
+			}
+		}
+	}
+}

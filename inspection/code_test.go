@@ -1,0 +1,109 @@
+package inspection_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+func TestCodeSpecJudge(t *testing.T) {
+	type (
+		spec = inspection.CodeSpec
+		id   = inspection.Identity
+	)
+	plain := func(texts ...string) (codes []inspection.Code) {
+		for _, text := range texts {
+			codes = append(codes, inspection.Code{Data: []byte(text)})
+		}
+		return codes
+	}
+	gs1 := func(text string) []inspection.Code { return []inspection.Code{{Data: []byte(text), GS1: true}} }
+	const (
+		wrong    = inspection.ClassCodeWrong
+		mismatch = inspection.ClassCodeMismatch
+	)
+	var (
+		sets    = spec{Serial: inspection.CodeSets}
+		matches = spec{Serial: inspection.CodeMatches}
+		both    = spec{Serial: inspection.CodeSets, Lot: inspection.CodeSets}
+		pattern = spec{Serial: inspection.CodeSets, Pattern: regexp.MustCompile(`^PC\d\d$`)}
+		groups  = both
+	)
+	groups.Pattern = regexp.MustCompile(`^(?P<lot>L\d)-(?P<serial>\d*)$`)
+
+	for name, c := range map[string]struct {
+		spec         spec
+		found        []inspection.Code
+		stated, want id
+		fault        string
+	}{
+		"no code":             {spec: sets, fault: inspection.ClassCodeUnread},
+		"two codes":           {spec: pattern, found: plain("PC01", "X"), fault: inspection.ClassCodeAmbiguous},
+		"the same code twice": {spec: sets, found: plain("A", "A"), want: id{Serial: "A"}},
+		"only present":        {found: plain("A"), stated: id{Serial: "B"}},
+		"pattern":             {spec: pattern, found: plain("PC01"), want: id{Serial: "PC01"}},
+		"wrong pattern":       {spec: pattern, found: plain("PC012"), fault: wrong},
+		"groups":              {spec: groups, found: plain("L1-42"), want: id{Serial: "42", Lot: "L1"}},
+		"empty group":         {spec: groups, found: plain("L1-"), fault: wrong},
+		"placeholder":         {spec: sets, found: plain("NO READ"), fault: wrong},
+		"too long":            {spec: sets, found: plain(strings.Repeat("7", 257)), fault: wrong},
+		"as a scanner has it": {spec: sets, found: plain("\xc4\x1d1\r\n"), want: id{Serial: "Ä␝1"}},
+		"a text is not both":  {spec: both, found: plain("A"), fault: wrong},
+		"lot alone":           {spec: spec{Lot: inspection.CodeSets}, found: plain("A"), want: id{Lot: "A"}},
+
+		"announced":       {matches, plain("A"), id{Serial: "A"}, id{Serial: "A"}, ""},
+		"the neighbour":   {matches, plain("A"), id{Serial: "B"}, id{Serial: "A"}, mismatch},
+		"not announced":   {matches, plain("A"), id{}, id{Serial: "A"}, mismatch},
+		"sets compares":   {sets, plain("A"), id{Serial: "B"}, id{Serial: "A"}, mismatch},
+		"another lot":     {groups, plain("L1-4"), id{Lot: "L2"}, id{Serial: "4", Lot: "L1"}, mismatch},
+		"GS1":             {both, gs1("0104012345678901" + "17271231" + "10A(21)\x1d" + "21S7"), id{}, id{Serial: "S7", Lot: "A(21)"}, ""},
+		"GS1, weight":     {sets, gs1("3103002100\x1d" + "24021\x1d" + "21S7"), id{}, id{Serial: "S7"}, ""},
+		"GS1, no serial":  {sets, gs1("0104012345678921" + "1021"), id{}, id{}, wrong},
+		"GS1, short GTIN": {sets, gs1("0104012\x1d21S7890123456"), id{}, id{}, wrong},
+		"GS1, two":        {sets, gs1("21A\x1d21B"), id{}, id{}, wrong},
+		"format 06":       {both, plain("[)>\x1e06\x1d1PS9\x1d1TL4\x1dS77\x1e\x04"), id{}, id{Serial: "77", Lot: "L4"}, ""},
+	} {
+		r := c.spec.Judge(c.found, c.stated, nil)
+		got := id{Serial: r.Serial, Lot: r.Lot}
+		if got != c.want || r.Fault != c.fault || (r.Detail == "") != (c.fault == "") {
+			t.Errorf("%s: got %+v, want %+v with fault %q", name, r, c.want, c.fault)
+		}
+	}
+}
+
+func TestRegionsMustAgreeOnTheSerial(t *testing.T) {
+	spec := inspection.CodeSpec{Serial: inspection.CodeSets}
+	for second, want := range map[string]string{"A": "A", "B": ""} {
+		var j inspection.Judgement
+		for _, text := range []string{"A", second} {
+			j.Codes = append(
+				j.Codes,
+				spec.Judge([]inspection.Code{{Data: []byte(text)}}, inspection.Identity{}, j.Codes),
+			)
+		}
+		if got := j.ReadIdentity().Serial; got != want || (j.Codes[1].Fault == "") != (want != "") {
+			t.Errorf("A and %s: got serial %q from %+v, want %q", second, got, j.Codes, want)
+		}
+		j.Facts = &inspection.ImageFacts{Repeated: true}
+		if got := j.ReadIdentity().Serial; got != "" {
+			t.Errorf("a repeated image gave serial %q", got)
+		}
+	}
+}
+
+func FuzzCodeSpecJudge(f *testing.F) {
+	f.Add([]byte("010401234567890110A\x1d21S7"), true)
+	f.Add([]byte("[)>\x1e06\x1d1TL4\x1dS77\x1e\x04"), false)
+	spec := inspection.CodeSpec{Serial: inspection.CodeSets, Lot: inspection.CodeSets}
+	f.Fuzz(func(t *testing.T, data []byte, gs1 bool) {
+		r := spec.Judge([]inspection.Code{{Data: data, GS1: gs1}}, inspection.Identity{}, nil)
+		if r.Fault == "" && (r.Serial == "" || r.Lot == "") {
+			t.Errorf("accepted without a value: %+v", r)
+		}
+		if inspection.ValidName("serial", r.Serial) != nil || inspection.ValidName("lot", r.Lot) != nil {
+			t.Errorf("a value cannot be recorded: %+v", r)
+		}
+	})
+}

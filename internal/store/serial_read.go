@@ -1,0 +1,98 @@
+package store
+
+import (
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// bindReadSerial binds the serial that was read from a new frame to the frame's run id, before the frame is recorded.
+// The part's earlier frames get the serial now, and later ones through withBoundSerial. It returns how far the id can
+// be trusted.
+func (t *tx) bindReadSerial(it *preparedEntry, now time.Time) (inspection.RunIDUse, error) {
+	f := it.Frame
+	if !it.SerialRead || f.RunID == "" || f.Simulated || t.rules.isNoRead(f.Serial) {
+		return inspection.RunIDPlain, nil
+	}
+	if known, err := resultByID(it.id).first(t.ctx, t); err != nil || known != nil && !known.stub {
+		return inspection.RunIDPlain, err
+	}
+	m := t.describeFrame(it, f, now)
+	bound, err := t.boundRun(m)
+	if err != nil {
+		return inspection.RunIDPlain, err
+	}
+	unnamed, err := t.currentRun(m, "")
+	if err != nil {
+		return inspection.RunIDPlain, err
+	}
+
+	switch {
+	case bound != nil && (bound.Serial != f.Serial || bound.Order.IDUse > inspection.RunIDUnique):
+		return t.reuseRunID(f, bound, unnamed)
+	case unnamed == nil:
+		return inspection.RunIDUnique, t.writeBinding(f.Key.Line, f.Key.Station, f.RunID, f.Serial)
+	case unnamed.Frames() > maxBoundFrames:
+		return inspection.RunIDMixed, t.writeBinding(f.Key.Line, f.Key.Station, f.RunID, f.Serial)
+	}
+	return inspection.RunIDUnique, t.bindSerial(unnamed, f.Serial)
+}
+
+// reuseRunID handles a frame whose run id has named two serials. bound is the run that has the id, and unnamed the run
+// without a serial under it, or nil. Parts that consist of one frame do not depend on the id. Of all others it is
+// unknown which frame shows which part.
+func (t *tx) reuseRunID(f *inspection.Frame, bound, unnamed *partRow) (inspection.RunIDUse, error) {
+	if err := t.writeBinding(f.Key.Line, f.Key.Station, f.RunID, f.Serial); err != nil {
+		return inspection.RunIDPlain, err
+	}
+	otherSide := unnamed != nil &&
+		(unnamed.HasSeveralSides() || unnamed.Recipe != f.Recipe || !unnamed.Order.HasView(f.View))
+	if !bound.HasSeveralSides() && !otherSide && !isArmed(f.RunID) {
+		return inspection.RunIDReused, nil
+	}
+	revision, err := t.nextRevision()
+	if err != nil {
+		return inspection.RunIDPlain, err
+	}
+	return inspection.RunIDMixed, t.changePart(bound.n, revision, func(p *partRow) {
+		p.NoteRunID(inspection.RunIDMixed)
+	})
+}
+
+// bindLateSerial gives a part without a serial the one that a further judgement of its frame r has read, such as that
+// of a second node. Otherwise that judgement's defects would not stay with the part. It leaves r out of date.
+func (t *tx) bindLateSerial(r *resultRow, j *inspection.Judgement) error {
+	serial := j.ReadIdentity().Serial
+	if serial == "" || r.part == 0 || !t.rules.isNoRead(r.Frame.Serial) || t.rules.isNoRead(serial) {
+		return nil
+	}
+	p, err := partByNumber(r.part).first(t.ctx, t)
+	if err != nil || p == nil || p.Serial != "" || p.Frames() > maxBoundFrames {
+		return err
+	}
+	return t.bindSerial(p, serial)
+}
+
+// boundRun returns the run whose serial is bound to a frame's run id, or nil if there is none or the id has expired.
+func (t *tx) boundRun(m frameInfo) (*partRow, error) {
+	const query = "SELECT serial FROM run_serials WHERE run_id = $1 AND line = $2 AND station = $3"
+	serials, err := selectValues[string](query, m.frame.RunID, m.frame.Key.Line, m.frame.Key.Station).all(t.ctx, t)
+	if err != nil || len(serials) == 0 {
+		return nil, err
+	}
+	return t.currentRun(m, serials[0])
+}
+
+// currentRun returns the last run of a serial under a frame's run id, or nil if there is none or the id has expired.
+func (t *tx) currentRun(m frameInfo, serial string) (*partRow, error) {
+	f := m.frame
+	p, err := namedRunQuery(t.dialect(), stationSerial{f.Key.Line, f.Key.Station, serial}, f.RunID).first(t.ctx, t)
+	if err != nil || p == nil || !isArmed(f.RunID) && !p.Order.Continues(m.at.Taken, m.timeout()) {
+		return nil, err
+	}
+	return p, nil
+}
+
+// isArmed reports whether a node made a run id for one request of an armed station.
+func isArmed(runID string) bool { return strings.HasPrefix(runID, inspection.ArmedRunPrefix) }

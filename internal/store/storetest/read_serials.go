@@ -1,0 +1,160 @@
+package storetest
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// codeShot is a frame whose serial, if it has one, was read from its image.
+type codeShot struct {
+	serial, view string
+	verdict      inspection.Verdict
+	second       int
+	recipe       string // empty: the usual one
+}
+
+// readSerialCases are the frames under one run id, and the serials that may pass after them.
+var readSerialCases = map[string]struct {
+	views []string
+	run   string
+	shots []codeShot
+	pass  []string
+}{
+	"the code comes first": {topAndBottom, "r", []codeShot{top("A"), bottom(inspection.Pass)}, []string{"A"}},
+	"the code comes last":  {topAndBottom, "r", []codeShot{bottom(inspection.Pass), top("A")}, []string{"A"}},
+	"armed": {
+		topAndBottom, inspection.ArmedRunPrefix + "1", []codeShot{bottom(inspection.Pass), top("A")}, []string{"A"},
+	},
+	"no run id": {topAndBottom, "", []codeShot{top("A"), bottom(inspection.Pass)}, nil},
+	"a bad view before": {
+		topAndBottom,
+		"r",
+		[]codeShot{bottom(inspection.Fail), bottom(inspection.Pass), top("A")},
+		nil,
+	},
+	"a bad view after": {
+		topAndBottom,
+		"r",
+		[]codeShot{top("A"), bottom(inspection.Pass), bottom(inspection.Fail)},
+		nil,
+	},
+	"a bad view of another recipe": {
+		nil, "r", []codeShot{{verdict: inspection.Fail, recipe: "side"}, top("A")}, nil,
+	},
+	"an id comes again after the timeout": {
+		topAndBottom,
+		"r",
+		[]codeShot{
+			top("A"),
+			bottom(inspection.Pass),
+			{"", "bottom", inspection.Pass, 40, ""},
+			{"B", "top", inspection.Pass, 40, ""},
+		},
+		[]string{"A", "B"},
+	},
+	// B's bad bottom arrives before its code, and the good one of C after it.
+	"views under a reused id": {
+		topAndBottom,
+		"r",
+		[]codeShot{
+			top("A"),
+			bottom(inspection.Pass),
+			bottom(inspection.Fail),
+			top("B"),
+			bottom(inspection.Pass),
+			top("C"),
+		},
+		nil,
+	},
+	"a lost view under a reused id": {topAndBottom, "r", []codeShot{top("A"), bottom(inspection.Pass), top("B")}, nil},
+	"recipes under a reused id": {
+		nil, "r", []codeShot{top("A"), {verdict: inspection.Fail, recipe: "side"}, top("B")}, nil,
+	},
+	"single frames under a reused id": {
+		nil,
+		"r",
+		[]codeShot{
+			top("A"),
+			top("B"),
+			{view: "top", verdict: inspection.Fail},
+			top("C"),
+			{"D", "top", inspection.Fail, 0, ""},
+		},
+		[]string{"A", "B", "C"},
+	},
+}
+
+var topAndBottom = []string{"top", "bottom"}
+
+func top(serial string) codeShot {
+	return codeShot{serial: serial, view: "top", verdict: inspection.Pass}
+}
+
+func bottom(v inspection.Verdict) codeShot { return codeShot{view: "bottom", verdict: v} }
+
+// readSerials: a serial that was read from one frame names all frames of its run, and never those of another part.
+func readSerials(t *testing.T, s Store) {
+	for _, name := range slices.Sorted(maps.Keys(readSerialCases)) {
+		c := readSerialCases[name]
+		for _, how := range []string{"apart", "together"} {
+			station := strings.ReplaceAll(name+" "+how, " ", "-")
+			var entries []inspection.Entry
+			for _, sh := range c.shots {
+				e := inPart(shot{station, sh.serial, c.run, sh.view, sh.second, sh.verdict, c.views})
+				e.SerialRead = sh.serial != ""
+				if sh.recipe != "" {
+					e.Frame.Recipe = sh.recipe
+					e.Judgement.Recipe.Name = sh.recipe
+				}
+				if entries = append(entries, e); how == "apart" {
+					commit(t, s, e)
+				}
+			}
+			commit(t, s, entries...) // after "apart", this is a journal that is replayed
+			if got := passing(t, s, station, "A", "B", "C", "D"); !slices.Equal(got, c.pass) {
+				t.Errorf("%s: %q may pass, want %q", station, got, c.pass)
+			}
+		}
+	}
+}
+
+// serialOfASecondJudgement: a defect stays with the part although the frame was recorded before its code was read.
+func serialOfASecondJudgement(t *testing.T, s Store) {
+	for _, station := range []string{"late", "second-node"} {
+		commit(t, s, inPart(shot{station: station, serial: "A", verdict: inspection.Pass}))
+		unread := inPart(shot{station: station, second: 60, verdict: inspection.Undetermined})
+		commit(t, s, unread)
+
+		judged := unread
+		judged.Judgement = Entry(1, inspection.Fail).Judgement
+		judged.Judgement.Codes = []inspection.CodeReading{{Text: "A", Serial: "A"}}
+		if station == "late" {
+			judged = inspection.Entry{Key: unread.Key, Judgement: judged.Judgement}
+		}
+		commit(t, s, judged)
+		commit(t, s, inPart(shot{station: station, serial: "A", second: 120, verdict: inspection.Pass}))
+		if got := passing(t, s, station, "A"); got != nil {
+			t.Errorf("%s: the part passes without a repair", station)
+		}
+	}
+}
+
+// passing returns those of the serials that the interlock lets pass.
+func passing(t *testing.T, s Store, station string, serials ...string) (pass []string) {
+	t.Helper()
+	for _, serial := range serials {
+		p, err := s.LatestRun(t.Context(), "L1", station, serial)
+		if err != nil && !errors.Is(err, inspection.ErrNotFound) {
+			t.Fatal(err)
+		}
+		if err == nil && inspection.MayPass(&p, inspection.InterlockConditions{}).Yes {
+			pass = append(pass, serial)
+		}
+	}
+	return pass
+}

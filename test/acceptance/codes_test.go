@@ -1,0 +1,229 @@
+//go:build acceptance
+
+package acceptance_test
+
+import (
+	"bytes"
+	"encoding/csv"
+	"fmt"
+	"image"
+	_ "image/jpeg"
+	_ "image/png"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"text/tabwriter"
+
+	"github.com/assay-vision/assay/inference/code/codetest"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/testutil"
+)
+
+// codeCase is an image, the tool that reads all of it, and the texts of its codes.
+type codeCase struct {
+	name  string
+	image inspection.Image // with its size
+	tool  string           // the YAML of code
+	texts []string
+}
+
+// codeBar is a row of the table.
+type codeBar struct {
+	name  string
+	cases []codeCase
+	least int // that must be read
+}
+
+// TestCodeBars is `make eval-codes`.
+func TestCodeBars(t *testing.T) {
+	data := os.Getenv("INSPECTION_DATA")
+	photos := photographedCodes(t, filepath.Join(data, "codes"))
+	matrices, others := generatedCodes(t)
+	bars := []codeBar{
+		{"laser marks, dotted", photos["laser"], 8},
+		{"Data Matrix on paper", photos["datamatrix"], 13},
+		{"QR on cloth", photos["qr"], 15},
+		{"generated Data Matrix in 5 MP", matrices, len(matrices)},
+		{"generated QR, Code 128 and dots, at 12 angles, dark and light", others, len(others)},
+	}
+	empty := imagesWithoutCodes(t, data, 425)
+	for _, tool := range []string{"datamatrix", "datamatrix, dotted: true, module_px: 8", "qr", "code128"} {
+		cases := slices.Clone(empty)
+		for i := range cases {
+			cases[i].tool = "{format: " + tool + "}"
+		}
+		bars = append(bars, codeBar{"no code, read as " + tool, cases, 0})
+	}
+
+	n := testutil.NewNode(t)
+	for i, bar := range bars {
+		for first := 0; first < len(bar.cases); first += casesPerRecipe {
+			name := codeRecipeName(i, first)
+			n.WriteRecipe(name+".yaml", codeRecipe(name, bar.cases[first:min(first+casesPerRecipe, len(bar.cases))]))
+		}
+	}
+	n.Start().WaitReady()
+	cam := n.NewCamera("codes")
+	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+	defer table.Flush()
+	fmt.Fprintln(table, "\timages\tread\tbar\twrong")
+	for i, bar := range bars {
+		read, wrong := 0, 0
+		for k, c := range bar.cases {
+			im := c.image
+			im.Data = im.Data.Ref()
+			f := inspection.Frame{Recipe: codeRecipeName(i, k), View: fmt.Sprint("v", k%casesPerRecipe), Image: im}
+			r := n.Result(n.Judge(cam, f).Answer.ID)
+			switch j := r.Primary(); {
+			case len(j.Codes) != 1:
+				t.Fatalf("%s was not judged: %s %s", c.name, j.Reason, j.Detail)
+			case j.Codes[0].Fault == inspection.ClassCodeUnread && j.Verdict == inspection.Fail && r.Frame.Serial == "":
+			case c.isReadIn(r):
+				read++
+			default:
+				wrong++
+				t.Errorf("%s: got %s with %+v, want %q", c.name, j.Verdict, j.Codes[0], c.texts)
+			}
+		}
+		fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%d\n", bar.name, len(bar.cases), read, bar.least, wrong)
+		if read < bar.least {
+			t.Errorf("%s: %d were read, and the bar is %d", bar.name, read, bar.least)
+		}
+	}
+}
+
+// isReadIn reports whether one code has become the serial of a PASS, or two have both been named in a FAIL.
+func (c codeCase) isReadIn(r inspection.Result) bool {
+	reading := r.Primary().Codes[0]
+	if len(c.texts) == 2 {
+		return r.Effective.Verdict == inspection.Fail && r.Frame.Serial == "" &&
+			strings.Contains(reading.Detail, c.texts[0]) && strings.Contains(reading.Detail, c.texts[1])
+	}
+	return len(c.texts) == 1 && r.Effective.Verdict == inspection.Pass && r.Frame.Serial == c.texts[0]
+}
+
+// Each image is a view of its own, because their sizes differ.
+const casesPerRecipe = 100
+
+func codeRecipeName(bar, index int) string {
+	return fmt.Sprintf("codes-%d-%d", bar, index/casesPerRecipe)
+}
+
+func codeRecipe(name string, cases []codeCase) string {
+	var sizes, regions, tools strings.Builder
+	for i, c := range cases {
+		w, h := c.image.Width, c.image.Height
+		fmt.Fprintf(&sizes, "    v%d: [%d, %d]\n", i, w, h)
+		fmt.Fprintf(&regions, "  - {name: r%d, view: v%[1]d, tool: t%[1]d, box: [0, 0, %d, %d]}\n", i, w, h)
+		fmt.Fprintf(&tools, "  t%d: {code: %s, sets: serial}\n", i, c.tool)
+	}
+	return fmt.Sprintf(
+		"name: %s\nbudget: 1m\nimage:\n  size:\n%sregions:\n%stools:\n%s",
+		name,
+		&sizes,
+		&regions,
+		&tools,
+	)
+}
+
+func imageCase(t *testing.T, file string) codeCase {
+	data, err := os.ReadFile(file)
+	testutil.NoError(t, err)
+	size, kind, err := image.DecodeConfig(bytes.NewReader(data))
+	testutil.NoError(t, err)
+	format, err := inspection.ParseImageFormat(kind)
+	testutil.NoError(t, err)
+	im := inspection.Image{
+		Format: format,
+		Width:  size.Width,
+		Height: size.Height,
+		Data:   inspection.NewBuffer(nil, data),
+	}
+	return codeCase{name: file, image: im}
+}
+
+// photographedCodes returns the images of expected.csv by their folder.
+func photographedCodes(t *testing.T, dir string) map[string][]codeCase {
+	list, err := os.ReadFile(filepath.Join(dir, "expected.csv"))
+	if err != nil {
+		t.Fatalf("%v: set INSPECTION_DATA to the folder of the data sets", err)
+	}
+	rows, err := csv.NewReader(bytes.NewReader(list)).ReadAll()
+	testutil.NoError(t, err)
+	sets := map[string][]codeCase{}
+	for _, row := range rows[1:] { // file, format, text, module_px
+		c := imageCase(t, filepath.Join(dir, row[0]))
+		c.texts = row[2:3]
+		c.tool = "{format: " + map[string]string{"DataMatrix": "datamatrix", "QRCode": "qr"}[row[1]]
+		if row[3] != "" {
+			c.tool += ", dotted: true, module_px: " + row[3]
+		}
+		c.tool += "}"
+		sets[path.Dir(row[0])] = append(sets[path.Dir(row[0])], c)
+	}
+	return sets
+}
+
+// imagesWithoutCodes returns images that are spread evenly over all other data sets.
+func imagesWithoutCodes(t *testing.T, data string, count int) (cases []codeCase) {
+	var files []string
+	testutil.NoError(t, filepath.WalkDir(data, func(file string, _ fs.DirEntry, err error) error {
+		if file == filepath.Join(data, "codes") {
+			return fs.SkipDir
+		}
+		if ext := filepath.Ext(file); ext == ".jpg" || ext == ".png" {
+			files = append(files, file)
+		}
+		return err
+	}))
+	if len(files) < count {
+		t.Fatalf("%s has %d images without a code, want %d", data, len(files), count)
+	}
+	for i := range count {
+		cases = append(cases, imageCase(t, files[i*len(files)/count]))
+	}
+	return cases
+}
+
+func generatedCodes(t *testing.T) (matrices, others []codeCase) {
+	draw := func(name, tool string, size image.Point, light bool, marks ...codetest.Mark) codeCase {
+		im := codetest.Draw(t, size.X, size.Y, marks...)
+		if light {
+			codetest.Invert(im)
+		}
+		c := codeCase{name: name, image: codetest.Raw(im), tool: "{format: " + tool + "}"}
+		for _, m := range marks {
+			c.texts = append(c.texts, m.Text)
+		}
+		return c
+	}
+	const serial = "PC20261227"
+	for name, marks := range map[string][]codetest.Mark{
+		"off centre":    {{Text: serial, X: 2100, Y: 300, ModulePx: 8}},
+		"30 degrees":    {{Text: serial, X: 500, Y: 1600, ModulePx: 8, Degrees: 30}},
+		"inverted":      {{Text: serial, X: 1900, Y: 1500, ModulePx: 8}},
+		"mirrored":      {{Text: serial, X: 400, Y: 500, ModulePx: 8, Mirrored: true}},
+		"3 px a module": {{Text: serial, X: 1700, Y: 700, ModulePx: 3}},
+		"two codes":     {{Text: serial, X: 600, Y: 400, ModulePx: 8}, {Text: "PC00000002", X: 1800, Y: 1500, ModulePx: 8}},
+	} {
+		matrices = append(matrices, draw(name, "datamatrix", image.Pt(2448, 2048), name == "inverted", marks...))
+	}
+
+	for tool, m := range map[string]codetest.Mark{
+		"qr":      {Format: inspection.CodeQR, ModulePx: 5},
+		"code128": {Format: inspection.Code128, ModulePx: 3},
+		"datamatrix, dotted: true, module_px: 12": {ModulePx: 12, Dotted: true},
+	} {
+		m.X, m.Y = 270, 245
+		for i := range 24 {
+			m.Text = fmt.Sprintf("PC%08d", 7919*i)
+			m.Degrees = float64(i / 2 * 31)
+			others = append(others, draw(fmt.Sprintf("%+v", m), tool, image.Pt(512, 512), i%2 == 1, m))
+		}
+	}
+	return matrices, others
+}

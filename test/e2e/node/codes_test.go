@@ -1,0 +1,93 @@
+package node_test
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inference/code/codetest"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const markedRecipe = `name: marked
+budget: 1m
+image: {size: [240, 120]}
+views: [top, bottom]
+regions:
+  - {name: mark, view: top, tool: serial, box: [0, 0, 240, 120]}
+  - {name: label, view: bottom, tool: label, box: [0, 0, 240, 120]}
+tools:
+  serial: {code: {format: datamatrix, pattern: '(?P<lot>L\d)-(?P<serial>PC\d)'}, sets: [serial, lot]}
+  label: {code: {format: datamatrix, pattern: 'OK.*'}}
+`
+
+func TestCodesNameTheirParts(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewNode(t, func(c *config.Config) { c.Arming.Stations = []string{"line-1/armed"} })
+	n.WriteRecipe("marked.yaml", markedRecipe)
+	n.Start().WaitReady()
+	judge := func(cam *camera.Stream, run, view string, texts ...string) inspection.Result {
+		var marks []codetest.Mark
+		for i, text := range texts {
+			marks = append(marks, codetest.Mark{Text: text, X: float64(60 + 120*i), Y: 60, ModulePx: 4})
+		}
+		image := codetest.Raw(codetest.Draw(t, 240, 120, marks...))
+		return n.Result(
+			n.Judge(cam, inspection.Frame{Recipe: "marked", RunID: run, View: view, Image: image}).Answer.ID,
+		)
+	}
+
+	cam := n.NewCamera("cam-1")
+	judge(cam, "1", "bottom", "OK")
+	if r := judge(cam, "1", "top", "L7-PC1"); r.Frame.Serial != "PC1" || r.Frame.Lot != "L7" {
+		t.Errorf("got serial %q and lot %q, want PC1 and L7", r.Frame.Serial, r.Frame.Lot)
+	}
+	testutil.NoError(t, checkInterlock(n, "PC1", http.StatusOK, "PASS"))
+	judge(cam, "2", "bottom", "BAD")
+	judge(cam, "2", "top", "L7-PC2")
+	testutil.NoError(t, checkInterlock(n, "PC2", http.StatusConflict, "view bottom is FAIL"))
+
+	for class, texts := range map[string][]string{
+		inspection.ClassCodeUnread:    nil,
+		inspection.ClassCodeWrong:     {"L7-XX3"},
+		inspection.ClassCodeAmbiguous: {"L7-PC3", "L7-PC4"},
+	} {
+		r := judge(cam, class, "top", texts...)
+		called := r.Primary().Called()
+		if r.Effective.Verdict != inspection.Fail || r.Frame.Serial != "" || len(called) != 1 ||
+			called[0].Class != class || called[0].Region != "mark" {
+			t.Errorf("%s: got %s with serial %q and %+v", class, r.Effective.Verdict, r.Frame.Serial, called)
+		}
+	}
+
+	armed := n.NewCamera("cam-2", func(c *camera.StreamConfig) { c.Station = "armed" })
+	for _, c := range []struct {
+		announced, marked, want string
+		verdict                 assayv1.Verdict
+	}{
+		{"PC5", "PC5", "PC5", assayv1.Verdict_VERDICT_PASS},
+		{"", "PC6", "PC6", assayv1.Verdict_VERDICT_PASS},
+		{"PC7", "PC8", "PC7", assayv1.Verdict_VERDICT_FAIL},
+	} {
+		request := &assayv1.ArmRequest{Line: "line-1", Station: "armed", Serial: c.announced}
+		states, err := assayv1.NewStationServiceClient(n.Conn()).Arm(n.Context(), request)
+		testutil.NoError(t, err)
+		await := func(phase assayv1.ArmPhase) *assayv1.Part {
+			for {
+				state, err := states.Recv()
+				if testutil.NoError(t, err); state.GetPhase() == phase {
+					return state.GetPart()
+				}
+			}
+		}
+		await(assayv1.ArmPhase_ARM_PHASE_ARMED)
+		judge(armed, "", "bottom", "OK"+c.marked)
+		judge(armed, "", "top", "L7-"+c.marked)
+		if p := await(assayv1.ArmPhase_ARM_PHASE_DECIDED); p.GetSerial() != c.want || p.GetVerdict() != c.verdict {
+			t.Errorf("%+v: got %v", c, p)
+		}
+	}
+}
