@@ -121,7 +121,7 @@ function DefectLabel({
   return (
     <span
       key={`${isSelected} ${label}`}
-      className={`defect-label verdict-${defect.verdict}`}
+      className={`defect-label verdict-${defect.verdict}${isSelected ? ' selected' : ''}`}
       style={position}
     >
       <b>{index + 1}</b>
