@@ -47,14 +47,15 @@ func (c *evaluation) evaluateTools(o Observation) {
 			counted = append(counted, part.called...)
 			part.completeOutput(output)
 		}
-		c.merge(part, output.Lighting)
+		c.merge(part)
 	}
+	c.lighting = commonLighting(c.recipe, regions, o.Regions)
 	c.checkMaxCounts(counted)
 	c.suppressOverlaps(0)
 }
 
 // merge adds the evaluation of a region to that of its frame.
-func (c *evaluation) merge(part *evaluation, lighting string) {
+func (c *evaluation) merge(part *evaluation) {
 	name := part.region.Name
 	c.regions = append(c.regions, part.regionResult())
 	c.called = append(c.called, part.called...)
@@ -66,7 +67,24 @@ func (c *evaluation) merge(part *evaluation, lighting string) {
 	for _, note := range part.notes {
 		c.notes = append(c.notes, fmt.Sprintf("region %s: %s", name, note))
 	}
-	c.lighting = cmp.Or(c.lighting, lighting)
+}
+
+// commonLighting returns a note on the lighting if most regions with a model have one. A single region that is darker
+// more likely lacks its screw.
+func commonLighting(r *Recipe, regions []Region, outputs map[string]Observation) (note string) {
+	majority := 0
+	for _, g := range regions {
+		if lighting := outputs[g.Name].Lighting; lighting != "" {
+			note = cmp.Or(note, lighting)
+			majority++
+		} else if r.Tools[g.Tool].Code == nil {
+			majority--
+		}
+	}
+	if majority <= 0 {
+		return ""
+	}
+	return note
 }
 
 // regionResult sums up the evaluation of one region.
