@@ -127,8 +127,8 @@ func ActiveDispositions(ds []Disposition) []Disposition {
 }
 
 // NeedsReview reports whether a frame awaits an operator's decision. A whole-frame disposition ends the review. Without
-// one, review is needed if a called defect has no disposition, or if the verdict is neither PASS nor an operator's.
-// Shadow judgements are ignored. The arguments are those of Effective.
+// one, review is needed if a called defect has no disposition. Unless the verdict is an operator's, it is also needed
+// if that is not PASS, and for a spot check. Shadow judgements are ignored. The arguments are those of Effective.
 func NeedsReview(js []Judgement, announced []Announcement, ds []Disposition) bool {
 	active := ActiveDispositions(ds)
 	decided := map[defectRef]bool{}
@@ -141,7 +141,9 @@ func NeedsReview(js []Judgement, announced []Announcement, ds []Disposition) boo
 		case Escape, Withdrawn: // they decide no called defect
 		}
 	}
+	spotCheck := false
 	for i, j := range js {
+		spotCheck = spotCheck || j.SpotCheck
 		for _, d := range j.Defects {
 			if d.Called && j.Role != RoleShadow && !decided[defectRef{i, d.ID}] {
 				return true
@@ -149,5 +151,5 @@ func NeedsReview(js []Judgement, announced []Announcement, ds []Disposition) boo
 		}
 	}
 	e := Effective(js, announced, active)
-	return e.Verdict != Pass && e.Source != SourceOperator
+	return (e.Verdict != Pass || spotCheck) && e.Source != SourceOperator
 }

@@ -264,6 +264,8 @@ type Judgement struct {
 	Device  string         `json:"device,omitempty"` // Device.ID of what ran the model; empty if none ran
 	Timings Timings        `json:"timings"`
 	At      time.Time      `json:"at"` // wall clock; for display only
+	// SpotCheck asks operators to look at a frame that passed. It holds no part. See Recipe.SpotChecks.
+	SpotCheck bool `json:"spot_check,omitempty"`
 
 	Codes []CodeReading `json:"codes,omitempty"` // one for each region with a code tool
 }

@@ -39,6 +39,8 @@ type Recipe struct {
 	Budget      time.Duration // from receipt to verdict, when the frame states none
 	Fallback    Verdict       // FAIL, REVIEW or UNDETERMINED: the answer for a frame that is not judged in time
 	Keep        KeepPolicy
+	// SpotCheckEvery sends one passed frame in so many to review, see SpotChecks. 0: none.
+	SpotCheckEvery int
 }
 
 // Ref returns the reference that a judgement carries.

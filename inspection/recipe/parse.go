@@ -114,6 +114,7 @@ func read(source string, data []byte) *recipeParser {
 		"budget",
 		"fallback",
 		"keep",
+		"spot_check",
 		"noun",
 	)
 	if n.Kind != yaml.MappingNode {
@@ -346,6 +347,20 @@ func (d *recipeParser) policies() {
 	if n := d.root.fields["keep"]; n != nil {
 		d.keep(d.object(n, "keep", "pass"))
 	}
+	d.spotCheck()
+}
+
+func (d *recipeParser) spotCheck() {
+	const remedy = "write none, all, or 1/50 for one passed frame in fifty"
+	n := d.root.scalar("spot_check", "none, all or 1/N", remedy, "!!str")
+	if n == nil {
+		return
+	}
+	share, ok := parseKeep(n.Value)
+	if !ok || share.PassBytesPerSecond > 0 {
+		d.fail(n, "spot_check", remedy, "%q is not allowed", clip(n.Value))
+	}
+	d.recipe.SpotCheckEvery = share.PassEvery
 }
 
 func (d *recipeParser) keep(o object) {

@@ -245,6 +245,11 @@ func TestParseFaults(t *testing.T) {
 		{"fallback pass", with("fallback: pass"), "PASS is refused"},
 		{"fallback unknown", with("fallback: FAILED"), `"FAILED" is not allowed: did you mean FAIL?`},
 		{"keep", with("keep: {pass: some}"), "keep.pass: \"some\" is not allowed: write none, all, 1/10"},
+		{
+			"spot_check a rate",
+			with("spot_check: 1MB/s"),
+			"spot_check: \"1MB/s\" is not allowed: write none, all, or 1/50",
+		},
 		{"keep 1/0", with("keep: {pass: 1/0}"), "keep.pass"},
 		{"keep 1/-3", with("keep: {pass: 1/-3}"), "keep.pass"},
 		{"keep a number", with("keep: {pass: 3}"), "keep.pass: want none, all, 1/N or a rate"},

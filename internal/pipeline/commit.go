@@ -21,10 +21,11 @@ func (c *Coordinator) commit(
 	}
 	c.pending.removeUnidentified(f)
 	announced := c.announced.take(frame.Key)
+	j.SpotCheck = j.Verdict == inspection.Pass && !frame.Simulated && f.job.Recipe.SpotChecks(frame.Key)
 	rec.Judgements = append(slices.Clone(rec.Judgements), j)
 	rec.Announced = append(slices.Clone(rec.Announced), announced...)
 	effect := effectForLine(rec)
-	info := c.retention.imageInfo(f, effect, j.Reason)
+	info := c.retention.imageInfo(f, effect.Verdict, &j)
 	received := c.cfg.Now().Add(-time.Since(f.job.Received)).Round(0)
 
 	entries := []inspection.Entry{{
@@ -55,6 +56,7 @@ func (c *Coordinator) commit(
 			Key:       frame.Key,
 			Received:  received,
 			Verdict:   effect.Verdict,
+			SpotCheck: j.SpotCheck,
 			Simulated: frame.Simulated,
 			Info:      info,
 			Data:      f.image,

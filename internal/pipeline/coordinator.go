@@ -33,6 +33,7 @@ type PendingImage struct {
 	Key       inspection.FrameKey
 	Received  time.Time // wall clock, as in the result
 	Verdict   inspection.Verdict
+	SpotCheck bool
 	Simulated bool
 	Info      inspection.ImageInfo
 	Data      *inspection.Buffer

@@ -19,6 +19,7 @@ func (c *Coordinator) answerFromRecord(f *inFlightFrame, rec inspection.Result) 
 				Key:       rec.Frame.Key,
 				Received:  rec.Received,
 				Verdict:   rec.Effective.Verdict,
+				SpotCheck: rec.Primary().SpotCheck,
 				Simulated: rec.Frame.Simulated,
 				Info:      rec.Image,
 				Data:      f.image,

@@ -13,8 +13,8 @@ const maxCameras = 4096
 // rateWindow is the time over which the rate of a camera's PASS images is averaged.
 const rateWindow = time.Minute
 
-// imageRetention decides which images are kept: every one that is not PASS, and PASS as the recipe says, counted per
-// camera.
+// imageRetention decides which images are kept: every one that goes to review, and other PASS images as the recipe
+// says, counted per camera.
 type imageRetention struct {
 	simulated bool
 
@@ -50,8 +50,8 @@ func newImageRetention(simulated bool) *imageRetention {
 // imageInfo describes a frame's image as it is recorded, with the decision in its state: pending or shed.
 func (k *imageRetention) imageInfo(
 	f *inFlightFrame,
-	effect inspection.Effect,
-	reason inspection.Reason,
+	v inspection.Verdict,
+	j *inspection.Judgement,
 ) inspection.ImageInfo {
 	im := f.job.Frame.Image
 	info := inspection.ImageInfo{
@@ -64,7 +64,7 @@ func (k *imageRetention) imageInfo(
 		XXH128:      f.xxh128,
 		State:       inspection.ImageShed,
 	}
-	if f.image.Len() > 0 && k.shouldKeep(f, effect.Verdict, reason) {
+	if f.image.Len() > 0 && (j.SpotCheck || k.shouldKeep(f, v, j.Reason)) {
 		info.State = inspection.ImagePending
 	}
 	return info

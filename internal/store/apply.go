@@ -154,6 +154,7 @@ func (t *tx) insertResult(
 		part = cmp.Or(to.part.n, n) // a new one has the number of its first frame
 	}
 	duplicate := to.copyOf != 0
+	spotCheck := it.Judgement != nil && it.Judgement.SpotCheck
 
 	inserted, err := t.insertResultOnce(it.id, slices.Concat([]column{
 		{"n", n},
@@ -172,7 +173,10 @@ func (t *tx) insertResult(
 		{"revision", n},
 		{"part", part},
 		{"duplicate", duplicate},
-		{"open", e.Verdict != inspection.Pass && !duplicate}, // inspection.NeedsReview without dispositions
+		{
+			"open",
+			(e.Verdict != inspection.Pass || spotCheck) && !duplicate,
+		}, // inspection.NeedsReview without dispositions
 	}, t.frameColumns(f, im, imageRef(it, now))))
 	if err != nil || !inserted {
 		t.revision-- // not used
@@ -318,6 +322,7 @@ func (t *tx) insertJudgement(result int64, index int, received int64, j *judgeme
 		{"recipe_digest", j.Recipe.Digest},
 		{"node", j.Node},
 		{"device", j.Device},
+		{"spot_check", j.SpotCheck},
 		{"at", micros(j.At)},
 		{"heatmap", j.heatmap},
 		{"heatmap_png", j.heatmapPNG()},

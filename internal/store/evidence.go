@@ -115,6 +115,7 @@ func judgementsQuery(d dialect, results string, detail heatmapDetail) query[stor
 			{"j.recipe_digest", &j.Recipe.Digest},
 			{"j.node", &j.Node},
 			{"j.device", &j.Device},
+			{"j.spot_check", &j.SpotCheck},
 			{"j.at", timeColumn{&j.At}},
 			{"j.heatmap", jsonColumn{&j.Heatmap}},
 			{png, &j.png},

@@ -81,7 +81,7 @@ type Rank int
 // The ranks, as the database computes them.
 const (
 	RankPass Rank = iota // PASS and simulated
-	RankBulk             // decided only in bulk
+	RankBulk             // decided only in bulk, or a spot check that waits
 	RankUnreviewed
 	RankReviewed // whatever the verdict: these are training data
 )

@@ -101,6 +101,7 @@ type Pending struct {
 	Key       inspection.FrameKey
 	Received  time.Time // wall clock, as in the result
 	Verdict   inspection.Verdict
+	SpotCheck bool // it passed, and an operator will look at it
 	Simulated bool
 	Info      inspection.ImageInfo // Size and XXH128 are what the bytes must have
 	Data      *inspection.Buffer
@@ -108,7 +109,7 @@ type Pending struct {
 
 // highPriority reports whether the image displaces PASS and simulated ones when the queue is full.
 func (p Pending) highPriority() bool {
-	return p.Verdict != inspection.Pass && !p.Simulated
+	return (p.Verdict != inspection.Pass || p.SpotCheck) && !p.Simulated
 }
 
 // Store stores frame bytes unchanged as files, in the background. Files are synced in groups, and only then marked as

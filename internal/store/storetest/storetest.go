@@ -22,6 +22,9 @@ type Store interface {
 	Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error)
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
+	CountReviews(
+		ctx context.Context, recipe inspection.RecipeRef, model inspection.ModelRef,
+	) (called, passed inspection.ReviewedFrames, err error)
 	Watch(
 		ctx context.Context,
 		cursor string,
@@ -71,6 +74,7 @@ func Run(t *testing.T, open func(t *testing.T) Store) {
 		"stale dispositions of parts":        stalePartDispositions,
 		"dispositions without revision":      dispositionsWithoutRevision,
 		"dispositions before an image":       unseenImages,
+		"spot checks":                        spotChecks,
 		"what is open":                       openResults,
 		"filters":                            filters,
 		"paging":                             paging,

@@ -59,7 +59,8 @@ CREATE TABLE results (
     reviewed          BIGINT NOT NULL DEFAULT 0 CHECK (reviewed IN (0, 1)),
     labelled          BIGINT NOT NULL DEFAULT 0,
     base_rank         BIGINT GENERATED ALWAYS AS (
-        CASE WHEN simulated = 1 OR effective_verdict = 'PASS' THEN 0 WHEN reviewed = 1 THEN 1 ELSE 2 END) STORED,
+        CASE WHEN simulated = 1 THEN 0 WHEN effective_verdict = 'PASS' THEN open WHEN reviewed = 1 THEN 1 ELSE 2 END
+    ) STORED,
     CHECK (revision >= n),
     CHECK (image_state <> 'kept' OR (image_ref <> '' AND image_sha256 <> ''))
 ) PARTITION BY RANGE (n);
@@ -101,6 +102,7 @@ CREATE TABLE judgements (
     recipe_digest   TEXT COLLATE "C" NOT NULL,
     node            TEXT COLLATE "C" NOT NULL,
     device          TEXT COLLATE "C" NOT NULL,
+    spot_check      BIGINT NOT NULL DEFAULT 0,
     at              BIGINT,
     heatmap         TEXT COLLATE "C",
     heatmap_png     BYTEA,

@@ -63,9 +63,10 @@ CREATE TABLE results (
     held              INTEGER NOT NULL DEFAULT 0, -- inspection.IsHeld
     reviewed          INTEGER NOT NULL DEFAULT 0 CHECK (reviewed IN (0, 1)), -- it has an active disposition
     labelled          INTEGER NOT NULL DEFAULT 0, -- its image is training data, or is on hold
-    -- The eviction rank of an image that is not labelled; see images.Rank.
+    -- The eviction rank of an image that is not labelled; see images.Rank. An open PASS is a spot check.
     base_rank         INTEGER GENERATED ALWAYS AS (
-        CASE WHEN simulated = 1 OR effective_verdict = 'PASS' THEN 0 WHEN reviewed = 1 THEN 1 ELSE 2 END) VIRTUAL,
+        CASE WHEN simulated = 1 THEN 0 WHEN effective_verdict = 'PASS' THEN open WHEN reviewed = 1 THEN 1 ELSE 2 END
+    ) VIRTUAL,
     changed           INTEGER GENERATED ALWAYS AS (revision <> n) VIRTUAL CHECK (revision >= n),
     CHECK (image_state <> 'kept' OR (image_ref <> '' AND image_sha256 <> ''))
 );
@@ -112,6 +113,7 @@ CREATE TABLE judgements (
     recipe_digest   TEXT    NOT NULL,
     node            TEXT    NOT NULL,
     device          TEXT    NOT NULL, -- empty if no model ran
+    spot_check      INTEGER NOT NULL DEFAULT 0,
     at              INTEGER,
     heatmap         TEXT, -- JSON: its area and range
     heatmap_png     BLOB, -- last, so that lists do not read it

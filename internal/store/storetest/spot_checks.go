@@ -1,0 +1,61 @@
+package storetest
+
+import (
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// spotChecks checks that sampled frames wait for review, and that only they stand for the frames that passed.
+func spotChecks(t *testing.T, s Store) {
+	frames := []struct {
+		verdict  inspection.Verdict
+		sampled  bool
+		decision inspection.DispositionKind
+		change   func(*inspection.Entry)
+		bulk     string
+	}{
+		{verdict: inspection.Pass},
+		{verdict: inspection.Pass, decision: inspection.JudgedBad}, // a complaint is no random sample
+		{verdict: inspection.Pass, sampled: true},
+		{verdict: inspection.Pass, sampled: true, decision: inspection.JudgedGood},
+		{verdict: inspection.Pass, sampled: true, decision: inspection.JudgedGood, bulk: "b"},
+		{verdict: inspection.Pass, sampled: true, decision: inspection.JudgedBad},
+		{verdict: inspection.Review},
+		{verdict: inspection.Review, decision: inspection.JudgedGood},
+		{verdict: inspection.Review, decision: inspection.JudgedGood},
+		{verdict: inspection.Fail, decision: inspection.JudgedBad},
+		{verdict: inspection.Pass, change: func(e *inspection.Entry) { e.Judgement.Model.Digest = "other" }},
+		{verdict: inspection.Pass, change: func(e *inspection.Entry) { e.Judgement.Recipe.Digest = "other" }},
+		{verdict: inspection.Pass, change: func(e *inspection.Entry) { e.Frame.Simulated = true }},
+	}
+	for i, f := range frames {
+		e := Entry(uint64(i+1), f.verdict)
+		e.Judgement.SpotCheck = f.sampled
+		if f.change != nil {
+			f.change(&e)
+		}
+		check(t, s.Commit(t.Context(), []inspection.Entry{e}))
+		if f.decision != "" {
+			d := inspection.Disposition{ID: "d", Kind: f.decision, Operator: "Li", Bulk: f.bulk}
+			_, err := s.Dispose(t.Context(), e.Key.ID(), d)
+			check(t, err)
+		}
+	}
+	open, err := s.List(t.Context(), inspection.Query{Open: true, Verdicts: []inspection.Verdict{inspection.Pass}})
+	if check(
+		t,
+		err,
+	); len(open.Results) != 1 || open.Results[0].ID != Key(3).ID() ||
+		!open.Results[0].Primary().SpotCheck {
+		t.Errorf("these passed frames are open: %+v; want the undecided spot check", open.Results)
+	}
+	j := Entry(1, inspection.Pass).Judgement
+	called, passed, err := s.CountReviews(t.Context(), j.Recipe, j.Model)
+	check(t, err)
+	wantCalled := inspection.ReviewedFrames{Frames: 4, Good: 2, Defective: 1, Waiting: 1}
+	wantPassed := inspection.ReviewedFrames{Frames: 6, Good: 1, Defective: 1, Waiting: 1}
+	if called != wantCalled || passed != wantPassed {
+		t.Errorf("got %+v and %+v, want %+v and %+v", called, passed, wantCalled, wantPassed)
+	}
+}
