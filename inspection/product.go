@@ -16,12 +16,31 @@ type Product struct {
 	Proposal              *LearningReport // a version that waits for activation; nil: none
 }
 
+// LearnRequest asks for the next version of a product. Operator decisions are always used.
+type LearnRequest struct {
+	Name  string
+	By    string
+	Grade string // standard or fine; empty: that of the active version
+	Files []LabelledFile
+}
+
+// LabelledFile is an image with a label that the requester vouches for.
+type LabelledFile struct {
+	Name      string
+	Defective bool
+	Class     string                // of the defect; may be empty
+	Boxes     []Box                 // around defects, px of the image; may be empty
+	Read      func() (Image, error) // may be called more than once
+}
+
 // LearningOutcome says whether learning made a version, or why not.
 type LearningOutcome string
 
-// The outcomes. Only the first two leave a version in the repository.
+// The outcomes. Only those that are Proposed leave a version in the repository.
 const (
 	OutcomeBetter       LearningOutcome = "better"
+	OutcomeTradeOff     LearningOutcome = "trade_off" // fewer held-out errors, but it misses defects that are found today
+	OutcomeExtended     LearningOutcome = "extended"  // not better, but it has new files, classes or another grade
 	OutcomeCorrected    LearningOutcome = "corrected" // not better, but free of images whose decision was retracted
 	OutcomeNotBetter    LearningOutcome = "not_better"
 	OutcomeLosesDefects LearningOutcome = "loses_defects"
@@ -30,7 +49,7 @@ const (
 
 // Proposed reports whether the candidate may be activated.
 func (o LearningOutcome) Proposed() bool {
-	return o == OutcomeBetter || o == OutcomeCorrected
+	return o == OutcomeBetter || o == OutcomeTradeOff || o == OutcomeExtended || o == OutcomeCorrected
 }
 
 // LearningReport describes one attempt to learn from operator decisions.
@@ -41,17 +60,50 @@ type LearningReport struct {
 	Operators []string        `yaml:"operators"` // whose decisions were added
 	Added     FrameCounts     `yaml:"added"`     // to the training images
 	// training images removed because their decision was withdrawn or contradicted
-	Retracted  int          `yaml:"retracted"`
-	Disputed   int          `yaml:"disputed"`  // frames not used: a decision on the same part contradicts them
-	Unusable   int          `yaml:"unusable"`  // frames not used: the image is gone, or no model could judge it
-	HeldOut    FrameCounts  `yaml:"held_out"`  // decided frames of parts that neither version was trained on
-	Confirmed  int          `yaml:"confirmed"` // all defective frames that were judged, held out or not
-	Passed     int          `yaml:"passed"`    // sampled frames that passed and were never reviewed
-	Active     VersionScore `yaml:"active"`
-	Candidate  VersionScore `yaml:"candidate"`
-	LostFrames []ResultID   `yaml:"lost,omitempty"` // defective frames that only the candidate passes
-	// Outliers are added frames that were learned as good although they are unlike most training images.
-	Outliers []ResultID `yaml:"outliers,omitempty"`
+	Retracted int          `yaml:"retracted"`
+	Disputed  int          `yaml:"disputed"`  // frames not used: a decision on the same part contradicts them
+	Unusable  int          `yaml:"unusable"`  // frames not used: the image is gone, or no model could judge it
+	HeldOut   FrameCounts  `yaml:"held_out"`  // added frames of new parts, which the candidate scores out of fold
+	Confirmed int          `yaml:"confirmed"` // all defective frames that were judged, held out or not
+	Passed    int          `yaml:"passed"`    // sampled frames that passed and were never reviewed
+	Active    VersionScore `yaml:"active"`
+	Candidate VersionScore `yaml:"candidate"`
+	// Lost lists the defective images that only the candidate passes.
+	Lost []ImageLabel `yaml:"lost,omitempty"`
+	// Outliers were added as good although they are unlike most training images.
+	Outliers []ImageLabel `yaml:"outliers,omitempty"`
+	// Doubtful lists the labels that the candidate contradicts, the most doubtful first.
+	Doubtful []ImageLabel `yaml:"doubtful,omitempty"`
+	Notes    []string     `yaml:"notes,omitempty"` // about files that were not learned, or that the recipe refuses
+
+	Grade      string   `yaml:"grade"`
+	Classifier bool     `yaml:"classifier"`             // it has one beside the nearest-neighbour score
+	Classes    []string `yaml:"classes,omitempty,flow"` // that it names
+	// Threshold is the score, on the scale that training proposed, that the candidate's graph maps to 0.5.
+	Threshold float64 `yaml:"threshold"`
+	// Expected are the errors at that threshold on all training images, each scored out of fold.
+	Expected ErrorRates `yaml:"expected"`
+	// RejectAt is above the scores of all held-out good parts, or NeverReject if too few defects are known.
+	RejectAt float64      `yaml:"reject_at"`
+	Changes  []RuleChange `yaml:"changes,omitempty"` // that activation makes to recipes
+}
+
+// ImageLabel names a labelled image for a person to look at.
+type ImageLabel struct {
+	Result    ResultID `yaml:"result,omitempty"` // empty for a file
+	Name      string   `yaml:"name,omitempty"`   // of a file, or of a training image within the active version
+	Defective bool     `yaml:"defective"`
+	Score     float64  `yaml:"score"` // by the candidate, 0..1
+}
+
+// RuleChange gives a class rule the thresholds that belong to a new model version.
+type RuleChange struct {
+	Recipe string     `yaml:"recipe"`
+	Class  string     `yaml:"class"`
+	From   Thresholds `yaml:"from,flow"`
+	To     Thresholds `yaml:"to,flow"`
+	// Widen means that the rule is renamed to "*", so that it covers the classes that the version names.
+	Widen bool `yaml:"widen,omitempty"`
 }
 
 // FrameCounts counts frames by their operator's decision.

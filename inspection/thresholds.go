@@ -1,7 +1,10 @@
 package inspection
 
 // Thresholds are the scores from which a class gives REVIEW and FAIL. RejectAt may be NeverReject.
-type Thresholds struct{ ReviewAt, RejectAt float64 }
+type Thresholds struct {
+	ReviewAt float64 `yaml:"review_at"`
+	RejectAt float64 `yaml:"reject_at"`
+}
 
 // Truth is what operators found a part to be, from the viewpoint of one class.
 type Truth string

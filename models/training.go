@@ -34,12 +34,14 @@ type Training struct {
 type TrainingImage struct {
 	File      string              `yaml:"file"`
 	Result    inspection.ResultID `yaml:"result,omitempty"`         // the frame that it came from
+	Region    string              `yaml:"region,omitempty"`         // of that frame; default: all of it
 	Operators []string            `yaml:"operators,omitempty,flow"` // who decided on that frame
 	// Part holds hashes of serial, run and image bytes. Frames that share one are never held out against this version.
 	Part    []string  `yaml:"part,omitempty,flow"`
 	Defects []Corners `yaml:"defects,omitempty,flow"` // px of File; a box implies Bad
 	Bad     bool      `yaml:"bad,omitempty"`          // the part is defective; default: it is good
 	Class   string    `yaml:"class,omitempty"`        // of its defect; default: nobody named it
+	Missed  bool      `yaml:"missed,omitempty"`       // the part is defective, and this version passes it
 	// Added marks a good image that the first version did not have. It cannot raise the threshold.
 	Added bool `yaml:"added,omitempty"`
 }

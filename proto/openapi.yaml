@@ -2790,6 +2790,12 @@ paths:
         - Products
       description: Returns the taught models that judge on this node.
       operationId: listProducts
+      parameters:
+        - name: rates_of
+          in: query
+          description: The product whose line_rates are wanted. Counting reads up to 50,000 frames of each recipe.
+          schema:
+            type: string
       responses:
         "200":
           description: OK
@@ -4058,6 +4064,20 @@ components:
         message:
           type: string
           description: The reason and the remedy, in English.
+    ErrorRates:
+      type: object
+      properties:
+        falseCalls:
+          allOf:
+            - $ref: '#/components/schemas/Rate'
+          description: The share of the good frames that is called.
+        escapes:
+          allOf:
+            - $ref: '#/components/schemas/Rate'
+          description: The share of the defective frames that passes.
+      required:
+        - falseCalls
+        - escapes
     FindingKind:
       description: |-
         A reason against a part that a later run does not end by itself.
@@ -4367,6 +4387,27 @@ components:
         - state
         - xxh128
         - node
+    ImageLabel:
+      type: object
+      properties:
+        result:
+          type: string
+          description: The result's id; empty for a file.
+        name:
+          type: string
+          description: Of a file, or of a training image within the active version.
+        defective:
+          type: boolean
+        score:
+          type: number
+          description: By the candidate, 0..1.
+          format: double
+      description: A labelled image for a person to look at.
+      required:
+        - result
+        - name
+        - defective
+        - score
     ImageState:
       description: |-
         The storage state of an image.
@@ -4553,6 +4594,9 @@ components:
           items:
             $ref: '#/components/schemas/CodeReading'
           description: One for each region of a code tool.
+        spotCheck:
+          type: boolean
+          description: The frame passed, and is in the random sample that operators review. The part is not held.
       description: One inspector's assessment of a frame.
       required:
         - role
@@ -4571,12 +4615,16 @@ components:
         - device
         - regions
         - codes
+        - spotCheck
     LearnRequest:
       type: object
       properties:
         by:
           type: string
           description: The requester's name. With a credential, its name is recorded instead.
+        grade:
+          type: string
+          description: 'standard or fine. Empty: that of the active version.'
     LearnResponse:
       type: object
       properties:
@@ -4586,11 +4634,13 @@ components:
         - report
     LearningOutcome:
       description: |-
-        How a candidate compares with the active version. Only BETTER and CORRECTED store and propose it.
+        How a candidate compares with the active version. BETTER, TRADE_OFF, EXTENDED and CORRECTED propose it.
 
         - `LEARNING_OUTCOME_CORRECTED`: Not better, but free of images whose decision was retracted.
         - `LEARNING_OUTCOME_LOSES_DEFECTS`: It passes defective frames that the active version calls.
-        - `LEARNING_OUTCOME_TOO_FEW`: There are too few decisions for a comparison.
+        - `LEARNING_OUTCOME_TOO_FEW`: There is nothing new to learn.
+        - `LEARNING_OUTCOME_TRADE_OFF`: Fewer held-out errors, but it misses held-out defects that the active version finds.
+        - `LEARNING_OUTCOME_EXTENDED`: Not better, but it has new files, new classes or another grade.
       enum:
         - LEARNING_OUTCOME_UNSPECIFIED
         - LEARNING_OUTCOME_BETTER
@@ -4598,6 +4648,8 @@ components:
         - LEARNING_OUTCOME_NOT_BETTER
         - LEARNING_OUTCOME_LOSES_DEFECTS
         - LEARNING_OUTCOME_TOO_FEW
+        - LEARNING_OUTCOME_TRADE_OFF
+        - LEARNING_OUTCOME_EXTENDED
       type: string
     LearningReport:
       type: object
@@ -4634,7 +4686,7 @@ components:
         heldOut:
           allOf:
             - $ref: '#/components/schemas/FrameCounts'
-          description: Decided frames of parts that neither version was trained on.
+          description: Added frames of parts that are new to the active version. The candidate scores them out of fold.
         confirmed:
           type: integer
           description: All defective frames that were judged, held out or not.
@@ -4650,13 +4702,48 @@ components:
         lost:
           type: array
           items:
-            type: string
-          description: Result ids of defective frames that only the candidate passes.
+            $ref: '#/components/schemas/ImageLabel'
+          description: Defective images that only the candidate passes.
         outliers:
           type: array
           items:
+            $ref: '#/components/schemas/ImageLabel'
+          description: Images that were added as good although they are unlike most training images, such as an empty fixture. Frames like them will pass.
+        doubtful:
+          type: array
+          items:
+            $ref: '#/components/schemas/ImageLabel'
+          description: Labels that the candidate contradicts, the most doubtful first.
+        notes:
+          type: array
+          items:
             type: string
-          description: Result ids of added frames that were learned as good although they are unlike most training images, such as an empty fixture. Frames like them will pass.
+          description: About files that were not learned, or that the recipe refuses.
+        grade:
+          type: string
+          description: standard or fine.
+        classifier:
+          type: boolean
+          description: The candidate has a classifier beside its nearest-neighbour score.
+        classes:
+          type: array
+          items:
+            type: string
+          description: The classes that it names.
+        threshold:
+          type: number
+          description: The score, on the scale that training proposed, that the candidate's graph maps to 0.5.
+          format: double
+        expected:
+          allOf:
+            - $ref: '#/components/schemas/ErrorRates'
+          description: The errors at that threshold on all training images, each scored out of fold. Absent without a candidate.
+          nullable: true
+        changes:
+          type: array
+          items:
+            $ref: '#/components/schemas/RuleChange'
+          description: What activation changes in recipes.
       required:
         - outcome
         - base
@@ -4673,6 +4760,38 @@ components:
         - candidate
         - lost
         - outliers
+        - doubtful
+        - notes
+        - grade
+        - classifier
+        - classes
+        - threshold
+        - expected
+        - changes
+    LineRates:
+      type: object
+      properties:
+        recipe:
+          type: string
+        spotCheckEvery:
+          type: integer
+          description: 'One passed frame in so many goes to review. 0: none.'
+          format: int32
+        called:
+          $ref: '#/components/schemas/ReviewedFrames'
+        passed:
+          allOf:
+            - $ref: '#/components/schemas/ReviewedFrames'
+          description: Only decisions on spot checks count.
+        rates:
+          $ref: '#/components/schemas/ErrorRates'
+      description: How the active revision of a recipe and its model have done on their latest frames.
+      required:
+        - recipe
+        - spotCheckEvery
+        - called
+        - passed
+        - rates
     ListActivationsResponse:
       type: object
       properties:
@@ -5323,6 +5442,11 @@ components:
             - $ref: '#/components/schemas/LearningReport'
           description: A version that waits for activation.
           nullable: true
+        lineRates:
+          type: array
+          items:
+            $ref: '#/components/schemas/LineRates'
+          description: One for each recipe, if rates_of names this product.
       required:
         - model
         - recipes
@@ -5330,6 +5454,7 @@ components:
         - newDecisions
         - retracted
         - proposal
+        - lineRates
     QueueStatus:
       type: object
       properties:
@@ -5350,6 +5475,33 @@ components:
         - open
         - held
         - claims
+    Rate:
+      type: object
+      properties:
+        value:
+          type: number
+          format: double
+        low:
+          type: number
+          format: double
+        high:
+          type: number
+          format: double
+        count:
+          type: integer
+          description: The errors that were seen. value is count / of only in a simple random sample.
+          format: int32
+        of:
+          type: integer
+          description: 'The frames that were looked at. 0: the rate is unknown.'
+          format: int32
+      description: An estimated share with its 95 % confidence interval, all 0..1.
+      required:
+        - value
+        - low
+        - high
+        - count
+        - of
     Readiness:
       type: object
       properties:
@@ -5821,6 +5973,28 @@ components:
       required:
         - revision
         - changed
+    ReviewedFrames:
+      type: object
+      properties:
+        frames:
+          type: integer
+          format: int32
+        good:
+          type: integer
+          format: int32
+        defective:
+          type: integer
+          format: int32
+        waiting:
+          type: integer
+          description: For review.
+          format: int32
+      description: Frames with one kind of verdict, and what operators found in those that they were asked about.
+      required:
+        - frames
+        - good
+        - defective
+        - waiting
     Revision:
       type: object
       properties:
@@ -5947,6 +6121,27 @@ components:
           nullable: true
       required:
         - outcome
+    RuleChange:
+      type: object
+      properties:
+        recipe:
+          type: string
+        class:
+          type: string
+        from:
+          $ref: '#/components/schemas/Thresholds'
+        to:
+          $ref: '#/components/schemas/Thresholds'
+        widen:
+          type: boolean
+          description: The rule is renamed to "*", so that it covers the classes that the version names.
+      description: The thresholds of a class rule that belong to a new model version.
+      required:
+        - recipe
+        - class
+        - from
+        - to
+        - widen
     SaveThresholdsRequest:
       type: object
       properties:

@@ -8,13 +8,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/status"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
@@ -22,20 +19,35 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
+// learnFlags are the flags of "assayd learn".
+type learnFlags struct {
+	activate, acceptOutliers, acceptEscapes bool
+	ratesOnly                               bool
+	grade                                   string
+	recursive                               bool
+	levels                                  string
+}
+
 func learnCommand(load func() (config.Config, error)) *cobra.Command {
-	var activate, acceptOutliers bool
+	var l learnFlags
 	cmd := &cobra.Command{
-		Use:   "learn NAME",
-		Short: "Make the next version of a taught model from operator decisions",
-		Long: "Ask the running node to make the next version of a taught model from operator decisions, and to\n" +
-			"compare it with the active one on held-out decisions. It is proposed only if it is better and passes\n" +
-			"no confirmed defect that is found today. Run this as the node's user, with the node's configuration.\n\n" +
+		Use:   "learn NAME [folder-or-image...]",
+		Short: "Make the next version of a taught model from operator decisions and further images",
+		Long: "Ask the running node to make the next version of a taught model, with its threshold, from operator\n" +
+			"decisions and the given images. Folders are laid out as for 'assayd teach'. The version is compared\n" +
+			"with the active one on held-out parts. It is never proposed if it passes a confirmed defect that is\n" +
+			"found today. Run this as the node's user, with the node's configuration.\n\n" +
 			"Exit status: 0 whether or not a version is proposed, 1 an error, 2 wrong usage.",
 		Example: "  assayd learn bottle\n" +
-			"  assayd --config assay.yaml learn bottle --activate",
+			"  assayd learn bottle more-bottles/ --activate\n" +
+			"  assayd learn bottle --grade fine\n" +
+			"  assayd --config assay.yaml learn bottle --rates",
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return fmt.Errorf("%w: got %d arguments: give the name of a taught model", usage.Err, len(args))
+			if len(args) == 0 {
+				return fmt.Errorf("%w: got no argument: give the name of a taught model", usage.Err)
+			}
+			if l.ratesOnly && (len(args) > 1 || l.activate || l.grade != "") {
+				return fmt.Errorf("%w: --rates learns nothing: give it the name alone", usage.Err)
 			}
 			return nil
 		},
@@ -44,12 +56,17 @@ func learnCommand(load func() (config.Config, error)) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return runLearn(cmd.Context(), cmd.OutOrStdout(), cfg, args[0], activate, acceptOutliers)
+			return l.run(cmd.Context(), cmd.OutOrStdout(), cfg, args[0], args[1:])
 		},
 	}
-	cmd.Flags().BoolVar(&activate, "activate", false, "activate the new version if it is proposed")
-	cmd.Flags().
-		BoolVar(&acceptOutliers, "accept-outliers", false, "with --activate: also if it learned outliers as good")
+	f := cmd.Flags()
+	f.BoolVar(&l.activate, "activate", false, "activate the new version if it is proposed")
+	f.BoolVar(&l.acceptOutliers, "accept-outliers", false, "with --activate: also if it learned outliers as good")
+	f.BoolVar(&l.acceptEscapes, "accept-escapes", false, "with --activate: also if it misses other held-out defects")
+	f.BoolVar(&l.ratesOnly, "rates", false, "only show the false calls and escapes that were measured on the line")
+	f.StringVar(&l.grade, "grade", "", "standard or fine (default: that of the active version)")
+	f.BoolVar(&l.recursive, "recursive", false, "include subfolders")
+	f.StringVar(&l.levels, "levels", "", "as for 'assayd teach'")
 	return cmd
 }
 
@@ -65,7 +82,7 @@ func workerCommand() *cobra.Command {
 	}
 }
 
-func runLearn(ctx context.Context, out io.Writer, cfg config.Config, name string, activate, acceptOutliers bool) error {
+func (l learnFlags) run(ctx context.Context, out io.Writer, cfg config.Config, name string, paths []string) error {
 	address := cfg.Listen.GRPC
 	socket := filepath.Join(cfg.Node.DataDir, "control.sock")
 	if _, err := os.Stat(socket); err == nil {
@@ -81,94 +98,64 @@ func runLearn(ctx context.Context, out io.Writer, cfg config.Config, name string
 			address, status.Convert(err).Message())
 	}
 	client := assayv1.NewProductServiceClient(conn)
-	by := cmp.Or(os.Getenv("USER"), "assayd learn")
-	fmt.Fprintf(out, "Learning from the decisions on %s ...\n", name)
-	resp, err := client.Learn(ctx, &assayv1.LearnRequest{Name: name, By: by})
-	if err != nil {
-		return errors.New(status.Convert(err).Message())
+	if l.ratesOnly {
+		return showLineRates(ctx, out, client, name)
 	}
-	r := resp.GetReport()
+	req := &assayv1.LearnRequest{Name: name, By: cmp.Or(os.Getenv("USER"), "assayd learn"), Grade: l.grade}
+	var r *assayv1.LearningReport
+	if len(paths) > 0 {
+		r, err = l.learnFromFiles(ctx, out, client, req, paths)
+	} else {
+		fmt.Fprintf(out, "Learning from the decisions on %s ...\n", name)
+		var resp *assayv1.LearnResponse
+		resp, err = client.Learn(ctx, req)
+		r = resp.GetReport()
+	}
+	if err != nil {
+		return withoutCode(err)
+	}
 	printReport(out, r)
+	return l.finish(ctx, out, client, req, r)
+}
+
+// withoutCode drops the prefix of a gRPC error.
+func withoutCode(err error) error {
+	if s, ok := status.FromError(err); ok {
+		return errors.New(s.Message())
+	}
+	return err
+}
+
+// finish activates a proposal if the flags allow that, or says what is left to do.
+func (l learnFlags) finish(
+	ctx context.Context,
+	out io.Writer,
+	client assayv1.ProductServiceClient,
+	req *assayv1.LearnRequest,
+	r *assayv1.LearningReport,
+) error {
+	const notActivated = "version %s %s and was not activated: check it under Products on the node's page, " +
+		"then activate it there or add %s"
+	version := r.GetVersion()
 	switch {
-	case r.GetVersion() == "":
+	case version == "":
 		fmt.Fprintf(out, "Version %s stays active.\n", r.GetBase())
-	case !activate:
+		return nil
+	case !l.activate:
 		fmt.Fprintln(out, "Activate it under Products on the node's page, or run this again with --activate.")
-	case len(r.GetOutliers()) > 0 && !acceptOutliers:
-		return fmt.Errorf(
-			"version %s learned outliers and was not activated: check them under Products on the node's page, "+
-				"then activate it there or add --accept-outliers",
-			r.GetVersion(),
-		)
-	default:
-		req := &assayv1.ActivateProposalRequest{
-			Name:    name,
-			Version: r.GetVersion(),
-			By:      by,
-		}
-		if _, err := client.ActivateProposal(ctx, req); err != nil {
-			return errors.New(status.Convert(err).Message())
-		}
-		fmt.Fprintf(out, "Version %s is active. 'assay models rollback %s' goes back.\n", r.GetVersion(), name)
+		return nil
+	case len(r.GetOutliers()) > 0 && !l.acceptOutliers:
+		return fmt.Errorf(notActivated, version, "learned outliers", "--accept-outliers")
+	case r.GetOutcome() == assayv1.LearningOutcome_LEARNING_OUTCOME_TRADE_OFF && !l.acceptEscapes:
+		return fmt.Errorf(notActivated, version, "misses other held-out defects", "--accept-escapes")
+	}
+	activation := &assayv1.ActivateProposalRequest{Name: req.GetName(), Version: version, By: req.GetBy()}
+	if _, err := client.ActivateProposal(ctx, activation); err != nil {
+		return withoutCode(err)
+	}
+	fmt.Fprintf(out, "Version %s is active. 'assay models rollback %s' goes back.\n", version, req.GetName())
+	if len(r.GetChanges()) > 0 {
+		fmt.Fprintln(out, "After a rollback, set the recipe's earlier thresholds again.")
 	}
 	return nil
-}
-
-func printReport(out io.Writer, r *assayv1.LearningReport) {
-	outcome := inspection.LearningOutcome(proto.EnumName(r.GetOutcome()))
-	if r.GetDisputed()+r.GetUnusable()+r.GetRetracted() > 0 {
-		fmt.Fprintf(out, "Not used: %d disputed, %d without a usable image, %d retracted.\n",
-			r.GetDisputed(), r.GetUnusable(), r.GetRetracted())
-	}
-	if outcome != inspection.OutcomeTooFew {
-		printComparison(out, r)
-	}
-	switch outcome {
-	case inspection.OutcomeTooFew:
-		fmt.Fprintln(out, "Too few decisions. Decide on at least two good parts: one to learn, and one to test on.")
-	case inspection.OutcomeBetter:
-		fmt.Fprintf(out, "Version %s is proposed: it is better.\n", r.GetVersion())
-	case inspection.OutcomeCorrected:
-		fmt.Fprintf(out, "Version %s is proposed: it drops retracted decisions.\n", r.GetVersion())
-	case inspection.OutcomeNotBetter:
-		fmt.Fprintln(out, "Not proposed: it is not better.")
-	case inspection.OutcomeLosesDefects:
-		fmt.Fprintf(
-			out,
-			"Not proposed: these confirmed defects would pass. Was a part like them marked as good?\n  %s\n",
-			strings.Join(r.GetLost(), "\n  "),
-		)
-	}
-	if len(r.GetOutliers()) > 0 {
-		fmt.Fprintf(out, "Warning: these results are unlike most training images, and frames like them would pass.\n"+
-			"If one shows an empty fixture or a bad part, withdraw its decision and learn again:\n  %s\n",
-			strings.Join(r.GetOutliers(), "\n  "))
-	}
-	if outcome.Proposed() && r.GetCandidate().GetFound() == 0 {
-		fmt.Fprintln(
-			out,
-			"Warning: no confirmed defect was found, so nothing shows that it finds defects. Try a known bad part.",
-		)
-	}
-}
-
-func printComparison(out io.Writer, r *assayv1.LearningReport) {
-	fmt.Fprintf(out, "Learned %d good and %d defective frames, decided by %s.\n\n",
-		r.GetAdded().GetGood(), r.GetAdded().GetDefective(), cmp.Or(strings.Join(r.GetOperators(), ", "), "nobody"))
-	w := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
-	a := r.GetActive()
-	c := r.GetCandidate()
-	row := func(what string, active, candidate, of int32) {
-		fmt.Fprintf(w, "%s\t%d of %d\t%d of %d\n", what, active, of, candidate, of)
-	}
-	fmt.Fprintf(w, "\tVERSION %s\tCANDIDATE\n", r.GetBase())
-	row("false calls on held-out good parts", a.GetFalseCalls(), c.GetFalseCalls(), r.GetHeldOut().GetGood())
-	row("held-out defects missed", a.GetMissed(), c.GetMissed(), r.GetHeldOut().GetDefective())
-	row("all confirmed defects found", a.GetFound(), c.GetFound(), r.GetConfirmed())
-	row("calls on parts that had passed", a.GetPassedCalled(), c.GetPassedCalled(), r.GetPassed())
-	if r.GetPassed() > 0 {
-		fmt.Fprintf(w, "estimated false-call rate\t%.0f %%\t%.0f %%\n", 100*a.GetCallRate(), 100*c.GetCallRate())
-	}
-	fmt.Fprintln(w)
-	_ = w.Flush()
 }

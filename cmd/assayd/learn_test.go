@@ -28,7 +28,7 @@ func (*outlierNode) Learn(context.Context, *assayv1.LearnRequest) (*assayv1.Lear
 		Report: &assayv1.LearningReport{
 			Outcome:  assayv1.LearningOutcome_LEARNING_OUTCOME_BETTER,
 			Version:  "2",
-			Outliers: []string{"belt-7"},
+			Outliers: []*assayv1.ImageLabel{{Result: "belt-7"}},
 		},
 	}, nil
 }

@@ -189,3 +189,29 @@ func (e *editor) remove(name string) {
 		e.replace(at.key-len(separatorBefore.FindString(before)), at.end, "")
 	}
 }
+
+// WidenRule returns a recipe's text with one entry of classes renamed to "*". The error is ErrLayout if that is not
+// possible, or wraps inspection.ErrInvalid.
+func WidenRule(text []byte, class string) ([]byte, error) {
+	want := read("the recipe", text)
+	if len(want.errs) > 0 {
+		return nil, want.errs
+	}
+	body, _ := bytes.CutPrefix(text, []byte("\ufeff"))
+	e := editor{text: string(body)}
+	_, classes := child((&reader{}).document(body), "classes")
+	key, _ := child(classes, class)
+	if key == nil {
+		return nil, ErrLayout
+	}
+	at := e.offset(key)
+	e.replace(at, at+max(strings.IndexByte(e.text[at:], ':'), 0), `"*"`)
+	edited := slices.Concat(text[:len(text)-len(body)], []byte(e.text))
+
+	want.recipe.Classes["*"] = want.recipe.Classes[class]
+	delete(want.recipe.Classes, class)
+	if got := read("the recipe", edited); len(got.errs) > 0 || !reflect.DeepEqual(got.recipe, want.recipe) {
+		return nil, ErrLayout
+	}
+	return edited, nil
+}

@@ -105,6 +105,7 @@ var rules = ruleTable{
 		"/assay.v1.RecipeService/RetireRecipe", "POST /v1/recipes/{name}/retire",
 		"/assay.v1.ProductService/ListProducts",
 		"/assay.v1.ProductService/Learn",
+		"/assay.v1.ProductService/LearnFromFiles",
 		"/assay.v1.ProductService/ActivateProposal",
 		"GET /v1/products",
 		"POST /v1/products",

@@ -13,11 +13,12 @@ const recipeText = `# The recipe of a taught product. docs/recipes.md explains e
 name: %[1]s
 model: %[1]s
 %[2]sclasses:
-  anomaly: {review_at: 0.5}    # an operator decides; add reject_at once you have seen how defects score
+  "*": {review_at: 0.5}        # an operator decides; add reject_at once you have seen how defects score
 report_at: 0.1
 budget: 2s
 fallback: REVIEW
 keep: {pass: 1MB/s}            # of each camera: the next version is also tested on parts that passed
+spot_check: 1/50               # of the passed frames also go to review, to measure escapes; no part is held
 `
 
 // needsQuotes matches the valid names that YAML may read as something other than text.

@@ -79,7 +79,6 @@ test('a product is taught from dropped images, learns a false call, and passes t
   })
 
   await test.step('inspect and review', async () => {
-    // One by one: the order in which frames are recorded decides which one is held out.
     for (const file of [...stamped.slice(0, 4), ...defective.slice(0, 2)]) {
       expect(await inspect(node, [file])).toEqual(['REVIEW'])
     }
@@ -94,6 +93,19 @@ test('a product is taught from dropped images, learns a false call, and passes t
     expect(await node.openCount()).toBe(waiting)
 
     await reviewTab.click()
+    await review.waitUntilDecidable()
+    const named = await review.currentSerial()
+    await review.press('KeyC')
+    await review.button('New class').click()
+    await page.getByLabel('Name of the class').fill('stamp')
+    await page.keyboard.press('Enter')
+    const dispositions = async () => (await node.result(named)).dispositions
+    await expect
+      .poll(dispositions)
+      .toMatchObject([{ kind: 'DISPOSITION_KIND_REAL', class: 'stamp' }])
+    await review.press('KeyU')
+    await expect.poll(dispositions).toHaveLength(2)
+
     const isDefective = (serial: string) => serial.startsWith('cover-3')
     await clearQueue(review, (query) => node.results(query), isDefective)
   })
@@ -106,6 +118,9 @@ test('a product is taught from dropped images, learns a false call, and passes t
     await expect(page.getByAltText('An outlier that was learned as good')).not.toHaveCount(0)
     const found = page.getByRole('row', { name: 'All confirmed defects found' })
     await expect(found.getByRole('cell')).toHaveText(['2 of 2', '2 of 2'])
+    const escapes = page.getByRole('row', { name: 'Escapes, of defective parts' }).first()
+    await expect(escapes.getByRole('cell')).toHaveText(['0.0 %', '0.0 – 84.2 %', '0 of 2'])
+    await expect(review.section('Measured on the line')).toContainText('Passed frames:')
 
     expect(await inspect(node, [stamped[4]]), 'a proposal does not judge').toEqual(['REVIEW'])
     await expect(latestVerdicts.filter({ hasText: 'cover-204' }).locator('img')).toBeVisible()

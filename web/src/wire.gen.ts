@@ -1602,6 +1602,12 @@ export interface components {
             /** @description The reason and the remedy, in English. */
             message: string;
         };
+        ErrorRates: {
+            /** @description The share of the good frames that is called. */
+            falseCalls: components["schemas"]["Rate"];
+            /** @description The share of the defective frames that passes. */
+            escapes: components["schemas"]["Rate"];
+        };
         /**
          * @description A reason against a part that a later run does not end by itself.
          *
@@ -1761,6 +1767,19 @@ export interface components {
             /** @description The node that holds the file, where nodes share a database. Otherwise empty. */
             node: string;
         };
+        /** @description A labelled image for a person to look at. */
+        ImageLabel: {
+            /** @description The result's id; empty for a file. */
+            result: string;
+            /** @description Of a file, or of a training image within the active version. */
+            name: string;
+            defective: boolean;
+            /**
+             * Format: double
+             * @description By the candidate, 0..1.
+             */
+            score: number;
+        };
         /**
          * @description The storage state of an image.
          *
@@ -1867,23 +1886,29 @@ export interface components {
             regions: components["schemas"]["RegionResult"][];
             /** @description One for each region of a code tool. */
             codes: components["schemas"]["CodeReading"][];
+            /** @description The frame passed, and is in the random sample that operators review. The part is not held. */
+            spotCheck: boolean;
         };
         LearnRequest: {
             /** @description The requester's name. With a credential, its name is recorded instead. */
             by?: string;
+            /** @description standard or fine. Empty: that of the active version. */
+            grade?: string;
         };
         LearnResponse: {
             report: components["schemas"]["LearningReport"];
         };
         /**
-         * @description How a candidate compares with the active version. Only BETTER and CORRECTED store and propose it.
+         * @description How a candidate compares with the active version. BETTER, TRADE_OFF, EXTENDED and CORRECTED propose it.
          *
          *     - `LEARNING_OUTCOME_CORRECTED`: Not better, but free of images whose decision was retracted.
          *     - `LEARNING_OUTCOME_LOSES_DEFECTS`: It passes defective frames that the active version calls.
-         *     - `LEARNING_OUTCOME_TOO_FEW`: There are too few decisions for a comparison.
+         *     - `LEARNING_OUTCOME_TOO_FEW`: There is nothing new to learn.
+         *     - `LEARNING_OUTCOME_TRADE_OFF`: Fewer held-out errors, but it misses held-out defects that the active version finds.
+         *     - `LEARNING_OUTCOME_EXTENDED`: Not better, but it has new files, new classes or another grade.
          * @enum {string}
          */
-        LearningOutcome: "LEARNING_OUTCOME_UNSPECIFIED" | "LEARNING_OUTCOME_BETTER" | "LEARNING_OUTCOME_CORRECTED" | "LEARNING_OUTCOME_NOT_BETTER" | "LEARNING_OUTCOME_LOSES_DEFECTS" | "LEARNING_OUTCOME_TOO_FEW";
+        LearningOutcome: "LEARNING_OUTCOME_UNSPECIFIED" | "LEARNING_OUTCOME_BETTER" | "LEARNING_OUTCOME_CORRECTED" | "LEARNING_OUTCOME_NOT_BETTER" | "LEARNING_OUTCOME_LOSES_DEFECTS" | "LEARNING_OUTCOME_TOO_FEW" | "LEARNING_OUTCOME_TRADE_OFF" | "LEARNING_OUTCOME_EXTENDED";
         LearningReport: {
             outcome: components["schemas"]["LearningOutcome"];
             /** @description The version that was active. */
@@ -1909,7 +1934,7 @@ export interface components {
              * @description Frames not used because the image is gone, or no model could judge it.
              */
             unusable: number;
-            /** @description Decided frames of parts that neither version was trained on. */
+            /** @description Added frames of parts that are new to the active version. The candidate scores them out of fold. */
             heldOut: components["schemas"]["FrameCounts"];
             /**
              * Format: int32
@@ -1923,10 +1948,42 @@ export interface components {
             passed: number;
             active: components["schemas"]["VersionScore"];
             candidate: components["schemas"]["VersionScore"];
-            /** @description Result ids of defective frames that only the candidate passes. */
-            lost: string[];
-            /** @description Result ids of added frames that were learned as good although they are unlike most training images, such as an empty fixture. Frames like them will pass. */
-            outliers: string[];
+            /** @description Defective images that only the candidate passes. */
+            lost: components["schemas"]["ImageLabel"][];
+            /** @description Images that were added as good although they are unlike most training images, such as an empty fixture. Frames like them will pass. */
+            outliers: components["schemas"]["ImageLabel"][];
+            /** @description Labels that the candidate contradicts, the most doubtful first. */
+            doubtful: components["schemas"]["ImageLabel"][];
+            /** @description About files that were not learned, or that the recipe refuses. */
+            notes: string[];
+            /** @description standard or fine. */
+            grade: string;
+            /** @description The candidate has a classifier beside its nearest-neighbour score. */
+            classifier: boolean;
+            /** @description The classes that it names. */
+            classes: string[];
+            /**
+             * Format: double
+             * @description The score, on the scale that training proposed, that the candidate's graph maps to 0.5.
+             */
+            threshold: number;
+            /** @description The errors at that threshold on all training images, each scored out of fold. Absent without a candidate. */
+            expected: components["schemas"]["ErrorRates"] | null;
+            /** @description What activation changes in recipes. */
+            changes: components["schemas"]["RuleChange"][];
+        };
+        /** @description How the active revision of a recipe and its model have done on their latest frames. */
+        LineRates: {
+            recipe: string;
+            /**
+             * Format: int32
+             * @description One passed frame in so many goes to review. 0: none.
+             */
+            spotCheckEvery: number;
+            called: components["schemas"]["ReviewedFrames"];
+            /** @description Only decisions on spot checks count. */
+            passed: components["schemas"]["ReviewedFrames"];
+            rates: components["schemas"]["ErrorRates"];
         };
         ListActivationsResponse: {
             activations: components["schemas"]["Activation"][];
@@ -2273,6 +2330,8 @@ export interface components {
             retracted: number;
             /** @description A version that waits for activation. */
             proposal: components["schemas"]["LearningReport"] | null;
+            /** @description One for each recipe, if rates_of names this product. */
+            lineRates: components["schemas"]["LineRates"][];
         };
         /** @description The status event of GET /v1/results/watch. */
         QueueStatus: {
@@ -2285,6 +2344,25 @@ export interface components {
             held: number;
             /** @description On the caller's lines. */
             claims: components["schemas"]["Claim"][];
+        };
+        /** @description An estimated share with its 95 % confidence interval, all 0..1. */
+        Rate: {
+            /** Format: double */
+            value: number;
+            /** Format: double */
+            low: number;
+            /** Format: double */
+            high: number;
+            /**
+             * Format: int32
+             * @description The errors that were seen. value is count / of only in a simple random sample.
+             */
+            count: number;
+            /**
+             * Format: int32
+             * @description The frames that were looked at. 0: the rate is unknown.
+             */
+            of: number;
         };
         Readiness: {
             ready: boolean;
@@ -2540,6 +2618,20 @@ export interface components {
             /** @description False: it was retired already. */
             changed: boolean;
         };
+        /** @description Frames with one kind of verdict, and what operators found in those that they were asked about. */
+        ReviewedFrames: {
+            /** Format: int32 */
+            frames: number;
+            /** Format: int32 */
+            good: number;
+            /** Format: int32 */
+            defective: number;
+            /**
+             * Format: int32
+             * @description For review.
+             */
+            waiting: number;
+        };
         /** @description One state of a recipe, or of a section of the plant's settings. It never changes. That with the highest number is active on all nodes. */
         Revision: {
             /** @description The recipe's or the section's. */
@@ -2624,6 +2716,15 @@ export interface components {
         };
         RollbackSettingsResponse: {
             outcome: components["schemas"]["SettingsOutcome"] | null;
+        };
+        /** @description The thresholds of a class rule that belong to a new model version. */
+        RuleChange: {
+            recipe: string;
+            class: string;
+            from: components["schemas"]["Thresholds"];
+            to: components["schemas"]["Thresholds"];
+            /** @description The rule is renamed to "*", so that it covers the classes that the version names. */
+            widen: boolean;
         };
         SaveThresholdsRequest: {
             /** @description Of the revision that the caller saw, which is the base of the change. */
@@ -3153,6 +3254,7 @@ export type Disposition = components['schemas']['Disposition'];
 export type DispositionKind = components['schemas']['DispositionKind'];
 export type EffectiveVerdict = components['schemas']['EffectiveVerdict'];
 export type Error = components['schemas']['Error'];
+export type ErrorRates = components['schemas']['ErrorRates'];
 export type FindingKind = components['schemas']['FindingKind'];
 export type FrameCounts = components['schemas']['FrameCounts'];
 export type FrameInfo = components['schemas']['FrameInfo'];
@@ -3168,6 +3270,7 @@ export type Heatmap = components['schemas']['Heatmap'];
 export type Identity = components['schemas']['Identity'];
 export type ImageFormat = components['schemas']['ImageFormat'];
 export type ImageInfo = components['schemas']['ImageInfo'];
+export type ImageLabel = components['schemas']['ImageLabel'];
 export type ImageState = components['schemas']['ImageState'];
 export type ImageStats = components['schemas']['ImageStats'];
 export type ImageWarning = components['schemas']['ImageWarning'];
@@ -3177,6 +3280,7 @@ export type LearnRequest = components['schemas']['LearnRequest'];
 export type LearnResponse = components['schemas']['LearnResponse'];
 export type LearningOutcome = components['schemas']['LearningOutcome'];
 export type LearningReport = components['schemas']['LearningReport'];
+export type LineRates = components['schemas']['LineRates'];
 export type ListActivationsResponse = components['schemas']['ListActivationsResponse'];
 export type ListAlarmEventsResponse = components['schemas']['ListAlarmEventsResponse'];
 export type ListAlarmsResponse = components['schemas']['ListAlarmsResponse'];
@@ -3204,6 +3308,7 @@ export type Point = components['schemas']['Point'];
 export type Pose = components['schemas']['Pose'];
 export type Product = components['schemas']['Product'];
 export type QueueStatus = components['schemas']['QueueStatus'];
+export type Rate = components['schemas']['Rate'];
 export type Readiness = components['schemas']['Readiness'];
 export type Recipe = components['schemas']['Recipe'];
 export type RecipeRef = components['schemas']['RecipeRef'];
@@ -3224,6 +3329,7 @@ export type Result = components['schemas']['Result'];
 export type ResultEvent = components['schemas']['ResultEvent'];
 export type RetireRecipeRequest = components['schemas']['RetireRecipeRequest'];
 export type RetireRecipeResponse = components['schemas']['RetireRecipeResponse'];
+export type ReviewedFrames = components['schemas']['ReviewedFrames'];
 export type Revision = components['schemas']['Revision'];
 export type Role = components['schemas']['Role'];
 export type RollbackModelRequest = components['schemas']['RollbackModelRequest'];
@@ -3232,6 +3338,7 @@ export type RollbackRecipeRequest = components['schemas']['RollbackRecipeRequest
 export type RollbackRecipeResponse = components['schemas']['RollbackRecipeResponse'];
 export type RollbackSettingsRequest = components['schemas']['RollbackSettingsRequest'];
 export type RollbackSettingsResponse = components['schemas']['RollbackSettingsResponse'];
+export type RuleChange = components['schemas']['RuleChange'];
 export type SaveThresholdsRequest = components['schemas']['SaveThresholdsRequest'];
 export type SaveThresholdsResponse = components['schemas']['SaveThresholdsResponse'];
 export type ScoredPart = components['schemas']['ScoredPart'];
@@ -5319,7 +5426,10 @@ export interface operations {
     };
     listProducts: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description The product whose line_rates are wanted. Counting reads up to 50,000 frames of each recipe. */
+                rates_of?: string;
+            };
             header?: never;
             path?: never;
             cookie?: never;

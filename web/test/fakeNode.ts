@@ -4,7 +4,7 @@ import type { ApiClient } from '../src/api/client.ts'
 import { RefusedError, staleStatus } from '../src/api/http.ts'
 import type { StreamListener } from '../src/api/stream.ts'
 import { minViewingTime, type ImageStatus } from '../src/state/display.ts'
-import type { MissedDefect } from '../src/state/events.ts'
+import type { NamedDefect } from '../src/state/events.ts'
 import {
   summarizeDecisions,
   toReviewItem,
@@ -126,7 +126,7 @@ export function display(
 }
 
 /** Looks at the image for long enough, then decides. */
-export function decide(store: ReviewStore, kind: DispositionKind, missed?: MissedDefect): void {
+export function decide(store: ReviewStore, kind: DispositionKind, missed?: NamedDefect): void {
   display(store, store.getSnapshot().sceneID, 'drawn', keyTime)
   store.decide(kind, nextKeyTime(), missed)
 }

@@ -34,6 +34,7 @@ export const judgement = (defects: Defect[], overrides: Partial<Judgement> = {})
   recipe: { name: 'r', revision: 1, digest: '' },
   node: '',
   device: '',
+  spotCheck: false,
   timings: {
     receive: null,
     queue: null,

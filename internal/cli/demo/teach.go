@@ -1,9 +1,11 @@
 package demo
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -51,6 +53,7 @@ func (l coverLot) defective(serial string) bool {
 type lotScore struct {
 	good, falseCalls, defective, found int
 	called                             map[string]inspection.ResultID // by serial
+	spotChecks                         map[string]inspection.ResultID // the same
 }
 
 // runTeach teaches a product, lets an operator correct it, and compares both versions on covers that neither has seen.
@@ -83,6 +86,9 @@ func runTeach(ctx context.Context, a *cli.App, opts Options) error {
 	if err != nil {
 		return fmt.Errorf("assayd teach: %w", err)
 	}
+	if err := checkMoreOften(filepath.Join(opts.Dir, "recipes", "cover.yaml")); err != nil {
+		return err
+	}
 	node, err := childnode.Start(ctx, program, opts.Dir, ReportWaiting, "models.dir="+models, "inference.measure=0s")
 	if err != nil {
 		return err
@@ -90,8 +96,8 @@ func runTeach(ctx context.Context, a *cli.App, opts Options) error {
 	defer node.Stop()
 	a.UseLocalNode(node.GRPC)
 	fmt.Fprintf(a.Out, "\nA node is up at %s with version 1, and 40 new covers pass its camera.\n", node.GRPC)
-	if err := improveCovers(ctx, a, opts.Dir, func() error {
-		return assayd("learn cover --activate --accept-outliers", // the stamp is new to the model
+	if err := improveCovers(ctx, a, opts.Dir, func(flags string) error {
+		return assayd("learn cover "+flags,
 			"--set", "node.data_dir="+filepath.Join(opts.Dir, "data"), "--set", "listen.grpc="+node.GRPC)
 	}); err != nil {
 		return err
@@ -108,13 +114,25 @@ func runTeach(ctx context.Context, a *cli.App, opts Options) error {
 	return nil
 }
 
-func improveCovers(ctx context.Context, a *cli.App, dir string, learn func() error) error {
+// checkMoreOften raises the recipe's share of spot checks, because the demo has only 40 covers.
+func checkMoreOften(file string) error {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(file, bytes.Replace(text, []byte("spot_check: 1/50"), []byte("spot_check: 1/2 "), 1), 0o600)
+}
+
+func improveCovers(ctx context.Context, a *cli.App, dir string, learn func(flags string) error) error {
 	first, err := renderLot(filepath.Join(dir, "lot-1"), 100)
 	if err != nil {
 		return err
 	}
 	if err := reviewCovers(ctx, a, first); err != nil {
 		return err
+	}
+	if err := learn("--rates"); err != nil {
+		return fmt.Errorf("assayd learn: %w", err)
 	}
 	second, err := renderLot(filepath.Join(dir, "lot-2"), 200)
 	if err != nil {
@@ -124,7 +142,7 @@ func improveCovers(ctx context.Context, a *cli.App, dir string, learn func() err
 	if err != nil {
 		return err
 	}
-	if err := learn(); err != nil {
+	if err := learn("--activate --accept-outliers"); err != nil { // the stamp is new to the model
 		return fmt.Errorf("assayd learn: %w", err)
 	}
 	after, err := streamCovers(ctx, a, second, false)
@@ -145,7 +163,7 @@ func improveCovers(ctx context.Context, a *cli.App, dir string, learn func() err
 	return drawCalled(ctx, a, after.called, filepath.Join(dir, "called-covers"))
 }
 
-// reviewCovers inspects a lot, and plays the operator who decides on the called covers.
+// reviewCovers inspects a lot, and plays the operator who decides on the called covers and the spot checks.
 func reviewCovers(ctx context.Context, a *cli.App, lot coverLot) error {
 	score, err := streamCovers(ctx, a, lot, false)
 	if err != nil {
@@ -156,15 +174,18 @@ func reviewCovers(ctx context.Context, a *cli.App, lot coverLot) error {
 		return err
 	}
 	defer conn.Close()
-	for serial, id := range score.called {
-		kind := inspection.JudgedGood
+	queue := maps.Clone(score.called)
+	maps.Copy(queue, score.spotChecks)
+	for serial, id := range queue {
+		decision := &assayv1.NewDisposition{Id: "demo", Kind: proto.FromDispositionKind(inspection.JudgedGood)}
 		if lot.defective(serial) {
-			kind = inspection.JudgedBad
+			decision.Kind = proto.FromDispositionKind(inspection.JudgedBad)
+			decision.Class = string(lot.truth[serial])
 		}
 		req := &assayv1.RecordDispositionsRequest{
 			Id:           string(id),
 			Operator:     "Li Na",
-			Dispositions: []*assayv1.NewDisposition{{Id: "demo", Kind: proto.FromDispositionKind(kind)}},
+			Dispositions: []*assayv1.NewDisposition{decision},
 		}
 		if _, err := assayv1.NewResultServiceClient(conn).RecordDispositions(ctx, req); err != nil {
 			return a.WrapError("record a decision", err)
@@ -173,18 +194,19 @@ func reviewCovers(ctx context.Context, a *cli.App, lot coverLot) error {
 	fmt.Fprintf(
 		a.Out,
 		"It calls %d of %d defective covers, and %d of %d good ones: some have a stamp that it has never seen.\n"+
-			"The operator Li Na decides on these %d.\n",
+			"The operator Li Na decides on these %d, and on %d spot checks among the covers that passed.\n",
 		score.found,
 		score.defective,
 		score.falseCalls,
 		score.good,
 		len(score.called),
+		len(score.spotChecks),
 	)
 	return nil
 }
 
 func streamCovers(ctx context.Context, a *cli.App, lot coverLot, simulated bool) (lotScore, error) {
-	score := lotScore{called: map[string]inspection.ResultID{}}
+	score := lotScore{called: map[string]inspection.ResultID{}, spotChecks: map[string]inspection.ResultID{}}
 	source, err := files.NewFolder(files.FolderConfig{Dir: lot.dir})
 	if err != nil {
 		return score, err
@@ -223,6 +245,8 @@ func streamCovers(ctx context.Context, a *cli.App, lot coverLot, simulated bool)
 			if *all++; o.Verdict != inspection.Pass {
 				*called++
 				score.called[o.Frame.Serial] = o.Answer.ID
+			} else if o.Answer.Judgement.SpotCheck {
+				score.spotChecks[o.Frame.Serial] = o.Answer.ID
 			}
 			return nil
 		},

@@ -19,7 +19,8 @@ import (
 type Products interface {
 	Products(ctx context.Context) ([]inspection.Product, error)
 	Create(ctx context.Context, req inspection.NewProduct) (inspection.TaughtProduct, error)
-	Learn(ctx context.Context, name, by string) (inspection.LearningReport, error)
+	LineRates(ctx context.Context, name string) ([]inspection.LineRates, error)
+	Learn(ctx context.Context, req inspection.LearnRequest) (inspection.LearningReport, error)
 	Activate(ctx context.Context, a inspection.Activation) (inspection.Activation, error)
 }
 
@@ -42,9 +43,9 @@ func (s *ProductService) Register(server grpc.ServiceRegistrar, mux transport.Ro
 // ListProducts implements assayv1.ProductServiceServer.
 func (s *ProductService) ListProducts(
 	ctx context.Context,
-	_ *assayv1.ListProductsRequest,
+	r *assayv1.ListProductsRequest,
 ) (*assayv1.ListProductsResponse, error) {
-	resp, err := s.listProducts(ctx)
+	resp, err := s.listProducts(ctx, r.GetRatesOf())
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "ListProducts", err)
 	}
@@ -53,7 +54,7 @@ func (s *ProductService) ListProducts(
 
 // Learn implements assayv1.ProductServiceServer.
 func (s *ProductService) Learn(ctx context.Context, r *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {
-	resp, err := s.learn(ctx, r)
+	resp, err := s.learn(ctx, r, nil)
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "Learn", err)
 	}
@@ -72,25 +73,45 @@ func (s *ProductService) ActivateProposal(
 	return resp, nil
 }
 
-func (s *ProductService) listProducts(ctx context.Context) (*assayv1.ListProductsResponse, error) {
+func (s *ProductService) listProducts(ctx context.Context, ratesOf string) (*assayv1.ListProductsResponse, error) {
 	all, err := s.Products.Products(ctx)
 	if err != nil {
 		return nil, err
 	}
 	resp := &assayv1.ListProductsResponse{}
 	for _, p := range all {
-		resp.Products = append(resp.Products, proto.FromProduct(p))
+		m := proto.FromProduct(p)
+		resp.Products = append(resp.Products, m)
+		if p.Model.Name != ratesOf {
+			continue
+		}
+		rates, err := s.Products.LineRates(ctx, ratesOf)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range rates {
+			m.LineRates = append(m.LineRates, proto.FromLineRates(r))
+		}
 	}
 	return resp, nil
 }
 
-func (s *ProductService) learn(ctx context.Context, r *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {
+func (s *ProductService) learn(
+	ctx context.Context,
+	r *assayv1.LearnRequest,
+	files []inspection.LabelledFile,
+) (*assayv1.LearnResponse, error) {
 	by := auditName(ctx, r.GetBy())
 	if err := errors.Join(validateName(r.GetName(), ""), validateAuthor(by, "")); err != nil {
 		return nil, err
 	}
 	report, err := abortOnDrain(ctx, s.Drain, func(ctx context.Context) (inspection.LearningReport, error) {
-		return s.Products.Learn(ctx, r.GetName(), by)
+		return s.Products.Learn(ctx, inspection.LearnRequest{
+			Name:  r.GetName(),
+			By:    by,
+			Grade: r.GetGrade(),
+			Files: files,
+		})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("learn %s: %w", r.GetName(), err)
@@ -126,7 +147,7 @@ func (s *ProductService) activateProposal(
 
 func (s *ProductService) registerRoutes(mux transport.Router) {
 	mux.HandleFunc("GET /v1/products", func(w http.ResponseWriter, r *http.Request) {
-		resp, err := s.listProducts(r.Context())
+		resp, err := s.listProducts(r.Context(), r.URL.Query().Get("rates_of"))
 		if err != nil {
 			s.Errors.WriteHTTP(w, r, err)
 			return
@@ -137,7 +158,7 @@ func (s *ProductService) registerRoutes(mux transport.Router) {
 	mux.Handle("POST /v1/products/{name}/learn", longRunning(s.Errors, withBody(s.Errors, "by",
 		func(r *http.Request, body *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {
 			body.Name = r.PathValue("name")
-			return s.learn(r.Context(), body)
+			return s.learn(r.Context(), body, nil)
 		})))
 	mux.Handle("POST /v1/products/{name}/activate", longRunning(s.Errors, withBody(s.Errors, "version and by",
 		func(r *http.Request, body *assayv1.ActivateProposalRequest) (*assayv1.ActivateProposalResponse, error) {

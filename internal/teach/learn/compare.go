@@ -1,12 +1,15 @@
 package learn
 
 import (
+	"slices"
+
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 )
 
-// maxCallRateRise is by how much the false-call rate may rise for a version that misses fewer defects. Without a bound,
-// a version that calls every part would win.
+// maxCallRateRise is by how much the false-call rate may rise in order to miss fewer defects. Without a bound, a version
+// that calls every part would win.
 const maxCallRateRise = 0.05
 
 // controlSet is a sample of passed frames, which operators never see. Decisions are mostly on called frames, so they
@@ -16,74 +19,121 @@ type controlSet struct {
 	callRate float64 // of the active version, on its recent frames without a confirmed defect
 }
 
-// compare fills in a report from both versions' verdicts on the same frames.
-func compare(r *inspection.LearningReport, p *plan, c controlSet, active, candidate worker.Calls) {
-	unusable := map[inspection.ResultID]bool{}
-	// tally counts the frames that both versions judged, and how many of them each one called.
-	tally := func(frames []frame, l label) (n, byActive, byCandidate int) {
-		for _, f := range frames {
-			a := active[f.id]
-			b := candidate[f.id]
-			switch {
-			case f.label != l:
-			case a == worker.NotJudged || b == worker.NotJudged:
-				unusable[f.id] = true
-			default:
-				n++
-				byActive += oneIfCalled(a)
-				byCandidate += oneIfCalled(b)
-			}
-		}
-		return n, byActive, byCandidate
+// comparison is all that is known before a candidate is trained.
+type comparison struct {
+	plan    *plan
+	control controlSet
+	// known are the confirmed defects, and the kept defective images whose frame is gone or that never had one.
+	known    []frame
+	active   worker.Calls // on known, plan.heldOut and control.passed
+	classes  []string     // that the active version names
+	regraded bool
+	carried  float64 // see carriedThreshold
+}
+
+// calledAt predicts a call if the threshold moves away from teach.ProposedScore. A call that its score does not explain
+// follows from the recipe's regions or limits, and stays.
+func calledAt(c worker.Call, threshold float64) bool {
+	if c.Called != (c.Score >= teach.ProposedScore) {
+		return c.Called
 	}
-	r.HeldOut.Good, r.Active.FalseCalls, r.Candidate.FalseCalls = tally(p.heldOut, good)
-	n, a, b := tally(p.heldOut, defective)
-	r.HeldOut.Defective = n
-	r.Active.Missed = n - a
-	r.Candidate.Missed = n - b
-	r.Confirmed, r.Active.Found, r.Candidate.Found = tally(p.confirmed, defective)
-	r.Unusable += len(unusable)
-	r.Passed, r.Active.PassedCalled, r.Candidate.PassedCalled = tally(c.passed, undecided)
-	r.LostFrames = lostDefects(p.confirmed, active, candidate)
-	if r.Passed > 0 {
-		for _, s := range []*inspection.VersionScore{&r.Active, &r.Candidate} {
+	return c.Score >= threshold
+}
+
+// outOfFold returns the calls of cross-validation.
+func outOfFold(v teach.Validation) worker.Calls {
+	calls := worker.Calls{}
+	for _, s := range v.Scores {
+		calls[s.Name] = worker.Call{Judged: true, Called: s.Score >= teach.ProposedScore, Score: s.Score}
+	}
+	return calls
+}
+
+// tally counts frames that both versions judged.
+type tally struct {
+	frames, byActive, byCandidate int
+	lost                          []inspection.ImageLabel // called by the active version alone
+}
+
+func (c *comparison) tally(frames []frame, l label, candidate worker.Calls, threshold float64) (t tally) {
+	for _, f := range frames {
+		a := c.active[f.Key()]
+		b := candidate[f.Key()]
+		if f.label != l || !a.Judged || !b.Judged {
+			continue
+		}
+		t.frames++
+		if a.Called {
+			t.byActive++
+		}
+		if calledAt(b, threshold) {
+			t.byCandidate++
+		} else if a.Called {
+			t.lost = append(t.lost, f.imageLabel(b.Score))
+		}
+	}
+	return t
+}
+
+// at compares the active version with a draft at a threshold.
+func (c *comparison) at(d worker.Draft, threshold float64) (r inspection.LearningReport) {
+	folds := outOfFold(d.Validation)
+	goodParts := c.tally(c.plan.heldOut, good, folds, threshold)
+	badParts := c.tally(c.plan.heldOut, defective, folds, threshold)
+	known := c.tally(c.known, defective, d.Calls, threshold)
+	passed := c.tally(c.control.passed, undecided, d.Calls, threshold)
+	r.HeldOut = inspection.FrameCounts{Good: goodParts.frames, Defective: badParts.frames}
+	r.Confirmed = known.frames
+	r.Passed = passed.frames
+	r.Lost = known.lost
+	score := func(called func(tally) int) inspection.VersionScore {
+		s := inspection.VersionScore{
+			FalseCalls:   called(goodParts),
+			Missed:       badParts.frames - called(badParts),
+			Found:        called(known),
+			PassedCalled: called(passed),
+		}
+		if passed.frames > 0 {
 			remain := 1.0
-			if r.Active.FalseCalls > 0 {
-				remain = min(float64(s.FalseCalls)/float64(r.Active.FalseCalls), 1)
+			if goodParts.byActive > 0 {
+				remain = min(float64(s.FalseCalls)/float64(goodParts.byActive), 1)
 			}
-			s.CallRate = c.callRate*remain + (1-c.callRate)*float64(s.PassedCalled)/float64(r.Passed)
+			rate := c.control.callRate
+			s.CallRate = rate*remain + (1-rate)*float64(s.PassedCalled)/float64(passed.frames)
 		}
+		return s
 	}
-	r.Outcome = outcome(r)
+	r.Active = score(func(t tally) int { return t.byActive })
+	r.Candidate = score(func(t tally) int { return t.byCandidate })
+	r.Outcome = c.outcome(&r, c.extends(d), len(badParts.lost) > 0)
+	return r
 }
 
-func oneIfCalled(c worker.Call) int {
-	if c == worker.Called {
-		return 1
-	}
-	return 0
+// extends reports whether a draft has something that a person asked for: a grade, a file, or the name of a class.
+func (c *comparison) extends(d worker.Draft) bool {
+	return c.regraded ||
+		slices.ContainsFunc(d.Classes, func(class string) bool { return !slices.Contains(c.classes, class) }) ||
+		slices.ContainsFunc(c.plan.add, func(f frame) bool { return f.file != "" && d.Skipped[f.Key()] == "" })
 }
 
-// lostDefects returns the defective frames that only the candidate passes. Finding other defects does not compensate.
-func lostDefects(confirmed []frame, active, candidate worker.Calls) (ids []inspection.ResultID) {
-	for _, f := range confirmed {
-		if candidate[f.id] == worker.Passed && active[f.id] != worker.Passed {
-			ids = append(ids, f.id)
-		}
-	}
-	return ids
-}
-
-func outcome(r *inspection.LearningReport) inspection.LearningOutcome {
-	a, c := r.Active, r.Candidate
+// outcome rules on a report. missesOthers means that a held-out defect is missed by the candidate alone.
+func (c *comparison) outcome(r *inspection.LearningReport, extends, missesOthers bool) inspection.LearningOutcome {
+	a := r.Active
+	b := r.Candidate
+	better := b.FalseCalls < a.FalseCalls && b.CallRate <= a.CallRate &&
+		b.FalseCalls+b.Missed < a.FalseCalls+a.Missed ||
+		b.Missed < a.Missed && b.FalseCalls <= a.FalseCalls && r.Passed > 0 && b.CallRate <= a.CallRate+maxCallRateRise
 	switch {
-	case len(r.LostFrames) > 0:
+	case len(r.Lost) > 0: // finding other defects does not compensate
 		return inspection.OutcomeLosesDefects
-	case c.FalseCalls < a.FalseCalls && c.CallRate <= a.CallRate,
-		c.Missed < a.Missed && c.FalseCalls <= a.FalseCalls && r.Passed > 0 && c.CallRate <= a.CallRate+maxCallRateRise:
+	case !better && !extends && c.plan.retracted == 0:
+		return inspection.OutcomeNotBetter
+	case missesOthers:
+		return inspection.OutcomeTradeOff
+	case better:
 		return inspection.OutcomeBetter
-	case r.Retracted > 0:
+	case c.plan.retracted > 0:
 		return inspection.OutcomeCorrected
 	}
-	return inspection.OutcomeNotBetter
+	return inspection.OutcomeExtended
 }

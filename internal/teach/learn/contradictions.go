@@ -27,7 +27,8 @@ const (
 )
 
 // Warnings names each version that learned an image as good whose decision was since withdrawn or contradicted, and the
-// parts that it passed. It returns what WatchContradictions found last, and never waits.
+// parts that it passed. It also names recipes whose thresholds are older than their model version. It returns what
+// WatchContradictions found last, and never waits.
 func (s *Service) Warnings() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -51,14 +52,14 @@ func (s *Service) WatchContradictions(ctx context.Context) {
 }
 
 func (s *Service) checkContradictions(ctx context.Context) error {
-	var warnings []string
+	warnings := s.staleThresholds()
 	for _, v := range s.watchedVersions() {
 		training := trainingOf(v.model)
 		frames, err := s.decisions(ctx, v.product, training)
 		if err != nil {
 			return err
 		}
-		if images := newPlan(training, frames, false).contradicted; len(images) > 0 {
+		if images := newPlan(training, frames).contradicted; len(images) > 0 {
 			warnings = append(warnings, s.contradictionWarning(ctx, v, images))
 		}
 	}
@@ -95,7 +96,7 @@ func (s *Service) watchedVersions() (watched []watchedVersion) {
 		for _, version := range slices.Sorted(maps.Keys(inUse)) {
 			// A version that was removed or is broken has no training images to check.
 			if m, err := s.deps.Models.Get(name, version); err == nil && len(m.TrainingImages()) > 0 {
-				watched = append(watched, watchedVersion{product{model: m, recipes: recipes}, inUse[version]})
+				watched = append(watched, watchedVersion{product{m, recipes, s.noRead()}, inUse[version]})
 			}
 		}
 	}

@@ -104,6 +104,7 @@ func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (no
 		return none, err
 	}
 	task := worker.TrainTask{
+		Grade:      taught.Grade(req.Grade),
 		Backbone:   backbone,
 		Side:       req.Size,
 		ScreenOnly: req.DryRun,
@@ -122,7 +123,10 @@ func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (no
 		files[key] = f
 		task.New = append(
 			task.New,
-			worker.Example{Key: key, Origin: models.TrainingImage{Part: []string{partKey(data)}}},
+			worker.Example{
+				Frame:  worker.Frame{ID: inspection.ResultID(key)},
+				Origin: models.TrainingImage{Part: []string{partKey(data)}},
+			},
 		)
 	}
 	for _, id := range req.Results {
@@ -140,7 +144,7 @@ func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (no
 		}
 		task.New = append(
 			task.New,
-			worker.Example{Key: string(id), Origin: models.TrainingImage{Result: id, Part: f.part}},
+			worker.Example{Frame: f.Frame, Origin: models.TrainingImage{Result: id, Part: f.part}},
 		)
 	}
 	return s.deps.Worker.Train(ctx, task, func(ctx context.Context, key string) (inspection.Image, error) {
@@ -154,7 +158,7 @@ func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (no
 			im.Format = inspection.FormatPNG
 		}
 		return im, err
-	})
+	}, nil)
 }
 
 // backbone returns the file that a grade needs, or none.

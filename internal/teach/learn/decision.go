@@ -4,8 +4,10 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -19,17 +21,18 @@ const (
 	disputed // it passes, but a disposition on the frame or its part says that it is defective
 )
 
-// frame is a result, reduced to what learning needs.
+// frame is a result or an uploaded file, reduced to what learning needs.
 type frame struct {
-	id           inspection.ResultID
-	recipe, view string
-	label        label
-	called       bool // its first verdict was not PASS
-	usable       bool
-	rejected     bool // failed by a bulk decision, which does not count as a label
-	operators    []string
-	part         []string         // see models.TrainingImage.Part
-	boxes        []inspection.Box // of confirmed and missed defects
+	worker.Frame
+	file      string // the name of an upload, or of a kept training image; empty for a result
+	class     string // that operators named
+	label     label
+	called    bool // its first verdict was not PASS
+	usable    bool
+	rejected  bool // failed by a bulk decision, which does not count as a label
+	operators []string
+	part      []string         // see models.TrainingImage.Part
+	boxes     []inspection.Box // of confirmed and missed defects
 }
 
 func (s *Service) noRead() []string {
@@ -39,12 +42,20 @@ func (s *Service) noRead() []string {
 	return s.deps.NoRead()
 }
 
+// examplesOf returns what a product can learn from a result and its decisions: the whole frame.
+func (p product) examplesOf(r inspection.Result) []frame {
+	return []frame{newFrame(r, p.noRead)}
+}
+
 // newFrame labels a result. noRead lists further serials that identify nothing.
 func newFrame(r inspection.Result, noRead []string) frame {
 	f := frame{
-		id:     r.ID,
-		recipe: r.Frame.Recipe,
-		view:   r.Frame.View,
+		Frame: worker.Frame{
+			ID:        r.ID,
+			Recipe:    r.Frame.Recipe,
+			View:      r.Frame.View,
+			Reference: r.Frame.Reference,
+		},
 		called: r.Primary().Verdict != inspection.Pass,
 	}
 	f.part = partKeys(r, noRead)
@@ -52,7 +63,7 @@ func newFrame(r inspection.Result, noRead []string) frame {
 	individual := inspection.IndividualDispositions(r.Dispositions)
 	for _, d := range individual {
 		f.operators = append(f.operators, d.Operator)
-		bad = bad || d.Kind == inspection.RealDefect || d.Kind == inspection.Escape || d.Kind == inspection.JudgedBad
+		bad = bad || saysDefective(d)
 	}
 	f.operators = distinct(f.operators)
 	f.usable = r.Image.State == inspection.ImageKept || r.Image.State == inspection.ImagePending
@@ -64,6 +75,7 @@ func newFrame(r inspection.Result, noRead []string) frame {
 	case bad && e.Verdict == inspection.Fail && e.Source == inspection.SourceOperator:
 		f.label = defective
 		f.boxes = defectBoxes(r)
+		f.class = namedClass(individual)
 	case bad:
 		f.label = disputed
 	case len(f.operators) > 0 && e.Verdict == inspection.Pass:
@@ -72,6 +84,26 @@ func newFrame(r inspection.Result, noRead []string) frame {
 		f.usable = f.usable && r.Primary().Source == inspection.SourceModel
 	}
 	return f
+}
+
+func saysDefective(d inspection.Disposition) bool {
+	return d.Kind == inspection.RealDefect || d.Kind == inspection.Escape || d.Kind == inspection.JudgedBad
+}
+
+// namedClass returns the class that operators gave a frame's defects, or "" if they named none or several. The model's
+// own class does not count: confirming a defect does not confirm its name.
+func namedClass(ds []inspection.Disposition) string {
+	var names []string
+	for _, d := range ds {
+		name := strings.TrimSpace(d.Class)
+		if saysDefective(d) && name != unnamedClass && models.CheckLabels("", []string{name}) == nil {
+			names = append(names, name)
+		}
+	}
+	if names = distinct(names); len(names) == 1 {
+		return names[0]
+	}
+	return ""
 }
 
 // defectBoxes returns the missed defects, and the called ones that somebody confirmed and nobody cleared.
@@ -120,11 +152,31 @@ func partKey(b []byte) string {
 
 func (f frame) origin() models.TrainingImage {
 	return models.TrainingImage{
-		Result:    f.id,
+		Result:    f.imageLabel(0).Result,
+		Region:    f.Region,
 		Operators: f.operators,
 		Part:      f.part,
 		Defects:   models.CornersOf(f.boxes),
+		Bad:       f.label == defective,
+		Class:     f.class,
 	}
+}
+
+// imageLabel names the frame in a report.
+func (f frame) imageLabel(score float64) inspection.ImageLabel {
+	l := inspection.ImageLabel{Name: f.file, Defective: f.label == defective, Score: score}
+	if f.file == "" {
+		l.Result = f.ID
+	}
+	return l
+}
+
+// keyOf returns the key of the frame that a training image came from, or "".
+func keyOf(im models.TrainingImage) string {
+	if im.Result == "" {
+		return ""
+	}
+	return worker.Frame{ID: im.Result, Region: im.Region}.Key()
 }
 
 func distinct(names []string) []string {

@@ -9,32 +9,32 @@ import (
 )
 
 const (
-	holdOutEvery   = 3   // one part in so many is held out
-	maxHeldOutGood = 100 // frames
 	maxLearnedGood = 200 // good images from decisions; the oldest are evicted
-	maxLearnedBad  = 50  // the same for defective images
+	maxLearnedBad  = 100 // the same for defective images
 )
 
-// plan is a candidate's split into training and held-out frames, grouped by part: no part is in both.
+// plan selects the training images of a candidate, and the frames on which it is compared.
 type plan struct {
-	valid     []models.TrainingImage // the base version's images that are not retracted
-	kept      []models.TrainingImage // the valid images that are not evicted
-	add       []frame                // oldest first
+	valid []models.TrainingImage // the base version's images that are not retracted
+	kept  []models.TrainingImage // the valid images that are not evicted
+	add   []frame                // oldest first
+	// heldOut are the added frames of parts that the base version has not learned. Cross-validation holds them out of
+	// the candidate too.
 	heldOut   []frame
 	confirmed []frame // every usable defective frame
 
 	contradicted []models.TrainingImage // the retracted images that were learned as good
 
-	fresh                         inspection.FrameCounts // decided frames that are new since the base version
-	retracted, disputed, unusable int
+	fresh                                  inspection.FrameCounts // decided frames that are new since the base version
+	retracted, renamed, disputed, unusable int
 
 	parts   partGroups
 	trained map[string]bool // by part: either version has an image of it
 }
 
-// newPlan splits frames, which are sorted oldest first. A training image of base whose frame is not among them was
-// deleted from the database; the image is kept.
-func newPlan(base models.Training, frames []frame, learnDefects bool) *plan {
+// newPlan selects from frames, which are sorted oldest first. A training image of base whose frame is not among them
+// was deleted from the database; the image is kept.
+func newPlan(base models.Training, frames []frame) *plan {
 	p := &plan{parts: partGroups{}, trained: map[string]bool{}}
 	for _, im := range base.Images {
 		p.partOfImage(im)
@@ -42,34 +42,50 @@ func newPlan(base models.Training, frames []frame, learnDefects bool) *plan {
 	for _, f := range frames {
 		p.partOf(f)
 	}
-	suspect := map[string]bool{}
-	byID := map[inspection.ResultID]frame{}
+	suspect := map[place]bool{}
+	byKey := map[string]frame{}
 	for _, f := range frames {
-		byID[f.id] = f
+		byKey[f.Key()] = f
 		if f.label == defective || f.label == disputed {
-			suspect[p.partOf(f)] = true
+			suspect[place{p.partOf(f), f.Region}] = true
 		}
 	}
-	learned := map[inspection.ResultID]bool{}
+	learned := map[string]bool{}
 	for _, im := range base.Images {
 		part := p.partOfImage(im)
 		p.trained[part] = true
-		if f, known := byID[im.Result]; known && !supports(f, im) || len(im.Defects) == 0 && suspect[part] {
+		f, known := byKey[keyOf(im)]
+		if known && !supports(f, im) || !im.Defective() && suspect[place{part, im.Region}] {
 			p.retracted++
-			if len(im.Defects) == 0 {
+			if !im.Defective() {
 				p.contradicted = append(p.contradicted, im)
 			}
 			continue
 		}
+		if known && f.class != im.Class {
+			im.Class = f.class
+			p.renamed++
+		}
 		p.valid = append(p.valid, im)
-		learned[im.Result] = true
+		learned[keyOf(im)] = true
 	}
-	p.split(p.selectEligible(frames, suspect, learned), base.Considered, learnDefects)
+	p.selectEligible(frames, suspect, learned)
 	p.applyLimits(frames, base.Considered)
+	for _, f := range p.add {
+		if !p.trained[p.partOf(f)] {
+			p.heldOut = append(p.heldOut, f)
+		}
+	}
+	for _, f := range p.add {
+		p.trained[p.partOf(f)] = true
+	}
 	return p
 }
 
-func (p *plan) partOf(f frame) string { return p.parts.join(string(f.id), f.part) }
+// place is a region of a part. A defect in one region says nothing about the others.
+type place struct{ part, region string }
+
+func (p *plan) partOf(f frame) string { return p.parts.join(string(f.ID), f.part) }
 
 func (p *plan) partOfImage(im models.TrainingImage) string {
 	return p.parts.join(cmp.Or(string(im.Result), im.File), im.Part)
@@ -77,120 +93,70 @@ func (p *plan) partOfImage(im models.TrainingImage) string {
 
 // supports reports whether the frame's current decision still matches the training image's label.
 func supports(f frame, im models.TrainingImage) bool {
-	if len(im.Defects) > 0 {
-		return len(f.boxes) >= len(im.Defects)
+	if im.Defective() {
+		return f.label == defective && len(f.boxes) >= len(im.Defects)
 	}
 	return f.label == good || len(im.Operators) == 0 // an engineer chose the first images without a disposition
 }
 
-// selectEligible returns the frames that may be trained on or held out, and counts the others.
-func (p *plan) selectEligible(
-	frames []frame,
-	suspect map[string]bool,
-	learned map[inspection.ResultID]bool,
-) (out []frame) {
+// selectEligible adds the frames that may be trained on, and counts the others.
+func (p *plan) selectEligible(frames []frame, suspect map[place]bool, learned map[string]bool) {
 	for _, f := range frames {
 		if f.label == defective && f.usable {
 			p.confirmed = append(p.confirmed, f)
 		}
 		switch {
-		case f.label == undecided, learned[f.id]:
-		case f.label != defective && suspect[p.partOf(f)]:
+		case f.label == undecided, learned[f.Key()]:
+		case f.label != defective && suspect[place{p.partOf(f), f.Region}]:
 			p.disputed++
 		case !f.usable:
 			p.unusable++
 		default:
-			out = append(out, f)
-		}
-	}
-	return out
-}
-
-// split is a stratified split: it holds out every third new part among false calls, passed parts, found defects and
-// missed defects. Frames that were held out for the base version are now used for training.
-func (p *plan) split(frames []frame, considered []inspection.ResultID, learnDefects bool) {
-	type stratum struct {
-		label  label
-		called bool
-	}
-	seen := map[stratum]int{}
-	held := map[string]bool{}
-	for _, f := range frames {
-		fresh := !slices.Contains(considered, f.id)
-		if fresh {
-			count(&p.fresh, f)
-		}
-		part := p.partOf(f)
-		learnable := f.label == good || learnDefects && len(f.boxes) > 0
-		if !p.trained[part] && !held[part] {
-			s := stratum{f.label, f.called}
-			held[part] = !learnable || fresh && seen[s]%holdOutEvery == 1
-			p.trained[part] = !held[part]
-			if fresh && learnable {
-				seen[s]++
-			}
-		}
-		if held[part] {
-			p.heldOut = append(p.heldOut, f)
-		} else if learnable {
 			p.add = append(p.add, f)
 		}
 	}
 }
 
-// applyLimits caps the held-out and training sets. One round replaces at most half of the images from decisions. Old
-// and new images are evicted together by age, so that an evicted image cannot return and displace a newer one.
+// applyLimits caps the images from decisions; files are never evicted. One round replaces at most half of them. Old and
+// new images are evicted together by age, so that an evicted image cannot return and displace a newer one.
 func (p *plan) applyLimits(frames []frame, considered []inspection.ResultID) {
-	p.heldOut = latest(p.heldOut, maxHeldOutGood, func(f frame) bool {
-		return f.label == good
-	})
-	rank := map[inspection.ResultID]int{} // higher is newer; 0 for a frame that has left the database
+	rank := map[string]int{} // higher is newer; 0 for a frame that has left the database
 	for i, f := range frames {
-		rank[f.id] = i + 1
+		rank[f.Key()] = i + 1
 	}
-	var added, old [2][]inspection.ResultID // without and with defects
+	added := map[bool][]string{} // by whether they are defective
+	old := map[bool][]string{}
 	for _, f := range p.add {
-		if !slices.Contains(considered, f.id) { // a new decision ranks as newest, however old its frame is
-			rank[f.id] += len(frames)
+		if !slices.Contains(considered, f.ID) { // a new decision ranks as newest, however old its frame is
+			rank[f.Key()] += len(frames)
+			count(&p.fresh, f)
 		}
-		kind := min(len(f.boxes), 1)
-		added[kind] = append(added[kind], f.id)
+		if f.file == "" {
+			added[f.label == defective] = append(added[f.label == defective], f.Key())
+		}
 	}
 	for _, im := range p.valid {
-		if kind := min(len(im.Defects), 1); len(im.Operators) > 0 {
-			old[kind] = append(old[kind], im.Result)
+		if len(im.Operators) > 0 {
+			old[im.Defective()] = append(old[im.Defective()], keyOf(im))
 		}
 	}
-	newest := func(ids []inspection.ResultID, n int) []inspection.ResultID {
-		slices.SortStableFunc(ids, func(a, b inspection.ResultID) int {
+	newest := func(keys []string, n int) []string {
+		slices.SortStableFunc(keys, func(a, b string) int {
 			return rank[a] - rank[b]
 		})
-		return ids[max(len(ids)-n, 0):]
+		return keys[max(len(keys)-n, 0):]
 	}
-	var retained []inspection.ResultID
-	for kind, limit := range []int{maxLearnedGood, maxLearnedBad} {
-		retained = append(retained, newest(slices.Concat(old[kind], newest(added[kind], limit/2)), limit)...)
+	var retained []string
+	for bad, limit := range map[bool]int{false: maxLearnedGood, true: maxLearnedBad} {
+		room := max(limit/2, limit-len(old[bad]))
+		retained = append(retained, newest(slices.Concat(old[bad], newest(added[bad], room)), limit)...)
 	}
 	p.add = slices.DeleteFunc(p.add, func(f frame) bool {
-		return !slices.Contains(retained, f.id)
+		return f.file == "" && !slices.Contains(retained, f.Key())
 	})
 	p.kept = slices.DeleteFunc(slices.Clone(p.valid), func(im models.TrainingImage) bool {
-		return len(im.Operators) > 0 && !slices.Contains(retained, im.Result)
+		return len(im.Operators) > 0 && !slices.Contains(retained, keyOf(im))
 	})
-}
-
-// latest drops all but the last n of the elements that match.
-func latest[T any](all []T, n int, match func(T) bool) (out []T) {
-	for _, v := range slices.Backward(all) {
-		if match(v) {
-			if n--; n < 0 {
-				continue
-			}
-		}
-		out = append(out, v)
-	}
-	slices.Reverse(out)
-	return out
 }
 
 func count(c *inspection.FrameCounts, f frame) {
@@ -201,11 +167,14 @@ func count(c *inspection.FrameCounts, f frame) {
 	}
 }
 
-// testable reports whether there is a retraction, or new training data with a held-out frame of the same label.
-func (p *plan) testable() bool {
-	return p.retracted > 0 || p.fresh != (inspection.FrameCounts{}) && slices.ContainsFunc(p.add, func(a frame) bool {
-		return slices.ContainsFunc(p.heldOut, func(h frame) bool {
-			return h.label == a.label
-		})
-	})
+// addNothing leaves the retractions as the only change.
+func (p *plan) addNothing() {
+	p.kept = p.valid
+	p.add = nil
+	p.heldOut = nil
+}
+
+// hasNews reports whether a candidate would differ from the base version by a decision or a file.
+func (p *plan) hasNews() bool {
+	return p.retracted+p.renamed > 0 || p.fresh != (inspection.FrameCounts{}) && len(p.add) > 0
 }

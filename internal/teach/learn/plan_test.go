@@ -9,7 +9,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -47,7 +46,7 @@ func frameOf(id, serial string, kinds ...inspection.DispositionKind) frame {
 
 func ids(frames []frame) (out string) {
 	for _, f := range frames {
-		out += string(f.id)
+		out += string(f.ID)
 	}
 	return out
 }
@@ -83,71 +82,84 @@ func TestLabels(t *testing.T) {
 	}
 }
 
+func TestClassIsWhatOperatorsNamed(t *testing.T) {
+	for names, want := range map[[2]string]string{
+		{"crack", ""}:        "crack",
+		{" crack", "crack"}:  "crack",
+		{"crack", "anomaly"}: "crack",
+		{"crack", "dent"}:    "",
+		{"*", ""}:            "",
+	} {
+		r := decided("a", "", inspection.RealDefect, inspection.Escape)
+		r.Judgements[0].Defects[0].Class = "the model's guess"
+		r.Dispositions[0].Class = names[0]
+		r.Dispositions[1].Class = names[1]
+		if got := newFrame(r, nil).origin(); got.Class != want || !got.Bad {
+			t.Errorf("%q: got %+v, want a defect of class %q", names, got, want)
+		}
+	}
+}
+
 func TestPlan(t *testing.T) {
 	ok := func(id, serial string) frame { return frameOf(id, serial, inspection.FalseCall) }
-	bad := func(id, serial string) frame { return frameOf(id, serial, inspection.RealDefect) }
+	bad := func(id, serial string) frame { return frameOf(id, serial, inspection.JudgedBad) }
 	learnedA := models.Training{Images: []models.TrainingImage{ok("a", "1").origin()}}
+	learnedX := models.Training{Images: []models.TrainingImage{bad("x", "1").origin()}}
+	named := bad("x", "1")
+	named.class = "crack"
 	for name, tc := range map[string]struct {
 		base                models.Training
 		frames              []frame
-		fine                bool
 		add, heldOut        string
 		retracted, disputed int
-		tooFew              bool
+		nothingNew          bool
 	}{
-		"one decision":      {frames: []frame{ok("a", "1")}, add: "a", tooFew: true},
-		"one part twice":    {frames: []frame{ok("a", "1"), ok("b", "1")}, add: "ab", tooFew: true},
-		"unread codes":      {frames: []frame{ok("a", "NOREAD"), ok("b", "NOREAD")}, add: "a", heldOut: "b"},
-		"standard":          {frames: []frame{ok("a", ""), bad("x", ""), ok("b", ""), bad("y", "")}, add: "a", heldOut: "xby"},
-		"fine":              {frames: []frame{bad("x", ""), bad("y", ""), bad("z", "")}, fine: true, add: "xz", heldOut: "y"},
-		"two runs disagree": {frames: []frame{ok("a", "1"), bad("x", "1")}, heldOut: "x", disputed: 1, tooFew: true},
-		"held out before": {
-			base:    models.Training{Considered: []inspection.ResultID{"a", "b"}},
-			frames:  []frame{ok("a", ""), ok("b", ""), ok("c", ""), ok("d", "")},
-			add:     "abc",
-			heldOut: "d",
-		},
-		"learned part returns": {base: learnedA, frames: []frame{ok("b", "2"), ok("c", "1")}, add: "bc", tooFew: true},
+		"no boxes":             {frames: []frame{ok("a", ""), bad("x", ""), bad("y", "")}, add: "axy", heldOut: "axy"},
+		"two runs disagree":    {frames: []frame{ok("a", "1"), bad("x", "1")}, add: "x", heldOut: "x", disputed: 1},
+		"learned part returns": {base: learnedA, frames: []frame{ok("b", "2"), ok("c", "1")}, add: "bc", heldOut: "b"},
 		"withdrawn":            {base: learnedA, frames: []frame{frameOf("a", "1", "false_call", "withdrawn")}, retracted: 1},
-		"found bad later":      {base: learnedA, frames: []frame{bad("x", "1")}, retracted: 1},
-		"result expired":       {base: learnedA, tooFew: true},
+		"found bad later":      {base: learnedA, frames: []frame{bad("x", "1")}, add: "x", retracted: 1},
+		"found good later":     {base: learnedX, frames: []frame{ok("x", "1")}, add: "x", retracted: 1},
+		"named later":          {base: learnedX, frames: []frame{named}},
+		"learned":              {base: learnedX, frames: []frame{bad("x", "1")}, nothingNew: true},
+		"result expired":       {base: learnedA, nothingNew: true},
 	} {
-		p := newPlan(tc.base, tc.frames, tc.fine)
-		got := fmt.Sprintln(ids(p.add), "|", ids(p.heldOut), p.retracted, p.disputed, !p.testable(), len(p.kept))
-		want := fmt.Sprintln(
-			tc.add,
-			"|",
-			tc.heldOut,
-			tc.retracted,
-			tc.disputed,
-			tc.tooFew,
-			len(tc.base.Images)-tc.retracted,
-		)
+		p := newPlan(tc.base, tc.frames)
+		got := fmt.Sprintln(ids(p.add), "|", ids(p.heldOut), p.retracted, p.disputed, !p.hasNews(), len(p.kept))
+		kept := len(tc.base.Images) - tc.retracted
+		want := fmt.Sprintln(tc.add, "|", tc.heldOut, tc.retracted, tc.disputed, tc.nothingNew, kept)
 		if got != want {
 			t.Errorf("%s: got %swant %s", name, got, want)
 		}
 	}
 }
 
-func TestPlanSplitsByPart(t *testing.T) {
+func TestImagesOfOnePartShareAFold(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var base models.Training
 		var frames []frame
 		for i := range rapid.IntRange(10, 40).Draw(t, "frames") {
-			kind := rapid.SampledFrom([]inspection.DispositionKind{"false_call", "judged_good", "real", "judged_bad"}).
-				Draw(t, "kind")
-			r := decided(fmt.Sprint("r", i), fmt.Sprint(rapid.IntRange(0, 60).Draw(t, "serial")), kind)
+			r := decided(fmt.Sprint("r", i), fmt.Sprint(rapid.IntRange(0, 60).Draw(t, "serial")), inspection.JudgedGood)
 			r.Image.SHA256 = fmt.Sprintf("%016d", rapid.IntRange(0, 200).Draw(t, "image"))
 			frames = append(frames, newFrame(r, nil))
 			if i < 3 {
-				base.Images = append(base.Images, frames[i].origin())
+				im := frames[i].origin()
+				im.File = frames[i].Key()
+				base.Images = append(base.Images, im)
 			}
 		}
-		p := newPlan(base, frames, rapid.Bool().Draw(t, "fine"))
-		for _, learned := range slices.Concat(frames[:3], p.add) {
-			for _, held := range p.heldOut {
-				if held.part[0] == learned.part[0] || held.part[1] == learned.part[1] {
-					t.Fatalf("%s is learned and %s is held out", learned.id, held.id)
+		p := newPlan(base, frames)
+		parts := round{product: product{model: &models.Model{}}}.task(&comparison{plan: p}).Parts
+		for i, a := range frames {
+			for _, b := range frames {
+				if a.part[0] != b.part[0] && a.part[1] != b.part[1] {
+					continue
+				}
+				if parts[a.Key()] == "" || parts[a.Key()] != parts[b.Key()] {
+					t.Fatalf("%s and %s show one part, and are in the groups %v", a.ID, b.ID, parts)
+				}
+				if i < 3 && slices.ContainsFunc(p.heldOut, func(f frame) bool { return f.ID == b.ID }) {
+					t.Fatalf("the active version learned %s, and is tested on %s", a.ID, b.ID)
 				}
 			}
 		}
@@ -163,7 +175,7 @@ func TestPlanBoundsTrainingSet(t *testing.T) {
 			base.Images = append(base.Images, frames[i].origin())
 		}
 	}
-	p := newPlan(base, frames, false)
+	p := newPlan(base, frames)
 	if n := len(p.kept) + len(p.add); n != 1+maxLearnedGood || p.kept[0].File != "first" {
 		t.Errorf("got %d images from %+v on, want the engineer's and %d more", n, p.kept[0], maxLearnedGood)
 	}
@@ -176,54 +188,15 @@ func TestEvictedImagesDoNotReturn(t *testing.T) {
 	for i := range all {
 		f := frameOf(fmt.Sprint(i), "", inspection.FalseCall)
 		if frames = append(frames, f); i < evicted {
-			base.Considered = append(base.Considered, f.id)
+			base.Considered = append(base.Considered, f.ID)
 		} else {
 			base.Images = append(base.Images, f.origin())
 		}
 	}
 	slices.Reverse(base.Images) // a manifest is not ordered by age
 	base.Considered = append(base.Considered, ",held")
-	p := newPlan(base, append(frames, frameOf(",held", "", inspection.FalseCall)), false)
+	p := newPlan(base, append(frames, frameOf(",held", "", inspection.FalseCall)))
 	if ids(p.add) != "late,held" || !reflect.DeepEqual(p.kept, base.Images[:maxLearnedGood-2]) {
 		t.Errorf("added %s and kept %d images, want late and held in place of the two oldest", ids(p.add), len(p.kept))
-	}
-}
-
-func TestOutcome(t *testing.T) {
-	// a and b are good, x and y defective, z defective and learned, 0 to 9 passed.
-	bad := []frame{{id: "x", label: defective}, {id: "y", label: defective}, {id: "z", label: defective}}
-	p := &plan{heldOut: []frame{{id: "a", label: good}, {id: "b", label: good}, bad[0], bad[1]}, confirmed: bad}
-	c := controlSet{callRate: 0.1}
-	for i := range 10 {
-		c.passed = append(c.passed, frame{id: inspection.ResultID(fmt.Sprint(i))})
-	}
-	calls := func(called string) worker.Calls {
-		all := worker.Calls{}
-		for _, id := range "abxyz0123456789" {
-			all[inspection.ResultID(id)] = worker.Passed
-		}
-		for _, id := range called {
-			all[inspection.ResultID(id)] = worker.Called
-		}
-		return all
-	}
-	for _, tc := range []struct {
-		name, called string
-		retracted    int
-		want         inspection.LearningOutcome
-	}{
-		{"the same", "abxz", 0, inspection.OutcomeNotBetter},
-		{"fewer false calls", "axz", 0, inspection.OutcomeBetter},
-		{"fewer misses", "abxyz", 0, inspection.OutcomeBetter},
-		{"one defect for another", "yz", 0, inspection.OutcomeLosesDefects},
-		{"passes a learned defect", "xy", 1, inspection.OutcomeLosesDefects},
-		{"other false calls", "xz01", 0, inspection.OutcomeNotBetter},
-		{"calls everything", "abxyz0123456789", 0, inspection.OutcomeNotBetter},
-		{"a retraction", "abxz", 1, inspection.OutcomeCorrected},
-	} {
-		r := inspection.LearningReport{Retracted: tc.retracted}
-		if compare(&r, p, c, calls("abxz"), calls(tc.called)); r.Outcome != tc.want {
-			t.Errorf("%s: got %+v, want %s", tc.name, r, tc.want)
-		}
 	}
 }

@@ -52,7 +52,7 @@ func (s *Service) decisions(ctx context.Context, p product, t models.Training) (
 		return cmp.Compare(a.Number, b.Number)
 	}
 	for _, r := range slices.SortedFunc(maps.Values(byID), byNumber) {
-		frames = append(frames, newFrame(r, s.noRead()))
+		frames = append(frames, p.examplesOf(r)...)
 	}
 	return frames, nil
 }
@@ -61,15 +61,19 @@ func (s *Service) decisions(ctx context.Context, p product, t models.Training) (
 func (s *Service) sampleControlSet(ctx context.Context, p product, pl *plan) (c controlSet, err error) {
 	var passed []frame
 	all, called := 0, 0
-	for _, recipe := range slices.Sorted(maps.Keys(p.recipes)) {
+	for _, recipe := range p.recipeNames() {
 		page, err := s.deps.Results.List(ctx, inspection.Query{Recipe: recipe, Limit: recentFrames})
 		if err != nil {
 			return c, err
 		}
+		var frames []frame
 		for _, r := range page.Results {
-			f := newFrame(r, s.noRead())
-			j := r.Primary()
-			if j.Source != inspection.SourceModel || j.Model != p.model.Ref || f.label == defective {
+			if j := r.Primary(); j.Source == inspection.SourceModel && slices.Contains(j.Model.Members(), p.model.Ref) {
+				frames = append(frames, p.examplesOf(r)...)
+			}
+		}
+		for _, f := range frames {
+			if f.label == defective {
 				continue
 			}
 			all++

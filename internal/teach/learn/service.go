@@ -19,6 +19,9 @@ type Results interface {
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
 	DecidedResults(ctx context.Context, recipe string, v inspection.Verdict, limit int) ([]inspection.Result, error)
+	CountReviews(
+		ctx context.Context, recipe inspection.RecipeRef, model inspection.ModelRef,
+	) (called, passed inspection.ReviewedFrames, err error)
 }
 
 // Images opens the image of a result, on whichever node it is.
@@ -29,6 +32,7 @@ type Images interface {
 // Catalog knows the active recipes. catalog.Catalog implements it.
 type Catalog interface {
 	Recipes() []inspection.RecipeStatus
+	Recipe(ctx context.Context, name string, revision int) (_ inspection.RecipeStatus, text string, _ error)
 	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.Revision, changed bool, err error)
 }
 
@@ -44,7 +48,7 @@ type Versions interface {
 
 // Worker trains and runs versions. worker.Runner implements it.
 type Worker interface {
-	Train(ctx context.Context, t worker.TrainTask, images worker.Source) (worker.Trained, error)
+	Train(ctx context.Context, t worker.TrainTask, images worker.Source, choose worker.Chooser) (worker.Trained, error)
 	Judge(ctx context.Context, t worker.JudgeTask, images worker.Source) (worker.Calls, error)
 }
 
@@ -89,6 +93,16 @@ func (s *Service) acquireTrainingSlot(ctx context.Context) (done func(), err err
 type product struct {
 	model   *models.Model
 	recipes map[string]*inspection.Recipe
+	noRead  []string // see inspection.IsNoRead
+}
+
+func (p product) recipeNames() []string { return slices.Sorted(maps.Keys(p.recipes)) }
+
+// tiled reports whether a recipe cuts frames into tiles.
+func (p product) tiled() bool {
+	return slices.ContainsFunc(p.recipeNames(), func(name string) bool {
+		return p.recipes[name].Tiling != (inspection.Tiling{})
+	})
 }
 
 func (s *Service) product(name string) (product, error) {
@@ -96,7 +110,7 @@ func (s *Service) product(name string) (product, error) {
 	if err != nil {
 		return product{}, err
 	}
-	p := product{model: m, recipes: map[string]*inspection.Recipe{}}
+	p := product{model: m, recipes: map[string]*inspection.Recipe{}, noRead: s.noRead()}
 	for _, r := range s.deps.Catalog.Recipes() {
 		if r.Recipe.Model == (inspection.ModelSelector{Name: name}) {
 			p.recipes[r.Recipe.Name] = r.Recipe
@@ -133,10 +147,10 @@ func (s *Service) Products(ctx context.Context) ([]inspection.Product, error) {
 		if err != nil {
 			return nil, err
 		}
-		pl := newPlan(base, frames, false)
+		pl := newPlan(base, frames)
 		out := inspection.Product{
 			Model:        p.model.Ref,
-			Recipes:      slices.Sorted(maps.Keys(p.recipes)),
+			Recipes:      p.recipeNames(),
 			Images:       len(base.Images),
 			NewGood:      pl.fresh.Good,
 			NewDefective: pl.fresh.Defective,

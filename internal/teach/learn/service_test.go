@@ -4,34 +4,41 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
+	"path"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/catalog/registry"
 	"github.com/assay-vision/assay/internal/revisions"
 	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
 )
 
 // serviceFixture scripts a service's neighbours, so that a test can act between two steps. The first letter of a result
-// id is what its image looks like: a version passes what looks like one of its training images. An "o" is an outlier.
+// id is what its image looks like: a version passes what looks like one of its good images. An "o" is an outlier.
 type serviceFixture struct {
 	*Service
 	t       *testing.T
 	results []inspection.Result
 	onWarm  func() // while the other nodes warm a version
+	catalog *fakeCatalog
 }
 
 // newServiceFixture has version 1 active, which learned the frame a1.
 func newServiceFixture(t *testing.T) *serviceFixture {
 	t.Helper()
-	p := &serviceFixture{t: t, onWarm: func() {}}
+	p := &serviceFixture{t: t, onWarm: func() {}, catalog: &fakeCatalog{}}
+	p.setRules(`{"*": {review_at: 0.5}}`)
 	log := slog.New(slog.DiscardHandler)
 	db, err := store.Open(t.Context(), store.Config{Dir: t.TempDir()}, log, prometheus.NewRegistry())
 	p.check(err)
@@ -48,7 +55,7 @@ func newServiceFixture(t *testing.T) *serviceFixture {
 	versions := fakeVersions{plant, p}
 	p.Service = New(Deps{
 		Results:  p,
-		Catalog:  fakeCatalog{},
+		Catalog:  p.catalog,
 		Models:   plant.Repository(),
 		Versions: versions,
 		Worker:   p,
@@ -56,8 +63,9 @@ func newServiceFixture(t *testing.T) *serviceFixture {
 	})
 	p.decide("a1", inspection.FalseCall)
 	first, err := p.Train(t.Context(), worker.TrainTask{New: []worker.Example{
-		{Key: "first"}, {Key: "a1", Origin: newFrame(p.results[0], nil).origin()},
-	}}, nil)
+		{Frame: worker.Frame{ID: "first"}},
+		{Frame: worker.Frame{ID: "a1"}, Origin: newFrame(p.results[0], nil).origin()},
+	}}, nil, nil)
 	p.check(err)
 	by := inspection.Activation{Model: "part", To: "1", By: "eve"}
 	_, err = p.install(t.Context(), by, first)
@@ -88,7 +96,7 @@ func (p *serviceFixture) decide(ids string, kinds ...inspection.DispositionKind)
 
 func (p *serviceFixture) learn(want inspection.LearningOutcome) inspection.LearningReport {
 	p.t.Helper()
-	r, err := p.Learn(p.t.Context(), "part", "eve")
+	r, err := p.Learn(p.t.Context(), inspection.LearnRequest{Name: "part", By: "eve"})
 	if err != nil || r.Outcome != want {
 		p.t.Fatalf("got %+v, %v; want %s", r, err, want)
 	}
@@ -115,50 +123,114 @@ func (p *serviceFixture) DecidedResults(
 	), nil
 }
 
-func (*serviceFixture) Train(_ context.Context, t worker.TrainTask, _ worker.Source) (out worker.Trained, _ error) {
+func (*serviceFixture) CountReviews(
+	context.Context, inspection.RecipeRef, inspection.ModelRef,
+) (called, passed inspection.ReviewedFrames, _ error) {
+	return called, passed, errors.ErrUnsupported
+}
+
+func (*serviceFixture) Train(
+	_ context.Context, t worker.TrainTask, _ worker.Source, choose worker.Chooser,
+) (out worker.Trained, _ error) {
 	e := taught.Extractor{Size: taught.SizeFor(1, taught.MinSide)}
 	graph, err := e.Graph(
 		taught.Scorer{Banks: []taught.Bank{{Patches: make([]float32, taught.Channels), Weight: 1}}, Threshold: 1},
 	)
 	out.Files = map[string][]byte{models.GraphFile: graph, models.ManifestFile: e.Manifest(models.DecodeFull, 1, 0)}
 	out.Training.Images = slices.Clone(t.Base.Images)
+	var names []string
+	for _, im := range t.Base.Images {
+		names = append(names, im.File)
+	}
 	for _, example := range t.New {
-		example.Origin.File = "good/" + example.Key + ".png"
-		out.Training.Images = append(out.Training.Images, example.Origin)
-		if example.Key[0] == 'o' {
-			out.Outliers = append(out.Outliers, example.Origin.Result)
+		im := example.Origin
+		if im.File = "good/" + example.Key() + ".png"; im.Bad {
+			im.File = "defects/" + example.Key() + ".png"
 		}
+		if im.Class != "" {
+			out.Draft.Classes = []string{im.Class}
+		}
+		if example.ID[0] == 'o' {
+			out.Outliers = append(out.Outliers, example.Key())
+		}
+		out.Training.Images = append(out.Training.Images, im)
+		names = append(names, example.Key())
 	}
 	for _, im := range out.Training.Images {
 		out.Files[im.File] = []byte(im.File)
 	}
+	for i, im := range out.Training.Images {
+		others := maps.Clone(out.Files)
+		delete(others, im.File)
+		s := teach.HeldOutScore{Name: names[i], Defective: im.Bad, Score: callBy(others, path.Base(im.File)).Score}
+		out.Draft.Validation.Scores = append(out.Draft.Validation.Scores, s)
+	}
+	out.Draft.Calls = callsBy(out.Files, t.Trial)
+	if choose != nil {
+		out.Threshold = choose(out.Draft)
+	}
 	return out, err
 }
 
-func (*serviceFixture) Judge(_ context.Context, t worker.JudgeTask, _ worker.Source) (worker.Calls, error) {
-	calls := worker.Calls{}
-	for _, f := range t.Frames {
-		calls[f.ID] = worker.Called
-		for file := range t.Files {
-			if strings.HasPrefix(file, "good/"+string(f.ID[:1])) {
-				calls[f.ID] = worker.Passed
-			}
+func callBy(files map[string][]byte, id string) worker.Call {
+	for file := range files {
+		if strings.HasPrefix(file, "good/"+id[:1]) {
+			return worker.Call{Judged: true, Score: 0.2}
 		}
 	}
-	return calls, nil
+	return worker.Call{Judged: true, Called: true, Score: 0.9}
 }
 
-type fakeCatalog struct{}
-
-func (fakeCatalog) Recipes() []inspection.RecipeStatus {
-	return []inspection.RecipeStatus{{
-		Recipe: &inspection.Recipe{Name: "part", Model: inspection.ModelSelector{Name: "part"}},
-		Model:  inspection.ModelRef{Name: "part", Version: "1"},
-	}}
+func callsBy(files map[string][]byte, frames []worker.Frame) worker.Calls {
+	calls := worker.Calls{}
+	for _, f := range frames {
+		calls[f.Key()] = callBy(files, f.Key())
+	}
+	return calls
 }
 
-func (fakeCatalog) ApplyRecipe(context.Context, inspection.RecipeChange) (inspection.Revision, bool, error) {
-	return inspection.Revision{}, false, errors.ErrUnsupported
+func (*serviceFixture) Judge(_ context.Context, t worker.JudgeTask, _ worker.Source) (worker.Calls, error) {
+	return callsBy(t.Files, t.Frames), nil
+}
+
+// fakeCatalog has the one recipe "part".
+type fakeCatalog struct {
+	status inspection.RecipeStatus
+	text   string
+}
+
+const recipeHead = "name: part\nmodel: part\nbudget: 1s\nclasses: "
+
+func (p *serviceFixture) setRules(classes string) {
+	change := inspection.RecipeChange{YAML: []byte(recipeHead + classes), Base: p.catalog.status.Revision.Number}
+	_, _, err := p.catalog.ApplyRecipe(p.t.Context(), change)
+	p.check(err)
+}
+
+func (p *serviceFixture) rules() string { return strings.TrimPrefix(p.catalog.text, recipeHead) }
+
+func (c *fakeCatalog) Recipes() []inspection.RecipeStatus { return []inspection.RecipeStatus{c.status} }
+
+func (c *fakeCatalog) Recipe(context.Context, string, int) (inspection.RecipeStatus, string, error) {
+	return c.status, c.text, nil
+}
+
+func (c *fakeCatalog) ApplyRecipe(_ context.Context, to inspection.RecipeChange) (inspection.Revision, bool, error) {
+	r, err := recipe.Parse("part", to.YAML, nil)
+	if err == nil && to.Base != c.status.Revision.Number {
+		err = inspection.ErrStale
+	}
+	if err != nil {
+		return inspection.Revision{}, false, err
+	}
+	r.Revision = to.Base + 1
+	c.text = string(to.YAML)
+	c.status = inspection.RecipeStatus{
+		Recipe:   r,
+		Model:    inspection.ModelRef{Name: "part", Version: "1"},
+		Revision: inspection.Revision{Number: r.Revision, At: time.Now().Add(time.Second)},
+	}
+	return c.status.Revision, true, nil
 }
 
 // fakeVersions activates a version without loading it.
@@ -251,7 +323,7 @@ func TestProposalListsOutliers(t *testing.T) {
 	p.learn(inspection.OutcomeBetter)
 	all, err := p.Products(t.Context())
 	p.check(err)
-	if got := all[0].Proposal.Outliers; !slices.Equal(got, []inspection.ResultID{"o1"}) {
+	if got := all[0].Proposal.Outliers; len(got) != 1 || got[0].Result != "o1" {
 		t.Errorf("the stored proposal names %v, want o1", got)
 	}
 }

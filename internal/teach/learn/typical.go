@@ -60,7 +60,7 @@ func (t *TypicalImages) Of(ref inspection.ModelRef) (inspection.Template, error)
 // medoid returns the file of the most typical good image, or "".
 func medoid(images []models.TrainingImage, read func(file string) ([]byte, error)) (best string) {
 	images = slices.DeleteFunc(slices.Clone(images), func(im models.TrainingImage) bool {
-		return len(im.Defects) > 0
+		return im.Defective()
 	})
 	var files []string
 	var thumbnails [][]float64

@@ -53,7 +53,7 @@ var fixedSizeRoutes = []string{
 	"POST /v1/login", "POST /v1/logout", "POST /v2/",
 	// These compute for long, but outside any transaction. They have tests of their own.
 	"/assay.v1.ModelService/ProfileModel", "/assay.v1.ProductService/Learn", "POST /v1/products/{name}/learn",
-	"POST /v1/products",
+	"/assay.v1.ProductService/LearnFromFiles", "POST /v1/products",
 	// Only other nodes may call these.
 	"/assay.v1.HolderService/ForwardArm", "/assay.v1.HolderService/ForwardModbus",
 	"/assay.v1.PeerService/Write",

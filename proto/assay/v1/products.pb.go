@@ -21,7 +21,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// How a candidate compares with the active version. Only BETTER and CORRECTED store and propose it.
+// How a candidate compares with the active version. BETTER, TRADE_OFF, EXTENDED and CORRECTED propose it.
 type LearningOutcome int32
 
 const (
@@ -32,8 +32,12 @@ const (
 	LearningOutcome_LEARNING_OUTCOME_NOT_BETTER LearningOutcome = 3
 	// It passes defective frames that the active version calls.
 	LearningOutcome_LEARNING_OUTCOME_LOSES_DEFECTS LearningOutcome = 4
-	// There are too few decisions for a comparison.
+	// There is nothing new to learn.
 	LearningOutcome_LEARNING_OUTCOME_TOO_FEW LearningOutcome = 5
+	// Fewer held-out errors, but it misses held-out defects that the active version finds.
+	LearningOutcome_LEARNING_OUTCOME_TRADE_OFF LearningOutcome = 6
+	// Not better, but it has new files, new classes or another grade.
+	LearningOutcome_LEARNING_OUTCOME_EXTENDED LearningOutcome = 7
 )
 
 // Enum value maps for LearningOutcome.
@@ -45,6 +49,8 @@ var (
 		3: "LEARNING_OUTCOME_NOT_BETTER",
 		4: "LEARNING_OUTCOME_LOSES_DEFECTS",
 		5: "LEARNING_OUTCOME_TOO_FEW",
+		6: "LEARNING_OUTCOME_TRADE_OFF",
+		7: "LEARNING_OUTCOME_EXTENDED",
 	}
 	LearningOutcome_value = map[string]int32{
 		"LEARNING_OUTCOME_UNSPECIFIED":   0,
@@ -53,6 +59,8 @@ var (
 		"LEARNING_OUTCOME_NOT_BETTER":    3,
 		"LEARNING_OUTCOME_LOSES_DEFECTS": 4,
 		"LEARNING_OUTCOME_TOO_FEW":       5,
+		"LEARNING_OUTCOME_TRADE_OFF":     6,
+		"LEARNING_OUTCOME_EXTENDED":      7,
 	}
 )
 
@@ -152,7 +160,9 @@ func (ImageWarning) EnumDescriptor() ([]byte, []int) {
 }
 
 type ListProductsRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The product whose line_rates are wanted. Counting reads up to 50,000 frames of each recipe.
+	RatesOf       string `protobuf:"bytes,1,opt,name=rates_of,json=ratesOf,proto3" json:"rates_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -185,6 +195,13 @@ func (x *ListProductsRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ListProductsRequest.ProtoReflect.Descriptor instead.
 func (*ListProductsRequest) Descriptor() ([]byte, []int) {
 	return file_assay_v1_products_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *ListProductsRequest) GetRatesOf() string {
+	if x != nil {
+		return x.RatesOf
+	}
+	return ""
 }
 
 type ListProductsResponse struct {
@@ -244,7 +261,9 @@ type Product struct {
 	// Training images whose decision was withdrawn or contradicted.
 	Retracted int32 `protobuf:"varint,5,opt,name=retracted,proto3" json:"retracted,omitempty"`
 	// A version that waits for activation.
-	Proposal      *LearningReport `protobuf:"bytes,6,opt,name=proposal,proto3" json:"proposal,omitempty"`
+	Proposal *LearningReport `protobuf:"bytes,6,opt,name=proposal,proto3" json:"proposal,omitempty"`
+	// One for each recipe, if rates_of names this product.
+	LineRates     []*LineRates `protobuf:"bytes,7,rep,name=line_rates,json=lineRates,proto3" json:"line_rates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -321,6 +340,295 @@ func (x *Product) GetProposal() *LearningReport {
 	return nil
 }
 
+func (x *Product) GetLineRates() []*LineRates {
+	if x != nil {
+		return x.LineRates
+	}
+	return nil
+}
+
+// An estimated share with its 95 % confidence interval, all 0..1.
+type Rate struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Value float64                `protobuf:"fixed64,1,opt,name=value,proto3" json:"value,omitempty"`
+	Low   float64                `protobuf:"fixed64,2,opt,name=low,proto3" json:"low,omitempty"`
+	High  float64                `protobuf:"fixed64,3,opt,name=high,proto3" json:"high,omitempty"`
+	// The errors that were seen. value is count / of only in a simple random sample.
+	Count int32 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
+	// The frames that were looked at. 0: the rate is unknown.
+	Of            int32 `protobuf:"varint,5,opt,name=of,proto3" json:"of,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Rate) Reset() {
+	*x = Rate{}
+	mi := &file_assay_v1_products_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Rate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Rate) ProtoMessage() {}
+
+func (x *Rate) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Rate.ProtoReflect.Descriptor instead.
+func (*Rate) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Rate) GetValue() float64 {
+	if x != nil {
+		return x.Value
+	}
+	return 0
+}
+
+func (x *Rate) GetLow() float64 {
+	if x != nil {
+		return x.Low
+	}
+	return 0
+}
+
+func (x *Rate) GetHigh() float64 {
+	if x != nil {
+		return x.High
+	}
+	return 0
+}
+
+func (x *Rate) GetCount() int32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Rate) GetOf() int32 {
+	if x != nil {
+		return x.Of
+	}
+	return 0
+}
+
+type ErrorRates struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The share of the good frames that is called.
+	FalseCalls *Rate `protobuf:"bytes,1,opt,name=false_calls,json=falseCalls,proto3" json:"false_calls,omitempty"`
+	// The share of the defective frames that passes.
+	Escapes       *Rate `protobuf:"bytes,2,opt,name=escapes,proto3" json:"escapes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ErrorRates) Reset() {
+	*x = ErrorRates{}
+	mi := &file_assay_v1_products_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ErrorRates) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ErrorRates) ProtoMessage() {}
+
+func (x *ErrorRates) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ErrorRates.ProtoReflect.Descriptor instead.
+func (*ErrorRates) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ErrorRates) GetFalseCalls() *Rate {
+	if x != nil {
+		return x.FalseCalls
+	}
+	return nil
+}
+
+func (x *ErrorRates) GetEscapes() *Rate {
+	if x != nil {
+		return x.Escapes
+	}
+	return nil
+}
+
+// How the active revision of a recipe and its model have done on their latest frames.
+type LineRates struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Recipe string                 `protobuf:"bytes,1,opt,name=recipe,proto3" json:"recipe,omitempty"`
+	// One passed frame in so many goes to review. 0: none.
+	SpotCheckEvery int32           `protobuf:"varint,2,opt,name=spot_check_every,json=spotCheckEvery,proto3" json:"spot_check_every,omitempty"`
+	Called         *ReviewedFrames `protobuf:"bytes,3,opt,name=called,proto3" json:"called,omitempty"`
+	// Only decisions on spot checks count.
+	Passed        *ReviewedFrames `protobuf:"bytes,4,opt,name=passed,proto3" json:"passed,omitempty"`
+	Rates         *ErrorRates     `protobuf:"bytes,5,opt,name=rates,proto3" json:"rates,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LineRates) Reset() {
+	*x = LineRates{}
+	mi := &file_assay_v1_products_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LineRates) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LineRates) ProtoMessage() {}
+
+func (x *LineRates) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LineRates.ProtoReflect.Descriptor instead.
+func (*LineRates) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *LineRates) GetRecipe() string {
+	if x != nil {
+		return x.Recipe
+	}
+	return ""
+}
+
+func (x *LineRates) GetSpotCheckEvery() int32 {
+	if x != nil {
+		return x.SpotCheckEvery
+	}
+	return 0
+}
+
+func (x *LineRates) GetCalled() *ReviewedFrames {
+	if x != nil {
+		return x.Called
+	}
+	return nil
+}
+
+func (x *LineRates) GetPassed() *ReviewedFrames {
+	if x != nil {
+		return x.Passed
+	}
+	return nil
+}
+
+func (x *LineRates) GetRates() *ErrorRates {
+	if x != nil {
+		return x.Rates
+	}
+	return nil
+}
+
+// Frames with one kind of verdict, and what operators found in those that they were asked about.
+type ReviewedFrames struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Frames    int32                  `protobuf:"varint,1,opt,name=frames,proto3" json:"frames,omitempty"`
+	Good      int32                  `protobuf:"varint,2,opt,name=good,proto3" json:"good,omitempty"`
+	Defective int32                  `protobuf:"varint,3,opt,name=defective,proto3" json:"defective,omitempty"`
+	// For review.
+	Waiting       int32 `protobuf:"varint,4,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReviewedFrames) Reset() {
+	*x = ReviewedFrames{}
+	mi := &file_assay_v1_products_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReviewedFrames) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReviewedFrames) ProtoMessage() {}
+
+func (x *ReviewedFrames) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReviewedFrames.ProtoReflect.Descriptor instead.
+func (*ReviewedFrames) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ReviewedFrames) GetFrames() int32 {
+	if x != nil {
+		return x.Frames
+	}
+	return 0
+}
+
+func (x *ReviewedFrames) GetGood() int32 {
+	if x != nil {
+		return x.Good
+	}
+	return 0
+}
+
+func (x *ReviewedFrames) GetDefective() int32 {
+	if x != nil {
+		return x.Defective
+	}
+	return 0
+}
+
+func (x *ReviewedFrames) GetWaiting() int32 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
 type FrameCounts struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Good          int32                  `protobuf:"varint,1,opt,name=good,proto3" json:"good,omitempty"`
@@ -331,7 +639,7 @@ type FrameCounts struct {
 
 func (x *FrameCounts) Reset() {
 	*x = FrameCounts{}
-	mi := &file_assay_v1_products_proto_msgTypes[3]
+	mi := &file_assay_v1_products_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -343,7 +651,7 @@ func (x *FrameCounts) String() string {
 func (*FrameCounts) ProtoMessage() {}
 
 func (x *FrameCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[3]
+	mi := &file_assay_v1_products_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -356,7 +664,7 @@ func (x *FrameCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrameCounts.ProtoReflect.Descriptor instead.
 func (*FrameCounts) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *FrameCounts) GetGood() int32 {
@@ -390,7 +698,7 @@ type LearningReport struct {
 	Disputed int32 `protobuf:"varint,7,opt,name=disputed,proto3" json:"disputed,omitempty"`
 	// Frames not used because the image is gone, or no model could judge it.
 	Unusable int32 `protobuf:"varint,8,opt,name=unusable,proto3" json:"unusable,omitempty"`
-	// Decided frames of parts that neither version was trained on.
+	// Added frames of parts that are new to the active version. The candidate scores them out of fold.
 	HeldOut *FrameCounts `protobuf:"bytes,9,opt,name=held_out,json=heldOut,proto3" json:"held_out,omitempty"`
 	// All defective frames that were judged, held out or not.
 	Confirmed int32 `protobuf:"varint,10,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
@@ -398,18 +706,34 @@ type LearningReport struct {
 	Passed    int32         `protobuf:"varint,11,opt,name=passed,proto3" json:"passed,omitempty"`
 	Active    *VersionScore `protobuf:"bytes,12,opt,name=active,proto3" json:"active,omitempty"`
 	Candidate *VersionScore `protobuf:"bytes,13,opt,name=candidate,proto3" json:"candidate,omitempty"`
-	// Result ids of defective frames that only the candidate passes.
-	Lost []string `protobuf:"bytes,14,rep,name=lost,proto3" json:"lost,omitempty"`
-	// Result ids of added frames that were learned as good although they are unlike most training images, such as an
-	// empty fixture. Frames like them will pass.
-	Outliers      []string `protobuf:"bytes,15,rep,name=outliers,proto3" json:"outliers,omitempty"`
+	// Defective images that only the candidate passes.
+	Lost []*ImageLabel `protobuf:"bytes,14,rep,name=lost,proto3" json:"lost,omitempty"`
+	// Images that were added as good although they are unlike most training images, such as an empty fixture. Frames like
+	// them will pass.
+	Outliers []*ImageLabel `protobuf:"bytes,15,rep,name=outliers,proto3" json:"outliers,omitempty"`
+	// Labels that the candidate contradicts, the most doubtful first.
+	Doubtful []*ImageLabel `protobuf:"bytes,16,rep,name=doubtful,proto3" json:"doubtful,omitempty"`
+	// About files that were not learned, or that the recipe refuses.
+	Notes []string `protobuf:"bytes,17,rep,name=notes,proto3" json:"notes,omitempty"`
+	// standard or fine.
+	Grade string `protobuf:"bytes,18,opt,name=grade,proto3" json:"grade,omitempty"`
+	// The candidate has a classifier beside its nearest-neighbour score.
+	Classifier bool `protobuf:"varint,19,opt,name=classifier,proto3" json:"classifier,omitempty"`
+	// The classes that it names.
+	Classes []string `protobuf:"bytes,20,rep,name=classes,proto3" json:"classes,omitempty"`
+	// The score, on the scale that training proposed, that the candidate's graph maps to 0.5.
+	Threshold float64 `protobuf:"fixed64,21,opt,name=threshold,proto3" json:"threshold,omitempty"`
+	// The errors at that threshold on all training images, each scored out of fold. Absent without a candidate.
+	Expected *ErrorRates `protobuf:"bytes,22,opt,name=expected,proto3" json:"expected,omitempty"`
+	// What activation changes in recipes.
+	Changes       []*RuleChange `protobuf:"bytes,23,rep,name=changes,proto3" json:"changes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LearningReport) Reset() {
 	*x = LearningReport{}
-	mi := &file_assay_v1_products_proto_msgTypes[4]
+	mi := &file_assay_v1_products_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -421,7 +745,7 @@ func (x *LearningReport) String() string {
 func (*LearningReport) ProtoMessage() {}
 
 func (x *LearningReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[4]
+	mi := &file_assay_v1_products_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -434,7 +758,7 @@ func (x *LearningReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LearningReport.ProtoReflect.Descriptor instead.
 func (*LearningReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *LearningReport) GetOutcome() LearningOutcome {
@@ -528,18 +852,224 @@ func (x *LearningReport) GetCandidate() *VersionScore {
 	return nil
 }
 
-func (x *LearningReport) GetLost() []string {
+func (x *LearningReport) GetLost() []*ImageLabel {
 	if x != nil {
 		return x.Lost
 	}
 	return nil
 }
 
-func (x *LearningReport) GetOutliers() []string {
+func (x *LearningReport) GetOutliers() []*ImageLabel {
 	if x != nil {
 		return x.Outliers
 	}
 	return nil
+}
+
+func (x *LearningReport) GetDoubtful() []*ImageLabel {
+	if x != nil {
+		return x.Doubtful
+	}
+	return nil
+}
+
+func (x *LearningReport) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
+func (x *LearningReport) GetGrade() string {
+	if x != nil {
+		return x.Grade
+	}
+	return ""
+}
+
+func (x *LearningReport) GetClassifier() bool {
+	if x != nil {
+		return x.Classifier
+	}
+	return false
+}
+
+func (x *LearningReport) GetClasses() []string {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
+}
+
+func (x *LearningReport) GetThreshold() float64 {
+	if x != nil {
+		return x.Threshold
+	}
+	return 0
+}
+
+func (x *LearningReport) GetExpected() *ErrorRates {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
+}
+
+func (x *LearningReport) GetChanges() []*RuleChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+// A labelled image for a person to look at.
+type ImageLabel struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The result's id; empty for a file.
+	Result string `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
+	// Of a file, or of a training image within the active version.
+	Name      string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Defective bool   `protobuf:"varint,3,opt,name=defective,proto3" json:"defective,omitempty"`
+	// By the candidate, 0..1.
+	Score         float64 `protobuf:"fixed64,4,opt,name=score,proto3" json:"score,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImageLabel) Reset() {
+	*x = ImageLabel{}
+	mi := &file_assay_v1_products_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImageLabel) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImageLabel) ProtoMessage() {}
+
+func (x *ImageLabel) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImageLabel.ProtoReflect.Descriptor instead.
+func (*ImageLabel) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ImageLabel) GetResult() string {
+	if x != nil {
+		return x.Result
+	}
+	return ""
+}
+
+func (x *ImageLabel) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ImageLabel) GetDefective() bool {
+	if x != nil {
+		return x.Defective
+	}
+	return false
+}
+
+func (x *ImageLabel) GetScore() float64 {
+	if x != nil {
+		return x.Score
+	}
+	return 0
+}
+
+// The thresholds of a class rule that belong to a new model version.
+type RuleChange struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Recipe string                 `protobuf:"bytes,1,opt,name=recipe,proto3" json:"recipe,omitempty"`
+	Class  string                 `protobuf:"bytes,2,opt,name=class,proto3" json:"class,omitempty"`
+	From   *Thresholds            `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`
+	To     *Thresholds            `protobuf:"bytes,4,opt,name=to,proto3" json:"to,omitempty"`
+	// The rule is renamed to "*", so that it covers the classes that the version names.
+	Widen         bool `protobuf:"varint,5,opt,name=widen,proto3" json:"widen,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RuleChange) Reset() {
+	*x = RuleChange{}
+	mi := &file_assay_v1_products_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RuleChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RuleChange) ProtoMessage() {}
+
+func (x *RuleChange) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RuleChange.ProtoReflect.Descriptor instead.
+func (*RuleChange) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *RuleChange) GetRecipe() string {
+	if x != nil {
+		return x.Recipe
+	}
+	return ""
+}
+
+func (x *RuleChange) GetClass() string {
+	if x != nil {
+		return x.Class
+	}
+	return ""
+}
+
+func (x *RuleChange) GetFrom() *Thresholds {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *RuleChange) GetTo() *Thresholds {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
+func (x *RuleChange) GetWiden() bool {
+	if x != nil {
+		return x.Widen
+	}
+	return false
 }
 
 type VersionScore struct {
@@ -560,7 +1090,7 @@ type VersionScore struct {
 
 func (x *VersionScore) Reset() {
 	*x = VersionScore{}
-	mi := &file_assay_v1_products_proto_msgTypes[5]
+	mi := &file_assay_v1_products_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -572,7 +1102,7 @@ func (x *VersionScore) String() string {
 func (*VersionScore) ProtoMessage() {}
 
 func (x *VersionScore) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[5]
+	mi := &file_assay_v1_products_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -585,7 +1115,7 @@ func (x *VersionScore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionScore.ProtoReflect.Descriptor instead.
 func (*VersionScore) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *VersionScore) GetFalseCalls() int32 {
@@ -627,14 +1157,16 @@ type LearnRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The requester's name. With a credential, its name is recorded instead.
-	By            string `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
+	By string `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
+	// standard or fine. Empty: that of the active version.
+	Grade         string `protobuf:"bytes,3,opt,name=grade,proto3" json:"grade,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LearnRequest) Reset() {
 	*x = LearnRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[6]
+	mi := &file_assay_v1_products_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -646,7 +1178,7 @@ func (x *LearnRequest) String() string {
 func (*LearnRequest) ProtoMessage() {}
 
 func (x *LearnRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[6]
+	mi := &file_assay_v1_products_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -659,7 +1191,7 @@ func (x *LearnRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LearnRequest.ProtoReflect.Descriptor instead.
 func (*LearnRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *LearnRequest) GetName() string {
@@ -676,6 +1208,13 @@ func (x *LearnRequest) GetBy() string {
 	return ""
 }
 
+func (x *LearnRequest) GetGrade() string {
+	if x != nil {
+		return x.Grade
+	}
+	return ""
+}
+
 type LearnResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Report        *LearningReport        `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"`
@@ -685,7 +1224,7 @@ type LearnResponse struct {
 
 func (x *LearnResponse) Reset() {
 	*x = LearnResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[7]
+	mi := &file_assay_v1_products_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -697,7 +1236,7 @@ func (x *LearnResponse) String() string {
 func (*LearnResponse) ProtoMessage() {}
 
 func (x *LearnResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[7]
+	mi := &file_assay_v1_products_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -710,10 +1249,264 @@ func (x *LearnResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LearnResponse.ProtoReflect.Descriptor instead.
 func (*LearnResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *LearnResponse) GetReport() *LearningReport {
+	if x != nil {
+		return x.Report
+	}
+	return nil
+}
+
+// First the header, then each file followed by its bytes in chunks.
+type LearnFromFilesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Message:
+	//
+	//	*LearnFromFilesRequest_Header
+	//	*LearnFromFilesRequest_File
+	//	*LearnFromFilesRequest_Chunk
+	Message       isLearnFromFilesRequest_Message `protobuf_oneof:"message"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LearnFromFilesRequest) Reset() {
+	*x = LearnFromFilesRequest{}
+	mi := &file_assay_v1_products_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LearnFromFilesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LearnFromFilesRequest) ProtoMessage() {}
+
+func (x *LearnFromFilesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LearnFromFilesRequest.ProtoReflect.Descriptor instead.
+func (*LearnFromFilesRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *LearnFromFilesRequest) GetMessage() isLearnFromFilesRequest_Message {
+	if x != nil {
+		return x.Message
+	}
+	return nil
+}
+
+func (x *LearnFromFilesRequest) GetHeader() *LearnRequest {
+	if x != nil {
+		if x, ok := x.Message.(*LearnFromFilesRequest_Header); ok {
+			return x.Header
+		}
+	}
+	return nil
+}
+
+func (x *LearnFromFilesRequest) GetFile() *LabelledFile {
+	if x != nil {
+		if x, ok := x.Message.(*LearnFromFilesRequest_File); ok {
+			return x.File
+		}
+	}
+	return nil
+}
+
+func (x *LearnFromFilesRequest) GetChunk() []byte {
+	if x != nil {
+		if x, ok := x.Message.(*LearnFromFilesRequest_Chunk); ok {
+			return x.Chunk
+		}
+	}
+	return nil
+}
+
+type isLearnFromFilesRequest_Message interface {
+	isLearnFromFilesRequest_Message()
+}
+
+type LearnFromFilesRequest_Header struct {
+	Header *LearnRequest `protobuf:"bytes,1,opt,name=header,proto3,oneof"`
+}
+
+type LearnFromFilesRequest_File struct {
+	File *LabelledFile `protobuf:"bytes,2,opt,name=file,proto3,oneof"`
+}
+
+type LearnFromFilesRequest_Chunk struct {
+	Chunk []byte `protobuf:"bytes,3,opt,name=chunk,proto3,oneof"`
+}
+
+func (*LearnFromFilesRequest_Header) isLearnFromFilesRequest_Message() {}
+
+func (*LearnFromFilesRequest_File) isLearnFromFilesRequest_Message() {}
+
+func (*LearnFromFilesRequest_Chunk) isLearnFromFilesRequest_Message() {}
+
+type LabelledFile struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Name      string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Defective bool                   `protobuf:"varint,2,opt,name=defective,proto3" json:"defective,omitempty"`
+	// Of the defect; may be empty.
+	Class string `protobuf:"bytes,3,opt,name=class,proto3" json:"class,omitempty"`
+	// Around defects, px of the image; may be empty.
+	Boxes  []*Box      `protobuf:"bytes,4,rep,name=boxes,proto3" json:"boxes,omitempty"`
+	Format ImageFormat `protobuf:"varint,5,opt,name=format,proto3,enum=assay.v1.ImageFormat" json:"format,omitempty"`
+	// These four describe a raw image, as in FrameHeader.
+	PixelFormat   uint32 `protobuf:"varint,6,opt,name=pixel_format,json=pixelFormat,proto3" json:"pixel_format,omitempty"`
+	Width         uint32 `protobuf:"varint,7,opt,name=width,proto3" json:"width,omitempty"`
+	Height        uint32 `protobuf:"varint,8,opt,name=height,proto3" json:"height,omitempty"`
+	Stride        uint32 `protobuf:"varint,9,opt,name=stride,proto3" json:"stride,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LabelledFile) Reset() {
+	*x = LabelledFile{}
+	mi := &file_assay_v1_products_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LabelledFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LabelledFile) ProtoMessage() {}
+
+func (x *LabelledFile) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LabelledFile.ProtoReflect.Descriptor instead.
+func (*LabelledFile) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *LabelledFile) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *LabelledFile) GetDefective() bool {
+	if x != nil {
+		return x.Defective
+	}
+	return false
+}
+
+func (x *LabelledFile) GetClass() string {
+	if x != nil {
+		return x.Class
+	}
+	return ""
+}
+
+func (x *LabelledFile) GetBoxes() []*Box {
+	if x != nil {
+		return x.Boxes
+	}
+	return nil
+}
+
+func (x *LabelledFile) GetFormat() ImageFormat {
+	if x != nil {
+		return x.Format
+	}
+	return ImageFormat_IMAGE_FORMAT_UNSPECIFIED
+}
+
+func (x *LabelledFile) GetPixelFormat() uint32 {
+	if x != nil {
+		return x.PixelFormat
+	}
+	return 0
+}
+
+func (x *LabelledFile) GetWidth() uint32 {
+	if x != nil {
+		return x.Width
+	}
+	return 0
+}
+
+func (x *LabelledFile) GetHeight() uint32 {
+	if x != nil {
+		return x.Height
+	}
+	return 0
+}
+
+func (x *LabelledFile) GetStride() uint32 {
+	if x != nil {
+		return x.Stride
+	}
+	return 0
+}
+
+type LearnFromFilesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Report        *LearningReport        `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LearnFromFilesResponse) Reset() {
+	*x = LearnFromFilesResponse{}
+	mi := &file_assay_v1_products_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LearnFromFilesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LearnFromFilesResponse) ProtoMessage() {}
+
+func (x *LearnFromFilesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_products_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LearnFromFilesResponse.ProtoReflect.Descriptor instead.
+func (*LearnFromFilesResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *LearnFromFilesResponse) GetReport() *LearningReport {
 	if x != nil {
 		return x.Report
 	}
@@ -732,7 +1525,7 @@ type ActivateProposalRequest struct {
 
 func (x *ActivateProposalRequest) Reset() {
 	*x = ActivateProposalRequest{}
-	mi := &file_assay_v1_products_proto_msgTypes[8]
+	mi := &file_assay_v1_products_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -744,7 +1537,7 @@ func (x *ActivateProposalRequest) String() string {
 func (*ActivateProposalRequest) ProtoMessage() {}
 
 func (x *ActivateProposalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[8]
+	mi := &file_assay_v1_products_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -757,7 +1550,7 @@ func (x *ActivateProposalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateProposalRequest.ProtoReflect.Descriptor instead.
 func (*ActivateProposalRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ActivateProposalRequest) GetName() string {
@@ -790,7 +1583,7 @@ type ActivateProposalResponse struct {
 
 func (x *ActivateProposalResponse) Reset() {
 	*x = ActivateProposalResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[9]
+	mi := &file_assay_v1_products_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -802,7 +1595,7 @@ func (x *ActivateProposalResponse) String() string {
 func (*ActivateProposalResponse) ProtoMessage() {}
 
 func (x *ActivateProposalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[9]
+	mi := &file_assay_v1_products_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -815,7 +1608,7 @@ func (x *ActivateProposalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateProposalResponse.ProtoReflect.Descriptor instead.
 func (*ActivateProposalResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ActivateProposalResponse) GetActivation() *Activation {
@@ -844,7 +1637,7 @@ type CreateProductResponse struct {
 
 func (x *CreateProductResponse) Reset() {
 	*x = CreateProductResponse{}
-	mi := &file_assay_v1_products_proto_msgTypes[10]
+	mi := &file_assay_v1_products_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -856,7 +1649,7 @@ func (x *CreateProductResponse) String() string {
 func (*CreateProductResponse) ProtoMessage() {}
 
 func (x *CreateProductResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[10]
+	mi := &file_assay_v1_products_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -869,7 +1662,7 @@ func (x *CreateProductResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateProductResponse.ProtoReflect.Descriptor instead.
 func (*CreateProductResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CreateProductResponse) GetModel() *ModelRef {
@@ -926,7 +1719,7 @@ type ScreenedImage struct {
 
 func (x *ScreenedImage) Reset() {
 	*x = ScreenedImage{}
-	mi := &file_assay_v1_products_proto_msgTypes[11]
+	mi := &file_assay_v1_products_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -938,7 +1731,7 @@ func (x *ScreenedImage) String() string {
 func (*ScreenedImage) ProtoMessage() {}
 
 func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_products_proto_msgTypes[11]
+	mi := &file_assay_v1_products_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -951,7 +1744,7 @@ func (x *ScreenedImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScreenedImage.ProtoReflect.Descriptor instead.
 func (*ScreenedImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_products_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_products_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ScreenedImage) GetName() string {
@@ -1007,20 +1800,45 @@ var File_assay_v1_products_proto protoreflect.FileDescriptor
 
 const file_assay_v1_products_proto_rawDesc = "" +
 	"\n" +
-	"\x17assay/v1/products.proto\x12\bassay.v1\x1a\x15assay/v1/models.proto\x1a\x14assay/v1/types.proto\"\x15\n" +
-	"\x13ListProductsRequest\"E\n" +
+	"\x17assay/v1/products.proto\x12\bassay.v1\x1a\x15assay/v1/models.proto\x1a\x19assay/v1/thresholds.proto\x1a\x14assay/v1/types.proto\"0\n" +
+	"\x13ListProductsRequest\x12\x19\n" +
+	"\brates_of\x18\x01 \x01(\tR\aratesOf\"E\n" +
 	"\x14ListProductsResponse\x12-\n" +
-	"\bproducts\x18\x01 \x03(\v2\x11.assay.v1.ProductR\bproducts\"\xf5\x01\n" +
+	"\bproducts\x18\x01 \x03(\v2\x11.assay.v1.ProductR\bproducts\"\xa9\x02\n" +
 	"\aProduct\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x18\n" +
 	"\arecipes\x18\x02 \x03(\tR\arecipes\x12\x16\n" +
 	"\x06images\x18\x03 \x01(\x05R\x06images\x12:\n" +
 	"\rnew_decisions\x18\x04 \x01(\v2\x15.assay.v1.FrameCountsR\fnewDecisions\x12\x1c\n" +
 	"\tretracted\x18\x05 \x01(\x05R\tretracted\x124\n" +
-	"\bproposal\x18\x06 \x01(\v2\x18.assay.v1.LearningReportR\bproposal\"?\n" +
+	"\bproposal\x18\x06 \x01(\v2\x18.assay.v1.LearningReportR\bproposal\x122\n" +
+	"\n" +
+	"line_rates\x18\a \x03(\v2\x13.assay.v1.LineRatesR\tlineRates\"h\n" +
+	"\x04Rate\x12\x14\n" +
+	"\x05value\x18\x01 \x01(\x01R\x05value\x12\x10\n" +
+	"\x03low\x18\x02 \x01(\x01R\x03low\x12\x12\n" +
+	"\x04high\x18\x03 \x01(\x01R\x04high\x12\x14\n" +
+	"\x05count\x18\x04 \x01(\x05R\x05count\x12\x0e\n" +
+	"\x02of\x18\x05 \x01(\x05R\x02of\"g\n" +
+	"\n" +
+	"ErrorRates\x12/\n" +
+	"\vfalse_calls\x18\x01 \x01(\v2\x0e.assay.v1.RateR\n" +
+	"falseCalls\x12(\n" +
+	"\aescapes\x18\x02 \x01(\v2\x0e.assay.v1.RateR\aescapes\"\xdd\x01\n" +
+	"\tLineRates\x12\x16\n" +
+	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12(\n" +
+	"\x10spot_check_every\x18\x02 \x01(\x05R\x0espotCheckEvery\x120\n" +
+	"\x06called\x18\x03 \x01(\v2\x18.assay.v1.ReviewedFramesR\x06called\x120\n" +
+	"\x06passed\x18\x04 \x01(\v2\x18.assay.v1.ReviewedFramesR\x06passed\x12*\n" +
+	"\x05rates\x18\x05 \x01(\v2\x14.assay.v1.ErrorRatesR\x05rates\"t\n" +
+	"\x0eReviewedFrames\x12\x16\n" +
+	"\x06frames\x18\x01 \x01(\x05R\x06frames\x12\x12\n" +
+	"\x04good\x18\x02 \x01(\x05R\x04good\x12\x1c\n" +
+	"\tdefective\x18\x03 \x01(\x05R\tdefective\x12\x18\n" +
+	"\awaiting\x18\x04 \x01(\x05R\awaiting\"?\n" +
 	"\vFrameCounts\x12\x12\n" +
 	"\x04good\x18\x01 \x01(\x05R\x04good\x12\x1c\n" +
-	"\tdefective\x18\x02 \x01(\x05R\tdefective\"\x92\x04\n" +
+	"\tdefective\x18\x02 \x01(\x05R\tdefective\"\xd6\x06\n" +
 	"\x0eLearningReport\x123\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x19.assay.v1.LearningOutcomeR\aoutcome\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\tR\x04base\x12\x18\n" +
@@ -1035,20 +1853,61 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	" \x01(\x05R\tconfirmed\x12\x16\n" +
 	"\x06passed\x18\v \x01(\x05R\x06passed\x12.\n" +
 	"\x06active\x18\f \x01(\v2\x16.assay.v1.VersionScoreR\x06active\x124\n" +
-	"\tcandidate\x18\r \x01(\v2\x16.assay.v1.VersionScoreR\tcandidate\x12\x12\n" +
-	"\x04lost\x18\x0e \x03(\tR\x04lost\x12\x1a\n" +
-	"\boutliers\x18\x0f \x03(\tR\boutliers\"\x9f\x01\n" +
+	"\tcandidate\x18\r \x01(\v2\x16.assay.v1.VersionScoreR\tcandidate\x12(\n" +
+	"\x04lost\x18\x0e \x03(\v2\x14.assay.v1.ImageLabelR\x04lost\x120\n" +
+	"\boutliers\x18\x0f \x03(\v2\x14.assay.v1.ImageLabelR\boutliers\x120\n" +
+	"\bdoubtful\x18\x10 \x03(\v2\x14.assay.v1.ImageLabelR\bdoubtful\x12\x14\n" +
+	"\x05notes\x18\x11 \x03(\tR\x05notes\x12\x14\n" +
+	"\x05grade\x18\x12 \x01(\tR\x05grade\x12\x1e\n" +
+	"\n" +
+	"classifier\x18\x13 \x01(\bR\n" +
+	"classifier\x12\x18\n" +
+	"\aclasses\x18\x14 \x03(\tR\aclasses\x12\x1c\n" +
+	"\tthreshold\x18\x15 \x01(\x01R\tthreshold\x120\n" +
+	"\bexpected\x18\x16 \x01(\v2\x14.assay.v1.ErrorRatesR\bexpected\x12.\n" +
+	"\achanges\x18\x17 \x03(\v2\x14.assay.v1.RuleChangeR\achanges\"l\n" +
+	"\n" +
+	"ImageLabel\x12\x16\n" +
+	"\x06result\x18\x01 \x01(\tR\x06result\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1c\n" +
+	"\tdefective\x18\x03 \x01(\bR\tdefective\x12\x14\n" +
+	"\x05score\x18\x04 \x01(\x01R\x05score\"\xa0\x01\n" +
+	"\n" +
+	"RuleChange\x12\x16\n" +
+	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x14\n" +
+	"\x05class\x18\x02 \x01(\tR\x05class\x12(\n" +
+	"\x04from\x18\x03 \x01(\v2\x14.assay.v1.ThresholdsR\x04from\x12$\n" +
+	"\x02to\x18\x04 \x01(\v2\x14.assay.v1.ThresholdsR\x02to\x12\x14\n" +
+	"\x05widen\x18\x05 \x01(\bR\x05widen\"\x9f\x01\n" +
 	"\fVersionScore\x12\x1f\n" +
 	"\vfalse_calls\x18\x01 \x01(\x05R\n" +
 	"falseCalls\x12\x16\n" +
 	"\x06missed\x18\x02 \x01(\x05R\x06missed\x12\x14\n" +
 	"\x05found\x18\x03 \x01(\x05R\x05found\x12#\n" +
 	"\rpassed_called\x18\x04 \x01(\x05R\fpassedCalled\x12\x1b\n" +
-	"\tcall_rate\x18\x05 \x01(\x01R\bcallRate\"2\n" +
+	"\tcall_rate\x18\x05 \x01(\x01R\bcallRate\"H\n" +
 	"\fLearnRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
-	"\x02by\x18\x02 \x01(\tR\x02by\"A\n" +
+	"\x02by\x18\x02 \x01(\tR\x02by\x12\x14\n" +
+	"\x05grade\x18\x03 \x01(\tR\x05grade\"A\n" +
 	"\rLearnResponse\x120\n" +
+	"\x06report\x18\x01 \x01(\v2\x18.assay.v1.LearningReportR\x06report\"\x9a\x01\n" +
+	"\x15LearnFromFilesRequest\x120\n" +
+	"\x06header\x18\x01 \x01(\v2\x16.assay.v1.LearnRequestH\x00R\x06header\x12,\n" +
+	"\x04file\x18\x02 \x01(\v2\x16.assay.v1.LabelledFileH\x00R\x04file\x12\x16\n" +
+	"\x05chunk\x18\x03 \x01(\fH\x00R\x05chunkB\t\n" +
+	"\amessage\"\x93\x02\n" +
+	"\fLabelledFile\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
+	"\tdefective\x18\x02 \x01(\bR\tdefective\x12\x14\n" +
+	"\x05class\x18\x03 \x01(\tR\x05class\x12#\n" +
+	"\x05boxes\x18\x04 \x03(\v2\r.assay.v1.BoxR\x05boxes\x12-\n" +
+	"\x06format\x18\x05 \x01(\x0e2\x15.assay.v1.ImageFormatR\x06format\x12!\n" +
+	"\fpixel_format\x18\x06 \x01(\rR\vpixelFormat\x12\x14\n" +
+	"\x05width\x18\a \x01(\rR\x05width\x12\x16\n" +
+	"\x06height\x18\b \x01(\rR\x06height\x12\x16\n" +
+	"\x06stride\x18\t \x01(\rR\x06stride\"J\n" +
+	"\x16LearnFromFilesResponse\x120\n" +
 	"\x06report\x18\x01 \x01(\v2\x18.assay.v1.LearningReportR\x06report\"W\n" +
 	"\x17ActivateProposalRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
@@ -1071,14 +1930,16 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\bwarnings\x18\x04 \x03(\x0e2\x16.assay.v1.ImageWarningR\bwarnings\x12\x16\n" +
 	"\x06detail\x18\x05 \x01(\tR\x06detail\x12\x18\n" +
 	"\aheatmap\x18\x06 \x03(\x02R\aheatmap\x12#\n" +
-	"\rheatmap_width\x18\a \x01(\x05R\fheatmapWidth*\xd3\x01\n" +
+	"\rheatmap_width\x18\a \x01(\x05R\fheatmapWidth*\x92\x02\n" +
 	"\x0fLearningOutcome\x12 \n" +
 	"\x1cLEARNING_OUTCOME_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17LEARNING_OUTCOME_BETTER\x10\x01\x12\x1e\n" +
 	"\x1aLEARNING_OUTCOME_CORRECTED\x10\x02\x12\x1f\n" +
 	"\x1bLEARNING_OUTCOME_NOT_BETTER\x10\x03\x12\"\n" +
 	"\x1eLEARNING_OUTCOME_LOSES_DEFECTS\x10\x04\x12\x1c\n" +
-	"\x18LEARNING_OUTCOME_TOO_FEW\x10\x05*\xde\x01\n" +
+	"\x18LEARNING_OUTCOME_TOO_FEW\x10\x05\x12\x1e\n" +
+	"\x1aLEARNING_OUTCOME_TRADE_OFF\x10\x06\x12\x1d\n" +
+	"\x19LEARNING_OUTCOME_EXTENDED\x10\a*\xde\x01\n" +
 	"\fImageWarning\x12\x1d\n" +
 	"\x19IMAGE_WARNING_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16IMAGE_WARNING_UNUSABLE\x10\x01\x12\x19\n" +
@@ -1086,10 +1947,11 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x18IMAGE_WARNING_WOULD_PASS\x10\x03\x12\x1b\n" +
 	"\x17IMAGE_WARNING_SAME_PART\x10\x04\x12\x1d\n" +
 	"\x19IMAGE_WARNING_OTHER_LIGHT\x10\x05\x12\x1e\n" +
-	"\x1aIMAGE_WARNING_ANOTHER_SIZE\x10\x062\xf4\x01\n" +
+	"\x1aIMAGE_WARNING_ANOTHER_SIZE\x10\x062\xcb\x02\n" +
 	"\x0eProductService\x12M\n" +
 	"\fListProducts\x12\x1d.assay.v1.ListProductsRequest\x1a\x1e.assay.v1.ListProductsResponse\x128\n" +
-	"\x05Learn\x12\x16.assay.v1.LearnRequest\x1a\x17.assay.v1.LearnResponse\x12Y\n" +
+	"\x05Learn\x12\x16.assay.v1.LearnRequest\x1a\x17.assay.v1.LearnResponse\x12U\n" +
+	"\x0eLearnFromFiles\x12\x1f.assay.v1.LearnFromFilesRequest\x1a .assay.v1.LearnFromFilesResponse(\x01\x12Y\n" +
 	"\x10ActivateProposal\x12!.assay.v1.ActivateProposalRequest\x1a\".assay.v1.ActivateProposalResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
@@ -1105,51 +1967,83 @@ func file_assay_v1_products_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_products_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_assay_v1_products_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_assay_v1_products_proto_goTypes = []any{
 	(LearningOutcome)(0),             // 0: assay.v1.LearningOutcome
 	(ImageWarning)(0),                // 1: assay.v1.ImageWarning
 	(*ListProductsRequest)(nil),      // 2: assay.v1.ListProductsRequest
 	(*ListProductsResponse)(nil),     // 3: assay.v1.ListProductsResponse
 	(*Product)(nil),                  // 4: assay.v1.Product
-	(*FrameCounts)(nil),              // 5: assay.v1.FrameCounts
-	(*LearningReport)(nil),           // 6: assay.v1.LearningReport
-	(*VersionScore)(nil),             // 7: assay.v1.VersionScore
-	(*LearnRequest)(nil),             // 8: assay.v1.LearnRequest
-	(*LearnResponse)(nil),            // 9: assay.v1.LearnResponse
-	(*ActivateProposalRequest)(nil),  // 10: assay.v1.ActivateProposalRequest
-	(*ActivateProposalResponse)(nil), // 11: assay.v1.ActivateProposalResponse
-	(*CreateProductResponse)(nil),    // 12: assay.v1.CreateProductResponse
-	(*ScreenedImage)(nil),            // 13: assay.v1.ScreenedImage
-	(*ModelRef)(nil),                 // 14: assay.v1.ModelRef
-	(*Activation)(nil),               // 15: assay.v1.Activation
+	(*Rate)(nil),                     // 5: assay.v1.Rate
+	(*ErrorRates)(nil),               // 6: assay.v1.ErrorRates
+	(*LineRates)(nil),                // 7: assay.v1.LineRates
+	(*ReviewedFrames)(nil),           // 8: assay.v1.ReviewedFrames
+	(*FrameCounts)(nil),              // 9: assay.v1.FrameCounts
+	(*LearningReport)(nil),           // 10: assay.v1.LearningReport
+	(*ImageLabel)(nil),               // 11: assay.v1.ImageLabel
+	(*RuleChange)(nil),               // 12: assay.v1.RuleChange
+	(*VersionScore)(nil),             // 13: assay.v1.VersionScore
+	(*LearnRequest)(nil),             // 14: assay.v1.LearnRequest
+	(*LearnResponse)(nil),            // 15: assay.v1.LearnResponse
+	(*LearnFromFilesRequest)(nil),    // 16: assay.v1.LearnFromFilesRequest
+	(*LabelledFile)(nil),             // 17: assay.v1.LabelledFile
+	(*LearnFromFilesResponse)(nil),   // 18: assay.v1.LearnFromFilesResponse
+	(*ActivateProposalRequest)(nil),  // 19: assay.v1.ActivateProposalRequest
+	(*ActivateProposalResponse)(nil), // 20: assay.v1.ActivateProposalResponse
+	(*CreateProductResponse)(nil),    // 21: assay.v1.CreateProductResponse
+	(*ScreenedImage)(nil),            // 22: assay.v1.ScreenedImage
+	(*ModelRef)(nil),                 // 23: assay.v1.ModelRef
+	(*Thresholds)(nil),               // 24: assay.v1.Thresholds
+	(*Box)(nil),                      // 25: assay.v1.Box
+	(ImageFormat)(0),                 // 26: assay.v1.ImageFormat
+	(*Activation)(nil),               // 27: assay.v1.Activation
 }
 var file_assay_v1_products_proto_depIdxs = []int32{
 	4,  // 0: assay.v1.ListProductsResponse.products:type_name -> assay.v1.Product
-	14, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
-	5,  // 2: assay.v1.Product.new_decisions:type_name -> assay.v1.FrameCounts
-	6,  // 3: assay.v1.Product.proposal:type_name -> assay.v1.LearningReport
-	0,  // 4: assay.v1.LearningReport.outcome:type_name -> assay.v1.LearningOutcome
-	5,  // 5: assay.v1.LearningReport.added:type_name -> assay.v1.FrameCounts
-	5,  // 6: assay.v1.LearningReport.held_out:type_name -> assay.v1.FrameCounts
-	7,  // 7: assay.v1.LearningReport.active:type_name -> assay.v1.VersionScore
-	7,  // 8: assay.v1.LearningReport.candidate:type_name -> assay.v1.VersionScore
-	6,  // 9: assay.v1.LearnResponse.report:type_name -> assay.v1.LearningReport
-	15, // 10: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
-	14, // 11: assay.v1.CreateProductResponse.model:type_name -> assay.v1.ModelRef
-	13, // 12: assay.v1.CreateProductResponse.images:type_name -> assay.v1.ScreenedImage
-	1,  // 13: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
-	2,  // 14: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
-	8,  // 15: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
-	10, // 16: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
-	3,  // 17: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
-	9,  // 18: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
-	11, // 19: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
-	17, // [17:20] is the sub-list for method output_type
-	14, // [14:17] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	23, // 1: assay.v1.Product.model:type_name -> assay.v1.ModelRef
+	9,  // 2: assay.v1.Product.new_decisions:type_name -> assay.v1.FrameCounts
+	10, // 3: assay.v1.Product.proposal:type_name -> assay.v1.LearningReport
+	7,  // 4: assay.v1.Product.line_rates:type_name -> assay.v1.LineRates
+	5,  // 5: assay.v1.ErrorRates.false_calls:type_name -> assay.v1.Rate
+	5,  // 6: assay.v1.ErrorRates.escapes:type_name -> assay.v1.Rate
+	8,  // 7: assay.v1.LineRates.called:type_name -> assay.v1.ReviewedFrames
+	8,  // 8: assay.v1.LineRates.passed:type_name -> assay.v1.ReviewedFrames
+	6,  // 9: assay.v1.LineRates.rates:type_name -> assay.v1.ErrorRates
+	0,  // 10: assay.v1.LearningReport.outcome:type_name -> assay.v1.LearningOutcome
+	9,  // 11: assay.v1.LearningReport.added:type_name -> assay.v1.FrameCounts
+	9,  // 12: assay.v1.LearningReport.held_out:type_name -> assay.v1.FrameCounts
+	13, // 13: assay.v1.LearningReport.active:type_name -> assay.v1.VersionScore
+	13, // 14: assay.v1.LearningReport.candidate:type_name -> assay.v1.VersionScore
+	11, // 15: assay.v1.LearningReport.lost:type_name -> assay.v1.ImageLabel
+	11, // 16: assay.v1.LearningReport.outliers:type_name -> assay.v1.ImageLabel
+	11, // 17: assay.v1.LearningReport.doubtful:type_name -> assay.v1.ImageLabel
+	6,  // 18: assay.v1.LearningReport.expected:type_name -> assay.v1.ErrorRates
+	12, // 19: assay.v1.LearningReport.changes:type_name -> assay.v1.RuleChange
+	24, // 20: assay.v1.RuleChange.from:type_name -> assay.v1.Thresholds
+	24, // 21: assay.v1.RuleChange.to:type_name -> assay.v1.Thresholds
+	10, // 22: assay.v1.LearnResponse.report:type_name -> assay.v1.LearningReport
+	14, // 23: assay.v1.LearnFromFilesRequest.header:type_name -> assay.v1.LearnRequest
+	17, // 24: assay.v1.LearnFromFilesRequest.file:type_name -> assay.v1.LabelledFile
+	25, // 25: assay.v1.LabelledFile.boxes:type_name -> assay.v1.Box
+	26, // 26: assay.v1.LabelledFile.format:type_name -> assay.v1.ImageFormat
+	10, // 27: assay.v1.LearnFromFilesResponse.report:type_name -> assay.v1.LearningReport
+	27, // 28: assay.v1.ActivateProposalResponse.activation:type_name -> assay.v1.Activation
+	23, // 29: assay.v1.CreateProductResponse.model:type_name -> assay.v1.ModelRef
+	22, // 30: assay.v1.CreateProductResponse.images:type_name -> assay.v1.ScreenedImage
+	1,  // 31: assay.v1.ScreenedImage.warnings:type_name -> assay.v1.ImageWarning
+	2,  // 32: assay.v1.ProductService.ListProducts:input_type -> assay.v1.ListProductsRequest
+	14, // 33: assay.v1.ProductService.Learn:input_type -> assay.v1.LearnRequest
+	16, // 34: assay.v1.ProductService.LearnFromFiles:input_type -> assay.v1.LearnFromFilesRequest
+	19, // 35: assay.v1.ProductService.ActivateProposal:input_type -> assay.v1.ActivateProposalRequest
+	3,  // 36: assay.v1.ProductService.ListProducts:output_type -> assay.v1.ListProductsResponse
+	15, // 37: assay.v1.ProductService.Learn:output_type -> assay.v1.LearnResponse
+	18, // 38: assay.v1.ProductService.LearnFromFiles:output_type -> assay.v1.LearnFromFilesResponse
+	20, // 39: assay.v1.ProductService.ActivateProposal:output_type -> assay.v1.ActivateProposalResponse
+	36, // [36:40] is the sub-list for method output_type
+	32, // [32:36] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_products_proto_init() }
@@ -1158,14 +2052,20 @@ func file_assay_v1_products_proto_init() {
 		return
 	}
 	file_assay_v1_models_proto_init()
+	file_assay_v1_thresholds_proto_init()
 	file_assay_v1_types_proto_init()
+	file_assay_v1_products_proto_msgTypes[14].OneofWrappers = []any{
+		(*LearnFromFilesRequest_Header)(nil),
+		(*LearnFromFilesRequest_File)(nil),
+		(*LearnFromFilesRequest_Chunk)(nil),
+	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_products_proto_rawDesc), len(file_assay_v1_products_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   12,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

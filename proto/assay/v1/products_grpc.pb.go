@@ -21,6 +21,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	ProductService_ListProducts_FullMethodName     = "/assay.v1.ProductService/ListProducts"
 	ProductService_Learn_FullMethodName            = "/assay.v1.ProductService/Learn"
+	ProductService_LearnFromFiles_FullMethodName   = "/assay.v1.ProductService/LearnFromFiles"
 	ProductService_ActivateProposal_FullMethodName = "/assay.v1.ProductService/ActivateProposal"
 )
 
@@ -28,14 +29,17 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Improves taught models with operator decisions: see docs/teach.md. A product has the name of its model.
+// Improves taught models with operator decisions: see docs/learn.md. A product has the name of its model.
 type ProductServiceClient interface {
 	// Lists the taught models that judge on this node. HTTP: GET /v1/products.
 	ListProducts(ctx context.Context, in *ListProductsRequest, opts ...grpc.CallOption) (*ListProductsResponse, error)
 	// Trains a candidate, compares it with the active version, and stores it if it is proposed. It activates nothing.
 	// It takes seconds to minutes; a cancelled call leaves nothing. HTTP: POST /v1/products/{name}/learn.
 	Learn(ctx context.Context, in *LearnRequest, opts ...grpc.CallOption) (*LearnResponse, error)
-	// Checks a proposal against the decisions as they are now, copies it to the other nodes, and activates it.
+	// Is Learn with further labelled images, of up to 1 GiB in all.
+	LearnFromFiles(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[LearnFromFilesRequest, LearnFromFilesResponse], error)
+	// Checks a proposal against the decisions as they are now, copies it to the other nodes, and activates it together
+	// with its changes to recipes.
 	// FAILED_PRECONDITION if it is out of date. HTTP: POST /v1/products/{name}/activate.
 	ActivateProposal(ctx context.Context, in *ActivateProposalRequest, opts ...grpc.CallOption) (*ActivateProposalResponse, error)
 }
@@ -68,6 +72,19 @@ func (c *productServiceClient) Learn(ctx context.Context, in *LearnRequest, opts
 	return out, nil
 }
 
+func (c *productServiceClient) LearnFromFiles(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[LearnFromFilesRequest, LearnFromFilesResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &ProductService_ServiceDesc.Streams[0], ProductService_LearnFromFiles_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[LearnFromFilesRequest, LearnFromFilesResponse]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type ProductService_LearnFromFilesClient = grpc.ClientStreamingClient[LearnFromFilesRequest, LearnFromFilesResponse]
+
 func (c *productServiceClient) ActivateProposal(ctx context.Context, in *ActivateProposalRequest, opts ...grpc.CallOption) (*ActivateProposalResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ActivateProposalResponse)
@@ -82,14 +99,17 @@ func (c *productServiceClient) ActivateProposal(ctx context.Context, in *Activat
 // All implementations must embed UnimplementedProductServiceServer
 // for forward compatibility.
 //
-// Improves taught models with operator decisions: see docs/teach.md. A product has the name of its model.
+// Improves taught models with operator decisions: see docs/learn.md. A product has the name of its model.
 type ProductServiceServer interface {
 	// Lists the taught models that judge on this node. HTTP: GET /v1/products.
 	ListProducts(context.Context, *ListProductsRequest) (*ListProductsResponse, error)
 	// Trains a candidate, compares it with the active version, and stores it if it is proposed. It activates nothing.
 	// It takes seconds to minutes; a cancelled call leaves nothing. HTTP: POST /v1/products/{name}/learn.
 	Learn(context.Context, *LearnRequest) (*LearnResponse, error)
-	// Checks a proposal against the decisions as they are now, copies it to the other nodes, and activates it.
+	// Is Learn with further labelled images, of up to 1 GiB in all.
+	LearnFromFiles(grpc.ClientStreamingServer[LearnFromFilesRequest, LearnFromFilesResponse]) error
+	// Checks a proposal against the decisions as they are now, copies it to the other nodes, and activates it together
+	// with its changes to recipes.
 	// FAILED_PRECONDITION if it is out of date. HTTP: POST /v1/products/{name}/activate.
 	ActivateProposal(context.Context, *ActivateProposalRequest) (*ActivateProposalResponse, error)
 	mustEmbedUnimplementedProductServiceServer()
@@ -107,6 +127,9 @@ func (UnimplementedProductServiceServer) ListProducts(context.Context, *ListProd
 }
 func (UnimplementedProductServiceServer) Learn(context.Context, *LearnRequest) (*LearnResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Learn not implemented")
+}
+func (UnimplementedProductServiceServer) LearnFromFiles(grpc.ClientStreamingServer[LearnFromFilesRequest, LearnFromFilesResponse]) error {
+	return status.Error(codes.Unimplemented, "method LearnFromFiles not implemented")
 }
 func (UnimplementedProductServiceServer) ActivateProposal(context.Context, *ActivateProposalRequest) (*ActivateProposalResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ActivateProposal not implemented")
@@ -168,6 +191,13 @@ func _ProductService_Learn_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ProductService_LearnFromFiles_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(ProductServiceServer).LearnFromFiles(&grpc.GenericServerStream[LearnFromFilesRequest, LearnFromFilesResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type ProductService_LearnFromFilesServer = grpc.ClientStreamingServer[LearnFromFilesRequest, LearnFromFilesResponse]
+
 func _ProductService_ActivateProposal_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ActivateProposalRequest)
 	if err := dec(in); err != nil {
@@ -206,6 +236,12 @@ var ProductService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _ProductService_ActivateProposal_Handler,
 		},
 	},
-	Streams:  []grpc.StreamDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "LearnFromFiles",
+			Handler:       _ProductService_LearnFromFiles_Handler,
+			ClientStreams: true,
+		},
+	},
 	Metadata: "assay/v1/products.proto",
 }

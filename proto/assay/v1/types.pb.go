@@ -1515,7 +1515,9 @@ type Judgement struct {
 	// The regions with a tool, in the recipe's order.
 	Regions []*RegionResult `protobuf:"bytes,20,rep,name=regions,proto3" json:"regions,omitempty"`
 	// One for each region of a code tool.
-	Codes         []*CodeReading `protobuf:"bytes,21,rep,name=codes,proto3" json:"codes,omitempty"`
+	Codes []*CodeReading `protobuf:"bytes,21,rep,name=codes,proto3" json:"codes,omitempty"`
+	// The frame passed, and is in the random sample that operators review. The part is not held.
+	SpotCheck     bool `protobuf:"varint,15,opt,name=spot_check,json=spotCheck,proto3" json:"spot_check,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1660,6 +1662,13 @@ func (x *Judgement) GetCodes() []*CodeReading {
 		return x.Codes
 	}
 	return nil
+}
+
+func (x *Judgement) GetSpotCheck() bool {
+	if x != nil {
+		return x.SpotCheck
+	}
+	return false
 }
 
 // The effective verdict and what decided it.
@@ -1913,7 +1922,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\tRecipeRef\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x05R\brevision\x12\x16\n" +
-	"\x06digest\x18\x03 \x01(\tR\x06digest\"\x81\x05\n" +
+	"\x06digest\x18\x03 \x01(\tR\x06digest\"\xa0\x05\n" +
 	"\tJudgement\x12\"\n" +
 	"\x04role\x18\x01 \x01(\x0e2\x0e.assay.v1.RoleR\x04role\x12+\n" +
 	"\averdict\x18\x02 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
@@ -1932,7 +1941,9 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\aheatmap\x18\r \x01(\v2\x11.assay.v1.HeatmapR\aheatmap\x12\x16\n" +
 	"\x06device\x18\x0e \x01(\tR\x06device\x120\n" +
 	"\aregions\x18\x14 \x03(\v2\x16.assay.v1.RegionResultR\aregions\x12+\n" +
-	"\x05codes\x18\x15 \x03(\v2\x15.assay.v1.CodeReadingR\x05codes\"\x81\x01\n" +
+	"\x05codes\x18\x15 \x03(\v2\x15.assay.v1.CodeReadingR\x05codes\x12\x1d\n" +
+	"\n" +
+	"spot_check\x18\x0f \x01(\bR\tspotCheck\"\x81\x01\n" +
 	"\x10EffectiveVerdict\x12+\n" +
 	"\averdict\x18\x01 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12(\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x10.assay.v1.SourceR\x06source\x12\x16\n" +

@@ -47,16 +47,17 @@ func TestProposalFollowsTheDispositions(t *testing.T) {
 	t.Parallel()
 	l := startLine(t)
 	l.teach()
-	learned := l.decide(100, parts.Stamped, "judged_good")
 	l.learn("too_few")
+	learned := l.decide(100, parts.Stamped, "judged_good")
+	l.learn("not_better")
 	l.decide(101, parts.Stamped, "judged_good")
 	l.decide(102, parts.Stamped, "judged_good")
 	l.decide(103, parts.MissingPlate, "judged_bad")
 	l.learn("better")
 	tr := l.training("2")
-	if tr.By != "eve" || len(tr.Images) != 10 || string(tr.Images[8].Result) != learned ||
+	if tr.By != "eve" || len(tr.Images) != 12 || string(tr.Images[8].Result) != learned ||
 		!slices.Equal(tr.Images[8].Operators, []string{"anna"}) {
-		t.Errorf("got %+v, want two more images with their origin", tr)
+		t.Errorf("got %+v, want four more images with their origin", tr)
 	}
 	l.Restart()
 	l.WaitReady()
@@ -67,7 +68,8 @@ func TestProposalFollowsTheDispositions(t *testing.T) {
 	// Somebody takes a stamp for a defect after the proposal was made.
 	contrary := l.decide(104, parts.Stamped, "judged_bad")
 	wantError(t, l.activate("2"), contrary)
-	if r := l.learn("loses_defects"); !slices.Equal(r.GetLost(), []string{contrary}) || r.GetVersion() != "" {
+	if r := l.learn("loses_defects"); len(r.GetLost()) != 1 || r.GetLost()[0].GetResult() != contrary ||
+		r.GetVersion() != "" {
 		t.Errorf("got %v, want no version because of %s", r, contrary)
 	}
 	l.withdraw(contrary, "first")
@@ -75,6 +77,9 @@ func TestProposalFollowsTheDispositions(t *testing.T) {
 	wantError(t, l.activate("2"), "withdrawn")
 	l.withdraw(learned, "not first")
 	check(l.activate("2"))
+	if rule := l.Recipe("cover").GetClasses()["*"]; rule.GetReviewAt() != 0.5 {
+		t.Errorf("got %v, want the threshold that is built into version 2", rule)
+	}
 	if a := l.inspect(105, parts.Stamped); a.Verdict != inspection.Pass {
 		t.Errorf("the next stamped cover: got %+v, want PASS", a.Judgement)
 	}
@@ -221,20 +226,83 @@ func TestIgnoredRegionHasNoEffectOnScores(t *testing.T) {
 	wantError(t, l.apply(strings.ReplaceAll(recipe, "272", "250")), "taught to ignore")
 }
 
-func TestGradeFineLearnsDrawnDefects(t *testing.T) {
+func TestLearnChangesTheGradeAndAddsFiles(t *testing.T) {
 	t.Parallel()
 	l := startLine(t, func(c *config.Config) {
 		c.Models.Dir = t.TempDir()
 		check(os.WriteFile(filepath.Join(c.Models.Dir, teach.BackboneFile), taughttest.Backbone(t), 0o600))
 	})
-	must(l.create(goodCovers(4), "grade=fine", "ignore=0,0,40,40"))
-	for i := range 3 {
-		plate := &assayv1.Box{X1: 196, Y1: 309, X2: 284, Y2: 335}
-		l.dispose(string(l.inspect(100+i, parts.MissingPlate).ID),
-			&assayv1.NewDisposition{Id: "drawn", Kind: assayv1.DispositionKind_DISPOSITION_KIND_ESCAPE, Box: plate})
+	must(l.create(goodCovers(4), "size=128", "ignore=0,0,40,40"))
+	plate := &assayv1.Box{X1: 196, Y1: 309, X2: 284, Y2: 335}
+	l.dispose(string(l.inspect(100, parts.MissingPlate).ID), &assayv1.NewDisposition{
+		Id:    "drawn",
+		Kind:  assayv1.DispositionKind_DISPOSITION_KIND_ESCAPE,
+		Box:   plate,
+		Class: "plate",
+	})
+
+	type request = assayv1.LearnFromFilesRequest
+	stream := must(l.client().LearnFromFiles(l.Context()))
+	header := &assayv1.LearnRequest{Name: "cover", By: "eve", Grade: "fine"}
+	check(stream.Send(&request{Message: &assayv1.LearnFromFilesRequest_Header{Header: header}}))
+	for name, data := range map[string][]byte{
+		"good.jpg":   must(parts.JPEG(50, parts.Good)),
+		"bad.jpg":    must(parts.JPEG(51, parts.MissingPlate)),
+		"broken.jpg": []byte("no image"),
+	} {
+		file := &assayv1.LabelledFile{
+			Name:      name,
+			Defective: name == "bad.jpg",
+			Format:    assayv1.ImageFormat_IMAGE_FORMAT_JPEG,
+		}
+		check(stream.Send(&request{Message: &assayv1.LearnFromFilesRequest_File{File: file}}))
+		for chunk := range slices.Chunk(data, 4096) {
+			check(stream.Send(&request{Message: &assayv1.LearnFromFilesRequest_Chunk{Chunk: chunk}}))
+		}
 	}
-	r := l.learn("not_better") // version 1 finds these too
-	if r.GetAdded().GetDefective() != 2 || r.GetHeldOut().GetDefective() != 1 || r.GetCandidate().GetFound() != 3 {
-		t.Errorf("got %v, want two defects learned, one held out, and all found", r)
+	r := must(stream.CloseAndRecv()).GetReport()
+	if r.GetVersion() != "2" || r.GetGrade() != "fine" || r.GetAdded().GetGood() != 1 ||
+		r.GetAdded().GetDefective() != 2 ||
+		!testutil.AnyContains(r.GetNotes(), "broken.jpg was not learned") {
+		t.Fatalf("got %v, want a version of grade fine with one good and two defective images, and a note", r)
+	}
+	if !slices.ContainsFunc(l.training("2").Images, func(im models.TrainingImage) bool {
+		return im.Class == "plate" && len(im.Defects) == 1
+	}) {
+		t.Errorf("got %+v, want the drawn defect with its class", l.training("2").Images)
+	}
+}
+
+func TestSpotChecksMeasureEscapesAndHoldNoPart(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	text := must(l.create(goodCovers(4), "size=128")).GetRecipe()
+	check(l.apply(strings.NewReplacer("1/50", "all", "1MB/s", "none", "review_at: 0.5", "review_at: 1").Replace(text)))
+	var ids []inspection.ResultID
+	for i := range 3 {
+		a := l.inspect(i, parts.Good)
+		gate := &assayv1.CheckInterlockRequest{Line: "l", Station: "s", Serial: parts.Serial(i)}
+		answer := must(assayv1.NewPartServiceClient(l.Conn()).CheckInterlock(l.Context(), gate))
+		if a.Verdict != inspection.Pass || !answer.GetAllowed() {
+			t.Fatalf("got %+v and %v, want PASS and an open interlock", a, answer)
+		}
+		l.WaitImageKept(a.ID)
+		ids = append(ids, a.ID)
+	}
+	l.dispose(
+		string(ids[0]),
+		&assayv1.NewDisposition{Id: "a", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD},
+	)
+	l.dispose(
+		string(ids[1]),
+		&assayv1.NewDisposition{Id: "a", Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_BAD},
+	)
+	if open := l.ListResults(inspection.Query{Open: true}); len(open) != 1 || open[0].ID != ids[2] {
+		t.Errorf("got %+v in the queue, want the third spot check", open)
+	}
+	products := must(l.client().ListProducts(l.Context(), &assayv1.ListProductsRequest{RatesOf: "cover"})).GetProducts()
+	got := products[0].GetLineRates()[0]
+	if got.GetPassed().GetWaiting() != 1 || got.GetRates().GetEscapes().GetCount() != 1 {
+		t.Errorf("got %v, want one escape, and one spot check that waits", got)
 	}
 }

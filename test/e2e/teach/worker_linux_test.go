@@ -31,7 +31,7 @@ func workerPID() int {
 
 func TestWorkerHasTheLowestPriorityAndMayDie(t *testing.T) {
 	// Not parallel: workerPID must find only its worker.
-	task := worker.TrainTask{New: []worker.Example{{Key: "a"}}}
+	task := worker.TrainTask{New: []worker.Example{{Frame: worker.Frame{ID: "a"}}}}
 	_, err := worker.Runner{}.Train(t.Context(), task, func(context.Context, string) (inspection.Image, error) {
 		pid := workerPID()
 		for _, thread := range must(os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))) {
@@ -41,7 +41,7 @@ func TestWorkerHasTheLowestPriorityAndMayDie(t *testing.T) {
 			}
 		}
 		return inspection.Image{}, syscall.Kill(pid, syscall.SIGKILL)
-	})
+	}, nil)
 	wantError(t, err, "ended early")
 }
 

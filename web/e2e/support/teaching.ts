@@ -41,7 +41,7 @@ export async function submit(review: ReviewPage, button: string | RegExp): Promi
   expect(response.ok(), response.ok() ? undefined : await response.text()).toBe(true)
 }
 
-/** Decides every defect in the queue: real on the defective parts, a false call on the others. */
+/** Decides every defect in the queue: real on the defective parts, a false call on the others. Also the spot checks. */
 export async function clearQueue(
   review: ReviewPage,
   listResults: (query: string) => Promise<Result[]>,
@@ -54,7 +54,9 @@ export async function clearQueue(
     await review.waitUntilDecidable()
     const serial = await review.currentSerial()
     const before = await dispositionCount(serial)
-    await review.press(isDefective(serial) ? 'KeyD' : 'KeyF')
+    const key = isDefective(serial) ? 'KeyD' : 'KeyF'
+    const [{ judgements }] = await listResults(`serial=${serial}`)
+    await review.press(judgements[0].spotCheck ? `Shift+${key}` : key)
     await expect.poll(() => dispositionCount(serial)).toBeGreaterThan(before)
   }
 }

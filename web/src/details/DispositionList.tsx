@@ -10,7 +10,7 @@ import { DispositionBadge } from '../ui/badges.tsx'
 
 /** The class of the defect that a disposition is about, if any. */
 function classOf(item: ReviewItem, disposition: Disposition): string | undefined {
-  if (!appliesToDefect(disposition.kind)) return disposition.class
+  if (disposition.class || !appliesToDefect(disposition.kind)) return disposition.class
   return item.defects[indexOfDefect(item, disposition)]?.class
 }
 

@@ -1,6 +1,6 @@
 // Explains a verdict to an operator.
 import type { Texts } from '../i18n/index.ts'
-import type { ReviewItem } from '../state/item.ts'
+import { isSpotCheck, type ReviewItem } from '../state/item.ts'
 
 /** By inspection.Reason. */
 const causes: Record<string, keyof Texts['causes'] | 'late'> = {
@@ -19,7 +19,8 @@ const causes: Record<string, keyof Texts['causes'] | 'late'> = {
   OVERLOADED: 'late',
 }
 
-export function explainVerdict({ defects, result }: ReviewItem, t: Texts): string {
+export function explainVerdict(item: ReviewItem, t: Texts): string {
+  const { defects, result } = item
   if (defects.length > 0) {
     const failing = defects.filter((defect) => defect.verdict === 'FAIL').length
     return t.calledDefects(failing, defects.length - failing)
@@ -30,7 +31,7 @@ export function explainVerdict({ defects, result }: ReviewItem, t: Texts): strin
     ...result.announced,
   ]
   const objection = evidence.find(({ verdict }) => verdict !== 'VERDICT_PASS')
-  if (evidence.length > 0 && !objection) return t.causes.none
+  if (evidence.length > 0 && !objection) return isSpotCheck(item) ? t.spotCheckHint : t.causes.none
 
   const cause = causes[objection?.reason ?? ''] ?? 'other'
   return `${cause === 'late' ? t.notJudgedInTime : t.causes[cause]} ${t.checkPart}`

@@ -9,6 +9,7 @@ const guardedCommands = [
   'judged_bad',
   'undo',
   'drawMissed',
+  'nameDefect',
   'note',
   'help',
 ] as const
@@ -51,6 +52,7 @@ const unshiftedKeys: Record<string, Command> = {
   KeyS: { type: 'inconclusive' },
   KeyU: { type: 'undo' },
   KeyN: { type: 'note' },
+  KeyC: { type: 'nameDefect' },
   KeyE: { type: 'drawMissed' },
   ArrowLeft: { type: 'stepDefect', by: -1 },
   ArrowRight: { type: 'stepDefect', by: 1 },

@@ -2,11 +2,13 @@ import { useState } from 'react'
 import { shortName } from '../api/enums.ts'
 import { previewURL } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
+import { href } from '../app/route.ts'
 import type { Verdict } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { useRequest } from '../ui/hooks.ts'
-import type { LearningReport, Product, VersionScore } from '../wire.gen.ts'
+import type { ImageLabel, LearningReport, Product, Thresholds, VersionScore } from '../wire.gen.ts'
 import { api } from './api.ts'
+import { RateTable } from './Rates.tsx'
 
 export function Learning({
   product,
@@ -60,10 +62,17 @@ export function Learning({
       </p>
       {report && (
         <>
-          {report.outcome === 'LEARNING_OUTCOME_TOO_FEW' ? (
-            <p>{t.products.tooFew}</p>
-          ) : (
-            <Comparison report={report} />
+          <NextStep report={report} />
+          {report.expected && (
+            <>
+              <RateTable
+                title={t.products.expected}
+                rates={report.expected}
+                seen={(rate) => t.products.outOf(rate.count, rate.of)}
+              />
+              <Comparison report={report} />
+              <Candidate report={report} />
+            </>
           )}
           {report.disputed + report.unusable + report.retracted > 0 && (
             <p className="muted">
@@ -111,7 +120,14 @@ function LearningStatus({
   )
 }
 
+function NextStep({ report }: { report: LearningReport }) {
+  const { t } = useApp()
+  const text = t.products.next[shortName(report.outcome, 'LEARNING_OUTCOME_')]
+  return text && <p>{text}</p>
+}
+
 function verdictOf(report: LearningReport): Verdict {
+  if (report.outcome === 'LEARNING_OUTCOME_TRADE_OFF') return 'REVIEW'
   if (report.version) return 'PASS'
   return report.lost.length > 0 ? 'FAIL' : 'REVIEW'
 }
@@ -154,26 +170,74 @@ function Comparison({ report }: { report: LearningReport }) {
           })}
         </tbody>
       </table>
-      {report.lost.length > 0 && <Frames ids={report.lost.slice(0, 8)} alt={t.products.lost} />}
+      {report.lost.length > 0 && <Frames labels={report.lost.slice(0, 8)} alt={t.products.lost} />}
       {report.outliers.length > 0 && (
         <>
           <p className="hint">{t.products.outliers(report.outliers.length)}</p>
-          <Frames ids={report.outliers} alt={t.products.outlier} />
+          <Frames labels={report.outliers} alt={t.products.outlier} />
         </>
       )}
-      <p className="muted">
-        {t.products.added(report.added.good, report.added.defective, report.operators.join(', '))}
-      </p>
+      {report.doubtful.length > 0 && (
+        <>
+          <p className="hint">{t.products.doubtful}</p>
+          <Frames labels={report.doubtful} alt={t.products.doubtfulImage} />
+        </>
+      )}
     </>
   )
 }
 
-function Frames({ ids, alt }: { ids: string[]; alt: string }) {
+/** A reject_at above 1 means never. */
+const thresholdsText = ({ reviewAt, rejectAt }: Thresholds) =>
+  `review_at ${reviewAt}${rejectAt > 1 ? '' : `, reject_at ${rejectAt}`}`
+
+/** What the candidate has learned, and what its activation changes. */
+function Candidate({ report }: { report: LearningReport }) {
+  const { t } = useApp()
+  const facts = [
+    t.products.added(report.added.good, report.added.defective, report.operators.join(', ')),
+    report.classifier && t.products.hasClassifier,
+    report.classes.length > 0 && t.products.namesClasses(report.classes.join(', ')),
+    t.products.threshold(report.threshold.toFixed(2)),
+  ]
+  const changes = report.changes.map(({ recipe, class: name, widen, from, to }) =>
+    t.products.change(
+      recipe,
+      widen ? `${name} → *` : name,
+      thresholdsText(to),
+      thresholdsText(from),
+    ),
+  )
+  return (
+    <>
+      <p className="muted">{facts.filter(Boolean).join(' ')}</p>
+      {[...report.notes, ...(report.version ? changes : [])].map((text) => (
+        <p key={text} className="hint">
+          {text}
+        </p>
+      ))}
+    </>
+  )
+}
+
+/** Each image of a result links to it, so that its decision can be changed. */
+function Frames({ labels, alt }: { labels: ImageLabel[]; alt: string }) {
+  const { t } = useApp()
   return (
     <ul className="tiles">
-      {ids.map((id) => (
-        <li key={id}>
-          <img src={previewURL(id, 320)} alt={alt} title={id} loading="lazy" />
+      {labels.map(({ result, name, defective, score }, i) => (
+        <li key={i}>
+          {result ? (
+            <a href={href('results', { id: result })}>
+              <img src={previewURL(result, 320)} alt={alt} title={result} loading="lazy" />
+            </a>
+          ) : (
+            <span className="file-name">{name}</span>
+          )}
+          <span className="caption">
+            <span>{defective ? t.products.defective : t.products.good}</span>
+            <b>{score.toFixed(2)}</b>
+          </span>
         </li>
       ))}
     </ul>

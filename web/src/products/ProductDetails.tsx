@@ -8,6 +8,7 @@ import { api } from './api.ts'
 import { Learning } from './Learning.tsx'
 import type { Created } from './NewProduct.tsx'
 import { Caption, Preview } from './Preview.tsx'
+import { LineRates } from './Rates.tsx'
 
 interface Props {
   shown: boolean
@@ -46,6 +47,7 @@ export function ProductDetails({ shown, product, created, operator, onChanged }:
             </dl>
           </section>
           <Learning product={product} operator={operator} onChanged={onChanged} />
+          {shown && <LineRates model={product.model} />}
         </div>
         {created && (
           <section className="card unlike">

@@ -37,6 +37,10 @@ const post = <T>(url: string, body: BodyInit) =>
 
 export const api = {
   list: () => fetchJSON<ListProductsResponse>('/v1/products'),
+  lineRates: async (name: string) => {
+    const { products } = await fetchJSON<ListProductsResponse>(`/v1/products?rates_of=${name}`)
+    return products.flatMap((product) => product.lineRates)
+  },
   learn: async (name: string, by: string) =>
     (
       await post<LearnResponse>(

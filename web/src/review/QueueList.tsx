@@ -3,7 +3,7 @@ import { useEffect, useRef } from 'react'
 import { VList, type VListHandle } from 'virtua'
 import { useApp } from '../app/context.ts'
 import { formatAge } from '../i18n/index.ts'
-import type { Decisions, ReviewItem } from '../state/item.ts'
+import { isSpotCheck, Decisions, type ReviewItem } from '../state/item.ts'
 import { hasLocalFilter } from '../state/lists.ts'
 import { DispositionBadge, VerdictBadge } from '../ui/badges.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
@@ -114,6 +114,7 @@ function QueueEntry({ item, isCurrent }: { item: ReviewItem; isCurrent: boolean 
             <bdi>{serial}</bdi>
           </span>
         </span>
+        {isSpotCheck(item) && <span className="item-row">{t.spotCheck}</span>}
         {shownDefect && (
           <span className="item-row">
             <span>{classLabel(item, shownDefect.class, shownDefect.tool)}</span>

@@ -1,4 +1,6 @@
+import { useState } from 'react'
 import { useApp } from '../app/context.ts'
+import { loadClassNames, saveClassName } from '../app/settings.ts'
 import type { Texts } from '../i18n/index.ts'
 import type { ReviewItem } from '../state/item.ts'
 import { rulesOf } from '../state/rules.ts'
@@ -26,14 +28,20 @@ export function NoteDialog({ onClose }: { onClose(): void }) {
   )
 }
 
-/** Asks for the class of a drawn defect. The digit keys choose the first nine: see useKeyboard. */
-export function MissedDefectDialog({
+/** The node takes 256 bytes of a name, and a Chinese character has three. */
+const maxClassLength = 80
+
+/**
+ * Asks for the class of a drawn defect. Without a box it confirms the selected defect under that class.
+ * The digit keys choose the first nine: see useKeyboard.
+ */
+export function ClassDialog({
   item,
   box,
   onClose,
 }: {
   item: ReviewItem
-  box: Box
+  box: Box | null
   onClose(): void
 }) {
   const { t, store, classLabel } = useApp()
@@ -41,14 +49,39 @@ export function MissedDefectDialog({
   const recipeClasses = Object.keys(rules).filter(
     (name) => name !== '*' && !rules[name].ignore && !rules[name].expect,
   )
-  const classes = [...new Set([...recipeClasses, ...item.defects.map((defect) => defect.class)])]
+  const recipe = item.result.frame.recipe
+  const calledClasses = item.defects.map((defect) => defect.class)
+  const classes = [...new Set([...recipeClasses, ...calledClasses, ...loadClassNames(recipe)])]
+  const [isTyping, setIsTyping] = useState(false)
 
   const choose = (name: string) => {
     onClose()
-    store.decide('escape', performance.now(), { class: name, code: rules[name]?.code ?? '', box })
+    const named = { class: name, code: rules[name]?.code ?? '', box }
+    store.decide(box ? 'escape' : 'real', performance.now(), named)
+  }
+  const chooseNew = (name: string) => {
+    if (name) saveClassName(recipe, name)
+    choose(name)
+  }
+  if (isTyping) {
+    return (
+      <Dialog title={t.newClass} onClose={onClose} className="small">
+        <TextPrompt
+          label={t.className}
+          initialValue=""
+          submitLabel={t.keep}
+          maxLength={maxClassLength}
+          onSubmit={chooseNew}
+        />
+      </Dialog>
+    )
   }
   return (
-    <Dialog title={t.missedDefectPrompt} onClose={onClose} className="small">
+    <Dialog
+      title={box ? t.missedDefectPrompt : t.realDefectPrompt}
+      onClose={onClose}
+      className="small"
+    >
       <div className="class-choices">
         {classes.map((name, i) => (
           <button
@@ -68,6 +101,9 @@ export function MissedDefectDialog({
         >
           {t.otherClass}
         </button>
+        <button className="button-secondary" onClick={() => setIsTyping(true)}>
+          {t.newClass}
+        </button>
       </div>
     </Dialog>
   )
@@ -79,6 +115,7 @@ const shortcutGroups = (t: Texts) => [
     shortcuts: [
       ['F', t.false_call],
       ['D', t.real],
+      ['C', t.helpClass],
       ['S', t.helpHold],
       ['⇧ F', t.judged_good],
       ['⇧ D', t.judged_bad],

@@ -19,7 +19,7 @@ import { DefectStrip } from './DefectStrip.tsx'
 import { EmptyState } from './EmptyState.tsx'
 import { FilterBar } from './FilterBar.tsx'
 import { QueueList } from './QueueList.tsx'
-import { HelpDialog, MissedDefectDialog, NoteDialog } from './ReviewDialogs.tsx'
+import { ClassDialog, HelpDialog, NoteDialog } from './ReviewDialogs.tsx'
 
 // These do not depend on the viewport, which changes with each frame while an image is dragged.
 const MemoQueueList = memo(QueueList)
@@ -36,7 +36,7 @@ export function ReviewView() {
   const [popup, setPopup] = useState<'help' | 'note' | 'adjustments'>()
   const [layers, setLayers] = useState(defaultLayers)
   const [isDrawing, setIsDrawing] = useState(false)
-  const [drawn, setDrawn] = useState<{ itemID: string; box: Box }>()
+  const [drawn, setDrawn] = useState<{ itemID: string; box: Box | null }>()
   const viewport = useViewport(item, defectIndex)
   const reference = useReference(item)
   useAttendance(canDecide && !scope.grid)
@@ -70,6 +70,10 @@ export function ReviewView() {
         return store.undo(at)
       case 'drawMissed':
         return toggleDrawing()
+      case 'nameDefect':
+        return item?.defects[defectIndex]
+          ? setDrawn({ itemID: item.id, box: null })
+          : store.showNotice('noCalledDefect')
       case 'note':
       case 'help':
         return setPopup(command.type)
@@ -155,7 +159,7 @@ export function ReviewView() {
       {popup === 'help' && <HelpDialog onClose={closePopup} />}
       {popup === 'note' && <NoteDialog onClose={closePopup} />}
       {drawn && item?.id === drawn.itemID && (
-        <MissedDefectDialog item={item} box={drawn.box} onClose={() => setDrawn(undefined)} />
+        <ClassDialog item={item} box={drawn.box} onClose={() => setDrawn(undefined)} />
       )}
     </>
   )

@@ -2,7 +2,7 @@
 import type { Result } from '../wire.gen.ts'
 import { startBulkUndo } from './bulk.ts'
 import { checkImageSeen, minViewingTime } from './display.ts'
-import type { MissedDefect, Reply, ReviewEvent, Transition } from './events.ts'
+import type { NamedDefect, Reply, ReviewEvent, Transition } from './events.ts'
 import { noteFailure, putResult } from './feed.ts'
 import { pushStep, removeStep } from './history.ts'
 import {
@@ -41,13 +41,13 @@ const blankDisposition = {
 
 export function onDecisionMade(
   tx: Transition,
-  { decisionID, kind, at, missed }: Extract<ReviewEvent, { type: 'decisionMade' }>,
+  { decisionID, kind, at, named }: Extract<ReviewEvent, { type: 'decisionMade' }>,
 ): void {
   const { state } = tx
   const item = state.snapshot.current
   if (!item) return
 
-  const objection = checkDecision(state, item, kind, at, missed)
+  const objection = checkDecision(state, item, kind, at, named)
   if (objection) {
     state.notice = objection
     return
@@ -57,7 +57,7 @@ export function onDecisionMade(
   const mine = targets.map((target, i) => ({
     ...blankDisposition,
     ...target,
-    ...missed,
+    ...named,
     id: `${decisionID}-${i}`,
     kind,
     comment: state.note,
@@ -74,12 +74,12 @@ function checkDecision(
   item: ReviewItem,
   kind: DispositionKind,
   at: number,
-  missed?: MissedDefect,
+  named?: NamedDefect,
 ): Notice | undefined {
   if (kind === 'judged_good' && item.frozen) return 'frozen'
   if (appliesToDefect(kind) && !item.defects[state.selection.defectIndex]) return 'noCalledDefect'
   // Drawing a missed defect proves that the image was seen.
-  return missed ? undefined : checkImageSeen(state.snapshot.display, kind, at)
+  return named?.box ? undefined : checkImageSeen(state.snapshot.display, kind, at)
 }
 
 export function onOverruleAnswered(tx: Transition, confirmed: boolean): void {

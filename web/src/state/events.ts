@@ -21,10 +21,11 @@ export type Failure =
 /** How a request ended. */
 export type Reply<T> = { ok: true; value: T } | { ok: false; failure: Failure }
 
-export interface MissedDefect {
+/** What an operator says of a defect. A missed one has a box. */
+export interface NamedDefect {
   class: string
   code: string
-  box: Box
+  box: Box | null
 }
 
 /** The state of a result after a decision was sent. If it is stale, the decision was not recorded. */
@@ -55,7 +56,7 @@ type UserEvent =
       decisionID: string
       kind: DispositionKind
       at: number
-      missed?: MissedDefect
+      named?: NamedDefect
     }
   | { type: 'overruleAnswered'; confirmed: boolean }
   | { type: 'staleDecisionDismissed'; decision: PendingDecision }

@@ -18,7 +18,7 @@ export interface Disposition extends DefectRef {
   comment: string
   /** For a withdrawal: the id of the withdrawn disposition. */
   withdrawnId: string
-  /** Class, code and box describe a missed defect. */
+  /** Class and code are those that the operator named. The box is that of a missed defect. */
   class: string
   code: string
   box: wire.Box | null
@@ -225,6 +225,10 @@ export function activeDispositions(all: Disposition[]): Disposition[] {
   return all.filter((_, index) => !removed.has(index))
 }
 
+/** The model passed the item, and it is in the random sample that operators review. */
+export const isSpotCheck = (item: ReviewItem) =>
+  item.defects.length === 0 && item.result.judgements.some((j) => j.spotCheck)
+
 /** Combines the recorded dispositions of an item with those that are still pending. */
 export function summarizeDecisions(item: ReviewItem, pending: Disposition[]): Decisions {
   const recordedIDs = new Set(item.dispositions.map((d) => d.id))
@@ -244,8 +248,8 @@ export function summarizeDecisions(item: ReviewItem, pending: Disposition[]): De
   const hasRealDefect = defects.some((d) => d?.kind === 'real') || missed.length > 0
   const verdictIsFinal =
     unrecorded.length === 0
-      ? item.verdict === 'PASS' || item.decidedByOperator
-      : hasRealDefect || item.explainedByDefects
+      ? (item.verdict === 'PASS' && !isSpotCheck(item)) || item.decidedByOperator
+      : hasRealDefect || (item.explainedByDefects && !isSpotCheck(item))
   const open = !whole && !item.result.superseded && (defects.includes(undefined) || !verdictIsFinal)
   return { whole, defects, missed, open }
 }

@@ -3,7 +3,7 @@ import type { ApiClient, BulkKind } from '../api/client.ts'
 import { randomID } from '../api/id.ts'
 import type { BulkTarget, ClassRule } from '../wire.gen.ts'
 import { EffectRunner, toReply } from './effects.ts'
-import type { Clock, MissedDefect, ReviewEvent } from './events.ts'
+import type { Clock, NamedDefect, ReviewEvent } from './events.ts'
 import type { CalledDefect, DispositionKind, ReviewItem } from './item.ts'
 import { RecipeCache } from './recipeCache.ts'
 import { initialState, reduce } from './reducer.ts'
@@ -78,8 +78,8 @@ export class ReviewStore {
   }
 
   /** Decides on the selected defect, on the whole item, or on a missed defect. at is by performance.now(). */
-  decide(kind: DispositionKind, at: number, missed?: MissedDefect): void {
-    this.dispatch({ type: 'decisionMade', decisionID: randomID(), kind, at, missed })
+  decide(kind: DispositionKind, at: number, named?: NamedDefect): void {
+    this.dispatch({ type: 'decisionMade', decisionID: randomID(), kind, at, named })
   }
 
   undo(at: number): void {

@@ -26,26 +26,39 @@ type JudgeTask struct {
 	Frames  []Frame
 }
 
-// Frame is a recorded frame. Its id is the key of its image.
+// Frame is a recorded frame or an uploaded file, or one region of it. Its id is the key of its image.
 type Frame struct {
-	ID           inspection.ResultID
-	Recipe, View string
+	ID                      inspection.ResultID
+	Region                  string // empty: the whole frame
+	Recipe, View, Reference string
+}
+
+// Key identifies the frame and its region.
+func (f Frame) Key() string {
+	if f.Region == "" {
+		return string(f.ID)
+	}
+	return string(f.ID) + "/" + f.Region
 }
 
 // Call is a version's outcome for a frame.
-type Call uint8
+type Call struct {
+	Judged bool    // false: the image is gone, or the recipe refuses it whatever the model says
+	Called bool    // REVIEW or FAIL
+	Score  float64 // the highest, 0..1; 0 below the recipe's report_at
+	Detail string  // why the recipe refuses the image
+}
 
-// The calls.
-const (
-	NotJudged Call = iota // the image is gone, or the recipe refuses it whatever the model says
-	Passed
-	Called // REVIEW or FAIL
-)
+// Passed reports whether the model gave PASS.
+func (c Call) Passed() bool { return c.Judged && !c.Called }
 
-// Calls is the result of a JudgeTask.
-type Calls map[inspection.ResultID]Call
+// Calls is the result of a JudgeTask, by Frame.Key.
+type Calls map[string]Call
 
 func (t *JudgeTask) run(ctx context.Context, cfg teach.Config, images Source) (_ Calls, err error) {
+	if len(t.Frames) == 0 {
+		return Calls{}, nil
+	}
 	dir, err := os.MkdirTemp("", "judge-")
 	if err != nil {
 		return nil, err
@@ -77,7 +90,7 @@ func (t *JudgeTask) run(ctx context.Context, cfg teach.Config, images Source) (_
 	}
 	calls := Calls{}
 	for _, f := range t.Frames {
-		if _, done := calls[f.ID]; done || t.Recipes[f.Recipe] == nil {
+		if _, done := calls[f.Key()]; done || t.Recipes[f.Recipe] == nil {
 			continue
 		}
 		job := inspection.Job{
@@ -87,29 +100,34 @@ func (t *JudgeTask) run(ctx context.Context, cfg teach.Config, images Source) (_
 		}
 		job.Frame.Recipe = f.Recipe
 		job.Frame.View = f.View
+		job.Frame.Reference = f.Reference
 		var j inspection.Judgement
 		if job.Frame.Image, err = images(ctx, string(f.ID)); err == nil {
 			j, err = engine.Inspect(ctx, job)
 		}
-		if calls[f.ID], err = callOf(j, err); err != nil {
+		if calls[f.Key()], err = callOf(job.Recipe, j, err); err != nil {
 			return nil, fmt.Errorf("result %s: %w", f.ID, err)
 		}
 	}
 	return calls, nil
 }
 
-func callOf(j inspection.Judgement, err error) (Call, error) {
+func callOf(r *inspection.Recipe, j inspection.Judgement, err error) (Call, error) {
 	switch {
 	case errors.Is(err, inspection.ErrNotFound), errors.Is(err, inspection.ErrImage):
-		return NotJudged, nil
+		return Call{}, nil
 	case err != nil:
-		return NotJudged, err
+		return Call{}, err
 	case j.Reason == inspection.ReasonModelOutput:
-		return NotJudged, fmt.Errorf("%w: %s", inspection.ErrModelOutput, j.Detail)
+		return Call{}, fmt.Errorf("%w: %s", inspection.ErrModelOutput, j.Detail)
 	case j.Source != inspection.SourceModel:
-		return NotJudged, nil
-	case j.Verdict == inspection.Pass:
-		return Passed, nil
+		return Call{Detail: j.Detail}, nil
 	}
-	return Called, nil
+	c := Call{Judged: true, Called: j.Verdict != inspection.Pass}
+	for _, d := range j.Defects {
+		if rule, _ := r.Rule(d.Class); d.Called == c.Called && !rule.Ignore {
+			c.Score = max(c.Score, d.Score)
+		}
+	}
+	return c, nil
 }

@@ -35,10 +35,11 @@ type request struct {
 	Judge  *JudgeTask
 }
 
-// reply is a message from the child: a request for an image, or the task's result.
+// reply is a message from the child: a request for an image or a threshold, or the task's result.
 type reply struct {
 	Done    bool
 	Want    string
+	Draft   *Draft // is answered with a float64
 	Trained Trained
 	Calls   Calls
 	Error   string
@@ -54,15 +55,16 @@ type imageMessage struct {
 	Data                  []byte
 }
 
-// Train makes a version. The error wraps inspection.ErrInvalid if the images do not allow that.
-func (r Runner) Train(ctx context.Context, t TrainTask, images Source) (Trained, error) {
-	out, err := run(ctx, request{Config: r.Config, Train: &t}, images)
+// Train makes a version. The error wraps inspection.ErrInvalid if the images do not allow that. A first
+// version needs no Chooser.
+func (r Runner) Train(ctx context.Context, t TrainTask, images Source, choose Chooser) (Trained, error) {
+	out, err := run(ctx, request{Config: r.Config, Train: &t}, images, choose)
 	return out.Trained, err
 }
 
 // Judge runs a version on recorded frames as a node would. Nothing is recorded.
 func (r Runner) Judge(ctx context.Context, t JudgeTask, images Source) (Calls, error) {
-	out, err := run(ctx, request{Config: r.Config, Judge: &t}, images)
+	out, err := run(ctx, request{Config: r.Config, Judge: &t}, images, nil)
 	return out.Calls, err
 }
 
@@ -71,7 +73,7 @@ var errChildExited = fmt.Errorf(
 	inspection.ErrNotReady,
 )
 
-func run(ctx context.Context, req request, images Source) (reply, error) {
+func run(ctx context.Context, req request, images Source, choose Chooser) (reply, error) {
 	temp, err := os.MkdirTemp("", "assay-learn-")
 	if err != nil {
 		return reply{}, err
@@ -93,7 +95,7 @@ func run(ctx context.Context, req request, images Source) (reply, error) {
 	if err := startInBackground(cmd); err != nil {
 		return reply{}, fmt.Errorf("start the training process: %w", err)
 	}
-	last, err := exchange(ctx, in, out, req, images)
+	last, err := exchange(ctx, in, out, req, images, choose)
 	_ = cmd.Process.Kill() // the child has no state to save
 	_ = cmd.Wait()
 	switch {
@@ -109,7 +111,9 @@ func run(ctx context.Context, req request, images Source) (reply, error) {
 	return last, err
 }
 
-func exchange(ctx context.Context, to io.Writer, from io.Reader, req request, images Source) (reply, error) {
+func exchange(
+	ctx context.Context, to io.Writer, from io.Reader, req request, images Source, choose Chooser,
+) (reply, error) {
 	enc := gob.NewEncoder(to)
 	dec := gob.NewDecoder(from)
 	for next := any(req); ; {
@@ -119,6 +123,10 @@ func exchange(ctx context.Context, to io.Writer, from io.Reader, req request, im
 		}
 		if r.Done {
 			return r, nil
+		}
+		if r.Draft != nil {
+			next = choose(*r.Draft)
+			continue
 		}
 		im, err := images(ctx, r.Want)
 		if err != nil && !errors.Is(err, inspection.ErrNotFound) {
@@ -163,9 +171,16 @@ func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 			Data:        inspection.NewBuffer(nil, d.Data),
 		}, nil
 	}
+	choose := func(d Draft) float64 {
+		threshold := teach.ProposedScore
+		if enc.Encode(reply{Draft: &d}) != nil || dec.Decode(&threshold) != nil {
+			cancel()
+		}
+		return threshold
+	}
 	out := reply{Done: true}
 	if req.Train != nil {
-		out.Trained, err = req.Train.run(ctx, req.Config, images)
+		out.Trained, err = req.Train.run(ctx, req.Config, images, choose)
 	} else {
 		out.Calls, err = req.Judge.run(ctx, req.Config, images)
 	}

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -17,24 +18,46 @@ type TrainTask struct {
 	BaseFiles map[string][]byte // the base version's files by path; nil for a first version
 	Base      models.Training   // the regions to ignore, and the images of BaseFiles to keep
 	New       []Example
+	Parts     map[string]string // by Frame.Key or TrainingImage.File; images of one part are held out together
+	Grade     taught.Grade      // empty: that of the base version, or standard
+	Backbone  []byte            // for a change to grade fine
+
+	// For a later version:
+	Model   string
+	Recipes map[string]*inspection.Recipe // by name, with the thresholds of the new version
+	Trial   []Frame                       // are judged for the Draft
 
 	// For a first version:
-	Backbone   []byte // of grade fine; none: grade standard
-	Side       int    // see teach.Request
-	ScreenOnly bool   // Trained has no files
+	Side       int  // see teach.Request
+	ScreenOnly bool // Trained has no files
 }
 
-// Example is a new training image. Origin.Defects are in px of that image.
+// Example is a new training image. Origin.Defects are in px of the frame.
 type Example struct {
-	Key    string
+	Frame
 	Origin models.TrainingImage
 }
+
+// Draft is how a later version scores. Names are those of TrainTask.Parts.
+type Draft struct {
+	Validation teach.Validation
+	Classes    []string
+	Calls      Calls             // on TrainTask.Trial, and on the kept defective images
+	Skipped    map[string]string // the reason for each image that was not learned
+}
+
+// Chooser returns the score of a draft that becomes the version's threshold.
+type Chooser func(Draft) float64
 
 // Trained is the result of a TrainTask.
 type Trained struct {
 	Files    map[string][]byte
-	Training models.Training       // as in the manifest
-	Outliers []inspection.ResultID // new frames that were learned as good, although they are unlike all others
+	Training models.Training // as in the manifest
+
+	// Of a later version:
+	Draft     Draft    // on the scale of Files
+	Threshold float64  // what the Chooser returned
+	Outliers  []string // keys of new images that were learned as good, although they are unlike all others
 
 	// Of a first version:
 	Screened []inspection.ScreenedImage // in the order of TrainTask.New
@@ -47,6 +70,8 @@ func (t *TrainTask) request() (teach.Request, error) {
 	req := teach.Request{
 		Ignore:    models.Boxes(t.Base.Ignore),
 		Frame:     t.Base.Frame(),
+		Grade:     t.Grade,
+		Backbone:  t.Backbone,
 		Side:      t.Side,
 		FloatOnly: t.ScreenOnly,
 	}
@@ -56,83 +81,149 @@ func (t *TrainTask) request() (teach.Request, error) {
 			return req, err
 		}
 		req.BaseDecode = base.Inputs[0].Decode
-		req.Grade = taught.GradeOf(graph)
-		req.Backbone = graph
-	} else if t.Backbone != nil {
-		req.Grade = taught.Fine
-		req.Backbone = t.Backbone
+		req.Grade = cmp.Or(t.Grade, taught.GradeOf(graph))
+		if t.Backbone == nil {
+			req.Backbone = graph
+		}
 	}
 	return req, nil
 }
 
-func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source) (out Trained, err error) {
+// trainingSet is what the worker remembers of the images of a teach.Request.
+type trainingSet struct {
+	origins map[string]models.TrainingImage
+	good    []string // keys of the new good images
+	sizes   map[string]inspection.Size
+	skipped map[string]string
+}
+
+// addImages gives a request the kept and the new images.
+func (t *TrainTask) addImages(ctx context.Context, cfg teach.Config, req *teach.Request, images Source) trainingSet {
+	kept, defects, origins := teach.BaseImages(t.Base.Images, t.BaseFiles)
+	set := trainingSet{
+		origins: origins,
+		sizes:   map[string]inspection.Size{},
+		skipped: map[string]string{},
+	}
+	var good []Example
+	for _, e := range t.New {
+		if origins[e.Key()] = e.Origin; !e.Origin.Defective() {
+			good = append(good, e)
+			set.good = append(set.good, e.Key())
+		} else if im, boxes, err := t.cut(ctx, e, images); err != nil {
+			set.skipped[e.Key()] = err.Error()
+		} else {
+			defects = append(defects, teach.DefectImage{
+				Name:  e.Key(),
+				Image: im,
+				Boxes: boxes,
+				Class: e.Origin.Class,
+			})
+		}
+	}
+	for _, d := range defects {
+		d.Part = t.Parts[d.Name]
+		req.Defects = append(req.Defects, d)
+	}
+	req.Good = func(yield func(teach.GoodImage, error) bool) {
+		for _, g := range kept {
+			if g.Part = t.Parts[g.Name]; !yield(g, nil) {
+				return
+			}
+		}
+		for _, e := range good {
+			im, _, err := t.cut(ctx, e, images)
+			if err == nil {
+				var h imaging.Header
+				h, err = imaging.ReadHeader(im, cfg.Limits)
+				set.sizes[e.Key()] = inspection.Size{Width: h.Width, Height: h.Height}
+			}
+			if !yield(teach.GoodImage{Name: e.Key(), Image: im, Part: t.Parts[e.Key()]}, err) {
+				return
+			}
+		}
+	}
+	return set
+}
+
+func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, choose Chooser) (out Trained, _ error) {
 	req, err := t.request()
 	if err != nil {
 		return out, err
 	}
-	kept, defects, origins := teach.BaseImages(t.Base.Images, t.BaseFiles)
-	req.Defects = defects
-	var good []string
-	for _, e := range t.New {
-		if origins[e.Key] = e.Origin; len(e.Origin.Defects) == 0 {
-			good = append(good, e.Key)
-		} else if im, err := images(ctx, e.Key); err == nil { // the caller counts what is missing from Trained
-			req.Defects = append(
-				req.Defects,
-				teach.DefectImage{
-					Name:  e.Key,
-					Image: im,
-					Boxes: models.Boxes(e.Origin.Defects),
-				},
-			)
-		}
-	}
-	sizes := map[string]inspection.Size{}
-	req.Good = func(yield func(teach.GoodImage, error) bool) {
-		for _, g := range kept {
-			if !yield(g, nil) {
-				return
-			}
-		}
-		for _, key := range good {
-			im, err := images(ctx, key)
-			if err == nil {
-				var h imaging.Header
-				h, err = imaging.ReadHeader(im, cfg.Limits)
-				sizes[key] = inspection.Size{Width: h.Width, Height: h.Height}
-			}
-			if !yield(teach.GoodImage{Name: key, Image: im}, err) {
-				return
-			}
-		}
-	}
+	set := t.addImages(ctx, cfg, &req, images)
 	m, err := teach.Train(ctx, cfg, req, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return out, err
 	}
-	out.Outliers = learnedOutliers(m, origins)
+	for _, s := range m.Skipped {
+		set.skipped[s.Name] = s.Err.Error()
+	}
 	training := models.Training{Ignore: t.Base.Ignore, FrameSize: t.Base.FrameSize}
 	if t.BaseFiles == nil {
-		out.Screened = screen(m, good, sizes)
+		out.Screened = screen(m, set.good, set.sizes)
 		out.Limits = m.Limits()
 		out.Hidden = m.Hidden
 		if len(m.Frames) == 1 {
 			training.FrameSize = []int{m.Frames[0].Width, m.Frames[0].Height}
 		}
+	} else {
+		out, err = setThreshold(m, choose, func() (Draft, error) { return t.draft(ctx, cfg, m, set, images) })
+		if err != nil {
+			return out, err
+		}
 	}
 	if !t.ScreenOnly {
-		if out.Files, out.Training, err = m.Version(ctx, cfg, training, origins); err != nil {
+		if out.Files, out.Training, err = m.Version(ctx, cfg, training, set.origins); err != nil {
 			return out, fmt.Errorf("write the version: %w", err)
 		}
 	}
 	return out, nil
 }
 
-func learnedOutliers(m *teach.Model, origins map[string]models.TrainingImage) (ids []inspection.ResultID) {
+// setThreshold builds the chosen threshold into a later version. Its draft is then measured again, not converted: a
+// recipe's size limits see other regions at another threshold.
+func setThreshold(m *teach.Model, choose Chooser, measure func() (Draft, error)) (out Trained, err error) {
 	for _, p := range m.Images {
 		if p.KeptOutlier {
-			ids = append(ids, origins[p.Name].Result)
+			out.Outliers = append(out.Outliers, p.Name)
 		}
 	}
-	return ids
+	if out.Draft, err = measure(); err != nil {
+		return out, err
+	}
+	if out.Threshold = choose(out.Draft); out.Threshold == teach.ProposedScore {
+		return out, nil
+	}
+	if err := m.Rethreshold(out.Threshold); err != nil {
+		return out, err
+	}
+	out.Draft, err = measure()
+	return out, err
+}
+
+func (t *TrainTask) draft(
+	ctx context.Context, cfg teach.Config, m *teach.Model, set trainingSet, images Source,
+) (Draft, error) {
+	trial := JudgeTask{
+		Model:   t.Model,
+		Files:   m.Files(),
+		Recipes: t.Recipes,
+		Frames:  t.Trial,
+	}
+	calls, err := trial.run(ctx, cfg, images)
+	if err != nil {
+		return Draft{}, fmt.Errorf("try the new version: %w", err)
+	}
+	for _, d := range m.Defects {
+		if t.BaseFiles[d.Name] != nil {
+			calls[d.Name] = Call{Judged: true, Called: d.Score >= teach.ProposedScore, Score: d.Score}
+		}
+	}
+	return Draft{
+		Validation: m.Validation,
+		Classes:    m.Classes,
+		Calls:      calls,
+		Skipped:    set.skipped,
+	}, nil
 }

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// chunkBytes is well below the size of a message that a node takes.
+const chunkBytes = 256 << 10
+
+// learnFromFiles sends the images below paths with the request. The node may run as another user, or in a container,
+// so it does not read them itself.
+func (l learnFlags) learnFromFiles(
+	ctx context.Context,
+	out io.Writer,
+	client assayv1.ProductServiceClient,
+	req *assayv1.LearnRequest,
+	paths []string,
+) (*assayv1.LearningReport, error) {
+	images, err := teachFlags{recursive: l.recursive, levels: l.levels}.listImages(paths)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := client.LearnFromFiles(ctx)
+	if err != nil {
+		return nil, err
+	}
+	fmt.Fprintf(out, "Learning from %d images and the decisions on %s ...\n", images.count, req.GetName())
+	for _, s := range images.skipped {
+		fmt.Fprintf(out, "Note: %s was not learned: %s\n", s.Name, s.Reason)
+	}
+	err = stream.Send(&assayv1.LearnFromFilesRequest{Message: &assayv1.LearnFromFilesRequest_Header{Header: req}})
+	for im, readErr := range images.all(ctx) {
+		if readErr != nil {
+			fmt.Fprintf(out, "Note: %s was not learned: %v\n", im.Name, readErr)
+		} else if err == nil {
+			err = sendFile(stream.Send, &assayv1.LabelledFile{Name: im.Name}, im.Image)
+		}
+	}
+	if err != nil && !errors.Is(err, io.EOF) { // after io.EOF, the response has the reason
+		return nil, err
+	}
+	resp, err := stream.CloseAndRecv()
+	return resp.GetReport(), err
+}
+
+func sendFile(send func(*assayv1.LearnFromFilesRequest) error, f *assayv1.LabelledFile, im inspection.Image) error {
+	f.Format = proto.FromImageFormat(im.Format)
+	f.PixelFormat = uint32(im.PixelFormat)
+	f.Width = uint32(im.Width)
+	f.Height = uint32(im.Height)
+	f.Stride = uint32(im.Stride)
+	if err := send(&assayv1.LearnFromFilesRequest{Message: &assayv1.LearnFromFilesRequest_File{File: f}}); err != nil {
+		return err
+	}
+	for chunk := range slices.Chunk(im.Data.Bytes(), chunkBytes) {
+		m := &assayv1.LearnFromFilesRequest_Chunk{Chunk: chunk}
+		if err := send(&assayv1.LearnFromFilesRequest{Message: m}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,198 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+func printReport(out io.Writer, r *assayv1.LearningReport) {
+	outcome := inspection.LearningOutcome(proto.EnumName(r.GetOutcome()))
+	if r.GetDisputed()+r.GetUnusable()+r.GetRetracted() > 0 {
+		fmt.Fprintf(out, "Not used: %d disputed, %d without a usable image, %d retracted.\n",
+			r.GetDisputed(), r.GetUnusable(), r.GetRetracted())
+	}
+	for _, note := range r.GetNotes() {
+		fmt.Fprintf(out, "Note: %s\n", note)
+	}
+	if outcome != inspection.OutcomeTooFew {
+		printCandidate(out, r)
+		printComparison(out, r)
+	}
+	printLabels(out, r.GetDoubtful(),
+		"The model contradicts these labels. Look at them again, correct the wrong ones, and learn again:")
+	printLabels(
+		out,
+		r.GetOutliers(),
+		"Warning: these are unlike most training images, and frames like them would pass.\n"+
+			"If one shows an empty fixture or a bad part, withdraw its decision and learn again:",
+	)
+	printOutcome(out, r, outcome)
+	if !outcome.Proposed() {
+		return
+	}
+	for _, c := range r.GetChanges() {
+		class := c.GetClass()
+		if c.GetWiden() {
+			class += ` becomes "*"`
+		}
+		fmt.Fprintf(out, "Activation changes recipe %s: %s: %s, was %s.\n",
+			c.GetRecipe(), class, thresholdsText(c.GetTo()), thresholdsText(c.GetFrom()))
+	}
+	if r.GetCandidate().GetFound() == 0 {
+		fmt.Fprintln(out,
+			"Warning: no confirmed defect was found, so nothing shows that it finds defects. Try a known bad part.")
+	}
+}
+
+func printOutcome(out io.Writer, r *assayv1.LearningReport, outcome inspection.LearningOutcome) {
+	proposed := func(why string) { fmt.Fprintf(out, "Version %s is proposed: %s.\n", r.GetVersion(), why) }
+	switch outcome {
+	case inspection.OutcomeBetter:
+		proposed("it is better")
+	case inspection.OutcomeTradeOff:
+		proposed("but it misses held-out defects that are found today. Weigh that against the rest")
+	case inspection.OutcomeExtended:
+		proposed("it has the new images, classes or grade, but is not measurably better")
+	case inspection.OutcomeCorrected:
+		proposed("it drops retracted decisions")
+	case inspection.OutcomeTooFew:
+		fmt.Fprintln(out, "Nothing is new. Next: decide parts in the review queue, or name a folder of images.")
+	case inspection.OutcomeNotBetter:
+		fmt.Fprintln(out, "Not proposed: it is not better.\n"+
+			"Next: decide more parts and learn again. A kind of false call needs several examples.")
+		if r.GetGrade() != "fine" {
+			fmt.Fprintln(out, "If that does not help, try --grade fine.")
+		}
+	case inspection.OutcomeLosesDefects:
+		printLabels(
+			out,
+			r.GetLost(),
+			"Not proposed: these confirmed defects would pass, and a threshold that finds them calls too many good parts:",
+		)
+		fmt.Fprintln(out, "Next: check these decisions, and those on good parts that look like them. "+
+			"If all are right, confirm more such defects.")
+	}
+}
+
+func printCandidate(out io.Writer, r *assayv1.LearningReport) {
+	fmt.Fprintf(out, "Learned %d good and %d defective images", r.GetAdded().GetGood(), r.GetAdded().GetDefective())
+	if len(r.GetOperators()) > 0 {
+		fmt.Fprintf(out, ", decided by %s", strings.Join(r.GetOperators(), ", "))
+	}
+	fmt.Fprintf(out, ".\nThe candidate has grade %s", r.GetGrade())
+	if r.GetClassifier() {
+		fmt.Fprint(out, " and a classifier")
+	}
+	if len(r.GetClasses()) > 0 {
+		fmt.Fprintf(out, ", and names %s", strings.Join(r.GetClasses(), ", "))
+	}
+	fmt.Fprintf(
+		out,
+		".\nThe threshold is %.2f on the scale of training. It is built in: the version calls from 0.5.\n\n",
+		r.GetThreshold(),
+	)
+	w := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
+	fmt.Fprintln(w, "EXPECTED, FROM ALL HELD-OUT IMAGES\tRATE\t95 % INTERVAL\tSEEN")
+	printErrorRates(w, r.GetExpected(), func(r *assayv1.Rate) string {
+		return fmt.Sprintf("%d of %d", r.GetCount(), r.GetOf())
+	})
+	fmt.Fprintln(w)
+	_ = w.Flush()
+}
+
+func printErrorRates(w io.Writer, rates *assayv1.ErrorRates, seen func(*assayv1.Rate) string) {
+	row := func(what string, r *assayv1.Rate) {
+		if r.GetOf() == 0 {
+			fmt.Fprintf(w, "%s\tunknown\t\t\n", what)
+			return
+		}
+		fmt.Fprintf(w, "%s\t%.1f %%\t%.1f to %.1f %%\t%s\n",
+			what, 100*r.GetValue(), 100*r.GetLow(), 100*r.GetHigh(), seen(r))
+	}
+	row("false calls, of good parts", rates.GetFalseCalls())
+	row("escapes, of defective parts", rates.GetEscapes())
+}
+
+func printComparison(out io.Writer, r *assayv1.LearningReport) {
+	w := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
+	a := r.GetActive()
+	c := r.GetCandidate()
+	row := func(what string, active, candidate, of int32) {
+		fmt.Fprintf(w, "%s\t%d of %d\t%d of %d\n", what, active, of, candidate, of)
+	}
+	fmt.Fprintf(w, "\tVERSION %s\tCANDIDATE\n", r.GetBase())
+	row("false calls on new good parts, held out", a.GetFalseCalls(), c.GetFalseCalls(), r.GetHeldOut().GetGood())
+	row("new defects missed, held out", a.GetMissed(), c.GetMissed(), r.GetHeldOut().GetDefective())
+	row("all confirmed defects found", a.GetFound(), c.GetFound(), r.GetConfirmed())
+	row("calls on parts that had passed", a.GetPassedCalled(), c.GetPassedCalled(), r.GetPassed())
+	if r.GetPassed() > 0 {
+		fmt.Fprintf(w, "estimated calls without a defect\t%.0f %%\t%.0f %%\n", 100*a.GetCallRate(), 100*c.GetCallRate())
+	}
+	fmt.Fprintln(w)
+	_ = w.Flush()
+}
+
+func printLabels(out io.Writer, labels []*assayv1.ImageLabel, heading string) {
+	if len(labels) > 0 {
+		fmt.Fprintln(out, heading)
+	}
+	for _, l := range labels {
+		name := l.GetName()
+		if l.GetResult() != "" {
+			name = "result " + l.GetResult()
+		}
+		label := "good"
+		if l.GetDefective() {
+			label = "defective"
+		}
+		fmt.Fprintf(out, "  %s: labelled %s, scores %.2f\n", name, label, l.GetScore())
+	}
+}
+
+func thresholdsText(t *assayv1.Thresholds) string {
+	if t.GetRejectAt() == inspection.NeverReject {
+		return fmt.Sprintf("{review_at: %g}", t.GetReviewAt())
+	}
+	return fmt.Sprintf("{review_at: %g, reject_at: %g}", t.GetReviewAt(), t.GetRejectAt())
+}
+
+func showLineRates(ctx context.Context, out io.Writer, client assayv1.ProductServiceClient, name string) error {
+	resp, err := client.ListProducts(ctx, &assayv1.ListProductsRequest{RatesOf: name})
+	if err != nil {
+		return withoutCode(err)
+	}
+	for _, p := range resp.GetProducts() {
+		if p.GetModel().GetName() != name {
+			continue
+		}
+		for _, l := range p.GetLineRates() {
+			printLineRates(out, p.GetModel().GetVersion(), l)
+		}
+		return nil
+	}
+	return fmt.Errorf("no recipe follows a taught model named %s: see 'assay models'", name)
+}
+
+func printLineRates(out io.Writer, version string, l *assayv1.LineRates) {
+	called := l.GetCalled()
+	passed := l.GetPassed()
+	fmt.Fprintf(out, "Recipe %s with version %s called %d frames, and passed %d.\n",
+		l.GetRecipe(), version, called.GetFrames(), passed.GetFrames())
+	fmt.Fprintf(out, "Operators have decided %d calls and %d spot checks. %d calls and %d spot checks wait.\n\n",
+		called.GetGood()+called.GetDefective(), passed.GetGood()+passed.GetDefective(),
+		called.GetWaiting(), passed.GetWaiting())
+	w := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
+	fmt.Fprintln(w, "MEASURED ON THE LINE\tRATE\t95 % INTERVAL\tSEEN")
+	printErrorRates(w, l.GetRates(), func(r *assayv1.Rate) string { return fmt.Sprint(r.GetCount()) })
+	_ = w.Flush()
+	if l.GetSpotCheckEvery() == 0 {
+		fmt.Fprintln(out, "Nobody sees the parts that pass. To measure the rates, add spot_check: 1/50 to the recipe.")
+	}
+}

@@ -1,0 +1,127 @@
+package api
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Limits of one LearnFromFiles.
+const (
+	maxLabelledFiles = 1000
+	maxLabelledBytes = 1 << 30
+	maxLabelledBoxes = 256 // of one file
+)
+
+type learnStream = grpc.ClientStreamingServer[assayv1.LearnFromFilesRequest, assayv1.LearnFromFilesResponse]
+
+// LearnFromFiles implements assayv1.ProductServiceServer.
+func (s *ProductService) LearnFromFiles(stream learnStream) error {
+	resp, err := s.learnFromFiles(stream)
+	if err != nil {
+		return s.Errors.Status(stream.Context(), "LearnFromFiles", err)
+	}
+	return stream.SendAndClose(&assayv1.LearnFromFilesResponse{Report: resp.GetReport()})
+}
+
+func (s *ProductService) learnFromFiles(stream learnStream) (*assayv1.LearnResponse, error) {
+	spool, err := os.CreateTemp("", "assay-files-")
+	if err != nil {
+		return nil, err
+	}
+	defer spool.Close()
+	if err := os.Remove(spool.Name()); err != nil { // now, so that a crash leaves nothing
+		return nil, err
+	}
+	upload := fileUpload{spool: spool, maxImageBytes: s.MaxImageBytes}
+	for {
+		m, err := stream.Recv()
+		if errors.Is(err, io.EOF) {
+			return s.learn(stream.Context(), upload.header, upload.files)
+		}
+		if err == nil {
+			err = upload.add(m)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// fileUpload joins the messages of a LearnFromFiles. The images wait on disk, because the node is inspecting a line.
+type fileUpload struct {
+	spool         *os.File
+	maxImageBytes int64
+	header        *assayv1.LearnRequest
+	files         []inspection.LabelledFile
+	ends          []int64 // of each file in spool
+	start, size   int64   // of the last file, and of spool
+}
+
+func (u *fileUpload) add(m *assayv1.LearnFromFilesRequest) error {
+	n := int64(len(m.GetChunk()))
+	switch {
+	case m.GetHeader() != nil && u.header == nil:
+		u.header = m.GetHeader()
+		return nil
+	case m.GetFile() != nil && u.header != nil:
+		return u.begin(m.GetFile())
+	case n == 0 || len(u.files) == 0:
+		return fmt.Errorf("%w: a message is out of order: send the header, then each file and its chunks",
+			inspection.ErrInvalid)
+	case u.size+n > maxLabelledBytes:
+		return fmt.Errorf("%w: the files have more than 1 GiB: learn them in several rounds", inspection.ErrInvalid)
+	case u.size+n-u.start > u.maxImageBytes:
+		return fmt.Errorf("%w: %s has more than %d bytes: give images as the camera sends them",
+			inspection.ErrInvalid, u.files[len(u.files)-1].Name, u.maxImageBytes)
+	}
+	u.size += n
+	u.ends[len(u.ends)-1] = u.size
+	_, err := u.spool.Write(m.GetChunk())
+	return err
+}
+
+func (u *fileUpload) begin(f *assayv1.LabelledFile) error {
+	if len(u.files) == maxLabelledFiles || len(f.GetBoxes()) > maxLabelledBoxes {
+		return fmt.Errorf("%w: too many files or boxes: give at most %d files with %d boxes each",
+			inspection.ErrInvalid, maxLabelledFiles, maxLabelledBoxes)
+	}
+	if err := inspection.ValidName("class", f.GetClass()); err != nil {
+		return err
+	}
+	im := inspection.Image{
+		Format:      proto.ToImageFormat(f.GetFormat()),
+		PixelFormat: inspection.PixelFormat(f.GetPixelFormat()),
+		Width:       int(f.GetWidth()),
+		Height:      int(f.GetHeight()),
+		Stride:      int(f.GetStride()),
+	}
+	index := len(u.files)
+	start := u.size
+	file := inspection.LabelledFile{
+		Name:      inspection.TruncateDetail(f.GetName()),
+		Defective: f.GetDefective(),
+		Class:     f.GetClass(),
+		Read: func() (inspection.Image, error) {
+			data := make([]byte, u.ends[index]-start)
+			_, err := u.spool.ReadAt(data, start)
+			read := im
+			read.Data = inspection.NewBuffer(nil, data)
+			return read, err
+		},
+	}
+	for _, b := range f.GetBoxes() {
+		file.Boxes = append(file.Boxes, proto.ToBox(b))
+	}
+	u.start = start
+	u.ends = append(u.ends, start)
+	u.files = append(u.files, file)
+	return nil
+}

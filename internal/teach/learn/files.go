@@ -1,0 +1,42 @@
+package learn
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+)
+
+// withFiles returns an example for each uploaded file, and a source of their images and those of results.
+func (s *Service) withFiles(p product, files []inspection.LabelledFile) ([]frame, worker.Source, error) {
+	var frames []frame
+	byID := map[string]inspection.LabelledFile{}
+	for i, file := range files {
+		im, err := file.Read()
+		if err != nil {
+			return nil, nil, err
+		}
+		f := frame{
+			Frame:  worker.Frame{ID: inspection.ResultID(fmt.Sprint("file:", i)), Recipe: p.recipeNames()[0]},
+			label:  good,
+			usable: true,
+			part:   []string{partKey(im.Data.Bytes())}, // as that of a frame with these bytes
+		}
+		f.file = cmp.Or(file.Name, string(f.ID))
+		if file.Defective {
+			f.label = defective
+			f.class = namedClass([]inspection.Disposition{{Kind: inspection.JudgedBad, Class: file.Class}})
+			f.boxes = file.Boxes
+		}
+		byID[string(f.ID)] = file
+		frames = append(frames, f)
+	}
+	return frames, func(ctx context.Context, id string) (inspection.Image, error) {
+		if file, uploaded := byID[id]; uploaded {
+			return file.Read()
+		}
+		return s.image(ctx, id)
+	}, nil
+}

@@ -1,0 +1,101 @@
+package learn
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+)
+
+// maxNotes bounds the notes of a report, which is stored in a manifest.
+const maxNotes = 20
+
+// report describes a finished candidate.
+func (c *comparison) report(in round, t worker.Trained) inspection.LearningReport {
+	v := t.Draft.Validation
+	r := c.at(t.Draft, teach.ProposedScore)
+	r.Grade = string(in.grade)
+	r.Classifier = v.Classifier
+	r.Classes = t.Draft.Classes
+	r.Threshold = t.Threshold
+	falseCalls, escapes := v.At(teach.ProposedScore)
+	r.Expected.FalseCalls = stats.RateOf(falseCalls, v.Good)
+	r.Expected.Escapes = stats.RateOf(escapes, v.Defective)
+	r.RejectAt = rejectAt(v)
+	r.Changes = in.ruleChanges(r.RejectAt, len(r.Classes) > 0)
+	c.countAdded(&r, t.Draft)
+
+	labels := map[string]inspection.ImageLabel{}
+	for _, im := range c.plan.kept {
+		l := keptFrame(im).imageLabel(0)
+		l.Result = im.Result
+		labels[im.File] = l
+	}
+	for _, f := range c.plan.add {
+		labels[f.Key()] = f.imageLabel(0)
+	}
+	folds := outOfFold(v)
+	scored := func(name string) inspection.ImageLabel {
+		l := labels[name]
+		l.Score = folds[name].Score
+		return l
+	}
+	for _, s := range v.Contradicted {
+		r.Doubtful = append(r.Doubtful, scored(s.Name))
+	}
+	for _, name := range t.Outliers {
+		r.Outliers = append(r.Outliers, scored(name))
+	}
+	return r
+}
+
+// countAdded counts what was learned and what was not, and writes the notes on files.
+func (c *comparison) countAdded(r *inspection.LearningReport, d worker.Draft) {
+	for _, f := range c.plan.confirmed {
+		if !c.active[f.Key()].Judged && f.file == "" && d.Skipped[f.Key()] == "" {
+			r.Unusable++
+		}
+	}
+	for _, f := range c.plan.add {
+		if why := d.Skipped[f.Key()]; why != "" {
+			r.Unusable++
+			if f.file != "" {
+				r.Notes = append(r.Notes, fmt.Sprintf("%s was not learned: %s", f.file, why))
+			}
+			continue
+		}
+		count(&r.Added, f)
+		r.Operators = distinct(append(r.Operators, f.operators...))
+		if why := c.active[f.Key()].Detail; why != "" && f.file != "" && f.label == good {
+			r.Notes = append(r.Notes, fmt.Sprintf("recipe %s refuses frames like %s: %s", f.Recipe, f.file, why))
+		}
+	}
+	if more := len(r.Notes) - maxNotes; more > 0 {
+		r.Notes = append(r.Notes[:maxNotes], fmt.Sprintf("%d more notes are left out", more))
+	}
+}
+
+// LineRates measures false calls and escapes for each recipe of a product, from the decisions on its called frames and
+// spot checks. Errors are those of Learn.
+func (s *Service) LineRates(ctx context.Context, name string) (all []inspection.LineRates, _ error) {
+	p, err := s.product(name)
+	if err != nil {
+		return nil, err
+	}
+	for _, status := range s.deps.Catalog.Recipes() {
+		r := status.Recipe
+		if p.recipes[r.Name] == nil {
+			continue
+		}
+		rates := inspection.LineRates{Recipe: r.Name, SpotCheckEvery: r.SpotCheckEvery}
+		if rates.Called, rates.Passed, err = s.deps.Results.CountReviews(ctx, r.Ref(), status.Model); err != nil {
+			return nil, err
+		}
+		rates.ErrorRates = stats.LineErrors(rates.Called, rates.Passed)
+		all = append(all, rates)
+	}
+	return all, nil
+}

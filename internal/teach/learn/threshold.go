@@ -1,0 +1,112 @@
+package learn
+
+import (
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/models"
+)
+
+// margin keeps a threshold away from the scores that it separates: the int8 graph scores slightly differently.
+const margin = 0.02
+
+// threshold is the worker.Chooser of a candidate. It starts from what training proposes, and goes down as far as
+// needed to keep the defects that the active version finds. See "The threshold" in docs/learn.md.
+func (c *comparison) threshold(d worker.Draft) float64 {
+	v := d.Validation
+	start := teach.ProposedScore
+	if v.Defective < teach.MinDefects {
+		start = c.carried
+	}
+	floor := c.floor(v)
+	lower := func(threshold float64, defects []frame, calls worker.Calls) float64 {
+		for _, f := range defects {
+			call := calls[f.Key()]
+			if f.label == defective && c.active[f.Key()].Called && call.Judged && call.Score-margin > floor {
+				threshold = min(threshold, call.Score-margin)
+			}
+		}
+		return threshold
+	}
+	keepsKnown := lower(start, c.known, d.Calls)
+	folds := outOfFold(v)
+	for _, s := range v.Contradicted { // one wrong label must not set the threshold
+		delete(folds, s.Name)
+	}
+	keepsHeldOut := lower(keepsKnown, c.plan.heldOut, folds)
+
+	before, _ := v.At(keepsKnown)
+	after, _ := v.At(keepsHeldOut)
+	switch {
+	case float64(after-before) <= maxCallRateRise*float64(v.Good) && c.at(d, keepsHeldOut).Outcome.Proposed():
+		return keepsHeldOut
+	case c.at(d, keepsKnown).Outcome.Proposed():
+		return keepsKnown
+	}
+	return start // so that the report names the defects that stand in the way
+}
+
+// floor returns the score below which more than a quarter of the first version's good images would be called. Later
+// images are no guide: most were added because they score high.
+func (c *comparison) floor(v teach.Validation) float64 {
+	folds := outOfFold(v)
+	var scores []float64
+	for _, im := range c.plan.kept {
+		if call := folds[im.File]; call.Judged && !im.Defective() && !im.Added {
+			scores = append(scores, call.Score)
+		}
+	}
+	if len(scores) == 0 {
+		return teach.ProposedScore
+	}
+	slices.Sort(scores)
+	return scores[(3*len(scores)-1)/4]
+}
+
+// carriedThreshold returns the threshold in force, on the scale that training gives a model with too few defects. That
+// scale follows from the first images alone, so a threshold that people or earlier rounds chose keeps its meaning.
+func carriedThreshold(p product, base models.Training) float64 {
+	defects := 0
+	for _, im := range base.Images {
+		if im.Defective() {
+			defects++
+		}
+	}
+	if defects >= teach.MinDefects {
+		return teach.ProposedScore
+	}
+	const highest = 0.95
+	inRecipes := highest
+	for _, r := range p.recipes {
+		for _, rule := range p.rules(r) {
+			if !rule.Ignore {
+				inRecipes = min(inRecipes, rule.ReviewAt)
+			}
+		}
+	}
+	inGraph := teach.ProposedScore
+	if base.Comparison != nil && base.Comparison.Threshold > 0 {
+		inGraph = base.Comparison.Threshold
+	}
+	// A score is d/(d+t), so the odds of the two thresholds multiply.
+	both := inRecipes * inGraph
+	return min(max(both/(both+(1-inRecipes)*(1-inGraph)), 1-highest), highest)
+}
+
+// rejectAt returns the lowest reject_at that fails no held-out good part, or inspection.NeverReject.
+func rejectAt(v teach.Validation) float64 {
+	at := teach.ProposedScore
+	for _, s := range v.Scores {
+		if !s.Defective {
+			at = max(at, s.Score)
+		}
+	}
+	at = math.Ceil((at+margin)*100-1e-6) / 100
+	if _, below := v.At(at); v.Defective < teach.MinDefects || below == v.Defective {
+		return inspection.NeverReject
+	}
+	return at
+}

@@ -1,0 +1,126 @@
+package learn
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/models"
+)
+
+// scene has 20 first images that score 0.21 to 0.40, the false calls a, b and c, the defects u to z, and 10 passed
+// parts. The active version calls all that were decided, except y. The candidate is right on all, but for the scores
+// that are given. A name that ends in ' is a defect's out-of-fold score.
+func scene(scores map[string]float64, contradicted string) (*comparison, worker.Draft) {
+	c := &comparison{plan: &plan{}, active: worker.Calls{}, carried: teach.ProposedScore}
+	d := worker.Draft{Calls: worker.Calls{}}
+	v := &d.Validation
+	score := func(name string, usual float64) float64 {
+		if s, ok := scores[name]; ok {
+			return s
+		}
+		return usual
+	}
+	call := func(score float64) worker.Call { return worker.Call{Judged: true, Called: score >= 0.5, Score: score} }
+	for i := range 20 {
+		c.plan.kept = append(c.plan.kept, models.TrainingImage{File: fmt.Sprint("first", i)})
+		v.Scores = append(v.Scores, teach.HeldOutScore{Name: c.plan.kept[i].File, Score: 0.21 + float64(i)/100})
+	}
+	for name := range strings.SplitSeq("abcuvwxyz0123456789", "") {
+		f := frame{Frame: worker.Frame{ID: inspection.ResultID(name)}}
+		c.active[name] = call(0.7)
+		switch {
+		case name < "a":
+			c.control.passed = append(c.control.passed, f)
+			c.active[name] = call(0.3)
+			d.Calls[name] = call(score(name, 0.3))
+			continue
+		case name < "u":
+			f.label = good
+			v.Scores = append(v.Scores, teach.HeldOutScore{Name: name, Score: score(name, 0.3)})
+		default:
+			f.label = defective
+			c.known = append(c.known, f)
+			d.Calls[name] = call(score(name, 0.8))
+			v.Scores = append(
+				v.Scores,
+				teach.HeldOutScore{Name: name, Defective: true, Score: score(name+"'", score(name, 0.8))},
+			)
+		}
+		c.plan.heldOut = append(c.plan.heldOut, f)
+	}
+	c.active["y"] = call(0.3)
+	c.control.callRate = 0.1
+	v.Good = 23
+	v.Defective = 6
+	v.Contradicted = []teach.HeldOutScore{{Name: contradicted}}
+	return c, d
+}
+
+func TestThresholdAndOutcome(t *testing.T) {
+	type scores = map[string]float64
+	same := scores{"a": 0.7, "b": 0.7, "c": 0.7, "y": 0.3}
+	callsAll := maps.Clone(same)
+	for _, name := range "y0123456789" {
+		callsAll[string(name)] = 0.7
+	}
+	for _, tc := range []struct {
+		name         string
+		scores       scores
+		contradicted string
+		threshold    float64
+		outcome      inspection.LearningOutcome
+	}{
+		{"right on all", nil, "", 0.5, inspection.OutcomeBetter},
+		{"no different", same, "", 0.5, inspection.OutcomeNotBetter},
+		{"calls everything", callsAll, "", 0.5, inspection.OutcomeNotBetter},
+		{"other false calls", scores{"0": 0.7, "1": 0.7}, "", 0.5, inspection.OutcomeNotBetter},
+		{"a lower threshold keeps a defect", scores{"x": 0.49}, "", 0.47, inspection.OutcomeBetter},
+		{"and one that is missed out of fold", scores{"x'": 0.45}, "", 0.43, inspection.OutcomeBetter},
+		{"a defect that nobody found sets none", scores{"y": 0.45}, "", 0.5, inspection.OutcomeBetter},
+		{"nor does a doubtful label", scores{"x'": 0.45}, "x", 0.5, inspection.OutcomeTradeOff},
+		{"an out-of-fold defect costs too much", scores{"x'": 0.39}, "", 0.5, inspection.OutcomeTradeOff},
+		{"a defect among the good parts", scores{"x": 0.3}, "", 0.5, inspection.OutcomeLosesDefects},
+		{"keeping it calls passed parts", scores{"x": 0.45, "0": 0.46, "1": 0.46}, "", 0.5, inspection.OutcomeLosesDefects},
+	} {
+		c, d := scene(tc.scores, tc.contradicted)
+		got := c.threshold(d)
+		r := c.at(d, got)
+		if math.Abs(got-tc.threshold) > 1e-9 || r.Outcome != tc.outcome {
+			t.Errorf("%s: got %g and %+v, want %g and %s", tc.name, got, r, tc.threshold, tc.outcome)
+		}
+		if lost := slices.ContainsFunc(r.Lost, func(l inspection.ImageLabel) bool { return l.Result == "x" }); lost !=
+			(tc.outcome == inspection.OutcomeLosesDefects) {
+			t.Errorf("%s: the report names %v as lost", tc.name, r.Lost)
+		}
+	}
+}
+
+func TestThresholdInForceCarriesOverUntilDefectsAreKnown(t *testing.T) {
+	p := product{recipes: map[string]*inspection.Recipe{
+		"part": {Classes: map[string]inspection.ClassRule{"*": {ReviewAt: 0.6}, "dust": {Ignore: true}}},
+	}}
+	c, d := scene(nil, "")
+	c.carried = carriedThreshold(p, models.Training{Comparison: &inspection.LearningReport{Threshold: 0.6}})
+	if got := c.threshold(d); got != 0.5 {
+		t.Errorf("with six defects: got %g, want that of training", got)
+	}
+	d.Validation.Defective = teach.MinDefects - 1
+	if got := c.threshold(d); math.Abs(got-2.25/3.25) > 1e-9 {
+		t.Errorf("with too few: got %g, want 1.5 times 1.5 times the first distance", got)
+	}
+}
+
+func TestRejectAtFailsNoHeldOutGoodPart(t *testing.T) {
+	for highestGood, want := range map[float64]float64{0.3: 0.52, 0.611: 0.64, 0.79: inspection.NeverReject} {
+		if _, d := scene(map[string]float64{"a": highestGood}, ""); rejectAt(d.Validation) != want {
+			t.Errorf("good parts up to %g: got %g, want %g", highestGood, rejectAt(d.Validation), want)
+		}
+	}
+}

@@ -1,0 +1,80 @@
+import { Fragment } from 'react'
+import { useApp } from '../app/context.ts'
+import { usePolled } from '../ui/hooks.ts'
+import type { ErrorRates, ModelRef, Rate } from '../wire.gen.ts'
+import { api } from './api.ts'
+
+/** The node reads thousands of frames for the rates. Milliseconds. */
+const pollInterval = 30_000
+
+const percent = (share: number) => (100 * share).toFixed(1)
+
+/** False calls and escapes with their intervals. */
+export function RateTable({
+  title,
+  rates,
+  seen,
+}: {
+  title: string
+  rates: ErrorRates
+  seen(rate: Rate): string
+}) {
+  const { t } = useApp()
+  const rows: [string, Rate][] = [
+    [t.products.falseCallRate, rates.falseCalls],
+    [t.products.escapeRate, rates.escapes],
+  ]
+  return (
+    <table>
+      <thead>
+        <tr>
+          <th>{title}</th>
+          <th>{t.products.rate}</th>
+          <th>{t.products.interval}</th>
+          <th>{t.products.seen}</th>
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map(([name, rate]) => (
+          <tr key={name}>
+            <th scope="row">{name}</th>
+            <td>{rate.of ? `${percent(rate.value)} %` : t.products.unknown}</td>
+            <td>{rate.of ? `${percent(rate.low)} – ${percent(rate.high)} %` : '–'}</td>
+            <td>{rate.of ? seen(rate) : '–'}</td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  )
+}
+
+/** What operators found in the calls and spot checks of the active version. */
+export function LineRates({ model }: { model: ModelRef }) {
+  const { t } = useApp()
+  const { value, error } = usePolled(() => api.lineRates(model.name), pollInterval, model.digest)
+  return (
+    <section className="card learning">
+      <h2>{t.products.onTheLine}</h2>
+      {value?.map(({ recipe, rates, called, passed, spotCheckEvery }) => (
+        <Fragment key={recipe}>
+          <RateTable
+            title={`${t.products.recipes} ${recipe}`}
+            rates={rates}
+            seen={(rate) => String(rate.count)}
+          />
+          <p className="muted">
+            {t.products.lineBasis(
+              called.frames,
+              called.good + called.defective,
+              passed.frames,
+              passed.good + passed.defective,
+            )}{' '}
+            {passed.waiting > 0 && t.products.checksWait(passed.waiting)}
+          </p>
+          {spotCheckEvery === 0 && <p className="hint">{t.products.noSpotChecks}</p>}
+        </Fragment>
+      ))}
+      {error && <p className="error">{error}</p>}
+    </section>
+  )
+}
