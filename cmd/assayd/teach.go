@@ -41,6 +41,7 @@ type teachFlags struct {
 	recipes   string
 	recipe    string
 	tool      string
+	align     string
 
 	grade      string
 	defects    string
@@ -55,7 +56,7 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 		Use:   "teach folder-or-image...",
 		Short: "Make a model and a recipe for a new product from images of good parts",
 		Long: "Make a model and a recipe for a new product from images of good parts alone. Give 20 or more, of\n" +
-			"one view, with the part in the same place. It takes seconds, and no node is needed.\n\n" +
+			"one view. On a plain background the parts may lie at any angle. It takes seconds, and no node is needed.\n\n" +
 			"The model calls whatever is unlike all of them, for a person to review. It finds missing and broken\n" +
 			"parts, but not fine cracks or small pits. Outliers among the images are listed: if one shows a bad\n" +
 			"part, remove it and teach again.\n\n" +
@@ -81,6 +82,7 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&t.name, "name", "", "name of the product: a-z, 0-9, _ and -; also that of the model and the recipe")
 	t.registerRecipeFlags(cmd)
+	f.StringVar(&t.align, "align", "auto", alignHelp)
 	f.BoolVar(&t.recursive, "recursive", false, "include subfolders")
 	f.StringVar(
 		&t.levels,
@@ -141,7 +143,11 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 	fmt.Fprintf(out, "Learning from %d images ...\n", good.count+len(req.Defects))
 	req.Good = good.all(ctx)
 	start := time.Now()
-	model, err := teach.Train(ctx, node.TeachConfig(cfg), req, slog.New(slog.DiscardHandler))
+	alignment, err := t.chooseAlignment(ctx, out, req.Good, good.count)
+	if err != nil {
+		return err
+	}
+	model, err := alignment.Train(ctx, node.TeachConfig(cfg), req, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return fmt.Errorf("teach %s: %w", t.name, err)
 	}
@@ -159,7 +165,7 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 		model.Size.Height,
 	)
 	printSpeedNotes(out, model)
-	if err := t.writeRecipe(out, model); err != nil {
+	if err := t.writeRecipe(out, model, alignment); err != nil {
 		return err
 	}
 	good.printWarnings(out, model)
@@ -286,8 +292,11 @@ func (t teachFlags) newestVersion() (newest int, err error) {
 }
 
 // writeRecipe writes a new recipe. An existing one is kept, and checked against the model.
-func (t teachFlags) writeRecipe(out io.Writer, model *teach.Model) error {
-	file := filepath.Join(t.recipes, t.name+".yaml")
+func (t teachFlags) writeRecipe(out io.Writer, model *teach.Model, alignment teach.Alignment) error {
+	file := t.recipeFile()
+	if err := t.writeTemplate(out, alignment); err != nil {
+		return err
+	}
 	if err := os.MkdirAll(t.recipes, 0o755); err != nil { //nolint:gosec // a recipe is for everybody
 		return fmt.Errorf("write the recipe: %w", err)
 	}
@@ -300,7 +309,7 @@ func (t teachFlags) writeRecipe(out io.Writer, model *teach.Model) error {
 		return nil
 	}
 	if err == nil {
-		_, err = f.WriteString(teach.RecipeText(t.name, model.Limits(), nil))
+		_, err = f.WriteString(teach.RecipeText(t.name, model.Limits(), nil, alignment))
 		if closeErr := f.Close(); err == nil {
 			err = closeErr
 		}

@@ -94,8 +94,8 @@ func (c *Cutter) Crops(
 	return crops, pose, nil
 }
 
-// Frame returns what a node measures of a frame for the recipe's image limits. Errors are those of decoding.
-func (c *Cutter) Frame(frame inspection.Image) (inspection.ImageFacts, error) {
+// Measure returns what a node measures of a frame for the recipe's image limits. Errors are those of decoding.
+func (c *Cutter) Measure(frame inspection.Image) (inspection.ImageFacts, error) {
 	defer c.frame.Clear()
 	if err := c.worker.DecodeFor(frame, []imaging.Spec{{Colour: imaging.RGB}}, true, c.frame); err != nil {
 		return inspection.ImageFacts{}, err

@@ -97,7 +97,7 @@ func (s *survey) proposal(ctx context.Context, lay layout) (Proposal, error) {
 	}
 	ref := inspection.ReferenceSpec{
 		Templates: map[string]inspection.Template{
-			TemplateKey: {Key: TemplateKey, Format: inspection.FormatPNG, Data: data},
+			TemplateKey: {Key: TemplateKey, Path: TemplateKey + ".png", Format: inspection.FormatPNG, Data: data},
 		},
 		Align: inspection.AlignRigid,
 		Search: inspection.Search{

@@ -12,7 +12,7 @@ import (
 
 // Sizes that choose a level of the pyramid, in px of that level.
 const (
-	voteRadius   = 14 // of all patterns together, at least, where poses are listed
+	voteRadius   = 12 // of all patterns together, at least, where poses are listed
 	scoreRadius  = 48 // the same, where they are scored
 	patternSide  = 32 // the longer side of one pattern, at least, where it is scored
 	maxTopRadius = 2 * scoreRadius
@@ -23,7 +23,7 @@ const (
 	minEdges      = 12  // of a pattern
 	maxEdges      = 160 // of a pattern at one level
 	maxFinalEdges = 400 // at level 0, which decides the accuracy
-	maxVoters     = 64  // of all patterns; votes are counted in 7 bits
+	maxVoters     = 48  // of all patterns; votes are counted in 7 bits
 )
 
 // shape is the edges of a template's patterns, at each level of its pyramid. It is read-only.

@@ -54,15 +54,15 @@ func (b *ballot) collect(s *shape, frame *raster) {
 	if frame.c != 1 { // a tiny part is searched for at level 0
 		frame = new(frame.paddedGrey(1))
 	}
-	weakest := math.Inf(1)
+	var strengths []float64
 	far := 0.0
 	place := s.place(match{}, s.top)
 	for _, e := range s.voters {
-		weakest = min(weakest, e.strength)
+		strengths = append(strengths, e.strength)
 		e = place.apply(e)
 		far = max(far, math.Hypot(e.x, e.y))
 	}
-	least := minContrast * weakest
+	least := minContrast * quantile(strengths, 0.25) // the faintest voters would let the belt's texture vote
 	b.border = int(far) + 3
 	b.stride = frame.w + 2*b.border
 	size := (b.stride*(frame.h+2*b.border) + 7) / 8 * 8

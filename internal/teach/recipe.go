@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
 )
 
 const recipeText = `# The recipe of a taught product. docs/recipes.md explains each line.
@@ -24,9 +25,13 @@ spot_check: 1/50               # of the passed frames also go to review, to meas
 // needsQuotes matches the valid names that YAML may read as something other than text.
 var needsQuotes = regexp.MustCompile(`^([0-9].*|true|false|null)$`)
 
+// TemplateFolder returns the folder of a taught product's template, relative to its recipe.
+func TemplateFolder(name string) string { return name + "-template" }
+
 // RecipeText returns the first recipe of a product. limits are those of Model.Limits; ignore is in px of the frame.
-func RecipeText(name string, limits inspection.ImageLimits, ignore []inspection.Box) string {
+func RecipeText(name string, limits inspection.ImageLimits, ignore []inspection.Box, a Alignment) string {
 	var b strings.Builder
+	b.WriteString(recipe.ReferenceYAML(a.Reference, TemplateFolder(name)))
 	b.WriteString(limits.YAML())
 	if len(ignore) > 0 {
 		b.WriteString("regions:                       # the model is blind here: these may grow, but not shrink\n")

@@ -130,6 +130,7 @@ type ScoredImage struct {
 	Added       bool         // it came after the first version
 	Resized     *image.NRGBA // at the size of the input
 	heat        []float64    // score of each patch, row by row
+	cut         *cut         // nil unless the part was located
 }
 
 // SkippedImage is an image that could not be used for training.

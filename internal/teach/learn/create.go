@@ -45,11 +45,14 @@ func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out in
 		return out, err
 	}
 	out.Images = trained.Screened
-	out.Recipe = teach.RecipeText(req.Name, trained.Limits, req.Ignore)
+	out.Recipe = teach.RecipeText(req.Name, trained.Limits, req.Ignore, trained.Alignment)
+	if trained.Alignment.Rigid() {
+		out.Notes = append(out.Notes, trained.Alignment.Note)
+	}
 	if trained.Hidden > maxHidden {
 		out.Hidden = trained.Hidden
 	}
-	if _, err := recipe.Parse("the new recipe", []byte(out.Recipe), nil); err != nil || req.DryRun {
+	if _, err := recipe.Parse("the new recipe", []byte(out.Recipe), templatesOf(trained)); err != nil || req.DryRun {
 		return out, err
 	}
 	if out.Hidden > 0 && !req.AcceptHidden {
@@ -64,6 +67,11 @@ func (s *Service) Create(ctx context.Context, req inspection.NewProduct) (out in
 	}
 	out.Model, err = s.publish(ctx, req, trained, out.Recipe)
 	return out, err
+}
+
+// templatesOf returns the template images of a new product's recipe.
+func templatesOf(t worker.Trained) []inspection.Template {
+	return recipe.Templates(&inspection.Recipe{Reference: t.Alignment.Reference})
 }
 
 func validate(req inspection.NewProduct) error {
@@ -219,9 +227,10 @@ func (s *Service) publish(
 		return ref, err
 	}
 	change := inspection.RecipeChange{
-		YAML:   []byte(text),
-		By:     req.By,
-		Reason: reason,
+		YAML:      []byte(text),
+		Templates: templatesOf(t),
+		By:        req.By,
+		Reason:    reason,
 	}
 	_, _, err = s.deps.Catalog.ApplyRecipe(context.WithoutCancel(ctx), change)
 	return ref, err

@@ -40,11 +40,14 @@ func screen(m *teach.Model, names []string, sizes map[string]inspection.Size) (o
 			Score:     p.Score,
 			HeatWidth: p.Resized.Rect.Dx() / heatStep,
 		}
-		for k := range im.HeatWidth * (p.Resized.Rect.Dy() / heatStep) {
-			im.Heat = append(
-				im.Heat,
-				float32(p.HeatAt(k%im.HeatWidth*heatStep+heatStep/2, k/im.HeatWidth*heatStep+heatStep/2)),
-			)
+		frame := sizes[p.Name]
+		rows := p.Resized.Rect.Dy() / heatStep
+		for k := range im.HeatWidth * rows {
+			at := inspection.Point{
+				X: (float64(k%im.HeatWidth) + 0.5) / float64(im.HeatWidth) * float64(frame.Width),
+				Y: (float64(k/im.HeatWidth) + 0.5) / float64(rows) * float64(frame.Height),
+			}
+			im.Heat = append(im.Heat, float32(p.HeatInFrame(at, frame)))
 		}
 		warn := func(w inspection.ImageWarning, applies bool) {
 			if applies {

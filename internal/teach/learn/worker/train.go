@@ -60,9 +60,10 @@ type Trained struct {
 	Outliers  []string // keys of new images that were learned as good, although they are unlike all others
 
 	// Of a first version:
-	Screened []inspection.ScreenedImage // in the order of TrainTask.New
-	Limits   inspection.ImageLimits
-	Hidden   float64 // see teach.Model
+	Screened  []inspection.ScreenedImage // in the order of TrainTask.New
+	Limits    inspection.ImageLimits
+	Hidden    float64 // see teach.Model
+	Alignment teach.Alignment
 }
 
 // request returns the settings of a training: those of the base version, if there is one.
@@ -152,7 +153,12 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 		return out, err
 	}
 	set := t.addImages(ctx, cfg, &req, images)
-	m, err := teach.Train(ctx, cfg, req, slog.New(slog.DiscardHandler))
+	if t.BaseFiles == nil && len(req.Ignore) == 0 { // regions to ignore are fixed in the frame
+		if out.Alignment, err = teach.ProposeAlignment(ctx, req.Good, len(set.good), false); err != nil {
+			return out, err
+		}
+	}
+	m, err := out.Alignment.Train(ctx, cfg, req, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return out, err
 	}

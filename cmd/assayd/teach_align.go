@@ -1,0 +1,78 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"os"
+	"path/filepath"
+
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/internal/teach"
+)
+
+const alignHelp = "rigid locates and masks the part; none takes the frame as it is; auto locates parts that move"
+
+func (t teachFlags) recipeFile() string { return filepath.Join(t.recipes, t.name+".yaml") }
+
+// chooseAlignment returns the alignment of the existing recipe, since that is what a node will do. For a new recipe it
+// proposes one.
+func (t teachFlags) chooseAlignment(
+	ctx context.Context,
+	out io.Writer,
+	good iter.Seq2[teach.GoodImage, error],
+	count int,
+) (a teach.Alignment, err error) {
+	if t.align != "auto" && t.align != "rigid" && t.align != "none" {
+		return a, fmt.Errorf("%w: --align %q: use auto, rigid or none", usage.Err, t.align)
+	}
+	r, _, err := recipe.Load(t.recipeFile())
+	exists := !errors.Is(err, fs.ErrNotExist)
+	if exists && err != nil {
+		return a, fmt.Errorf("the recipe says how images are cut, and cannot be read: correct or delete it: %w", err)
+	}
+	if exists {
+		a = teach.AlignmentOf(r)
+	}
+	switch {
+	case exists && t.align != "auto" && a.Rigid() != (t.align == "rigid"):
+		return a, fmt.Errorf("%w: --align %s: %s has align: %s, and is kept: delete it, or choose another --name",
+			usage.Err, t.align, t.recipeFile(), r.Reference.Align)
+	case a.Rigid() && len(r.Reference.Templates) > 1:
+		return a, fmt.Errorf("%w: %s has several templates, and a file names none: teach one product for each view",
+			usage.Err, t.recipeFile())
+	case a.Rigid():
+		a.Note = "The parts are located as " + t.recipeFile() + " says."
+	case t.align != "none":
+		if a, err = teach.ProposeAlignment(ctx, good, count, t.align == "rigid"); err != nil {
+			return a, fmt.Errorf("teach %s: %w", t.name, err)
+		}
+		if exists && a.Rigid() {
+			a = teach.Alignment{Note: "Warning: the parts move, and " + t.recipeFile() + " does not locate them. " +
+				"Delete it and teach again."}
+		}
+	}
+	if a.Note != "" {
+		fmt.Fprintln(out, a.Note)
+	}
+	return a, nil
+}
+
+// writeTemplate writes the template of a new recipe. It comes first, so that a node never reads the recipe without it.
+func (t teachFlags) writeTemplate(out io.Writer, a teach.Alignment) error {
+	if _, err := os.Stat(t.recipeFile()); err == nil || !a.Rigid() {
+		return nil
+	}
+	dir := filepath.Join(t.recipes, teach.TemplateFolder(t.name))
+	for key, template := range a.Reference.Templates {
+		if err := teach.WriteFiles(dir, map[string][]byte{key + ".png": template.Data}); err != nil {
+			return fmt.Errorf("write the template: %w", err)
+		}
+		fmt.Fprintf(out, "%s is the template.\n", filepath.Join(dir, key+".png"))
+	}
+	return nil
+}

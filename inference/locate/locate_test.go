@@ -1,0 +1,183 @@
+//go:build gocv_specific_modules
+
+package locate
+
+import (
+	"bytes"
+	"errors"
+	"image"
+	"math"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+)
+
+func TestThePoseIsFoundToAFractionOfAPixelInAnyLight(t *testing.T) {
+	ref := reference(t, keyed(plate))
+	l, err := cutterFor(t, ref).locator("top")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range randomPoses(18, 1) {
+		s := sceneOf(keyed(plate), want)
+		s.gain = []float64{1, 0.5, 1.2}[i%3]
+		got, err := l.Locate(decoded(t, s.image(t), []imaging.Colour{imaging.Gray, imaging.BGR}[i%2]))
+		if err != nil {
+			t.Fatalf("pose %v: %v", want, err)
+		}
+		off := distance(got.ToFrame(middle), inspection.Point{X: want.X, Y: want.Y})
+		if turn := math.Remainder(got.Angle-want.Angle, 360); off > 0.2 || math.Abs(turn) > 0.2 {
+			t.Errorf("pose %v: off by %.2f px and %.2f degrees", want, off, turn)
+		}
+	}
+}
+
+func TestAFrameWithoutOneClearPoseIsRefused(t *testing.T) {
+	centred := func(angle float64) inspection.Pose { return inspection.Pose{X: 120, Y: 100, Angle: angle} }
+	type spec = inspection.ReferenceSpec
+	noise := rand.New(rand.NewPCG(3, 4))
+	worn := func(x, y float64) float64 { // it scores less than its neighbour
+		if x < -30 {
+			return 0
+		}
+		return keyed(plate)(x, y)
+	}
+	two := scene{w: 320, h: 160, part: keyed(plate), poses: []inspection.Pose{{X: 80, Y: 80, Angle: 20}}}
+	two.belt = func(x, y float64) float64 { return worn(x-240, y-80) }
+	for _, c := range []struct {
+		name   string
+		scene  scene
+		change func(*spec)
+		want   string // empty: it is located
+	}{
+		{"empty belt", sceneOf(plate), nil, "nothing matches"},
+		{"clutter", scene{w: 240, h: 200, belt: func(_, _ float64) float64 { return 255 * noise.Float64() }}, nil, "nothing matches"},
+		{"a frame of few pixels", scene{w: 3, h: 1}, nil, "nothing matches"},
+		{"another part", sceneOf(disc, centred(0)), nil, "nothing matches"},
+		{"the key is missing", sceneOf(plate, centred(30)), nil, "nothing matches"},
+		{"the key is missing, at a low min_score", sceneOf(plate, centred(30)), func(r *spec) { r.MinScore = 0.4 }, "two poses, 180 degrees"},
+		{"flipped", sceneOf(flipped(keyed(plate)), centred(70)), nil, "flipped"},
+		{"two parts", two, nil, "as two parts would"},
+		{"the second part is beyond the range", scene{w: 480, h: 160, part: two.part, poses: two.poses, belt: two.belt}, func(r *spec) { r.MaxShiftPx = 40 }, ""},
+		{"a corner outside the frame", sceneOf(keyed(plate), inspection.Pose{X: 62, Y: 100, Angle: 30}), nil, "partly outside"},
+		{"only the margin outside the frame", sceneOf(keyed(plate), inspection.Pose{X: 62, Y: 100}), nil, ""},
+		{"without a mask, the template outside the frame", sceneOf(keyed(plate), inspection.Pose{X: 62, Y: 100}), func(r *spec) { r.Mask = nil }, "partly outside"},
+		{"just within the angle", sceneOf(keyed(plate), centred(-19.5)), func(r *spec) { r.MaxAngleDeg = 20 }, ""},
+		{"just beyond the angle", sceneOf(keyed(plate), centred(-20.5)), func(r *spec) { r.MaxAngleDeg = 20 }, "max_angle_deg is 20"},
+		{"the wrong way round", sceneOf(keyed(plate), centred(175)), func(r *spec) { r.MaxAngleDeg, r.MinScore = 20, 0.4 }, "turned by 17"},
+		{"beyond the shift", sceneOf(keyed(plate), inspection.Pose{X: 151, Y: 100}), func(r *spec) { r.MaxShiftPx = 30 }, "max_shift_px is 30"},
+	} {
+		ref := reference(t, keyed(plate))
+		if c.change != nil {
+			c.change(&ref)
+		}
+		_, _, err := cutterFor(t, ref).Crops(c.scene.image(t), "top")
+		if c.want == "" && err != nil ||
+			c.want != "" && !(errors.Is(err, inspection.ErrNotLocated) && strings.Contains(err.Error(), c.want)) {
+			t.Errorf("%s: got %v, want %q", c.name, err, c.want)
+		}
+	}
+}
+
+func TestASymmetricPartNeedsARangeOrItsSymmetry(t *testing.T) {
+	frame := func(part drawing) inspection.Image {
+		return sceneOf(part, inspection.Pose{X: 110, Y: 95, Angle: 170}).image(t)
+	}
+	for _, c := range []struct {
+		name     string
+		part     drawing
+		maxAngle float64
+		symmetry int
+		want     float64 // degrees; NaN: the recipe is refused
+	}{
+		{"plate", plate, 180, 0, math.NaN()},
+		{"plate within a range", plate, 30, 0, -10},
+		{"plate with its symmetry", plate, 180, 2, -10},
+		{"plate with another symmetry", plate, 180, 3, math.NaN()},
+		{"disc", disc, 180, 0, math.NaN()},
+		{"round disc", disc, 180, inspection.Round, 0},
+	} {
+		ref := reference(t, c.part)
+		ref.Search = inspection.Search{MaxAngleDeg: c.maxAngle, MinScore: 0.6, Symmetry: c.symmetry}
+		_, pose, err := cutterFor(t, ref).Crops(frame(c.part), "top")
+		if math.IsNaN(c.want) {
+			if !errors.Is(err, inspection.ErrInvalid) || !strings.Contains(err.Error(), "two poses") {
+				t.Errorf("%s: got %v, want an invalid template", c.name, err)
+			}
+		} else if at := pose.ToFrame(middle); err != nil || math.Abs(pose.Angle-c.want) > 0.3 ||
+			distance(at, inspection.Point{X: 110, Y: 95}) > 0.3 {
+			t.Errorf("%s: got %v at %v, %v; want %v degrees", c.name, pose.Angle, at, err, c.want)
+		}
+	}
+}
+
+func TestACropIsUprightAndShowsOnlyWhatIsOnThePart(t *testing.T) {
+	ref := reference(t, keyed(plate))
+	template := decoded(t, inspection.Image{
+		Format: inspection.FormatPNG,
+		Data:   inspection.NewBuffer(nil, ref.Templates["top"].Data),
+	}, imaging.Gray)
+	pose := inspection.Pose{X: 118.3, Y: 101.6, Angle: 127}
+	spot := func(at inspection.Point, on drawing) drawing {
+		return func(x, y float64) float64 {
+			if math.Hypot(x-at.X, y-at.Y) < 4 {
+				return 255
+			}
+			return on(x, y)
+		}
+	}
+	// differing returns the box, about the part's centre, around the pixels that differ from the template.
+	differing := func(s scene) (all image.Rectangle) {
+		crops, _, err := cutterFor(t, ref).Crops(s.image(t), "top")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, v := range decoded(t, crops[0], imaging.Gray).Bytes() {
+			if math.Abs(float64(v)-float64(template.Bytes()[i])) > 60 {
+				all = all.Union(image.Rect(0, 0, 1, 1).Add(image.Pt(i%144-int(middle.X), i/144-int(middle.Y))))
+			}
+		}
+		return all
+	}
+	onBelt := sceneOf(keyed(plate), pose)
+	onBelt.belt = spot(pose.ToFrame(inspection.Point{X: 20, Y: 50}), func(_, _ float64) float64 { return 0 })
+	if got := differing(onBelt); !got.Empty() {
+		t.Errorf("with a spot on the belt, the crop differs from the template in %v", got)
+	}
+	for _, at := range []image.Point{{X: -24, Y: 10}, {X: 10, Y: 38}} { // on the part, and a burr
+		got := differing(sceneOf(spot(inspection.Point{X: float64(at.X), Y: float64(at.Y)}, keyed(plate)), pose))
+		if got.Dx() < 5 || !got.In(image.Rectangle{Min: at, Max: at}.Inset(-5)) {
+			t.Errorf("with a spot at %v, the crop differs in %v", at, got)
+		}
+	}
+}
+
+func TestHalvingAgreesWithThePlainMean(t *testing.T) {
+	r := rand.New(rand.NewPCG(5, 6))
+	for _, src := range []raster{{w: 23, h: 5, c: 1}, {w: 23, h: 5, c: 3}, {w: 8, h: 4, c: 3, rgb: true}} {
+		for i := range src.w * src.h * src.c {
+			src.pix = append(src.pix, uint8(r.IntN(256)|255*(1-min(i/(2*src.w*src.c), 1)))) // two rows are white
+		}
+		var half raster
+		half.halve(&src)
+		for i, got := range half.pix {
+			if want := src.at(float64(i%half.w*2+1), float64(i/half.w*2+1)); math.Abs(float64(got)-want) > 0.5 {
+				t.Fatalf("%d channels, pixel %d: got %d, want %.2f", src.c, i, got, want)
+			}
+		}
+	}
+}
+
+func TestQuarterTurnsOnlyMovePixels(t *testing.T) {
+	im := image.NewNRGBA(image.Rect(0, 0, 6, 6))
+	for i := range im.Pix {
+		im.Pix[i] = uint8(i * 37)
+	}
+	once := Turn(im, 1, 4)
+	if once.NRGBAAt(5, 0) != im.NRGBAAt(0, 0) || !bytes.Equal(Turn(once, 3, 4).Pix, im.Pix) {
+		t.Error("a quarter turn is not clockwise, or three more do not undo it")
+	}
+}

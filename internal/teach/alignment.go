@@ -1,0 +1,210 @@
+package teach
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"maps"
+	"slices"
+
+	"github.com/assay-vision/assay/inference/locate"
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// maxClutter is the share of strong edges beyond a proposed mask from which the mask is in doubt.
+	maxClutter = 0.1
+	// spinningTurns is the number of turned copies of a whole frame. Only quarter turns keep a square's corners.
+	spinningTurns = 4
+)
+
+// Alignment says how the frames of a product become the images that its model sees. The zero value leaves them alone.
+type Alignment struct {
+	Reference inspection.ReferenceSpec // with inspection.AlignRigid, the part is located and cut out upright
+	Turns     int                      // see Request
+	Note      string                   // what was chosen and why, for the user; may be empty
+}
+
+// Rigid reports whether parts are located.
+func (a Alignment) Rigid() bool { return a.Reference.Align == inspection.AlignRigid }
+
+// AlignmentOf returns the alignment of an existing recipe.
+func AlignmentOf(r *inspection.Recipe) Alignment {
+	if r.Reference.Align != inspection.AlignRigid {
+		return Alignment{}
+	}
+	return Alignment{Reference: r.Reference, Turns: locate.Turns(r.Reference.Search)}
+}
+
+// ProposeAlignment chooses an alignment from good images, of which it reads an even sample. Parts are located if they
+// move, and if a mask can be trusted. With always they are located in any case, or the error wraps
+// inspection.ErrInvalid. Round parts that are not located get turned copies.
+func ProposeAlignment(
+	ctx context.Context,
+	good iter.Seq2[GoodImage, error],
+	count int,
+	always bool,
+) (Alignment, error) {
+	sample, err := locate.NewSample()
+	if err != nil {
+		return Alignment{}, err
+	}
+	defer sample.Close()
+	seen := 0
+	for im, err := range good {
+		if ctx.Err() != nil {
+			return Alignment{}, ctx.Err()
+		}
+		if err == nil && seen*locate.SampleSize%max(count, locate.SampleSize) < locate.SampleSize {
+			_ = sample.Add(im.Image) // Train reports an image that cannot be read
+		}
+		seen++
+	}
+	p, err := sample.Propose(ctx, always)
+	if err == nil && p.Clutter > maxClutter && !always {
+		err = errors.New("the background is not plain, so a mask might miss a piece of the part")
+	}
+	switch {
+	case ctx.Err() != nil:
+		return Alignment{}, ctx.Err()
+	case err == nil:
+		return Alignment{Reference: p.Reference, Turns: locate.Turns(p.Reference.Search), Note: describe(p)}, nil
+	case always:
+		return Alignment{}, fmt.Errorf("%w: the parts cannot be located: %s", inspection.ErrInvalid, err.Error())
+	case sample.Spinning():
+		const note = "The parts are round and lie at any angle. The model also learns turned copies of the images."
+		return Alignment{Turns: spinningTurns, Note: note}, nil
+	case errors.Is(err, locate.ErrStill):
+		return Alignment{}, nil
+	}
+	return Alignment{Note: fmt.Sprintf("The parts are not located, so each must lie as in these images: %v.", err)}, nil
+}
+
+func describe(p locate.Proposal) string {
+	ref := p.Reference
+	note := "The parts are located at any angle."
+	switch {
+	case ref.Symmetry == inspection.Round:
+		note = "The parts are round: only their position is found, and the model also learns turned copies."
+	case ref.Symmetry > 1:
+		note = fmt.Sprintf("The parts look alike in %d poses, and nothing tells these apart. "+
+			"The model learns all of them.", ref.Symmetry)
+	case len(ref.Patterns) > 1:
+		note += " Their outline fits in several poses, so a further pattern tells these apart."
+	}
+	switch {
+	case len(ref.Mask) == 0:
+		return note + "\nThey fill the images. Only what the template shows is inspected."
+	case p.Clutter > maxClutter:
+		return note + "\nWarning: the background is not plain. Check that the mask covers the whole part: " +
+			"nothing outside it is inspected."
+	}
+	return note + " The background outside their mask is not inspected."
+}
+
+// Train is the package's Train on the images that a node will cut from these frames. A frame whose part is not located
+// is listed in Model.Skipped. The model's Frames and Limits are those of the frames. Request.Ignore must be empty.
+func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Model, error) {
+	if !a.Rigid() {
+		return Train(ctx, cfg, req, log)
+	}
+	cutter, err := locate.NewCutter(a.Reference)
+	if err != nil {
+		return nil, err
+	}
+	defer cutter.Close()
+	c := &cropper{cutter: cutter, facts: map[string]inspection.ImageFacts{}, poses: map[string]inspection.Pose{}}
+	req.Good = c.good(req.Good)
+	req.Defects = c.defects(req.Defects)
+	m, err := Train(ctx, cfg, req, log)
+	if err != nil {
+		return nil, err
+	}
+	m.Skipped = append(m.Skipped, c.skipped...)
+	for i, im := range m.Images {
+		m.Images[i].cut = &cut{pose: c.poses[im.Name], template: m.Frames[0]}
+	}
+	count := map[inspection.Size]int{}
+	for name := range m.facts {
+		f := c.facts[name]
+		m.facts[name] = f
+		count[inspection.Size{Width: f.Width, Height: f.Height}]++
+	}
+	m.Frames = slices.SortedFunc(maps.Keys(count), func(a, b inspection.Size) int {
+		return cmp.Or(count[b]-count[a], a.Width-b.Width, a.Height-b.Height)
+	})
+	return m, nil
+}
+
+// cut says where in its frame a training image was cut out.
+type cut struct {
+	pose     inspection.Pose
+	template inspection.Size
+}
+
+// HeatInFrame returns the score at a point of the image as it was given, whose size is frame. It is 0 beside a located
+// part's template.
+func (p ScoredImage) HeatInFrame(at inspection.Point, frame inspection.Size) float64 {
+	if p.cut != nil {
+		at = p.cut.pose.ToTemplate(at)
+		frame = p.cut.template
+	}
+	x := int(at.X / float64(frame.Width) * float64(p.Resized.Rect.Dx()))
+	y := int(at.Y / float64(frame.Height) * float64(p.Resized.Rect.Dy()))
+	if at.X < 0 || at.Y < 0 || x >= p.Resized.Rect.Dx() || y >= p.Resized.Rect.Dy() {
+		return 0
+	}
+	return p.HeatAt(x, y)
+}
+
+// cropper replaces frames by their upright crops, and remembers what the crops do not show.
+type cropper struct {
+	cutter  *locate.Cutter
+	facts   map[string]inspection.ImageFacts // of the good frames, by name
+	poses   map[string]inspection.Pose
+	skipped []SkippedImage // defective frames; Train lists the good ones
+}
+
+func (c *cropper) crop(name string, frame inspection.Image) (inspection.Image, error) {
+	crops, pose, err := c.cutter.Crops(frame, "")
+	if err != nil {
+		return inspection.Image{}, err
+	}
+	c.poses[name] = pose
+	return crops[0], nil
+}
+
+func (c *cropper) good(frames iter.Seq2[GoodImage, error]) iter.Seq2[GoodImage, error] {
+	return func(yield func(GoodImage, error) bool) {
+		for im, err := range frames {
+			if _, measured := c.facts[im.Name]; err == nil && !measured {
+				c.facts[im.Name], err = c.cutter.Measure(im.Image)
+			}
+			if err == nil {
+				im.Image, err = c.crop(im.Name, im.Image)
+			}
+			if !yield(im, err) {
+				return
+			}
+		}
+	}
+}
+
+func (c *cropper) defects(frames []DefectImage) (crops []DefectImage) {
+	for _, d := range frames {
+		var err error
+		if d.Image, err = c.crop(d.Name, d.Image); err != nil {
+			c.skipped = append(c.skipped, SkippedImage{d.Name, err})
+			continue
+		}
+		d.Boxes = slices.Clone(d.Boxes)
+		for i, b := range d.Boxes {
+			d.Boxes[i] = c.poses[d.Name].BoxToTemplate(b)
+		}
+		crops = append(crops, d)
+	}
+	return crops
+}
