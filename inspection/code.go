@@ -1,6 +1,7 @@
 package inspection
 
 import (
+	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -48,6 +49,12 @@ type CodeSpec struct {
 	Pattern     *regexp.Regexp
 	Serial, Lot CodeUse
 }
+
+// GobEncode lets a recipe travel to a worker process. gob cannot encode a regular expression, and JSON can.
+func (s *CodeSpec) GobEncode() ([]byte, error) { return json.Marshal(s) }
+
+// GobDecode reads what GobEncode wrote.
+func (s *CodeSpec) GobDecode(data []byte) error { return json.Unmarshal(data, s) }
 
 // Code is a symbol as a reader decoded it.
 type Code struct {

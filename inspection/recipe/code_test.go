@@ -1,6 +1,9 @@
 package recipe_test
 
 import (
+	"bytes"
+	"encoding/gob"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -24,7 +27,13 @@ func TestCodeTool(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := *r.Tools["serial"].Code
+	// As the worker that teaches gets it.
+	var sent bytes.Buffer
+	var received inspection.Recipe
+	if err := errors.Join(gob.NewEncoder(&sent).Encode(r), gob.NewDecoder(&sent).Decode(&received)); err != nil {
+		t.Fatal(err)
+	}
+	got := *received.Tools["serial"].Code
 	for text, want := range map[string]bool{"A1": true, "B": true, "A12": false, "xB": false, "A1\n": false} {
 		if got.Pattern.MatchString(text) != want {
 			t.Errorf("the pattern matches %q: want %v", text, want)
