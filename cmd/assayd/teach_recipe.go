@@ -200,7 +200,7 @@ func (t teachFlags) trainTool(
 		return model, err
 	}
 	// Each region is one more chance of a false call, so they share the rate (Bonferroni).
-	return model, nil
+	return model, model.Rethreshold(scoreAboveGood(model.Validation, partFalseCalls/float64(regions)))
 }
 
 // scoreAboveGood returns the score that this share of later good images will reach, or just above all that were seen if

@@ -98,13 +98,7 @@ type entry struct {
 }
 
 func (e *editor) find(name string) (at entry, ok bool) {
-	owner := (&reader{}).document([]byte(e.text))
-	if e.tool != "" {
-		_, tools := child(owner, "tools")
-		_, owner = child(tools, e.tool)
-	}
-	_, classes := child(owner, "classes")
-	_, class := child(classes, e.class)
+	_, class := child(classesOf((&reader{}).document([]byte(e.text)), e.tool), e.class)
 	key, value := child(class, name)
 	if key == nil {
 		return at, false
@@ -199,8 +193,8 @@ func WidenRule(text []byte, class string) ([]byte, error) {
 	}
 	body, _ := bytes.CutPrefix(text, []byte("\ufeff"))
 	e := editor{text: string(body)}
-	_, classes := child((&reader{}).document(body), "classes")
-	key, _ := child(classes, class)
+	tool, class := want.recipe.SplitClassKey(class)
+	key, _ := child(classesOf((&reader{}).document(body), tool), class)
 	if key == nil {
 		return nil, ErrLayout
 	}
@@ -208,10 +202,21 @@ func WidenRule(text []byte, class string) ([]byte, error) {
 	e.replace(at, at+max(strings.IndexByte(e.text[at:], ':'), 0), `"*"`)
 	edited := slices.Concat(text[:len(text)-len(body)], []byte(e.text))
 
-	want.recipe.Classes["*"] = want.recipe.Classes[class]
-	delete(want.recipe.Classes, class)
+	rules := want.recipe.Tool(tool).Classes
+	rules["*"] = rules[class]
+	delete(rules, class)
 	if got := read("the recipe", edited); len(got.errs) > 0 || !reflect.DeepEqual(got.recipe, want.recipe) {
 		return nil, ErrLayout
 	}
 	return edited, nil
+}
+
+// classesOf returns the mapping of a tool's classes in a document, or the recipe's own for the tool "".
+func classesOf(owner *yaml.Node, tool string) *yaml.Node {
+	if tool != "" {
+		_, tools := child(owner, "tools")
+		_, owner = child(tools, tool)
+	}
+	_, classes := child(owner, "classes")
+	return classes
 }

@@ -87,9 +87,11 @@ func (s *Service) watchedVersions() (watched []watchedVersion) {
 			}
 		}
 		for _, r := range all {
-			if r.Recipe.Model.Name == name {
-				recipes[r.Recipe.Name] = r.Recipe
-				inUse[r.Model.Version] = true
+			for _, tool := range r.Recipe.ModelTools() {
+				if r.Recipe.Tool(tool).Model.Name == name {
+					recipes[r.Recipe.Name] = r.Recipe
+					inUse[r.Recipe.ModelOf(tool, r.Model).Version] = true
+				}
 			}
 		}
 		delete(inUse, "") // of a recipe whose model is not loaded

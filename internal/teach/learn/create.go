@@ -96,7 +96,8 @@ func validate(req inspection.NewProduct) error {
 // count.
 func (s *Service) checkNameFree(name string) error {
 	taken := slices.ContainsFunc(s.deps.Catalog.Recipes(), func(r inspection.RecipeStatus) bool {
-		return r.Recipe.Name == name || r.Recipe.Model.Name == name
+		return r.Recipe.Name == name ||
+			slices.ContainsFunc(r.Recipe.Models(), func(m inspection.ModelSelector) bool { return m.Name == name })
 	}) || slices.ContainsFunc(s.deps.Models.List(), func(e models.Entry) bool {
 		return e.Name == name && (e.Model == nil || e.Model.Manifest.Training.By == "")
 	})

@@ -33,6 +33,9 @@ type frame struct {
 	operators []string
 	part      []string         // see models.TrainingImage.Part
 	boxes     []inspection.Box // of confirmed and missed defects
+	// presumed marks the only called region of a part that was judged bad as a whole. A new version must still call it,
+	// but does not learn it: the call may be false, and the defect elsewhere.
+	presumed bool
 }
 
 func (s *Service) noRead() []string {
@@ -40,11 +43,6 @@ func (s *Service) noRead() []string {
 		return nil
 	}
 	return s.deps.NoRead()
-}
-
-// examplesOf returns what a product can learn from a result and its decisions: the whole frame.
-func (p product) examplesOf(r inspection.Result) []frame {
-	return []frame{newFrame(r, p.noRead)}
 }
 
 // newFrame labels a result. noRead lists further serials that identify nothing.

@@ -31,7 +31,11 @@ func (s *Service) withFiles(p product, files []inspection.LabelledFile) ([]frame
 			f.boxes = file.Boxes
 		}
 		byID[string(f.ID)] = file
-		frames = append(frames, f)
+		examples, err := p.examplesOfFile(f)
+		if err != nil {
+			return nil, nil, err
+		}
+		frames = append(frames, examples...)
 	}
 	return frames, func(ctx context.Context, id string) (inspection.Image, error) {
 		if file, uploaded := byID[id]; uploaded {

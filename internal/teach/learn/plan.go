@@ -94,7 +94,7 @@ func (p *plan) partOfImage(im models.TrainingImage) string {
 // supports reports whether the frame's current decision still matches the training image's label.
 func supports(f frame, im models.TrainingImage) bool {
 	if im.Defective() {
-		return f.label == defective && len(f.boxes) >= len(im.Defects)
+		return f.label == defective && !f.presumed && len(f.boxes) >= len(im.Defects)
 	}
 	return f.label == good || len(im.Operators) == 0 // an engineer chose the first images without a disposition
 }
@@ -106,7 +106,7 @@ func (p *plan) selectEligible(frames []frame, suspect map[place]bool, learned ma
 			p.confirmed = append(p.confirmed, f)
 		}
 		switch {
-		case f.label == undecided, learned[f.Key()]:
+		case f.label == undecided, f.presumed, learned[f.Key()]:
 		case f.label != defective && suspect[place{p.partOf(f), f.Region}]:
 			p.disputed++
 		case !f.usable:

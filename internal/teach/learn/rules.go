@@ -16,20 +16,29 @@ import (
 // unnamedClass is the label of a defect that a taught model has no name for.
 const unnamedClass = "anomaly"
 
-// rules returns the class rules of a recipe that apply to the product's model.
-func (product) rules(r *inspection.Recipe) map[string]inspection.ClassRule { return r.Classes }
+// rules returns the class rules of a recipe that apply to the product's model, by inspection.ClassKey.
+func (p product) rules(r *inspection.Recipe) map[string]inspection.ClassRule {
+	rules := map[string]inspection.ClassRule{}
+	for _, tool := range p.tools(r) {
+		for class, rule := range r.Tool(tool).Classes {
+			rules[inspection.ClassKey(tool, class)] = rule
+		}
+	}
+	return rules
+}
 
 // ruleChanges returns what the recipes need for a new version. Its threshold is in its graph, so review_at goes back to
 // teach.ProposedScore. A rule that rejects keeps doing so, at rejectAt, or at review_at if it has no REVIEW band.
 func (p product) ruleChanges(rejectAt float64, namesClasses bool) (changes []inspection.RuleChange) {
 	for _, name := range p.recipeNames() {
 		rules := p.rules(p.recipes[name])
-		_, coversAll := rules["*"]
-		for _, class := range slices.Sorted(maps.Keys(rules)) {
-			rule := rules[class]
+		for _, key := range slices.Sorted(maps.Keys(rules)) {
+			rule := rules[key]
+			tool, class := p.recipes[name].SplitClassKey(key)
+			_, coversAll := rules[inspection.ClassKey(tool, "*")]
 			c := inspection.RuleChange{
 				Recipe: name,
-				Class:  class,
+				Class:  key,
 				From:   inspection.Thresholds{ReviewAt: rule.ReviewAt, RejectAt: rule.RejectAt},
 				To:     inspection.Thresholds{ReviewAt: teach.ProposedScore, RejectAt: rejectAt},
 				Widen:  namesClasses && !coversAll && class == unnamedClass,
@@ -54,12 +63,19 @@ func (p product) forNewVersion() product {
 	p.recipes = maps.Clone(p.recipes)
 	for _, c := range changes {
 		r := *p.recipes[c.Recipe]
-		r.Classes = maps.Clone(r.Classes)
-		rules := p.rules(&r)
-		rule := rules[c.Class]
+		tool, class := r.SplitClassKey(c.Class)
+		changed := r.Tool(tool)
+		rules := maps.Clone(changed.Classes)
+		if changed.Classes = rules; tool == "" {
+			r.Classes = rules
+		} else {
+			r.Tools = maps.Clone(r.Tools)
+			r.Tools[tool] = changed
+		}
+		rule := rules[class]
 		rule.ReviewAt = c.To.ReviewAt
 		rule.RejectAt = c.To.RejectAt
-		if rules[c.Class] = rule; c.Widen {
+		if rules[class] = rule; c.Widen {
 			rules["*"] = rule
 		}
 		p.recipes[c.Recipe] = &r

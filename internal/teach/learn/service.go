@@ -112,7 +112,7 @@ func (s *Service) product(name string) (product, error) {
 	}
 	p := product{model: m, recipes: map[string]*inspection.Recipe{}, noRead: s.noRead()}
 	for _, r := range s.deps.Catalog.Recipes() {
-		if r.Recipe.Model == (inspection.ModelSelector{Name: name}) {
+		if slices.Contains(r.Recipe.Models(), inspection.ModelSelector{Name: name}) {
 			p.recipes[r.Recipe.Name] = r.Recipe
 		}
 	}

@@ -2,7 +2,13 @@ package worker
 
 import (
 	"context"
+	"fmt"
+	"image"
+	"maps"
+	"slices"
 
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
@@ -11,5 +17,96 @@ import (
 // image passes through it. An error leaves the example out.
 func (t *TrainTask) cut(ctx context.Context, e Example, images Source) (inspection.Image, []inspection.Box, error) {
 	im, err := images(ctx, string(e.ID))
-	return im, models.Boxes(e.Origin.Defects), err
+	boxes := models.Boxes(e.Origin.Defects)
+	r := t.Recipes[e.Recipe]
+	if err != nil || r == nil || e.Region == "" && !seesWholeTemplate(r) {
+		return im, boxes, err
+	}
+	var areas []image.Rectangle // none: the whole template
+	var origin image.Point
+	if e.Region != "" {
+		at := slices.IndexFunc(r.Regions, func(g inspection.Region) bool { return g.Name == e.Region })
+		if at < 0 {
+			return im, nil, fmt.Errorf("%w: recipe %s has no region %s", inspection.ErrInvalid, r.Name, e.Region)
+		}
+		areas = append(areas, r.Regions[at].Rect())
+		origin = areas[0].Min
+	}
+	cutter, err := t.cutter(r)
+	if err != nil {
+		return im, nil, err
+	}
+	key := inspection.Frame{View: e.View, Reference: e.Reference}.ReferenceKey()
+	crops, pose, err := cutter.Crops(im, key, areas...)
+	if err != nil {
+		return im, nil, err
+	}
+	size, err := imaging.ReadHeader(crops[0], imaging.Limits{})
+	return crops[0], boxesInCrop(boxes, pose, image.Rect(0, 0, size.Width, size.Height).Add(origin)), err
+}
+
+// seesWholeTemplate reports whether a recipe without tools shows its model the upright part. With tiling, only files
+// are learned, and these are tiles already.
+func seesWholeTemplate(r *inspection.Recipe) bool {
+	return r.Reference.Align == inspection.AlignRigid && r.Tiling == (inspection.Tiling{})
+}
+
+// boxesInCrop maps boxes of the frame into an area of the template, and drops those outside it.
+func boxesInCrop(boxes []inspection.Box, pose inspection.Pose, area image.Rectangle) (inside []inspection.Box) {
+	crop := inspection.BoxOf(area)
+	for _, b := range boxes {
+		b = pose.BoxToTemplate(b)
+		b = inspection.Box{
+			X1: max(b.X1, crop.X1) - crop.X1,
+			Y1: max(b.Y1, crop.Y1) - crop.Y1,
+			X2: min(b.X2, crop.X2) - crop.X1,
+			Y2: min(b.Y2, crop.Y2) - crop.Y1,
+		}
+		if b.W() > 0 && b.H() > 0 {
+			inside = append(inside, b)
+		}
+	}
+	return inside
+}
+
+// cutter returns a recipe's cutter, which keeps its prepared templates until closeCutters.
+func (t *TrainTask) cutter(r *inspection.Recipe) (*locate.Cutter, error) {
+	if c := t.cutters[r.Name]; c != nil {
+		return c, nil
+	}
+	c, err := locate.NewCutter(r.Reference)
+	if err != nil {
+		return nil, err
+	}
+	if t.cutters == nil {
+		t.cutters = map[string]*locate.Cutter{}
+	}
+	t.cutters[r.Name] = c
+	return c, nil
+}
+
+func (t *TrainTask) closeCutters() {
+	for _, c := range t.cutters {
+		c.Close()
+	}
+	t.cutters = nil
+}
+
+// withOnlyModel returns a recipe without the tools that have another model or read codes, and without their regions.
+func withOnlyModel(r *inspection.Recipe, model string) *inspection.Recipe {
+	if len(r.Tools) == 0 {
+		return r
+	}
+	one := *r
+	one.Tools = maps.Clone(r.Tools)
+	maps.DeleteFunc(one.Tools, func(_ string, t inspection.Tool) bool { return t.Model.Name != model })
+	for name, tool := range one.Tools {
+		tool.Model.Version = "" // the worker has one version
+		one.Tools[name] = tool
+	}
+	one.Regions = slices.DeleteFunc(slices.Clone(r.Regions), func(g inspection.Region) bool {
+		_, kept := one.Tools[g.Tool]
+		return g.Tool != "" && !kept
+	})
+	return &one
 }

@@ -83,18 +83,20 @@ func (t *JudgeTask) run(ctx context.Context, cfg teach.Config, images Source) (_
 	}
 	defer func() { err = errors.Join(err, engine.Close(), rt.Close()) }()
 	var ref inspection.ModelRef
-	for _, r := range t.Recipes {
-		if ref, err = engine.Prepare(ctx, r); err != nil {
+	recipes := map[string]*inspection.Recipe{}
+	for name, r := range t.Recipes {
+		recipes[name] = withOnlyModel(r, t.Model)
+		if ref, err = engine.Prepare(ctx, recipes[name]); err != nil {
 			return nil, err
 		}
 	}
 	calls := Calls{}
 	for _, f := range t.Frames {
-		if _, done := calls[f.Key()]; done || t.Recipes[f.Recipe] == nil {
+		if _, done := calls[f.Key()]; done || recipes[f.Recipe] == nil {
 			continue
 		}
 		job := inspection.Job{
-			Recipe:   t.Recipes[f.Recipe],
+			Recipe:   recipes[f.Recipe],
 			Model:    ref,
 			Received: time.Now(),
 		}
@@ -108,8 +110,24 @@ func (t *JudgeTask) run(ctx context.Context, cfg teach.Config, images Source) (_
 		if calls[f.Key()], err = callOf(job.Recipe, j, err); err != nil {
 			return nil, fmt.Errorf("result %s: %w", f.ID, err)
 		}
+		if calls[f.Key()].Judged {
+			for _, g := range j.Regions {
+				calls[Frame{ID: f.ID, Region: g.Name}.Key()] = callOfRegion(job.Recipe, j, g)
+			}
+		}
 	}
 	return calls, nil
+}
+
+// callOfRegion gives the model's own score, never that of a count.
+func callOfRegion(r *inspection.Recipe, j inspection.Judgement, g inspection.RegionResult) Call {
+	c := Call{Judged: true, Called: g.Verdict != inspection.Pass}
+	for _, d := range j.Defects {
+		if rule, _ := r.Tool(g.Tool).Rule(d.Class); d.Region == g.Name && d.Count == nil && !rule.Ignore {
+			c.Score = max(c.Score, d.Score)
+		}
+	}
+	return c
 }
 
 func callOf(r *inspection.Recipe, j inspection.Judgement, err error) (Call, error) {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/taught"
@@ -30,6 +31,8 @@ type TrainTask struct {
 	// For a first version:
 	Side       int  // see teach.Request
 	ScreenOnly bool // Trained has no files
+
+	cutters map[string]*locate.Cutter // by recipe
 }
 
 // Example is a new training image. Origin.Defects are in px of the frame.
@@ -152,6 +155,7 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 	if err != nil {
 		return out, err
 	}
+	defer t.closeCutters()
 	set := t.addImages(ctx, cfg, &req, images)
 	if t.BaseFiles == nil && len(req.Ignore) == 0 { // regions to ignore are fixed in the frame
 		if out.Alignment, err = teach.ProposeAlignment(ctx, req.Good, len(set.good), false); err != nil {

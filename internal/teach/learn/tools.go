@@ -1,0 +1,115 @@
+package learn
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
+)
+
+// tools returns the names of a recipe's tools that have the product's model. A recipe without tools is the tool "".
+func (p product) tools(r *inspection.Recipe) []string {
+	return slices.DeleteFunc(r.ModelTools(), func(name string) bool {
+		return name != "" && r.Tools[name].Model.Name != p.model.Ref.Name
+	})
+}
+
+// examplesOf returns what a product can learn from a result and its decisions: the whole frame, or the crop of each
+// region that the product's model checks.
+func (p product) examplesOf(r inspection.Result) []frame {
+	whole := newFrame(r, p.noRead)
+	recipe := p.recipes[r.Frame.Recipe]
+	if recipe == nil || len(recipe.Tools) == 0 {
+		return []frame{whole}
+	}
+	decided := truth.Regions(r)
+	var crops []frame
+	for _, g := range recipe.ToolRegions(r.Frame.View) {
+		if slices.Contains(p.tools(recipe), g.Tool) {
+			crops = append(crops, cropOf(whole, g, decided))
+		}
+	}
+	return crops
+}
+
+// cropOf labels one region of a frame. decided has the regions as they were when the frame was judged.
+func cropOf(whole frame, g inspection.Region, decided []truth.Region) frame {
+	f := whole
+	f.Region = g.Name
+	f.boxes = nil
+	f.class = ""
+	at := slices.IndexFunc(decided, func(d truth.Region) bool { return d.Name == g.Name })
+	if at >= 0 {
+		f.called = decided[at].Verdict != inspection.Pass
+	}
+	if whole.label != defective {
+		return f // a good frame is good everywhere
+	}
+	if at < 0 || decided[at].Crop != inspection.BoxOf(g.Rect()) { // the region is new or has moved
+		f.label = disputed
+		return f
+	}
+	switch d := decided[at]; {
+	case d.Truth == inspection.TruthDefective:
+		var decisions []inspection.Disposition
+		for _, defect := range d.Defects {
+			decisions = append(decisions, defect.By)
+			if defect.Count == nil { // a count has only the region's box
+				f.boxes = append(f.boxes, defect.Box)
+			}
+		}
+		f.class = namedClass(decisions)
+	case d.Truth == inspection.TruthGood:
+		f.label = good
+	case !d.Suspect:
+		f.label = undecided
+	case f.called && countCalled(decided) == 1:
+		f.presumed = true
+	default:
+		f.label = disputed
+	}
+	return f
+}
+
+func countCalled(regions []truth.Region) (n int) {
+	for _, g := range regions {
+		if g.Verdict != inspection.Pass {
+			n++
+		}
+	}
+	return n
+}
+
+// examplesOfFile is examplesOf for an uploaded file. With tools, a defective one lies in a folder that is named after
+// its region, as for `assayd teach --recipe`.
+func (p product) examplesOfFile(whole frame) ([]frame, error) {
+	recipe := p.recipes[whole.Recipe]
+	if len(recipe.Tools) == 0 {
+		return []frame{whole}, nil
+	}
+	regions := recipe.ToolRegions("")
+	if whole.label == defective && len(regions) > 1 {
+		folders := strings.Split(filepath.ToSlash(filepath.Dir(whole.file)), "/")
+		regions = slices.DeleteFunc(
+			regions,
+			func(g inspection.Region) bool { return g.Name != folders[len(folders)-1] },
+		)
+	}
+	if len(regions) == 0 {
+		return nil, fmt.Errorf("%w: recipe %s has no region for %s: put a defect into CLASS/REGION/. "+
+			"Regions of one view learn only from decisions", inspection.ErrInvalid, recipe.Name, whole.file)
+	}
+	var crops []frame
+	for _, g := range regions {
+		if slices.Contains(p.tools(recipe), g.Tool) {
+			f := whole
+			f.Region = g.Name
+			f.file += "#" + g.Name
+			crops = append(crops, f)
+		}
+	}
+	return crops, nil
+}
