@@ -100,3 +100,20 @@ func TestHeatmapIsPrintedAndWritten(t *testing.T) {
 		t.Error("a file was made of no heatmap")
 	}
 }
+
+func TestPrintResultNamesRegionsPoseAndCodes(t *testing.T) {
+	var out bytes.Buffer
+	err := printResult(&cli.App{Out: &out}, &assayv1.Result{Judgements: []*assayv1.Judgement{{
+		Model:      &assayv1.ModelRef{Name: "face+seat", Version: "2+1", Digest: "aa+bb"},
+		ImageStats: &assayv1.ImageStats{Pose: &assayv1.Pose{Angle: -20}},
+		Regions:    []*assayv1.RegionResult{{Name: "mark", Tool: "serial"}},
+		Codes:      []*assayv1.CodeReading{{Region: "mark", Text: "PC1"}},
+		Defects: []*assayv1.Defect{
+			{Class: "missing", Tool: "screws", Region: "screw-2", Count: &assayv1.WrongCount{Class: "seated"}},
+		},
+	}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	clitest.Contains(t, out.String(), "face@2 aa + seat@1 bb", "turned by -20.00", "PC1", "missing seated in screw-2")
+}

@@ -1,0 +1,103 @@
+package learn
+
+import (
+	"errors"
+	"image"
+	"slices"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/models"
+)
+
+const toolsText = `name: part
+image: {size: [30, 10]}
+regions:
+  - {name: a, tool: screws, box: [0, 0, 10, 10]}
+  - {name: b, tool: screws, box: [10, 0, 20, 10]}
+  - {name: c, tool: seal, box: [20, 0, 30, 10]}
+tools:
+  screws: {model: seat, classes: {anomaly: {review_at: 0.6}}}
+  seal: {model: ring, classes: {anomaly: {review_at: 0.7}}}
+budget: 1s
+fallback: REVIEW
+`
+
+func screwProduct(t *testing.T) product {
+	t.Helper()
+	r, err := recipe.Parse("part.yaml", []byte(toolsText), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return product{
+		model:   &models.Model{Ref: inspection.ModelRef{Name: "seat"}},
+		recipes: map[string]*inspection.Recipe{"part": r},
+	}
+}
+
+func TestPartJudgedBadAsAWholeTeachesNoCropButGuardsItsOnlyCall(t *testing.T) {
+	r := decided("1", "s", inspection.JudgedBad)
+	r.Frame.Recipe = "part"
+	for i, name := range []string{"a", "b", "c"} {
+		r.Judgements[0].Regions = append(r.Judgements[0].Regions, inspection.RegionResult{
+			Name:    name,
+			Crop:    inspection.BoxOf(image.Rect(10*i, 0, 10*i+10, 10)),
+			Verdict: inspection.Pass,
+		})
+	}
+	r.Judgements[0].Regions[1].Verdict = inspection.Review
+	p := newPlan(models.Training{}, screwProduct(t).examplesOf(r))
+	if len(p.add) != 0 || len(p.confirmed) != 1 || p.confirmed[0].Region != "b" {
+		t.Errorf("got %v to learn and %v to keep calling, want none and region b", p.add, p.confirmed)
+	}
+}
+
+func TestFilesOfAToolAreCutByTheirFolder(t *testing.T) {
+	for _, c := range []struct {
+		file  string
+		label label
+		want  []string
+		err   error
+	}{
+		{"good/1.png", good, []string{"a", "b"}, nil},
+		{"missing/b/1.png", defective, []string{"b"}, nil},
+		{"missing/c/1.png", defective, nil, nil},
+		{"missing/1.png", defective, nil, inspection.ErrInvalid},
+	} {
+		f := frame{file: c.file, label: c.label}
+		f.Recipe = "part"
+		crops, err := screwProduct(t).examplesOfFile(f)
+		var got []string
+		for _, crop := range crops {
+			got = append(got, crop.Region)
+		}
+		if !slices.Equal(got, c.want) || !errors.Is(err, c.err) {
+			t.Errorf("%s: got %v, %v; want %v, %v", c.file, got, err, c.want, c.err)
+		}
+	}
+}
+
+func TestNewVersionChangesOnlyTheRulesOfItsTool(t *testing.T) {
+	p := screwProduct(t)
+	changes := p.ruleChanges(inspection.NeverReject, true)
+	if len(changes) != 1 {
+		t.Fatalf("got %+v, want one change", changes)
+	}
+	text, err := editRule([]byte(toolsText), changes[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	edited, err := recipe.Parse("part.yaml", text, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range []*inspection.Recipe{edited, p.forNewVersion().recipes["part"]} {
+		if r.Tools["screws"].Classes["*"].ReviewAt != 0.5 || r.Tools["seal"].Classes["anomaly"].ReviewAt != 0.7 {
+			t.Errorf("got %+v, want 0.5 for all classes of screws, and the seal as it was", r.Tools)
+		}
+	}
+	if rules := p.recipes["part"].Tools["screws"].Classes; len(rules) != 1 || rules["anomaly"].ReviewAt != 0.6 {
+		t.Errorf("the active recipe has become %+v", rules)
+	}
+}

@@ -1,0 +1,85 @@
+package teach_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/synthetic/assembly"
+	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// The regions are those of assembly.Regions at half the scale. Both thresholds lie well between good and missing screws.
+const housingRecipe = `name: cover
+reference: {folder: templates, align: rigid, mask: [{box: [80, 130, 400, 350]}]}
+regions:
+  - {name: screw-1, tool: screws, box: [86, 136, 126, 176]}
+  - {name: screw-2, tool: screws, box: [354, 136, 394, 176]}
+  - {name: mark, tool: serial, box: [264, 271, 334, 341]}
+tools:
+  screws: {model: cover, classes: {seated: {expect: 1, present_at: 0.01}, "*": {review_at: 0.6}}}
+  serial: {code: {format: datamatrix, pattern: "PC[0-9]+"}, sets: serial}
+budget: 2s
+fallback: REVIEW
+keep: {pass: all}
+`
+
+func halfSize(p assembly.Part) []byte {
+	p.Scale = 0.5
+	p.Screw = 1
+	return must(p.JPEG())
+}
+
+func TestToolIsTaughtFromItsCropsAndLearnsFromDecisionsOnThem(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	write := func(name string, data []byte) { testutil.WriteFile(t, filepath.Join(dir, name), data) }
+	write("recipes/cover.yaml", []byte(housingRecipe))
+	write("recipes/templates/housing.jpg", halfSize(assembly.Template()))
+	for i := range uint64(6) {
+		write(fmt.Sprintf("parts/good/%d.jpg", i), halfSize(assembly.New(i, assembly.Good)))
+	}
+	write("parts/good/belt.jpg", halfSize(assembly.New(6, assembly.Absent)))
+	write("parts/missing/screw-2/7.jpg", halfSize(assembly.New(7, assembly.MissingScrew)))
+	cmd := testutil.Command(t, "assayd", "teach", "--recipe", "recipes/cover.yaml", "parts")
+	cmd.Dir = dir
+	testutil.WantText(t, testutil.MustRun(t, cmd), "belt.jpg: the part was not located", "0 of 12", "0 of 1\n")
+
+	l := startLine(t, func(c *config.Config) {
+		c.Models.Dir = filepath.Join(dir, "my-models")
+		c.Recipes.Dir = filepath.Join(dir, "recipes")
+	})
+	l.WaitReady()
+	decide := func(number uint64, fault assembly.Fault, d *assayv1.NewDisposition) inspection.Judgement {
+		answer := l.send("", halfSize(assembly.New(number, fault)))
+		d.Id = "first"
+		l.dispose(string(answer.ID), d)
+		return answer.Judgement
+	}
+	for i := range uint64(2) {
+		decide(10+i, assembly.Good, &assayv1.NewDisposition{Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD})
+	}
+	j := decide(20, assembly.MissingScrew,
+		&assayv1.NewDisposition{Kind: assayv1.DispositionKind_DISPOSITION_KIND_REAL, DefectId: 1})
+	if d := j.Defects[0]; j.Verdict != inspection.Fail || d.Count == nil || d.Region != "screw-2" {
+		t.Errorf("a missing screw: got %s with %+v, want FAIL for a wrong count in screw-2", j.Verdict, d)
+	}
+	// Neither of these says that a screw is bad.
+	decide(21, assembly.Scratch, &assayv1.NewDisposition{Kind: assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_BAD})
+	decide(
+		22,
+		assembly.WrongCode,
+		&assayv1.NewDisposition{Kind: assayv1.DispositionKind_DISPOSITION_KIND_REAL, DefectId: 1},
+	)
+
+	r := must(l.client().Learn(l.Context(), learnCover)).GetReport()
+	if added := r.GetAdded(); added.GetGood() != 4 || added.GetDefective() != 1 {
+		t.Errorf("got %v, want the four screws of the good parts, and the one that is missing", added)
+	}
+	if c := r.GetCandidate(); c.GetFalseCalls() > 1 || c.GetMissed() > 0 || c.GetFound() != 2 {
+		t.Errorf("got %v, want a candidate that passes good crops, and finds both known defects", r)
+	}
+}
