@@ -54,6 +54,21 @@ test('an item is open until each defect has a disposition', () => {
   })
 })
 
+test('a passed item is open only as a spot check', () => {
+  const passed = (spotCheck: boolean) =>
+    toReviewItem(
+      result('a', 0, 0, {
+        effective: { verdict: 'VERDICT_PASS', source: 'SOURCE_MODEL', reason: '' },
+        judgements: [judgement([], { verdict: 'VERDICT_PASS', reason: '', spotCheck })],
+      }),
+    )
+  expect(summarizeDecisions(passed(false), []).open).toBe(false)
+  expect(summarizeDecisions(passed(true), []).open).toBe(true)
+  for (const kind of ['judged_good', 'judged_bad', 'escape'] as const) {
+    expect(summarizeDecisions(passed(true), [disposition(kind)]).open).toBe(false)
+  }
+})
+
 test('a disposition on the whole item decides it', () => {
   const item = toReviewItem(result('a', 0, 7))
   for (const kind of ['judged_good', 'judged_bad', 'inconclusive'] as const) {

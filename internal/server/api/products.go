@@ -147,7 +147,15 @@ func (s *ProductService) activateProposal(
 
 func (s *ProductService) registerRoutes(mux transport.Router) {
 	mux.HandleFunc("GET /v1/products", func(w http.ResponseWriter, r *http.Request) {
-		resp, err := s.listProducts(r.Context(), r.URL.Query().Get("rates_of"))
+		var ratesOf string
+		var resp *assayv1.ListProductsResponse
+		err := readQuery(r.URL.RawQuery, map[string]func(string) error{"rates_of": func(name string) error {
+			ratesOf = name
+			return nil
+		}})
+		if err == nil {
+			resp, err = s.listProducts(r.Context(), ratesOf)
+		}
 		if err != nil {
 			s.Errors.WriteHTTP(w, r, err)
 			return

@@ -483,10 +483,10 @@ export const en = (part: string) => ({
       too_few: 'Nothing is new',
     },
     next: {
-      better: '',
+      better: 'Next: activate it.',
       trade_off: 'Weigh the missed defects against the rest before you activate it.',
       extended: 'It is not measurably better.',
-      corrected: '',
+      corrected: 'Next: activate it, because the active version may pass such defects.',
       not_better:
         'Next: decide more parts and learn again. A kind of false call needs several examples.',
       loses_defects:

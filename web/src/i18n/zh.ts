@@ -456,10 +456,10 @@ export const zh = (part: string): Texts => ({
       too_few: '没有新的复判',
     },
     next: {
-      better: '',
+      better: '下一步：启用此版本。',
       trade_off: '启用前请权衡漏检的缺陷与其他改善。',
       extended: '未测得明显改善。',
-      corrected: '',
+      corrected: '下一步：请启用此版本，当前版本可能漏检此类缺陷。',
       not_better: '下一步：复判更多工件后重新学习。每种误报都需要多个样本。',
       loses_defects: '下一步：检查下列判定以及外观相似的良品判定。如均无误，请确认更多此类缺陷。',
       too_few: '下一步：在复判队列中判定工件。',

@@ -122,8 +122,7 @@ function LearningStatus({
 
 function NextStep({ report }: { report: LearningReport }) {
   const { t } = useApp()
-  const text = t.products.next[shortName(report.outcome, 'LEARNING_OUTCOME_')]
-  return text && <p>{text}</p>
+  return <p>{t.products.next[shortName(report.outcome, 'LEARNING_OUTCOME_')]}</p>
 }
 
 function verdictOf(report: LearningReport): Verdict {
