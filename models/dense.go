@@ -12,7 +12,8 @@ const (
 	DecoderClassifier = "classifier" // scores [N,C], see Activation
 	// scores [N,C,H,W] (C+1 with a background class), see Activation; or labels [N,H,W] or [N,1,H,W]
 	DecoderSegmentation = "segmentation"
-	// map and mask [N,1,H,W] or [N,H,W]; score and label [N] or [N,1]: as anomalib names them
+	// map and mask [N,1,H,W] or [N,H,W]; score and label [N] or [N,1]: as anomalib names them. Optional scores
+	// [N,C,H,W] name the regions of the map
 	DecoderAnomaly = "anomaly"
 )
 
@@ -74,10 +75,11 @@ func (m Manifest) denseAxes(batch, classes Axis) map[string][]Axis {
 		return map[string][]Axis{RoleScores: planes(RoleScores, classes), RoleLabels: singlePlane(RoleLabels)}
 	case DecoderAnomaly:
 		return map[string][]Axis{
-			RoleMap:   singlePlane(RoleMap),
-			RoleMask:  singlePlane(RoleMask),
-			RoleScore: number(RoleScore),
-			RoleLabel: number(RoleLabel),
+			RoleScores: planes(RoleScores, classes),
+			RoleMap:    singlePlane(RoleMap),
+			RoleMask:   singlePlane(RoleMask),
+			RoleScore:  number(RoleScore),
+			RoleLabel:  number(RoleLabel),
 		}
 	}
 	return nil
@@ -100,7 +102,7 @@ func denseLayout(out Output) decoderLayout {
 		return l
 	case DecoderAnomaly:
 		l := decoderLayout{
-			optional: []string{RoleMap, RoleScore, RoleLabel, RoleMask},
+			optional: []string{RoleMap, RoleScore, RoleLabel, RoleMask, RoleScores},
 			fields:   []string{fieldNormalization},
 		}
 		if named(RoleMap) || named(RoleMask) {
@@ -238,7 +240,7 @@ func (m Manifest) MapArea() inspection.Box {
 	return inspection.Box{X2: float64(m.Inputs[0].Width), Y2: float64(m.Inputs[0].Height)}
 }
 
-// validateRoles checks that enough optional tensors are named, and that an anomaly model has one label.
+// validateRoles checks that enough optional tensors are named, and that an anomaly model can name its labels.
 func (d *manifestParser) validateRoles(m *Manifest) {
 	named := func(role string) bool { return m.Output.Tensors[role] != "" }
 	switch m.Output.Decoder {
@@ -250,10 +252,13 @@ func (d *manifestParser) validateRoles(m *Manifest) {
 		if !named(RoleMap) && !named(RoleScore) {
 			d.errorf("output.tensors", "anomaly needs a map, a score or both: name the graph's outputs")
 		}
-		if len(m.Labels) > 1 {
+		if named(RoleScores) && !named(RoleMap) {
+			d.errorf("output.tensors", "scores name the regions of a map: name the map too")
+		}
+		if len(m.Labels) > 1 && !named(RoleScores) {
 			d.errorf(
 				"labels",
-				"%d labels: an anomaly model has no defect classes: give one, such as [anomaly]",
+				"%d labels: without scores an anomaly model has no defect classes: give one, such as [anomaly]",
 				len(m.Labels),
 			)
 		}

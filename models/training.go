@@ -15,6 +15,9 @@ import (
 // MaxTrainingImages bounds the training images of a version.
 const MaxTrainingImages = 1500
 
+// maxTurns bounds Training.Turns, which multiplies the time and memory of the next training.
+const maxTurns = 64
+
 // Training records what a taught version was made from, and by whom. The next version starts from it.
 type Training struct {
 	By string `yaml:"by,omitempty"` // who asked a node for the version; default: it was made by `assayd teach`
@@ -22,6 +25,8 @@ type Training struct {
 	// Ignore lists the boxes that the graph blanks out, in px of a frame of FrameSize (width, height).
 	Ignore    []Corners `yaml:"ignore,omitempty,flow"`
 	FrameSize []int     `yaml:"frame_size,omitempty,flow"`
+	// Turns is the number of angles at which each good image is learned; default: only as it is.
+	Turns int `yaml:"turns,omitempty"`
 	// BaseDigest is the digest of Comparison.Base.
 	BaseDigest string                     `yaml:"base_digest,omitempty"`
 	Comparison *inspection.LearningReport `yaml:"comparison,omitempty"`
@@ -111,6 +116,9 @@ func (d *manifestParser) validateTraining(t Training) {
 	boxes("training.ignore", t.Ignore)
 	if f := t.Frame(); len(t.Ignore) > 0 && min(f.Width, f.Height) < 1 {
 		d.errorf("training.frame_size", "%v: want [width, height] of the frames that ignore refers to", t.FrameSize)
+	}
+	if t.Turns < 0 || t.Turns > maxTurns {
+		d.errorf("training.turns", "%d: want 0 to %d", t.Turns, maxTurns)
 	}
 	if len(t.Images) > MaxTrainingImages {
 		d.errorf("training.images", "%d images: want at most %d", len(t.Images), MaxTrainingImages)

@@ -24,7 +24,7 @@ func (l learnFlags) learnFromFiles(
 	req *assayv1.LearnRequest,
 	paths []string,
 ) (*assayv1.LearningReport, error) {
-	images, err := teachFlags{recursive: l.recursive, levels: l.levels}.listImages(paths)
+	images, defects, err := teachFlags{recursive: l.recursive, levels: l.levels}.readLabelled(ctx, out, paths)
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +34,7 @@ func (l learnFlags) learnFromFiles(
 	if err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(out, "Learning from %d images and the decisions on %s ...\n", images.count, req.GetName())
+	fmt.Fprintf(out, "Learning from %d images and the decisions on %s ...\n", images.count+len(defects), req.GetName())
 	for _, s := range images.skipped {
 		fmt.Fprintf(out, "Note: %s was not learned: %s\n", s.Name, s.Reason)
 	}
@@ -44,6 +44,15 @@ func (l learnFlags) learnFromFiles(
 			fmt.Fprintf(out, "Note: %s was not learned: %v\n", im.Name, readErr)
 		} else if err == nil {
 			err = sendFile(stream.Send, &assayv1.LabelledFile{Name: im.Name}, im.Image)
+		}
+	}
+	for _, d := range defects {
+		f := &assayv1.LabelledFile{Name: d.Name, Defective: true, Class: d.Class}
+		for _, b := range d.Boxes {
+			f.Boxes = append(f.Boxes, proto.FromBox(b))
+		}
+		if err == nil {
+			err = sendFile(stream.Send, f, d.Image)
 		}
 	}
 	if err != nil && !errors.Is(err, io.EOF) { // after io.EOF, the response has the reason

@@ -44,7 +44,6 @@ type teachFlags struct {
 	align     string
 
 	grade      string
-	defects    string
 	size       int
 	randomBank int
 }
@@ -54,12 +53,13 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 	var t teachFlags
 	cmd := &cobra.Command{
 		Use:   "teach folder-or-image...",
-		Short: "Make a model and a recipe for a new product from images of good parts",
-		Long: "Make a model and a recipe for a new product from images of good parts alone. Give 20 or more, of\n" +
-			"one view. On a plain background the parts may lie at any angle. It takes seconds, and no node is needed.\n\n" +
-			"The model calls whatever is unlike all of them, for a person to review. It finds missing and broken\n" +
-			"parts, but not fine cracks or small pits. Outliers among the images are listed: if one shows a bad\n" +
-			"part, remove it and teach again.\n\n" +
+		Short: "Make a model and a recipe for a new product from images of its parts",
+		Long: "Make a model and a recipe for a new product. Give 20 or more images of good parts, of one view. On a\n" +
+			"plain background the parts may lie at any angle. It takes seconds, and no node is needed.\n\n" +
+			"The model calls whatever is unlike all of them, for a person to review. Outliers among the images are\n" +
+			"listed: if one shows a bad part, remove it and teach again.\n\n" +
+			"With 5 or more bad parts it also finds fine cracks and small pits. Give a folder that holds good/ and\n" +
+			"defect/, or good/ and a folder for each class. An annotations.json (COCO) in such a folder gives boxes.\n\n" +
 			"'assayd learn' adds images to a model, or changes its grade.",
 		Example: "  assayd teach --name bottle good-bottles/",
 		Args: func(_ *cobra.Command, args []string) error {
@@ -103,7 +103,6 @@ func teachCommand(load func() (config.Config, error)) *cobra.Command {
 		"",
 		"standard, or fine, which is slower and needs the file of 'make fine' (default: standard)",
 	)
-	f.StringVar(&t.defects, "defects", "", "COCO file with boxes around real defects to learn from; needs grade fine")
 	f.IntVar(
 		&t.size,
 		"size",
@@ -132,16 +131,17 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 	if err != nil {
 		return err
 	}
-	req, err := t.buildRequest(ctx, out, cfg.Models.Dir)
+	req := teach.Request{Side: t.size, RandomBank: t.randomBank}
+	if req.Grade, req.Backbone, err = t.chooseGrade(out, cfg.Models.Dir); err != nil {
+		return err
+	}
+	good, defects, err := t.readLabelled(ctx, out, paths)
 	if err != nil {
 		return err
 	}
-	good, err := t.listImages(paths)
-	if err != nil {
-		return err
-	}
-	fmt.Fprintf(out, "Learning from %d images ...\n", good.count+len(req.Defects))
+	fmt.Fprintf(out, "Learning from %d images ...\n", good.count+len(defects))
 	req.Good = good.all(ctx)
+	req.Defects = defects
 	start := time.Now()
 	alignment, err := t.chooseAlignment(ctx, out, req.Good, good.count)
 	if err != nil {
@@ -173,6 +173,7 @@ func (t teachFlags) run(ctx context.Context, out io.Writer, cfg config.Config, p
 		return err
 	}
 	warnAboutTrainingSet(out, model)
+	printValidation(out, model)
 	t.warnAboutMissedDefects(out, model)
 	t.printNextSteps(out, version)
 	return nil

@@ -39,8 +39,8 @@ type cropSet struct {
 // classFolder holds frames with one label. class is empty for good parts.
 type classFolder struct{ dir, class string }
 
-// classFolders returns the subfolders of dir, each named after a class. Without any, dir holds good parts.
-func classFolders(dir string) (folders []classFolder, loose []files.SkippedFile, _ error) {
+// subfolders returns the subfolders of dir, each named after a class, and the files beside them.
+func subfolders(dir string) (folders []classFolder, loose []files.SkippedFile, _ error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %w: name a folder of images", usage.Err, err)
@@ -57,7 +57,15 @@ func classFolders(dir string) (folders []classFolder, loose []files.SkippedFile,
 			folders = append(folders, classFolder{path, e.Name()})
 		}
 	}
+	return folders, loose, nil
+}
+
+// classFolders is subfolders, of which one must hold good parts. Without any, dir holds good parts.
+func classFolders(dir string) ([]classFolder, []files.SkippedFile, error) {
+	folders, loose, err := subfolders(dir)
 	switch {
+	case err != nil:
+		return nil, nil, err
 	case len(folders) == 0:
 		return []classFolder{{dir: dir}}, nil, nil
 	case !slices.ContainsFunc(folders, func(f classFolder) bool { return f.class == "" }):

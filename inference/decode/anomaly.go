@@ -2,6 +2,7 @@ package decode
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
@@ -42,7 +43,7 @@ func (d *anomaly) Decode(outs []Output, sample int, p inspection.Placement) (Ans
 	}
 	if locationMap == nil {
 		s, err := d.readImageScore(in, nil)
-		return Answer{Candidates: d.wholeImageCandidate(s, p)}, err
+		return Answer{Candidates: d.wholeImageCandidate(s, 0, p)}, err
 	}
 	w, h := d.mapSize(*locationMap)
 	s, err := d.getScratch(w, h, p)
@@ -54,9 +55,9 @@ func (d *anomaly) Decode(outs []Output, sample int, p inspection.Placement) (Ans
 }
 
 // anomalyOutputs holds one sample's outputs. Those that the manifest does not name are nil.
-type anomalyOutputs struct{ score, anomalyMap, label, mask *tensor }
+type anomalyOutputs struct{ score, anomalyMap, label, mask, classes *tensor }
 
-// read finds and validates the outputs. The map and the mask must have the same size.
+// read finds and validates the outputs. All maps must have the same size.
 func (d *anomaly) read(outs []Output, sample int) (in anomalyOutputs, err error) {
 	roles := [...]struct {
 		role string
@@ -66,6 +67,7 @@ func (d *anomaly) read(outs []Output, sample int) (in anomalyOutputs, err error)
 		{models.RoleMap, &in.anomalyMap},
 		{models.RoleLabel, &in.label},
 		{models.RoleMask, &in.mask},
+		{models.RoleScores, &in.classes},
 	}
 	for _, o := range roles {
 		if d.names[o.role] == "" {
@@ -82,16 +84,19 @@ func (d *anomaly) read(outs []Output, sample int) (in anomalyOutputs, err error)
 			return anomalyOutputs{}, err
 		}
 	}
-	if in.anomalyMap != nil && in.mask != nil {
+	for _, other := range [...]*tensor{in.mask, in.classes} {
+		if in.anomalyMap == nil || other == nil {
+			continue
+		}
 		w, h := d.mapSize(*in.anomalyMap)
-		if mw, mh := d.mapSize(*in.mask); mw != w || mh != h {
+		if mw, mh := d.mapSize(*other); mw != w || mh != h {
 			return anomalyOutputs{}, fmt.Errorf(
 				"%w: output %q is a map of %dx%d, output %q a mask of %dx%d",
 				inspection.ErrModelOutput,
 				in.anomalyMap.name,
 				w,
 				h,
-				in.mask.name,
+				other.name,
 				mw,
 				mh,
 			)
@@ -143,7 +148,11 @@ func (d *anomaly) answer(s *mapScratch, in anomalyOutputs) (Answer, error) {
 	if err != nil {
 		return Answer{}, err
 	}
-	answer, err := d.regions(s, value, imageScore)
+	var classes []float32
+	if in.classes != nil {
+		classes = d.planar(s, in.classes.data)
+	}
+	answer, err := d.regions(s, value, classes, imageScore)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -151,19 +160,20 @@ func (d *anomaly) answer(s *mapScratch, in anomalyOutputs) (Answer, error) {
 	return answer, nil
 }
 
-func (d *anomaly) regions(s *mapScratch, value []float32, imageScore float64) (Answer, error) {
+func (d *anomaly) regions(s *mapScratch, value, classes []float32, imageScore float64) (Answer, error) {
 	regions := s.labeller.find(s.w, s.h, s.class, value)
+	classOf := s.regionClasses(len(regions), classes)
 	var accepted, undersized []scoredRegion
 	for i, r := range regions {
 		if r.cells >= d.minRegion {
-			accepted = append(accepted, scoredRegion{number: i, score: r.peak})
+			accepted = append(accepted, scoredRegion{number: i, class: classOf(i), score: r.peak})
 		} else if score := min(r.peak, imageScore); score >= d.floor && s.touchesBorder(r) {
-			undersized = append(undersized, scoredRegion{number: i, score: score})
+			undersized = append(undersized, scoredRegion{number: i, class: classOf(i), score: score})
 		}
 	}
 	parts := d.fragments(s, regions, undersized)
 	if len(accepted) == 0 {
-		return Answer{Candidates: d.wholeImageCandidate(imageScore, s.place), Fragments: parts}, nil
+		return Answer{Candidates: d.wholeImageCandidate(imageScore, classOf(-1), s.place), Fragments: parts}, nil
 	}
 	sortByScore(accepted)
 	accepted[0].score = imageScore
@@ -178,13 +188,39 @@ func (d *anomaly) regions(s *mapScratch, value []float32, imageScore float64) (A
 	return Answer{Candidates: candidates, Fragments: parts}, err
 }
 
+// regionClasses returns a function that names a region by the strongest class at its peak. Region -1 is the whole frame.
+// classes is [C,H,W]; without it every region has the first class.
+func (s *mapScratch) regionClasses(regions int, classes []float32) func(region int) int {
+	if classes == nil {
+		return func(int) int { return 0 }
+	}
+	peaks := slices.Repeat([]int{-1}, 1+regions)
+	for cell, v := range s.value {
+		for _, at := range [...]int{0, 1 + int(s.labeller.labels[cell])} {
+			if s.inFrame(cell) && (peaks[at] < 0 || v > s.value[peaks[at]]) {
+				peaks[at] = cell
+			}
+		}
+	}
+	return func(region int) (best int) {
+		cells := len(s.value)
+		atPeak := classes[peaks[1+region]:]
+		for class := range len(classes) / cells {
+			if atPeak[class*cells] > atPeak[best*cells] {
+				best = class
+			}
+		}
+		return best
+	}
+}
+
 // wholeImageCandidate returns a candidate that covers the frame, if the score reaches the floor.
-func (d *anomaly) wholeImageCandidate(imageScore float64, p inspection.Placement) []inspection.Candidate {
+func (d *anomaly) wholeImageCandidate(imageScore float64, class int, p inspection.Placement) []inspection.Candidate {
 	if imageScore < d.floor {
 		return nil
 	}
 	return []inspection.Candidate{{
-		Class: d.labels[0],
+		Class: d.labels[class],
 		Score: roundScoreUp(imageScore),
 		Box:   wholeFrame(p),
 	}}

@@ -15,16 +15,25 @@ import (
 // coresetRounds is the number of batches in the greedy coreset selection.
 const coresetRounds = 8
 
-// features holds one backbone's features of all training images. A patch's index is image*patches + position.
+// features holds one feature map of all training images. A patch's index is image*patches + position.
 type features struct {
 	rt             inference.Runtime
 	patches, width int
 	images         [][]float32 // [patches, width] each
+	parts          []int       // of each image; nil: each image is a part of its own
 	inInt8         bool        // see taught.Extractor
 }
 
 func (f features) patch(index int) []float32 {
 	return f.images[index/f.patches][index%f.patches*f.width:][:f.width]
+}
+
+// partOf returns the part that a patch belongs to.
+func (f features) partOf(index int) int {
+	if f.parts == nil {
+		return index / f.patches
+	}
+	return f.parts[index/f.patches]
 }
 
 func (f features) gather(indices []int) []float32 {
@@ -64,7 +73,7 @@ type memoryBank struct {
 	features
 	members         []int
 	nearestDistance []float64 // to the nearest member; negative for a member
-	heldOut         []float64 // to the nearest member from another image
+	heldOut         []float64 // to the nearest member from another part
 }
 
 func (f features) emptyBank() *memoryBank {
@@ -106,15 +115,21 @@ func (b *memoryBank) grow(ctx context.Context, images []int, count int) (err err
 }
 
 func (b *memoryBank) add(ctx context.Context, indices []int) error {
-	indices = slices.Sorted(slices.Values(indices)) // so that each image's own patches are one range
+	indices = slices.SortedFunc(slices.Values(indices), func(i, j int) int { // each part's own patches are one range
+		return cmp.Or(b.partOf(i)-b.partOf(j), i-j)
+	})
+	firstOf := func(part int) int {
+		at, _ := slices.BinarySearchFunc(indices, part, func(index, part int) int { return b.partOf(index) - part })
+		return at
+	}
 	b.members = append(b.members, indices...)
 	for _, index := range indices {
 		b.nearestDistance[index] = -1
 	}
 	return b.compare(ctx, indices, func(image int, cosines []float32) {
 		at := image * b.patches
-		from, _ := slices.BinarySearch(indices, at)
-		to, _ := slices.BinarySearch(indices, at+b.patches)
+		from := firstOf(b.partOf(at))
+		to := firstOf(b.partOf(at) + 1)
 		for row := range slices.Chunk(cosines, len(indices)) {
 			b.heldOut[at] = min(b.heldOut[at], distanceTo(row[:from]), distanceTo(row[to:]))
 			b.nearestDistance[at] = min(b.nearestDistance[at], b.heldOut[at], distanceTo(row[from:to]))

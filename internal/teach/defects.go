@@ -6,7 +6,7 @@ import (
 	"image"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/models"
 )
 
 // DefectImage is an image of a bad part.
@@ -54,8 +54,10 @@ func (m *Model) loadDefect(l *loader, d DefectImage) (LearnedDefect, error) {
 	if err != nil {
 		return LearnedDefect{}, err
 	}
-	if m.Grade != taught.Fine {
-		return LearnedDefect{}, errors.New("only grade fine learns from defects")
+	if d.Class != "" {
+		if err := models.CheckLabels("its class", []string{d.Class}); err != nil {
+			return LearnedDefect{}, err
+		}
 	}
 	out := LearnedDefect{Name: d.Name, Resized: im.resized, Class: d.Class, Part: d.Part}
 	w := float64(m.Size.Width)
@@ -73,9 +75,6 @@ func (m *Model) loadDefect(l *loader, d DefectImage) (LearnedDefect, error) {
 			return out, errors.New("a box is empty or outside the image: give boxes in px of the image")
 		}
 		out.Boxes = append(out.Boxes, b)
-	}
-	if len(out.Boxes) == 0 {
-		return out, errors.New("no defect is marked: draw a box around it")
 	}
 	return out, nil
 }

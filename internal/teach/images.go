@@ -69,6 +69,7 @@ func (m *Model) chooseInput(ctx context.Context, req Request) error {
 // trainingSet holds the good images, resized to the model's input, with their measurements.
 type trainingSet struct {
 	names    []string
+	parts    []string // see GoodImage.Part
 	images   []*image.NRGBA
 	colours  [][3]float64 // means of red, green and blue
 	facts    []inspection.ImageFacts
@@ -106,6 +107,7 @@ func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[Good
 		set.added = append(set.added, p.Added)
 		set.colours = append(set.colours, im.colour)
 		set.facts = append(set.facts, im.facts)
+		set.parts = append(set.parts, p.Part)
 		set.names = append(set.names, p.Name)
 		set.images = append(set.images, im.resized)
 	}

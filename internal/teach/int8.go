@@ -12,72 +12,93 @@ import (
 // images are nearly identical, so that the threshold is close to the rounding errors.
 const MaxInt8Deviation = 0.04
 
-// quantize gives a model of grade standard its int8 graph, if that scores the good images as the float one does. s is
-// the float graph's scorer. Both graphs have the same patches in their banks, and the same threshold.
-func (m *Model) quantize(ctx context.Context, t *trainer, s taught.Scorer, good []int) error {
+// quantize gives a model of grade standard its int8 graph, if that scores the learned images as the float one does.
+// Both graphs have the same patches in their banks, the same networks, and the same threshold.
+func (m *Model) quantize(ctx context.Context, t *trainer, exact evidence, good []int) error {
+	s := m.float.scorer
 	e := t.extractor
 	e.Int8 = true
-	t.backbones = nil
+	t.maps = nil
 	floatBank := t.banks[0]
 	floatBank.images = nil // frees the float features
-	backbones, err := t.extract(ctx, e, func() {})
+	maps, err := t.extract(ctx, e, func() {})
 	if err != nil {
 		return err
 	}
-	b := backbones[0].emptyBank()
+	b := maps[0].emptyBank()
 	if err := b.add(ctx, floatBank.members); err != nil {
 		return err
 	}
-	ofGood := func(all []float64) [][]float64 {
-		return pick(slices.Collect(slices.Chunk(all, b.patches)), good)
+	ofGood := func(all []float64) []float64 {
+		return imageDistances(pick(t.byImage(all), good))
 	}
-	bank := taught.Bank{Patches: b.gather(b.members), Weight: s.Banks[0].Weight}
-	c := scoreComparison{threshold: s.Threshold / bank.Weight}
-	m.Int8Deviation = c.fit(imageDistances(ofGood(floatBank.heldOut)), imageDistances(ofGood(b.heldOut)))
+	bank := taught.Bank{
+		Patches: b.gather(b.members),
+		Weight:  s.Banks[0].Weight,
+		Offset:  meanDifference(ofGood(floatBank.heldOut), ofGood(b.heldOut)),
+	}
+	terms := func(distances []float64, offset float64) [][]float64 {
+		out := make([]float64, len(distances))
+		for i, d := range distances {
+			out[i] = bank.Weight * max(max(d, 0)-offset, 0) // a member of the bank has a negative distance
+		}
+		return t.byImage(out)
+	}
+	rounded := evidence{nearest: terms(b.heldOut, bank.Offset)}
+	if s.Classifier != nil {
+		c := *s.Classifier
+		if rounded.logits, err = labelFeatures(
+			pick(maps, e.LabelMaps()),
+		).logits(ctx, c.Networks, t.scored()); err != nil {
+			return err
+		}
+		for fold := range folds {
+			c.Zero += meanDifference(
+				imageDistances(pick(exact.logits[fold], good)),
+				imageDistances(pick(rounded.logits[fold], good)),
+			) / folds
+		}
+		s.Classifier = &c
+	}
+	s.Banks = []taught.Bank{bank}
+	m.Int8Deviation, _ = m.compareGraphs(s, exact, rounded, slices.Concat(good, t.defective()))
 	if !(m.Int8Deviation <= MaxInt8Deviation) {
 		return nil
 	}
-	m.goldenMargin = c.largestDifference(ofGood(floatBank.nearestDistance), ofGood(b.nearestDistance))
-	bank.Offset = c.offset
-	s.Banks = []taught.Bank{bank}
+	exact.nearest = terms(floatBank.nearestDistance, 0)
+	rounded.nearest = terms(b.nearestDistance, bank.Offset)
+	_, m.goldenMargin = m.compareGraphs(s, exact, rounded, good)
+	m.int8 = graphSource{e, s}
 	m.Manifest = taught.WithInt8(m.Manifest, m.Int8Deviation)
-	m.Int8Graph, err = e.Graph(s)
+	m.Int8Graph, err = m.int8.at(m.Threshold)
 	return err
 }
 
-// scoreComparison compares the scores of the float graph's exact distances and the int8 graph's rounded ones.
-type scoreComparison struct{ threshold, offset float64 }
+// meanDifference returns the mean by which rounding raises a value.
+func meanDifference(exact, rounded []float64) (mean float64) {
+	for i, v := range exact {
+		mean += (rounded[i] - v) / float64(len(exact))
+	}
+	return mean
+}
 
-// fit sets the offset to the mean by which rounding raises an image's distance. It returns the root mean square of the
-// score differences that remain.
-func (c *scoreComparison) fit(exact, rounded []float64) float64 {
-	n := float64(len(exact))
-	for i, d := range exact {
-		c.offset += (rounded[i] - d) / n
+// compareGraphs compares the float graph with the int8 graph of s on these images. It returns the root mean square of
+// the score differences, and the most by which an image's score, or its heatmap on average, differs.
+func (m *Model) compareGraphs(s taught.Scorer, exact, rounded evidence, images []int) (rms, largest float64) {
+	difference := func(a, b float64) float64 {
+		return math.Abs(taught.ScoreOf(a, m.Threshold) - taught.ScoreOf(b, m.Threshold))
 	}
 	squares := 0.0
-	for i, d := range exact {
-		difference := c.difference(d, rounded[i])
-		squares += difference * difference
-	}
-	return math.Sqrt(squares / n)
-}
-
-// difference takes a negative distance, that of a bank's member, for 0.
-func (c *scoreComparison) difference(exact, rounded float64) float64 {
-	rounded = max(max(rounded, 0)-c.offset, 0)
-	return math.Abs(taught.ScoreOf(rounded, c.threshold) - taught.ScoreOf(max(exact, 0), c.threshold))
-}
-
-// largestDifference returns the most by which an image's score, or its heatmap on average, differs. It takes the patch
-// distances of each image.
-func (c *scoreComparison) largestDifference(exact, rounded [][]float64) (largest float64) {
-	for i, patches := range exact {
+	for _, i := range images {
+		exactDistance, exactPatches := exact.ofAllFolds(m.float.scorer.Classifier, i)
+		roundedDistance, roundedPatches := rounded.ofAllFolds(s.Classifier, i)
+		score := difference(exactDistance, roundedDistance)
 		heatmap := 0.0
-		for p, d := range patches {
-			heatmap += c.difference(d, rounded[i][p]) / float64(len(patches))
+		for p, d := range exactPatches {
+			heatmap += difference(d, roundedPatches[p]) / float64(len(exactPatches))
 		}
-		largest = max(largest, heatmap, c.difference(taught.Distance(patches), taught.Distance(rounded[i])))
+		squares += score * score
+		largest = max(largest, score, heatmap)
 	}
-	return largest
+	return math.Sqrt(squares / float64(len(images))), largest
 }

@@ -1,6 +1,61 @@
 package teach
 
-import "errors"
+import (
+	"fmt"
 
-// Rethreshold is not implemented yet: the commit that brings the classifier replaces this file.
-func (m *Model) Rethreshold(float64) error { return errors.ErrUnsupported }
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/taught"
+)
+
+// graphSource is what a graph is written from.
+type graphSource struct {
+	extractor taught.Extractor
+	scorer    taught.Scorer
+}
+
+func (g graphSource) at(threshold float64) ([]byte, error) {
+	g.scorer.Threshold = threshold
+	return g.extractor.Graph(g.scorer)
+}
+
+// Rethreshold moves the threshold: what scored `score` now scores ProposedScore. It writes the graphs again, and
+// rescales all scores of the report. Validation.Contradicted keeps its images. Call it before Version. The error wraps
+// inspection.ErrInvalid.
+func (m *Model) Rethreshold(score float64) (err error) {
+	if !(score > 0 && score < 1) {
+		return fmt.Errorf("%w: a threshold at the score %v: want one between 0 and 1", inspection.ErrInvalid, score)
+	}
+	odds := func(s float64) float64 {
+		return s / (1 - s)
+	}
+	threshold := m.Threshold * odds(score)
+	graph, err := m.float.at(threshold)
+	if err == nil && m.Int8Graph != nil {
+		m.Int8Graph, err = m.int8.at(threshold)
+	}
+	if err != nil {
+		return err
+	}
+	m.Graph = graph
+	m.Threshold = threshold
+	rescale := func(s *float64) {
+		*s = taught.ScoreOf(odds(*s), odds(score))
+	}
+	for i, p := range m.Images {
+		rescale(&m.Images[i].Score)
+		for k := range p.heat {
+			rescale(&p.heat[k])
+		}
+	}
+	for i := range m.Defects {
+		rescale(&m.Defects[i].Score)
+	}
+	v := &m.Validation
+	for _, list := range [][]HeldOutScore{v.Scores, v.Contradicted} {
+		for i := range list {
+			rescale(&list[i].Score)
+		}
+	}
+	v.FalseCalls, v.Escapes = v.At(ProposedScore)
+	return nil
+}

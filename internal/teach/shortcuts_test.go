@@ -248,11 +248,3 @@ func TestNodeSeesTheTrainingPixels(t *testing.T) {
 		t.Errorf("decode %s: a training image scores %v, want scaled and 0", m.Decode, score)
 	}
 }
-
-func TestInt8DeviationIsMeasuredAfterItsOffset(t *testing.T) {
-	c := scoreComparison{threshold: 1}
-	deviation := c.fit([]float64{1, 1}, []float64{2, 1})
-	if want := math.Hypot(0.1, 0.5-1./3) / math.Sqrt2; c.offset != 0.5 || math.Abs(deviation-want) > 1e-9 {
-		t.Errorf("offset %v, deviation %v; want 0.5 and %v", c.offset, deviation, want)
-	}
-}

@@ -46,7 +46,7 @@ type Request struct {
 	Backbone []byte
 	// Good is ranged over twice. An error beside an image says why it cannot be read.
 	Good    iter.Seq2[GoodImage, error]
-	Defects []DefectImage // grade standard skips them
+	Defects []DefectImage
 	// Ignore lists regions that the model is blind to, in px of Frame. A zero Frame is the size of the new images.
 	Ignore []inspection.Box
 	Frame  inspection.Size
@@ -56,8 +56,9 @@ type Request struct {
 	// BaseDecode is the decode of the base version's input, which the new version keeps. Images with GoodImage.FromBase
 	// require it, because they were decoded in that way.
 	BaseDecode models.Decode
-	// BankImages is the size of a memory bank in images' worth of patches; 0 means 8. The search time grows with it.
-	BankImages int
+	// Turns, if above 1, is for parts without a pose: the memory bank holds each good image at this many angles. The
+	// bank, and the time to search it, grow up to fourfold.
+	Turns int
 	// FloatOnly saves the time for the int8 graph.
 	FloatOnly bool
 	// RandomBank, if not 0, replaces the coreset by this many random patches. Evaluations use it as a baseline.
@@ -66,7 +67,7 @@ type Request struct {
 	Progress func(done, total int)
 }
 
-// validate returns the second backbone, or nil for grade standard.
+// validate returns the backbone of grade fine, or nil for grade standard.
 func (r Request) validate() (dino *taught.DINO, err error) {
 	switch {
 	case r.Side != 0 && (r.Side < taught.MinSide || r.Side > taught.MaxSide):
@@ -101,7 +102,7 @@ type Model struct {
 	Threshold     float64           // distance that scores 0.5
 	Frames        []inspection.Size // of the new images, the commonest first
 	Images        []ScoredImage     // the good images that could be decoded
-	Defects       []LearnedDefect   // what the linear head learned from
+	Defects       []LearnedDefect   // the defective images that were learned
 	Skipped       []SkippedImage    // the images that could not be used
 	// Validation says how the model judges images that it has not learned.
 	Validation Validation
@@ -116,9 +117,11 @@ type Model struct {
 	facts map[string]inspection.ImageFacts // of the new images that were learned, by name
 	// goldenMargin is the most by which both graphs differ on a training image, as a golden set compares them.
 	goldenMargin float64
+	float, int8  graphSource
+	turns        int
 }
 
-// ScoredImage is a good image with its leave-one-out score.
+// ScoredImage is a good image with its held-out score.
 type ScoredImage struct {
 	Name  string
 	Score float64 // 0.5 and more: it would be called
@@ -129,8 +132,9 @@ type ScoredImage struct {
 	KeptOutlier bool
 	Added       bool         // it came after the first version
 	Resized     *image.NRGBA // at the size of the input
-	heat        []float64    // score of each patch, row by row
-	cut         *cut         // nil unless the part was located
+	part        string
+	heat        []float64 // score of each patch, row by row
+	cut         *cut      // nil unless the part was located
 }
 
 // SkippedImage is an image that could not be used for training.
@@ -144,9 +148,12 @@ func (p ScoredImage) HeatAt(x, y int) float64 {
 	return p.heat[y/taught.Stride*(p.Resized.Rect.Dx()/taught.Stride)+x/taught.Stride]
 }
 
-// Train builds a PatchCore model from at least 3 good images of one product and view. The threshold is the 90th
-// percentile of their leave-one-out distances. Outliers are excluded, except when a base version is extended, because a
-// user then chose the new images. Added images extend the first version's memory banks, and never raise its threshold.
+// Train builds a PatchCore model from at least 3 good images of one product and view. Outliers are excluded, except
+// when a base version is extended, because a user then chose the new images.
+//
+// With MinDefects defective parts it also cross-validates a classifier of patches, and the threshold balances the
+// held-out false calls and escapes. With fewer, the threshold is the 90th percentile of the first version's held-out
+// distances, and added images never raise it.
 //
 // Train runs on the calling goroutine and is deterministic. Errors wrap inspection.ErrInvalid or ErrUnavailable, or
 // come from ctx.
@@ -179,18 +186,21 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 		set:        set,
 		defects:    m.Defects,
 		randomBank: req.RandomBank,
-		bankImages: cmp.Or(req.BankImages, bankImages),
+		turns:      max(req.Turns, 1),
 	}
 	if t.extractor.Mask, err = m.mask(req); err != nil {
 		return nil, err
 	}
+	m.turns = req.Turns
+	t.numberParts(taught.Indices(len(set.images)))
+	t.extractor.Labelled = len(m.Defects) >= MinDefects
 	done := 0
 	step := func() {
 		if done++; req.Progress != nil {
-			req.Progress(done, len(set.images)+len(m.Defects)+1)
+			req.Progress(done, len(t.parts)+1)
 		}
 	}
-	if t.backbones, err = t.extract(ctx, t.extractor, step); err != nil {
+	if t.maps, err = t.extract(ctx, t.extractor, step); err != nil {
 		return nil, err
 	}
 	if err := m.fit(ctx, t); err != nil {
@@ -207,22 +217,30 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 		return err
 	}
 	good := falseIndices(excluded)
-	scorer, maps, err := t.fit(ctx, good)
+	scorer, e, err := t.fit(ctx, good)
 	if err != nil {
 		return err
 	}
 	m.Threshold = scorer.Threshold
+	m.Classes = scorer.Classes
+	m.Validation = t.validate(scorer, e, good)
 	m.facts = map[string]inspection.ImageFacts{}
 	m.Hidden = t.extractor.Mask.HiddenFraction(pick(t.set.images, good))
 	var lighting models.Lighting
 	for i, resized := range t.set.images {
+		distance, patches := e.ofAllFolds(scorer.Classifier, i) // no fold has seen an excluded image
+		if !excluded[i] {
+			patches = e.distances(scorer.Classifier, t.foldOf[t.parts[i]], i)
+			distance = taught.Distance(patches)
+		}
 		p := ScoredImage{
 			Name:     t.set.names[i],
-			Score:    taught.ScoreOf(taught.Distance(maps[i]), m.Threshold),
+			Score:    taught.ScoreOf(distance, m.Threshold),
 			Excluded: excluded[i],
+			part:     t.set.parts[i],
 			Resized:  resized,
 		}
-		for _, d := range maps[i] {
+		for _, d := range patches {
 			p.heat = append(p.heat, taught.ScoreOf(d, m.Threshold))
 		}
 		if !p.Excluded {
@@ -236,19 +254,21 @@ func (m *Model) fit(ctx context.Context, t *trainer) error {
 		}
 		m.Images = append(m.Images, p)
 	}
-	for k, distances := range maps[len(t.set.images):] {
-		m.Defects[k].Score = taught.ScoreOf(taught.Distance(distances), m.Threshold)
+	for k, i := range t.defective() {
+		distance, _ := e.ofAllFolds(scorer.Classifier, i)
+		m.Defects[k].Score = taught.ScoreOf(distance, m.Threshold)
 	}
 	m.NearDuplicates = taught.NearDuplicates(pick(t.set.images, good))
 	m.Manifest = taught.WithLighting(
-		t.extractor.Manifest(m.Decode, len(good), len(m.Defects)),
+		t.extractor.Manifest(m.Decode, len(good), len(m.Defects), m.Classes),
 		lighting.Brightness,
 		lighting.RedToBlue,
 	)
-	if m.Graph, err = t.extractor.Graph(scorer); err != nil || !t.withInt8 {
+	m.float = graphSource{t.extractor, scorer}
+	if m.Graph, err = m.float.at(m.Threshold); err != nil || !t.withInt8 {
 		return err
 	}
-	return m.quantize(ctx, t, scorer, good)
+	return m.quantize(ctx, t, e, good)
 }
 
 // Files returns the graphs and the manifest, by name. Version adds the training images and a golden set.

@@ -3,10 +3,11 @@ package teach
 import (
 	"context"
 	"fmt"
-	"math"
+	"image"
 	"slices"
 
 	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/locate"
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/taught"
 )
@@ -14,6 +15,8 @@ import (
 const (
 	// bankImages is the size of a memory bank in images' worth of patches. Added images can double it.
 	bankImages = 8
+	// maxTurnedBanks bounds how many times as large a bank is with turned copies.
+	maxTurnedBanks = 4
 	// screeningPatches is the size of the random bank against which outliers are found.
 	screeningPatches = 10_000
 	// outlierScore is the score above which an image is excluded: its distance is twice the threshold.
@@ -22,56 +25,107 @@ const (
 	defectMargin = 0.99
 )
 
-// trainer fits a model. Its images are numbered: the good ones first, then those with defects.
+// trainer fits a model. Its images are numbered: the good ones first, then those with defects, then turned copies.
 type trainer struct {
 	rt         inference.Runtime
 	extractor  taught.Extractor
 	set        trainingSet
 	defects    []LearnedDefect
 	randomBank int           // see Request
-	bankImages int           // see Request
+	turns      int           // see Request; at least 1
 	withInt8   bool          // the model also gets an int8 graph
-	backbones  []features    // the small one first
-	banks      []*memoryBank // one for each backbone, set by fit
+	parts      []int         // of each image
+	foldOf     map[int]int   // by part
+	maps       []features    // see taught.Extractor.Widths
+	banks      []*memoryBank // set by fit
+}
+
+// scored is the number of images that are no turned copies.
+func (t *trainer) scored() int { return len(t.set.images) + len(t.defects) }
+
+func (t *trainer) defective() []int { return taught.Indices(t.scored())[len(t.set.images):] }
+
+// withCopies returns these good images and their turned copies.
+func (t *trainer) withCopies(good []int) []int {
+	all := slices.Clone(good)
+	for turn := range t.turns - 1 {
+		for _, i := range good {
+			all = append(all, t.scored()+turn*len(t.set.images)+i)
+		}
+	}
+	return all
+}
+
+func (t *trainer) image(i int) *image.NRGBA {
+	n := len(t.set.images)
+	switch {
+	case i < n:
+		return t.set.images[i]
+	case i < t.scored():
+		return t.defects[i-n].Resized
+	}
+	i -= t.scored()
+	return locate.Turn(t.set.images[i%n], 1+i/n, t.turns)
+}
+
+// numberParts sets t.parts. If the good images show too few parts to compare them with each other, each image counts as
+// a part.
+func (t *trainer) numberParts(good []int) {
+	names := slices.Clone(t.set.parts)
+	for _, d := range t.defects {
+		names = append(names, d.Part)
+	}
+	t.parts = taught.Indices(len(names))
+	for i, name := range names {
+		if name != "" {
+			t.parts[i] = slices.Index(names, name)
+		}
+	}
+	if distinct(pick(t.parts, good)) < minImages {
+		t.parts = taught.Indices(len(names))
+	}
+	for range t.turns - 1 {
+		t.parts = append(t.parts, t.parts[:len(t.set.images)]...)
+	}
+	for k := range t.maps {
+		t.maps[k].parts = t.parts
+	}
 }
 
 // extract runs the backbones of e, once for each image. It calls step after each.
-func (t *trainer) extract(ctx context.Context, e taught.Extractor, step func()) (backbones []features, err error) {
+func (t *trainer) extract(ctx context.Context, e taught.Extractor, step func()) (maps []features, err error) {
 	file, err := e.Features()
 	if err != nil {
 		return nil, err
 	}
-	images := slices.Clone(t.set.images)
-	for _, d := range t.defects {
-		images = append(images, d.Resized)
-	}
 	for _, width := range e.Widths() {
-		backbones = append(backbones, features{
+		maps = append(maps, features{
 			rt:      t.rt,
 			patches: e.Size.Patches(),
 			width:   width,
+			parts:   t.parts,
 			inInt8:  e.Int8,
 		})
 	}
 	fill := func(i int, input []byte) error {
-		taught.Tensor(input, images[i])
+		taught.Tensor(input, t.image(i))
 		return nil
 	}
-	err = tensorGraph{file, e.FeaturesManifest()}.run(ctx, t.rt, len(images), fill, func(_ int, out []float32) {
-		for k, f := range backbones {
+	err = tensorGraph{file, e.FeaturesManifest()}.run(ctx, t.rt, len(t.parts), fill, func(_ int, out []float32) {
+		for k, f := range maps {
 			n := f.patches * f.width
-			backbones[k].images = append(f.images, slices.Clone(out[:n]))
+			maps[k].images = append(f.images, slices.Clone(out[:n]))
 			out = out[n:]
 		}
 		step()
 	})
-	return backbones, err
+	return maps, err
 }
 
 // screen finds outliers among the good images, using the small backbone. When a base version is extended, outliers are
 // reported but not excluded.
 func (t *trainer) screen(ctx context.Context) (excluded, outliers []bool, err error) {
-	f := t.backbones[0]
+	f := t.maps[0]
 	n := len(t.set.images)
 	f.images = f.images[:n]
 	excluded = make([]bool, n)
@@ -106,47 +160,50 @@ func (t *trainer) screen(ctx context.Context) (excluded, outliers []bool, err er
 	return excluded, outliers, nil
 }
 
-// fit trains on these good images and all defects. It also returns each image's leave-one-out patch distances.
-func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, maps [][]float64, err error) {
+// fit trains on these good images and all defects.
+func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, e evidence, err error) {
+	t.numberParts(good)
 	patches := t.extractor.Size.Patches()
-	size := t.bankImages * patches
+	size := bankImages * min(t.turns, maxTurnedBanks) * patches
 	random := size / 2
 	if t.randomBank > 0 {
 		size = t.randomBank
 		random = t.randomBank
 	}
 	first, added := t.firstAndAdded(good)
-	byImage := func(all []float64) [][]float64 {
-		return slices.Collect(slices.Chunk(all, patches))
-	}
-	total := make([]float64, len(t.backbones[0].images)*patches)
+	total := make([]float64, len(t.parts)*patches)
 	original := slices.Clone(total) // without the added images in the banks
-	maps = byImage(total)
-	for _, f := range t.backbones {
-		b, err := f.coreset(ctx, first, size, random)
+	bankMaps := pick(t.maps, t.extractor.BankMaps())
+	for _, f := range bankMaps {
+		b, err := f.coreset(ctx, t.withCopies(first), size, random)
 		if err != nil {
-			return s, nil, err
+			return s, e, err
 		}
-		weight := taught.BankWeight(imageDistances(pick(byImage(b.heldOut), first))) / float64(len(t.backbones))
+		weight := taught.BankWeight(imageDistances(pick(t.byImage(b.heldOut), first))) / float64(len(bankMaps))
 		accumulate(original, weight, b.heldOut)
-		if err := b.grow(ctx, added, min(len(added), bankImages)*patches); err != nil {
-			return s, nil, err
+		if err := b.grow(ctx, t.withCopies(added), min(len(added)*t.turns, bankImages)*patches); err != nil {
+			return s, e, err
 		}
 		accumulate(total, weight, b.heldOut)
 		t.banks = append(t.banks, b)
 		s.Banks = append(s.Banks, taught.Bank{Patches: f.gather(b.members), Weight: weight})
 	}
-	if len(t.defects) > 0 {
-		f := t.backbones[len(t.backbones)-1]
-		s.Head = t.fitHead(f, good, maps)
-		for i := range total {
-			term := s.Head.Term(f.patch(i))
-			total[i] += term
-			original[i] += term
-		}
+	e.nearest = t.byImage(total)
+	if !t.labelled() {
+		s.Threshold = t.threshold(first, good, imageDistances(t.byImage(original)), imageDistances(e.nearest))
+		return s, e, nil
 	}
-	s.Threshold = t.threshold(first, good, imageDistances(byImage(original)), imageDistances(maps))
-	return s, maps, nil
+	t.assignFolds(good)
+	if err := t.learnLabels(ctx, &s, &e, good); err != nil {
+		return s, e, err
+	}
+	s.Threshold = taught.BalancedThreshold(t.heldOut(e, s.Classifier, good), t.heldOut(e, s.Classifier, t.defective()))
+	return s, e, nil
+}
+
+// byImage splits the values of all patches, and leaves out the turned copies.
+func (t *trainer) byImage(all []float64) [][]float64 {
+	return slices.Collect(slices.Chunk(all, t.extractor.Size.Patches()))[:t.scored()]
 }
 
 // firstAndAdded splits good images into those of the first version and the rest. With a random bank, or too few first
@@ -169,23 +226,6 @@ func accumulate(sum []float64, weight float64, values []float64) {
 	for i, v := range values {
 		sum[i] += weight * v
 	}
-}
-
-// fitHead fits the LDA head, scaled to the standard deviation of the banks' distances on the good images.
-func (t *trainer) fitHead(f features, good []int, maps [][]float64) *taught.Head {
-	var normal, defective [][]float32
-	for _, index := range f.sample(good, math.MaxInt) {
-		normal = append(normal, f.patch(index))
-	}
-	for k, d := range t.defects {
-		i := len(t.set.images) + k
-		for _, box := range d.Boxes {
-			for _, p := range taught.DefectPatches(t.extractor.Size.PatchesIn(box), maps[i]) {
-				defective = append(defective, f.patch(i*f.patches+p))
-			}
-		}
-	}
-	return taught.FitHead(normal, defective, taught.StdDev(slices.Concat(pick(maps, good)...)))
 }
 
 func imageDistances(maps [][]float64) (out []float64) {
@@ -211,8 +251,8 @@ func pick[T any](all []T, indices []int) (out []T) {
 	return out
 }
 
-// threshold computes the decision threshold. original and now are the distances of all images, without and with the
-// added images in the banks.
+// threshold is the decision threshold where defects are too few to weigh escapes. original and now are the distances
+// of all images, without and with the added images in the banks.
 //
 // Added images are mostly false calls: they were chosen for scoring high, and a percentile that counts them would rise
 // and hide defects. So they may only lower the first images' threshold. It is lowered further for a known defect that

@@ -1,5 +1,12 @@
 package teach
 
+import (
+	"cmp"
+	"slices"
+
+	"github.com/assay-vision/assay/internal/teach/taught"
+)
+
 const (
 	// ProposedScore is the score of the threshold that training proposes. The graph is scaled to it.
 	ProposedScore = 0.5
@@ -39,4 +46,54 @@ func (v Validation) At(threshold float64) (falseCalls, escapes int) {
 		}
 	}
 	return falseCalls, escapes
+}
+
+// validate reports the held-out scores of the learned images.
+func (t *trainer) validate(s taught.Scorer, e evidence, good []int) Validation {
+	v := Validation{Classifier: s.Classifier != nil, Good: len(good), Defective: len(t.defects)}
+	ofGood := t.heldOut(e, s.Classifier, good)
+	ofDefects := t.heldOut(e, s.Classifier, t.defective())
+	for k, d := range ofGood {
+		v.Scores = append(v.Scores, HeldOutScore{Name: t.set.names[good[k]], Score: taught.ScoreOf(d, s.Threshold)})
+	}
+	for k, d := range ofDefects {
+		v.Scores = append(v.Scores, HeldOutScore{t.defects[k].Name, true, taught.ScoreOf(d, s.Threshold)})
+	}
+	v.FalseCalls, v.Escapes = v.At(ProposedScore)
+	if v.Defective > 0 {
+		v.AUROC = taught.AUROC(ofGood, ofDefects)
+		v.NearestAUROC = taught.AUROC(t.heldOut(e, nil, good), t.heldOut(e, nil, t.defective()))
+	}
+	if t.labelled() {
+		v.Contradicted = contradicted(v.Scores[:v.Good], v.Scores[v.Good:])
+	}
+	return v
+}
+
+// contradicted returns the images that are misjudged, and score like nine in ten of those with the other label. A near
+// miss is more likely a hard case than a wrong label. The doubt grows with the share of those images that it surpasses.
+func contradicted(good, defective []HeldOutScore) (out []HeldOutScore) {
+	const minDoubt = 0.1
+	doubt := func(s HeldOutScore) float64 {
+		others := defective
+		if s.Defective {
+			others = good
+		}
+		surpassed := 0
+		for _, other := range others {
+			if (other.Score > s.Score) == s.Defective {
+				surpassed++
+			}
+		}
+		return float64(surpassed) / float64(len(others))
+	}
+	for _, s := range slices.Concat(good, defective) {
+		if (s.Score >= ProposedScore) != s.Defective && doubt(s) >= minDoubt {
+			out = append(out, s)
+		}
+	}
+	slices.SortStableFunc(out, func(a, b HeldOutScore) int {
+		return cmp.Compare(doubt(b), doubt(a))
+	})
+	return out
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"image"
@@ -30,27 +31,45 @@ func (m *Model) Version(
 	files := m.Files()
 	var err error
 	t.Images = nil
-	keep := func(file, name string, im image.Image, boxes []inspection.Box, added bool) {
+	t.Turns = m.turns
+	keep := func(im image.Image, entry models.TrainingImage) {
 		var data bytes.Buffer
 		encoder := png.Encoder{CompressionLevel: png.BestSpeed} // the default takes as long as inference
 		err = errors.Join(err, encoder.Encode(&data, im))
-		entry := origins[name]
-		entry.File = file
-		entry.Defects = models.CornersOf(boxes)
-		entry.Added = added
-		files[file] = data.Bytes()
+		files[entry.File] = data.Bytes()
 		t.Images = append(t.Images, entry)
+	}
+	entryOf := func(file, name, part string) models.TrainingImage {
+		origin := origins[name]
+		entry := models.TrainingImage{
+			File:      file,
+			Result:    origin.Result,
+			Region:    origin.Region,
+			Operators: origin.Operators,
+			Part:      origin.Part,
+		}
+		if len(entry.Part) == 0 && part != "" { // so that the next version holds the same images out together
+			entry.Part = []string{fmt.Sprintf("%.8x", sha256.Sum256([]byte(part)))}
+		}
+		return entry
 	}
 	peaks := map[string]float64{} // the highest patch score of each good image, by file
 	for i, p := range m.Images {
 		if !p.Excluded {
 			file := fmt.Sprintf("good/%04d.png", i+1)
-			keep(file, p.Name, p.Resized, nil, p.Added)
+			entry := entryOf(file, p.Name, p.part)
+			entry.Added = p.Added
+			keep(p.Resized, entry)
 			peaks[file] = slices.Max(p.heat)
 		}
 	}
 	for i, d := range m.Defects {
-		keep(fmt.Sprintf("defects/%04d.png", i+1), d.Name, d.Resized, d.Boxes, false)
+		entry := entryOf(fmt.Sprintf("defects/%04d.png", i+1), d.Name, d.Part)
+		entry.Bad = true
+		entry.Class = d.Class
+		entry.Defects = models.CornersOf(d.Boxes)
+		entry.Missed = d.Score < ProposedScore
+		keep(d.Resized, entry)
 	}
 	if err != nil {
 		return nil, t, err
@@ -101,7 +120,7 @@ func BaseImages(
 	for _, t := range images {
 		origins[t.File] = t
 		im := inspection.Image{Format: inspection.FormatPNG, Data: inspection.NewBuffer(nil, files[t.File])}
-		if len(t.Defects) == 0 {
+		if !t.Defective() {
 			good = append(good, GoodImage{
 				Name:     t.File,
 				Image:    im,
@@ -113,6 +132,7 @@ func BaseImages(
 				Name:  t.File,
 				Image: im,
 				Boxes: models.Boxes(t.Defects),
+				Class: t.Class,
 			})
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 const (
 	dinoLayers = 10 // of 12
+	dinoMiddle = 6  // this layer sees texture, and the last one shapes
 	dinoHeads  = 6
 	dinoStride = 14 // side of a patch, px
 
@@ -29,7 +30,7 @@ const (
 	projection = "embeddings.patch_embeddings.projection"
 )
 
-// DINO is the second backbone of grade fine: the first layers of a DINOv2 (Oquab et al. 2023, arXiv 2304.07193), as
+// DINO is the backbone of grade fine: the first layers of a DINOv2 (Oquab et al. 2023, arXiv 2304.07193), as
 // Dinov2Model of Hugging Face transformers computes them.
 type DINO struct {
 	weights map[string]onnx.Weight
@@ -119,7 +120,7 @@ func (d *DINO) File() ([]byte, error) {
 	const rows, columns = 14, 19
 	b := dinoBuilder{&builder{}, d, rows, columns}
 	image := b.input(floatInput, models.Float32, -1, 3, rows*dinoStride, columns*dinoStride)
-	b.output(TensorOutput, b.encode(image), -1, rows*columns, d.width)
+	b.output(TensorOutput, b.encode(image)[1], -1, rows*columns, d.width)
 	b.Metadata = map[string]string{digestKey: d.digest, "license": "facebook/dinov2-small, Apache-2.0"}
 	return onnx.Extend(onnx.Empty("dinov2"), b.Extension)
 }
@@ -153,8 +154,11 @@ func (b dinoBuilder) adapt(image string) string {
 	return b.op("Add", b.op("Mul", x, b.floats(gain, 3, 1, 1)), b.floats(offset, 3, 1, 1))
 }
 
-// encode returns the patch tokens after the final layer normalisation: [n, patches, width].
-func (b dinoBuilder) encode(image string) string {
+// encode returns the patch tokens of the middle and the last layer, each after the final layer normalisation:
+// [n, patches, width].
+func (b dinoBuilder) encode(image string) (maps []string) {
+	gain := b.weight("layernorm.weight")
+	bias := b.weight("layernorm.bias")
 	x := b.embed(image)
 	for i := range dinoLayers {
 		layer := layerName(i)
@@ -162,8 +166,12 @@ func (b dinoBuilder) encode(image string) string {
 		x = b.op("Add", x, b.linear(y, layer+"attention.output.dense", b.weight(layer+"layer_scale1.lambda1")))
 		y = b.gelu(b.linear(b.norm(x, layer+"norm2"), layer+"mlp.fc1", ""))
 		x = b.op("Add", x, b.linear(y, layer+"mlp.fc2", b.weight(layer+"layer_scale2.lambda1")))
+		if i+1 == dinoMiddle || i+1 == dinoLayers {
+			tokens := b.reshape(b.normBy(x, gain, bias), -1, b.tokens(), b.width)
+			maps = append(maps, b.slice(tokens, 1, 1, b.tokens()))
+		}
 	}
-	return b.slice(b.reshape(b.norm(x, "layernorm"), -1, b.tokens(), b.width), 1, 1, b.tokens())
+	return maps
 }
 
 func (b dinoBuilder) tokens() int { return 1 + b.rows*b.columns }
@@ -214,13 +222,11 @@ func (b dinoBuilder) linear(x, name, gain string) string {
 }
 
 func (b dinoBuilder) norm(x, name string) string {
-	return b.opWith(
-		"LayerNormalization",
-		attrs{"epsilon": float32(1e-6)},
-		x,
-		b.weight(name+".weight"),
-		b.weight(name+".bias"),
-	)
+	return b.normBy(x, b.weight(name+".weight"), b.weight(name+".bias"))
+}
+
+func (b dinoBuilder) normBy(x, gain, bias string) string {
+	return b.opWith("LayerNormalization", attrs{"epsilon": float32(1e-6)}, x, gain, bias)
 }
 
 // gelu is spelled in the pattern that ONNX Runtime fuses: opset 17 has no such operator.

@@ -2,13 +2,13 @@ package taught
 
 import "github.com/assay-vision/assay/models/onnx"
 
-// Grade says which backbones a model has.
+// Grade says which backbone a model has.
 type Grade string
 
 // The grades.
 const (
 	Standard Grade = "standard" // EfficientNet-lite0
-	Fine     Grade = "fine"     // and DINOv2-small
+	Fine     Grade = "fine"     // DINOv2-small
 )
 
 // GradeOf returns the grade of a taught model.onnx. Models from before there were grades are Standard.

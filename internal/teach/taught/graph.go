@@ -33,7 +33,11 @@ const (
 	TensorOutput = "output" // of the graphs that only training runs
 	MapOutput    = "anomaly_map"
 	ScoreOutput  = "pred_score"
+	ClassOutput  = "class_map"
 )
+
+// Anomaly is the class of a defect that has no other name.
+const Anomaly = "anomaly"
 
 // minThreshold is above the rounding error between copies of one image, and far below the distance between any two real
 // camera images.
@@ -47,24 +51,49 @@ type Extractor struct {
 	// Int8 runs the small backbone and the search in int8. Its features differ from the float ones, so a memory bank
 	// serves only the kind that made it.
 	Int8 bool
+	// Labelled says that a classifier is trained or run, so that the maps of LabelMaps are needed.
+	Labelled bool
 }
 
-// Widths returns the number of features of a patch for each backbone, the small one first.
+// Widths returns the number of features of a patch in each feature map.
+//
+// The first map is the small backbone's, with each patch averaged with its neighbours. Grade fine uses it only to screen
+// training images, and adds two layers of DINOv2. Grade standard adds the map without averaging, if it is Labelled.
 func (e Extractor) Widths() []int {
-	if e.DINO == nil {
-		return []int{Channels}
+	switch {
+	case e.DINO != nil:
+		return []int{Channels, e.DINO.width, e.DINO.width}
+	case e.Labelled:
+		return []int{Channels, Channels}
 	}
-	return []int{Channels, e.DINO.width}
+	return []int{Channels}
 }
 
-// Scorer is the learned part of a model. A patch's distance is the sum of the terms of all banks and the head.
+// BankMaps returns the indices of the maps that have a memory bank.
+func (e Extractor) BankMaps() []int {
+	if e.DINO != nil {
+		return []int{1, 2}
+	}
+	return []int{0}
+}
+
+// LabelMaps returns the indices of the maps that the classifier reads.
+func (e Extractor) LabelMaps() []int { return Indices(len(e.Widths()))[1:] }
+
+// Scorer is the learned part of a model. A patch's distance is the sum of the terms of all banks and the classifier.
 type Scorer struct {
-	Banks     []Bank  // one for each backbone
-	Head      *Head   // on the last backbone; nil: none
-	Threshold float64 // the distance that scores 0.5
+	Banks      []Bank      // one for each of Extractor.BankMaps
+	Classifier *Classifier // nil: none
+	Threshold  float64     // the distance that scores 0.5
+	// Classes are the names of defects, besides Anomaly. If there are any, Naming has an output for Anomaly and for each.
+	Classes []string
+	Naming  Layer
 }
 
-// Bank is the memory bank of one backbone. Its term is Weight times the cosine distance to the nearest of Patches, less
+// ReadsLabelMaps reports whether the scorer needs an Extractor that is Labelled.
+func (s Scorer) ReadsLabelMaps() bool { return s.Classifier != nil || len(s.Classes) > 0 }
+
+// Bank is the memory bank of one feature map. Its term is Weight times the cosine distance to the nearest of Patches, less
 // Offset, and at least 0.
 type Bank struct {
 	Patches []float32 // [count, width], each of unit length
@@ -72,20 +101,20 @@ type Bank struct {
 	Offset  float64 // what the rounding errors of int8 add to a distance
 }
 
-// Features returns a graph whose TensorOutput holds, for one backbone after another, [patches, width] features. Each
+// Features returns a graph whose TensorOutput holds, for one map after another, [patches, width] features. Each
 // patch has unit length.
 func (e Extractor) Features() ([]byte, error) {
 	b, total := &builder{}, 0
-	features := e.extract(b)
+	features := e.extract(b, true)
 	for i, width := range e.Widths() {
 		features[i] = b.reshape(features[i], -1, e.Size.Patches()*width)
 		total += width
 	}
 	b.output(TensorOutput, b.opWith("Concat", attrs{"axis": 1}, features...), -1, 1, total, e.Size.Patches())
-	return e.finish(b)
+	return e.finish(b, true)
 }
 
-// Similarity returns a graph that takes the features of one backbone, [n, 1, patches, width]. Its TensorOutput,
+// Similarity returns a graph that takes the features of one map, [n, 1, patches, width]. Its TensorOutput,
 // [n, 1, patches, count], is their cosine with each patch of bank, [count, width].
 func Similarity(patches, width int, bank []float32, inInt8 bool) ([]byte, error) {
 	b := &builder{}
@@ -102,23 +131,31 @@ func Similarity(patches, width int, bank []float32, inInt8 bool) ([]byte, error)
 
 // Graph returns the model: ScoreOutput, [n], and MapOutput, [n, 1, height/Stride, width/Stride]. A distance d becomes
 // the score d / (d + threshold): 0.5 at the threshold and never 1, so that large defects can still be ranked.
+//
+// A model with classes also has ClassOutput, [n, 1+classes, height/Stride, width/Stride], with probabilities.
 func (e Extractor) Graph(s Scorer) ([]byte, error) {
-	if err := s.check(e.Widths()); err != nil {
+	e.Labelled = s.ReadsLabelMaps()
+	if err := s.check(pick(e.Widths(), e.BankMaps())); err != nil {
 		return nil, err
 	}
 	b := &builder{}
-	features := e.extract(b)
+	features := e.extract(b, e.DINO == nil)
 	var terms []string
-	for i, bank := range s.Banks {
-		nearest := e.nearest(b, features[i], bank.Patches, e.Widths()[i])
+	for i, at := range e.BankMaps() {
+		bank := s.Banks[i]
+		nearest := e.nearest(b, features[at], bank.Patches, e.Widths()[at])
 		distance := b.op("Relu", b.op("Sub", b.scalar(1-bank.Offset), nearest)) // rounding may make a cosine above 1
 		terms = append(terms, b.op("Mul", distance, b.scalar(bank.Weight)))
 	}
-	if h := s.Head; h != nil {
-		product := b.op("MatMul", features[len(features)-1], b.floats(h.Weights, len(h.Weights), 1))
-		terms = append(terms, b.op("Relu", b.op("Add", b.reshape(product, -1, e.Size.Patches()), b.scalar(h.Bias))))
-	}
 	distance := b.fold("Add", terms) // WebGPU has no Sum
+	var joined string
+	if e.Labelled {
+		joined = b.opWith("Concat", attrs{"axis": 2}, pick(features, e.LabelMaps())...)
+	}
+	if c := s.Classifier; c != nil {
+		term := b.op("Mul", b.op("Relu", b.op("Sub", b.logits(joined, c.Networks), b.scalar(c.Zero))), b.scalar(c.Gain))
+		distance = b.op("Add", b.reshape(distance, -1, 1, e.Size.Patches()), term) // [n, networks, patches]
+	}
 	b.Nodes = append(b.Nodes, onnx.Node{
 		Op:      "TopK",
 		Inputs:  []string{distance, b.ints(TopK(e.Size.Patches()))},
@@ -127,18 +164,34 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 	score := func(d string) string {
 		return b.op("Div", d, b.op("Add", d, b.scalar(s.Threshold)))
 	}
-	b.output(ScoreOutput, score(b.reduce("ReduceMean", "worst")), -1)
+	worst := b.reduce("ReduceMean", "worst")
+	if s.Classifier != nil {
+		worst = b.reduce("ReduceMean", worst)
+		distance = b.reduce("ReduceMean", b.transpose(distance, 0, 2, 1))
+	}
+	b.output(ScoreOutput, score(worst), -1)
 	b.output(MapOutput, score(distance), -1, 1, e.Size.rows(), e.Size.columns())
+	if len(s.Classes) > 0 {
+		classes := b.transpose(b.op("Softmax", b.dense(joined, s.Naming)), 0, 2, 1)
+		b.output(ClassOutput, classes, -1, 1+len(s.Classes), e.Size.rows(), e.Size.columns())
+	}
 	b.Metadata = map[string]string{"assay.taught.threshold": strconv.FormatFloat(s.Threshold, 'g', 6, 64)}
 	if e.DINO != nil {
 		b.Metadata[digestKey] = e.DINO.digest
 	}
-	return e.finish(b)
+	return e.finish(b, e.DINO == nil)
+}
+
+func pick[T any](all []T, indices []int) (out []T) {
+	for _, i := range indices {
+		out = append(out, all[i])
+	}
+	return out
 }
 
 func (s Scorer) check(widths []int) error {
 	if len(s.Banks) != len(widths) {
-		return fmt.Errorf("%w: %d memory banks for %d backbones", inspection.ErrInvalid, len(s.Banks), len(widths))
+		return fmt.Errorf("%w: %d memory banks for %d maps", inspection.ErrInvalid, len(s.Banks), len(widths))
 	}
 	for i, bank := range s.Banks {
 		if n := len(bank.Patches); n == 0 || n%widths[i] != 0 {
@@ -210,23 +263,33 @@ func (e Extractor) normalize(b *builder) {
 	}
 }
 
-// extract returns [n, patches, width] for each backbone. The small one's patches are averaged with their neighbours.
-func (e Extractor) extract(b *builder) []string {
+// extract returns [n, patches, width] for each map. Without the small backbone, the first name is empty.
+func (e Extractor) extract(b *builder, small bool) []string {
 	e.normalize(b)
-	pooled := b.opWith("AveragePool", attrs{"kernel_shape": []int{3, 3}, "pads": []int{1, 1, 1, 1}}, "features")
-	features := []string{b.transpose(b.reshape(pooled, -1, Channels, e.Size.Patches()), 0, 2, 1)}
+	unit := func(x string) string {
+		return b.op("Div", x, b.op("Max", b.opWith("ReduceL2", attrs{"axes": []int{-1}}, x), b.scalar(1e-6)))
+	}
+	patches := func(x string) string {
+		return unit(b.transpose(b.reshape(x, -1, Channels, e.Size.Patches()), 0, 2, 1))
+	}
+	features := []string{""}
+	if small {
+		pooling := attrs{"kernel_shape": []int{3, 3}, "pads": []int{1, 1, 1, 1}}
+		features[0] = patches(b.opWith("AveragePool", pooling, "features"))
+	}
 	if e.DINO != nil {
 		d := dinoBuilder{b, e.DINO, e.Size.rows(), e.Size.columns()}
-		features = append(features, d.encode(d.adapt(floatInput)))
-	}
-	for i, x := range features {
-		features[i] = b.op("Div", x, b.op("Max", b.opWith("ReduceL2", attrs{"axes": []int{-1}}, x), b.scalar(1e-6)))
+		for _, x := range d.encode(d.adapt(floatInput)) {
+			features = append(features, unit(x))
+		}
+	} else if e.Labelled {
+		features = append(features, patches("features"))
 	}
 	return features
 }
 
-// finish appends the builder's nodes to the small backbone's graph.
-func (e Extractor) finish(b *builder) ([]byte, error) {
+// finish appends the builder's nodes to the small backbone's graph, or to an empty one.
+func (e Extractor) finish(b *builder, small bool) ([]byte, error) {
 	if s := e.Size; s.Width < Stride || s.Height < Stride || s.Width%Stride != 0 || s.Height%Stride != 0 {
 		return nil, fmt.Errorf(
 			"%w: an input of %d x %d px: want multiples of %d",
@@ -235,6 +298,9 @@ func (e Extractor) finish(b *builder) ([]byte, error) {
 			s.Height,
 			Stride,
 		)
+	}
+	if !small {
+		return onnx.Extend(onnx.Empty("taught"), b.Extension)
 	}
 	if e.Int8 {
 		return onnx.Extend(int8Backbone, b.Extension)

@@ -58,16 +58,17 @@ inputs: # the good images were prepared in this way: any change moves the scores
 
 output:
   decoder: anomaly
-  tensors: {map: ` + MapOutput + `, score: ` + ScoreOutput + `}
+  tensors: {map: ` + MapOutput + `, score: ` + ScoreOutput + `%s}
   score_floor: 0.01
 
-labels: [anomaly]
+labels: [%s]
 
 batch_sizes: [1, 4]
 `
 
-// Manifest returns the manifest of a model that was trained on the given numbers of images.
-func (e Extractor) Manifest(decode models.Decode, good, defective int) []byte {
+// Manifest returns the manifest of a model that was trained on the given numbers of images. classes are those of
+// its Scorer.
+func (e Extractor) Manifest(decode models.Decode, good, defective int, classes []string) []byte {
 	description := fmt.Sprintf("Taught from %d good images", good)
 	license := "the backbone is EfficientNet-lite0, Apache-2.0"
 	if defective > 0 {
@@ -75,16 +76,23 @@ func (e Extractor) Manifest(decode models.Decode, good, defective int) []byte {
 	}
 	if e.DINO != nil {
 		description += ", grade fine"
-		license = "the backbones are EfficientNet-lite0 and DINOv2-small, both Apache-2.0"
+		license = "the backbone is DINOv2-small, Apache-2.0"
+	}
+	labels := Anomaly
+	classTensor := ""
+	for _, class := range classes {
+		labels += fmt.Sprintf(", %q", class)
+		classTensor = ", " + models.RoleScores + ": " + ClassOutput
 	}
 	in := InputOf(e.Size, decode)
 	return fmt.Appendf(nil, manifestText, description, license,
-		in.Name, in.Layout, in.Type, in.Width, in.Height, in.Color, in.Decode, in.Resize, in.Interpolation)
+		in.Name, in.Layout, in.Type, in.Width, in.Height, in.Color, in.Decode, in.Resize, in.Interpolation,
+		classTensor, labels)
 }
 
 const variantText = `
 variants:
-  - {name: %s, file: %s} # for the CPU; the good images' scores differ by %.3f (RMS)
+  - {name: %s, file: %s} # for the CPU; the training images' scores differ by %.3f (RMS)
 `
 
 // WithInt8 appends the int8 variant to a manifest. deviation says how far the scores of both graphs differ.
@@ -103,7 +111,7 @@ func (e Extractor) FeaturesManifest() []byte {
 	return fmt.Appendf(nil, tensorManifestText, Input, models.Uint8, models.RGB, e.Size.Height, e.Size.Width)
 }
 
-// SimilarityManifest lets a runtime open the graph of Similarity.
+// SimilarityManifest lets a runtime open the graph of Similarity or Logits.
 func SimilarityManifest(patches, width int) []byte {
 	return fmt.Appendf(nil, tensorManifestText, floatInput, models.Float32, models.Gray, patches, width)
 }

@@ -74,7 +74,7 @@ func TestGraphFitsItsManifest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	manifest, err := models.ParseManifest(models.ManifestFile, e.Manifest(models.DecodeFull, 2, 0))
+	manifest, err := models.ParseManifest(models.ManifestFile, e.Manifest(models.DecodeFull, 2, 0, nil))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,27 +88,6 @@ func TestGraphFitsItsManifest(t *testing.T) {
 	} {
 		if _, err := e.Graph(s); !errors.Is(err, inspection.ErrInvalid) {
 			t.Errorf("%s: %v, want ErrInvalid", name, err)
-		}
-	}
-}
-
-func TestDefectPatchesAreTheWorstThirdOfTheBox(t *testing.T) {
-	box := Size{64, 48}.PatchesIn(inspection.Box{X1: 16, Y1: 15, X2: 70, Y2: 32})
-	if want := []int{1, 2, 3, 5, 6, 7}; !slices.Equal(box, want) {
-		t.Fatalf("patches %v, want %v", box, want)
-	}
-	if got := DefectPatches(box, []float64{0: 9, 2: 2, 3: 1, 7: 3}); !slices.Equal(got, []int{7, 2}) {
-		t.Errorf("got %v, want 7 and 2", got)
-	}
-}
-
-// Good patches vary along the diagonal, and the defect lies beside it. The shrunk covariance is proportional to
-// [[3, 2], [2, 3]], so the weights are proportional to [3, -2].
-func TestHeadDiscountsWhatVariesAmongGoodPatches(t *testing.T) {
-	h := FitHead([][]float32{{0, 0}, {2, 2}}, [][]float32{{2, 1}}, 0.5)
-	for patch, want := range map[[2]float32]float64{{2, 1}: 1.5, {2, 2}: 0.5, {1, 1}: 0, {0, 5}: 0} {
-		if got := h.Term(patch[:]); !(math.Abs(got-want) < 1e-6) {
-			t.Errorf("%v: got %v, want %v", patch, got, want)
 		}
 	}
 }

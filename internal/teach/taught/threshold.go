@@ -1,6 +1,7 @@
 package taught
 
 import (
+	"cmp"
 	"math"
 	"slices"
 )
@@ -52,7 +53,66 @@ func ScoreOf(distance, threshold float64) float64 {
 // TopK returns how many of the highest patch distances are averaged for an image's score: 1 %, at least one.
 func TopK(patches int) int { return max((patches+50)/100, 1) }
 
-// BankWeight scales a backbone's distances so that the median good image has 1. Backbones can then be averaged.
+// BankWeight scales a bank's distances so that the median good image has 1. Banks can then be averaged.
 func BankWeight(distances []float64) float64 {
 	return 1 / max(median(distances), minThreshold)
+}
+
+// BalancedThreshold returns the distance at which false calls and escapes have the lowest sum of rates. Both lists hold
+// held-out distances.
+//
+// The rates are kernel estimates, since a count over a few parts would put the threshold beside a single one of them.
+// The result stays near the good images however far off the known defects are: an unknown defect may be much fainter.
+func BalancedThreshold(good, defective []float64) float64 {
+	const steps, maxRatio = 200, 1.5
+	low := median(good)
+	high := maxRatio * Threshold(good)
+	goodWidth := bandwidth(good)
+	defectiveWidth := bandwidth(defective)
+	best := high
+	lowest := math.Inf(1)
+	for step := range steps + 1 {
+		at := low + (high-low)*float64(step)/steps
+		errors := 0.0
+		for _, d := range good {
+			errors += math.Erfc((at-d)/goodWidth/math.Sqrt2) / float64(len(good))
+		}
+		for _, d := range defective {
+			errors += math.Erfc((d-at)/defectiveWidth/math.Sqrt2) / float64(len(defective))
+		}
+		if errors <= lowest {
+			best = at
+			lowest = errors
+		}
+	}
+	return best
+}
+
+// bandwidth is that of a Gaussian kernel, by Silverman's rule.
+func bandwidth(values []float64) float64 {
+	_, deviation := Spread(values)
+	return max(deviation*math.Pow(float64(len(values)), -0.2), minThreshold)
+}
+
+// Spread returns the median, and the standard deviation as the median absolute deviation estimates it. A few wrong
+// labels move neither.
+func Spread(values []float64) (centre, deviation float64) {
+	const madToDeviation = 1.4826
+	centre = median(values)
+	var deviations []float64
+	for _, v := range values {
+		deviations = append(deviations, math.Abs(v-centre))
+	}
+	return centre, madToDeviation * median(deviations)
+}
+
+// AUROC returns the share of pairs in which the defective image has the higher value. Equal values count half.
+func AUROC(good, defective []float64) float64 {
+	halves := 0
+	for _, d := range defective {
+		for _, g := range good {
+			halves += 1 + cmp.Compare(d, g)
+		}
+	}
+	return float64(halves) / float64(2*len(good)*len(defective))
 }

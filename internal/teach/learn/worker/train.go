@@ -84,6 +84,7 @@ func (t *TrainTask) request() (teach.Request, error) {
 		if err != nil {
 			return req, err
 		}
+		req.Turns = base.Training.Turns
 		req.BaseDecode = base.Inputs[0].Decode
 		req.Grade = cmp.Or(t.Grade, taught.GradeOf(graph))
 		if t.Backbone == nil {

@@ -1,0 +1,235 @@
+package teach
+
+import (
+	"context"
+	"encoding/binary"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/internal/teach/taught"
+)
+
+const (
+	folds = 5
+	// minClassImages is the number of images from which a class is named.
+	minClassImages = 3
+	// significance is the one-sided 5 % point of the normal distribution.
+	significance = 1.645
+)
+
+// evidence holds what a model computes for each patch of the good and the defective images.
+type evidence struct {
+	nearest [][]float64   // [image][patch]: the banks' terms, without the image's own part
+	logits  [][][]float64 // [fold][image][patch]; nil without a classifier
+}
+
+// distances returns an image's patch distances by the network of one fold. c may be nil.
+func (e evidence) distances(c *taught.Classifier, fold, image int) []float64 {
+	out := slices.Clone(e.nearest[image])
+	if c != nil {
+		for p, logit := range e.logits[fold][image] {
+			out[p] += c.Term(logit)
+		}
+	}
+	return out
+}
+
+// ofAllFolds returns an image's distance and patch distances as the graph computes them.
+func (e evidence) ofAllFolds(c *taught.Classifier, image int) (distance float64, patches []float64) {
+	if c == nil {
+		return taught.Distance(e.nearest[image]), e.nearest[image]
+	}
+	patches = make([]float64, len(e.nearest[image]))
+	for fold := range folds {
+		one := e.distances(c, fold, image)
+		distance += taught.Distance(one) / folds
+		accumulate(patches, 1./folds, one)
+	}
+	return distance, patches
+}
+
+// heldOut returns the distances of these images, each by the network that has not seen it.
+func (t *trainer) heldOut(e evidence, c *taught.Classifier, images []int) (out []float64) {
+	for _, i := range images {
+		out = append(out, taught.Distance(e.distances(c, t.foldOf[t.parts[i]], i)))
+	}
+	return out
+}
+
+// labelled reports whether there are enough defective parts to learn from.
+func (t *trainer) labelled() bool { return distinct(pick(t.parts, t.defective())) >= MinDefects }
+
+func distinct(values []int) int { return len(slices.Compact(slices.Sorted(slices.Values(values)))) }
+
+// assignFolds deals out the defective parts and then the good ones, so that each fold has its share of both.
+func (t *trainer) assignFolds(good []int) {
+	t.foldOf = map[int]int{}
+	for _, part := range pick(t.parts, slices.Concat(t.defective(), good)) {
+		if _, dealt := t.foldOf[part]; !dealt {
+			t.foldOf[part] = len(t.foldOf) % folds
+		}
+	}
+}
+
+// bags returns one bag for each box, and one for each image without boxes.
+func (t *trainer) bags(good []int) (bags []taught.Bag) {
+	size := t.extractor.Size
+	whole := taught.Indices(size.Patches())
+	for _, i := range good {
+		bags = append(bags, taught.Bag{Image: i, Patches: whole})
+	}
+	for k, i := range t.defective() {
+		for _, box := range t.defects[k].Boxes {
+			bags = append(bags, taught.Bag{Image: i, Patches: size.PatchesIn(box), Defective: true})
+		}
+		if len(t.defects[k].Boxes) == 0 {
+			bags = append(bags, taught.Bag{Image: i, Patches: whole, Defective: true})
+		}
+	}
+	return bags
+}
+
+// labelFeatures are the maps that the classifier reads, side by side.
+type labelFeatures []features
+
+func (l labelFeatures) width() (sum int) {
+	for _, f := range l {
+		sum += f.width
+	}
+	return sum
+}
+
+func (l labelFeatures) read(dst []float32, image, patch int) {
+	for _, f := range l {
+		dst = dst[copy(dst, f.patch(image*f.patches+patch)):]
+	}
+}
+
+// logits runs the networks on the first count images: [network][image][patch].
+func (l labelFeatures) logits(ctx context.Context, networks []taught.Network, count int) ([][][]float64, error) {
+	patches := l[0].patches
+	width := l.width()
+	file, err := taught.Logits(patches, networks)
+	if err != nil {
+		return nil, err
+	}
+	joined := make([]float32, patches*width)
+	fill := func(i int, input []byte) error {
+		for p := range patches {
+			l.read(joined[p*width:], i, p)
+		}
+		_, err := binary.Encode(input, binary.NativeEndian, joined)
+		return err
+	}
+	out := make([][][]float64, len(networks))
+	visit := func(_ int, values []float32) {
+		for n := range out {
+			one := make([]float64, patches)
+			for p := range one {
+				one[p] = float64(values[n*patches+p])
+			}
+			out[n] = append(out[n], one)
+		}
+	}
+	err = tensorGraph{file, taught.SimilarityManifest(patches, width)}.run(ctx, l[0].rt, count, fill, visit)
+	return out, err
+}
+
+// learnLabels gives the scorer its classifier, if cross-validation favours one, and its class names.
+func (t *trainer) learnLabels(ctx context.Context, s *taught.Scorer, e *evidence, good []int) error {
+	input := labelFeatures(pick(t.maps, t.extractor.LabelMaps()))
+	bags := t.bags(good)
+	samples := taught.NewSamples(input.width(), input.read, bags)
+	var learners []*taught.Learner
+	for fold := range folds {
+		others := slices.DeleteFunc(slices.Clone(bags), func(b taught.Bag) bool {
+			return t.foldOf[t.parts[b.Image]] == fold
+		})
+		learners = append(learners, taught.NewLearner(samples, others, uint64(fold))) //nolint:gosec // not negative
+	}
+	if !slices.Contains(learners, nil) { // else one fold holds all good images
+		networks := make([]taught.Network, folds)
+		e.logits = make([][][]float64, folds)
+		for range taught.Rounds {
+			for fold, l := range learners {
+				l.Round(e.logits[fold])
+				networks[fold] = l.Network()
+			}
+			var err error
+			if e.logits, err = input.logits(ctx, networks, len(e.nearest)); err != nil {
+				return err
+			}
+		}
+		s.Classifier = t.weigh(*e, networks, good)
+	}
+	t.learnClasses(s, *e, samples, bags)
+	return nil
+}
+
+// weigh returns the classifier with the weight that gives the best held-out AUROC. It returns nil if the networks may
+// only be guessing, or do not improve on the nearest-neighbour score.
+//
+// The weight is the ratio of both scores' standard deviations on good images. A high one finds known kinds of defects
+// better, and unknown kinds worse.
+func (t *trainer) weigh(e evidence, networks []taught.Network, good []int) (best *taught.Classifier) {
+	logits := func(images []int) (out []float64) {
+		for _, i := range images {
+			out = append(out, taught.Distance(e.logits[t.foldOf[t.parts[i]]][i]))
+		}
+		return out
+	}
+	auroc := func(c *taught.Classifier) float64 {
+		return taught.AUROC(t.heldOut(e, c, good), t.heldOut(e, c, t.defective()))
+	}
+	n := float64(len(good))
+	m := float64(len(t.defects))
+	byChance := 0.5 + significance*math.Sqrt((n+m+1)/(12*n*m)) // Mann-Whitney
+	centre, deviation := taught.Spread(logits(good))
+	if taught.AUROC(logits(good), logits(t.defective())) < byChance || deviation == 0 {
+		return nil
+	}
+	_, nearestDeviation := taught.Spread(t.heldOut(e, nil, good))
+	highest := auroc(nil)
+	for _, weight := range []float64{8, 4, 2} {
+		c := &taught.Classifier{
+			Networks: networks,
+			Gain:     weight * nearestDeviation / deviation,
+			Zero:     centre - deviation,
+		}
+		if a := auroc(c); a > highest {
+			best = c
+			highest = a
+		}
+	}
+	return best
+}
+
+// learnClasses trains the naming of defects on their highest patches. Unnamed defects and rare classes together are the
+// class taught.Anomaly.
+func (t *trainer) learnClasses(s *taught.Scorer, e evidence, samples taught.Samples, bags []taught.Bag) {
+	count := map[string]int{}
+	for _, d := range t.defects {
+		count[d.Class]++
+	}
+	maps.DeleteFunc(count, func(class string, n int) bool {
+		return class == "" || class == taught.Anomaly || n < minClassImages
+	})
+	if len(count) == 0 {
+		return
+	}
+	s.Classes = slices.Sorted(maps.Keys(count))
+	byClass := make([][]taught.Bag, 1+len(s.Classes))
+	for _, b := range bags {
+		if b.Defective {
+			_, distances := e.ofAllFolds(s.Classifier, b.Image)
+			b.Patches = b.Witnesses(distances)
+			class := 1 + slices.Index(s.Classes, t.defects[b.Image-len(t.set.images)].Class)
+			byClass[class] = append(byClass[class], b)
+		}
+	}
+	if len(byClass[0]) < minClassImages {
+		byClass[0] = nil
+	}
+	s.Naming = taught.FitClasses(samples, byClass)
+}

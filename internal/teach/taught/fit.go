@@ -1,0 +1,287 @@
+package taught
+
+import (
+	"cmp"
+	"math"
+	"math/rand/v2"
+	"slices"
+)
+
+// Settings of training. ADR 0067 says how they were chosen.
+const (
+	// Rounds is the number of calls of Learner.Round.
+	Rounds = 10
+	// broadRounds is the number of first rounds, in which a bag's logit is the mean of many patches. A network that
+	// starts with the top few learns whatever it happened to rank first.
+	broadRounds  = 3
+	roundSteps   = 30
+	batchBags    = 8 // of each label, in one step
+	candidates   = 8 // patches of a bag that one step looks at; a multiple of 4
+	witnesses    = 3 // those of them that make the bag's logit, after the broad rounds
+	dropout      = 0.4
+	learningRate = 0.001
+	weightDecay  = 0.1
+)
+
+// Bag is a set of patches with one label: a good image, a defective image, or a box around a defect. No patch of a good
+// bag is defective, and some of a defective one are.
+type Bag struct {
+	Image     int
+	Patches   []int
+	Defective bool
+}
+
+// Ranked returns the bag's patches, the highest of values first. values has one for each patch of the image.
+func (b Bag) Ranked(values []float64) []int {
+	return slices.SortedStableFunc(slices.Values(b.Patches), func(p, q int) int {
+		return cmp.Compare(values[q], values[p])
+	})
+}
+
+// Witnesses returns the few patches that most likely show the bag's defect.
+func (b Bag) Witnesses(values []float64) []int { return b.Ranked(values)[:witnessesOf(len(b.Patches))] }
+
+// witnessesOf leaves out two thirds of a small box, which are mostly good surface.
+func witnessesOf(patches int) int { return min(witnesses, (patches+2)/3) }
+
+// Samples gives training the features of patches, standardised by those of the good images.
+type Samples struct {
+	read        func(dst []float32, image, patch int)
+	mean, scale []float32
+}
+
+// NewSamples measures the good bags. read writes the width features of a patch.
+func NewSamples(width int, read func(dst []float32, image, patch int), bags []Bag) Samples {
+	x := make([]float32, width)
+	sums := make([]float64, width)
+	squares := make([]float64, width)
+	n := 0.0
+	for _, b := range bags {
+		if b.Defective {
+			continue
+		}
+		for _, p := range b.Patches {
+			read(x, b.Image, p)
+			for i, v := range x {
+				sums[i] += float64(v)
+				squares[i] += float64(v) * float64(v)
+			}
+			n++
+		}
+	}
+	const minVariance = 1e-6 // patches have unit length; a constant feature must not be magnified without bound
+	s := Samples{read: read}
+	for i, sum := range sums {
+		mean := sum / n
+		s.mean = append(s.mean, float32(mean))
+		s.scale = append(s.scale, float32(1/math.Sqrt(max(squares[i]/n-mean*mean, minVariance))))
+	}
+	return s
+}
+
+// get writes a patch's standardised features, each times its gain.
+func (s Samples) get(dst []float32, image, patch int, gains []float32) {
+	s.read(dst, image, patch)
+	for i, v := range dst {
+		dst[i] = (v - s.mean[i]) * s.scale[i] * gains[i]
+	}
+}
+
+// forRaw returns the layer that gives for raw features what l gives for standardised ones.
+func (s Samples) forRaw(l Layer) Layer {
+	out := l.clone()
+	for j := range out.Bias {
+		row := out.row(j)
+		for i := range row {
+			row[i] *= s.scale[i]
+			out.Bias[j] -= row[i] * s.mean[i]
+		}
+	}
+	return out
+}
+
+// dropOut fills gains for inverted dropout.
+func dropOut(gains []float32, random *rand.Rand) {
+	for i := range gains {
+		gains[i] = 0
+		if random.Float32() >= dropout {
+			gains[i] = 1 / (1 - dropout)
+		}
+	}
+}
+
+// Learner trains a Network by multiple-instance learning: a bag's logit is the mean of its highest patches, under a
+// logistic loss.
+//
+// Scoring all patches in each step would take minutes in Go. So the caller scores them with the graph of Logits once a
+// round, and the steps look only at the highest ones (hard example mining).
+type Learner struct {
+	samples        Samples
+	bags           [2][]Bag // good, defective
+	random         *rand.Rand
+	hidden, output *adamW
+	round          int
+
+	gains []float32
+	x     [candidates][]float32
+}
+
+// NewLearner returns nil unless there are bags of both labels. Training is deterministic for a seed.
+func NewLearner(s Samples, bags []Bag, seed uint64) *Learner {
+	width := len(s.mean)
+	l := &Learner{
+		samples: s,
+		random:  rand.New(rand.NewPCG(2, seed)), //nolint:gosec // training needs no secure randomness
+		hidden:  newAdamW(hiddenUnits, width),
+		output:  newAdamW(1, hiddenUnits),
+		gains:   make([]float32, width),
+	}
+	for _, b := range bags {
+		if b.Defective {
+			l.bags[1] = append(l.bags[1], b)
+		} else {
+			l.bags[0] = append(l.bags[0], b)
+		}
+	}
+	if len(l.bags[0]) == 0 || len(l.bags[1]) == 0 {
+		return nil
+	}
+	for i := range l.x {
+		l.x[i] = make([]float32, width)
+	}
+	l.hidden.randomize(l.random, 1)
+	l.output.randomize(l.random, 0.3)
+	return l
+}
+
+// Network returns the network as it is now.
+func (l *Learner) Network() Network {
+	return Network{Hidden: l.samples.forRaw(l.hidden.Layer), Output: l.output.clone()}
+}
+
+// Round does the next round of training. logits holds what Network gives each patch of each image. The first round does
+// not read it.
+func (l *Learner) Round(logits [][]float64) {
+	var pools [2][]Bag
+	for label, bags := range l.bags {
+		for _, b := range bags {
+			if l.round > 0 {
+				b.Patches = b.Ranked(logits[b.Image])[:l.poolSize(len(b.Patches))]
+			}
+			pools[label] = append(pools[label], b)
+		}
+	}
+	for step := range roundSteps {
+		for _, pool := range pools {
+			for range batchBags {
+				l.backpropagate(pool[l.random.IntN(len(pool))])
+			}
+		}
+		done := float64(l.round*roundSteps+step) / (Rounds * roundSteps)
+		l.hidden.step(learningRate, done)
+		l.output.step(learningRate, done)
+	}
+	l.round++
+}
+
+// poolSize says how many of a bag's highest patches this round uses. It falls geometrically from a quarter of them.
+func (l *Learner) poolSize(patches int) int {
+	if l.round >= broadRounds {
+		return min(candidates, patches)
+	}
+	quarter := float64(patches) / 4
+	size := quarter * math.Pow(candidates/quarter, float64(l.round)/broadRounds)
+	return min(max(int(size), candidates), patches)
+}
+
+// backpropagate adds the gradient of one bag. Of a large pool it takes a random sample.
+func (l *Learner) backpropagate(pool Bag) {
+	dropOut(l.gains, l.random)
+	n := min(len(pool.Patches), candidates)
+	for i := range n {
+		at := i
+		if len(pool.Patches) > candidates {
+			at = l.random.IntN(len(pool.Patches))
+		}
+		l.samples.get(l.x[i], pool.Image, pool.Patches[at], l.gains)
+	}
+	var units [candidates][hiddenUnits]float32
+	logits := make([]float64, candidates)
+	for j, bias := range l.hidden.Bias {
+		for i := 0; i < n; i += 4 {
+			for k, sum := range dot4(l.hidden.row(j), l.x[i], l.x[i+1], l.x[i+2], l.x[i+3]) {
+				units[i+k][j] = max(sum+bias, 0)
+				logits[i+k] += float64(units[i+k][j] * l.output.Weights[j])
+			}
+		}
+	}
+	chosen := Bag{Patches: Indices(n)}.Ranked(logits)
+	if len(pool.Patches) <= candidates {
+		chosen = chosen[:witnessesOf(n)]
+	}
+	logit := float64(l.output.Bias[0])
+	for _, i := range chosen {
+		logit += logits[i] / float64(len(chosen))
+	}
+	residual := 1 / (1 + math.Exp(-logit))
+	if pool.Defective {
+		residual--
+	}
+	slope := float32(residual) / float32(2*batchBags*len(chosen))
+	for _, i := range chosen {
+		l.output.accumulate(0, slope, units[i][:])
+		for j, unit := range units[i] {
+			if unit > 0 {
+				l.hidden.accumulate(j, slope*l.output.Weights[j], l.x[i])
+			}
+		}
+	}
+}
+
+// FitClasses returns the layer whose softmax names the class of a defective patch (multinomial logistic regression).
+// byClass lists the examples of each class; all their patches show the defect. Each class weighs the same, and one
+// without examples is never named.
+func FitClasses(s Samples, byClass [][]Bag) Layer {
+	const rate, never = 0.01, -30
+	random := rand.New(rand.NewPCG(3, 0)) //nolint:gosec // training needs no secure randomness
+	layer := newAdamW(len(byClass), len(s.mean))
+	for class, bags := range byClass {
+		if len(bags) == 0 {
+			layer.Bias[class] = never
+		}
+	}
+	x := make([]float32, len(s.mean))
+	gains := make([]float32, len(x))
+	for step := range Rounds * roundSteps {
+		for class, bags := range byClass {
+			for range min(len(bags), batchBags) {
+				b := bags[random.IntN(len(bags))]
+				dropOut(gains, random)
+				s.get(x, b.Image, b.Patches[random.IntN(len(b.Patches))], gains)
+				for j, p := range layer.softmax(x) {
+					if j == class {
+						p--
+					}
+					layer.accumulate(j, float32(p)/float32(min(len(bags), batchBags)), x)
+				}
+			}
+		}
+		layer.step(rate, float64(step)/(Rounds*roundSteps))
+	}
+	for class, bags := range byClass {
+		if len(bags) == 0 { // far below any logit that a patch unlike all examples may get
+			clear(layer.row(class))
+			layer.Bias[class] = -1e4
+		}
+	}
+	return s.forRaw(layer.Layer)
+}
+
+// Indices returns 0 to n-1.
+func Indices(n int) []int {
+	out := make([]int, n)
+	for i := range out {
+		out[i] = i
+	}
+	return out
+}
