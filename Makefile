@@ -105,7 +105,7 @@ chaos: ## Inject faults into three nodes and their database, and check every yes
 	@scripts/chaos.sh
 
 .PHONY: race
-race: setup ## All tests under the race detector, but the board of 128 Mpx
+race: setup codes ## All tests under the race detector, but the board of 128 Mpx
 	@. scripts/env.sh; go test -race -timeout=90m -skip TestTiledRecallAt128Megapixels ./...
 
 .PHONY: fuzz
@@ -234,7 +234,7 @@ bench-peers: setup ## Measure a node beside mosec on six workloads, each with a 
 	@scripts/bench-peers.sh
 
 .PHONY: microbench
-microbench: setup ## Run the Go benchmarks (BENCH=regexp, BENCH_COUNT=6), kept for benchstat
+microbench: setup codes ## Run the Go benchmarks (BENCH=regexp, BENCH_COUNT=6), kept for benchstat
 	@scripts/microbench.sh
 
 ##@ Release

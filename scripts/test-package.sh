@@ -31,7 +31,7 @@ fresh_root() { # SUITE
   cp /etc/hosts /etc/resolv.conf "$root/etc/"
   echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/throw-away"
   mkdir "$root/packages"
-  cp build/package/*.deb deploy/debian/lifecycle-test.sh "$root/packages/"
+  cp build/package/*.deb deploy/debian/{lifecycle-test.sh,testdata/code.png} "$root/packages/"
 }
 
 # Without its build arguments, so without GPU drivers. Those are only resolved.

@@ -83,6 +83,23 @@ for how in remove purge; do
   echo "after $how and a new install, the results are still there"
 done
 
+cat >/root/marked.yaml <<'RECIPE'
+name: marked
+budget: 30s
+image: {size: [96, 96]}
+regions:
+  - {name: mark, tool: serial, box: [0, 0, 96, 96]}
+tools:
+  serial: {code: {format: datamatrix}, sets: serial}
+RECIPE
+install -o assay -m 0644 /root/marked.yaml /etc/assay/recipes/
+reads_code() {
+  assay stream --as /root/top.assay --recipe marked --camera codes --no-serial code.png || true
+  assay results --json --serial PC00000049 | grep PASS
+}
+await reads_code
+echo "the packaged zxing-cpp reads a serial"
+
 install_packages ./assay-video_*"deb$1"_*.deb
 "${send[@]}" --camera video --video clip.mp4 >/root/video.log 2>&1 || [ $? = 3 ] # the clip shows no board
 [ "$(assay results --json --camera video | wc -l)" = 5 ]

@@ -2,7 +2,6 @@ package code
 
 import (
 	"errors"
-	"fmt"
 	"image"
 	"os"
 	"slices"
@@ -124,34 +123,5 @@ func TestMissingLibraryIsNotReady(t *testing.T) {
 	}
 	if pinned := os.Getenv("ASSAY_ZXING_VERSION"); pinned != "" && pinned != version {
 		t.Errorf("scripts/env.sh pins %s, and the package %s", pinned, version)
-	}
-}
-
-// BenchmarkRead measures a region with a turned code, and one whose code is cut in half.
-func BenchmarkRead(b *testing.B) {
-	for _, name := range []string{"datamatrix", "dotted", "qr", "code128"} {
-		for _, size := range []image.Point{{512, 512}, {2448, 2048}} {
-			for _, outcome := range []string{"read", "no-read"} {
-				b.Run(fmt.Sprintf("%s/%dx%d/%s", name, size.X, size.Y, outcome), func(b *testing.B) {
-					spec := specs[name]
-					if spec.Dotted && size.X > 1000 {
-						spec.ModulePx = 30
-					}
-					m := markOf(spec, "PC00001234", 256, 256, 30)
-					if spec.Dotted {
-						m.X, m.Y = float64(size.X/2), float64(size.Y/2)
-					}
-					if outcome == "no-read" {
-						m.X = 0
-					}
-					im := codetest.Draw(b, size.X, size.Y, m)
-					for b.Loop() {
-						if got := texts(b, im, spec); (got != nil) != (outcome == "read") {
-							b.Fatalf("got %q", got)
-						}
-					}
-				})
-			}
-		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 // Simulators and test helpers launch servers and fake machines. None of that may reach a plant in a package.
 func TestIntegrationPackagedProgramsImportNoSimulators(t *testing.T) {
 	const module = "github.com/assay-vision/assay/"
-	labOnly := []string{module + "internal/sim", module + "internal/testutil"}
+	labOnly := []string{module + "internal/sim", module + "internal/testutil", "github.com/boombuler/barcode"}
 	nodeOnly := []string{
 		"github.com/jackc/pgx",
 		"github.com/eclipse/paho.golang",

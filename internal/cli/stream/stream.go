@@ -199,6 +199,9 @@ func newOutcomeGrid(a *cli.App) *cli.Grid {
 }
 
 func printOutcome(a *cli.App, rows *cli.Grid, acquisition camera.Acquisition, o camera.Outcome) error {
+	if o.Frame.Serial == "" && o.Answer != nil {
+		o.Frame.Serial = o.Answer.Judgement.ReadIdentity().Serial
+	}
 	if a.JSON {
 		return printOutcomeJSON(a, acquisition, o)
 	}

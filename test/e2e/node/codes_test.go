@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
 
@@ -90,4 +91,42 @@ func TestCodesNameTheirParts(t *testing.T) {
 			t.Errorf("%+v: got %v", c, p)
 		}
 	}
+}
+
+func TestAPeerReadsAndComparesCodes(t *testing.T) {
+	t.Parallel()
+	a, b := startPair(t)
+	a.WriteRecipe("read.yaml", `name: read
+budget: 1m
+image: {size: [400, 400]}
+regions: [{name: mark, tool: serial, box: [0, 0, 400, 400]}]
+tools: {serial: {code: {format: datamatrix}, sets: serial}}
+`)
+	a.WaitRecipeReady("read")
+	b.WaitRecipeReady("read")
+	im := codetest.Draw(t, 400, 400, codetest.Mark{Text: "PC1", X: 200, Y: 200, ModulePx: 6})
+	cam := a.NewCamera("cam-1")
+	type outcome struct {
+		serial  string
+		verdict inspection.Verdict
+	}
+	seen := map[outcome]bool{}
+	testutil.Eventually(t, "b judges frames with and without a serial", func() error {
+		var tickets []*camera.Ticket
+		for _, announced := range []string{"", "PC2", "PC2", "", "", "PC2", "PC2", ""} {
+			tickets = append(
+				tickets,
+				a.Send(cam, inspection.Frame{Recipe: "read", Serial: announced, Image: codetest.Raw(im)}),
+			)
+		}
+		for _, ticket := range tickets {
+			if r := a.Result(a.WaitAnswer(ticket).Answer.ID); r.Primary().Node == "b" {
+				seen[outcome{r.Frame.Serial, r.Effective.Verdict}] = true
+			}
+		}
+		if len(seen) != 2 || !seen[outcome{"PC1", inspection.Pass}] || !seen[outcome{"PC2", inspection.Fail}] {
+			return fmt.Errorf("b's results are %v", seen)
+		}
+		return nil
+	})
 }
