@@ -196,6 +196,13 @@ eval-taught: build ## Accuracy and speed of taught models; fails where a bar is 
 	@$(if $(ARGS),true,build/eval-taught/venv/bin/python models/training/eval_int8.py $(EVAL_DATA))
 	@build/eval-taught/venv/bin/python models/training/eval_taught.py $(EVAL_DATA) $(ARGS)
 
+.PHONY: eval-locate
+eval-locate: build ## Accuracy and time of locating, and taught parts at any angle; fails where a bar is missed (ARGS="--sets toys")
+	@. scripts/env.sh; go test -tags gocv_specific_modules,acceptance -vet=off -count=1 -v -run '^TestLocateBars$$' ./inference/locate
+	@test -x build/eval-taught/venv/bin/pip || python3 -m venv build/eval-taught/venv
+	@build/eval-taught/venv/bin/pip install --quiet numpy pillow
+	@build/eval-taught/venv/bin/python models/training/eval_locate.py $(EVAL_DATA) $(ARGS)
+
 .PHONY: eval-codes
 eval-codes: codes ## Read real and generated codes through a node; fails where a bar is missed (INSPECTION_DATA=DIR)
 	@. scripts/env.sh; INSPECTION_DATA=$$(realpath -m "$(or $(INSPECTION_DATA),../shared/data)") \

@@ -82,6 +82,23 @@ func TestAFrameWithoutOneClearPoseIsRefused(t *testing.T) {
 	}
 }
 
+func TestAFlippedPartIsNoticedAtAnyAngle(t *testing.T) {
+	ref := reference(t, keyed(plate))
+	ref.MinScore = 0.4 // the outline alone reaches it
+	cutter := cutterFor(t, ref)
+	for _, pose := range randomPoses(12, 6) {
+		if _, _, err := cutter.Crops(
+			sceneOf(flipped(keyed(plate)), pose).image(t),
+			"top",
+		); !errors.Is(
+			err,
+			errFlipped,
+		) {
+			t.Errorf("pose %v: got %v", pose, err)
+		}
+	}
+}
+
 func TestASymmetricPartNeedsARangeOrItsSymmetry(t *testing.T) {
 	frame := func(part drawing) inspection.Image {
 		return sceneOf(part, inspection.Pose{X: 110, Y: 95, Angle: 170}).image(t)

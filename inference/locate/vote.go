@@ -2,6 +2,7 @@ package locate
 
 import (
 	"encoding/binary"
+	"image"
 	"math"
 	"math/bits"
 	"slices"
@@ -18,11 +19,10 @@ const (
 // ballot is a generalised Hough transform, one angle at a time: each edge pixel of the frame votes for the places of
 // the pivot at which it would be one of the shape's edges. Its memory is reused.
 type ballot struct {
-	edges  [directions][]int32 // the frame's edge pixels by direction, as indices of votes
-	votes  []uint8             // the frame with a border, so that no vote falls outside
-	stride int
-	border int
-	peaks  []match
+	edges [directions][]int32 // the frame's edge pixels by direction, as indices of votes
+	votes []uint8             // one for each pixel of area
+	area  image.Rectangle     // around the edge pixels, so wide that no vote falls outside
+	peaks []match
 }
 
 func directionOf(x, y float64) int {
@@ -49,7 +49,7 @@ func (b *ballot) run(s *shape, frame *raster, share float64) []match {
 	return b.peaks
 }
 
-// collect lists the frame's edge pixels.
+// collect lists the frame's edge pixels, and makes room for their votes. An empty belt around them costs nothing more.
 func (b *ballot) collect(s *shape, frame *raster) {
 	if frame.c != 1 { // a tiny part is searched for at level 0
 		frame = new(frame.paddedGrey(1))
@@ -63,31 +63,55 @@ func (b *ballot) collect(s *shape, frame *raster) {
 		far = max(far, math.Hypot(e.x, e.y))
 	}
 	least := minContrast * quantile(strengths, 0.25) // the faintest voters would let the belt's texture vote
-	b.border = int(far) + 3
-	b.stride = frame.w + 2*b.border
-	size := (b.stride*(frame.h+2*b.border) + 7) / 8 * 8
-	b.votes = slices.Grow(b.votes[:0], size)[:size]
 	for d := range b.edges {
 		b.edges[d] = b.edges[d][:0]
 	}
+	b.area = image.Rectangle{}
 	for y := range frame.h {
 		for x := range frame.w {
-			if gx, gy := frame.gradient(x, y); gx*gx+gy*gy >= least*least {
+			if gx, gy := frame.gradient(x, y); gx*gx+gy*gy >= least*least && !frame.isFlank(x, y, gx, gy) {
 				d := directionOf(gx, gy)
-				b.edges[d] = append(b.edges[d], int32((y+b.border)*b.stride+x+b.border))
+				b.edges[d] = append(b.edges[d], int32(y*frame.w+x))
+				b.area = b.area.Union(image.Rect(x, y, x+1, y+1))
 			}
 		}
 	}
+	if b.area.Empty() {
+		b.area = image.Rect(0, 0, 1, 1)
+	}
+	b.area = b.area.Inset(-int(far) - 3)
+	size := (b.area.Dx()*b.area.Dy() + 7) / 8 * 8
+	b.votes = slices.Grow(b.votes[:0], size)[:size]
+	for _, edges := range b.edges {
+		for i, at := range edges {
+			edges[i] = int32((int(at)/frame.w-b.area.Min.Y)*b.area.Dx() + int(at)%frame.w - b.area.Min.X)
+		}
+	}
+}
+
+// isFlank reports whether a pixel with this gradient is beside an edge that is over twice as steep.
+func (r *raster) isFlank(x, y int, gx, gy float64) bool {
+	square := gx*gx + gy*gy
+	dx := int(math.Round(gx / math.Sqrt(square)))
+	dy := int(math.Round(gy / math.Sqrt(square)))
+	for _, way := range [...]int{-1, 1} {
+		ox, oy := r.gradient(min(max(x+way*dx, 0), r.w-1), min(max(y+way*dy, 0), r.h-1))
+		if ox*gx+oy*gy > 2*square {
+			return true
+		}
+	}
+	return false
 }
 
 // count adds the local maxima with at least need votes, for the angle and side of m, to the peaks.
 func (b *ballot) count(s *shape, m match, need int) {
 	votes := b.votes
+	stride := b.area.Dx()
 	clear(votes)
 	place := s.place(m, s.top)
 	for _, e := range s.voters {
 		e = place.apply(e)
-		offset := int32(int(math.Round(e.y))*b.stride + int(math.Round(e.x)))
+		offset := int32(int(math.Round(e.y))*stride + int(math.Round(e.x)))
 		own := directionOf(e.nx, e.ny)
 		for d := own - directionSlop; d <= own+directionSlop; d++ {
 			for _, at := range b.edges[(d+directions)%directions] {
@@ -103,8 +127,8 @@ func (b *ballot) count(s *shape, m match, need int) {
 		for high := (binary.LittleEndian.Uint64(votes[word:]) + lift) & topBits; high != 0; high &= high - 1 {
 			if i := word + bits.TrailingZeros64(high)/8; b.isPeak(i) {
 				m.at = inspection.Point{
-					X: (float64(i%b.stride-b.border) + 0.5) * scale,
-					Y: (float64(i/b.stride-b.border) + 0.5) * scale,
+					X: (float64(b.area.Min.X+i%stride) + 0.5) * scale,
+					Y: (float64(b.area.Min.Y+i/stride) + 0.5) * scale,
 				}
 				m.score = float64(votes[i]) / float64(len(s.voters))
 				b.peaks = append(b.peaks, m)
@@ -115,7 +139,8 @@ func (b *ballot) count(s *shape, m match, need int) {
 
 // isPeak reports whether no neighbour of a cell has more votes. Of equal ones the first wins.
 func (b *ballot) isPeak(i int) bool {
-	for _, step := range [...]int{1, b.stride - 1, b.stride, b.stride + 1} {
+	stride := b.area.Dx()
+	for _, step := range [...]int{1, stride - 1, stride, stride + 1} {
 		if b.votes[i-step] >= b.votes[i] || b.votes[i+step] > b.votes[i] {
 			return false
 		}
