@@ -177,7 +177,8 @@ type TaughtProduct struct {
 }
 
 // Excludes reports whether the recipe accepts only frames of the given size, and excludes the box b in every view. The
-// box is fixed in the frame, so a region that moves with the part must cover it at every allowed shift.
+// box is fixed in the frame, so a region that moves with the part must cover it at every allowed shift. With AlignRigid
+// none can.
 func (r *Recipe) Excludes(frame Size, b Box) bool {
 	for _, size := range r.Image.Size {
 		if size != frame {
@@ -193,7 +194,7 @@ func (r *Recipe) Excludes(frame Size, b Box) bool {
 			Y2: min(b.Y2+shift, float64(frame.Height)),
 		}
 	}
-	return len(r.Image.Size) > 0 &&
+	return len(r.Image.Size) > 0 && r.Reference.Align != AlignRigid &&
 		slices.ContainsFunc(r.Regions, func(g Region) bool {
 			return g.Exclude && g.View == "" && g.covers(b)
 		})

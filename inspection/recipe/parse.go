@@ -274,6 +274,7 @@ func (d *recipeParser) regions() {
 		}
 		d.regionTool(o, &g)
 		g.Polygon = d.outline(o)
+		d.checkOnMask(o, g)
 		d.recipe.Regions = append(d.recipe.Regions, g)
 	}
 }

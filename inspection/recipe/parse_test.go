@@ -409,6 +409,20 @@ func TestParseFaults(t *testing.T) {
 			with("reference: {align: none, max_shift_px: 3}"),
 			"no shift is measured with align: none",
 		},
+		{"mask without rigid", with("reference: {mask: []}"), "no part is located with align: none"},
+		{"margin without mask", with("reference: {align: rigid, mask_margin_px: 3}"), "reference.mask: it is missing"},
+		{"symmetry", with("reference: {align: rigid, symmetry: 9}"), "the number of poses that look alike, or round"},
+		{
+			"pattern",
+			with("reference: {align: rigid, patterns: [{box: [9, 0, 1, 5]}]}"),
+			"patterns[0].box: it has no area",
+		},
+		{
+			"region beside the mask",
+			with("reference: {align: rigid, mask: [{box: [0, 0, 9, 9]}]}\n" +
+				"regions: [{name: a, kind: include, box: [8, 0, 20, 9]}]"),
+			"regions[0]: its centre is outside reference.mask",
+		},
 		{"align without shift", with("reference: {align: translation}"), "reference.max_shift_px: it is missing"},
 		{"align", with("reference: {align: affine}"), `"affine" is not allowed: use one of none, translation, rigid`},
 	}

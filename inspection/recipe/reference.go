@@ -151,3 +151,20 @@ func (d *recipeParser) checkAreaTemplates() {
 	check("patterns", spec.Patterns)
 	check("mask", spec.Mask)
 }
+
+// checkOnMask reports a region whose centre is beside the mask. It would show the flat background whatever the part is
+// like. A mask of one template binds only the regions of the view with that name.
+func (d *recipeParser) checkOnMask(o object, g inspection.Region) {
+	mask := slices.DeleteFunc(slices.Clone(d.recipe.Reference.Mask), func(a inspection.Area) bool {
+		return a.Template != "" && a.Template != g.View
+	})
+	if len(mask) == 0 || g.Exclude || g.Polygon == nil {
+		return
+	}
+	b := g.Box()
+	centre := inspection.Point{X: (b.X1 + b.X2) / 2, Y: (b.Y1 + b.Y2) / 2}
+	if !slices.ContainsFunc(mask, func(a inspection.Area) bool { return a.Polygon == nil || a.Contains(centre) }) {
+		d.fail(o.node, o.path, "draw it in px of the template, or widen the mask",
+			"its centre is outside reference.mask, where nothing is inspected")
+	}
+}

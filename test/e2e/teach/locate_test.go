@@ -1,0 +1,49 @@
+package teach_test
+
+import (
+	"math"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/synthetic/assembly"
+	"github.com/assay-vision/assay/internal/testutil"
+)
+
+func TestPartsAtAnyAngleAreTaughtLocatedAndCalledInTheFrame(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	var files [][]byte
+	for i := range uint64(8) {
+		files = append(files, halfSize(assembly.New(i, assembly.Good)))
+	}
+	made := must(l.create(files, "size=192", "accept_warnings=true"))
+	testutil.WantText(t, made.GetRecipe(), "align: rigid", "mask:", "size: [480, 480]")
+	judge := func(p assembly.Part) inspection.Judgement { return l.send(p.Code, halfSize(p)).Judgement }
+	worst := func(j inspection.Judgement) (score float64) {
+		for _, d := range j.Defects {
+			score = max(score, d.Score)
+		}
+		return score
+	}
+
+	good := judge(assembly.New(20, assembly.Good))
+	bad := assembly.New(21, assembly.MissingSeal)
+	j := judge(bad)
+	if good.Facts.Pose == nil || j.Verdict != inspection.Review || worst(j) < worst(good)+0.1 {
+		t.Fatalf("got %+v for a good part and %+v without its seal", good, j)
+	}
+	bad.Scale = 0.5
+	seal := assembly.Regions()[4].Box
+	want := bad.ToImage(inspection.Point{X: (seal.X1 + seal.X2) / 2, Y: (seal.Y1 + seal.Y2) / 2})
+	if b := j.Defects[0].Box; math.Hypot((b.X1+b.X2)/2-want.X, (b.Y1+b.Y2)/2-want.Y) > 25 {
+		t.Errorf("got the box %v, want it around the seal at %v", b, want)
+	}
+
+	outside := assembly.New(22, assembly.Good)
+	outside.Angle = 0
+	outside.ShiftX = 180
+	if j := judge(outside); j.Reason != inspection.ReasonAlignment || !strings.Contains(j.Detail, "outside the frame") {
+		t.Errorf("got %s %s (%s) for a part that is partly outside the frame", j.Verdict, j.Reason, j.Detail)
+	}
+}
