@@ -7,8 +7,10 @@ The exit status is 1 if a bar is missed. docs/locate.md explains the tables. Nee
 
 import argparse
 import collections
+import json
 import pathlib
 import random
+import subprocess
 import sys
 import tempfile
 
@@ -77,8 +79,15 @@ def teach(home, folder, *flags):
 
 
 def verdicts(client, images):
+    """Returns each image's verdict. `assay stream` fails if a frame is refused, which is a result here."""
     with tempfile.TemporaryDirectory() as temp:
-        return [a["verdict"] for a in client.stream(save(images, pathlib.Path(temp) / "frames"))[0]]
+        files = save(images, pathlib.Path(temp) / "frames")
+        command = [ROOT / "bin/assay", "--addr", client.grpc, "stream", "--json", "-r", "part", files[0].parent]
+        done = subprocess.run(command, check=False, capture_output=True, text=True)
+    answers = [json.loads(line) for line in done.stdout.splitlines()[:-1]]
+    if len(answers) != len(files) or any(a["source"] not in ("model", "rule") for a in answers):
+        sys.exit(f"not all frames were judged: {done.stderr}")
+    return [a["verdict"] for a in sorted(answers, key=lambda a: a["serial"])]
 
 
 def toys(data, draw, tally):
