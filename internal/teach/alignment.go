@@ -19,6 +19,9 @@ const (
 	maxClutter = 0.1
 	// spinningTurns is the number of turned copies of a whole frame. Only quarter turns keep a square's corners.
 	spinningTurns = 4
+	// maxTurnedImages bounds the good images with their turned copies, and so the time and memory of training. Many
+	// images show many angles by themselves.
+	maxTurnedImages = 160
 )
 
 // Alignment says how the frames of a product become the images that its model sees. The zero value leaves them alone.
@@ -108,6 +111,7 @@ func describe(p locate.Proposal) string {
 // Train is the package's Train on the images that a node will cut from these frames. A frame whose part is not located
 // is listed in Model.Skipped. The model's Frames and Limits are those of the frames. Request.Ignore must be empty.
 func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Model, error) {
+	req.Turns = max(req.Turns, a.Turns) // a later version has its base's
 	if !a.Rigid() {
 		return Train(ctx, cfg, req, log)
 	}
@@ -137,6 +141,15 @@ func (a Alignment) Train(ctx context.Context, cfg Config, req Request, log *slog
 		return cmp.Or(count[b]-count[a], a.Width-b.Width, a.Height-b.Height)
 	})
 	return m, nil
+}
+
+// turnsFor returns the largest divisor of turns that so many images can afford.
+func turnsFor(turns, images int) int {
+	n := max(min(turns, maxTurnedImages/images), 1)
+	for turns%n != 0 {
+		n--
+	}
+	return n
 }
 
 // cut says where in its frame a training image was cut out.

@@ -186,7 +186,7 @@ func Train(ctx context.Context, cfg Config, req Request, log *slog.Logger) (*Mod
 		set:        set,
 		defects:    m.Defects,
 		randomBank: req.RandomBank,
-		turns:      max(req.Turns, 1),
+		turns:      turnsFor(req.Turns, len(set.images)),
 	}
 	if t.extractor.Mask, err = m.mask(req); err != nil {
 		return nil, err
