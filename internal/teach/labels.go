@@ -14,6 +14,10 @@ const (
 	folds = 5
 	// minClassImages is the number of images from which a class is named.
 	minClassImages = 3
+	// These bound what labels cost on unknown defects. A model calls every image whose nearest-neighbour distance is this
+	// many times the threshold that its good images alone would give.
+	maxRatioAlone          = 1.5
+	maxRatioWithClassifier = 2
 	// significance is the one-sided 5 % point of the normal distribution.
 	significance = 1.645
 )
@@ -29,7 +33,7 @@ func (e evidence) distances(c *taught.Classifier, fold, image int) []float64 {
 	out := slices.Clone(e.nearest[image])
 	if c != nil {
 		for p, logit := range e.logits[fold][image] {
-			out[p] += c.Term(logit)
+			out[p] = c.Distance(out[p], logit)
 		}
 	}
 	return out
@@ -203,6 +207,19 @@ func (t *trainer) weigh(e evidence, networks []taught.Network, good []int) (best
 		}
 	}
 	return best
+}
+
+// balance sets the threshold from the held-out distances, and the classifier's floor from the threshold.
+func (t *trainer) balance(s *taught.Scorer, e evidence, good []int) {
+	c := s.Classifier
+	ratio := maxRatioAlone
+	if c != nil {
+		ratio = maxRatioWithClassifier
+	}
+	s.Threshold = taught.BalancedThreshold(t.heldOut(e, c, good), t.heldOut(e, c, t.defective()), ratio)
+	if c != nil {
+		c.Floor = s.Threshold / (ratio * taught.Threshold(t.heldOut(e, nil, good)))
+	}
 }
 
 // learnClasses trains the naming of defects on their highest patches. Unnamed defects and rare classes together are the

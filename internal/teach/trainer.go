@@ -197,7 +197,7 @@ func (t *trainer) fit(ctx context.Context, good []int) (s taught.Scorer, e evide
 	if err := t.learnLabels(ctx, &s, &e, good); err != nil {
 		return s, e, err
 	}
-	s.Threshold = taught.BalancedThreshold(t.heldOut(e, s.Classifier, good), t.heldOut(e, s.Classifier, t.defective()))
+	t.balance(&s, e, good)
 	return s, e, nil
 }
 

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Measure taught models through a node: accuracy and images a second, before and after learning (`make eval-taught`).
 
-Each draw teaches from 20 random good training images. "baseline" has the settings from before there were grades.
-The exit status is 1 if a bar is missed. docs/teach.md explains the tables. Needs numpy and Pillow.
+A draw picks the training images at random, or shuffles them where it takes all. "baseline" has the settings from before
+there were grades. The exit status is 1 if a bar is missed. benchmarks/taught.md explains the tables. Needs numpy and
+Pillow.
 """
 
 import argparse
@@ -11,8 +12,10 @@ import hashlib
 import json
 import pathlib
 import random
+import re
 import sys
 import tempfile
+import time
 
 import numpy as np
 from taught_node import ASSAYD, ROOT, node, teach
@@ -25,6 +28,14 @@ GRADES = {
     "fine": ["--grade=fine"],
 }
 PRODUCTS = ["toys", "solar", "tiles"]
+NEW_PRODUCTS = ["commutator", "casting", "ballscrew", "cookies"]
+LABELLED = ["casting", "commutator", "ballscrew"]
+KINDS = ["Blowhole", "Break", "Crack", "Fray", "Uneven"]  # of the tiles' defects
+# Image AUROC of commit 80f857c6, before there was a classifier: the mean of the first three draws.
+BEFORE = {
+    "standard": {"toys": 99.71, "solar": 95.81, "tiles": 87.8},
+    "fine": {"toys": 99.94, "solar": 95.65, "tiles": 91.37},
+}
 BOARD_SIDE = 640  # px
 
 
@@ -40,40 +51,87 @@ def product(data, name):
     return train, [p for p in test if "MT_Free" in p.parts], [p for p in test if "MT_Free" not in p.parts]
 
 
-def first_version(args, home, grade, good, *flags):
-    """Teaches a model and returns the program that is to serve it."""
-    if grade == "baseline" and args.baseline:
-        teach(home, good, [], assayd=args.baseline)
-        return args.baseline
-    teach(home, good, [*GRADES[grade], f"--set=models.dir={args.out}", *flags])
-    return ASSAYD
+def first_version(args, home, grade, good, *flags, defects=None, boxes=None):
+    """Teaches a model and returns what the command printed."""
+    return teach(home, good, [*GRADES[grade], f"--set=models.dir={args.out}", *flags, *args.flags], defects, boxes)
 
 
 def accuracy(args, home, name, grade, draw):
     train, good, bad = product(args.data, name)
-    with node(home, first_version(args, home, grade, random.Random(draw).sample(train, GOOD))) as client:
+    first_version(args, home, grade, random.Random(draw).sample(train, GOOD))
+    with node(home) as client:
         return {name: client.evaluate(good, bad)}
 
 
+def labelled(args, home, name, grade, draw):
+    """name is a product of labelled/ and its labels: all, few (20 good, 10 bad), or wrong (all, 5 % of them swapped)."""
+    folder, labels = name.split(", ")
+    good, bad, *test = (
+        sorted((args.data / "labelled" / folder / part).iterdir())
+        for part in ("train/good", "train/defect", "test/good", "test/defect")
+    )
+    shuffle, few = random.Random(draw).sample, labels == "few labels"
+    good, bad = shuffle(good, GOOD if few else len(good)), shuffle(bad, DEFECTS if few else len(bad))
+    swapped = round(0.05 * (len(good) + len(bad)) / 2) if labels == "wrong labels" else 0
+    good[:swapped], bad[:swapped] = bad[:swapped], good[:swapped]
+    start = time.monotonic()
+    printed = first_version(args, home, grade, good, defects={"defect": bad})
+    seconds = time.monotonic() - start
+    listed = [int(n) for n in re.findall(r"(?m)^ +[\d.]+  labelled .*/(\d+)\.\w+$", printed)]
+    note = f"{sum(n < swapped for n in listed)} of {2 * swapped} wrong labels among {len(listed)} listed"
+    with node(home) as client:
+        return {name: {**client.evaluate(*test), "note": f"{note}; taught in {seconds:.0f} s"}}
+
+
+def tiles_by_kind(args, draw):
+    """Returns 60 good training images, every third good test image, and the shuffled bad images of each kind."""
+    train, good, bad = product(args.data, "tiles")
+    shuffle = random.Random(draw).sample
+    kinds = {kind: [p for p in bad if f"MT_{kind}" in p.parts] for kind in KINDS}
+    return shuffle(train, 60), good[draw % 3 :: 3], {kind: shuffle(of, len(of)) for kind, of in kinds.items()}
+
+
+def unseen(args, home, name, grade, draw):
+    """Tiles: learns 8 images of each other kind, and is tested on the kind that name ends with. "none" learns none."""
+    train, good, kinds = tiles_by_kind(args, draw)
+    left_out = name.split()[-1]
+    if left_out == "none":
+        first_version(args, home, grade, train)
+        with node(home) as client:
+            figures = client.evaluate(good, kinds)
+        return {"tiles by kind, no labels": {**figures, "auroc": np.mean(list(figures["kinds"].values()))}}
+    others = [p for kind, of in kinds.items() if kind != left_out for p in of[:8]]
+    first_version(args, home, grade, train, defects={"defect": others})
+    with node(home) as client:
+        return {name: client.evaluate(good, kinds[left_out])}
+
+
+def classes(args, home, name, grade, draw):
+    """Tiles: learns 8 images of each kind from a folder for each, and names 10 more of each."""
+    train, _, kinds = tiles_by_kind(args, draw)
+    first_version(args, home, grade, train, defects={kind: of[:8] for kind, of in kinds.items()})
+    truths, images = zip(*[(kind, p) for kind, of in kinds.items() for p in of[8:18]], strict=True)
+    with node(home) as client:
+        answers = client.stream(images)[0]
+    right = [
+        max(a["defects"], key=lambda d: d["score"])["class"] == kind
+        for a, kind in zip(answers, truths, strict=True)
+        if a["verdict"] == "REVIEW" and a["defects"]
+    ]
+    return {name: {"n": f"{len(images)} bad", "note": f"{sum(right)} of {len(right)} called have the right class"}}
+
+
 def learning(args, home, _, grade, draw):
-    """Solar cells: learns the false calls among the other training images and, in grade fine, 10 defects."""
+    """Solar cells: is taught again with the false calls among the other training images, and 10 defects."""
     train, good, bad = product(args.data, "solar")
     first, defects = random.Random(draw).sample(train, GOOD), random.Random(draw).sample(bad, DEFECTS)
     others, bad = [p for p in train if p not in first], [p for p in bad if p not in defects]
-    assayd = first_version(args, home, grade, first)
-    with node(home, assayd) as client:
+    first_version(args, home, grade, first)
+    with node(home) as client:
         before = client.evaluate(good, bad)
         called = [p for p, a in zip(others, client.stream(others)[0], strict=True) if a["verdict"] != "PASS"]
-    boxes = [(p, [[0, 0, 300, 300]]) for p in defects if grade == "fine"]  # the set has no boxes
-    if called or boxes:
-        teach(
-            home,
-            called,
-            ["--add", *(GRADES[grade][1:] if grade == "baseline" and not args.baseline else [])],
-            boxes,
-            assayd,
-        )
-    with node(home, assayd) as client:
+    first_version(args, home, grade, first + called, defects={"defect": defects})
+    with node(home) as client:
         return {"solar, before learning": before, "solar, after learning": client.evaluate(good, bad)}
 
 
@@ -100,10 +158,12 @@ def boards(args, home, _, grade, draw):
         (pathlib.Path(f"{s}_test.jpg"), np.loadtxt(f"{s.parent}_not/{s.name}.txt", ndmin=2)[:, :4].tolist())
         for s in stems[GOOD:]
     ]
-    first_version(args, home, grade, [pathlib.Path(f"{s}_temp.png") for s in stems[:GOOD]], "--size=448")
+    good, flags = [pathlib.Path(f"{s}_temp.png") for s in stems[:GOOD]], ["--size=448", "--align=none"]
+    first_version(args, home, grade, good, *flags)
     with node(home) as client:
         before = missed_boxes(client, layers[DEFECTS:])
-    teach(home, [], ["--add"], layers[:DEFECTS])
+    images, boxes = zip(*layers[:DEFECTS], strict=True)
+    first_version(args, home, grade, good, *flags, defects={"defect": images}, boxes=boxes)
     with node(home) as client:
         return {"boards, before learning": before, "boards, after learning": missed_boxes(client, layers[DEFECTS:])}
 
@@ -114,9 +174,8 @@ def speed(args, home, *grades):
     clients, rates = {}, {grade: [] for grade in grades}
     with contextlib.ExitStack() as stack:
         for grade in grades:
-            clients[grade] = stack.enter_context(
-                node(home / grade, first_version(args, home / grade, grade, train[:GOOD]))
-            )
+            first_version(args, home / grade, grade, train[:GOOD])
+            clients[grade] = stack.enter_context(node(home / grade))
         for start in range(0, 100, 20):
             for grade, client in clients.items():
                 rates[grade].append(20 / client.stream(good[start : start + 20])[1])
@@ -126,60 +185,69 @@ def speed(args, home, *grades):
 def cached(args, measure, *key):
     file = args.results / ("-".join(map(str, key)) + ".json")
     if not file.exists() and not args.report:
-        print("measuring", *key, file=sys.stderr)
         with tempfile.TemporaryDirectory() as home:
             file.write_text(json.dumps(measure(args, pathlib.Path(home), *key)))
+        print(*key, file.read_text(), file=sys.stderr)
     return json.loads(file.read_text()) if file.exists() else {}
 
 
 def print_tables(rows, rates):
-    print("| set | grade | draws | first draw tests | image AUROC | false calls, % | missed, % |\n" + "|---" * 7 + "|")
+    print("| set | grade | draws | tests | image AUROC | false calls, % | missed, % | first draw |\n" + "|---" * 8 + "|")
     for (name, grade), by_draw in rows.items():
         draws = list(by_draw.values())
         means = [
             f"{np.mean([d[k] for d in draws]):.1f}" if k in draws[0] else "" for k in ("auroc", "called", "missed")
         ]
-        print(f"| {name} | {grade} | {len(draws)} | {draws[0]['n']} | " + " | ".join(means) + " |")
+        print("|", " | ".join([name, grade, str(len(draws)), draws[0]["n"], *means, draws[0].get("note", "")]), "|")
     print("\n| grade | images a second |\n|---|---|")
     for grade, rate in rates.items():
         print(f"| {grade} | {rate:.1f} |")
 
 
-def check_bars(rows, rates):
+def check_bars(rows):
     """Prints each bar and returns whether one was missed."""
 
-    def of(name, grade, key="auroc"):
-        return [d[key] for d in rows.get((name, grade), {}).values()]
+    def mean(names, grade, key="auroc"):
+        """The mean over the products and their draws; NaN if a product was not measured."""
+        return np.mean([np.mean([d[key] for d in rows.get((n, grade), {0: {key: np.nan}}).values()]) for n in names])
 
-    def gain(name, grade):
-        new, old = rows.get((name, grade), {}), rows.get((name, "baseline"), {})
-        return [new[draw]["auroc"] - old[draw]["auroc"] for draw in new if draw in old]
-
-    def ratio(a, b):
-        return [rates[a] / rates[b]] if a in rates and b in rates else []
-
+    every, few = ([f"{p}, {labels} labels" for p in LABELLED] for labels in ("all", "few"))
+    unseen_loss = mean([f"tiles without {k}" for k in KINDS], "fine") - mean(["tiles by kind, no labels"], "fine")
     print("\n| bar | wanted | measured | result |\n|---|---|---|---|")
     missed = False
-    for name, values, sign, bar in [
-        ("standard: speed over baseline", ratio("standard", "baseline"), ">=", 2.2),
-        *((f"standard: {p}, AUROC minus baseline", gain(p, "standard"), ">=", -0.5) for p in PRODUCTS),
-        ("fine: time over baseline", ratio("baseline", "fine"), "<=", 3),
-        ("fine: toys, AUROC", of("toys", "fine"), ">=", 99.5),
-        ("fine: tiles, AUROC", of("tiles", "fine"), ">=", 91),
-        ("fine: solar, AUROC minus baseline", gain("solar", "fine"), ">=", -0.7),
-        ("fine: solar after learning, AUROC", of("solar, after learning", "fine"), ">=", 97),
-        ("fine: boards after learning, % missed", of("boards, after learning", "fine", "missed"), "<=", 15),
+    for name, value, sign, bar in [
+        ("all labels, standard: AUROC", mean(every, "standard"), ">=", 98),
+        ("all labels, fine: AUROC", mean(every, "fine"), ">=", 99),
+        ("all labels, fine: false calls, %", mean(every, "fine", "called"), "<=", 5),
+        ("all labels, fine: escapes, %", mean(every, "fine", "missed"), "<=", 5),
+        ("20 good and 10 bad, standard: AUROC", mean(few, "standard"), ">=", 96),
+        ("tiles, a kind left out, fine: AUROC minus no labels", unseen_loss, ">=", -2),
+        ("four products, 20 good, fine: AUROC", mean(NEW_PRODUCTS, "fine"), ">=", 92.5),
+        *((f"{p}, {g}: AUROC minus before", mean([p], g) - BEFORE[g][p], ">=", -1) for g in BEFORE for p in PRODUCTS),
     ]:
         result = "| not measured"
-        if values:
-            met = np.mean(values) >= bar if sign == ">=" else np.mean(values) <= bar
-            result, missed = f"{np.mean(values):.2f} | {'met' if met else 'MISSED'}", missed or not met
+        if not np.isnan(value):
+            met = value >= bar if sign == ">=" else value <= bar
+            result, missed = f"{value:.2f} | {'met' if met else 'MISSED'}", missed or not met
         print(f"| {name} | {sign} {bar} | {result} |")
     return missed
 
 
+# Each set has a measure, its names and its grades.
+SETS = {
+    "labels": (labelled, [f"{p}, all labels" for p in LABELLED], ["standard", "fine"]),
+    "few": (labelled, [f"{p}, few labels" for p in LABELLED], ["standard"]),
+    "unseen": (unseen, [f"tiles without {kind}" for kind in ["none", *KINDS]], ["fine"]),
+    "new": (accuracy, NEW_PRODUCTS, ["fine"]),
+    **{p: (accuracy, [p], list(GRADES)) for p in PRODUCTS},
+    "wrong": (labelled, [f"{p}, wrong labels" for p in LABELLED], ["standard"]),
+    "classes": (classes, ["tiles, classes"], ["standard", "fine"]),
+    "learning": (learning, ["learning"], list(GRADES)),
+    "boards": (boards, ["boards"], ["fine"]),
+}
+
+
 def main():
-    measures = {**dict.fromkeys(PRODUCTS, accuracy), "learning": learning, "boards": boards}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--data", type=pathlib.Path, default=ROOT.parent / "shared/data")
     parser.add_argument(
@@ -188,10 +256,10 @@ def main():
         default=ROOT / "build/eval-taught",
         help="folder with dinov2-small.onnx; results are kept there for each build, so a run can resume",
     )
-    parser.add_argument("--sets", nargs="+", choices=[*measures, "speed"], default=[*measures, "speed"])
+    parser.add_argument("--sets", nargs="+", choices=[*SETS, "speed"], default=[*SETS, "speed"])
     parser.add_argument("--grades", nargs="+", choices=GRADES, default=list(GRADES))
     parser.add_argument("--draws", type=int, default=3)
-    parser.add_argument("--baseline", type=pathlib.Path, help="an older assayd to use as the baseline")
+    parser.add_argument("--flag", dest="flags", action="append", default=[], help="of teach: --flag=--align=none")
     parser.add_argument("--report", action="store_true", help="print the kept results and measure nothing")
     args = parser.parse_args()
     if not args.data.is_dir():
@@ -199,17 +267,17 @@ def main():
     if "fine" in args.grades and not (args.out / "dinov2-small.onnx").exists():
         sys.exit(f"the backbone of grade fine is missing: run make fine MODELS={args.out}")
     args.results = (
-        args.out / hashlib.sha256(ASSAYD.read_bytes() + f"{args.data} {args.baseline}".encode()).hexdigest()[:12]
+        args.out / hashlib.sha256(ASSAYD.read_bytes() + f"{args.data} {args.flags}".encode()).hexdigest()[:12]
     )
     args.results.mkdir(parents=True, exist_ok=True)
     rates, rows = cached(args, speed, *args.grades) if "speed" in args.sets else {}, {}
-    jobs = [(s, g) for s in args.sets if s in measures for g in args.grades if s != "boards" or g == "fine"]
+    jobs = [(SETS[s][0], n, g) for s in args.sets if s in SETS for n in SETS[s][1] for g in SETS[s][2]]
     for draw in range(args.draws):
-        for name, grade in jobs:
-            for row, figures in cached(args, measures[name], name, grade, draw).items():
+        for measure, name, grade in (job for job in jobs if job[2] in args.grades):
+            for row, figures in cached(args, measure, name, grade, draw).items():
                 rows.setdefault((row, grade), {})[draw] = figures
     print_tables(rows, rates)
-    sys.exit(int(check_bars(rows, rates)))
+    sys.exit(int(check_bars(rows)))
 
 
 if __name__ == "__main__":

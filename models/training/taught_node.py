@@ -29,41 +29,37 @@ def copy(images, folder):
     return [shutil.copyfile(path, folder / f"{i:03}{path.suffix}") for i, path in enumerate(images)]
 
 
-def teach(home, good, flags, defects=(), assayd=ASSAYD):
-    """Makes the next version. defects are pairs of an image and its boxes, [x1, y1, x2, y2] in px."""
-    with tempfile.TemporaryDirectory() as temp:
-        if defects:
-            coco = pathlib.Path(temp) / "defects/coco.json"
-            files = copy([image for image, _ in defects], coco.parent)
-            boxes = [(i, box) for i, (_, of) in enumerate(defects, 1) for box in of]
-            coco.write_text(
-                json.dumps(
-                    {
-                        "images": [{"id": i, "file_name": file.name} for i, file in enumerate(files, 1)],
-                        "categories": [{"id": 1, "name": "defect"}],
-                        "annotations": [
-                            {"id": k, "image_id": i, "category_id": 1, "bbox": [x1, y1, x2 - x1, y2 - y1]}
-                            for k, (i, (x1, y1, x2, y2)) in enumerate(boxes, 1)
-                        ],
-                    }
-                )
-            )
-            flags = [*flags, "--defects", coco]
-        run(
-            assayd,
-            "teach",
-            "--name",
-            "part",
-            "--models",
-            home / "models",
-            "--recipes",
-            home / "recipes",
-            *flags,
-            *copy(good, pathlib.Path(temp)),
-        )
+def annotate(files, boxes):
+    """Writes the boxes of each file, [x1, y1, x2, y2] in px, beside the files."""
+    pairs = [(i, box) for i, of in enumerate(boxes, 1) for box in of]
+    coco = {
+        "images": [{"id": i, "file_name": file.name} for i, file in enumerate(files, 1)],
+        "categories": [{"id": 1, "name": "defect"}],
+        "annotations": [
+            {"id": k, "image_id": i, "category_id": 1, "bbox": [x1, y1, x2 - x1, y2 - y1]}
+            for k, (i, (x1, y1, x2, y2)) in enumerate(pairs, 1)
+        ],
+    }
+    (files[0].parent / "annotations.json").write_text(json.dumps(coco))
+
+
+def teach(home, good, flags, defects=None, boxes=None, assayd=ASSAYD):
+    """Makes the next version, and returns what the command printed.
+
+    defects has the images of each folder of bad parts, and boxes has the boxes of each image of defects["defect"].
+    """
+    with tempfile.TemporaryDirectory() as name:
+        temp = pathlib.Path(name)
+        copy(good, temp / "good")
+        files = {folder: copy(images, temp / folder) for folder, images in (defects or {}).items()}
+        if boxes:
+            annotate(files["defect"], boxes)
+        folders = [f"--models={home}/models", f"--recipes={home}/recipes"]
+        printed = run(assayd, "teach", "--name=part", *folders, *flags, temp if defects else temp / "good")
     # The model is measured, so it must score every image: also a gross defect that the image limits would refuse.
     recipe = home / "recipes" / "part.yaml"
     recipe.write_text(re.sub(r"(?m)^  (min_\w+|max_mean|refuse_repeated):.*\n", "", recipe.read_text()))
+    return printed
 
 
 class Client:
@@ -79,11 +75,17 @@ class Client:
         return sorted(answers, key=lambda a: a["serial"]), total["summary"]["seconds"]
 
     def evaluate(self, good, bad):
-        """Returns image AUROC, false calls and missed defects in percent, by `assay eval`."""
+        """Returns image AUROC, false calls and missed defects in percent, by `assay eval`.
+
+        bad is a list of images, or one for each kind. "kinds" in the result has the AUROC of each.
+        """
+        kinds = bad if isinstance(bad, dict) else {"defect": bad}
+        bad = [p for images in kinds.values() for p in images]
         with tempfile.TemporaryDirectory() as name:
             temp = pathlib.Path(name)
             copy(good, temp / "test/good")
-            copy(bad, temp / "test/defect")
+            for kind, images in kinds.items():
+                copy(images, temp / "test" / kind)
             run(
                 ROOT / "bin/assay",
                 "--addr",
@@ -102,6 +104,7 @@ class Client:
             "auroc": 100 * r["all"]["image_auroc"],
             "called": 100 * r["normal"]["called"] / len(good),
             "missed": 100 - 100 * r["all"]["called"] / len(bad),
+            "kinds": {k["kind"]: 100 * k["image_auroc"] for k in r["kinds"]},
             "n": f"{len(good)} good, {len(bad)} bad",
         }
 

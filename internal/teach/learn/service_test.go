@@ -136,7 +136,10 @@ func (*serviceFixture) Train(
 	graph, err := e.Graph(
 		taught.Scorer{Banks: []taught.Bank{{Patches: make([]float32, taught.Channels), Weight: 1}}, Threshold: 1},
 	)
-	out.Files = map[string][]byte{models.GraphFile: graph, models.ManifestFile: e.Manifest(models.DecodeFull, 1, 0, nil)}
+	out.Files = map[string][]byte{
+		models.GraphFile:    graph,
+		models.ManifestFile: e.Manifest(models.DecodeFull, 1, 0, nil),
+	}
 	out.Training.Images = slices.Clone(t.Base.Images)
 	var names []string
 	for _, im := range t.Base.Images {

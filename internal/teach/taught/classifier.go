@@ -28,13 +28,21 @@ type Network struct{ Hidden, Output Layer }
 // Each network gives the image a distance of its own, and the model has their mean. Averaging their maps instead would
 // give lower scores than the held-out ones that set the threshold, because the networks peak at different patches.
 type Classifier struct {
-	Networks   []Network
-	Gain, Zero float64 // see Term
+	Networks          []Network
+	Gain, Zero, Floor float64 // see Distance
 }
 
-// Term returns what a logit adds to the distance of its patch. It is never negative, so being unlike the known defects
-// cannot hide an unknown one.
-func (c Classifier) Term(logit float64) float64 { return c.Gain * max(logit-c.Zero, 0) }
+// Distance returns the distance of a patch, given the sum of the banks' terms. The logit never lowers it, so being unlike
+// the known defects cannot hide an unknown one. Floor makes up for the threshold that the logits raise.
+func (c Classifier) Distance(nearest, logit float64) float64 {
+	return max(nearest+c.Gain*max(logit-c.Zero, 0), c.Floor*nearest)
+}
+
+// classify is Distance in a graph. It turns nearest, [n, 1, patches], into [n, networks, patches].
+func (b *builder) classify(c Classifier, nearest, features string) string {
+	term := b.op("Mul", b.op("Relu", b.op("Sub", b.logits(features, c.Networks), b.scalar(c.Zero))), b.scalar(c.Gain))
+	return b.op("Max", b.op("Add", nearest, term), b.op("Mul", nearest, b.scalar(c.Floor)))
+}
 
 // Logits returns a graph that takes features, [n, 1, patches, width]. Its TensorOutput is [n, 1, networks, patches].
 // SimilarityManifest opens it.

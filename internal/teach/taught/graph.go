@@ -80,7 +80,8 @@ func (e Extractor) BankMaps() []int {
 // LabelMaps returns the indices of the maps that the classifier reads.
 func (e Extractor) LabelMaps() []int { return Indices(len(e.Widths()))[1:] }
 
-// Scorer is the learned part of a model. A patch's distance is the sum of the terms of all banks and the classifier.
+// Scorer is the learned part of a model. A patch's distance is the sum of the banks' terms, raised by the
+// classifier.
 type Scorer struct {
 	Banks      []Bank      // one for each of Extractor.BankMaps
 	Classifier *Classifier // nil: none
@@ -153,8 +154,7 @@ func (e Extractor) Graph(s Scorer) ([]byte, error) {
 		joined = b.opWith("Concat", attrs{"axis": 2}, pick(features, e.LabelMaps())...)
 	}
 	if c := s.Classifier; c != nil {
-		term := b.op("Mul", b.op("Relu", b.op("Sub", b.logits(joined, c.Networks), b.scalar(c.Zero))), b.scalar(c.Gain))
-		distance = b.op("Add", b.reshape(distance, -1, 1, e.Size.Patches()), term) // [n, networks, patches]
+		distance = b.classify(*c, b.reshape(distance, -1, 1, e.Size.Patches()), joined)
 	}
 	b.Nodes = append(b.Nodes, onnx.Node{
 		Op:      "TopK",

@@ -62,9 +62,10 @@ func BankWeight(distances []float64) float64 {
 // held-out distances.
 //
 // The rates are kernel estimates, since a count over a few parts would put the threshold beside a single one of them.
-// The result stays near the good images however far off the known defects are: an unknown defect may be much fainter.
-func BalancedThreshold(good, defective []float64) float64 {
-	const steps, maxRatio = 200, 1.5
+// The result is at most maxRatio times the Threshold of the good images, however far off the known defects are: an
+// unknown defect may be much fainter.
+func BalancedThreshold(good, defective []float64, maxRatio float64) float64 {
+	const steps = 200
 	low := median(good)
 	high := maxRatio * Threshold(good)
 	goodWidth := bandwidth(good)
