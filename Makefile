@@ -233,7 +233,7 @@ bench-line: build ## Measure the time from a part's commit to Hermes, PLC, MQTT 
 	@. scripts/env.sh; go test -vet=off ./benchmarks -run '^$$' -bench '^BenchmarkLine$$' -benchtime 1x
 
 .PHONY: bench-engine
-bench-engine: setup ## Check the engine's bars on latency beside a large board, idle CPU and allocations
+bench-engine: setup ## Check the engine's bars on latency beside a large board, idle CPU, allocations and twelve regions
 	@. scripts/env.sh; go test -vet=off ./benchmarks/engine -run '^$$' -bench . -benchtime 1x
 
 .PHONY: bench-peers

@@ -45,7 +45,7 @@ func (e *fakeEngine) Prepare(ctx context.Context, r *inspection.Recipe) (inspect
 			return inspection.ModelRef{}, err
 		}
 	}
-	ref, err := e.ref(r.Model.Name, r.Model.Version)
+	ref, err := e.refs(r, "")
 	if err == nil {
 		e.pin(r, 1)
 	}
@@ -79,7 +79,22 @@ func (e *fakeEngine) PrepareOn(_ context.Context, r *inspection.Recipe, version 
 		}
 	}
 	e.pin(r, 1)
-	return e.ref(r.Model.Name, version)
+	return e.refs(r, version)
+}
+
+// refs resolves all models of a recipe as PrepareOn does.
+func (e *fakeEngine) refs(r *inspection.Recipe, versions string) (inspection.ModelRef, error) {
+	var all []inspection.ModelRef
+	for _, s := range r.Models() {
+		var version string
+		version, versions, _ = strings.Cut(versions, inspection.ModelSeparator)
+		ref, err := e.ref(s.Name, cmp.Or(version, s.Version))
+		if err != nil {
+			return ref, err
+		}
+		all = append(all, ref)
+	}
+	return inspection.JoinModels(all...), nil
 }
 
 func (e *fakeEngine) Hold(ctx context.Context, name, version string) (inspection.ModelRef, func(), error) {

@@ -19,7 +19,7 @@ import (
 const testManifest = "task: detect\ninputs: [{name: x, layout: NCHW, width: 8, height: 8, color: gray, resize: none}]\n" +
 	"output: {decoder: ssd, tensors: {scores: s, boxes: b}}\nlabels: [spot]\n"
 
-// versionsFixture is a catalog with two versions of model m. Version 1 is active.
+// versionsFixture is a catalog with two versions of model m. Version 1 is active. Model a has only that one.
 type versionsFixture struct {
 	*fixture
 	*Versions
@@ -34,6 +34,8 @@ func withVersions(t *testing.T) *versionsFixture {
 		fsys["m/"+v+"/model.onnx"] = &fstest.MapFile{Data: onnxtest.YOLO(0).File(t)}
 		fsys["m/"+v+"/model.yaml"] = &fstest.MapFile{Data: []byte(testManifest + "# " + v)}
 	}
+	fsys["a/1/model.onnx"] = &fstest.MapFile{Data: onnxtest.YOLO(0).File(t)}
+	fsys["a/1/model.yaml"] = &fstest.MapFile{Data: []byte(testManifest)}
 	s := &versionsFixture{
 		fixture:   newFixture(t, time.Hour),
 		warmPeers: func(context.Context, bool) map[string]error { return nil },
@@ -103,6 +105,40 @@ func TestActivateSwitchesAllUnpinnedRecipes(t *testing.T) {
 	}
 	if got := s.engine.pinned(1); got != 4 { // two recipes on two versions: the old one is not retired yet
 		t.Errorf("%d pins, want 4", got)
+	}
+}
+
+func TestRecipeWithToolsFollowsEachOfItsModels(t *testing.T) {
+	s := withVersions(t)
+	s.start()
+	apply := func(name, tools string) {
+		t.Helper()
+		text := "name: " + name + "\nbudget: 1s\nimage: {size: any}\ntools: " + tools +
+			"\nregions: [{name: x, tool: x, box: [0, 0, 8, 8]}, {name: y, tool: y, box: [0, 0, 8, 8]}]"
+		change := inspection.RecipeChange{YAML: []byte(text), By: "ann", Reason: "a test"}
+		if _, _, err := s.ApplyRecipe(t.Context(), change); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const classes = "classes: {spot: {reject_at: 0.5}}"
+	apply("both", "{x: {model: m, "+classes+"}, y: {model: a, "+classes+"}}")
+	apply("pinned", "{x: {model: m, "+classes+"}, y: {model: m@1, "+classes+"}}")
+	apply("codes", "{x: {code: {format: qr}}, y: {code: {format: qr}}}")
+	if _, _, err := s.Activate(
+		t.Context(),
+		toTwo,
+	); err != nil || s.version("both") != "1+2" ||
+		s.version("pinned") != "2+1" {
+		t.Errorf("got %v, both on %q and pinned on %q; want 1+2 and 2+1", err, s.version("both"), s.version("pinned"))
+	}
+	if _, model, err := s.Resolve("codes"); err != nil || model.Digest == "" {
+		t.Errorf("a recipe without a model: got %v, %v; want it ready", model, err)
+	}
+	for model, user := range map[string]string{"a": `"both"`, "m": `"pinned"`} {
+		err := s.RemoveModel(t.Context(), inspection.Activation{Model: model, To: "1", By: "ann"})
+		if !errors.Is(err, inspection.ErrRefused) || !strings.Contains(err.Error(), user) {
+			t.Errorf("remove %s@1: got %v, want a refusal that names %s", model, err, user)
+		}
 	}
 }
 

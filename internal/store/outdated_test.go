@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
@@ -44,6 +45,9 @@ func TestIntegrationPassByAReplacedRevisionDoesNotCount(t *testing.T) {
 		e.Judgement.Node = "a"
 		e.Judgement.Recipe = inspection.RecipeRef{Name: by.Name, Revision: by.Number, Digest: by.Digest}
 		e.Judgement.Model = inspection.ModelRef{Name: "net", Version: version, Digest: version}
+		if strings.Contains(version, inspection.ModelSeparator) {
+			e.Judgement.Model.Name = "net+other"
+		}
 		a.commit(e)
 	}
 	// date says how many hours ago the revisions of a name were made.
@@ -73,6 +77,21 @@ func TestIntegrationPassByAReplacedRevisionDoesNotCount(t *testing.T) {
 	a.answers("A", "OLD-MODEL", "passed it by model net@1")
 	a.answers("A", "NEW-MODEL", yes)
 	a.answers("A", "PINNED", yes)
+
+	// Each model of a recipe with tools counts by itself.
+	const tools = "tools: {a: {model: net%s}, b: {model: other}}"
+	following := revise(t, a.store, recipe, "tools", fmt.Sprintf(tools, ""), 0)
+	pinning := revise(t, a.store, recipe, "pinning", fmt.Sprintf(tools, "@1"), 0)
+	revise(t, a.store, activation, "other", "7", 0)
+	date("other", 1)
+	pass("OLD-FIRST", following, "1+7")
+	pass("NEW-BOTH", following, "2+7")
+	pass("PINNED-FIRST", pinning, "1+7")
+	pass("OLD-SECOND", pinning, "1+6")
+	a.answers("A", "OLD-FIRST", "passed it by model net@1, other@7")
+	a.answers("A", "NEW-BOTH", yes)
+	a.answers("A", "PINNED-FIRST", yes)
+	a.answers("A", "OLD-SECOND", "must be measured again")
 
 	pass("ROLLED-BACK", loose, "2")
 	a.answers("A", "ROLLED-BACK", "must be measured again")

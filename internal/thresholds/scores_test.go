@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -253,5 +254,53 @@ func TestOutcomes(t *testing.T) {
 		if got := outcome(file.Parts, now, want.Thresholds); got != want {
 			t.Errorf("got %+v\nwant %+v", got, want)
 		}
+	}
+}
+
+func TestScoresOfEachTool(t *testing.T) {
+	l := &fakeLine{model: inspection.ModelRef{Name: "m+n", Version: "1+1", Digest: "d+e"}}
+	l.texts = []string{`name: r
+budget: 1s
+image: {size: [100, 100]}
+regions: [{name: left, tool: x, box: [0, 0, 50, 50]}, {name: right, tool: y, box: [50, 0, 100, 50]}]
+tools:
+  x: {model: m, classes: {a: {review_at: 0.5}, pin: {expect: 1}}}
+  y: {model: n, classes: {a: {review_at: 0.7}}}
+`}
+	r, _, _ := l.Resolve("")
+	add := func(left, right candidates, decisions ...inspection.Disposition) {
+		o := inspection.Observation{Completed: true, Facts: &inspection.ImageFacts{Width: 100, Height: 100}}
+		o.Regions = map[string]inspection.Observation{
+			"left":  {Completed: true, Candidates: left},
+			"right": {Completed: true, Candidates: right},
+		}
+		job := inspection.Job{Recipe: r, Model: l.model}
+		js := []inspection.Judgement{r.Judge(o).Judgement(job, "", o.Facts, inspection.Timings{}, time.Time{})}
+		l.add(
+			inspection.Result{
+				Judgements:   js,
+				Dispositions: decisions,
+				Effective:    inspection.Effective(js, nil, decisions),
+			},
+		)
+	}
+	add(candidates{at("pin", 0.9, 10), at("a", 0.2, 20)}, candidates{at("a", 0.8, 60)}, bad)
+	add(candidates{at("a", 0.3, 20)}, candidates{at("a", 0.4, 60)}) // without its pin
+
+	var got []string
+	for _, c := range l.report("", 0).Classes {
+		for _, p := range c.Parts {
+			got = append(got, fmt.Sprintf("%s %g %v %s", c.Class, p.Score, p.Others, p.Truth))
+		}
+		if confirmed := c.WeakestConfirmed != nil; confirmed != (c.Class == "y/a") {
+			t.Errorf("%s has the confirmed defect %v", c.Class, c.WeakestConfirmed)
+		}
+	}
+	want := []string{
+		"x/a 0.3 FAIL undecided", "x/a 0.2 REVIEW other_defect",
+		"y/a 0.4 FAIL undecided", "y/a 0.8 PASS defective",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -1,0 +1,145 @@
+//go:build gocv_specific_modules
+
+package engine
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assay-vision/assay/inference"
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inference/locate"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/synthetic/assembly"
+	"github.com/assay-vision/assay/models"
+)
+
+// fiveMegapixels is the scale at which an assembly is 2237 px a side.
+const fiveMegapixels = 2.33
+
+// twelveRegions returns a recipe that gives a model the screws, the seal and the face of an assembly, each twice.
+func twelveRegions(b *testing.B, model string) *inspection.Recipe {
+	b.Helper()
+	text := "name: pump\nbudget: 1s\nreference: {folder: t, align: rigid}\n" +
+		"tools: {all: {model: " + model + ", classes: {'*': {reject_at: 0.5}}}}\nregions:\n"
+	for i, g := range slices.Repeat(assembly.Regions()[:6], 2) {
+		s := fiveMegapixels
+		text += fmt.Sprintf("  - {name: r%d, tool: all, box: [%g, %g, %g, %g]}\n",
+			i, s*g.Box.X1, s*g.Box.Y1, s*g.Box.X2, s*g.Box.Y2)
+	}
+	upright := assembly.Template()
+	upright.Scale = fiveMegapixels
+	im, err := upright.Draw()
+	must(b, err)
+	template := inspection.Template{Key: "top", Format: inspection.FormatPNG, Data: encodePNG(b, im)}
+	r, err := recipe.Parse("", []byte(text), []inspection.Template{template})
+	must(b, err)
+	return r
+}
+
+// bareSteps returns a function that only decodes a frame and locates its part.
+func bareSteps(b *testing.B, r *inspection.Recipe, frame inspection.Image) func() {
+	b.Helper()
+	w, err := imaging.NewWorker(imaging.Limits{})
+	must(b, err)
+	b.Cleanup(w.Close)
+	pixels := imaging.NewImage()
+	b.Cleanup(pixels.Close)
+	locator, err := locate.New(w, r.Reference, "top")
+	must(b, err)
+	return func() {
+		must(b, w.Decode(frame, imaging.Gray, pixels))
+		_, err := locator.Locate(pixels)
+		must(b, err)
+	}
+}
+
+// bareNetworks returns a function for each graph of a model that only runs it on n samples, one by one.
+func bareNetworks(b *testing.B, rt inference.Runtime, m *models.Model, n int) (runs []func()) {
+	b.Helper()
+	for _, variant := range m.Manifest.VariantNames() {
+		s, err := rt.Open(b.Context(), m, inference.OpenOptions{Variant: variant, MaxLeases: 1})
+		must(b, err)
+		batch, err := s.Lease(1)
+		must(b, err)
+		b.Cleanup(func() {
+			batch.Release()
+			must(b, s.Close())
+		})
+		runs = append(runs, func() {
+			for range n {
+				_, err := batch.Run()
+				must(b, err)
+			}
+		})
+	}
+	return runs
+}
+
+// medianCPUTimes runs the steps in turn, so that a busy machine slows them alike.
+func medianCPUTimes(b *testing.B, steps []func()) (medians []time.Duration) {
+	const rounds = 41
+	times := make([][]time.Duration, len(steps))
+	for range rounds {
+		for i, step := range steps {
+			before := processCPUTime(b)
+			step()
+			times[i] = append(times[i], processCPUTime(b)-before)
+		}
+	}
+	for _, all := range times {
+		slices.Sort(all)
+		medians = append(medians, all[rounds/2])
+	}
+	return medians
+}
+
+// Twelve regions on a 5 MP frame must cost little more than what no engine can avoid: decoding, locating and the
+// networks. The model is the cheapest one that is shipped, so the engine's own work weighs the most.
+func BenchmarkTwelveRegions(b *testing.B) {
+	const maxRatio = 1.3
+	rt, repo := newRuntime(b)
+	config := inference.Config{Threads: 1, Planning: inference.PlanningConfig{Budget: 2 * time.Second}}
+	e, err := inference.New(config, rt, repo, "node-a", slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	must(b, err)
+	b.Cleanup(func() { must(b, e.Close()) })
+	m, err := repo.Get("steel", "")
+	must(b, err)
+	r := twelveRegions(b, m.Ref.Name)
+	ref, err := e.Prepare(b.Context(), r)
+	must(b, err)
+
+	part := assembly.Part{Seed: 1, Angle: 37, ShiftX: 20, ShiftY: -30, Code: "PC00000001", Scale: fiveMegapixels}
+	encoded, err := part.JPEG()
+	must(b, err)
+	frame := inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, encoded)}
+	job := inspection.Job{Frame: inspection.Frame{View: "top", Image: frame}, Recipe: r, Model: ref}
+	inspect := func() {
+		j, err := e.Inspect(b.Context(), job)
+		must(b, err)
+		if j.Source != inspection.SourceModel || len(j.Regions) != 12 {
+			b.Fatalf("got %d regions by %v (%s), want 12 by the model", len(j.Regions), j.Source, j.Detail)
+		}
+	}
+	steps := append([]func(){inspect, bareSteps(b, r, frame)}, bareNetworks(b, rt, m, 12)...)
+	var times []time.Duration
+	for b.Loop() {
+		times = medianCPUTimes(b, steps)
+	}
+	networks := slices.Min(times[2:])
+	ratio := float64(times[0]) / float64(times[1]+networks)
+	b.ReportMetric(times[0].Seconds()*1e3, "engine-cpu-ms")
+	b.ReportMetric(times[1].Seconds()*1e3, "decode+locate-cpu-ms")
+	b.ReportMetric(networks.Seconds()*1e3, "networks-cpu-ms")
+	b.ReportMetric(ratio, "ratio")
+	if ratio > maxRatio {
+		b.Errorf("the engine takes %v, decoding and locating %v, the networks %v: %.2f times, want %g at most",
+			times[0], times[1], networks, ratio, maxRatio)
+	}
+}
