@@ -40,10 +40,19 @@ func (d *recipeParser) tools() {
 }
 
 func (d *recipeParser) tool(n *yaml.Node, path string) inspection.Tool {
-	if _, code := child(n, "code"); code != nil && n.Kind == yaml.MappingNode {
-		return inspection.Tool{Code: d.codeTool(d.object(n, path, "code", "sets", "matches"))}
+	o := d.object(n, path, "model", "classes", "code", "sets", "matches")
+	refuse := func(why string, keys ...string) {
+		for _, key := range keys {
+			if o.has(key) {
+				d.fail(o.at(key), o.name(key), "remove it, or make two tools", "%s", why)
+			}
+		}
 	}
-	o := d.object(n, path, "model", "classes", "code")
+	if o.has("code") {
+		refuse("a tool that reads a code has no model", "model", "classes")
+		return inspection.Tool{Code: d.codeTool(o)}
+	}
+	refuse("the tool reads no code", "sets", "matches")
 	return inspection.Tool{Model: d.model(o), Classes: d.classes(o)}
 }
 

@@ -55,7 +55,7 @@ func TestParseRefusesToolsThatCheckNothing(t *testing.T) {
 		{"expect: 1,", "reject_at: 0.5,", "nothing is counted"},
 		{"present_at: 0.8", "present_at: 0.01", "below report_at"},
 		{`"*": {reject_at: 0.5}`, `"*": {expect: 1}`, "cannot be counted"},
-		{"sets: serial", "model: m", "unknown key"},
+		{"sets: serial", "model: m", "a tool that reads a code has no model"},
 		{"model: pump-face", "model: a+b", "is not a model name"},
 	} {
 		_, err := Parse("", []byte(strings.Replace(withTools, c.from, c.to, 1)), nil)

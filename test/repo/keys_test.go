@@ -72,6 +72,9 @@ func recipeKeys(t *testing.T, prefix string, wrap func(inner string) string) []s
 	var out []string
 	for _, key := range allowed(wrap("{" + probe + ": 0}")) {
 		out = append(out, prefix+key)
+		if prefix+key == "tools.<label>.classes" { // the guide refers to the recipe's own classes
+			continue
+		}
 		for _, shape := range []struct{ suffix, open, shut string }{{".", "", ""}, {"[].", "[", "]"}, {".<label>.", "{any: ", "}"}} {
 			below := func(inner string) string { return wrap("{" + key + ": " + shape.open + inner + shape.shut + "}") }
 			if len(allowed(below("{"+probe+": 0}"))) > 0 {
