@@ -2,32 +2,31 @@
 
 package imaging
 
+/*
+#cgo CFLAGS: -O3
+#cgo LDFLAGS: -lm
+#include "bicubic.h"
+*/
+import "C"
+
 import (
 	"fmt"
 	"image"
-	"image/color"
 	"math"
-
-	"gocv.io/x/gocv"
 
 	"github.com/assay-vision/assay/inspection"
 )
 
-const (
-	// maxCubicPixels is the largest area that is interpolated bicubically. A bilinear crop is the more blurred the
-	// further it lies between pixels, and a model would see that. Larger areas are shrunk for the model anyway.
-	maxCubicPixels = 1 << 18
-	// warpBlock is the side of the blocks that are warped at a time, in px. OpenCV takes no side above 32766 px.
-	warpBlock = 4096
-)
-
 // Warp makes p the upright image of an area of a template, cut from a frame in which the part has the given pose. The
 // zero pose copies pixels. frame must have been decoded in full, and is only read. The error wraps
-// inspection.ErrInvalid if it was not, or if the area is empty.
+// inspection.ErrInvalid if it was not, if the area is empty, or if the pose is not finite.
 func (p *Image) Warp(frame *Image, area image.Rectangle, pose inspection.Pose, backdrop Backdrop) error {
 	if area.Empty() || len(frame.buf) == 0 || frame.w != frame.frameW || frame.h != frame.frameH {
 		return fmt.Errorf("%w: area %v of a frame of %d x %d px that was decoded as %d x %d",
 			inspection.ErrInvalid, area, frame.frameW, frame.frameH, frame.w, frame.h)
+	}
+	if reach := math.Abs(pose.X) + math.Abs(pose.Y) + math.Abs(pose.Angle); !(reach < math.MaxInt32) {
+		return fmt.Errorf("%w: pose %+v is not finite, or far from any frame", inspection.ErrInvalid, pose)
 	}
 	if err := p.allocate(area.Dx(), area.Dy(), frame.c); err != nil {
 		return err
@@ -35,9 +34,8 @@ func (p *Image) Warp(frame *Image, area image.Rectangle, pose inspection.Pose, b
 	p.rgb = frame.rgb
 	if pose.X == 0 && pose.Y == 0 && pose.Angle == 0 && area.In(image.Rect(0, 0, frame.w, frame.h)) {
 		cropReplicate(p, frame, area.Min)
-	} else if err := p.warp(frame, area, pose, p.pixelOf(backdrop.RGB)); err != nil {
-		p.Clear()
-		return fmt.Errorf("cut the area %v: %w", area, err)
+	} else {
+		p.warp(frame, area, pose, p.pixelOf(backdrop.RGB))
 	}
 	if backdrop.Keep != nil {
 		p.cover(area, backdrop)
@@ -56,61 +54,17 @@ func (p *Image) pixelOf(rgb [3]uint8) [3]uint8 {
 	return [3]uint8{rgb[2], rgb[1], rgb[0]}
 }
 
-func (p *Image) warp(frame *Image, area image.Rectangle, pose inspection.Pose, outside [3]uint8) error {
-	filter := gocv.InterpolationLinear
-	if p.w*p.h <= maxCubicPixels {
-		filter = gocv.InterpolationCubic
-	}
-	return p.applyOpenCV(frame, func(src gocv.Mat, dst *gocv.Mat) error {
-		for y := area.Min.Y; y < area.Max.Y; y += warpBlock {
-			for x := area.Min.X; x < area.Max.X; x += warpBlock {
-				block := image.Rect(x, y, x+warpBlock, y+warpBlock).Intersect(area)
-				to := dst.Region(block.Sub(area.Min))
-				err := warpInto(&to, src, block, pose, filter, outside)
-				_ = to.Close()
-				if err != nil {
-					return err
-				}
-			}
-		}
-		return nil
-	})
-}
-
-// warpInto fills dst, which has the size of the template's block.
-func warpInto(
-	dst *gocv.Mat,
-	frame gocv.Mat,
-	block image.Rectangle,
-	pose inspection.Pose,
-	filter gocv.InterpolationFlags,
-	outside [3]uint8,
-) error {
-	x := float64(block.Min.X)
-	y := float64(block.Min.Y)
-	b := pose.BoxToFrame(inspection.Box{X1: x, Y1: y, X2: float64(block.Max.X), Y2: float64(block.Max.Y)})
-	const reach = 4 // px, of the filter and of rounding
-	source := image.Rect(int(b.X1), int(b.Y1), int(b.X2), int(b.Y2)).Inset(-reach)
-	if source = source.Intersect(image.Rect(0, 0, frame.Cols(), frame.Rows())); source.Empty() {
-		source = image.Rect(0, 0, 1, 1)
-	}
-	src := frame.Region(source)
-	defer src.Close()
-
-	// OpenCV counts from the centre of the first pixel, a pose from its corner.
-	first := pose.ToFrame(inspection.Point{X: x + 0.5, Y: y + 0.5})
+// warp interpolates bicubically. A bilinear crop is the more blurred the further it lies between pixels, and a model
+// would see that.
+func (p *Image) warp(frame *Image, area image.Rectangle, pose inspection.Pose, outside [3]uint8) {
+	// The kernel counts from the centre of the first pixel, a pose from its corner.
+	first := pose.ToFrame(inspection.Point{X: float64(area.Min.X) + 0.5, Y: float64(area.Min.Y) + 0.5})
 	sin, cos := math.Sincos(pose.Angle * math.Pi / 180)
-	matrix := gocv.NewMatWithSize(2, 3, gocv.MatTypeCV64F)
-	defer matrix.Close()
-	for i, v := range [6]float64{
-		cos, -sin, first.X - 0.5 - float64(source.Min.X),
-		sin, cos, first.Y - 0.5 - float64(source.Min.Y),
-	} {
-		matrix.SetDoubleAt(i/3, i%3, v)
-	}
-	border := color.RGBA{B: outside[0], G: outside[1], R: outside[2]} // gocv puts B into the first channel
-	return gocv.WarpAffineWithParams(
-		src, dst, matrix, block.Size(), filter|gocv.WarpInverseMap, gocv.BorderConstant, border)
+	C.assay_sample_bicubic(
+		(*C.uint8_t)(&p.buf[0]), C.int(p.w), C.int(p.h), C.int(p.c),
+		(*C.uint8_t)(&frame.buf[0]), C.int(frame.w), C.int(frame.h), (*C.uint8_t)(&outside[0]),
+		C.double(first.X-0.5), C.double(first.Y-0.5), C.double(cos), C.double(sin),
+	)
 }
 
 // cover blends p, which shows an area of the template, into the backdrop.
