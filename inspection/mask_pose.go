@@ -16,16 +16,28 @@ func (m *Mask) InFrame(crop Pose, frame Size) (*Mask, error) {
 	area := Region{Polygon: BoxArea(around).Polygon}.Rect().Intersect(image.Rect(0, 0, frame.Width, frame.Height))
 	sin, cos := math.Sincos(crop.Angle * math.Pi / 180)
 	out := NewMaskBuilder(frame.Width, frame.Height)
+	// Positions in the window are fixed-point numbers, so that a pixel costs two additions and two shifts.
+	const fraction = 32
+	fixed := func(v float64) int64 { return int64(math.Floor(v * (1 << fraction))) }
+	stepU, stepV := fixed(sin), fixed(cos)
+	width, height := uint64(window.Dx()), uint64(window.Dy())
 	for x := area.Min.X; x < area.Max.X; x++ {
 		p := crop.ToTemplate(Point{X: float64(x) + 0.5, Y: float64(area.Min.Y) + 0.5})
+		u := fixed(p.X - float64(window.Min.X))
+		v := fixed(p.Y - float64(window.Min.Y))
+		top := area.Min.Y // of the current run
 		for y := area.Min.Y; y < area.Max.Y; y++ {
-			at := image.Pt(int(math.Floor(p.X)), int(math.Floor(p.Y)))
-			if at.In(window) && bits[(at.X-window.Min.X)*window.Dy()+at.Y-window.Min.Y] {
-				out.AddRun(x, y, y+1)
+			column, row := uint64(u>>fraction), uint64(v>>fraction)
+			if column >= width || row >= height || !bits[column*height+row] {
+				if top < y {
+					out.AddRun(x, top, y)
+				}
+				top = y + 1
 			}
-			p.X += sin
-			p.Y += cos
+			u += stepU
+			v += stepV
 		}
+		out.AddRun(x, top, area.Max.Y)
 	}
 	return out.Mask(), nil
 }
