@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -78,6 +79,12 @@ func printOutcome(out io.Writer, r *assayv1.LearningReport, outcome inspection.L
 		)
 		fmt.Fprintln(out, "Next: check these decisions, and those on good parts that look like them. "+
 			"If all are right, confirm more such defects.")
+		if slices.ContainsFunc(r.GetLost(), func(l *assayv1.ImageLabel) bool { return l.GetResult() == "" }) {
+			fmt.Fprintln(
+				out,
+				"If a file has the wrong label, move it. If the active version has learned it, teach again.",
+			)
+		}
 	}
 }
 

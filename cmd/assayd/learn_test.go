@@ -12,7 +12,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// outlierNode proposes a version that learned an outlier.
+// outlierNode proposes a version that learned an outlier, and that misses other defects.
 type outlierNode struct {
 	assayv1.UnimplementedNodeServiceServer
 	assayv1.UnimplementedProductServiceServer
@@ -26,9 +26,13 @@ func (*outlierNode) GetStatus(context.Context, *assayv1.GetStatusRequest) (*assa
 func (*outlierNode) Learn(context.Context, *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {
 	return &assayv1.LearnResponse{
 		Report: &assayv1.LearningReport{
-			Outcome:  assayv1.LearningOutcome_LEARNING_OUTCOME_BETTER,
+			Outcome:  assayv1.LearningOutcome_LEARNING_OUTCOME_TRADE_OFF,
 			Version:  "2",
 			Outliers: []*assayv1.ImageLabel{{Result: "belt-7"}},
+			Doubtful: []*assayv1.ImageLabel{{Name: "a.png", Defective: true, Score: 0.25}},
+			Expected: &assayv1.ErrorRates{
+				Escapes: &assayv1.Rate{Value: 0.1, Low: 0.003, High: 0.445, Count: 1, Of: 10},
+			},
 		},
 	}, nil
 }
@@ -41,7 +45,7 @@ func (n *outlierNode) ActivateProposal(
 	return &assayv1.ActivateProposalResponse{}, nil
 }
 
-func TestLearnActivatesOutliersOnlyIfAccepted(t *testing.T) {
+func TestLearnActivatesRisksOnlyIfAccepted(t *testing.T) {
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -64,7 +68,17 @@ func TestLearnActivatesOutliersOnlyIfAccepted(t *testing.T) {
 	if out, err := runCommand(t, args...); err == nil || n.activated.Load() || !strings.Contains(out, "belt-7") {
 		t.Errorf("got %q, %v; want the outlier named and nothing activated", out, err)
 	}
-	if _, err := runCommand(t, append(args, "--accept-outliers")...); err != nil || !n.activated.Load() {
-		t.Errorf("with --accept-outliers: %v, want an activation", err)
+	args = append(args, "--accept-outliers")
+	out, err := runCommand(t, args...)
+	if err == nil || n.activated.Load() || !strings.Contains(err.Error(), "--accept-escapes") {
+		t.Errorf("got %v, want to be asked for --accept-escapes", err)
+	}
+	for _, want := range []string{"0.3 to 44.5 %", "a.png: labelled defective, scores 0.25"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("learn says %q, want it to say %q", out, want)
+		}
+	}
+	if _, err := runCommand(t, append(args, "--accept-escapes")...); err != nil || !n.activated.Load() {
+		t.Errorf("with both accepted: %v, want an activation", err)
 	}
 }

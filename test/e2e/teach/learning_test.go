@@ -68,9 +68,8 @@ func TestProposalFollowsTheDispositions(t *testing.T) {
 	// Somebody takes a stamp for a defect after the proposal was made.
 	contrary := l.decide(104, parts.Stamped, "judged_bad")
 	wantError(t, l.activate("2"), contrary)
-	if r := l.learn("loses_defects"); len(r.GetLost()) != 1 || r.GetLost()[0].GetResult() != contrary ||
-		r.GetVersion() != "" {
-		t.Errorf("got %v, want no version because of %s", r, contrary)
+	if rule := l.Recipe("cover").GetClasses()["*"]; rule.GetReviewAt() != 0.62 {
+		t.Errorf("got %v, want the threshold of version 1", rule)
 	}
 	l.withdraw(contrary, "first")
 	l.withdraw(learned, "first")
@@ -232,7 +231,9 @@ func TestLearnChangesTheGradeAndAddsFiles(t *testing.T) {
 		c.Models.Dir = t.TempDir()
 		check(os.WriteFile(filepath.Join(c.Models.Dir, teach.BackboneFile), taughttest.Backbone(t), 0o600))
 	})
-	must(l.create(goodCovers(4), "size=128", "ignore=0,0,40,40"))
+	// The test's backbone sees little. So that it loses no defect, the first version finds none.
+	text := must(l.create(goodCovers(4), "size=128", "ignore=0,0,40,40")).GetRecipe()
+	check(l.apply(strings.Replace(text, "review_at: 0.5", "review_at: 1", 1)))
 	plate := &assayv1.Box{X1: 196, Y1: 309, X2: 284, Y2: 335}
 	l.dispose(string(l.inspect(100, parts.MissingPlate).ID), &assayv1.NewDisposition{
 		Id:    "drawn",
