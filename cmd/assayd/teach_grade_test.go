@@ -1,9 +1,15 @@
 package main
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
+	"image"
+	"image/png"
+	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,17 +25,11 @@ func TestTeachGrades(t *testing.T) {
 	}
 	home := t.TempDir()
 	modelsDir := t.TempDir()
-	coco := filepath.Join(noisyCopies(t, 1, parts.MissingPlate, parts.Side), "defects.json")
-	err := errors.Join(
-		os.WriteFile(filepath.Join(modelsDir, teach.BackboneFile), taughttest.Backbone(t), 0o600),
-		os.WriteFile(
-			coco,
-			[]byte(`{"images": [{"id": 1, "file_name": "copy-0.png"}], "categories": [{"id": 1, "name": "x"}],
-			"annotations": [{"id": 1, "image_id": 1, "category_id": 1, "bbox": [100, 100, 90, 90]}]}`),
-			0o600,
-		),
-	)
-	if err != nil {
+	if err := os.WriteFile(filepath.Join(modelsDir, teach.BackboneFile), taughttest.Backbone(t), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	bad := filepath.Join(t.TempDir(), "defect")
+	if err := os.Rename(noisyCopies(t, 1, parts.MissingPlate, parts.Side), bad); err != nil {
 		t.Fatal(err)
 	}
 	step := func(version, want string, args ...string) string {
@@ -45,14 +45,46 @@ func TestTeachGrades(t *testing.T) {
 	if !strings.Contains(out, teach.FineHint) {
 		t.Errorf("without the backbone, teach says %q", out)
 	}
-	for _, flag := range []string{"--defects=" + coco, "--grade=finest"} {
-		_, err := runCommand(t, "teach", "--name", "cover", "--models", home, flag, home)
-		if name, _, _ := strings.Cut(flag, "="); !errors.Is(err, usage.Err) || !strings.Contains(err.Error(), name) {
-			t.Errorf("%s: %v, want a usage error", flag, err)
+	_, err := runCommand(t, "teach", "--name", "cover", "--models", home, "--grade=finest", home)
+	if !errors.Is(err, usage.Err) || !strings.Contains(err.Error(), "--grade") {
+		t.Errorf("%v, want a usage error", err)
+	}
+	out = step("2", "3 good images and 1 with defects, grade fine",
+		"--grade=fine", "--size=128", "--set", "models.dir="+modelsDir, bad, covers(t, 0, 3))
+	if !strings.Contains(out, "learned nothing from the bad parts") {
+		t.Errorf("with one bad part, teach says %q", out)
+	}
+}
+
+// A bad part that is read as good would teach the model to pass it.
+func TestFoldersAreLabels(t *testing.T) {
+	var picture bytes.Buffer
+	if err := png.Encode(&picture, image.NewGray(image.Rect(0, 0, 32, 32))); err != nil {
+		t.Fatal(err)
+	}
+	tree := map[string][]byte{"defect/" + annotationsFile: []byte(`{"images": [{"id": 1, "file_name": "b.png"}],
+		"categories": [{"id": 1, "name": "pit"}],
+		"annotations": [{"id": 1, "image_id": 1, "category_id": 1, "bbox": [1, 2, 3, 4]}]}`)}
+	for _, name := range []string{"good/a", "defect/a", "defect/b", "crack/a", "loose"} {
+		tree[name+".png"] = picture.Bytes()
+	}
+	dir := t.TempDir()
+	if err := teach.WriteFiles(dir, tree); err != nil {
+		t.Fatal(err)
+	}
+	for _, paths := range [][]string{{dir}, {dir + "/good", dir + "/defect/", dir + "/crack"}} {
+		good, defects, err := teachFlags{recursive: true}.readLabelled(t.Context(), io.Discard, paths)
+		var got []string
+		for _, d := range defects {
+			got = append(got, fmt.Sprint(d.Class, len(d.Boxes)))
+		}
+		if slices.Sort(got); err != nil || good.count != 1 || !slices.Equal(got, []string{"0", "crack0", "pit1"}) {
+			t.Errorf("%v: %d good images, classes and boxes %q, %v", paths, good.count, got, err)
+		}
+		if len(paths) == 1 && len(good.skipped) != 1 {
+			t.Errorf("skipped %v, want the image without a label", good.skipped)
 		}
 	}
-	step("2", "3 good images and 1 with defects, grade fine",
-		"--grade=fine", "--size=128", "--set", "models.dir="+modelsDir, "--defects", coco, covers(t, 0, 3))
 }
 
 func TestTeachNamesKnownDefectsThatPass(t *testing.T) {

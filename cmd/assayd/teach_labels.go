@@ -28,15 +28,21 @@ func isUnnamedDefect(name string) bool {
 }
 
 // labelledFolders returns the folders of one argument. It has labels if a subfolder is named for good or for bad parts.
-// Otherwise it holds good parts, unless its own name says that they are bad.
-func labelledFolders(path string) ([]classFolder, []files.SkippedFile, error) {
+// Otherwise it holds good parts, unless its own name says that they are bad, or another argument is the good/ beside it.
+// A shell makes such arguments of parts/*.
+func labelledFolders(path string, all []string) ([]classFolder, []files.SkippedFile, error) {
 	entries, err := os.ReadDir(path)
 	if err == nil && slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
 		return models.IsGoodLabel(e.Name()) || isUnnamedDefect(e.Name())
 	}) {
 		return subfolders(path)
 	}
-	if name := filepath.Base(path); err == nil && isUnnamedDefect(name) {
+	name := filepath.Base(path)
+	besideGood := slices.ContainsFunc(all, func(other string) bool {
+		other = filepath.Clean(other)
+		return models.IsGoodLabel(filepath.Base(other)) && filepath.Dir(other) == filepath.Dir(filepath.Clean(path))
+	})
+	if err == nil && !models.IsGoodLabel(name) && (besideGood || isUnnamedDefect(name)) {
 		return []classFolder{{path, name}}, nil, nil
 	}
 	return []classFolder{{dir: path}}, nil, nil // listImages reports a path that cannot be read
@@ -51,7 +57,7 @@ func (t teachFlags) readLabelled(
 	var goodPaths []string
 	var skipped []files.SkippedFile
 	for _, path := range paths {
-		folders, loose, err := labelledFolders(path)
+		folders, loose, err := labelledFolders(path, paths)
 		if err != nil {
 			return good, nil, err
 		}
@@ -159,7 +165,7 @@ func printValidation(out io.Writer, model *teach.Model) {
 	case v.Classifier:
 		fmt.Fprintf(
 			out,
-			"It has a classifier, which raised the AUROC from %.1f to %.1f.\n",
+			"It has a classifier. The AUROC is %.1f without it, and %.1f with it.\n",
 			100*v.NearestAUROC,
 			100*v.AUROC,
 		)

@@ -650,6 +650,28 @@ func TestAnomalyIgnoresLetterboxPadding(t *testing.T) {
 	}
 }
 
+func TestAnomalyRegionsAreNamedAtTheirPeak(t *testing.T) {
+	_, d := newTaskDecoder(t, "anomaly", "{decoder: anomaly, tensors: {map: m, scores: c}}", "crack", "pit")
+	classes := Output{Name: "c", Shape: []int64{1, 2, 1, 4}, Data: []float32{1, 0, 1, 1, 0, 1, 0, 0}}
+	for want, values := range map[string][]float32{
+		"pit crack ": {0.6, 0.9, 0, 0.7},
+		"pit ":       {0.1, 0.3, 0, 0.2}, // no region: the whole frame
+	} {
+		answer, err := d.Decode(
+			[]Output{{Name: "m", Shape: []int64{1, 1, 4}, Data: values}, classes},
+			0,
+			identityPlacement,
+		)
+		got := ""
+		for _, c := range answer.Candidates {
+			got += c.Class + " "
+		}
+		if err != nil || got != want {
+			t.Errorf("got %q, %v, want %q", got, err, want)
+		}
+	}
+}
+
 func TestEmptyMapHasNoCandidates(t *testing.T) {
 	_, d := newTaskDecoder(t, "segment", segmentOutput, "a", "b")
 	out := Output{Name: "s", Shape: []int64{1, 3, 128, 256}, Data: make([]float32, 3*128*256)}

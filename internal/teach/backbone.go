@@ -13,7 +13,7 @@ import (
 const BackboneFile = "dinov2-small.onnx"
 
 // FineHint is for users whose model gets grade standard because BackboneFile is missing.
-const FineHint = "Grade fine finds smaller defects and learns from real ones: run `make fine` and copy " +
+const FineHint = "Grade fine finds smaller defects: run `make fine` and copy " +
 	BackboneFile + " into models.dir."
 
 // FindBackbone reads BackboneFile from the first folder that has it. Empty names are skipped. The error wraps

@@ -76,7 +76,6 @@ func TestInferenceScoresMatchTrainingScores(t *testing.T) {
 	for name, req := range map[string]Request{
 		"standard": {},
 		"fine":     {Grade: taught.Fine, Backbone: backbone},
-		"head":     {Grade: taught.Fine, Backbone: backbone, Defects: []DefectImage{withoutPlate(t, 51, middle)}},
 	} {
 		req.Good = readable(images)
 		m := must(trainSmall(t.Context(), req))
@@ -85,8 +84,8 @@ func TestInferenceScoresMatchTrainingScores(t *testing.T) {
 			t.Errorf("%s: a node scores %.4f, training %.4f (left out: %v)", name, scores[name], p.Score, p.Excluded)
 		}
 	}
-	if scores["standard"] == scores["fine"] || scores["fine"] == scores["head"] {
-		t.Errorf("scores %v: want the second backbone and the head to count", scores)
+	if scores["standard"] == scores["fine"] {
+		t.Errorf("scores %v: want another backbone in grade fine", scores)
 	}
 }
 
@@ -129,28 +128,20 @@ func TestTrainReportsUnusableDefects(t *testing.T) {
 	if testing.Short() {
 		t.Skip("trains a model")
 	}
-	req := Request{
-		Backbone: taughttest.Backbone(t),
-		Good:     readable(append(covers(t, 3), cover(t, 53, parts.MissingPlate))),
+	misnamed := withoutPlate(t, 51)
+	misnamed.Class = "*"
+	m := must(trainSmall(t.Context(), Request{
+		Good: readable(append(covers(t, 3), cover(t, 53, parts.MissingPlate))),
 		Defects: []DefectImage{
-			withoutPlate(
-				t,
-				51,
-			),
+			misnamed,
 			withoutPlate(t, 52, inspection.Box{X1: 5000, X2: 5100, Y2: 100}),
-			withoutPlate(t, 53, middle),
+			withoutPlate(t, 53),
 		},
-	}
-	for grade, want := range map[taught.Grade][]string{
-		taught.Fine:     {"no defect is marked", "outside the image", "the same image as 53"},
-		taught.Standard: {"only grade fine", "only grade fine", "only grade fine", "the same image as 53"},
-	} {
-		req.Grade = grade
-		m := must(trainSmall(t.Context(), req))
-		says := func(s SkippedImage, want string) bool { return strings.Contains(s.Err.Error(), want) }
-		if !slices.EqualFunc(m.Skipped, want, says) || len(m.Images) != 3 {
-			t.Errorf("%s: %d good images, skipped %v; want 3 and %q", grade, len(m.Images), m.Skipped, want)
-		}
+	}))
+	want := []string{"choose another name", "outside the image", "the same image as 53"}
+	says := func(s SkippedImage, want string) bool { return strings.Contains(s.Err.Error(), want) }
+	if !slices.EqualFunc(m.Skipped, want, says) || len(m.Images) != 3 || len(m.Defects) != 1 {
+		t.Errorf("%d good images, skipped %v; want 3 and %q", len(m.Images), m.Skipped, want)
 	}
 }
 

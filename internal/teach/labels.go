@@ -18,6 +18,9 @@ const (
 	// many times the threshold that its good images alone would give.
 	maxRatioAlone          = 1.5
 	maxRatioWithClassifier = 2
+	// aurocNoise is the loss of held-out AUROC that does not count against a classifier. The nearest-neighbour score
+	// often finds all of a few defects by luck.
+	aurocNoise = 0.01
 	// significance is the one-sided 5 % point of the normal distribution.
 	significance = 1.645
 )
@@ -172,7 +175,7 @@ func (t *trainer) learnLabels(ctx context.Context, s *taught.Scorer, e *evidence
 }
 
 // weigh returns the classifier with the weight that gives the best held-out AUROC. It returns nil if the networks may
-// only be guessing, or do not improve on the nearest-neighbour score.
+// only be guessing, or do worse than the nearest-neighbour score alone.
 //
 // The weight is the ratio of both scores' standard deviations on good images. A high one finds known kinds of defects
 // better, and unknown kinds worse.
@@ -194,7 +197,7 @@ func (t *trainer) weigh(e evidence, networks []taught.Network, good []int) (best
 		return nil
 	}
 	_, nearestDeviation := taught.Spread(t.heldOut(e, nil, good))
-	highest := auroc(nil)
+	highest := auroc(nil) - aurocNoise
 	for _, weight := range []float64{8, 4, 2} {
 		c := &taught.Classifier{
 			Networks: networks,

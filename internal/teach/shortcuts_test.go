@@ -93,7 +93,7 @@ func judge(t *testing.T, files map[string][]byte, images ...inspection.Image) (e
 func engineScores(t *testing.T, files map[string][]byte, images []inspection.Image) (scores []float64) {
 	t.Helper()
 	dir := t.TempDir()
-	const text = "{name: a, model: a, classes: {anomaly: {review_at: 0.1}}, report_at: 0.1, budget: 10s}"
+	const text = "{name: a, model: a, classes: {'*': {review_at: 0.1}}, report_at: 0.1, budget: 10s}"
 	if err := WriteFiles(filepath.Join(dir, "models", "a", "1"), files); err != nil {
 		t.Fatal(err)
 	}

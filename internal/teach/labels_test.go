@@ -1,0 +1,188 @@
+package teach
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"image"
+	"log/slog"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/models"
+)
+
+// surface draws a part whose good samples differ more than its defects do: each has blotches of another size. class is
+// empty, "crack" or "pit".
+func surface(t *testing.T, number int, class string) GoodImage {
+	t.Helper()
+	im := blotches(number, 5+number%12)
+	at := image.Pt(16+number*37%72, 16+number*53%72)
+	area := map[string]image.Point{"crack": {24, 2}, "pit": {6, 6}}[class]
+	for y := range area.Y {
+		for x := range area.X {
+			im.Pix[im.PixOffset(at.X+x, at.Y+y)] = map[string]uint8{"crack": 185, "pit": 70}[class]
+		}
+	}
+	return asPNG(t, fmt.Sprint(class, number), im)
+}
+
+// candidates returns the strongest candidate that a node finds in each image.
+func candidates(t *testing.T, m *Model, images ...GoodImage) (out []models.GoldenCandidate) {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "part", "1")
+	files := m.Files()
+	files[models.ManifestFile] = models.WithoutSections(m.Manifest, "variants")
+	if err := WriteFiles(dir, files); err != nil {
+		t.Fatal(err)
+	}
+	v := must(openFolder(dir))
+	defer func() { _ = os.RemoveAll(v.copy) }()
+	var inputs []GoldenImage
+	for _, im := range images {
+		inputs = append(inputs, GoldenImage{Name: "a", Image: im.Image.Data.Bytes()})
+	}
+	for _, r := range must(v.infer(t.Context(), Config{}, 0.05, inputs, slog.New(slog.DiscardHandler))) {
+		out = append(out, r.Expect[0])
+	}
+	return out
+}
+
+func TestLearningFromLabels(t *testing.T) {
+	if testing.Short() {
+		t.Skip("trains a classifier")
+	}
+	classes := []string{"crack", "pit"}
+	wrong := []string{"crack200", "pit201", "202"} // 5 % of the labels
+	good := []GoodImage{surface(t, 200, "crack"), surface(t, 201, "pit")}
+	defects := []DefectImage{{Name: "202", Image: surface(t, 202, "").Image}}
+	for i := range 36 {
+		good = append(good, surface(t, i, ""))
+	}
+	for i := range 21 {
+		im := surface(t, 50+i, classes[i%2])
+		defects = append(defects, DefectImage{Name: im.Name, Image: im.Image, Class: classes[i%2]})
+	}
+	m := must(trainSmall(t.Context(), Request{Good: readable(good), Defects: defects}))
+	v := m.Validation
+	t.Logf("AUROC %.3f after %.3f, int8 deviation %.3f, contradicted %v", v.AUROC, v.NearestAUROC, m.Int8Deviation,
+		v.Contradicted)
+	if !v.Classifier || v.AUROC < v.NearestAUROC+0.05 || !slices.Equal(m.Classes, classes) {
+		t.Fatalf("classifier %v, classes %v: want both, and a better AUROC", v.Classifier, m.Classes)
+	}
+
+	t.Run("new parts are judged and named", func(t *testing.T) {
+		var images []GoodImage
+		kinds := []string{"", "crack", "", "pit"}
+		for i := range 40 {
+			images = append(images, surface(t, 100+i, kinds[i%4]))
+		}
+		mistakes := 0
+		for i, c := range candidates(t, m, images...) {
+			if called := c.Score >= ProposedScore; called != (kinds[i%4] != "") || called && c.Class != kinds[i%4] {
+				t.Logf("%s: %s, %.2f", images[i].Name, c.Class, c.Score)
+				mistakes++
+			}
+		}
+		if mistakes > 5 {
+			t.Errorf("%d of %d parts are misjudged", mistakes, len(images))
+		}
+	})
+	t.Run("wrong labels are listed", func(t *testing.T) {
+		for _, name := range wrong {
+			if !slices.ContainsFunc(v.Contradicted, func(s HeldOutScore) bool { return s.Name == name }) {
+				t.Errorf("%s is not listed", name)
+			}
+		}
+		if len(v.Contradicted) > 3*len(wrong) {
+			t.Errorf("%d labels are listed for %d wrong ones", len(v.Contradicted), len(wrong))
+		}
+	})
+	t.Run("both graphs score as training does, also at another threshold", func(t *testing.T) {
+		before := m.Defects[1].Score
+		if err := m.Rethreshold(before); err != nil || math.Abs(m.Defects[1].Score-ProposedScore) > 1e-9 {
+			t.Fatalf("%v, score %v", err, m.Defects[1].Score)
+		}
+		if m.Validation.Escapes <= v.Escapes || !errors.Is(m.Rethreshold(1), inspection.ErrInvalid) {
+			t.Errorf("%d escapes after %d: want more, and an error for the score 1", m.Validation.Escapes, v.Escapes)
+		}
+		files, training, err := m.Version(t.Context(), Config{}, models.Training{}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		exact, rounded := judge(t, files, defects[0].Image, defects[1].Image, defects[2].Image)
+		for i, score := range exact {
+			if want := m.Defects[i].Score; math.Abs(score-want) > 1e-3 || math.Abs(rounded[i]-want) > 0.08 {
+				t.Errorf("%s: float %.4f, int8 %.4f, training %.4f", defects[i].Name, score, rounded[i], want)
+			}
+		}
+		if _, kept, _ := BaseImages(training.Images, files); len(kept) != len(defects) || kept[1].Class != "crack" {
+			t.Errorf("the version keeps %d of %d defects, or not their classes", len(kept), len(defects))
+		}
+	})
+}
+
+func TestLabelsWithoutMeaningGiveNoClassifier(t *testing.T) {
+	if testing.Short() {
+		t.Skip("trains a classifier")
+	}
+	var good []GoodImage
+	var defects []DefectImage
+	for i := range 12 {
+		good = append(good, surface(t, i, ""))
+		defects = append(defects, DefectImage{Image: surface(t, 24+i, "").Image})
+	}
+	m := must(trainSmall(t.Context(), Request{Good: readable(good), Defects: defects, FloatOnly: true}))
+	if m.Validation.Classifier || bytes.Contains(m.Graph, []byte("taught/Concat")) {
+		t.Errorf("the model has a classifier, at an AUROC of %.2f", m.Validation.AUROC)
+	}
+}
+
+// An image's twin in the memory bank would make it look better than any new part.
+func TestImagesOfOnePartAreHeldOutTogether(t *testing.T) {
+	if testing.Short() {
+		t.Skip("trains models")
+	}
+	lowest := map[bool]float64{}
+	for _, named := range []bool{false, true} {
+		var good []GoodImage
+		for i := range 8 {
+			im := blotches(i%4, 4)
+			im.Pix[0] = uint8(i)
+			good = append(good, GoodImage{Image: asRaw(im)})
+			if named {
+				good[i].Part = fmt.Sprint(i % 4)
+			}
+		}
+		m := must(trainSmall(t.Context(), Request{Good: readable(good), FloatOnly: true}))
+		lowest[named] = m.Threshold / m.float.scorer.Banks[0].Weight
+	}
+	if lowest[true] < 5*lowest[false] {
+		t.Errorf("cosine distance of the threshold: %v with parts, %v without", lowest[true], lowest[false])
+	}
+}
+
+func TestClassifierCannotHideAGrossUnknownDefect(t *testing.T) {
+	const good, bad = 10, MinDefects
+	tr := trainer{
+		set:     trainingSet{images: make([]*image.NRGBA, good)},
+		defects: make([]LearnedDefect, bad),
+		parts:   taught.Indices(good + bad),
+	}
+	e := evidence{logits: [][][]float64{nil}}
+	for i := range good + bad {
+		e.nearest = append(e.nearest, []float64{1})
+		e.logits[0] = append(e.logits[0], []float64{float64(i + i/good*50)})
+	}
+	s := taught.Scorer{Classifier: &taught.Classifier{Gain: 1}}
+	tr.balance(&s, e, taught.Indices(good))
+	if s.Threshold < 10 || s.Classifier.Distance(2.1, -9) < s.Threshold ||
+		s.Classifier.Distance(1.9, -9) > s.Threshold {
+		t.Errorf("threshold %v, floor %v: want calls from twice the good distance on", s.Threshold, s.Classifier.Floor)
+	}
+}

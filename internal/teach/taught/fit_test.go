@@ -1,0 +1,72 @@
+package taught
+
+import (
+	"math/rand/v2"
+	"testing"
+)
+
+// Each defective image has two marks that no good image has. Only the boxes say which of them is the defect.
+func TestBoxesSayWhatTheDefectIs(t *testing.T) {
+	const images, patches, width, defect, bystander = 20, 16, 8, 3, 9
+	read := func(dst []float32, image, patch int) {
+		random := rand.New(rand.NewPCG(uint64(image), uint64(patch)))
+		for i := range dst {
+			dst[i] = float32(random.NormFloat64())
+		}
+		if image%2 == 1 && (patch == defect || patch == bystander) {
+			dst[patch%width] += 6
+		}
+	}
+	var bags []Bag
+	for i := 0; i < images; i += 2 {
+		bags = append(bags, Bag{i, Indices(patches), false}, Bag{i + 1, []int{defect - 1, defect, defect + 1}, true})
+	}
+	l := NewLearner(NewSamples(width, read, bags), bags, 0)
+	var logits [][]float64
+	for range Rounds {
+		l.Round(logits)
+		logits = nil
+		for image := range images + 2 { // the last two are new
+			logits = append(logits, nil)
+			for patch := range patches {
+				x := make([]float32, width)
+				read(x, image, patch)
+				logits[image] = append(logits[image], logitOf(l.Network(), x))
+			}
+		}
+	}
+	if got := logits[images+1]; got[defect] < got[bystander]+1 || got[defect] < Distance(logits[images])+1 {
+		t.Errorf("logits %.1f: want patch %d well above patch %d and a good image", got, defect, bystander)
+	}
+	if NewLearner(Samples{}, bags[:1], 0) != nil {
+		t.Error("a learner without a defective bag")
+	}
+}
+
+func logitOf(n Network, x []float32) float64 {
+	logit := n.Output.Bias[0]
+	for j, sum := range n.Hidden.Bias {
+		for i, w := range n.Hidden.row(j) {
+			sum += w * x[i]
+		}
+		logit += max(sum, 0) * n.Output.Weights[j]
+	}
+	return float64(logit)
+}
+
+func TestBalancedThreshold(t *testing.T) {
+	good := []float64{0.9, 0.95, 1, 1, 1, 1.05, 1.05, 1.1, 1.1, 1.2}
+	for name, c := range map[string]struct {
+		defective []float64
+		low, high float64
+	}{
+		"in the gap":             {[]float64{1.4, 1.5, 1.6, 1.7, 1.8}, 1.2, 1.4},
+		"faint defects lower it": {[]float64{1.06, 1.08, 1.1, 1.12, 1.14}, 1, 1.06},
+		"one wrong label":        {[]float64{0.9, 1.5, 1.6, 1.7, 1.8, 1.9}, 1.2, 1.5},
+		"gross defects":          {[]float64{50, 50, 50, 50, 50}, 1.2, 1.5 * 1.111},
+	} {
+		if got := BalancedThreshold(good, c.defective, 1.5); got < c.low || got > c.high {
+			t.Errorf("%s: %v, want %v to %v", name, got, c.low, c.high)
+		}
+	}
+}
