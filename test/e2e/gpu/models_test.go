@@ -36,12 +36,17 @@ func TestTaughtModelGivesTheVerdictsOfTheCPU(t *testing.T) {
 	const name = "cover"
 	images := t.TempDir()
 	taught := t.TempDir()
-	testutil.NoError(t, parts.Write(images, 0, slices.Repeat([]parts.Defect{parts.Good}, 8)))
+	// With a class of defects, the graph also has the classifier and the naming.
+	for i, kind := range []parts.Defect{parts.Good, parts.MissingPlate} {
+		dir := filepath.Join(images, []string{"good", "plate"}[i])
+		testutil.NoError(t, os.Mkdir(dir, 0o750))
+		testutil.NoError(t, parts.Write(dir, 20*i, slices.Repeat([]parts.Defect{kind}, 8-3*i)))
+	}
 	testutil.MustRun(t, testutil.Command(t, "assayd", "teach", "--name", name, "--models", taught,
 		"--recipes", t.TempDir(), images))
 	compareWithCPU(t, func(n *testutil.Node) (covers []part) {
 		copyModel(n, os.DirFS(taught), name)
-		writeRecipe(n, name, "{anomaly: {reject_at: 0.62}}") // well between good covers and all others
+		writeRecipe(n, name, `{"*": {reject_at: 0.5}}`) // well between good covers and all others
 		for i, kind := range []parts.Defect{parts.Good, parts.MissingPlate, parts.Good, parts.BlockedBore} {
 			image, err := parts.JPEG(100+i, kind)
 			testutil.NoError(t, err)
