@@ -32,7 +32,7 @@ func (p *Part) MixesParts() bool {
 
 // ReadsSerial reports whether a code in a frame of the view gives the frame its serial.
 func (r *Recipe) ReadsSerial(view string) bool {
-	if r == nil {
+	if r == nil || len(r.Tools) == 0 {
 		return false
 	}
 	for _, g := range r.Regions {

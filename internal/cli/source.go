@@ -28,7 +28,7 @@ type SourceFlags struct {
 	rowTimeout   time.Duration
 	rowOrder     string
 	recursive    bool
-	noSerial     bool
+	NoSerial     bool
 	levels       string
 	genicam      genicamFlags
 	videoCamera  videoCameraFlags
@@ -67,7 +67,7 @@ func RegisterSourceFlags(cmd *cobra.Command, src *SourceFlags) {
 		"black and white levels for images of more than 8 bits, such as 0:4095 for a 12-bit camera",
 	)
 	f.BoolVar(&src.recursive, "recursive", false, "include subfolders")
-	f.BoolVar(&src.noSerial, "no-serial", false, "do not use the file name as the part's serial")
+	f.BoolVar(&src.NoSerial, "no-serial", false, "do not use the file name as the part's serial")
 	for _, l := range []struct {
 		field      *string
 		name, help string
@@ -126,7 +126,7 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 				Dir:        f.Watch,
 				CSV:        f.CSV,
 				Recursive:  f.recursive,
-				NoSerial:   f.noSerial,
+				NoSerial:   f.NoSerial,
 				Levels:     levels,
 				RowTimeout: f.rowTimeout,
 				RowOrder:   files.RowOrder(f.rowOrder),
@@ -136,14 +136,14 @@ func (f *SourceFlags) openStored(args []string, log *slog.Logger) (camera.Source
 			}
 			return watch, err
 		case f.video != "":
-			return video.Open(video.Config{Path: f.video, NoSerial: f.noSerial})
+			return video.Open(video.Config{Path: f.video, NoSerial: f.NoSerial})
 		case f.Boards > 0:
 			return synthetic.NewSource(synthetic.DefaultSource(synthetic.SetDemo, f.Boards))
 		}
 		cfg := files.FolderConfig{
 			CSV:       f.CSV,
 			Recursive: f.recursive,
-			NoSerial:  f.noSerial,
+			NoSerial:  f.NoSerial,
 			Levels:    levels,
 		}
 		if info, err := os.Stat(args[0]); len(args) == 1 && (err != nil || info.IsDir()) {

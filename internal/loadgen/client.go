@@ -235,7 +235,8 @@ func (s *stream) send() {
 		header.Seq = seq
 		header.Attempt = max(header.Attempt, 1)
 		header.Simulated = req.run.options.Simulated
-		if source.Serial == "" { // every frame is of a part of its own, as on a line
+		// Every frame is of a part of its own, as on a line. A simulated one is of none, and may show a code.
+		if source.Serial == "" && !header.Simulated {
 			header.Serial = s.session + "-" + strconv.FormatUint(seq, 10)
 		}
 		if req.outcome.Budget > 0 {

@@ -46,6 +46,7 @@ func (n *Node) peerAddress(name string) string {
 func (n *Node) stationRouter() control.Router {
 	return control.Router{
 		Stations: n.stations,
+		Runs:     n.parts(),
 		Connect: func(node string) (grpc.ClientConnInterface, error) {
 			if n.peers == nil {
 				return nil, errors.New("this node has no listen.cluster")

@@ -17,6 +17,9 @@ type pipelineParts struct {
 	node *Node
 }
 
+// parts returns the recorded parts, with all that the node knows beyond the record. Every interlock must ask these.
+func (n *Node) parts() pipelineParts { return pipelineParts{armedParts{n.store, n.stations}, n} }
+
 // LatestRun puts a run in doubt while a frame of its serial is not recorded.
 func (p pipelineParts) LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error) {
 	// Read the pipeline before the store, so that a frame that is committed in between is seen by at least one read.

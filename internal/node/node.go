@@ -296,7 +296,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		deps.LocalPeers = n.localCerts
 	}
 	deps.Results = n.store
-	deps.Parts = pipelineParts{armedParts{n.store, n.stations}, n}
+	deps.Parts = n.parts()
 	deps.Images = n.imageSource()
 	deps.Stations = n.stationRouter()
 	deps.Modbus = n.serveModbus

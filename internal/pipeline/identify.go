@@ -25,7 +25,7 @@ func (c *Coordinator) identify(
 	j *inspection.Judgement,
 	late <-chan struct{},
 ) (read inspection.Identity, stillLate <-chan struct{}) {
-	if f.identified == nil || j.Source != inspection.SourceFallback || f.engineDone == nil {
+	if f.identified == nil || f.engineDone == nil || j.Source != inspection.SourceFallback || len(j.Codes) > 0 {
 		return j.ReadIdentity(), late
 	}
 	deadline := f.job.Received.Add(identifyTimeout)

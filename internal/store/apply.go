@@ -154,7 +154,8 @@ func (t *tx) insertResult(
 		part = cmp.Or(to.part.n, n) // a new one has the number of its first frame
 	}
 	duplicate := to.copyOf != 0
-	spotCheck := it.Judgement != nil && it.Judgement.SpotCheck
+	// This is inspection.NeedsReview without dispositions.
+	needsReview := e.Verdict != inspection.Pass || it.Judgement != nil && it.Judgement.SpotCheck
 
 	inserted, err := t.insertResultOnce(it.id, slices.Concat([]column{
 		{"n", n},
@@ -173,10 +174,7 @@ func (t *tx) insertResult(
 		{"revision", n},
 		{"part", part},
 		{"duplicate", duplicate},
-		{
-			"open",
-			(e.Verdict != inspection.Pass || spotCheck) && !duplicate,
-		}, // inspection.NeedsReview without dispositions
+		{"open", needsReview && !duplicate},
 	}, t.frameColumns(f, im, imageRef(it, now))))
 	if err != nil || !inserted {
 		t.revision-- // not used

@@ -47,6 +47,7 @@ func Command(a *cli.App) *cobra.Command {
 			rate := src.Rate
 			src.Rate = 0
 			src.Loop = 1
+			src.NoSerial = true // a file's name would contradict a code in the image
 			source, err := src.Open(args, cam.Log(slog.LevelWarn))
 			if err != nil {
 				return err

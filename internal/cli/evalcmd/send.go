@@ -61,7 +61,7 @@ func (s *setSource) Next(ctx context.Context) (camera.Acquisition, error) {
 		)
 	}
 	frame := inspection.Frame{
-		Serial:    fmt.Sprintf("eval-%d", s.next-1),
+		RunID:     fmt.Sprintf("eval-%d", s.next-1), // a serial would contradict a code in the image
 		View:      cmp.Or(im.View, s.view),
 		Reference: cmp.Or(im.Reference, s.reference),
 		Budget:    s.budget,
@@ -93,8 +93,8 @@ func sendSet(
 			_ = bar.Add(1)
 			sum.Add(o)
 			var image int
-			if _, err := fmt.Sscanf(o.Frame.Serial, "eval-%d", &image); err != nil {
-				return fmt.Errorf("image %s came back with serial %q", acquisition.Name, o.Frame.Serial)
+			if _, err := fmt.Sscanf(o.Frame.RunID, "eval-%d", &image); err != nil {
+				return fmt.Errorf("image %s came back with run id %q", acquisition.Name, o.Frame.RunID)
 			}
 			sent[o.Frame.Key.Seq] = image
 			if o.Answer == nil || o.Answer.Judgement.Source != inspection.SourceModel {

@@ -126,9 +126,16 @@ func runSource(ctx context.Context, a *cli.App, s *camera.Stream, src cli.Overri
 			return err
 		}
 	}
+	nameMismatch := false
 	err := s.Run(ctx, src, func(acquisition camera.Acquisition, o camera.Outcome) error {
 		_ = bar.Add(1)
 		sum.Add(o)
+		if !nameMismatch && nameContradictsCode(acquisition, o) {
+			nameMismatch = true
+			_ = bar.Clear()
+			fmt.Fprintln(os.Stderr, "assay: the file's name was sent as the serial, and the code in the image has "+
+				"another: add --no-serial to take the serial from the code, or give serials in frames.csv")
+		}
 		if quiet {
 			return nil
 		}
@@ -153,6 +160,16 @@ func runSource(ctx context.Context, a *cli.App, s *camera.Stream, src cli.Overri
 		return err
 	}
 	return sum.Check()
+}
+
+// nameContradictsCode reports whether a frame's serial is the name of its image, and a code in it has another one.
+func nameContradictsCode(acquisition camera.Acquisition, o camera.Outcome) bool {
+	serial := o.Frame.Serial
+	if o.Answer == nil || serial == "" || serial != acquisition.Name && serial != files.FileStem(acquisition.Name) {
+		return false
+	}
+	read := o.Answer.Judgement.ReadIdentity().Serial
+	return read != "" && read != serial
 }
 
 // startStallNotices prints a notice while no answers arrive, until stop is called.

@@ -16,9 +16,15 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
+// Runs finds the run of a serial that decides at a station, or returns ErrNotFound.
+type Runs interface {
+	LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error)
+}
+
 // Router passes each call to this node's station, or to the node that holds it. It is safe for concurrent use.
 type Router struct {
 	Stations *arming.Stations // nil: no station is armed
+	Runs     Runs             // the same as for the API's interlock, so that a PLC gets the same answer
 	// Connect returns the shared connection to another node. It is required with a shared database.
 	Connect func(node string) (grpc.ClientConnInterface, error)
 }
@@ -126,7 +132,7 @@ func (r *Router) Ask(ctx context.Context, line, name, serial string) (inspection
 			Serial:  serial,
 		})
 	}
-	latest, err := r.Stations.LatestRun(ctx, line, name, serial)
+	latest, err := r.Runs.LatestRun(ctx, line, name, serial)
 	if errors.Is(err, inspection.ErrNotFound) {
 		return inspection.MayPass(nil, inspection.InterlockConditions{}), nil
 	} else if err != nil {

@@ -53,7 +53,7 @@ func serve(t *testing.T, line *armingtest.Line, allow string, templates Template
 	allowed, err := ParseAllow([]string{allow})
 	must(t, err)
 	f.server, err = Listen(Config{
-		Router:    &control.Router{Stations: line.Stations},
+		Router:    &control.Router{Stations: line.Stations, Runs: line.Stations},
 		Allow:     allowed,
 		Modbus:    "127.0.0.1:0",
 		Units:     map[uint8]Unit{1: {Station: f.Station}},

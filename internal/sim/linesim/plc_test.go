@@ -24,7 +24,7 @@ func must(t *testing.T, err error) {
 func serveModbus(t *testing.T, line *armingtest.Line) string {
 	t.Helper()
 	server, err := plc.Listen(plc.Config{
-		Router: &control.Router{Stations: line.Stations},
+		Router: &control.Router{Stations: line.Stations, Runs: line.Stations},
 		Allow:  []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")},
 		Modbus: "127.0.0.1:0",
 		Units:  map[uint8]plc.Unit{1: {Station: line.Station}},

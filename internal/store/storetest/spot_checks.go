@@ -43,11 +43,8 @@ func spotChecks(t *testing.T, s Store) {
 		}
 	}
 	open, err := s.List(t.Context(), inspection.Query{Open: true, Verdicts: []inspection.Verdict{inspection.Pass}})
-	if check(
-		t,
-		err,
-	); len(open.Results) != 1 || open.Results[0].ID != Key(3).ID() ||
-		!open.Results[0].Primary().SpotCheck {
+	check(t, err)
+	if len(open.Results) != 1 || open.Results[0].ID != Key(3).ID() || !open.Results[0].Primary().SpotCheck {
 		t.Errorf("these passed frames are open: %+v; want the undecided spot check", open.Results)
 	}
 	j := Entry(1, inspection.Pass).Judgement
@@ -57,5 +54,12 @@ func spotChecks(t *testing.T, s Store) {
 	wantPassed := inspection.ReviewedFrames{Frames: 6, Good: 1, Defective: 1, Waiting: 1}
 	if called != wantCalled || passed != wantPassed {
 		t.Errorf("got %+v and %+v, want %+v and %+v", called, passed, wantCalled, wantPassed)
+	}
+
+	sampled := inPart(shot{station: "sampled", serial: "A", verdict: inspection.Pass})
+	sampled.Judgement.SpotCheck = true
+	commit(t, s, sampled)
+	if passing(t, s, "sampled", "A") == nil {
+		t.Error("the interlock holds a part for its spot check")
 	}
 }

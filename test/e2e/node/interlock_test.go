@@ -1,14 +1,18 @@
 package node_test
 
 import (
+	"bufio"
 	"database/sql"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/testutil"
 )
 
@@ -23,7 +27,11 @@ func checkInterlock(n *testutil.Node, serial string, status int, text string) er
 
 func TestInterlockRefusesWhileAFrameIsUncommitted(t *testing.T) {
 	t.Parallel()
-	n := testutil.StartNode(t)
+	textAddr := testutil.PrivateAddr(t)
+	n := testutil.StartNode(t, func(c *config.Config) {
+		c.PLC.Allow = []string{"127.0.0.0/8"}
+		c.PLC.Text.Stations = []config.TextStation{{Listen: textAddr, Line: "line-1", Station: "aoi"}}
+	})
 	s := n.NewCamera("cam-1")
 	frame := func(f inspection.Frame, serial, run string) inspection.Frame {
 		f.Serial = serial
@@ -46,6 +54,14 @@ func TestInterlockRefusesWhileAFrameIsUncommitted(t *testing.T) {
 	})
 	if err := checkInterlock(n, "SN2", http.StatusOK, "PASS"); err != nil {
 		t.Errorf("another part: %v", err)
+	}
+	plc, err := net.Dial("tcp", textAddr)
+	testutil.NoError(t, err)
+	defer plc.Close()
+	testutil.NoError(t, plc.SetDeadline(time.Now().Add(testutil.Timeout)))
+	fmt.Fprintln(plc, "ASK SN1")
+	if got, err := bufio.NewReader(plc).ReadString('\n'); !strings.HasPrefix(got, "NG SN1 IN_DOUBT") {
+		t.Errorf("a PLC gets %q (%v), want IN_DOUBT", got, err)
 	}
 	lock.Rollback()
 	n.WaitAnswer(ticket)
