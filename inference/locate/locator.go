@@ -64,7 +64,7 @@ func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Loc
 		mask:   areasOf(ref.Mask, key),
 	}
 	l.scratch.New = func() any { return new(scratch) }
-	l.part = boxOf(l.bounds)
+	l.part = inspection.BoxOf(l.bounds)
 	patterns := areasOf(ref.Patterns, key)
 	if len(patterns) == 0 {
 		patterns = []inspection.Area{inspection.BoxArea(l.part)}
@@ -116,10 +116,6 @@ func boundsOf(areas []inspection.Area) inspection.Box {
 		all.Polygon = append(all.Polygon, a.Polygon...)
 	}
 	return all.Bounds()
-}
-
-func boxOf(r image.Rectangle) inspection.Box {
-	return inspection.Box{X1: float64(r.Min.X), Y1: float64(r.Min.Y), X2: float64(r.Max.X), Y2: float64(r.Max.Y)}
 }
 
 // Bounds returns the whole template, in its own px.
@@ -211,7 +207,7 @@ func (l *Locator) polish(frame pyramid, m match) match {
 // lies outside the frame.
 func (l *Locator) Cut(dst, frame *imaging.Image, pose inspection.Pose, area image.Rectangle) error {
 	size := image.Pt(frame.Width(), frame.Height())
-	if len(l.mask) == 0 && !inFrame(inspection.BoxArea(boxOf(area)), pose, size) {
+	if len(l.mask) == 0 && !inFrame(inspection.BoxArea(inspection.BoxOf(area)), pose, size) {
 		return fmt.Errorf("%w: the area %v of template %q lies partly outside the frame: move the part or the "+
 			"camera; if that is only background, give the recipe a mask", inspection.ErrNotLocated, area, l.key)
 	}

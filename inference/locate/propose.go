@@ -53,7 +53,7 @@ func (s *Sample) Propose(ctx context.Context, always bool) (Proposal, error) {
 	}
 	seed, err := s.seed()
 	free := err == nil
-	frame := boxOf(image.Rect(0, 0, s.frames[seed].Width(), s.frames[seed].Height()))
+	frame := inspection.BoxOf(image.Rect(0, 0, s.frames[seed].Width(), s.frames[seed].Height()))
 	part := grown(frame, -min(frame.W(), frame.H())/5)
 	switch {
 	case free:
@@ -67,10 +67,11 @@ func (s *Sample) Propose(ctx context.Context, always bool) (Proposal, error) {
 	if err != nil {
 		return Proposal{}, err
 	}
-	if !sv.findKeys() {
+	still := func() bool { return !always && !sv.moves() }
+	if !still() && !sv.findKeys() { // parts that only seem to move are symmetric
 		sv.findSymmetry()
 	}
-	if !always && !sv.moves() {
+	if still() {
 		return Proposal{}, ErrStill
 	}
 	var lay layout
@@ -104,7 +105,7 @@ func (s *survey) proposal(ctx context.Context, lay layout) (Proposal, error) {
 			MaxAngleDeg:  180,
 			MinScore:     proposedScore,
 			Symmetry:     s.equal,
-			Patterns:     []inspection.Area{inspection.BoxArea(boxOf(lay.bounds))},
+			Patterns:     []inspection.Area{inspection.BoxArea(inspection.BoxOf(lay.bounds))},
 			Mask:         lay.mask,
 			MaskMarginPx: lay.margin,
 		},
@@ -113,7 +114,10 @@ func (s *survey) proposal(ctx context.Context, lay layout) (Proposal, error) {
 		// Patterns are upright in the template, so the square keeps its centre and its size.
 		at := lay.toSeed.ToTemplate(centreOf(key))
 		box := grown(inspection.Box{X1: at.X, Y1: at.Y, X2: at.X, Y2: at.Y}, key.W()/2)
-		ref.Patterns = append(ref.Patterns, inspection.BoxArea(boxOf(wholePixels(box).Intersect(lay.bounds))))
+		ref.Patterns = append(
+			ref.Patterns,
+			inspection.BoxArea(inspection.BoxOf(wholePixels(box).Intersect(lay.bounds))),
+		)
 	}
 	if err := s.try(ctx, ref); err != nil {
 		return Proposal{}, err

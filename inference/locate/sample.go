@@ -12,11 +12,15 @@ import (
 // SampleSize is how many images a Sample needs at most. It holds them all decoded.
 const SampleSize = 20
 
+// maxSampleBytes is the memory from which a Sample takes no more images, unless it has fewer than three.
+const maxSampleBytes = 512 << 20
+
 // Sample holds images of good parts of one product and view, to propose from. It is not safe for concurrent use.
 type Sample struct {
 	worker     *imaging.Worker
 	frames     []*imaging.Image
 	thumbnails []thumbnail
+	bytes      int // of the frames
 	cell       int // px of a frame for each px of a thumbnail
 }
 
@@ -37,8 +41,12 @@ func (s *Sample) Close() {
 	}
 }
 
-// Add decodes an image. It keeps none of its bytes. Errors are those of decoding.
+// Add decodes an image. It keeps none of its bytes. A sample of 512 MiB is full, and ignores the image. Errors are
+// those of decoding.
 func (s *Sample) Add(im inspection.Image) error {
+	if s.bytes >= maxSampleBytes && len(s.frames) >= 3 {
+		return nil
+	}
 	frame := imaging.NewImage()
 	if err := s.worker.Decode(im, imaging.RGB, frame); err != nil {
 		frame.Close()
@@ -47,6 +55,7 @@ func (s *Sample) Add(im inspection.Image) error {
 	if s.cell == 0 {
 		s.cell = (max(frame.Width(), frame.Height()) + thumbnailSide - 1) / thumbnailSide
 	}
+	s.bytes += len(frame.Bytes())
 	s.frames = append(s.frames, frame)
 	s.thumbnails = append(s.thumbnails, newThumbnail(rasterOf(frame), s.cell))
 	return nil

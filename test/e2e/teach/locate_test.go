@@ -27,16 +27,22 @@ func TestPartsAtAnyAngleAreTaughtLocatedAndCalledInTheFrame(t *testing.T) {
 		return score
 	}
 
-	good := judge(assembly.New(20, assembly.Good))
+	first := assembly.New(20, assembly.Good)
+	good := judge(first)
 	bad := assembly.New(21, assembly.MissingSeal)
 	j := judge(bad)
 	if good.Facts.Pose == nil || j.Verdict != inspection.Review || worst(j) < worst(good)+0.1 {
 		t.Fatalf("got %+v for a good part and %+v without its seal", good, j)
 	}
+	if turn := j.Facts.Pose.Angle - good.Facts.Pose.Angle; math.Abs(
+		math.Remainder(turn-bad.Angle+first.Angle, 360),
+	) > 0.3 {
+		t.Errorf("the poses are %.2f degrees apart, want %.2f", turn, bad.Angle-first.Angle)
+	}
 	bad.Scale = 0.5
 	seal := assembly.Regions()[4].Box
 	want := bad.ToImage(inspection.Point{X: (seal.X1 + seal.X2) / 2, Y: (seal.Y1 + seal.Y2) / 2})
-	if b := j.Defects[0].Box; math.Hypot((b.X1+b.X2)/2-want.X, (b.Y1+b.Y2)/2-want.Y) > 25 {
+	if b := j.Defects[0].Box; !inspection.BoxArea(b).Contains(want) {
 		t.Errorf("got the box %v, want it around the seal at %v", b, want)
 	}
 
