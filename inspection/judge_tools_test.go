@@ -14,6 +14,7 @@ import (
 const toolsRecipe = `name: pump
 budget: 1s
 image: {size: [200, 100]}
+views: [top, bottom]
 regions:
   - {name: screw-1, tool: screws, box: [0, 0, 20, 20], view: top}
   - {name: screw-2, tool: screws, polygon: [[30, 0], [50, 0], [30, 20]], view: top, unit: right}
