@@ -129,6 +129,10 @@ func (s *cropSet) add(dir string, a camera.Acquisition, class string) error {
 		}
 		regions = []inspection.Region{g}
 	}
+	named := class
+	if isUnnamedDefect(class) {
+		named = ""
+	}
 	regions = slices.DeleteFunc(regions, func(g inspection.Region) bool { return s.cropsOf(g) == nil })
 	if len(regions) == 0 {
 		return nil // it is for another tool
@@ -147,7 +151,7 @@ func (s *cropSet) add(dir string, a camera.Acquisition, class string) error {
 		if to := s.cropsOf(g); class == "" {
 			to.good = append(to.good, teach.GoodImage{Name: name, Image: images[i], Part: part})
 		} else {
-			to.defects = append(to.defects, teach.DefectImage{Name: name, Image: images[i], Class: class, Part: part})
+			to.defects = append(to.defects, teach.DefectImage{Name: name, Image: images[i], Class: named, Part: part})
 		}
 	}
 	return nil

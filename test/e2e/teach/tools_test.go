@@ -12,7 +12,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// The regions are those of assembly.Regions at half the scale. Both thresholds lie well between good and missing screws.
+// The regions are those of assembly.Regions at half the scale. Both thresholds are lenient, for so few parts.
 const housingRecipe = `name: cover
 reference: {folder: templates, align: rigid, mask: [{box: [80, 130, 400, 350]}]}
 regions:
@@ -20,7 +20,7 @@ regions:
   - {name: screw-2, tool: screws, box: [354, 136, 394, 176]}
   - {name: mark, tool: serial, box: [264, 271, 334, 341]}
 tools:
-  screws: {model: cover, classes: {seated: {expect: 1, present_at: 0.01}, "*": {review_at: 0.6}}}
+  screws: {model: cover, classes: {seated: {expect: 1, present_at: 0.05}, "*": {review_at: 0.6}}}
   serial: {code: {format: datamatrix, pattern: "PC[0-9]+"}, sets: serial}
 budget: 2s
 fallback: REVIEW

@@ -83,7 +83,7 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
       <VerdictBadge verdict={defect.verdict} />
       <h1>{classLabel(item, defect.class, defect.tool)}</h1>
       {count && (
-        <p className="count">{`${classLabel(item, count.class, defect.tool)}: ${t.counted(count.found, formatExpected(count))}`}</p>
+        <p className="wrong-count">{`${classLabel(item, count.class, defect.tool)}: ${t.counted(count.found, formatExpected(count))}`}</p>
       )}
       {hasScore(defect) && (
         <div className="score-gauge" role="img" aria-label={score}>
