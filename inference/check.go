@@ -36,12 +36,7 @@ func CheckRecipe(r *inspection.Recipe, m *models.Model) error {
 		switch expect := r.Classes[class].Expect; {
 		case class == "*", slices.Contains(labels, class):
 		case expect != nil && m.Manifest.Task == models.TaskAnomaly:
-			if expect.Min != 1 {
-				fail(
-					"classes.%s.expect: an anomaly model cannot count, and only knows its good appearance: write 1",
-					class,
-				)
-			}
+			errs = append(errs, checkGoodAppearance(r, class)...)
 		default:
 			fail("classes.%s: the model has no such label; it has %s", class, strings.Join(labels, ", "))
 		}
@@ -94,6 +89,20 @@ func CheckRecipe(r *inspection.Recipe, m *models.Model) error {
 		)
 	}
 	return nil
+}
+
+// checkGoodAppearance lists why an anomaly model cannot give the class that a recipe expects.
+func checkGoodAppearance(r *inspection.Recipe, class string) (errs []error) {
+	rule := r.Classes[class]
+	if rule.Expect.Min != 1 {
+		errs = append(errs, fmt.Errorf(
+			"classes.%s.expect: an anomaly model cannot count, and only knows its good appearance: write 1", class))
+	}
+	if inspection.Presence(r.ReportAt) < rule.PresentAt {
+		errs = append(errs, fmt.Errorf(
+			"report_at: %g drops scores that show class %s to be missing: lower it to 0.1", r.ReportAt, class))
+	}
+	return errs
 }
 
 // anomalyLabels returns inspection.Observation.AnomalyLabels.

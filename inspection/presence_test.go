@@ -8,7 +8,6 @@ import (
 
 func TestAnomalyModelFindsItsGoodAppearanceOnlyBelowItsThreshold(t *testing.T) {
 	r := &inspection.Recipe{
-		ReportAt: 0.7, // a candidate that is not kept still counts
 		Classes: map[string]inspection.ClassRule{
 			"seated":  {Ignore: true, Expect: &inspection.Count{Min: 1, Max: 1}, PresentAt: 0.8},
 			"anomaly": {Ignore: true},

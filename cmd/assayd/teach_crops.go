@@ -157,6 +157,14 @@ func (s *cropSet) add(dir string, a camera.Acquisition, class string) error {
 	return nil
 }
 
+// fileOf returns the file of a training image. With --recipe, its name is FILE#REGION.
+func (t teachFlags) fileOf(name string) string {
+	if t.recipe == "" {
+		return name
+	}
+	return name[:strings.LastIndex(name, "#")]
+}
+
 // cropsOf returns where a region's crops go, or nil if its tool is not taught.
 func (s *cropSet) cropsOf(g inspection.Region) *crops {
 	return s.byModel[s.recipe.Tools[g.Tool].Model.Name]

@@ -89,7 +89,7 @@ func (t teachFlags) reportOutliers(out io.Writer, model *teach.Model) error {
 		line := fmt.Sprintf("  %.2f  %s\n", p.Score, p.Name)
 		if p.Excluded {
 			outliers = append(outliers, line)
-			names = append(names, shellQuote(p.Name))
+			names = append(names, shellQuote(t.fileOf(p.Name)))
 		} else if model.Validation.Defective < teach.MinDefects || p.KeptOutlier { // else see printValidation
 			suspects = append(suspects, line)
 		}
@@ -102,7 +102,7 @@ func (t teachFlags) reportOutliers(out io.Writer, model *teach.Model) error {
 			strings.Join(outliers, ""),
 			os.Args[0],
 			t.name,
-			strings.Join(names, " "),
+			strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), " "),
 		)
 	}
 	if len(suspects) > 0 {
