@@ -239,6 +239,7 @@ func (t teachFlags) reportTools(out io.Writer, r *inspection.Recipe, tools []tau
 		}
 	}
 	_ = table.Flush()
+	fmt.Fprintln(out, "The thresholds come from these scores, so expect a few more calls on later parts.")
 	fmt.Fprint(out, strings.Join(warnings, ""))
 
 	for _, tool := range tools {
