@@ -178,6 +178,10 @@ func printValidation(out io.Writer, model *teach.Model) {
 	if len(model.Classes) > 0 {
 		fmt.Fprintf(out, "It names these classes: %s.\n", strings.Join(model.Classes, ", "))
 	}
+	printContradicted(out, v)
+}
+
+func printContradicted(out io.Writer, v teach.Validation) {
 	if len(v.Contradicted) > 0 {
 		fmt.Fprintln(out, "\nThe model contradicts these labels. Look again, move what is wrong, and teach again:")
 	}

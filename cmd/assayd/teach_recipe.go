@@ -247,6 +247,9 @@ func (t teachFlags) reportTools(out io.Writer, r *inspection.Recipe, tools []tau
 		for _, s := range tool.model.Skipped {
 			fmt.Fprintf(out, "Nothing was learned from %s: %v\n", s.Name, s.Err)
 		}
+		if v := tool.model.Validation; v.Defective >= teach.MinDefects {
+			printContradicted(out, v)
+		}
 		if err := t.reportOutliers(out, tool.model); err != nil {
 			return err
 		}
