@@ -19,7 +19,10 @@ func (s *Service) withFiles(p product, files []inspection.LabelledFile) ([]frame
 			return nil, nil, err
 		}
 		f := frame{
-			Frame:  worker.Frame{ID: inspection.ResultID(fmt.Sprint("file:", i)), Recipe: p.recipeNames()[0]},
+			Frame: worker.Frame{
+				ID:     inspection.ResultID(fmt.Sprintf("file %d, %s", i+1, file.Name)),
+				Recipe: p.recipeNames()[0],
+			},
 			label:  good,
 			usable: true,
 			part:   []string{partKey(im.Data.Bytes())}, // as that of a frame with these bytes

@@ -23,7 +23,8 @@ type plan struct {
 	heldOut   []frame
 	confirmed []frame // every usable defective frame
 
-	contradicted []models.TrainingImage // the retracted images that were learned as good
+	contradicted  []models.TrainingImage // the retracted images that were learned as good
+	disputedFiles []string               // uploads that are labelled good, and also defective
 
 	fresh                                  inspection.FrameCounts // decided frames that are new since the base version
 	retracted, renamed, disputed, unusable int
@@ -109,6 +110,9 @@ func (p *plan) selectEligible(frames []frame, suspect map[place]bool, learned ma
 		case f.label == undecided, f.presumed, learned[f.Key()]:
 		case f.label != defective && suspect[place{p.partOf(f), f.Region}]:
 			p.disputed++
+			if f.file != "" {
+				p.disputedFiles = append(p.disputedFiles, f.file)
+			}
 		case !f.usable:
 			p.unusable++
 		default:

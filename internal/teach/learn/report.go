@@ -54,6 +54,9 @@ func (c *comparison) report(in round, t worker.Trained) inspection.LearningRepor
 
 // countAdded counts what was learned and what was not, and writes the notes on files.
 func (c *comparison) countAdded(r *inspection.LearningReport, d worker.Draft) {
+	for _, name := range c.plan.disputedFiles {
+		r.Notes = append(r.Notes, name+" was not learned: the same image or part is also labelled defective")
+	}
 	for _, f := range c.plan.confirmed {
 		if !c.active[f.Key()].Judged && f.file == "" && d.Skipped[f.Key()] == "" {
 			r.Unusable++
