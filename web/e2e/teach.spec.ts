@@ -125,6 +125,8 @@ test('a product is taught from dropped images, learns a false call, and passes t
     expect(await inspect(node, [stamped[4]]), 'a proposal does not judge').toEqual(['REVIEW'])
     await expect(latestVerdicts.filter({ hasText: 'cover-204' }).locator('img')).toBeVisible()
     await audit(review, 'proposal', axeViolations)
+    await review.section('Measured on the line').scrollIntoViewIfNeeded()
+    await review.screenshot('line-rates')
   })
 
   await test.step('activate', async () => {

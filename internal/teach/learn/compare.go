@@ -8,8 +8,8 @@ import (
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 )
 
-// maxCallRateRise is by how much the false-call rate may rise in order to miss fewer defects. Without a bound, a version
-// that calls every part would win.
+// maxCallRateRise is by how much the false-call rate may rise in order to miss fewer defects. Without a bound, a
+// version that calls every part would win.
 const maxCallRateRise = 0.05
 
 // controlSet is a sample of passed frames, which operators never see. Decisions are mostly on called frames, so they
