@@ -15,7 +15,7 @@ type Query struct {
 	Open                           bool // only results that await review, see NeedsReview
 	Held                           bool `json:",omitempty"` // only results that wait for an engineer, see IsHeld
 	Decided                        bool `json:",omitempty"` // only results with an active disposition
-	Flagged                        bool `json:",omitempty"` // only results that are not PASS or ever had a disposition
+	Flagged                        bool `json:",omitempty"` // only results that are not PASS, are spot checks, or were ever decided
 	// Lines restricts the query to the lines that the caller may see. Empty: all.
 	Lines []string `json:",omitempty"`
 

@@ -688,7 +688,7 @@ paths:
             type: boolean
         - name: flagged
           in: query
-          description: Only results that are not PASS, or ever had a disposition.
+          description: Only results that are not PASS, are spot checks, or ever had a disposition.
           schema:
             type: boolean
         - name: page_size
@@ -850,7 +850,7 @@ paths:
             type: boolean
         - name: flagged
           in: query
-          description: Only results that are not PASS, or ever had a disposition.
+          description: Only results that are not PASS, are spot checks, or ever had a disposition.
           schema:
             type: boolean
       responses:
@@ -1931,7 +1931,7 @@ paths:
             type: boolean
         - name: flagged
           in: query
-          description: Only results that are not PASS, or ever had a disposition.
+          description: Only results that are not PASS, are spot checks, or ever had a disposition.
           schema:
             type: boolean
       responses:

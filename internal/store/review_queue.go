@@ -84,9 +84,10 @@ func (s *filterSQL) scanFlagIndex(flags, simulated []string) {
 	}
 }
 
-// flaggedResult is inspection.Query.Flagged. A result that never changed has no disposition.
-const flaggedResult = "(r.effective_verdict <> 'PASS' OR r.revision <> r.n AND (SELECT count(*) FROM dispositions d " +
-	"WHERE d.result = r.n) > 0)"
+// flaggedResult is inspection.Query.Flagged. A PASS that is open or superseded is a spot check. A result that never
+// changed has no disposition.
+const flaggedResult = "(r.effective_verdict <> 'PASS' OR r.open + r.superseded > 0 OR r.revision <> r.n AND " +
+	"(SELECT count(*) FROM dispositions d WHERE d.result = r.n) > 0)"
 
 // lastGoodQuery looks at a camera's 5,000 frames before a time, which bounds its cost where no PASS image is retained.
 // An image that the recipe refused may show anything, and nobody has checked one that passed in bulk.

@@ -1,5 +1,5 @@
 // An engineer teaches a product on the page, and it learns from false calls.
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { ListResultsResponse } from '../src/wire.gen.ts'
 import { audit, axeViolations } from './support/audit.ts'
@@ -79,6 +79,12 @@ test('a product is taught from dropped images, learns a false call, and passes t
   })
 
   await test.step('inspect and review', async () => {
+    // A random sample would make the counts below differ from run to run.
+    await node.cli(['recipes', 'export', 'pump-cover'])
+    const recipe = node.path('pump-cover.yaml')
+    writeFileSync(recipe, readFileSync(recipe, 'utf8').replace('1/50', 'all'))
+    await node.cli(['recipes', 'apply', recipe, '--reason', 'check every part'])
+
     for (const file of [...stamped.slice(0, 4), ...defective.slice(0, 2)]) {
       expect(await inspect(node, [file])).toEqual(['REVIEW'])
     }
@@ -120,7 +126,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
     await expect(found.getByRole('cell')).toHaveText(['2 of 2', '2 of 2'])
     const escapes = page.getByRole('row', { name: 'Escapes, of defective parts' }).first()
     await expect(escapes.getByRole('cell')).toHaveText(['0.0 %', '0.0 – 84.2 %', '0 of 2'])
-    await expect(review.section('Measured on the line')).toContainText('Passed frames:')
+    await expect(review.section('Measured on the line')).toContainText(/decided spot checks: [1-9]/)
 
     expect(await inspect(node, [stamped[4]]), 'a proposal does not judge').toEqual(['REVIEW'])
     await expect(latestVerdicts.filter({ hasText: 'cover-204' }).locator('img')).toBeVisible()

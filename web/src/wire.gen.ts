@@ -3829,7 +3829,7 @@ export interface operations {
                 held?: boolean;
                 /** @description Only results with a disposition that was not withdrawn. */
                 decided?: boolean;
-                /** @description Only results that are not PASS, or ever had a disposition. */
+                /** @description Only results that are not PASS, are spot checks, or ever had a disposition. */
                 flagged?: boolean;
                 /** @description 1 to 1000; 0 means 100. */
                 page_size?: number;
@@ -3897,7 +3897,7 @@ export interface operations {
                 held?: boolean;
                 /** @description Only results with a disposition that was not withdrawn. */
                 decided?: boolean;
-                /** @description Only results that are not PASS, or ever had a disposition. */
+                /** @description Only results that are not PASS, are spot checks, or ever had a disposition. */
                 flagged?: boolean;
             };
             header?: {
@@ -4688,7 +4688,7 @@ export interface operations {
                 held?: boolean;
                 /** @description Only results with a disposition that was not withdrawn. */
                 decided?: boolean;
-                /** @description Only results that are not PASS, or ever had a disposition. */
+                /** @description Only results that are not PASS, are spot checks, or ever had a disposition. */
                 flagged?: boolean;
             };
             header?: never;

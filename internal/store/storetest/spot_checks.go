@@ -47,6 +47,10 @@ func spotChecks(t *testing.T, s Store) {
 	if len(open.Results) != 1 || open.Results[0].ID != Key(3).ID() || !open.Results[0].Primary().SpotCheck {
 		t.Errorf("these passed frames are open: %+v; want the undecided spot check", open.Results)
 	}
+	flagged, err := s.List(t.Context(), inspection.Query{Flagged: true})
+	if check(t, err); len(flagged.Results) != 9 { // the page follows these
+		t.Errorf("%d frames are flagged, want the calls, the spot checks and the complaint", len(flagged.Results))
+	}
 	j := Entry(1, inspection.Pass).Judgement
 	called, passed, err := s.CountReviews(t.Context(), j.Recipe, j.Model)
 	check(t, err)
