@@ -65,24 +65,21 @@ func TestFrameIsRecordedUnderItsCode(t *testing.T) {
 	}
 }
 
-// Another tool may fail after the code was read, and later than the record waits for a code.
+// Another tool may fail after the code was read, and later than the record waits for a code. This runs in real time,
+// where select chooses at random between the answer and the expired timer.
 func TestFallbackKeepsItsCode(t *testing.T) {
-	engine := &fakeEngine{judge: func(job inspection.Job) (time.Duration, inspection.Judgement, error) {
-		j := inspection.ErrorJudgement(job, inspection.ErrDeadline, "n", time.Now())
-		j.Codes = []inspection.CodeReading{{Serial: "READ"}}
-		return 2 * identifyTimeout, j, nil
-	}}
-	withFixture(t, engine, nil, func(t *testing.T, b *fixture) {
-		for seq := range uint64(16) { // select chooses at random
-			job := newJob(seq+1, "a")
-			job.Recipe = &marked
-			job.Deadline = job.Received.Add(time.Minute)
-			b.inspect(t, job)
-			if r := b.store.result(t, job.Frame.Key); r.Frame.Serial != "READ" {
-				t.Fatalf("recorded under serial %q, want READ", r.Frame.Serial)
-			}
+	answered := make(chan struct{})
+	close(answered)
+	f := &inFlightFrame{identified: make(chan struct{}), engineDone: answered}
+	f.job.Received = time.Now().Add(-2 * identifyTimeout)
+	j := inspection.ErrorJudgement(f.job, inspection.ErrDeadline, "n", time.Now())
+	j.Codes = []inspection.CodeReading{{Serial: "READ"}}
+	f.engineResult.judgement = j
+	for range 32 {
+		if read, _ := new(Coordinator).identify(f, &j, nil); read.Serial != "READ" {
+			t.Fatalf("got serial %q, want READ", read.Serial)
 		}
-	})
+	}
 }
 
 // An earlier PASS must not answer for a part whose new image has timed out, or cannot be recorded.
