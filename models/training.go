@@ -27,6 +27,9 @@ type Training struct {
 	FrameSize []int     `yaml:"frame_size,omitempty,flow"`
 	// Turns is the number of angles at which each good image is learned; default: only as it is.
 	Turns int `yaml:"turns,omitempty"`
+	// Threshold is the version's threshold as a score on the scale that its good images alone give. The next version
+	// starts from it. Default: defects set the threshold.
+	Threshold float64 `yaml:"threshold,omitempty"`
 	// BaseDigest is the digest of Comparison.Base.
 	BaseDigest string                     `yaml:"base_digest,omitempty"`
 	Comparison *inspection.LearningReport `yaml:"comparison,omitempty"`
@@ -116,6 +119,9 @@ func (d *manifestParser) validateTraining(t Training) {
 	boxes("training.ignore", t.Ignore)
 	if f := t.Frame(); len(t.Ignore) > 0 && min(f.Width, f.Height) < 1 {
 		d.errorf("training.frame_size", "%v: want [width, height] of the frames that ignore refers to", t.FrameSize)
+	}
+	if !(t.Threshold >= 0 && t.Threshold < 1) {
+		d.errorf("training.threshold", "%g: want a score between 0 and 1", t.Threshold)
 	}
 	if t.Turns < 0 || t.Turns > maxTurns {
 		d.errorf("training.turns", "%d: want 0 to %d", t.Turns, maxTurns)

@@ -60,19 +60,19 @@ func subfolders(dir string) (folders []classFolder, loose []files.SkippedFile, _
 	return folders, loose, nil
 }
 
-// classFolders is subfolders, of which one must hold good parts. Without any, dir holds good parts.
-func classFolders(dir string) ([]classFolder, []files.SkippedFile, error) {
-	folders, loose, err := subfolders(dir)
-	switch {
-	case err != nil:
-		return nil, nil, err
-	case len(folders) == 0:
-		return []classFolder{{dir: dir}}, nil, nil
-	case !slices.ContainsFunc(folders, func(f classFolder) bool { return f.class == "" }):
-		return nil, nil, fmt.Errorf("%w: %s has subfolders, and none is named good: put the good parts into %s",
+// classFolders is labelledFolders for a recipe. A subfolder may be a class there, so good parts must not have any
+// unless their folder is named for them.
+func classFolders(dir string, all []string) ([]classFolder, []files.SkippedFile, error) {
+	folders, loose, err := labelledFolders(dir, all, true)
+	if err != nil || !slices.Equal(folders, []classFolder{{dir: dir}}) || models.IsGoodLabel(filepath.Base(dir)) {
+		return folders, loose, err
+	}
+	below, _, err := subfolders(dir)
+	if len(below) > 0 {
+		err = fmt.Errorf("%w: %s has subfolders, and none is named good: put the good parts into %s",
 			usage.Err, dir, filepath.Join(dir, "good"))
 	}
-	return folders, loose, nil
+	return folders, nil, err
 }
 
 // readFolder adds the frames of one class. cfg names their folder.
@@ -129,9 +129,9 @@ func (s *cropSet) add(dir string, a camera.Acquisition, class string) error {
 		}
 		regions = []inspection.Region{g}
 	}
-	named := class
+	label := class
 	if isUnnamedDefect(class) {
-		named = ""
+		label = ""
 	}
 	regions = slices.DeleteFunc(regions, func(g inspection.Region) bool { return s.cropsOf(g) == nil })
 	if len(regions) == 0 {
@@ -151,7 +151,7 @@ func (s *cropSet) add(dir string, a camera.Acquisition, class string) error {
 		if to := s.cropsOf(g); class == "" {
 			to.good = append(to.good, teach.GoodImage{Name: name, Image: images[i], Part: part})
 		} else {
-			to.defects = append(to.defects, teach.DefectImage{Name: name, Image: images[i], Class: named, Part: part})
+			to.defects = append(to.defects, teach.DefectImage{Name: name, Image: images[i], Class: label, Part: part})
 		}
 	}
 	return nil

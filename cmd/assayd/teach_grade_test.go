@@ -72,7 +72,17 @@ func TestFoldersAreLabels(t *testing.T) {
 	if err := teach.WriteFiles(dir, tree); err != nil {
 		t.Fatal(err)
 	}
-	for _, paths := range [][]string{{dir}, {dir + "/good", dir + "/defect/", dir + "/crack"}} {
+	for _, doubtful := range []string{dir + "/crack", dir + "/crack/a.png", filepath.Dir(dir)} {
+		good, _, err := teachFlags{recursive: true}.readLabelled(t.Context(), io.Discard, []string{doubtful})
+		if !errors.Is(err, usage.Err) {
+			t.Errorf("%s: %d good images and %v, want a usage error", doubtful, good.count, err)
+		}
+	}
+	if got, _, err := classFolders(dir+"/defect", nil); err != nil || got[0].class == "" {
+		t.Errorf("with --recipe, defect/ is %v, %v", got, err)
+	}
+	single, _ := filepath.Glob(dir + "/*/*.png")
+	for _, paths := range [][]string{{dir}, {dir + "/good", dir + "/defect/", dir + "/crack"}, single} {
 		good, defects, err := teachFlags{recursive: true}.readLabelled(t.Context(), io.Discard, paths)
 		var got []string
 		for _, d := range defects {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,25 +28,69 @@ func isUnnamedDefect(name string) bool {
 	return slices.Contains([]string{"defect", "defects", "defective", "bad", "ng", "nok"}, strings.ToLower(name))
 }
 
+// folderOf returns the folder of a file, or else path.
+func folderOf(path string) string {
+	if info, err := os.Stat(path); err == nil && !info.IsDir() {
+		return filepath.Dir(path)
+	}
+	return path
+}
+
+// holds reports whether dir has an entry with such a name.
+func holds(dir string, named func(string) bool) bool {
+	entries, _ := os.ReadDir(dir) // listImages reports a path that cannot be read
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return named(e.Name()) })
+}
+
 // labelledFolders returns the folders of one argument. It has labels if a subfolder is named for good or for bad parts.
 // Otherwise it holds good parts, unless its own name says that they are bad, or another argument is the good/ beside it.
-// A shell makes such arguments of parts/*.
-func labelledFolders(path string, all []string) ([]classFolder, []files.SkippedFile, error) {
-	entries, err := os.ReadDir(path)
-	if err == nil && slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
-		return models.IsGoodLabel(e.Name()) || isUnnamedDefect(e.Name())
-	}) {
+// A shell makes such arguments of parts/*. A file is labelled like its folder.
+//
+// It refuses to guess: a bad part that is learned as good teaches the model to pass it.
+func labelledFolders(path string, all []string, recursive bool) ([]classFolder, []files.SkippedFile, error) {
+	if holds(path, models.IsGoodLabel) || holds(path, isUnnamedDefect) {
 		return subfolders(path)
 	}
-	name := filepath.Base(path)
-	besideGood := slices.ContainsFunc(all, func(other string) bool {
-		other = filepath.Clean(other)
-		return models.IsGoodLabel(filepath.Base(other)) && filepath.Dir(other) == filepath.Dir(filepath.Clean(path))
-	})
-	if err == nil && !models.IsGoodLabel(name) && (besideGood || isUnnamedDefect(name)) {
-		return []classFolder{{path, name}}, nil, nil
+	dir, err := filepath.Abs(folderOf(path))
+	if err != nil {
+		return nil, nil, err
 	}
-	return []classFolder{{dir: path}}, nil, nil // listImages reports a path that cannot be read
+	name := filepath.Base(dir)
+	isGoodBeside := func(other string) bool {
+		other, err := filepath.Abs(folderOf(other))
+		return err == nil && models.IsGoodLabel(filepath.Base(other)) && filepath.Dir(other) == filepath.Dir(dir)
+	}
+	besideGood := holds(filepath.Dir(dir), models.IsGoodLabel)
+	switch {
+	case models.IsGoodLabel(name):
+	case isUnnamedDefect(name), besideGood && slices.ContainsFunc(all, isGoodBeside):
+		return []classFolder{{path, name}}, nil, nil
+	case besideGood:
+		return nil, nil, fmt.Errorf("%w: %s lies beside a folder of good parts, so it may hold bad ones: "+
+			"if so, name %s; if not, move it into the good folder", usage.Err, dir, filepath.Dir(dir))
+	}
+	if recursive {
+		err = refuseNestedLabels(path)
+	}
+	return []classFolder{{dir: path}}, nil, err
+}
+
+// refuseNestedLabels returns an error if a folder below one of good parts seems to hold bad ones.
+func refuseNestedLabels(root string) error {
+	return fs.WalkDir(os.DirFS(root), ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil || !e.IsDir() || name == "." {
+			return nil //nolint:nilerr // listImages reports it
+		}
+		dir := filepath.Join(root, name)
+		switch {
+		case strings.HasPrefix(e.Name(), "."):
+			return fs.SkipDir
+		case isUnnamedDefect(e.Name()), !models.IsGoodLabel(e.Name()) && holds(filepath.Dir(dir), models.IsGoodLabel):
+			return fmt.Errorf("%w: %s would be learned as good, and seems to hold bad parts: name %s itself",
+				usage.Err, dir, filepath.Dir(dir))
+		}
+		return nil
+	})
 }
 
 // readLabelled lists the good images below paths, and reads the defective ones.
@@ -56,8 +101,9 @@ func (t teachFlags) readLabelled(
 ) (good goodImages, defects []teach.DefectImage, err error) {
 	var goodPaths []string
 	var skipped []files.SkippedFile
+	counts := map[string]int{} // of the defective images, by folder
 	for _, path := range paths {
-		folders, loose, err := labelledFolders(path, paths)
+		folders, loose, err := labelledFolders(path, paths, t.recursive)
 		if err != nil {
 			return good, nil, err
 		}
@@ -72,6 +118,7 @@ func (t teachFlags) readLabelled(
 				return good, nil, err
 			}
 			defects = append(defects, read...)
+			counts[folderOf(f.dir)] += len(read)
 			skipped = append(skipped, unread...)
 		}
 	}
@@ -81,6 +128,9 @@ func (t teachFlags) readLabelled(
 	good.skipped = append(good.skipped, skipped...)
 	if n := good.count + len(defects); n > maxTrainingImages {
 		return good, nil, fmt.Errorf("%w: %d images: give at most %d", usage.Err, n, maxTrainingImages)
+	}
+	for _, dir := range slices.Sorted(maps.Keys(counts)) {
+		fmt.Fprintf(out, "%s: %d images of bad parts.\n", dir, counts[dir])
 	}
 	return good, defects, ctx.Err()
 }
@@ -95,7 +145,7 @@ func (t teachFlags) readDefects(
 	if err != nil {
 		return nil, nil, err
 	}
-	marked, err := readAnnotations(out, f.dir)
+	marked, err := readAnnotations(out, folderOf(f.dir))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -169,7 +219,7 @@ func printValidation(out io.Writer, model *teach.Model) {
 			100*v.NearestAUROC,
 			100*v.AUROC,
 		)
-	case v.Defective < teach.MinDefects:
+	case !v.Balanced:
 		fmt.Fprintf(out, "It has learned nothing from the bad parts: that takes %d or more.\n", teach.MinDefects)
 	default:
 		fmt.Fprintf(out, "A classifier did not improve the AUROC of %.1f, so the bad parts only set the threshold.\n",

@@ -149,7 +149,7 @@ func (t teachFlags) cutFolders(ctx context.Context, r *inspection.Recipe, names,
 		set.byModel[name] = &crops{}
 	}
 	for _, dir := range dirs {
-		folders, loose, err := classFolders(dir)
+		folders, loose, err := classFolders(dir, dirs)
 		if err != nil {
 			return nil, err
 		}
@@ -196,7 +196,7 @@ func (t teachFlags) trainTool(
 		}
 	}
 	model, err := teach.Train(ctx, node.TeachConfig(cfg), req, slog.New(slog.DiscardHandler))
-	if err != nil || model.Validation.Defective >= teach.MinDefects {
+	if err != nil || model.Validation.Balanced {
 		return model, err
 	}
 	// Each region is one more chance of a false call, so they share the rate (Bonferroni).
@@ -247,7 +247,7 @@ func (t teachFlags) reportTools(out io.Writer, r *inspection.Recipe, tools []tau
 		for _, s := range tool.model.Skipped {
 			fmt.Fprintf(out, "Nothing was learned from %s: %v\n", s.Name, s.Err)
 		}
-		if v := tool.model.Validation; v.Defective >= teach.MinDefects {
+		if v := tool.model.Validation; v.Balanced {
 			printContradicted(out, v)
 		}
 		if err := t.reportOutliers(out, tool.model); err != nil {

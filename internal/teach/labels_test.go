@@ -188,3 +188,27 @@ func TestClassifierCannotHideAGrossUnknownDefect(t *testing.T) {
 		t.Errorf("threshold %v, floor %v: want calls from twice the good distance on", s.Threshold, s.Classifier.Floor)
 	}
 }
+
+// `teach --recipe` moves the threshold of a first version, and learning must start from there.
+func TestVersionRecordsAThresholdThatNoDefectsSet(t *testing.T) {
+	if testing.Short() {
+		t.Skip("trains a model")
+	}
+	req := Request{FloatOnly: true}
+	var good []GoodImage
+	for i := range 4 {
+		good = append(good, GoodImage{Image: asRaw(blotches(i, 4))})
+	}
+	for i := range MinDefects {
+		req.Defects = append(req.Defects, DefectImage{Image: asRaw(blotches(50+i, 8)), Part: "the same"})
+	}
+	req.Good = readable(good)
+	m := must(trainSmall(t.Context(), req))
+	if err := m.Rethreshold(0.6); err != nil {
+		t.Fatal(err)
+	}
+	_, training, err := m.Version(t.Context(), Config{}, models.Training{}, nil)
+	if err != nil || m.Validation.Balanced || math.Abs(training.Threshold-0.6) > 1e-9 {
+		t.Errorf("got %v, balanced %v, threshold %v; want 0.6", err, m.Validation.Balanced, training.Threshold)
+	}
+}

@@ -18,7 +18,9 @@ const (
 type Validation struct {
 	// Classifier is true if the model has a classifier beside its nearest-neighbour score.
 	Classifier bool
-	Scores     []HeldOutScore // the good images first
+	// Balanced is true if the images show MinDefects defective parts, so that the threshold weighs escapes.
+	Balanced bool
+	Scores   []HeldOutScore // the good images first
 	// These count Scores, and their errors at ProposedScore.
 	Good, FalseCalls, Defective, Escapes int
 	// Contradicted lists the images whose label deserves a second look, the most doubtful first.
@@ -50,7 +52,12 @@ func (v Validation) At(threshold float64) (falseCalls, escapes int) {
 
 // validate reports the held-out scores of the learned images.
 func (t *trainer) validate(s taught.Scorer, e evidence, good []int) Validation {
-	v := Validation{Classifier: s.Classifier != nil, Good: len(good), Defective: len(t.defects)}
+	v := Validation{
+		Classifier: s.Classifier != nil,
+		Balanced:   t.labelled(),
+		Good:       len(good),
+		Defective:  len(t.defects),
+	}
 	ofGood := t.heldOut(e, s.Classifier, good)
 	ofDefects := t.heldOut(e, s.Classifier, t.defective())
 	for k, d := range ofGood {
@@ -64,7 +71,7 @@ func (t *trainer) validate(s taught.Scorer, e evidence, good []int) Validation {
 		v.AUROC = taught.AUROC(ofGood, ofDefects)
 		v.NearestAUROC = taught.AUROC(t.heldOut(e, nil, good), t.heldOut(e, nil, t.defective()))
 	}
-	if t.labelled() {
+	if v.Balanced {
 		v.Contradicted = contradicted(v.Scores[:v.Good], v.Scores[v.Good:])
 	}
 	return v

@@ -17,6 +17,7 @@ import (
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -32,6 +33,9 @@ func (m *Model) Version(
 	var err error
 	t.Images = nil
 	t.Turns = m.turns
+	if !m.Validation.Balanced {
+		t.Threshold = taught.ScoreOf(m.Threshold, m.float.scorer.Threshold)
+	}
 	keep := func(im image.Image, entry models.TrainingImage) {
 		var data bytes.Buffer
 		encoder := png.Encoder{CompressionLevel: png.BestSpeed} // the default takes as long as inference

@@ -39,11 +39,18 @@ BEFORE = {
 BOARD_SIDE = 640  # px
 
 
+def without_copies(tests, training):
+    """Leaves out the test images that are also training images. The commutators have some."""
+    known = {hashlib.sha256(p.read_bytes()).digest() for p in training}
+    return [p for p in tests if hashlib.sha256(p.read_bytes()).digest() not in known]
+
+
 def product(data, name):
     """Returns the good training images, the good test images and the bad ones."""
     if name != "tiles":
         folder = data / "teach" / {"solar": "solar_mono"}.get(name, name)
-        return [sorted((folder / part).iterdir()) for part in ("train/good", "test/good", "test/defect")]
+        train, *test = (sorted((folder / part).iterdir()) for part in ("train/good", "test/good", "test/defect"))
+        return train, *(without_copies(images, train) for images in test)
     folder = data / "magnetic_tile"
     train, test = (
         sorted(folder / line for line in (folder / f).read_text().split()) for f in ("train.txt", "test.txt")
@@ -70,6 +77,7 @@ def labelled(args, home, name, grade, draw):
         sorted((args.data / "labelled" / folder / part).iterdir())
         for part in ("train/good", "train/defect", "test/good", "test/defect")
     )
+    test = [without_copies(images, good + bad) for images in test]
     shuffle, few = random.Random(draw).sample, labels == "few labels"
     good, bad = shuffle(good, GOOD if few else len(good)), shuffle(bad, DEFECTS if few else len(bad))
     swapped = round(0.05 * (len(good) + len(bad)) / 2) if labels == "wrong labels" else 0

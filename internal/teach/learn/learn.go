@@ -199,10 +199,19 @@ func (r round) task(c *comparison) worker.TrainTask {
 	return t
 }
 
-func (c *candidate) learned(f frame) bool {
-	return slices.ContainsFunc(c.Training.Images, func(im models.TrainingImage) bool {
-		return keyOf(im) == f.Key()
-	})
+// considered returns the latest decided results that are not learned, or not with all their regions.
+func considered(frames []frame, images []models.TrainingImage) (ids []inspection.ResultID) {
+	learned := map[string]bool{}
+	for _, im := range images {
+		learned[keyOf(im)] = true
+	}
+	for _, f := range frames {
+		if f.label != undecided && f.file == "" && !learned[f.Key()] {
+			ids = append(ids, f.ID)
+		}
+	}
+	ids = slices.Compact(ids) // the regions of a result follow each other
+	return ids[max(len(ids)-maxConsidered, 0):]
 }
 
 func (s *Service) judge(
@@ -232,11 +241,7 @@ func (s *Service) propose(ctx context.Context, r round, c *candidate, by string)
 	c.report.Version = s.deps.Versions.NextVersion(name)
 	c.Training.BaseDigest = r.model.Ref.Digest
 	c.Training.Comparison = &c.report
-	for _, f := range r.frames[max(len(r.frames)-maxConsidered, 0):] {
-		if f.label != undecided && f.file == "" && !c.learned(f) {
-			c.Training.Considered = append(c.Training.Considered, f.ID)
-		}
-	}
+	c.Training.Considered = considered(r.frames, c.Training.Images)
 	if c.postponed {
 		c.Training.Considered = r.base.Considered
 	}

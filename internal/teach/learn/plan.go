@@ -128,10 +128,14 @@ func (p *plan) applyLimits(frames []frame, considered []inspection.ResultID) {
 	for i, f := range frames {
 		rank[f.Key()] = i + 1
 	}
+	seen := map[inspection.ResultID]bool{}
+	for _, id := range considered {
+		seen[id] = true
+	}
 	added := map[bool][]string{} // by whether they are defective
 	old := map[bool][]string{}
 	for _, f := range p.add {
-		if !slices.Contains(considered, f.ID) { // a new decision ranks as newest, however old its frame is
+		if !seen[f.ID] { // a new decision ranks as newest, however old its frame is
 			rank[f.Key()] += len(frames)
 			count(&p.fresh, f)
 		}

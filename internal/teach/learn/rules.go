@@ -20,6 +20,9 @@ const unnamedClass = "anomaly"
 func (p product) rules(r *inspection.Recipe) map[string]inspection.ClassRule {
 	rules := map[string]inspection.ClassRule{}
 	for _, tool := range p.tools(r) {
+		if r.Tool(tool).Model.Version != "" {
+			continue // it keeps its version
+		}
 		for class, rule := range r.Tool(tool).Classes {
 			rules[inspection.ClassKey(tool, class)] = rule
 		}

@@ -18,7 +18,7 @@ const margin = 0.02
 func (c *comparison) threshold(d worker.Draft) float64 {
 	v := d.Validation
 	start := teach.ProposedScore
-	if v.Defective < teach.MinDefects {
+	if !v.Balanced {
 		start = c.carried
 	}
 	floor := c.floor(v)
@@ -67,15 +67,10 @@ func (c *comparison) floor(v teach.Validation) float64 {
 }
 
 // carriedThreshold returns the threshold in force, on the scale that training gives a model with too few defects. That
-// scale follows from the first images alone, so a threshold that people or earlier rounds chose keeps its meaning.
+// scale follows from the first images alone, so a threshold that was chosen earlier keeps its meaning.
 func carriedThreshold(p product, base models.Training) float64 {
-	defects := 0
-	for _, im := range base.Images {
-		if im.Defective() {
-			defects++
-		}
-	}
-	if defects >= teach.MinDefects {
+	inGraph := base.Threshold
+	if inGraph == 0 {
 		return teach.ProposedScore
 	}
 	const highest = 0.95
@@ -86,10 +81,6 @@ func carriedThreshold(p product, base models.Training) float64 {
 				inRecipes = min(inRecipes, rule.ReviewAt)
 			}
 		}
-	}
-	inGraph := teach.ProposedScore
-	if base.Comparison != nil && base.Comparison.Threshold > 0 {
-		inGraph = base.Comparison.Threshold
 	}
 	// A score is d/(d+t), so the odds of the two thresholds multiply.
 	both := inRecipes * inGraph
@@ -105,7 +96,7 @@ func rejectAt(v teach.Validation) float64 {
 		}
 	}
 	at = math.Ceil((at+margin)*100-1e-6) / 100
-	if _, below := v.At(at); v.Defective < teach.MinDefects || below == v.Defective {
+	if _, below := v.At(at); !v.Balanced || below == v.Defective {
 		return inspection.NeverReject
 	}
 	return at

@@ -59,6 +59,7 @@ func scene(scores map[string]float64, contradicted string) (*comparison, worker.
 	c.control.callRate = 0.1
 	v.Good = 23
 	v.Defective = 6
+	v.Balanced = true
 	v.Contradicted = []teach.HeldOutScore{{Name: contradicted}}
 	return c, d
 }
@@ -107,11 +108,11 @@ func TestThresholdInForceCarriesOverUntilDefectsAreKnown(t *testing.T) {
 		"part": {Classes: map[string]inspection.ClassRule{"*": {ReviewAt: 0.6}, "dust": {Ignore: true}}},
 	}}
 	c, d := scene(nil, "")
-	c.carried = carriedThreshold(p, models.Training{Comparison: &inspection.LearningReport{Threshold: 0.6}})
+	c.carried = carriedThreshold(p, models.Training{Threshold: 0.6})
 	if got := c.threshold(d); got != 0.5 {
 		t.Errorf("with six defects: got %g, want that of training", got)
 	}
-	d.Validation.Defective = teach.MinDefects - 1
+	d.Validation.Balanced = false // the six images show fewer parts
 	if got := c.threshold(d); math.Abs(got-2.25/3.25) > 1e-9 {
 		t.Errorf("with too few: got %g, want 1.5 times 1.5 times the first distance", got)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/truth"
+	"github.com/assay-vision/assay/models"
 )
 
 // tools returns the names of a recipe's tools that have the product's model. A recipe without tools is the tool "".
@@ -22,33 +23,42 @@ func (p product) tools(r *inspection.Recipe) []string {
 func (p product) examplesOf(r inspection.Result) []frame {
 	whole := newFrame(r, p.noRead)
 	recipe := p.recipes[r.Frame.Recipe]
+	decided := truth.Regions(r)
+	var crops []frame
+	if recipe == nil && len(decided) > 0 { // its recipe is gone: nothing can be cut, but a crop can be retracted
+		whole.usable = false
+		for _, d := range decided {
+			if d.Model.Name == p.model.Ref.Name {
+				crops = append(crops, cropOf(whole, d.Name, d.Crop, decided))
+			}
+		}
+		return crops
+	}
 	if recipe == nil || len(recipe.Tools) == 0 {
 		return []frame{whole}
 	}
-	decided := truth.Regions(r)
-	var crops []frame
 	for _, g := range recipe.ToolRegions(r.Frame.View) {
 		if slices.Contains(p.tools(recipe), g.Tool) {
-			crops = append(crops, cropOf(whole, g, decided))
+			crops = append(crops, cropOf(whole, g.Name, inspection.BoxOf(g.Rect()), decided))
 		}
 	}
 	return crops
 }
 
 // cropOf labels one region of a frame. decided has the regions as they were when the frame was judged.
-func cropOf(whole frame, g inspection.Region, decided []truth.Region) frame {
+func cropOf(whole frame, region string, crop inspection.Box, decided []truth.Region) frame {
 	f := whole
-	f.Region = g.Name
+	f.Region = region
 	f.boxes = nil
 	f.class = ""
-	at := slices.IndexFunc(decided, func(d truth.Region) bool { return d.Name == g.Name })
+	at := slices.IndexFunc(decided, func(d truth.Region) bool { return d.Name == region })
 	if at >= 0 {
 		f.called = decided[at].Verdict != inspection.Pass
 	}
 	if whole.label != defective {
 		return f // a good frame is good everywhere
 	}
-	if at < 0 || decided[at].Crop != inspection.BoxOf(g.Rect()) { // the region is new or has moved
+	if at < 0 || decided[at].Crop != crop { // the region is new or has moved
 		f.label = disputed
 		return f
 	}
@@ -87,16 +97,21 @@ func countCalled(regions []truth.Region) (n int) {
 // its region, as for `assayd teach --recipe`.
 func (p product) examplesOfFile(whole frame) ([]frame, error) {
 	recipe := p.recipes[whole.Recipe]
+	regions := recipe.ToolRegions("")
+	folders := strings.Split(filepath.ToSlash(filepath.Dir(whole.file)), "/")
+	folder := folders[len(folders)-1]
+	named := slices.DeleteFunc(slices.Clone(regions), func(g inspection.Region) bool { return g.Name != folder })
+	// The sender labels files by their folders, and knows neither classes nor regions.
+	isDefectFolder := len(named) > 0 && len(regions) > 1 || slices.Contains(p.model.Manifest.Labels, folder)
+	if whole.label == good && isDefectFolder && !slices.ContainsFunc(folders, models.IsGoodLabel) {
+		return nil, fmt.Errorf("%w: %s would be learned as good, and %s is a class or a region: "+
+			"name a folder that holds good/ or defect/", inspection.ErrInvalid, whole.file, folder)
+	}
 	if len(recipe.Tools) == 0 {
 		return []frame{whole}, nil
 	}
-	regions := recipe.ToolRegions("")
 	if whole.label == defective && len(regions) > 1 {
-		folders := strings.Split(filepath.ToSlash(filepath.Dir(whole.file)), "/")
-		regions = slices.DeleteFunc(
-			regions,
-			func(g inspection.Region) bool { return g.Name != folders[len(folders)-1] },
-		)
+		regions = named
 	}
 	if len(regions) == 0 {
 		return nil, fmt.Errorf("%w: recipe %s has no region for %s: put a defect into CLASS/REGION/. "+

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"image"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
@@ -31,7 +32,10 @@ func screwProduct(t *testing.T) product {
 		t.Fatal(err)
 	}
 	return product{
-		model:   &models.Model{Ref: inspection.ModelRef{Name: "seat"}},
+		model: &models.Model{
+			Ref:      inspection.ModelRef{Name: "seat"},
+			Manifest: models.Manifest{Labels: []string{"anomaly", "crack"}},
+		},
 		recipes: map[string]*inspection.Recipe{"part": r},
 	}
 }
@@ -63,6 +67,8 @@ func TestFilesOfAToolAreCutByTheirFolder(t *testing.T) {
 		{"good/1.png", good, []string{"a", "b"}, nil},
 		{"missing/b/1.png", defective, []string{"b"}, nil},
 		{"missing/c/1.png", defective, nil, nil},
+		{"missing/b/1.png", good, nil, inspection.ErrInvalid},
+		{"crack/1.png", good, nil, inspection.ErrInvalid},
 		{"missing/1.png", defective, nil, inspection.ErrInvalid},
 	} {
 		f := frame{file: c.file, label: c.label}
@@ -99,5 +105,44 @@ func TestNewVersionChangesOnlyTheRulesOfItsTool(t *testing.T) {
 	}
 	if rules := p.recipes["part"].Tools["screws"].Classes; len(rules) != 1 || rules["anomaly"].ReviewAt != 0.6 {
 		t.Errorf("the active recipe has become %+v", rules)
+	}
+}
+
+func TestToolWithAPinnedVersionKeepsItsRules(t *testing.T) {
+	p := screwProduct(t)
+	seal := p.recipes["part"].Tools["seal"]
+	seal.Model = inspection.ModelSelector{Name: "seat", Version: "1"}
+	p.recipes["part"].Tools["seal"] = seal
+	if got := p.ruleChanges(inspection.NeverReject, false); len(got) != 1 || got[0].Class != "screws/anomaly" {
+		t.Errorf("got %+v, want only the rule of screws", got)
+	}
+}
+
+func TestCropOfARetiredRecipeIsRetractedAndItsFrameNotLearned(t *testing.T) {
+	base := models.Training{Images: []models.TrainingImage{
+		{File: "good/1.png", Result: "1", Region: "a", Operators: []string{"eve"}},
+	}}
+	for retracted, kind := range []inspection.DispositionKind{inspection.FalseCall, inspection.JudgedBad} {
+		p := screwProduct(t)
+		r := decided("1", "s", kind)
+		r.Frame.Recipe = "retired"
+		r.Judgements[0].Regions = []inspection.RegionResult{{Name: "a", Model: p.model.Ref}}
+		if got := newPlan(base, p.examplesOf(r)); len(got.add) != 0 || got.retracted != retracted {
+			t.Errorf("%s: got %v to learn and %d retracted, want none and %d", kind, got.add, got.retracted, retracted)
+		}
+	}
+}
+
+func TestManyRegionsDoNotMakeOldDecisionsNew(t *testing.T) {
+	const results, regions = 1000, 12
+	var frames []frame
+	for i := range results * regions {
+		f := frame{label: good, usable: true}
+		f.ID = inspection.ResultID(strconv.Itoa(i / regions))
+		f.Region = strconv.Itoa(i % regions)
+		frames = append(frames, f)
+	}
+	if p := newPlan(models.Training{Considered: considered(frames, nil)}, frames); p.hasNews() {
+		t.Errorf("got %+v new crops, want none", p.fresh)
 	}
 }
