@@ -72,9 +72,18 @@ func (s *survey) occupied(g grid) bitmap {
 	}
 	// The part's own outline is left out: it would widen the mask, and a whole part might not fit into the frame.
 	const blur = 2 // cells
+	strengths := make([]float64, len(votes))
+	beside := []float64{0}
 	for i, d := range out.distances().at {
-		gx, gy := median.gradient(i%g.side, i/g.side)
-		out.set[i] = out.set[i] || d > blur && math.Hypot(gx, gy) >= minStrength
+		if d > blur {
+			strengths[i] = math.Hypot(median.gradient(i%g.side, i/g.side))
+			beside = append(beside, strengths[i])
+		}
+	}
+	const safety = 4 // a median of few images keeps some of the belt's texture
+	least := max(minStrength, safety*quantile(beside, 0.5))
+	for i, strength := range strengths {
+		out.set[i] = out.set[i] || strength >= least
 	}
 	return out.closed(blur)
 }

@@ -97,17 +97,20 @@ func TestAProposalLocatesEveryLaterGoodPartWhateverItsSymmetry(t *testing.T) {
 func TestTheMaskCoversAFaintPieceButNotAPatchOnOneBelt(t *testing.T) {
 	withTab := func(x, y float64) float64 {
 		if x >= 60 && x < 76 && math.Abs(y) < 14 {
-			return 51 // nearly the belt
+			return 68 // the belt varies too much for one image to show it
 		}
 		return keyed(plate)(x, y)
 	}
-	poses := randomPoses(9, 4)
+	ribs := func(x, y float64) float64 { return 49 + 9*math.Sin((x+y)/4) }
+	poses := randomPoses(13, 4)
 	var scenes []scene
 	for _, pose := range poses {
-		scenes = append(scenes, sceneOf(withTab, pose))
+		s := sceneOf(withTab, pose)
+		s.belt = ribs
+		scenes = append(scenes, s)
 	}
 	patch := poses[1].ToFrame(inspection.Point{Y: 56})
-	scenes[1].belt = func(x, y float64) float64 { return disc(8*(x-patch.X), 8*(y-patch.Y)) }
+	scenes[1].belt = func(x, y float64) float64 { return max(disc(8*(x-patch.X), 8*(y-patch.Y)), ribs(x, y)) }
 	p, err := sampleOf(t, scenes...).Propose(t.Context(), false)
 	if err != nil {
 		t.Fatal(err)

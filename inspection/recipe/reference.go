@@ -37,6 +37,8 @@ func (d *recipeParser) reference() {
 		}
 	}
 	spec := &d.recipe.Reference
+	spec.Patterns = d.areas("patterns")
+	spec.Mask = d.areas("mask")
 	switch d.ref.choice("align", "none", "translation", "rigid") {
 	case "rigid":
 		d.rigid()
@@ -66,8 +68,6 @@ func (d *recipeParser) rigid() {
 	spec.MaxShiftPx = d.ref.number("max_shift_px", 1, 10_000, 0)
 	spec.MaxAngleDeg = d.ref.number("max_angle_deg", 1, 180, 180)
 	spec.MinScore = d.ref.number("min_score", lowestMinScore, 1, DefaultMinScore)
-	spec.Patterns = d.areas("patterns")
-	spec.Mask = d.areas("mask")
 	if d.ref.has("mask") || d.ref.has("mask_margin_px") && d.ref.require("mask", "outline the part that it is around") {
 		spec.MaskMarginPx = d.ref.number("mask_margin_px", 0, 1000, DefaultMaskMarginPx)
 	}
