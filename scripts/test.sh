@@ -107,6 +107,13 @@ build_test_programs() {
   go build -ldflags='-s -w' -tags gocv_specific_modules,assay_failpoint -o build/test-programs-assay_failpoint/ ./cmd/assayd
 }
 
+# On a fresh machine apt leaves a core idle for minutes, so the linter is built meanwhile. If that fails, lint says why.
+setup() { # TIER
+  if [[ $1 =~ ^(all|static)$ ]]; then scripts/golangci-lint.sh version >/dev/null & fi
+  scripts/setup.sh tests
+  wait
+}
+
 static() {
   stage lint scripts/lint.sh
   stage "generated code" scripts/check-generate.sh
@@ -160,5 +167,5 @@ case "${1:-all}" in
     exit 2
     ;;
 esac
-stage setup scripts/setup.sh tests
+stage setup setup "${1:-all}"
 "${1:-all}"
