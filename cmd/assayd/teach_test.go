@@ -74,7 +74,8 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 		}
 	}
 	recipe := filepath.Join(recipes, "cover.yaml")
-	if err := os.WriteFile(recipe, []byte("mine"), 0o600); err != nil {
+	const mine = "name: cover\nmodel: cover\nclasses: {\"*\": {review_at: 0.6}}\nbudget: 1s\n"
+	if err := os.WriteFile(recipe, []byte(mine), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	teach("--size=128", covers(t, 3, 4))
@@ -85,7 +86,7 @@ func TestTeachWritesVersionsAndOneRecipe(t *testing.T) {
 		}
 		wantGoodPartInGoldenSet(t, filepath.Join(models, "cover", version))
 	}
-	if text, err := os.ReadFile(recipe); err != nil || string(text) != "mine" {
+	if text, err := os.ReadFile(recipe); err != nil || string(text) != mine {
 		t.Errorf("the recipe says %q, %v; want it as the user left it", text, err)
 	}
 }
