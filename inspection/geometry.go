@@ -54,6 +54,16 @@ func (g Region) touches(b Box) bool {
 	return g.contains(Point{X: b.X1, Y: b.Y1}) // no edge intersects the box, so any corner decides
 }
 
+// enters reports whether box and polygon share more than their edges.
+func (g Region) enters(b Box) bool {
+	for i := range g.Polygon {
+		if p, q := g.edge(i); intersectsInterior(p, q, b) {
+			return true
+		}
+	}
+	return g.covers(b)
+}
+
 func (g Region) edge(i int) (p, q Point) {
 	return g.Polygon[i], g.Polygon[(i+1)%len(g.Polygon)]
 }

@@ -21,7 +21,7 @@ import (
 //	image unlike what the model was made for            UNDETERMINED  REFERENCE; nothing is called, see below
 //	a class without a rule at or above report_at        UNDETERMINED  UNKNOWN_CLASS
 //	a full list that may lack what would be called      UNDETERMINED  MODEL_OUTPUT; not where a defect fails the frame
-//	a view that no tool checks                          UNDETERMINED  REFERENCE
+//	a view that no tool checks, or an unknown one       UNDETERMINED  REFERENCE
 //	a tool's region that reaches beyond the image       UNDETERMINED  ALIGNMENT, IMAGE_LIMITS; nothing is called in it
 //	a called defect                                     FAIL, REVIEW  DEFECT
 //	a wrong count, or a code that is unread or wrong    FAIL          DEFECT, with the region's box
@@ -259,7 +259,7 @@ func (c *evaluation) checkIgnoredScore(distribution []Candidate) {
 	var topDefect *Candidate
 	ignored, ignores := 0.0, false
 	for i, k := range distribution {
-		if rule, _ := c.tool.Rule(k.Class); rule.Ignore {
+		if rule, _ := c.tool.Rule(k.Class); rule.Ignore && (rule.Expect == nil || rule.Expect.Max > 0) {
 			ignored += k.Score
 			ignores = true
 		} else if topDefect == nil || k.Score > topDefect.Score {
@@ -324,6 +324,9 @@ func (c *evaluation) suppressOverlaps(limit float64) {
 		return
 	}
 	all := SuppressAcrossClasses(slices.Concat(c.called, c.kept), limit, func(d Defect) (string, Box) {
+		if d.TemplateBox != nil { // the boxes of neighbours overlap when the part is turned
+			return d.Class, *d.TemplateBox
+		}
 		return d.Class, d.Box
 	})
 	n := 0

@@ -12,6 +12,9 @@ func (c *evaluation) evaluateTools(o Observation) {
 	regions := c.recipe.ToolRegions(c.view)
 	if len(regions) == 0 {
 		c.refuse(ReasonReference, "no tool checks view %q: correct the frame's view, or give it a region", c.view)
+	} else if !c.recipe.knowsView(c.view) {
+		c.refuse(ReasonReference, "the tools differ by view, and the recipe does not name view %q: "+
+			"correct the frame's view, or add it to views", c.view)
 	}
 	if c.recipe.Reference.Align == AlignRigid && (c.facts == nil || c.facts.Pose == nil) {
 		return // checkImageFacts has refused the frame, and the regions are nowhere
@@ -198,9 +201,11 @@ func (c *evaluation) admits(d Defect, rule ClassRule) bool {
 	return c.largeEnough(rule, d) && c.assignRegion(&d)
 }
 
-// holdsCentre reports whether an object belongs to the region, and not to a neighbour that the crop shows too.
+// holdsCentre reports whether an object belongs to the region, and not to a neighbour that the crop shows too. A
+// classifier's box is the whole crop, whose centre may lie beside a polygon.
 func (c *evaluation) holdsCentre(d Defect) bool {
-	return c.region == nil || c.region.touches(c.facts.templateBox(d).centre())
+	b := c.facts.templateBox(d)
+	return c.region == nil || c.region.touches(b.centre()) || b.encloses(c.region.Box())
 }
 
 // regionDefect returns a defect that fails the whole region.

@@ -137,6 +137,92 @@ func TestJudgeWithTools(t *testing.T) {
 	}
 }
 
+func TestJudgeWithChangedRegions(t *testing.T) {
+	const logo = "  - {name: logo,"
+	crop := inspection.Box{X1: 30, X2: 50, Y2: 20}
+	classified := func(scores map[string]float64) (o inspection.Observation) {
+		for class, score := range scores {
+			o.Candidates = append(o.Candidates, inspection.Candidate{Class: class, Score: score, Box: crop})
+		}
+		o.Distributions = [][]inspection.Candidate{o.Candidates}
+		o.Completed = true
+		return o
+	}
+	// Two pins side by side have almost the same box in the frame when the part is turned by 45 degrees.
+	pins := finding(spotAt("seated", 0.9, 5, 5), spotAt("burr", 0.95, 5, 5))
+	pins.Candidates[0].TemplateBox = &inspection.Box{X1: 5, Y1: 2, X2: 6, Y2: 18}
+	pins.Candidates[1].TemplateBox = &inspection.Box{X1: 7, Y1: 2, X2: 8, Y2: 18}
+	pins.CrossClassIoU = 0.5
+	for name, c := range map[string]struct {
+		from, to, view string
+		replaced       outputs
+		want           string
+	}{
+		"an include region next door hides nothing": {
+			logo, "  - {name: near, kind: include, box: [20, 0, 120, 5]}\n" + logo, "top",
+			outputs{"screw-1": finding(spotAt("seated", 0.9, 5, 5), spotAt("burr", 0.9, 1, 1))},
+			"FAIL DEFECT screws/burr@screw-1",
+		},
+		"a misspelt view":          {"100], view: bottom}", "100]}", "tpo", nil, "UNDETERMINED REFERENCE"},
+		"a view with common tools": {"100], view: bottom}", "100]}", "bottom", nil, "PASS"},
+		"a classifier on a concave polygon": {
+			"[50, 0], [30, 20]", "[50, 0], [34, 4], [30, 20]", "top",
+			outputs{"screw-2": classified(map[string]float64{"seated": 0.9})},
+			"PASS",
+		},
+		"what must be absent is no sign of a good part": {
+			"seated: {expect: 1, present_at: 0.8}", "seated: {ignore: true}, chip: {expect: 0}", "top",
+			outputs{"screw-2": classified(map[string]float64{"seated": 0.2, "chip": 0.45, "burr": 0.35})},
+			"REVIEW DEFECT screws/chip@screw-2",
+		},
+		"neighbours on a turned part": {"", "", "top", outputs{"screw-1": pins}, "FAIL DEFECT screws/burr@screw-1"},
+	} {
+		r, err := recipe.Parse("", []byte(strings.Replace(toolsRecipe, c.from, c.to, 1)), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := r.Judge(goodPump(c.view, c.replaced)); summary(got) != c.want {
+			t.Errorf("%s: got %s (%s), want %s", name, summary(got), got.Detail, c.want)
+		}
+	}
+}
+
+func TestFaultOfThePanelsCodeCountsAgainstEveryUnit(t *testing.T) {
+	const text = `name: panel
+budget: 1s
+image: {size: [200, 100]}
+regions:
+  - {name: left, tool: surface, box: [0, 0, 100, 100], unit: left}
+  - {name: face, tool: surface, box: [100, 0, 200, 100], unit: right}
+  - {name: mark, tool: serial, box: [150, 50, 190, 90]%s}
+tools:
+  surface: {model: face, classes: {anomaly: {review_at: 0.5}}}
+  serial: {code: {format: datamatrix}%s}
+`
+	for _, c := range []struct {
+		unit, use  string
+		leftIsGood bool
+	}{
+		{"", "", false},
+		{", unit: right", ", matches: serial", false},
+		{", unit: right", "", true},
+	} {
+		r, err := recipe.Parse("", fmt.Appendf(nil, text, c.unit, c.use), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o := goodPump("", outputs{"left": finding(), "mark": finding()})
+		j := r.Judge(o).Judgement(inspection.Job{Recipe: r}, "", o.Facts, inspection.Timings{}, time.Time{})
+		var p inspection.Part
+		p.Add(r.PartSpec(), "", j.Verdict)
+		frames := []inspection.Result{{Judgements: []inspection.Judgement{j}}}
+		got := r.UnitsMayPass(&p, inspection.InterlockConditions{}, frames)
+		if got[0].Good != c.leftIsGood || got[1].Good {
+			t.Errorf("%+v: got %+v", c, got)
+		}
+	}
+}
+
 func TestWrongCountMovesWithThePart(t *testing.T) {
 	r := parseTools(t)
 	r.Reference.Align = inspection.AlignRigid

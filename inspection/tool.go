@@ -75,9 +75,30 @@ func BoxOf(r image.Rectangle) Box {
 	return Box{X1: float64(r.Min.X), Y1: float64(r.Min.Y), X2: float64(r.Max.X), Y2: float64(r.Max.Y)}
 }
 
-// Overlaps reports whether the region shares a view, and at least one point, with the box around another.
+// Overlaps reports whether two regions share a view, and each reaches into the box around the other. Neighbours with a
+// common edge do not.
 func (g Region) Overlaps(other Region) bool {
-	return (other.View == "" || g.applies(other.View)) && g.touches(other.Box())
+	return (other.View == "" || g.applies(other.View)) && g.enters(other.Box()) && other.enters(g.Box())
+}
+
+// Hides reports whether the region is an exclude region that covers the box around another, in all views of that one.
+func (g Region) Hides(other Region) bool {
+	return g.Exclude && g.applies(other.View) && g.covers(other.Box())
+}
+
+// knowsView reports whether the recipe says which tools a view needs. Where they differ by view, a frame with a
+// misspelt view would otherwise get only the common ones.
+func (r *Recipe) knowsView(view string) bool {
+	differ := false
+	for _, g := range r.Regions {
+		if g.Tool != "" && g.View != "" {
+			if g.View == view {
+				return true
+			}
+			differ = true
+		}
+	}
+	return !differ || slices.Contains(r.Views, view)
 }
 
 // ToolRegions returns the regions of a view that have a tool, in the recipe's order.

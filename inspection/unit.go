@@ -87,12 +87,22 @@ func (r *Recipe) inOtherUnitsOnly(view, unit string, b Box) (other bool) {
 	return other && r.ViewUnits[view] != unit
 }
 
+// concernsAllUnits reports whether a defect's box does not say which unit is bad. That holds for a wrong count or code in
+// a region without a unit, and for a code that identifies the part: the image may show another one.
+func (r *Recipe) concernsAllUnits(d Defect) bool {
+	code := r.Tools[d.Tool].Code
+	if code != nil && (code.Serial != CodeUnused || code.Lot != CodeUnused) {
+		return true
+	}
+	return d.Unit == "" && (code != nil || d.Count != nil)
+}
+
 // unitVerdict is the verdict that a frame would have if the defects of all other units were false calls.
 func (r *Recipe) unitVerdict(f Result, unit string) Verdict {
 	ds := ActiveDispositions(f.Dispositions)
 	for i, j := range f.Judgements {
 		for _, d := range j.Defects {
-			if r.inOtherUnitsOnly(f.Frame.View, unit, j.Facts.templateBox(d)) {
+			if !r.concernsAllUnits(d) && r.inOtherUnitsOnly(f.Frame.View, unit, j.Facts.templateBox(d)) {
 				ds = append(ds, Disposition{Kind: FalseCall, Judgement: i, DefectID: d.ID})
 			}
 		}

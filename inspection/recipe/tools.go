@@ -131,13 +131,20 @@ func (d *recipeParser) checkCoverage() {
 	}
 }
 
-// checkRegion reports an include region that no tool looks at, and a tool's region that no image can show.
+// checkRegion reports an include region that no tool looks at, and a tool's region that is hidden or that no image can
+// show.
 func (d *recipeParser) checkRegion(n *yaml.Node, field string, g inspection.Region, checked []inspection.Region) {
 	if g.Tool == "" {
 		if !g.Exclude && !slices.ContainsFunc(checked, g.Overlaps) {
 			d.fail(n, field, "name its tool", "include region %q is outside every region with a tool", g.Name)
 		}
 		return
+	}
+	for _, other := range d.recipe.Regions {
+		if other.Hides(g) && d.recipe.Tools[g.Tool].Code == nil {
+			d.fail(n, field, "remove that one, and leave the area out of the other tools' regions",
+				"exclude region %q hides all of region %q from its own tool", other.Name, g.Name)
+		}
 	}
 	b := g.Box()
 	size, _ := d.recipe.SizeOf(g.View)

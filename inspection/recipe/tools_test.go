@@ -46,6 +46,8 @@ func TestParseRefusesToolsThatCheckNothing(t *testing.T) {
 		{"tool: surface,", "tool: surface, kind: exclude,", "an exclude region has no tool"},
 		{"tool: surface,", "", "name the region's tool"},
 		{mark, mark + "  - {name: rim, kind: include, box: [0, 0, 9, 9]}\n", "outside every region with a tool"},
+		{mark, mark + "  - {name: rim, kind: include, box: [1100, 0, 1200, 900]}\n", "outside every region with a tool"},
+		{mark, mark + "  - {name: head, kind: exclude, box: [300, 210, 396, 306]}\n", `hides all of region "screw-1"`},
 		{"1100, 850", "1300, 850", "reaches beyond the image"},
 		{"396, 306", "96, 96", "it has no area"},
 		{"budget:", "model: m\nbudget:", "the recipe has tools as well"},
