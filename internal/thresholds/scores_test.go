@@ -304,3 +304,15 @@ tools:
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestScoresUnderAnotherTemplateOfALocatedPartDoNotCount(t *testing.T) {
+	with := func(digest string) *inspection.Recipe {
+		templates := map[string]inspection.Template{"part": {Digest: digest}}
+		return &inspection.Recipe{
+			Reference: inspection.ReferenceSpec{Align: inspection.AlignRigid, Templates: templates},
+		}
+	}
+	if !sameInput(with("a"), with("a"), "") || sameInput(with("a"), with("b"), "") {
+		t.Error("a frame that names no template must be compared by the only one")
+	}
+}

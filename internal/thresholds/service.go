@@ -172,9 +172,8 @@ func (c *collector) frames(ctx context.Context, p inspection.Part, results []ins
 // sameInput reports whether two revisions preprocess a frame identically.
 func sameInput(a, b *inspection.Recipe, template string) bool {
 	only := func(r inspection.Recipe) *inspection.Recipe {
-		r.Reference.Templates = map[string]inspection.Template{
-			template: {Digest: r.Reference.Templates[template].Digest},
-		}
+		digest := r.Reference.Templates[r.Reference.KeyFor(template)].Digest
+		r.Reference.Templates = map[string]inspection.Template{template: {Digest: digest}}
 		return &r
 	}
 	return a == b || a.Name == b.Name && only(*a).SameReference(only(*b))
