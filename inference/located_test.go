@@ -218,3 +218,18 @@ tools: {traces: {model: pcb-pair, classes: {"*": {reject_at: 0.5}}}}
 		t.Errorf("the defect is at %v, want it around (309, 257)", b)
 	}
 }
+
+// The board's thin, repeated traces are also hard to locate.
+func TestMaskHidesTheSameInTheFrameAndInItsTemplate(t *testing.T) {
+	if testing.Short() {
+		t.Skip("loads the real model")
+	}
+	r := parseWithTemplate(t, `model: pcb-pair
+classes: {"*": {reject_at: 0.5}}
+reference: {folder: t, align: rigid, max_angle_deg: 10, max_shift_px: 10, mask: [{box: [0, 0, 400, 640]}]}
+`, board(false))
+	judge := judgeWith(t, newEngine(t, newORT(t), quickModels(t)), r)
+	if j := judge(asJPEG(t, board(false))); j.Verdict != inspection.Pass {
+		t.Errorf("the template itself: got %v (%s)", j.Verdict, j.Detail)
+	}
+}

@@ -51,12 +51,18 @@ func (e *Engine) prepareReferences(in *instance) error {
 	return nil
 }
 
-func (ref *reference) prepareForModel(w *imaging.Worker, in *instance, key string) error {
+func (ref *reference) prepareForModel(w *imaging.Worker, in *instance, key string) (err error) {
 	r := in.recipe
+	source := r.Reference.Templates[key]
+	if ref.locator != nil && needsReference(in.model.specs) {
+		if source, err = ref.locator.Masked(w, source); err != nil {
+			return err
+		}
+	}
 	tile := image.Pt(r.Tiling.Width, r.Tiling.Height)
 	shifts := r.Reference.Align == inspection.AlignTranslation
 	for _, spec := range in.model.specs {
-		t, err := w.NewTiledTemplate(r.Reference.Templates[key], spec, shifts, tile)
+		t, err := w.NewTiledTemplate(source, spec, shifts, tile)
 		if err != nil {
 			return err
 		}

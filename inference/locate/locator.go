@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"image"
+	"image/png"
 	"slices"
 	"sync"
 
@@ -30,8 +31,8 @@ type scratch struct {
 }
 
 // New prepares the search for the template with the given key. The error wraps inspection.ErrInvalid if the template
-// is missing or damaged, if a pattern has no edges, or if the template itself fits in two poses: every frame would then
-// be refused.
+// is missing or damaged, if a pattern has no edges, or if the template itself fits in no pose or in two: every frame would
+// then be refused.
 func New(w *imaging.Worker, ref inspection.ReferenceSpec, key string) (*Locator, error) {
 	t, ok := ref.Templates[key]
 	if !ok {
@@ -45,7 +46,7 @@ func New(w *imaging.Worker, ref inspection.ReferenceSpec, key string) (*Locator,
 		l, err = newLocator(rasterOf(decoded), ref, key)
 	}
 	if err == nil {
-		err = l.checkUnique(rasterOf(decoded))
+		err = l.findItself(rasterOf(decoded))
 	}
 	if err != nil {
 		//nolint:errorlint // err may be an ErrImage, which is a frame's fault
@@ -93,14 +94,22 @@ func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Loc
 	return l, nil
 }
 
-// checkUnique searches the template for its own part.
-func (l *Locator) checkUnique(template raster) error {
+// findItself searches the template for its own part. Thin, repeated lines can vanish at the level where poses are listed,
+// so it lowers that level until the part is found where it is.
+func (l *Locator) findItself(template raster) error {
 	s := new(scratch)
-	if _, err := l.choose(l.search(s, template), l.bounds.Size()); errors.Is(err, errAmbiguous) {
-		return fmt.Errorf("%w: add a pattern on a feature that tells them apart, narrow max_angle_deg or "+
-			"max_shift_px, or state the part's symmetry", err)
+	for {
+		m, err := l.choose(l.search(s, template), l.bounds.Size())
+		switch {
+		case errors.Is(err, errAmbiguous):
+			return fmt.Errorf("%w: add a pattern on a feature that tells them apart, narrow max_angle_deg or "+
+				"max_shift_px, or state the part's symmetry", err)
+		case err == nil && distance(m.at, l.pivot)+l.radius*turnBetween(m.angle, 0) < samePose*scaleOf(l.top):
+			return nil
+		case l.chooseVoters(l.top-1) != nil:
+			return errors.New("its patterns do not find the part in it: put them on an outline, a hole or a print")
+		}
 	}
-	return nil
 }
 
 // areasOf returns the areas that apply to a template.
@@ -212,6 +221,28 @@ func (l *Locator) Cut(dst, frame *imaging.Image, pose inspection.Pose, area imag
 			"camera; if that is only background, give the recipe a mask", inspection.ErrNotLocated, area, l.key)
 	}
 	return dst.Warp(frame, area, pose, l.backdrop)
+}
+
+// Masked returns the locator's template as Cut would show it, for a model that compares the two. Errors are those of
+// decoding.
+func (l *Locator) Masked(w *imaging.Worker, t inspection.Template) (inspection.Template, error) {
+	if len(l.mask) == 0 {
+		return t, nil
+	}
+	decoded := imaging.NewImage()
+	defer decoded.Close()
+	masked := imaging.NewImage()
+	defer masked.Close()
+	err := w.Decode(inspection.Image{Format: t.Format, Data: inspection.NewBuffer(nil, t.Data)}, imaging.RGB, decoded)
+	if err == nil {
+		err = l.Cut(masked, decoded, inspection.Pose{}, l.bounds)
+	}
+	if err != nil {
+		return t, err
+	}
+	t.Format = inspection.FormatPNG
+	t.Data, err = encodePNG(rasterOf(masked), png.NoCompression)
+	return t, err
 }
 
 // inFrame reports whether an area of the template lies within a frame, but for rounding.
