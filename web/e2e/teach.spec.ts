@@ -88,7 +88,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
     for (const file of [...stamped.slice(0, 4), ...defective.slice(0, 2)]) {
       expect(await inspect(node, [file])).toEqual(['REVIEW'])
     }
-    await inspect(node, covers(node, 'more-good'))
+    await inspect(node, covers(node, 'more-good').slice(0, 1)) // a spot check
     await expect(latestVerdicts.filter({ hasText: 'Pass' }).first()).toBeVisible()
 
     const waiting = await node.openCount()

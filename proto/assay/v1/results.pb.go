@@ -1184,7 +1184,8 @@ type ResultFilter struct {
 	Held bool `protobuf:"varint,21,opt,name=held,proto3" json:"held,omitempty"`
 	// Only results with a disposition that was not withdrawn.
 	Decided bool `protobuf:"varint,22,opt,name=decided,proto3" json:"decided,omitempty"`
-	// Only results that are not PASS, are spot checks, or ever had a disposition. A watch with it sees results enter and leave the queue.
+	// Only results that are not PASS, are spot checks, or ever had a disposition. A watch with it sees results enter and
+	// leave the queue.
 	Flagged       bool `protobuf:"varint,23,opt,name=flagged,proto3" json:"flagged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
