@@ -226,7 +226,7 @@ func TestMaskHidesTheSameInTheFrameAndInItsTemplate(t *testing.T) {
 	}
 	r := parseWithTemplate(t, `model: pcb-pair
 classes: {"*": {reject_at: 0.5}}
-reference: {folder: t, align: rigid, max_angle_deg: 10, max_shift_px: 10, mask: [{box: [0, 0, 400, 640]}]}
+reference: {folder: t, align: rigid, max_angle_deg: 10, max_shift_px: 10, mask: [{box: [0, 0, 270, 400]}]}
 `, board(false))
 	judge := judgeWith(t, newEngine(t, newORT(t), quickModels(t)), r)
 	if j := judge(asJPEG(t, board(false))); j.Verdict != inspection.Pass {

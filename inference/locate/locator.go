@@ -31,8 +31,8 @@ type scratch struct {
 }
 
 // New prepares the search for the template with the given key. The error wraps inspection.ErrInvalid if the template
-// is missing or damaged, if a pattern has no edges, or if the template itself fits in no pose or in two: every frame would
-// then be refused.
+// is missing or damaged, if a pattern has no edges, or if the template itself fits in no pose or in two: every frame
+// would then be refused.
 func New(w *imaging.Worker, ref inspection.ReferenceSpec, key string) (*Locator, error) {
 	t, ok := ref.Templates[key]
 	if !ok {
@@ -94,8 +94,8 @@ func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Loc
 	return l, nil
 }
 
-// findItself searches the template for its own part. Thin, repeated lines can vanish at the level where poses are listed,
-// so it lowers that level until the part is found where it is.
+// findItself searches the template for its own part. Thin, repeated lines can vanish at the level where poses are
+// listed, so it lowers that level until the part is found where it is.
 func (l *Locator) findItself(template raster) error {
 	s := new(scratch)
 	for {
