@@ -189,7 +189,7 @@ eval: setup ## Measure the models through a node: a table for each of three task
 EVAL_DATA = $(if $(INSPECTION_DATA),--data "$(INSPECTION_DATA)")
 
 .PHONY: eval-taught
-eval-taught: build ## Accuracy and speed of taught models; fails where a bar is missed (ARGS="--sets speed toys --draws 1")
+eval-taught: build ## Accuracy and speed of taught models; fails where a bar is missed (ARGS="--sets labels few --draws 1")
 	@scripts/fine.sh build/eval-taught
 	@test -x build/eval-taught/venv/bin/pip || python3 -m venv build/eval-taught/venv
 	@build/eval-taught/venv/bin/pip install --quiet numpy pillow

@@ -188,8 +188,8 @@ func (d *anomaly) regions(s *mapScratch, value, classes []float32, imageScore fl
 	return Answer{Candidates: candidates, Fragments: parts}, err
 }
 
-// regionClasses returns a function that names a region by the strongest class at its peak. Region -1 is the whole frame.
-// classes is [C,H,W]; without it every region has the first class.
+// regionClasses returns a function that names a region by the strongest class at its peak. Region -1 is the whole
+// frame. classes is [C,H,W]; without it every region has the first class.
 func (s *mapScratch) regionClasses(regions int, classes []float32) func(region int) int {
 	if classes == nil {
 		return func(int) int { return 0 }

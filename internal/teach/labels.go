@@ -14,8 +14,8 @@ const (
 	folds = 5
 	// minClassImages is the number of images from which a class is named.
 	minClassImages = 3
-	// These bound what labels cost on unknown defects. A model calls every image whose nearest-neighbour distance is this
-	// many times the threshold that its good images alone would give.
+	// These bound what labels cost on unknown defects. A model calls every image whose nearest-neighbour distance is
+	// this many times the threshold that its good images alone would give.
 	maxRatioAlone          = 1.5
 	maxRatioWithClassifier = 2
 	// aurocNoise is the loss of held-out AUROC that does not count against a classifier. The nearest-neighbour score

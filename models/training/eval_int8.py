@@ -2,7 +2,7 @@
 """Measure both graphs of taught models through a node, against the build before int8 (`make eval-taught`).
 
 Each of three draws teaches grade standard from 20 random good training images. The exit status is 1 if a product loses
-more than 0.5 points of image AUROC with either graph. docs/teach.md explains the table. Needs numpy and Pillow.
+more than 0.5 points of image AUROC with either graph. benchmarks/taught.md explains the table. Needs numpy and Pillow.
 """
 
 import argparse
@@ -35,7 +35,8 @@ def scores(home, assayd, images):
 def measure(args, home, assayd, name, draw):
     """Returns the scores of the good test images and then the bad ones, for each graph."""
     train, good, bad = product(args.data, name)
-    teach(home, random.Random(draw).sample(train, GOOD), [], assayd=assayd)
+    flags = ["--align=none"] if assayd == ASSAYD else []  # as the older build
+    teach(home, random.Random(draw).sample(train, GOOD), flags, assayd=assayd)
     recipe, version = home / "recipes/part.yaml", home / "models/part/1"
     recipe.write_text(recipe.read_text().replace("review_at: 0.5", "review_at: 0.1"))  # so that answers hold a score
     manifest = version / "model.yaml"

@@ -71,7 +71,7 @@ def accuracy(args, home, name, grade, draw):
 
 
 def labelled(args, home, name, grade, draw):
-    """name is a product of labelled/ and its labels: all, few (20 good, 10 bad), or wrong (all, 5 % of them swapped)."""
+    """name is a product of labelled/ and its labels: all, few (20 good, 10 bad), or wrong (5 % are swapped)."""
     folder, labels = name.split(", ")
     good, bad, *test = (
         sorted((args.data / "labelled" / folder / part).iterdir())
@@ -86,9 +86,11 @@ def labelled(args, home, name, grade, draw):
     printed = first_version(args, home, grade, good, defects={"defect": bad})
     seconds = time.monotonic() - start
     listed = [int(n) for n in re.findall(r"(?m)^ +[\d.]+  labelled .*/(\d+)\.\w+$", printed)]
-    note = f"{sum(n < swapped for n in listed)} of {2 * swapped} wrong labels among {len(listed)} listed"
+    note = f"taught in {seconds:.0f} s"
+    if swapped:
+        note = f"{sum(n < swapped for n in listed)} of {2 * swapped} wrong labels among {len(listed)} listed"
     with node(home) as client:
-        return {name: {**client.evaluate(*test), "note": f"{note}; taught in {seconds:.0f} s"}}
+        return {name: {**client.evaluate(*test), "note": note}}
 
 
 def tiles_by_kind(args, draw):
@@ -200,7 +202,9 @@ def cached(args, measure, *key):
 
 
 def print_tables(rows, rates):
-    print("| set | grade | draws | tests | image AUROC | false calls, % | missed, % | first draw |\n" + "|---" * 8 + "|")
+    print(
+        "| set | grade | draws | tests | image AUROC | false calls, % | missed, % | first draw |\n" + "|---" * 8 + "|"
+    )
     for (name, grade), by_draw in rows.items():
         draws = list(by_draw.values())
         means = [

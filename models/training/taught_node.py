@@ -128,6 +128,8 @@ def node(home, assayd=ASSAYD, more=()):
             "inference.threads=1",
             *more,
         ]
+        if not any(home.glob("models/part/*/model.int8.onnx")):  # with one graph and one thread there is no choice
+            settings.append("inference.measure=0s")
         process = subprocess.Popen([assayd, *(f"--set={s}" for s in settings)], stderr=log)
         try:
             text, deadline = "", time.monotonic() + 600

@@ -32,8 +32,8 @@ type Classifier struct {
 	Gain, Zero, Floor float64 // see Distance
 }
 
-// Distance returns the distance of a patch, given the sum of the banks' terms. The logit never lowers it, so being unlike
-// the known defects cannot hide an unknown one. Floor makes up for the threshold that the logits raise.
+// Distance returns the distance of a patch, given the sum of the banks' terms. The logit never lowers it, so being
+// unlike the known defects cannot hide an unknown one. Floor makes up for the threshold that the logits raise.
 func (c Classifier) Distance(nearest, logit float64) float64 {
 	return max(nearest+c.Gain*max(logit-c.Zero, 0), c.Floor*nearest)
 }

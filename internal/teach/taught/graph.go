@@ -57,8 +57,8 @@ type Extractor struct {
 
 // Widths returns the number of features of a patch in each feature map.
 //
-// The first map is the small backbone's, with each patch averaged with its neighbours. Grade fine uses it only to screen
-// training images, and adds two layers of DINOv2. Grade standard adds the map without averaging, if it is Labelled.
+// The first map is the small backbone's, with each patch averaged with its neighbours. Grade fine uses it only to
+// screen training images, and adds two layers of DINOv2. If Labelled, grade standard adds the map without averaging.
 func (e Extractor) Widths() []int {
 	switch {
 	case e.DINO != nil:
@@ -80,13 +80,13 @@ func (e Extractor) BankMaps() []int {
 // LabelMaps returns the indices of the maps that the classifier reads.
 func (e Extractor) LabelMaps() []int { return Indices(len(e.Widths()))[1:] }
 
-// Scorer is the learned part of a model. A patch's distance is the sum of the banks' terms, raised by the
-// classifier.
+// Scorer is the learned part of a model. A patch's distance is the sum of the banks' terms, raised by
+// the classifier.
 type Scorer struct {
 	Banks      []Bank      // one for each of Extractor.BankMaps
 	Classifier *Classifier // nil: none
 	Threshold  float64     // the distance that scores 0.5
-	// Classes are the names of defects, besides Anomaly. If there are any, Naming has an output for Anomaly and for each.
+	// Classes are the names of defects. If there are any, Naming has an output for Anomaly and one for each.
 	Classes []string
 	Naming  Layer
 }
