@@ -112,14 +112,7 @@ func (e *Engine) inspectTools(
 	enqueued := time.Now()
 	f := &toolFrame{engine: e, in: in, reference: ref, opts: taskOptionsOf(job), image: job.Frame.Image}
 	f.regions, f.groups = planTools(in, f.opts)
-	for _, g := range f.groups {
-		if g.model != nil {
-			var release func()
-			g.route = g.model.newRoute(g.opts, g.reservation(g.opts.Following))
-			g.opts.Reservation, release = g.route.reserve(g.reservation(len(g.regions)))
-			defer release()
-		}
-	}
+	defer f.reserve()()
 	if err := e.tileSlots.acquire(ctx, job.Class, f.latestAdmission); err != nil {
 		e.metrics.countRejection(job.Class, err)
 		e.releaseInstance(in)
@@ -142,6 +135,23 @@ func (e *Engine) inspectTools(
 		return inspection.Judgement{}, err
 	}
 	return f.judge(job)
+}
+
+// reserve chooses each model's device, and reserves time there for its regions. The result ends the reservations.
+func (f *toolFrame) reserve() (release func()) {
+	var releases []func()
+	for _, g := range f.groups {
+		if g.model != nil {
+			g.route = g.model.newRoute(g.opts, g.reservation(g.opts.Following))
+			g.opts.Reservation, release = g.route.reserve(g.reservation(len(g.regions)))
+			releases = append(releases, release)
+		}
+	}
+	return func() {
+		for _, end := range releases {
+			end()
+		}
+	}
 }
 
 // locateOptions returns the options of the first step. Its deadline leaves the time that the slowest model needs.

@@ -34,11 +34,11 @@ func JoinModels(refs ...ModelRef) ModelRef {
 
 // Members undoes JoinModels. The zero reference has none.
 func (m ModelRef) Members() (refs []ModelRef) {
-	for m.Name != "" {
+	for rest := m; rest.Name != ""; {
 		var one ModelRef
-		one.Name, m.Name, _ = strings.Cut(m.Name, ModelSeparator)
-		one.Version, m.Version, _ = strings.Cut(m.Version, ModelSeparator)
-		one.Digest, m.Digest, _ = strings.Cut(m.Digest, ModelSeparator)
+		one.Name, rest.Name, _ = strings.Cut(rest.Name, ModelSeparator)
+		one.Version, rest.Version, _ = strings.Cut(rest.Version, ModelSeparator)
+		one.Digest, rest.Digest, _ = strings.Cut(rest.Digest, ModelSeparator)
 		refs = append(refs, one)
 	}
 	return refs
