@@ -17,6 +17,8 @@ const maxCallRateRise = 0.05
 type controlSet struct {
 	passed   []frame
 	callRate float64 // of the active version, on its recent frames without a confirmed defect
+	// falseCallRate is its share of the good frames. The decided calls say how many of the waiting ones are false.
+	falseCallRate float64
 }
 
 // comparison is all that is known before a candidate is trained.

@@ -61,6 +61,7 @@ func (s *Service) decisions(ctx context.Context, p product, t models.Training) (
 func (s *Service) sampleControlSet(ctx context.Context, p product, pl *plan) (c controlSet, err error) {
 	var passed []frame
 	all, called := 0, 0
+	var decidedCalls inspection.FrameCounts
 	for _, recipe := range p.recipeNames() {
 		page, err := s.deps.Results.List(ctx, inspection.Query{Recipe: recipe, Limit: recentFrames})
 		if err != nil {
@@ -73,6 +74,9 @@ func (s *Service) sampleControlSet(ctx context.Context, p product, pl *plan) (c 
 			}
 		}
 		for _, f := range frames {
+			if f.called && (f.label == good || f.label == defective) {
+				count(&decidedCalls, f)
+			}
 			if f.label == defective {
 				continue
 			}
@@ -92,6 +96,10 @@ func (s *Service) sampleControlSet(ctx context.Context, p product, pl *plan) (c 
 		c.passed = append(c.passed, passed[i*len(passed)/n])
 	}
 	c.callRate = float64(called) / float64(max(all, 1))
+	if d := decidedCalls; d.Good > 0 {
+		falseCalls := float64((called+d.Defective)*d.Good) / float64(d.Good+d.Defective)
+		c.falseCallRate = falseCalls / (falseCalls + float64(all-called))
+	}
 	return c, nil
 }
 

@@ -10,8 +10,15 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// margin keeps a threshold away from the scores that it separates: the int8 graph scores slightly differently.
-const margin = 0.02
+const (
+	// margin keeps a threshold away from the scores that it separates: the int8 graph scores slightly differently.
+	margin = 0.02
+
+	// These apply while defects are too few to weigh escapes. See raise.
+	targetFalseCalls = 0.1
+	minFalseCalls    = 10  // held out; fewer say too little about the line
+	maxRaised        = 0.6 // 1.5 times the good images' distance, which also bounds a balanced threshold
+)
 
 // threshold is the worker.Chooser of a candidate. It starts from what training proposes, and goes down as far as
 // needed to keep the defects that the active version finds. See "The threshold" in docs/learn.md.
@@ -19,7 +26,7 @@ func (c *comparison) threshold(d worker.Draft) float64 {
 	v := d.Validation
 	start := teach.ProposedScore
 	if !v.Balanced {
-		start = c.carried
+		start = c.raise(d)
 	}
 	floor := c.floor(v)
 	lower := func(threshold float64, defects []frame, calls worker.Calls) float64 {
@@ -47,6 +54,58 @@ func (c *comparison) threshold(d worker.Draft) float64 {
 		return keepsKnown
 	}
 	return start // so that the report names the defects that stand in the way
+}
+
+// raise returns the lowest threshold, from the one in force upwards, that calls targetFalseCalls of the line's good
+// parts. It stays below each known defect that the threshold in force would call.
+//
+// Training cannot do this, because it takes its images for equals. Here the false calls stand for the good parts that
+// the active version calls, and the spot checks and the control set for those that it passes.
+func (c *comparison) raise(d worker.Draft) float64 {
+	const step = 0.002
+	folds := outOfFold(d.Validation)
+	byActive := map[bool][]worker.Call{} // the draft's calls on good parts, by whether the active version calls them
+	sample := func(frames []frame, calls worker.Calls) {
+		for _, f := range frames {
+			active := c.active[f.Key()]
+			if call := calls[f.Key()]; f.label != defective && f.file == "" && active.Judged && call.Judged {
+				byActive[active.Called] = append(byActive[active.Called], call)
+			}
+		}
+	}
+	sample(c.plan.heldOut, folds)
+	sample(c.control.passed, d.Calls)
+	called := byActive[true]
+	passed := byActive[false]
+	if len(called) < minFalseCalls {
+		return c.carried
+	}
+	falseCalls := func(threshold float64) float64 {
+		count := func(calls []worker.Call) (n float64) {
+			for _, call := range calls {
+				if calledAt(call, threshold) {
+					n++
+				}
+			}
+			return n
+		}
+		// The next false call counts as called, as in the rank ceil(0.9 (n + 1)) of a conformal quantile.
+		share := c.control.falseCallRate
+		return share*(count(called)+1)/float64(len(called)+1) + (1-share)*count(passed)/float64(max(len(passed), 1))
+	}
+	ceiling := maxRaised
+	for _, f := range c.known {
+		for _, call := range []worker.Call{d.Calls[f.Key()], folds[f.Key()]} {
+			if call.Score >= c.carried {
+				ceiling = min(ceiling, call.Score-margin)
+			}
+		}
+	}
+	threshold := c.carried
+	for threshold < ceiling && falseCalls(threshold) > targetFalseCalls {
+		threshold = min(threshold+step, ceiling)
+	}
+	return threshold
 }
 
 // floor returns the score below which more than a quarter of the first version's good images would be called. Later

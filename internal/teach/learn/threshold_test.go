@@ -118,6 +118,40 @@ func TestThresholdInForceCarriesOverUntilDefectsAreKnown(t *testing.T) {
 	}
 }
 
+func TestThresholdRisesToHoldTheLinesFalseCallRate(t *testing.T) {
+	for _, tc := range []struct {
+		name          string
+		falseCalls    int // score 0.501, 0.505, 0.509 and so on
+		rate          float64
+		passed        float64 // the score of one of the ten passed parts
+		defect, shift float64
+		want          float64
+	}{
+		{"a quarter is called", 20, 0.25, 0.3, 0.8, 0, 0.55}, // 7 remain: 0.25 * 8/21 is below 0.1
+		{"a passed part is called now", 20, 0.25, 0.56, 0.8, 0, 0.562},
+		{"the rate holds already", 20, 0.08, 0.3, 0.8, 0, 0.5},
+		{"too few false calls", 9, 0.25, 0.3, 0.8, 0, 0.5},
+		{"a known defect is in the way", 20, 0.25, 0.3, 0.55, 0, 0.53},
+		{"unknown defects bound it", 20, 0.25, 0.3, 0.8, 0.2, maxRaised},
+	} {
+		c, d := scene(map[string]float64{"0": tc.passed, "y": tc.defect}, "") // the active version misses y
+		d.Validation.Balanced = false
+		c.control.callRate = tc.rate
+		c.control.falseCallRate = tc.rate
+		c.plan.heldOut = slices.DeleteFunc(c.plan.heldOut, func(f frame) bool { return f.label == good })
+		for i := range tc.falseCalls {
+			f := frame{Frame: worker.Frame{ID: inspection.ResultID(fmt.Sprint("false", i))}, label: good}
+			c.plan.heldOut = append(c.plan.heldOut, f)
+			c.active[f.Key()] = worker.Call{Judged: true, Called: true}
+			s := teach.HeldOutScore{Name: f.Key(), Score: 0.501 + 0.004*float64(i) + tc.shift}
+			d.Validation.Scores = append(d.Validation.Scores, s)
+		}
+		if got := c.threshold(d); math.Abs(got-tc.want) > 1e-9 {
+			t.Errorf("%s: got %g, want %g", tc.name, got, tc.want)
+		}
+	}
+}
+
 func TestRejectAtFailsNoHeldOutGoodPart(t *testing.T) {
 	for highestGood, want := range map[float64]float64{0.3: 0.52, 0.611: 0.64, 0.79: inspection.NeverReject} {
 		if _, d := scene(map[string]float64{"a": highestGood}, ""); rejectAt(d.Validation) != want {
