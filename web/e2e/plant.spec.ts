@@ -46,7 +46,9 @@ async function teachProduct(node: AssayNode): Promise<void> {
   await new Program('assayd', ['teach', '--name=product', 'taught'], node.dir).output()
 
   const file = node.path('my-recipes/product.yaml')
-  const lines = [readFileSync(file, 'utf8').replace(/^keep:.*$/m, ''), 'keep: {pass: all}']
+  // Random spot checks would change the length of the queue.
+  const taught = readFileSync(file, 'utf8').replace(/^(keep|spot_check):.*$/gm, '')
+  const lines = [taught, 'keep: {pass: all}']
   if (!photoDir) lines.push('noun: {en: cover, zh-CN: 泵盖}')
   writeFileSync(file, `${lines.join('\n')}\n`)
 }

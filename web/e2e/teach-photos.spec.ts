@@ -4,7 +4,7 @@ import { basename } from 'node:path'
 import type { Result } from '../src/wire.gen.ts'
 import { dataDir, fineModelsDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
-import { clearQueue, dropImages, filesIn, submit } from './support/teaching.ts'
+import { clearQueue, dropImages, filesIn, setSpotChecks, submit } from './support/teaching.ts'
 
 test.skip(!dataDir, 'set INSPECTION_DATA to the folder with teach/solar_mono')
 
@@ -57,6 +57,7 @@ test("an engineer teaches from photos, and a reviewer's false calls are learned"
   await submit(engineer, 'Check images')
   await submit(engineer, /^Create (product|despite warnings)$/)
   await expect(engineer.section('Least like the others')).toBeVisible()
+  await setSpotChecks(node, 'cell', 'none')
 
   const defective = await calledAmong(cells('test/defect', 0, 25))
   const falseCalls = await calledAmong(cells('train/good', 1, 2).slice(20))

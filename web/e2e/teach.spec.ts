@@ -1,12 +1,12 @@
 // An engineer teaches a product on the page, and it learns from false calls.
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { ListResultsResponse } from '../src/wire.gen.ts'
 import { audit, axeViolations } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
 import { notJudged, type AssayNode } from './support/node.ts'
 import type { ReviewPage } from './support/review-page.ts'
-import { clearQueue, dropImages, filesIn, submit } from './support/teaching.ts'
+import { clearQueue, dropImages, filesIn, setSpotChecks, submit } from './support/teaching.ts'
 
 test.use({
   nodeSetup: {
@@ -79,11 +79,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
   })
 
   await test.step('inspect and review', async () => {
-    // A random sample would make the counts below differ from run to run.
-    await node.cli(['recipes', 'export', 'pump-cover'])
-    const recipe = node.path('pump-cover.yaml')
-    writeFileSync(recipe, readFileSync(recipe, 'utf8').replace('1/50', 'all'))
-    await node.cli(['recipes', 'apply', recipe, '--reason', 'check every part'])
+    await setSpotChecks(node, 'pump-cover', 'all')
 
     for (const file of [...stamped.slice(0, 4), ...defective.slice(0, 2)]) {
       expect(await inspect(node, [file])).toEqual(['REVIEW'])

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -114,13 +113,14 @@ func runTeach(ctx context.Context, a *cli.App, opts Options) error {
 	return nil
 }
 
-// checkMoreOften raises the recipe's share of spot checks, because the demo has only 40 covers.
+// checkMoreOften makes every passed cover a spot check. A random sample of so few would give another version 2 in each
+// run.
 func checkMoreOften(file string) error {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(file, bytes.Replace(text, []byte("spot_check: 1/50"), []byte("spot_check: 1/2 "), 1), 0o600)
+	return os.WriteFile(file, bytes.Replace(text, []byte("spot_check: 1/50"), []byte("spot_check: all "), 1), 0o600)
 }
 
 func improveCovers(ctx context.Context, a *cli.App, dir string, learn func(flags string) error) error {
@@ -175,7 +175,11 @@ func reviewCovers(ctx context.Context, a *cli.App, lot coverLot) error {
 	}
 	defer conn.Close()
 	queue := maps.Clone(score.called)
-	maps.Copy(queue, score.spotChecks)
+	for i, serial := range slices.Sorted(maps.Keys(score.spotChecks)) {
+		if i%2 == 0 { // learning tries the new version on the others
+			queue[serial] = score.spotChecks[serial]
+		}
+	}
 	for serial, id := range queue {
 		decision := &assayv1.NewDisposition{Id: "demo", Kind: proto.FromDispositionKind(inspection.JudgedGood)}
 		if lot.defective(serial) {
@@ -200,7 +204,7 @@ func reviewCovers(ctx context.Context, a *cli.App, lot coverLot) error {
 		score.falseCalls,
 		score.good,
 		len(score.called),
-		len(score.spotChecks),
+		len(queue)-len(score.called),
 	)
 	return nil
 }
@@ -220,7 +224,7 @@ func streamCovers(ctx context.Context, a *cli.App, lot coverLot, simulated bool)
 		ConnectTimeout: FrameTimeout,
 	}
 	s, err := a.OpenStream(ctx, flags, func(c *camera.StreamConfig) {
-		c.MaxFrames = runtime.GOMAXPROCS(0) + 1
+		c.MaxFrames = 1 // the order of the results decides the folds of cross-validation
 	})
 	if err != nil {
 		return score, err

@@ -1,8 +1,9 @@
 // Helpers for the Products tab.
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { expect } from '@playwright/test'
 import type { Result } from '../../src/wire.gen.ts'
+import type { AssayNode } from './node.ts'
 import type { ReviewPage } from './review-page.ts'
 
 /** The files of a folder, by name. */
@@ -39,6 +40,14 @@ export async function submit(review: ReviewPage, button: string | RegExp): Promi
   await review.button(button).click()
   const response = await answered
   expect(response.ok(), response.ok() ? undefined : await response.text()).toBe(true)
+}
+
+/** Replaces a taught recipe's random spot checks, with which each run would learn other images. */
+export async function setSpotChecks(node: AssayNode, name: string, share: 'all' | 'none') {
+  await node.cli(['recipes', 'export', name])
+  const file = node.path(`${name}.yaml`)
+  writeFileSync(file, readFileSync(file, 'utf8').replace('1/50', share))
+  await node.cli(['recipes', 'apply', file, '--reason', `spot checks: ${share}`])
 }
 
 /** Decides every defect in the queue: real on the defective parts, a false call on the others. Also the spot checks. */
