@@ -105,6 +105,11 @@ func (c *Cutter) Measure(frame inspection.Image) (inspection.ImageFacts, error) 
 
 // shift measures the frame's shift against a template, in whole pixels, as a node moves its regions.
 func (c *Cutter) shift(key string) (inspection.Pose, error) {
+	if key == "" && len(c.ref.Templates) == 1 { // a file in a folder names no view
+		for only := range c.ref.Templates {
+			key = only
+		}
+	}
 	if c.templates[key] == nil {
 		source, ok := c.ref.Templates[key]
 		if !ok {

@@ -35,6 +35,30 @@ func TestThePoseIsFoundToAFractionOfAPixelInAnyLight(t *testing.T) {
 	}
 }
 
+func TestCropsFollowAShiftAlsoForAFileWithoutAView(t *testing.T) {
+	at := func(x, y float64) inspection.Image {
+		return sceneOf(keyed(plate), inspection.Pose{X: x, Y: y}).image(t)
+	}
+	whole, _, err := cutterFor(t, inspection.ReferenceSpec{}).Crops(at(120, 100), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	cutter := cutterFor(t, inspection.ReferenceSpec{
+		Align:      inspection.AlignTranslation,
+		MaxShiftPx: 10,
+		Templates: map[string]inspection.Template{
+			"top": {Key: "top", Format: inspection.FormatPNG, Data: whole[0].Data.Bytes()},
+		},
+	})
+	area := image.Rect(80, 70, 160, 130)
+	if _, pose, err := cutter.Crops(at(126, 97), "", area); err != nil || pose.X != 6 || pose.Y != -3 {
+		t.Errorf("got %v, %v; want a shift by 6, -3", pose, err)
+	}
+	if _, _, err := cutter.Crops(at(135, 100), "top", area); !errors.Is(err, inspection.ErrNotLocated) {
+		t.Errorf("beyond max_shift_px: got %v, want ErrNotLocated", err)
+	}
+}
+
 func TestAFrameWithoutOneClearPoseIsRefused(t *testing.T) {
 	centred := func(angle float64) inspection.Pose { return inspection.Pose{X: 120, Y: 100, Angle: angle} }
 	type spec = inspection.ReferenceSpec
