@@ -8,6 +8,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/synthetic/assembly"
 	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 func TestPartsAtAnyAngleAreTaughtLocatedAndCalledInTheFrame(t *testing.T) {
@@ -44,6 +45,18 @@ func TestPartsAtAnyAngleAreTaughtLocatedAndCalledInTheFrame(t *testing.T) {
 	want := bad.ToImage(inspection.Point{X: (seal.X1 + seal.X2) / 2, Y: (seal.Y1 + seal.Y2) / 2})
 	if b := j.Defects[0].Box; !inspection.BoxArea(b).Contains(want) {
 		t.Errorf("got the box %v, want it around the seal at %v", b, want)
+	}
+
+	// Learning cuts the same upright crops. A whole frame would be an outlier.
+	decide := func(p assembly.Part, kind assayv1.DispositionKind) {
+		l.dispose(string(l.send(p.Code, halfSize(p)).ID), &assayv1.NewDisposition{Id: "first", Kind: kind})
+	}
+	decide(assembly.New(23, assembly.Good), assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_GOOD)
+	decide(assembly.New(24, assembly.MissingSeal), assayv1.DispositionKind_DISPOSITION_KIND_JUDGED_BAD)
+	r := must(l.client().Learn(l.Context(), learnCover)).GetReport()
+	if r.GetAdded().GetGood() != 1 || r.GetAdded().GetDefective() != 1 || len(r.GetOutliers()) > 0 ||
+		r.GetCandidate().GetFound() != 1 {
+		t.Errorf("got %v, want both parts learned, no outlier, and the defect found", r)
 	}
 
 	outside := assembly.New(22, assembly.Good)
