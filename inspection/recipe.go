@@ -121,10 +121,10 @@ type ReferenceSpec struct {
 	Search     // with AlignRigid
 }
 
-// KeyFor returns the key of the template for a Frame.ReferenceKey. With AlignRigid, a frame that names none gets the
-// only template: locating proves that it shows this part.
+// KeyFor returns the key of the template for a Frame.ReferenceKey. With AlignRigid, a recipe's only template serves
+// every frame: locating proves that it shows this part, and teaching cannot know what the camera calls its view.
 func (s *ReferenceSpec) KeyFor(named string) string {
-	if named == "" && s.Align == AlignRigid && len(s.Templates) == 1 {
+	if s.Align == AlignRigid && len(s.Templates) == 1 {
 		for key := range s.Templates {
 			return key
 		}

@@ -172,7 +172,7 @@ func TestACropIsUprightAndShowsOnlyWhatIsOnThePart(t *testing.T) {
 	}
 	// differing returns the box, about the part's centre, around the pixels that differ from the template.
 	differing := func(s scene) (all image.Rectangle) {
-		crops, _, err := cutterFor(t, ref).Crops(s.image(t), "top")
+		crops, _, err := cutterFor(t, ref).Crops(s.image(t), "a view that no template is named after")
 		if err != nil {
 			t.Fatal(err)
 		}

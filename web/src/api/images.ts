@@ -51,12 +51,14 @@ export function typicalImageOf(result: Result): ImageSource {
 /** The template that a result was compared with, given the keys of its recipe's templates. */
 export function templateOf(result: Result, keys: string[]): ImageSource | undefined {
   const recipe = result.judgements.find((j) => j.recipe?.name)?.recipe
-  const key = result.frame?.reference || result.frame?.view || keys[0]
+  const isLocated = locatedPose(result) || isLost(result)
+  const named = result.frame?.reference || result.frame?.view
+  const key = named && !(isLocated && keys.length === 1) ? named : keys[0]
   if (!recipe || !key || !keys.includes(key)) return
   const url = templateURL(recipe, key)
   const source = toSource(result, url, url)
   // Tiles need the image's size, and the template of a located part may be smaller than the frame.
-  return locatedPose(result) || isLost(result) ? { ...source, tilesURL: undefined } : source
+  return isLocated ? { ...source, tilesURL: undefined } : source
 }
 
 export const fetchGoodImage = (id: string, signal: AbortSignal) =>
