@@ -160,7 +160,7 @@ func (t *trainer) learnLabels(ctx context.Context, s *taught.Scorer, e *evidence
 		e.logits = make([][][]float64, folds)
 		for range taught.Rounds {
 			for fold, l := range learners {
-				l.Round(e.logits[fold])
+				l.Round(e.nearest, e.logits[fold])
 				networks[fold] = l.Network()
 			}
 			var err error

@@ -159,15 +159,22 @@ func (l *Learner) Network() Network {
 	return Network{Hidden: l.samples.forRaw(l.hidden.Layer), Output: l.output.clone()}
 }
 
-// Round does the next round of training. logits holds what Network gives each patch of each image. The first round does
-// not read it.
-func (l *Learner) Round(logits [][]float64) {
+// Round does the next round of training. nearest holds the nearest-neighbour distance of each patch of each image, and
+// logits what Network gives it. The first round does not read logits.
+//
+// In the broad rounds, the distances help to choose the patches. A small defect is lost among all patches of an image,
+// and a network left to itself often settles on a harmless feature that the few defective images happen to share.
+func (l *Learner) Round(nearest, logits [][]float64) {
+	ranks := logits
+	if l.round == 0 {
+		ranks = nearest
+	} else if l.round < broadRounds {
+		ranks = l.standardSum(nearest, logits)
+	}
 	var pools [2][]Bag
 	for label, bags := range l.bags {
 		for _, b := range bags {
-			if l.round > 0 {
-				b.Patches = b.Ranked(logits[b.Image])[:l.poolSize(len(b.Patches))]
-			}
+			b.Patches = b.Ranked(ranks[b.Image])[:l.poolSize(len(b.Patches))]
 			pools[label] = append(pools[label], b)
 		}
 	}
@@ -182,6 +189,35 @@ func (l *Learner) Round(logits [][]float64) {
 		l.output.step(learningRate, done)
 	}
 	l.round++
+}
+
+// standardSum adds two values of each patch, each divided by its standard deviation in the learner's bags.
+func (l *Learner) standardSum(a, b [][]float64) [][]float64 {
+	deviationA := l.deviation(a)
+	deviationB := l.deviation(b)
+	sums := make([][]float64, len(a))
+	for image := range a {
+		for p, v := range a[image] {
+			sums[image] = append(sums[image], v/deviationA+b[image][p]/deviationB)
+		}
+	}
+	return sums
+}
+
+// deviation returns the standard deviation of the values of the bags' patches. It is never 0.
+func (l *Learner) deviation(values [][]float64) float64 {
+	const minVariance = 1e-12
+	var n, sum, squares float64
+	for _, b := range slices.Concat(l.bags[0], l.bags[1]) {
+		for _, p := range b.Patches {
+			v := values[b.Image][p]
+			sum += v
+			squares += v * v
+			n++
+		}
+	}
+	mean := sum / n
+	return math.Sqrt(max(squares/n-mean*mean, minVariance))
 }
 
 // poolSize says how many of a bag's highest patches this round uses. It falls geometrically from a quarter of them.

@@ -2,6 +2,7 @@ package taught
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 )
 
@@ -21,26 +22,67 @@ func TestBoxesSayWhatTheDefectIs(t *testing.T) {
 	for i := 0; i < images; i += 2 {
 		bags = append(bags, Bag{i, Indices(patches), false}, Bag{i + 1, []int{defect - 1, defect, defect + 1}, true})
 	}
-	l := NewLearner(NewSamples(width, read, bags), bags, 0)
-	var logits [][]float64
-	for range Rounds {
-		l.Round(logits)
-		logits = nil
-		for image := range images + 2 { // the last two are new
-			logits = append(logits, nil)
-			for patch := range patches {
-				x := make([]float32, width)
-				read(x, image, patch)
-				logits[image] = append(logits[image], logitOf(l.Network(), x))
-			}
-		}
-	}
+	nearest := slices.Repeat([][]float64{make([]float64, patches)}, images+2) // the last two are new
+	logits := learn(NewSamples(width, read, bags), bags, nearest)
 	if got := logits[images+1]; got[defect] < got[bystander]+1 || got[defect] < Distance(logits[images])+1 {
 		t.Errorf("logits %.1f: want patch %d well above patch %d and a good image", got, defect, bystander)
 	}
 	if NewLearner(Samples{}, bags[:1], 0) != nil {
 		t.Error("a learner without a defective bag")
 	}
+}
+
+// A defect is three patches of many, and the nearest-neighbour distance points at it. The defective training images
+// also share a harmless shade, which is easier to find.
+func TestASmallDefectIsLearnedWithoutABox(t *testing.T) {
+	const images, patches, width, defect = 12, 256, 32, 100
+	read := func(dst []float32, image, patch int) {
+		random := rand.New(rand.NewPCG(uint64(image), uint64(patch)))
+		for i := range dst {
+			dst[i] = float32(random.NormFloat64())
+		}
+		for i := range width / 4 {
+			if image%2 == 1 && patch/3 == defect/3 {
+				dst[i] += 2
+			} else if image%2 == 1 && image < images && patch < patches/4 {
+				dst[width/2+i] += 2
+			}
+		}
+	}
+	var bags []Bag
+	var nearest [][]float64
+	for i := range images + 2 { // the last two are new
+		bags = append(bags, Bag{i, Indices(patches), i%2 == 1})
+		nearest = append(nearest, make([]float64, patches))
+		for p := range patches {
+			nearest[i][p] = float64(p) / patches
+			if i%2 == 1 && p/3 == defect/3 {
+				nearest[i][p] += 2
+			}
+		}
+	}
+	logits := learn(NewSamples(width, read, bags[:images]), bags[:images], nearest)
+	if got, good := logits[images+1][defect], slices.Max(logits[images]); got <= good {
+		t.Errorf("a new defect has the logit %.1f: want it above %.1f, the highest of a good image", got, good)
+	}
+}
+
+// learn trains a network, and returns its logits for the images of nearest.
+func learn(s Samples, bags []Bag, nearest [][]float64) (logits [][]float64) {
+	l := NewLearner(s, bags, 0)
+	x := make([]float32, len(s.mean))
+	for range Rounds {
+		l.Round(nearest, logits)
+		network := l.Network()
+		logits = make([][]float64, len(nearest))
+		for image := range nearest {
+			for patch := range nearest[image] {
+				s.read(x, image, patch)
+				logits[image] = append(logits[image], logitOf(network, x))
+			}
+		}
+	}
+	return logits
 }
 
 func logitOf(n Network, x []float32) float64 {
