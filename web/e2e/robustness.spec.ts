@@ -144,7 +144,7 @@ test('text from outside never becomes markup', async ({ node, page, review }) =>
   const classes = Object.fromEntries(
     markupTexts.map((text) => [text, { reviewAt: 0.3, rejectAt: 0.5, labels: { en: text } }]),
   )
-  const recipe = { references: [], pxPerMm: {}, classes }
+  const recipe = { references: [], pxPerMm: {}, regions: [], tools: {}, classes }
   await mockResults(page, results)
   await mockJson(page, '**/recipes/*/revisions/*', { recipe })
   await mockNotReady(page, markupTexts)
