@@ -162,19 +162,24 @@ func (l *Learner) Network() Network {
 // Round does the next round of training. nearest holds the nearest-neighbour distance of each patch of each image, and
 // logits what Network gives it. The first round does not read logits.
 //
-// In the broad rounds, the distances help to choose the patches. A small defect is lost among all patches of an image,
-// and a network left to itself often settles on a harmless feature that the few defective images happen to share.
+// With few defective images, the distances help to choose the patches of the broad rounds. A network left to itself
+// often settles on a harmless feature that those few happen to share. With many, the labels are the better guide: the
+// distances also point at dirt.
 func (l *Learner) Round(nearest, logits [][]float64) {
+	const fewDefects = 16
+	guided := len(l.bags[1]) < fewDefects
 	ranks := logits
-	if l.round == 0 {
+	if guided && l.round == 0 {
 		ranks = nearest
-	} else if l.round < broadRounds {
+	} else if guided && l.round < broadRounds {
 		ranks = l.standardSum(nearest, logits)
 	}
 	var pools [2][]Bag
 	for label, bags := range l.bags {
 		for _, b := range bags {
-			b.Patches = b.Ranked(ranks[b.Image])[:l.poolSize(len(b.Patches))]
+			if guided || l.round > 0 {
+				b.Patches = b.Ranked(ranks[b.Image])[:l.poolSize(len(b.Patches))]
+			}
 			pools[label] = append(pools[label], b)
 		}
 	}
