@@ -112,7 +112,8 @@ func (e *Engine) inspectTools(
 	enqueued := time.Now()
 	f := &toolFrame{engine: e, in: in, reference: ref, opts: taskOptionsOf(job), image: job.Frame.Image}
 	f.regions, f.groups = planTools(in, f.opts)
-	defer f.reserve()()
+	endReservations := f.reserve()
+	defer endReservations()
 	if err := e.tileSlots.acquire(ctx, job.Class, f.latestAdmission); err != nil {
 		e.metrics.countRejection(job.Class, err)
 		e.releaseInstance(in)

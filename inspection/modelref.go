@@ -34,11 +34,14 @@ func JoinModels(refs ...ModelRef) ModelRef {
 
 // Members undoes JoinModels. The zero reference has none.
 func (m ModelRef) Members() (refs []ModelRef) {
-	for rest := m; rest.Name != ""; {
+	names := m.Name
+	versions := m.Version
+	digests := m.Digest
+	for names != "" {
 		var one ModelRef
-		one.Name, rest.Name, _ = strings.Cut(rest.Name, ModelSeparator)
-		one.Version, rest.Version, _ = strings.Cut(rest.Version, ModelSeparator)
-		one.Digest, rest.Digest, _ = strings.Cut(rest.Digest, ModelSeparator)
+		one.Name, names, _ = strings.Cut(names, ModelSeparator)
+		one.Version, versions, _ = strings.Cut(versions, ModelSeparator)
+		one.Digest, digests, _ = strings.Cut(digests, ModelSeparator)
 		refs = append(refs, one)
 	}
 	return refs
