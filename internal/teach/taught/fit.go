@@ -162,24 +162,19 @@ func (l *Learner) Network() Network {
 // Round does the next round of training. nearest holds the nearest-neighbour distance of each patch of each image, and
 // logits what Network gives it. The first round does not read logits.
 //
-// With few defective images, the distances help to choose the patches of the broad rounds. A network left to itself
-// often settles on a harmless feature that those few happen to share. With many, the labels are the better guide: the
-// distances also point at dirt.
+// In the broad rounds, the distances help to choose the patches. A small defect is lost among all patches of an image,
+// and a network left to itself often settles on a harmless feature that the few defective images happen to share.
 func (l *Learner) Round(nearest, logits [][]float64) {
-	const fewDefects = 16
-	guided := len(l.bags[1]) < fewDefects
 	ranks := logits
-	if guided && l.round == 0 {
+	if l.round == 0 {
 		ranks = nearest
-	} else if guided && l.round < broadRounds {
+	} else if l.round < broadRounds {
 		ranks = l.standardSum(nearest, logits)
 	}
 	var pools [2][]Bag
 	for label, bags := range l.bags {
 		for _, b := range bags {
-			if guided || l.round > 0 {
-				b.Patches = b.Ranked(ranks[b.Image])[:l.poolSize(len(b.Patches))]
-			}
+			b.Patches = b.Ranked(ranks[b.Image])[:l.poolSize(len(b.Patches))]
 			pools[label] = append(pools[label], b)
 		}
 	}
