@@ -76,6 +76,9 @@ type ConfigChange struct {
 	Attachments []Attachment // with Data
 	Author      string
 	Reason      string
+	// Override and Detail go into the revision's AuditEntry.
+	Override bool
+	Detail   string
 }
 
 // MaxReason is the longest reason of a ConfigChange, in bytes.

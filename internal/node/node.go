@@ -20,6 +20,7 @@ import (
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/certs"
 	"github.com/assay-vision/assay/internal/alarm"
+	"github.com/assay-vision/assay/internal/audit"
 	"github.com/assay-vision/assay/internal/catalog"
 	"github.com/assay-vision/assay/internal/catalog/registry"
 	"github.com/assay-vision/assay/internal/config"
@@ -51,6 +52,7 @@ type Node struct {
 
 	store    *store.Store
 	journal  *store.Journal // nil: there is no shared database
+	audit    *audit.Log
 	images   *images.Store
 	plant    *revisions.Log // the plant's configuration
 	settings *settings.Service
@@ -137,6 +139,9 @@ func (n *Node) openStore(ctx context.Context) error {
 	}
 	n.store = st
 	n.onClose(func(context.Context) error { return st.Close() })
+	if err := n.openAudit(ctx); err != nil {
+		return err
+	}
 	// Before the journal: once that is shipped, others take it that this node has written lost revisions back.
 	if n.plant, err = revisions.Open(ctx, st, filepath.Join(n.cfg.Node.DataDir, revisionsDir), n.log); err != nil {
 		return err
@@ -280,6 +285,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		Gatherer:   n.reg,
 	}
 	deps.Access = n.access
+	deps.Audit = n.audit
 	deps.Served = n.served
 	if n.certs != nil { // an interface that holds nil is not nil
 		deps.Certificates = n.certs
@@ -362,6 +368,7 @@ func (n *Node) Run(ctx context.Context) error {
 	work.Go(func() { n.versions.Run(ctx) })
 	work.Go(func() { n.stations.Run(ctx) })
 	work.Go(func() { n.alarms.Run(ctx) })
+	work.Go(func() { n.runEverySecond(ctx, "audit entries wait on this node's disk", n.audit.Flush) })
 	n.startSettingsTasks(ctx, &work)
 	n.startStatsFlush(ctx, &work)
 	n.startAccessTasks(ctx, &work)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"path/filepath"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/tap"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
@@ -47,7 +49,9 @@ func (a *authorizer) admit(ctx context.Context, call *tap.Info) (context.Context
 		return ctx, nil // gRPC reports the unknown method
 	}
 	var source connIdentity
+	var from string
 	if p, ok := peer.FromContext(ctx); ok {
+		from = origin(p)
 		source, _ = p.AuthInfo.(connIdentity)
 	}
 	var authorization string
@@ -58,7 +62,7 @@ func (a *authorizer) admit(ctx context.Context, call *tap.Info) (context.Context
 	if err == nil {
 		source.conn.promote(valid)
 	}
-	admitted, err := authorize(ctx, rule, who, err)
+	admitted, err := authorize(ctx, rule, who, from, err)
 	if source.Role == access.Local || source.Name == cameraSocketName {
 		err = cmp.Or(checkNotProxied(call.Header), err)
 	}
@@ -85,7 +89,7 @@ func (a *authorizer) wrapHTTP(pattern string, next http.Handler) http.Handler {
 	rule := a.rules[pattern] // without a rule the server does not start
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		who, valid, err := a.authn.identifyRequest(r)
-		ctx, err := authorize(r.Context(), rule, who, err)
+		ctx, err := authorize(r.Context(), rule, who, stripPort(r.RemoteAddr), err)
 		if err != nil {
 			a.refused.Inc()
 			a.errs.WriteHTTP(w, r, err)
@@ -99,7 +103,7 @@ func (a *authorizer) wrapHTTP(pattern string, next http.Handler) http.Handler {
 }
 
 // authorize checks the result of identify against a rule, and returns a context that carries the principal.
-func authorize(ctx context.Context, r rule, who access.Principal, err error) (context.Context, error) {
+func authorize(ctx context.Context, r rule, who access.Principal, from string, err error) (context.Context, error) {
 	if r.right != access.Public { // public calls ignore an invalid key
 		if err == nil {
 			err = r.check(who)
@@ -108,7 +112,16 @@ func authorize(ctx context.Context, r rule, who access.Principal, err error) (co
 			return ctx, err
 		}
 	}
+	ctx = inspection.WithActor(ctx, inspection.Actor{Name: who.Name, Role: string(who.Role), From: from})
 	return access.WithCaller(ctx, who), nil
+}
+
+// origin returns where a gRPC call comes from: the caller's IP address, or the name of the node's socket.
+func origin(p *peer.Peer) string {
+	if p.LocalAddr != nil && p.LocalAddr.Network() == "unix" {
+		return filepath.Base(p.LocalAddr.String())
+	}
+	return stripPort(p.Addr.String())
 }
 
 // cancelWith returns a child of ctx that is also cancelled with valid, with the same cause.

@@ -100,6 +100,7 @@ type Deps struct {
 
 	// Security.
 	Access       Access
+	Audit        inspection.Auditor
 	Certificates Certificates
 	LocalPeers   TLSProvider // for nodes that call a plain loopback gRPC port over TLS; nil: there are none
 

@@ -21,6 +21,7 @@ type writer struct {
 	shared  bool // the database is PostgreSQL
 	dialect dialect
 	node    string // see tx.imageNode
+	name    string // of the node
 
 	rules       latestRules
 	wall        func() time.Time
@@ -50,6 +51,7 @@ func newWriter(db *sql.DB, cfg Config) *writer {
 		shared:    cfg.shared(),
 		dialect:   cfg.dialect(),
 		node:      cfg.imageNode(),
+		name:      cfg.Node,
 		wall:      cfg.Now,
 		timeline:  &timeline{},
 		deadlines: &deadlineFloor{},

@@ -307,6 +307,37 @@ CREATE TABLE job_orders (
 );
 CREATE INDEX job_orders_since ON job_orders (line, station, since);
 
+-- The audit log (ADR 0076); see inspection.AuditEntry.
+CREATE TABLE audit_log (
+    seq         BIGINT PRIMARY KEY,
+    id          TEXT COLLATE "C" NOT NULL UNIQUE,
+    at          BIGINT NOT NULL,
+    node        TEXT COLLATE "C" NOT NULL,
+    actor       TEXT COLLATE "C" NOT NULL,
+    role        TEXT COLLATE "C" NOT NULL,
+    origin      TEXT COLLATE "C" NOT NULL,
+    action      TEXT COLLATE "C" NOT NULL,
+    subject     TEXT COLLATE "C" NOT NULL,
+    before_text TEXT COLLATE "C" NOT NULL,
+    after_text  TEXT COLLATE "C" NOT NULL,
+    detail      TEXT COLLATE "C" NOT NULL,
+    reason      TEXT COLLATE "C" NOT NULL,
+    override    BIGINT NOT NULL,
+    count       BIGINT NOT NULL,
+    prev        TEXT COLLATE "C" NOT NULL,
+    hash        TEXT COLLATE "C" NOT NULL
+);
+CREATE INDEX audit_log_action ON audit_log (action, seq);
+CREATE INDEX audit_log_subject ON audit_log (subject, seq);
+-- +goose StatementBegin
+CREATE FUNCTION refuse_audit_change() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    RAISE EXCEPTION 'the audit log is append-only';
+END $$;
+-- +goose StatementEnd
+CREATE TRIGGER audit_log_no_change BEFORE UPDATE OR DELETE ON audit_log FOR EACH ROW EXECUTE FUNCTION refuse_audit_change();
+CREATE TRIGGER audit_log_no_truncate BEFORE TRUNCATE ON audit_log EXECUTE FUNCTION refuse_audit_change();
+
 CREATE TABLE shared_records (
     kind    TEXT COLLATE "C" NOT NULL,
     name    TEXT COLLATE "C" NOT NULL,

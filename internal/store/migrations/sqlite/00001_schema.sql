@@ -339,6 +339,48 @@ CREATE TABLE job_orders (
 ) WITHOUT ROWID;
 CREATE INDEX job_orders_since ON job_orders (line, station, since);
 
+-- The audit log (ADR 0076); see inspection.AuditEntry.
+CREATE TABLE audit_log (
+    seq         INTEGER PRIMARY KEY,
+    id          TEXT    NOT NULL UNIQUE,
+    at          INTEGER NOT NULL,
+    node        TEXT    NOT NULL,
+    actor       TEXT    NOT NULL,
+    role        TEXT    NOT NULL,
+    origin      TEXT    NOT NULL,
+    action      TEXT    NOT NULL,
+    subject     TEXT    NOT NULL,
+    before_text TEXT    NOT NULL,
+    after_text  TEXT    NOT NULL,
+    detail      TEXT    NOT NULL,
+    reason      TEXT    NOT NULL,
+    override    INTEGER NOT NULL,
+    count       INTEGER NOT NULL,
+    prev        TEXT    NOT NULL,
+    hash        TEXT    NOT NULL
+);
+CREATE INDEX audit_log_action ON audit_log (action, seq);
+CREATE INDEX audit_log_subject ON audit_log (subject, seq);
+-- +goose StatementBegin
+CREATE TRIGGER audit_log_no_update BEFORE UPDATE ON audit_log
+BEGIN
+    SELECT RAISE(ABORT, 'the audit log is append-only');
+END;
+-- +goose StatementEnd
+-- +goose StatementBegin
+CREATE TRIGGER audit_log_no_delete BEFORE DELETE ON audit_log
+BEGIN
+    SELECT RAISE(ABORT, 'the audit log is append-only');
+END;
+-- +goose StatementEnd
+-- +goose StatementBegin
+CREATE TRIGGER audit_log_no_replace BEFORE INSERT ON audit_log
+WHEN EXISTS (SELECT 1 FROM audit_log WHERE seq = NEW.seq OR id = NEW.id) -- REPLACE fires no DELETE trigger
+BEGIN
+    SELECT RAISE(ABORT, 'the audit log is append-only');
+END;
+-- +goose StatementEnd
+
 -- The latest version of each API key, account and certificate; see inspection.SharedRecord.
 CREATE TABLE shared_records (
     kind    TEXT    NOT NULL,

@@ -1,0 +1,127 @@
+package inspection
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Actor is who causes a change.
+type Actor struct {
+	Name string // as the credential proves it
+	Role string
+	From string // a network address, a socket or a file
+}
+
+// RoleSystem is the role of a node that acts by itself.
+const RoleSystem = "system"
+
+type actorKey struct{}
+
+// WithActor returns a context whose changes the audit log attributes to a.
+func WithActor(ctx context.Context, a Actor) context.Context {
+	return context.WithValue(ctx, actorKey{}, a)
+}
+
+// ActorOf returns the actor in ctx, or the zero Actor.
+func ActorOf(ctx context.Context) Actor {
+	a, _ := ctx.Value(actorKey{}).(Actor)
+	return a
+}
+
+// Auditor records a change that has no transaction in the store. Record cannot fail the change, which has happened: it
+// keeps the entry on disk while the database is away.
+type Auditor interface {
+	Record(ctx context.Context, e AuditEntry)
+}
+
+// AuditEntry is one change, or the denials of one caller in one minute. It must hold no secret. See docs/audit.md.
+type AuditEntry struct {
+	Action   string // "noun.verb", such as "recipe.change"
+	Subject  string // the name or id of what was changed
+	Before   string // the subject as text; empty: it did not exist
+	After    string
+	Detail   string // further facts, in one line
+	Reason   string // why, in the actor's words
+	Override bool   // a rule was overridden
+
+	// The log fills in those of these that are zero.
+	Actor Actor     // from the context, or else the node with RoleSystem
+	ID    string    // an entry whose ID is in the log is not added again
+	At    time.Time // when it happened, by the node's clock
+	Node  string
+	Count int // how often it happened
+
+	// The log sets these.
+	Seq  uint64 // 1, 2, 3, without gaps
+	Prev string // the Hash of entry Seq-1; empty for the first
+	Hash string // see Digest
+}
+
+// AuditTime is the layout of an entry's time, which is in UTC, in its digest and in an export.
+const AuditTime = "2006-01-02T15:04:05.000000Z"
+
+// Digest returns what Hash must be: the SHA-256, in hex, of all other fields as netstrings. Exports are verified by
+// other people's scripts, so the form must never change.
+func (e AuditEntry) Digest() string {
+	h := sha256.New()
+	for _, field := range [...]string{
+		strconv.FormatUint(e.Seq, 10), e.ID, e.At.UTC().Format(AuditTime), e.Node,
+		e.Actor.Name, e.Actor.Role, e.Actor.From,
+		e.Action, e.Subject, e.Before, e.After, e.Detail, e.Reason,
+		strconv.FormatBool(e.Override), strconv.Itoa(e.Count), e.Prev,
+	} {
+		fmt.Fprintf(h, "%d:%s,", len(field), field)
+	}
+	return hex.EncodeToString(h.Sum(nil))
+}
+
+// Head returns the head of a log that ends with e.
+func (e AuditEntry) Head() AuditHead { return AuditHead{e.Seq, e.Hash} }
+
+// AuditJSON returns a value as indented JSON, for Before and After.
+func AuditJSON(v any) string {
+	text, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		return fmt.Sprintf("%T cannot be shown: %v", v, err)
+	}
+	return string(text) + "\n"
+}
+
+// AuditHead names the last entry of the log at some time. Its hash stands for all entries up to it.
+type AuditHead struct {
+	Seq  uint64
+	Hash string
+}
+
+// String returns SEQ:HASH.
+func (h AuditHead) String() string { return fmt.Sprintf("%d:%s", h.Seq, h.Hash) }
+
+// ParseAuditHead parses SEQ:HASH. The error wraps ErrInvalid.
+func ParseAuditHead(s string) (AuditHead, error) {
+	number, hash, _ := strings.Cut(s, ":")
+	seq, err := strconv.ParseUint(number, 10, 63)
+	sum, hexErr := hex.DecodeString(hash)
+	if err != nil || hexErr != nil || seq == 0 || len(sum) != sha256.Size {
+		return AuditHead{}, fmt.Errorf("%w: head %q: give SEQ:HASH, as 'assay audit verify' prints it", ErrInvalid, s)
+	}
+	return AuditHead{seq, hex.EncodeToString(sum)}, nil
+}
+
+// AuditQuery selects entries. Zero fields select all.
+type AuditQuery struct {
+	Action       string // an action, or its noun
+	Actor        string
+	Subject      string
+	Since, Until time.Time // Until is exclusive
+	Overrides    bool      // only those
+	// After and Before are exclusive bounds of Seq.
+	After, Before uint64
+	OldestFirst   bool
+	Limit         int
+}
