@@ -41,6 +41,8 @@ type Recipe struct {
 	Keep        KeepPolicy
 	// SpotCheckEvery sends one passed frame in so many to review, see SpotChecks. 0: none.
 	SpotCheckEvery int
+
+	Release *ReleaseRule // what the next change must show; nil: only that it passes no confirmed defect
 }
 
 // Ref returns the reference that a judgement carries.
@@ -72,6 +74,7 @@ type RecipeChange struct {
 	// without that the recipe must be new.
 	Base       int
 	By, Reason string
+	Override   bool // see Approval
 }
 
 // RecipeRequest asks for a rollback or a retirement.
@@ -79,6 +82,7 @@ type RecipeRequest struct {
 	Name       string
 	Base       int // the revision that the author saw as active
 	By, Reason string
+	Override   bool // see Approval
 }
 
 // ModelSelector is "model" (its active version) or "model@version".

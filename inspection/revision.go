@@ -38,6 +38,10 @@ type Revision struct {
 	At          time.Time    `json:"at"`
 	// Since is At on the store's timeline. It tells which frames were captured under this revision.
 	Since Instant `json:"since"`
+	// Draft is the id of the release that made it. Active revisions with the same one are rolled back together.
+	Draft string `json:"draft,omitempty"`
+	// Rollback says that it undid the revision before it, whose release rule therefore stays in force.
+	Rollback bool `json:"rollback,omitempty"`
 }
 
 // Attachment is a file that belongs to a Revision. It is stored once, however many revisions have it.

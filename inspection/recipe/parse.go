@@ -96,6 +96,7 @@ func read(source string, data []byte) *recipeParser {
 		n,
 		"",
 		"name",
+		"release",
 		"model",
 		"reference",
 		"image",
@@ -121,6 +122,7 @@ func read(source string, data []byte) *recipeParser {
 		return d
 	}
 	d.names()
+	d.release()
 	d.reference()
 	d.views()
 	d.viewUnits()

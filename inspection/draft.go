@@ -1,0 +1,179 @@
+package inspection
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// DraftState says what has become of a Draft.
+type DraftState string
+
+// The states of a draft, as they are stored and sent.
+const (
+	DraftOpen      DraftState = "open"
+	DraftReleased  DraftState = "released"
+	DraftDiscarded DraftState = "discarded"
+)
+
+// Draft is a proposed change of what judges: recipe revisions, model versions to activate, or both. It is live nowhere
+// until it is released, and its content never changes (ADR 0074).
+type Draft struct {
+	ID      string        // see NewDraft
+	Seq     uint64        // rises with each stored draft
+	Recipes []DraftRecipe // by name
+	Models  []ModelRef    // by name
+
+	// Author is the first authenticated caller who saved it. Until there is one, it is the name that the first caller
+	// gave, and Authenticated is false.
+	Author        string
+	Authenticated bool
+	Reason        string
+	At            time.Time
+
+	State    DraftState
+	Held     string // why the gate last refused it, with the remedy; empty: it has not
+	ClosedBy string // who released or discarded it
+	ClosedAt time.Time
+}
+
+// DraftRecipe is the revision that a draft proposes for one recipe.
+type DraftRecipe struct {
+	Name        string       `json:"name"`
+	Base        int          `json:"base"` // the revision that it replaces; 0: the recipe is new
+	Digest      string       `json:"digest"`
+	Body        []byte       `json:"body"`                  // YAML
+	Attachments []Attachment `json:"attachments,omitempty"` // its templates
+}
+
+// Revision returns the recipe as a revision without a number.
+func (r DraftRecipe) Revision() Revision {
+	return Revision{
+		Kind:        RevisionRecipe,
+		Name:        r.Name,
+		Digest:      r.Digest,
+		Body:        r.Body,
+		Attachments: r.Attachments,
+	}
+}
+
+// NewDraft returns an open draft. Its ID is 12 hexadecimal digits of a hash over digests and bases, so the same change
+// is the same draft, whoever makes it and on whichever node.
+func NewDraft(recipes []DraftRecipe, models []ModelRef) Draft {
+	d := Draft{Recipes: slices.Clone(recipes), Models: slices.Clone(models), State: DraftOpen}
+	slices.SortFunc(d.Recipes, func(a, b DraftRecipe) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(d.Models, func(a, b ModelRef) int { return cmp.Compare(a.Name, b.Name) })
+	var content []byte
+	for _, r := range d.Recipes {
+		content = fmt.Appendf(content, "recipe %q %d %s\n", r.Name, r.Base, r.Digest)
+	}
+	for _, m := range d.Models {
+		content = fmt.Appendf(content, "model %q %q %s\n", m.Name, m.Version, m.Digest)
+	}
+	sum := sha256.Sum256(content)
+	d.ID = fmt.Sprintf("%x", sum[:6])
+	return d
+}
+
+var draftID = regexp.MustCompile(`^[0-9a-f]{12}$`)
+
+// IsDraftID reports whether text has the form of a draft's ID.
+func IsDraftID(text string) bool { return draftID.MatchString(text) }
+
+// Label names what the draft changes, as in "recipe board, model pcb@2".
+func (d Draft) Label() string {
+	var parts []string
+	for _, r := range d.Recipes {
+		parts = append(parts, "recipe "+r.Name)
+	}
+	for _, m := range d.Models {
+		parts = append(parts, "model "+m.Label())
+	}
+	return strings.Join(parts, ", ")
+}
+
+// DraftRequest asks for a Draft.
+type DraftRequest struct {
+	Recipes    []RecipeChange  // their By, Reason and Override are not used
+	Models     []ModelSelector // each with a version
+	By, Reason string
+}
+
+// Setup is all that decides the judgement of a recipe's frames.
+type Setup struct {
+	Recipe *Recipe  // with the data of its templates; that of a draft has Revision 0
+	Model  ModelRef // the versions of Recipe.Models, joined
+}
+
+// Same reports whether two setups have the same content.
+func (s Setup) Same(other Setup) bool {
+	return s.Recipe.Ref().Digest == other.Recipe.Ref().Digest && s.Model.Digest == other.Model.Digest
+}
+
+// Trial is one recipe with and without a draft.
+type Trial struct {
+	Draft  Setup
+	Active Setup        // zero if the recipe is new or retired, or lacks a model
+	Rule   *ReleaseRule // the one in force, never the draft's; nil: none
+}
+
+// ReleaseRule is a recipe's "release" key: what a report must show before anything that judges the recipe may change.
+type ReleaseRule struct {
+	MaxEscapes    int     // defective images that are not called
+	MaxFalseCalls float64 // share of the good images that are called, in [0, 1]
+	OtherApprover bool    // whoever releases a draft must not be its author
+}
+
+// Stricter returns the rule that demands all that either demands. Both may be nil.
+func (r *ReleaseRule) Stricter(other *ReleaseRule) *ReleaseRule {
+	if r == nil || other == nil {
+		return cmp.Or(r, other)
+	}
+	return &ReleaseRule{
+		MaxEscapes:    min(r.MaxEscapes, other.MaxEscapes),
+		MaxFalseCalls: min(r.MaxFalseCalls, other.MaxFalseCalls),
+		OtherApprover: r.OtherApprover || other.OtherApprover,
+	}
+}
+
+// String writes the rule as a recipe does.
+func (r *ReleaseRule) String() string {
+	text := fmt.Sprintf("{max_escapes: %d, max_false_calls: %.4g%%", r.MaxEscapes, 100*r.MaxFalseCalls)
+	if r.OtherApprover {
+		text += ", approver: other"
+	}
+	return text + "}"
+}
+
+// Approval asks for the release of a draft.
+type Approval struct {
+	By, Reason string
+	// Override releases it although the gate objects. Only an admin may override a ReleaseRule.
+	Override bool
+}
+
+// Consent is what the gate says of a release that it lets through.
+type Consent struct {
+	Reports    []string // the ids of the replays that it rests on
+	Overridden []string // the objections that were overridden
+}
+
+// HeldError says that the gate has refused a change, which is kept as a draft. It wraps ErrRefused.
+type HeldError struct {
+	Draft      string   // its id
+	Objections []string // each names its recipe
+	ByRule     bool     // a ReleaseRule objects, which only an admin can override
+	Remedy     string   // the next command
+}
+
+func (e *HeldError) Error() string {
+	return fmt.Sprintf("%v: %s. The change is kept as draft %s: %s",
+		ErrRefused, strings.Join(e.Objections, "; "), e.Draft, e.Remedy)
+}
+
+// Unwrap returns ErrRefused.
+func (e *HeldError) Unwrap() error { return ErrRefused }
