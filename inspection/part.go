@@ -57,6 +57,7 @@ type Part struct {
 	Order         RunOrder
 	SerialInDoubt bool // too many runs had this serial within RepeatWindow
 	Carrier       bool // the serial is that of a reusable carrier, so each of its runs is another part
+	Master        bool // the serial was that of a master part when the run was recorded; see Challenge
 
 	Rework
 

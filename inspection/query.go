@@ -16,6 +16,7 @@ type Query struct {
 	Held                           bool `json:",omitempty"` // only results that wait for an engineer, see IsHeld
 	Decided                        bool `json:",omitempty"` // only results with an active disposition
 	Flagged                        bool `json:",omitempty"` // only results that are not PASS, are spot checks, or were ever decided
+	Products                       bool `json:",omitempty"` // no results of master parts, see Result.Master
 	// Lines restricts the query to the lines that the caller may see. Empty: all.
 	Lines []string `json:",omitempty"`
 

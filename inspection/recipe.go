@@ -42,6 +42,8 @@ type Recipe struct {
 	// SpotCheckEvery sends one passed frame in so many to review, see SpotChecks. 0: none.
 	SpotCheckEvery int
 
+	Challenge *Challenge // nil: its stations are not checked with master parts
+
 	Release *ReleaseRule // what the next change must show; nil: only that it passes no confirmed defect
 }
 

@@ -152,6 +152,7 @@ type Result struct {
 	Node         string    // that recorded the frame and has its image; the server fills it in
 	Number       int64     // increases in recording order
 	Superseded   bool      // it would await review, but a later run of its serial cleared its findings
+	Master       bool      // it shows a master part, and no product; see Challenge
 }
 
 // Primary returns the first recorded judgement, or the zero Judgement (UNDETERMINED) if there is none.

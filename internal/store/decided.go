@@ -8,7 +8,8 @@ import (
 )
 
 // DecidedResults returns the latest results of a recipe that have a disposition and an effective verdict, the newest
-// first and at most limit (1 to 1000). Bulk decisions, simulated results and the images of heatmaps are left out.
+// first and at most limit (1 to 1000). Bulk decisions, simulated results, masters and the images of heatmaps are left
+// out.
 func (s *Store) DecidedResults(
 	ctx context.Context,
 	recipe string,
@@ -21,7 +22,7 @@ func (s *Store) DecidedResults(
 	}
 	// Dispositions lead: they are few beside the results of a recipe.
 	from := "results r WHERE r.n IN (SELECT result FROM dispositions WHERE bulk = '') AND " +
-		rowByRow("r.recipe = $1", "r.effective_verdict = $2", "r.simulated = 0") +
+		rowByRow("r.recipe = $1", "r.effective_verdict = $2", "r.simulated = 0", "r.master = 0") +
 		" ORDER BY r.n DESC LIMIT $3"
 	decided := selectResults(from, recipe, v.String(), limit).cancellable(s.dialect())
 

@@ -302,6 +302,9 @@ func (s *filterSQL) addRowFilters(q inspection.Query) {
 	if q.Flagged {
 		s.terms = append(s.terms, flaggedResult)
 	}
+	if q.Products {
+		s.terms = append(s.terms, rowByRow("r.master = 0"))
+	}
 	if q.Model != "" || q.ModelVersion != "" {
 		s.restrictToModel(q.Model, q.ModelVersion)
 	}

@@ -63,6 +63,7 @@ func (p *storedPart) columns() []column {
 		{"p.serial_in_doubt", &p.SerialInDoubt},
 		{"p.overruled", &p.overruled},
 		{"p.carrier", &p.Carrier},
+		{"p.master", &p.Master},
 		{"p.rework", &p.rework},
 	}
 }

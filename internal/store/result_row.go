@@ -84,6 +84,7 @@ func (r *resultRow) columns() []column {
 		{"r.part", &r.part},
 		{"r.duplicate", &r.duplicate},
 		{"r.superseded", &r.Superseded},
+		{"r.master", &r.Master},
 	}
 }
 

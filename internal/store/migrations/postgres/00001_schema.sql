@@ -53,6 +53,7 @@ CREATE TABLE results (
     revision          BIGINT NOT NULL,
     part              BIGINT NOT NULL DEFAULT 0,
     duplicate         BIGINT NOT NULL DEFAULT 0,
+    master            BIGINT NOT NULL DEFAULT 0,
     open              BIGINT NOT NULL CHECK (open IN (0, 1)),
     superseded        BIGINT NOT NULL DEFAULT 0,
     held              BIGINT NOT NULL DEFAULT 0,
@@ -213,6 +214,7 @@ CREATE TABLE parts (
     rework          TEXT COLLATE "C",
     standing        BIGINT NOT NULL DEFAULT 0,
     carrier         BIGINT NOT NULL DEFAULT 0,
+    master          BIGINT NOT NULL DEFAULT 0,
     CHECK (verdict <> 'PASS' OR complete = 1)
 ) PARTITION BY RANGE (n);
 CREATE INDEX parts_changed ON parts (revision) WHERE revision <> n;

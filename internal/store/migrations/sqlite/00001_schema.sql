@@ -58,6 +58,7 @@ CREATE TABLE results (
     revision          INTEGER NOT NULL,
     part              INTEGER NOT NULL DEFAULT 0, -- n of its part; 0: none
     duplicate         INTEGER NOT NULL DEFAULT 0, -- its part had this image already, and does not count it again
+    master            INTEGER NOT NULL DEFAULT 0, -- inspection.Result.Master
     open              INTEGER NOT NULL CHECK (open IN (0, 1)), -- inspection.NeedsReview
     superseded        INTEGER NOT NULL DEFAULT 0, -- it would be open, but a later run has cleared its part
     held              INTEGER NOT NULL DEFAULT 0, -- inspection.IsHeld
@@ -239,6 +240,7 @@ CREATE TABLE parts (
     rework          TEXT, -- JSON of inspection.Rework (ADR 0055); NULL: it was always good
     standing        INTEGER NOT NULL DEFAULT 0, -- inspection.Part.Stands
     carrier         INTEGER NOT NULL DEFAULT 0, -- inspection.Part.Carrier
+    master          INTEGER NOT NULL DEFAULT 0, -- inspection.Part.Master
     CHECK (verdict <> 'PASS' OR complete = 1)
 );
 CREATE UNIQUE INDEX parts_changed ON parts (revision) WHERE revision <> n;

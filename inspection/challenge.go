@@ -1,0 +1,180 @@
+package inspection
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Challenge says how a station proves that it still tells good parts from bad ones: by inspecting master parts, whose
+// truth is known. See docs/challenge-parts.md.
+type Challenge struct {
+	Every           time.Duration // from a good check until the next one is due; 0: never by time
+	AfterChangeover bool          // a job order for another lot, work order, product or recipe makes a check due
+	AfterRelease    bool          // so does a new revision of the recipe, or a new active version of its models
+	// Grace is how long a station may inspect products while a check is due. It counts from the first such product, so
+	// an idle station never becomes overdue.
+	Grace       time.Duration
+	StopOverdue bool     // an overdue check stops the station, besides its alarm
+	Masters     []Master // at least one is bad
+}
+
+// Master is a part with a known truth.
+type Master struct {
+	Serial string
+	Bad    bool   // a model must call it, with FAIL or REVIEW; otherwise a model must pass it
+	Region string // of the recipe, in which a bad master must be called; empty: anywhere
+}
+
+// HasMaster reports whether a serial is that of one of the masters. c may be nil.
+func (c *Challenge) HasMaster(serial string) bool {
+	_, ok := c.master(serial)
+	return ok
+}
+
+func (c *Challenge) master(serial string) (Master, bool) {
+	if c != nil {
+		if i := slices.IndexFunc(c.Masters, func(m Master) bool { return m.Serial == serial }); i >= 0 {
+			return c.Masters[i], true
+		}
+	}
+	return Master{}, false
+}
+
+// ChallengeEventKind says what happened in a station's checks. The values are part of the API and the database.
+type ChallengeEventKind string
+
+// The kinds. The first three are the outcomes of one run of a master.
+const (
+	ChallengeRight    ChallengeEventKind = "right"    // the master got its verdict
+	ChallengeWrong    ChallengeEventKind = "wrong"    // it did not: the check has failed
+	ChallengeUnproven ChallengeEventKind = "unproven" // the run proves nothing
+	ChallengeGood     ChallengeEventKind = "good"     // all masters were right
+	ChallengeOverdue  ChallengeEventKind = "overdue"  // the grace is over
+	ChallengeResumed  ChallengeEventKind = "resumed"  // a person has waived the check
+)
+
+// ChallengeEvent is one entry in the history of a station's checks.
+type ChallengeEvent struct {
+	Number                int64 // rises with each event, with gaps
+	Line, Station, Recipe string
+	Kind                  ChallengeEventKind
+	Serial                string   // of the master; only for a run
+	Part                  ResultID // the run; empty for other kinds
+	Detail                string   // one sentence for a person
+	At                    time.Time
+	Suspect               SuspectRange // only for ChallengeWrong
+}
+
+// SuspectRange is the time of receipt of the parts whose images a failed check has put in doubt. From is inclusive.
+type SuspectRange struct {
+	From time.Time `json:"from"` // the last good check, or else when the station began to be checked
+	To   time.Time `json:"to"`   // when the station stopped
+}
+
+// ChallengeQuery selects stations, or their events. Zero fields do not limit.
+type ChallengeQuery struct {
+	Line, Station string
+	Lines         []string // the lines that the caller may see; empty: all
+	Before        int64    // only events with a smaller Number
+	Limit         int      // of events, 1..1000; 0 means 100
+}
+
+// Matches reports whether a station is selected.
+func (q ChallengeQuery) Matches(line, station string) bool {
+	return (q.Line == "" || q.Line == line) && (q.Station == "" || q.Station == station) &&
+		(len(q.Lines) == 0 || slices.Contains(q.Lines, line))
+}
+
+// JudgeMaster says what a run of one of the recipe's masters proves, and why. frames are the run's results.
+//
+// Only the primary judgements count. So no operator can make a master right, and neither can a late judgement: the line
+// had the fallback by then.
+func (r *Recipe) JudgeMaster(run *Part, frames []Result) (outcome ChallengeEventKind, why string) {
+	m, listed := r.Challenge.master(run.Serial)
+	if !listed {
+		return ChallengeUnproven, fmt.Sprintf("it is no master of recipe %q, which judged it", r.Name)
+	}
+	if doubt := r.doubtOnMaster(run, frames); doubt != "" {
+		return ChallengeUnproven, doubt
+	}
+
+	region := r.regionNamed(m.Region)
+	verdict := Pass
+	called := "" // describes the first call
+	seen := false
+	for _, f := range frames {
+		j := f.Primary()
+		verdict = Strictest(verdict, j.Verdict)
+		seen = seen || region.applies(f.Frame.View)
+		for _, d := range j.Called() {
+			if m.Bad && (m.Region == "" || region.holdsDefect(f.Frame.View, d, j.Facts)) {
+				return ChallengeRight, fmt.Sprintf("%s: %s", d.Verdict, describeCall(d))
+			}
+			called = cmp.Or(called, describeCall(d))
+		}
+	}
+	switch {
+	case !m.Bad && verdict == Pass:
+		return ChallengeRight, "PASS"
+	case !m.Bad:
+		return ChallengeWrong, fmt.Sprintf("the good master got %s: %s", verdict, cmp.Or(called, "no defect was named"))
+	case !seen:
+		return ChallengeUnproven, fmt.Sprintf("view %s, which has region %s, is missing", region.View, m.Region)
+	case verdict == Pass:
+		return ChallengeWrong, "the bad master got PASS"
+	case m.Region == "":
+		return ChallengeRight, verdict.String()
+	}
+	return ChallengeWrong, fmt.Sprintf("the bad master got %s, but nothing was called in region %s: %s",
+		verdict, m.Region, cmp.Or(called, "no defect was named"))
+}
+
+// RepeatedMasterImage says why a master's run with a known image proves nothing.
+const RepeatedMasterImage = "the image is a repeat of an earlier one: take a new one"
+
+// doubtOnMaster says why a run is not one measurement that the recipe's models have judged in full, or returns "".
+func (r *Recipe) doubtOnMaster(run *Part, frames []Result) string {
+	if !run.Complete || len(frames) == 0 {
+		return "the run is not complete"
+	}
+	if run.MixesParts() {
+		return "its run id has named two parts"
+	}
+	for _, f := range frames {
+		switch j := f.Primary(); {
+		case f.Frozen():
+			return RepeatedMasterImage
+		case j.Source != SourceModel || j.Verdict == Undetermined:
+			return fmt.Sprintf("no model has judged it (%s)", j.Reason)
+		case j.Recipe.Digest != r.Digest:
+			return "its views were judged by different recipes or revisions"
+		}
+	}
+	if taken, _ := run.Order.StartTimes(); taken == 0 {
+		return RepeatedMasterImage
+	}
+	return ""
+}
+
+// regionNamed returns a region, or the zero value, which applies to every view.
+func (r *Recipe) regionNamed(name string) Region {
+	if i := slices.IndexFunc(r.Regions, func(g Region) bool { return g.Name == name }); i >= 0 {
+		return r.Regions[i]
+	}
+	return Region{}
+}
+
+// holdsDefect reports whether a defect was called in the region. A defect names only one of the include regions that it
+// touches, so those are tested by geometry.
+func (g Region) holdsDefect(view string, d Defect, facts *ImageFacts) bool {
+	return d.Region == g.Name || g.Tool == "" && g.applies(view) && g.touches(facts.templateBox(d))
+}
+
+func describeCall(d Defect) string {
+	if d.Region != "" {
+		return fmt.Sprintf("%s (score %.2f) in region %s", d.Class, d.Score, d.Region)
+	}
+	return fmt.Sprintf("%s (score %.2f)", d.Class, d.Score)
+}
