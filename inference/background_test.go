@@ -106,7 +106,7 @@ func TestFrameUsesOneThreadWhileOthersAreQueued(t *testing.T) {
 			if err := b.Do(
 				context.Background(),
 				delayed,
-				TaskOptions{Class: inspection.ClassBulk},
+				TaskOptions{Class: inspection.ClassBackground},
 				&fakeTask{number: 1},
 			); err != nil {
 				t.Error(err)

@@ -53,6 +53,8 @@ type TaskOptions struct {
 	Reservation *schedule.Reservation[Session]
 }
 
+func (o TaskOptions) yields() bool { return schedule.Yields(o.Class, o.Deadline) }
+
 // Batcher implements dynamic batching: it queues samples, batches those that share a session, and returns each result
 // to its caller. schedule.Queue decides what runs next. A cancelled or infeasible sample is never started, and a
 // started one is always finished.
@@ -377,7 +379,7 @@ type assignment struct {
 	batch   []*request
 	dropped []*request    // to be answered as too late
 	wait    time.Duration // the batch should wait this long for more samples
-	alone   bool          // no other worker was busy
+	alone   bool          // no other worker was busy, and the batch may take their threads
 	at      time.Time
 }
 
@@ -390,7 +392,7 @@ func (b *Batcher) nextBatch(worker int) assignment {
 	now := time.Now()
 	d := b.queue.Next(worker, now)
 	taken := int64(len(d.Batch) + len(d.Dropped))
-	alone := b.unanswered.Add(taken) == taken
+	alone := b.unanswered.Add(taken) == taken && !d.Confined
 	b.metrics.depth.Sub(float64(taken))
 	b.mu.Unlock()
 	return assignment{
@@ -410,10 +412,15 @@ func requestsOf(samples []*schedule.Sample[Session, *request]) (requests []*requ
 }
 
 // tryAcquireAllThreads gives all threads to a worker with own requests, if no other request is queued or running.
-func (b *Batcher) tryAcquireAllThreads(own int) bool {
+// Queued requests that yield count only if its own do too.
+func (b *Batcher) tryAcquireAllThreads(own int, yields bool) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.queue.Len() > 0 || b.unanswered.Load() > int64(own) {
+	waiting := b.queue.Len()
+	if !yields {
+		waiting -= b.queue.Yielding()
+	}
+	if waiting > 0 || b.unanswered.Load() > int64(own) {
 		return false
 	}
 	b.allThreadsTaken = true

@@ -229,7 +229,11 @@ func missingTemplate(job inspection.Job) string {
 	)
 }
 
-func (e *Engine) observe(t inspection.Timings) {
+// observe counts a frame's timings, unless it yields: a replay must not show in the latencies of the lines.
+func (e *Engine) observe(job *inspection.Job, t inspection.Timings) {
+	if schedule.Yields(job.Class, job.Deadline) {
+		return
+	}
 	e.metrics.step("queue", t.Queue)
 	e.metrics.step("decode", t.Decode)
 	e.metrics.step("compute_input", t.ComputeInput)

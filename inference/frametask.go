@@ -238,7 +238,7 @@ func (s *frameTask) judge(job *inspection.Job) (_ inspection.Judgement, err erro
 		s.in.model.lightingMonitor.observe(&job.Frame, s.lighting, start)
 	}
 	s.timings.ComputeOutput += time.Since(start)
-	s.engine.observe(s.timings)
+	s.engine.observe(job, s.timings)
 	judgement := ruling.Judgement(*job, s.engine.node, &facts, s.timings, time.Now())
 	judgement.Device = s.route.device()
 	return judgement, nil

@@ -29,9 +29,9 @@ func (e *Engine) Load() inspection.Load {
 	return load
 }
 
-// depth returns how many samples wait.
+// depth returns how many samples wait, without those that yield.
 func (b *Batcher) depth() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.queue.Len()
+	return b.queue.Len() - b.queue.Yielding()
 }

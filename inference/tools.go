@@ -276,7 +276,7 @@ func (f *toolFrame) judge(job *inspection.Job) (inspection.Judgement, error) {
 	}
 	f.observeLighting(&job.Frame, start)
 	timings.ComputeOutput += time.Since(start)
-	f.engine.observe(timings)
+	f.engine.observe(job, timings)
 	j := ruling.Judgement(*job, f.engine.node, &facts, timings, time.Now())
 	j.Device = f.device()
 	return j, nil

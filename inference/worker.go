@@ -74,7 +74,7 @@ func (w *worker) serve(requests []*request) {
 	now := time.Now()
 	live := requests[:0:0]
 	for _, req := range requests {
-		if req.session != (backgroundSession{}) {
+		if req.session != (backgroundSession{}) && !req.opts.yields() {
 			w.batcher.metrics.queueWait.Observe(now.Sub(req.enqueued).Seconds())
 		}
 		if !w.dropIfCancelled(req, now) {
@@ -220,7 +220,7 @@ func (w *worker) runBatch(batch Batch, size int, requests []*request) (outs []de
 	ranParallel := false
 	err = w.guard(func() error {
 		if parallel, ok := batch.(ParallelBatch); ok && w.startedAlone &&
-			w.batcher.tryAcquireAllThreads(len(requests)) {
+			w.batcher.tryAcquireAllThreads(len(requests), requests[0].opts.yields()) {
 			ranParallel = true
 			defer w.batcher.releaseAllThreads()
 			w.batcher.beginParallel(requests[0].session)

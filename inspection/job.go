@@ -11,7 +11,7 @@ type Class uint8
 // The classes, from highest to lowest priority.
 const (
 	ClassLine       Class = iota // a part on a line is waiting for this verdict
-	ClassBulk                    // simulated frames: eval, replay, benchmark
+	ClassBulk                    // replays, simulated frames and tensor clients; without a deadline it yields
 	ClassBackground              // warm-up, measuring, re-judging
 )
 
@@ -64,7 +64,7 @@ func (f Forecast) Known() bool { return f.Takes > 0 }
 // Done returns the total predicted latency.
 func (f Forecast) Done() time.Duration { return f.Wait + f.Takes }
 
-// Evidence records additional judgements of recorded frames: late, duplicate and shadow ones.
+// Evidence records additional judgements of recorded frames: late and duplicate ones.
 type Evidence interface {
 	Append(ctx context.Context, key FrameKey, j Judgement) error
 }

@@ -124,8 +124,11 @@ func (q *Queue[K, V]) backlogAhead(
 	for c, lanes := range q.lanes {
 		for _, l := range lanes {
 			n := len(l.samples)
-			if c == class {
+			switch c {
+			case class:
 				n, _ = slices.BinarySearchFunc(l.samples, s, compareDeadlines)
+			case bulk:
+				n = l.withDeadline() // the others yield
 			}
 			if c == class && l.session == s.Session {
 				batchMates = n % l.estimate.current[m.sizeIndex(l.estimate, n+1)].Size
@@ -141,7 +144,7 @@ func (q *Queue[K, V]) backlogAhead(
 		if !p.Deadline.IsZero() {
 			before = q.clock(p.Deadline) <= s.due
 		}
-		if e != nil && (before || c != class) {
+		if e != nil && (before || c != class) && (c == class || !Yields(p.Class, p.Deadline)) {
 			ahead[c].add(e, p.Remaining, q.predictFill(p, t), m)
 		}
 	}

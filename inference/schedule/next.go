@@ -10,7 +10,8 @@ import (
 //
 // A batch holds samples of one session with adjacent deadlines. While all deadlines can be met, the order is earliest
 // deadline first (EDF). Under overload the batch with the highest throughput goes first, and skipped samples stay
-// queued. The earliest deadline never sets the batch size: see docs/adr/0009.
+// queued. The earliest deadline never sets the batch size: see docs/adr/0009. Bulk work without a deadline is
+// paced: see Yields.
 func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 	t := q.clock(now)
 	q.finishBatch(executor, t)
@@ -30,7 +31,13 @@ func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 		class := q.shares.next(waiting, longest)
 		l := q.earliestLane(class)
 		w := q.chooseBatch(l, t)
-		if wait := q.batchDelay(l, w, t); wait > 0 {
+		wait := q.batchDelay(l, w, t)
+		first := l.samples[w.from]
+		yields := Yields(first.Class, first.Deadline)
+		if yields && wait == 0 {
+			w, wait = q.pace(l, w, t)
+		}
+		if wait > 0 {
 			if d.Wait == 0 || wait < d.Wait {
 				d.Wait = wait
 			}
@@ -48,6 +55,13 @@ func (q *Queue[K, V]) Next(executor int, now time.Time) Decision[K, V] {
 		}
 		l.estimate.extendTrust(w.duration, t)
 		d.Batch = q.take(class, l, w.from, w.from+w.count)
+		for _, s := range d.Batch {
+			q.noteLine(s, s.due-t-max(w.duration, s.fill+q.runTime(s, l.estimate)), t)
+		}
+		if yields {
+			q.lastYielding = t
+			d.Confined = t < q.history.runningUntil
+		}
 		d.Size = w.size
 		d.Wait = 0
 		return d
@@ -81,6 +95,7 @@ func (q *Queue[K, V]) dropInfeasible(class int, t time.Duration) []*Sample[K, V]
 		l := q.lanes[class][i]
 		n := 0
 		for n < len(l.samples) && q.infeasible(l.samples[n], l.estimate, t) {
+			q.noteDropped(l.samples[n], t)
 			n++
 		}
 		if n > 0 {

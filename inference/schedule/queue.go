@@ -31,6 +31,7 @@ type Sample[K comparable, V any] struct {
 	due, arrived time.Duration // Deadline (or noDeadline) and Arrival on the queue's clock
 	rate         *fillRate     // of its source; nil where nothing is decoded
 	fill         time.Duration // predicted time to decode it
+	executors    int           // as lineSample.executors
 	queued       bool
 }
 
@@ -55,6 +56,8 @@ type Decision[K comparable, V any] struct {
 	Size    int
 	Wait    time.Duration
 	Dropped []*Sample[K, V]
+	// Confined is true if Batch yields to a line that is running. It must not take the threads of other executors.
+	Confined bool
 }
 
 // Queue holds the samples that wait and decides which run next. It must not be used by two goroutines at the same time.
@@ -70,6 +73,8 @@ type Queue[K comparable, V any] struct {
 	depth         [numClasses]int
 	parallelUntil time.Duration // expected end of a run that uses all executors
 	closed        bool
+	history       lineHistory
+	lastYielding  time.Duration // when the last batch that yields began
 
 	reservations []*Reservation[K]
 }
@@ -192,6 +197,7 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 	class := classOf(s)
 	switch {
 	case q.infeasible(s, e, t):
+		q.noteDropped(s, t)
 		return fmt.Errorf(
 			"%w: %v are left, decoding and running take %v",
 			inspection.ErrDeadline,
@@ -205,6 +211,7 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 		q.shares.join(class)
 	}
 	q.depth[class]++
+	s.executors = q.depth[line] + q.running(line) + s.Following
 	s.queued = true
 	l := q.ensureLane(class, s.Session, e)
 	at, _ := slices.BinarySearchFunc(l.samples, s, compareDeadlines)
@@ -316,7 +323,11 @@ func (q *Queue[K, V]) LastStart(s *Sample[K, V], now time.Time) (time.Time, bool
 // Expire removes a waiting sample that can no longer be in time, and reports whether it did.
 func (q *Queue[K, V]) Expire(s *Sample[K, V], now time.Time) bool {
 	l := q.laneOf(s)
-	return l != nil && q.infeasible(s, l.estimate, q.clock(now)) && q.Remove(s)
+	if l == nil || !q.infeasible(s, l.estimate, q.clock(now)) {
+		return false
+	}
+	q.noteDropped(s, q.clock(now))
+	return q.Remove(s)
 }
 
 // Contains reports whether a sample is in the queue.
@@ -370,5 +381,5 @@ func (q *Queue[K, V]) Len() int {
 	return n
 }
 
-// Close stops waiting for larger batches: queued samples run as they are.
+// Close stops pacing, and waiting for larger batches: queued samples run as they are.
 func (q *Queue[K, V]) Close() { q.closed = true }

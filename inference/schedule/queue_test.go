@@ -240,7 +240,7 @@ func (m *simulator) check(e *event) error {
 	return nil
 }
 
-// With the executor never idle the classes share its time 64 : 8 : 1, and a line waits for one bulk batch at most.
+// With deadlines and a busy executor, classes share its time 64 : 8 : 1, and a line waits for one bulk batch at most.
 func TestQueueSharesTimeByClassWeight(t *testing.T) {
 	curve := schedule.ProportionalCurve([]int{1})
 	m, err := newSimulator(schedule.Config{Executors: 1, Depth: 10_000}, curve, 3)
@@ -249,7 +249,7 @@ func TestQueueSharesTimeByClassWeight(t *testing.T) {
 	}
 	var events []*event
 	for i := range 9000 {
-		events = append(events, &event{at: 1, class: inspection.Class(i % 3), session: i % 3})
+		events = append(events, &event{at: 1, budget: time.Hour, class: inspection.Class(i % 3), session: i % 3})
 	}
 	if err := m.play(events); err != nil {
 		t.Fatal(err)
