@@ -2,6 +2,7 @@ package inspection
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -76,6 +77,32 @@ type Replay struct {
 
 // Recipe returns the name of the recipe that is replayed.
 func (r ReplayRequest) Recipe() string { return r.Draft.Recipe.Name }
+
+// Source names the images for a person, as in "test set cups" or "frames of lot 7 to 2026-11-22T08:00:00Z".
+func (r ReplayRequest) Source() string {
+	switch {
+	case r.TestSet != "" && r.Only != "":
+		return fmt.Sprintf("the %s images of test set %s", r.Only, r.TestSet)
+	case r.TestSet != "":
+		return "test set " + r.TestSet
+	case r.Filter == nil:
+		return "given images"
+	}
+	var terms []string
+	add := func(name, value string) {
+		if value != "" {
+			terms = append(terms, name+" "+value)
+		}
+	}
+	add("of lot", r.Filter.Lot)
+	add("of line", r.Filter.Line)
+	add("of station", r.Filter.Station)
+	if !r.Filter.From.IsZero() {
+		add("from", r.Filter.From.UTC().Format(time.RFC3339))
+	}
+	add("to", r.Filter.To.UTC().Format(time.RFC3339))
+	return "frames " + strings.Join(terms, " ")
+}
 
 // Err returns nil if the replay is done. Otherwise the error says why it has no report, and wraps ErrNotReady while it
 // runs, and else ErrRefused.

@@ -39,7 +39,7 @@ type ReplayImage struct {
 	Budget    time.Duration `json:"budget_ns,omitempty"`
 
 	// Draft and Baseline are nil where that side gave no judgement. They have no heatmap. To keep a long time range
-	// small, a frame of it that both sides pass has only their verdict, source and timings.
+	// small, a PASS of a frame that a filter selected has only its verdict, source and timings.
 	Draft    *Judgement `json:"draft,omitempty"`
 	Baseline *Judgement `json:"baseline,omitempty"`
 	Recorded bool       `json:"recorded,omitempty"` // Baseline is the judgement that the line got

@@ -35,6 +35,7 @@ const (
 	TopicClockOffsets  Topic = "camera_clocks"
 	TopicConfig        Topic = "config"
 	TopicJobOrders     Topic = "job_orders"
+	TopicReplays       Topic = "replays" // that one has begun or ended
 	TopicSharedRecords Topic = "shared_records"
 
 	topicEpochs  Topic = "epochs"

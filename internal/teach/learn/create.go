@@ -134,7 +134,7 @@ func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (no
 			task.New,
 			worker.Example{
 				Frame:  worker.Frame{ID: inspection.ResultID(key)},
-				Origin: models.TrainingImage{Part: []string{partKey(data)}},
+				Origin: models.TrainingImage{Part: []string{models.PartKey(data)}},
 			},
 		)
 	}

@@ -1,8 +1,6 @@
 package learn
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"slices"
 	"strings"
 
@@ -127,25 +125,11 @@ func defectBoxes(r inspection.Result) (boxes []inspection.Box) {
 	return boxes
 }
 
-func partKeys(r inspection.Result, noRead []string) (keys []string) {
-	if s := r.Frame.Serial; !inspection.IsNoRead(s, noRead) {
-		keys = append(keys, partKey([]byte("serial "+s)))
+func partKeys(r inspection.Result, noRead []string) []string {
+	if inspection.IsNoRead(r.Frame.Serial, noRead) {
+		r.Frame.Serial = ""
 	}
-	if k := r.Frame.Key; r.Frame.RunID != "" {
-		keys = append(keys, partKey([]byte("run "+k.Line+"\n"+k.Station+"\n"+r.Frame.RunID)))
-	}
-	if len(r.Image.SHA256) >= partKeyLength {
-		keys = append(keys, r.Image.SHA256[:partKeyLength])
-	}
-	return keys
-}
-
-const partKeyLength = 16
-
-// partKey hashes a part identifier, because users of all lines may read a manifest.
-func partKey(b []byte) string {
-	sum := sha256.Sum256(b)
-	return hex.EncodeToString(sum[:])[:partKeyLength]
+	return models.PartKeys(r.Frame, r.Image.SHA256)
 }
 
 func (f frame) origin() models.TrainingImage {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/models"
 )
 
 // withFiles returns an example for each uploaded file, and a source of their images and those of results.
@@ -25,7 +26,7 @@ func (s *Service) withFiles(p product, files []inspection.LabelledFile) ([]frame
 			},
 			label:  good,
 			usable: true,
-			part:   []string{partKey(im.Data.Bytes())}, // as that of a frame with these bytes
+			part:   []string{models.PartKey(im.Data.Bytes())}, // as that of a frame with these bytes
 		}
 		f.file = cmp.Or(file.Name, string(f.ID))
 		if file.Defective {

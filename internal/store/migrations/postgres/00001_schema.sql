@@ -350,6 +350,50 @@ CREATE TABLE shared_records (
     PRIMARY KEY (kind, name)
 );
 
+-- == Replays (ADR 0073)
+
+CREATE TABLE replays (
+    id            TEXT COLLATE "C" PRIMARY KEY,
+    recipe        TEXT COLLATE "C" NOT NULL,
+    draft_id      TEXT COLLATE "C" NOT NULL,
+    draft_key     TEXT COLLATE "C" NOT NULL,
+    request       TEXT COLLATE "C" NOT NULL,
+    set_digest    TEXT COLLATE "C" NOT NULL,
+    defect_digest TEXT COLLATE "C" NOT NULL,
+    state         TEXT COLLATE "C" NOT NULL CHECK (state IN ('running', 'done', 'failed', 'cancelled')),
+    detail        TEXT COLLATE "C" NOT NULL DEFAULT '',
+    cursor        TEXT COLLATE "C" NOT NULL DEFAULT '',
+    listed        BIGINT NOT NULL DEFAULT 0,
+    total         BIGINT NOT NULL DEFAULT 0,
+    done          BIGINT NOT NULL DEFAULT 0,
+    leader        TEXT COLLATE "C" NOT NULL,
+    led_until     BIGINT NOT NULL,
+    kept          BIGINT NOT NULL DEFAULT 0,
+    started       BIGINT NOT NULL,
+    ended         BIGINT,
+    report        TEXT COLLATE "C"
+);
+CREATE INDEX replays_started ON replays (started, id);
+CREATE INDEX replays_draft ON replays (draft_key, started, id);
+CREATE INDEX replays_running ON replays (id) WHERE state = 'running';
+
+CREATE TABLE replay_images (
+    replay        TEXT COLLATE "C" NOT NULL,
+    n             BIGINT NOT NULL,
+    result        TEXT COLLATE "C" NOT NULL,
+    state         TEXT COLLATE "C" NOT NULL CHECK (state IN ('open', 'same', 'changed', 'missing', 'unjudged')),
+    holder        TEXT COLLATE "C" NOT NULL DEFAULT '',
+    claim         TEXT COLLATE "C" NOT NULL DEFAULT '',
+    due           BIGINT NOT NULL DEFAULT 0,
+    attempts      BIGINT NOT NULL DEFAULT 0,
+    waits         BIGINT NOT NULL DEFAULT 0,
+    body          TEXT COLLATE "C" NOT NULL,
+    PRIMARY KEY (replay, n)
+);
+CREATE INDEX replay_images_open ON replay_images (replay, due, n) WHERE state = 'open';
+CREATE INDEX replay_images_notable ON replay_images (replay, n) WHERE state <> 'open' AND state <> 'same';
+CREATE INDEX replay_images_result ON replay_images (replay, result);
+
 -- == The order of changes, and restores
 
 CREATE TABLE revision_counter (
@@ -714,6 +758,7 @@ CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON camera_clocks EXECUTE F
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON config_state EXECUTE FUNCTION stamp_change('config');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON epochs EXECUTE FUNCTION stamp_change('epochs');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON job_orders EXECUTE FUNCTION stamp_change('job_orders');
+CREATE TRIGGER stamp AFTER INSERT OR UPDATE OF state ON replays EXECUTE FUNCTION stamp_change('replays');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON shared_records EXECUTE FUNCTION stamp_change('shared_records');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON station_terms EXECUTE FUNCTION stamp_change('terms');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON registrations EXECUTE FUNCTION stamp_change('cluster');

@@ -394,6 +394,50 @@ CREATE TABLE shared_records (
     PRIMARY KEY (kind, name)
 ) WITHOUT ROWID;
 
+-- == Replays (ADR 0073)
+
+CREATE TABLE replays (
+    id            TEXT    PRIMARY KEY,
+    recipe        TEXT    NOT NULL,
+    draft_id      TEXT    NOT NULL,
+    draft_key     TEXT    NOT NULL, -- ReplaySide.Key
+    request       TEXT    NOT NULL, -- JSON
+    set_digest    TEXT    NOT NULL,
+    defect_digest TEXT    NOT NULL,
+    state         TEXT    NOT NULL CHECK (state IN ('running', 'done', 'failed', 'cancelled')),
+    detail        TEXT    NOT NULL DEFAULT '',
+    cursor        TEXT    NOT NULL DEFAULT '', -- of the filter's next page
+    listed        INTEGER NOT NULL DEFAULT 0,
+    total         INTEGER NOT NULL DEFAULT 0,
+    done          INTEGER NOT NULL DEFAULT 0,
+    leader        TEXT    NOT NULL, -- the node that lists the images, or writes the report
+    led_until     INTEGER NOT NULL, -- timeline
+    kept          INTEGER NOT NULL DEFAULT 0, -- 1: it is cited; -1: it is being deleted
+    started       INTEGER NOT NULL,
+    ended         INTEGER,
+    report        TEXT    -- JSON
+);
+CREATE INDEX replays_started ON replays (started, id);
+CREATE INDEX replays_draft ON replays (draft_key, started, id);
+CREATE INDEX replays_running ON replays (id) WHERE state = 'running';
+
+CREATE TABLE replay_images (
+    replay        TEXT    NOT NULL,
+    n             INTEGER NOT NULL,
+    result        TEXT    NOT NULL,
+    state         TEXT    NOT NULL CHECK (state IN ('open', 'same', 'changed', 'missing', 'unjudged')),
+    holder        TEXT    NOT NULL DEFAULT '', -- the node that has claimed it
+    claim         TEXT    NOT NULL DEFAULT '', -- only this claim may store the outcome
+    due           INTEGER NOT NULL DEFAULT 0, -- timeline: from when it may be claimed
+    attempts      INTEGER NOT NULL DEFAULT 0, -- claims that were not given back
+    waits         INTEGER NOT NULL DEFAULT 0, -- how often it was put off
+    body          TEXT    NOT NULL, -- JSON of inspection.ReplayImage
+    PRIMARY KEY (replay, n)
+);
+CREATE INDEX replay_images_open ON replay_images (replay, due, n) WHERE state = 'open';
+CREATE INDEX replay_images_notable ON replay_images (replay, n) WHERE state <> 'open' AND state <> 'same';
+CREATE INDEX replay_images_result ON replay_images (replay, result);
+
 -- == The order of changes, and restores
 
 -- The last revision that was assigned. The highest one in results may be deleted one day.

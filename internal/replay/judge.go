@@ -1,0 +1,210 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+const (
+	// maxBytesInFlight bounds the encoded images that replays hold on one node. A larger image goes alone.
+	maxBytesInFlight = 256 << 20
+	// The engine gets so many images at a time, so that each thread finds a full batch.
+	imagesPerThread = 8
+	leastImages     = 32
+	// maxAbandoned is how many claims of an image may be lost with their nodes. The first of them had other images
+	// too, and the second may have ended by chance.
+	maxAbandoned = 3
+	// maxWaits is how often an image is put off. The pauses add up to 8.5 minutes, in which a node can restart.
+	maxWaits = 9
+)
+
+// setups are the two sides of a replay, loaded on this node.
+type setups struct {
+	draft, baseline inspection.Setup // baseline is zero if there is none, or with baselineErr
+	baselineErr     error
+	ofFilter        bool
+	learned         learnedImages
+	unload          []func()
+}
+
+// load returns the setups of a task. A baseline that cannot be loaded is no error: the draft may be its repair.
+func (r *runner) load(ctx context.Context, t *task) (*setups, error) {
+	if loaded := t.setups.Load(); loaded != nil {
+		return loaded, nil
+	}
+	req := t.request
+	draft, unloadDraft, err := r.deps.Catalog.Load(ctx, req.DraftID, req.Draft.Recipe, req.Draft.Model)
+	if err != nil {
+		return nil, err
+	}
+	s := &setups{draft: draft, ofFilter: req.Filter != nil, unload: []func(){unloadDraft}}
+	if req.Baseline.Key() != "" {
+		baseline, unloadBaseline, err := r.deps.Catalog.Load(ctx, "", req.Baseline.Recipe, req.Baseline.Model)
+		switch {
+		case err == nil:
+			s.baseline = baseline
+			s.unload = append(s.unload, unloadBaseline)
+		case errors.Is(err, inspection.ErrNotReady) || ctx.Err() != nil:
+			unloadDraft()
+			return nil, err
+		default:
+			s.baselineErr = err
+		}
+	}
+	if s.learned, err = learnedBy(r.deps.Models, s.draft.Model, s.baseline.Model); err != nil {
+		s.free()
+		return nil, err
+	}
+	t.setups.Store(s)
+	r.changed.Notify() // there may be more claims now
+	return s, nil
+}
+
+func (s *setups) free() {
+	for _, unload := range s.unload {
+		unload()
+	}
+}
+
+// unload frees the task's setups. It must have no claim.
+func (t *task) unload() {
+	if s := t.setups.Swap(nil); s != nil {
+		s.free()
+	}
+}
+
+// judgeAll gives the images of a claim their outcomes. It returns why one of them was put off, or "".
+func (r *runner) judgeAll(ctx context.Context, with *setups, images []store.ClaimedImage) (waitsFor string) {
+	// One semaphore bounds bytes and images: no image counts for less than its share.
+	share := int64(maxBytesInFlight / max(leastImages, imagesPerThread*r.deps.Threads))
+	var wg sync.WaitGroup
+	for i := range images {
+		im := &images[i]
+		weight := min(max(im.Image.Size, share), maxBytesInFlight)
+		if im.Abandoned > 0 {
+			weight = maxBytesInFlight
+		}
+		if r.memory.Acquire(ctx, weight) != nil {
+			break
+		}
+		wg.Go(func() {
+			defer r.memory.Release(weight)
+			r.settle(ctx, with, im)
+		})
+	}
+	wg.Wait()
+	for _, im := range images {
+		if im.Pause > 0 {
+			return fmt.Sprintf("image %s is tried again: %s", im.Name(), im.Problem)
+		}
+	}
+	return ""
+}
+
+// settle gives an image its outcome, or leaves it open with a pause.
+func (r *runner) settle(ctx context.Context, with *setups, im *store.ClaimedImage) {
+	judged := im.ReplayImage
+	err := inspection.CatchPanic(func() error { return r.compare(ctx, with, &judged) })
+	if err == nil {
+		im.ReplayImage = judged
+		return
+	}
+	im.Problem = err.Error()
+	switch {
+	case ctx.Err() != nil:
+	case errors.Is(err, inspection.ErrNotFound):
+		im.State = inspection.ReplayMissing
+	case im.Waits >= maxWaits || inspection.PanicStack(err) != "":
+		im.State = inspection.ReplayUnjudged
+	default: // its node or the bucket is away, or the engine is in trouble
+		im.Pause = r.limits.firstPause << im.Waits
+	}
+}
+
+// compare judges an image with the draft, and with the baseline unless the line has done so.
+func (r *runner) compare(ctx context.Context, with *setups, im *inspection.ReplayImage) error {
+	image, err := r.read(ctx, im)
+	if err != nil {
+		return err
+	}
+	defer image.Data.Release()
+	draft, err := r.inspect(ctx, with.draft, im, image)
+	if err != nil {
+		return err
+	}
+	im.Draft = stored(draft, with.ofFilter)
+	switch {
+	case im.Recorded:
+	case with.baselineErr != nil:
+		im.Problem = "the active revision cannot judge: " + with.baselineErr.Error()
+	case with.baseline.Same(with.draft):
+		im.Baseline = im.Draft
+	case with.baseline.Recipe != nil:
+		baseline, err := r.inspect(ctx, with.baseline, im, image)
+		if err != nil {
+			return err
+		}
+		im.Baseline = stored(baseline, with.ofFilter)
+	}
+	im.State = inspection.ReplaySame
+	if im.Problem != "" || im.Baseline != nil && im.Baseline.Verdict != draft.Verdict {
+		im.State = inspection.ReplayChanged
+	}
+	im.Learned = with.learned.has(im, image)
+	im.Budget = cmp.Or(im.Budget, with.draft.Recipe.Budget)
+	im.Node = r.deps.Node
+	return nil
+}
+
+// read returns an image from the test sets' copy, or else from its result. inspection.ErrNotFound: it is gone.
+func (r *runner) read(ctx context.Context, im *inspection.ReplayImage) (inspection.Image, error) {
+	if im.Result == "" || im.Item != "" && im.Image.State == inspection.ImageKept {
+		image, err := r.deps.TestSets.Image(ctx, im.Image)
+		if im.Result == "" || !errors.Is(err, inspection.ErrNotFound) {
+			return image, err
+		}
+	}
+	return r.deps.ResultImage(ctx, im.Result)
+}
+
+// inspect judges as the line would with unlimited time. So an image that is at fault gets UNDETERMINED, and an error
+// means that another attempt may succeed.
+func (r *runner) inspect(
+	ctx context.Context,
+	with inspection.Setup,
+	im *inspection.ReplayImage,
+	image inspection.Image,
+) (j inspection.Judgement, err error) {
+	job := inspection.Job{
+		Frame: inspection.Frame{
+			Key:       inspection.FrameKey{Line: im.Line, Station: im.Station},
+			View:      im.View,
+			Reference: im.Reference,
+			Serial:    im.Stated.Serial,
+			Lot:       im.Stated.Lot,
+			Recipe:    with.Recipe.Name,
+			Simulated: true, // it says nothing about the line's lighting of today
+			Image:     image,
+		},
+		Recipe:   with.Recipe,
+		Model:    with.Model,
+		Class:    inspection.ClassBulk,
+		Repeated: im.Repeated && with.Recipe.Image.RefuseRepeated,
+	}
+	if err = image.Validate(); err == nil {
+		j, err = r.deps.Engine.Inspect(ctx, job)
+	}
+	switch {
+	case err != nil && inspection.ReasonFor(err).DecidedByRule():
+		return inspection.ErrorJudgement(job, err, r.deps.Node, r.deps.Store.WallClock()), nil
+	case err == nil && j.Source == inspection.SourceFallback:
+		return j, fmt.Errorf("not all regions were judged: %s", j.Detail)
+	}
+	return j, err
+}

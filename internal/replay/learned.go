@@ -1,0 +1,53 @@
+package replay
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+// learnedImages holds the result ids and part keys of the images that some models were taught from.
+type learnedImages map[string]bool
+
+// learnedBy reads the manifests of loaded models. Each reference may be joined, or zero.
+func learnedBy(repo *models.Repository, refs ...inspection.ModelRef) (learnedImages, error) {
+	learned := learnedImages{}
+	for _, ref := range refs {
+		for _, one := range ref.Members() {
+			m, err := repo.Get(one.Name, one.Version)
+			if err != nil {
+				return nil, err
+			}
+			for _, im := range m.Manifest.Training.Images {
+				learned[string(im.Result)] = true
+				for _, key := range im.Part {
+					learned[key] = true
+				}
+			}
+		}
+	}
+	delete(learned, "")
+	return learned, nil
+}
+
+// has reports whether a model has learned from an image, from a file with its bytes, or from another image of its part.
+func (l learnedImages) has(im *inspection.ReplayImage, image inspection.Image) bool {
+	if len(l) == 0 {
+		return false
+	}
+	digest := im.Image.SHA256
+	if digest == "" { // it was not written yet when it was listed
+		sum := sha256.Sum256(image.Data.Bytes())
+		digest = hex.EncodeToString(sum[:])
+	}
+	f := inspection.Frame{
+		Key:    inspection.FrameKey{Line: im.Line, Station: im.Station},
+		Serial: im.Serial,
+		RunID:  im.RunID,
+	}
+	keys := append(models.PartKeys(f, digest), string(im.Result))
+	return slices.ContainsFunc(keys, func(key string) bool { return l[key] })
+}

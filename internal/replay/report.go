@@ -1,0 +1,158 @@
+package replay
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
+)
+
+// writeReport ends a replay whose images all have their outcome.
+func (s *Service) writeReport(ctx context.Context, id string) error {
+	var t tally
+	for im, err := range s.Images(ctx, id) {
+		if err != nil {
+			return err
+		}
+		t.add(im)
+	}
+	if err := s.deps.Store.EndReplay(ctx, inspection.Replay{
+		ID:     id,
+		State:  inspection.ReplayDone,
+		Report: t.report(),
+	}); err != nil {
+		return err
+	}
+	s.deps.Log.Info("replay has ended", "replay", id, "state", inspection.ReplayDone, "images", t.Images)
+	return nil
+}
+
+// tally sums up images in constant memory. The zero value is empty.
+type tally struct {
+	inspection.ReplayReport
+	draftTimes, baselineTimes latencies
+}
+
+func (t *tally) add(im inspection.ReplayImage) {
+	t.Images++
+	switch im.State {
+	case inspection.ReplayMissing:
+		t.Missing++
+		return
+	case inspection.ReplayUnjudged, inspection.ReplayOpen:
+		t.Unjudged++
+		return
+	case inspection.ReplayChanged:
+		t.Changed++
+	case inspection.ReplaySame:
+	}
+	if im.Lost() {
+		t.Lost++
+	}
+	count(&t.All, im)
+	if im.Learned {
+		count(&t.Learned, im)
+	} else {
+		count(&t.Unseen, im)
+	}
+	t.draftTimes.add(im.Draft, im.Budget)
+	t.baselineTimes.add(im.Baseline, im.Budget)
+}
+
+func count(c *inspection.ReplayComparison, im inspection.ReplayImage) {
+	switch im.Truth {
+	case inspection.TruthGood:
+		c.Good++
+	case inspection.TruthDefective, inspection.TruthOtherDefect:
+		c.Defective++
+	case inspection.TruthUndecided:
+		c.Undecided++
+	}
+	score(&c.Draft, im.Truth, im.Draft)
+	score(&c.Baseline, im.Truth, im.Baseline)
+}
+
+func score(s *inspection.ReplayScore, truth inspection.Truth, j *inspection.Judgement) {
+	if j == nil {
+		return
+	}
+	passed := 0
+	if j.Verdict == inspection.Pass {
+		passed = 1
+	}
+	s.Passed += passed
+	switch {
+	case truth == inspection.TruthUndecided:
+	case truth == inspection.TruthGood:
+		s.FalseCalls.Of++
+		s.FalseCalls.Count += 1 - passed
+	case j.Verdict == inspection.Undetermined: // or a draft that refuses every image would seem to find every defect
+		s.Refused++
+	default:
+		s.Escapes.Of++
+		s.Escapes.Count += passed
+	}
+}
+
+func (t *tally) report() *inspection.ReplayReport {
+	r := t.ReplayReport
+	for _, c := range []*inspection.ReplayComparison{&r.Unseen, &r.Learned, &r.All} {
+		for _, s := range []*inspection.ReplayScore{&c.Draft, &c.Baseline} {
+			s.Escapes = stats.RateOf(s.Escapes.Count, s.Escapes.Of)
+			s.FalseCalls = stats.RateOf(s.FalseCalls.Count, s.FalseCalls.Of)
+		}
+	}
+	r.DraftLatency = t.draftTimes.summary()
+	r.BaselineLatency = t.baselineTimes.summary()
+	return &r
+}
+
+// binRatio is the ratio of the bounds of each bin of latencies.
+const binRatio = 1.02
+
+// latencies is a histogram with logarithmic bins.
+type latencies struct {
+	inspection.ReplayLatency
+	bins map[int]int // by the exponent of the upper bound, in ns
+}
+
+// add counts the work of a judgement in which the model ran. Time in the bulk class's queue says nothing about a line.
+func (l *latencies) add(j *inspection.Judgement, budget time.Duration) {
+	if j == nil || j.Timings.ComputeInfer == 0 {
+		return
+	}
+	took := j.Timings.Decode + j.Timings.ComputeInput + j.Timings.ComputeInfer + j.Timings.ComputeOutput
+	if l.bins == nil {
+		l.bins = map[int]int{}
+		l.Budget = budget
+	}
+	l.bins[int(math.Ceil(math.Log(float64(took))/math.Log(binRatio)))]++
+	l.Images++
+	l.Max = max(l.Max, took)
+	l.Budget = min(l.Budget, budget)
+	if took > budget {
+		l.OverBudget++
+	}
+}
+
+func (l *latencies) summary() inspection.ReplayLatency {
+	s := l.ReplayLatency
+	s.P50 = l.quantile(0.5)
+	s.P99 = l.quantile(0.99)
+	return s
+}
+
+// quantile is by the nearest-rank method.
+func (l *latencies) quantile(q float64) time.Duration {
+	left := int(math.Ceil(q * float64(l.Images)))
+	for _, bin := range slices.Sorted(maps.Keys(l.bins)) {
+		if left -= l.bins[bin]; left <= 0 {
+			return min(time.Duration(math.Pow(binRatio, float64(bin))), l.Max)
+		}
+	}
+	return 0
+}

@@ -1,0 +1,270 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+const (
+	// maxClaims is how many claims a node works on. While one is stored, the others keep the engine busy.
+	maxClaims = 3
+	// A claim should last about claimTime: long enough to pay for its two commits, and short enough for other nodes
+	// to get their share, and for an urgent replay to get its turn.
+	claimTime    = time.Second
+	firstClaim   = 4
+	largestClaim = 128
+	// unloadAfter is how long a draft stays loaded on a node that has no work with it.
+	unloadAfter = 10 * time.Second
+	// cleanEvery is how often old replays are deleted. An idle node reads the running ones as often, to be safe.
+	cleanEvery = time.Hour
+	// retryAfter is the pause after the database has failed, or a model could not be fetched.
+	retryAfter = time.Second
+)
+
+// runner is this node's share of the work. Only the goroutine of Work uses tasks and recovered.
+type runner struct {
+	*Service
+	work      sync.WaitGroup
+	tasks     map[string]*task // by replay
+	recovered bool             // the claims from before this node's start have been given up
+
+	memory  *semaphore.Weighted // bytes of images in flight
+	claims  atomic.Int32        // in flight
+	suspect atomic.Bool         // one of them may kill the node
+}
+
+// task is one running replay on this node.
+type task struct {
+	id      string
+	request inspection.ReplayRequest
+
+	leading   atomic.Bool
+	claims    atomic.Int32 // in flight
+	claimSize atomic.Int32
+	setups    atomic.Pointer[setups] // nil: not loaded
+
+	// While setups is nil, there is at most one claim. Only it, or the runner while there is none, uses these.
+	retryAt     time.Time
+	waitedSince time.Time // for a model, while the replay stood at waitedAt images
+	waitedAt    int
+
+	lastClaim time.Time // only the runner uses it
+}
+
+// Work does this node's share of all replays, and deletes old ones, until ctx ends. It then gives back what it has
+// claimed, and frees the drafts. Call it once.
+func (s *Service) Work(ctx context.Context) {
+	r := &runner{Service: s, tasks: map[string]*task{}, memory: semaphore.NewWeighted(maxBytesInFlight)}
+	r.work.Go(func() { s.deleteOld(ctx) })
+	for failing := false; ctx.Err() == nil; {
+		await := s.watch()
+		err := r.dispatch(ctx)
+		if err != nil && !failing && ctx.Err() == nil {
+			s.deps.Log.Warn("this node takes no part in replays for now", "error", err)
+		}
+		switch failing = err != nil; {
+		case failing:
+			syncutil.Sleep(ctx, retryAfter)
+		case len(r.tasks) > 0:
+			await(ctx, s.limits.poll)
+		default:
+			await(ctx, cleanEvery)
+		}
+	}
+	r.work.Wait()
+	for _, t := range r.tasks {
+		t.unload()
+	}
+}
+
+func (s *Service) deleteOld(ctx context.Context) {
+	for wait := time.Minute; syncutil.Sleep(ctx, wait); wait = cleanEvery {
+		err := s.deps.Store.DeleteReplays(ctx, s.deps.Store.WallClock().Add(-keepFor))
+		if err != nil && ctx.Err() == nil {
+			s.deps.Log.Warn("old replays could not be deleted", "error", err)
+		}
+	}
+}
+
+// dispatch starts all work that there is room for. It waits for none of it.
+func (r *runner) dispatch(ctx context.Context) error {
+	running, err := r.running(ctx)
+	if err != nil {
+		return err
+	}
+	for id, t := range r.tasks {
+		ended := !slices.ContainsFunc(running, func(p store.RunningReplay) bool { return p.ID == id })
+		if t.claims.Load() == 0 && (ended || time.Since(t.lastClaim) > unloadAfter) {
+			if t.unload(); ended {
+				delete(r.tasks, id)
+			}
+		}
+	}
+	for _, p := range running {
+		t := r.tasks[p.ID]
+		if t == nil {
+			t = &task{id: p.ID, request: p.ReplayRequest}
+			t.claimSize.Store(firstClaim)
+			r.tasks[p.ID] = t
+		}
+		r.startLeading(ctx, t, p)
+		for more := p.Claimable; more && r.mayClaim(t); {
+			if more, err = r.claim(ctx, t, p.Done); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (r *runner) running(ctx context.Context) ([]store.RunningReplay, error) {
+	running, err := r.deps.Store.RunningReplays(ctx)
+	if err != nil || r.recovered {
+		return running, err
+	}
+	for _, p := range running {
+		if err := r.deps.Store.AbandonReplayClaims(ctx, p.ID, r.deps.Node); err != nil {
+			return nil, err
+		}
+	}
+	r.recovered = true
+	return running, nil
+}
+
+func (r *runner) mayClaim(t *task) bool {
+	if r.claims.Load() >= maxClaims || r.suspect.Load() {
+		return false
+	}
+	return t.setups.Load() != nil || t.claims.Load() == 0 && time.Now().After(t.retryAt)
+}
+
+// claim starts the work on some images, and reports whether there were any. The draft is loaded only under a claim: so
+// a node loads none in vain, and a draft that kills nodes is found like such an image.
+func (r *runner) claim(ctx context.Context, t *task, done int) (bool, error) {
+	c, err := r.deps.Store.ClaimReplayImages(ctx, t.id, r.deps.Node, int(t.claimSize.Load()), r.limits.lease)
+	if err != nil || len(c.Images) == 0 {
+		return false, err
+	}
+	suspect := c.Images[0].Abandoned > 0
+	r.suspect.Store(suspect)
+	r.claims.Add(1)
+	t.claims.Add(1)
+	t.lastClaim = time.Now()
+	r.work.Go(func() {
+		r.process(ctx, t, c, done)
+		if suspect {
+			r.suspect.Store(false)
+		}
+		t.claims.Add(-1)
+		r.claims.Add(-1)
+		r.changed.Notify()
+	})
+	return true, nil
+}
+
+// process judges the images of a claim, and stores the outcomes. done is the replay's progress.
+func (r *runner) process(ctx context.Context, t *task, c store.ReplayClaim, done int) {
+	renewed := c
+	renewed.Images = slices.Clone(c.Images) // those of c are about to be written to
+	stop := r.renewing(ctx, func(ctx context.Context) error {
+		return r.deps.Store.RenewReplayClaim(ctx, renewed, r.limits.lease)
+	})
+	defer stop()
+	var waitsFor string
+	if c.Images[0].Abandoned >= maxAbandoned {
+		r.giveUp(ctx, t, &c.Images[0])
+	} else if with, err := r.load(ctx, t); err != nil {
+		waitsFor = r.loadFailed(ctx, t, done, err)
+	} else {
+		start := time.Now()
+		waitsFor = r.judgeAll(ctx, with, c.Images)
+		fits := float64(len(c.Images)) * claimTime.Seconds() / time.Since(start).Seconds()
+		t.claimSize.Store(int32(max(1, min(fits, 2*float64(t.claimSize.Load()), largestClaim))))
+	}
+	for {
+		// A stopping node must give its images back, or they would be suspected of having killed it.
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+		err := r.deps.Store.FinishReplayClaim(last, c, waitsFor)
+		cancel()
+		if err == nil || !syncutil.Sleep(ctx, retryAfter) {
+			return
+		}
+	}
+}
+
+// giveUp leaves an image unjudged that no node survives. With a second one, the fault is more likely the draft's.
+func (r *runner) giveUp(ctx context.Context, t *task, im *store.ClaimedImage) {
+	im.State = inspection.ReplayUnjudged
+	im.Problem = fmt.Sprintf("%d times a node died or hung while it had this image", im.Abandoned)
+	r.deps.Log.Error("a replay gives up an image", "replay", t.id, "image", im.Name(), "reason", im.Problem)
+	if before, _ := r.deps.Store.AbandonedReplayImages(ctx, t.id, maxAbandoned); before > 0 {
+		r.fail(ctx, t.id, fmt.Errorf("nodes die or hang on several images, such as %s: see the nodes' logs", im.Name()))
+	}
+}
+
+// loadFailed fails the replay, unless the error may pass or other nodes get on. It returns what the replay waits for.
+func (r *runner) loadFailed(ctx context.Context, t *task, done int, err error) string {
+	if ctx.Err() != nil {
+		return ""
+	}
+	err = fmt.Errorf("node %s cannot load it: %w", r.deps.Node, err)
+	if t.waitedSince.IsZero() || t.waitedAt != done {
+		t.waitedSince = time.Now()
+		t.waitedAt = done
+	}
+	t.retryAt = time.Now().Add(r.limits.firstPause)
+	if !errors.Is(err, inspection.ErrNotReady) || time.Since(t.waitedSince) > r.limits.loadWait {
+		r.fail(ctx, t.id, err)
+	}
+	return err.Error()
+}
+
+// startLeading lists a replay's images, or writes its report, unless another node does.
+func (r *runner) startLeading(ctx context.Context, t *task, p store.RunningReplay) {
+	_, starting := r.starting.Load(p.ID)
+	needed := !p.Listed || p.Done == p.Total
+	if !needed || starting || p.Leader != "" && p.Leader != r.deps.Node || !t.leading.CompareAndSwap(false, true) {
+		return
+	}
+	r.work.Go(func() {
+		err := r.lead(ctx, p)
+		if err != nil && !errors.Is(err, inspection.ErrStale) && ctx.Err() == nil {
+			r.deps.Log.Warn("a replay is held up", "replay", p.ID, "error", err)
+			syncutil.Sleep(ctx, retryAfter)
+		}
+		t.leading.Store(false)
+		if err == nil {
+			r.changed.Notify()
+		}
+	})
+}
+
+func (r *runner) lead(ctx context.Context, p store.RunningReplay) error {
+	now, err := r.Get(ctx, p.ID)
+	if err != nil || now.Listed != p.Listed { // Start has finished since p was read
+		return err
+	}
+	if err := r.deps.Store.LeadReplay(ctx, p.ID, r.deps.Node, r.limits.lease); err != nil {
+		return err
+	}
+	defer r.keepLeading(ctx, p.ID)()
+	switch {
+	case p.Listed:
+		return r.writeReport(ctx, p.ID)
+	case p.Filter != nil:
+		return r.listFrames(ctx, p)
+	}
+	r.fail(ctx, p.ID, errors.New("its node stopped while it added the images: start it again"))
+	return nil
+}

@@ -1,0 +1,349 @@
+package replay
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/models"
+)
+
+// Catalog knows drafts and revisions, and loads them. catalog.Catalog implements it, and documents the errors.
+type Catalog interface {
+	Draft(ctx context.Context, id string) (inspection.Draft, error)
+	Trials(ctx context.Context, d inspection.Draft) ([]inspection.Trial, error)
+	ActiveSetup(ctx context.Context, recipe string) (inspection.Setup, error)
+	Load(
+		ctx context.Context,
+		draftID string,
+		r inspection.RecipeRef,
+		m inspection.ModelRef,
+	) (_ inspection.Setup, unload func(), _ error)
+}
+
+// TestSets has the test sets and their copies of images. testset.Service implements it.
+type TestSets interface {
+	Items(ctx context.Context, name string) (inspection.TestSet, []inspection.TestItem, error)
+	Image(ctx context.Context, info inspection.ImageInfo) (inspection.Image, error)
+}
+
+// Deps are what a Service works with.
+type Deps struct {
+	Node     string
+	Store    *store.Store
+	Catalog  Catalog
+	TestSets TestSets
+	// ResultImage reads a result's image from whichever node or bucket has it. inspection.ErrNotFound: it is gone.
+	ResultImage func(ctx context.Context, id inspection.ResultID) (inspection.Image, error)
+	Engine      inspection.Inspector // this node's, not the cluster's router
+	Threads     int                  // of the engine
+	Models      *models.Repository
+	Log         *slog.Logger
+}
+
+// limits are the times that tests shorten.
+type limits struct {
+	lease      time.Duration // after which a dead node's work goes to another
+	poll       time.Duration // between two looks at the database, only while a replay runs
+	firstPause time.Duration // of an image that is put off; it doubles up to maxWaits times
+	loadWait   time.Duration // for a model that no node can fetch
+}
+
+const (
+	// keepFor is how long a replay that nothing cites is kept after its end.
+	keepFor = 30 * 24 * time.Hour
+	// pageSize is how many images one transaction adds, and so how long the commit of a frame may wait for it.
+	pageSize = 200
+	// cleanupTimeout bounds a write that must be tried although its context has ended.
+	cleanupTimeout = 5 * time.Second
+)
+
+// Service starts replays, and does this node's share of them. Its methods are safe for concurrent use.
+type Service struct {
+	deps   Deps
+	limits limits
+
+	changed  syncutil.Broadcast // this node has written to a replay
+	starting sync.Map           // ids of the replays whose images Start is adding
+}
+
+// New returns a service. This node takes part in replays while Work runs.
+func New(deps Deps) *Service {
+	return &Service{deps: deps, limits: limits{
+		lease:      15 * time.Second,
+		poll:       250 * time.Millisecond,
+		firstPause: time.Second,
+		loadWait:   2 * time.Minute,
+	}}
+}
+
+// RequestFor returns the request that compares the two sides of a trial. The caller adds the source and the author.
+func RequestFor(draftID string, t inspection.Trial) inspection.ReplayRequest {
+	return inspection.ReplayRequest{
+		DraftID:  draftID,
+		Draft:    inspection.ReplaySide{Recipe: t.Draft.Recipe.Ref(), Model: t.Draft.Model},
+		Baseline: inspection.ReplaySide{Recipe: t.Active.Recipe.Ref(), Model: t.Active.Model},
+	}
+}
+
+// Requests returns RequestFor each recipe that a draft changes, or only for the named one. Without a draft, both sides
+// are the recipe's active revision. The error wraps inspection.ErrInvalid if there is no such recipe.
+func (s *Service) Requests(ctx context.Context, draftID, recipe string) ([]inspection.ReplayRequest, error) {
+	if draftID == "" {
+		active, err := s.deps.Catalog.ActiveSetup(ctx, recipe)
+		if err != nil {
+			return nil, err
+		}
+		return []inspection.ReplayRequest{RequestFor("", inspection.Trial{Draft: active, Active: active})}, nil
+	}
+	d, err := s.deps.Catalog.Draft(ctx, draftID)
+	if err != nil {
+		return nil, err
+	}
+	trials, err := s.deps.Catalog.Trials(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	var all []inspection.ReplayRequest
+	for _, t := range trials {
+		if recipe == "" || recipe == t.Draft.Recipe.Name {
+			all = append(all, RequestFor(d.ID, t))
+		}
+	}
+	switch {
+	case len(all) > 0:
+		return all, nil
+	case recipe != "":
+		return nil, fmt.Errorf("%w: draft %s (%s) does not change what judges recipe %q: choose images of a recipe "+
+			"that it changes", inspection.ErrInvalid, d.ID, d.Label(), recipe)
+	}
+	return nil, fmt.Errorf("%w: draft %s (%s) changes what judges no recipe: add a recipe that uses it to the draft",
+		inspection.ErrInvalid, d.ID, d.Label())
+}
+
+// Start stores a replay, which the nodes then work on. A test set is read now; the frames of a filter are listed in the
+// background. The error wraps inspection.ErrInvalid, or ErrNotFound for an unknown test set.
+func (s *Service) Start(ctx context.Context, req inspection.ReplayRequest) (inspection.Replay, error) {
+	r, items, err := s.newReplay(ctx, req)
+	if err != nil {
+		return r, err
+	}
+	s.starting.Store(r.ID, true)
+	defer s.changed.Notify()
+	defer s.starting.Delete(r.ID)
+	if err := s.deps.Store.CreateReplay(ctx, r, s.deps.Node, s.limits.lease); err != nil {
+		return r, err
+	}
+	if r.Filter == nil {
+		if err := s.addItems(ctx, r.ID, items); err != nil {
+			s.fail(ctx, r.ID, fmt.Errorf("its images could not be added: %w", err))
+			return r, err
+		}
+		r.Total = len(items)
+		r.Listed = true
+	}
+	s.deps.Log.Info("replay has started", "replay", r.ID, "recipe", r.Recipe(), "draft", r.DraftID, "on", r.Source())
+	return r, nil
+}
+
+// newReplay checks a request, and fixes its images.
+func (s *Service) newReplay(
+	ctx context.Context,
+	req inspection.ReplayRequest,
+) (r inspection.Replay, items []inspection.TestItem, _ error) {
+	var id [5]byte
+	_, _ = rand.Read(id[:]) // never fails
+	r = inspection.Replay{
+		ID:            fmt.Sprintf("r-%x", id),
+		ReplayRequest: req,
+		State:         inspection.ReplayRunning,
+		Started:       s.deps.Store.WallClock(),
+	}
+	r.Items = nil
+	switch {
+	case req.Draft.Key() == "" || req.Draft.Model.Digest == "":
+		return r, nil, fmt.Errorf(
+			"%w: recipe %q has no model to replay: push one first",
+			inspection.ErrInvalid,
+			r.Recipe(),
+		)
+	case req.TestSet != "" && req.Filter != nil, len(req.Items) > 0 && (req.TestSet != "" || req.Filter != nil):
+		return r, nil, fmt.Errorf("%w: a replay has one source: give a test set or a filter", inspection.ErrInvalid)
+	case req.Filter != nil:
+		var err error
+		r.Filter, err = fixFilter(*req.Filter, r)
+		return r, nil, err
+	case req.TestSet == "":
+		return r, req.Items, nil
+	case inspection.TestSetRecipe(req.TestSet) != r.Recipe():
+		return r, nil, fmt.Errorf("%w: test set %.80q is not one of recipe %q: see 'assay testsets'",
+			inspection.ErrInvalid, req.TestSet, r.Recipe())
+	}
+	set, items, err := s.deps.TestSets.Items(ctx, req.TestSet)
+	r.SetDigest = set.Digest
+	r.DefectDigest = set.DefectDigest
+	items = slices.DeleteFunc(slices.Clone(items), func(it inspection.TestItem) bool {
+		return req.Only != "" && it.Kind.Truth() != req.Only
+	})
+	return r, items, err
+}
+
+// Get returns a replay with its progress. The error wraps inspection.ErrNotFound.
+func (s *Service) Get(ctx context.Context, id string) (inspection.Replay, error) {
+	return s.deps.Store.Replay(ctx, id)
+}
+
+// List returns one page of replays, the newest first.
+func (s *Service) List(ctx context.Context, q inspection.ReplayQuery) ([]inspection.Replay, error) {
+	return s.deps.Store.Replays(ctx, q)
+}
+
+// Wait returns a replay once it has ended, in whichever way: see Replay.Err.
+func (s *Service) Wait(ctx context.Context, id string) (inspection.Replay, error) {
+	for {
+		await := s.watch()
+		r, err := s.Get(ctx, id)
+		if err != nil || r.State != inspection.ReplayRunning {
+			return r, err
+		}
+		if await(ctx, s.limits.lease); ctx.Err() != nil {
+			return r, context.Cause(ctx)
+		}
+	}
+}
+
+// Run starts a replay and returns it with its report. The error is that of Start, or Replay.Err. If ctx ends first, the
+// replay is cancelled.
+func (s *Service) Run(ctx context.Context, req inspection.ReplayRequest) (inspection.Replay, error) {
+	started, err := s.Start(ctx, req)
+	if err != nil {
+		return started, err
+	}
+	r, err := s.Wait(ctx, started.ID)
+	if err != nil {
+		s.end(ctx, inspection.Replay{ID: started.ID, State: inspection.ReplayCancelled, Detail: "its caller gave up"})
+		return started, fmt.Errorf("wait for replay %s: %w", started.ID, err)
+	}
+	return r, r.Err()
+}
+
+// Cancel ends a replay without a report. The outcomes so far stay. Cancelling twice is no error. The error wraps
+// inspection.ErrNotFound, or ErrRefused if it has ended otherwise.
+func (s *Service) Cancel(ctx context.Context, id, by string) (inspection.Replay, error) {
+	defer s.changed.Notify()
+	err := s.deps.Store.EndReplay(ctx, inspection.Replay{ID: id, State: inspection.ReplayCancelled, Detail: "by " + by})
+	if err != nil && !errors.Is(err, inspection.ErrStale) {
+		return inspection.Replay{}, err
+	}
+	r, err := s.Get(ctx, id)
+	if err == nil && r.State != inspection.ReplayCancelled {
+		err = fmt.Errorf("%w: replay %s has ended already: see 'assay replay show %[2]s'", inspection.ErrRefused, id)
+	}
+	return r, err
+}
+
+// Keep exempts a replay from being cleaned up, because something cites it. The error wraps inspection.ErrNotFound.
+func (s *Service) Keep(ctx context.Context, id string) error { return s.deps.Store.KeepReplay(ctx, id) }
+
+// ImagePage returns up to limit images of a replay after the number after, in some states or in any.
+func (s *Service) ImagePage(
+	ctx context.Context,
+	id string,
+	after, limit int,
+	states ...inspection.ReplayImageState,
+) ([]inspection.ReplayImage, error) {
+	return s.deps.Store.ReplayImages(ctx, id, after, limit, states...)
+}
+
+// Images yields all pages of ImagePage. It ends after an error.
+func (s *Service) Images(
+	ctx context.Context,
+	id string,
+	states ...inspection.ReplayImageState,
+) iter.Seq2[inspection.ReplayImage, error] {
+	return func(yield func(inspection.ReplayImage, error) bool) {
+		for after := 0; ; {
+			page, err := s.ImagePage(ctx, id, after, pageSize, states...)
+			if err != nil {
+				yield(inspection.ReplayImage{}, err)
+				return
+			}
+			for _, im := range page {
+				if !yield(im, nil) {
+					return
+				}
+				after = im.N
+			}
+			if len(page) < pageSize {
+				return
+			}
+		}
+	}
+}
+
+// fail ends a replay with a reason.
+func (s *Service) fail(ctx context.Context, id string, why error) {
+	s.end(ctx, inspection.Replay{ID: id, State: inspection.ReplayFailed, Detail: why.Error()})
+}
+
+// end stores how a replay has ended, also after ctx has. If that fails, the replay runs on, and ends later.
+func (s *Service) end(ctx context.Context, r inspection.Replay) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	defer cancel()
+	switch err := s.deps.Store.EndReplay(ctx, r); {
+	case err == nil:
+		s.deps.Log.Info("replay has ended", "replay", r.ID, "state", r.State, "detail", r.Detail)
+		s.changed.Notify()
+	case !errors.Is(err, inspection.ErrStale):
+		s.deps.Log.Warn("the end of a replay could not be stored", "replay", r.ID, "error", err)
+	}
+}
+
+// watch returns a function that waits until this node has written to a replay, or any node has begun or ended one,
+// since watch was called. It waits at most d, and does no I/O.
+func (s *Service) watch() func(ctx context.Context, d time.Duration) {
+	local := s.changed.Next()
+	version := s.deps.Store.Version(store.TopicReplays)
+	return func(ctx context.Context, d time.Duration) {
+		timeout := time.After(d)
+		for {
+			pulse := s.deps.Store.NextPulse()
+			if s.deps.Store.Version(store.TopicReplays) != version {
+				return
+			}
+			select {
+			case <-pulse:
+				continue
+			case <-local:
+			case <-timeout:
+			case <-ctx.Done():
+			}
+			return
+		}
+	}
+}
+
+// renewing calls renew often enough to keep a lease, until stop is called. A lost lease needs no reaction, because each
+// write checks that it is still wanted.
+func (s *Service) renewing(ctx context.Context, renew func(context.Context) error) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for syncutil.Sleep(ctx, s.limits.lease/3) {
+			_ = renew(ctx)
+		}
+	})
+	return func() {
+		cancel()
+		wg.Wait()
+	}
+}

@@ -1,0 +1,162 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/inspection/truth"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// fixFilter returns the filter that a replay lists. It ends at the replay's start, or a running line would feed the
+// replay for ever.
+func fixFilter(q inspection.Query, r inspection.Replay) (*inspection.Query, error) {
+	q.Recipe = r.Recipe()
+	q.Products = true
+	q.Ascending = true
+	q.Cursor = ""
+	q.Limit = 0
+	if q.To.IsZero() || q.To.After(r.Started) {
+		q.To = r.Started
+	}
+	if !q.From.Before(q.To) {
+		return nil, fmt.Errorf(
+			"%w: the time range begins at %s, which is not before its end, %s: give an earlier start",
+			inspection.ErrInvalid,
+			q.From.UTC().Format(time.RFC3339),
+			q.To.UTC().Format(time.RFC3339),
+		)
+	}
+	return &q, nil
+}
+
+// addItems gives a new replay its images.
+func (s *Service) addItems(ctx context.Context, id string, items []inspection.TestItem) error {
+	defer s.keepLeading(ctx, id)()
+	for total := 0; ; total += pageSize {
+		var page []inspection.ReplayImage
+		for _, it := range items[total:min(total+pageSize, len(items))] {
+			page = append(page, imageOfItem(it))
+		}
+		if total+pageSize >= len(items) {
+			return s.deps.Store.AddReplayImages(ctx, id, total, page, "")
+		}
+		if err := s.deps.Store.AddReplayImages(ctx, id, total, page, strconv.Itoa(total+pageSize)); err != nil {
+			return err
+		}
+	}
+}
+
+func (s *Service) keepLeading(ctx context.Context, id string) (stop func()) {
+	return s.renewing(ctx, func(ctx context.Context) error {
+		return s.deps.Store.LeadReplay(ctx, id, s.deps.Node, s.limits.lease)
+	})
+}
+
+// listFrames adds the frames of a replay's filter, from where the last leader stopped.
+func (s *Service) listFrames(ctx context.Context, r store.RunningReplay) error {
+	q := *r.Filter
+	q.Limit = pageSize
+	q.Cursor = r.Cursor
+	for total := r.Total; ; {
+		start := time.Now()
+		page, err := s.deps.Store.List(ctx, q)
+		if errors.Is(err, inspection.ErrInvalid) || errors.Is(err, inspection.ErrDeadline) {
+			s.fail(ctx, r.ID, fmt.Errorf("its frames could not be listed: %w", err))
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		var images []inspection.ReplayImage
+		for _, result := range page.Results {
+			images = append(images, imageOfResult(result, r.Baseline))
+		}
+		if err := s.deps.Store.AddReplayImages(ctx, r.ID, total, images, page.Next); err != nil {
+			return err
+		}
+		s.changed.Notify()
+		total += len(images)
+		// The database gets as long for the line as it has worked for the replay.
+		if q.Cursor = page.Next; q.Cursor == "" || !syncutil.Sleep(ctx, time.Since(start)) {
+			return nil
+		}
+	}
+}
+
+func imageOfFrame(f inspection.Frame, info inspection.ImageInfo) inspection.ReplayImage {
+	info.Ref = "" // the file may move before its turn
+	info.Node = ""
+	return inspection.ReplayImage{
+		State:     inspection.ReplayOpen,
+		Image:     info,
+		Line:      f.Key.Line,
+		Station:   f.Key.Station,
+		View:      f.View,
+		Reference: f.Reference,
+		Serial:    f.Serial,
+		RunID:     f.RunID,
+		Stated:    f.Identity(),
+		Budget:    f.Budget,
+	}
+}
+
+func imageOfItem(it inspection.TestItem) inspection.ReplayImage {
+	im := imageOfFrame(it.Frame, it.Image)
+	im.Result = it.Result
+	im.Item = it.ID
+	im.File = it.File
+	im.Truth = it.Kind.Truth()
+	if it.Image.State == inspection.ImageLost {
+		im.State = inspection.ReplayMissing
+		im.Problem = cmp.Or(it.Missing, "the image is lost")
+	}
+	return im
+}
+
+func imageOfResult(r inspection.Result, baseline inspection.ReplaySide) inspection.ReplayImage {
+	im := imageOfFrame(r.Frame, r.Image)
+	im.Result = r.ID
+	im.Truth = truth.Of(r).Truth
+	im.Stated = r.StatedIdentity()
+	im.Repeated = r.Frozen()
+	switch {
+	case r.Image.Size == 0:
+		im.Problem = "no image of this frame has arrived"
+	case r.Image.State == inspection.ImageShed:
+		im.Problem = "the image was not kept, or retention has deleted it"
+	case r.Image.State == inspection.ImageLost:
+		im.Problem = "the image is lost"
+	}
+	if im.Problem != "" {
+		im.State = inspection.ReplayMissing
+		im.Image = inspection.ImageInfo{State: r.Image.State}
+		return im
+	}
+	for _, j := range r.Judgements {
+		// A duplicate may be of another image, and a fallback or a rule may be owed to the moment.
+		ofThisImage := j.Role == inspection.RolePrimary || j.Role == inspection.RoleLate
+		by := inspection.ReplaySide{Recipe: j.Recipe, Model: j.Model}
+		if ofThisImage && j.Source == inspection.SourceModel && by.Key() == baseline.Key() {
+			im.Baseline = stored(j, true)
+			im.Recorded = true
+			break
+		}
+	}
+	return im
+}
+
+// stored returns what a replay keeps of a judgement. A filter may select millions of frames, and nearly all pass.
+func stored(j inspection.Judgement, ofFilter bool) *inspection.Judgement {
+	if ofFilter && j.Verdict == inspection.Pass {
+		return &inspection.Judgement{Verdict: j.Verdict, Source: j.Source, Timings: j.Timings}
+	}
+	j.Heatmap = nil
+	return &j
+}
