@@ -38,6 +38,9 @@ listen:
   # Name or address under which cameras and browsers reach this node's ports through NAT, such as a load
   # balancer of Kubernetes. Credentials and failover name it. Other nodes do not use it. Empty: there is no NAT.
   public_host: ""
+  # Addresses or networks of the reverse proxies that may name the user, the user's groups and the client's
+  # address on the HTTP port: [127.0.0.1, 10.0.1.0/28]. They also need access.proxy.secret_file. Empty: none.
+  proxies: []
   # host:port for gossip among nodes, UDP and TCP. Port 0: any free one. Empty: port 7072 on the host of
   # listen.grpc if cluster.key_file or cluster.join is set; otherwise the node runs standalone.
   cluster: ""
@@ -52,6 +55,20 @@ access:
   # File with an admin key, for containers. The key is valid while it is in the file. Create one with openssl
   # rand -base64 32. Empty: none; the node's own user is an admin through control.sock in the data directory.
   admin_key_file: ""
+  # Single sign-on through listen.proxies. The plant's sso.groups gives their users roles.
+  proxy:
+    # File with the secret that the proxy sends in the header X-Proxy-Secret: create one with openssl rand
+    # -base64 32. With several lines, each is accepted. An edit needs no restart. Empty: there is no proxy.
+    secret_file: ""
+    # Header with the user's name. A request of anybody else that has it is refused.
+    user_header: "Remote-User"
+    # Header with the user's groups. A request of anybody else that has it is refused.
+    groups_header: "Remote-Groups"
+    # What stands between two groups in that header.
+    group_separator: ","
+    # Where the page's Log out leads, such as /oauth2/sign_out. Empty: the page offers no logout to the proxy's
+    # users.
+    logout_url: ""
 
 # The node's certificate. By default the node creates a CA and a certificate in the data directory.
 tls:
@@ -310,3 +327,10 @@ retention:
   pass_image_days: 7
   # Days to keep all other images, also in the bucket. 0: until images.budget is used.
   image_days: 90
+
+# Roles for the users of single sign-on.
+sso:
+  # The role and the lines of each group: [{group: quality, role: engineer}, {group: l3-operators, role:
+  # reviewer, lines: [L3]}]. A user gets the strongest role of their groups, on the lines of the groups that
+  # give this role. Empty: no such user has access.
+  groups: []

@@ -3023,6 +3023,41 @@ paths:
           $ref: '#/components/responses/Unavailable'
       summary: Log out
       security: []
+  /v1/password:
+    post:
+      tags:
+        - Sessions
+      description: Changes an account's password, and ends its sessions. A caller who had one of them gets a new cookie. The old password is the credential.
+      operationId: changePassword
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ChangePasswordRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ChangePasswordResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Change password
+      security: []
   /v1/me:
     get:
       tags:
@@ -3487,6 +3522,20 @@ components:
       required:
         - id
         - revision
+    ChangePasswordRequest:
+      type: object
+      properties:
+        name:
+          type: string
+          description: The account.
+        oldPassword:
+          type: string
+        newPassword:
+          type: string
+          description: 8 characters or more, up to 1000 bytes.
+    ChangePasswordResponse:
+      type: object
+      properties: {}
     CheckInterlockResponse:
       type: object
       properties:
@@ -4330,6 +4379,12 @@ components:
           items:
             type: string
           description: 'The lines that the caller is limited to. Empty: all.'
+        sso:
+          type: boolean
+          description: A reverse proxy has signed the caller on. The name then begins with "sso:", and has no password at the node.
+        logoutUrl:
+          type: string
+          description: 'Where such a caller logs out. Left out: the node knows of no place.'
       description: The caller.
       required:
         - name

@@ -3,7 +3,6 @@ package access
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/subtle"
 	"encoding/json"
 	"fmt"
@@ -11,7 +10,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-	"unicode/utf8"
 
 	"golang.org/x/crypto/argon2"
 
@@ -25,10 +23,15 @@ type Account struct {
 	Removed bool      `json:"removed,omitempty"`
 	Salt    []byte    `json:"salt,omitempty"`
 	Hash    []byte    `json:"hash,omitempty"` // argon2id of the password, see hashPassword
+	// CreatedBy keeps who made the account once its password was changed.
+	CreatedBy string `json:"created_by,omitempty"`
 
-	By string    `json:"-"` // who made or removed it
+	By string    `json:"-"` // who changed it last
 	At time.Time `json:"-"`
 }
+
+// Creator returns who made an account that was not removed.
+func (a Account) Creator() string { return cmp.Or(a.CreatedBy, a.By) }
 
 const (
 	accountKind = "account"
@@ -160,13 +163,8 @@ func (reg *Registry) AddAccount(ctx context.Context, by string, who Principal, p
 			who.Role,
 		)
 	}
-	if utf8.RuneCountInString(password) < minPasswordChars || len(password) > maxPasswordBytes {
-		return fmt.Errorf(
-			"%w: the password has %d characters: choose one of %d or more",
-			inspection.ErrInvalid,
-			utf8.RuneCountInString(password),
-			minPasswordChars,
-		)
+	if err := validatePassword(password); err != nil {
+		return err
 	}
 	users.writeMu.Lock()
 	defer users.writeMu.Unlock()
@@ -178,14 +176,8 @@ func (reg *Registry) AddAccount(ctx context.Context, by string, who Principal, p
 			who.Name,
 		)
 	}
-	a := Account{
-		Principal: who,
-		Created:   now(),
-		Salt:      make([]byte, saltBytes),
-	}
-	_, _ = rand.Read(a.Salt) // never fails
-	var err error
-	if a.Hash, err = users.hashPassword(ctx, password, a.Salt); err != nil {
+	a := Account{Principal: who, Created: now()}
+	if err := users.setPassword(ctx, &a, password); err != nil {
 		return err
 	}
 	return users.save(ctx, by, who.Name, a)
@@ -240,21 +232,25 @@ var errLoginQueue = fmt.Errorf("%w: too many logins from your address are waitin
 // at a time, so a flood from one address is at most one attempt ahead of anybody else. ErrUnauthenticated;
 // ErrOverloaded after 10 s in the queue of the address.
 func (reg *Registry) LogIn(ctx context.Context, from, name, password string) (token string, who Principal, err error) {
-	users := reg.users
+	a, err := reg.users.authenticate(ctx, from, name, password)
+	if err != nil {
+		return "", Principal{}, err
+	}
+	return reg.users.startSession(ctx, a)
+}
+
+// authenticate checks a password when it is the turn of its address and its name.
+func (users *userTable) authenticate(ctx context.Context, from, name, password string) (a Account, err error) {
 	name = inspection.CleanName(name)
 	queued, cancel := context.WithTimeoutCause(ctx, addressQueueTimeout, errLoginQueue)
 	defer cancel()
-	var a Account
 	err = users.byAddress.run(queued, from, func() error {
 		return users.byName.run(ctx, hashSecret(name), func() (err error) { // a digest, because a name may be long
 			a, err = users.checkPassword(ctx, name, password)
 			return err
 		})
 	})
-	if err != nil {
-		return "", Principal{}, err
-	}
-	return users.startSession(ctx, a)
+	return a, err
 }
 
 func (users *userTable) checkPassword(ctx context.Context, name, password string) (Account, error) {

@@ -98,6 +98,10 @@ func (p Principal) Validate() error {
 	if p.Name == "" {
 		return fmt.Errorf("%w: the name is empty: say who gets the credential", inspection.ErrInvalid)
 	}
+	if strings.HasPrefix(strings.ToLower(p.Name), ssoPrefix) {
+		return fmt.Errorf("%w: names that begin with %s are for single sign-on: choose another",
+			inspection.ErrInvalid, ssoPrefix)
+	}
 	if _, err := ParseRole(string(p.Role)); err != nil && p.Role != Node {
 		return err
 	}

@@ -14,12 +14,16 @@ func Default() Config {
 	return Config{
 		Node: Node{DataDir: "assay-data"},
 		Listen: Listen{
-			GRPC:  "127.0.0.1:7070",
-			HTTP:  "127.0.0.1:7071",
-			Hosts: []string{},
+			GRPC:    "127.0.0.1:7070",
+			HTTP:    "127.0.0.1:7071",
+			Hosts:   []string{},
+			Proxies: []string{},
 		},
-		Access: Access{Require: "network"},
-		TLS:    TLS{MinVersion: "1.3"},
+		Access: Access{
+			Require: "network",
+			Proxy:   Proxy{UserHeader: "Remote-User", GroupsHeader: "Remote-Groups", GroupSeparator: ","},
+		},
+		TLS: TLS{MinVersion: "1.3"},
 		Limits: Limits{
 			FrameBytes:        64 << 20,
 			FramePixels:       128 << 20,
@@ -69,6 +73,7 @@ func DefaultPlant() Plant {
 		Delivery:  Delivery{List[Webhook]{}, List[MQTT]{}, List[CFX]{}, List[Files]{}},
 		Stats:     Stats{Shifts: []string{"06:00", "14:00", "22:00"}},
 		Retention: Retention{PassImageDays: 7, ImageDays: 90},
+		SSO:       SSO{Groups: List[SSOGroup]{}},
 	}
 }
 

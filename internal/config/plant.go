@@ -17,6 +17,23 @@ type Plant struct {
 	Stats Stats `koanf:"stats"`
 	// How long results and images are kept.
 	Retention Retention `koanf:"retention"`
+	// Roles for the users of single sign-on.
+	SSO SSO `koanf:"sso"`
+}
+
+// SSO gives roles to the users that listen.proxies name.
+type SSO struct {
+	// The role and the lines of each group: [{group: quality, role: engineer}, {group: l3-operators, role: reviewer,
+	// lines: [L3]}]. A user gets the strongest role of their groups, on the lines of the groups that give this role.
+	// Empty: no such user has access.
+	Groups List[SSOGroup] `koanf:"groups"`
+}
+
+// SSOGroup is an access.Group as it is written.
+type SSOGroup struct {
+	Group string   `koanf:"group" json:"group"`
+	Role  string   `koanf:"role" json:"role"`
+	Lines []string `koanf:"lines" json:"lines,omitempty"`
 }
 
 // Parts says how frames become parts.

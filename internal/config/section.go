@@ -25,11 +25,14 @@ const (
 	SectionDelivery  = "delivery"
 	SectionStats     = "stats"
 	SectionRetention = "retention"
+	SectionSSO       = "sso"
 )
 
 // Sections returns the names of the sections of Plant, in its order.
 func Sections() []string {
-	return []string{SectionParts, SectionArming, SectionAlarms, SectionDelivery, SectionStats, SectionRetention}
+	return []string{
+		SectionParts, SectionArming, SectionAlarms, SectionDelivery, SectionStats, SectionRetention, SectionSSO,
+	}
 }
 
 // section panics unless name is one of Sections.

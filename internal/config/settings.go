@@ -63,6 +63,9 @@ type Listen struct {
 	// Name or address under which cameras and browsers reach this node's ports through NAT, such as a load balancer of
 	// Kubernetes. Credentials and failover name it. Other nodes do not use it. Empty: there is no NAT.
 	PublicHost string `koanf:"public_host"`
+	// Addresses or networks of the reverse proxies that may name the user, the user's groups and the client's address
+	// on the HTTP port: [127.0.0.1, 10.0.1.0/28]. They also need access.proxy.secret_file. Empty: none.
+	Proxies []string `koanf:"proxies"`
 	// host:port for gossip among nodes, UDP and TCP. Port 0: any free one. Empty: port 7072 on the host of listen.grpc
 	// if cluster.key_file or cluster.join is set; otherwise the node runs standalone.
 	Cluster string `koanf:"cluster"`
@@ -78,6 +81,23 @@ type Access struct {
 	// File with an admin key, for containers. The key is valid while it is in the file. Create one with openssl rand
 	// -base64 32. Empty: none; the node's own user is an admin through control.sock in the data directory.
 	AdminKeyFile string `koanf:"admin_key_file"`
+	// Single sign-on through listen.proxies. The plant's sso.groups gives their users roles.
+	Proxy Proxy `koanf:"proxy"`
+}
+
+// Proxy says how a trusted reverse proxy names its user.
+type Proxy struct {
+	// File with the secret that the proxy sends in the header X-Proxy-Secret: create one with openssl rand -base64 32.
+	// With several lines, each is accepted. An edit needs no restart. Empty: there is no proxy.
+	SecretFile string `koanf:"secret_file"`
+	// Header with the user's name. A request of anybody else that has it is refused.
+	UserHeader string `koanf:"user_header"`
+	// Header with the user's groups. A request of anybody else that has it is refused.
+	GroupsHeader string `koanf:"groups_header"`
+	// What stands between two groups in that header.
+	GroupSeparator string `koanf:"group_separator"`
+	// Where the page's Log out leads, such as /oauth2/sign_out. Empty: the page offers no logout to the proxy's users.
+	LogoutURL string `koanf:"logout_url"`
 }
 
 // TLS names the user's own PEM files. They are reloaded when they change.

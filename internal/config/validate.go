@@ -27,6 +27,7 @@ func (c Config) Validate() error {
 		"lets other machines in, and a loopback port asks for no credential: set access.require to always",
 	)
 	p.oneOf("access.require", c.Access.Require, "network", "always")
+	c.validateProxy(&p)
 	p.oneOf("tls.min_version", c.TLS.MinVersion, "1.3", "1.2")
 	paired := (c.TLS.Cert == "") == (c.TLS.Key == "")
 	p.require(paired, "tls.cert", "and tls.key require each other: set both, or neither")

@@ -25,6 +25,7 @@ func (c Plant) validate(p *problems, shared bool) {
 	_, err = c.Stats.Calendar()
 	p.require(err == nil, "stats", "%v", err)
 	c.Retention.validate(p, shared)
+	c.SSO.validate(p)
 }
 
 func (c Parts) validate(p *problems) {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"sync"
 	"time"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/access/certs"
+	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/server"
 )
 
 // openAccess loads the credentials, and creates the node's certificate if a port needs TLS.
@@ -44,6 +47,31 @@ func (n *Node) openAccess(ctx context.Context) error {
 		AllowTLS12: t.MinVersion == "1.2",
 	}, n.log)
 	return err
+}
+
+// configureProxy sets the reverse proxies that the server trusts, and reads their secret.
+func configureProxy(to *server.ProxyConfig, c config.Config) (err error) {
+	proxy := c.Access.Proxy
+	to.UserHeader = proxy.UserHeader
+	to.GroupsHeader = proxy.GroupsHeader
+	to.GroupSeparator = proxy.GroupSeparator
+	to.LogoutURL = proxy.LogoutURL
+	if to.Networks, err = c.Listen.ProxyNetworks(); err != nil || len(to.Networks) == 0 {
+		return err
+	}
+	if to.Secrets, err = access.OpenSecretFile(proxy.SecretFile); err != nil {
+		return fmt.Errorf("access.proxy.secret_file: %w", err)
+	}
+	return nil
+}
+
+// ssoGroups returns none if this node cannot read the active revision: an earlier one may give rights that were taken.
+func (n *Node) ssoGroups() []access.Group {
+	v := n.settings.Current()
+	if v.Unreadable[config.SectionSSO] != nil {
+		return nil
+	}
+	return v.SSO.Grants()
 }
 
 // syncSessionsEvery is how soon a logout at another node ends the session here.

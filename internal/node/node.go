@@ -266,6 +266,9 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	}
 	sc := serverConfig(n.cfg)
 	sc.Control = n.controlSocket()
+	if err := configureProxy(&sc.Proxy, n.cfg); err != nil {
+		return err
+	}
 	deps := server.Deps{
 		Pipeline:   n.pipeline,
 		Catalog:    n.catalog,
@@ -285,6 +288,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		Gatherer:   n.reg,
 	}
 	deps.Access = n.access
+	deps.SSOGroups = n.ssoGroups
 	deps.Audit = n.audit
 	deps.Served = n.served
 	if n.certs != nil { // an interface that holds nil is not nil

@@ -69,8 +69,10 @@ func (l meteredListener) Accept() (net.Conn, error) {
 
 // stripPort returns an address without its port.
 func stripPort(address string) string {
-	host, _, _ := net.SplitHostPort(address)
-	return host
+	if host, _, err := net.SplitHostPort(address); err == nil {
+		return host
+	}
+	return address
 }
 
 // charge applies a change that takes at most one more slot, and evicts a connection if there was none left.

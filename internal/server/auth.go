@@ -29,6 +29,8 @@ type Authenticator interface {
 	// LogIn returns the token of a session and its principal, or ErrUnauthenticated. LogOut ends it.
 	LogIn(ctx context.Context, from, name, password string) (token string, who access.Principal, err error)
 	LogOut(ctx context.Context, token string)
+	// ChangePassword ends the account's sessions. ErrUnauthenticated if the old password is wrong, ErrInvalid.
+	ChangePassword(ctx context.Context, from, name, oldPassword, newPassword string) error
 	// IdentifySession is Identify for a session token.
 	IdentifySession(ctx context.Context, token string) (access.Principal, context.Context, error)
 }
@@ -48,6 +50,11 @@ type authenticator struct {
 	tls         TLSProvider // nil: the node has no TLS
 	errs        *apierror.Reporter
 	log         *slog.Logger
+
+	proxy  ProxyConfig
+	groups func() []access.Group
+	visits visits
+	audit  inspection.Auditor
 }
 
 // listenerKind decides whether a connection must authenticate. The remote address never does: behind a proxy or a

@@ -66,6 +66,7 @@ func (a *authorizer) admit(ctx context.Context, call *tap.Info) (context.Context
 	if source.Role == access.Local || source.Name == cameraSocketName {
 		err = cmp.Or(checkNotProxied(call.Header), err)
 	}
+	err = cmp.Or(a.authn.proxy.checkGRPC(call.Header), err)
 	if valid != nil {
 		admitted = context.WithValue(admitted, validityKey{}, valid)
 	}
@@ -98,6 +99,8 @@ func (a *authorizer) wrapHTTP(pattern string, next http.Handler) http.Handler {
 		if valid != nil {
 			ctx = cancelWith(ctx, valid)
 		}
+		ctx, cancel := a.authn.beginSSOCall(ctx, pattern)
+		defer cancel()
 		next.ServeHTTP(w, r.WithContext(ctx))
 	})
 }

@@ -21,6 +21,7 @@ type Config struct {
 	PublicHost string // the only host that credentials name; empty: those of the listeners
 	Pprof      bool   // serve Go's profiles under /debug/pprof/ of the HTTP side
 	AlwaysAuth bool   // require credentials on loopback too
+	Proxy      ProxyConfig
 
 	MaxFrameBytes int   // largest message of a camera's stream, in bytes; must be positive
 	MaxPixels     int64 // most pixels of an image, announced to cameras; the engine enforces it; must be positive
@@ -53,6 +54,12 @@ func Default() Config {
 		CredentialBytes:   256 << 20,
 		HelloTimeout:      10 * time.Second,
 		PollInterval:      time.Second,
+		Proxy: ProxyConfig{
+			UserHeader:     "Remote-User",
+			GroupsHeader:   "Remote-Groups",
+			GroupSeparator: ",",
+			WatchLimit:     time.Minute,
+		},
 	}
 }
 
@@ -80,6 +87,8 @@ func (c Config) Validate() error {
 			c.CredentialStreams, c.CredentialBytes)
 	case c.HelloTimeout <= 0 || c.PollInterval <= 0:
 		return invalid("HelloTimeout is %v and PollInterval %v: both must be positive", c.HelloTimeout, c.PollInterval)
+	case len(c.Proxy.Networks) > 0 && (c.Proxy.Secrets == nil || !c.RequiresAuth(c.HTTPAddress)):
+		return invalid("Proxy.Networks needs Proxy.Secrets, and an HTTP port that requires a credential")
 	}
 	return c.validateAddresses()
 }

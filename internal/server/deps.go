@@ -10,6 +10,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/line/control"
 	"github.com/assay-vision/assay/internal/server/api"
 	"github.com/assay-vision/assay/internal/server/cameras"
@@ -101,6 +102,7 @@ type Deps struct {
 	// Security.
 	Access       Access
 	Audit        inspection.Auditor
+	SSOGroups    func() []access.Group // the plant's sso.groups; required with Config.Proxy.Networks
 	Certificates Certificates
 	LocalPeers   TLSProvider // for nodes that call a plain loopback gRPC port over TLS; nil: there are none
 

@@ -17,6 +17,7 @@ func newHTTPServer(cfg Config, deps Deps, routes *router, recovery recovery) *ht
 		handler = routes.authz.refuseProxied(handler)
 	}
 	handler = routes.authz.authn.meterHTTP(handler)
+	handler = routes.authz.acceptProxy(handler)
 	handler = recovery.wrapHTTP(handler)
 	handler = withSecurityHeaders(handler)
 

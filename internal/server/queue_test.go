@@ -27,7 +27,7 @@ type reviewServer struct {
 	keys  map[string]string
 }
 
-func startReviewServer(t *testing.T) reviewServer {
+func openTestStore(t *testing.T) *store.Store {
 	s, err := store.Open(
 		t.Context(),
 		store.Config{Dir: t.TempDir()},
@@ -38,6 +38,11 @@ func startReviewServer(t *testing.T) reviewServer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.Close() })
+	return s
+}
+
+func startReviewServer(t *testing.T) reviewServer {
+	s := openTestStore(t)
 	secure := startSecureServer(t, func(deps *server.Deps) {
 		deps.Results = s
 		deps.Queue = s

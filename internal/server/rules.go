@@ -19,6 +19,7 @@ var rules = ruleTable{
 		"GET /", "GET /v1/", // the page without its data
 		"GET /openapi.yaml", "GET /docs/",
 		"POST /v1/login", "POST /v1/logout",
+		"POST /v1/password", "/assay.v1.AccessService/ChangePassword", // the old password is the credential
 		"/inference.GRPCInferenceService/ServerLive", "/inference.GRPCInferenceService/ServerReady",
 		"GET /v2/health/live", "GET /v2/health/ready",
 	},

@@ -74,6 +74,9 @@ func assemble(cfg Config, deps Deps, lis *listeners) *Server {
 		tls:         deps.Certificates,
 		errs:        errs,
 		log:         deps.Log,
+		proxy:       cfg.Proxy,
+		groups:      deps.SSOGroups,
+		audit:       deps.Audit,
 	}
 	authz := newAuthorizer(authn, errs, deps.Registerer)
 	limits := newLimiter(cfg, errs, deps.Registerer)

@@ -78,6 +78,27 @@ test('a person logs in, sees only their line, and logs out', async ({ node, page
   expect(await status(`${own}/image`)).toBe(401)
 })
 
+test('a person changes their password, and stays logged in', async ({ node, page, review }) => {
+  await logInByApi(page, node)
+  await review.open(node)
+  await review.userButton.click()
+  await review.button('Change password').click()
+  const change = async (old: string) => {
+    await page.getByLabel('Old password').fill(old)
+    for (const field of await page.getByLabel('New password').all()) await field.fill('a new horse')
+    await review.button('Change password').click()
+  }
+  await change('wrong horse')
+  await expect(page.getByText('The old password is wrong.')).toBeVisible()
+  await change(password)
+  await review.button('Continue').click()
+  await expect(review.dialog).toBeHidden()
+  expect((await fetchInPage(page, '/v1/me')).status).toBe(200)
+
+  await node.cli(['users', 'passwd', 'anna'], { input: 'a new horse\na third horse\n' })
+  expect((await fetchInPage(page, '/v1/me')).status).toBe(401)
+})
+
 test('a late 401 from before the login does not keep the login dialog open', async ({
   node,
   page,

@@ -107,6 +107,40 @@ const views: View[] = [
     texts: [['You are logged in for L3.', '您已登录，产线：L3。']],
   },
   {
+    name: 'the password dialog',
+    mock: (page) => mockJson(page, '**/v1/me', { name: 'anna', role: 'reviewer', lines: [] }),
+    async act(review) {
+      await review.userButton.click()
+      await review.button('Change password').click()
+    },
+    texts: [['Choose 8 characters or more.', '请使用至少 8 个字符。']],
+  },
+  {
+    name: 'a user of single sign-on',
+    mock: (page) =>
+      mockJson(page, '**/v1/me', { name: 'sso:anna', role: 'reviewer', lines: [], sso: true }),
+    async act(review) {
+      await review.userButton.click()
+      await expect(review.dialog.getByRole('heading')).toHaveText('anna')
+      await expect(review.dialog.getByRole('button')).toHaveText(['Stay'])
+    },
+    texts: [['single sign-on has logged you in', '单点登录']],
+  },
+  {
+    name: 'a user of single sign-on without a role',
+    mock: (page) =>
+      mockJson(
+        page,
+        '**/v1/me',
+        { code: 7, message: 'none of the groups of sso:anna has a role here' },
+        403,
+      ),
+    texts: [
+      ['You have no access', '您没有访问权限'],
+      ['groups of sso:anna', 'groups of sso:anna'],
+    ],
+  },
+  {
     name: "the dialog for the operator's name",
     act: (review) => review.userButton.click(),
     texts: [['Your name or badge is recorded', '您的姓名或工号会随每次判定一起记录。']],

@@ -988,6 +988,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/password": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Change password
+         * @description Changes an account's password, and ends its sessions. A caller who had one of them gets a new cookie. The old password is the credential.
+         */
+        post: operations["changePassword"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/me": {
         parameters: {
             query?: never;
@@ -1280,6 +1300,14 @@ export interface components {
             /** @description The operator was shown every called defect. Without it JUDGED_GOOD needs an engineer and a comment. */
             shown?: boolean;
         };
+        ChangePasswordRequest: {
+            /** @description The account. */
+            name?: string;
+            oldPassword?: string;
+            /** @description 8 characters or more, up to 1000 bytes. */
+            newPassword?: string;
+        };
+        ChangePasswordResponse: Record<string, never>;
         CheckInterlockResponse: {
             /** @description The part may pass only if this is true. */
             allowed: boolean;
@@ -1740,6 +1768,10 @@ export interface components {
             role: string;
             /** @description The lines that the caller is limited to. Empty: all. */
             lines: string[];
+            /** @description A reverse proxy has signed the caller on. The name then begins with "sso:", and has no password at the node. */
+            sso?: boolean;
+            /** @description Where such a caller logs out. Left out: the node knows of no place. */
+            logoutUrl?: string;
         };
         /**
          * @description How image bytes are encoded.
@@ -3235,6 +3267,8 @@ export type Box = components['schemas']['Box'];
 export type BulkDecisionRequest = components['schemas']['BulkDecisionRequest'];
 export type BulkDecisionResponse = components['schemas']['BulkDecisionResponse'];
 export type BulkTarget = components['schemas']['BulkTarget'];
+export type ChangePasswordRequest = components['schemas']['ChangePasswordRequest'];
+export type ChangePasswordResponse = components['schemas']['ChangePasswordResponse'];
 export type CheckInterlockResponse = components['schemas']['CheckInterlockResponse'];
 export type Claim = components['schemas']['Claim'];
 export type ClaimResponse = components['schemas']['ClaimResponse'];
@@ -5651,6 +5685,37 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    changePassword: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ChangePasswordRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ChangePasswordResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     getIdentity: {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -23,9 +24,10 @@ func UsersCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "users",
 		Short: "Manage accounts for the review page",
-		Long: "Manage the accounts that log in to the review page from other machines. To reset a password, remove\n" +
-			"the account and add it again. Requires the admin role: see 'assay keys --help'.\n\n" + cli.ExitStatusHelp,
-		Args: cli.Args(0, 0, "add, list or remove"),
+		Long: "Manage the accounts that log in to the review page from other machines. To reset a forgotten password,\n" +
+			"remove the account and add it again. All but passwd require the admin role: see 'assay keys --help'.\n\n" +
+			cli.ExitStatusHelp,
+		Args: cli.Args(0, 0, "add, list, passwd or remove"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	list := &cobra.Command{
@@ -61,7 +63,7 @@ func UsersCommand(a *cli.App) *cobra.Command {
 			)
 		},
 	}
-	cmd.AddCommand(addUserCommand(a), list, remove)
+	cmd.AddCommand(addUserCommand(a), list, passwdCommand(a), remove)
 	return cmd
 }
 
@@ -74,12 +76,12 @@ func addUserCommand(a *cli.App) *cobra.Command {
 		Args:    cli.Args(1, 1, "the login name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			account.Name = args[0]
-			password, err := readPassword(cmd.InOrStdin())
+			passwords, err := readPasswords(cmd.InOrStdin(), "Password")
 			if err != nil {
 				return err
 			}
 			return withAccess(a, cmd, "add an account", func(ctx context.Context, c assayv1.AccessServiceClient) error {
-				_, err := c.CreateAccount(ctx, &assayv1.CreateAccountRequest{Account: account, Password: password})
+				_, err := c.CreateAccount(ctx, &assayv1.CreateAccountRequest{Account: account, Password: passwords[0]})
 				if err == nil {
 					fmt.Fprintf(a.Out, "%s may log in.\n", account.GetName())
 				}
@@ -90,6 +92,37 @@ func addUserCommand(a *cli.App) *cobra.Command {
 	add.Flags().StringVar(&account.Role, "role", "", "role: monitor, viewer, reviewer, engineer or admin (required)")
 	add.Flags().StringSliceVar(&account.Lines, "line", nil, "limit access to these lines (default: all)")
 	return add
+}
+
+func passwdCommand(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "passwd NAME",
+		Short: "Change your own password",
+		Long: "Change the password of your account, and end its sessions. The old and the new password are asked for,\n" +
+			"or read from two lines of standard input. It needs no role. From another machine, give any credential\n" +
+			"with --as: it names the node and its certificate.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay users passwd anna",
+		Args:    cli.Args(1, 1, "the login name"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			passwords, err := readPasswords(cmd.InOrStdin(), "Old password", "New password")
+			if err != nil {
+				return err
+			}
+			req := &assayv1.ChangePasswordRequest{Name: args[0], OldPassword: passwords[0], NewPassword: passwords[1]}
+			return withAccess(
+				a,
+				cmd,
+				"change the password",
+				func(ctx context.Context, c assayv1.AccessServiceClient) error {
+					_, err := c.ChangePassword(ctx, req)
+					if err == nil {
+						fmt.Fprintf(a.Out, "The password of %s is changed, and its sessions have ended.\n", args[0])
+					}
+					return err
+				},
+			)
+		},
+	}
 }
 
 func printAccounts(a *cli.App, accounts []*assayv1.Account) error {
@@ -120,34 +153,47 @@ func printAccounts(a *cli.App, accounts []*assayv1.Account) error {
 	})
 }
 
-// readPassword asks at a terminal, twice and without showing it, and reads a line elsewhere.
-func readPassword(in io.Reader) (string, error) {
+// readPasswords returns a password for each prompt. A terminal does not show them, and asks for the last one twice.
+// Elsewhere each is a line.
+func readPasswords(in io.Reader, prompts ...string) ([]string, error) {
 	if in != os.Stdin || !term.IsTerminal(int(os.Stdin.Fd())) {
-		r := bufio.NewReader(in)
-		text, err := r.ReadBytes('\n')
-		if err == nil && !utf8.Valid(text) { // in UTF-16 that byte may be half of any character
-			var rest []byte
-			rest, err = io.ReadAll(r)
-			text = append(text, rest...)
-		}
-		if err != nil && !errors.Is(err, io.EOF) {
-			return "", fmt.Errorf("read the password: %w", err)
-		}
-		line, _, _ := strings.Cut(string(inspection.PlainText(text)), "\n")
-		return strings.TrimRight(line, "\r"), nil
+		return readLines(in, len(prompts))
 	}
-	var typed [2]string
-	for i, call := range []string{"Password: ", "Again: "} {
-		fmt.Fprint(os.Stderr, call)
+	var typed []string
+	for _, prompt := range slices.Concat(prompts, []string{"Again"}) {
+		fmt.Fprint(os.Stderr, prompt+": ")
 		text, err := term.ReadPassword(int(os.Stdin.Fd()))
 		fmt.Fprintln(os.Stderr)
 		if err != nil {
-			return "", fmt.Errorf("read the password: %w", err)
+			return nil, fmt.Errorf("read the password: %w", err)
 		}
-		typed[i] = string(text)
+		typed = append(typed, string(text))
 	}
-	if typed[0] != typed[1] {
-		return "", errors.New("the two passwords differ: try again")
+	n := len(prompts)
+	if typed[n-1] != typed[n] {
+		return nil, errors.New("the two passwords differ: try again")
 	}
-	return typed[0], nil
+	return typed[:n], nil
+}
+
+// readLines returns n lines. Missing ones are empty.
+func readLines(in io.Reader, n int) ([]string, error) {
+	r := bufio.NewReader(in)
+	var text []byte
+	var err error
+	// In UTF-16 the byte of a line feed may be half of any character, so that is read to its end.
+	for i := 0; err == nil && (i < n || !utf8.Valid(text)); i++ {
+		var line []byte
+		line, err = r.ReadBytes('\n')
+		text = append(text, line...)
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, fmt.Errorf("read the password: %w", err)
+	}
+	lines := make([]string, n)
+	copy(lines, strings.Split(string(inspection.PlainText(text)), "\n"))
+	for i := range lines {
+		lines[i] = strings.TrimRight(lines[i], "\r")
+	}
+	return lines, nil
 }

@@ -23,8 +23,8 @@ func Command(a *cli.App) *cobra.Command {
 		Use:   "settings",
 		Short: "Show, export and change the settings that all nodes share",
 		Long: "List the active revision of each section of the plant's settings: parts, arming, alarms,\n" +
-			"delivery, stats and retention. They are kept in the database, and change on all nodes without a\n" +
-			"restart. `assayd config` describes their keys. It needs the role admin.\n\n" + cli.ExitStatusHelp,
+			"delivery, stats, retention and sso. They are kept in the database, and change on all nodes without\n" +
+			"a restart. `assayd config` describes their keys. It needs the role admin.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay settings export --dir settings\n" +
 			"  assay settings apply settings/*.yaml --reason 'the new reader sends KEIN CODE'\n" +
 			"  assay settings rollback parts --reason 'wrong line'",

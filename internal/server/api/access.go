@@ -30,6 +30,8 @@ type Credentials interface {
 	AddAccount(ctx context.Context, by string, who access.Principal, password string) error
 	// RemoveAccount removes an account and ends its sessions. ErrNotFound.
 	RemoveAccount(ctx context.Context, by, name string) error
+	// ChangePassword ends the account's sessions. ErrUnauthenticated if the old password is wrong, ErrInvalid.
+	ChangePassword(ctx context.Context, from, name, oldPassword, newPassword string) error
 	// Accounts returns all accounts by name, without their secrets.
 	Accounts() []access.Account
 	// Invite returns a single-use join key and its expiry.
@@ -217,7 +219,7 @@ func (s *AccessService) ListAccounts(
 			Role:    string(a.Role),
 			Lines:   a.Lines,
 			Created: proto.FromTime(a.Created),
-			By:      a.By,
+			By:      a.Creator(),
 		})
 	}
 	return resp, nil
@@ -232,6 +234,18 @@ func (s *AccessService) RemoveAccount(
 		return nil, s.Errors.Status(ctx, "RemoveAccount", err)
 	}
 	return &assayv1.RemoveAccountResponse{}, nil
+}
+
+// ChangePassword implements assayv1.AccessServiceServer.
+func (s *AccessService) ChangePassword(
+	ctx context.Context,
+	r *assayv1.ChangePasswordRequest,
+) (*assayv1.ChangePasswordResponse, error) {
+	from := inspection.ActorOf(ctx).From
+	if err := s.Credentials.ChangePassword(ctx, from, r.GetName(), r.GetOldPassword(), r.GetNewPassword()); err != nil {
+		return nil, s.Errors.Status(ctx, "ChangePassword", err)
+	}
+	return &assayv1.ChangePasswordResponse{}, nil
 }
 
 // trustedCAs returns the CA certificates that verify this node, as PEM. It is empty for a node without TLS.

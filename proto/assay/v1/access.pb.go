@@ -638,6 +638,104 @@ func (*RemoveAccountResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_access_proto_rawDescGZIP(), []int{10}
 }
 
+type ChangePasswordRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The account.
+	Name        string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	OldPassword string `protobuf:"bytes,2,opt,name=old_password,json=oldPassword,proto3" json:"old_password,omitempty"`
+	// 8 characters or more, up to 1000 bytes.
+	NewPassword   string `protobuf:"bytes,3,opt,name=new_password,json=newPassword,proto3" json:"new_password,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangePasswordRequest) Reset() {
+	*x = ChangePasswordRequest{}
+	mi := &file_assay_v1_access_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangePasswordRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangePasswordRequest) ProtoMessage() {}
+
+func (x *ChangePasswordRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_access_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangePasswordRequest.ProtoReflect.Descriptor instead.
+func (*ChangePasswordRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ChangePasswordRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ChangePasswordRequest) GetOldPassword() string {
+	if x != nil {
+		return x.OldPassword
+	}
+	return ""
+}
+
+func (x *ChangePasswordRequest) GetNewPassword() string {
+	if x != nil {
+		return x.NewPassword
+	}
+	return ""
+}
+
+type ChangePasswordResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangePasswordResponse) Reset() {
+	*x = ChangePasswordResponse{}
+	mi := &file_assay_v1_access_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangePasswordResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangePasswordResponse) ProtoMessage() {}
+
+func (x *ChangePasswordResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_access_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangePasswordResponse.ProtoReflect.Descriptor instead.
+func (*ChangePasswordResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{12}
+}
+
 // Key describes the holder and scope of an API key.
 type Key struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -662,7 +760,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_assay_v1_access_proto_msgTypes[11]
+	mi := &file_assay_v1_access_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -674,7 +772,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_access_proto_msgTypes[11]
+	mi := &file_assay_v1_access_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -687,7 +785,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_assay_v1_access_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Key) GetName() string {
@@ -770,7 +868,7 @@ type CreateKeyRequest struct {
 
 func (x *CreateKeyRequest) Reset() {
 	*x = CreateKeyRequest{}
-	mi := &file_assay_v1_access_proto_msgTypes[12]
+	mi := &file_assay_v1_access_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -782,7 +880,7 @@ func (x *CreateKeyRequest) String() string {
 func (*CreateKeyRequest) ProtoMessage() {}
 
 func (x *CreateKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_access_proto_msgTypes[12]
+	mi := &file_assay_v1_access_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -795,7 +893,7 @@ func (x *CreateKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyRequest.ProtoReflect.Descriptor instead.
 func (*CreateKeyRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_access_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CreateKeyRequest) GetKey() *Key {
@@ -823,7 +921,7 @@ type CreateKeyResponse struct {
 
 func (x *CreateKeyResponse) Reset() {
 	*x = CreateKeyResponse{}
-	mi := &file_assay_v1_access_proto_msgTypes[13]
+	mi := &file_assay_v1_access_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -835,7 +933,7 @@ func (x *CreateKeyResponse) String() string {
 func (*CreateKeyResponse) ProtoMessage() {}
 
 func (x *CreateKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_access_proto_msgTypes[13]
+	mi := &file_assay_v1_access_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -848,7 +946,7 @@ func (x *CreateKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyResponse.ProtoReflect.Descriptor instead.
 func (*CreateKeyResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_access_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *CreateKeyResponse) GetKey() string {
@@ -894,7 +992,7 @@ type ListKeysRequest struct {
 
 func (x *ListKeysRequest) Reset() {
 	*x = ListKeysRequest{}
-	mi := &file_assay_v1_access_proto_msgTypes[14]
+	mi := &file_assay_v1_access_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -906,7 +1004,7 @@ func (x *ListKeysRequest) String() string {
 func (*ListKeysRequest) ProtoMessage() {}
 
 func (x *ListKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_access_proto_msgTypes[14]
+	mi := &file_assay_v1_access_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -919,7 +1017,7 @@ func (x *ListKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKeysRequest.ProtoReflect.Descriptor instead.
 func (*ListKeysRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_access_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{16}
 }
 
 type ListKeysResponse struct {
@@ -931,7 +1029,7 @@ type ListKeysResponse struct {
 
 func (x *ListKeysResponse) Reset() {
 	*x = ListKeysResponse{}
-	mi := &file_assay_v1_access_proto_msgTypes[15]
+	mi := &file_assay_v1_access_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -943,7 +1041,7 @@ func (x *ListKeysResponse) String() string {
 func (*ListKeysResponse) ProtoMessage() {}
 
 func (x *ListKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_access_proto_msgTypes[15]
+	mi := &file_assay_v1_access_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -956,7 +1054,7 @@ func (x *ListKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKeysResponse.ProtoReflect.Descriptor instead.
 func (*ListKeysResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_access_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListKeysResponse) GetKeys() []*Key {
@@ -975,7 +1073,7 @@ type RevokeKeyRequest struct {
 
 func (x *RevokeKeyRequest) Reset() {
 	*x = RevokeKeyRequest{}
-	mi := &file_assay_v1_access_proto_msgTypes[16]
+	mi := &file_assay_v1_access_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -987,7 +1085,7 @@ func (x *RevokeKeyRequest) String() string {
 func (*RevokeKeyRequest) ProtoMessage() {}
 
 func (x *RevokeKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_access_proto_msgTypes[16]
+	mi := &file_assay_v1_access_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1000,7 +1098,7 @@ func (x *RevokeKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeKeyRequest.ProtoReflect.Descriptor instead.
 func (*RevokeKeyRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_access_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RevokeKeyRequest) GetName() string {
@@ -1018,7 +1116,7 @@ type RevokeKeyResponse struct {
 
 func (x *RevokeKeyResponse) Reset() {
 	*x = RevokeKeyResponse{}
-	mi := &file_assay_v1_access_proto_msgTypes[17]
+	mi := &file_assay_v1_access_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1030,7 +1128,7 @@ func (x *RevokeKeyResponse) String() string {
 func (*RevokeKeyResponse) ProtoMessage() {}
 
 func (x *RevokeKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_access_proto_msgTypes[17]
+	mi := &file_assay_v1_access_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1043,7 +1141,7 @@ func (x *RevokeKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeKeyResponse.ProtoReflect.Descriptor instead.
 func (*RevokeKeyResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_access_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{19}
 }
 
 var File_assay_v1_access_proto protoreflect.FileDescriptor
@@ -1087,7 +1185,12 @@ const file_assay_v1_access_proto_rawDesc = "" +
 	"\baccounts\x18\x01 \x03(\v2\x11.assay.v1.AccountR\baccounts\"*\n" +
 	"\x14RemoveAccountRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x17\n" +
-	"\x15RemoveAccountResponse\"\xb7\x02\n" +
+	"\x15RemoveAccountResponse\"q\n" +
+	"\x15ChangePasswordRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
+	"\fold_password\x18\x02 \x01(\tR\voldPassword\x12!\n" +
+	"\fnew_password\x18\x03 \x01(\tR\vnewPassword\"\x18\n" +
+	"\x16ChangePasswordResponse\"\xb7\x02\n" +
 	"\x03Key\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x14\n" +
@@ -1113,14 +1216,15 @@ const file_assay_v1_access_proto_rawDesc = "" +
 	"\x04keys\x18\x01 \x03(\v2\r.assay.v1.KeyR\x04keys\"&\n" +
 	"\x10RevokeKeyRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x13\n" +
-	"\x11RevokeKeyResponse2\xda\x04\n" +
+	"\x11RevokeKeyResponse2\xaf\x05\n" +
 	"\rAccessService\x12D\n" +
 	"\tCreateKey\x12\x1a.assay.v1.CreateKeyRequest\x1a\x1b.assay.v1.CreateKeyResponse\x12A\n" +
 	"\bListKeys\x12\x19.assay.v1.ListKeysRequest\x1a\x1a.assay.v1.ListKeysResponse\x12D\n" +
 	"\tRevokeKey\x12\x1a.assay.v1.RevokeKeyRequest\x1a\x1b.assay.v1.RevokeKeyResponse\x12P\n" +
 	"\rCreateAccount\x12\x1e.assay.v1.CreateAccountRequest\x1a\x1f.assay.v1.CreateAccountResponse\x12M\n" +
 	"\fListAccounts\x12\x1d.assay.v1.ListAccountsRequest\x1a\x1e.assay.v1.ListAccountsResponse\x12P\n" +
-	"\rRemoveAccount\x12\x1e.assay.v1.RemoveAccountRequest\x1a\x1f.assay.v1.RemoveAccountResponse\x12;\n" +
+	"\rRemoveAccount\x12\x1e.assay.v1.RemoveAccountRequest\x1a\x1f.assay.v1.RemoveAccountResponse\x12S\n" +
+	"\x0eChangePassword\x12\x1f.assay.v1.ChangePasswordRequest\x1a .assay.v1.ChangePasswordResponse\x12;\n" +
 	"\x06Invite\x12\x17.assay.v1.InviteRequest\x1a\x18.assay.v1.InviteResponse\x12J\n" +
 	"\vJoinCluster\x12\x1c.assay.v1.JoinClusterRequest\x1a\x1d.assay.v1.JoinClusterResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
@@ -1136,57 +1240,61 @@ func file_assay_v1_access_proto_rawDescGZIP() []byte {
 	return file_assay_v1_access_proto_rawDescData
 }
 
-var file_assay_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_assay_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_assay_v1_access_proto_goTypes = []any{
-	(*InviteRequest)(nil),         // 0: assay.v1.InviteRequest
-	(*InviteResponse)(nil),        // 1: assay.v1.InviteResponse
-	(*JoinClusterRequest)(nil),    // 2: assay.v1.JoinClusterRequest
-	(*JoinClusterResponse)(nil),   // 3: assay.v1.JoinClusterResponse
-	(*Account)(nil),               // 4: assay.v1.Account
-	(*CreateAccountRequest)(nil),  // 5: assay.v1.CreateAccountRequest
-	(*CreateAccountResponse)(nil), // 6: assay.v1.CreateAccountResponse
-	(*ListAccountsRequest)(nil),   // 7: assay.v1.ListAccountsRequest
-	(*ListAccountsResponse)(nil),  // 8: assay.v1.ListAccountsResponse
-	(*RemoveAccountRequest)(nil),  // 9: assay.v1.RemoveAccountRequest
-	(*RemoveAccountResponse)(nil), // 10: assay.v1.RemoveAccountResponse
-	(*Key)(nil),                   // 11: assay.v1.Key
-	(*CreateKeyRequest)(nil),      // 12: assay.v1.CreateKeyRequest
-	(*CreateKeyResponse)(nil),     // 13: assay.v1.CreateKeyResponse
-	(*ListKeysRequest)(nil),       // 14: assay.v1.ListKeysRequest
-	(*ListKeysResponse)(nil),      // 15: assay.v1.ListKeysResponse
-	(*RevokeKeyRequest)(nil),      // 16: assay.v1.RevokeKeyRequest
-	(*RevokeKeyResponse)(nil),     // 17: assay.v1.RevokeKeyResponse
-	(*timestamppb.Timestamp)(nil), // 18: google.protobuf.Timestamp
+	(*InviteRequest)(nil),          // 0: assay.v1.InviteRequest
+	(*InviteResponse)(nil),         // 1: assay.v1.InviteResponse
+	(*JoinClusterRequest)(nil),     // 2: assay.v1.JoinClusterRequest
+	(*JoinClusterResponse)(nil),    // 3: assay.v1.JoinClusterResponse
+	(*Account)(nil),                // 4: assay.v1.Account
+	(*CreateAccountRequest)(nil),   // 5: assay.v1.CreateAccountRequest
+	(*CreateAccountResponse)(nil),  // 6: assay.v1.CreateAccountResponse
+	(*ListAccountsRequest)(nil),    // 7: assay.v1.ListAccountsRequest
+	(*ListAccountsResponse)(nil),   // 8: assay.v1.ListAccountsResponse
+	(*RemoveAccountRequest)(nil),   // 9: assay.v1.RemoveAccountRequest
+	(*RemoveAccountResponse)(nil),  // 10: assay.v1.RemoveAccountResponse
+	(*ChangePasswordRequest)(nil),  // 11: assay.v1.ChangePasswordRequest
+	(*ChangePasswordResponse)(nil), // 12: assay.v1.ChangePasswordResponse
+	(*Key)(nil),                    // 13: assay.v1.Key
+	(*CreateKeyRequest)(nil),       // 14: assay.v1.CreateKeyRequest
+	(*CreateKeyResponse)(nil),      // 15: assay.v1.CreateKeyResponse
+	(*ListKeysRequest)(nil),        // 16: assay.v1.ListKeysRequest
+	(*ListKeysResponse)(nil),       // 17: assay.v1.ListKeysResponse
+	(*RevokeKeyRequest)(nil),       // 18: assay.v1.RevokeKeyRequest
+	(*RevokeKeyResponse)(nil),      // 19: assay.v1.RevokeKeyResponse
+	(*timestamppb.Timestamp)(nil),  // 20: google.protobuf.Timestamp
 }
 var file_assay_v1_access_proto_depIdxs = []int32{
-	18, // 0: assay.v1.InviteResponse.expires:type_name -> google.protobuf.Timestamp
-	18, // 1: assay.v1.JoinClusterResponse.time:type_name -> google.protobuf.Timestamp
-	18, // 2: assay.v1.Account.created:type_name -> google.protobuf.Timestamp
+	20, // 0: assay.v1.InviteResponse.expires:type_name -> google.protobuf.Timestamp
+	20, // 1: assay.v1.JoinClusterResponse.time:type_name -> google.protobuf.Timestamp
+	20, // 2: assay.v1.Account.created:type_name -> google.protobuf.Timestamp
 	4,  // 3: assay.v1.CreateAccountRequest.account:type_name -> assay.v1.Account
 	4,  // 4: assay.v1.ListAccountsResponse.accounts:type_name -> assay.v1.Account
-	18, // 5: assay.v1.Key.created:type_name -> google.protobuf.Timestamp
-	18, // 6: assay.v1.Key.expires:type_name -> google.protobuf.Timestamp
-	18, // 7: assay.v1.Key.at:type_name -> google.protobuf.Timestamp
-	11, // 8: assay.v1.CreateKeyRequest.key:type_name -> assay.v1.Key
-	11, // 9: assay.v1.ListKeysResponse.keys:type_name -> assay.v1.Key
-	12, // 10: assay.v1.AccessService.CreateKey:input_type -> assay.v1.CreateKeyRequest
-	14, // 11: assay.v1.AccessService.ListKeys:input_type -> assay.v1.ListKeysRequest
-	16, // 12: assay.v1.AccessService.RevokeKey:input_type -> assay.v1.RevokeKeyRequest
+	20, // 5: assay.v1.Key.created:type_name -> google.protobuf.Timestamp
+	20, // 6: assay.v1.Key.expires:type_name -> google.protobuf.Timestamp
+	20, // 7: assay.v1.Key.at:type_name -> google.protobuf.Timestamp
+	13, // 8: assay.v1.CreateKeyRequest.key:type_name -> assay.v1.Key
+	13, // 9: assay.v1.ListKeysResponse.keys:type_name -> assay.v1.Key
+	14, // 10: assay.v1.AccessService.CreateKey:input_type -> assay.v1.CreateKeyRequest
+	16, // 11: assay.v1.AccessService.ListKeys:input_type -> assay.v1.ListKeysRequest
+	18, // 12: assay.v1.AccessService.RevokeKey:input_type -> assay.v1.RevokeKeyRequest
 	5,  // 13: assay.v1.AccessService.CreateAccount:input_type -> assay.v1.CreateAccountRequest
 	7,  // 14: assay.v1.AccessService.ListAccounts:input_type -> assay.v1.ListAccountsRequest
 	9,  // 15: assay.v1.AccessService.RemoveAccount:input_type -> assay.v1.RemoveAccountRequest
-	0,  // 16: assay.v1.AccessService.Invite:input_type -> assay.v1.InviteRequest
-	2,  // 17: assay.v1.AccessService.JoinCluster:input_type -> assay.v1.JoinClusterRequest
-	13, // 18: assay.v1.AccessService.CreateKey:output_type -> assay.v1.CreateKeyResponse
-	15, // 19: assay.v1.AccessService.ListKeys:output_type -> assay.v1.ListKeysResponse
-	17, // 20: assay.v1.AccessService.RevokeKey:output_type -> assay.v1.RevokeKeyResponse
-	6,  // 21: assay.v1.AccessService.CreateAccount:output_type -> assay.v1.CreateAccountResponse
-	8,  // 22: assay.v1.AccessService.ListAccounts:output_type -> assay.v1.ListAccountsResponse
-	10, // 23: assay.v1.AccessService.RemoveAccount:output_type -> assay.v1.RemoveAccountResponse
-	1,  // 24: assay.v1.AccessService.Invite:output_type -> assay.v1.InviteResponse
-	3,  // 25: assay.v1.AccessService.JoinCluster:output_type -> assay.v1.JoinClusterResponse
-	18, // [18:26] is the sub-list for method output_type
-	10, // [10:18] is the sub-list for method input_type
+	11, // 16: assay.v1.AccessService.ChangePassword:input_type -> assay.v1.ChangePasswordRequest
+	0,  // 17: assay.v1.AccessService.Invite:input_type -> assay.v1.InviteRequest
+	2,  // 18: assay.v1.AccessService.JoinCluster:input_type -> assay.v1.JoinClusterRequest
+	15, // 19: assay.v1.AccessService.CreateKey:output_type -> assay.v1.CreateKeyResponse
+	17, // 20: assay.v1.AccessService.ListKeys:output_type -> assay.v1.ListKeysResponse
+	19, // 21: assay.v1.AccessService.RevokeKey:output_type -> assay.v1.RevokeKeyResponse
+	6,  // 22: assay.v1.AccessService.CreateAccount:output_type -> assay.v1.CreateAccountResponse
+	8,  // 23: assay.v1.AccessService.ListAccounts:output_type -> assay.v1.ListAccountsResponse
+	10, // 24: assay.v1.AccessService.RemoveAccount:output_type -> assay.v1.RemoveAccountResponse
+	12, // 25: assay.v1.AccessService.ChangePassword:output_type -> assay.v1.ChangePasswordResponse
+	1,  // 26: assay.v1.AccessService.Invite:output_type -> assay.v1.InviteResponse
+	3,  // 27: assay.v1.AccessService.JoinCluster:output_type -> assay.v1.JoinClusterResponse
+	19, // [19:28] is the sub-list for method output_type
+	10, // [10:19] is the sub-list for method input_type
 	10, // [10:10] is the sub-list for extension type_name
 	10, // [10:10] is the sub-list for extension extendee
 	0,  // [0:10] is the sub-list for field type_name
@@ -1203,7 +1311,7 @@ func file_assay_v1_access_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_access_proto_rawDesc), len(file_assay_v1_access_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   18,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

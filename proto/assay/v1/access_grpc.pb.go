@@ -19,14 +19,15 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	AccessService_CreateKey_FullMethodName     = "/assay.v1.AccessService/CreateKey"
-	AccessService_ListKeys_FullMethodName      = "/assay.v1.AccessService/ListKeys"
-	AccessService_RevokeKey_FullMethodName     = "/assay.v1.AccessService/RevokeKey"
-	AccessService_CreateAccount_FullMethodName = "/assay.v1.AccessService/CreateAccount"
-	AccessService_ListAccounts_FullMethodName  = "/assay.v1.AccessService/ListAccounts"
-	AccessService_RemoveAccount_FullMethodName = "/assay.v1.AccessService/RemoveAccount"
-	AccessService_Invite_FullMethodName        = "/assay.v1.AccessService/Invite"
-	AccessService_JoinCluster_FullMethodName   = "/assay.v1.AccessService/JoinCluster"
+	AccessService_CreateKey_FullMethodName      = "/assay.v1.AccessService/CreateKey"
+	AccessService_ListKeys_FullMethodName       = "/assay.v1.AccessService/ListKeys"
+	AccessService_RevokeKey_FullMethodName      = "/assay.v1.AccessService/RevokeKey"
+	AccessService_CreateAccount_FullMethodName  = "/assay.v1.AccessService/CreateAccount"
+	AccessService_ListAccounts_FullMethodName   = "/assay.v1.AccessService/ListAccounts"
+	AccessService_RemoveAccount_FullMethodName  = "/assay.v1.AccessService/RemoveAccount"
+	AccessService_ChangePassword_FullMethodName = "/assay.v1.AccessService/ChangePassword"
+	AccessService_Invite_FullMethodName         = "/assay.v1.AccessService/Invite"
+	AccessService_JoinCluster_FullMethodName    = "/assay.v1.AccessService/JoinCluster"
 )
 
 // AccessServiceClient is the client API for AccessService service.
@@ -48,6 +49,9 @@ type AccessServiceClient interface {
 	ListAccounts(ctx context.Context, in *ListAccountsRequest, opts ...grpc.CallOption) (*ListAccountsResponse, error)
 	// RemoveAccount removes an account and ends its sessions. NOT_FOUND for an unknown name.
 	RemoveAccount(ctx context.Context, in *RemoveAccountRequest, opts ...grpc.CallOption) (*RemoveAccountResponse, error)
+	// ChangePassword replaces an account's password, and ends its sessions. It needs no role: the old password is the
+	// credential. UNAUTHENTICATED if that or the name is wrong; each such attempt delays the next.
+	ChangePassword(ctx context.Context, in *ChangePasswordRequest, opts ...grpc.CallOption) (*ChangePasswordResponse, error)
 	// Invite creates a single-use key that lets a new node join the cluster within an hour.
 	Invite(ctx context.Context, in *InviteRequest, opts ...grpc.CallOption) (*InviteResponse, error)
 	// JoinCluster exchanges an invitation for the cluster's secrets and settings. FAILED_PRECONDITION on a standalone
@@ -123,6 +127,16 @@ func (c *accessServiceClient) RemoveAccount(ctx context.Context, in *RemoveAccou
 	return out, nil
 }
 
+func (c *accessServiceClient) ChangePassword(ctx context.Context, in *ChangePasswordRequest, opts ...grpc.CallOption) (*ChangePasswordResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ChangePasswordResponse)
+	err := c.cc.Invoke(ctx, AccessService_ChangePassword_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *accessServiceClient) Invite(ctx context.Context, in *InviteRequest, opts ...grpc.CallOption) (*InviteResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(InviteResponse)
@@ -162,6 +176,9 @@ type AccessServiceServer interface {
 	ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error)
 	// RemoveAccount removes an account and ends its sessions. NOT_FOUND for an unknown name.
 	RemoveAccount(context.Context, *RemoveAccountRequest) (*RemoveAccountResponse, error)
+	// ChangePassword replaces an account's password, and ends its sessions. It needs no role: the old password is the
+	// credential. UNAUTHENTICATED if that or the name is wrong; each such attempt delays the next.
+	ChangePassword(context.Context, *ChangePasswordRequest) (*ChangePasswordResponse, error)
 	// Invite creates a single-use key that lets a new node join the cluster within an hour.
 	Invite(context.Context, *InviteRequest) (*InviteResponse, error)
 	// JoinCluster exchanges an invitation for the cluster's secrets and settings. FAILED_PRECONDITION on a standalone
@@ -194,6 +211,9 @@ func (UnimplementedAccessServiceServer) ListAccounts(context.Context, *ListAccou
 }
 func (UnimplementedAccessServiceServer) RemoveAccount(context.Context, *RemoveAccountRequest) (*RemoveAccountResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveAccount not implemented")
+}
+func (UnimplementedAccessServiceServer) ChangePassword(context.Context, *ChangePasswordRequest) (*ChangePasswordResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ChangePassword not implemented")
 }
 func (UnimplementedAccessServiceServer) Invite(context.Context, *InviteRequest) (*InviteResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Invite not implemented")
@@ -330,6 +350,24 @@ func _AccessService_RemoveAccount_Handler(srv interface{}, ctx context.Context, 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AccessService_ChangePassword_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ChangePasswordRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServiceServer).ChangePassword(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccessService_ChangePassword_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServiceServer).ChangePassword(ctx, req.(*ChangePasswordRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AccessService_Invite_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(InviteRequest)
 	if err := dec(in); err != nil {
@@ -396,6 +434,10 @@ var AccessService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemoveAccount",
 			Handler:    _AccessService_RemoveAccount_Handler,
+		},
+		{
+			MethodName: "ChangePassword",
+			Handler:    _AccessService_ChangePassword_Handler,
 		},
 		{
 			MethodName: "Invite",

@@ -29,8 +29,8 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// The plant's settings: the sections parts, arming, alarms, delivery, stats and retention. Each is a series of
-// revisions in the database. Every call needs the role admin, because consumers name files and folders of the nodes.
+// The plant's settings: the sections parts, arming, alarms, delivery, stats, retention and sso. Each is a series
+// of revisions in the database. Every call needs the role admin, because consumers name files and folders of the nodes.
 type SettingsServiceClient interface {
 	// Sections with their values. It is answered from memory, so also while the database is unreachable.
 	GetSettings(ctx context.Context, in *GetSettingsRequest, opts ...grpc.CallOption) (*GetSettingsResponse, error)
@@ -95,8 +95,8 @@ func (c *settingsServiceClient) RollbackSettings(ctx context.Context, in *Rollba
 // All implementations must embed UnimplementedSettingsServiceServer
 // for forward compatibility.
 //
-// The plant's settings: the sections parts, arming, alarms, delivery, stats and retention. Each is a series of
-// revisions in the database. Every call needs the role admin, because consumers name files and folders of the nodes.
+// The plant's settings: the sections parts, arming, alarms, delivery, stats, retention and sso. Each is a series
+// of revisions in the database. Every call needs the role admin, because consumers name files and folders of the nodes.
 type SettingsServiceServer interface {
 	// Sections with their values. It is answered from memory, so also while the database is unreachable.
 	GetSettings(context.Context, *GetSettingsRequest) (*GetSettingsResponse, error)

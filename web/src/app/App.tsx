@@ -8,7 +8,8 @@ import {
   type MouseEvent,
 } from 'react'
 import { canChangeRecipes, hasEngineerRole, hasReviewerRole } from '../auth/api.ts'
-import { LoginDialog, LogoutDialog, OperatorDialog } from '../auth/AuthDialogs.tsx'
+import { AccountDialog, BarrierDialog, LoginDialog, OperatorDialog } from '../auth/AuthDialogs.tsx'
+import { PasswordDialog } from '../auth/PasswordDialog.tsx'
 import { useIdentity } from '../auth/useIdentity.ts'
 import { builtInLabel, pickLabel, textsFor } from '../i18n/index.ts'
 import { ProductsView } from '../products/ProductsView.tsx'
@@ -38,10 +39,10 @@ export function App({ store }: { store: ReviewStore }) {
   const snapshot = useSyncExternalStore(store.subscribe, store.getSnapshot)
   const settings = useSettings()
   const route = useRoute()
-  const [identity, setIdentity] = useIdentity()
+  const { identity, setIdentity, barrier } = useIdentity()
   const [typedName, setTypedName] = useState(loadOperator)
   const [action, setAction] = useState<Action>()
-  const [dialog, setDialog] = useState<'nodes' | 'operator'>()
+  const [dialog, setDialog] = useState<'nodes' | 'operator' | 'password'>()
 
   // The operator is the name that this tab shows, whatever another tab stores. A typed name expires with its shift.
   const operator = identity ? identity.name || (loadOperator() && typedName) : ''
@@ -132,10 +133,18 @@ export function App({ store }: { store: ReviewStore }) {
       )}
       {dialog === 'nodes' && <NodesDialog onClose={closeDialog} />}
       <ConflictDialogs />
-      {identity === null && <LoginDialog onLoggedIn={setIdentity} />}
+      {barrier && <BarrierDialog barrier={barrier} />}
+      {identity === null && !barrier && dialog !== 'password' && (
+        <LoginDialog onLoggedIn={setIdentity} />
+      )}
+      {dialog === 'password' && <PasswordDialog name={operator} onClose={closeDialog} />}
       {asksForName && <OperatorDialog onClose={closeOperatorDialog} />}
       {identity?.name && dialog === 'operator' && (
-        <LogoutDialog identity={identity} onClose={closeDialog} />
+        <AccountDialog
+          identity={identity}
+          onChangePassword={() => setDialog('password')}
+          onClose={closeDialog}
+        />
       )}
     </AppContext>
   )

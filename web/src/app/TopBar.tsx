@@ -1,4 +1,5 @@
 import { Moon, Sun } from 'lucide-react'
+import { displayName } from '../auth/api.ts'
 import { isFiltered, paramsOf } from '../state/lists.ts'
 import type { Snapshot } from '../state/state.ts'
 import { Logo } from '../ui/Logo.tsx'
@@ -87,8 +88,8 @@ export function TopBar(props: Props) {
           title={t.changeOperator}
           onClick={props.onOperatorClick}
         >
-          <b aria-hidden="true">{initials(operator)}</b>
-          <span>{operator}</span>
+          <b aria-hidden="true">{initials(displayName(operator))}</b>
+          <span>{displayName(operator)}</span>
         </button>
       )}
     </header>

@@ -2,7 +2,8 @@ import { useState, type FormEvent } from 'react'
 import { useApp } from '../app/context.ts'
 import { Dialog } from '../ui/Dialog.tsx'
 import { TextPrompt } from '../ui/TextPrompt.tsx'
-import { logIn, logOut } from './api.ts'
+import { displayName, logIn, logOut } from './api.ts'
+import type { Barrier } from './useIdentity.ts'
 import type { Identity } from '../wire.gen.ts'
 
 /** Asks for a name on a node that needs no login. onClose gets "" if the dialog is dismissed. */
@@ -78,8 +79,42 @@ export function LoginDialog({ onLoggedIn }: { onLoggedIn(identity: Identity): vo
   )
 }
 
-export function LogoutDialog({ identity, onClose }: { identity: Identity; onClose(): void }) {
+/** Takes the place of the login for a user of single sign-on. It cannot be dismissed either. */
+export function BarrierDialog({ barrier }: { barrier: Barrier }) {
   const { t } = useApp()
+  const [dismissals, setDismissals] = useState(0)
+  const refused = barrier.kind === 'noAccess'
+  return (
+    <Dialog
+      key={dismissals}
+      title={t[barrier.kind]}
+      onClose={() => setDismissals((n) => n + 1)}
+      className="small"
+    >
+      <p>{refused ? t.noAccessHint : t.signOnEndedHint}</p>
+      {refused && (
+        <p className="muted" lang="en">
+          {barrier.message}
+        </p>
+      )}
+      {/* The proxy answers a reload with its own login. */}
+      <button className="button-primary" onClick={() => location.reload()}>
+        {refused ? t.tryAgain : t.login}
+      </button>
+    </Dialog>
+  )
+}
+
+interface AccountProps {
+  identity: Identity
+  onChangePassword(): void
+  onClose(): void
+}
+
+/** Says who is logged in, and offers what that user can do about it. */
+export function AccountDialog({ identity, onChangePassword, onClose }: AccountProps) {
+  const { t } = useApp()
+  const canLogOut = !identity.sso || Boolean(identity.logoutUrl)
   const [failed, setFailed] = useState(false)
 
   const leave = async () => {
@@ -89,21 +124,31 @@ export function LogoutDialog({ identity, onClose }: { identity: Identity; onClos
       return setFailed(true)
     }
     sessionStorage.clear()
-    location.reload()
+    if (identity.logoutUrl) location.assign(identity.logoutUrl)
+    else location.reload()
   }
 
   return (
-    <Dialog title={identity.name} onClose={onClose} className="small">
-      <p className="muted">{t.loggedIn(identity.lines.join(', '))}</p>
-      <UnsentWarning />
+    <Dialog title={displayName(identity.name)} onClose={onClose} className="small">
+      <p className="muted">
+        {t.loggedIn(identity.lines.join(', '))} {identity.sso && t.signedOn}
+      </p>
+      {canLogOut && <UnsentWarning />}
       {failed && <p role="alert">{t.logoutFailed}</p>}
       <div className="choices">
         <button className="button-secondary" onClick={onClose}>
           {t.stay}
         </button>
-        <button className="button-primary" onClick={() => void leave()}>
-          {t.logout}
-        </button>
+        {!identity.sso && (
+          <button className="button-secondary" onClick={onChangePassword}>
+            {t.changePassword}
+          </button>
+        )}
+        {canLogOut && (
+          <button className="button-primary" onClick={() => void leave()}>
+            {t.logout}
+          </button>
+        )}
       </div>
     </Dialog>
   )

@@ -1,6 +1,6 @@
 // Who uses this browser, and what they may do.
 import { defaultTimeout, fetchJSON, unauthorizedStatus } from '../api/http.ts'
-import type { Identity, LoginRequest } from '../wire.gen.ts'
+import type { ChangePasswordRequest, Identity, LoginRequest } from '../wire.gen.ts'
 
 // The node enforces the roles. The page only hides what would be refused.
 export const hasEngineerRole = (identity?: Identity | null) =>
@@ -12,6 +12,9 @@ export const hasReviewerRole = (identity?: Identity | null) =>
 /** Products and recipes are shared by all lines, so changing them needs an engineer for all lines. */
 export const canChangeRecipes = (identity?: Identity | null) =>
   hasEngineerRole(identity) && !identity?.lines?.length
+
+/** The name without the prefix that the node gives to the users of single sign-on. */
+export const displayName = (name: string) => name.replace(/^sso:/, '')
 
 export const fetchIdentity = () => fetchJSON<Identity>('/v1/me')
 
@@ -25,6 +28,19 @@ export async function logIn(name: string, password: string): Promise<Identity | 
   if (response.status === unauthorizedStatus) return
   if (!response.ok) throw new Error(`HTTP ${response.status}`)
   return (await response.json()) as Identity
+}
+
+/** Returns false if the old password is wrong. */
+export async function changePassword(request: ChangePasswordRequest): Promise<boolean> {
+  const response = await fetch('/v1/password', {
+    method: 'POST',
+    body: JSON.stringify(request),
+    signal: AbortSignal.timeout(defaultTimeout),
+  })
+  if (!response.ok && response.status !== unauthorizedStatus) {
+    throw new Error(`HTTP ${response.status}`)
+  }
+  return response.ok
 }
 
 export async function logOut(): Promise<void> {

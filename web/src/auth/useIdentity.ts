@@ -1,33 +1,53 @@
 import { useEffect, useState } from 'react'
-import { identityChangedEvent, loginRequiredEvent } from '../api/http.ts'
+import { identityChangedEvent, loginRequiredEvent, RefusedError } from '../api/http.ts'
 import { fetchIdentity } from './api.ts'
 import type { Identity } from '../wire.gen.ts'
 
 const retryDelay = 2000 // milliseconds
+/** A proxy may end a sign-on or change its groups, and tells nobody. Milliseconds. */
+const ssoCheckDelay = 30_000
 
-/** The user's identity: undefined until the node has answered, null if a login is needed. */
-export function useIdentity(): [Identity | null | undefined, (identity: Identity) => void] {
+/** Why a password would not let the user in. */
+export type Barrier = { kind: 'signOnEnded' } | { kind: 'noAccess'; message: string }
+
+/** The user's identity: undefined until the node has answered, null without access. */
+export function useIdentity() {
   const [identity, setIdentity] = useState<Identity | null>()
+  const [barrier, setBarrier] = useState<Barrier>()
   useEffect(() => {
     const unmounted = new AbortController()
     let timer: ReturnType<typeof setTimeout>
+    let sso = false
 
     async function load(): Promise<void> {
       clearTimeout(timer)
-      const loaded = await fetchIdentity().catch(() => undefined)
-      if (unmounted.signal.aborted) return
-      if (loaded) setIdentity(loaded)
-      else loadLater() // the node is unreachable, or the user is about to log in
+      try {
+        const loaded = await fetchIdentity()
+        if (unmounted.signal.aborted) return
+        sso = loaded.sso ?? false
+        setIdentity((old) => (JSON.stringify(old) === JSON.stringify(loaded) ? old : loaded))
+        setBarrier(undefined)
+        if (sso) loadLater(ssoCheckDelay)
+      } catch (error) {
+        if (unmounted.signal.aborted) return
+        if (error instanceof RefusedError) {
+          sso = true
+          setIdentity(null)
+          setBarrier({ kind: 'noAccess', message: error.message })
+        }
+        loadLater(retryDelay) // the node is unreachable, or the user is about to get access
+      }
     }
 
-    function loadLater(): void {
+    function loadLater(delay: number): void {
       clearTimeout(timer)
-      timer = setTimeout(() => void load(), retryDelay)
+      timer = setTimeout(() => void load(), delay)
     }
 
     function onLoginRequired(): void {
       setIdentity(null)
-      loadLater() // the refused request may be older than the login
+      setBarrier(sso ? { kind: 'signOnEnded' } : undefined)
+      loadLater(retryDelay) // the refused request may be older than the login
     }
 
     addEventListener(loginRequiredEvent, onLoginRequired, { signal: unmounted.signal })
@@ -38,5 +58,5 @@ export function useIdentity(): [Identity | null | undefined, (identity: Identity
       clearTimeout(timer)
     }
   }, [])
-  return [identity, setIdentity]
+  return { identity, setIdentity, barrier }
 }

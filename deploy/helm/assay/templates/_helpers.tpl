@@ -82,7 +82,7 @@ them to the database. So is the number of replicas.
 */}}
 {{- define "assay.restartChecksum" }}
   {{- $config := include "assay.config" (list . 0) | fromYaml }}
-  {{- $config = omit $config "parts" "arming" "alarms" "delivery" "stats" "retention" }}
+  {{- $config = omit $config "parts" "arming" "alarms" "delivery" "stats" "retention" "sso" }}
   {{- list $config .Values.service.podAddresses | toJson | sha256sum }}
 {{- end }}
 

@@ -274,6 +274,8 @@ operations:
       "409": { description: The proposal is out of date., content: *error }
   logIn:
     security: []
+  changePassword:
+    security: []
   logOut:
     security: []
     responses:

@@ -1,0 +1,66 @@
+package access
+
+import (
+	"crypto/subtle"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// SecretFile holds shared secrets, one on each line, so that one can be replaced without an outage. An edit counts
+// within a second. It is safe for concurrent use.
+type SecretFile struct {
+	path string
+
+	mu      sync.Mutex
+	digests []string
+	readAt  time.Time
+}
+
+// OpenSecretFile fails if the file cannot be read, or holds anything but secrets of 128 bits or more.
+func OpenSecretFile(path string) (*SecretFile, error) {
+	digests, err := readSecrets(path)
+	if err != nil {
+		return nil, err
+	}
+	return &SecretFile{path: path, digests: digests, readAt: time.Now()}, nil
+}
+
+// Contains reports whether the file holds a secret. One that has become unusable holds none, and the error says why.
+func (f *SecretFile) Contains(secret string) (found bool, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if time.Since(f.readAt) >= time.Second {
+		f.readAt = time.Now()
+		f.digests, err = readSecrets(f.path)
+	}
+	given := []byte(hashSecret(secret))
+	for _, digest := range f.digests {
+		if subtle.ConstantTimeCompare(given, []byte(digest)) == 1 {
+			return true, nil
+		}
+	}
+	return false, err
+}
+
+func readSecrets(path string) (digests []string, _ error) {
+	const remedy = "write one with `openssl rand -base64 32`"
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("read the secret: %w: %s", err, remedy)
+	}
+	for _, secret := range strings.Fields(string(inspection.PlainText(text))) {
+		if len(secret) < minFileKeyLength {
+			return nil, fmt.Errorf("%s holds a secret of fewer than %d characters: %s", path, minFileKeyLength, remedy)
+		}
+		digests = append(digests, hashSecret(secret))
+	}
+	if len(digests) == 0 {
+		return nil, fmt.Errorf("%s holds no secret: %s", path, remedy)
+	}
+	return digests, nil
+}

@@ -1,0 +1,80 @@
+package access
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// ssoPrefix begins the name of each user of a reverse proxy, and no other. So the record never confuses such a user
+// with the holder of a key or an account.
+const ssoPrefix = "sso:"
+
+// personRoles are the roles that a person may have. Each has the rights of those before it.
+var personRoles = []Role{Monitor, Viewer, Reviewer, Engineer, Admin}
+
+// Group gives a role to the members of a group of the identity provider.
+type Group struct {
+	Name  string
+	Role  Role
+	Lines []string // empty: all
+}
+
+// Validate returns ErrInvalid if the group cannot have its role or lines.
+func (g Group) Validate() error {
+	if g.Name == "" || g.Name != strings.TrimSpace(g.Name) {
+		return fmt.Errorf("%w: group %q: write its name as the proxy sends it", inspection.ErrInvalid, g.Name)
+	}
+	if !slices.Contains(personRoles, g.Role) {
+		return fmt.Errorf("%w: group %s has the role %q: give one of %s",
+			inspection.ErrInvalid, g.Name, g.Role, joinRoles(personRoles))
+	}
+	if err := (Principal{Name: "member", Role: g.Role, Lines: g.Lines}).Validate(); err != nil {
+		return fmt.Errorf("group %s: %w", g.Name, err)
+	}
+	return nil
+}
+
+// IsSSO reports whether a reverse proxy has signed p on.
+func (p Principal) IsSSO() bool { return strings.HasPrefix(p.Name, ssoPrefix) }
+
+// SignOn returns the principal of a user whom a trusted proxy has authenticated. It has the strongest role of the
+// user's groups, on the lines of those groups that give this role. A weaker group never adds a line.
+//
+// The error is ErrForbidden. If no group has a role, the principal still has its name.
+func SignOn(user string, memberOf []string, groups []Group) (Principal, error) {
+	// Directories ignore case, so Anna could otherwise approve what anna wrote.
+	who := Principal{Name: ssoPrefix + strings.ToLower(inspection.CleanName(user))}
+	if who.Name == ssoPrefix || inspection.ValidName("user", who.Name) != nil {
+		return Principal{}, fmt.Errorf("%w: the proxy sent a user name that is empty, too long or not plain UTF-8",
+			inspection.ErrForbidden)
+	}
+	allLines := false
+	for _, g := range groups {
+		rank := slices.Index(personRoles, g.Role) - slices.Index(personRoles, who.Role)
+		if rank < 0 || !slices.Contains(memberOf, g.Name) {
+			continue
+		}
+		if rank > 0 {
+			who.Role = g.Role
+			who.Lines = nil
+			allLines = false
+		}
+		who.Lines = append(who.Lines, g.Lines...)
+		allLines = allLines || len(g.Lines) == 0
+	}
+	if who.Role == "" {
+		return who, fmt.Errorf(
+			"%w: none of the groups of %s has a role here (the proxy sent %.60q): "+
+				"ask an admin to add one to the setting sso.groups",
+			inspection.ErrForbidden, who.Name, memberOf[:min(len(memberOf), 10)])
+	}
+	if allLines {
+		who.Lines = nil
+	}
+	slices.Sort(who.Lines)
+	who.Lines = slices.Compact(who.Lines)
+	return who, nil
+}

@@ -1,0 +1,260 @@
+package server_test
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/http/cookiejar"
+	"net/http/httptest"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const proxySecret = "a-secret-for-tests-and-nothing-else"
+
+// ssoServer trusts a proxy, and notes the logins that it records.
+type ssoServer struct {
+	*secureServer
+
+	mu     sync.Mutex
+	logins []string
+}
+
+func (s *ssoServer) Record(ctx context.Context, e inspection.AuditEntry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if who := inspection.ActorOf(ctx); e.Action == "session.login" {
+		s.logins = append(s.logins, who.Name+" "+who.Role+" "+who.From)
+	}
+}
+
+func (s *ssoServer) wantLogins(t *testing.T, want ...string) {
+	t.Helper()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !slices.Equal(s.logins, want) {
+		t.Errorf("got the logins %q, want %q", s.logins, want)
+	}
+}
+
+func startSSOServer(t *testing.T, proxies string, replace ...func(*server.Deps)) *ssoServer {
+	path := filepath.Join(t.TempDir(), "secret")
+	os.WriteFile(path, []byte(proxySecret+"\n"), 0o600)
+	secrets, err := access.OpenSecretFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &ssoServer{}
+	s.secureServer = startSecureServerWith(t, func(c *server.Config) {
+		c.Proxy.Networks = []netip.Prefix{netip.MustParsePrefix(proxies)}
+		c.Proxy.Secrets = secrets
+		c.Proxy.WatchLimit = 2 * time.Second
+	}, append(replace, func(deps *server.Deps) {
+		deps.Audit = s
+		deps.SSOGroups = func() []access.Group {
+			return []access.Group{
+				{Name: "admins", Role: access.Admin},
+				{Name: "l3", Role: access.Reviewer, Lines: []string{"L3"}},
+			}
+		}
+	})...)
+	return s
+}
+
+// wantAnswer sends a request with headers, each "Name: value", and checks the status and a part of the body.
+func (secure *secureServer) wantAnswer(
+	t *testing.T,
+	call, body string,
+	status int,
+	text string,
+	headers ...string,
+) http.Header {
+	t.Helper()
+	method, path, _ := strings.Cut(call, " ")
+	url := "https://" + secure.HTTPAddr() + path
+	req, err := http.NewRequestWithContext(testContext(t), method, url, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, header := range headers {
+		name, value, _ := strings.Cut(header, ": ")
+		req.Header.Add(name, value)
+	}
+	resp, err := secure.client.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	got, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode != status || !strings.Contains(string(got), text) {
+		t.Errorf(
+			"%s with %q: got %d %.300s, %v; want %d with %s",
+			call,
+			headers,
+			resp.StatusCode,
+			got,
+			err,
+			status,
+			text,
+		)
+	}
+	return resp.Header
+}
+
+func TestProxyHeadersNeedAddressAndSecret(t *testing.T) {
+	const (
+		secret = "X-Proxy-Secret: " + proxySecret
+		user   = "Remote-User: anna"
+		admins = "Remote-Groups: admins"
+	)
+	stranger := startSSOServer(t, "10.0.0.0/8")
+	key := "Authorization: Bearer " + stranger.createKey(t, access.Principal{Name: "mes", Role: access.MES})
+	for _, headers := range [][]string{
+		{secret, user, admins},
+		{secret, user, admins, "X-Forwarded-For: 10.0.0.1"},
+		{key, user},
+		{key, admins},
+	} {
+		stranger.wantAnswer(t, "GET /v1/me", "", 403, "listen.proxies", headers...)
+	}
+	stranger.wantAnswer(t, "GET /healthz", "", 403, "listen.proxies", user)
+	stranger.wantLogins(t)
+	if resp, body := startServer(t, nil).get(t, "/v1/me", "Remote-User", "anna"); resp.StatusCode != 403 {
+		t.Errorf("a plain port without proxies: got %d %s, want 403", resp.StatusCode, body)
+	}
+
+	s := startSSOServer(t, "127.0.0.0/8")
+	for text, headers := range map[string][]string{
+		"is missing or wrong":      {user, admins},
+		"missing or wrong":         {secret + "x", user, admins},
+		"Remote-User came twice":   {secret, user, "Remote-User: bert", admins},
+		"Remote-Groups came twice": {secret, user, admins, "Remote-Groups: l3"},
+		"that is empty":            {secret, "Remote-User: ", admins},
+		"groups of sso:anna":       {secret, user},
+		"canteen":                  {secret, user, "Remote-Groups: canteen"},
+	} {
+		s.wantAnswer(t, "GET /v1/me", "", 403, text, headers...)
+	}
+	s.wantAnswer(t, "GET /v1/me", "", 401, "", secret, admins) // a proxy on loopback makes nobody local
+	ctx := metadata.AppendToOutgoingContext(testContext(t),
+		"x-proxy-secret", proxySecret, "remote-user", "anna", "remote-groups", "admins")
+	_, err := assayv1.NewNodeServiceClient(s.tlsConn).GetStatus(ctx, &assayv1.GetStatusRequest{})
+	wantCode(t, "gRPC", err, codes.PermissionDenied, "not accepted over gRPC")
+	s.wantLogins(t)
+
+	// The first address is the client's claim, and the last a second proxy.
+	s.wantAnswer(t, "GET /v1/me", "", 200, `"admin"`, secret, user, admins,
+		"X-Forwarded-For: 10.9.9.9, 10.0.0.7", "X-Forwarded-For: 127.0.0.2")
+	s.wantLogins(t, "sso:anna admin 10.0.0.7")
+}
+
+func TestIntegrationSingleSignOnBehindNginx(t *testing.T) {
+	t.Parallel() // it waits for the end of a stream
+	record := openTestStore(t)
+	ofL1 := reviewServer{store: record}.record(t, 1, inspection.Fail)
+	s := startSSOServer(t, "127.0.0.1/32", func(deps *server.Deps) {
+		deps.Results = record
+		deps.Queue = record
+	})
+	// It answers as oauth2-proxy does. The cookie is the user's name.
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		cookie, err := r.Cookie("login")
+		switch {
+		case r.URL.Path == "/oauth2/sign_in":
+			io.WriteString(w, "the provider's login")
+		case err != nil:
+			w.WriteHeader(http.StatusUnauthorized)
+		default:
+			w.Header().Set("X-Auth-Request-Email", cookie.Value)
+			w.Header().Set("X-Auth-Request-Groups", map[string]string{"Anna": "canteen, l3"}[cookie.Value])
+			w.WriteHeader(http.StatusAccepted)
+		}
+	}))
+	defer provider.Close()
+
+	guide, err := os.ReadFile("../../docs/single-sign-on.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	block := strings.NewReplacer("443", "LISTEN", "127.0.0.1:7071", s.HTTPAddr(), "http://127.0.0.1:4180", provider.URL).
+		Replace(regexp.MustCompile(`(?s)\n    server \{.*?\n    \}`).FindString(string(guide)))
+	cert, private, err := s.certs.Issue(access.Principal{Name: "proxy", Role: access.Node}, 0, "127.0.0.1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	// A client of a Unix socket has no address, so a header gives it one.
+	s.startNginx(t, "set_real_ip_from unix:; real_ip_header Test-Address;"+block, map[string][]byte{
+		"site.crt":          cert,
+		"site.key":          private,
+		"assay-ca.crt":      s.certs.TrustAnchors(),
+		"assay-secret.conf": []byte(`proxy_set_header X-Proxy-Secret "` + proxySecret + `";`),
+	})
+	send := func(user, call, body string, status int, text string, headers ...string) http.Header {
+		t.Helper()
+		headers = append(headers, "Test-Address: 10.0.0.7", "X-Forwarded-For: 10.9.9.9")
+		if user != "" {
+			headers = append(headers, "Cookie: login="+user)
+		}
+		return s.wantAnswer(t, call, body, status, text, headers...)
+	}
+
+	claims := []string{"Remote-User: root", "Remote-Groups: admins", "Authorization: Basic cm9vdDp4"}
+	send("", "GET /", "", 200, "the provider's login", claims...)
+	send("", "GET /v1/me", "", 401, "", claims...)
+	send("bert", "GET /v1/me", "", 403, "none of the groups of sso:bert", claims...)
+	const anna = `{"name":"sso:anna","role":"reviewer","lines":["L3"],"sso":true}`
+	first := send("Anna", "GET /v1/me", "", 200, anna, claims...)
+	cookie, _, _ := strings.Cut(first.Get("Set-Cookie"), ";")
+	again := send("Anna; "+cookie, "GET /v1/me", "", 200, anna)
+	if first.Get("Clear-Site-Data") == "" || again.Get("Clear-Site-Data") != "" {
+		t.Errorf("got %v, then %v; want the browser's cache cleared once", first, again)
+	}
+	send("Anna", "GET /v1/results/"+string(ofL1.ID), "", 404, "not found")
+	send("Anna", "GET /v1/settings", "", 403, "sso:anna is reviewer")
+
+	// The body is larger than nginx allows by default, and than the node reads of an unknown caller.
+	decide := "POST /v1/results/" + strings.Repeat("a", 32) + "/dispositions"
+	body := `{"dispositions": [{"id": "d", "kind": "DISPOSITION_KIND_JUDGED_BAD"}]}` + strings.Repeat(" ", 2<<20)
+	send("Anna", decide, body, 404, "not found", "Sec-Fetch-Site: same-origin")
+	send("Anna", decide, "{}", 403, "cross-origin", "Sec-Fetch-Site: cross-site")
+	send("Anna", decide, "{}", 403, "cross-origin", "Origin: https://elsewhere.example")
+
+	// It returns only because the node ends the stream.
+	send("Anna", "GET /v1/results/watch", "", 200, "event: health")
+	s.wantLogins(t, "sso:anna reviewer 10.0.0.7")
+}
+
+func TestChangingThePasswordKeepsOnlyTheOwnSession(t *testing.T) {
+	secure := startSecureServer(t)
+	anna := access.Principal{Name: "anna", Role: access.Viewer}
+	if err := secure.registry.AddAccount(t.Context(), "root", anna, "first horse"); err != nil {
+		t.Fatal(err)
+	}
+	secure.client.Jar, _ = cookiejar.New(nil)
+	login := secure.wantAnswer(t, "POST /v1/login", `{"name": "anna", "password": "first horse"}`, 200, "")
+	const change = `{"name": "anna", "oldPassword": "first horse", "newPassword": "second horse"}`
+	secure.wantAnswer(t, "POST /v1/password", change, 200, "{}")
+	secure.wantAnswer(t, "GET /v1/me", "", 200, "anna")
+
+	secure.client.Jar = nil
+	stolen, _, _ := strings.Cut(login.Get("Set-Cookie"), ";")
+	secure.wantAnswer(t, "GET /v1/me", "", 401, "", "Cookie: "+stolen)
+	_, err := assayv1.NewAccessServiceClient(secure.tlsConn).ChangePassword(testContext(t),
+		&assayv1.ChangePasswordRequest{Name: "anna", OldPassword: "first horse", NewPassword: "third horse"})
+	wantCode(t, "the replaced password", err, codes.Unauthenticated, "name or password is wrong")
+}
