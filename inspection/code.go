@@ -165,7 +165,7 @@ func (u CodeUse) contradiction(field, read, stated string) string {
 // ReadIdentity returns the serial and the lot that the judgement's codes give its frame. Codes that contradict each
 // other give none. Neither does a repeated image, which shows an earlier part, or a model under evaluation.
 func (j *Judgement) ReadIdentity() (id Identity) {
-	if len(j.Codes) == 0 || j.Role == RoleShadow || j.Frozen() {
+	if len(j.Codes) == 0 || !j.Role.Counts() || j.Frozen() {
 		return id
 	}
 	id.Serial = agreedValue(j.Codes, func(r CodeReading) string { return r.Serial })

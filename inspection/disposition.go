@@ -10,7 +10,8 @@ import (
 type DispositionKind string
 
 // The kinds of disposition. RealDefect and FalseCall refer to one defect, Escape to a missed defect, Withdrawn to
-// another disposition, and the others to the whole frame.
+// another disposition, and the others to the whole frame. Only a containment records Contained: its Bulk is the
+// containment's id, and its Judgement the replay's, or 0 if there is none.
 const (
 	RealDefect   DispositionKind = "real"
 	FalseCall    DispositionKind = "false_call"
@@ -19,6 +20,7 @@ const (
 	Inconclusive DispositionKind = "inconclusive"
 	JudgedGood   DispositionKind = "judged_good"
 	JudgedBad    DispositionKind = "judged_bad"
+	Contained    DispositionKind = "contained"
 )
 
 // MaxComment bounds the comment of a Disposition in bytes.
@@ -66,7 +68,7 @@ func (d Disposition) Validate() error {
 			"%w: a disposition has no id: give each its own, such as a random UUID, so that a retry counts once",
 			ErrInvalid,
 		)
-	case !slices.Contains([]DispositionKind{RealDefect, FalseCall, Escape, Withdrawn, Inconclusive, JudgedGood, JudgedBad}, d.Kind):
+	case !ofDefect && !d.AppliesToWholeFrame() && d.Kind != Escape && d.Kind != Contained:
 		return fmt.Errorf(
 			"%w: kind %q: use real, false_call, escape, inconclusive, judged_good, judged_bad or withdrawn",
 			ErrInvalid,
@@ -74,7 +76,7 @@ func (d Disposition) Validate() error {
 		)
 	case len(d.Comment) > MaxComment:
 		return fmt.Errorf("%w: comment has %d bytes: write at most %d", ErrInvalid, len(d.Comment), MaxComment)
-	case !ofDefect && (d.Judgement != 0 || d.DefectID != 0):
+	case !ofDefect && d.Kind != Contained && (d.Judgement != 0 || d.DefectID != 0):
 		return fmt.Errorf("%w: %s refers to no defect: leave judgement and defect_id out", ErrInvalid, d.Kind)
 	case (d.Kind == Withdrawn) != (d.Of != ""):
 		return fmt.Errorf(
@@ -128,9 +130,13 @@ func ActiveDispositions(ds []Disposition) []Disposition {
 
 // NeedsReview reports whether a frame awaits an operator's decision. A whole-frame disposition ends the review. Without
 // one, review is needed if a called defect has no disposition. Unless the verdict is an operator's, it is also needed
-// if that is not PASS, and for a spot check. Shadow judgements are ignored. The arguments are those of Effective.
+// if that is not PASS, and for a spot check. Judgements that do not count are ignored. A containment's hold needs review
+// whatever was decided before it. The arguments are those of Effective.
 func NeedsReview(js []Judgement, announced []Announcement, ds []Disposition) bool {
 	active := ActiveDispositions(ds)
+	if holdNeedsReview(js, active) {
+		return true
+	}
 	decided := map[defectRef]bool{}
 	for _, d := range active {
 		switch d.Kind {
@@ -138,14 +144,14 @@ func NeedsReview(js []Judgement, announced []Announcement, ds []Disposition) boo
 			return false
 		case RealDefect, FalseCall:
 			decided[defectRef{d.Judgement, d.DefectID}] = true
-		case Escape, Withdrawn: // they decide no called defect
+		case Escape, Withdrawn, Contained: // they decide no called defect
 		}
 	}
 	spotCheck := false
 	for i, j := range js {
 		spotCheck = spotCheck || j.SpotCheck
 		for _, d := range j.Defects {
-			if d.Called && j.Role != RoleShadow && !decided[defectRef{i, d.ID}] {
+			if d.Called && j.Role.Counts() && !decided[defectRef{i, d.ID}] {
 				return true
 			}
 		}

@@ -8,7 +8,7 @@ import (
 // Effective combines everything known about a frame into its effective verdict. The order of js and announced does not
 // matter, except that dispositions refer to judgements by index.
 //
-// Evidence is combined first. The verdict is the strictest of all announcements and non-shadow judgements, or
+// Evidence is combined first. The verdict is the strictest of all announcements and judgements that count, or
 // UNDETERMINED if there are none. A judgement is at least as strict as its called defects. A PASS judgement needs
 // SourceModel, and a PASS announcement needs a primary model judgement of PASS. Any other PASS counts as UNDETERMINED.
 // So late evidence can only make a verdict stricter.
@@ -27,10 +27,19 @@ import (
 //	a defect    real           FAIL, also when it comes after judged_good; an earlier one yields to judged_good
 //	a defect    false_call     the defect no longer counts; judged_bad, inconclusive and escape outlast it
 //	no defect   escape         FAIL, also when it comes after judged_good; an earlier one yields to judged_good
+//	frame       contained      at least REVIEW, until a later disposition decides it; see StandingHolds
 //	earlier one withdrawn      cancels that disposition
 //
 // A false call on a defect that is not in js has no effect. Unknown kinds are ignored.
 func Effective(js []Judgement, announced []Announcement, ds []Disposition) Effect {
+	e := effectWithoutHolds(js, announced, ds)
+	if e.Verdict == Pass && len(StandingHolds(js, ds)) > 0 {
+		return Effect{Verdict: Review, Source: SourceRule, Reason: ReasonContained}
+	}
+	return e
+}
+
+func effectWithoutHolds(js []Judgement, announced []Announcement, ds []Disposition) Effect {
 	review := applyDispositions(ds)
 	if review.bad {
 		return Effect{
@@ -79,6 +88,7 @@ func applyDispositions(ds []Disposition) reviewState {
 			delete(real, t)
 			review.falseCalls[t] = struct{}{}
 		case Withdrawn: // already applied by ActiveDispositions
+		case Contained: // applied by Effective
 		}
 	}
 	since := -1 // only a final judged_good cancels earlier dispositions
@@ -98,7 +108,7 @@ func combineEvidence(js []Judgement, announced []Announcement, review reviewStat
 	inferred := false  // a primary model judgement says PASS
 	repeatable := Pass // the strictest verdict that a model's called defects explain
 	for i, j := range js {
-		if j.Role == RoleShadow {
+		if !j.Role.Counts() {
 			continue
 		}
 		effects = append(effects, effectWithoutFalseCalls(i, j, review.falseCalls))

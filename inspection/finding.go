@@ -10,17 +10,21 @@ type Finding uint8
 
 // The findings.
 const (
-	FindingCalled Finding = iota + 1 // a model's FAIL or REVIEW
-	FindingBad                       // an operator's judged_bad, real defect or escape
-	FindingHeld                      // an operator's hold
+	FindingCalled    Finding = iota + 1 // a model's FAIL or REVIEW
+	FindingBad                          // an operator's judged_bad, real defect or escape
+	FindingHeld                         // an operator's hold
+	FindingContained                    // a containment's hold
 )
+
+// isHold reports whether only a decision on the frame ends the finding.
+func (f Finding) isHold() bool { return f >= FindingHeld }
 
 // FrameState is a frame's contribution to its part. It is comparable with ==.
 type FrameState struct {
 	Verdict Verdict
 	// Findings counts the frame's findings by kind. Rejections are counted individually, because each new one requires
 	// a new repair.
-	Findings [FindingHeld + 1]int
+	Findings [FindingContained + 1]int
 }
 
 // HasFinding reports whether the frame has any finding.
@@ -31,6 +35,10 @@ func (r *Result) State() FrameState {
 	state := FrameState{Verdict: r.Effective.Verdict}
 	if state.Verdict == Pass {
 		return state
+	}
+	state.Findings[FindingContained] = len(StandingHolds(r.Judgements, r.Dispositions))
+	if r.Effective.Reason == ReasonContained {
+		return state // everything else about the frame was cleared
 	}
 	review := applyDispositions(r.Dispositions)
 	if callsDefect(r.Judgements, review) {
@@ -63,10 +71,10 @@ func (j Judgement) CallsDefect() bool {
 	return callsDefect([]Judgement{j}, reviewState{})
 }
 
-// judgesItsPart reports whether a model evaluated an image of this frame's part. It is false for fallbacks, shadow
-// judgements and repeated images. SourceRule counts, because its FAIL or REVIEW can only come from a model's output.
+// judgesItsPart reports whether a model evaluated an image of this frame's part. It is false for fallbacks, repeated
+// images, and roles that do not count. SourceRule counts, because its FAIL or REVIEW can only come from a model's output.
 func (j Judgement) judgesItsPart() bool {
-	return (j.Source == SourceModel || j.Source == SourceRule) && j.Role != RoleShadow && !j.Frozen()
+	return (j.Source == SourceModel || j.Source == SourceRule) && j.Role.Counts() && !j.Frozen()
 }
 
 // Frozen reports whether the camera repeated an earlier image, which shows another part.
@@ -96,7 +104,7 @@ func (r *Result) Unjudged() bool {
 		return false
 	}
 	return !slices.ContainsFunc(r.Judgements, func(j Judgement) bool {
-		return j.Source == SourceModel || j.Reason == ReasonArming || j.Reason == ReasonConflict
+		return j.Source == SourceModel && j.Role.Counts() || j.Reason == ReasonArming || j.Reason == ReasonConflict
 	})
 }
 
@@ -126,7 +134,7 @@ func (f ViewFinding) sameSide(o ViewFinding) bool {
 // CountFindings updates the finding counts after a frame's state changed from before to after, at the given instant.
 // before is the zero value for a frame that is new to the part.
 func (p *Part) CountFindings(f *Frame, before, after FrameState, at Instant) {
-	for kind := FindingCalled; kind <= FindingHeld; kind++ {
+	for kind := FindingCalled; kind <= FindingContained; kind++ {
 		n := after.Findings[kind] - before.Findings[kind]
 		p.addFindings(ViewFinding{
 			View:   f.View,

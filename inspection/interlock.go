@@ -152,7 +152,7 @@ func resultByVerdict(latest *Part) InterlockResult {
 
 // clearingEffort ranks findings by the number of steps needed to clear them.
 func (f StandingFinding) clearingEffort() int {
-	if f.Repaired && f.Kind != FindingHeld {
+	if f.Repaired && !f.Kind.isHold() {
 		return 0
 	}
 	return int(f.Kind)
@@ -166,6 +166,8 @@ func (f StandingFinding) describe() string {
 	switch f.Kind {
 	case FindingHeld:
 		return where + " is on hold"
+	case FindingContained:
+		return "a containment holds " + where
 	case FindingBad:
 		return "an operator rejected " + where
 	default:
@@ -175,7 +177,7 @@ func (f StandingFinding) describe() string {
 
 func (f StandingFinding) remedy() string {
 	switch {
-	case f.Kind == FindingHeld:
+	case f.Kind.isHold():
 		return "decide it on the review page"
 	case f.Repaired && f.View != "":
 		return fmt.Sprintf("a repair is recorded, so take a new image of view %s with recipe %q", f.View, f.Recipe)

@@ -5,13 +5,13 @@ import "time"
 // Role says why a judgement was made and whether it counts. The zero value is RolePrimary: it counts.
 type Role uint8
 
-// The roles. A shadow judgement never touches the effective verdict; every other one does.
+// The roles; see Role.Counts.
 const (
 	RolePrimary   Role = iota // the judgement that the reply waited for
 	RoleLate                  // arrived after the reply deadline
 	RoleShadow                // from a model under evaluation
 	RoleDuplicate             // a second node's judgement of the same frame, or a conflicting delivery
-	RoleRejudge               // made again later, from the kept image
+	RoleRejudge               // made by a containment from the kept image; its hold stops the part
 )
 
 var roleNames = [...]string{
@@ -21,6 +21,9 @@ var roleNames = [...]string{
 	RoleDuplicate: "duplicate",
 	RoleRejudge:   "rejudge",
 }
+
+// Counts reports whether a judgement with the role is part of the effective verdict.
+func (r Role) Counts() bool { return r != RoleShadow && r != RoleRejudge }
 
 // String returns the role's name.
 func (r Role) String() string { return enumName(roleNames[:], uint8(r), "Role") }
@@ -86,6 +89,7 @@ const (
 	ReasonNone          Reason = ""               // the model ran and nothing was called
 	ReasonDefect        Reason = "DEFECT"         // at least one defect was called
 	ReasonCount         Reason = "COUNT"          // more called defects than the recipe allows
+	ReasonContained     Reason = "CONTAINED"      // it would be PASS, but a containment holds it
 	ReasonImageLimits   Reason = "IMAGE_LIMITS"   // mean, contrast or sharpness out of the recipe's limits
 	ReasonRepeatedImage Reason = "REPEATED_IMAGE" // identical to the previous frame: a frozen camera
 	ReasonAlignment     Reason = "ALIGNMENT"      // not located, or shifted beyond the recipe's limit

@@ -66,6 +66,7 @@ func (r Reason) DecidedByRule() bool {
 	case ReasonNone,
 		ReasonDefect,
 		ReasonCount,
+		ReasonContained,
 		ReasonModelNotReady,
 		ReasonDeadline,
 		ReasonOverloaded,

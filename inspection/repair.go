@@ -163,7 +163,7 @@ type RetestPolicy struct {
 //	finding        what clears it
 //	FindingCalled  a repair, then a passing run; or a passing run among the first MaxRetests
 //	FindingBad     a repair, then a passing run
-//	FindingHeld    no run
+//	a hold         no run
 //
 // The passing run must show the finding's view, under the same recipe. If it stops passing, the finding stands again.
 // An operator clears any finding by a disposition on its own frame; see Result.State.
@@ -214,7 +214,7 @@ func (policy RetestPolicy) applyRetest(run, old *Part, f *ViewFinding) {
 
 // clears reports whether run clears a finding of old.
 func (policy RetestPolicy) clears(run, old *Part, f *ViewFinding) bool {
-	if f.Kind == FindingHeld || run.OwnVerdict() != Pass || run.SerialInDoubt {
+	if f.Kind.isHold() || run.OwnVerdict() != Pass || run.SerialInDoubt {
 		return false
 	}
 	if !run.coversFinding(old, f) || !run.Supersedes(old) {

@@ -57,7 +57,7 @@ func (r *Recipe) UnitsMayPass(p *Part, conditions InterlockConditions, frames []
 
 func (r *Recipe) judgedByOtherRevision(f Result) bool {
 	return slices.ContainsFunc(f.Judgements, func(j Judgement) bool {
-		return j.Role != RoleShadow && j.Recipe.Digest != "" && j.Recipe.Digest != r.Digest
+		return j.Role.Counts() && j.Recipe.Digest != "" && j.Recipe.Digest != r.Digest
 	})
 }
 
@@ -102,7 +102,8 @@ func (r *Recipe) unitVerdict(f Result, unit string) Verdict {
 	ds := ActiveDispositions(f.Dispositions)
 	for i, j := range f.Judgements {
 		for _, d := range j.Defects {
-			if !r.concernsAllUnits(d) && r.inOtherUnitsOnly(f.Frame.View, unit, j.Facts.templateBox(d)) {
+			if j.Role.Counts() && !r.concernsAllUnits(d) &&
+				r.inOtherUnitsOnly(f.Frame.View, unit, j.Facts.templateBox(d)) {
 				ds = append(ds, Disposition{Kind: FalseCall, Judgement: i, DefectID: d.ID})
 			}
 		}
@@ -118,7 +119,7 @@ func (r *Recipe) unitClasses(f Result, unit string) (classes []string) {
 	for i, j := range f.Judgements {
 		for _, d := range j.Defects {
 			_, dismissed := falseCalls[defectRef{i, d.ID}]
-			if d.Called && !dismissed && j.Role != RoleShadow && d.Unit == unit {
+			if d.Called && !dismissed && j.Role.Counts() && d.Unit == unit {
 				classes = append(classes, d.Class)
 			}
 		}

@@ -1718,6 +1718,247 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Withdraw bulk decision
+  /v1/containments:
+    get:
+      tags:
+        - Containments
+      description: Returns a page of containments, the newest first.
+      operationId: listContainments
+      parameters:
+        - name: page_size
+          in: query
+          description: '1 to 1000; 0: 100.'
+          schema:
+            type: integer
+            format: int32
+            minimum: 0
+            maximum: 1000
+        - name: page_token
+          in: query
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListContainmentsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List containments
+    post:
+      tags:
+        - Containments
+      description: Begins a dry run, which lists frames and holds nothing. It expires after a day.
+      operationId: createContainment
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/CreateContainmentRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Containment'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Create containment
+  /v1/containments/{id}:
+    get:
+      tags:
+        - Containments
+      description: Returns a containment with its counts.
+      operationId: getContainment
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Containment'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get containment
+  /v1/containments/{id}/items:
+    get:
+      tags:
+        - Containments
+      description: Returns a page of the listed frames, the last recorded first.
+      operationId: listContainmentItems
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+        - name: kind
+          in: query
+          description: 'Default: both kinds.'
+          schema:
+            $ref: '#/components/schemas/ContainmentKind'
+        - name: page_size
+          in: query
+          description: '1 to 1000; 0: 100.'
+          schema:
+            type: integer
+            format: int32
+            minimum: 0
+            maximum: 1000
+        - name: page_token
+          in: query
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListContainmentItemsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List containment items
+  /v1/containments/{id}/apply:
+    post:
+      tags:
+        - Containments
+      description: Holds what the dry run lists. A repeat changes nothing.
+      operationId: applyContainment
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ApplyContainmentRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Containment'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Apply containment
+  /v1/containments/{id}/undo:
+    post:
+      tags:
+        - Containments
+      description: Withdraws the containment's own holds. Operators' decisions and other containments' holds stay.
+      operationId: undoContainment
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/UndoContainmentRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Containment'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Undo containment
   /v1/stats:
     get:
       tags:
@@ -3356,6 +3597,18 @@ components:
         - late
         - p99Ms
         - budgetMs
+    ApplyContainmentRequest:
+      type: object
+      properties:
+        unjudged:
+          type: boolean
+          description: Also hold the unjudged frames. A later call may add this. A containment without replays always holds them.
+        reason:
+          type: string
+          description: Required. Operators see it beside each held image.
+        by:
+          type: string
+          description: The requester's name. Required without a credential.
     ApplyRecipeRequest:
       type: object
       properties:
@@ -3737,6 +3990,206 @@ components:
       required:
         - result
         - score
+    Containment:
+      type: object
+      properties:
+        id:
+          type: string
+        scope:
+          allOf:
+            - $ref: '#/components/schemas/ContainmentScope'
+          nullable: true
+        replayIds:
+          type: array
+          items:
+            type: string
+          description: One for each of scope.recipes. Without any, every frame is unjudged.
+        state:
+          $ref: '#/components/schemas/ContainmentState'
+        detail:
+          type: string
+          description: Why it failed.
+        holdsUnjudged:
+          type: boolean
+          description: Once it is applied, it holds the unjudged frames too, also those that arrive within 7 days.
+        created:
+          allOf:
+            - $ref: '#/components/schemas/ContainmentStep'
+          nullable: true
+        applied:
+          allOf:
+            - $ref: '#/components/schemas/ContainmentStep'
+          description: Absent until that step.
+          nullable: true
+        undone:
+          allOf:
+            - $ref: '#/components/schemas/ContainmentStep'
+          nullable: true
+        affected:
+          allOf:
+            - $ref: '#/components/schemas/ContainmentCount'
+          nullable: true
+        unjudged:
+          allOf:
+            - $ref: '#/components/schemas/ContainmentCount'
+          nullable: true
+        awayNodes:
+          type: array
+          items:
+            type: string
+          description: Nodes that do not reach the database now. They may have frames that are not listed yet. Empty in a list.
+      required:
+        - id
+        - scope
+        - replayIds
+        - state
+        - detail
+        - holdsUnjudged
+        - created
+        - applied
+        - undone
+        - affected
+        - unjudged
+        - awayNodes
+    ContainmentCount:
+      type: object
+      properties:
+        frames:
+          type: integer
+          format: int32
+        parts:
+          type: integer
+          format: int32
+        partsWithoutSerial:
+          type: integer
+          format: int32
+        heldFrames:
+          type: integer
+          description: Frames that got a hold which was not undone. An operator may have decided them since.
+          format: int32
+      description: The listed frames of one kind. A part with frames of both kinds counts in both.
+      required:
+        - frames
+        - parts
+        - partsWithoutSerial
+        - heldFrames
+    ContainmentItem:
+      type: object
+      properties:
+        resultId:
+          type: string
+        kind:
+          $ref: '#/components/schemas/ContainmentKind'
+        why:
+          type: string
+          description: The classes that were called, or why there is no verdict.
+        line:
+          type: string
+        station:
+          type: string
+        serial:
+          type: string
+          description: As it was when the frame was listed.
+        runId:
+          type: string
+        view:
+          type: string
+        received:
+          type: string
+          format: date-time
+          nullable: true
+        held:
+          type: boolean
+          description: As ContainmentCount.held_frames.
+      required:
+        - resultId
+        - kind
+        - why
+        - line
+        - station
+        - serial
+        - runId
+        - view
+        - received
+        - held
+    ContainmentKind:
+      description: |-
+        Why a frame is listed.
+
+        - `CONTAINMENT_KIND_AFFECTED`: The replay called a defect that no operator has seen, and that does not stop the part already.
+        - `CONTAINMENT_KIND_UNJUDGED`: There is no new verdict: the image is not kept, could not be judged, or arrived after the replay began.
+      enum:
+        - CONTAINMENT_KIND_UNSPECIFIED
+        - CONTAINMENT_KIND_AFFECTED
+        - CONTAINMENT_KIND_UNJUDGED
+      type: string
+    ContainmentScope:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        lot:
+          type: string
+        recipes:
+          type: array
+          items:
+            type: string
+        from:
+          type: string
+          description: A frame is in the range if it was received then, or if its part's first image was taken then.
+          format: date-time
+          nullable: true
+        to:
+          type: string
+          description: Exclusive, and never later than the dry run.
+          format: date-time
+          nullable: true
+        lines:
+          type: array
+          items:
+            type: string
+          description: Only these lines. A credential that is limited to lines sets it.
+      description: The frames of a containment. Empty fields do not limit, but from or lot is required.
+      required:
+        - line
+        - station
+        - lot
+        - recipes
+        - from
+        - to
+        - lines
+    ContainmentState:
+      description: |-
+        - `CONTAINMENT_STATE_PLANNING`: The dry run is under way.
+        - `CONTAINMENT_STATE_PLANNED`: The dry run is complete, and nothing is held.
+        - `CONTAINMENT_STATE_FAILED`: Its replay failed or was cancelled.
+      enum:
+        - CONTAINMENT_STATE_UNSPECIFIED
+        - CONTAINMENT_STATE_PLANNING
+        - CONTAINMENT_STATE_PLANNED
+        - CONTAINMENT_STATE_FAILED
+        - CONTAINMENT_STATE_APPLYING
+        - CONTAINMENT_STATE_APPLIED
+        - CONTAINMENT_STATE_UNDOING
+        - CONTAINMENT_STATE_UNDONE
+      type: string
+    ContainmentStep:
+      type: object
+      properties:
+        by:
+          type: string
+        reason:
+          type: string
+        time:
+          type: string
+          format: date-time
+          nullable: true
+      required:
+        - by
+        - reason
+        - time
     ControlLimits:
       type: object
       properties:
@@ -3772,6 +4225,22 @@ components:
       required:
         - min
         - max
+    CreateContainmentRequest:
+      type: object
+      properties:
+        replayIds:
+          type: array
+          items:
+            type: string
+          description: Replays of one time range or lot, each of another recipe. They may still be running.
+        scope:
+          allOf:
+            - $ref: '#/components/schemas/ContainmentScope'
+          description: Lists every frame of the scope, without looking at its image.
+        by:
+          type: string
+          description: The requester's name. Required without a credential.
+      description: Give either replay_ids or scope.
     CreateProductForm:
       type: object
       properties:
@@ -4076,6 +4545,7 @@ components:
         - `DISPOSITION_KIND_JUDGED_BAD`: The whole frame is bad.
         - `DISPOSITION_KIND_INCONCLUSIVE`: The whole frame is held for an engineer.
         - `DISPOSITION_KIND_WITHDRAWN`: Cancels another disposition.
+        - `DISPOSITION_KIND_CONTAINED`: A containment holds the frame until a later disposition decides it. bulk is the containment's id, and judgement the replay's, or 0. Only ContainmentService records and withdraws it.
       enum:
         - DISPOSITION_KIND_UNSPECIFIED
         - DISPOSITION_KIND_REAL
@@ -4085,6 +4555,7 @@ components:
         - DISPOSITION_KIND_JUDGED_BAD
         - DISPOSITION_KIND_INCONCLUSIVE
         - DISPOSITION_KIND_WITHDRAWN
+        - DISPOSITION_KIND_CONTAINED
       type: string
     EffectiveVerdict:
       type: object
@@ -4134,11 +4605,13 @@ components:
         - `FINDING_KIND_CALLED`: A model's FAIL or REVIEW. An operator's decision ends it, or a repair and then a passing run.
         - `FINDING_KIND_BAD`: An operator's rejection. An operator's "good" ends it, or a repair and then a passing run.
         - `FINDING_KIND_HELD`: An operator's hold. Only an operator's decision ends it.
+        - `FINDING_KIND_CONTAINED`: A containment's hold. An operator's decision ends it, or undoing the containment.
       enum:
         - FINDING_KIND_UNSPECIFIED
         - FINDING_KIND_CALLED
         - FINDING_KIND_BAD
         - FINDING_KIND_HELD
+        - FINDING_KIND_CONTAINED
       type: string
     FrameCounts:
       type: object
@@ -4882,6 +5355,32 @@ components:
             $ref: '#/components/schemas/Alarm'
       required:
         - alarms
+    ListContainmentItemsResponse:
+      type: object
+      properties:
+        items:
+          type: array
+          items:
+            $ref: '#/components/schemas/ContainmentItem'
+        nextPageToken:
+          type: string
+          description: Empty at the end.
+      required:
+        - items
+        - nextPageToken
+    ListContainmentsResponse:
+      type: object
+      properties:
+        containments:
+          type: array
+          items:
+            $ref: '#/components/schemas/Containment'
+        nextPageToken:
+          type: string
+          description: Empty at the end.
+      required:
+        - containments
+        - nextPageToken
     ListMembersResponse:
       type: object
       properties:
@@ -6080,7 +6579,7 @@ components:
         - time
         - reason
     Role:
-      description: Why a judgement was made. Every role but ROLE_SHADOW counts for the effective verdict.
+      description: Why a judgement was made. Every role but ROLE_SHADOW and ROLE_REJUDGE counts for the effective verdict.
       enum:
         - ROLE_PRIMARY
         - ROLE_LATE
@@ -6779,6 +7278,15 @@ components:
         - TRUTH_DEFECTIVE
         - TRUTH_OTHER_DEFECT
       type: string
+    UndoContainmentRequest:
+      type: object
+      properties:
+        reason:
+          type: string
+          description: Required.
+        by:
+          type: string
+          description: The requester's name. Required without a credential.
     UnitResult:
       type: object
       properties:
@@ -6958,6 +7466,8 @@ tags:
     name: Images
   - description: For operators who share the review queue.
     name: Review
+  - description: 'Holding the parts that may have escaped. The nodes work in the background: read the containment until its state is none of PLANNING, APPLYING and UNDOING.'
+    name: Containments
   - description: Statistics and downloads.
     name: Reports
   - description: Trouble at a station, a disk or a consumer.

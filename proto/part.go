@@ -44,9 +44,10 @@ func FromPart(p inspection.Part) *assayv1.Part {
 }
 
 var findingKinds = map[inspection.Finding]assayv1.FindingKind{
-	inspection.FindingCalled: assayv1.FindingKind_FINDING_KIND_CALLED,
-	inspection.FindingBad:    assayv1.FindingKind_FINDING_KIND_BAD,
-	inspection.FindingHeld:   assayv1.FindingKind_FINDING_KIND_HELD,
+	inspection.FindingCalled:    assayv1.FindingKind_FINDING_KIND_CALLED,
+	inspection.FindingBad:       assayv1.FindingKind_FINDING_KIND_BAD,
+	inspection.FindingHeld:      assayv1.FindingKind_FINDING_KIND_HELD,
+	inspection.FindingContained: assayv1.FindingKind_FINDING_KIND_CONTAINED,
 }
 
 func fromStanding(f inspection.StandingFinding) *assayv1.StandingFinding {

@@ -11,6 +11,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli/bench"
 	"github.com/assay-vision/assay/internal/cli/cameras"
 	"github.com/assay-vision/assay/internal/cli/completion"
+	"github.com/assay-vision/assay/internal/cli/containments"
 	"github.com/assay-vision/assay/internal/cli/deliveries"
 	"github.com/assay-vision/assay/internal/cli/demo"
 	"github.com/assay-vision/assay/internal/cli/evalcmd"
@@ -84,6 +85,7 @@ func addCommands(a *cli.App, root *cobra.Command) {
 		settingscmd.Command(a),
 		stream.Command(a),
 		parts.JobCommand(a),
+		containments.Command(a),
 		parts.ReleaseCommand(a),
 		deliveries.Command(a),
 		cameras.Command(a),

@@ -41,6 +41,8 @@ func Defects(r *inspection.Result) []Defect {
 	onFrame, uncancelled := lastFrameDisposition(inspection.IndividualDispositions(r.Dispositions))
 	for i, j := range r.Judgements {
 		for _, d := range j.Defects {
+			// The line missed what a containment found, and only a decision on the defect itself confirms it.
+			d.Called = d.Called && j.Role != inspection.RoleRejudge
 			if !d.Called && len(uncancelled) == 0 { // the usual case, in every commit
 				continue
 			}
@@ -66,15 +68,11 @@ func Defects(r *inspection.Result) []Defect {
 	return f.Defects
 }
 
-// sameDefectIoU is the IoU from which two judgements of an image found the same defect.
-const sameDefectIoU = 0.5
-
 // add appends d unless an earlier judgement found the same defect. For such a duplicate, a decision on the defect
 // overrides one on the frame, and "real" overrides "false call".
 func (f *Frame) add(d Defect) {
 	i := slices.IndexFunc(f.Defects, func(k Defect) bool {
-		return k.Judgement < d.Judgement && k.Class == d.Class && k.Called == d.Called &&
-			(k.Box == d.Box || k.Box.Overlap(d.Box) >= sameDefectIoU)
+		return k.Judgement < d.Judgement && k.Called == d.Called && k.Same(d.Defect)
 	})
 	switch {
 	case i < 0:
@@ -148,9 +146,9 @@ func OfPart(p inspection.Part, frames []inspection.Result) inspection.Truth {
 	return inspection.TruthUndecided
 }
 
-// ScoredJudgementIndex returns the index of the first non-shadow judgement with SourceModel, or -1.
+// ScoredJudgementIndex returns the index of the first judgement with SourceModel that counts, or -1.
 func ScoredJudgementIndex(r inspection.Result) int {
 	return slices.IndexFunc(r.Judgements, func(j inspection.Judgement) bool {
-		return j.Source == inspection.SourceModel && j.Role != inspection.RoleShadow
+		return j.Source == inspection.SourceModel && j.Role.Counts()
 	})
 }

@@ -43,7 +43,7 @@ func summarize(recorded store.PartResults) (part, bool) {
 	}
 	for _, r := range recorded.Results {
 		i := slices.IndexFunc(r.Judgements, func(j inspection.Judgement) bool {
-			return j.Source == inspection.SourceModel && j.Role != inspection.RoleShadow
+			return j.Source == inspection.SourceModel && j.Role.Counts()
 		})
 		if i < 0 {
 			return p, false

@@ -21,7 +21,7 @@ func VerdictName(v assayv1.Verdict) string { return inspection.Verdict(v).String
 // ModelJudgement is the first judgement that a model made, nil where there is none.
 func ModelJudgement(r *assayv1.Result) *assayv1.Judgement {
 	for _, j := range r.GetJudgements() {
-		if j.GetSource() == assayv1.Source_SOURCE_MODEL {
+		if j.GetSource() == assayv1.Source_SOURCE_MODEL && inspection.Role(j.GetRole()).Counts() {
 			return j
 		}
 	}

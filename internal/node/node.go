@@ -24,6 +24,7 @@ import (
 	"github.com/assay-vision/assay/internal/catalog"
 	"github.com/assay-vision/assay/internal/catalog/registry"
 	"github.com/assay-vision/assay/internal/config"
+	"github.com/assay-vision/assay/internal/containment"
 	"github.com/assay-vision/assay/internal/delivery"
 	"github.com/assay-vision/assay/internal/export"
 	"github.com/assay-vision/assay/internal/line/arming"
@@ -50,30 +51,31 @@ type Node struct {
 	log     *slog.Logger
 	reg     *prometheus.Registry
 
-	store    *store.Store
-	journal  *store.Journal // nil: there is no shared database
-	audit    *audit.Log
-	images   *images.Store
-	plant    *revisions.Log // the plant's configuration
-	settings *settings.Service
-	runtime  *ort.Runtime
-	engine   *inference.Engine
-	pipeline *pipeline.Coordinator
-	models   *registry.Registry
-	versions *catalog.Versions
-	catalog  *catalog.Catalog
-	served   *catalog.ServedModels
-	learner  *learn.Service
-	alarms   *alarm.Monitor
-	server   *server.Server
-	members  *cluster.Membership // nil: standalone
-	outbox   *delivery.Outbox
-	jobs     *jobOrders
-	cameras  *cameras.Registry
-	peers    *cluster.Peers // nil: standalone
-	access   *access.Registry
-	shared   *sharedRecordCache // nil: there is no shared database
-	certs    *certs.Manager     // nil: only local clients can connect
+	store        *store.Store
+	journal      *store.Journal // nil: there is no shared database
+	audit        *audit.Log
+	images       *images.Store
+	plant        *revisions.Log // the plant's configuration
+	settings     *settings.Service
+	runtime      *ort.Runtime
+	engine       *inference.Engine
+	pipeline     *pipeline.Coordinator
+	models       *registry.Registry
+	versions     *catalog.Versions
+	catalog      *catalog.Catalog
+	served       *catalog.ServedModels
+	learner      *learn.Service
+	alarms       *alarm.Monitor
+	server       *server.Server
+	members      *cluster.Membership // nil: standalone
+	outbox       *delivery.Outbox
+	containments *containment.Service
+	jobs         *jobOrders
+	cameras      *cameras.Registry
+	peers        *cluster.Peers // nil: standalone
+	access       *access.Registry
+	shared       *sharedRecordCache // nil: there is no shared database
+	certs        *certs.Manager     // nil: only local clients can connect
 
 	stations *arming.Stations
 	plc      *plc.Server
@@ -295,6 +297,8 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		deps.Certificates = n.certs
 	}
 	deps.Releases = n.store
+	n.containments = containment.New(n.store, n.log)
+	deps.Containments = n.containments
 	deps.Alarms = alarmView{n.alarms, n.store}
 	deps.Statistics = n.store
 	deps.Calendar = n.calendar
@@ -379,6 +383,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.startSharedRecordSync(ctx, &work)
 	work.Go(func() { n.learner.WatchContradictions(ctx) })
 	work.Go(func() { n.outbox.Run(ctx) })
+	work.Go(func() { n.containments.Run(ctx) })
 	if n.members != nil {
 		work.Go(func() {
 			n.runEverySecond(ctx, "the database does not list this node", n.followDirectory)

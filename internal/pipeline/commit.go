@@ -181,7 +181,7 @@ func effectForLine(rec inspection.Result) inspection.Effect {
 // disposition decided.
 func decidingJudgement(js []inspection.Judgement, e inspection.Effect) inspection.Judgement {
 	for _, j := range js {
-		if j.Role != inspection.RoleShadow && j.Verdict == e.Verdict && j.Source == e.Source && j.Reason == e.Reason {
+		if j.Role.Counts() && j.Verdict == e.Verdict && j.Source == e.Source && j.Reason == e.Reason {
 			return j
 		}
 	}

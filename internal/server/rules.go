@@ -65,6 +65,9 @@ var rules = ruleTable{
 		"GET /v1/parts/{id}",
 		"GET /v1/interlock",
 		"GET /v1/stats",
+		"/assay.v1.ContainmentService/ListContainments", "GET /v1/containments",
+		"/assay.v1.ContainmentService/GetContainment", "GET /v1/containments/{id}",
+		"/assay.v1.ContainmentService/ListContainmentItems", "GET /v1/containments/{id}/items",
 	},
 	{access.Read, scopeNode}: {"/assay.v1.PartService/ListDeliveries"}, // a webhook carries the parts of all lines
 	{access.Read, scopeShared}: {
@@ -89,6 +92,11 @@ var rules = ruleTable{
 		"/assay.v1.PartService/RecordPartDispositions", "POST /v1/parts/{id}/dispositions",
 		"PUT /v1/results/{id}/claim", "DELETE /v1/results/{id}/claim",
 		"POST /v1/bulk-decisions/{id}", "DELETE /v1/bulk-decisions/{id}",
+	},
+	{access.Manage, scopeLine}: {
+		"/assay.v1.ContainmentService/CreateContainment", "POST /v1/containments",
+		"/assay.v1.ContainmentService/ApplyContainment", "POST /v1/containments/{id}/apply",
+		"/assay.v1.ContainmentService/UndoContainment", "POST /v1/containments/{id}/undo",
 	},
 	{access.Repair, scopeLine}: {"/assay.v1.PartService/RecordRepair", "POST /v1/repairs"},
 	{access.Assign, scopeLine}: {

@@ -177,6 +177,9 @@ func (w *wiring) recordServices() []service {
 			Errors:     w.errs,
 		},
 	}
+	if w.deps.Containments != nil {
+		all = append(all, &api.ContainmentService{Containments: w.deps.Containments, Errors: w.errs})
+	}
 	if w.deps.Exporter != nil {
 		all = append(all, &api.ExportService{
 			Exporter: w.deps.Exporter,

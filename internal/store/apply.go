@@ -356,7 +356,7 @@ func (t *tx) updateEffective(r *resultRow) error {
 		{"effective_verdict", e.Verdict.String()},
 		{"effective_source", e.Source.String()},
 		{"effective_reason", e.Reason},
-		{"reviewed", len(inspection.ActiveDispositions(r.Dispositions)) > 0},
+		{"reviewed", r.isReviewed()},
 		{"open", compute("CAST(%s AS BIGINT) * (1 - "+partLeftQueue+")", needsReview)},
 		{"superseded", compute("CAST(%s AS BIGINT) * "+partLeftQueue, needsReview)},
 		{"revision", revision},
@@ -469,8 +469,17 @@ func (t *tx) recordLostFrame(it *preparedEntry, gap *judgementRow, d *inspection
 	return t.appendJudgement(r, gap)
 }
 
-// isLabelled is the column labelled. It includes a part that was held in bulk: an engineer still needs its image.
+// isReviewed is the column reviewed. A containment's hold is nobody's decision on the frame.
+func (r *resultRow) isReviewed() bool {
+	return slices.ContainsFunc(inspection.ActiveDispositions(r.Dispositions), func(d inspection.Disposition) bool {
+		return d.Kind != inspection.Contained
+	})
+}
+
+// isLabelled is the column labelled. It includes a part that was held in bulk or by a containment: somebody still
+// needs its image.
 func (r *resultRow) isLabelled() bool {
 	return !r.Frame.Simulated &&
-		(len(inspection.IndividualDispositions(r.Dispositions)) > 0 || inspection.IsHeld(r.Dispositions))
+		(len(inspection.IndividualDispositions(r.Dispositions)) > 0 || inspection.IsHeld(r.Dispositions) ||
+			len(inspection.StandingHolds(r.Judgements, r.Dispositions)) > 0)
 }

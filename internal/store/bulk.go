@@ -15,7 +15,8 @@ const bulkBatch = 8
 
 // DisposeBulk records d on each target, as part of the bulk decision d.Bulk. d.ID and d.Revision are not used. It skips
 // a result that is unknown or has another revision, and never softens a finding that the part is defective.
-// JudgedGood also skips a frame that never had an image and, without overruleHolds, one that another person holds.
+// JudgedGood also skips a frame that never had an image and, without overruleHolds, one that another person or a
+// containment holds.
 //
 // It is idempotent, not atomic: after an error, repeat it or call WithdrawBulk. ErrInvalid, or ErrExists if the id
 // belongs to a different decision.
@@ -55,6 +56,9 @@ func (s *Store) DisposeBulk(
 
 // heldByAnother looks at every active hold, so that a hold of one's own on top does not unlock the frame.
 func heldByAnother(r *resultRow, operator string) bool {
+	if len(inspection.StandingHolds(r.Judgements, r.Dispositions)) > 0 {
+		return true
+	}
 	return inspection.IsHeld(r.Dispositions) &&
 		slices.ContainsFunc(inspection.ActiveDispositions(r.Dispositions), func(d inspection.Disposition) bool {
 			return d.Kind == inspection.Inconclusive && d.Operator != operator
@@ -135,7 +139,7 @@ func (s *Store) inBatches(
 // withdrawBulkGood keeps a bulk decision from overriding a new judgement against the part. Its author saw at most the
 // defects that were called then, never the whole image. The caller must call updateEffective.
 func (t *tx) withdrawBulkGood(r *resultRow, j inspection.Judgement) error {
-	if j.Verdict == inspection.Pass || j.Role == inspection.RoleShadow {
+	if j.Verdict == inspection.Pass || !j.Role.Counts() {
 		return nil
 	}
 	for _, d := range inspection.ActiveDispositions(r.Dispositions) {

@@ -34,6 +34,8 @@ type dialect interface {
 	// integerTable and stringTable turn the placeholder of a jsonList into a table with the column value.
 	integerTable(list, alias string) string
 	stringTable(list, alias string) string
+	// jsonInteger is the integer under a key of the JSON object in a column.
+	jsonInteger(column, key string) string
 }
 
 func (c Config) dialect() dialect {
@@ -89,6 +91,10 @@ func (sqliteDialect) integerTable(list, alias string) string {
 
 func (sqliteDialect) stringTable(list, alias string) string {
 	return "json_each(" + list + ") " + alias
+}
+
+func (sqliteDialect) jsonInteger(column, key string) string {
+	return "(" + column + " ->> '" + key + "')"
 }
 
 // postgresDialect gives no index hints, because PostgreSQL has none. The session's planner settings and rowByRow lead
@@ -150,6 +156,10 @@ func (postgresDialect) integerTable(list, alias string) string {
 
 func (postgresDialect) stringTable(list, alias string) string {
 	return jsonElements(list) + " " + alias
+}
+
+func (postgresDialect) jsonInteger(column, key string) string {
+	return "(" + column + "::json ->> '" + key + "')::bigint"
 }
 
 func jsonElements(list string) string {

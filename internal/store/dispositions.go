@@ -152,7 +152,7 @@ func (t *tx) addDispositions(
 	known := len(r.Dispositions)
 	now = now.UTC().Truncate(time.Microsecond)
 	for _, d := range dispositions {
-		if err := checkShowsItsPart(r, d); err != nil {
+		if err := cmp.Or(checkShowsItsPart(r, d), checkHolds(r, d)); err != nil {
 			return err
 		}
 		if d.At.IsZero() {
@@ -313,7 +313,7 @@ func checkDisposition(r inspection.Result, d inspection.Disposition) error {
 			)
 		}
 	// they refer to nothing
-	case inspection.Escape, inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad:
+	case inspection.Escape, inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad, inspection.Contained:
 	}
 	return nil
 }

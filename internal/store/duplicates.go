@@ -17,7 +17,7 @@ func sameImage(d dialect) string {
 
 // defectFound limits sameImage to frames in which a model found a defect.
 var defectFound = " AND EXISTS (SELECT 1 FROM judgements j WHERE j.n " + judgementsOf("r.n") +
-	" AND j.source IN ('model', 'rule') AND j.verdict IN ('FAIL', 'REVIEW'))"
+	" AND j.role <> 'rejudge' AND j.source IN ('model', 'rule') AND j.verdict IN ('FAIL', 'REVIEW'))"
 
 // original is the last frame that had an image before.
 type original struct {
@@ -35,7 +35,8 @@ func originalQuery(d dialect, m frameInfo, p *partRow) (_ query[original], ok bo
 	}
 
 	columns := func(o *original) []column {
-		count := "(SELECT count(*) FROM judgements j WHERE j.n " + judgementsOf("r.n") + " AND j.source = 'model')"
+		count := "(SELECT count(*) FROM judgements j WHERE j.n " + judgementsOf("r.n") +
+			" AND j.role <> 'rejudge' AND j.source = 'model')"
 		return []column{{"r.part", &o.part}, {count, &o.modelJudgements}}
 	}
 	from := sameImage(d) + " AND (r.view = $5 OR r.part <> $6)"

@@ -34,6 +34,7 @@ const (
 	TopicAlarms        Topic = "alarms" // with their checkpoints
 	TopicClockOffsets  Topic = "camera_clocks"
 	TopicConfig        Topic = "config"
+	TopicContainments  Topic = "containments"
 	TopicJobOrders     Topic = "job_orders"
 	TopicReplays       Topic = "replays" // that one has begun or ended
 	TopicSharedRecords Topic = "shared_records"

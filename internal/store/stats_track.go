@@ -125,14 +125,15 @@ func (t *tx) recountResults() error {
 	return nil
 }
 
-// updateOverruled derives a part's column overruled from its reviewed frames.
+// updateOverruled derives a part's column overruled from its frames with dispositions.
 func (t *tx) updateOverruled(n int64) error {
 	p, err := partByNumber(n).first(t.ctx, t)
 	if err != nil || p == nil { // retention may have deleted it
 		return err
 	}
 	from, args := p.framesClause(t.dialect())
-	rs, err := readWithEvidence(t.ctx, t, selectResults(from+" AND "+rowByRow("r.reviewed = 1"), args...))
+	from += " AND " + rowByRow("(r.reviewed = 1 OR r.effective_reason = 'CONTAINED')")
+	rs, err := readWithEvidence(t.ctx, t, selectResults(from, args...))
 	if err != nil {
 		return err
 	}

@@ -496,6 +496,110 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/containments": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List containments
+         * @description Returns a page of containments, the newest first.
+         */
+        get: operations["listContainments"];
+        put?: never;
+        /**
+         * Create containment
+         * @description Begins a dry run, which lists frames and holds nothing. It expires after a day.
+         */
+        post: operations["createContainment"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/containments/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get containment
+         * @description Returns a containment with its counts.
+         */
+        get: operations["getContainment"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/containments/{id}/items": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List containment items
+         * @description Returns a page of the listed frames, the last recorded first.
+         */
+        get: operations["listContainmentItems"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/containments/{id}/apply": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Apply containment
+         * @description Holds what the dry run lists. A repeat changes nothing.
+         */
+        post: operations["applyContainment"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/containments/{id}/undo": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Undo containment
+         * @description Withdraws the containment's own holds. Operators' decisions and other containments' holds stay.
+         */
+        post: operations["undoContainment"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/stats": {
         parameters: {
             query?: never;
@@ -1202,6 +1306,14 @@ export interface components {
              */
             budgetMs: number;
         };
+        ApplyContainmentRequest: {
+            /** @description Also hold the unjudged frames. A later call may add this. A containment without replays always holds them. */
+            unjudged?: boolean;
+            /** @description Required. Operators see it beside each held image. */
+            reason?: string;
+            /** @description The requester's name. Required without a credential. */
+            by?: string;
+        };
         ApplyRecipeRequest: {
             /** @description It names the recipe. */
             yaml: string;
@@ -1417,6 +1529,95 @@ export interface components {
             /** Format: double */
             score: number;
         };
+        Containment: {
+            id: string;
+            scope: components["schemas"]["ContainmentScope"] | null;
+            /** @description One for each of scope.recipes. Without any, every frame is unjudged. */
+            replayIds: string[];
+            state: components["schemas"]["ContainmentState"];
+            /** @description Why it failed. */
+            detail: string;
+            /** @description Once it is applied, it holds the unjudged frames too, also those that arrive within 7 days. */
+            holdsUnjudged: boolean;
+            created: components["schemas"]["ContainmentStep"] | null;
+            /** @description Absent until that step. */
+            applied: components["schemas"]["ContainmentStep"] | null;
+            undone: components["schemas"]["ContainmentStep"] | null;
+            affected: components["schemas"]["ContainmentCount"] | null;
+            unjudged: components["schemas"]["ContainmentCount"] | null;
+            /** @description Nodes that do not reach the database now. They may have frames that are not listed yet. Empty in a list. */
+            awayNodes: string[];
+        };
+        /** @description The listed frames of one kind. A part with frames of both kinds counts in both. */
+        ContainmentCount: {
+            /** Format: int32 */
+            frames: number;
+            /** Format: int32 */
+            parts: number;
+            /** Format: int32 */
+            partsWithoutSerial: number;
+            /**
+             * Format: int32
+             * @description Frames that got a hold which was not undone. An operator may have decided them since.
+             */
+            heldFrames: number;
+        };
+        ContainmentItem: {
+            resultId: string;
+            kind: components["schemas"]["ContainmentKind"];
+            /** @description The classes that were called, or why there is no verdict. */
+            why: string;
+            line: string;
+            station: string;
+            /** @description As it was when the frame was listed. */
+            serial: string;
+            runId: string;
+            view: string;
+            /** Format: date-time */
+            received: string | null;
+            /** @description As ContainmentCount.held_frames. */
+            held: boolean;
+        };
+        /**
+         * @description Why a frame is listed.
+         *
+         *     - `CONTAINMENT_KIND_AFFECTED`: The replay called a defect that no operator has seen, and that does not stop the part already.
+         *     - `CONTAINMENT_KIND_UNJUDGED`: There is no new verdict: the image is not kept, could not be judged, or arrived after the replay began.
+         * @enum {string}
+         */
+        ContainmentKind: "CONTAINMENT_KIND_UNSPECIFIED" | "CONTAINMENT_KIND_AFFECTED" | "CONTAINMENT_KIND_UNJUDGED";
+        /** @description The frames of a containment. Empty fields do not limit, but from or lot is required. */
+        ContainmentScope: {
+            line: string;
+            station: string;
+            lot: string;
+            recipes: string[];
+            /**
+             * Format: date-time
+             * @description A frame is in the range if it was received then, or if its part's first image was taken then.
+             */
+            from: string | null;
+            /**
+             * Format: date-time
+             * @description Exclusive, and never later than the dry run.
+             */
+            to: string | null;
+            /** @description Only these lines. A credential that is limited to lines sets it. */
+            lines: string[];
+        };
+        /**
+         * @description - `CONTAINMENT_STATE_PLANNING`: The dry run is under way.
+         *     - `CONTAINMENT_STATE_PLANNED`: The dry run is complete, and nothing is held.
+         *     - `CONTAINMENT_STATE_FAILED`: Its replay failed or was cancelled.
+         * @enum {string}
+         */
+        ContainmentState: "CONTAINMENT_STATE_UNSPECIFIED" | "CONTAINMENT_STATE_PLANNING" | "CONTAINMENT_STATE_PLANNED" | "CONTAINMENT_STATE_FAILED" | "CONTAINMENT_STATE_APPLYING" | "CONTAINMENT_STATE_APPLIED" | "CONTAINMENT_STATE_UNDOING" | "CONTAINMENT_STATE_UNDONE";
+        ContainmentStep: {
+            by: string;
+            reason: string;
+            /** Format: date-time */
+            time: string | null;
+        };
         /** @description The limits of a p-chart for one sample. */
         ControlLimits: {
             /** Format: double */
@@ -1437,6 +1638,15 @@ export interface components {
              * @description 2147483647: no limit.
              */
             max: number;
+        };
+        /** @description Give either replay_ids or scope. */
+        CreateContainmentRequest: {
+            /** @description Replays of one time range or lot, each of another recipe. They may still be running. */
+            replayIds?: string[];
+            /** @description Lists every frame of the scope, without looking at its image. */
+            scope?: components["schemas"]["ContainmentScope"];
+            /** @description The requester's name. Required without a credential. */
+            by?: string;
         };
         /** @description A multipart form. */
         CreateProductForm: {
@@ -1612,9 +1822,10 @@ export interface components {
          *     - `DISPOSITION_KIND_JUDGED_BAD`: The whole frame is bad.
          *     - `DISPOSITION_KIND_INCONCLUSIVE`: The whole frame is held for an engineer.
          *     - `DISPOSITION_KIND_WITHDRAWN`: Cancels another disposition.
+         *     - `DISPOSITION_KIND_CONTAINED`: A containment holds the frame until a later disposition decides it. bulk is the containment's id, and judgement the replay's, or 0. Only ContainmentService records and withdraws it.
          * @enum {string}
          */
-        DispositionKind: "DISPOSITION_KIND_UNSPECIFIED" | "DISPOSITION_KIND_REAL" | "DISPOSITION_KIND_FALSE_CALL" | "DISPOSITION_KIND_ESCAPE" | "DISPOSITION_KIND_JUDGED_GOOD" | "DISPOSITION_KIND_JUDGED_BAD" | "DISPOSITION_KIND_INCONCLUSIVE" | "DISPOSITION_KIND_WITHDRAWN";
+        DispositionKind: "DISPOSITION_KIND_UNSPECIFIED" | "DISPOSITION_KIND_REAL" | "DISPOSITION_KIND_FALSE_CALL" | "DISPOSITION_KIND_ESCAPE" | "DISPOSITION_KIND_JUDGED_GOOD" | "DISPOSITION_KIND_JUDGED_BAD" | "DISPOSITION_KIND_INCONCLUSIVE" | "DISPOSITION_KIND_WITHDRAWN" | "DISPOSITION_KIND_CONTAINED";
         /** @description The effective verdict and what decided it. */
         EffectiveVerdict: {
             verdict: components["schemas"]["Verdict"];
@@ -1642,9 +1853,10 @@ export interface components {
          *     - `FINDING_KIND_CALLED`: A model's FAIL or REVIEW. An operator's decision ends it, or a repair and then a passing run.
          *     - `FINDING_KIND_BAD`: An operator's rejection. An operator's "good" ends it, or a repair and then a passing run.
          *     - `FINDING_KIND_HELD`: An operator's hold. Only an operator's decision ends it.
+         *     - `FINDING_KIND_CONTAINED`: A containment's hold. An operator's decision ends it, or undoing the containment.
          * @enum {string}
          */
-        FindingKind: "FINDING_KIND_UNSPECIFIED" | "FINDING_KIND_CALLED" | "FINDING_KIND_BAD" | "FINDING_KIND_HELD";
+        FindingKind: "FINDING_KIND_UNSPECIFIED" | "FINDING_KIND_CALLED" | "FINDING_KIND_BAD" | "FINDING_KIND_HELD" | "FINDING_KIND_CONTAINED";
         FrameCounts: {
             /** Format: int32 */
             good: number;
@@ -2029,6 +2241,16 @@ export interface components {
         };
         ListAlarmsResponse: {
             alarms: components["schemas"]["Alarm"][];
+        };
+        ListContainmentItemsResponse: {
+            items: components["schemas"]["ContainmentItem"][];
+            /** @description Empty at the end. */
+            nextPageToken: string;
+        };
+        ListContainmentsResponse: {
+            containments: components["schemas"]["Containment"][];
+            /** @description Empty at the end. */
+            nextPageToken: string;
         };
         ListMembersResponse: {
             members: components["schemas"]["Member"][];
@@ -2681,7 +2903,7 @@ export interface components {
             reason: string;
         };
         /**
-         * @description Why a judgement was made. Every role but ROLE_SHADOW counts for the effective verdict.
+         * @description Why a judgement was made. Every role but ROLE_SHADOW and ROLE_REJUDGE counts for the effective verdict.
          * @enum {string}
          */
         Role: "ROLE_PRIMARY" | "ROLE_LATE" | "ROLE_SHADOW" | "ROLE_DUPLICATE" | "ROLE_REJUDGE";
@@ -3104,6 +3326,12 @@ export interface components {
          * @enum {string}
          */
         Truth: "TRUTH_UNSPECIFIED" | "TRUTH_UNDECIDED" | "TRUTH_GOOD" | "TRUTH_DEFECTIVE" | "TRUTH_OTHER_DEFECT";
+        UndoContainmentRequest: {
+            /** @description Required. */
+            reason?: string;
+            /** @description The requester's name. Required without a credential. */
+            by?: string;
+        };
         /** @description One unit of a multi-unit part, such as one board of a panel. */
         UnitResult: {
             unit: string;
@@ -3258,6 +3486,7 @@ export type Alarm = components['schemas']['Alarm'];
 export type AlarmState = components['schemas']['AlarmState'];
 export type Announcement = components['schemas']['Announcement'];
 export type AnswerTimes = components['schemas']['AnswerTimes'];
+export type ApplyContainmentRequest = components['schemas']['ApplyContainmentRequest'];
 export type ApplyRecipeRequest = components['schemas']['ApplyRecipeRequest'];
 export type ApplyRecipeResponse = components['schemas']['ApplyRecipeResponse'];
 export type ApplySettingsRequest = components['schemas']['ApplySettingsRequest'];
@@ -3276,8 +3505,16 @@ export type ClassRule = components['schemas']['ClassRule'];
 export type ClassScores = components['schemas']['ClassScores'];
 export type CodeReading = components['schemas']['CodeReading'];
 export type ConfirmedDefect = components['schemas']['ConfirmedDefect'];
+export type Containment = components['schemas']['Containment'];
+export type ContainmentCount = components['schemas']['ContainmentCount'];
+export type ContainmentItem = components['schemas']['ContainmentItem'];
+export type ContainmentKind = components['schemas']['ContainmentKind'];
+export type ContainmentScope = components['schemas']['ContainmentScope'];
+export type ContainmentState = components['schemas']['ContainmentState'];
+export type ContainmentStep = components['schemas']['ContainmentStep'];
 export type ControlLimits = components['schemas']['ControlLimits'];
 export type CountRange = components['schemas']['CountRange'];
+export type CreateContainmentRequest = components['schemas']['CreateContainmentRequest'];
 export type CreateProductForm = components['schemas']['CreateProductForm'];
 export type CreateProductResponse = components['schemas']['CreateProductResponse'];
 export type Defect = components['schemas']['Defect'];
@@ -3318,6 +3555,8 @@ export type LineRates = components['schemas']['LineRates'];
 export type ListActivationsResponse = components['schemas']['ListActivationsResponse'];
 export type ListAlarmEventsResponse = components['schemas']['ListAlarmEventsResponse'];
 export type ListAlarmsResponse = components['schemas']['ListAlarmsResponse'];
+export type ListContainmentItemsResponse = components['schemas']['ListContainmentItemsResponse'];
+export type ListContainmentsResponse = components['schemas']['ListContainmentsResponse'];
 export type ListMembersResponse = components['schemas']['ListMembersResponse'];
 export type ListModelsResponse = components['schemas']['ListModelsResponse'];
 export type ListPartsResponse = components['schemas']['ListPartsResponse'];
@@ -3396,6 +3635,7 @@ export type Thresholds = components['schemas']['Thresholds'];
 export type Timings = components['schemas']['Timings'];
 export type Tool = components['schemas']['Tool'];
 export type Truth = components['schemas']['Truth'];
+export type UndoContainmentRequest = components['schemas']['UndoContainmentRequest'];
 export type UnitResult = components['schemas']['UnitResult'];
 export type Verdict = components['schemas']['Verdict'];
 export type VersionScore = components['schemas']['VersionScore'];
@@ -4635,6 +4875,199 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["BulkDecisionResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    listContainments: {
+        parameters: {
+            query?: {
+                /** @description 1 to 1000; 0: 100. */
+                page_size?: number;
+                page_token?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListContainmentsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    createContainment: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CreateContainmentRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Containment"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    getContainment: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Containment"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    listContainmentItems: {
+        parameters: {
+            query?: {
+                /** @description Default: both kinds. */
+                kind?: components["schemas"]["ContainmentKind"];
+                /** @description 1 to 1000; 0: 100. */
+                page_size?: number;
+                page_token?: string;
+            };
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListContainmentItemsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    applyContainment: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ApplyContainmentRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Containment"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    undoContainment: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["UndoContainmentRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Containment"];
                 };
             };
             400: components["responses"]["BadRequest"];

@@ -134,3 +134,21 @@ test("the node's verdict counts once all dispositions are recorded", () => {
   ])
   expect(summarizeDecisions(closed, [falseCall]).open).toBe(false) // it is recorded, and still in the outbox
 })
+
+test('a containment reopens what was judged good, until its defects are decided or it is undone', () => {
+  const good = disposition('judged_good')
+  const hold = disposition('contained', 0, { judgement: 1 })
+  const judgements = [judgement([]), judgement([defect(1)], { role: 'ROLE_REJUDGE' })]
+  const itemWith = (...dispositions: Disposition[]) =>
+    toReviewItem(result('a', 0, 0, { judgements, dispositions: dispositions.map((d) => recorded(d)) }))
+
+  const held = itemWith(good, hold)
+  expect(held.defects).toHaveLength(1)
+  expect(summarizeDecisions(held, [])).toMatchObject({ open: true, whole: undefined, holds: [{ id: hold.id }] })
+  const dismissed = disposition('false_call', 1, { judgement: 1 })
+  expect(summarizeDecisions(held, [dismissed])).toMatchObject({ open: false, holds: [] })
+
+  const undone = itemWith(good, hold, disposition('withdrawn', 0, { withdrawnId: hold.id }))
+  expect(undone.defects).toHaveLength(0)
+  expect(summarizeDecisions(undone, []).open).toBe(false)
+})

@@ -55,7 +55,8 @@ func repairCommand(a *cli.App) *cobra.Command {
 
 func nextStepAfterRepair(p *assayv1.Part) string {
 	for _, f := range p.GetStanding() {
-		if f.GetKind() == assayv1.FindingKind_FINDING_KIND_HELD {
+		if f.GetKind() == assayv1.FindingKind_FINDING_KIND_HELD ||
+			f.GetKind() == assayv1.FindingKind_FINDING_KIND_CONTAINED {
 			return fmt.Sprintf("Run %d is still on hold: decide it on the review page.", f.GetRun())
 		}
 	}
@@ -66,9 +67,10 @@ func nextStepAfterRepair(p *assayv1.Part) string {
 }
 
 var findingNames = map[assayv1.FindingKind]string{
-	assayv1.FindingKind_FINDING_KIND_CALLED: "defect",
-	assayv1.FindingKind_FINDING_KIND_BAD:    "rejection",
-	assayv1.FindingKind_FINDING_KIND_HELD:   "hold",
+	assayv1.FindingKind_FINDING_KIND_CALLED:    "defect",
+	assayv1.FindingKind_FINDING_KIND_BAD:       "rejection",
+	assayv1.FindingKind_FINDING_KIND_HELD:      "hold",
+	assayv1.FindingKind_FINDING_KIND_CONTAINED: "containment",
 }
 
 // describeRework says what a part's own views do not: "; inherits the defect of run 1; repaired by Li".

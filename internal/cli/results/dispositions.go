@@ -24,7 +24,9 @@ func printDispositions(a *cli.App, result *assayv1.Result) error {
 	return a.PrintTable("  AT\tBY\tDISPOSITION\tTARGET\tCOMMENT", func(w io.Writer) {
 		for _, d := range r.Dispositions {
 			kind := string(d.Kind)
-			if d.Bulk != "" {
+			if d.OfContainment() {
+				kind += " (" + d.Bulk + ")"
+			} else if d.Bulk != "" {
 				kind += " (bulk)"
 			}
 			if d.Kind != inspection.Withdrawn && !active[d.ID] {
@@ -67,7 +69,7 @@ func describeTarget(r inspection.Result, d inspection.Disposition) string {
 				return string(w.Kind) + ", " + describeTarget(r, w)
 			}
 		}
-	case inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad:
+	case inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad, inspection.Contained:
 	}
 	return "the frame"
 }

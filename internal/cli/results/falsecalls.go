@@ -109,7 +109,7 @@ func isFalseCall(r *assayv1.Result) bool {
 	}
 	for _, j := range r.GetJudgements() {
 		called := j.GetVerdict() == assayv1.Verdict_VERDICT_REVIEW || j.GetVerdict() == assayv1.Verdict_VERDICT_FAIL
-		if called && j.GetSource() == assayv1.Source_SOURCE_MODEL && j.GetRole() != assayv1.Role_ROLE_SHADOW {
+		if called && j.GetSource() == assayv1.Source_SOURCE_MODEL && inspection.Role(j.GetRole()).Counts() {
 			return true
 		}
 	}

@@ -200,7 +200,7 @@ func countCalledDefects(judgements []inspection.Judgement) (maxCount int) {
 	for _, j := range judgements {
 		n := 0
 		for _, d := range j.Defects {
-			if d.Called && j.Role != inspection.RoleShadow {
+			if d.Called && j.Role.Counts() {
 				n++
 			}
 		}

@@ -41,7 +41,7 @@ func (s *QueueService) resultFromPath(r *http.Request) (inspection.Result, error
 // The models of tools know only crops, which do not match a frame.
 func (s *QueueService) findTypicalImage(res inspection.Result) (inspection.Template, error) {
 	for _, j := range res.Judgements {
-		if len(j.Regions) == 0 && j.Model.Name != "" && j.Role != inspection.RoleShadow && s.TypicalImage != nil {
+		if len(j.Regions) == 0 && j.Model.Name != "" && j.Role.Counts() && s.TypicalImage != nil {
 			return s.TypicalImage(j.Model)
 		}
 	}

@@ -33,6 +33,8 @@ const (
 	FindingKind_FINDING_KIND_BAD FindingKind = 2
 	// An operator's hold. Only an operator's decision ends it.
 	FindingKind_FINDING_KIND_HELD FindingKind = 3
+	// A containment's hold. An operator's decision ends it, or undoing the containment.
+	FindingKind_FINDING_KIND_CONTAINED FindingKind = 4
 )
 
 // Enum value maps for FindingKind.
@@ -42,12 +44,14 @@ var (
 		1: "FINDING_KIND_CALLED",
 		2: "FINDING_KIND_BAD",
 		3: "FINDING_KIND_HELD",
+		4: "FINDING_KIND_CONTAINED",
 	}
 	FindingKind_value = map[string]int32{
 		"FINDING_KIND_UNSPECIFIED": 0,
 		"FINDING_KIND_CALLED":      1,
 		"FINDING_KIND_BAD":         2,
 		"FINDING_KIND_HELD":        3,
+		"FINDING_KIND_CONTAINED":   4,
 	}
 )
 
@@ -2246,12 +2250,13 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\rReplayRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
 	"\x04from\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\"\x10\n" +
-	"\x0eReplayResponse*q\n" +
+	"\x0eReplayResponse*\x8d\x01\n" +
 	"\vFindingKind\x12\x1c\n" +
 	"\x18FINDING_KIND_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13FINDING_KIND_CALLED\x10\x01\x12\x14\n" +
 	"\x10FINDING_KIND_BAD\x10\x02\x12\x15\n" +
-	"\x11FINDING_KIND_HELD\x10\x032\x96\x06\n" +
+	"\x11FINDING_KIND_HELD\x10\x03\x12\x1a\n" +
+	"\x16FINDING_KIND_CONTAINED\x10\x042\x96\x06\n" +
 	"\vPartService\x12>\n" +
 	"\aGetPart\x12\x18.assay.v1.GetPartRequest\x1a\x19.assay.v1.GetPartResponse\x12D\n" +
 	"\tListParts\x12\x1a.assay.v1.ListPartsRequest\x1a\x1b.assay.v1.ListPartsResponse\x12I\n" +

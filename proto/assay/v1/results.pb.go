@@ -42,6 +42,9 @@ const (
 	DispositionKind_DISPOSITION_KIND_INCONCLUSIVE DispositionKind = 6
 	// Cancels another disposition.
 	DispositionKind_DISPOSITION_KIND_WITHDRAWN DispositionKind = 7
+	// A containment holds the frame until a later disposition decides it. bulk is the containment's id, and judgement
+	// the replay's, or 0. Only ContainmentService records and withdraws it.
+	DispositionKind_DISPOSITION_KIND_CONTAINED DispositionKind = 8
 )
 
 // Enum value maps for DispositionKind.
@@ -55,6 +58,7 @@ var (
 		5: "DISPOSITION_KIND_JUDGED_BAD",
 		6: "DISPOSITION_KIND_INCONCLUSIVE",
 		7: "DISPOSITION_KIND_WITHDRAWN",
+		8: "DISPOSITION_KIND_CONTAINED",
 	}
 	DispositionKind_value = map[string]int32{
 		"DISPOSITION_KIND_UNSPECIFIED":  0,
@@ -65,6 +69,7 @@ var (
 		"DISPOSITION_KIND_JUDGED_BAD":   5,
 		"DISPOSITION_KIND_INCONCLUSIVE": 6,
 		"DISPOSITION_KIND_WITHDRAWN":    7,
+		"DISPOSITION_KIND_CONTAINED":    8,
 	}
 )
 
@@ -1759,7 +1764,7 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"X\n" +
 	"\x14WatchResultsResponse\x12(\n" +
 	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor*\x92\x02\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor*\xb2\x02\n" +
 	"\x0fDispositionKind\x12 \n" +
 	"\x1cDISPOSITION_KIND_UNSPECIFIED\x10\x00\x12\x19\n" +
 	"\x15DISPOSITION_KIND_REAL\x10\x01\x12\x1f\n" +
@@ -1768,7 +1773,8 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x1cDISPOSITION_KIND_JUDGED_GOOD\x10\x04\x12\x1f\n" +
 	"\x1bDISPOSITION_KIND_JUDGED_BAD\x10\x05\x12!\n" +
 	"\x1dDISPOSITION_KIND_INCONCLUSIVE\x10\x06\x12\x1e\n" +
-	"\x1aDISPOSITION_KIND_WITHDRAWN\x10\a*Q\n" +
+	"\x1aDISPOSITION_KIND_WITHDRAWN\x10\a\x12\x1e\n" +
+	"\x1aDISPOSITION_KIND_CONTAINED\x10\b*Q\n" +
 	"\tSimulated\x12\x19\n" +
 	"\x15SIMULATED_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eSIMULATED_ONLY\x10\x01\x12\x15\n" +

@@ -141,7 +141,7 @@ func (Source) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_types_proto_rawDescGZIP(), []int{1}
 }
 
-// Why a judgement was made. Every role but ROLE_SHADOW counts for the effective verdict.
+// Why a judgement was made. Every role but ROLE_SHADOW and ROLE_REJUDGE counts for the effective verdict.
 type Role int32
 
 const (

@@ -4,6 +4,7 @@ import { href } from '../app/route.ts'
 import { formatDateTime, type Texts } from '../i18n/index.ts'
 import {
   activeDispositions,
+  foundByContainment,
   hasScore,
   operatorOf,
   parseVerdict,
@@ -29,7 +30,7 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
   const { t, store } = useApp()
   const defect = item.defects.at(defectIndex)
   const claimant = store.claimantOf(item)
-  const { open, defects, whole } = store.decisionsOf(item)
+  const { open, defects, whole, holds } = store.decisionsOf(item)
   const needsWholeDecision = open && defects.length > 0 && !defects.includes(undefined)
   return (
     // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- it scrolls, also by keyboard
@@ -39,6 +40,11 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
       {whole?.kind === 'inconclusive' && (
         <p className="hint">{t.heldBy(operatorOf(item, whole) ?? '…', whole.comment)}</p>
       )}
+      {holds.map((hold) => (
+        <StatusHint key={hold.id}>
+          {`${t.containedBy(hold.bulkId ?? '', operatorOf(item, hold) ?? '…', hold.comment)} ${hold.judgement > 0 ? t.containedDefects : t.containedUnjudged}`}
+        </StatusHint>
+      ))}
       {defect ? <DefectSummary item={item} defect={defect} /> : <ResultSummary item={item} />}
       {item.frozen && <p className="hint">{t.frozen}</p>}
       <Repairs key={item.id} item={item} />
@@ -75,7 +81,7 @@ function ResultSummary({ item }: { item: ReviewItem }) {
 
 function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefect }) {
   const { t, store, classLabel } = useApp()
-  const rule = store.ruleOf(item, defect)
+  const rule = foundByContainment(item, defect) ? undefined : store.ruleOf(item, defect)
   const { count } = defect
   const score = `${t.score} ${defect.score.toFixed(2)}`
   return (
@@ -150,7 +156,8 @@ function VerdictSection({ item }: { item: ReviewItem }) {
   const { recipe, model, detail, node, device } = judgement ?? {}
   const pose = locatedPose(result)
   const announced = result.announced.at(0)
-  const verdict = announced ? parseVerdict(announced.verdict) : item.verdict
+  const contained = result.effective?.reason === 'CONTAINED'
+  const verdict = announced && !contained ? parseVerdict(announced.verdict) : item.verdict
   return (
     <section>
       <h2>{t.verdictReason(t[verdict])}</h2>

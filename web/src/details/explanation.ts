@@ -1,6 +1,6 @@
 // Explains a verdict to an operator.
 import type { Texts } from '../i18n/index.ts'
-import { isSpotCheck, type ReviewItem } from '../state/item.ts'
+import { counts, isSpotCheck, type ReviewItem } from '../state/item.ts'
 
 /** By inspection.Reason. */
 const causes: Record<string, keyof Texts['causes'] | 'late'> = {
@@ -21,13 +21,14 @@ const causes: Record<string, keyof Texts['causes'] | 'late'> = {
 
 export function explainVerdict(item: ReviewItem, t: Texts): string {
   const { defects, result } = item
+  if (result.effective?.reason === 'CONTAINED') return t.containedCause
   if (defects.length > 0) {
     const failing = defects.filter((defect) => defect.verdict === 'FAIL').length
     return t.calledDefects(failing, defects.length - failing)
   }
 
   const evidence = [
-    ...result.judgements.filter((j) => j.role !== 'ROLE_SHADOW'),
+    ...result.judgements.filter(counts),
     ...result.announced,
   ]
   const objection = evidence.find(({ verdict }) => verdict !== 'VERDICT_PASS')

@@ -30,6 +30,7 @@ export const en = (part: string) => ({
   false_call: 'False call',
   real: 'Real defect',
   inconclusive: 'Unsure',
+  contained: 'Containment',
   judged_good: `Whole ${part} good`,
   judged_bad: `Whole ${part} bad`,
   escape: 'Missed defect',
@@ -275,6 +276,7 @@ export const en = (part: string) => ({
   standingFinding: ({ kind, run, view }: StandingFinding) => {
     const texts: Partial<Record<typeof kind, string>> = {
       FINDING_KIND_HELD: 'is on hold',
+      FINDING_KIND_CONTAINED: 'is held by a containment',
       FINDING_KIND_BAD: 'was rejected',
     }
     const what = texts[kind] ?? 'has a defect'
@@ -307,6 +309,11 @@ export const en = (part: string) => ({
   },
   bulkTitle: (kind: string, n: number) => `${kind}: ${parts(n)}`,
   inBulk: 'bulk decision',
+  containedBy: (id: string, name: string, reason: string) =>
+    `${name} holds this part (containment ${id}): “${reason}”.`,
+  containedDefects: 'Its image was inspected again. Decide on what was found.',
+  containedUnjudged: 'Its image was not inspected again. Check the part itself.',
+  containedCause: 'The part had passed. A containment holds it until you decide.',
   bulkHint:
     'This sets the verdict of each part, and can be undone as one. No model learns from it.',
   record: 'Record',

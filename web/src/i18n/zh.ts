@@ -27,6 +27,7 @@ export const zh = (part: string): Texts => ({
   false_call: '误报',
   real: '真缺陷',
   inconclusive: '不确定',
+  contained: '围堵',
   judged_good: `${part}整体合格`,
   judged_bad: `${part}整体不合格`,
   escape: '漏检',
@@ -260,6 +261,7 @@ export const zh = (part: string): Texts => ({
   standingFinding: ({ kind, run, view }) => {
     const texts: Partial<Record<typeof kind, string>> = {
       FINDING_KIND_HELD: '已被扣留',
+      FINDING_KIND_CONTAINED: '因围堵被扣留',
       FINDING_KIND_BAD: '被判为不良',
     }
     const what = texts[kind] ?? '有缺陷'
@@ -290,6 +292,10 @@ export const zh = (part: string): Texts => ({
   },
   bulkTitle: (kind, n) => `${kind}：${n} 件`,
   inBulk: '批量判定',
+  containedBy: (id: string, name: string, reason: string) => `${name} 扣留了此工件（围堵 ${id}）：“${reason}”。`,
+  containedDefects: '其图像已重新检测，请判定新发现的缺陷。',
+  containedUnjudged: '其图像未重新检测，请检查工件实物。',
+  containedCause: '此工件原已合格，现因围堵被扣留，等待您的判定。',
   bulkHint: '此操作决定每件的结论，可一次全部撤销。模型不会从中学习。',
   record: '记录',
   cancel: '取消',

@@ -73,6 +73,8 @@ export interface Decisions {
   defects: (Disposition | undefined)[]
   /** Defects that no model called and a person drew. */
   missed: Disposition[]
+  /** The holds of containments that nobody has decided. */
+  holds: Disposition[]
   /** A person has still to decide. */
   open: boolean
 }
@@ -85,11 +87,15 @@ export function parseVerdict(name: string): Verdict {
   return verdict === 'PASS' || verdict === 'FAIL' || verdict === 'REVIEW' ? verdict : 'UNDETERMINED'
 }
 
+/** Mirrors inspection.Role.Counts. */
+export const counts = ({ role }: wire.Judgement) => role !== 'ROLE_SHADOW' && role !== 'ROLE_REJUDGE'
+
 export function toReviewItem(result: wire.Result): ReviewItem {
+  const dispositions = result.dispositions.map(toDisposition)
   return {
     id: result.id,
-    defects: mergeCalledDefects(result),
-    dispositions: result.dispositions.map(toDisposition),
+    defects: mergeCalledDefects(result, activeDispositions(dispositions)),
+    dispositions,
     verdict: parseVerdict(result.effective?.verdict ?? ''),
     decidedByOperator: result.effective?.source === 'SOURCE_OPERATOR',
     explainedByDefects: isExplainedByDefects(result),
@@ -120,16 +126,18 @@ function isExplainedByDefects(result: wire.Result): boolean {
     if (judgement.source !== 'SOURCE_MODEL' || verdict === 'UNDETERMINED') return false
     return verdict === 'PASS' || judgement.defects.some((defect) => defect.called)
   }
-  const judgements = result.judgements.filter((j) => j.role !== 'ROLE_SHADOW')
+  const judgements = result.judgements.filter(counts)
   const announcedByModel = result.announced.every((a) => a.source === 'SOURCE_MODEL')
   return judgements.length > 0 && announcedByModel && judgements.every(isExplained)
 }
 
 /** Matches the called defects of all judgements greedily, by class and intersection over union. */
-function mergeCalledDefects(result: wire.Result): CalledDefect[] {
+function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledDefect[] {
   const merged: CalledDefect[] = []
   for (const [index, judgement] of result.judgements.entries()) {
-    if (judgement.role === 'ROLE_SHADOW') continue
+    // A containment's judgement is shown while its hold, or a decision on one of its defects, refers to it.
+    const cited = judgement.role === 'ROLE_REJUDGE' && active.some((d) => d.judgement === index)
+    if (!counts(judgement) && !cited) continue
     for (const defect of judgement.defects) {
       const { box } = defect
       if (!defect.called || !box) continue
@@ -176,7 +184,7 @@ function toCalledDefect(defect: wire.Defect, box: wire.Box, ref: DefectRef): Cal
 }
 
 const judgementOfTools = (result: wire.Result) =>
-  result.judgements.find((j) => j.role !== 'ROLE_SHADOW' && j.regions.length > 0)
+  result.judgements.find((j) => counts(j) && j.regions.length > 0)
 
 /** What tools found in their regions. It is empty for a recipe without tools. */
 export const regionResults = (result: wire.Result) => judgementOfTools(result)?.regions ?? []
@@ -229,13 +237,34 @@ export function activeDispositions(all: Disposition[]): Disposition[] {
 export const isSpotCheck = (item: ReviewItem) =>
   item.defects.length === 0 && item.result.judgements.some((j) => j.spotCheck)
 
+/** Only a containment has found the defect, by another revision than that of the result. */
+export const foundByContainment = (item: ReviewItem, defect: CalledDefect) =>
+  defect.refs.every((ref) => item.result.judgements[ref.judgement].role === 'ROLE_REJUDGE')
+
+/** Whether the dispositions after a containment's hold decide it. Mirrors inspection.StandingHolds. */
+function decidesHold(item: ReviewItem, hold: Disposition, later: Disposition[]): boolean {
+  if (later.some((d) => d.kind === 'judged_good' || d.kind === 'judged_bad')) return true
+  const found = item.defects.filter(
+    ({ refs }) => hold.judgement > 0 && refs.some((ref) => ref.judgement === hold.judgement),
+  )
+  if (found.length === 0) return later.some((d) => d.kind === 'escape')
+  return found.every(({ refs }) =>
+    later.some((d) => appliesToDefect(d.kind) && refs.some((ref) => isSameDefect(d, ref))),
+  )
+}
+
 /** Combines the recorded dispositions of an item with those that are still pending. */
 export function summarizeDecisions(item: ReviewItem, pending: Disposition[]): Decisions {
   const recordedIDs = new Set(item.dispositions.map((d) => d.id))
   const unrecorded = pending.filter((d) => !recordedIDs.has(d.id))
   const active = activeDispositions([...item.dispositions, ...unrecorded])
 
-  const whole = active.findLast((d) => appliesToWhole(d.kind))
+  const holds = active.filter(
+    (d, i) => d.kind === 'contained' && !decidesHold(item, d, active.slice(i + 1)),
+  )
+  // What was decided before a hold does not end its review.
+  const sinceHold = active.slice(active.findLastIndex((d) => holds.includes(d)) + 1)
+  const whole = sinceHold.findLast((d) => appliesToWhole(d.kind))
   const missed = active.filter((d) => d.kind === 'escape')
   const defects = item.defects.map((defect) => {
     const perRef = defect.refs.map((ref) =>
@@ -250,8 +279,8 @@ export function summarizeDecisions(item: ReviewItem, pending: Disposition[]): De
     unrecorded.length === 0
       ? (item.verdict === 'PASS' && !isSpotCheck(item)) || item.decidedByOperator
       : hasRealDefect || (item.explainedByDefects && !isSpotCheck(item))
-  const open = !whole && !item.result.superseded && (defects.includes(undefined) || !verdictIsFinal)
-  return { whole, defects, missed, open }
+  const undecided = holds.length > 0 || defects.includes(undefined) || !verdictIsFinal
+  return { whole, defects, missed, holds, open: !whole && !item.result.superseded && undecided }
 }
 
 export const operatorOf = (item: ReviewItem, disposition: Disposition) =>
@@ -264,7 +293,7 @@ export function findOverruled(
   added: Disposition[],
 ): Disposition[] {
   const contradicts = (mine: Disposition, theirs: Disposition) => {
-    if (mine.kind === theirs.kind) return false
+    if (mine.kind === theirs.kind || theirs.kind === 'contained') return false
     if (appliesToDefect(mine.kind) && appliesToDefect(theirs.kind)) {
       return isSameDefect(mine, theirs)
     }

@@ -73,6 +73,7 @@ const verdictOfKind: Record<DispositionKind, Verdict> = {
   judged_bad: 'FAIL',
   escape: 'FAIL',
   inconclusive: 'REVIEW',
+  contained: 'REVIEW',
   withdrawn: 'UNDETERMINED',
 }
 

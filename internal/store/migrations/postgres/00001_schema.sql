@@ -134,7 +134,8 @@ CREATE TABLE dispositions (
     result    BIGINT NOT NULL,
     id        TEXT COLLATE "C" NOT NULL,
     kind      TEXT COLLATE "C" NOT NULL CHECK (
-        kind IN ('real', 'false_call', 'escape', 'withdrawn', 'inconclusive', 'judged_good', 'judged_bad')),
+        kind IN ('real', 'false_call', 'escape', 'withdrawn', 'inconclusive', 'judged_good', 'judged_bad',
+            'contained')),
     judgement BIGINT NOT NULL,
     defect_id BIGINT NOT NULL,
     withdraws TEXT COLLATE "C" NOT NULL,
@@ -432,6 +433,44 @@ CREATE TABLE releases (
     at               BIGINT NOT NULL,
     PRIMARY KEY (restore_revision, serial)
 );
+
+-- == Containments
+
+-- See inspection.Containment. The holds themselves are dispositions.
+CREATE TABLE containments (
+    id             TEXT COLLATE "C" PRIMARY KEY,
+    n              BIGINT NOT NULL UNIQUE,
+    scope          TEXT COLLATE "C" NOT NULL,
+    replays        TEXT COLLATE "C" NOT NULL,
+    state          TEXT COLLATE "C" NOT NULL CHECK (state IN ('planning', 'planned', 'failed', 'applied', 'undone')),
+    detail         TEXT COLLATE "C" NOT NULL DEFAULT '',
+    holds_unjudged BIGINT NOT NULL,
+    created        TEXT COLLATE "C" NOT NULL,
+    applied        TEXT COLLATE "C",
+    undone         TEXT COLLATE "C",
+    cursor         BIGINT NOT NULL DEFAULT 0,
+    active         BIGINT NOT NULL DEFAULT 1
+);
+
+-- The frames that a containment lists.
+CREATE TABLE containment_items (
+    containment TEXT COLLATE "C" NOT NULL,
+    result      BIGINT NOT NULL,
+    id          TEXT COLLATE "C" NOT NULL,
+    part        BIGINT NOT NULL,
+    kind        TEXT COLLATE "C" NOT NULL CHECK (kind IN ('affected', 'unjudged')),
+    state       TEXT COLLATE "C" NOT NULL CHECK (state IN ('listed', 'held', 'ended')),
+    why         TEXT COLLATE "C" NOT NULL,
+    line        TEXT COLLATE "C" NOT NULL,
+    station     TEXT COLLATE "C" NOT NULL,
+    serial      TEXT COLLATE "C" NOT NULL,
+    run_id      TEXT COLLATE "C" NOT NULL,
+    view        TEXT COLLATE "C" NOT NULL,
+    received    BIGINT NOT NULL,
+    judgement   TEXT COLLATE "C",
+    PRIMARY KEY (containment, result)
+);
+CREATE INDEX containment_items_state ON containment_items (containment, state, kind, result);
 
 -- == Clocks
 
@@ -756,6 +795,7 @@ CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON alarms EXECUTE FUNCTION
 CREATE TRIGGER stamp AFTER UPDATE OR DELETE ON alarm_checkpoints EXECUTE FUNCTION stamp_change('alarms');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON camera_clocks EXECUTE FUNCTION stamp_change('camera_clocks');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON config_state EXECUTE FUNCTION stamp_change('config');
+CREATE TRIGGER stamp AFTER INSERT OR UPDATE ON containments EXECUTE FUNCTION stamp_change('containments');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON epochs EXECUTE FUNCTION stamp_change('epochs');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON job_orders EXECUTE FUNCTION stamp_change('job_orders');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OF state ON replays EXECUTE FUNCTION stamp_change('replays');

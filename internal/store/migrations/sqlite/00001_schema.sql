@@ -155,7 +155,8 @@ CREATE TABLE dispositions (
     result    INTEGER NOT NULL REFERENCES results (n),
     id        TEXT    NOT NULL,
     kind      TEXT    NOT NULL CHECK (
-        kind IN ('real', 'false_call', 'escape', 'withdrawn', 'inconclusive', 'judged_good', 'judged_bad')),
+        kind IN ('real', 'false_call', 'escape', 'withdrawn', 'inconclusive', 'judged_good', 'judged_bad',
+            'contained')),
     judgement INTEGER NOT NULL,
     defect_id INTEGER NOT NULL,
     withdraws TEXT    NOT NULL, -- the id of another disposition, or empty
@@ -482,6 +483,44 @@ CREATE TABLE releases (
     at               INTEGER NOT NULL,
     PRIMARY KEY (restore_revision, serial)
 );
+
+-- == Containments
+
+-- See inspection.Containment. The holds themselves are dispositions.
+CREATE TABLE containments (
+    id             TEXT    PRIMARY KEY,
+    n              INTEGER NOT NULL UNIQUE,
+    scope          TEXT    NOT NULL, -- JSON
+    replays        TEXT    NOT NULL, -- JSON
+    state          TEXT    NOT NULL CHECK (state IN ('planning', 'planned', 'failed', 'applied', 'undone')),
+    detail         TEXT    NOT NULL DEFAULT '',
+    holds_unjudged INTEGER NOT NULL,
+    created        TEXT    NOT NULL, -- JSON of inspection.ContainmentStep, as the next two
+    applied        TEXT,
+    undone         TEXT,
+    cursor         INTEGER NOT NULL DEFAULT 0, -- results up to this revision were searched for its frames
+    active         INTEGER NOT NULL DEFAULT 1 -- it may need work
+);
+
+-- The frames that a containment lists.
+CREATE TABLE containment_items (
+    containment TEXT    NOT NULL,
+    result      INTEGER NOT NULL,
+    id          TEXT    NOT NULL, -- of the result
+    part        INTEGER NOT NULL,
+    kind        TEXT    NOT NULL CHECK (kind IN ('affected', 'unjudged')),
+    state       TEXT    NOT NULL CHECK (state IN ('listed', 'held', 'ended')),
+    why         TEXT    NOT NULL,
+    line        TEXT    NOT NULL,
+    station     TEXT    NOT NULL,
+    serial      TEXT    NOT NULL,
+    run_id      TEXT    NOT NULL,
+    view        TEXT    NOT NULL,
+    received    INTEGER NOT NULL,
+    judgement   TEXT, -- JSON: what the hold of an affected frame will add to its result
+    PRIMARY KEY (containment, result)
+);
+CREATE INDEX containment_items_state ON containment_items (containment, state, kind, result);
 
 -- == Clocks
 

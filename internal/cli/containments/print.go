@@ -1,0 +1,247 @@
+package containments
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// How many frames of each kind are printed.
+const (
+	shownItems = 20
+	allItems   = math.MaxInt32
+)
+
+// maxPage is the largest page that a node sends.
+const maxPage = 1000
+
+func stateOf(c *assayv1.Containment) inspection.ContainmentState {
+	return inspection.ContainmentState(proto.EnumName(c.GetState()))
+}
+
+func isBusy(c *assayv1.Containment) bool { return stateOf(c).Busy() }
+
+func list(ctx context.Context, a *cli.App, service client) error {
+	var all []*assayv1.Containment
+	for req := (&assayv1.ListContainmentsRequest{}); ; {
+		page, err := service.ListContainments(ctx, req)
+		if err != nil {
+			return err
+		}
+		all = append(all, page.GetContainments()...)
+		if req.PageToken = page.GetNextPageToken(); req.GetPageToken() == "" {
+			break
+		}
+	}
+	if a.JSON {
+		for _, c := range all {
+			if err := a.PrintProto(c); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if len(all) == 0 {
+		fmt.Fprintln(a.Out, "There is no containment. 'assay replay DRAFT --contain' begins one with a dry run.")
+		return nil
+	}
+	return a.PrintTable("ID\tSTATE\tAFFECTED\tUNJUDGED\tHELD FRAMES\tBY\tSCOPE", func(w io.Writer) {
+		for _, c := range all {
+			fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%s\t%s\n",
+				c.GetId(), stateOf(c), c.GetAffected().GetParts(), c.GetUnjudged().GetParts(),
+				c.GetAffected().GetHeldFrames()+c.GetUnjudged().GetHeldFrames(),
+				cli.Sanitize(c.GetCreated().GetBy()), describeScope(c.GetScope()))
+		}
+	})
+}
+
+func describeScope(s *assayv1.ContainmentScope) string {
+	line := s.GetLine()
+	if line == "" {
+		line = strings.Join(s.GetLines(), " and ")
+	}
+	var terms []string
+	for _, term := range [...][2]string{
+		{"recipe", strings.Join(s.GetRecipes(), " and ")}, {"line", line}, {"station", s.GetStation()}, {"lot", s.GetLot()},
+	} {
+		if term[1] != "" {
+			terms = append(terms, term[0]+" "+term[1])
+		}
+	}
+	period := "until " + cli.FormatTimestamp(s.GetTo())
+	if s.GetFrom() != nil {
+		period = "from " + cli.FormatTimestamp(s.GetFrom()) + " " + period
+	}
+	return cli.Sanitize(strings.Join(append(terms, period), ", "))
+}
+
+// show prints a containment with at most limit frames of each kind.
+func show(ctx context.Context, a *cli.App, service client, c *assayv1.Containment, limit int) error {
+	if a.JSON {
+		if err := a.PrintProto(c); err != nil || limit != allItems {
+			return err
+		}
+		return eachItem(ctx, service, &assayv1.ListContainmentItemsRequest{Id: c.GetId()}, limit,
+			func(it *assayv1.ContainmentItem) error { return a.PrintProto(it) })
+	}
+	fmt.Fprintf(a.Out, "Containment %s is %s: %s\n", c.GetId(), stateOf(c), describeScope(c.GetScope()))
+	printStep(a, "Applied", c.GetApplied())
+	printStep(a, "Undone", c.GetUndone())
+	if stateOf(c) == inspection.ContainmentFailed {
+		return nil
+	}
+	unjudged := "To hold without looking"
+	if len(c.GetReplayIds()) > 0 {
+		unjudged = "Not judged again"
+		printCount(a, c, "Affected", c.GetAffected())
+		err := printItems(ctx, a, service, c, assayv1.ContainmentKind_CONTAINMENT_KIND_AFFECTED, limit)
+		if err != nil {
+			return err
+		}
+	}
+	printCount(a, c, unjudged, c.GetUnjudged())
+	if err := printItems(ctx, a, service, c, assayv1.ContainmentKind_CONTAINMENT_KIND_UNJUDGED, limit); err != nil {
+		return err
+	}
+	printNextSteps(a, c)
+	return nil
+}
+
+func printStep(a *cli.App, verb string, s *assayv1.ContainmentStep) {
+	if s != nil {
+		fmt.Fprintf(a.Out, "%s by %s at %s: %s\n",
+			verb, cli.Sanitize(s.GetBy()), cli.FormatTimestamp(s.GetTime()), cli.OneLine(s.GetReason()))
+	}
+}
+
+func plural(n int32, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+func printCount(a *cli.App, c *assayv1.Containment, title string, n *assayv1.ContainmentCount) {
+	fmt.Fprintf(a.Out, "\n%s: %s (%s", title, plural(n.GetParts(), "part"), plural(n.GetFrames(), "frame"))
+	if c.GetApplied() != nil {
+		fmt.Fprintf(a.Out, ", %d held", n.GetHeldFrames())
+	}
+	fmt.Fprintln(a.Out, ")")
+	if unnamed := n.GetPartsWithoutSerial(); unnamed > 0 {
+		fmt.Fprintf(a.Out, "No interlock can stop by serial the %s without one: go by time and run id.\n",
+			plural(unnamed, "part"))
+	}
+}
+
+func eachItem(
+	ctx context.Context,
+	service client,
+	req *assayv1.ListContainmentItemsRequest,
+	limit int,
+	use func(*assayv1.ContainmentItem) error,
+) error {
+	for limit > 0 {
+		req.PageSize = int32(min(limit, maxPage))
+		limited, cancel := cli.CallContext(ctx)
+		page, err := service.ListContainmentItems(limited, req)
+		cancel()
+		if err != nil {
+			return err
+		}
+		for _, it := range page.GetItems() {
+			if err := use(it); err != nil {
+				return err
+			}
+		}
+		if req.PageToken = page.GetNextPageToken(); req.GetPageToken() == "" {
+			break
+		}
+		limit -= len(page.GetItems())
+	}
+	return nil
+}
+
+func printItems(
+	ctx context.Context,
+	a *cli.App,
+	service client,
+	c *assayv1.Containment,
+	kind assayv1.ContainmentKind,
+	limit int,
+) error {
+	var items []*assayv1.ContainmentItem
+	req := &assayv1.ListContainmentItemsRequest{Id: c.GetId(), Kind: kind}
+	err := eachItem(ctx, service, req, limit, func(it *assayv1.ContainmentItem) error {
+		items = append(items, it)
+		return nil
+	})
+	if err != nil || len(items) == 0 {
+		return err
+	}
+	err = a.PrintTable("  SERIAL\tVIEW\tSTATION\tRECEIVED\tRESULT\tWHY", func(w io.Writer) {
+		for _, it := range items {
+			name := cli.OrDash(it.GetSerial())
+			if it.GetSerial() == "" && it.GetRunId() != "" {
+				name = "run " + it.GetRunId()
+			}
+			fmt.Fprintf(
+				w,
+				"  %s\t%s\t%s\t%s\t%s\t%s\n",
+				cli.Sanitize(
+					name,
+				),
+				cli.Sanitize(cli.OrDash(it.GetView())),
+				cli.Sanitize(it.GetLine()+"/"+it.GetStation()),
+				cli.FormatTimestamp(it.GetReceived()),
+				it.GetResultId(),
+				cli.OneLine(it.GetWhy()),
+			)
+		}
+	})
+	if req.GetPageToken() != "" {
+		fmt.Fprintf(a.Out, "  ... 'assay containments %s --all' lists them all.\n", c.GetId())
+	}
+	return err
+}
+
+func printNextSteps(a *cli.App, c *assayv1.Containment) {
+	apply := "  assay containments apply " + c.GetId() + " --reason TEXT"
+	leftOut := c.GetUnjudged().GetFrames() > 0 && !c.GetHoldsUnjudged()
+	fmt.Fprintln(a.Out)
+	switch stateOf(c) {
+	case inspection.ContainmentPlanned:
+		fmt.Fprintf(a.Out, "This is a dry run: nothing is held. To hold these parts:\n%s\n", apply)
+		if leftOut {
+			fmt.Fprintln(
+				a.Out,
+				"That leaves out the parts that were not judged again. Add --unjudged to hold them too.",
+			)
+		}
+	case inspection.ContainmentApplied:
+		fmt.Fprintln(a.Out, "The interlock refuses each held part until an operator decides it on the review page.")
+		if leftOut {
+			fmt.Fprintf(
+				a.Out,
+				"The parts that were not judged again are NOT held. To hold them:\n%s --unjudged\n",
+				apply,
+			)
+		}
+	default:
+		fmt.Fprintln(a.Out, "Its holds are withdrawn. Operators' decisions and other containments' holds stay.")
+		return
+	}
+	if away := c.GetAwayNodes(); len(away) > 0 {
+		fmt.Fprintf(
+			a.Out,
+			"Away, and perhaps with further frames: node %s. They are added as unjudged when they arrive.\n",
+			cli.Sanitize(strings.Join(away, ", ")),
+		)
+	}
+}

@@ -1,0 +1,181 @@
+package containment
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// pollEvery is how often a node looks for late frames, finished replays, and the decisions of other nodes.
+const pollEvery = time.Second
+
+// Run works on all containments until ctx ends. Every node runs it.
+func (s *Service) Run(ctx context.Context) {
+	tick := time.NewTicker(pollEvery)
+	defer tick.Stop()
+	idleAt := "" // the version of the table at which none was active
+	for failing := false; ctx.Err() == nil; {
+		if version := s.store.Version(store.TopicContainments); version == "" || version != idleAt {
+			start := time.Now()
+			active, more, err := s.round(ctx)
+			if err != nil && !failing && ctx.Err() == nil {
+				s.log.Error("a containment does not advance", "error", err)
+			}
+			failing = err != nil
+			if !active && !failing {
+				idleAt = version
+			}
+			// The database gets as long for the line as it has worked for the containments.
+			if more && syncutil.Sleep(ctx, time.Since(start)) {
+				continue
+			}
+		}
+		select {
+		case <-s.wake:
+			idleAt = ""
+		case <-tick.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// round takes one step of each active containment. The error of one does not keep the others waiting.
+func (s *Service) round(ctx context.Context) (active, more bool, err error) {
+	all, err := s.store.ActiveContainments(ctx)
+	for _, c := range all {
+		searching, searchErr := s.search(ctx, c)
+		worked, workErr := s.store.WorkOnContainment(ctx, c.ID)
+		more = more || searching || worked
+		if stepErr := errors.Join(
+			searchErr,
+			workErr,
+		); !errors.Is(
+			stepErr,
+			inspection.ErrNotFound,
+		) { // it may have expired
+			err = errors.Join(err, stepErr)
+		}
+	}
+	return len(all) > 0, more, err
+}
+
+// search lists the next frames of a containment, and reports whether there are more.
+func (s *Service) search(ctx context.Context, c inspection.Containment) (more bool, err error) {
+	planning := c.State == inspection.ContainmentPlanning
+	if c.State == inspection.ContainmentFailed || c.State == inspection.ContainmentUndone {
+		return false, nil
+	}
+	if planning {
+		if done, err := s.replaysDone(ctx, c); !done {
+			return false, err
+		}
+	}
+	page, err := s.store.NextInScope(ctx, c.ID)
+	if err != nil {
+		return false, err
+	}
+	outcomes, err := s.outcomes(ctx, c, page.Results)
+	if err != nil {
+		return false, err
+	}
+	var listed []store.Listing
+	for i := range page.Results {
+		r := &page.Results[i]
+		outcome, replayed := outcomes[r.ID]
+		switch {
+		case len(c.Replays) == 0:
+			listed = append(listed, store.Listing{Result: r, Why: "not inspected again"})
+		case !replayed:
+			listed = append(
+				listed,
+				store.Listing{Result: r, Why: "it is not in the replay: it arrived late, or names no lot"},
+			)
+		case page.Planning: // later, a frame of the replay comes again only because it has changed
+			if l, ok := classify(r, outcome); ok {
+				listed = append(listed, l)
+			}
+		}
+	}
+	if err := s.store.ListInScope(ctx, page, listed); err != nil {
+		return false, err
+	}
+	return page.More, nil
+}
+
+// replaysDone reports whether all replays of a containment are done. If one never will be, the containment fails.
+func (s *Service) replaysDone(ctx context.Context, c inspection.Containment) (bool, error) {
+	for _, id := range c.Replays {
+		r, err := s.store.Replay(ctx, id)
+		if err == nil {
+			err = r.Err()
+		}
+		switch {
+		case r.State == inspection.ReplayRunning:
+			return false, nil
+		case errors.Is(err, inspection.ErrNotFound), err != nil && r.State != "":
+			return false, s.store.FailContainment(ctx, c.ID, err.Error())
+		case err != nil:
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+func (s *Service) outcomes(
+	ctx context.Context,
+	c inspection.Containment,
+	results []inspection.Result,
+) (map[inspection.ResultID]inspection.ReplayImage, error) {
+	outcomes := map[inspection.ResultID]inspection.ReplayImage{}
+	if len(results) == 0 {
+		return outcomes, nil
+	}
+	ids := make([]inspection.ResultID, len(results))
+	for i, r := range results {
+		ids[i] = r.ID
+	}
+	for _, replay := range c.Replays {
+		images, err := s.store.ReplayImagesOf(ctx, replay, ids)
+		if err != nil {
+			return nil, err
+		}
+		for _, im := range images {
+			outcomes[im.Result] = im
+		}
+	}
+	return outcomes, nil
+}
+
+// classify says why a replayed frame is listed. It returns false for one that passes, or that shows nothing new.
+func classify(r *inspection.Result, outcome inspection.ReplayImage) (store.Listing, bool) {
+	l := store.Listing{Result: r}
+	if outcome.Draft == nil {
+		l.Why = cmp.Or(outcome.Problem, "the replay gave no verdict")
+		return l, true
+	}
+	j := *outcome.Draft
+	j.Role = inspection.RolePrimary
+	if j.Verdict == inspection.Pass && j.Source == inspection.SourceModel {
+		return l, false
+	}
+	if !j.CallsDefect() {
+		l.Why = "the image could not be judged: " + cmp.Or(j.Detail, string(j.Reason))
+		return l, true
+	}
+	j, isNew := r.NewEvidence(j)
+	var classes []string
+	for _, d := range j.Called() {
+		classes = append(classes, d.Class)
+	}
+	slices.Sort(classes)
+	l.Why = cmp.Or(strings.Join(slices.Compact(classes), ", "), j.Detail, string(j.Reason))
+	l.Judgement = &j
+	return l, isNew
+}

@@ -1,0 +1,204 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// The states of a row of containment_items.
+const (
+	itemListed = "listed"
+	itemHeld   = "held"
+	itemEnded  = "ended" // its hold was withdrawn, or its part was deleted or has turned out to be a master
+)
+
+// expiredItemsBatch is how many frames of an expired dry run are deleted in one transaction.
+const expiredItemsBatch = 500
+
+// dueItem is a listed frame whose hold must be recorded or withdrawn.
+type dueItem struct {
+	result    int64
+	id        inspection.ResultID
+	judgement *inspection.Judgement
+}
+
+// expired reports whether the containment no longer looks for late frames.
+func (c *containmentRow) expired(now time.Time) bool {
+	if c.State == inspection.ContainmentPlanning {
+		return false
+	}
+	if c.Applied.By == "" {
+		return now.Sub(c.Created.At) > inspection.DryRunLifetime
+	}
+	return c.State == inspection.ContainmentUndone || now.Sub(c.Created.At) > inspection.LateFrameWindow
+}
+
+// readDue reads a containment and the next frames that it must change.
+func readDue(ctx context.Context, q querier, id string) (c containmentRow, due []dueItem, err error) {
+	if c, err = readContainment(ctx, q, id); err != nil {
+		return c, nil, err
+	}
+	where := "state = '" + itemListed + "'"
+	switch {
+	case c.State == inspection.ContainmentUndone:
+		where = "state = '" + itemHeld + "'"
+	case c.State != inspection.ContainmentApplied:
+		return c, nil, nil
+	case !c.holds(inspection.Unjudged):
+		where += " AND kind = 'affected'"
+	}
+	// By kind, so that the affected frames come first.
+	from := q.dialect().indexed("containment_items", "containment_items_state") +
+		" WHERE containment = $1 AND " + where + " ORDER BY kind, result LIMIT $2"
+	due, err = selectRows(func(it *dueItem) []column {
+		return []column{{"result", &it.result}, {"id", &it.id}, {"judgement", jsonColumn{&it.judgement}}}
+	}, from, id, bulkBatch).all(ctx, q)
+	return c, due, err
+}
+
+// WorkOnContainment does the next small transaction of a containment, and reports whether there was one. It holds a few
+// frames, withdraws a few holds, or cleans up after expiry. A frame and its row in the list change together, so any
+// nodes may call it at any time.
+func (s *Store) WorkOnContainment(ctx context.Context, id string) (worked bool, err error) {
+	now := s.cfg.Now()
+	// Usually nothing is due, so the write lock is not taken.
+	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
+		c, due, err := readDue(ctx, q, id)
+		worked = len(due) > 0 || c.expired(now)
+		return err
+	})
+	if err == nil && worked {
+		err = s.w.transact(ctx, func(t *tx) error { return t.workOnContainment(id, now) })
+		s.changes.Notify()
+	}
+	if err != nil {
+		return false, fmt.Errorf("store: containment %s: %w", id, err)
+	}
+	return worked, nil
+}
+
+func (t *tx) workOnContainment(id string, now time.Time) error {
+	c, due, err := readDue(t.ctx, t, id)
+	if err != nil {
+		return err
+	}
+	if len(due) == 0 && c.expired(now) {
+		return t.retireContainment(&c)
+	}
+	for _, it := range due {
+		state, err := t.changeHold(&c, it, now)
+		if err != nil {
+			return fmt.Errorf("result %s: %w", it.id, err)
+		}
+		set := []column{{"state", state}, {"judgement", nil}}
+		if err := t.update(
+			"containment_items",
+			set,
+			column{"containment", id},
+			column{"result", it.result},
+		); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// retireContainment ends the work on a containment. One that was never applied is deleted.
+func (t *tx) retireContainment(c *containmentRow) error {
+	if c.Applied.By != "" {
+		return t.update("containments", []column{{"active", false}}, column{"id", c.ID})
+	}
+	deleted, err := t.execCounting(`DELETE FROM containment_items WHERE containment = $1 AND result IN
+		(SELECT result FROM containment_items WHERE containment = $1 LIMIT $2)`, c.ID, expiredItemsBatch)
+	if err == nil && deleted < expiredItemsBatch {
+		_, err = t.exec("DELETE FROM containments WHERE id = $1", c.ID)
+	}
+	return err
+}
+
+// changeHold records or withdraws the hold of one frame, and returns the new state of its item.
+func (t *tx) changeHold(c *containmentRow, it dueItem, now time.Time) (state string, err error) {
+	r, err := t.loadForUpdate(it.id)
+	if errors.Is(err, inspection.ErrNotFound) || err == nil && r.Master && c.State != inspection.ContainmentUndone {
+		return itemEnded, nil
+	}
+	if err != nil {
+		return "", err
+	}
+	if p, err := partByNumber(r.part).first(t.ctx, t); p == nil {
+		return itemEnded, err
+	}
+
+	state = itemHeld
+	d := inspection.Disposition{
+		ID:       inspection.HoldID(c.ID),
+		Kind:     inspection.Contained,
+		Bulk:     c.ID,
+		Operator: c.Applied.By,
+		Comment:  c.Applied.Reason,
+		At:       now.UTC().Truncate(time.Microsecond),
+	}
+	if c.State == inspection.ContainmentUndone {
+		state = itemEnded
+		d.Of = d.ID
+		d.ID += "-undo"
+		d.Kind = inspection.Withdrawn
+		d.Operator = c.Undone.By
+		d.Comment = c.Undone.Reason
+	} else if it.judgement != nil {
+		// Not appendJudgement: that would withdraw earlier decisions, and undoing could not bring them back.
+		j, err := encodeJudgement(*it.judgement)
+		if err != nil {
+			return "", err
+		}
+		d.Judgement = len(r.Judgements)
+		if err := t.insertJudgement(r.n, d.Judgement, r.Received.UnixMicro(), j); err != nil {
+			return "", err
+		}
+		r.Judgements = append(r.Judgements, j.Judgement)
+	}
+	if err := t.insertDisposition(r, d); err != nil {
+		return "", err
+	}
+	was := r.counted
+	if err := t.updateEffective(r); err != nil || r.counted == was {
+		return state, err
+	}
+	return state, t.announcePart(r)
+}
+
+// announcePart tells consumers of a frame's change, also if the verdict of its part has stayed the same.
+func (t *tx) announcePart(r *resultRow) error {
+	p, err := partByNumber(r.part).first(t.ctx, t)
+	if p == nil || p.Event >= r.Revision {
+		return err
+	}
+	before := p.Part
+	before.Event = 0
+	return t.resaveRun(p, before, r.Revision)
+}
+
+// checkHolds keeps a caller's disposition from getting round the hold of a containment.
+func checkHolds(r *resultRow, d inspection.Disposition) error {
+	if d.OfContainment() {
+		return fmt.Errorf("%w: disposition %q names the hold of a containment: "+
+			"decide on the frame, or use 'assay containments undo'", inspection.ErrInvalid, d.ID)
+	}
+	if d.Kind != inspection.JudgedGood || d.Revision != 0 {
+		return nil
+	}
+	for _, known := range r.Dispositions {
+		if known.ID == d.ID {
+			return nil // a repeat
+		}
+	}
+	if holds := inspection.StandingHolds(r.Judgements, r.Dispositions); len(holds) > 0 {
+		return fmt.Errorf("%w: judged_good states no revision, and containment %s holds the frame: "+
+			"show that to the person, and send the revision that was shown", inspection.ErrStale, holds[0].Bulk)
+	}
+	return nil
+}

@@ -1,0 +1,333 @@
+package store
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// containmentRow is a row of containments. Its State is never applying or undoing: complete derives those.
+type containmentRow struct {
+	inspection.Containment
+	cursor uint64 // the changes of results up to this revision were searched for its frames
+}
+
+func (c *containmentRow) columns() []column {
+	return []column{
+		{"id", &c.ID},
+		{"n", &c.Number},
+		{"scope", jsonColumn{&c.Scope}},
+		{"replays", jsonColumn{&c.Replays}},
+		{"state", &c.State},
+		{"detail", &c.Detail},
+		{"holds_unjudged", &c.HoldsUnjudged},
+		{"created", jsonColumn{&c.Created}},
+		{"applied", jsonColumn{&c.Applied}},
+		{"undone", jsonColumn{&c.Undone}},
+		{"cursor", &c.cursor},
+	}
+}
+
+// containmentJSON encodes a value that holds no number which JSON lacks.
+func containmentJSON(v any) string {
+	text, _ := json.Marshal(v)
+	return string(text)
+}
+
+func selectContainments(where string, args ...any) query[containmentRow] {
+	return selectRows((*containmentRow).columns, "containments WHERE "+where, args...)
+}
+
+func readContainment(ctx context.Context, q querier, id string) (containmentRow, error) {
+	c, err := selectContainments("id = $1", id).first(ctx, q)
+	if err == nil && c.ID == "" {
+		err = fmt.Errorf("%w: see 'assay containments'", inspection.ErrNotFound)
+	}
+	return c, err
+}
+
+// holds reports whether an applied containment holds the frames of a kind.
+func (c *containmentRow) holds(kind inspection.ContainmentKind) bool {
+	return kind == inspection.Affected || c.HoldsUnjudged
+}
+
+// complete adds the counts, and the state that follows from them.
+func (c *containmentRow) complete(ctx context.Context, q querier) error {
+	type counted struct {
+		inspection.ContainmentCount
+		kind   inspection.ContainmentKind
+		listed int
+	}
+	counts, err := selectRows(func(n *counted) []column {
+		return []column{
+			{"kind", &n.kind},
+			{"count(*)", &n.Frames},
+			{"count(DISTINCT part)", &n.Parts},
+			{"count(DISTINCT CASE WHEN serial = '' THEN part END)", &n.NoSerial},
+			{"count(CASE WHEN state = 'held' THEN 1 END)", &n.Held},
+			{"count(CASE WHEN state = 'listed' THEN 1 END)", &n.listed},
+		}
+	}, "containment_items WHERE containment = $1 GROUP BY kind", c.ID).all(ctx, q)
+	for _, n := range counts {
+		if n.kind == inspection.Affected {
+			c.Affected = n.ContainmentCount
+		} else {
+			c.Unjudged = n.ContainmentCount
+		}
+		switch {
+		case c.State == inspection.ContainmentApplied && c.holds(n.kind) && n.listed > 0:
+			c.State = inspection.ContainmentApplying
+		case c.State == inspection.ContainmentUndone && n.Held > 0:
+			c.State = inspection.ContainmentUndoing
+		}
+	}
+	return err
+}
+
+// CreateContainment records the beginning of a dry run. It uses ID, Scope, Replays, HoldsUnjudged and Created of c.
+func (s *Store) CreateContainment(ctx context.Context, c inspection.Containment) error {
+	err := s.w.transact(ctx, func(t *tx) error {
+		last, err := selectValues[int64]("SELECT coalesce(max(n), 0) FROM containments").one(t.ctx, t)
+		if err != nil {
+			return err
+		}
+		err = t.insert("containments", []column{
+			{"id", c.ID},
+			{"n", last + 1},
+			{"scope", containmentJSON(c.Scope)},
+			{"replays", jsonList(c.Replays)},
+			{"state", inspection.ContainmentPlanning},
+			{"holds_unjudged", c.HoldsUnjudged},
+			{"created", containmentJSON(c.Created)},
+		})
+		if err != nil {
+			return err
+		}
+		return t.auditContainment("containment.plan", c, c.Created)
+	})
+	if err != nil {
+		return fmt.Errorf("store: create containment: %w", err)
+	}
+	return nil
+}
+
+func (t *tx) auditContainment(action string, c inspection.Containment, step inspection.ContainmentStep) error {
+	detail := fmt.Sprintf("%d affected parts", c.Affected.Parts)
+	switch {
+	case c.State == "":
+		detail = fmt.Sprintf("a dry run with the replays %v", c.Replays)
+	case c.HoldsUnjudged:
+		detail += fmt.Sprintf(", and %d that were not judged again", c.Unjudged.Parts)
+	default:
+		detail += fmt.Sprintf("; left out: %d that were not judged again", c.Unjudged.Parts)
+	}
+	return t.audit(inspection.AuditEntry{
+		Action:  action,
+		Subject: c.ID,
+		After:   inspection.AuditJSON(c.Scope),
+		Detail:  detail,
+		Reason:  step.Reason,
+		Actor:   inspection.Actor{Name: step.By},
+	})
+}
+
+// Containment returns a containment with its counts, or ErrNotFound.
+func (s *Store) Containment(ctx context.Context, id string) (inspection.Containment, error) {
+	var c containmentRow
+	var nodes clusterState
+	err := s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
+		if c, err = readContainment(ctx, q, id); err != nil {
+			return err
+		}
+		if s.cfg.shared() {
+			if err := nodes.reads(s.w.timeline, "").run(ctx, q); err != nil {
+				return err
+			}
+		}
+		return c.complete(ctx, q)
+	})
+	if err != nil {
+		return inspection.Containment{}, fmt.Errorf("store: containment %q: %w", id, err)
+	}
+	for _, j := range nodes.journals {
+		if !nodes.hasLease(j) && !nodes.isReplaced(j) {
+			c.Away = append(c.Away, j.node)
+		}
+	}
+	return c.Containment, nil
+}
+
+// Containments returns at most limit containments that lie within lines, the newest first and without Away. before is
+// the Number of the last one of the previous page, or 0.
+func (s *Store) Containments(
+	ctx context.Context,
+	lines []string,
+	before int64,
+	limit int,
+) (page []inspection.Containment, err error) {
+	if before == 0 {
+		before = math.MaxInt64
+	}
+	err = s.snapshot(ctx, s.queryPool, func(q querier) error {
+		all, err := selectContainments("n < $1 ORDER BY n DESC", before).all(ctx, q)
+		if err != nil {
+			return err
+		}
+		all = slices.DeleteFunc(all, func(c containmentRow) bool { return !c.Scope.Within(lines) })
+		page = nil
+		for _, c := range all[:min(len(all), limit)] {
+			if err := c.complete(ctx, q); err != nil {
+				return err
+			}
+			page = append(page, c.Containment)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("store: list containments: %w", err)
+	}
+	return page, nil
+}
+
+// ContainmentItems returns at most limit frames of a containment, the last recorded first. An empty kind means both.
+// before is the Number of the last one of the previous page, or 0.
+func (s *Store) ContainmentItems(
+	ctx context.Context,
+	id string,
+	kind inspection.ContainmentKind,
+	before int64,
+	limit int,
+) ([]inspection.ContainmentItem, error) {
+	if before == 0 {
+		before = math.MaxInt64
+	}
+	const from = `containment_items WHERE containment = $1 AND result < $2 AND $3 IN ('', kind)
+		ORDER BY result DESC LIMIT $4`
+	items, err := readAll(ctx, s, s.queryPool, selectRows(func(it *inspection.ContainmentItem) []column {
+		return []column{
+			{"id", &it.Result},
+			{"result", &it.Number},
+			{"kind", &it.Kind},
+			{"why", &it.Why},
+			{"line", &it.Line},
+			{"station", &it.Station},
+			{"serial", &it.Serial},
+			{"run_id", &it.RunID},
+			{"view", &it.View},
+			{"received", timeColumn{&it.Received}},
+			{"CASE WHEN state = 'held' THEN 1 ELSE 0 END", &it.Held},
+		}
+	}, from, id, before, kind, limit))
+	if err != nil {
+		return nil, fmt.Errorf("store: frames of containment %q: %w", id, err)
+	}
+	return items, nil
+}
+
+// ApplyContainment decides that the affected frames of a dry run are held, and with unjudged the others too.
+// WorkOnContainment then holds them. It may be called again to add the unjudged ones, and a repeat changes nothing.
+//
+// ErrNotFound; ErrRefused unless the dry run is complete, recent, and was not undone.
+func (s *Store) ApplyContainment(ctx context.Context, id string, unjudged bool, step inspection.ContainmentStep) error {
+	return s.decideContainment(ctx, id, "apply", step, func(c *containmentRow) ([]column, error) {
+		switch {
+		case c.State == inspection.ContainmentApplied && (c.HoldsUnjudged || !unjudged):
+			return nil, nil
+		case c.State == inspection.ContainmentApplied:
+		case c.State == inspection.ContainmentPlanning:
+			return nil, fmt.Errorf("%w: its dry run is not complete: wait for it with 'assay containments %s'",
+				inspection.ErrRefused, id)
+		case c.State != inspection.ContainmentPlanned:
+			return nil, fmt.Errorf("%w: it is %s: begin with a new dry run", inspection.ErrRefused, c.State)
+		case c.expired(step.At):
+			return nil, fmt.Errorf("%w: its dry run is more than a day old: make a new one", inspection.ErrRefused)
+		}
+		c.HoldsUnjudged = c.HoldsUnjudged || unjudged
+		return []column{
+			{"state", inspection.ContainmentApplied},
+			{"holds_unjudged", c.HoldsUnjudged},
+			{"applied", containmentJSON(step)},
+		}, nil
+	})
+}
+
+// UndoContainment decides that the holds of a containment are withdrawn, which WorkOnContainment then does. A repeat
+// changes nothing. ErrNotFound; ErrRefused if it was never applied.
+func (s *Store) UndoContainment(ctx context.Context, id string, step inspection.ContainmentStep) error {
+	return s.decideContainment(ctx, id, "undo", step, func(c *containmentRow) ([]column, error) {
+		if c.State == inspection.ContainmentUndone {
+			return nil, nil
+		}
+		if c.State != inspection.ContainmentApplied {
+			return nil, fmt.Errorf(
+				"%w: it is a dry run, which holds nothing and expires by itself",
+				inspection.ErrRefused,
+			)
+		}
+		return []column{{"state", inspection.ContainmentUndone}, {"undone", containmentJSON(step)}}, nil
+	})
+}
+
+// decideContainment writes the columns that decide returns, if any, and the audit entry.
+func (s *Store) decideContainment(
+	ctx context.Context,
+	id, verb string,
+	step inspection.ContainmentStep,
+	decide func(*containmentRow) ([]column, error),
+) error {
+	counted, err := s.Containment(ctx, id) // counting must not keep frames waiting
+	if err != nil {
+		return err
+	}
+	err = s.w.transact(ctx, func(t *tx) error {
+		c, err := readContainment(t.ctx, t, id)
+		if err != nil {
+			return err
+		}
+		set, err := decide(&c)
+		if len(set) == 0 {
+			return err
+		}
+		if err := t.update("containments", append(set, column{"active", true}), column{"id", id}); err != nil {
+			return err
+		}
+		for _, replay := range c.Replays { // it shows why the parts were held
+			if err := t.keepReplay(replay); err != nil && !errors.Is(err, inspection.ErrNotFound) {
+				return err
+			}
+		}
+		counted.HoldsUnjudged = c.HoldsUnjudged
+		return t.auditContainment("containment."+verb, counted, step)
+	})
+	if err != nil {
+		return fmt.Errorf("store: %s containment %s: %w", verb, id, err)
+	}
+	return nil
+}
+
+// FailContainment ends a dry run that is under way.
+func (s *Store) FailContainment(ctx context.Context, id, why string) error {
+	return s.w.transact(ctx, func(t *tx) error {
+		failed := []column{{"state", inspection.ContainmentFailed}, {"detail", why}}
+		return t.update("containments", failed, column{"id", id}, column{"state", inspection.ContainmentPlanning})
+	})
+}
+
+// ActiveContainments returns the containments that may need work, without their counts. None is applying or undoing:
+// those are applied and undone here.
+func (s *Store) ActiveContainments(ctx context.Context) ([]inspection.Containment, error) {
+	rows, err := readAll(ctx, s, s.nodePool, selectContainments("active = 1 ORDER BY n"))
+	if err != nil {
+		return nil, fmt.Errorf("store: list the active containments: %w", err)
+	}
+	active := make([]inspection.Containment, len(rows))
+	for i, c := range rows {
+		active[i] = c.Containment
+	}
+	return active, nil
+}
