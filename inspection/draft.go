@@ -105,7 +105,7 @@ type DraftRequest struct {
 
 // Setup is all that decides the judgement of a recipe's frames.
 type Setup struct {
-	Recipe *Recipe  // with the data of its templates; that of a draft has Revision 0
+	Recipe *Recipe  // that of a draft has Revision 0; its templates have data only once it is loaded
 	Model  ModelRef // the versions of Recipe.Models, joined
 }
 
@@ -154,6 +154,8 @@ type Approval struct {
 	By, Reason string
 	// Override releases it although the gate objects. Only an admin may override a ReleaseRule.
 	Override bool
+	// Unattended says that no person asks, as for a file edit. That never satisfies a ReleaseRule.
+	Unattended bool
 }
 
 // Consent is what the gate says of a release that it lets through.
@@ -162,18 +164,33 @@ type Consent struct {
 	Overridden []string // the objections that were overridden
 }
 
+// String describes the consent for the audit log. It is empty if the gate had nothing to check.
+func (c Consent) String() string {
+	var parts []string
+	if len(c.Reports) > 0 {
+		parts = append(parts, "report "+strings.Join(c.Reports, ", "))
+	}
+	for _, objection := range c.Overridden {
+		parts = append(parts, "overridden: "+objection)
+	}
+	return strings.Join(parts, "; ")
+}
+
 // HeldError says that the gate has refused a change, which is kept as a draft. It wraps ErrRefused.
 type HeldError struct {
 	Draft      string   // its id
 	Objections []string // each names its recipe
 	ByRule     bool     // a ReleaseRule objects, which only an admin can override
+	Lost       int      // confirmed defects that are called now, and would pass
 	Remedy     string   // the next command
 }
 
 func (e *HeldError) Error() string {
-	return fmt.Sprintf("%v: %s. The change is kept as draft %s: %s",
-		ErrRefused, strings.Join(e.Objections, "; "), e.Draft, e.Remedy)
+	return fmt.Sprintf("%v: the change is kept as draft %s: %s", ErrRefused, e.Draft, e.Why())
 }
+
+// Why returns the objections and the remedy.
+func (e *HeldError) Why() string { return strings.Join(e.Objections, "; ") + ": " + e.Remedy }
 
 // Unwrap returns ErrRefused.
 func (e *HeldError) Unwrap() error { return ErrRefused }

@@ -80,6 +80,11 @@ type ConfigChange struct {
 	Attachments []Attachment // with Data
 	Author      string
 	Reason      string
+	Draft       string // see Revision
+	Rollback    bool   // see Revision
+	// Stamp, unless empty, is the state of the whole configuration against which the change was checked. In another
+	// state it is refused with ErrStale.
+	Stamp string
 	// Override and Detail go into the revision's AuditEntry.
 	Override bool
 	Detail   string

@@ -20,6 +20,14 @@ type Principal struct {
 	Camera  string `json:"camera,omitempty"`
 }
 
+// Identity returns the name that a person's or a program's credential proves. Local callers and nodes have none.
+func (p Principal) Identity() (name string, ok bool) {
+	if !slices.Contains(Roles(), p.Role) {
+		return "", false
+	}
+	return p.Name, true
+}
+
 // CanAccessLine reports whether p may access a line.
 func (p Principal) CanAccessLine(line string) bool {
 	return len(p.Lines) == 0 || slices.Contains(p.Lines, line)

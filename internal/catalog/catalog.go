@@ -58,6 +58,7 @@ type Catalog struct {
 	retireDelay time.Duration
 	log         *slog.Logger
 	versions    *Versions // set by NewVersions; nil: models do not change
+	gate        Gate      // see SetGate; nil: every change passes
 
 	wg        sync.WaitGroup // background goroutines, such as those of retire
 	firstScan chan struct{}  // closed when the recipes are known
@@ -71,10 +72,10 @@ type Catalog struct {
 	mu      sync.RWMutex
 	changed syncutil.Broadcast
 	active  map[string]*binding // bindings are immutable
-	// drafts are the recipes that only a file of this node defines, until the plant accepts them. They are never ready,
+	// pending are the recipes that only a file of this node defines, until the plant accepts them. They are never ready,
 	// but their frames can wait for the model, and get their fallback.
-	drafts map[string]*binding
-	files  map[string]fileStatus // by file name
+	pending map[string]*binding
+	files   map[string]fileStatus // by file name
 	// unsubmitted names the recipes whose file may have been edited while the node was off. They are loaded only after
 	// it was submitted, because the edit may be stricter.
 	unsubmitted map[string]bool
@@ -189,14 +190,14 @@ func (c *Catalog) Resolve(name string) (*inspection.Recipe, inspection.ModelRef,
 	return b.recipe, b.model, nil
 }
 
-// bindingOf returns a recipe's binding, its draft, or nil. mu must be held.
+// bindingOf returns a recipe's binding, which may be pending, or nil. mu must be held.
 func (c *Catalog) bindingOf(name string) *binding {
-	return cmp.Or(c.active[name], c.drafts[name])
+	return cmp.Or(c.active[name], c.pending[name])
 }
 
 // names returns the names for which bindingOf has a binding, sorted. mu must be held.
 func (c *Catalog) names() []string {
-	names := slices.AppendSeq(slices.Collect(maps.Keys(c.active)), maps.Keys(c.drafts))
+	names := slices.AppendSeq(slices.Collect(maps.Keys(c.active)), maps.Keys(c.pending))
 	slices.Sort(names)
 	return slices.Compact(names)
 }

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,35 +20,27 @@ func (c *Catalog) ApplyRecipe(
 	ctx context.Context,
 	req inspection.RecipeChange,
 ) (active inspection.Revision, changed bool, err error) {
-	templates := slices.Clone(req.Templates)
-	total := 0
-	for i, t := range templates {
-		if len(t.Data) == 0 {
-			templates[i].Data, err = c.plant.Attachment(ctx, t.Digest)
-		}
-		if errors.Is(err, inspection.ErrNotFound) {
-			err = fmt.Errorf("%w: the plant has no image with the SHA-256 %.80q: send the data of template %.80q",
-				inspection.ErrInvalid, t.Digest, t.Path)
-		}
-		if err != nil {
-			return active, false, err
-		}
-		total += len(templates[i].Data)
-		if err := recipe.CheckTemplateSizes(len(templates), len(templates[i].Data), total); err != nil {
-			return active, false, err
-		}
-	}
-	r, err := recipe.Parse("the recipe", req.YAML, templates)
+	d, err := c.newDraft(ctx, inspection.DraftRequest{Recipes: []inspection.RecipeChange{req}})
 	if err != nil {
 		return active, false, err
 	}
-	change := recipe.Change(r, req.YAML)
-	if req.Base != 0 {
-		change.Base = req.Base
+	a := inspection.Approval{By: req.By, Reason: req.Reason, Override: req.Override}
+	return c.releaseRecipe(ctx, d.Recipes[0].Name, release{draft: d, Approval: a})
+}
+
+// releaseRecipe makes a release, and returns a recipe's revision after it.
+func (c *Catalog) releaseRecipe(
+	ctx context.Context,
+	name string,
+	r release,
+) (active inspection.Revision, changed bool, err error) {
+	added, err := c.release(ctx, r)
+	for _, rev := range added {
+		if rev.Kind == inspection.RevisionRecipe && rev.Name == name {
+			return rev, true, nil
+		}
 	}
-	change.Author = req.By
-	change.Reason = req.Reason
-	return c.submit(ctx, change, r)
+	return c.plant.Active(inspection.RevisionRecipe, name), false, err
 }
 
 // RollBackRecipe implements api.RecipeCatalog.
@@ -56,42 +49,48 @@ func (c *Catalog) RollBackRecipe(
 	req inspection.RecipeRequest,
 	to int,
 ) (active inspection.Revision, changed bool, err error) {
-	if to == 0 {
-		if to, err = c.revisionBefore(ctx, req); err != nil {
-			return active, false, err
-		}
+	if err := c.sync(ctx); err != nil {
+		return active, false, err
 	}
+	previous, undone, err := c.revisionBefore(req.Name, req.Base)
+	if err != nil && to == 0 {
+		return active, false, err
+	}
+	to = cmp.Or(to, previous.Number)
 	target, err := c.Revision(ctx, req.Name, to)
 	if err != nil {
 		return active, false, err
 	}
-	n, err := c.newCandidate(ctx, target)
-	if err != nil {
-		return active, false, err
+	r := release{
+		draft: inspection.NewDraft([]inspection.DraftRecipe{draftRecipe(target, req.Base)}, nil),
+		Approval: inspection.Approval{
+			By:       req.By,
+			Reason:   fmt.Sprintf("rollback to revision %d: %s", to, req.Reason),
+			Override: req.Override,
+		},
 	}
-	change := recipe.Change(n.recipe, target.Body)
-	change.Base = req.Base
-	change.Author = req.By
-	change.Reason = fmt.Sprintf("rollback to revision %d: %s", to, req.Reason)
-	return c.submit(ctx, change, n.recipe)
-}
-
-// revisionBefore returns the number of the last revision with a recipe before the request's base.
-func (c *Catalog) revisionBefore(ctx context.Context, req inspection.RecipeRequest) (int, error) {
-	if err := c.plant.Sync(ctx); err != nil {
-		return 0, err
-	}
-	history, err := c.RecipeHistory(req.Name)
-	if err != nil {
-		return 0, err
-	}
-	for _, r := range slices.Backward(history) {
-		if r.Number < req.Base && !recipe.IsRetirement(r) {
-			return r.Number, nil
+	if to == previous.Number {
+		if err := c.undo(&r, undone); err != nil {
+			return active, false, err
 		}
 	}
-	return 0, fmt.Errorf("%w: recipe %q has no revision before %d: see 'assay recipes history'",
-		inspection.ErrRefused, req.Name, req.Base)
+	return c.releaseRecipe(ctx, req.Name, r)
+}
+
+// revisionBefore returns the last revision with a recipe before the number base, and the one that replaced it.
+func (c *Catalog) revisionBefore(name string, base int) (previous, next inspection.Revision, _ error) {
+	history, err := c.RecipeHistory(name)
+	if err != nil {
+		return previous, next, err
+	}
+	for _, r := range slices.Backward(history) {
+		if r.Number < base && !recipe.IsRetirement(r) {
+			return r, next, nil
+		}
+		next = r
+	}
+	return previous, next, fmt.Errorf("%w: recipe %q has no revision before %d: see 'assay recipes history'",
+		inspection.ErrRefused, name, base)
 }
 
 // RetireRecipe implements api.RecipeCatalog.
@@ -124,51 +123,17 @@ func (c *Catalog) RetireRecipe(
 	change.Base = req.Base
 	change.Author = req.By
 	change.Reason = "retired: " + req.Reason
-	return c.submit(ctx, change, nil)
-}
-
-// submit commits a change once its recipe r has proved that it can judge here, and waits until it does. r is nil for a
-// retirement.
-func (c *Catalog) submit(
-	ctx context.Context,
-	change inspection.ConfigChange,
-	r *inspection.Recipe,
-) (active inspection.Revision, changed bool, err error) {
-	if err := change.Validate(); err != nil {
-		return active, false, err
-	}
 	if err := c.plant.Sync(ctx); err != nil {
 		return active, false, err
 	}
-	active = c.plant.Active(inspection.RevisionRecipe, change.Name)
-	if active.Digest == change.Digest {
+	if active = c.plant.Active(inspection.RevisionRecipe, req.Name); recipe.IsRetirement(active) {
 		return active, false, nil
 	}
-	if change.Base == 0 && recipe.IsRetirement(active) { // its name is free again
-		change.Base = active.Number
-	}
-	if err := change.CheckBase(active); err != nil { // before a model is loaded for nothing
-		return active, false, err
-	}
-	if r != nil {
-		for _, s := range r.Models() {
-			c.awaitModelFiles(ctx, s)
-		}
-		model, err := c.prepareChange(ctx, r)
-		if err != nil && ctx.Err() == nil && !errors.Is(err, inspection.ErrClosed) {
-			c.log.Warn("a change of a recipe is refused", "recipe", r.Name, "by", change.Author, "error", err)
-			err = fmt.Errorf("%w: it cannot judge, so nothing was changed: %w", inspection.ErrRefused, err)
-		}
-		if err != nil {
-			return active, false, err
-		}
-		defer c.engine.Release(r, model)
-	}
-	added, err := c.plant.Submit(ctx, change)
+	added, err := c.plant.Submit(ctx, change) // it needs no gate: a retired recipe passes nothing
 	if err != nil {
 		return active, false, err
 	}
-	c.awaitSwitch(ctx, change.Name)
+	c.awaitSwitch(ctx, req.Name)
 	return added[0], true, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -14,7 +15,7 @@ import (
 	"github.com/assay-vision/assay/internal/revisions"
 )
 
-// commitTimeout bounds the wait for the database when a file is submitted.
+// commitTimeout bounds the wait for the database when a change is committed.
 const commitTimeout = 30 * time.Second
 
 // errUnchecked interrupts the submission of a file, so that its model is loaded while the log holds no lock.
@@ -27,6 +28,15 @@ type fileStatus struct {
 	problem string                  // somebody must act
 	note    string                  // nobody need act
 	retry   backoff                 // of a change that could not be made
+	attempt *fileAttempt            // nil: no release of it is under way
+}
+
+// fileAttempt is the release of a file. It runs beside the scans, because the gate may wait for a replay.
+type fileAttempt struct {
+	draft  string
+	cancel context.CancelFunc
+	done   chan struct{}
+	err    error // set before done is closed
 }
 
 // followFiles submits the files of recipes.dir until ctx ends. An interval of 0 leaves it at those of the first scan.
@@ -69,7 +79,7 @@ func (c *Catalog) fileStatuses() (all []fileStatus) {
 	return all
 }
 
-// scan reads the directory, and makes a draft of each recipe that the plant lacks.
+// scan reads the directory, and makes a pending binding for each recipe that the plant lacks.
 func (c *Catalog) scan() {
 	files, err := c.folder.Scan()
 	c.mu.RLock()
@@ -83,27 +93,32 @@ func (c *Catalog) scan() {
 	for _, f := range files {
 		next[f.Name] = c.statusOf(f, before[f.Name])
 	}
+	for name, old := range before { // an edit that was taken back must not go live later
+		if old.attempt != nil && old.attempt != next[name].attempt {
+			old.attempt.cancel()
+		}
+	}
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.scanErr = err
 	c.files = next
-	drafts := map[string]*binding{}
+	pending := map[string]*binding{}
 	for _, f := range next {
 		active := c.plant.Active(inspection.RevisionRecipe, f.Defines)
-		switch old := c.drafts[f.Defines]; {
+		switch old := c.pending[f.Defines]; {
 		case f.Err != nil || recipe.IsRetirement(active):
 		case old != nil && old.recipe.Digest == f.Recipe.Digest:
-			drafts[f.Defines] = old
+			pending[f.Defines] = old
 		case active.Number == 0:
 			text := inspection.Revision{Name: f.Defines, Body: f.change.Body}
-			drafts[f.Defines] = &binding{candidate: candidate{recipe: f.Recipe, revision: text}, err: errLoading}
+			pending[f.Defines] = &binding{candidate: candidate{recipe: f.Recipe, revision: text}, err: errLoading}
 		case !c.scanned:
 			c.unsubmitted[f.Defines] = true
 		}
 	}
-	if !maps.Equal(drafts, c.drafts) {
-		c.drafts = drafts
+	if !maps.Equal(pending, c.pending) {
+		c.pending = pending
 		c.notifyChanged()
 	}
 }
@@ -127,20 +142,35 @@ func (c *Catalog) statusOf(f recipe.File, old fileStatus) fileStatus {
 
 // submitFile offers a valid file to the plant, and notes the outcome. hurry overrides the pause after a failure.
 func (c *Catalog) submitFile(ctx context.Context, f fileStatus, hurry bool) {
-	outcome, err := c.plant.SubmitFile(ctx, f.change, func() error {
-		return errUnchecked
-	})
-	if errors.Is(err, errUnchecked) {
+	unchecked := func() error { return errUnchecked }
+	next := fileStatus{File: f.File, change: f.change, attempt: f.attempt}
+	outcome, err := c.plant.SubmitFile(ctx, f.change, unchecked)
+	if errors.Is(err, errUnchecked) && f.attempt == nil {
 		if !hurry && !f.retry.due() {
 			return
 		}
-		outcome, err = c.commitFile(ctx, f)
+		next.attempt = c.releaseFile(ctx, f, outcome.Active.Number)
+		outcome, err = c.plant.SubmitFile(ctx, f.change, unchecked)
+	}
+	if a := next.attempt; a != nil {
+		select {
+		case <-a.done:
+			next.attempt = nil
+			if errors.Is(err, errUnchecked) && a.err != nil {
+				err = a.err
+			}
+		default:
+		}
 	}
 	if ctx.Err() != nil {
 		return
 	}
-	next := fileStatus{File: f.File, change: f.change}
 	switch explanation := c.explain(f, outcome); {
+	case errors.Is(err, errUnchecked) && next.attempt != nil:
+		next.note = fmt.Sprintf("%s is being checked as draft %s: see 'assay replay list'", f.Name, next.attempt.draft)
+		err = nil
+	case errors.Is(err, errUnchecked):
+		return // it was committed this moment
 	case err != nil:
 		next.problem = fmt.Sprintf("%s is not used: %v", f.Name, err)
 		next.retry = f.retry.failed()
@@ -154,8 +184,8 @@ func (c *Catalog) submitFile(ctx context.Context, f fileStatus, hurry bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.files[f.Name] = next
-	if draft := c.drafts[f.Defines]; draft != nil && err != nil {
-		c.drafts[f.Defines] = &binding{candidate: draft.candidate, err: errors.New(next.problem)}
+	if b := c.pending[f.Defines]; b != nil && err != nil {
+		c.pending[f.Defines] = &binding{candidate: b.candidate, err: errors.New(next.problem)}
 		c.notifyChanged()
 	}
 	if c.unsubmitted[f.Defines] {
@@ -164,20 +194,54 @@ func (c *Catalog) submitFile(ctx context.Context, f fileStatus, hurry bool) {
 	}
 }
 
-// commitFile checks a file's recipe, and then submits it.
-func (c *Catalog) commitFile(ctx context.Context, f fileStatus) (revisions.FileStatus, error) {
-	model, err := c.prepareChange(ctx, f.Recipe)
-	if err != nil {
-		return revisions.FileStatus{}, err
+// releaseFile begins the release of a file that replaces the revision base. It returns when that has failed, is
+// committed, or waits for a replay.
+func (c *Catalog) releaseFile(ctx context.Context, f fileStatus, base int) *fileAttempt {
+	d := inspection.NewDraft([]inspection.DraftRecipe{draftOfChange(f.change, base)}, nil)
+	ctx, cancel := context.WithCancel(ctx)
+	a := &fileAttempt{draft: d.ID, cancel: cancel, done: make(chan struct{})}
+	waits := make(chan struct{})
+	r := release{
+		draft:    d,
+		Approval: inspection.Approval{By: f.change.Author, Reason: f.change.Reason, Unattended: true},
+		waits:    sync.OnceFunc(func() { close(waits) }),
 	}
-	commit, cancel := context.WithTimeout(ctx, commitTimeout)
-	defer cancel()
-	outcome, err := c.plant.SubmitFile(commit, f.change, nil)
-	c.wg.Go(func() { // or the model would be loaded twice
-		c.awaitSwitch(ctx, f.Defines)
-		c.engine.Release(f.Recipe, model)
+	c.wg.Go(func() {
+		defer close(a.done)
+		defer cancel()
+		if a.err = c.checkUndecided(ctx, d.ID); a.err == nil {
+			_, a.err = c.release(ctx, r)
+		}
+		if held, ok := errors.AsType[*inspection.HeldError](a.err); ok {
+			a.err = fileHeld(d.ID, held.Why())
+		}
 	})
-	return outcome, err
+	select {
+	case <-waits:
+	case <-a.done:
+	}
+	return a
+}
+
+// checkUndecided fails for a file whose draft was refused or discarded. From then on a person decides, so no later
+// scan, no restart and no other node asks the gate again.
+func (c *Catalog) checkUndecided(ctx context.Context, id string) error {
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	switch d, err := c.Draft(ctx, id); {
+	case err != nil && !errors.Is(err, inspection.ErrNotFound):
+		return err
+	case d.State == inspection.DraftDiscarded:
+		return fmt.Errorf("%s has discarded its draft %s: edit the file, or run 'assay recipes export %s --dir %s'",
+			d.ClosedBy, id, d.Recipes[0].Name, c.cfg.Dir)
+	case d.Held != "":
+		return fileHeld(id, d.Held)
+	}
+	return c.sync(ctx)
+}
+
+func fileHeld(id, why string) error {
+	return fmt.Errorf("its edit is kept as draft %s: %s", id, why)
 }
 
 // explain says why a file is not the active revision, and what to do. It is empty if the file is.
@@ -195,7 +259,8 @@ func (c *Catalog) logFile(old, next fileStatus) {
 	}
 }
 
-// Notes explains the files that hold an earlier revision. That is normal after a change elsewhere.
+// Notes explains the files that are being checked, and those that hold an earlier revision, which is normal after a
+// change elsewhere.
 func (c *Catalog) Notes() (notes []string) {
 	for _, f := range c.fileStatuses() {
 		if f.note != "" {

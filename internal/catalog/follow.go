@@ -146,39 +146,24 @@ func (v *Versions) discard(ref inspection.ModelRef) {
 	v.replaceWarm(ref, nil)
 }
 
-// awaitModelFiles lets a recipe name a version that was pushed to another node a moment ago.
-func (c *Catalog) awaitModelFiles(ctx context.Context, s inspection.ModelSelector) {
-	if c.versions == nil {
+// preloadPeers has the other nodes load the versions that a working recipe is about to change to, so that their frames
+// need not wait for them.
+func (c *Catalog) preloadPeers(ctx context.Context, next inspection.Setup) {
+	_, before, notReady := c.Resolve(next.Recipe.Name)
+	if c.versions == nil || notReady != nil {
 		return
-	}
-	ref := c.versions.registry.Resolve(s)
-	if m, err := c.models.Get(s.Name, s.Version); ref.Name != "" && (err != nil || m.Ref != ref) {
-		_, _ = c.versions.registry.Obtain(ctx, ref.Name, ref.Version) // Prepare says if it is still missing
-	}
-}
-
-// prepareChange prepares a revision that is about to be committed. If it takes a working recipe to another model, the
-// other nodes load that first, so that their frames need not wait for it.
-func (c *Catalog) prepareChange(ctx context.Context, r *inspection.Recipe) (inspection.ModelRef, error) {
-	model, err := c.engine.Prepare(ctx, r)
-	if err != nil || c.versions == nil {
-		return model, err
-	}
-	_, before, notReady := c.Resolve(r.Name)
-	if notReady != nil || before == model {
-		return model, nil //nolint:nilerr // the old revision's fault is not the new one's
 	}
 	ctx, cancel := context.WithTimeout(ctx, recipeWait)
 	defer cancel()
-	for _, one := range model.Members() {
+	for _, one := range next.Model.Members() {
 		if slices.Contains(before.Members(), one) {
 			continue
 		}
 		for node, err := range c.versions.peers.WarmModel(ctx, one, true) {
-			c.log.Warn("a node is not ready for a recipe's new model", "recipe", r.Name, "node", node, "error", err)
+			c.log.Warn("a node is not ready for a recipe's new model",
+				"recipe", next.Recipe.Name, "node", node, "error", err)
 		}
 	}
-	return model, nil
 }
 
 // preload keeps a version loaded for a revision of a recipe that is about to come.

@@ -90,7 +90,10 @@ func (c *Catalog) newCandidate(ctx context.Context, rev inspection.Revision) (ca
 	}
 	inMemory := c.templatesInMemory(rev.Name)
 	for key, t := range n.recipe.Reference.Templates {
-		if t.Data = inMemory[t.Digest]; t.Data == nil {
+		if known := inMemory[t.Digest]; known != nil {
+			t.Data = known
+		}
+		if t.Data == nil {
 			if t.Data, err = c.plant.Attachment(ctx, t.Digest); err != nil {
 				return n, err
 			}
@@ -124,7 +127,7 @@ func (c *Catalog) templatesInMemory(name string) map[string][]byte {
 // takeOver lets a revision judge at once if it needs only what the previous one has loaded. It reports whether it did.
 func (c *Catalog) takeOver(ctx context.Context, n candidate, old *binding) bool {
 	if old == nil || old.err != nil || !slices.Equal(old.recipe.Models(), n.recipe.Models()) ||
-		!old.recipe.SameReference(n.recipe) {
+		!old.recipe.SameReference(n.recipe) || c.versions != nil && old.model != n.recipe.ResolveModels(c.resolve) {
 		return false
 	}
 	model, err := c.engine.PrepareOn(ctx, n.recipe, old.model.Version)
@@ -170,7 +173,7 @@ func (c *Catalog) setBinding(name string, next *binding) {
 	if c.active[name] = next; next == nil {
 		delete(c.active, name)
 	}
-	delete(c.drafts, name)
+	delete(c.pending, name)
 	c.notifyChanged()
 }
 
@@ -241,6 +244,9 @@ func (c *Catalog) load(ctx context.Context, b *binding) *binding {
 		return b
 	}
 	defer done()
+	if c.versions != nil { // a revision that came with a version must not judge with the previous one
+		c.versions.registry.Refresh()
+	}
 	next := &binding{}
 	if next.candidate, next.err = c.newCandidate(ctx, b.revision); next.err == nil {
 		next.model, next.err = c.engine.Prepare(ctx, next.recipe)

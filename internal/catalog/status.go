@@ -70,7 +70,7 @@ func (b *binding) notReadyReason(steps loadSteps) string {
 // warnings lists why a recipe's files are not used, and what else needs attention. mu must be held.
 func (c *Catalog) warnings(b *binding) (messages []string) {
 	for _, f := range c.files {
-		// A draft's error is that of its file.
+		// A pending recipe's error is that of its file.
 		if f.Defines == b.recipe.Name && f.problem != "" && b.revision.Number != 0 {
 			messages = append(messages, f.problem)
 		}

@@ -114,24 +114,14 @@ func (v *Versions) SendFile(digest, name string, w io.Writer) error {
 
 // Activate implements api.Versions.
 func (v *Versions) Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
-	return v.ActivateIf(ctx, by, func() error { return nil })
-}
-
-// ActivateIf is Activate with a last check, which is called when all nodes are ready. Its error prevents the
-// activation.
-func (v *Versions) ActivateIf(
-	ctx context.Context,
-	by inspection.Activation,
-	check func() error,
-) (inspection.Activation, bool, error) {
 	by.Act = inspection.ActivationSet
-	return v.change(ctx, by, check)
+	return v.change(ctx, by)
 }
 
 // Rollback implements api.Versions.
 func (v *Versions) Rollback(ctx context.Context, by inspection.Activation) (inspection.Activation, error) {
 	by.Act = inspection.ActivationRollback
-	a, _, err := v.change(ctx, by, func() error { return nil })
+	a, _, err := v.change(ctx, by)
 	return a, err
 }
 
@@ -139,84 +129,79 @@ func (v *Versions) Rollback(ctx context.Context, by inspection.Activation) (insp
 func (v *Versions) change(
 	ctx context.Context,
 	by inspection.Activation,
-	check func() error,
 ) (_ inspection.Activation, changed bool, _ error) {
 	c := v.catalog
-	select {
-	case v.activating <- struct{}{}:
-		defer func() { <-v.activating }()
-	case <-ctx.Done():
-		return by, false, ctx.Err()
-	}
-	ctx, cancel, err := c.untilShutdown(ctx)
-	if err != nil {
-		return by, false, err
-	}
-	defer cancel()
 	start := time.Now()
-	a, changed, err := v.activate(ctx, by, check)
+	added, err := v.activate(ctx, by)
+	a := v.registry.Active(by.Model)
 	if err != nil {
 		c.log.Warn("model version is not activated",
 			"model", by.Model, "version", by.To, "by", by.By, "peer", by.Peer, "error", err)
-		if active := v.registry.Active(by.Model).To; active != "" {
-			return by, false, fmt.Errorf("%w; version %s stays active", err, active)
+		if a.To != "" {
+			return by, false, fmt.Errorf("%w; version %s stays active", err, a.To)
 		}
 		return by, false, fmt.Errorf("%w; no version is active", err)
 	}
+	changed = len(added) > 0
 	c.log.Info("model version is activated", "model", a.Model, "act", a.Act, "from", a.From, "to", a.To,
 		"digest", a.Digest, "changed", changed, "by", a.By, "peer", a.Peer, "reason", a.Reason, "warning", a.Warning,
 		"took", time.Since(start).Round(time.Millisecond))
 	return a, changed, nil
 }
 
-// activate warms a version here and on the other nodes, records the activation, and switches this node's recipes.
-func (v *Versions) activate(
-	ctx context.Context,
-	by inspection.Activation,
-	check func() error,
-) (_ inspection.Activation, changed bool, err error) {
-	if err := v.registry.Sync(ctx); err != nil {
-		return by, false, err
+// activate releases the version that by asks for.
+func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []inspection.Revision, err error) {
+	c := v.catalog
+	if err := c.sync(ctx); err != nil {
+		return nil, err
 	}
 	base := v.registry.Active(by.Model)
 	if by.Base != 0 && by.Base != base.Revision {
-		return by, false, fmt.Errorf("%w: the request is based on revision %d, but revision %d is active (%s: %s): "+
+		return nil, fmt.Errorf("%w: the request is based on revision %d, but revision %d is active (%s: %s): "+
 			"see 'assay models history %s'", inspection.ErrStale, by.Base, base.Revision, base.By, base.Reason, by.Model)
 	}
 	if by.Act == inspection.ActivationRollback {
 		if by.To, err = v.registry.Previous(by.Model, base); err != nil {
-			return by, false, err
+			return nil, err
 		}
 	}
-	ref, err := v.registry.Obtain(ctx, by.Model, by.To)
+	ref, err := c.version(inspection.ModelSelector{Name: by.Model, Version: by.To})
 	if err != nil {
-		return by, false, err
+		return nil, err
 	}
-	defer v.discard(ref) // unless follow has put it to use
-	if err := v.warmUp(ctx, ref); err != nil {
-		return by, false, err
+	r := release{
+		draft:    inspection.NewDraft(nil, []inspection.ModelRef{ref}),
+		Approval: inspection.Approval{By: by.By, Reason: by.Reason, Override: by.Override},
+		peer:     by.Peer,
+		bases:    map[string]inspection.Activation{by.Model: base},
 	}
-	if base.To == ref.Version && base.Digest == ref.Digest {
-		v.follow()
-		return base, false, nil
+	if by.Act == inspection.ActivationRollback {
+		if err := c.undo(&r, c.plant.Active(inspection.RevisionActivation, by.Model)); err != nil {
+			return nil, err
+		}
 	}
-	if by.Warning, err = v.warmPeers(ctx, ref, by.Act); err != nil {
-		return by, false, err
+	return c.release(ctx, r)
+}
+
+// warmAll makes the versions of a release ready here and on the other nodes, and notes who was not ready. It returns
+// those that the recipes of now can follow. The caller must discard them.
+func (v *Versions) warmAll(ctx context.Context, r *release) (warm []inspection.ModelRef, err error) {
+	for _, ref := range r.draft.Models {
+		switch err := v.warmUp(ctx, ref); {
+		case err != nil && len(r.draft.Recipes) > 0 && ctx.Err() == nil:
+			continue // it needs the recipes that come with it, and those are prepared
+		case err != nil:
+			return warm, err
+		}
+		warm = append(warm, ref)
+		if !r.activates(ref) {
+			continue
+		}
+		if r.warnings[ref.Name], err = v.warmPeers(ctx, ref, r.act()); err != nil {
+			return warm, err
+		}
 	}
-	if err := check(); err != nil {
-		return by, false, err
-	}
-	done, err := v.catalog.lockSwitch(ctx)
-	if err != nil {
-		return by, false, err
-	}
-	defer done()
-	if err := v.warmUp(ctx, ref); err != nil { // for the recipes that have changed meanwhile
-		return by, false, err
-	}
-	a, err := v.registry.Activate(ctx, base, ref, by)
-	v.follow()
-	return a, err == nil, err
+	return warm, nil
 }
 
 // warmPeers has the other running nodes warm a version. The warning names those that were not ready in time. The error

@@ -62,12 +62,17 @@ func (s *versionsFixture) WarmModel(ctx context.Context, _ inspection.ModelRef, 
 	return s.warmPeers(ctx, forRecipe)
 }
 
-// activateElsewhere commits an activation of version 2, as another node does.
-func (s *versionsFixture) activateElsewhere() {
+// activateElsewhere commits an activation, as another node does.
+func (s *versionsFixture) activateElsewhere(ref inspection.ModelRef) {
 	s.t.Helper()
-	if _, err := s.registry.Activate(s.t.Context(), s.registry.Active("m"), s.two(), toTwo); err != nil {
+	changes, err := s.registry.ActivationChanges(s.registry.Active("m"), ref, toTwo)
+	if err == nil {
+		_, err = s.plant.Submit(s.t.Context(), changes...)
+	}
+	if err != nil {
 		s.t.Fatal(err)
 	}
+	s.registry.Refresh()
 }
 
 func (s *versionsFixture) two() inspection.ModelRef {
@@ -379,7 +384,7 @@ func judging(t *testing.T) (_ *versionsFixture, loaded chan<- error) {
 
 func TestReplacedVersionDoesNotJudgeWhileTheNewOneLoads(t *testing.T) {
 	s, loaded := judging(t)
-	s.activateElsewhere()
+	s.activateElsewhere(s.two())
 	s.waitFor("frames wait", func() bool {
 		_, _, err := s.Resolve("a")
 		return errors.Is(err, errLoading)
@@ -393,7 +398,7 @@ func TestWarmVersionTakesOverWithoutLoading(t *testing.T) {
 	if err := s.Warm(t.Context(), s.two(), false); err != nil || s.version("a") != "1" {
 		t.Fatalf("got %v, a on %q; want it still on 1", err, s.version("a"))
 	}
-	s.activateElsewhere()
+	s.activateElsewhere(s.two())
 	s.waitFor("version 2 judges, and is held no longer", func() bool {
 		return s.version("a") == "2" && s.engine.held.Load() == 0
 	})
@@ -433,9 +438,8 @@ func TestActivationWaitsForTheOtherNodes(t *testing.T) {
 	}
 
 	s.warmPeers = func(context.Context, bool) map[string]error {
-		one := s.registry.Resolve(inspection.ModelSelector{Name: "m", Version: "1"})
-		_, err := s.registry.Activate(t.Context(), s.registry.Active("m"), one, toTwo)
-		return map[string]error{"b": err}
+		s.activateElsewhere(s.registry.Resolve(inspection.ModelSelector{Name: "m", Version: "1"}))
+		return nil
 	}
 	if _, _, err := s.Activate(t.Context(), toTwo); !errors.Is(err, inspection.ErrStale) || s.version("a") != "1" {
 		t.Errorf("another activation came between: got %v, a on %q; want ErrStale", err, s.version("a"))

@@ -90,7 +90,7 @@ func (c *Catalog) failLoading() {
 	defer c.mu.Unlock()
 	defer c.notifyChanged()
 	c.stopped = true
-	for _, bindings := range []map[string]*binding{c.active, c.drafts} {
+	for _, bindings := range []map[string]*binding{c.active, c.pending} {
 		for name, b := range bindings {
 			if errors.Is(b.err, errLoading) {
 				bindings[name] = &binding{candidate: b.candidate, err: errStopped}

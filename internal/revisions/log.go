@@ -40,9 +40,10 @@ type Log struct {
 	log  *slog.Logger
 	copy diskCopy
 
-	syncing sync.Mutex // guards the next three, and is held while Sync talks to the database
+	syncing sync.Mutex // guards the next four, and is held while Sync talks to the database
 	plant   string
 	stamp   *string                         // of the last complete Sync; nil: there was none
+	seen    string                          // the stamp that the last Sync began with
 	saved   map[inspection.RevisionKey]bool // those in the copy
 
 	submitting sync.Mutex // guards files, and is held while a file is submitted
@@ -167,11 +168,30 @@ func (l *Log) WithData(ctx context.Context, r inspection.Revision) (_ inspection
 //
 // ErrStale: a change is not based on the active revision. ErrNotReady: the database does not answer.
 func (l *Log) Submit(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.Revision, error) {
+	return l.SubmitIf(ctx, nil, changes...)
+}
+
+// SubmitIf is Submit with a check, which may read the log and whose error is returned. Unless check is nil, no revision
+// of any name comes between it and the commit, from any node: if one does, the error is ErrStale.
+func (l *Log) SubmitIf(
+	ctx context.Context,
+	check func() error,
+	changes ...inspection.ConfigChange,
+) ([]inspection.Revision, error) {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
 	// A database that was just restored must first get back what the change may be based on.
 	if err := l.sync(ctx); err != nil {
 		return nil, err
+	}
+	if check != nil {
+		if err := check(); err != nil {
+			return nil, err
+		}
+		changes = slices.Clone(changes)
+		for i := range changes {
+			changes[i].Stamp = l.seen
+		}
 	}
 	active, err := l.db.AddRevisions(ctx, changes...)
 	if err != nil {
@@ -215,6 +235,7 @@ func (l *Log) sync(ctx context.Context) error {
 	case l.stamp != nil && *l.stamp == state.Stamp:
 		return nil
 	}
+	l.seen = state.Stamp
 	stored, err := l.db.RevisionDigests(ctx)
 	if err != nil {
 		return err

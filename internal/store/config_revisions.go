@@ -53,6 +53,8 @@ func selectRevisions(terms string, args ...any) query[inspection.Revision] {
 			{"reason", &r.Reason},
 			{"at", timeColumn{&r.At}},
 			{"since", &r.Since},
+			{"draft", &r.Draft},
+			{"is_rollback", &r.Rollback},
 		}
 	}, "config_revisions "+terms, args...)
 }
@@ -113,6 +115,9 @@ func (s *Store) AddRevisions(ctx context.Context, changes ...inspection.ConfigCh
 	}
 	active := make([]inspection.Revision, len(changes))
 	err := s.w.transact(ctx, func(t *tx) (err error) {
+		if err := t.beginRelease(changes); err != nil {
+			return err
+		}
 		for i, c := range changes {
 			if active[i], err = t.addRevision(c); err != nil {
 				return err
@@ -152,6 +157,8 @@ func (t *tx) addRevision(c inspection.ConfigChange) (inspection.Revision, error)
 		Reason:      c.Reason,
 		At:          t.w.wall().UTC().Truncate(time.Microsecond),
 		Since:       t.w.timeline.now(),
+		Draft:       c.Draft,
+		Rollback:    c.Rollback,
 	}
 	return r, t.insertRevision(r)
 }
@@ -223,7 +230,7 @@ func (s *Store) RestoreRevisions(ctx context.Context, lost ...inspection.Revisio
 	return nil
 }
 
-func (t *tx) insertRevision(r inspection.Revision) error {
+func (t *tx) insertAttachments(r inspection.Revision) error {
 	for _, a := range r.Attachments {
 		if sum := sha256.Sum256(a.Data); hex.EncodeToString(sum[:]) != a.Digest {
 			return fmt.Errorf("%w: %s: the SHA-256 of %s is %x, not %s",
@@ -232,6 +239,13 @@ func (t *tx) insertRevision(r inspection.Revision) error {
 		if err := t.insertIfNew("config_attachments", []column{{"digest", a.Digest}, {"data", a.Data}}); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+func (t *tx) insertRevision(r inspection.Revision) error {
+	if err := t.insertAttachments(r); err != nil {
+		return err
 	}
 	attachments, err := json.Marshal(r.Attachments)
 	if err != nil {
@@ -248,6 +262,8 @@ func (t *tx) insertRevision(r inspection.Revision) error {
 		{"reason", r.Reason},
 		{"at", r.At.UnixMicro()},
 		{"since", int64(r.Since)},
+		{"draft", r.Draft},
+		{"is_rollback", r.Rollback},
 	})
 	if err != nil {
 		return err

@@ -61,7 +61,7 @@ func (u upload) Commit(ctx context.Context) (ref inspection.ModelRef, existed bo
 		return ref, false, err // the files stay: the database may have committed before it went away
 	}
 	r.load(v)
-	r.refresh()
+	r.Refresh()
 	return ref, existed, nil
 }
 
@@ -95,15 +95,14 @@ func (r *Registry) Previous(model string, active inspection.Activation) (string,
 	return active.From, nil
 }
 
-// Activate records that ref is the active version on all nodes, in place of the activation base. by gives Act, By,
-// Peer, Reason and Warning. The caller has checked that the version can judge. The error wraps inspection.ErrStale if
-// another activation or the version's removal came first, or ErrNotReady if the database is away.
-func (r *Registry) Activate(
-	ctx context.Context,
+// ActivationChanges returns the changes that make ref the active version on all nodes, in place of the activation
+// base. by gives Act, By, Peer, Reason and Warning. They are stale if another activation or the version's removal comes
+// first. The error wraps inspection.ErrStale.
+func (r *Registry) ActivationChanges(
 	base inspection.Activation,
 	ref inspection.ModelRef,
 	by inspection.Activation,
-) (inspection.Activation, error) {
+) ([]inspection.ConfigChange, error) {
 	by.Model = ref.Name
 	by.To = ref.Version
 	by.Digest = ref.Digest
@@ -111,21 +110,16 @@ func (r *Registry) Activate(
 	by.From = base.To
 	by.FromDigest = base.Digest
 	v, ok := r.find(ref.Name, ref.Version)
-	if !ok || v.Digest != ref.Digest {
-		return by, fmt.Errorf("%w: %s was removed meanwhile: push it again", inspection.ErrStale, v.Name)
+	switch {
+	case !ok || v.Digest != ref.Digest:
+		return nil, fmt.Errorf("%w: %s was removed meanwhile: push it again", inspection.ErrStale, v.Name)
+	case r.Active(ref.Name).Revision != base.Revision:
+		return nil, fmt.Errorf("%w: somebody changed the versions of %s at the same time: "+
+			"see 'assay models history %[2]s'", inspection.ErrStale, ref.Name)
 	}
 	// This change adds nothing while the version exists. Otherwise it is stale, and so prevents the activation.
 	stillThere := change(v.Revision, v.Digest, json.RawMessage(v.Body), by)
-	active, err := r.deps.Plant.Submit(ctx, stillThere, activationChange(by))
-	r.refresh()
-	if errors.Is(err, inspection.ErrStale) {
-		err = fmt.Errorf("%w: somebody changed the versions of %s at the same time: see 'assay models history %[2]s'",
-			inspection.ErrStale, ref.Name)
-	}
-	if err != nil {
-		return by, err
-	}
-	return activationOf(active[1]), nil
+	return []inspection.ConfigChange{stillThere, activationChange(by)}, nil
 }
 
 // Remove removes version by.To of by.Model from all nodes. The caller has checked that no recipe needs it. The active
@@ -157,6 +151,6 @@ func (r *Registry) Remove(ctx context.Context, by inspection.Activation) error {
 		changes = append(changes, activationChange(by))
 	}
 	_, err := r.deps.Plant.Submit(ctx, changes...)
-	r.refresh()
+	r.Refresh()
 	return err
 }

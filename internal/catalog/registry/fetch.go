@@ -131,7 +131,7 @@ func (r *Registry) Obtain(ctx context.Context, model, number string) (inspection
 
 // obtain makes sure that the store has an intact copy of a version.
 func (r *Registry) obtain(ctx context.Context, v version) error {
-	defer r.refresh()
+	defer r.Refresh()
 	if r.load(v) {
 		return nil
 	}

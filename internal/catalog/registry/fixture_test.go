@@ -181,8 +181,16 @@ func (n *node) activate(number string) {
 	n.t.Helper()
 	ref, err := n.Obtain(n.t.Context(), "m", number)
 	noError(n.t, err)
-	_, err = n.Activate(n.t.Context(), n.Active("m"), ref, request(number))
-	noError(n.t, err)
+	noError(n.t, n.tryActivate(ref))
+}
+
+func (n *node) tryActivate(ref inspection.ModelRef) error {
+	defer n.Refresh()
+	changes, err := n.ActivationChanges(n.Active("m"), ref, request(ref.Version))
+	if err == nil {
+		_, err = n.deps.Plant.Submit(n.t.Context(), changes...)
+	}
+	return err
 }
 
 // wantVersion checks that a version ("": the active one) is whole on the node, and has this description.

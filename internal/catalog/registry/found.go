@@ -70,8 +70,8 @@ func (r *Registry) submitFound(ctx context.Context) bool {
 	return false
 }
 
-// foundChanges lists the new versions. A model without an active version also gets one, but only together with a new
-// version. So a version that was pushed does not become active by a restart.
+// foundChanges lists the new versions. A model that never had an active version also gets one, but only together with a
+// new version. So a restart activates no version that was pushed, and none that would judge for an existing recipe.
 func (r *Registry) foundChanges() (changes []inspection.ConfigChange, _ error) {
 	for _, e := range r.found {
 		if !r.isNew(e) {
@@ -97,8 +97,7 @@ func (r *Registry) foundChanges() (changes []inspection.ConfigChange, _ error) {
 			a.Reason = "bundled with Assay"
 		}
 		changes = append(changes, change(r.latest(e.Name, e.Version).Revision, e.Digest, body, a))
-		if active := r.Active(e.Name); e.Active && active.To == "" {
-			a.Base = active.Revision
+		if e.Active && r.Active(e.Name).Revision == 0 {
 			a.Reason = "the model's first active version, " + a.Reason
 			changes = append(changes, activationChange(a))
 		}

@@ -73,7 +73,7 @@ func New(ctx context.Context, deps Deps) (*Registry, error) {
 			_ = r.fetch(ctx, v, sources) // Run tries again, and Warnings has the error
 		}
 	}
-	r.refresh()
+	r.Refresh()
 	return r, nil
 }
 
@@ -92,7 +92,7 @@ func (r *Registry) Run(ctx context.Context) {
 	work.Go(func() { r.runKeeper(ctx) })
 	for {
 		changed := r.deps.Plant.Changed()
-		r.refresh()
+		r.Refresh()
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -104,12 +104,12 @@ func (r *Registry) Run(ctx context.Context) {
 // Sync brings the repository up to date with the database. The error wraps inspection.ErrNotReady if that is away.
 func (r *Registry) Sync(ctx context.Context) error {
 	err := r.deps.Plant.Sync(ctx)
-	r.refresh()
+	r.Refresh()
 	return err
 }
 
-// refresh publishes the plant's versions, as far as this node has them.
-func (r *Registry) refresh() {
+// Refresh publishes the plant's versions, as far as this node has them.
+func (r *Registry) Refresh() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var entries []models.Entry

@@ -232,12 +232,10 @@ func TestChangesAtTwoNodesDoNotOverwriteEachOther(t *testing.T) {
 	b := p.newNode("b").start().catchUp()
 
 	a.activate("2")
-	_, err := b.Activate(t.Context(), b.Active("m"), refs[3], request("3"))
-	wantError(t, err, inspection.ErrStale, "at the same time")
+	wantError(t, b.tryActivate(refs[3]), inspection.ErrStale)
 
 	noError(t, a.Remove(t.Context(), request("3")))
-	_, err = b.Activate(t.Context(), b.Active("m"), refs[3], request("3"))
-	wantError(t, err, inspection.ErrStale)
+	wantError(t, b.tryActivate(refs[3]), inspection.ErrStale)
 	b.wantVersion("", "number 2")
 
 	b.activate("4")

@@ -1,9 +1,7 @@
 package learn
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -86,47 +84,37 @@ func (p product) forNewVersion() product {
 	return p
 }
 
-// recipeEdit takes a recipe from one version's thresholds to another's. A model and a recipe cannot change in one
-// step, so the interim text judges in between: it calls all that either would call, and rejects nothing.
-type recipeEdit struct {
-	recipe                   *inspection.Recipe
-	original, interim, final []byte
-	current                  []byte
-	revision                 int // of current
-}
-
-// planEdits makes all texts, so that a recipe that cannot be edited stops an activation before it begins.
-func (s *Service) planEdits(ctx context.Context, p product, changes []inspection.RuleChange) ([]*recipeEdit, error) {
-	var edits []*recipeEdit
-	for _, c := range changes {
+// draftOf saves a version together with the thresholds that it needs, so that neither ever judges without the other.
+func (s *Service) draftOf(
+	ctx context.Context,
+	p product,
+	version string,
+	changes []inspection.RuleChange,
+	by string,
+) (none inspection.Draft, _ error) {
+	req := inspection.DraftRequest{
+		Models: []inspection.ModelSelector{{Name: p.model.Ref.Name, Version: version}},
+		By:     by,
+		Reason: "learned from decisions",
+	}
+	for i, c := range changes {
 		r := p.recipes[c.Recipe]
-		if len(edits) == 0 || edits[len(edits)-1].recipe != r {
+		if i == 0 || changes[i-1].Recipe != c.Recipe {
 			_, text, err := s.deps.Catalog.Recipe(ctx, r.Name, r.Revision)
 			if err != nil {
-				return nil, err
+				return none, err
 			}
-			original := []byte(text)
-			edits = append(edits, &recipeEdit{r, original, original, original, original, r.Revision})
+			edit := inspection.RecipeChange{YAML: []byte(text), Templates: recipe.Templates(r), Base: r.Revision}
+			req.Recipes = append(req.Recipes, edit)
 		}
-		e := edits[len(edits)-1]
-		interim := c
-		if c.From != c.To {
-			interim.To.ReviewAt = min(c.From.ReviewAt, c.To.ReviewAt)
-			interim.To.RejectAt = inspection.NeverReject
-		}
+		edit := &req.Recipes[len(req.Recipes)-1]
 		var err error
-		if e.interim, err = editRule(e.interim, interim); err == nil {
-			e.final, err = editRule(e.final, c)
-		}
-		if err != nil {
-			return nil, refusal(
-				`recipe %s: %v: give it the one rule "*": {review_at: 0.5}, and learn again`,
-				r.Name,
-				err,
-			)
+		if edit.YAML, err = editRule(edit.YAML, c); err != nil {
+			return none, refusal(
+				`recipe %s: %v: give it the one rule "*": {review_at: 0.5}, and learn again`, r.Name, err)
 		}
 	}
-	return edits, nil
+	return s.deps.Catalog.SaveDraft(ctx, req)
 }
 
 func editRule(text []byte, c inspection.RuleChange) (_ []byte, err error) {
@@ -139,56 +127,8 @@ func editRule(text []byte, c inspection.RuleChange) (_ []byte, err error) {
 	return text, err
 }
 
-// applyEdit makes text the recipe's next revision. It fails if somebody else has made one since the last step.
-func (s *Service) applyEdit(ctx context.Context, e *recipeEdit, text []byte, by, reason string) error {
-	if bytes.Equal(text, e.current) {
-		return nil
-	}
-	revision, _, err := s.deps.Catalog.ApplyRecipe(context.WithoutCancel(ctx), inspection.RecipeChange{
-		YAML:      text,
-		Templates: recipe.Templates(e.recipe),
-		Base:      e.revision,
-		By:        by,
-		Reason:    reason,
-	})
-	if err != nil {
-		return fmt.Errorf("change the thresholds of recipe %s: %w", e.recipe.Name, err)
-	}
-	e.current = text
-	e.revision = revision.Number
-	return nil
-}
-
-// withThresholds runs activate between the interim and the final texts. If it fails, the recipes get their old texts.
-func (s *Service) withThresholds(
-	ctx context.Context, a inspection.Activation, edits []*recipeEdit, activate func() error,
-) (err error) {
-	version := a.Model + "@" + a.To
-	for _, e := range edits {
-		if err == nil {
-			err = s.applyEdit(ctx, e, e.interim, a.By, "thresholds that also suit "+version)
-		}
-	}
-	if err == nil {
-		err = activate()
-	}
-	// An activation may fail after it has taken effect.
-	if m, getErr := s.deps.Models.Get(a.Model, ""); err != nil && getErr == nil && m.Ref.Version != a.To {
-		for _, e := range edits {
-			err = errors.Join(err, s.applyEdit(ctx, e, e.original, a.By, version+" was not activated"))
-		}
-		return err
-	}
-	for _, e := range edits {
-		if editErr := s.applyEdit(ctx, e, e.final, a.By, "thresholds of "+version); editErr != nil {
-			err = errors.Join(err, fmt.Errorf("%s is active, but check the recipe by hand: %w", version, editErr))
-		}
-	}
-	return err
-}
-
 // staleThresholds warns of recipes with thresholds that were chosen before their model's active version came, which
-// happens with 'assay models activate' and a rollback. Refusing those would block the way back from a bad version.
+// happens when a version is released or rolled back alone. Refusing that would block the way back from a bad version.
 func (s *Service) staleThresholds() (warnings []string) {
 	statuses := s.deps.Catalog.Recipes()
 	for _, p := range s.products() {

@@ -34,13 +34,14 @@ type Catalog interface {
 	Recipes() []inspection.RecipeStatus
 	Recipe(ctx context.Context, name string, revision int) (_ inspection.RecipeStatus, text string, _ error)
 	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.Revision, changed bool, err error)
+	SaveDraft(ctx context.Context, r inspection.DraftRequest) (inspection.Draft, error)
+	Release(ctx context.Context, d inspection.Draft, a inspection.Approval) ([]inspection.Revision, error)
 }
 
 // Versions changes the plant's model versions. catalog.Versions implements it, and documents the methods.
 type Versions interface {
 	BeginUpload(by inspection.Activation) (inspection.ModelUpload, error)
 	Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error)
-	ActivateIf(ctx context.Context, by inspection.Activation, check func() error) (inspection.Activation, bool, error)
 	RemoveModel(ctx context.Context, by inspection.Activation) error
 	Activations(name string, withVersions bool) []inspection.Activation
 	NextVersion(name string) string

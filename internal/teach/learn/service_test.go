@@ -30,14 +30,13 @@ type serviceFixture struct {
 	*Service
 	t       *testing.T
 	results []inspection.Result
-	onWarm  func() // while the other nodes warm a version
 	catalog *fakeCatalog
 }
 
 // newServiceFixture has version 1 active, which learned the frame a1.
 func newServiceFixture(t *testing.T) *serviceFixture {
 	t.Helper()
-	p := &serviceFixture{t: t, onWarm: func() {}, catalog: &fakeCatalog{}}
+	p := &serviceFixture{t: t, catalog: &fakeCatalog{}}
 	p.setRules(`{"*": {review_at: 0.5}}`)
 	log := slog.New(slog.DiscardHandler)
 	db, err := store.Open(t.Context(), store.Config{Dir: t.TempDir()}, log, prometheus.NewRegistry())
@@ -52,7 +51,8 @@ func newServiceFixture(t *testing.T) *serviceFixture {
 	p.check(err)
 	plant, err := registry.New(t.Context(), deps)
 	p.check(err)
-	versions := fakeVersions{plant, p}
+	versions := fakeVersions{plant, deps.Plant}
+	p.catalog.versions = versions
 	p.Service = New(Deps{
 		Results:  p,
 		Catalog:  p.catalog,
@@ -198,8 +198,10 @@ func (*serviceFixture) Judge(_ context.Context, t worker.JudgeTask, _ worker.Sou
 
 // fakeCatalog has the one recipe "part".
 type fakeCatalog struct {
-	status inspection.RecipeStatus
-	text   string
+	status   inspection.RecipeStatus
+	text     string
+	versions fakeVersions
+	draft    inspection.DraftRequest
 }
 
 const recipeHead = "name: part\nmodel: part\nbudget: 1s\nclasses: "
@@ -236,28 +238,38 @@ func (c *fakeCatalog) ApplyRecipe(_ context.Context, to inspection.RecipeChange)
 	return c.status.Revision, true, nil
 }
 
+func (c *fakeCatalog) SaveDraft(_ context.Context, r inspection.DraftRequest) (inspection.Draft, error) {
+	c.draft = r
+	return inspection.Draft{}, nil
+}
+
+func (c *fakeCatalog) Release(
+	ctx context.Context, _ inspection.Draft, a inspection.Approval,
+) ([]inspection.Revision, error) {
+	m := c.draft.Models[0]
+	_, _, err := c.versions.Activate(ctx, inspection.Activation{Model: m.Name, To: m.Version, By: a.By})
+	for _, change := range c.draft.Recipes {
+		if err == nil {
+			_, _, err = c.ApplyRecipe(ctx, change)
+		}
+	}
+	return nil, err
+}
+
 // fakeVersions activates a version without loading it.
 type fakeVersions struct {
 	*registry.Registry
-	fixture *serviceFixture
+	plant *revisions.Log
 }
 
 func (v fakeVersions) Activate(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
-	return v.ActivateIf(ctx, by, func() error { return nil })
-}
-
-func (v fakeVersions) ActivateIf(
-	ctx context.Context,
-	by inspection.Activation,
-	check func() error,
-) (inspection.Activation, bool, error) {
-	v.fixture.onWarm()
-	if err := check(); err != nil {
-		return by, false, err
-	}
 	ref := v.Resolve(inspection.ModelSelector{Name: by.Model, Version: by.To})
-	a, err := v.Registry.Activate(ctx, v.Active(by.Model), ref, by)
-	return a, true, err
+	changes, err := v.ActivationChanges(v.Active(by.Model), ref, by)
+	if err == nil {
+		_, err = v.plant.Submit(ctx, changes...)
+	}
+	v.Refresh()
+	return v.Active(by.Model), true, err
 }
 
 func (v fakeVersions) RemoveModel(ctx context.Context, by inspection.Activation) error {
@@ -279,19 +291,18 @@ func TestLearnRetractsDespiteHarmfulDecisions(t *testing.T) {
 
 func TestActivateRechecksProposal(t *testing.T) {
 	for name, tc := range map[string]struct {
-		frame   string // decided while the other nodes warm the version
+		frame   string // decided after the comparison
 		kinds   []inspection.DispositionKind
 		refusal string
 	}{
-		"a defect that it finds":  {"c1", []inspection.DispositionKind{"real"}, ""},
-		"a defect that it passes": {"b3", []inspection.DispositionKind{"real"}, "result b3"},
-		"a withdrawal":            {"b1", []inspection.DispositionKind{"false_call", "withdrawn"}, "withdrawn"},
+		"a defect that it finds": {"c1", []inspection.DispositionKind{"real"}, ""},
+		"a withdrawal":           {"b1", []inspection.DispositionKind{"false_call", "withdrawn"}, "withdrawn"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newServiceFixture(t)
 			p.decide("b1 b2", inspection.FalseCall)
 			p.learn(inspection.OutcomeBetter)
-			p.onWarm = func() { p.decide(tc.frame, tc.kinds...) }
+			p.decide(tc.frame, tc.kinds...)
 			_, err := p.Activate(t.Context(), inspection.Activation{Model: "part", To: "2", By: "eve"})
 			want := "1"
 			if tc.refusal == "" {

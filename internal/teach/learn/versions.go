@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -60,9 +59,8 @@ func (s *Service) install(
 	return ref, err
 }
 
-// Activate activates the proposal a.To of the product a.Model, and gives its recipes the thresholds of that version. It
-// first checks the proposal against the decisions made since its training. The error wraps inspection.ErrRefused if the
-// proposal is out of date.
+// Activate releases the proposal a.To of the product a.Model, together with the thresholds of that version. The error
+// wraps inspection.ErrRefused if the proposal is out of date, or if the gate objects.
 func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspection.Activation, error) {
 	done, err := s.acquireTrainingSlot(ctx)
 	if err != nil {
@@ -77,15 +75,18 @@ func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspec
 	if !slices.Equal(p.ruleChanges(r.RejectAt, len(r.Classes) > 0), r.Changes) {
 		return a, refusal("the thresholds of a recipe have changed since version %s was compared: learn again", a.To)
 	}
-	edits, err := s.planEdits(ctx, p, r.Changes)
+	frames, err := s.decisions(ctx, p, m.Manifest.Training)
 	if err != nil {
 		return a, err
 	}
-	checked := map[string]bool{}
-	if err := s.recheck(ctx, p, m, checked); err != nil {
+	if n := newPlan(m.Manifest.Training, frames).retracted; n > 0 {
+		return a, refusal("the decisions on %d of its training images were withdrawn or contradicted: learn again", n)
+	}
+	d, err := s.draftOf(ctx, p, a.To, r.Changes, a.By)
+	if err != nil {
 		return a, err
 	}
-	a.Reason = fmt.Sprintf(
+	reason := fmt.Sprintf(
 		"learned from decisions: held-out false calls %d -> %d of %d, missed defects %d -> %d of %d",
 		r.Active.FalseCalls,
 		r.Candidate.FalseCalls,
@@ -94,31 +95,14 @@ func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspec
 		r.Candidate.Missed,
 		r.HeldOut.Defective,
 	)
-	check := func() error { // the other nodes may have taken minutes
-		if err := s.recheck(ctx, p, m, checked); err != nil {
-			return err
-		}
-		now, _, err := s.openProposal(a) // somebody may have rolled back before the activation began
-		if err == nil && !sameRevisions(p, now, edits) {
-			err = refusal("a recipe was changed during the activation: activate again")
-		}
-		return err
+	if a.Reason != "" {
+		reason += ": " + a.Reason
 	}
-	activated := a
-	err = s.withThresholds(ctx, a, edits, func() (err error) {
-		activated, _, err = s.deps.Versions.ActivateIf(ctx, a, check)
-		return err
-	})
-	return activated, err
-}
-
-// sameRevisions reports whether the recipes of now are those of before, except for the edits.
-func sameRevisions(before, now product, edits []*recipeEdit) bool {
-	return maps.EqualFunc(before.recipes, now.recipes, func(a, b *inspection.Recipe) bool {
-		return a.Revision == b.Revision || slices.ContainsFunc(edits, func(e *recipeEdit) bool {
-			return e.recipe == a && e.revision == b.Revision
-		})
-	})
+	approval := inspection.Approval{By: a.By, Reason: reason, Override: a.Override}
+	if _, err := s.deps.Catalog.Release(ctx, d, approval); err != nil {
+		return a, err
+	}
+	return s.deps.Versions.Activations(a.Model, false)[0], nil
 }
 
 func (s *Service) openProposal(a inspection.Activation) (product, *models.Model, error) {
@@ -135,57 +119,4 @@ func (s *Service) openProposal(a inspection.Activation) (product, *models.Model,
 		)
 	}
 	return p, m, nil
-}
-
-// recheck refuses a proposal that has retracted training images, or that passes a confirmed defect which the active
-// version finds. It skips the frames in checked, and adds the others to it.
-func (s *Service) recheck(ctx context.Context, p product, m *models.Model, checked map[string]bool) error {
-	frames, err := s.decisions(ctx, p, m.Manifest.Training)
-	if err != nil {
-		return err
-	}
-	now := newPlan(m.Manifest.Training, frames)
-	if now.retracted > 0 {
-		return refusal(
-			"the decisions on %d of its training images were withdrawn or contradicted: learn again",
-			now.retracted,
-		)
-	}
-	now.confirmed = slices.DeleteFunc(now.confirmed, func(f frame) bool {
-		return checked[f.Key()]
-	})
-	for _, f := range now.confirmed {
-		checked[f.Key()] = true
-	}
-	files, err := m.Contents()
-	if err != nil {
-		return err
-	}
-	after, err := s.judge(ctx, p.forNewVersion(), files, now.confirmed, s.image)
-	if err != nil {
-		return err
-	}
-	if files, err = p.model.Contents(); err != nil {
-		return err
-	}
-	passing := slices.DeleteFunc(now.confirmed, func(f frame) bool {
-		return !after[f.Key()].Passed()
-	})
-	before, err := s.judge(ctx, p, files, passing, s.image)
-	if err != nil {
-		return err
-	}
-	lost := slices.DeleteFunc(passing, func(f frame) bool {
-		return before[f.Key()].Passed()
-	})
-	if len(lost) > 0 {
-		return refusal(
-			"it passes %d confirmed defects that version %s finds, such as result %s: "+
-				"check those decisions, and learn again",
-			len(lost),
-			p.model.Ref.Version,
-			lost[0].ID,
-		)
-	}
-	return nil
 }

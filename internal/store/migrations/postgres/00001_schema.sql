@@ -275,7 +275,25 @@ CREATE TABLE config_revisions (
     reason      TEXT COLLATE "C" NOT NULL,
     at          BIGINT NOT NULL,
     since       BIGINT NOT NULL, -- timeline
+    draft       TEXT COLLATE "C" NOT NULL DEFAULT '',
+    is_rollback BIGINT NOT NULL DEFAULT 0,
     PRIMARY KEY (kind, name, revision)
+);
+
+-- Changes that are live nowhere (ADR 0074). Their templates are in config_attachments. Rows are never deleted.
+CREATE TABLE drafts (
+    id            TEXT COLLATE "C" PRIMARY KEY,
+    seq           BIGINT NOT NULL UNIQUE,
+    recipes       TEXT COLLATE "C" NOT NULL, -- JSON
+    models        TEXT COLLATE "C" NOT NULL, -- JSON
+    author        TEXT COLLATE "C" NOT NULL,
+    authenticated BIGINT NOT NULL,
+    reason        TEXT COLLATE "C" NOT NULL,
+    at            BIGINT NOT NULL,
+    state         TEXT COLLATE "C" NOT NULL,
+    held          TEXT COLLATE "C" NOT NULL DEFAULT '',
+    closed_by     TEXT COLLATE "C" NOT NULL DEFAULT '',
+    closed_at     BIGINT
 );
 
 CREATE TABLE config_attachments (

@@ -306,7 +306,25 @@ CREATE TABLE config_revisions (
     reason      TEXT NOT NULL,
     at          INTEGER NOT NULL,
     since       INTEGER NOT NULL, -- timeline
+    draft       TEXT NOT NULL DEFAULT '',
+    is_rollback INTEGER NOT NULL DEFAULT 0,
     PRIMARY KEY (kind, name, revision)
+);
+
+-- Changes that are live nowhere (ADR 0074). Their templates are in config_attachments. Rows are never deleted.
+CREATE TABLE drafts (
+    id            TEXT PRIMARY KEY,
+    seq           INTEGER NOT NULL UNIQUE,
+    recipes       TEXT NOT NULL, -- JSON
+    models        TEXT NOT NULL, -- JSON
+    author        TEXT NOT NULL,
+    authenticated INTEGER NOT NULL,
+    reason        TEXT NOT NULL,
+    at            INTEGER NOT NULL,
+    state         TEXT NOT NULL,
+    held          TEXT NOT NULL DEFAULT '',
+    closed_by     TEXT NOT NULL DEFAULT '',
+    closed_at     INTEGER
 );
 
 CREATE TABLE config_attachments (

@@ -1,0 +1,160 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/access"
+)
+
+// SaveDraft stores a change without making it live. The same change gives the same draft. Its base may be stale: it can
+// then be replayed, but not released. Errors wrap inspection.ErrInvalid or ErrUnknownModel.
+func (c *Catalog) SaveDraft(ctx context.Context, req inspection.DraftRequest) (inspection.Draft, error) {
+	d, err := c.newDraft(ctx, req)
+	if err != nil {
+		return d, err
+	}
+	return c.save(ctx, d, req.By, req.Reason)
+}
+
+func (c *Catalog) save(ctx context.Context, d inspection.Draft, by, reason string) (inspection.Draft, error) {
+	d.Author, d.Authenticated = access.Caller(ctx).Identity()
+	d.Author = cmp.Or(d.Author, by)
+	d.Reason = reason
+	return c.store.SaveDraft(ctx, d)
+}
+
+// Draft returns a stored draft, or inspection.ErrNotFound.
+func (c *Catalog) Draft(ctx context.Context, id string) (inspection.Draft, error) {
+	return c.store.Draft(ctx, id)
+}
+
+// Drafts implements api.Drafts.
+func (c *Catalog) Drafts(ctx context.Context, all bool, before uint64, limit int) ([]inspection.Draft, error) {
+	return c.store.Drafts(ctx, all, before, limit)
+}
+
+// DiscardDraft implements api.Drafts.
+func (c *Catalog) DiscardDraft(ctx context.Context, id, by, reason string) (inspection.Draft, error) {
+	return c.store.DiscardDraft(ctx, id, by, reason)
+}
+
+// newDraft parses a request. The draft has the data of its templates.
+func (c *Catalog) newDraft(ctx context.Context, req inspection.DraftRequest) (none inspection.Draft, _ error) {
+	if err := c.sync(ctx); err != nil {
+		return none, err
+	}
+	var recipes []inspection.DraftRecipe
+	var models []inspection.ModelRef
+	named := map[string]bool{}
+	for _, change := range req.Recipes {
+		r, err := c.parseChange(ctx, change)
+		if err != nil {
+			return none, err
+		}
+		recipes = append(recipes, r)
+		named["recipe "+r.Name] = true
+	}
+	for _, s := range req.Models {
+		ref, err := c.version(s)
+		if err != nil {
+			return none, err
+		}
+		models = append(models, ref)
+		named["model "+ref.Name] = true
+	}
+	if len(named) == 0 || len(named) < len(recipes)+len(models) {
+		return none, fmt.Errorf("%w: a draft needs a recipe or a model version, and can have each name only once",
+			inspection.ErrInvalid)
+	}
+	return inspection.NewDraft(recipes, models), nil
+}
+
+func (c *Catalog) parseChange(
+	ctx context.Context,
+	req inspection.RecipeChange,
+) (none inspection.DraftRecipe, err error) {
+	templates := slices.Clone(req.Templates)
+	total := 0
+	for i, t := range templates {
+		if len(t.Data) == 0 {
+			templates[i].Data, err = c.plant.Attachment(ctx, t.Digest)
+		}
+		if errors.Is(err, inspection.ErrNotFound) {
+			err = fmt.Errorf("%w: the plant has no image with the SHA-256 %.80q: send the data of template %.80q",
+				inspection.ErrInvalid, t.Digest, t.Path)
+		}
+		if err != nil {
+			return none, err
+		}
+		total += len(templates[i].Data)
+		if err := recipe.CheckTemplateSizes(len(templates), len(templates[i].Data), total); err != nil {
+			return none, err
+		}
+	}
+	r, err := recipe.Parse("the recipe", req.YAML, templates)
+	if err != nil {
+		return none, err
+	}
+	change := recipe.Change(r, req.YAML)
+	base := cmp.Or(req.Base, change.Base)
+	if active := c.plant.Active(inspection.RevisionRecipe, r.Name); base == 0 && recipe.IsRetirement(active) {
+		base = active.Number // its name is free again
+	}
+	return draftOfChange(change, base), nil
+}
+
+func draftOfChange(c inspection.ConfigChange, base int) inspection.DraftRecipe {
+	return inspection.DraftRecipe{Name: c.Name, Base: base, Digest: c.Digest, Body: c.Body, Attachments: c.Attachments}
+}
+
+func draftRecipe(r inspection.Revision, base int) inspection.DraftRecipe {
+	return inspection.DraftRecipe{Name: r.Name, Base: base, Digest: r.Digest, Body: r.Body, Attachments: r.Attachments}
+}
+
+// withData returns a draft with the data of its templates.
+func (c *Catalog) withData(ctx context.Context, d inspection.Draft) (inspection.Draft, error) {
+	d.Recipes = slices.Clone(d.Recipes)
+	for i, r := range d.Recipes {
+		if !slices.ContainsFunc(r.Attachments, func(a inspection.Attachment) bool { return a.Data == nil }) {
+			continue
+		}
+		full, err := c.plant.WithData(ctx, r.Revision())
+		if err != nil {
+			return d, err
+		}
+		d.Recipes[i].Attachments = full.Attachments
+	}
+	return d, nil
+}
+
+// sync reads the changes that other nodes have made.
+func (c *Catalog) sync(ctx context.Context) error {
+	if c.versions == nil {
+		return c.plant.Sync(ctx)
+	}
+	return c.versions.registry.Sync(ctx)
+}
+
+// resolve returns the version that a selector means in the plant now, or the zero value.
+func (c *Catalog) resolve(s inspection.ModelSelector) inspection.ModelRef {
+	if c.versions == nil {
+		return inspection.ModelRef{}
+	}
+	return c.versions.registry.Resolve(s)
+}
+
+// version is resolve with an error that names the versions there are.
+func (c *Catalog) version(s inspection.ModelSelector) (inspection.ModelRef, error) {
+	ref := c.resolve(s)
+	if ref.Name != "" {
+		return ref, nil
+	}
+	_, err := c.models.Get(s.Name, s.Version)
+	return ref, cmp.Or(err, inspection.ErrUnknownModel)
+}

@@ -1,0 +1,353 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Gate decides whether a change may go live. release.Gate implements it, and documents the methods.
+type Gate interface {
+	Applies(ctx context.Context, trials []inspection.Trial) (bool, error)
+	Check(
+		ctx context.Context,
+		d inspection.Draft,
+		trials []inspection.Trial,
+		a inspection.Approval,
+	) (inspection.Consent, error)
+}
+
+// SetGate makes every change pass g, which itself needs the catalog. Call it before Run.
+func (c *Catalog) SetGate(g Gate) { c.gate = g }
+
+// commitAttempts is how often a release is checked again because other changes came between its check and its commit.
+const commitAttempts = 5
+
+// release is a draft on its way to all nodes.
+type release struct {
+	draft inspection.Draft
+	inspection.Approval
+	peer string // the requester's network address
+	// undoes is when the change began that a rollback undoes; nil: it is no rollback to the previous state.
+	undoes *inspection.Instant
+	// waits may be nil. It is called before a replay is waited for, and after the commit.
+	waits func()
+
+	bases    map[string]inspection.Activation // by model: the activation that it replaces
+	warnings map[string]string                // by model, see inspection.Activation
+}
+
+func (r *release) act() inspection.ActivationKind {
+	if r.undoes != nil {
+		return inspection.ActivationRollback
+	}
+	return inspection.ActivationSet
+}
+
+func (r *release) activates(ref inspection.ModelRef) bool {
+	base := r.bases[ref.Name]
+	return base.To != ref.Version || base.Digest != ref.Digest
+}
+
+func (r *release) beginWaiting() {
+	if r.waits != nil {
+		r.waits()
+	}
+}
+
+// Release makes a draft live on all nodes, all of it or nothing, and waits until it judges on this one. It returns the
+// revisions of recipes and activations that it has added: none, if all was active already.
+//
+// The error is an *inspection.HeldError if the gate objects. Others wrap ErrStale if a recipe has changed since the
+// draft was made, ErrForbidden for an override that needs an admin, or ErrRefused if it cannot judge.
+func (c *Catalog) Release(
+	ctx context.Context,
+	d inspection.Draft,
+	a inspection.Approval,
+) ([]inspection.Revision, error) {
+	if d.State == inspection.DraftDiscarded {
+		return nil, fmt.Errorf("%w: %s has discarded draft %s: save it again", inspection.ErrRefused, d.ClosedBy, d.ID)
+	}
+	if err := c.sync(ctx); err != nil {
+		return nil, err
+	}
+	return c.release(ctx, release{draft: d, Approval: a, peer: inspection.ActorOf(ctx).From})
+}
+
+// release is the one way by which anything that judges is changed. The caller has synchronized the catalog.
+func (c *Catalog) release(ctx context.Context, r release) (_ []inspection.Revision, err error) {
+	ctx, cancel, err := c.untilShutdown(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer cancel()
+	if err := c.begin(ctx, &r); err != nil {
+		return nil, err
+	}
+	// A stale change must not load a model.
+	if changes, err := c.changes(&r); err != nil || len(changes) == 0 && len(r.draft.Models) == 0 {
+		return nil, err
+	}
+	trials, err := c.plan(r.draft)
+	if err != nil {
+		return nil, err
+	}
+	prepared, err := c.prepareDraft(ctx, &r, trials)
+	defer c.releaseAll(prepared)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := c.consult(ctx, &r, trials); err != nil { // before the other nodes load anything
+		return nil, err
+	}
+	for _, b := range prepared {
+		c.preloadPeers(ctx, inspection.Setup{Recipe: b.recipe, Model: b.model})
+	}
+	added, err := c.switchTo(ctx, &r)
+	if err != nil {
+		return nil, err
+	}
+	r.beginWaiting()
+	for _, proposed := range r.draft.Recipes {
+		c.awaitSwitch(ctx, proposed.Name) // it stays prepared until then, or its model would be loaded twice
+	}
+	return added, nil
+}
+
+// begin completes a release, and fetches its files.
+func (c *Catalog) begin(ctx context.Context, r *release) (err error) {
+	if r.Override && strings.TrimSpace(r.Reason) == "" {
+		return fmt.Errorf("%w: an override has no reason: say why it is made", inspection.ErrInvalid)
+	}
+	if r.draft, err = c.withData(ctx, r.draft); err != nil {
+		return err
+	}
+	r.warnings = map[string]string{}
+	bases := map[string]inspection.Activation{}
+	for _, ref := range r.draft.Models {
+		base, known := r.bases[ref.Name]
+		if !known {
+			base = c.versions.registry.Active(ref.Name)
+		}
+		bases[ref.Name] = base
+		if _, err := c.versions.registry.Obtain(ctx, ref.Name, ref.Version); err != nil {
+			return err
+		}
+	}
+	r.bases = bases
+	return nil
+}
+
+// changes returns what a release must commit. The error wraps inspection.ErrStale if it replaces something else than
+// its author meant.
+func (c *Catalog) changes(r *release) (all []inspection.ConfigChange, _ error) {
+	for _, proposed := range r.draft.Recipes {
+		change := inspection.ConfigChange{
+			Kind:        inspection.RevisionRecipe,
+			Name:        proposed.Name,
+			Base:        proposed.Base,
+			Digest:      proposed.Digest,
+			Body:        proposed.Body,
+			Attachments: proposed.Attachments,
+			Author:      r.By,
+			Reason:      r.Reason,
+		}
+		if r.undoes != nil {
+			change.Reason = cmp.Or(r.Reason, "rolled back with its model")
+		}
+		if err := change.Validate(); err != nil {
+			return nil, err
+		}
+		active := c.plant.Active(change.Kind, change.Name)
+		if active.Digest == change.Digest {
+			continue
+		}
+		if err := change.CheckBase(active); err != nil {
+			return nil, err
+		}
+		all = append(all, change)
+	}
+	for _, ref := range r.draft.Models {
+		if !r.activates(ref) {
+			continue
+		}
+		by := inspection.Activation{
+			Act:     r.act(),
+			By:      r.By,
+			Peer:    r.peer,
+			Reason:  r.Reason,
+			Warning: r.warnings[ref.Name],
+		}
+		changes, err := c.versions.registry.ActivationChanges(r.bases[ref.Name], ref, by)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, changes...)
+	}
+	return all, nil
+}
+
+// prepareDraft proves that the recipes of a draft can judge on this node. So must those that judge now and would follow
+// its models; without a recipe in the draft, Versions.warmAll sees to that. The caller must release the bindings, also
+// with an error.
+func (c *Catalog) prepareDraft(ctx context.Context, r *release, trials []inspection.Trial) (all []*binding, _ error) {
+	if len(r.draft.Recipes) == 0 {
+		return nil, nil
+	}
+	for _, t := range trials {
+		name := t.Draft.Recipe.Name
+		rev := c.plant.Active(inspection.RevisionRecipe, name)
+		if i := slices.IndexFunc(
+			r.draft.Recipes,
+			func(p inspection.DraftRecipe) bool { return p.Name == name },
+		); i >= 0 {
+			rev = r.draft.Recipes[i].Revision()
+		} else if _, _, err := c.Resolve(
+			name,
+		); err != nil {
+			continue
+		}
+		_ = c.obtain(ctx, t.Draft.Model) // the engine says what is still missing
+		n, err := c.newCandidate(ctx, rev)
+		b := &binding{candidate: n}
+		switch {
+		case err != nil:
+			return all, err
+		case len(r.draft.Models) == 0:
+			b.model, err = c.engine.Prepare(ctx, n.recipe)
+		default:
+			b.model, err = c.engine.PrepareOn(ctx, n.recipe, t.Draft.Model.Version)
+		}
+		if err != nil && ctx.Err() == nil && !errors.Is(err, inspection.ErrClosed) && !r.Unattended {
+			c.log.Warn("a change of a recipe is refused", "recipe", name, "by", r.By, "error", err)
+			err = fmt.Errorf("%w: it cannot judge, so nothing was changed: %w", inspection.ErrRefused, err)
+		}
+		if err != nil {
+			return all, err
+		}
+		all = append(all, b)
+	}
+	return all, nil
+}
+
+// consult asks the gate about the trials that change something and are no mere return to the previous state. If the
+// gate has anything to check, the draft is stored first, so that all nodes can replay it.
+func (c *Catalog) consult(
+	ctx context.Context,
+	r *release,
+	trials []inspection.Trial,
+) (none inspection.Consent, _ error) {
+	if c.gate == nil {
+		return none, nil
+	}
+	trials = slices.DeleteFunc(slices.Clone(trials), func(t inspection.Trial) bool {
+		return t.Draft.Same(t.Active) || r.undoes != nil && c.restores(t, *r.undoes)
+	})
+	if applies, err := c.gate.Applies(ctx, trials); err != nil || !applies {
+		return none, err
+	}
+	r.beginWaiting()
+	stored, err := c.save(ctx, r.draft, r.By, r.Reason)
+	if err != nil {
+		return none, err
+	}
+	consent, err := c.gate.Check(ctx, stored, trials, r.Approval)
+	if held, ok := errors.AsType[*inspection.HeldError](err); ok {
+		c.log.Warn("a change is kept as a draft", "draft", stored.ID, "by", r.By, "error", held.Why())
+		err = cmp.Or(c.store.HoldDraft(ctx, stored.ID, held.Why()), err)
+	}
+	return consent, err
+}
+
+// switchTo warms the versions of a release on all nodes, and commits it.
+func (c *Catalog) switchTo(ctx context.Context, r *release) (added []inspection.Revision, err error) {
+	var warm []inspection.ModelRef
+	if v := c.versions; len(r.draft.Models) > 0 {
+		select {
+		case v.activating <- struct{}{}:
+			defer func() { <-v.activating }()
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+		warm, err = v.warmAll(ctx, r)
+		defer func() {
+			for _, ref := range warm {
+				v.discard(ref) // unless follow has put it to use
+			}
+		}()
+		if err != nil {
+			return nil, err
+		}
+	}
+	// The other nodes may have taken minutes, in which a recipe was changed or an escape reported.
+	for range commitAttempts {
+		if added, err = c.commit(ctx, r, warm); !errors.Is(err, inspection.ErrStale) {
+			break
+		}
+	}
+	return added, err
+}
+
+// commit passes the gate, and adds the revisions unless something that the gate has seen has changed since.
+func (c *Catalog) commit(ctx context.Context, r *release, warm []inspection.ModelRef) ([]inspection.Revision, error) {
+	if err := c.sync(ctx); err != nil {
+		return nil, err
+	}
+	changes, err := c.changes(r)
+	if err != nil {
+		return nil, err
+	}
+	trials, err := c.plan(r.draft)
+	if err != nil {
+		return nil, err
+	}
+	consent, err := c.consult(ctx, r, trials)
+	if err != nil {
+		return nil, err
+	}
+	if v := c.versions; len(r.draft.Models) > 0 {
+		done, err := c.lockSwitch(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer done()
+		for _, ref := range warm { // for the recipes that have changed meanwhile
+			if err := v.warmUp(ctx, ref); err != nil {
+				return nil, err
+			}
+		}
+		defer v.follow()
+		defer v.registry.Refresh()
+	}
+	if len(changes) == 0 {
+		return nil, nil
+	}
+	for i := range changes {
+		changes[i].Draft = r.draft.ID
+		changes[i].Rollback = r.undoes != nil
+		changes[i].Override = len(consent.Overridden) > 0
+		changes[i].Detail = consent.String()
+	}
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	added, err := c.plant.SubmitIf(ctx, func() error { return c.checkUnchanged(r.draft, trials) }, changes...)
+	return slices.DeleteFunc(added, func(rev inspection.Revision) bool {
+		return rev.Kind == inspection.RevisionModel
+	}), err
+}
+
+// checkUnchanged returns inspection.ErrStale unless a draft still has these trials.
+func (c *Catalog) checkUnchanged(d inspection.Draft, checked []inspection.Trial) error {
+	now, err := c.plan(d)
+	if err == nil && !slices.EqualFunc(now, checked, func(a, b inspection.Trial) bool {
+		return a.Draft.Same(b.Draft) && a.Active.Same(b.Active) && a.Active.Recipe.Ref() == b.Active.Recipe.Ref()
+	}) {
+		err = fmt.Errorf("%w: a recipe or a model was changed during the check: try again", inspection.ErrStale)
+	}
+	return err
+}

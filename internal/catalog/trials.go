@@ -1,0 +1,180 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+// Trials returns each recipe that a draft concerns, with and without it, by name: the draft's own, and those that
+// follow one of its models. The draft need not be stored. Errors wrap inspection.ErrUnknownModel or ErrInvalid.
+func (c *Catalog) Trials(ctx context.Context, d inspection.Draft) ([]inspection.Trial, error) {
+	if err := c.sync(ctx); err != nil {
+		return nil, err
+	}
+	trials, err := c.plan(d)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range trials {
+		if err := c.checkModels(d, t.Draft); err != nil {
+			return nil, err
+		}
+	}
+	return trials, nil
+}
+
+// checkModels says which model a setup lacks.
+func (c *Catalog) checkModels(d inspection.Draft, s inspection.Setup) error {
+	for _, selector := range s.Recipe.Models() {
+		if c.resolveWith(d)(selector).Name == "" {
+			_, err := c.version(selector)
+			return fmt.Errorf("recipe %q: %w", s.Recipe.Name, err)
+		}
+	}
+	return nil
+}
+
+// ActiveSetup returns what judges for a recipe in the plant. Errors wrap inspection.ErrUnknownRecipe or
+// ErrUnknownModel.
+func (c *Catalog) ActiveSetup(ctx context.Context, name string) (s inspection.Setup, _ error) {
+	if err := c.sync(ctx); err != nil {
+		return s, err
+	}
+	rev, err := c.Revision(ctx, name, 0)
+	if err != nil {
+		return s, err
+	}
+	if s.Recipe, err = recipe.FromRevision(rev); err != nil {
+		return s, err
+	}
+	s.Model = s.Recipe.ResolveModels(c.resolve)
+	return s, c.checkModels(inspection.Draft{}, s)
+}
+
+// plan is Trials by what this node knows now. It does no I/O. A setup that lacks a model has the zero Model.
+func (c *Catalog) plan(d inspection.Draft) (trials []inspection.Trial, _ error) {
+	recipes := map[string]*inspection.Recipe{}
+	if len(d.Models) > 0 {
+		for _, rev := range c.plant.AllActive(inspection.RevisionRecipe) {
+			r, err := recipe.FromRevision(rev)
+			if err == nil && slices.ContainsFunc(d.Models, func(m inspection.ModelRef) bool {
+				return slices.Contains(r.Models(), inspection.ModelSelector{Name: m.Name})
+			}) {
+				recipes[rev.Name] = r
+			}
+		}
+	}
+	for _, proposed := range d.Recipes {
+		r, err := recipe.FromRevision(proposed.Revision())
+		if err != nil {
+			return nil, err
+		}
+		recipes[r.Name] = r
+	}
+	for _, name := range slices.Sorted(maps.Keys(recipes)) {
+		r := recipes[name]
+		t := inspection.Trial{
+			Draft: inspection.Setup{Recipe: r, Model: r.ResolveModels(c.resolveWith(d))},
+			Rule:  c.ruleInForce(name),
+		}
+		if now, err := recipe.FromRevision(c.plant.Active(inspection.RevisionRecipe, name)); err == nil {
+			if model := now.ResolveModels(c.resolve); model != (inspection.ModelRef{}) {
+				t.Active = inspection.Setup{Recipe: now, Model: model}
+			}
+		}
+		trials = append(trials, t)
+	}
+	return trials, nil
+}
+
+// resolveWith returns what resolve would be after a draft's release.
+func (c *Catalog) resolveWith(d inspection.Draft) func(inspection.ModelSelector) inspection.ModelRef {
+	return func(s inspection.ModelSelector) inspection.ModelRef {
+		for _, m := range d.Models {
+			if s == (inspection.ModelSelector{Name: m.Name}) {
+				return m
+			}
+		}
+		return c.resolve(s)
+	}
+}
+
+// ruleInForce returns the rule of a recipe's active revision. A rollback and a retirement do not pass the gate, so
+// they cannot end a rule: it stays in force until the next release.
+func (c *Catalog) ruleInForce(name string) (rule *inspection.ReleaseRule) {
+	for _, rev := range slices.Backward(c.plant.History(inspection.RevisionRecipe, name)) {
+		r, err := recipe.FromRevision(rev)
+		if err != nil {
+			continue
+		}
+		if rule = rule.Stricter(r.Release); !rev.Rollback {
+			break
+		}
+	}
+	return rule
+}
+
+// Load makes a setup ready to judge on this node, until unload is called, once. The recipe is that with the name and
+// digest of r, in the draft with that id or among the revisions. The error wraps inspection.ErrNotReady if the database
+// or the holder of a model's files is away.
+func (c *Catalog) Load(
+	ctx context.Context,
+	draftID string,
+	r inspection.RecipeRef,
+	model inspection.ModelRef,
+) (s inspection.Setup, unload func(), _ error) {
+	if err := c.sync(ctx); err != nil {
+		return s, nil, err
+	}
+	known := slices.Clone(c.plant.History(inspection.RevisionRecipe, r.Name))
+	slices.Reverse(known)
+	if draftID != "" {
+		d, err := c.Draft(ctx, draftID)
+		if err != nil {
+			return s, nil, err
+		}
+		for _, proposed := range d.Recipes {
+			known = append(known, proposed.Revision())
+		}
+	}
+	i := slices.IndexFunc(known, func(rev inspection.Revision) bool { return rev.Digest == r.Digest })
+	if i < 0 {
+		return s, nil, fmt.Errorf("%w %q: the plant has none with the digest %.12s",
+			inspection.ErrUnknownRecipe, r.Name, r.Digest)
+	}
+	n, err := c.newCandidate(ctx, known[i])
+	if err != nil {
+		return s, nil, err
+	}
+	if err := c.obtain(ctx, model); err != nil {
+		return s, nil, err
+	}
+	got, err := c.engine.PrepareOn(ctx, n.recipe, model.Version)
+	if err != nil {
+		return s, nil, err
+	}
+	if got != model {
+		c.engine.Release(n.recipe, got)
+		return s, nil, fmt.Errorf("%w: %s was removed, and pushed again with other files: make a new draft",
+			inspection.ErrStale, model.Label())
+	}
+	return inspection.Setup{Recipe: n.recipe, Model: got}, func() { c.engine.Release(n.recipe, got) }, nil
+}
+
+// obtain fetches the files of versions that were pushed to another node a moment ago.
+func (c *Catalog) obtain(ctx context.Context, all inspection.ModelRef) error {
+	for _, ref := range all.Members() {
+		if m, err := c.models.Get(ref.Name, ref.Version); err == nil && m.Ref == ref {
+			continue
+		}
+		if _, err := c.versions.registry.Obtain(ctx, ref.Name, ref.Version); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,192 @@
+package store
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+func selectDrafts(terms string, args ...any) query[inspection.Draft] {
+	return selectRows(func(d *inspection.Draft) []column {
+		return []column{
+			{"id", &d.ID},
+			{"seq", unsignedColumn{&d.Seq}},
+			{"recipes", jsonColumn{&d.Recipes}},
+			{"models", jsonColumn{&d.Models}},
+			{"author", &d.Author},
+			{"authenticated", &d.Authenticated},
+			{"reason", &d.Reason},
+			{"at", timeColumn{&d.At}},
+			{"state", &d.State},
+			{"held", &d.Held},
+			{"closed_by", &d.ClosedBy},
+			{"closed_at", timeColumn{&d.ClosedAt}},
+		}
+	}, "drafts "+terms, args...)
+}
+
+func selectDraft(id string) query[inspection.Draft] { return selectDrafts("WHERE id = $1", id) }
+
+func noDraft(id string) error {
+	return fmt.Errorf("draft %.40q: %w: see 'assay drafts --all'", id, inspection.ErrNotFound)
+}
+
+// Draft returns a draft without the data of its templates, or ErrNotFound.
+func (s *Store) Draft(ctx context.Context, id string) (inspection.Draft, error) {
+	d, err := readFirst(ctx, s, s.nodePool, selectDraft(id))
+	if err == nil && d.ID == "" {
+		err = noDraft(id)
+	}
+	return d, err
+}
+
+// Drafts returns at most limit drafts with a Seq below before, the latest first. before 0 starts at the latest. Without
+// all, it returns only open ones.
+func (s *Store) Drafts(ctx context.Context, all bool, before uint64, limit int) ([]inspection.Draft, error) {
+	terms := "WHERE seq < $1"
+	if !all {
+		terms += " AND state = 'open'"
+	}
+	if before == 0 || before > math.MaxInt64 {
+		before = math.MaxInt64
+	}
+	return readAll(ctx, s, s.nodePool, selectDrafts(terms+" ORDER BY seq DESC LIMIT $2", int64(before), limit))
+}
+
+// SaveDraft stores a draft with the data of its templates, and returns it as stored. One that exists is opened again,
+// and keeps its author, unless d has the first authenticated one.
+func (s *Store) SaveDraft(ctx context.Context, d inspection.Draft) (stored inspection.Draft, _ error) {
+	err := s.w.transact(ctx, func(t *tx) (err error) {
+		if stored, err = selectDraft(d.ID).first(t.ctx, t); err != nil {
+			return err
+		}
+		var set []column
+		if stored.State != inspection.DraftOpen {
+			set = []column{{"state", string(inspection.DraftOpen)}, {"held", ""}, {"closed_by", ""}, {"closed_at", nil}}
+		}
+		if d.Authenticated && !stored.Authenticated {
+			set = append(set, column{"author", d.Author}, column{"authenticated", true})
+		}
+		switch {
+		case stored.ID == "":
+			err = t.insertDraft(d)
+		case len(set) > 0:
+			err = t.update("drafts", set, column{"id", d.ID})
+		default:
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if stored, err = selectDraft(d.ID).one(t.ctx, t); err != nil {
+			return err
+		}
+		return t.audit(inspection.AuditEntry{
+			Action:  "draft.save",
+			Subject: d.ID,
+			Detail:  fmt.Sprintf("%s; author %s", d.Label(), stored.Author),
+			Reason:  d.Reason,
+		})
+	})
+	return stored, err
+}
+
+func (t *tx) insertDraft(d inspection.Draft) error {
+	for _, r := range d.Recipes {
+		if err := t.insertAttachments(r.Revision()); err != nil {
+			return err
+		}
+	}
+	last, err := selectValues[int64]("SELECT coalesce(max(seq), 0) FROM drafts").one(t.ctx, t)
+	if err != nil {
+		return err
+	}
+	recipes, _ := json.Marshal(d.Recipes) // only strings, numbers and bytes
+	models, _ := json.Marshal(d.Models)
+	return t.insert("drafts", []column{
+		{"id", d.ID},
+		{"seq", last + 1},
+		{"recipes", string(recipes)},
+		{"models", string(models)},
+		{"author", d.Author},
+		{"authenticated", d.Authenticated},
+		{"reason", d.Reason},
+		{"at", micros(t.w.wall())},
+		{"state", string(inspection.DraftOpen)},
+	})
+}
+
+// HoldDraft notes why the gate has refused an open draft.
+func (s *Store) HoldDraft(ctx context.Context, id, why string) error {
+	return s.w.transact(ctx, func(t *tx) error {
+		d, err := selectDraft(id).first(t.ctx, t)
+		if err != nil || d.State != inspection.DraftOpen {
+			return err
+		}
+		if err := t.update("drafts", []column{{"held", why}}, column{"id", id}); err != nil {
+			return err
+		}
+		return t.audit(inspection.AuditEntry{Action: "draft.refuse", Subject: id, Detail: d.Label() + ": " + why})
+	})
+}
+
+// DiscardDraft closes an open draft, and returns it. A discarded one stays as it is. Errors wrap ErrNotFound, or
+// ErrRefused if it was released.
+func (s *Store) DiscardDraft(ctx context.Context, id, by, reason string) (inspection.Draft, error) {
+	err := s.w.transact(ctx, func(t *tx) error {
+		d, err := selectDraft(id).first(t.ctx, t)
+		switch {
+		case err != nil || d.State == inspection.DraftDiscarded:
+			return err
+		case d.ID == "":
+			return noDraft(id)
+		case d.State == inspection.DraftReleased:
+			return fmt.Errorf("%w: %s has released draft %s: a rollback undoes that",
+				inspection.ErrRefused, d.ClosedBy, id)
+		}
+		return t.closeDraft(d, inspection.DraftDiscarded, by,
+			inspection.AuditEntry{Action: "draft.discard", Detail: d.Label(), Reason: reason})
+	})
+	if err != nil {
+		return inspection.Draft{}, err
+	}
+	return s.Draft(ctx, id)
+}
+
+func (t *tx) closeDraft(d inspection.Draft, state inspection.DraftState, by string, e inspection.AuditEntry) error {
+	set := []column{{"state", string(state)}, {"held", ""}, {"closed_by", by}, {"closed_at", micros(t.w.wall())}}
+	if err := t.update("drafts", set, column{"id", d.ID}); err != nil {
+		return err
+	}
+	e.Subject = d.ID
+	return t.audit(e)
+}
+
+// beginRelease refuses changes that were checked against another state of the configuration, and closes their draft if
+// it is stored. The changes of one release have the same stamp and draft.
+func (t *tx) beginRelease(changes []inspection.ConfigChange) error {
+	c := firstOrZero(changes)
+	if c.Stamp == "" {
+		return nil
+	}
+	state, err := configStateQuery.one(t.ctx, t)
+	if err != nil {
+		return err
+	}
+	if state.Stamp != c.Stamp {
+		return fmt.Errorf("%w: somebody changed the configuration at the same time: try again", inspection.ErrStale)
+	}
+	d, err := selectDraft(c.Draft).first(t.ctx, t)
+	if err != nil || d.State != inspection.DraftOpen {
+		return err
+	}
+	// The entry of each revision has the reports, and marks an override.
+	return t.closeDraft(d, inspection.DraftReleased, c.Author, inspection.AuditEntry{
+		Action: "draft.release",
+		Detail: fmt.Sprintf("%s; author %s; %s", d.Label(), d.Author, c.Detail),
+		Reason: c.Reason,
+	})
+}
