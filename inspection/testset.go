@@ -107,7 +107,7 @@ func NewTestSet(name string, items []TestItem) TestSet {
 		} else {
 			s.Missing++
 		}
-		// The view and the reference of a file can change; those of a result cannot.
+		// A file may be removed, and added again with another view.
 		line := fmt.Sprintf("%s %s %t %q %q", it.ID, it.Kind.Truth(), kept, it.Frame.View, it.Frame.Reference)
 		all = append(all, line)
 		if it.Kind.Truth() == TruthDefective {
@@ -133,7 +133,19 @@ type TestSetAddition struct {
 	Added    int
 	Known    int      // were in the set already
 	NoTruth  int      // results that were left out because no individual decision says what their image shows
-	Missing  []string // names of added items whose image is not kept
+	Missing  []string // the names of added items whose image is not kept
 	Rejected []string // one sentence for each file that was left out
 	Set      TestSet  // afterwards
+}
+
+// TestSetChange says who changes which test set, and why.
+type TestSetChange struct {
+	Set        string
+	By, Reason string
+}
+
+// VisibleTo reports whether a caller who is limited to lines may see the item. No lines means all. A file belongs to no
+// line, like a recipe's template.
+func (it TestItem) VisibleTo(lines []string) bool {
+	return len(lines) == 0 || it.Result == "" || slices.Contains(lines, it.Frame.Key.Line)
 }

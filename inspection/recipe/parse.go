@@ -143,6 +143,9 @@ func (d *recipeParser) names() {
 		if strings.ContainsAny(d.recipe.Name, `/\`) {
 			d.fail(d.root.at("name"), "name", "use another separator", "%q holds a slash", d.recipe.Name)
 		}
+		if inspection.TestSetRecipe(d.recipe.Name) != d.recipe.Name {
+			d.fail(d.root.at("name"), "name", "use another separator", "%q holds a colon", d.recipe.Name)
+		}
 	}
 }
 

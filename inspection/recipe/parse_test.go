@@ -217,6 +217,7 @@ func TestParseFaults(t *testing.T) {
 		{"name is a list", line("name: board", "name: [a]"), "name: want text, got a list"},
 		{"name is a truth value", line("board", "true"), `1:7: name: want text, got "true": put it in quotes`},
 		{"name has a slash", line("board", "a/b"), "holds a slash"},
+		{"name could be a test set's", line("board", "a:b"), "holds a colon"},
 		{"name has a space at its end", line("board", `"a "`), "begins or ends with a space"},
 		{"name too long", line("board", strings.Repeat("x", inspection.MaxName+1)), "does not fit"},
 		{"no model", line("model: pcb-pair\n", ""), "model: it is missing"},

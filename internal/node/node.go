@@ -37,6 +37,7 @@ import (
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 	"github.com/assay-vision/assay/internal/teach/learn"
+	"github.com/assay-vision/assay/internal/testset"
 	"github.com/assay-vision/assay/internal/thresholds"
 	"github.com/assay-vision/assay/web"
 )
@@ -65,6 +66,7 @@ type Node struct {
 	catalog      *catalog.Catalog
 	served       *catalog.ServedModels
 	learner      *learn.Service
+	testSets     *testset.Service
 	alarms       *alarm.Monitor
 	server       *server.Server
 	members      *cluster.Membership // nil: standalone
@@ -163,6 +165,8 @@ func (n *Node) openStore(ctx context.Context) error {
 		MinFree:   int64(c.MinFree),
 		Retention: n.retention,
 		Bucket:    c.BucketConfig(),
+
+		BeforeEviction: n.copyTestImages,
 	}, st.ImageIndex(), n.log, n.reg)
 	if err != nil {
 		return err
@@ -312,6 +316,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Results = n.store
 	deps.Parts = n.parts()
 	deps.Images = n.imageSource()
+	n.testSets = testset.New(n.store, deps.Images)
 	deps.Stations = n.stationRouter()
 	deps.Modbus = n.serveModbus
 	deps.Queue = n.store
@@ -384,6 +389,7 @@ func (n *Node) Run(ctx context.Context) error {
 	work.Go(func() { n.learner.WatchContradictions(ctx) })
 	work.Go(func() { n.outbox.Run(ctx) })
 	work.Go(func() { n.containments.Run(ctx) })
+	n.startTestSetTasks(ctx, &work)
 	if n.members != nil {
 		work.Go(func() {
 			n.runEverySecond(ctx, "the database does not list this node", n.followDirectory)

@@ -255,6 +255,7 @@ func (t *tx) insertDisposition(r *resultRow, d inspection.Disposition) error {
 		return fmt.Errorf("write disposition: %w", err)
 	}
 	r.Dispositions = append(r.Dispositions, d)
+	t.trackDecision(r)
 	return nil
 }
 

@@ -26,6 +26,8 @@ type tx struct {
 	gaps         []*inspection.Entry // see readGaps
 	dispositions map[int64]int       // by part, see dispositionsOfPart
 
+	decided []inspection.ResultID // whose truth may have changed; see updateTestSets
+
 	firstDeadline inspection.Instant // see trackDeadline; 0: none
 
 	// On a shared database.
@@ -117,8 +119,11 @@ func (t *tx) nextRevision() (uint64, error) {
 	return t.revision, t.ensurePartition()
 }
 
-// flushCounters writes the revision, the result counts and the statistics that the transaction accumulated.
+// flushCounters writes the revision, the counts, the statistics and the test items that the transaction accumulated.
 func (t *tx) flushCounters() error {
+	if err := t.updateTestSets(); err != nil {
+		return fmt.Errorf("update the test sets: %w", err)
+	}
 	if err := t.flushStats(); err != nil {
 		return fmt.Errorf("update statistics: %w", err)
 	}

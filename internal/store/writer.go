@@ -23,6 +23,7 @@ type writer struct {
 	node    string // see tx.imageNode
 	name    string // of the node
 
+	ownTestSet  TestSetLimit
 	rules       latestRules
 	wall        func() time.Time
 	timeline    *timeline
@@ -59,6 +60,7 @@ func newWriter(db *sql.DB, cfg Config) *writer {
 		execs:     map[string]driver.Stmt{},
 		inserts:   map[insertKind]*insertStatement{},
 	}
+	w.ownTestSet = cfg.OwnTestSet
 	w.rules.parse = cfg.ParsePartRules
 	w.rules.Store(&cfg.Parts)
 	w.lock <- struct{}{}

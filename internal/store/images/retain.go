@@ -117,12 +117,17 @@ func (im *Store) bytesToFree(ctx context.Context, wanted int64) (int64, string, 
 // returns an error if any file cannot be removed, so that the caller stops evicting without gaining space.
 func (im *Store) evict(ctx context.Context, rows []File, cause string) error {
 	changes := make([]StateChange, len(rows))
+	ids := make([]inspection.ResultID, len(rows))
 	for i, r := range rows {
+		ids[i] = r.ID
 		changes[i] = StateChange{
 			ID:   r.ID,
 			From: inspection.ImageKept,
 			To:   inspection.ImageShed,
 		}
+	}
+	if im.cfg.BeforeEviction != nil && len(ids) > 0 {
+		im.cfg.BeforeEviction(ctx, im, ids)
 	}
 	if err := im.changeStates(ctx, changes); err != nil {
 		return fmt.Errorf("evict images for %s: %w", cause, err)

@@ -36,6 +36,8 @@ type Config struct {
 	// prevents. nil means no limits.
 	Retention func(context.Context) (Retention, error)
 	Bucket    bucket.Config // where images of called and undecided parts go too; zero means nowhere
+	// BeforeEviction may still read images through from, although they are about to be deleted. It may be nil.
+	BeforeEviction func(ctx context.Context, from *Store, ids []inspection.ResultID)
 
 	Monotonic func() time.Duration // time since any fixed moment, by which images age; nil means the monotonic clock
 }

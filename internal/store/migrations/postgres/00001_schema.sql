@@ -536,6 +536,55 @@ CREATE TABLE bucket_cursor (
 );
 INSERT INTO bucket_cursor (one, revision) VALUES (1, 0);
 
+-- == Test sets (ADR 0072)
+
+CREATE TABLE test_items (
+    test_set    TEXT COLLATE "C" NOT NULL,
+    id          TEXT COLLATE "C" NOT NULL,
+    kind        TEXT COLLATE "C" NOT NULL CHECK (kind IN ('escape', 'defect', 'false_call', 'good', 'undecided')),
+    pinned      BIGINT NOT NULL,
+    priority    BIGINT NOT NULL,
+    image_state TEXT COLLATE "C" NOT NULL CHECK (image_state IN ('pending', 'kept', 'lost')),
+    image_size  BIGINT NOT NULL,
+    sha256      TEXT COLLATE "C" NOT NULL,
+    missing     TEXT COLLATE "C" NOT NULL,
+    tried       BIGINT NOT NULL DEFAULT 0,
+    file        TEXT COLLATE "C" NOT NULL,
+    class       TEXT COLLATE "C" NOT NULL,
+    author      TEXT COLLATE "C" NOT NULL,
+    at          BIGINT,
+    boxes       TEXT COLLATE "C" NOT NULL,
+    image       TEXT COLLATE "C" NOT NULL,
+    frame       TEXT COLLATE "C" NOT NULL,
+    PRIMARY KEY (test_set, id)
+);
+CREATE INDEX test_items_id ON test_items (id);
+CREATE INDEX test_items_sha256 ON test_items (sha256);
+CREATE INDEX test_items_pending ON test_items (tried) WHERE image_state = 'pending';
+
+CREATE TABLE test_drops (
+    test_set TEXT COLLATE "C" NOT NULL,
+    kind     TEXT COLLATE "C" NOT NULL,
+    items    BIGINT NOT NULL,
+    PRIMARY KEY (test_set, kind)
+);
+
+CREATE TABLE test_images (
+    id         TEXT COLLATE "C" PRIMARY KEY,
+    sha256     TEXT COLLATE "C" NOT NULL,
+    keep_until BIGINT NOT NULL
+);
+CREATE INDEX test_images_sha256 ON test_images (sha256);
+
+CREATE TABLE test_image_pieces (
+    image TEXT COLLATE "C" NOT NULL,
+    n     BIGINT NOT NULL,
+    data  BYTEA NOT NULL,
+    PRIMARY KEY (image, n)
+);
+-- Images are compressed already, or not worth the time.
+ALTER TABLE test_image_pieces ALTER COLUMN data SET STORAGE EXTERNAL;
+
 -- == Consumers and alarms
 
 CREATE TABLE consumers (

@@ -592,6 +592,56 @@ CREATE TABLE bucket_cursor (
 );
 INSERT INTO bucket_cursor (one, revision) VALUES (1, 0);
 
+-- == Test sets (ADR 0072)
+
+-- One row for each inspection.TestItem. A set exists while it has a row.
+CREATE TABLE test_items (
+    test_set    TEXT    NOT NULL,
+    id          TEXT    NOT NULL, -- of its result, or from the SHA-256 of a file
+    kind        TEXT    NOT NULL CHECK (kind IN ('escape', 'defect', 'false_call', 'good', 'undecided')),
+    pinned      INTEGER NOT NULL,
+    priority    INTEGER NOT NULL, -- the limits of a recipe's own set drop the lowest first
+    image_state TEXT    NOT NULL CHECK (image_state IN ('pending', 'kept', 'lost')),
+    image_size  INTEGER NOT NULL,
+    sha256      TEXT    NOT NULL, -- empty until the image is kept
+    missing     TEXT    NOT NULL,
+    tried       INTEGER NOT NULL DEFAULT 0, -- when copying the image last failed
+    file        TEXT    NOT NULL,
+    class       TEXT    NOT NULL,
+    author      TEXT    NOT NULL,
+    at          INTEGER,
+    boxes       TEXT    NOT NULL, -- JSON
+    image       TEXT    NOT NULL, -- JSON of inspection.ImageInfo
+    frame       TEXT    NOT NULL, -- JSON
+    PRIMARY KEY (test_set, id)
+);
+CREATE INDEX test_items_id ON test_items (id);
+CREATE INDEX test_items_sha256 ON test_items (sha256);
+CREATE INDEX test_items_pending ON test_items (tried) WHERE image_state = 'pending';
+
+-- How many items the limits of a recipe's own set have dropped.
+CREATE TABLE test_drops (
+    test_set TEXT    NOT NULL,
+    kind     TEXT    NOT NULL,
+    items    INTEGER NOT NULL,
+    PRIMARY KEY (test_set, kind)
+);
+
+-- The test sets' copies of images. id is random, so deleting a copy never touches the pieces of a newer one.
+CREATE TABLE test_images (
+    id         TEXT    PRIMARY KEY,
+    sha256     TEXT    NOT NULL, -- empty while its pieces are being written or deleted
+    keep_until INTEGER NOT NULL -- also if no item has it
+);
+CREATE INDEX test_images_sha256 ON test_images (sha256);
+
+CREATE TABLE test_image_pieces (
+    image TEXT    NOT NULL,
+    n     INTEGER NOT NULL,
+    data  BLOB    NOT NULL,
+    PRIMARY KEY (image, n)
+);
+
 -- == Consumers and alarms
 
 -- A consumer has handled all events (parts.event) up to its cursor.

@@ -1,0 +1,112 @@
+package truth
+
+import (
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Kind says what a result's image proves in a test. part holds the frames of its part, and may be nil. It is
+// TestUndecided if Of gives no truth, and also where the truth is about the part but not about this image:
+//
+//   - The camera was frozen, so the image shows another part.
+//   - The part is good, but no model scored the image. The recipe may rightly refuse it, as a blurred one.
+//   - The frame passed, its part was judged bad as a whole, and another frame shows the defect.
+func Kind(r inspection.Result, part []inspection.Result) inspection.TestKind {
+	scored := ScoredJudgementIndex(r) >= 0
+	switch t := Of(r).Truth; {
+	case r.Frozen():
+	case t == inspection.TruthGood && passedByModel(r):
+		return inspection.TestGood
+	case t == inspection.TruthGood && scored:
+		return inspection.TestFalseCall
+	case t == inspection.TruthDefective && !passedByModel(r):
+		return inspection.TestDefect
+	case t == inspection.TruthDefective && !defectIsElsewhere(r, part):
+		return inspection.TestEscape
+	}
+	return inspection.TestUndecided
+}
+
+func passedByModel(r inspection.Result) bool {
+	at := ScoredJudgementIndex(r)
+	return at >= 0 && r.Judgements[at].Verdict == inspection.Pass
+}
+
+// defectIsElsewhere reports whether each decision against a frame was made on its whole part, and another frame of that
+// was called or has a defect marked.
+func defectIsElsewhere(r inspection.Result, part []inspection.Result) bool {
+	for _, d := range inspection.IndividualDispositions(r.Dispositions) {
+		sameDecision := func(o inspection.Disposition) bool { return o.ID == d.ID }
+		showsIt := func(o inspection.Result) bool {
+			f := Of(o)
+			return o.ID != r.ID && f.Truth == inspection.TruthDefective && len(f.Defects) > 0 &&
+				slices.ContainsFunc(o.Dispositions, sameDecision)
+		}
+		if SaysDefective(d) && (d.Kind != inspection.JudgedBad || !slices.ContainsFunc(part, showsIt)) {
+			return false
+		}
+	}
+	return true
+}
+
+// SaysDefective reports whether a disposition claims a defect.
+func SaysDefective(d inspection.Disposition) bool {
+	return d.Kind == inspection.RealDefect || d.Kind == inspection.Escape || d.Kind == inspection.JudgedBad
+}
+
+// Boxes returns the boxes, in px of the frame, of the escapes and of the defects that were confirmed one by one.
+func (f Frame) Boxes() (boxes []inspection.Box) {
+	for _, d := range f.Defects {
+		if SaysDefective(d.By) && !d.By.AppliesToWholeFrame() && d.Box != (inspection.Box{}) {
+			boxes = append(boxes, d.Box)
+		}
+	}
+	return boxes
+}
+
+// Classes returns the classes that operators gave the defects, sorted and each once. The model's own class does not
+// count: confirming a defect does not confirm its name.
+func Classes(ds []inspection.Disposition) (names []string) {
+	for _, d := range ds {
+		if SaysDefective(d) && d.Class != "" {
+			names = append(names, d.Class)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Item returns a result as an item of a test set, whose image is yet to be copied. The arguments are those of Kind.
+func Item(r inspection.Result, part []inspection.Result) inspection.TestItem {
+	it := inspection.TestItem{
+		ID:     string(r.ID),
+		Kind:   Kind(r, part),
+		Result: r.ID,
+		Frame:  r.Frame,
+		Image:  r.Image,
+	}
+	stated := r.StatedIdentity()
+	it.Frame.Serial = stated.Serial
+	it.Frame.Lot = stated.Lot
+	it.Image.Ref = ""
+	it.Image.Node = ""
+	it.Image.State = inspection.ImagePending
+	if r.Image.Size == 0 || r.Image.State == inspection.ImageShed || r.Image.State == inspection.ImageLost {
+		it.Image.State = inspection.ImageLost
+		it.Missing = "the image was no longer kept when the item was added"
+	}
+	for _, d := range r.Dispositions {
+		if d.Bulk == "" { // a withdrawal is a decision too
+			it.By = d.Operator
+			it.At = d.At
+		}
+	}
+	if it.Kind.Truth() == inspection.TruthDefective {
+		it.Boxes = Of(r).Boxes()
+		if classes := Classes(inspection.IndividualDispositions(r.Dispositions)); len(classes) == 1 {
+			it.Class = classes[0]
+		}
+	}
+	return it
+}

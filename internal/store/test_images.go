@@ -1,0 +1,159 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// testPieceBytes is what one transaction writes of an image, and so the longest that a frame's commit waits for it.
+	testPieceBytes = 256 << 10
+	// testImageReserve is the free space that test images leave to the results on SQLite's disk.
+	testImageReserve = 128 << 20
+)
+
+// PutTestImage stores an image for all nodes, and returns its SHA-256. It stays for the time keep, and for as long as a
+// test item has it. ErrDiskFull: the results need the space that is left.
+func (s *Store) PutTestImage(ctx context.Context, data []byte, keep time.Duration) (digest string, err error) {
+	if !s.cfg.shared() {
+		if free, err := s.DiskFree(); err == nil && free < int64(len(data))+testImageReserve {
+			return "", fmt.Errorf("%w: no space for the image of a test set: free some", inspection.ErrDiskFull)
+		}
+	}
+	sum := sha256.Sum256(data)
+	digest = hex.EncodeToString(sum[:])
+	id := rand.Text()
+	until := s.cfg.Now().Add(keep).UnixMicro()
+	var copies int64
+	err = s.w.transact(ctx, func(t *tx) (err error) {
+		const extend = "UPDATE test_images SET keep_until = CASE WHEN keep_until < $2 THEN $2 ELSE keep_until END"
+		if copies, err = t.execCounting(extend+" WHERE sha256 = $1", digest, until); err != nil || copies > 0 {
+			return err
+		}
+		return t.insert("test_images", []column{{"id", id}, {"sha256", ""}, {"keep_until", until}})
+	})
+	for n, piece := range slices.Collect(slices.Chunk(data, testPieceBytes)) {
+		if err != nil || copies > 0 {
+			break
+		}
+		err = s.w.transactUnordered(ctx, func(t *tx) error {
+			return t.insert("test_image_pieces", []column{{"image", id}, {"n", n}, {"data", piece}})
+		})
+	}
+	if err == nil && copies == 0 {
+		// If another node was faster, this copy stays nameless, and is swept.
+		err = s.w.transact(ctx, func(t *tx) error {
+			const name = "UPDATE test_images SET sha256 = $2 WHERE id = $1"
+			_, err := t.exec(name+" AND NOT EXISTS (SELECT 1 FROM test_images WHERE sha256 = $2)", id, digest)
+			return err
+		})
+	}
+	if err != nil {
+		return "", fmt.Errorf("store: write the image of a test set: %w", err)
+	}
+	return digest, nil
+}
+
+// TestImage returns the image with this SHA-256, or ErrNotFound. It checks the bytes.
+func (s *Store) TestImage(ctx context.Context, digest string) ([]byte, error) {
+	const ofImage = `SELECT data FROM test_image_pieces
+		WHERE image = (SELECT id FROM test_images WHERE sha256 = $1 AND sha256 <> '' LIMIT 1) ORDER BY n`
+	pieces, err := readAll(ctx, s, s.queryPool, selectValues[[]byte](ofImage, digest))
+	if err != nil {
+		return nil, fmt.Errorf("store: read the image of a test set: %w", err)
+	}
+	data := bytes.Join(pieces, nil)
+	switch sum := sha256.Sum256(data); {
+	case len(pieces) == 0:
+		return nil, fmt.Errorf("no test set has this image: %w", inspection.ErrNotFound)
+	case hex.EncodeToString(sum[:]) != digest:
+		return nil, fmt.Errorf(
+			"%w: the copy of test image %s is damaged: check the database",
+			inspection.ErrImage,
+			digest,
+		)
+	}
+	return data, nil
+}
+
+// SweepTestImages deletes the images that no item has and whose time is over, also those that a crash left incomplete.
+func (s *Store) SweepTestImages(ctx context.Context) error {
+	const unused = `keep_until < $1
+		AND (sha256 = '' OR NOT EXISTS (SELECT 1 FROM test_items i WHERE i.sha256 = test_images.sha256))`
+	now := s.cfg.Now().UnixMicro()
+	ids, err := readAll(ctx, s, s.nodePool, selectValues[string]("SELECT id FROM test_images WHERE "+unused, now))
+	for _, id := range ids {
+		var doomed bool
+		err = s.w.transact(ctx, func(t *tx) error { // somebody may have stored the image again since
+			n, err := t.execCounting("UPDATE test_images SET sha256 = '' WHERE "+unused+" AND id = $2", now, id)
+			doomed = n > 0
+			return err
+		})
+		for err == nil && doomed {
+			err = s.w.transactUnordered(ctx, func(t *tx) error {
+				const lastPiece = "image = $1 AND n = (SELECT max(n) FROM test_image_pieces WHERE image = $1)"
+				n, err := t.execCounting("DELETE FROM test_image_pieces WHERE "+lastPiece, id)
+				if doomed = n > 0; err == nil && !doomed {
+					const empty = "id = $1 AND NOT EXISTS (SELECT 1 FROM test_image_pieces WHERE image = $1)"
+					_, err = t.exec("DELETE FROM test_images WHERE "+empty, id)
+				}
+				return err
+			})
+		}
+		if err != nil {
+			break
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("store: delete the images that no test set has: %w", err)
+	}
+	return nil
+}
+
+// UncopiedTestImages returns the results whose image a test item waits for. It leaves out those for which copying
+// failed within the time retryAfter.
+func (s *Store) UncopiedTestImages(ctx context.Context, retryAfter time.Duration) ([]inspection.ResultID, error) {
+	const pending = "SELECT DISTINCT id FROM test_items WHERE image_state = 'pending' AND tried <= $1"
+	before := s.cfg.Now().Add(-retryAfter).UnixMicro()
+	ids, err := readAll(ctx, s, s.nodePool, selectValues[inspection.ResultID](pending, before))
+	if err != nil {
+		return nil, fmt.Errorf("store: list the images that test sets wait for: %w", err)
+	}
+	return ids, nil
+}
+
+// SetTestImage records how copying a result's image ended, for all items that wait for it: ImageKept with the digest
+// from PutTestImage, or else ImageLost or ImagePending with the reason.
+func (s *Store) SetTestImage(
+	ctx context.Context,
+	id inspection.ResultID,
+	state inspection.ImageState,
+	digest, reason string,
+) error {
+	set := []column{
+		{"image_state", state.String()},
+		{"sha256", digest},
+		{"missing", inspection.TruncateDetail(reason)},
+		{"tried", s.cfg.Now().UnixMicro()},
+	}
+	err := s.w.transact(ctx, func(t *tx) error {
+		if state == inspection.ImageKept { // another node may have come too late for the file, and said so first
+			if err := t.update("test_items", set, column{"id", id}, column{"image_state", "lost"}); err != nil {
+				return err
+			}
+		}
+		return t.update("test_items", set, column{"id", id}, column{"image_state", "pending"})
+	})
+	if err != nil {
+		return fmt.Errorf("store: record the test image of result %s: %w", id, err)
+	}
+	return nil
+}

@@ -1,0 +1,355 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// TestSetLimit bounds items by their number and by the bytes of their images.
+type TestSetLimit struct {
+	Items int
+	Bytes int64
+}
+
+// What people may add to one test set.
+const (
+	MaxPinnedItems = 10_000
+	maxPinnedBytes = 8 << 30
+)
+
+// testItemRow is a row of test_items.
+type testItemRow struct {
+	set string
+	inspection.TestItem
+}
+
+// summaryColumns are enough to count and to name items.
+func (r *testItemRow) summaryColumns() []column {
+	return []column{
+		{"test_set", &r.set},
+		{"id", &r.ID},
+		{"kind", &r.Kind},
+		{"pinned", &r.Pinned},
+		{"image_state", textColumn{&r.Image.State}},
+		{"image_size", &r.Image.Size},
+		{"sha256", &r.Image.SHA256},
+		{"file", &r.File},
+	}
+}
+
+// selectTestItems reads whole items. terms follow WHERE.
+func selectTestItems(terms string, args ...any) query[testItemRow] {
+	columns := func(r *testItemRow) []column {
+		// The JSON of the image comes first, because the plain columns replace some of its fields.
+		return slices.Concat([]column{{"image", jsonColumn{&r.Image}}}, r.summaryColumns(), []column{
+			{"missing", &r.Missing},
+			{"class", &r.Class},
+			{"author", &r.By},
+			{"at", timeColumn{&r.At}},
+			{"boxes", jsonColumn{&r.Boxes}},
+			{"frame", jsonColumn{&r.Frame}},
+		})
+	}
+	q := selectRows(columns, "test_items WHERE "+terms, args...)
+	q.scan = func(rows *sql.Rows) (r testItemRow, err error) {
+		if err = scanColumns(rows, columns(&r)); r.File == "" {
+			r.Result = inspection.ResultID(r.ID)
+		}
+		return r, err
+	}
+	return q
+}
+
+func selectTestSummaries(terms string, args ...any) query[testItemRow] {
+	return selectRows((*testItemRow).summaryColumns, "test_items WHERE "+terms, args...)
+}
+
+// TestSetNames returns the names of the sets that have an item, sorted.
+func (s *Store) TestSetNames(ctx context.Context) ([]string, error) {
+	names, err := readAll(
+		ctx,
+		s,
+		s.queryPool,
+		selectValues[string]("SELECT DISTINCT test_set FROM test_items ORDER BY 1"),
+	)
+	if err != nil {
+		return nil, fmt.Errorf("store: list test sets: %w", err)
+	}
+	return names, nil
+}
+
+// TestSet returns a set and its items: by kind, the most important first, and then the newest first. If lines is not
+// empty, both are limited to the files and to the results of these lines. An unknown set is empty.
+func (s *Store) TestSet(
+	ctx context.Context,
+	name string,
+	lines []string,
+) (set inspection.TestSet, items []inspection.TestItem, err error) {
+	type drop struct {
+		kind  inspection.TestKind
+		items int
+	}
+	var rows []testItemRow
+	var drops []drop
+	err = s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
+		if rows, err = selectTestItems("test_set = $1", name).all(ctx, q); err != nil || len(rows) == 0 {
+			return err
+		}
+		drops, err = selectRows(func(d *drop) []column {
+			return []column{{"kind", &d.kind}, {"items", &d.items}}
+		}, "test_drops WHERE test_set = $1", name).all(ctx, q)
+		return err
+	})
+	if err != nil {
+		return set, nil, fmt.Errorf("store: read test set %s: %w", name, err)
+	}
+	for _, r := range rows {
+		if r.VisibleTo(lines) {
+			items = append(items, r.TestItem)
+		}
+	}
+	kinds := inspection.TestKinds()
+	slices.SortFunc(items, func(a, b inspection.TestItem) int {
+		return cmp.Or(
+			cmp.Compare(slices.Index(kinds, a.Kind), slices.Index(kinds, b.Kind)),
+			b.At.Compare(a.At),
+			strings.Compare(a.Name(), b.Name()),
+			strings.Compare(a.ID, b.ID),
+		)
+	})
+	set = inspection.NewTestSet(name, items)
+	set.Dropped = map[inspection.TestKind]int{}
+	for _, d := range drops {
+		set.Dropped[d.kind] = d.items
+	}
+	return set, items, nil
+}
+
+// TestItem returns one item, or ErrNotFound.
+func (s *Store) TestItem(ctx context.Context, set, id string) (inspection.TestItem, error) {
+	r, err := readFirst(ctx, s, s.queryPool, selectTestItems("test_set = $1 AND id = $2", set, id))
+	if err == nil && r.ID == "" {
+		err = inspection.ErrNotFound
+	}
+	return r.TestItem, err
+}
+
+// AddTestResults pins results into a set, with the truth that they have now, and audits that. Their images are yet to
+// be copied. Errors: ErrNotFound for an unknown result, ErrRefused if the set would be too large.
+func (s *Store) AddTestResults(
+	ctx context.Context,
+	c inspection.TestSetChange,
+	ids []inspection.ResultID,
+) (out inspection.TestSetAddition, err error) {
+	err = s.w.transact(ctx, func(t *tx) error {
+		decided, err := t.readTruth(ids)
+		if err != nil {
+			return err
+		}
+		var items []inspection.TestItem
+		for _, id := range ids {
+			switch it, found := decided[id]; {
+			case !found:
+				return fmt.Errorf("result %s: %w", id, inspection.ErrNotFound)
+			case it.Kind == inspection.TestUndecided:
+				out.NoTruth++
+			default:
+				items = append(items, it)
+			}
+		}
+		return t.pinTestItems(c, items, &out)
+	})
+	return out, err
+}
+
+// AddTestFiles is AddTestResults for files, whose images PutTestImage has stored within the last hour.
+func (s *Store) AddTestFiles(
+	ctx context.Context,
+	c inspection.TestSetChange,
+	files []inspection.TestItem,
+) (out inspection.TestSetAddition, err error) {
+	err = s.w.transact(ctx, func(t *tx) error { return t.pinTestItems(c, files, &out) })
+	return out, err
+}
+
+func (t *tx) pinTestItems(
+	c inspection.TestSetChange,
+	items []inspection.TestItem,
+	out *inspection.TestSetAddition,
+) error {
+	rows, err := selectTestSummaries("test_set = $1", c.Set).all(t.ctx, t)
+	if err != nil {
+		return err
+	}
+	var pinned TestSetLimit
+	count := func(it inspection.TestItem) {
+		pinned.Items++
+		pinned.Bytes += it.Image.Size
+	}
+	known := map[string]inspection.TestItem{}
+	for _, r := range rows {
+		if known[r.ID] = r.TestItem; r.Pinned {
+			count(r.TestItem)
+		}
+	}
+	var changed []inspection.TestItem
+	for _, it := range items {
+		it.Pinned = true
+		it.Frame.Recipe = inspection.TestSetRecipe(c.Set)
+		it.By = c.By
+		it.At = t.w.wall()
+		switch old, found := known[it.ID]; {
+		case found && old.Kind.Truth() != it.Kind.Truth(): // a new label would remove a defect without a reason
+			out.Rejected = append(out.Rejected, fmt.Sprintf("%s is the same image as %s, which is labelled %s: "+
+				"remove item %s first if that is wrong", it.Name(), old.Name(), old.Kind.Truth(), old.ID))
+			continue
+		case found && old.Pinned:
+			out.Known++
+			continue
+		case found:
+			out.Known++
+			err = t.update("test_items", []column{{"pinned", true}}, column{"test_set", c.Set}, column{"id", it.ID})
+		default:
+			out.Added++
+			err = t.insertTestItem(c.Set, it)
+		}
+		if err != nil {
+			return err
+		}
+		known[it.ID] = it
+		changed = append(changed, it)
+		count(it)
+	}
+	switch {
+	case len(changed) == 0:
+		return nil
+	case pinned.Items > MaxPinnedItems || pinned.Bytes > maxPinnedBytes:
+		return fmt.Errorf(
+			"%w: test set %s may have %d added images with %d GiB in all: remove some, or use a second set",
+			inspection.ErrRefused,
+			c.Set,
+			MaxPinnedItems,
+			maxPinnedBytes>>30,
+		)
+	}
+	e := testSetEntry("testset.add", c, changed)
+	e.After = listTestItems(changed)
+	return t.audit(e)
+}
+
+func (t *tx) insertTestItem(set string, it inspection.TestItem) error {
+	image, err := json.Marshal(it.Image)
+	if err != nil {
+		return err
+	}
+	frame, err := json.Marshal(it.Frame)
+	if err != nil {
+		return err
+	}
+	label, err := labelColumns(it)
+	if err != nil {
+		return err
+	}
+	if it.Image.State != inspection.ImageKept {
+		it.Image.SHA256 = ""
+	}
+	return t.insert("test_items", append(label, []column{
+		{"test_set", set},
+		{"id", it.ID},
+		{"pinned", it.Pinned},
+		{"image_state", it.Image.State.String()},
+		{"image_size", it.Image.Size},
+		{"sha256", it.Image.SHA256},
+		{"missing", it.Missing},
+		{"file", it.File},
+		{"author", it.By},
+		{"at", micros(it.At)},
+		{"image", string(image)},
+		{"frame", string(frame)},
+	}...))
+}
+
+// labelColumns are those that a decision changes.
+func labelColumns(it inspection.TestItem) ([]column, error) {
+	boxes, err := json.Marshal(it.Boxes)
+	return []column{
+		{"kind", string(it.Kind)},
+		{"priority", priority(it)},
+		{"class", it.Class},
+		{"boxes", string(boxes)},
+	}, err
+}
+
+// RemoveTestItems removes items from a set, all or none, and audits that. With nil ids it removes the whole set. It
+// returns how many it removed. Errors: ErrNotFound for an unknown set or item, ErrInvalid if an item is defective and
+// the change has no reason.
+func (s *Store) RemoveTestItems(ctx context.Context, c inspection.TestSetChange, ids []string) (n int, err error) {
+	err = s.w.transact(ctx, func(t *tx) error {
+		action := "testset.delete"
+		terms := statement{"test_set = $1", []any{c.Set}}
+		if ids != nil {
+			action = "testset.remove"
+			terms = statement{terms.text + " AND " + t.dialect().inStrings("id", "$2"), []any{c.Set, jsonList(ids)}}
+		}
+		rows, err := selectTestSummaries(terms.text+" ORDER BY id", terms.args...).all(t.ctx, t)
+		if err != nil {
+			return err
+		}
+		var items []inspection.TestItem
+		found := map[string]bool{}
+		for _, r := range rows {
+			items = append(items, r.TestItem)
+			found[r.ID] = true
+		}
+		if at := slices.IndexFunc(ids, func(id string) bool { return !found[id] }); at >= 0 {
+			return fmt.Errorf("item %.40s of test set %s: %w", ids[at], c.Set, inspection.ErrNotFound)
+		}
+		e := testSetEntry(action, c, items)
+		e.Before = listTestItems(items)
+		defects := inspection.NewTestSet(c.Set, items).Defective()
+		e.Override = defects > 0 // it weakens the check of every later release
+		switch n = len(items); {
+		case n == 0:
+			return fmt.Errorf("test set %s: %w", c.Set, inspection.ErrNotFound)
+		case defects > 0 && strings.TrimSpace(c.Reason) == "":
+			return fmt.Errorf("%w: %d of the images are defective, and no release would be checked on them again: "+
+				"give a reason", inspection.ErrInvalid, defects)
+		}
+		if _, err := t.exec("DELETE FROM test_items WHERE "+terms.text, terms.args...); err != nil {
+			return err
+		}
+		const ofEmptySet = "test_set = $1 AND NOT EXISTS (SELECT 1 FROM test_items WHERE test_set = $1)"
+		if _, err := t.exec("DELETE FROM test_drops WHERE "+ofEmptySet, c.Set); err != nil {
+			return err
+		}
+		return t.audit(e)
+	})
+	return n, err
+}
+
+func testSetEntry(action string, c inspection.TestSetChange, items []inspection.TestItem) inspection.AuditEntry {
+	sum := inspection.NewTestSet(c.Set, items)
+	return inspection.AuditEntry{
+		Action:  action,
+		Subject: c.Set,
+		Actor:   inspection.Actor{Name: c.By},
+		Detail:  fmt.Sprintf("%d defective, %d good", sum.Defective(), sum.Good()),
+		Reason:  c.Reason,
+	}
+}
+
+// listTestItems names items for the audit log, one a line.
+func listTestItems(items []inspection.TestItem) string {
+	var list strings.Builder
+	for _, it := range items {
+		list.WriteString(strings.TrimSpace(fmt.Sprint(it.Kind, " ", it.ID, " ", it.File)) + "\n")
+	}
+	return list.String()
+}

@@ -1,0 +1,157 @@
+package testset
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
+)
+
+const (
+	pendingImageTimeout = 10 * time.Second // for a result's image that is still being written
+	pollInterval        = 100 * time.Millisecond
+	retryAfter          = time.Minute    // a failed copy, in the background
+	keepUntilAdded      = time.Hour      // an image that is about to get its item
+	keepGiven           = 24 * time.Hour // an image that gets none
+)
+
+// Images opens the image of a result, on whichever node it is.
+type Images interface {
+	Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error)
+}
+
+// ReadImage returns the image of a result, and waits for one that is still being written. ErrNotFound: it is gone for
+// good. ErrNotReady: it exists, but cannot be read now.
+func ReadImage(ctx context.Context, images Images, id inspection.ResultID) (inspection.Image, error) {
+	for start := time.Now(); ; {
+		im, state, err := readOnce(ctx, images, id)
+		if state != inspection.ImagePending || time.Since(start) > pendingImageTimeout {
+			return im, err
+		}
+		if !syncutil.Sleep(ctx, pollInterval) {
+			return im, ctx.Err()
+		}
+	}
+}
+
+// readOnce is ReadImage without the wait. The state is ImagePending only for an image that is being written.
+func readOnce(
+	ctx context.Context,
+	images Images,
+	id inspection.ResultID,
+) (inspection.Image, inspection.ImageState, error) {
+	content, info, err := images.Open(ctx, id)
+	switch {
+	case err == nil:
+		data, err := io.ReadAll(content)
+		return imageOf(info, data), inspection.ImageKept, errors.Join(err, content.Close())
+	case !errors.Is(err, inspection.ErrNotFound):
+		return inspection.Image{}, inspection.ImageKept, err
+	case info.State == inspection.ImagePending && info.Size > 0:
+		err = fmt.Errorf("%w: the image of result %s is not stored yet: try again", inspection.ErrNotReady, id)
+		return inspection.Image{}, inspection.ImagePending, err
+	case info.State == inspection.ImageKept && info.Node != "": // on a node that is no member of this one's cluster
+		err = fmt.Errorf("%w: the image of result %s is on node %s", inspection.ErrNotReady, id, info.Node)
+		return inspection.Image{}, inspection.ImageKept, err
+	}
+	return inspection.Image{}, inspection.ImageLost, err
+}
+
+func imageOf(info inspection.ImageInfo, data []byte) inspection.Image {
+	im := inspection.Image{Format: info.Format, Data: inspection.NewBuffer(nil, data)}
+	if im.Format == inspection.FormatRaw {
+		im.PixelFormat = info.PixelFormat
+		im.Width = info.Width
+		im.Height = info.Height
+		im.Stride = info.Stride
+	}
+	return im
+}
+
+// Image returns the test sets' copy of an image, on any node. info is a TestItem's, or from Keep. ErrNotFound: there is
+// none.
+func (s *Service) Image(ctx context.Context, info inspection.ImageInfo) (inspection.Image, error) {
+	data, err := s.store.TestImage(ctx, info.SHA256)
+	if err != nil {
+		return inspection.Image{}, err
+	}
+	return imageOf(info, data), nil
+}
+
+// Keep stores an image that is in no set for a day, so that each node can read it with Image.
+func (s *Service) Keep(ctx context.Context, im inspection.Image) (inspection.ImageInfo, error) {
+	return s.put(ctx, im, keepGiven)
+}
+
+func (s *Service) put(ctx context.Context, im inspection.Image, keep time.Duration) (inspection.ImageInfo, error) {
+	digest, err := s.store.PutTestImage(ctx, im.Data.Bytes(), keep)
+	return inspection.ImageInfo{
+		Format:      im.Format,
+		PixelFormat: im.PixelFormat,
+		Width:       im.Width,
+		Height:      im.Height,
+		Stride:      im.Stride,
+		Size:        int64(im.Data.Len()),
+		SHA256:      digest,
+		State:       inspection.ImageKept,
+	}, err
+}
+
+// CopyImages copies the images that items wait for. One that cannot be read now is tried again after a minute. The node
+// calls it every few seconds.
+func (s *Service) CopyImages(ctx context.Context) error {
+	return s.copyImages(ctx, retryAfter, func(inspection.ResultID) bool { return true })
+}
+
+// CopyImagesOf is CopyImages for some results, whenever they were last tried.
+func (s *Service) CopyImagesOf(ctx context.Context, ids []inspection.ResultID) error {
+	return s.copyImages(ctx, 0, func(id inspection.ResultID) bool { return slices.Contains(ids, id) })
+}
+
+func (s *Service) copyImages(ctx context.Context, retry time.Duration, wanted func(inspection.ResultID) bool) error {
+	ids, err := s.store.UncopiedTestImages(ctx, retry)
+	if err != nil {
+		return err
+	}
+	// One wait covers all images that are still being written.
+	patience, cancel := context.WithTimeout(ctx, pendingImageTimeout)
+	defer cancel()
+	for _, id := range ids {
+		if !wanted(id) {
+			continue
+		}
+		im, state, err := readOnce(ctx, s.images, id)
+		for state == inspection.ImagePending && syncutil.Sleep(patience, pollInterval) {
+			im, state, err = readOnce(ctx, s.images, id)
+		}
+		if err := s.recordCopy(ctx, id, im, err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recordCopy stores an image, or else why it could not be read.
+func (s *Service) recordCopy(ctx context.Context, id inspection.ResultID, im inspection.Image, readErr error) error {
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case errors.Is(readErr, inspection.ErrNotFound):
+		return s.store.SetTestImage(ctx, id, inspection.ImageLost, "", "the image was gone before it could be copied")
+	case readErr != nil:
+		return s.store.SetTestImage(ctx, id, inspection.ImagePending, "", readErr.Error())
+	}
+	info, err := s.put(ctx, im, keepUntilAdded)
+	if errors.Is(err, inspection.ErrDiskFull) {
+		return s.store.SetTestImage(ctx, id, inspection.ImagePending, "", err.Error())
+	}
+	if err != nil {
+		return err
+	}
+	return s.store.SetTestImage(ctx, id, inspection.ImageKept, info.SHA256, "")
+}

@@ -1,0 +1,232 @@
+package testset
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// resultsPerTransaction keeps the write lock short while many results are added.
+const resultsPerTransaction = 100
+
+// Service is safe for concurrent use. It keeps no state, so all nodes see the same sets.
+type Service struct {
+	store  *store.Store
+	images Images
+}
+
+// New returns a service. It starts nothing: see CopyImages.
+func New(st *store.Store, images Images) *Service {
+	return &Service{store: st, images: images}
+}
+
+// Items is Get for all lines.
+func (s *Service) Items(ctx context.Context, name string) (inspection.TestSet, []inspection.TestItem, error) {
+	return s.Get(ctx, name, nil)
+}
+
+// Get returns a set with its items, after it has copied the images that they wait for. If lines is not empty, it leaves
+// out the results of other lines. A recipe's own set may be empty; any other is then ErrNotFound.
+func (s *Service) Get(
+	ctx context.Context,
+	name string,
+	lines []string,
+) (inspection.TestSet, []inspection.TestItem, error) {
+	set, items, err := s.store.TestSet(ctx, name, lines)
+	var waiting []inspection.ResultID
+	for _, it := range items {
+		if it.Image.State == inspection.ImagePending {
+			waiting = append(waiting, it.Result)
+		}
+	}
+	if len(waiting) > 0 {
+		if err = s.CopyImagesOf(ctx, waiting); err == nil {
+			set, items, err = s.store.TestSet(ctx, name, lines)
+		}
+	}
+	if err == nil && len(items) == 0 && !set.Own() {
+		err = fmt.Errorf("test set %s: %w: see 'assay testsets'", name, inspection.ErrNotFound)
+	}
+	return set, items, err
+}
+
+// List returns the sets that have an item, by name. An empty recipe means all. lines is as for Get.
+func (s *Service) List(ctx context.Context, recipe string, lines []string) (sets []inspection.TestSet, _ error) {
+	names, err := s.store.TestSetNames(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		if recipe != "" && inspection.TestSetRecipe(name) != recipe {
+			continue
+		}
+		set, items, err := s.store.TestSet(ctx, name, lines)
+		if err != nil {
+			return nil, err
+		}
+		if len(items) > 0 {
+			sets = append(sets, set)
+		}
+	}
+	return sets, nil
+}
+
+// Item returns one item, or ErrNotFound.
+func (s *Service) Item(ctx context.Context, set, id string) (inspection.TestItem, error) {
+	return s.store.TestItem(ctx, set, id)
+}
+
+// AddResults adds results to a set, which it creates if needed. It leaves out those without truth, and counts them.
+// After an error some may have been added; the call may be repeated. Errors: ErrInvalid for the set's name, ErrNotFound
+// for a result, ErrRefused if the set would be too large.
+func (s *Service) AddResults(
+	ctx context.Context,
+	c inspection.TestSetChange,
+	ids []inspection.ResultID,
+) (sum inspection.TestSetAddition, _ error) {
+	if err := validateName(c.Set); err != nil {
+		return sum, err
+	}
+	for some := range slices.Chunk(ids, resultsPerTransaction) {
+		one, err := s.store.AddTestResults(ctx, c, some)
+		if err != nil {
+			return sum, err
+		}
+		sum.Added += one.Added
+		sum.Known += one.Known
+		sum.NoTruth += one.NoTruth
+	}
+	return s.finish(ctx, c.Set, sum, ids)
+}
+
+// AddMatching is AddResults for the decided results that pass a filter. Its recipe is the set's, unless it names one.
+func (s *Service) AddMatching(
+	ctx context.Context,
+	c inspection.TestSetChange,
+	q inspection.Query,
+) (inspection.TestSetAddition, error) {
+	q.Recipe = cmp.Or(q.Recipe, inspection.TestSetRecipe(c.Set))
+	q.Decided = true
+	q.Limit = resultsPerTransaction
+	var ids []inspection.ResultID
+	bulk := 0
+	for more := true; more; more = q.Cursor != "" {
+		page, err := s.store.List(ctx, q)
+		if err != nil {
+			return inspection.TestSetAddition{}, err
+		}
+		for _, r := range page.Results {
+			if len(inspection.IndividualDispositions(r.Dispositions)) == 0 {
+				bulk++
+			} else {
+				ids = append(ids, r.ID)
+			}
+		}
+		if len(ids) > store.MaxPinnedItems {
+			return inspection.TestSetAddition{}, fmt.Errorf("%w: more than %d decided results pass the filter: "+
+				"narrow it, for example by time", inspection.ErrRefused, store.MaxPinnedItems)
+		}
+		q.Cursor = page.Next
+	}
+	sum, err := s.AddResults(ctx, c, ids)
+	sum.NoTruth += bulk
+	return sum, err
+}
+
+// AddFiles adds images with the label that the caller vouches for. A file that Read refuses with ErrImage is left out
+// and named. Other errors are those of AddResults, and ErrDiskFull.
+func (s *Service) AddFiles(
+	ctx context.Context,
+	c inspection.TestSetChange,
+	view, reference string,
+	files []inspection.LabelledFile,
+) (inspection.TestSetAddition, error) {
+	err := errors.Join(
+		validateName(c.Set),
+		inspection.ValidName("view", view),
+		inspection.ValidName("reference", reference),
+	)
+	if err != nil {
+		return inspection.TestSetAddition{}, err
+	}
+	var items []inspection.TestItem
+	var unreadable []string
+	for _, f := range files {
+		im, err := f.Read()
+		if errors.Is(err, inspection.ErrImage) {
+			unreadable = append(unreadable, fmt.Sprintf("%s: %v", f.Name, err))
+			continue
+		}
+		it := inspection.TestItem{Kind: inspection.TestGood, Frame: inspection.Frame{View: view, Reference: reference}}
+		if err == nil {
+			it.Image, err = s.put(ctx, im, keepUntilAdded)
+		}
+		if err != nil {
+			return inspection.TestSetAddition{}, fmt.Errorf("%s: %w", f.Name, err)
+		}
+		it.ID = it.Image.SHA256[:32]
+		it.File = cmp.Or(f.Name, it.ID)
+		if f.Defective {
+			it.Kind = inspection.TestDefect
+			it.Class = f.Class
+			it.Boxes = f.Boxes
+		}
+		items = append(items, it)
+	}
+	// The defective ones first: of an image that has both labels, that one counts.
+	slices.SortStableFunc(items, func(a, b inspection.TestItem) int { return cmp.Compare(a.Kind, b.Kind) })
+	sum, err := s.store.AddTestFiles(ctx, c, items)
+	if err != nil {
+		return sum, err
+	}
+	sum.Rejected = append(unreadable, sum.Rejected...)
+	return s.finish(ctx, c.Set, sum, nil)
+}
+
+// finish copies the images of added results, and completes the summary.
+func (s *Service) finish(
+	ctx context.Context,
+	name string,
+	sum inspection.TestSetAddition,
+	added []inspection.ResultID,
+) (_ inspection.TestSetAddition, err error) {
+	if err := s.CopyImagesOf(ctx, added); err != nil {
+		return sum, err
+	}
+	var items []inspection.TestItem
+	sum.Set, items, err = s.store.TestSet(ctx, name, nil)
+	for _, it := range items {
+		if it.Image.State != inspection.ImageKept && slices.Contains(added, it.Result) {
+			sum.Missing = append(sum.Missing, it.Name())
+		}
+	}
+	return sum, err
+}
+
+// Remove removes items, all or none. See store.Store.RemoveTestItems for the errors.
+func (s *Service) Remove(ctx context.Context, c inspection.TestSetChange, ids []string) (int, error) {
+	if len(ids) == 0 {
+		return 0, fmt.Errorf("%w: no item is named: give their ids, or delete the whole set", inspection.ErrInvalid)
+	}
+	return s.store.RemoveTestItems(ctx, c, ids)
+}
+
+// Delete removes all items of a set. A recipe's own set then grows again from the next decisions.
+func (s *Service) Delete(ctx context.Context, c inspection.TestSetChange) (int, error) {
+	return s.store.RemoveTestItems(ctx, c, nil)
+}
+
+func validateName(name string) error {
+	recipe, label, named := strings.Cut(name, ":")
+	if recipe == "" || named && strings.TrimSpace(label) == "" {
+		return fmt.Errorf("%w: test set %q: write RECIPE for a recipe's own set, or RECIPE:LABEL",
+			inspection.ErrInvalid, name)
+	}
+	return inspection.ValidName("test set", name)
+}
