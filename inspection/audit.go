@@ -1,6 +1,7 @@
 package inspection
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -18,8 +19,17 @@ type Actor struct {
 	From string // a network address, a socket or a file
 }
 
-// RoleSystem is the role of a node that acts by itself.
-const RoleSystem = "system"
+// The roles of actors without a credential.
+const (
+	RoleSystem    = "system"    // a node that acts by itself
+	RoleAnonymous = "anonymous" // a caller who proved no identity
+)
+
+// The actions that the store records when it may have gone back in time.
+const (
+	ActionRestore       = "database.restore"
+	ActionDatabaseStart = "database.start" // of a shared database, which cannot tell a restart from a restore
+)
 
 type actorKey struct{}
 
@@ -32,6 +42,33 @@ func WithActor(ctx context.Context, a Actor) context.Context {
 func ActorOf(ctx context.Context) Actor {
 	a, _ := ctx.Value(actorKey{}).(Actor)
 	return a
+}
+
+// Complete returns a as it is if it has a role. Otherwise a holds at most a stated name, and the actor is that of ctx, or
+// else the node. A credential's name goes before the stated one.
+func (a Actor) Complete(ctx context.Context, node string) Actor {
+	if a.Role != "" {
+		return a
+	}
+	caller := ActorOf(ctx)
+	if caller.Role == "" {
+		return Actor{Name: cmp.Or(a.Name, node), Role: RoleSystem, From: caller.From}
+	}
+	caller.Name = cmp.Or(caller.Name, a.Name)
+	return caller
+}
+
+type reasonKey struct{}
+
+// WithReason returns a context whose audit entries get this reason, unless they have their own.
+func WithReason(ctx context.Context, reason string) context.Context {
+	return context.WithValue(ctx, reasonKey{}, reason)
+}
+
+// ReasonOf returns the reason in ctx, or "".
+func ReasonOf(ctx context.Context) string {
+	reason, _ := ctx.Value(reasonKey{}).(string)
+	return reason
 }
 
 // Auditor records a change that has no transaction in the store. Record cannot fail the change, which has happened: it
@@ -51,7 +88,7 @@ type AuditEntry struct {
 	Override bool   // a rule was overridden
 
 	// The log fills in those of these that are zero.
-	Actor Actor     // from the context, or else the node with RoleSystem
+	Actor Actor     // see Actor.Complete
 	ID    string    // an entry whose ID is in the log is not added again
 	At    time.Time // when it happened, by the node's clock
 	Node  string
@@ -102,8 +139,11 @@ type AuditHead struct {
 // String returns SEQ:HASH.
 func (h AuditHead) String() string { return fmt.Sprintf("%d:%s", h.Seq, h.Hash) }
 
-// ParseAuditHead parses SEQ:HASH. The error wraps ErrInvalid.
+// ParseAuditHead parses SEQ:HASH, and "" as the zero head. The error wraps ErrInvalid.
 func ParseAuditHead(s string) (AuditHead, error) {
+	if s == "" {
+		return AuditHead{}, nil
+	}
 	number, hash, _ := strings.Cut(s, ":")
 	seq, err := strconv.ParseUint(number, 10, 63)
 	sum, hexErr := hex.DecodeString(hash)
@@ -123,5 +163,6 @@ type AuditQuery struct {
 	// After and Before are exclusive bounds of Seq.
 	After, Before uint64
 	OldestFirst   bool
+	Brief         bool // leave Before and After of the entries empty
 	Limit         int
 }

@@ -1,6 +1,9 @@
 package inspection
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // Sentinel errors. Packages wrap them with context; server maps them to gRPC and HTTP codes in one place.
 var (
@@ -8,6 +11,9 @@ var (
 	ErrInvalid = errors.New("invalid")
 	// ErrNotFound means that the result, recipe, model or image does not exist.
 	ErrNotFound = errors.New("not found")
+	// ErrOtherLine is ErrNotFound for a record that the caller may not see. The caller cannot tell them apart, but the
+	// audit log counts this one as a denial.
+	ErrOtherLine = fmt.Errorf("%w", ErrNotFound)
 	// ErrUnknownRecipe means that the frame names a recipe that this node does not have.
 	ErrUnknownRecipe = errors.New("unknown recipe")
 	// ErrUnknownModel means that a recipe or peer names a model, version or digest that this node does not have.

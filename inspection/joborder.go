@@ -126,3 +126,24 @@ func (o *JobOrder) CleanNames() {
 		*s = CleanName(*s)
 	}
 }
+
+// AuditEntry describes the step to o from the order before it, which is zero for a station's first.
+func (o JobOrder) AuditEntry(before JobOrder) AuditEntry {
+	return AuditEntry{
+		Action:  "job.set",
+		Subject: o.Line + "/" + o.Station,
+		Before:  before.auditText(),
+		After:   o.auditText(),
+		Detail:  fmt.Sprintf("lot %q, recipe %q", o.Lot, o.Recipe),
+		Actor:   Actor{Name: o.By},
+		At:      o.At,
+	}
+}
+
+func (o JobOrder) auditText() string {
+	if o.Count == 0 {
+		return ""
+	}
+	return fmt.Sprintf("lot: %q\nwork_order: %q\nproduct: %q\nrecipe: %q\nexpected: %d\n",
+		o.Lot, o.WorkOrder, o.Product, o.Recipe, o.Expected)
+}

@@ -40,3 +40,24 @@ func (r Release) Validate() error {
 	}
 	return nil
 }
+
+// AuditEntry describes the release, which overrides the hold of a restore.
+func (r Release) AuditEntry() AuditEntry {
+	e := AuditEntry{
+		Action:   "part.release",
+		Subject:  "all parts",
+		Detail:   "measured before the last restore",
+		Reason:   r.Reason,
+		Override: true,
+		Actor:    Actor{Name: r.By},
+	}
+	switch {
+	case r.All:
+	case len(r.Serials) == 1:
+		e.Subject = r.Serials[0]
+	default:
+		e.Subject = fmt.Sprintf("%d parts", len(r.Serials))
+		e.After = AuditJSON(r.Serials)
+	}
+	return e
+}

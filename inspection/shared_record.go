@@ -15,6 +15,8 @@ type SharedRecord struct {
 	By    string // author of this version
 	At    time.Time
 	Body  []byte
+	// Audit is stored with the record. It is set only on the way from the node that makes this version to the store.
+	Audit *AuditEntry `json:"-"`
 }
 
 // Supersedes reports whether a is a later version than b of the same record. Concurrent versions are ordered

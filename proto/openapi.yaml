@@ -2295,6 +2295,186 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List alarm events
+  /v1/audit:
+    get:
+      tags:
+        - Audit
+      description: Returns a page of entries, the latest first.
+      operationId: listAuditEntries
+      parameters:
+        - name: action
+          in: query
+          description: An action, or its noun. This and the other filters may be empty.
+          schema:
+            type: string
+        - name: actor
+          in: query
+          schema:
+            type: string
+        - name: subject
+          in: query
+          schema:
+            type: string
+        - name: from
+          in: query
+          description: Inclusive.
+          schema:
+            type: string
+            format: date-time
+        - name: to
+          in: query
+          description: Exclusive.
+          schema:
+            type: string
+            format: date-time
+        - name: overrides
+          in: query
+          description: Only entries that overrode a rule.
+          schema:
+            type: boolean
+        - name: page_size
+          in: query
+          description: 1 to 1000; 0 means 100.
+          schema:
+            type: integer
+            format: int32
+            minimum: 0
+            maximum: 1000
+        - name: page_token
+          in: query
+          description: The previous page's next_page_token.
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListAuditEntriesResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List audit entries
+  /v1/audit/entries/{seq}:
+    get:
+      tags:
+        - Audit
+      description: Returns one entry, with what its subject was before and after.
+      operationId: getAuditEntry
+      parameters:
+        - name: seq
+          in: path
+          required: true
+          schema:
+            type: string
+            pattern: ^-?[0-9]+$
+            example: "17"
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GetAuditEntryResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get audit entry
+  /v1/audit/verify:
+    get:
+      tags:
+        - Audit
+      description: Checks the hash chain, and compares it with the node's copy. A fault of the log is an answer, and no error.
+      operationId: verifyAudit
+      parameters:
+        - name: head
+          in: query
+          description: 'A head that was noted earlier, as SEQ:HASH. The log must contain it. Empty: none.'
+          schema:
+            type: string
+        - name: after
+          in: query
+          description: 'Check only the entries after this one. 0: all.'
+          schema:
+            type: string
+            pattern: ^-?[0-9]+$
+            example: "17"
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/VerifyAuditResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Verify audit
+  /v1/audit/export:
+    get:
+      tags:
+        - Audit
+      description: Streams the log as JSON lines, the oldest first. If the export fails midway, the connection is reset.
+      operationId: exportAudit
+      parameters:
+        - name: after
+          in: query
+          description: 'Only the entries after this one. 0: all.'
+          schema:
+            type: string
+            pattern: ^-?[0-9]+$
+            example: "17"
+      responses:
+        "200":
+          description: The entries, one on each line.
+          content:
+            application/x-ndjson:
+              schema:
+                type: string
+                format: binary
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Export audit
   /v1/settings:
     get:
       tags:
@@ -2929,7 +3109,7 @@ paths:
             type: string
         - name: by
           in: query
-          description: The requester's name, for the audit trail.
+          description: The requester's name, for the audit log.
           schema:
             type: string
             enum:
@@ -2942,7 +3122,7 @@ paths:
               - location
         - name: reason
           in: query
-          description: For the audit trail.
+          description: For the audit log.
           schema:
             type: string
       responses:
@@ -3390,10 +3570,10 @@ components:
           type: string
         by:
           type: string
-          description: The requester's name, for the audit trail.
+          description: The requester's name, for the audit log.
         reason:
           type: string
-          description: For the audit trail.
+          description: For the audit log.
         base:
           type: integer
           description: 'The revision of the activation that this one replaces. 0: the one that is active when the request arrives.'
@@ -3673,6 +3853,67 @@ components:
           description: In the order of the changes.
       required:
         - outcomes
+    AuditEntry:
+      type: object
+      properties:
+        seq:
+          type: string
+          description: 1, 2, 3, without gaps.
+          pattern: ^-?[0-9]+$
+          example: "17"
+        time:
+          type: string
+          description: When it happened, by the node's clock. Order entries by seq.
+          format: date-time
+          nullable: true
+        node:
+          type: string
+        actor:
+          type: string
+          description: The name of the credential. With the roles local and anonymous it is only what the caller stated, or empty.
+        role:
+          type: string
+          description: The role of the credential, or local, anonymous or system.
+        from:
+          type: string
+          description: An IP address, the name of a socket, or "file".
+        action:
+          type: string
+          description: NOUN.VERB, such as recipe.change or access.deny. Later versions may add actions.
+        subject:
+          type: string
+          description: The name or id of what was changed, or the first call that was denied.
+        detail:
+          type: string
+          description: Further facts, in one line.
+        reason:
+          type: string
+          description: Why, in the actor's words.
+        override:
+          type: boolean
+          description: A rule was overridden.
+        count:
+          type: integer
+          description: 'How often it happened: more than 1 only for denials.'
+          format: int32
+        hash:
+          type: string
+          description: SHA-256 of the entry and of the hash before it, in hex.
+      description: One change, or the denials of one caller at one node in one minute.
+      required:
+        - seq
+        - time
+        - node
+        - actor
+        - role
+        - from
+        - action
+        - subject
+        - detail
+        - reason
+        - override
+        - count
+        - hash
     BlockingBoard:
       type: object
       properties:
@@ -4698,6 +4939,27 @@ components:
         - camera
         - session
         - seq
+    GetAuditEntryResponse:
+      type: object
+      properties:
+        entry:
+          allOf:
+            - $ref: '#/components/schemas/AuditEntry'
+          nullable: true
+        before:
+          type: string
+          description: 'The subject as text, without secrets. Empty: it did not exist.'
+        after:
+          type: string
+          description: 'For denials: a line for each call.'
+        diff:
+          type: string
+          description: From before to after, in the unified format.
+      required:
+        - entry
+        - before
+        - after
+        - diff
     GetJobResponse:
       type: object
       properties:
@@ -5355,6 +5617,19 @@ components:
             $ref: '#/components/schemas/Alarm'
       required:
         - alarms
+    ListAuditEntriesResponse:
+      type: object
+      properties:
+        entries:
+          type: array
+          items:
+            $ref: '#/components/schemas/AuditEntry'
+        nextPageToken:
+          type: string
+          description: Empty on the last page.
+      required:
+        - entries
+        - nextPageToken
     ListContainmentItemsResponse:
       type: object
       properties:
@@ -6592,10 +6867,10 @@ components:
       properties:
         by:
           type: string
-          description: The requester's name, for the audit trail.
+          description: The requester's name, for the audit log.
         reason:
           type: string
-          description: For the audit trail.
+          description: For the audit log.
         base:
           type: integer
           description: 'The revision of the activation to undo. 0: the one that is active when the request arrives.'
@@ -7316,6 +7591,38 @@ components:
         - VERDICT_REVIEW
         - VERDICT_FAIL
       type: string
+    VerifyAuditResponse:
+      type: object
+      properties:
+        intact:
+          type: boolean
+        entries:
+          type: string
+          description: How many entries were checked before the end or the fault.
+          pattern: ^-?[0-9]+$
+          example: "17"
+        head:
+          type: string
+          description: The last entry of an intact log, as SEQ:HASH. Keep it where the plant's admins cannot change it.
+        fault:
+          type: string
+          description: The first fault, and the entry that it concerns.
+        faultSeq:
+          type: string
+          pattern: ^-?[0-9]+$
+          example: "17"
+        notes:
+          type: array
+          items:
+            type: string
+          description: What else a reader must know, such as a restore.
+      required:
+        - intact
+        - entries
+        - head
+        - fault
+        - faultSeq
+        - notes
     VersionScore:
       type: object
       properties:
@@ -7472,6 +7779,8 @@ tags:
     name: Reports
   - description: Trouble at a station, a disk or a consumer.
     name: Alarms
+  - description: The append-only record of every change and every denied access. It is for admins, and for engineers of all lines.
+    name: Audit
   - description: 'The plant''s settings: parts, arming, alarms, delivery, stats and retention. Only an admin may read or change them.'
     name: Settings
   - description: 'A recipe holds a product''s settings: model, thresholds and regions.'

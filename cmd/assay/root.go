@@ -102,6 +102,7 @@ func addCommands(a *cli.App, root *cobra.Command) {
 		admin.KeysCommand(a),
 		admin.UsersCommand(a),
 		admin.CertsCommand(a),
+		admin.AuditCommand(a),
 	)
 	group("Try it",
 		demo.Command(a),

@@ -9,21 +9,18 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// retiredDigest stands for the content of a revision that retires its recipe.
-const retiredDigest = "retired"
-
 // Retirement returns the change after which no node has the recipe. The caller adds base, author and reason.
 func Retirement(name string) inspection.ConfigChange {
 	return inspection.ConfigChange{
 		Kind:   inspection.RevisionRecipe,
 		Name:   name,
-		Digest: retiredDigest,
+		Digest: inspection.RetiredDigest,
 		Body:   []byte("# retired\n"),
 	}
 }
 
 // IsRetirement reports whether a revision was made of a Retirement.
-func IsRetirement(r inspection.Revision) bool { return r.Digest == retiredDigest }
+func IsRetirement(r inspection.Revision) bool { return r.Digest == inspection.RetiredDigest }
 
 // Change returns the change that makes r the active revision. text is what r was parsed from; its first line gives the
 // base, see inspection.SplitBase. The caller adds author and reason.

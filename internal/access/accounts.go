@@ -265,8 +265,11 @@ func (users *userTable) checkPassword(ctx context.Context, name, password string
 	if err != nil {
 		return Account{}, err
 	}
-	if !ok || a.Removed || subtle.ConstantTimeCompare(hash, a.Hash) != 1 {
+	if !ok || a.Removed {
 		return Account{}, errBadLogin
+	}
+	if subtle.ConstantTimeCompare(hash, a.Hash) != 1 {
+		return Account{}, WrongPasswordError{Account: name}
 	}
 	return a, nil
 }

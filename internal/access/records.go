@@ -59,7 +59,7 @@ func (r *recordTable) save(ctx context.Context, by, name string, value any) erro
 		return fmt.Errorf("read %s %s: %w", r.kind, name, err)
 	}
 	r.mu.Lock()
-	count := r.records[name].Count + 1
+	last := r.records[name]
 	stale := slices.ContainsFunc(stored, func(a inspection.SharedRecord) bool {
 		return a.Name == name && r.isNewer(a)
 	})
@@ -73,10 +73,11 @@ func (r *recordTable) save(ctx context.Context, by, name string, value any) erro
 		inspection.SharedRecord{
 			Kind:  r.kind,
 			Name:  name,
-			Count: count,
+			Count: last.Count + 1,
 			By:    by,
 			At:    now(),
 			Body:  body,
+			Audit: auditEntry(r.kind, name, by, last.Body, body),
 		},
 	)
 	if err != nil {

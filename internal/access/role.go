@@ -46,6 +46,7 @@ const (
 	Repair                     // record repairs
 	Assign                     // set job orders and serials, replay webhooks
 	Manage                     // upload, activate, measure and remove models
+	Audit                      // read the audit log
 	RunModels                  // the Open Inference Protocol
 	Peer                       // forward frames from another node
 	Join                       // fetch the secrets for joining the cluster
@@ -60,10 +61,10 @@ var rights = map[Role][]Right{
 	Viewer:   {Observe, Read},
 	MES:      {Observe, Read, Repair, Assign},
 	Reviewer: {Observe, Read, Decide, Repair},
-	Engineer: {Observe, Read, Decide, Repair, Manage},
+	Engineer: {Observe, Read, Decide, Repair, Manage, Audit},
 	Infer:    {RunModels},
 	Invited:  {Join},
-	Local:    {Maintain, Inspect, Observe, Read, Decide, Repair, Assign, Manage, RunModels},
+	Local:    {Maintain, Inspect, Observe, Read, Decide, Repair, Assign, Manage, Audit, RunModels},
 	Node:     {Observe, Read, Peer},
 }
 

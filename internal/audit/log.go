@@ -4,99 +4,202 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"iter"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/atomicfile"
 )
 
-// recordTimeout is how long Record waits for its turn at the database before it spools the entry.
-const recordTimeout = 2 * time.Second
+const (
+	// recordTimeout is how long an entry waits for its turn at the database before it is spooled.
+	recordTimeout = 2 * time.Second
+	// pageSize is how many entries are read or written at once. Frames wait for a write, so it is small.
+	pageSize    = 100
+	spoolPrefix = "spool-"
+)
 
 // Store holds the chain; see package store.
 type Store interface {
 	AppendAudit(ctx context.Context, entries ...inspection.AuditEntry) error
+	AuditEntries(ctx context.Context, q inspection.AuditQuery) ([]inspection.AuditEntry, error)
 }
 
 // Config configures a Log.
 type Config struct {
-	Node string
-	Dir  string // the log's own directory; it is created
-	Now  func() time.Time
+	Node  string
+	Plant string // identifies the log: the same for a database and its backups
+	Dir   string // for the spool and the copy; it is created
+	Now   func() time.Time
 }
 
 // Log is the audit log as one node sees it. It is safe for concurrent use.
 type Log struct {
-	cfg   Config
-	store Store
-	log   *slog.Logger
+	cfg     Config
+	store   Store
+	log     *slog.Logger
+	denials denials
+
+	following chan struct{} // a mutex whose wait can be cancelled; guards copy
+	copy      copyFile
 }
 
 var _ inspection.Auditor = (*Log)(nil)
 
-// Open returns the log. The caller calls Flush about once a second.
+// Open returns the log. The caller calls Flush and Follow about once a second, and Close at the end.
 func Open(cfg Config, store Store, log *slog.Logger) (*Log, error) {
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("audit: %w", err)
 	}
-	return &Log{cfg: cfg, store: store, log: log}, nil
+	// A node that moves to another plant's database begins another copy.
+	name := fmt.Sprintf("copy-%.4x.jsonl", sha256.Sum256([]byte(cfg.Plant)))
+	return &Log{
+		cfg:       cfg,
+		store:     store,
+		log:       log,
+		following: make(chan struct{}, 1),
+		copy:      copyFile{path: filepath.Join(cfg.Dir, name)},
+	}, nil
+}
+
+// Close records the denials of the current minute.
+func (l *Log) Close(ctx context.Context) error {
+	l.add(ctx, l.denials.take(time.Time{}))
+	return nil
 }
 
 // Record adds an entry for a change that has happened. If the database does not take it, Flush adds it later, once.
 func (l *Log) Record(ctx context.Context, e inspection.AuditEntry) {
-	e.Actor = cmp.Or(e.Actor, inspection.ActorOf(ctx))
-	e.ID = cmp.Or(e.ID, rand.Text()) // a commit that seemed to fail may have succeeded
+	e.Actor = e.Actor.Complete(ctx, l.cfg.Node)
+	e.Reason = cmp.Or(e.Reason, inspection.ReasonOf(ctx))
 	if e.At.IsZero() {
 		e.At = l.cfg.Now()
 	}
+	l.add(ctx, []inspection.AuditEntry{e})
+}
+
+func (l *Log) add(ctx context.Context, entries []inspection.AuditEntry) {
+	if len(entries) == 0 {
+		return
+	}
+	for i := range entries { // a commit that seemed to fail may have succeeded
+		entries[i].ID = cmp.Or(entries[i].ID, rand.Text())
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
-	refused := l.store.AppendAudit(ctx, e)
+	refused := l.store.AppendAudit(ctx, entries...)
 	if refused == nil {
 		return
 	}
-	if err := l.spool(e); err != nil {
-		l.log.Error("an audit entry is lost", "entry", e, "error", errors.Join(refused, err))
+	if err := l.spool(entries); err != nil {
+		l.log.Error("neither the database nor the disk takes audit entries: they are only here",
+			"entries", entries, "error", errors.Join(refused, err))
 	}
 }
 
 // spool keeps entries in a file of their own. The names sort by time.
-func (l *Log) spool(entries ...inspection.AuditEntry) error {
+func (l *Log) spool(entries []inspection.AuditEntry) error {
 	data, err := json.Marshal(entries)
 	if err != nil {
 		return err
 	}
-	name := fmt.Sprintf("spool-%020d-%s.json", l.cfg.Now().UnixNano(), rand.Text())
+	name := fmt.Sprintf("%s%020d-%s.json", spoolPrefix, l.cfg.Now().UnixNano(), rand.Text())
 	return atomicfile.Write(filepath.Join(l.cfg.Dir, name), data, 0o600)
 }
 
-// Flush adds the spooled entries to the log.
+// Flush adds the denials of past minutes and the spooled entries. Without any, it does not use the database.
 func (l *Log) Flush(ctx context.Context) error {
-	files, err := filepath.Glob(filepath.Join(l.cfg.Dir, "spool-*.json"))
+	l.add(ctx, l.denials.take(l.minute()))
+	files, err := os.ReadDir(l.cfg.Dir)
 	if err != nil {
 		return err
 	}
+	var unreadable []error // such a file must not hold up the others
 	for _, file := range files {
-		data, err := os.ReadFile(file)
-		if err != nil {
-			return err
+		if !strings.HasPrefix(file.Name(), spoolPrefix) {
+			continue
 		}
+		path := filepath.Join(l.cfg.Dir, file.Name())
 		var entries []inspection.AuditEntry
-		if err := json.Unmarshal(data, &entries); err != nil {
-			return fmt.Errorf("%s: %w", file, err)
+		data, err := os.ReadFile(path)
+		if err == nil {
+			err = json.Unmarshal(data, &entries)
+		}
+		if err != nil {
+			unreadable = append(unreadable, fmt.Errorf("%s: %w: move the file away", path, err))
+			continue
 		}
 		if err := l.store.AppendAudit(ctx, entries...); err != nil {
 			return err
 		}
-		if err := os.Remove(file); err != nil {
+		if err := os.Remove(path); err != nil {
+			return err
+		}
+	}
+	return errors.Join(unreadable...)
+}
+
+// Entries returns a page of entries, the latest first unless q says otherwise.
+func (l *Log) Entries(ctx context.Context, q inspection.AuditQuery) ([]inspection.AuditEntry, error) {
+	return l.store.AuditEntries(ctx, q)
+}
+
+// entriesAfter yields the stored entries after seq, in order. It ends after an error.
+func (l *Log) entriesAfter(ctx context.Context, seq uint64) iter.Seq2[inspection.AuditEntry, error] {
+	return func(yield func(inspection.AuditEntry, error) bool) {
+		for {
+			page, err := l.pageAfter(ctx, seq)
+			if err != nil {
+				yield(inspection.AuditEntry{}, err)
+				return
+			}
+			for _, e := range page {
+				if !yield(e, nil) {
+					return
+				}
+				seq = e.Seq
+			}
+			if len(page) < pageSize {
+				return
+			}
+		}
+	}
+}
+
+func (l *Log) pageAfter(ctx context.Context, seq uint64) ([]inspection.AuditEntry, error) {
+	return l.store.AuditEntries(ctx, inspection.AuditQuery{After: seq, OldestFirst: true, Limit: pageSize})
+}
+
+// Export writes the entries after seq as JSON lines, each with one Write.
+func (l *Log) Export(ctx context.Context, after uint64, w io.Writer) error {
+	for e, err := range l.entriesAfter(ctx, after) {
+		if err == nil {
+			err = writeLine(w, e)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// Verify compares the log with this node's copy, and checks its chain. A fault of the log is in the report, and is no
+// error.
+func (l *Log) Verify(ctx context.Context, check Check) (Report, error) {
+	unfollowed := l.Follow(ctx)
+	report, err := check.run(l.entriesAfter(ctx, check.After))
+	if unfollowed != nil {
+		l.log.Error("the audit log was not compared with this node's copy", "error", unfollowed)
+		report.Notes = append(report.Notes, "The log was not compared with the node's copy: see the node's log.")
+	}
+	return report, err
 }

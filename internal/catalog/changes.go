@@ -123,6 +123,7 @@ func (c *Catalog) RetireRecipe(
 	change.Base = req.Base
 	change.Author = req.By
 	change.Reason = "retired: " + req.Reason
+	change.Override = force
 	if err := c.plant.Sync(ctx); err != nil {
 		return active, false, err
 	}

@@ -381,7 +381,7 @@ func (n *Node) Run(ctx context.Context) error {
 	work.Go(func() { n.versions.Run(ctx) })
 	work.Go(func() { n.stations.Run(ctx) })
 	work.Go(func() { n.alarms.Run(ctx) })
-	work.Go(func() { n.runEverySecond(ctx, "audit entries wait on this node's disk", n.audit.Flush) })
+	n.startAuditTasks(ctx, &work)
 	n.startSettingsTasks(ctx, &work)
 	n.startStatsFlush(ctx, &work)
 	n.startAccessTasks(ctx, &work)

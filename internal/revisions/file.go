@@ -100,7 +100,7 @@ func (l *Log) checkAndSubmit(
 			return inspection.Revision{}, err
 		}
 	}
-	active, err := l.Submit(ctx, c)
+	active, err := l.Submit(inspection.WithActor(ctx, inspection.Actor{From: "file"}), c)
 	if err != nil {
 		return inspection.Revision{}, err
 	}

@@ -49,12 +49,12 @@ type authenticator struct {
 	credentials Authenticator
 	tls         TLSProvider // nil: the node has no TLS
 	errs        *apierror.Reporter
+	audit       inspection.Auditor
 	log         *slog.Logger
 
 	proxy  ProxyConfig
 	groups func() []access.Group
 	visits visits
-	audit  inspection.Auditor
 }
 
 // listenerKind decides whether a connection must authenticate. The remote address never does: behind a proxy or a

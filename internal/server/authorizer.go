@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"path/filepath"
+	"path"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
@@ -72,7 +72,7 @@ func (a *authorizer) admit(ctx context.Context, call *tap.Info) (context.Context
 	}
 	if err != nil {
 		a.refused.Inc()
-		return ctx, apierror.From(err).Status()
+		return ctx, a.errs.Status(admitted, path.Base(call.FullMethodName), err)
 	}
 	if a.admitInfer != nil && call.FullMethodName == inferencepb.GRPCInferenceService_ModelInfer_FullMethodName {
 		if err := a.admitInfer(ctx); err != nil {
@@ -93,7 +93,7 @@ func (a *authorizer) wrapHTTP(pattern string, next http.Handler) http.Handler {
 		ctx, err := authorize(r.Context(), rule, who, stripPort(r.RemoteAddr), err)
 		if err != nil {
 			a.refused.Inc()
-			a.errs.WriteHTTP(w, r, err)
+			a.errs.WriteHTTP(w, r.WithContext(ctx), err)
 			return
 		}
 		if valid != nil {
@@ -105,8 +105,11 @@ func (a *authorizer) wrapHTTP(pattern string, next http.Handler) http.Handler {
 	})
 }
 
-// authorize checks the result of identify against a rule, and returns a context that carries the principal.
+// authorize checks the result of identify against a rule, and returns a context that carries the principal. With
+// an error it carries only the actor, for the audit log.
 func authorize(ctx context.Context, r rule, who access.Principal, from string, err error) (context.Context, error) {
+	role := cmp.Or(string(who.Role), inspection.RoleAnonymous)
+	ctx = inspection.WithActor(ctx, inspection.Actor{Name: who.Name, Role: role, From: from})
 	if r.right != access.Public { // public calls ignore an invalid key
 		if err == nil {
 			err = r.check(who)
@@ -115,14 +118,13 @@ func authorize(ctx context.Context, r rule, who access.Principal, from string, e
 			return ctx, err
 		}
 	}
-	ctx = inspection.WithActor(ctx, inspection.Actor{Name: who.Name, Role: string(who.Role), From: from})
 	return access.WithCaller(ctx, who), nil
 }
 
 // origin returns where a gRPC call comes from: the caller's IP address, or the name of the node's socket.
 func origin(p *peer.Peer) string {
 	if p.LocalAddr != nil && p.LocalAddr.Network() == "unix" {
-		return filepath.Base(p.LocalAddr.String())
+		return path.Base(p.LocalAddr.String())
 	}
 	return stripPort(p.Addr.String())
 }

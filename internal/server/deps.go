@@ -103,7 +103,7 @@ type Deps struct {
 
 	// Security.
 	Access       Access
-	Audit        inspection.Auditor
+	Audit        Audit
 	SSOGroups    func() []access.Group // the plant's sso.groups; required with Config.Proxy.Networks
 	Certificates Certificates
 	LocalPeers   TLSProvider // for nodes that call a plain loopback gRPC port over TLS; nil: there are none
@@ -132,6 +132,7 @@ func (d *Deps) validate() error {
 		{"Cluster", d.Cluster == nil},
 		{"Alarms", d.Alarms == nil},
 		{"Access", d.Access == nil},
+		{"Audit", d.Audit == nil},
 	} {
 		if dep.missing {
 			return fmt.Errorf("%w: server.Deps.%s is nil: fill it in", inspection.ErrInvalid, dep.name)

@@ -10,14 +10,17 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server/apierror"
 )
 
 // withHostCheck rejects unknown Host headers to prevent DNS rebinding: a web page can point its own name at this node,
 // and the browser then treats the node as same-origin.
-func withHostCheck(hosts []string, next http.Handler) http.Handler {
+func withHostCheck(hosts []string, errs *apierror.Reporter, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !isKnownHost(hosts, r.Host) {
+			errs.NoteDenial(inspection.Actor{From: stripPort(r.RemoteAddr)}, "HTTP request",
+				fmt.Errorf("%w: its host name is not in listen.hosts", inspection.ErrForbidden))
 			apierror.Response{
 				HTTPStatus: http.StatusMisdirectedRequest,
 				Code:       codes.PermissionDenied,

@@ -1,18 +1,25 @@
 package server
 
 import (
+	"fmt"
 	"log"
 	"log/slog"
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/assay-vision/assay/inspection"
 )
 
 // newHTTPServer puts the routes behind the checks that cover every request, whether or not a route matches.
 func newHTTPServer(cfg Config, deps Deps, routes *router, recovery recovery) *http.Server {
 	// CSRF protection: foreign pages must not act on a reachable node, or use a session.
-	handler := http.NewCrossOriginProtection().Handler(routes.mux)
-	handler = withHostCheck(cfg.Hosts, handler)
+	errs := routes.authz.errs
+	csrf := http.NewCrossOriginProtection()
+	csrf.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		errs.WriteHTTP(w, r, fmt.Errorf("%w: a page of another origin sent this request", inspection.ErrForbidden))
+	}))
+	handler := withHostCheck(cfg.Hosts, errs, csrf.Handler(routes.mux))
 	if !cfg.RequiresAuth(cfg.HTTPAddress) {
 		handler = routes.authz.refuseProxied(handler)
 	}
@@ -34,7 +41,7 @@ func newHTTPServer(cfg Config, deps Deps, routes *router, recovery recovery) *ht
 		HTTP2: &http.HTTP2Config{MaxReadFrameSize: 16 << 10},
 	}
 	if cfg.RequiresAuth(cfg.HTTPAddress) {
-		server.TLSConfig = deps.Certificates.ServerTLSConfig()
+		server.TLSConfig = withHandshakeDenials(deps.Certificates.ServerTLSConfig(), errs)
 	}
 	return server
 }

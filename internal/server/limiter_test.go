@@ -17,7 +17,7 @@ import (
 )
 
 func newTestLimiter() *limiter {
-	return newLimiter(Default(), apierror.NewReporter(slog.New(slog.DiscardHandler), nil), nil)
+	return newLimiter(Default(), apierror.NewReporter(slog.New(slog.DiscardHandler), nil, nil), nil)
 }
 
 // beginViewerCall opens a call of a viewer, and returns its context.

@@ -129,6 +129,12 @@ var rules = ruleTable{
 		"POST /v1/models/{name}/rollback",
 		"DELETE /v1/models/{name}/versions/{version}",
 	},
+	{access.Audit, scopeNode}: {
+		"/assay.v1.AuditService/ListAuditEntries", "GET /v1/audit",
+		"/assay.v1.AuditService/GetAuditEntry", "GET /v1/audit/entries/{seq}",
+		"/assay.v1.AuditService/VerifyAudit", "GET /v1/audit/verify",
+		"/assay.v1.AuditService/ExportAudit", "GET /v1/audit/export",
+	},
 	{access.Peer, scopeNode}: {
 		"/assay.v1.HolderService/ForwardArm",
 		"/assay.v1.HolderService/ForwardModbus",

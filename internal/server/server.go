@@ -55,7 +55,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 // assemble puts the services behind the checks that every call passes.
 func assemble(cfg Config, deps Deps, lis *listeners) *Server {
 	drain := transport.NewDrain()
-	errs := apierror.NewReporter(deps.Log, deps.Registerer)
+	errs := apierror.NewReporter(deps.Log, deps.Registerer, countDenials(deps.Audit))
 	waiting := &api.WaitingBoards{}
 	w := &wiring{
 		cfg:       cfg,
@@ -73,10 +73,10 @@ func assemble(cfg Config, deps Deps, lis *listeners) *Server {
 		credentials: deps.Access,
 		tls:         deps.Certificates,
 		errs:        errs,
+		audit:       deps.Audit,
 		log:         deps.Log,
 		proxy:       cfg.Proxy,
 		groups:      deps.SSOGroups,
-		audit:       deps.Audit,
 	}
 	authz := newAuthorizer(authn, errs, deps.Registerer)
 	limits := newLimiter(cfg, errs, deps.Registerer)
@@ -134,13 +134,15 @@ func newGRPCServer(cfg Config, deps Deps, authz *authorizer, recovery recovery) 
 		creds.certificates = deps.Certificates
 	}
 	if creds.certificates != nil {
-		creds.TransportCredentials = credentials.NewTLS(creds.certificates.ServerTLSConfig())
+		creds.TransportCredentials = credentials.NewTLS(
+			withHandshakeDenials(creds.certificates.ServerTLSConfig(), authz.errs),
+		)
 	}
 
 	options := []grpc.ServerOption{
 		grpc.Creds(creds),
 		grpc.InTapHandle(recovery.wrapTap(authz.admit)),
-		grpc.UnaryInterceptor(recovery.interceptUnary),
+		grpc.ChainUnaryInterceptor(recovery.interceptUnary, withReason),
 		grpc.ChainStreamInterceptor(recovery.interceptStream, cancelWithCredential),
 		grpc.MaxConcurrentStreams(uint32(cfg.MaxStreams)),
 		grpc.MaxHeaderListSize(16 << 10),

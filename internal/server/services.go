@@ -53,7 +53,6 @@ func (w *wiring) services() []service {
 		Catalog:   w.deps.Catalog,
 		Cameras:   w.deps.Cameras,
 		Errors:    w.errs,
-		Log:       w.deps.Log,
 	}
 
 	all := []service{
@@ -158,6 +157,7 @@ func (w *wiring) recordServices() []service {
 			Releases:   w.deps.Releases,
 			Drain:      w.drain,
 			Errors:     w.errs,
+			Audit:      w.deps.Audit,
 			Log:        w.deps.Log,
 		},
 		&api.QueueService{
@@ -214,7 +214,7 @@ func (w *wiring) adminServices(load api.CameraLoad) []service {
 			Cluster: w.deps.Cluster,
 			Leases:  w.deps.Leases,
 			Errors:  w.errs,
-			Log:     w.deps.Log,
+			Audit:   w.deps.Audit,
 		},
 		&api.AccessService{
 			Credentials: w.deps.Access,
@@ -222,13 +222,14 @@ func (w *wiring) adminServices(load api.CameraLoad) []service {
 			Cluster:     w.deps.Cluster,
 			Endpoints:   w.endpoints,
 			Errors:      w.errs,
-			Log:         w.deps.Log,
+			Audit:       w.deps.Audit,
 		},
 		&api.CertificateService{
 			Issuer: w.deps.Certificates,
 			Errors: w.errs,
-			Log:    w.deps.Log,
+			Audit:  w.deps.Audit,
 		},
+		&api.AuditService{Log: w.deps.Audit, Drain: w.drain, Errors: w.errs},
 	}
 	if w.deps.Settings != nil {
 		all = append(all, &api.SettingsService{Settings: w.deps.Settings, Errors: w.errs})

@@ -36,6 +36,10 @@ func (a *authenticator) routeSessions(mux *router) {
 	mux.HandleFunc("POST /v1/logout", func(w http.ResponseWriter, r *http.Request) {
 		if cookie, err := r.Cookie(sessionCookie); err == nil {
 			a.credentials.LogOut(r.Context(), cookie.Value)
+			// Anybody may call this, with any cookie.
+			if name := access.Caller(r.Context()).Name; name != "" && r.Header.Get("Authorization") == "" {
+				a.audit.Record(r.Context(), inspection.AuditEntry{Action: "session.logout", Subject: name})
+			}
 		}
 		setSessionCookie(w, "", -1)
 		// Not "storage": it holds dispositions that are still to be sent.
@@ -106,6 +110,12 @@ func (a *authenticator) handleLogin(w http.ResponseWriter, r *http.Request) {
 		a.errs.WriteHTTP(w, r, err)
 		return
 	}
+	a.audit.Record(r.Context(), inspection.AuditEntry{
+		Action:  "session.login",
+		Subject: who.Name,
+		Detail:  "with a password",
+		Actor:   inspection.Actor{Name: who.Name, Role: string(who.Role), From: stripPort(r.RemoteAddr)},
+	})
 	setSessionCookie(w, token, 0)
 	w.Header().Set("Clear-Site-Data", `"cache"`) // the previous user may not have logged out, and may see other lines
 	transport.WriteJSON(w, http.StatusOK, newIdentityResponse(who))

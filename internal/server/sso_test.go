@@ -29,6 +29,7 @@ const proxySecret = "a-secret-for-tests-and-nothing-else"
 
 // ssoServer trusts a proxy, and notes the logins that it records.
 type ssoServer struct {
+	fakeAudit
 	*secureServer
 
 	mu     sync.Mutex

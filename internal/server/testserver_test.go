@@ -98,6 +98,7 @@ func minimalDeps() server.Deps {
 		Status:     &fakeStatus{},
 		Cluster:    &fakeCluster{},
 		Access:     noKeys{},
+		Audit:      &fakeAudit{},
 	}
 }
 
@@ -135,6 +136,7 @@ func startServerWith(t *testing.T, configure func(*server.Config), replace func(
 		PeerEngine: &ts.peer,
 		Cluster:    ts.members,
 		Access:     noKeys{},
+		Audit:      &fakeAudit{},
 		Registerer: ts.reg,
 		Gatherer:   ts.reg,
 		Log:        slog.New(slog.NewTextHandler(ts.log, nil)),

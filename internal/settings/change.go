@@ -68,10 +68,13 @@ func (s *Service) check(req inspection.SettingsRequest, text inspection.Settings
 		return c, err
 	}
 	// Before the comparison, which is thus one with the revision that the change replaces.
-	if err := c.CheckBase(active); err != nil || section != config.SectionRetention || req.DeleteHistory {
+	if err := c.CheckBase(active); err != nil || section != config.SectionRetention {
 		return c, err
 	}
-	if cuts := shortened(s.Current().Retention, plant.Retention); cuts != "" {
+	cuts := shortened(s.Current().Retention, plant.Retention)
+	c.Override = cuts != ""
+	c.Detail = cuts
+	if cuts != "" && !req.DeleteHistory {
 		return c, fmt.Errorf("%w: %s. Older records are then deleted within minutes, and no rollback brings them "+
 			"back: if you mean that, add --delete-history (delete_history in the API)", inspection.ErrRefused, cuts)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +19,72 @@ func (s *Store) AppendAudit(ctx context.Context, entries ...inspection.AuditEntr
 		return fmt.Errorf("store: append to the audit log: %w", err)
 	}
 	return nil
+}
+
+// AuditEntries returns a page of the audit log, the latest first unless q says otherwise.
+func (s *Store) AuditEntries(ctx context.Context, q inspection.AuditQuery) (page []inspection.AuditEntry, err error) {
+	if q.Limit, err = pageSize(q.Limit); err != nil {
+		return nil, err
+	}
+	err = s.withQueryTimeout(ctx, func(ctx context.Context) error {
+		page, err = readAll(ctx, s, s.queryPool, selectAuditEntries(q).cancellable(s.dialect()))
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("store: read the audit log: %w", err)
+	}
+	return page, nil
+}
+
+func selectAuditEntries(q inspection.AuditQuery) query[inspection.AuditEntry] {
+	var terms []string
+	var args []any
+	where := func(applies bool, term string, arg any) {
+		if applies {
+			args = append(args, arg)
+			terms = append(terms, fmt.Sprintf("%s $%d", term, len(args)))
+		}
+	}
+	action := storableText(q.Action)
+	isNoun := action != "" && !strings.Contains(action, ".")
+	where(true, "seq >", int64(min(q.After, math.MaxInt64)))
+	where(q.Before != 0, "seq <", int64(min(q.Before, math.MaxInt64)))
+	where(action != "" && !isNoun, "action =", action)
+	where(isNoun, "action >", action+".")
+	where(isNoun, "action <", action+"/") // the character after the dot
+	where(q.Actor != "", "actor =", storableText(q.Actor))
+	where(q.Subject != "", "subject =", storableText(q.Subject))
+	where(!q.Since.IsZero(), "at >=", q.Since.UnixMicro())
+	where(!q.Until.IsZero(), "at <", q.Until.UnixMicro())
+	where(q.Overrides, "override =", 1)
+	order := "seq DESC"
+	if q.OldestFirst {
+		order = "seq"
+	}
+	from := fmt.Sprintf("audit_log WHERE %s ORDER BY %s LIMIT $%d", strings.Join(terms, " AND "), order, len(args)+1)
+	return selectRows(func(e *inspection.AuditEntry) []column {
+		columns := []column{
+			{"seq", &e.Seq},
+			{"id", &e.ID},
+			{"at", timeColumn{&e.At}},
+			{"node", &e.Node},
+			{"actor", &e.Actor.Name},
+			{"role", &e.Actor.Role},
+			{"origin", &e.Actor.From},
+			{"action", &e.Action},
+			{"subject", &e.Subject},
+			{"detail", &e.Detail},
+			{"reason", &e.Reason},
+			{"override", &e.Override},
+			{"count", &e.Count},
+			{"prev", &e.Prev},
+			{"hash", &e.Hash},
+		}
+		if q.Brief {
+			return columns
+		}
+		return append(columns, column{"before_text", &e.Before}, column{"after_text", &e.After})
+	}, from, append(args, q.Limit)...)
 }
 
 var auditHeadQuery = selectRows(func(h *inspection.AuditHead) []column {
@@ -71,8 +138,10 @@ func (t *tx) knownAuditIDs(entries []inspection.AuditEntry) ([]string, error) {
 
 // completeAuditEntry fills in the zero fields, and makes each text one that both databases and JSON return unchanged.
 func (t *tx) completeAuditEntry(e inspection.AuditEntry) inspection.AuditEntry {
-	system := inspection.Actor{Name: t.w.name, Role: inspection.RoleSystem}
-	e.Actor = cmp.Or(e.Actor, inspection.ActorOf(t.ctx), system)
+	if e.Actor.Role == "" { // else it is not the caller's own
+		e.Reason = cmp.Or(e.Reason, inspection.ReasonOf(t.ctx))
+	}
+	e.Actor = e.Actor.Complete(t.ctx, t.w.name)
 	e.ID = cmp.Or(e.ID, rand.Text())
 	e.Node = cmp.Or(e.Node, t.w.name)
 	e.Count = max(e.Count, 1)
@@ -84,9 +153,19 @@ func (t *tx) completeAuditEntry(e inspection.AuditEntry) inspection.AuditEntry {
 		&e.ID, &e.Node, &e.Actor.Name, &e.Actor.Role, &e.Actor.From,
 		&e.Action, &e.Subject, &e.Before, &e.After, &e.Detail, &e.Reason,
 	} {
-		*text = strings.ReplaceAll(strings.ToValidUTF8(*text, "\ufffd"), "\x00", "\ufffd")
+		*text = storableText(*text)
 	}
 	return e
+}
+
+func storableText(s string) string {
+	return strings.ReplaceAll(strings.ToValidUTF8(s, "\ufffd"), "\x00", "\ufffd")
+}
+
+// auditDatabase records that the database may have gone back in time. Whoever's call notices that did not cause it.
+func (t *tx) auditDatabase(action, detail string) error {
+	node := inspection.Actor{Name: t.w.name, Role: inspection.RoleSystem}
+	return t.audit(inspection.AuditEntry{Action: action, Subject: "database", Detail: detail, Actor: node})
 }
 
 func (t *tx) insertAuditEntry(e inspection.AuditEntry) error {

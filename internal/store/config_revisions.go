@@ -160,7 +160,10 @@ func (t *tx) addRevision(c inspection.ConfigChange) (inspection.Revision, error)
 		Draft:       c.Draft,
 		Rollback:    c.Rollback,
 	}
-	return r, t.insertRevision(r)
+	if err := t.insertRevision(r); err != nil {
+		return active, err
+	}
+	return r, t.audit(c.AuditEntry(active, r))
 }
 
 // revisionFloor returns the number above which revisions continue. It raises it once after each possible loss.

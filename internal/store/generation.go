@@ -74,6 +74,9 @@ func (t *tx) beginGeneration() error {
 		{"since", int64(t.server.since)},
 		{"incarnation", compute(incarnation)},
 	}, column{"one", 1})
+	if err == nil && !first {
+		err = t.auditDatabase(inspection.ActionDatabaseStart, "it was restarted, failed over, restored or imported")
+	}
 	if err != nil {
 		return err
 	}

@@ -50,6 +50,9 @@ func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o i
 		if err := t.recordCommand(subject); err != nil {
 			return err
 		}
+		if err := t.audit(o.AuditEntry(firstOrZero(last))); err != nil {
+			return err
+		}
 		return t.insertJobOrders(o)
 	})
 	if err != nil {

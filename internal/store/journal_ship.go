@@ -345,10 +345,11 @@ func (t *tx) prefetchShipment(b shipment, items []preparedEntry) {
 func (t *tx) applyShipment(b shipment, items []preparedEntry) error {
 	now := t.w.wall()
 	if b.trimmed {
-		if err := t.recordRestore(
-			"the database is older than the journal of node "+t.imageNode+" reaches",
-			now,
-		); err != nil {
+		evidence := "the database is older than the journal of node " + t.imageNode + " reaches"
+		if err := t.recordRestore(evidence, now); err != nil {
+			return err
+		}
+		if err := t.auditDatabase(inspection.ActionRestore, "the store was restored: "+evidence); err != nil {
 			return err
 		}
 	}

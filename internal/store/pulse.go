@@ -32,6 +32,7 @@ type Topic string
 // The topics.
 const (
 	TopicAlarms        Topic = "alarms" // with their checkpoints
+	TopicAudit         Topic = "audit"
 	TopicClockOffsets  Topic = "camera_clocks"
 	TopicConfig        Topic = "config"
 	TopicContainments  Topic = "containments"

@@ -94,6 +94,7 @@ func (t *tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, erro
 // addRepair records a repair with the run that decides at a station.
 func (t *tx) addRepair(p *partRow, r inspection.Repair) error {
 	before := p.Part
+	findings := len(p.StandingFindings())
 	if added, err := p.AddRepair(r); !added {
 		return err
 	}
@@ -105,7 +106,18 @@ func (t *tx) addRepair(p *partRow, r inspection.Repair) error {
 	if err != nil {
 		return err
 	}
-	return t.saveRun(p, others, runChange{before: before, revision: revision, repair: &r})
+	if err := t.saveRun(p, others, runChange{before: before, revision: revision, repair: &r}); err != nil {
+		return err
+	}
+	return t.audit(inspection.AuditEntry{
+		Action:  "part.repair",
+		Subject: r.Serial,
+		Before:  fmt.Sprintf("standing findings: %d\n", findings),
+		After:   fmt.Sprintf("standing findings: %d\n", len(p.StandingFindings())),
+		Detail:  fmt.Sprintf("at %s/%s, repaired by %s, code %q", p.Line, p.Station, r.By, r.Code),
+		Reason:  r.Note,
+		Actor:   inspection.Actor{Name: r.By},
+	})
 }
 
 // runsWithFindings reads the further runs that inspection.RetestPolicy.Apply needs besides p and others. unread stands

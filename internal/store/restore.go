@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -107,7 +108,7 @@ func (s *Store) ReleaseParts(ctx context.Context, r inspection.Release) error {
 				return err
 			}
 		}
-		return nil
+		return t.audit(r.AuditEntry())
 	})
 	if err != nil {
 		return fmt.Errorf("store: release parts: %w", err)
@@ -165,6 +166,7 @@ func (s *Store) recordStart(ctx context.Context) error {
 		}
 		if err == nil && evidence != "" { // also where the backup has no result to hold
 			_, err = t.raiseRevisionFloor(t.w.timeline.now())
+			err = cmp.Or(err, t.auditDatabase(inspection.ActionRestore, "the store was restored: "+evidence))
 		}
 		return err
 	})

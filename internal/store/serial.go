@@ -32,6 +32,9 @@ func (s *Store) SetSerial(ctx context.Context, id inspection.ResultID, serial st
 			return fmt.Errorf("%w: the part has %d frames, and a serial can be bound to at most %d: "+
 				"send the serial with the frames", inspection.ErrRefused, p.Frames(), maxBoundFrames)
 		}
+		if err := t.auditBinding(p, serial); err != nil {
+			return err
+		}
 		return t.bindSerial(p, serial)
 	})
 	if err != nil {
@@ -39,6 +42,24 @@ func (s *Store) SetSerial(ctx context.Context, id inspection.ResultID, serial st
 	}
 	s.changes.Notify()
 	return s.Part(ctx, id)
+}
+
+// auditBinding records a binding that may change what the interlock says of a serial that the station has judged. A
+// serial's first binding is production data, and comes with every part.
+func (t *tx) auditBinding(p *partRow, serial string) error {
+	runs, err := t.runsOf(&inspection.Part{Serial: serial, Line: p.Line, Station: p.Station}, 0)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(runs, func(r *partRow) bool { return p.RunID == "" || r.RunID != p.RunID }) {
+		return nil
+	}
+	return t.audit(inspection.AuditEntry{
+		Action:  "part.bind",
+		Subject: serial,
+		Detail: fmt.Sprintf("a %s run without a serial was given this one, which %s/%s had judged before",
+			p.Verdict, p.Line, p.Station),
+	})
 }
 
 // partOf returns the part that a frame belongs to, or ErrNotFound.

@@ -41,6 +41,12 @@ func (s *Store) SaveSharedRecords(
 			if err != nil {
 				return fmt.Errorf("%s %s: %w", r.Kind, r.Name, err)
 			}
+			if r.Audit != nil {
+				if err := t.audit(*r.Audit); err != nil {
+					return err
+				}
+			}
+			r.Audit = nil
 			saved = append(saved, r)
 		}
 		return nil

@@ -680,6 +680,86 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/audit": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List audit entries
+         * @description Returns a page of entries, the latest first.
+         */
+        get: operations["listAuditEntries"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/audit/entries/{seq}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get audit entry
+         * @description Returns one entry, with what its subject was before and after.
+         */
+        get: operations["getAuditEntry"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/audit/verify": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Verify audit
+         * @description Checks the hash chain, and compares it with the node's copy. A fault of the log is an answer, and no error.
+         */
+        get: operations["verifyAudit"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/audit/export": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Export audit
+         * @description Streams the log as JSON lines, the oldest first. If the export fails midway, the connection is reset.
+         */
+        get: operations["exportAudit"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/settings": {
         parameters: {
             query?: never;
@@ -1185,9 +1265,9 @@ export interface components {
          */
         ActivateModelRequest: {
             version: string;
-            /** @description The requester's name, for the audit trail. */
+            /** @description The requester's name, for the audit log. */
             by?: string;
-            /** @description For the audit trail. */
+            /** @description For the audit log. */
             reason?: string;
             /**
              * Format: int32
@@ -1347,6 +1427,43 @@ export interface components {
         ApplySettingsResponse: {
             /** @description In the order of the changes. */
             outcomes: components["schemas"]["SettingsOutcome"][];
+        };
+        /** @description One change, or the denials of one caller at one node in one minute. */
+        AuditEntry: {
+            /**
+             * @description 1, 2, 3, without gaps.
+             * @example 17
+             */
+            seq: string;
+            /**
+             * Format: date-time
+             * @description When it happened, by the node's clock. Order entries by seq.
+             */
+            time: string | null;
+            node: string;
+            /** @description The name of the credential. With the roles local and anonymous it is only what the caller stated, or empty. */
+            actor: string;
+            /** @description The role of the credential, or local, anonymous or system. */
+            role: string;
+            /** @description An IP address, the name of a socket, or "file". */
+            from: string;
+            /** @description NOUN.VERB, such as recipe.change or access.deny. Later versions may add actions. */
+            action: string;
+            /** @description The name or id of what was changed, or the first call that was denied. */
+            subject: string;
+            /** @description Further facts, in one line. */
+            detail: string;
+            /** @description Why, in the actor's words. */
+            reason: string;
+            /** @description A rule was overridden. */
+            override: boolean;
+            /**
+             * Format: int32
+             * @description How often it happened: more than 1 only for denials.
+             */
+            count: number;
+            /** @description SHA-256 of the entry and of the hash before it, in hex. */
+            hash: string;
         };
         /** @description A board that blocks a conveyor. */
         BlockingBoard: {
@@ -1898,6 +2015,15 @@ export interface components {
              */
             seq: string;
         };
+        GetAuditEntryResponse: {
+            entry: components["schemas"]["AuditEntry"] | null;
+            /** @description The subject as text, without secrets. Empty: it did not exist. */
+            before: string;
+            /** @description For denials: a line for each call. */
+            after: string;
+            /** @description From before to after, in the unified format. */
+            diff: string;
+        };
         GetJobResponse: {
             /** @description Absent: the station never had one. */
             job: components["schemas"]["JobOrder"] | null;
@@ -2241,6 +2367,11 @@ export interface components {
         };
         ListAlarmsResponse: {
             alarms: components["schemas"]["Alarm"][];
+        };
+        ListAuditEntriesResponse: {
+            entries: components["schemas"]["AuditEntry"][];
+            /** @description Empty on the last page. */
+            nextPageToken: string;
         };
         ListContainmentItemsResponse: {
             items: components["schemas"]["ContainmentItem"][];
@@ -2908,9 +3039,9 @@ export interface components {
          */
         Role: "ROLE_PRIMARY" | "ROLE_LATE" | "ROLE_SHADOW" | "ROLE_DUPLICATE" | "ROLE_REJUDGE";
         RollbackModelRequest: {
-            /** @description The requester's name, for the audit trail. */
+            /** @description The requester's name, for the audit log. */
             by?: string;
-            /** @description For the audit trail. */
+            /** @description For the audit log. */
             reason?: string;
             /**
              * Format: int32
@@ -3347,6 +3478,22 @@ export interface components {
          * @enum {string}
          */
         Verdict: "VERDICT_UNDETERMINED" | "VERDICT_PASS" | "VERDICT_REVIEW" | "VERDICT_FAIL";
+        VerifyAuditResponse: {
+            intact: boolean;
+            /**
+             * @description How many entries were checked before the end or the fault.
+             * @example 17
+             */
+            entries: string;
+            /** @description The last entry of an intact log, as SEQ:HASH. Keep it where the plant's admins cannot change it. */
+            head: string;
+            /** @description The first fault, and the entry that it concerns. */
+            fault: string;
+            /** @example 17 */
+            faultSeq: string;
+            /** @description What else a reader must know, such as a restore. */
+            notes: string[];
+        };
         VersionScore: {
             /**
              * Format: int32
@@ -3491,6 +3638,7 @@ export type ApplyRecipeRequest = components['schemas']['ApplyRecipeRequest'];
 export type ApplyRecipeResponse = components['schemas']['ApplyRecipeResponse'];
 export type ApplySettingsRequest = components['schemas']['ApplySettingsRequest'];
 export type ApplySettingsResponse = components['schemas']['ApplySettingsResponse'];
+export type AuditEntry = components['schemas']['AuditEntry'];
 export type BlockingBoard = components['schemas']['BlockingBoard'];
 export type Box = components['schemas']['Box'];
 export type BulkDecisionRequest = components['schemas']['BulkDecisionRequest'];
@@ -3530,6 +3678,7 @@ export type FindingKind = components['schemas']['FindingKind'];
 export type FrameCounts = components['schemas']['FrameCounts'];
 export type FrameInfo = components['schemas']['FrameInfo'];
 export type FrameKey = components['schemas']['FrameKey'];
+export type GetAuditEntryResponse = components['schemas']['GetAuditEntryResponse'];
 export type GetJobResponse = components['schemas']['GetJobResponse'];
 export type GetPartResponse = components['schemas']['GetPartResponse'];
 export type GetRecipeResponse = components['schemas']['GetRecipeResponse'];
@@ -3555,6 +3704,7 @@ export type LineRates = components['schemas']['LineRates'];
 export type ListActivationsResponse = components['schemas']['ListActivationsResponse'];
 export type ListAlarmEventsResponse = components['schemas']['ListAlarmEventsResponse'];
 export type ListAlarmsResponse = components['schemas']['ListAlarmsResponse'];
+export type ListAuditEntriesResponse = components['schemas']['ListAuditEntriesResponse'];
 export type ListContainmentItemsResponse = components['schemas']['ListContainmentItemsResponse'];
 export type ListContainmentsResponse = components['schemas']['ListContainmentsResponse'];
 export type ListMembersResponse = components['schemas']['ListMembersResponse'];
@@ -3638,6 +3788,7 @@ export type Truth = components['schemas']['Truth'];
 export type UndoContainmentRequest = components['schemas']['UndoContainmentRequest'];
 export type UnitResult = components['schemas']['UnitResult'];
 export type Verdict = components['schemas']['Verdict'];
+export type VerifyAuditResponse = components['schemas']['VerifyAuditResponse'];
 export type VersionScore = components['schemas']['VersionScore'];
 export type WaitTime = components['schemas']['WaitTime'];
 export type WatchPartsResponse = components['schemas']['WatchPartsResponse'];
@@ -5251,6 +5402,136 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
+    listAuditEntries: {
+        parameters: {
+            query?: {
+                /** @description An action, or its noun. This and the other filters may be empty. */
+                action?: string;
+                actor?: string;
+                subject?: string;
+                /** @description Inclusive. */
+                from?: string;
+                /** @description Exclusive. */
+                to?: string;
+                /** @description Only entries that overrode a rule. */
+                overrides?: boolean;
+                /** @description 1 to 1000; 0 means 100. */
+                page_size?: number;
+                /** @description The previous page's next_page_token. */
+                page_token?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListAuditEntriesResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    getAuditEntry: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                seq: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetAuditEntryResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    verifyAudit: {
+        parameters: {
+            query?: {
+                /** @description A head that was noted earlier, as SEQ:HASH. The log must contain it. Empty: none. */
+                head?: string;
+                /** @description Check only the entries after this one. 0: all. */
+                after?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["VerifyAuditResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    exportAudit: {
+        parameters: {
+            query?: {
+                /** @description Only the entries after this one. 0: all. */
+                after?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The entries, one on each line. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
     getSettings: {
         parameters: {
             query?: {
@@ -5814,9 +6095,9 @@ export interface operations {
     removeModel: {
         parameters: {
             query?: {
-                /** @description The requester's name, for the audit trail. */
+                /** @description The requester's name, for the audit log. */
                 by?: "hour" | "lot" | "line" | "station" | "recipe" | "class" | "location";
-                /** @description For the audit trail. */
+                /** @description For the audit log. */
                 reason?: string;
             };
             header?: never;

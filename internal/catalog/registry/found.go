@@ -54,7 +54,7 @@ func (r *Registry) submitFound(ctx context.Context) bool {
 	for i := 0; i < attempts && errors.Is(err, inspection.ErrStale); i++ {
 		var changes []inspection.ConfigChange
 		if changes, err = r.foundChanges(); err == nil && len(changes) > 0 {
-			_, err = r.deps.Plant.Submit(ctx, changes...)
+			_, err = r.deps.Plant.Submit(inspection.WithActor(ctx, inspection.Actor{From: "file"}), changes...)
 		}
 	}
 	r.mu.Lock()

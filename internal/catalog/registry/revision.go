@@ -13,7 +13,7 @@ import (
 )
 
 // noDigest is the digest of a revision that removes a version, or leaves no version active.
-const noDigest = "none"
+const noDigest = inspection.NoModelDigest
 
 // versionBody is the Body of a revision of the kind RevisionModel.
 type versionBody struct {

@@ -33,10 +33,10 @@ func CertsCommand(a *cli.App) *cobra.Command {
 	}
 	cmd.AddCommand(
 		showCertsCommand(a),
-		issueCertCommand(a),
-		revokeCertCommand(a),
+		withReasonFlag(issueCertCommand(a)),
+		withReasonFlag(revokeCertCommand(a)),
 		exportCACommand(a),
-		replaceCACommand(a),
+		withReasonFlag(replaceCACommand(a)),
 	)
 	return cmd
 }
@@ -173,7 +173,12 @@ func issueCertCommand(a *cli.App) *cobra.Command {
 			if out == "" {
 				out = cert.GetName()
 			}
-			return issueCertificate(cmd, a, &assayv1.IssueCertificateRequest{Certificate: cert, Hosts: hosts}, out)
+			return issueCertificate(
+				cmd,
+				a,
+				&assayv1.IssueCertificateRequest{Certificate: cert, Hosts: hosts, Reason: reasonOf(cmd)},
+				out,
+			)
 		},
 	}
 
@@ -239,7 +244,10 @@ func revokeCertCommand(a *cli.App) *cobra.Command {
 				cmd,
 				"revoke a certificate",
 				func(ctx context.Context, c assayv1.CertificateServiceClient) error {
-					_, err := c.RevokeCertificate(ctx, &assayv1.RevokeCertificateRequest{Certificate: args[0]})
+					_, err := c.RevokeCertificate(
+						ctx,
+						&assayv1.RevokeCertificateRequest{Certificate: args[0], Reason: reasonOf(cmd)},
+					)
 					if err == nil {
 						fmt.Fprintf(a.Out, "Revoked: %s.\n", args[0])
 					}
@@ -287,7 +295,10 @@ func replaceCACommand(a *cli.App) *cobra.Command {
 				cmd,
 				"replace the CA",
 				func(ctx context.Context, c assayv1.CertificateServiceClient) error {
-					_, err := c.ReplaceCA(ctx, &assayv1.ReplaceCARequest{Overlap: durationpb.New(overlap)})
+					_, err := c.ReplaceCA(
+						ctx,
+						&assayv1.ReplaceCARequest{Overlap: durationpb.New(overlap), Reason: reasonOf(cmd)},
+					)
 					if err == nil {
 						fmt.Fprintf(
 							a.Out,

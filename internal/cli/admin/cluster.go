@@ -53,7 +53,7 @@ func ClusterCommand(a *cli.App) *cobra.Command {
 			return nil
 		},
 	}
-	cmd.AddCommand(createDatabaseCommand(a), withSecretFile(a, inviteCommand(a)), forgetCommand(a))
+	cmd.AddCommand(createDatabaseCommand(a), withSecretFile(a, inviteCommand(a)), withReasonFlag(forgetCommand(a)))
 	return cmd
 }
 
@@ -103,7 +103,7 @@ func forgetCommand(a *cli.App) *cobra.Command {
 				"forget "+names[0],
 				assayv1.NewClusterServiceClient,
 				func(ctx context.Context, c assayv1.ClusterServiceClient) error {
-					resp, err := c.Forget(ctx, &assayv1.ForgetRequest{Name: names[0]})
+					resp, err := c.Forget(ctx, &assayv1.ForgetRequest{Name: names[0], Reason: reasonOf(cmd)})
 					switch {
 					case err != nil:
 						return err

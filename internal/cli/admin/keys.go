@@ -28,7 +28,11 @@ func KeysCommand(a *cli.App) *cobra.Command {
 		Args: cli.Args(0, 0, "create, list or revoke"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(withSecretFile(a, createKeyCommand(a)), listKeysCommand(a), revokeKeyCommand(a))
+	cmd.AddCommand(
+		withSecretFile(a, withReasonFlag(createKeyCommand(a))),
+		listKeysCommand(a),
+		withReasonFlag(revokeKeyCommand(a)),
+	)
 	return cmd
 }
 
@@ -68,7 +72,7 @@ func createKeyCommand(a *cli.App) *cobra.Command {
 				cmd,
 				"create a key",
 				func(ctx context.Context, c assayv1.AccessServiceClient) (err error) {
-					resp, err = c.CreateKey(ctx, &assayv1.CreateKeyRequest{Key: key})
+					resp, err = c.CreateKey(ctx, &assayv1.CreateKeyRequest{Key: key, Reason: reasonOf(cmd)})
 					return err
 				},
 			)
@@ -196,7 +200,7 @@ func revokeKeyCommand(a *cli.App) *cobra.Command {
 		Args:  cli.Args(1, 1, "the holder's name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withAccess(a, cmd, "revoke a key", func(ctx context.Context, c assayv1.AccessServiceClient) error {
-				_, err := c.RevokeKey(ctx, &assayv1.RevokeKeyRequest{Name: args[0]})
+				_, err := c.RevokeKey(ctx, &assayv1.RevokeKeyRequest{Name: args[0], Reason: reasonOf(cmd)})
 				if err == nil {
 					fmt.Fprintf(a.Out, "The key of %s is revoked.\n", args[0])
 				}

@@ -54,7 +54,7 @@ func UsersCommand(a *cli.App) *cobra.Command {
 				cmd,
 				"remove an account",
 				func(ctx context.Context, c assayv1.AccessServiceClient) error {
-					_, err := c.RemoveAccount(ctx, &assayv1.RemoveAccountRequest{Name: args[0]})
+					_, err := c.RemoveAccount(ctx, &assayv1.RemoveAccountRequest{Name: args[0], Reason: reasonOf(cmd)})
 					if err == nil {
 						fmt.Fprintf(a.Out, "%s may not log in any more.\n", args[0])
 					}
@@ -63,7 +63,7 @@ func UsersCommand(a *cli.App) *cobra.Command {
 			)
 		},
 	}
-	cmd.AddCommand(addUserCommand(a), list, passwdCommand(a), remove)
+	cmd.AddCommand(withReasonFlag(addUserCommand(a)), list, passwdCommand(a), withReasonFlag(remove))
 	return cmd
 }
 
@@ -81,7 +81,8 @@ func addUserCommand(a *cli.App) *cobra.Command {
 				return err
 			}
 			return withAccess(a, cmd, "add an account", func(ctx context.Context, c assayv1.AccessServiceClient) error {
-				_, err := c.CreateAccount(ctx, &assayv1.CreateAccountRequest{Account: account, Password: passwords[0]})
+				req := &assayv1.CreateAccountRequest{Account: account, Password: passwords[0], Reason: reasonOf(cmd)}
+				_, err := c.CreateAccount(ctx, req)
 				if err == nil {
 					fmt.Fprintf(a.Out, "%s may log in.\n", account.GetName())
 				}

@@ -29,7 +29,7 @@ const activationTimeout = 10 * time.Minute
 
 func pushCommand(a *cli.App) *cobra.Command {
 	named := ""
-	var s auditFlags
+	var s authorFlags
 	cmd := &cobra.Command{
 		Use:   "push folder",
 		Short: "Add a model version to the plant",
@@ -164,24 +164,24 @@ func sendFile(dir, name string, send func(*assayv1.PushModelRequest) error) erro
 	}
 }
 
-// auditFlags holds the author and reason of a change.
-type auditFlags struct {
+// authorFlags holds the author and reason of a change.
+type authorFlags struct {
 	by, reason string
 	base       int32
 }
 
-func (s *auditFlags) register(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&s.by, "by", cli.CurrentUser(), "your name, for the audit trail")
-	cmd.Flags().StringVar(&s.reason, "reason", "", "reason, for the audit trail")
+func (s *authorFlags) register(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&s.by, "by", cli.CurrentUser(), "your name, for the audit log")
+	cmd.Flags().StringVar(&s.reason, "reason", "", "reason, for the audit log")
 }
 
-func (s *auditFlags) registerWithBase(cmd *cobra.Command) {
+func (s *authorFlags) registerWithBase(cmd *cobra.Command) {
 	s.register(cmd)
 	cmd.Flags().Int32Var(&s.base, "base", 0, "refuse unless this revision of 'assay models history' is the active one")
 }
 
 func activateCommand(a *cli.App) *cobra.Command {
-	var s auditFlags
+	var s authorFlags
 	cmd := &cobra.Command{
 		Use:   "activate name@version",
 		Short: "Activate a model version",
@@ -230,7 +230,7 @@ func activateCommand(a *cli.App) *cobra.Command {
 }
 
 func rollbackCommand(a *cli.App) *cobra.Command {
-	var s auditFlags
+	var s authorFlags
 	cmd := &cobra.Command{
 		Use:   "rollback name",
 		Short: "Reactivate the previous model version",
@@ -268,7 +268,7 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 }
 
 func removeCommand(a *cli.App) *cobra.Command {
-	var s auditFlags
+	var s authorFlags
 	cmd := &cobra.Command{
 		Use:   "rm name@version",
 		Short: "Remove a model version from all nodes",

@@ -53,7 +53,7 @@ func JobCommand(a *cli.App) *cobra.Command {
 		flags.StringVar(f.field, f.name, "", f.help)
 	}
 	flags.Int32Var(&next.Expected, "expected", 0, "planned number of parts in the lot")
-	flags.StringVar(&next.By, "by", cli.CurrentUser(), "your name, for the audit trail")
+	flags.StringVar(&next.By, "by", cli.CurrentUser(), "your name, for the audit log")
 	return cmd
 }
 

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"log/slog"
 	"net"
 	"net/netip"
 	"slices"
@@ -65,7 +64,7 @@ type AccessService struct {
 	Cluster     Directory
 	Endpoints   Endpoints
 	Errors      *apierror.Reporter
-	Log         *slog.Logger
+	Audit       inspection.Auditor
 }
 
 // Register adds the service.

@@ -1,41 +1,253 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"io"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/aymanbagabas/go-udiff"
+	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/audit"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// maxAuditText limits the author and reason in the audit trail, in bytes.
-const maxAuditText = 1000
+// AuditLog reads the audit log. audit.Log implements it, and documents the methods.
+type AuditLog interface {
+	Entries(ctx context.Context, q inspection.AuditQuery) ([]inspection.AuditEntry, error)
+	Verify(ctx context.Context, check audit.Check) (audit.Report, error)
+	Export(ctx context.Context, after uint64, w io.Writer) error
+}
 
-// auditName returns the credential's name for the audit trail. Local callers and nodes have none, and state one.
-func auditName(ctx context.Context, stated string) string {
-	switch who := access.Caller(ctx); who.Role {
-	case "", access.Local, access.Node:
-		return stated
+// AuditService shows, verifies and exports the audit log.
+type AuditService struct {
+	assayv1.UnsafeAuditServiceServer
+	Log    AuditLog
+	Drain  *transport.Drain
+	Errors *apierror.Reporter
+}
+
+// Register adds the service and its REST routes.
+func (s *AuditService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	assayv1.RegisterAuditServiceServer(server, s)
+	mux.Handle("GET /v1/audit", withoutBody(s.Errors, s.handleList))
+	mux.Handle("GET /v1/audit/entries/{seq}", withoutBody(s.Errors, s.handleGet))
+	mux.Handle("GET /v1/audit/verify", longRunning(s.Errors, withoutBody(s.Errors, s.handleVerify)))
+	mux.Handle("GET /v1/audit/export", longRunning(s.Errors, http.HandlerFunc(s.handleExport)))
+}
+
+// ListAuditEntries implements assayv1.AuditServiceServer.
+func (s *AuditService) ListAuditEntries(
+	ctx context.Context,
+	r *assayv1.ListAuditEntriesRequest,
+) (*assayv1.ListAuditEntriesResponse, error) {
+	resp, err := s.list(ctx, r)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "ListAuditEntries", err)
+	}
+	return resp, nil
+}
+
+func (s *AuditService) handleList(r *http.Request) (*assayv1.ListAuditEntriesResponse, error) {
+	req := &assayv1.ListAuditEntriesRequest{}
+	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
+		"action":     textField(&req.Action),
+		"actor":      textField(&req.Actor),
+		"subject":    textField(&req.Subject),
+		"from":       timeField(&req.From),
+		"to":         timeField(&req.To),
+		"overrides":  boolField(&req.Overrides),
+		"page_size":  numberField(&req.PageSize),
+		"page_token": textField(&req.PageToken),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s.list(r.Context(), req)
+}
+
+func (s *AuditService) list(
+	ctx context.Context,
+	r *assayv1.ListAuditEntriesRequest,
+) (*assayv1.ListAuditEntriesResponse, error) {
+	size, before, err := parsePage(r)
+	if err = cmp.Or(err, proto.ValidTime("from", r.GetFrom()), proto.ValidTime("to", r.GetTo())); err != nil {
+		return nil, err
+	}
+	entries, err := s.Log.Entries(ctx, inspection.AuditQuery{
+		Action:    r.GetAction(),
+		Actor:     r.GetActor(),
+		Subject:   r.GetSubject(),
+		Since:     proto.ToTime(r.GetFrom()),
+		Until:     proto.ToTime(r.GetTo()),
+		Overrides: r.GetOverrides(),
+		Before:    before,
+		Brief:     true,
+		Limit:     size,
+	})
+	if err != nil {
+		return nil, err
+	}
+	resp := &assayv1.ListAuditEntriesResponse{}
+	for _, e := range entries {
+		resp.Entries = append(resp.Entries, fromAuditEntry(e))
+	}
+	if len(entries) == size {
+		resp.NextPageToken = pageToken(entries[size-1].Seq)
+	}
+	return resp, nil
+}
+
+// GetAuditEntry implements assayv1.AuditServiceServer.
+func (s *AuditService) GetAuditEntry(
+	ctx context.Context,
+	r *assayv1.GetAuditEntryRequest,
+) (*assayv1.GetAuditEntryResponse, error) {
+	resp, err := s.get(ctx, r.GetSeq())
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "GetAuditEntry", err)
+	}
+	return resp, nil
+}
+
+func (s *AuditService) handleGet(r *http.Request) (*assayv1.GetAuditEntryResponse, error) {
+	var seq uint64
+	if err := seqField(&seq)(r.PathValue("seq")); err != nil {
+		return nil, err
+	}
+	return s.get(r.Context(), seq)
+}
+
+func (s *AuditService) get(ctx context.Context, seq uint64) (*assayv1.GetAuditEntryResponse, error) {
+	found, err := s.Log.Entries(ctx, inspection.AuditQuery{After: max(seq, 1) - 1, OldestFirst: true, Limit: 1})
+	if err != nil {
+		return nil, err
+	}
+	if len(found) == 0 || found[0].Seq != seq {
+		return nil, fmt.Errorf("audit entry %d: %w: 'assay audit' lists the entries", seq, inspection.ErrNotFound)
+	}
+	e := found[0]
+	return &assayv1.GetAuditEntryResponse{
+		Entry:  fromAuditEntry(e),
+		Before: e.Before,
+		After:  e.After,
+		Diff:   udiff.Unified("before", "after", e.Before, e.After),
+	}, nil
+}
+
+// VerifyAudit implements assayv1.AuditServiceServer.
+func (s *AuditService) VerifyAudit(
+	ctx context.Context,
+	r *assayv1.VerifyAuditRequest,
+) (*assayv1.VerifyAuditResponse, error) {
+	resp, err := s.verify(ctx, r)
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "VerifyAudit", err)
+	}
+	return resp, nil
+}
+
+func (s *AuditService) handleVerify(r *http.Request) (*assayv1.VerifyAuditResponse, error) {
+	req := &assayv1.VerifyAuditRequest{}
+	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
+		"head":  textField(&req.Head),
+		"after": seqField(&req.After),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s.verify(r.Context(), req)
+}
+
+func (s *AuditService) verify(
+	ctx context.Context,
+	r *assayv1.VerifyAuditRequest,
+) (*assayv1.VerifyAuditResponse, error) {
+	noted, err := inspection.ParseAuditHead(r.GetHead())
+	if err != nil {
+		return nil, err
+	}
+	report, err := abortOnDrain(ctx, s.Drain, func(ctx context.Context) (audit.Report, error) {
+		return s.Log.Verify(ctx, audit.Check{After: r.GetAfter(), Noted: noted})
+	})
+	return report.Proto(), err
+}
+
+// ExportAudit implements assayv1.AuditServiceServer.
+func (s *AuditService) ExportAudit(
+	r *assayv1.ExportAuditRequest,
+	stream grpc.ServerStreamingServer[assayv1.ExportAuditResponse],
+) error {
+	err := s.export(stream.Context(), r.GetAfter(), func(chunk []byte) error {
+		return stream.Send(&assayv1.ExportAuditResponse{Chunk: slices.Clone(chunk)})
+	})
+	if err != nil {
+		return s.Errors.Status(stream.Context(), "ExportAudit", err)
+	}
+	return nil
+}
+
+func (s *AuditService) handleExport(w http.ResponseWriter, r *http.Request) {
+	var after uint64
+	err := cmp.Or(checkChunked(r), readQuery(r.URL.RawQuery, map[string]func(string) error{"after": seqField(&after)}))
+	begun := false
+	if err == nil {
+		err = s.export(r.Context(), after, func(chunk []byte) error {
+			begun = true
+			w.Header().Set("Content-Type", "application/x-ndjson")
+			w.Header().Set("Content-Disposition", `attachment; filename="assay-audit.jsonl"`)
+			_, err := w.Write(chunk)
+			return err
+		})
+	}
+	switch {
+	case err == nil:
+	case begun:
+		panic(http.ErrAbortHandler) // the body is not terminated, so the client reports a failure
 	default:
-		return who.Name
+		s.Errors.WriteHTTP(w, r, err)
 	}
 }
 
-// validateAuthor validates the author and reason for the audit trail.
-func validateAuthor(by, reason string) error {
-	for _, f := range [...]struct{ field, text string }{{"by", by}, {"reason", reason}} {
-		if len(f.text) > maxAuditText {
-			return fmt.Errorf(
-				"%w: %s has %d bytes: write at most %d",
-				inspection.ErrInvalid,
-				f.field,
-				len(f.text),
-				maxAuditText,
-			)
+func (s *AuditService) export(ctx context.Context, after uint64, w chunkWriter) error {
+	_, err := abortOnDrain(ctx, s.Drain, func(ctx context.Context) (struct{}, error) {
+		return struct{}{}, s.Log.Export(ctx, after, w)
+	})
+	return err
+}
+
+func seqField(field *uint64) func(string) error {
+	return func(v string) (err error) {
+		if *field, err = strconv.ParseUint(v, 10, 64); err != nil {
+			return fmt.Errorf("%w: %.40q is not the number of an entry", inspection.ErrInvalid, v)
 		}
+		return nil
 	}
-	if by == "" {
-		return fmt.Errorf("%w: by is empty: name the requester for the audit trail", inspection.ErrInvalid)
+}
+
+func fromAuditEntry(e inspection.AuditEntry) *assayv1.AuditEntry {
+	return &assayv1.AuditEntry{
+		Seq:      e.Seq,
+		Time:     proto.FromTime(e.At),
+		Node:     e.Node,
+		Actor:    e.Actor.Name,
+		Role:     e.Actor.Role,
+		From:     e.Actor.From,
+		Action:   e.Action,
+		Subject:  e.Subject,
+		Detail:   e.Detail,
+		Reason:   e.Reason,
+		Override: e.Override,
+		Count:    int32(min(e.Count, math.MaxInt32)),
+		Hash:     e.Hash,
 	}
-	return nil
 }

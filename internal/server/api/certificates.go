@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"google.golang.org/grpc"
@@ -38,7 +37,7 @@ type CertificateService struct {
 	assayv1.UnsafeCertificateServiceServer
 	Issuer Issuer // nil: the node has no TLS
 	Errors *apierror.Reporter
-	Log    *slog.Logger
+	Audit  inspection.Auditor
 }
 
 // Register adds the service.
@@ -129,7 +128,13 @@ func (s *CertificateService) issue(
 	if err != nil {
 		return nil, err
 	}
-	s.Log.Info("a certificate was issued", "for", who.Name, "role", who.Role, "by", access.Caller(ctx).Name)
+	e := inspection.AuditEntry{Action: "certificate.issue", Subject: who.Name, After: inspection.AuditJSON(who)}
+	for _, issued := range issuer.ListIssued() { // the last one of this name
+		if issued.Name == who.Name {
+			e.Detail = fmt.Sprintf("serial %s, expires %s", issued.Serial, issued.Expires.UTC().Format(time.RFC3339))
+		}
+	}
+	s.Audit.Record(ctx, e)
 	return &assayv1.IssueCertificateResponse{
 		Certificate: string(certPEM),
 		Key:         string(keyPEM),
@@ -149,7 +154,7 @@ func (s *CertificateService) RevokeCertificate(
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "RevokeCertificate", err)
 	}
-	s.Log.Info("a certificate was revoked", "certificate", r.GetCertificate(), "by", access.Caller(ctx).Name)
+	s.Audit.Record(ctx, inspection.AuditEntry{Action: "certificate.revoke", Subject: r.GetCertificate()})
 	return &assayv1.RevokeCertificateResponse{}, nil
 }
 
@@ -169,6 +174,10 @@ func (s *CertificateService) ReplaceCA(
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "ReplaceCA", err)
 	}
-	s.Log.Info("the CA was replaced", "overlap", r.GetOverlap().AsDuration(), "by", access.Caller(ctx).Name)
+	s.Audit.Record(ctx, inspection.AuditEntry{
+		Action:  "certificate.replace_ca",
+		Subject: "CA",
+		Detail:  fmt.Sprintf("the old one stays valid for %v", r.GetOverlap().AsDuration()),
+	})
 	return &assayv1.ReplaceCAResponse{}, nil
 }

@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"time"
 
@@ -40,7 +39,7 @@ type ClusterService struct {
 	Cluster Cluster
 	Leases  Leases // nil: the interlock waits for no node
 	Errors  *apierror.Reporter
-	Log     *slog.Logger
+	Audit   inspection.Auditor
 }
 
 // Register adds the service and its REST route.
@@ -98,6 +97,11 @@ func (s *ClusterService) Forget(ctx context.Context, r *assayv1.ForgetRequest) (
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "Forget", err)
 	}
-	s.Log.WarnContext(ctx, "the interlock no longer waits for a node or camera", "name", r.GetName(), "by", by)
+	s.Audit.Record(ctx, inspection.AuditEntry{
+		Action:   "cluster.forget",
+		Subject:  r.GetName(),
+		Detail:   "the interlock no longer waits for it",
+		Override: true,
+	})
 	return &assayv1.ForgetResponse{}, nil
 }

@@ -172,7 +172,7 @@ func (s *ContainmentService) create(
 	ctx context.Context,
 	r *assayv1.CreateContainmentRequest,
 ) (_ *assayv1.Containment, err error) {
-	by := auditName(ctx, r.GetBy())
+	by := authorName(ctx, r.GetBy())
 	if err := validateAuthor(by, ""); err != nil {
 		return nil, err
 	}
@@ -207,7 +207,7 @@ func (s *ContainmentService) apply(
 	if _, err := s.get(ctx, &assayv1.GetContainmentRequest{Id: r.GetId()}); err != nil {
 		return nil, err
 	}
-	by := auditName(ctx, r.GetBy())
+	by := authorName(ctx, r.GetBy())
 	if err := validateAuthor(by, r.GetReason()); err != nil {
 		return nil, err
 	}
@@ -221,7 +221,7 @@ func (s *ContainmentService) undo(
 	if _, err := s.get(ctx, &assayv1.GetContainmentRequest{Id: r.GetId()}); err != nil {
 		return nil, err
 	}
-	by := auditName(ctx, r.GetBy())
+	by := authorName(ctx, r.GetBy())
 	if err := validateAuthor(by, r.GetReason()); err != nil {
 		return nil, err
 	}

@@ -64,5 +64,10 @@ func (s *PartService) Replay(ctx context.Context, r *assayv1.ReplayRequest) (*as
 	if err != nil {
 		return nil, s.Errors.Status(ctx, "Replay", err)
 	}
+	s.Audit.Record(ctx, inspection.AuditEntry{
+		Action:  "consumer.redeliver",
+		Subject: r.GetName(),
+		Detail:  "all parts from " + proto.ToTime(r.GetFrom()).UTC().Format(time.RFC3339),
+	})
 	return &assayv1.ReplayResponse{}, nil
 }

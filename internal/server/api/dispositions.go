@@ -66,7 +66,7 @@ func parseDispositions(
 // resolveOperator returns the caller's name, or the stated one where the caller has none.
 func resolveOperator(ctx context.Context, operator string) (string, error) {
 	stated := inspection.CleanName(operator) // a badge is scanned like a serial
-	by := inspection.CleanName(auditName(ctx, stated))
+	by := inspection.CleanName(authorName(ctx, stated))
 	if stated != "" && stated != by {
 		// A browser may hold one person's unsent dispositions when the next one logs in.
 		return "", fmt.Errorf(

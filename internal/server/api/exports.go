@@ -152,13 +152,20 @@ func (s *ExportService) handleExport(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// checkChunked refuses a download over a protocol that cannot mark its end.
+func checkChunked(r *http.Request) error {
+	if r.ProtoAtLeast(1, 1) {
+		return nil
+	}
+	return fmt.Errorf(
+		"%w: in HTTP/1.0 a truncated export would look complete: use HTTP/1.1 (nginx: proxy_http_version 1.1)",
+		inspection.ErrInvalid,
+	)
+}
+
 func parseExport(r *http.Request) (*assayv1.ExportRequest, error) {
-	if !r.ProtoAtLeast(1, 1) {
-		return nil, fmt.Errorf(
-			"%w: in HTTP/1.0 a truncated export would look complete: "+
-				"use HTTP/1.1 (nginx: proxy_http_version 1.1)",
-			inspection.ErrInvalid,
-		)
+	if err := checkChunked(r); err != nil {
+		return nil, err
 	}
 	req := &assayv1.ExportRequest{
 		Table:  r.PathValue("table"),

@@ -9,7 +9,6 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
-	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -21,6 +20,11 @@ func (s *AccessService) Invite(ctx context.Context, _ *assayv1.InviteRequest) (*
 		return nil, s.Errors.Status(ctx, "Invite", err)
 	}
 	key, expires := s.Credentials.Invite()
+	s.Audit.Record(ctx, inspection.AuditEntry{
+		Action:  "cluster.invite",
+		Subject: a.Cluster,
+		Detail:  "one node may join until " + expires.UTC().Format(time.RFC3339),
+	})
 	addresses, _ := s.Endpoints.ClientAddresses()
 	digest := sha256.Sum256(a.NodeCertificate)
 	return &assayv1.InviteResponse{
@@ -57,8 +61,11 @@ func (s *AccessService) JoinCluster(
 	if r.GetDryRun() {
 		return resp, nil
 	}
-	s.Log.InfoContext(ctx, "an invited node received the cluster's secrets",
-		"name", r.GetName(), "peer", transport.PeerAddress(ctx))
+	s.Audit.Record(ctx, inspection.AuditEntry{
+		Action:  "cluster.join",
+		Subject: r.GetName(),
+		Detail:  "it received the cluster's secrets",
+	})
 	resp.Ca = a.CA
 	resp.Keys = a.Keys
 	resp.RecordPassword = a.RecordPassword

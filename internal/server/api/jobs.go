@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"net/http"
 
 	"google.golang.org/grpc"
@@ -47,7 +46,6 @@ type JobService struct {
 	Catalog   RecipeResolver
 	Cameras   StationCameras
 	Errors    *apierror.Reporter
-	Log       *slog.Logger
 }
 
 // Register adds the service and its REST routes.
@@ -108,7 +106,7 @@ func (s *JobService) setJob(
 		Product:   r.GetProduct(),
 		Recipe:    r.GetRecipe(),
 		Expected:  int(r.GetExpected()),
-		By:        auditName(ctx, r.GetBy()),
+		By:        authorName(ctx, r.GetBy()),
 		Peer:      from,
 	}
 	o.CleanNames()
@@ -134,18 +132,6 @@ func (s *JobService) setJob(
 	if err != nil {
 		return nil, fmt.Errorf("job order of %s/%s: %w", o.Line, o.Station, err)
 	}
-	s.Log.InfoContext(
-		ctx,
-		"a station has a new job order",
-		"line", o.Line,
-		"station", o.Station,
-		"lot", o.Lot,
-		"work_order", o.WorkOrder,
-		"product", o.Product,
-		"recipe", o.Recipe,
-		"by", o.By,
-		"peer", o.Peer,
-	)
 	return &assayv1.SetJobResponse{Job: proto.FromJobOrder(o)}, nil
 }
 

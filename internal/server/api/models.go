@@ -28,7 +28,7 @@ type ModelCatalog interface {
 }
 
 // Versions uploads, activates and removes model versions. by.Model and by.To name the target; By, Peer and Reason go
-// into the audit trail. For errors see proto/assay/v1/models.proto.
+// into the audit log. For errors see proto/assay/v1/models.proto.
 type Versions interface {
 	// BeginUpload starts the upload of a version.
 	BeginUpload(by inspection.Activation) (inspection.ModelUpload, error)

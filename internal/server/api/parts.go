@@ -66,6 +66,7 @@ type PartService struct {
 	Releases   Releases // nil: no part is ever held
 	Drain      *transport.Drain
 	Errors     *apierror.Reporter
+	Audit      inspection.Auditor
 	Log        *slog.Logger
 }
 

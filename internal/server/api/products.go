@@ -101,7 +101,7 @@ func (s *ProductService) learn(
 	r *assayv1.LearnRequest,
 	files []inspection.LabelledFile,
 ) (*assayv1.LearnResponse, error) {
-	by := auditName(ctx, r.GetBy())
+	by := authorName(ctx, r.GetBy())
 	if err := errors.Join(validateName(r.GetName(), ""), validateAuthor(by, "")); err != nil {
 		return nil, err
 	}
@@ -124,7 +124,7 @@ func (s *ProductService) activateProposal(
 	r *assayv1.ActivateProposalRequest,
 	from string,
 ) (*assayv1.ActivateProposalResponse, error) {
-	by := auditName(ctx, r.GetBy())
+	by := authorName(ctx, r.GetBy())
 	if err := errors.Join(validateVersion(r.GetName(), r.GetVersion()), validateAuthor(by, "")); err != nil {
 		return nil, err
 	}

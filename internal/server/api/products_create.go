@@ -38,7 +38,7 @@ func (s *ProductService) handleCreateProduct(w http.ResponseWriter, r *http.Requ
 	}
 	defer func() { _ = r.MultipartForm.RemoveAll() }()
 	form, err := readProductForm(r.MultipartForm, s.MaxImageBytes)
-	form.By = auditName(r.Context(), form.By)
+	form.By = authorName(r.Context(), form.By)
 	form.Peer = r.RemoteAddr
 	if err == nil {
 		err = validateAuthor(form.By, "")

@@ -171,7 +171,7 @@ func (u *recipeUpload) add(m *assayv1.ApplyRecipeRequest) error {
 }
 
 func (s *RecipeService) apply(ctx context.Context, c inspection.RecipeChange) (*assayv1.ApplyRecipeResponse, error) {
-	c.By = auditName(ctx, c.By)
+	c.By = authorName(ctx, c.By)
 	if err := validateChange(c.By, c.Reason); err != nil {
 		return nil, err
 	}
@@ -201,7 +201,7 @@ func toRecipeRequest(ctx context.Context, m changeRequest) (inspection.RecipeReq
 	r := inspection.RecipeRequest{
 		Name:   m.GetName(),
 		Base:   int(m.GetBase()),
-		By:     auditName(ctx, m.GetBy()),
+		By:     authorName(ctx, m.GetBy()),
 		Reason: m.GetReason(),
 	}
 	if r.Base < 1 {

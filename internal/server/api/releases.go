@@ -47,7 +47,5 @@ func (s *PartService) releaseParts(
 	if err := s.Releases.ReleaseParts(ctx, release); err != nil {
 		return nil, err
 	}
-	s.Log.WarnContext(ctx, "parts from before the restore are released",
-		"all", release.All, "serials", release.Serials, "by", release.By, "reason", release.Reason)
 	return &assayv1.ReleasePartsResponse{}, nil
 }

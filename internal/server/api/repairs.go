@@ -34,7 +34,7 @@ func (s *PartService) recordRepair(
 	ctx context.Context,
 	r *assayv1.RecordRepairRequest,
 ) (*assayv1.RecordRepairResponse, error) {
-	caller := auditName(ctx, "")
+	caller := authorName(ctx, "")
 	parts, err := s.Parts.Repair(ctx, inspection.Repair{
 		Serial:     inspection.CleanName(r.GetSerial()),
 		Line:       inspection.CleanName(r.GetLine()),

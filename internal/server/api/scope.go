@@ -37,7 +37,7 @@ type scopedResults struct{ Results }
 func (s scopedResults) Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error) {
 	r, err := s.Results.Get(ctx, id)
 	if err == nil && !access.Caller(ctx).CanAccessLine(r.Frame.Key.Line) {
-		return inspection.Result{}, inspection.ErrNotFound
+		return inspection.Result{}, inspection.ErrOtherLine
 	}
 	return r, err
 }
@@ -94,7 +94,7 @@ type scopedParts struct{ Parts }
 func (s scopedParts) Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error) {
 	p, err := s.Parts.Part(ctx, id)
 	if err == nil && !access.Caller(ctx).CanAccessLine(p.Line) {
-		return inspection.Part{}, inspection.ErrNotFound
+		return inspection.Part{}, inspection.ErrOtherLine
 	}
 	return p, err
 }

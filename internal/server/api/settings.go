@@ -174,7 +174,7 @@ type settingsRequest interface {
 
 func toSettingsRequest(ctx context.Context, r settingsRequest) (inspection.SettingsRequest, error) {
 	req := inspection.SettingsRequest{
-		Author:        auditName(ctx, r.GetBy()),
+		Author:        authorName(ctx, r.GetBy()),
 		Reason:        r.GetReason(),
 		DeleteHistory: r.GetDeleteHistory(),
 	}

@@ -84,7 +84,7 @@ func (s *ThresholdService) saveThresholds(
 	r *assayv1.SaveThresholdsRequest,
 ) (*assayv1.SaveThresholdsResponse, error) {
 	c := proto.ToThresholdChange(r)
-	c.By = auditName(ctx, c.By)
+	c.By = authorName(ctx, c.By)
 	if err := errors.Join(inspection.ValidName("recipe", c.Recipe), validateAuthor(c.By, c.Reason)); err != nil {
 		return nil, err
 	}

@@ -97,7 +97,7 @@ func versionChange(ctx context.Context, r versionRequest, from string) (inspecti
 	by := inspection.Activation{
 		Model:  r.GetName(),
 		To:     r.GetVersion(),
-		By:     cmp.Or(auditName(ctx, r.GetBy()), "a local caller"),
+		By:     cmp.Or(authorName(ctx, r.GetBy()), "a local caller"),
 		Peer:   from,
 		Reason: r.GetReason(),
 	}
@@ -148,7 +148,7 @@ func (s *ModelService) activate(
 	r *assayv1.ActivateModelRequest,
 	from string,
 ) (*assayv1.ActivateModelResponse, error) {
-	by := auditName(ctx, r.GetBy())
+	by := authorName(ctx, r.GetBy())
 	if err := errors.Join(validateVersion(r.GetName(), r.GetVersion()), validateAuthor(by, r.GetReason())); err != nil {
 		return nil, err
 	}
@@ -183,7 +183,7 @@ func (s *ModelService) rollback(
 	r *assayv1.RollbackModelRequest,
 	from string,
 ) (*assayv1.RollbackModelResponse, error) {
-	by := auditName(ctx, r.GetBy())
+	by := authorName(ctx, r.GetBy())
 	if err := errors.Join(validateName(r.GetName(), ""), validateAuthor(by, r.GetReason())); err != nil {
 		return nil, err
 	}

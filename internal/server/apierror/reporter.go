@@ -1,9 +1,12 @@
 package apierror
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,12 +20,17 @@ import (
 type Reporter struct {
 	log    *slog.Logger
 	panics prometheus.Counter
+	denied DenialFunc
 }
 
-// NewReporter returns a reporter that counts panics in reg.
-func NewReporter(log *slog.Logger, reg prometheus.Registerer) *Reporter {
+// DenialFunc is told of each call that is refused for its caller's identity or rights. It must not wait.
+type DenialFunc func(who inspection.Actor, call string, err error)
+
+// NewReporter returns a reporter that counts panics in reg. denied may be nil.
+func NewReporter(log *slog.Logger, reg prometheus.Registerer, denied DenialFunc) *Reporter {
 	return &Reporter{
-		log: log,
+		log:    log,
+		denied: denied,
 		panics: promauto.With(reg).NewCounter(prometheus.CounterOpts{
 			Name: "assay_server_panics_total",
 			Help: "Calls that ended in a panic. The log has the stack.",
@@ -30,8 +38,17 @@ func NewReporter(log *slog.Logger, reg prometheus.Registerer) *Reporter {
 	}
 }
 
+// NoteDenial passes err on if it is a denial. Status and WriteHTTP call it. call must not be text of the caller's.
+func (rep *Reporter) NoteDenial(who inspection.Actor, call string, err error) {
+	if rep.denied != nil && (errors.Is(err, inspection.ErrUnauthenticated) ||
+		errors.Is(err, inspection.ErrForbidden) || errors.Is(err, inspection.ErrOtherLine)) {
+		rep.denied(who, call, err)
+	}
+}
+
 // Status converts the error of a call to a gRPC status.
 func (rep *Reporter) Status(ctx context.Context, call string, err error) error {
+	rep.NoteDenial(inspection.ActorOf(ctx), call, err)
 	resp := From(err)
 	if resp.HTTPStatus >= http.StatusInternalServerError {
 		rep.Log(ctx, call, err)
@@ -41,6 +58,11 @@ func (rep *Reporter) Status(ctx context.Context, call string, err error) error {
 
 // WriteHTTP answers a request with an error.
 func (rep *Reporter) WriteHTTP(w http.ResponseWriter, r *http.Request, err error) {
+	who := inspection.ActorOf(r.Context())
+	if who.From == "" { // it was refused before it reached a route
+		who.From, _, _ = net.SplitHostPort(r.RemoteAddr)
+	}
+	rep.NoteDenial(who, cmp.Or(r.Pattern, "HTTP request"), err)
 	resp := From(err)
 	if resp.HTTPStatus >= http.StatusInternalServerError {
 		rep.Log(r.Context(), r.Method+" "+r.URL.Path, err)

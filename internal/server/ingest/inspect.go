@@ -154,7 +154,7 @@ func (st *stream) receiveHello() error {
 		return status.Error(codes.InvalidArgument, "hello: "+err.Error())
 	}
 	if err := access.Caller(st.ctx).CheckCamera(st.key); err != nil {
-		return status.Error(codes.PermissionDenied, "hello: "+err.Error())
+		return st.svc.deps.Errors.Status(st.ctx, "Inspect", fmt.Errorf("hello: %w", err))
 	}
 
 	st.helloReceived.Store(true)

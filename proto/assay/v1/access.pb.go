@@ -393,7 +393,9 @@ type CreateAccountRequest struct {
 	// Only name, role and lines are read.
 	Account *Account `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
 	// 8 characters or more, up to 1000 bytes.
-	Password      string `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
+	Password string `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
+	// Why, for the audit log. Optional.
+	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -438,6 +440,13 @@ func (x *CreateAccountRequest) GetAccount() *Account {
 func (x *CreateAccountRequest) GetPassword() string {
 	if x != nil {
 		return x.Password
+	}
+	return ""
+}
+
+func (x *CreateAccountRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
 	}
 	return ""
 }
@@ -559,8 +568,10 @@ func (x *ListAccountsResponse) GetAccounts() []*Account {
 }
 
 type RemoveAccountRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Why, for the audit log. Optional.
+	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -598,6 +609,13 @@ func (*RemoveAccountRequest) Descriptor() ([]byte, []int) {
 func (x *RemoveAccountRequest) GetName() string {
 	if x != nil {
 		return x.Name
+	}
+	return ""
+}
+
+func (x *RemoveAccountRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
 	}
 	return ""
 }
@@ -861,7 +879,9 @@ func (x *Key) GetAt() *timestamppb.Timestamp {
 type CreateKeyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Only name, role, lines, station, camera and expires are read.
-	Key           *Key `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Key *Key `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// Why, for the audit log. Optional.
+	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -901,6 +921,13 @@ func (x *CreateKeyRequest) GetKey() *Key {
 		return x.Key
 	}
 	return nil
+}
+
+func (x *CreateKeyRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
 }
 
 type CreateKeyResponse struct {
@@ -1065,8 +1092,10 @@ func (x *ListKeysResponse) GetKeys() []*Key {
 }
 
 type RevokeKeyRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Why, for the audit log. Optional.
+	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1104,6 +1133,13 @@ func (*RevokeKeyRequest) Descriptor() ([]byte, []int) {
 func (x *RevokeKeyRequest) GetName() string {
 	if x != nil {
 		return x.Name
+	}
+	return ""
+}
+
+func (x *RevokeKeyRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
 	}
 	return ""
 }
@@ -1175,16 +1211,18 @@ const file_assay_v1_access_proto_rawDesc = "" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x14\n" +
 	"\x05lines\x18\x03 \x03(\tR\x05lines\x124\n" +
 	"\acreated\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\acreated\x12\x0e\n" +
-	"\x02by\x18\x05 \x01(\tR\x02by\"_\n" +
+	"\x02by\x18\x05 \x01(\tR\x02by\"w\n" +
 	"\x14CreateAccountRequest\x12+\n" +
 	"\aaccount\x18\x01 \x01(\v2\x11.assay.v1.AccountR\aaccount\x12\x1a\n" +
-	"\bpassword\x18\x02 \x01(\tR\bpassword\"\x17\n" +
+	"\bpassword\x18\x02 \x01(\tR\bpassword\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\"\x17\n" +
 	"\x15CreateAccountResponse\"\x15\n" +
 	"\x13ListAccountsRequest\"E\n" +
 	"\x14ListAccountsResponse\x12-\n" +
-	"\baccounts\x18\x01 \x03(\v2\x11.assay.v1.AccountR\baccounts\"*\n" +
+	"\baccounts\x18\x01 \x03(\v2\x11.assay.v1.AccountR\baccounts\"B\n" +
 	"\x14RemoveAccountRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\x17\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x17\n" +
 	"\x15RemoveAccountResponse\"q\n" +
 	"\x15ChangePasswordRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
@@ -1202,9 +1240,10 @@ const file_assay_v1_access_proto_rawDesc = "" +
 	"\arevoked\x18\b \x01(\bR\arevoked\x12\x0e\n" +
 	"\x02by\x18\t \x01(\tR\x02by\x12*\n" +
 	"\x02at\x18\n" +
-	" \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"3\n" +
+	" \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"K\n" +
 	"\x10CreateKeyRequest\x12\x1f\n" +
-	"\x03key\x18\x01 \x01(\v2\r.assay.v1.KeyR\x03key\"\x85\x01\n" +
+	"\x03key\x18\x01 \x01(\v2\r.assay.v1.KeyR\x03key\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x85\x01\n" +
 	"\x11CreateKeyResponse\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n" +
 	"\taddresses\x18\x02 \x03(\tR\taddresses\x12\x12\n" +
@@ -1213,9 +1252,10 @@ const file_assay_v1_access_proto_rawDesc = "" +
 	"\tplaintext\x18\x05 \x01(\bR\tplaintext\"\x11\n" +
 	"\x0fListKeysRequest\"5\n" +
 	"\x10ListKeysResponse\x12!\n" +
-	"\x04keys\x18\x01 \x03(\v2\r.assay.v1.KeyR\x04keys\"&\n" +
+	"\x04keys\x18\x01 \x03(\v2\r.assay.v1.KeyR\x04keys\">\n" +
 	"\x10RevokeKeyRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\x13\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x13\n" +
 	"\x11RevokeKeyResponse2\xaf\x05\n" +
 	"\rAccessService\x12D\n" +
 	"\tCreateKey\x12\x1a.assay.v1.CreateKeyRequest\x1a\x1b.assay.v1.CreateKeyResponse\x12A\n" +

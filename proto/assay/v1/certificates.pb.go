@@ -240,7 +240,9 @@ type IssueCertificateRequest struct {
 	// Only name, role, lines, station, camera and expires are read. The default lifetime is 50 years.
 	Certificate *Certificate `protobuf:"bytes,1,opt,name=certificate,proto3" json:"certificate,omitempty"`
 	// For the role node: its host names and addresses.
-	Hosts         []string `protobuf:"bytes,2,rep,name=hosts,proto3" json:"hosts,omitempty"`
+	Hosts []string `protobuf:"bytes,2,rep,name=hosts,proto3" json:"hosts,omitempty"`
+	// Why, for the audit log. Optional.
+	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -287,6 +289,13 @@ func (x *IssueCertificateRequest) GetHosts() []string {
 		return x.Hosts
 	}
 	return nil
+}
+
+func (x *IssueCertificateRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
 }
 
 type IssueCertificateResponse struct {
@@ -353,7 +362,9 @@ func (x *IssueCertificateResponse) GetCa() string {
 type RevokeCertificateRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A serial number, or a name: then all certificates of that name.
-	Certificate   string `protobuf:"bytes,1,opt,name=certificate,proto3" json:"certificate,omitempty"`
+	Certificate string `protobuf:"bytes,1,opt,name=certificate,proto3" json:"certificate,omitempty"`
+	// Why, for the audit log. Optional.
+	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -391,6 +402,13 @@ func (*RevokeCertificateRequest) Descriptor() ([]byte, []int) {
 func (x *RevokeCertificateRequest) GetCertificate() string {
 	if x != nil {
 		return x.Certificate
+	}
+	return ""
+}
+
+func (x *RevokeCertificateRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
 	}
 	return ""
 }
@@ -434,7 +452,9 @@ func (*RevokeCertificateResponse) Descriptor() ([]byte, []int) {
 type ReplaceCARequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Required: how long the old CA stays valid. With 0, all callers are refused until they have new credentials.
-	Overlap       *durationpb.Duration `protobuf:"bytes,1,opt,name=overlap,proto3" json:"overlap,omitempty"`
+	Overlap *durationpb.Duration `protobuf:"bytes,1,opt,name=overlap,proto3" json:"overlap,omitempty"`
+	// Why, for the audit log. Optional.
+	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -474,6 +494,13 @@ func (x *ReplaceCARequest) GetOverlap() *durationpb.Duration {
 		return x.Overlap
 	}
 	return nil
+}
+
+func (x *ReplaceCARequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
 }
 
 type ReplaceCAResponse struct {
@@ -531,19 +558,22 @@ const file_assay_v1_certificates_proto_rawDesc = "" +
 	"\x18ListCertificatesResponse\x12\x0e\n" +
 	"\x02ca\x18\x01 \x01(\tR\x02ca\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12-\n" +
-	"\x06issued\x18\x03 \x03(\v2\x15.assay.v1.CertificateR\x06issued\"h\n" +
+	"\x06issued\x18\x03 \x03(\v2\x15.assay.v1.CertificateR\x06issued\"\x80\x01\n" +
 	"\x17IssueCertificateRequest\x127\n" +
 	"\vcertificate\x18\x01 \x01(\v2\x15.assay.v1.CertificateR\vcertificate\x12\x14\n" +
-	"\x05hosts\x18\x02 \x03(\tR\x05hosts\"^\n" +
+	"\x05hosts\x18\x02 \x03(\tR\x05hosts\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\"^\n" +
 	"\x18IssueCertificateResponse\x12 \n" +
 	"\vcertificate\x18\x01 \x01(\tR\vcertificate\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x0e\n" +
-	"\x02ca\x18\x03 \x01(\tR\x02ca\"<\n" +
+	"\x02ca\x18\x03 \x01(\tR\x02ca\"T\n" +
 	"\x18RevokeCertificateRequest\x12 \n" +
-	"\vcertificate\x18\x01 \x01(\tR\vcertificate\"\x1b\n" +
-	"\x19RevokeCertificateResponse\"G\n" +
+	"\vcertificate\x18\x01 \x01(\tR\vcertificate\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x1b\n" +
+	"\x19RevokeCertificateResponse\"_\n" +
 	"\x10ReplaceCARequest\x123\n" +
-	"\aoverlap\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\aoverlap\"\x13\n" +
+	"\aoverlap\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\aoverlap\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x13\n" +
 	"\x11ReplaceCAResponse2\xee\x02\n" +
 	"\x12CertificateService\x12Y\n" +
 	"\x10ListCertificates\x12!.assay.v1.ListCertificatesRequest\x1a\".assay.v1.ListCertificatesResponse\x12Y\n" +

@@ -25,7 +25,9 @@ const (
 type ForgetRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A node's name, or LINE/STATION/CAMERA.
-	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Why, for the audit log. Optional.
+	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -63,6 +65,13 @@ func (*ForgetRequest) Descriptor() ([]byte, []int) {
 func (x *ForgetRequest) GetName() string {
 	if x != nil {
 		return x.Name
+	}
+	return ""
+}
+
+func (x *ForgetRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
 	}
 	return ""
 }
@@ -512,9 +521,10 @@ var File_assay_v1_members_proto protoreflect.FileDescriptor
 
 const file_assay_v1_members_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/members.proto\x12\bassay.v1\x1a\x16assay/v1/devices.proto\x1a\x1egoogle/protobuf/duration.proto\"#\n" +
+	"\x16assay/v1/members.proto\x12\bassay.v1\x1a\x16assay/v1/devices.proto\x1a\x1egoogle/protobuf/duration.proto\";\n" +
 	"\rForgetRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\x10\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x10\n" +
 	"\x0eForgetResponse\"\x14\n" +
 	"\x12ListMembersRequest\"]\n" +
 	"\x13ListMembersResponse\x12*\n" +

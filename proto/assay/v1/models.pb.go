@@ -1061,9 +1061,9 @@ type PushHeader struct {
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// A whole number from 1 on.
 	Version string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
-	// The requester's name, for the audit trail.
+	// The requester's name, for the audit log.
 	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
-	// For the audit trail.
+	// For the audit log.
 	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1249,9 +1249,9 @@ type ActivateModelRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Version string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
-	// The requester's name, for the audit trail.
+	// The requester's name, for the audit log.
 	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
-	// For the audit trail.
+	// For the audit log.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The revision of the activation that this one replaces. 0: the one that is active when the request arrives.
 	Base          int32 `protobuf:"varint,5,opt,name=base,proto3" json:"base,omitempty"`
@@ -1380,9 +1380,9 @@ func (x *ActivateModelResponse) GetChanged() bool {
 type RollbackModelRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The requester's name, for the audit trail.
+	// The requester's name, for the audit log.
 	By string `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
-	// For the audit trail.
+	// For the audit log.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The revision of the activation to undo. 0: the one that is active when the request arrives.
 	Base          int32 `protobuf:"varint,4,opt,name=base,proto3" json:"base,omitempty"`
@@ -1496,9 +1496,9 @@ type RemoveModelRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Version string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
-	// The requester's name, for the audit trail.
+	// The requester's name, for the audit log.
 	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
-	// For the audit trail.
+	// For the audit log.
 	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -860,6 +860,7 @@ END $$;
 
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON alarms EXECUTE FUNCTION stamp_change('alarms');
 CREATE TRIGGER stamp AFTER UPDATE OR DELETE ON alarm_checkpoints EXECUTE FUNCTION stamp_change('alarms');
+CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON audit_log EXECUTE FUNCTION stamp_change('audit');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON camera_clocks EXECUTE FUNCTION stamp_change('camera_clocks');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON config_state EXECUTE FUNCTION stamp_change('config');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE ON containments EXECUTE FUNCTION stamp_change('containments');

@@ -230,6 +230,12 @@ operations:
           application/x-ndjson: *binary
           application/vnd.apache.parquet: *binary
           application/zip: *binary
+  exportAudit:
+    responses:
+      "200":
+        description: The entries, one on each line.
+        content:
+          application/x-ndjson: *binary
   applyRecipe: &recipeChange
     responses:
       "409": { description: "The recipe cannot judge, for example without its model.", content: *error }

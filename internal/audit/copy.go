@@ -1,0 +1,201 @@
+package audit
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// What a node records when the log no longer holds what it has copied.
+const (
+	actionRewind   = "audit.rewind"   // the database went back in time, as in a restore
+	actionMismatch = "audit.mismatch" // no restore explains it
+)
+
+// copyFile is the node's copy of the log, as an export. Whoever can only write to the database cannot reach it.
+type copyFile struct {
+	path   string
+	head   inspection.AuditHead
+	loaded bool // head is that of the file
+}
+
+// load reads the head, and cuts off a last line that a crash left incomplete.
+func (c *copyFile) load() error {
+	f, err := os.OpenFile(c.path, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	var last []byte
+	var size int64
+	for lines := bufio.NewReader(f); ; {
+		text, err := lines.ReadBytes('\n')
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return err
+		}
+		last = text
+		size += int64(len(text))
+	}
+	e, err := parseLine(last)
+	if err != nil && size > 0 {
+		return fmt.Errorf("the last line of %s %w: move the file away", c.path, err)
+	}
+	c.head = e.Head()
+	err = f.Truncate(size)
+	c.loaded = err == nil
+	return err
+}
+
+func (c *copyFile) append(entries []inspection.AuditEntry) error {
+	if len(entries) == 0 {
+		return nil
+	}
+	var text bytes.Buffer
+	for _, e := range entries {
+		if err := writeLine(&text, e); err != nil {
+			return err
+		}
+	}
+	c.loaded = false
+	f, err := os.OpenFile(c.path, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return err
+	}
+	_, err = text.WriteTo(f)
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	c.head = entries[len(entries)-1].Head()
+	c.loaded = true
+	return nil
+}
+
+// Follow brings the node's copy up to date. If the log no longer has the copy's head, it records that, and adds the
+// lost entries again.
+func (l *Log) Follow(ctx context.Context) error {
+	select {
+	case l.following <- struct{}{}:
+		defer func() { <-l.following }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	for {
+		if !l.copy.loaded {
+			if err := l.copy.load(); err != nil {
+				return err
+			}
+		}
+		head := l.copy.head
+		page, err := l.pageAfter(ctx, max(head.Seq, 1)-1) // it begins with the head
+		complete := len(page) < pageSize
+		switch {
+		case err != nil:
+		case head.Seq == 0:
+			err = l.copy.append(page)
+		case len(page) > 0 && page[0].Head() == head:
+			err = l.copy.append(page[1:])
+		default:
+			complete = false
+			err = l.mend(ctx)
+		}
+		if err != nil || complete {
+			return err
+		}
+	}
+}
+
+// mend records how the log differs from the copy, adds the entries that it lacks, and sets the copy aside as evidence.
+// It may be repeated, also by other nodes: an ID is stored once.
+func (l *Log) mend(ctx context.Context) error {
+	// The first write to a shared database that has restarted records that.
+	if err := l.store.AppendAudit(ctx); err != nil {
+		return err
+	}
+	lost, err := l.lostEntries(ctx)
+	if err != nil {
+		return err
+	}
+	head := l.copy.head
+	sum := sha256.Sum256([]byte(head.Hash)) // that is text from the database
+	aside := fmt.Sprintf("%s-until-%d-%.4x.jsonl", strings.TrimSuffix(l.copy.path, ".jsonl"), head.Seq, sum)
+	if len(lost) > 0 {
+		instead, err := l.pageAfter(ctx, lost[0].Seq-1)
+		if err != nil {
+			return err
+		}
+		finding := l.describeLoss(lost, instead, filepath.Base(aside))
+		l.log.Error("the audit log differs from this node's copy", "finding", finding.Detail)
+		for entries := range slices.Chunk(slices.Insert(lost, 0, finding), pageSize) {
+			if err := l.store.AppendAudit(ctx, entries...); err != nil {
+				return err
+			}
+		}
+	}
+	l.copy.loaded = false
+	return os.Rename(l.copy.path, aside)
+}
+
+// lostEntries returns the copy from its first entry that the log does not have in that place.
+func (l *Log) lostEntries(ctx context.Context) (lost []inspection.AuditEntry, err error) {
+	f, err := os.Open(l.copy.path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	var stored []inspection.AuditEntry
+	for e, err := range readLines(f) {
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w: move the file away", l.copy.path, err)
+		}
+		if len(lost) == 0 && len(stored) == 0 {
+			if stored, err = l.pageAfter(ctx, e.Seq-1); err != nil {
+				return nil, err
+			}
+		}
+		if len(lost) == 0 && len(stored) > 0 && stored[0].Head() == e.Head() {
+			stored = stored[1:]
+			continue
+		}
+		lost = append(lost, e)
+	}
+	return lost, nil
+}
+
+// describeLoss tells a restore from tampering, as far as that is possible. After a restore the log goes on with new
+// entries, of which one says that the database has started. A rewritten log goes on with entries that are known.
+func (l *Log) describeLoss(lost, instead []inspection.AuditEntry, evidence string) inspection.AuditEntry {
+	last := lost[len(lost)-1]
+	e := inspection.AuditEntry{
+		ID:      fmt.Sprintf("lost/%s/%s", l.cfg.Node, last.Hash),
+		Action:  actionMismatch,
+		Subject: fmt.Sprintf("entries %d to %d", lost[0].Seq, last.Seq),
+		Before:  last.Head().String() + "\n",
+		Actor:   inspection.Actor{Name: l.cfg.Node, Role: inspection.RoleSystem},
+	}
+	cause := "were removed or rewritten, and no restore is on record"
+	for _, other := range instead {
+		if slices.ContainsFunc(lost, func(e inspection.AuditEntry) bool { return e.ID == other.ID }) {
+			break
+		}
+		if other.Action == inspection.ActionRestore || other.Action == inspection.ActionDatabaseStart {
+			e.Action = actionRewind
+			cause = "were lost when the database went back in time, as in a restore or a failover"
+		}
+	}
+	e.Detail = fmt.Sprintf("%s %s; node %s adds the missing ones again, and keeps the old log in %s",
+		e.Subject, cause, l.cfg.Node, evidence)
+	return e
+}

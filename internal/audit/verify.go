@@ -1,0 +1,127 @@
+package audit
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Check says what to verify.
+type Check struct {
+	// After leaves out the entries up to this one, and trusts what the next one says of it. 0: check all.
+	After uint64
+	// Noted is a head that was noted earlier, which the log must contain. Zero: there is none.
+	Noted inspection.AuditHead
+}
+
+// Report is the outcome of a Check.
+type Report struct {
+	Entries  uint64               // how many were found intact
+	Head     inspection.AuditHead // the last of them
+	Fault    string               // the first one, as a sentence; empty: the log is intact
+	FaultSeq uint64               // the entry that Fault concerns
+	Notes    []string             // what else a reader must know, such as a restore
+}
+
+// VerifyFile checks an export. A fault of the log is in the report, and is no error.
+func VerifyFile(r io.Reader, check Check) (Report, error) {
+	return check.run(readLines(r))
+}
+
+func (c Check) run(entries iter.Seq2[inspection.AuditEntry, error]) (r Report, _ error) {
+	if c.Noted.Seq != 0 && c.Noted.Seq <= c.After {
+		return r, fmt.Errorf("%w: the head is entry %d, and the check begins after entry %d: give a later head",
+			inspection.ErrInvalid, c.Noted.Seq, c.After)
+	}
+	r.Head.Seq = c.After
+	var atNoted string // the hash that the log has there
+	for e, err := range entries {
+		switch {
+		case errors.Is(err, errNoEntry):
+			return r.withFault(r.Head.Seq+1, "entry %d cannot be read: %v", r.Head.Seq+1, err), nil
+		case err != nil:
+			return r, err
+		case c.After > 0 && r.Entries == 0 && e.Seq <= c.After:
+			continue
+		case c.After > 0 && r.Entries == 0:
+			r.Head.Hash = e.Prev
+		}
+		if r = r.follow(e); r.Fault != "" {
+			return r, nil
+		}
+		if e.Seq == c.Noted.Seq {
+			atNoted = e.Hash
+		}
+	}
+	switch {
+	case c.Noted.Seq > r.Head.Seq:
+		return r.withFault(r.Head.Seq+1, "the log ends at entry %d, and once had entry %d: "+
+			"its end was removed, or an older backup was restored", r.Head.Seq, c.Noted.Seq), nil
+	case atNoted != c.Noted.Hash:
+		return r.withFault(c.Noted.Seq, "entry %d is not the one that was noted: "+
+			"the log was rewritten at or before it, or an older backup was restored", c.Noted.Seq), nil
+	}
+	return r, nil
+}
+
+// follow returns the report after one more entry.
+func (r Report) follow(e inspection.AuditEntry) Report {
+	last := r.Head.Seq
+	next := last + 1
+	switch {
+	case e.Seq <= last:
+		return r.withFault(e.Seq, "an entry was inserted: entry %d is there twice, or out of order", e.Seq)
+	case e.Seq > next:
+		return r.withFault(next, "entry %d was removed or moved: entry %d follows entry %d", next, e.Seq, last)
+	case e.Digest() == e.Hash && e.Prev != r.Head.Hash:
+		return r.withFault(max(last, 1), "entry %d or %d was replaced, with a new hash: they do not link", last, next)
+	case e.Digest() == e.Hash:
+	case hadSeq(e, next+1):
+		return r.withFault(next, "entry %d was removed, and the later ones were renumbered", next)
+	case hadSeq(e, last):
+		return r.withFault(last, "entry %d was inserted, and the later ones were renumbered", last)
+	default:
+		return r.withFault(next, "entry %d was edited or forged: its content does not give its hash", next)
+	}
+	r.Entries++
+	r.Head = e.Head()
+	switch e.Action {
+	case actionMismatch:
+		return r.withFault(e.Seq, "entry %d reports tampering: %s", e.Seq, e.Detail)
+	case actionRewind, inspection.ActionRestore:
+		r.Notes = append(r.Notes, fmt.Sprintf("Entry %d, %s: %s.", e.Seq, e.At.Format(time.RFC3339), e.Detail))
+	}
+	return r
+}
+
+// hadSeq reports whether the entry's hash was computed with another number.
+func hadSeq(e inspection.AuditEntry, seq uint64) bool {
+	e.Seq = seq
+	return e.Digest() == e.Hash
+}
+
+func (r Report) withFault(seq uint64, format string, args ...any) Report {
+	r.FaultSeq = seq
+	r.Fault = fmt.Sprintf(format, args...)
+	return r
+}
+
+// Proto returns the report as the API gives it.
+func (r Report) Proto() *assayv1.VerifyAuditResponse {
+	m := &assayv1.VerifyAuditResponse{
+		Intact:   r.Fault == "",
+		Entries:  r.Entries,
+		Fault:    r.Fault,
+		FaultSeq: r.FaultSeq,
+		Notes:    r.Notes,
+	}
+	if m.Intact && r.Entries > 0 {
+		m.Head = r.Head.String()
+	}
+	return m
+}

@@ -1,0 +1,41 @@
+package api
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+)
+
+// maxAuthorText limits the author and reason in the audit log, in bytes.
+const maxAuthorText = 1000
+
+// authorName returns the credential's name for the audit log. Local callers and nodes have none, and state one.
+func authorName(ctx context.Context, stated string) string {
+	switch who := access.Caller(ctx); who.Role {
+	case "", access.Local, access.Node:
+		return stated
+	default:
+		return who.Name
+	}
+}
+
+// validateAuthor validates the author and reason for the audit log.
+func validateAuthor(by, reason string) error {
+	for _, f := range [...]struct{ field, text string }{{"by", by}, {"reason", reason}} {
+		if len(f.text) > maxAuthorText {
+			return fmt.Errorf(
+				"%w: %s has %d bytes: write at most %d",
+				inspection.ErrInvalid,
+				f.field,
+				len(f.text),
+				maxAuthorText,
+			)
+		}
+	}
+	if by == "" {
+		return fmt.Errorf("%w: by is empty: name the requester for the audit log", inspection.ErrInvalid)
+	}
+	return nil
+}

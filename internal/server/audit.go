@@ -1,0 +1,78 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server/api"
+	"github.com/assay-vision/assay/internal/server/apierror"
+)
+
+// Audit is the audit log; see package audit.
+type Audit interface {
+	inspection.Auditor
+	api.AuditLog
+	// Deny counts a refused call. It must not wait.
+	Deny(who inspection.Actor, call, why string)
+}
+
+// countDenials returns the function by which refused calls reach the audit log.
+func countDenials(log Audit) apierror.DenialFunc {
+	return func(who inspection.Actor, call string, err error) {
+		why := apierror.From(err).Message
+		if wrong, ok := errors.AsType[access.WrongPasswordError](err); ok {
+			who.Name = wrong.Account
+		}
+		if errors.Is(err, inspection.ErrOtherLine) {
+			why = "the record is of another line than the credential's"
+		}
+		log.Deny(who, call, why)
+	}
+}
+
+// withHandshakeDenials reports each client certificate that config refuses as revoked. Such a caller never makes a
+// call.
+func withHandshakeDenials(config *tls.Config, errs *apierror.Reporter) *tls.Config {
+	choose := config.GetConfigForClient
+	if choose == nil {
+		return config
+	}
+	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		chosen, err := choose(hello)
+		if err != nil || chosen == nil || chosen.VerifyConnection == nil {
+			return chosen, err
+		}
+		reporting := chosen.Clone()
+		reporting.VerifyConnection = func(state tls.ConnectionState) error {
+			err := chosen.VerifyConnection(state)
+			errs.NoteDenial(inspection.Actor{From: stripPort(hello.Conn.RemoteAddr().String())}, "TLS handshake", err)
+			return err
+		}
+		return reporting, nil
+	}
+	return config
+}
+
+// withReason is the interceptor that gives the reason of a request to the audit entries that the call causes.
+func withReason(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+	r, ok := req.(interface{ GetReason() string })
+	if !ok {
+		return handle(ctx, req)
+	}
+	if size := len(r.GetReason()); size > inspection.MaxReason {
+		err := fmt.Errorf(
+			"%w: reason has %d bytes: write at most %d",
+			inspection.ErrInvalid,
+			size,
+			inspection.MaxReason,
+		)
+		return nil, apierror.From(err).Status()
+	}
+	return handle(inspection.WithReason(ctx, r.GetReason()), req)
+}
