@@ -107,7 +107,6 @@ type ThresholdChange struct {
 	Class       string
 	To          Thresholds
 	By, Reason  string
-	DryRun      bool // check the change, and make no revision
-	// AcceptMissed lets review_at rise above ClassScores.WeakestConfirmed.
-	AcceptMissed bool
+	DryRun      bool // check that the recipe can be edited so, and make no revision
+	Override    bool // see Approval
 }

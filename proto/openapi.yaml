@@ -3205,6 +3205,201 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List activations
+  /v1/drafts:
+    get:
+      tags:
+        - Drafts
+      description: Returns a page of the open drafts, the latest first.
+      operationId: listDrafts
+      parameters:
+        - name: all
+          in: query
+          description: Also the released and discarded ones.
+          schema:
+            type: boolean
+        - name: page_size
+          in: query
+          description: 1 to 1000; 0 means 100.
+          schema:
+            type: integer
+            format: int32
+            minimum: 0
+            maximum: 1000
+        - name: page_token
+          in: query
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListDraftsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List drafts
+    post:
+      tags:
+        - Drafts
+      description: Stores a change without making it live. The same change gives the same draft.
+      operationId: saveDraft
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/SaveDraftRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SaveDraftResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Save draft
+  /v1/drafts/{id}:
+    get:
+      tags:
+        - Drafts
+      description: Returns a draft with what it would change, and the rules that it must pass.
+      operationId: getDraft
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GetDraftResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get draft
+  /v1/drafts/{id}/discard:
+    post:
+      tags:
+        - Drafts
+      description: Closes a draft without releasing it.
+      operationId: discardDraft
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/DiscardDraftRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DiscardDraftResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Discard draft
+  /v1/drafts/{id}/release:
+    post:
+      tags:
+        - Drafts
+      description: 'Makes all of a draft active on all nodes, or nothing. 409: the gate objects.'
+      operationId: releaseDraft
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ReleaseDraftRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ReleaseDraftResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Release draft
   /v1/products:
     get:
       tags:
@@ -3578,6 +3773,9 @@ components:
           type: integer
           description: 'The revision of the activation that this one replaces. 0: the one that is active when the request arrives.'
           format: int32
+        override:
+          type: boolean
+          description: Make the change although the gate objects, see DraftService. It needs a reason.
       required:
         - version
       example:
@@ -3603,6 +3801,12 @@ components:
         by:
           type: string
           description: The requester's name. With a credential, its name is recorded instead.
+        reason:
+          type: string
+          description: Added to the recorded reason.
+        override:
+          type: boolean
+          description: Make the change although the gate objects, see DraftService. It needs a reason.
       required:
         - version
     ActivateProposalResponse:
@@ -3810,6 +4014,9 @@ components:
           items:
             $ref: '#/components/schemas/TemplateFile'
           description: All templates of the new revision.
+        override:
+          type: boolean
+          description: Make the change although the gate objects, see DraftService. It needs a reason.
       required:
         - yaml
         - reason
@@ -4710,6 +4917,23 @@ components:
         - DEVICE_STATE_LOST
         - DEVICE_STATE_HUNG
       type: string
+    DiscardDraftRequest:
+      type: object
+      properties:
+        by:
+          type: string
+          description: The name of the caller's credential takes its place.
+        reason:
+          type: string
+    DiscardDraftResponse:
+      type: object
+      properties:
+        draft:
+          allOf:
+            - $ref: '#/components/schemas/Draft'
+          nullable: true
+      required:
+        - draft
     Disposition:
       type: object
       properties:
@@ -4798,6 +5022,131 @@ components:
         - DISPOSITION_KIND_WITHDRAWN
         - DISPOSITION_KIND_CONTAINED
       type: string
+    Draft:
+      type: object
+      properties:
+        id:
+          type: string
+          description: 12 hexadecimal digits.
+        recipes:
+          type: array
+          items:
+            $ref: '#/components/schemas/DraftRecipe'
+        models:
+          type: array
+          items:
+            $ref: '#/components/schemas/ModelRef'
+          description: The versions to activate.
+        author:
+          type: string
+          description: The first caller with a credential who saved it, or else the name that the first caller gave.
+        authenticated:
+          type: boolean
+          description: A credential proves the author.
+        reason:
+          type: string
+        time:
+          type: string
+          format: date-time
+          nullable: true
+        state:
+          $ref: '#/components/schemas/DraftState'
+        held:
+          type: string
+          description: 'Why the gate last refused it, with the remedy. Empty: it has not.'
+        closedBy:
+          type: string
+          description: Who released or discarded it, and when.
+        closeTime:
+          type: string
+          format: date-time
+          nullable: true
+      description: A proposed change. Its content never changes.
+      required:
+        - id
+        - recipes
+        - models
+        - author
+        - authenticated
+        - reason
+        - time
+        - state
+        - held
+        - closedBy
+        - closeTime
+    DraftEffect:
+      type: object
+      properties:
+        recipe:
+          type: string
+        activeRecipe:
+          allOf:
+            - $ref: '#/components/schemas/RecipeRef'
+          description: What judges now. Absent if the recipe is new or retired.
+          nullable: true
+        activeModel:
+          allOf:
+            - $ref: '#/components/schemas/ModelRef'
+          nullable: true
+        draftModel:
+          allOf:
+            - $ref: '#/components/schemas/ModelRef'
+          description: What would judge.
+          nullable: true
+        rule:
+          allOf:
+            - $ref: '#/components/schemas/ReleaseRule'
+          description: 'The rule in force. Absent: there is none.'
+          nullable: true
+      description: 'A recipe that a draft concerns: one of its own, or one that follows one of its models.'
+      required:
+        - recipe
+        - activeRecipe
+        - activeModel
+        - draftModel
+        - rule
+    DraftRecipe:
+      type: object
+      properties:
+        name:
+          type: string
+        base:
+          type: integer
+          description: 'The revision that it replaces. 0: the recipe is new.'
+          format: int32
+        digest:
+          type: string
+        yaml:
+          type: string
+          description: Only GetDraft fills the rest.
+        templates:
+          type: array
+          items:
+            $ref: '#/components/schemas/TemplateFile'
+          description: Without data.
+        diff:
+          type: string
+          description: From the base, or without one from the active revision, in the unified format. Templates are listed by digest.
+        stale:
+          type: boolean
+          description: 'The draft is open, and another revision than its base is active: it cannot be released.'
+      description: The revision that a draft proposes for one recipe.
+      required:
+        - name
+        - base
+        - digest
+        - yaml
+        - templates
+        - diff
+        - stale
+    DraftState:
+      description: ""
+      enum:
+        - DRAFT_STATE_UNSPECIFIED
+        - DRAFT_STATE_OPEN
+        - DRAFT_STATE_RELEASED
+        - DRAFT_STATE_DISCARDED
+      type: string
     EffectiveVerdict:
       type: object
       properties:
@@ -4825,6 +5174,24 @@ components:
         message:
           type: string
           description: The reason and the remedy, in English.
+        held:
+          type: object
+          description: Present if the gate has refused a change, and has kept it as a draft.
+          required:
+            - draft
+            - byRule
+            - lost
+          properties:
+            draft:
+              type: string
+              description: The draft's id.
+            byRule:
+              type: boolean
+              description: A release rule objects, which only an admin can override.
+            lost:
+              type: integer
+              format: int32
+              description: Confirmed defects that the change would pass.
     ErrorRates:
       type: object
       properties:
@@ -4960,6 +5327,25 @@ components:
         - before
         - after
         - diff
+    GetDraftResponse:
+      type: object
+      properties:
+        draft:
+          allOf:
+            - $ref: '#/components/schemas/Draft'
+          nullable: true
+        effects:
+          type: array
+          items:
+            $ref: '#/components/schemas/DraftEffect'
+          description: Of an open draft, by recipe.
+        problem:
+          type: string
+          description: Why there are none, such as a model that the plant lacks.
+      required:
+        - draft
+        - effects
+        - problem
     GetJobResponse:
       type: object
       properties:
@@ -5655,6 +6041,20 @@ components:
           description: Empty at the end.
       required:
         - containments
+        - nextPageToken
+    ListDraftsResponse:
+      type: object
+      properties:
+        drafts:
+          type: array
+          items:
+            $ref: '#/components/schemas/Draft'
+          description: The latest first.
+        nextPageToken:
+          type: string
+          description: Empty on the last page.
+      required:
+        - drafts
         - nextPageToken
     ListMembersResponse:
       type: object
@@ -6637,6 +7037,40 @@ components:
       type: object
       properties: {}
       description: Its fields carry no information.
+    ReleaseDraftRequest:
+      type: object
+      properties:
+        by:
+          type: string
+          description: The name of the caller's credential takes its place.
+        reason:
+          type: string
+          description: Required.
+        override:
+          type: boolean
+          description: Release it although the gate objects. Only an admin may override a release rule.
+    ReleaseDraftResponse:
+      type: object
+      properties:
+        recipes:
+          type: array
+          items:
+            $ref: '#/components/schemas/Revision'
+          description: The new revisions. Both lists are empty if all was active already.
+        models:
+          type: array
+          items:
+            $ref: '#/components/schemas/ModelRef'
+          description: The versions that became active.
+        warnings:
+          type: array
+          items:
+            type: string
+          description: Names the running nodes that were not ready for a version.
+      required:
+        - recipes
+        - models
+        - warnings
     ReleasePartsRequest:
       type: object
       properties:
@@ -6655,6 +7089,24 @@ components:
     ReleasePartsResponse:
       type: object
       properties: {}
+    ReleaseRule:
+      type: object
+      properties:
+        maxEscapes:
+          type: integer
+          format: int32
+        maxFalseCalls:
+          type: number
+          description: A share of the good images, 0 to 1.
+          format: double
+        otherApprover:
+          type: boolean
+          description: Whoever releases a draft must not be its author.
+      description: A recipe's release key.
+      required:
+        - maxEscapes
+        - maxFalseCalls
+        - otherApprover
     RemoveModelResponse:
       type: object
       properties: {}
@@ -6875,6 +7327,9 @@ components:
           type: integer
           description: 'The revision of the activation to undo. 0: the one that is active when the request arrives.'
           format: int32
+        override:
+          type: boolean
+          description: Make the change although the gate objects, see DraftService. It needs a reason.
     RollbackModelResponse:
       type: object
       properties:
@@ -6899,6 +7354,9 @@ components:
           type: integer
           description: 'The revision whose content becomes active. 0: the one before base.'
           format: int32
+        override:
+          type: boolean
+          description: Make the change although the gate objects, see DraftService. It needs a reason.
       required:
         - base
         - reason
@@ -6971,6 +7429,33 @@ components:
         - from
         - to
         - widen
+    SaveDraftRequest:
+      type: object
+      properties:
+        recipes:
+          type: array
+          items:
+            $ref: '#/components/schemas/ApplyRecipeRequest'
+          description: One with yaml begins a recipe, and one without adds templates to the last. Their by and reason are not used.
+        models:
+          type: array
+          items:
+            type: string
+          description: Versions to activate, each as NAME@VERSION.
+        by:
+          type: string
+          description: The name of the caller's credential takes its place.
+        reason:
+          type: string
+    SaveDraftResponse:
+      type: object
+      properties:
+        draft:
+          allOf:
+            - $ref: '#/components/schemas/Draft'
+          nullable: true
+      required:
+        - draft
     SaveThresholdsRequest:
       type: object
       properties:
@@ -6992,10 +7477,10 @@ components:
           description: Required.
         dryRun:
           type: boolean
-          description: Check the change, and make no revision.
-        acceptMissed:
+          description: Check that the recipe can be edited so, and make no revision. The gate is not asked.
+        override:
           type: boolean
-          description: Lets review_at rise above ClassScores.weakest_confirmed. Without it, that is FAILED_PRECONDITION.
+          description: Make the change although the gate objects, see DraftService. It needs a reason.
       required:
         - digest
         - class
@@ -7787,6 +8272,8 @@ tags:
     name: Recipes
   - description: The model repository. A version is uploaded over gRPC, with `assay models push`.
     name: Models
+  - description: Changes of recipes and model versions that are live nowhere yet.
+    name: Drafts
   - description: Models that are taught from good images, and improved with operator decisions.
     name: Products
   - description: Logins of the review page. A program uses an API key instead.

@@ -64,14 +64,14 @@ func fromThresholdOutcome(o *inspection.ThresholdOutcome) *assayv1.ThresholdOutc
 // ToThresholdChange returns the change that a message asks for.
 func ToThresholdChange(m *assayv1.SaveThresholdsRequest) inspection.ThresholdChange {
 	return inspection.ThresholdChange{
-		Recipe:       m.GetRecipe(),
-		Digest:       m.GetDigest(),
-		ModelDigest:  m.GetModelDigest(),
-		Class:        m.GetClass(),
-		By:           m.GetBy(),
-		Reason:       m.GetReason(),
-		DryRun:       m.GetDryRun(),
-		AcceptMissed: m.GetAcceptMissed(),
+		Recipe:      m.GetRecipe(),
+		Digest:      m.GetDigest(),
+		ModelDigest: m.GetModelDigest(),
+		Class:       m.GetClass(),
+		By:          m.GetBy(),
+		Reason:      m.GetReason(),
+		DryRun:      m.GetDryRun(),
+		Override:    m.GetOverride(),
 		To: inspection.Thresholds{
 			ReviewAt: m.GetThresholds().GetReviewAt(),
 			RejectAt: m.GetThresholds().GetRejectAt(),

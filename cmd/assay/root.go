@@ -94,6 +94,7 @@ func addCommands(a *cli.App, root *cobra.Command) {
 	group("Models and recipes",
 		modelcmd.Command(a),
 		recipes.Command(a),
+		recipes.DraftsCommand(a),
 		recipes.ThresholdsCommand(a),
 		recipes.TemplateCommand(a),
 		evalcmd.Command(a),

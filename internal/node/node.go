@@ -279,6 +279,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		Pipeline:   n.pipeline,
 		Catalog:    n.catalog,
 		Versions:   n.versions,
+		Drafts:     n.catalog,
 		PeerModels: n.versions,
 		Deliveries: n.outbox,
 		JobOrders:  n.jobs,

@@ -72,6 +72,7 @@ type Deps struct {
 	// Recipes and models.
 	Catalog      Catalog
 	Versions     api.Versions
+	Drafts       api.Drafts       // nil: no drafts are served
 	Products     api.Products     // nil: the node does not teach
 	Thresholds   api.Thresholds   // nil: no scores are shown
 	TypicalImage api.TypicalImage // nil: no model has one

@@ -118,6 +118,14 @@ func (w *wiring) recipeServices(jobs *api.JobService) []service {
 			Errors:  w.errs,
 		},
 	}
+	if w.deps.Drafts != nil {
+		all = append(all, &api.DraftService{
+			Drafts:   w.deps.Drafts,
+			Versions: w.deps.Versions,
+			Drain:    w.drain,
+			Errors:   w.errs,
+		})
+	}
 	if w.deps.Products != nil {
 		all = append(all, &api.ProductService{
 			Products:      w.deps.Products,

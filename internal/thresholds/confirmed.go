@@ -8,13 +8,13 @@ import (
 	"github.com/assay-vision/assay/inspection/truth"
 )
 
-// maxDefective is how many of the latest confirmed defective frames a threshold change is checked against.
+// maxDefective is how many of the latest confirmed defective frames are searched for the weakest defect.
 const maxDefective = 1000
 
 // weakestConfirmed returns, by class, the lowest-scoring confirmed defect that the recipe currently calls. Unlike the
-// chart, it includes older parts and earlier model versions, so that the check still works after a week without defects
-// or after an activation.
-func (s *Service) weakestConfirmed(ctx context.Context, r *replay) (map[string]*inspection.ConfirmedDefect, error) {
+// chart, it includes older parts and earlier model versions, so that the page can warn also after a week without
+// defects. It is only a warning: the gate decides.
+func (s *Service) weakestConfirmed(ctx context.Context, r *rescorer) (map[string]*inspection.ConfirmedDefect, error) {
 	results, err := s.deps.Parts.DecidedResults(ctx, r.recipe.Name, inspection.Fail, maxDefective)
 	if err != nil {
 		return nil, fmt.Errorf("read the confirmed defects: %w", err)
@@ -48,27 +48,4 @@ func modelName(j inspection.Judgement, tool string) string {
 		}
 	}
 	return j.Model.Name
-}
-
-// checkConfirmed refuses a change after which a confirmed defect would no longer be called, unless that is accepted.
-func (s *Service) checkConfirmed(ctx context.Context, c inspection.ThresholdChange) error {
-	active, _, err := s.deps.Catalog.Recipe(ctx, c.Recipe, 0)
-	if err != nil || c.AcceptMissed || c.To.ReviewAt <= thresholdsOf(active.Recipe, c.Class).ReviewAt {
-		return err
-	}
-	weakest, err := s.weakestConfirmed(ctx, newReplay(active.Recipe))
-	if err != nil {
-		return err
-	}
-	if defect := weakest[c.Class]; defect != nil && !defect.CalledBy(c.To) {
-		return fmt.Errorf(
-			"%w: review_at %g is above a confirmed defect, which scored %.3f in result %s, so such parts "+
-				"would pass: choose a lower value; or reload the page and accept that (API: accept_missed)",
-			inspection.ErrRefused,
-			c.To.ReviewAt,
-			defect.Score,
-			defect.Result,
-		)
-	}
-	return nil
 }

@@ -19,13 +19,10 @@ const maxHistory = 20
 // run returns 0.
 //
 // Errors wrap inspection.ErrInvalid, ErrUnknownRecipe, ErrStale if the recipe or its model changed since the author saw
-// it, or ErrRefused if a confirmed defect would pass without c.AcceptMissed, or the YAML cannot be edited.
+// it, or ErrRefused if the gate objects, or the YAML cannot be edited.
 func (s *Service) Save(ctx context.Context, c inspection.ThresholdChange) (revision int, _ error) {
 	change, err := s.edit(ctx, c)
-	if err != nil {
-		return 0, err
-	}
-	if err := s.checkConfirmed(ctx, c); err != nil || c.DryRun {
+	if err != nil || c.DryRun {
 		return 0, err
 	}
 	active, _, err := s.deps.Catalog.ApplyRecipe(ctx, change)
@@ -68,15 +65,13 @@ func (s *Service) edit(ctx context.Context, c inspection.ThresholdChange) (none 
 		describe(c.To),
 		describe(thresholdsOf(active.Recipe, c.Class)),
 	)
-	if c.AcceptMissed {
-		what += ", accepting missed defects"
-	}
 	return inspection.RecipeChange{
 		YAML:      edited,
 		Templates: recipe.Templates(active.Recipe),
 		Base:      active.Recipe.Revision,
 		By:        c.By,
 		Reason:    what + ": " + c.Reason,
+		Override:  c.Override,
 	}, nil
 }
 

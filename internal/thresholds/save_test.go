@@ -46,14 +46,14 @@ func TestSaveSubmitsOneChangeOrNone(t *testing.T) {
 	}
 }
 
-func TestReviewAtStaysBelowAConfirmedDefect(t *testing.T) {
+func TestReportWarnsOfAConfirmedDefect(t *testing.T) {
 	bad := inspection.Disposition{Kind: inspection.JudgedBad}
 	for name, c := range map[string]struct {
 		class    string
 		score    float64
 		decision inspection.Disposition
 		reviewAt float64
-		refused  bool
+		warned   bool
 	}{
 		"above a bad part":        {"a", 0.9, bad, 1, true},
 		"above a real defect":     {"a", 0.6, inspection.Disposition{Kind: inspection.RealDefect, DefectID: 1}, 0.61, true},
@@ -66,36 +66,13 @@ func TestReviewAtStaysBelowAConfirmedDefect(t *testing.T) {
 		l := new(fakeLine).revise("classes:\n  a: {review_at: 0.5}\n  b: {review_at: 0.5}")
 		l.model = inspection.ModelRef{Name: "m", Digest: "1"}
 		l.add(l.judge(candidates{at(c.class, c.score, 0)}, c.decision))
-		l.model.Digest = "2" // an activation empties the chart, but not the guard
+		l.model.Digest = "2" // an activation empties the chart, but not the warning
 		s := New(Deps{Catalog: l, Parts: l})
 		report := must(s.Scores(t.Context(), inspection.PartQuery{}, "a"))
-		change := inspection.ThresholdChange{
-			Recipe: "r",
-			Digest: report.Recipe.Digest,
-			Class:  "a",
-			By:     "eve",
-			Reason: "fewer calls",
-			DryRun: true,
-			To:     inspection.Thresholds{ReviewAt: c.reviewAt, RejectAt: inspection.NeverReject},
-		}
-		if _, err := s.Save(
-			t.Context(),
-			change,
-		); c.refused != errors.Is(err, inspection.ErrRefused) ||
-			!c.refused && err != nil {
-			t.Errorf("%s: got %v, want refused: %v", name, err, c.refused)
-		}
-		if d := report.Classes[0].WeakestConfirmed; c.refused && (d == nil || d.Score != c.score) {
-			t.Errorf("%s: the report names %+v, want the score %g", name, d, c.score)
-		}
-		change.AcceptMissed = true
-		change.DryRun = false
-		if got, err := s.Save(
-			t.Context(),
-			change,
-		); err != nil ||
-			!strings.Contains(l.applied[0].Reason, "accepting missed defects") {
-			t.Errorf("%s, accepted: got %+v, %v; want the override on record", name, got, err)
+		d := report.Classes[0].WeakestConfirmed
+		warned := d != nil && !d.CalledBy(inspection.Thresholds{ReviewAt: c.reviewAt})
+		if warned != c.warned || warned && d.Score != c.score {
+			t.Errorf("%s: the report names %+v, want a warning: %v", name, d, c.warned)
 		}
 	}
 }

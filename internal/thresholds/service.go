@@ -70,7 +70,7 @@ func (s *Service) Scores(
 			q.Recipe,
 		)
 	}
-	r := newReplay(active.Recipe)
+	r := newRescorer(active.Recipe)
 	names := r.classes
 	if class != "" {
 		if !slices.Contains(names, class) {
@@ -94,7 +94,7 @@ func (s *Service) Scores(
 	}
 	c := collector{
 		catalog:   s.deps.Catalog,
-		replay:    r,
+		rescorer:  r,
 		report:    &out,
 		revisions: map[inspection.RecipeRef]*inspection.Recipe{out.Recipe: active.Recipe},
 	}
@@ -132,7 +132,7 @@ func refOf(r *inspection.Recipe) inspection.RecipeRef {
 // collector selects the parts whose scores the active recipe would give too, and counts the others.
 type collector struct {
 	catalog   Catalog
-	replay    *replay
+	rescorer  *rescorer
 	report    *inspection.ScoreReport
 	revisions map[inspection.RecipeRef]*inspection.Recipe // nil: it cannot be read any more
 	err       error
@@ -154,18 +154,18 @@ func (c *collector) frames(ctx context.Context, p inspection.Part, results []ins
 			return nil
 		}
 		judgedBy := c.revision(ctx, j.Recipe)
-		if judgedBy == nil || !sameInput(judgedBy, c.replay.recipe, r.Frame.ReferenceKey()) {
+		if judgedBy == nil || !sameInput(judgedBy, c.rescorer.recipe, r.Frame.ReferenceKey()) {
 			c.report.OtherSettings++
 			return nil
 		}
-		f, ok := c.replay.frame(r, judgedBy)
+		f, ok := c.rescorer.frame(r, judgedBy)
 		if !ok {
 			c.report.NotJudged++
 			return nil
 		}
 		frames = append(frames, f)
 	}
-	c.replay.locate(frames)
+	c.rescorer.locate(frames)
 	return frames
 }
 

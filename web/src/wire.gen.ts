@@ -1068,6 +1068,90 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/drafts": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List drafts
+         * @description Returns a page of the open drafts, the latest first.
+         */
+        get: operations["listDrafts"];
+        put?: never;
+        /**
+         * Save draft
+         * @description Stores a change without making it live. The same change gives the same draft.
+         */
+        post: operations["saveDraft"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/drafts/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get draft
+         * @description Returns a draft with what it would change, and the rules that it must pass.
+         */
+        get: operations["getDraft"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/drafts/{id}/discard": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Discard draft
+         * @description Closes a draft without releasing it.
+         */
+        post: operations["discardDraft"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/drafts/{id}/release": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Release draft
+         * @description Makes all of a draft active on all nodes, or nothing. 409: the gate objects.
+         */
+        post: operations["releaseDraft"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/products": {
         parameters: {
             query?: never;
@@ -1274,6 +1358,8 @@ export interface components {
              * @description The revision of the activation that this one replaces. 0: the one that is active when the request arrives.
              */
             base?: number;
+            /** @description Make the change although the gate objects, see DraftService. It needs a reason. */
+            override?: boolean;
         };
         ActivateModelResponse: {
             activation: components["schemas"]["Activation"];
@@ -1284,6 +1370,10 @@ export interface components {
             version: string;
             /** @description The requester's name. With a credential, its name is recorded instead. */
             by?: string;
+            /** @description Added to the recorded reason. */
+            reason?: string;
+            /** @description Make the change although the gate objects, see DraftService. It needs a reason. */
+            override?: boolean;
         };
         ActivateProposalResponse: {
             activation: components["schemas"]["Activation"];
@@ -1408,6 +1498,8 @@ export interface components {
             reason: string;
             /** @description All templates of the new revision. */
             templates?: components["schemas"]["TemplateFile"][];
+            /** @description Make the change although the gate objects, see DraftService. It needs a reason. */
+            override?: boolean;
         };
         ApplyRecipeResponse: {
             /** @description The active one. */
@@ -1892,6 +1984,14 @@ export interface components {
          * @enum {string}
          */
         DeviceState: "DEVICE_STATE_UNSPECIFIED" | "DEVICE_STATE_READY" | "DEVICE_STATE_UNUSABLE" | "DEVICE_STATE_LOST" | "DEVICE_STATE_HUNG";
+        DiscardDraftRequest: {
+            /** @description The name of the caller's credential takes its place. */
+            by?: string;
+            reason?: string;
+        };
+        DiscardDraftResponse: {
+            draft: components["schemas"]["Draft"] | null;
+        };
         /** @description An operator's decision on a result. Of two with the same target, the one recorded later applies. */
         Disposition: {
             kind: components["schemas"]["DispositionKind"];
@@ -1943,6 +2043,59 @@ export interface components {
          * @enum {string}
          */
         DispositionKind: "DISPOSITION_KIND_UNSPECIFIED" | "DISPOSITION_KIND_REAL" | "DISPOSITION_KIND_FALSE_CALL" | "DISPOSITION_KIND_ESCAPE" | "DISPOSITION_KIND_JUDGED_GOOD" | "DISPOSITION_KIND_JUDGED_BAD" | "DISPOSITION_KIND_INCONCLUSIVE" | "DISPOSITION_KIND_WITHDRAWN" | "DISPOSITION_KIND_CONTAINED";
+        /** @description A proposed change. Its content never changes. */
+        Draft: {
+            /** @description 12 hexadecimal digits. */
+            id: string;
+            recipes: components["schemas"]["DraftRecipe"][];
+            /** @description The versions to activate. */
+            models: components["schemas"]["ModelRef"][];
+            /** @description The first caller with a credential who saved it, or else the name that the first caller gave. */
+            author: string;
+            /** @description A credential proves the author. */
+            authenticated: boolean;
+            reason: string;
+            /** Format: date-time */
+            time: string | null;
+            state: components["schemas"]["DraftState"];
+            /** @description Why the gate last refused it, with the remedy. Empty: it has not. */
+            held: string;
+            /** @description Who released or discarded it, and when. */
+            closedBy: string;
+            /** Format: date-time */
+            closeTime: string | null;
+        };
+        /** @description A recipe that a draft concerns: one of its own, or one that follows one of its models. */
+        DraftEffect: {
+            recipe: string;
+            /** @description What judges now. Absent if the recipe is new or retired. */
+            activeRecipe: components["schemas"]["RecipeRef"] | null;
+            activeModel: components["schemas"]["ModelRef"] | null;
+            /** @description What would judge. */
+            draftModel: components["schemas"]["ModelRef"] | null;
+            /** @description The rule in force. Absent: there is none. */
+            rule: components["schemas"]["ReleaseRule"] | null;
+        };
+        /** @description The revision that a draft proposes for one recipe. */
+        DraftRecipe: {
+            name: string;
+            /**
+             * Format: int32
+             * @description The revision that it replaces. 0: the recipe is new.
+             */
+            base: number;
+            digest: string;
+            /** @description Only GetDraft fills the rest. */
+            yaml: string;
+            /** @description Without data. */
+            templates: components["schemas"]["TemplateFile"][];
+            /** @description From the base, or without one from the active revision, in the unified format. Templates are listed by digest. */
+            diff: string;
+            /** @description The draft is open, and another revision than its base is active: it cannot be released. */
+            stale: boolean;
+        };
+        /** @enum {string} */
+        DraftState: "DRAFT_STATE_UNSPECIFIED" | "DRAFT_STATE_OPEN" | "DRAFT_STATE_RELEASED" | "DRAFT_STATE_DISCARDED";
         /** @description The effective verdict and what decided it. */
         EffectiveVerdict: {
             verdict: components["schemas"]["Verdict"];
@@ -1957,6 +2110,18 @@ export interface components {
             code: number;
             /** @description The reason and the remedy, in English. */
             message: string;
+            /** @description Present if the gate has refused a change, and has kept it as a draft. */
+            held?: {
+                /** @description The draft's id. */
+                draft: string;
+                /** @description A release rule objects, which only an admin can override. */
+                byRule: boolean;
+                /**
+                 * Format: int32
+                 * @description Confirmed defects that the change would pass.
+                 */
+                lost: number;
+            };
         };
         ErrorRates: {
             /** @description The share of the good frames that is called. */
@@ -2023,6 +2188,13 @@ export interface components {
             after: string;
             /** @description From before to after, in the unified format. */
             diff: string;
+        };
+        GetDraftResponse: {
+            draft: components["schemas"]["Draft"] | null;
+            /** @description Of an open draft, by recipe. */
+            effects: components["schemas"]["DraftEffect"][];
+            /** @description Why there are none, such as a model that the plant lacks. */
+            problem: string;
         };
         GetJobResponse: {
             /** @description Absent: the station never had one. */
@@ -2381,6 +2553,12 @@ export interface components {
         ListContainmentsResponse: {
             containments: components["schemas"]["Containment"][];
             /** @description Empty at the end. */
+            nextPageToken: string;
+        };
+        ListDraftsResponse: {
+            /** @description The latest first. */
+            drafts: components["schemas"]["Draft"][];
+            /** @description Empty on the last page. */
             nextPageToken: string;
         };
         ListMembersResponse: {
@@ -2921,6 +3099,22 @@ export interface components {
         };
         /** @description Its fields carry no information. */
         ReleaseClaimResponse: Record<string, never>;
+        ReleaseDraftRequest: {
+            /** @description The name of the caller's credential takes its place. */
+            by?: string;
+            /** @description Required. */
+            reason?: string;
+            /** @description Release it although the gate objects. Only an admin may override a release rule. */
+            override?: boolean;
+        };
+        ReleaseDraftResponse: {
+            /** @description The new revisions. Both lists are empty if all was active already. */
+            recipes: components["schemas"]["Revision"][];
+            /** @description The versions that became active. */
+            models: components["schemas"]["ModelRef"][];
+            /** @description Names the running nodes that were not ready for a version. */
+            warnings: string[];
+        };
         ReleasePartsRequest: {
             /** @description At most 1000. Give either these or all. */
             serials?: string[];
@@ -2929,6 +3123,18 @@ export interface components {
             reason: string;
         };
         ReleasePartsResponse: Record<string, never>;
+        /** @description A recipe's release key. */
+        ReleaseRule: {
+            /** Format: int32 */
+            maxEscapes: number;
+            /**
+             * Format: double
+             * @description A share of the good images, 0 to 1.
+             */
+            maxFalseCalls: number;
+            /** @description Whoever releases a draft must not be its author. */
+            otherApprover: boolean;
+        };
         RemoveModelResponse: Record<string, never>;
         Repair: {
             id: string;
@@ -3048,6 +3254,8 @@ export interface components {
              * @description The revision of the activation to undo. 0: the one that is active when the request arrives.
              */
             base?: number;
+            /** @description Make the change although the gate objects, see DraftService. It needs a reason. */
+            override?: boolean;
         };
         RollbackModelResponse: {
             activation: components["schemas"]["Activation"];
@@ -3075,6 +3283,8 @@ export interface components {
              * @description The revision whose content becomes active. 0: the one before base.
              */
             to?: number;
+            /** @description Make the change although the gate objects, see DraftService. It needs a reason. */
+            override?: boolean;
         };
         RollbackRecipeResponse: {
             /** @description The active one. */
@@ -3111,6 +3321,18 @@ export interface components {
             /** @description The rule is renamed to "*", so that it covers the classes that the version names. */
             widen: boolean;
         };
+        SaveDraftRequest: {
+            /** @description One with yaml begins a recipe, and one without adds templates to the last. Their by and reason are not used. */
+            recipes?: components["schemas"]["ApplyRecipeRequest"][];
+            /** @description Versions to activate, each as NAME@VERSION. */
+            models?: string[];
+            /** @description The name of the caller's credential takes its place. */
+            by?: string;
+            reason?: string;
+        };
+        SaveDraftResponse: {
+            draft: components["schemas"]["Draft"] | null;
+        };
         SaveThresholdsRequest: {
             /** @description Of the revision that the caller saw, which is the base of the change. */
             digest: string;
@@ -3122,10 +3344,10 @@ export interface components {
             by?: string;
             /** @description Required. */
             reason: string;
-            /** @description Check the change, and make no revision. */
+            /** @description Check that the recipe can be edited so, and make no revision. The gate is not asked. */
             dryRun?: boolean;
-            /** @description Lets review_at rise above ClassScores.weakest_confirmed. Without it, that is FAILED_PRECONDITION. */
-            acceptMissed?: boolean;
+            /** @description Make the change although the gate objects, see DraftService. It needs a reason. */
+            override?: boolean;
         };
         SaveThresholdsResponse: {
             /**
@@ -3669,8 +3891,14 @@ export type Defect = components['schemas']['Defect'];
 export type DefectCounts = components['schemas']['DefectCounts'];
 export type Device = components['schemas']['Device'];
 export type DeviceState = components['schemas']['DeviceState'];
+export type DiscardDraftRequest = components['schemas']['DiscardDraftRequest'];
+export type DiscardDraftResponse = components['schemas']['DiscardDraftResponse'];
 export type Disposition = components['schemas']['Disposition'];
 export type DispositionKind = components['schemas']['DispositionKind'];
+export type Draft = components['schemas']['Draft'];
+export type DraftEffect = components['schemas']['DraftEffect'];
+export type DraftRecipe = components['schemas']['DraftRecipe'];
+export type DraftState = components['schemas']['DraftState'];
 export type EffectiveVerdict = components['schemas']['EffectiveVerdict'];
 export type Error = components['schemas']['Error'];
 export type ErrorRates = components['schemas']['ErrorRates'];
@@ -3679,6 +3907,7 @@ export type FrameCounts = components['schemas']['FrameCounts'];
 export type FrameInfo = components['schemas']['FrameInfo'];
 export type FrameKey = components['schemas']['FrameKey'];
 export type GetAuditEntryResponse = components['schemas']['GetAuditEntryResponse'];
+export type GetDraftResponse = components['schemas']['GetDraftResponse'];
 export type GetJobResponse = components['schemas']['GetJobResponse'];
 export type GetPartResponse = components['schemas']['GetPartResponse'];
 export type GetRecipeResponse = components['schemas']['GetRecipeResponse'];
@@ -3707,6 +3936,7 @@ export type ListAlarmsResponse = components['schemas']['ListAlarmsResponse'];
 export type ListAuditEntriesResponse = components['schemas']['ListAuditEntriesResponse'];
 export type ListContainmentItemsResponse = components['schemas']['ListContainmentItemsResponse'];
 export type ListContainmentsResponse = components['schemas']['ListContainmentsResponse'];
+export type ListDraftsResponse = components['schemas']['ListDraftsResponse'];
 export type ListMembersResponse = components['schemas']['ListMembersResponse'];
 export type ListModelsResponse = components['schemas']['ListModelsResponse'];
 export type ListPartsResponse = components['schemas']['ListPartsResponse'];
@@ -3744,8 +3974,11 @@ export type RecordRepairResponse = components['schemas']['RecordRepairResponse']
 export type Region = components['schemas']['Region'];
 export type RegionResult = components['schemas']['RegionResult'];
 export type ReleaseClaimResponse = components['schemas']['ReleaseClaimResponse'];
+export type ReleaseDraftRequest = components['schemas']['ReleaseDraftRequest'];
+export type ReleaseDraftResponse = components['schemas']['ReleaseDraftResponse'];
 export type ReleasePartsRequest = components['schemas']['ReleasePartsRequest'];
 export type ReleasePartsResponse = components['schemas']['ReleasePartsResponse'];
+export type ReleaseRule = components['schemas']['ReleaseRule'];
 export type RemoveModelResponse = components['schemas']['RemoveModelResponse'];
 export type Repair = components['schemas']['Repair'];
 export type Result = components['schemas']['Result'];
@@ -3762,6 +3995,8 @@ export type RollbackRecipeResponse = components['schemas']['RollbackRecipeRespon
 export type RollbackSettingsRequest = components['schemas']['RollbackSettingsRequest'];
 export type RollbackSettingsResponse = components['schemas']['RollbackSettingsResponse'];
 export type RuleChange = components['schemas']['RuleChange'];
+export type SaveDraftRequest = components['schemas']['SaveDraftRequest'];
+export type SaveDraftResponse = components['schemas']['SaveDraftResponse'];
 export type SaveThresholdsRequest = components['schemas']['SaveThresholdsRequest'];
 export type SaveThresholdsResponse = components['schemas']['SaveThresholdsResponse'];
 export type ScoredPart = components['schemas']['ScoredPart'];
@@ -6170,6 +6405,166 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    listDrafts: {
+        parameters: {
+            query?: {
+                /** @description Also the released and discarded ones. */
+                all?: boolean;
+                /** @description 1 to 1000; 0 means 100. */
+                page_size?: number;
+                page_token?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListDraftsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    saveDraft: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SaveDraftRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SaveDraftResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    getDraft: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetDraftResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    discardDraft: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["DiscardDraftRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DiscardDraftResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    releaseDraft: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ReleaseDraftRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ReleaseDraftResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     listProducts: {

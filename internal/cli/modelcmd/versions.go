@@ -24,8 +24,8 @@ import (
 // pushChunkBytes is how many bytes of a file go into one message.
 const pushChunkBytes = 1 << 20
 
-// activationTimeout bounds the loading, measuring and checking of a version.
-const activationTimeout = 10 * time.Minute
+// activationTimeout bounds the loading, measuring and replaying of a version.
+const activationTimeout = time.Hour
 
 func pushCommand(a *cli.App) *cobra.Command {
 	named := ""
@@ -168,6 +168,7 @@ func sendFile(dir, name string, send func(*assayv1.PushModelRequest) error) erro
 type authorFlags struct {
 	by, reason string
 	base       int32
+	override   bool
 }
 
 func (s *authorFlags) register(cmd *cobra.Command) {
@@ -178,6 +179,7 @@ func (s *authorFlags) register(cmd *cobra.Command) {
 func (s *authorFlags) registerWithBase(cmd *cobra.Command) {
 	s.register(cmd)
 	cmd.Flags().Int32Var(&s.base, "base", 0, "refuse unless this revision of 'assay models history' is the active one")
+	cmd.Flags().BoolVar(&s.override, "override", false, cli.OverrideHelp)
 }
 
 func activateCommand(a *cli.App) *cobra.Command {
@@ -187,7 +189,9 @@ func activateCommand(a *cli.App) *cobra.Command {
 		Short: "Activate a model version",
 		Long: "Activate a model version for all recipes that name the model without a version. The nodes first load\n" +
 			"it, warm it up and check it against its golden set. The previous version stays active until then,\n" +
-			"and on any error. The change is recorded: see 'assay models history'.\n\n" + cli.ExitStatusHelp,
+			"and on any error. The change is recorded: see 'assay models history'.\n\n" +
+			"A version that would pass a confirmed defect, or lacks the report that a recipe demands, is kept as a\n" +
+			"draft: see docs/release.md.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay models activate scratch-net@2 --reason \"trained on the new lot\"",
 		Args:    cli.Args(1, 1, "name@version"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -203,11 +207,12 @@ func activateCommand(a *cli.App) *cobra.Command {
 					resp, err := c.ActivateModel(
 						ctx,
 						&assayv1.ActivateModelRequest{
-							Name:    name,
-							Version: version,
-							By:      s.by,
-							Reason:  s.reason,
-							Base:    s.base,
+							Name:     name,
+							Version:  version,
+							By:       s.by,
+							Reason:   s.reason,
+							Base:     s.base,
+							Override: s.override,
 						},
 					)
 					if err != nil {
@@ -235,7 +240,7 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 		Use:   "rollback name",
 		Short: "Reactivate the previous model version",
 		Long: "Reactivate the previous model version. A second rollback undoes the first. To go back further,\n" +
-			"activate a version by its number.\n\n" + cli.ExitStatusHelp,
+			"activate a version by its number. Recipes that were released with the version go back too.\n\n" + cli.ExitStatusHelp,
 		Args: cli.Args(1, 1, "one model"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withModels(
@@ -246,10 +251,11 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 					resp, err := c.RollbackModel(
 						ctx,
 						&assayv1.RollbackModelRequest{
-							Name:   args[0],
-							By:     s.by,
-							Reason: s.reason,
-							Base:   s.base,
+							Name:     args[0],
+							By:       s.by,
+							Reason:   s.reason,
+							Base:     s.base,
+							Override: s.override,
 						},
 					)
 					if err != nil {

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -21,10 +19,8 @@ import (
 )
 
 const (
-	// chunkBytes is how many bytes of a template go into one message.
-	chunkBytes = 1 << 20
-	// changeTimeout bounds a call that moves templates, or for which the node may load and measure a model.
-	changeTimeout = 10 * time.Minute
+	// changeTimeout bounds a call that moves templates, or for which the node may load a model and replay a test set.
+	changeTimeout = time.Hour
 )
 
 // call makes calls that may take some time. action prefixes their errors.
@@ -56,6 +52,8 @@ type recipeFile struct {
 
 func applyCommand(a *cli.App) *cobra.Command {
 	var flags cli.ChangeFlags
+	var draft, override bool
+	var models []string
 	cmd := &cobra.Command{
 		Use:   "apply FILE...",
 		Short: "Make recipe files, with their templates, the active revisions on all nodes",
@@ -63,12 +61,17 @@ func applyCommand(a *cli.App) *cobra.Command {
 			"checks that the recipe can judge. Unchanged content changes nothing.\n\n" +
 			"A change is refused unless it is based on the active revision. The file's first line names its base, as\n" +
 			"'export' wrote it, and is updated afterwards. A file without that line can only create a recipe.\n\n" +
+			"A change that would pass a confirmed defect, or lacks the report that the recipe demands, is kept as a\n" +
+			"draft. With --draft, the files are only saved, as one draft. See docs/release.md.\n\n" +
 			cli.ExitStatusHelp,
 		Example: "  assay recipes apply my-recipes/*.yaml --reason \"tighter limits for lot 7\"",
 		Args:    cli.Args(1, math.MaxInt, "at least one file"),
 		RunE: func(cmd *cobra.Command, paths []string) error {
-			if err := flags.Validate(); err != nil {
+			if err := flags.Validate(); err != nil && (!draft || flags.Base < 0) { // a draft needs no reason yet
 				return err
+			}
+			if len(models) > 0 && !draft {
+				return fmt.Errorf("%w: --model needs --draft: save both, and release the draft", usage.Err)
 			}
 			if flags.Base != 0 && len(paths) > 1 {
 				return fmt.Errorf("%w: --base is that of one recipe: apply one file at a time", usage.Err)
@@ -77,14 +80,21 @@ func applyCommand(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if draft {
+				return saveDraft(a, cmd, files, models, flags)
+			}
 			var errs []error // one stale file must not keep the others from being applied
 			for _, f := range files {
-				errs = append(errs, applyFile(a, cmd, f, flags))
+				errs = append(errs, applyFile(a, cmd, f, flags, override))
 			}
 			return errors.Join(errs...)
 		},
 	}
 	flags.Register(cmd, "the file's first line")
+	cmd.Flags().BoolVar(&draft, "draft", false, "only save the files as a draft")
+	cmd.Flags().StringArrayVar(&models, "model", nil, "with --draft: NAME@VERSION to activate together with the files")
+	cmd.Flags().BoolVar(&override, "override", false, cli.OverrideHelp)
+	cmd.MarkFlagsMutuallyExclusive("draft", "override")
 	return cmd
 }
 
@@ -107,25 +117,12 @@ func loadFiles(paths []string) (files []recipeFile, _ error) {
 	return files, errors.Join(errs...)
 }
 
-func applyFile(a *cli.App, cmd *cobra.Command, f recipeFile, flags cli.ChangeFlags) error {
-	messages := []*assayv1.ApplyRecipeRequest{
-		{
-			Yaml:   string(f.text),
-			Base:   flags.BaseOf(f.text),
-			By:     flags.By,
-			Reason: flags.Reason,
-		},
-	}
-	for _, t := range recipe.Templates(f.recipe) {
-		for chunk := range slices.Chunk(t.Data, chunkBytes) {
-			file := &assayv1.TemplateFile{
-				Name:   filepath.Base(t.Path),
-				Sha256: t.Digest,
-				Data:   chunk,
-			}
-			messages = append(messages, &assayv1.ApplyRecipeRequest{Templates: []*assayv1.TemplateFile{file}})
-		}
-	}
+func applyFile(a *cli.App, cmd *cobra.Command, f recipeFile, flags cli.ChangeFlags, override bool) error {
+	messages := cli.RecipeMessages(f.recipe, f.text)
+	messages[0].Base = flags.BaseOf(f.text)
+	messages[0].By = flags.By
+	messages[0].Reason = flags.Reason
+	messages[0].Override = override
 	return call(a, cmd, "apply "+f.path, func(ctx context.Context, c assayv1.RecipeServiceClient) error {
 		stream, err := c.ApplyRecipe(ctx)
 		if err != nil {
@@ -187,11 +184,14 @@ func baseOrActive(ctx context.Context, c assayv1.RecipeServiceClient, name strin
 func rollbackCommand(a *cli.App) *cobra.Command {
 	var flags cli.ChangeFlags
 	var to int32
+	var override bool
 	cmd := &cobra.Command{
 		Use:   "rollback NAME",
 		Short: "Make an earlier revision of a recipe active again",
 		Long: "Make a new revision with the text and templates of the previous one, or of the one that --to names.\n" +
-			"A second rollback undoes the first. It also brings a retired recipe back.\n\n" + cli.ExitStatusHelp,
+			"A second rollback undoes the first. It also brings a retired recipe back.\n\n" +
+			"The way back to the previous revision needs no report, and also undoes what was released with the\n" +
+			"active one. Any other passes the gate: see docs/release.md.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay recipes rollback board-top --to 7 --reason \"too many false calls\"",
 		Args:    cli.Args(1, 1, "the name of a recipe"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -200,10 +200,11 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 			}
 			return call(a, cmd, "roll back", func(ctx context.Context, c assayv1.RecipeServiceClient) (err error) {
 				req := &assayv1.RollbackRecipeRequest{
-					Name:   args[0],
-					To:     to,
-					By:     flags.By,
-					Reason: flags.Reason,
+					Name:     args[0],
+					To:       to,
+					Override: override,
+					By:       flags.By,
+					Reason:   flags.Reason,
 				}
 				if req.Base, err = baseOrActive(ctx, c, req.GetName(), flags.Base); err != nil {
 					return err
@@ -221,6 +222,7 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 	}
 	flags.Register(cmd, "the active one")
 	cmd.Flags().Int32Var(&to, "to", 0, "the revision whose content becomes active (default: the previous one)")
+	cmd.Flags().BoolVar(&override, "override", false, cli.OverrideHelp)
 	return cmd
 }
 

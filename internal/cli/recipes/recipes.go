@@ -52,7 +52,14 @@ func Command(a *cli.App) *cobra.Command {
 			return printRecipes(a, resp)
 		},
 	}
-	cmd.AddCommand(applyCommand(a), exportCommand(a), historyCommand(a), rollbackCommand(a), retireCommand(a))
+	cmd.AddCommand(
+		applyCommand(a),
+		releaseCommand(a),
+		exportCommand(a),
+		historyCommand(a),
+		rollbackCommand(a),
+		retireCommand(a),
+	)
 	return cmd
 }
 

@@ -125,17 +125,19 @@ func (s *ProductService) activateProposal(
 	from string,
 ) (*assayv1.ActivateProposalResponse, error) {
 	by := authorName(ctx, r.GetBy())
-	if err := errors.Join(validateVersion(r.GetName(), r.GetVersion()), validateAuthor(by, "")); err != nil {
+	if err := errors.Join(validateVersion(r.GetName(), r.GetVersion()), validateAuthor(by, r.GetReason())); err != nil {
 		return nil, err
 	}
 	a, err := abortOnDrain(ctx, s.Drain, func(ctx context.Context) (inspection.Activation, error) {
 		return s.Products.Activate(
 			ctx,
 			inspection.Activation{
-				Model: r.GetName(),
-				To:    r.GetVersion(),
-				By:    by,
-				Peer:  from,
+				Model:    r.GetName(),
+				To:       r.GetVersion(),
+				Reason:   r.GetReason(),
+				Override: r.GetOverride(),
+				By:       by,
+				Peer:     from,
 			},
 		)
 	})

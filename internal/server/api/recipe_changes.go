@@ -150,6 +150,7 @@ func (u *recipeUpload) add(m *assayv1.ApplyRecipeRequest) error {
 		u.Base = int(m.GetBase())
 		u.By = m.GetBy()
 		u.Reason = m.GetReason()
+		u.Override = m.GetOverride()
 	}
 	for _, file := range m.GetTemplates() {
 		if n := len(u.Templates); n == 0 || u.Templates[n-1].Path != file.GetName() {
@@ -230,6 +231,7 @@ func (s *RecipeService) rollback(
 	if err != nil {
 		return nil, err
 	}
+	r.Override = m.GetOverride()
 	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.RollbackRecipeResponse, error) {
 		active, changed, err := s.Catalog.RollBackRecipe(ctx, r, int(m.GetTo()))
 		return &assayv1.RollbackRecipeResponse{Revision: proto.FromRevision(active), Changed: changed}, err

@@ -153,12 +153,13 @@ func (s *ModelService) activate(
 		return nil, err
 	}
 	a, changed, err := s.Versions.Activate(ctx, inspection.Activation{
-		Model:  r.GetName(),
-		To:     r.GetVersion(),
-		By:     by,
-		Peer:   from,
-		Reason: r.GetReason(),
-		Base:   int(r.GetBase()),
+		Model:    r.GetName(),
+		To:       r.GetVersion(),
+		By:       by,
+		Peer:     from,
+		Reason:   r.GetReason(),
+		Base:     int(r.GetBase()),
+		Override: r.GetOverride(),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("activate model %s@%s: %w", r.GetName(), r.GetVersion(), err)
@@ -190,11 +191,12 @@ func (s *ModelService) rollback(
 	a, err := s.Versions.Rollback(
 		ctx,
 		inspection.Activation{
-			Model:  r.GetName(),
-			By:     by,
-			Peer:   from,
-			Reason: r.GetReason(),
-			Base:   int(r.GetBase()),
+			Model:    r.GetName(),
+			By:       by,
+			Peer:     from,
+			Reason:   r.GetReason(),
+			Base:     int(r.GetBase()),
+			Override: r.GetOverride(),
 		},
 	)
 	if err != nil {
@@ -326,10 +328,11 @@ func (s *ModelService) registerRoutes(mux transport.Router) {
 
 // activationBody is the body of an activation or a rollback.
 type activationBody struct {
-	Version string `json:"version"`
-	By      string `json:"by"`
-	Reason  string `json:"reason"`
-	Base    int32  `json:"base"`
+	Version  string `json:"version"`
+	By       string `json:"by"`
+	Reason   string `json:"reason"`
+	Base     int32  `json:"base"`
+	Override bool   `json:"override"`
 }
 
 // readActivationBody reads the body and clears the deadlines, because loading a model takes long.
@@ -362,11 +365,12 @@ func (s *ModelService) handleActivate(w http.ResponseWriter, r *http.Request) {
 	resp, err := s.activate(
 		r.Context(),
 		&assayv1.ActivateModelRequest{
-			Name:    r.PathValue("name"),
-			Version: a.Version,
-			By:      a.By,
-			Reason:  a.Reason,
-			Base:    a.Base,
+			Name:     r.PathValue("name"),
+			Version:  a.Version,
+			By:       a.By,
+			Reason:   a.Reason,
+			Base:     a.Base,
+			Override: a.Override,
 		},
 		r.RemoteAddr,
 	)
@@ -392,10 +396,11 @@ func (s *ModelService) handleRollback(w http.ResponseWriter, r *http.Request) {
 	resp, err := s.rollback(
 		r.Context(),
 		&assayv1.RollbackModelRequest{
-			Name:   r.PathValue("name"),
-			By:     a.By,
-			Reason: a.Reason,
-			Base:   a.Base,
+			Name:     r.PathValue("name"),
+			By:       a.By,
+			Reason:   a.Reason,
+			Base:     a.Base,
+			Override: a.Override,
 		},
 		r.RemoteAddr,
 	)

@@ -129,8 +129,14 @@ func From(err error) Response {
 func (resp Response) Status() error { return status.Error(resp.Code, resp.Message) }
 
 // WriteHTTP writes the response as google.rpc.Status in JSON, or under /v2 as the Open Inference Protocol wants it.
-func (resp Response) WriteHTTP(w http.ResponseWriter, r *http.Request) {
+func (resp Response) WriteHTTP(w http.ResponseWriter, r *http.Request) { resp.write(w, r, nil) }
+
+// write is WriteHTTP that also describes a refusal by the gate, if cause is one, so that a page can offer the next step.
+func (resp Response) write(w http.ResponseWriter, r *http.Request, cause error) {
 	body := map[string]any{"code": int(resp.Code), "message": resp.Message}
+	if held, ok := errors.AsType[*inspection.HeldError](cause); ok {
+		body["held"] = map[string]any{"draft": held.Draft, "byRule": held.ByRule, "lost": held.Lost}
+	}
 	if strings.HasPrefix(r.URL.Path, "/v2") {
 		body = map[string]any{"error": resp.Message}
 	}

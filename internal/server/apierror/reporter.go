@@ -67,7 +67,7 @@ func (rep *Reporter) WriteHTTP(w http.ResponseWriter, r *http.Request, err error
 	if resp.HTTPStatus >= http.StatusInternalServerError {
 		rep.Log(r.Context(), r.Method+" "+r.URL.Path, err)
 	}
-	resp.WriteHTTP(w, r)
+	resp.write(w, r, err)
 }
 
 // RejectUnread is WriteHTTP for a request whose body was not read. A client that is still sending would see a reset

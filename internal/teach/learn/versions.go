@@ -97,6 +97,8 @@ func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspec
 	)
 	if a.Reason != "" {
 		reason += ": " + a.Reason
+	} else if a.Override {
+		return a, fmt.Errorf("%w: an override has no reason: say why it is made", inspection.ErrInvalid)
 	}
 	approval := inspection.Approval{By: a.By, Reason: reason, Override: a.Override}
 	if _, err := s.deps.Catalog.Release(ctx, d, approval); err != nil {

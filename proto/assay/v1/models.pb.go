@@ -1254,7 +1254,9 @@ type ActivateModelRequest struct {
 	// For the audit log.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The revision of the activation that this one replaces. 0: the one that is active when the request arrives.
-	Base          int32 `protobuf:"varint,5,opt,name=base,proto3" json:"base,omitempty"`
+	Base int32 `protobuf:"varint,5,opt,name=base,proto3" json:"base,omitempty"`
+	// Make the change although the gate objects, see DraftService. It needs a reason.
+	Override      bool `protobuf:"varint,6,opt,name=override,proto3" json:"override,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1324,6 +1326,13 @@ func (x *ActivateModelRequest) GetBase() int32 {
 	return 0
 }
 
+func (x *ActivateModelRequest) GetOverride() bool {
+	if x != nil {
+		return x.Override
+	}
+	return false
+}
+
 type ActivateModelResponse struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Activation *Activation            `protobuf:"bytes,1,opt,name=activation,proto3" json:"activation,omitempty"`
@@ -1385,7 +1394,9 @@ type RollbackModelRequest struct {
 	// For the audit log.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The revision of the activation to undo. 0: the one that is active when the request arrives.
-	Base          int32 `protobuf:"varint,4,opt,name=base,proto3" json:"base,omitempty"`
+	Base int32 `protobuf:"varint,4,opt,name=base,proto3" json:"base,omitempty"`
+	// Make the change although the gate objects, see DraftService. It needs a reason.
+	Override      bool `protobuf:"varint,5,opt,name=override,proto3" json:"override,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1446,6 +1457,13 @@ func (x *RollbackModelRequest) GetBase() int32 {
 		return x.Base
 	}
 	return 0
+}
+
+func (x *RollbackModelRequest) GetOverride() bool {
+	if x != nil {
+		return x.Override
+	}
+	return false
 }
 
 type RollbackModelResponse struct {
@@ -1946,23 +1964,25 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\x06sha256\x18\x03 \x01(\tR\x06sha256\"W\n" +
 	"\x11PushModelResponse\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x18\n" +
-	"\aexisted\x18\x02 \x01(\bR\aexisted\"\x80\x01\n" +
+	"\aexisted\x18\x02 \x01(\bR\aexisted\"\x9c\x01\n" +
 	"\x14ActivateModelRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x12\n" +
-	"\x04base\x18\x05 \x01(\x05R\x04base\"g\n" +
+	"\x04base\x18\x05 \x01(\x05R\x04base\x12\x1a\n" +
+	"\boverride\x18\x06 \x01(\bR\boverride\"g\n" +
 	"\x15ActivateModelResponse\x124\n" +
 	"\n" +
 	"activation\x18\x01 \x01(\v2\x14.assay.v1.ActivationR\n" +
 	"activation\x12\x18\n" +
-	"\achanged\x18\x02 \x01(\bR\achanged\"f\n" +
+	"\achanged\x18\x02 \x01(\bR\achanged\"\x82\x01\n" +
 	"\x14RollbackModelRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x12\n" +
-	"\x04base\x18\x04 \x01(\x05R\x04base\"M\n" +
+	"\x04base\x18\x04 \x01(\x05R\x04base\x12\x1a\n" +
+	"\boverride\x18\x05 \x01(\bR\boverride\"M\n" +
 	"\x15RollbackModelResponse\x124\n" +
 	"\n" +
 	"activation\x18\x01 \x01(\v2\x14.assay.v1.ActivationR\n" +

@@ -1518,7 +1518,11 @@ type ActivateProposalRequest struct {
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Version string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	// The requester's name. With a credential, its name is recorded instead.
-	By            string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	// Added to the recorded reason.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Make the change although the gate objects, see DraftService. It needs a reason.
+	Override      bool `protobuf:"varint,5,opt,name=override,proto3" json:"override,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1572,6 +1576,20 @@ func (x *ActivateProposalRequest) GetBy() string {
 		return x.By
 	}
 	return ""
+}
+
+func (x *ActivateProposalRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ActivateProposalRequest) GetOverride() bool {
+	if x != nil {
+		return x.Override
+	}
+	return false
 }
 
 type ActivateProposalResponse struct {
@@ -1908,11 +1926,13 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\x06height\x18\b \x01(\rR\x06height\x12\x16\n" +
 	"\x06stride\x18\t \x01(\rR\x06stride\"J\n" +
 	"\x16LearnFromFilesResponse\x120\n" +
-	"\x06report\x18\x01 \x01(\v2\x18.assay.v1.LearningReportR\x06report\"W\n" +
+	"\x06report\x18\x01 \x01(\v2\x18.assay.v1.LearningReportR\x06report\"\x8b\x01\n" +
 	"\x17ActivateProposalRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x0e\n" +
-	"\x02by\x18\x03 \x01(\tR\x02by\"P\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boverride\x18\x05 \x01(\bR\boverride\"P\n" +
 	"\x18ActivateProposalResponse\x124\n" +
 	"\n" +
 	"activation\x18\x01 \x01(\v2\x14.assay.v1.ActivationR\n" +

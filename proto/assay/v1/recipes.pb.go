@@ -1041,7 +1041,9 @@ type ApplyRecipeRequest struct {
 	// Required.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// All templates of the new revision.
-	Templates     []*TemplateFile `protobuf:"bytes,5,rep,name=templates,proto3" json:"templates,omitempty"`
+	Templates []*TemplateFile `protobuf:"bytes,5,rep,name=templates,proto3" json:"templates,omitempty"`
+	// Make the change although the gate objects, see DraftService. It needs a reason.
+	Override      bool `protobuf:"varint,6,opt,name=override,proto3" json:"override,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1111,6 +1113,13 @@ func (x *ApplyRecipeRequest) GetTemplates() []*TemplateFile {
 	return nil
 }
 
+func (x *ApplyRecipeRequest) GetOverride() bool {
+	if x != nil {
+		return x.Override
+	}
+	return false
+}
+
 type ApplyRecipeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The active one.
@@ -1175,7 +1184,9 @@ type RollbackRecipeRequest struct {
 	// Required.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The revision whose content becomes active. 0: the one before base.
-	To            int32 `protobuf:"varint,5,opt,name=to,proto3" json:"to,omitempty"`
+	To int32 `protobuf:"varint,5,opt,name=to,proto3" json:"to,omitempty"`
+	// Make the change although the gate objects, see DraftService. It needs a reason.
+	Override      bool `protobuf:"varint,6,opt,name=override,proto3" json:"override,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1243,6 +1254,13 @@ func (x *RollbackRecipeRequest) GetTo() int32 {
 		return x.To
 	}
 	return 0
+}
+
+func (x *RollbackRecipeRequest) GetOverride() bool {
+	if x != nil {
+		return x.Override
+	}
+	return false
 }
 
 type RollbackRecipeResponse struct {
@@ -1533,22 +1551,24 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x14ExportRecipeResponse\x12.\n" +
 	"\brevision\x18\x01 \x01(\v2\x12.assay.v1.RevisionR\brevision\x12\x12\n" +
 	"\x04yaml\x18\x02 \x01(\tR\x04yaml\x122\n" +
-	"\btemplate\x18\x03 \x01(\v2\x16.assay.v1.TemplateFileR\btemplate\"\x9a\x01\n" +
+	"\btemplate\x18\x03 \x01(\v2\x16.assay.v1.TemplateFileR\btemplate\"\xb6\x01\n" +
 	"\x12ApplyRecipeRequest\x12\x12\n" +
 	"\x04yaml\x18\x01 \x01(\tR\x04yaml\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\x05R\x04base\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x124\n" +
-	"\ttemplates\x18\x05 \x03(\v2\x16.assay.v1.TemplateFileR\ttemplates\"_\n" +
+	"\ttemplates\x18\x05 \x03(\v2\x16.assay.v1.TemplateFileR\ttemplates\x12\x1a\n" +
+	"\boverride\x18\x06 \x01(\bR\boverride\"_\n" +
 	"\x13ApplyRecipeResponse\x12.\n" +
 	"\brevision\x18\x01 \x01(\v2\x12.assay.v1.RevisionR\brevision\x12\x18\n" +
-	"\achanged\x18\x02 \x01(\bR\achanged\"w\n" +
+	"\achanged\x18\x02 \x01(\bR\achanged\"\x93\x01\n" +
 	"\x15RollbackRecipeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\x05R\x04base\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x0e\n" +
-	"\x02to\x18\x05 \x01(\x05R\x02to\"b\n" +
+	"\x02to\x18\x05 \x01(\x05R\x02to\x12\x1a\n" +
+	"\boverride\x18\x06 \x01(\bR\boverride\"b\n" +
 	"\x16RollbackRecipeResponse\x12.\n" +
 	"\brevision\x18\x01 \x01(\v2\x12.assay.v1.RevisionR\brevision\x12\x18\n" +
 	"\achanged\x18\x02 \x01(\bR\achanged\"{\n" +

@@ -683,10 +683,10 @@ type SaveThresholdsRequest struct {
 	By string `protobuf:"bytes,6,opt,name=by,proto3" json:"by,omitempty"`
 	// Required.
 	Reason string `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
-	// Check the change, and make no revision.
+	// Check that the recipe can be edited so, and make no revision. The gate is not asked.
 	DryRun bool `protobuf:"varint,8,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
-	// Lets review_at rise above ClassScores.weakest_confirmed. Without it, that is FAILED_PRECONDITION.
-	AcceptMissed  bool `protobuf:"varint,9,opt,name=accept_missed,json=acceptMissed,proto3" json:"accept_missed,omitempty"`
+	// Make the change although the gate objects, see DraftService. It needs a reason.
+	Override      bool `protobuf:"varint,9,opt,name=override,proto3" json:"override,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -777,9 +777,9 @@ func (x *SaveThresholdsRequest) GetDryRun() bool {
 	return false
 }
 
-func (x *SaveThresholdsRequest) GetAcceptMissed() bool {
+func (x *SaveThresholdsRequest) GetOverride() bool {
 	if x != nil {
-		return x.AcceptMissed
+		return x.Override
 	}
 	return false
 }
@@ -888,7 +888,7 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"\rfalse_rejects\x18\b \x01(\x05R\ffalseRejects\x12\x14\n" +
 	"\x05saved\x18\t \x01(\x05R\x05saved\x12-\n" +
 	"\x12undecided_released\x18\n" +
-	" \x01(\x05R\x11undecidedReleased\"\x9c\x02\n" +
+	" \x01(\x05R\x11undecidedReleased\"\x93\x02\n" +
 	"\x15SaveThresholdsRequest\x12\x16\n" +
 	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\tR\x06digest\x12!\n" +
@@ -899,8 +899,8 @@ const file_assay_v1_thresholds_proto_rawDesc = "" +
 	"thresholds\x12\x0e\n" +
 	"\x02by\x18\x06 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12\x17\n" +
-	"\adry_run\x18\b \x01(\bR\x06dryRun\x12#\n" +
-	"\raccept_missed\x18\t \x01(\bR\facceptMissed\"4\n" +
+	"\adry_run\x18\b \x01(\bR\x06dryRun\x12\x1a\n" +
+	"\boverride\x18\t \x01(\bR\boverride\"4\n" +
 	"\x16SaveThresholdsResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x05R\brevision*p\n" +
 	"\x05Truth\x12\x15\n" +

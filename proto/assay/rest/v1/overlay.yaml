@@ -70,6 +70,14 @@ document:
         properties:
           code: { type: integer, format: int32, description: "The gRPC status code, such as 5 for NOT_FOUND." }
           message: { type: string, description: "The reason and the remedy, in English." }
+          held:
+            type: object
+            description: Present if the gate has refused a change, and has kept it as a draft.
+            required: [draft, byRule, lost]
+            properties:
+              draft: { type: string, description: "The draft's id." }
+              byRule: { type: boolean, description: "A release rule objects, which only an admin can override." }
+              lost: { type: integer, format: int32, description: "Confirmed defects that the change would pass." }
       NewDisposition: { required: [id, kind] }
       RecordDispositionsRequest:
         required: [dispositions]

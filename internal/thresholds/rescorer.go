@@ -8,15 +8,15 @@ import (
 	"github.com/assay-vision/assay/inspection/truth"
 )
 
-// replay applies the active recipe to recorded candidates.
-type replay struct {
+// rescorer applies the active recipe to recorded candidates.
+type rescorer struct {
 	recipe     *inspection.Recipe
 	permissive inspection.Recipe // the recipe with thresholds of 0: it calls whatever regions and sizes allow
 	classes    []string          // the entries that are not ignored, as by inspection.ClassKey, sorted
 }
 
-func newReplay(recipe *inspection.Recipe) *replay {
-	r := &replay{recipe: recipe, permissive: *recipe}
+func newRescorer(recipe *inspection.Recipe) *rescorer {
+	r := &rescorer{recipe: recipe, permissive: *recipe}
 	r.permissive.Classes = r.permit("")
 	r.permissive.Tools = map[string]inspection.Tool{}
 	for _, name := range slices.Sorted(maps.Keys(recipe.Tools)) {
@@ -26,7 +26,7 @@ func newReplay(recipe *inspection.Recipe) *replay {
 }
 
 // permit returns a tool's classes with thresholds of 0 and without counts, and lists those that have thresholds.
-func (r *replay) permit(tool string) map[string]inspection.ClassRule {
+func (r *rescorer) permit(tool string) map[string]inspection.ClassRule {
 	rules := maps.Clone(r.recipe.Tool(tool).Classes)
 	for _, class := range slices.Sorted(maps.Keys(rules)) {
 		rule := rules[class]
@@ -45,7 +45,7 @@ func (r *replay) permit(tool string) map[string]inspection.ClassRule {
 const noThreshold = "\x00"
 
 // keyOf returns the key of the entry whose thresholds decide a recorded defect.
-func (r *replay) keyOf(d inspection.Defect) string {
+func (r *rescorer) keyOf(d inspection.Defect) string {
 	if d.Count != nil || r.recipe.Tool(d.Tool).Code != nil {
 		return noThreshold
 	}
@@ -54,7 +54,7 @@ func (r *replay) keyOf(d inspection.Defect) string {
 
 // key returns the key of the tool's entry that applies to a label. An empty label has a key only if the recipe has a
 // single class.
-func (r *replay) key(tool, label string) string {
+func (r *rescorer) key(tool, label string) string {
 	if label == "" && len(r.classes) == 1 {
 		return r.classes[0]
 	}
@@ -87,7 +87,7 @@ func (c candidate) isDefect() bool {
 
 // frame replays a result. judgedBy is the revision that judged it. It reports false if the active recipe would refuse
 // the image.
-func (r *replay) frame(result inspection.Result, judgedBy *inspection.Recipe) (frame, bool) {
+func (r *rescorer) frame(result inspection.Result, judgedBy *inspection.Recipe) (frame, bool) {
 	j := result.Judgements[truth.ScoredJudgementIndex(result)]
 	ruling := r.permissive.Judge(r.observation(result.Frame.View, j))
 	f := frame{Frame: truth.Of(result), regions: j.Regions, floor: floorOf(j, judgedBy)}
@@ -107,7 +107,7 @@ func (r *replay) frame(result inspection.Result, judgedBy *inspection.Recipe) (f
 }
 
 // observation restores what the models have given from a judgement.
-func (r *replay) observation(view string, j inspection.Judgement) inspection.Observation {
+func (r *rescorer) observation(view string, j inspection.Judgement) inspection.Observation {
 	byRegion := map[string][]inspection.Candidate{}
 	for _, d := range j.Defects {
 		if r.keyOf(d) == noThreshold {
@@ -153,7 +153,7 @@ func floorOf(j inspection.Judgement, judgedBy *inspection.Recipe) float64 {
 }
 
 // locate assigns the defects that operators found in a part to classes, and escapes to candidates.
-func (r *replay) locate(frames []frame) {
+func (r *rescorer) locate(frames []frame) {
 	located := false
 	for i := range frames {
 		f := &frames[i]
@@ -178,7 +178,7 @@ func (r *replay) locate(frames []frame) {
 
 // escapeKeys returns the entries that an escape with a label may belong to: one for each tool that looks at its box.
 // There are none if the label says nothing.
-func (r *replay) escapeKeys(f *frame, label string, box inspection.Box) (keys []string) {
+func (r *rescorer) escapeKeys(f *frame, label string, box inspection.Box) (keys []string) {
 	for _, tool := range r.recipe.ModelTools() {
 		looks := tool == "" || slices.ContainsFunc(f.regions, func(g inspection.RegionResult) bool {
 			return g.Tool == tool && (box == inspection.Box{} || overlap(g.Box, box))
@@ -216,7 +216,7 @@ type sample struct {
 	weakest float64 // the lowest score of a confirmed defect, or else DefectScore
 }
 
-func (r *replay) sample(class string, p inspection.Part, found inspection.Truth, frames []frame) sample {
+func (r *rescorer) sample(class string, p inspection.Part, found inspection.Truth, frames []frame) sample {
 	s := sample{
 		weakest: 1,
 		ScoredPart: inspection.ScoredPart{

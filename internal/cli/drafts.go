@@ -1,0 +1,94 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// templateChunk is how many bytes of a template go into one message.
+const templateChunk = 1 << 20
+
+// OverrideHelp describes the flag --override.
+const OverrideHelp = "also if it passes a confirmed defect or, for an admin, fails the release rule; this is audited"
+
+// ErrNoDraft says that an argument has none of the forms of a draft.
+var ErrNoDraft = errors.New("it is neither the id of a draft, nor a recipe file, nor MODEL@VERSION")
+
+// RecipeMessages returns the messages that carry a recipe: its text, and then its templates in pieces.
+func RecipeMessages(r *inspection.Recipe, text []byte) []*assayv1.ApplyRecipeRequest {
+	messages := []*assayv1.ApplyRecipeRequest{{Yaml: string(text)}}
+	for _, t := range recipe.Templates(r) {
+		for chunk := range slices.Chunk(t.Data, templateChunk) {
+			file := &assayv1.TemplateFile{
+				Name:   filepath.Base(t.Path),
+				Sha256: t.Digest,
+				Data:   chunk,
+			}
+			messages = append(messages, &assayv1.ApplyRecipeRequest{Templates: []*assayv1.TemplateFile{file}})
+		}
+	}
+	return messages
+}
+
+// SaveDraft sends a draft: head with its models, author and reason, and the RecipeMessages of its recipes.
+func (a *App) SaveDraft(
+	ctx context.Context,
+	conn grpc.ClientConnInterface,
+	head *assayv1.SaveDraftRequest,
+	recipes []*assayv1.ApplyRecipeRequest,
+) (*assayv1.Draft, error) {
+	stream, err := assayv1.NewDraftServiceClient(conn).SaveDraft(ctx)
+	if err != nil {
+		return nil, a.WrapError("save the draft", err)
+	}
+	err = stream.Send(head)
+	for _, m := range recipes {
+		if err == nil {
+			err = stream.Send(&assayv1.SaveDraftRequest{Recipes: []*assayv1.ApplyRecipeRequest{m}})
+		}
+	}
+	var resp *assayv1.SaveDraftResponse
+	if err == nil || errors.Is(err, io.EOF) { // EOF: the response has the reason
+		resp, err = stream.CloseAndRecv()
+	}
+	if err != nil {
+		return nil, a.WrapError("save the draft", err)
+	}
+	return resp.GetDraft(), nil
+}
+
+// ResolveDraft returns the id of the draft that an argument names: an id, a recipe file or MODEL@VERSION. It saves the
+// last two as a draft. For anything else the error wraps ErrNoDraft.
+func (a *App) ResolveDraft(ctx context.Context, conn grpc.ClientConnInterface, arg, by, reason string) (string, error) {
+	head := &assayv1.SaveDraftRequest{By: by, Reason: reason}
+	var recipes []*assayv1.ApplyRecipeRequest
+	info, err := os.Stat(arg)
+	switch ext := filepath.Ext(arg); {
+	case inspection.IsDraftID(arg):
+		return arg, nil
+	case err == nil && info.Mode().IsRegular(), ext == ".yaml", ext == ".yml":
+		r, text, err := recipe.Load(arg)
+		if err != nil {
+			return "", err
+		}
+		recipes = RecipeMessages(r, text)
+	case strings.Contains(arg, "@"):
+		head.Models = []string{arg}
+	default:
+		return "", fmt.Errorf("%.80q: %w: see 'assay drafts'", arg, ErrNoDraft)
+	}
+	d, err := a.SaveDraft(ctx, conn, head, recipes)
+	return d.GetId(), err
+}

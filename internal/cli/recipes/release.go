@@ -1,0 +1,112 @@
+package recipes
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/internal/cli"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// saveDraft saves files and model versions as one draft.
+func saveDraft(a *cli.App, cmd *cobra.Command, files []recipeFile, models []string, flags cli.ChangeFlags) error {
+	var messages []*assayv1.ApplyRecipeRequest
+	for _, f := range files {
+		more := cli.RecipeMessages(f.recipe, f.text)
+		more[0].Base = flags.BaseOf(f.text)
+		messages = append(messages, more...)
+	}
+	conn, err := a.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(cmd.Context(), changeTimeout)
+	defer cancel()
+	d, err := a.SaveDraft(
+		ctx,
+		conn,
+		&assayv1.SaveDraftRequest{Models: models, By: flags.By, Reason: flags.Reason},
+		messages,
+	)
+	if err != nil {
+		return err
+	}
+	if a.JSON {
+		return a.PrintProto(d)
+	}
+	_, err = fmt.Fprintf(a.Out, "Draft %s is saved: %s. Nothing has changed on the line.\n"+
+		"To test it:    assay replay %[1]s\nTo release it: assay recipes release %[1]s --reason TEXT\n",
+		d.GetId(), labelOf(d))
+	printStale(a, d)
+	return err
+}
+
+func releaseCommand(a *cli.App) *cobra.Command {
+	req := &assayv1.ReleaseDraftRequest{}
+	cmd := &cobra.Command{
+		Use:   "release DRAFT",
+		Short: "Make a draft live on all nodes",
+		Long: "Make a draft live on all nodes: all its recipes and model versions, or nothing. DRAFT is an id from\n" +
+			"'assay drafts', a recipe file, or MODEL@VERSION.\n\n" +
+			"It is refused if it would pass a confirmed defect, or if the active revision has a release rule and\n" +
+			"no report of 'assay replay' meets it. See docs/release.md.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay recipes release 3f9a1c07be42 --reason \"fewer false calls on the new lot\"",
+		Args:    cli.Args(1, 1, "one draft"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := (&cli.ChangeFlags{Reason: req.GetReason()}).Validate(); err != nil {
+				return err
+			}
+			conn, err := a.Dial()
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			ctx, cancel := context.WithTimeout(cmd.Context(), changeTimeout)
+			defer cancel()
+			text, notAFile := os.ReadFile(args[0])
+			if req.Id, err = a.ResolveDraft(ctx, conn, args[0], req.GetBy(), req.GetReason()); err != nil {
+				return err
+			}
+			resp, err := assayv1.NewDraftServiceClient(conn).ReleaseDraft(ctx, req)
+			if err != nil {
+				return a.WrapError("release", err)
+			}
+			if notAFile == nil && len(resp.GetRecipes()) == 1 {
+				cli.UpdateBaseLine(cmd, args[0], text, resp.GetRecipes()[0].GetNumber())
+			}
+			if a.JSON {
+				return a.PrintProto(resp)
+			}
+			return printRelease(a, req.GetId(), resp)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&req.By, "by", cli.CurrentUser(), "your name; the name of a credential takes its place")
+	flags.StringVar(&req.Reason, "reason", "", "why the change is made (required)")
+	flags.BoolVar(&req.Override, "override", false, cli.OverrideHelp)
+	return cmd
+}
+
+func printRelease(a *cli.App, id string, resp *assayv1.ReleaseDraftResponse) error {
+	if len(resp.GetRecipes())+len(resp.GetModels()) == 0 {
+		_, err := fmt.Fprintf(a.Out, "Nothing has changed: all of draft %s is active already.\n", id)
+		return err
+	}
+	fmt.Fprintf(a.Out, "Draft %s is released.\n", id)
+	for _, m := range resp.GetModels() {
+		fmt.Fprintf(a.Out, "%s@%s is active\n", cli.Sanitize(m.GetName()), cli.Sanitize(m.GetVersion()))
+	}
+	for _, warning := range resp.GetWarnings() {
+		fmt.Fprintf(a.Out, "Warning: %s\n", cli.OneLine(warning))
+	}
+	for _, r := range resp.GetRecipes() {
+		if err := a.PrintChange(r, true); err != nil {
+			return err
+		}
+	}
+	return nil
+}

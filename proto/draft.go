@@ -1,0 +1,51 @@
+package proto
+
+import (
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+var draftStates = map[inspection.DraftState]assayv1.DraftState{
+	inspection.DraftOpen:      assayv1.DraftState_DRAFT_STATE_OPEN,
+	inspection.DraftReleased:  assayv1.DraftState_DRAFT_STATE_RELEASED,
+	inspection.DraftDiscarded: assayv1.DraftState_DRAFT_STATE_DISCARDED,
+}
+
+// FromDraft returns the message for a draft, without the texts of its recipes.
+func FromDraft(d inspection.Draft) *assayv1.Draft {
+	m := &assayv1.Draft{
+		Id:            d.ID,
+		Author:        d.Author,
+		Authenticated: d.Authenticated,
+		Reason:        d.Reason,
+		Time:          FromTime(d.At),
+		State:         draftStates[d.State],
+		Held:          d.Held,
+		ClosedBy:      d.ClosedBy,
+		CloseTime:     FromTime(d.ClosedAt),
+	}
+	for _, r := range d.Recipes {
+		m.Recipes = append(m.Recipes, &assayv1.DraftRecipe{Name: r.Name, Base: int32(r.Base), Digest: r.Digest})
+	}
+	for _, ref := range d.Models {
+		m.Models = append(m.Models, FromModelRef(ref))
+	}
+	return m
+}
+
+// FromTrial returns the message for what a draft does to one recipe.
+func FromTrial(t inspection.Trial) *assayv1.DraftEffect {
+	m := &assayv1.DraftEffect{Recipe: t.Draft.Recipe.Name, DraftModel: FromModelRef(t.Draft.Model)}
+	if t.Active.Recipe != nil {
+		m.ActiveRecipe = FromRecipeRef(t.Active.Recipe.Ref())
+		m.ActiveModel = FromModelRef(t.Active.Model)
+	}
+	if r := t.Rule; r != nil {
+		m.Rule = &assayv1.ReleaseRule{
+			MaxEscapes:    int32(r.MaxEscapes),
+			MaxFalseCalls: r.MaxFalseCalls,
+			OtherApprover: r.OtherApprover,
+		}
+	}
+	return m
+}
