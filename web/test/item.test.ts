@@ -140,11 +140,17 @@ test('a containment reopens what was judged good, until its defects are decided 
   const hold = disposition('contained', 0, { judgement: 1 })
   const judgements = [judgement([]), judgement([defect(1)], { role: 'ROLE_REJUDGE' })]
   const itemWith = (...dispositions: Disposition[]) =>
-    toReviewItem(result('a', 0, 0, { judgements, dispositions: dispositions.map((d) => recorded(d)) }))
+    toReviewItem(
+      result('a', 0, 0, { judgements, dispositions: dispositions.map((d) => recorded(d, 'anna')) }),
+    )
 
   const held = itemWith(good, hold)
   expect(held.defects).toHaveLength(1)
-  expect(summarizeDecisions(held, [])).toMatchObject({ open: true, whole: undefined, holds: [{ id: hold.id }] })
+  expect(summarizeDecisions(held, [])).toMatchObject({
+    open: true,
+    whole: undefined,
+    holds: [{ id: hold.id }],
+  })
   const dismissed = disposition('false_call', 1, { judgement: 1 })
   expect(summarizeDecisions(held, [dismissed])).toMatchObject({ open: false, holds: [] })
 

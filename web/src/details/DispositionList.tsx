@@ -35,7 +35,9 @@ export function DispositionList({
               <DispositionBadge kind={disposition.kind} />
               {className && <span>{classLabel(item, className)}</span>}
               <span className="muted">{operatorOf(item, disposition)}</span>
-              {disposition.bulkId && disposition.kind !== 'contained' && <span className="muted">{t.inBulk}</span>}
+              {disposition.bulkId && disposition.kind !== 'contained' && (
+                <span className="muted">{t.inBulk}</span>
+              )}
               {disposition.comment && <q>{disposition.comment}</q>}
             </li>
           )

@@ -27,10 +27,7 @@ export function explainVerdict(item: ReviewItem, t: Texts): string {
     return t.calledDefects(failing, defects.length - failing)
   }
 
-  const evidence = [
-    ...result.judgements.filter(counts),
-    ...result.announced,
-  ]
+  const evidence = [...result.judgements.filter(counts), ...result.announced]
   const objection = evidence.find(({ verdict }) => verdict !== 'VERDICT_PASS')
   if (evidence.length > 0 && !objection) return isSpotCheck(item) ? t.spotCheckHint : t.causes.none
 

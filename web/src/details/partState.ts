@@ -12,7 +12,8 @@ export interface PartState {
   repairs: Repair[]
 }
 
-const isHold = (finding: StandingFinding) => finding.kind === 'FINDING_KIND_HELD' || finding.kind === 'FINDING_KIND_CONTAINED'
+const isHold = (finding: StandingFinding) =>
+  finding.kind === 'FINDING_KIND_HELD' || finding.kind === 'FINDING_KIND_CONTAINED'
 
 /** How much it takes to clear a finding: a decision, a repair, or only a passing run. */
 function severity(finding: StandingFinding): number {

@@ -292,7 +292,8 @@ export const zh = (part: string): Texts => ({
   },
   bulkTitle: (kind, n) => `${kind}：${n} 件`,
   inBulk: '批量判定',
-  containedBy: (id: string, name: string, reason: string) => `${name} 扣留了此工件（围堵 ${id}）：“${reason}”。`,
+  containedBy: (id: string, name: string, reason: string) =>
+    `${name} 扣留了此工件（围堵 ${id}）：“${reason}”。`,
   containedDefects: '其图像已重新检测，请判定新发现的缺陷。',
   containedUnjudged: '其图像未重新检测，请检查工件实物。',
   containedCause: '此工件原已合格，现因围堵被扣留，等待您的判定。',

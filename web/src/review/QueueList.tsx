@@ -99,7 +99,10 @@ function QueueEntry({ item, isCurrent }: { item: ReviewItem; isCurrent: boolean 
   const firstUndecided = item.defects.at(Math.max(0, decisions.defects.indexOf(undefined)))
   const shownDefect = item.defects.find((defect) => defect.class === filter.class) ?? firstUndecided
   const serial = item.result.frame?.serial || t.noSerial
-  const holdNote = decisions.whole?.kind === 'inconclusive' ? decisions.whole.comment : decisions.holds.at(-1)?.comment
+  const holdNote =
+    decisions.whole?.kind === 'inconclusive'
+      ? decisions.whole.comment
+      : decisions.holds.at(-1)?.comment
   return (
     <button
       className={isDone ? 'list-item done' : 'list-item'}

@@ -1,0 +1,217 @@
+package containment
+
+import (
+	"fmt"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+// plant is a store with a record, and what a replay will say of each frame.
+type plant struct {
+	*Service
+	t       *testing.T
+	peer    *Service // another node; on SQLite the same one after a restart
+	start   time.Time
+	seq     uint64
+	replays int
+	images  []inspection.ReplayImage
+}
+
+// onBothDatabases runs a test on SQLite and on PostgreSQL.
+func onBothDatabases(t *testing.T, test func(*testing.T, *plant)) {
+	t.Helper()
+	run := func(t *testing.T, own, peer *store.Store) {
+		log := slog.New(slog.DiscardHandler)
+		test(t, &plant{Service: New(own, log), peer: New(peer, log), t: t, start: time.Now().Add(-time.Hour)})
+	}
+	t.Run("SQLite", func(t *testing.T) {
+		s := storetest.Open(t, t.TempDir())
+		run(t, s, s)
+	})
+	t.Run("PostgreSQL", func(t *testing.T) {
+		db := pgtest.Database(t)
+		run(t, storetest.OpenShared(t, db, "a"), storetest.OpenShared(t, db, "b"))
+	})
+}
+
+func (p *plant) must(err error) {
+	p.t.Helper()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// defects returns a model's FAIL with a defect at each x, or its PASS.
+func defects(xs ...float64) *inspection.Judgement {
+	j := storetest.Judgement(inspection.Pass)
+	for i, x := range xs {
+		j.Verdict = inspection.Fail
+		j.Reason = inspection.ReasonDefect
+		j.Defects = append(j.Defects, inspection.Defect{
+			ID:      i + 1,
+			Class:   "crack",
+			Box:     inspection.Box{X1: x, X2: x + 10, Y2: 10},
+			Called:  true,
+			Verdict: inspection.Fail,
+		})
+	}
+	return &j
+}
+
+// measure records a run with one frame. replayed is the replay's judgement; nil: the image is not kept.
+func (p *plant) measure(
+	serial string,
+	live, replayed *inspection.Judgement,
+	edits ...func(*inspection.Entry),
+) inspection.ResultID {
+	p.t.Helper()
+	p.seq++
+	e := storetest.TakenNow(storetest.RunEntry(p.seq, serial, fmt.Sprint("run-", p.seq), inspection.Pass), p.store)
+	e.Judgement = live
+	e.Received = time.Now()
+	for _, edit := range edits {
+		edit(&e)
+	}
+	p.must(p.store.Commit(p.t.Context(), []inspection.Entry{e}))
+	im := inspection.ReplayImage{Result: e.Key.ID(), State: inspection.ReplayChanged, Draft: replayed}
+	if replayed == nil {
+		im.State = inspection.ReplayMissing
+	}
+	p.images = append(p.images, im)
+	return e.Key.ID()
+}
+
+// replay records a replay of all frames so far that has ended in a state.
+func (p *plant) replay(state inspection.ReplayState, q inspection.Query) string {
+	p.t.Helper()
+	ctx := p.t.Context()
+	p.replays++
+	r := inspection.Replay{ID: fmt.Sprint("r-", p.replays), State: state, Started: time.Now()}
+	r.Draft.Recipe = inspection.RecipeRef{Name: "board", Digest: "corrected"}
+	q.To = r.Started
+	r.Filter = &q
+	p.must(p.store.CreateReplay(ctx, r, "a", time.Minute))
+	p.must(p.store.AddReplayImages(ctx, r.ID, 0, p.images, ""))
+	p.must(p.store.EndReplay(ctx, r))
+	return r.ID
+}
+
+// dryRun makes a containment of all frames so far.
+func (p *plant) dryRun() inspection.Containment {
+	p.t.Helper()
+	c, err := p.Plan(
+		p.t.Context(),
+		[]string{p.replay(inspection.ReplayDone, inspection.Query{From: p.start})},
+		nil,
+		"eva",
+	)
+	p.must(err)
+	return p.settle(c.ID)
+}
+
+// settle works until nothing is left to do, and returns a containment.
+func (p *plant) settle(id string) inspection.Containment {
+	p.t.Helper()
+	for more := true; more; {
+		var err error
+		_, more, err = p.round(p.t.Context())
+		p.must(err)
+	}
+	c, err := p.Get(p.t.Context(), id)
+	p.must(err)
+	return c
+}
+
+func (p *plant) apply(id string, unjudged bool) inspection.Containment {
+	p.t.Helper()
+	_, err := p.Apply(p.t.Context(), id, unjudged, "eva", "cracks escaped")
+	p.must(err)
+	return p.settle(id)
+}
+
+func (p *plant) undo(id string) inspection.Containment {
+	p.t.Helper()
+	_, err := p.Undo(p.t.Context(), id, "eva", "wrong lot")
+	p.must(err)
+	return p.settle(id)
+}
+
+func (p *plant) result(id inspection.ResultID) inspection.Result {
+	p.t.Helper()
+	r, err := p.store.Get(p.t.Context(), id)
+	p.must(err)
+	return r
+}
+
+// decide records an operator's decision on the current state of a result.
+func (p *plant) decide(id inspection.ResultID, d inspection.Disposition) {
+	p.t.Helper()
+	r := p.result(id)
+	d.ID = fmt.Sprint("d-", len(r.Dispositions))
+	d.Operator = "li"
+	d.Revision = r.Revision
+	_, err := p.store.Dispose(p.t.Context(), id, d)
+	p.must(err)
+}
+
+// wantVerdicts checks the verdict of each serial, and that the interlock goes by it.
+func (p *plant) wantVerdicts(want inspection.Verdict, serials ...string) {
+	p.t.Helper()
+	for _, serial := range serials {
+		run, err := p.store.LatestRun(p.t.Context(), "L1", "S1", serial)
+		p.must(err)
+		run.InDoubt = "" // a new shared database waits for its nodes
+		answer := inspection.MayPass(&run, inspection.InterlockConditions{})
+		if run.Verdict != want || answer.Yes != (want == inspection.Pass) {
+			p.t.Errorf("%s: got %s, %+v; want %s", serial, run.Verdict, answer, want)
+		}
+	}
+}
+
+// wantQueue checks the serials of the review queue, the oldest first.
+func (p *plant) wantQueue(want ...string) {
+	p.t.Helper()
+	page, err := p.store.List(p.t.Context(), inspection.Query{Open: true, Ascending: true})
+	p.must(err)
+	var got []string
+	for _, r := range page.Results {
+		got = append(got, r.Frame.Serial)
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		p.t.Errorf("the review queue (-want +got):\n%s", diff)
+	}
+}
+
+// wantListed checks the serials that a containment lists with a kind, the oldest first.
+func (p *plant) wantListed(id string, kind inspection.ContainmentKind, want ...string) {
+	p.t.Helper()
+	items, err := p.Items(p.t.Context(), id, kind, 0, 1000)
+	p.must(err)
+	var got []string
+	for _, it := range items {
+		got = append([]string{it.Serial}, got...)
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		p.t.Errorf("the %s frames (-want +got):\n%s", kind, diff)
+	}
+}
+
+// events returns the last message of each serial after a cursor, and the next cursor.
+func (p *plant) events(after uint64) (map[string]inspection.Verdict, uint64) {
+	p.t.Helper()
+	parts, next, err := p.store.Events(p.t.Context(), after, 0, inspection.PartQuery{})
+	p.must(err)
+	last := map[string]inspection.Verdict{}
+	for _, part := range parts {
+		last[part.Serial] = part.Verdict
+	}
+	return last, next
+}
