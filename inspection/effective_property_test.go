@@ -29,7 +29,7 @@ func genFrameRecord() *rapid.Generator[frameRecord] {
 }
 
 func counted(js []Judgement) []Judgement {
-	return slices.DeleteFunc(slices.Clone(js), func(j Judgement) bool { return j.Role == RoleShadow })
+	return slices.DeleteFunc(slices.Clone(js), func(j Judgement) bool { return !j.Role.Counts() })
 }
 
 func hasKind(ds []Disposition, kinds ...DispositionKind) bool {
@@ -145,7 +145,7 @@ func TestEffectiveFalseCallsSoftenOnlyWhatDefectsExplain(t *testing.T) {
 			t.Fatalf("false calls made %v of %v", after, before)
 		}
 		for i, j := range k.js {
-			if j.Role == RoleShadow {
+			if !j.Role.Counts() {
 				continue
 			}
 			if (j.Verdict == Undetermined || !j.Verdict.Valid() || j.Source != SourceModel && j.Source != SourceRule && j.Verdict != Pass) &&

@@ -93,8 +93,8 @@ func TestEffectiveEvidence(t *testing.T) {
 			Effect{Verdict: Pass, Source: SourceModel},
 		},
 		{
-			"a duplicate and a rejudgement count",
-			[]Judgement{model(Pass), model(Review, Review).as(RoleDuplicate), fallback(Undetermined).as(RoleRejudge)},
+			"a duplicate and a late judgement count",
+			[]Judgement{model(Pass), model(Review, Review).as(RoleDuplicate), fallback(Undetermined).as(RoleLate)},
 			nil,
 			Effect{Undetermined, SourceFallback, ReasonDeadline},
 		},

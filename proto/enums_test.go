@@ -29,7 +29,12 @@ func checkEnum[S ~string, E protoreflect.Enum](t *testing.T, convert func(S) E, 
 func TestStringSetsMatchTheirEnums(t *testing.T) {
 	checkEnum(t, proto.FromDispositionKind,
 		inspection.RealDefect, inspection.FalseCall, inspection.Escape, inspection.Withdrawn,
-		inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad)
+		inspection.Inconclusive, inspection.JudgedGood, inspection.JudgedBad, inspection.Contained)
+	checkEnum(t, func(s inspection.ContainmentState) assayv1.ContainmentState {
+		return proto.FromContainment(inspection.Containment{State: s}).GetState()
+	}, inspection.ContainmentPlanning, inspection.ContainmentPlanned, inspection.ContainmentFailed,
+		inspection.ContainmentApplying, inspection.ContainmentApplied, inspection.ContainmentUndoing,
+		inspection.ContainmentUndone)
 	checkEnum(t, proto.FromActivationKind,
 		inspection.ActivationSet, inspection.ActivationRollback, inspection.ActivationDeactivate,
 		inspection.ActivationAdd, inspection.ActivationRemove)

@@ -23,304 +23,300 @@ const (
 
 var good = inspection.Disposition{Kind: inspection.JudgedGood}
 
+var suite = map[string]func(*testing.T, *plant){
+	"HoldsWhatNobodyHasSeenAndUndoesIt":      holdsWhatNobodyHasSeenAndUndoesIt,
+	"OnlyADecisionMadeAfterTheHoldEndsIt":    onlyADecisionMadeAfterTheHoldEndsIt,
+	"UndoLeavesTheHoldsAndDecisionsOfOthers": undoLeavesTheHoldsAndDecisionsOfOthers,
+	"LateFramesAreListedAndHeld":             lateFramesAreListedAndHeld,
+	"ALotCoversAllViewsOfItsParts":           aLotCoversAllViewsOfItsParts,
+	"NodesShareTheWorkAndRepeatNothing":      nodesShareTheWorkAndRepeatNothing,
+	"DryRunsThatCannotBeApplied":             dryRunsThatCannotBeApplied,
+}
+
 func onDefect(kind inspection.DispositionKind, judgement, id int) inspection.Disposition {
 	return inspection.Disposition{Kind: kind, Judgement: judgement, DefectID: id}
 }
 
-func TestHoldsWhatNobodyHasSeenAndUndoesIt(t *testing.T) {
-	onBothDatabases(t, func(t *testing.T, p *plant) {
-		refused := inspection.Judgement{Source: inspection.SourceRule, Reason: inspection.ReasonImageLimits}
-		p.measure("CLEAN", defects(), defects())
-		escaped := p.measure("ESCAPED", defects(), defects(0))
-		p.decide(p.measure("CHECKED", defects(), defects(0)), good)
-		p.decide(p.measure("DISMISSED", defects(0), defects(1)), onDefect(inspection.FalseCall, 0, 1))
-		p.decide(p.measure("SEEN", defects(0), defects(1)), good)
-		p.decide(p.measure("SECOND", defects(0), defects(0, 50)), good)
-		inBulk := p.result(p.measure("BULK", defects(0), defects(0)))
-		p.measure("STOPPED", defects(0), defects(0))
-		p.decide(p.measure("REJECTED", defects(), defects(0)), inspection.Disposition{Kind: inspection.JudgedBad})
-		p.measure("OLDER", defects(), defects(0))
-		p.measure("OLDER", defects(), defects())
-		p.measure("", defects(), defects(0))
-		p.measure("SHED", defects(), nil)
-		p.measure("BLURRED", defects(), &refused)
-		bulk := inspection.Disposition{Kind: inspection.JudgedGood, Bulk: "b", Operator: "li"}
+func holdsWhatNobodyHasSeenAndUndoesIt(t *testing.T, p *plant) {
+	refused := inspection.Judgement{Source: inspection.SourceRule, Reason: inspection.ReasonImageLimits}
+	p.measure("CLEAN", defects(), defects())
+	escaped := p.measure("ESCAPED", defects(), defects(0))
+	p.decide(p.measure("CHECKED", defects(), defects(0)), good)
+	p.decide(p.measure("DISMISSED", defects(0), defects(1)), onDefect(inspection.FalseCall, 0, 1))
+	p.decide(p.measure("SEEN", defects(0), defects(1)), good)
+	p.decide(p.measure("SECOND", defects(0), defects(0, 50)), good)
+	inBulk := p.result(p.measure("BULK", defects(0), defects(0)))
+	p.measure("STOPPED", defects(0), defects(0))
+	p.decide(p.measure("REJECTED", defects(), defects(0)), inspection.Disposition{Kind: inspection.JudgedBad})
+	p.measure("OLDER", defects(), defects(0))
+	p.measure("OLDER", defects(), defects())
+	p.measure("", defects(), defects(0))
+	p.measure("SHED", defects(), nil)
+	p.measure("BLURRED", defects(), &refused)
+	bulk := inspection.Disposition{Kind: inspection.JudgedGood, Bulk: "b", Operator: "li"}
+	_, err := p.store.DisposeBulk(
+		t.Context(),
+		bulk,
+		[]inspection.BulkTarget{{ID: inBulk.ID, Revision: inBulk.Revision}},
+		false,
+	)
+	p.must(err)
+	_, cursor := p.events(0)
+
+	c := p.dryRun()
+	affected := []string{"ESCAPED", "CHECKED", "SECOND", "BULK", "REJECTED", "OLDER", ""}
+	p.wantListed(c.ID, inspection.Affected, affected...)
+	p.wantListed(c.ID, inspection.Unjudged, "SHED", "BLURRED")
+	if want := (inspection.ContainmentCount{Frames: 7, Parts: 7, NoSerial: 1}); c.Affected != want {
+		t.Errorf("got %+v, want %+v", c.Affected, want)
+	}
+	p.wantQueue("STOPPED")
+
+	p.apply(c.ID, false)
+	p.wantVerdicts(review, "ESCAPED", "CHECKED", "SECOND", "BULK", "OLDER")
+	p.wantVerdicts(fail, "STOPPED", "REJECTED")
+	p.wantVerdicts(pass, "CLEAN", "DISMISSED", "SEEN", "SHED", "BLURRED")
+	p.wantQueue("ESCAPED", "CHECKED", "SECOND", "BULK", "STOPPED", "REJECTED", "OLDER", "")
+	told, cursor := p.events(cursor)
+	if len(told) != len(affected) || told["OLDER"] != review || told["REJECTED"] != fail {
+		t.Errorf("consumers got %v, want a message for each of %q", told, affected)
+	}
+	if r := p.result(escaped); truth.Of(r).Truth != inspection.TruthUndecided || len(stats.Defects(&r)) > 0 {
+		t.Errorf("a hold gives the truth %+v", truth.Of(r))
+	}
+
+	storetest.Repair(t, p.store, "ESCAPED")
+	p.measure("ESCAPED", defects(), nil)
+	p.apply(c.ID, true)
+	p.wantVerdicts(review, "ESCAPED", "SHED", "BLURRED")
+
+	if c = p.undo(c.ID); c.State != inspection.ContainmentUndone || c.Affected.Held+c.Unjudged.Held > 0 {
+		t.Errorf("after undoing: %+v", c)
+	}
+	p.wantVerdicts(pass, "ESCAPED", "CHECKED", "SECOND", "BULK", "OLDER", "SHED", "BLURRED")
+	p.wantVerdicts(fail, "STOPPED", "REJECTED")
+	p.wantQueue("STOPPED")
+	if told, _ := p.events(cursor); told["OLDER"] != pass || told["ESCAPED"] != pass {
+		t.Errorf("after undoing, consumers got %v", told)
+	}
+	if _, err := p.Apply(t.Context(), c.ID, true, "eva", "again"); !errors.Is(err, inspection.ErrRefused) {
+		t.Errorf("applying it again: got %v, want ErrRefused", err)
+	}
+}
+
+func onlyADecisionMadeAfterTheHoldEndsIt(t *testing.T, p *plant) {
+	id := p.measure("A", defects(), defects(0, 50))
+	cracked := p.measure("B", defects(), defects(0))
+	seen := p.result(id).Revision
+	c := p.apply(p.dryRun().ID, false)
+
+	for name, d := range map[string]inspection.Disposition{
+		"a stale view": {Kind: inspection.JudgedGood, Revision: seen},
+		"no revision":  {Kind: inspection.JudgedGood},
+		"a withdrawal": {Kind: inspection.Withdrawn, Of: inspection.HoldID(c.ID), Revision: p.result(id).Revision},
+	} {
+		d.ID = "x"
+		d.Operator = "eva"
+		if _, err := p.store.Dispose(t.Context(), id, d); err == nil {
+			t.Errorf("%s was accepted", name)
+		}
+	}
+	bulk := inspection.Disposition{Kind: inspection.JudgedGood, Bulk: "b", Operator: "eva"}
+	for revision, overrule := range map[uint64]bool{seen: true, p.result(id).Revision: false} {
 		_, err := p.store.DisposeBulk(
 			t.Context(),
 			bulk,
-			[]inspection.BulkTarget{{ID: inBulk.ID, Revision: inBulk.Revision}},
-			false,
+			[]inspection.BulkTarget{{ID: id, Revision: revision}},
+			overrule,
 		)
 		p.must(err)
-		_, cursor := p.events(0)
+	}
+	p.decide(id, inspection.Disposition{Kind: inspection.JudgedGood, Blind: true})
+	p.decide(id, onDefect(inspection.FalseCall, 1, 1))
+	p.wantVerdicts(review, "A")
 
-		c := p.dryRun()
-		affected := []string{"ESCAPED", "CHECKED", "SECOND", "BULK", "REJECTED", "OLDER", ""}
-		p.wantListed(c.ID, inspection.Affected, affected...)
-		p.wantListed(c.ID, inspection.Unjudged, "SHED", "BLURRED")
-		if want := (inspection.ContainmentCount{Frames: 7, Parts: 7, NoSerial: 1}); c.Affected != want {
-			t.Errorf("got %+v, want %+v", c.Affected, want)
-		}
-		p.wantQueue("STOPPED")
+	p.decide(id, onDefect(inspection.FalseCall, 1, 2))
+	p.decide(cracked, onDefect(inspection.RealDefect, 1, 1))
+	p.wantVerdicts(pass, "A")
+	p.wantVerdicts(fail, "B")
+	p.wantQueue()
+	r := p.result(cracked)
+	if found := stats.Defects(
+		&r,
+	); len(found) != 1 || found[0].Outcome != stats.Missed ||
+		stats.Overruled(&r) != -1 {
+		t.Errorf("the confirmed defect counts as %+v, want an escape", found)
+	}
 
-		p.apply(c.ID, false)
-		p.wantVerdicts(review, "ESCAPED", "CHECKED", "SECOND", "BULK", "OLDER")
-		p.wantVerdicts(fail, "STOPPED", "REJECTED")
-		p.wantVerdicts(pass, "CLEAN", "DISMISSED", "SEEN", "SHED", "BLURRED")
-		p.wantQueue("ESCAPED", "CHECKED", "SECOND", "BULK", "STOPPED", "REJECTED", "OLDER", "")
-		told, cursor := p.events(cursor)
-		if len(told) != len(affected) || told["OLDER"] != review || told["REJECTED"] != fail {
-			t.Errorf("consumers got %v, want a message for each of %q", told, affected)
-		}
-		if r := p.result(escaped); truth.Of(r).Truth != inspection.TruthUndecided || len(stats.Defects(&r)) > 0 {
-			t.Errorf("a hold gives the truth %+v", truth.Of(r))
-		}
-
-		storetest.Repair(t, p.store, "ESCAPED")
-		p.measure("ESCAPED", defects(), nil)
-		p.apply(c.ID, true)
-		p.wantVerdicts(review, "ESCAPED", "SHED", "BLURRED")
-
-		if c = p.undo(c.ID); c.State != inspection.ContainmentUndone || c.Affected.Held+c.Unjudged.Held > 0 {
-			t.Errorf("after undoing: %+v", c)
-		}
-		p.wantVerdicts(pass, "ESCAPED", "CHECKED", "SECOND", "BULK", "OLDER", "SHED", "BLURRED")
-		p.wantVerdicts(fail, "STOPPED", "REJECTED")
-		p.wantQueue("STOPPED")
-		if told, _ := p.events(cursor); told["OLDER"] != pass || told["ESCAPED"] != pass {
-			t.Errorf("after undoing, consumers got %v", told)
-		}
-		if _, err := p.Apply(t.Context(), c.ID, true, "eva", "again"); !errors.Is(err, inspection.ErrRefused) {
-			t.Errorf("applying it again: got %v, want ErrRefused", err)
-		}
-	})
+	storetest.Repair(t, p.store, "B")
+	p.measure("B", defects(), defects())
+	p.wantVerdicts(pass, "B")
+	p.wantListed(p.dryRun().ID, "")
 }
 
-func TestOnlyADecisionMadeAfterTheHoldEndsIt(t *testing.T) {
-	onBothDatabases(t, func(t *testing.T, p *plant) {
-		id := p.measure("A", defects(), defects(0, 50))
-		cracked := p.measure("B", defects(), defects(0))
-		seen := p.result(id).Revision
-		c := p.apply(p.dryRun().ID, false)
+func undoLeavesTheHoldsAndDecisionsOfOthers(_ *testing.T, p *plant) {
+	p.measure("TWICE", defects(), defects(0))
+	other := p.dryRun()
+	unsure := p.measure("UNSURE", defects(), defects(0))
+	rejected := p.measure("REJECTED", defects(), defects(0))
+	p.measure("OWN", defects(), defects(0))
+	c := p.dryRun()
+	p.apply(other.ID, false)
+	p.apply(c.ID, false)
+	p.decide(unsure, inspection.Disposition{Kind: inspection.Inconclusive})
+	p.decide(rejected, onDefect(inspection.RealDefect, 1, 1))
+	p.wantQueue("TWICE", "OWN")
 
-		for name, d := range map[string]inspection.Disposition{
-			"a stale view": {Kind: inspection.JudgedGood, Revision: seen},
-			"no revision":  {Kind: inspection.JudgedGood},
-			"a withdrawal": {Kind: inspection.Withdrawn, Of: inspection.HoldID(c.ID), Revision: p.result(id).Revision},
-		} {
-			d.ID = "x"
-			d.Operator = "eva"
-			if _, err := p.store.Dispose(t.Context(), id, d); err == nil {
-				t.Errorf("%s was accepted", name)
-			}
-		}
-		bulk := inspection.Disposition{Kind: inspection.JudgedGood, Bulk: "b", Operator: "eva"}
-		for revision, overrule := range map[uint64]bool{seen: true, p.result(id).Revision: false} {
-			_, err := p.store.DisposeBulk(
-				t.Context(),
-				bulk,
-				[]inspection.BulkTarget{{ID: id, Revision: revision}},
-				overrule,
-			)
-			p.must(err)
-		}
-		p.decide(id, inspection.Disposition{Kind: inspection.JudgedGood, Blind: true})
-		p.decide(id, onDefect(inspection.FalseCall, 1, 1))
-		p.wantVerdicts(review, "A")
-
-		p.decide(id, onDefect(inspection.FalseCall, 1, 2))
-		p.decide(cracked, onDefect(inspection.RealDefect, 1, 1))
-		p.wantVerdicts(pass, "A")
-		p.wantVerdicts(fail, "B")
-		p.wantQueue()
-		r := p.result(cracked)
-		if found := stats.Defects(
-			&r,
-		); len(found) != 1 || found[0].Outcome != stats.Missed ||
-			stats.Overruled(&r) != -1 {
-			t.Errorf("the confirmed defect counts as %+v, want an escape", found)
-		}
-
-		storetest.Repair(t, p.store, "B")
-		p.measure("B", defects(), defects())
-		p.wantVerdicts(pass, "B")
-		p.wantListed(p.dryRun().ID, "")
-	})
+	p.undo(c.ID)
+	p.wantVerdicts(review, "TWICE", "UNSURE")
+	p.wantVerdicts(fail, "REJECTED")
+	p.wantVerdicts(pass, "OWN")
+	p.wantQueue("TWICE")
 }
 
-func TestUndoLeavesTheHoldsAndDecisionsOfOthers(t *testing.T) {
-	onBothDatabases(t, func(_ *testing.T, p *plant) {
-		p.measure("TWICE", defects(), defects(0))
-		other := p.dryRun()
-		unsure := p.measure("UNSURE", defects(), defects(0))
-		rejected := p.measure("REJECTED", defects(), defects(0))
-		p.measure("OWN", defects(), defects(0))
-		c := p.dryRun()
-		p.apply(other.ID, false)
-		p.apply(c.ID, false)
-		p.decide(unsure, inspection.Disposition{Kind: inspection.Inconclusive})
-		p.decide(rejected, onDefect(inspection.RealDefect, 1, 1))
-		p.wantQueue("TWICE", "OWN")
+func lateFramesAreListedAndHeld(t *testing.T, p *plant) {
+	p.measure("EARLY", defects(), defects(), func(e *inspection.Entry) { e.Received = p.start.Add(-time.Second) })
+	p.measure("CLEAN", defects(), defects())
+	c := p.apply(p.dryRun().ID, false)
 
-		p.undo(c.ID)
-		p.wantVerdicts(review, "TWICE", "UNSURE")
-		p.wantVerdicts(fail, "REJECTED")
-		p.wantVerdicts(pass, "OWN")
-		p.wantQueue("TWICE")
+	p.measure("JOURNAL", defects(), nil, func(e *inspection.Entry) { e.Received = p.start.Add(time.Second) })
+	p.measure("SPOOL", defects(), nil, func(e *inspection.Entry) { e.At.Taken = e.At.Taken.Add(-time.Minute) })
+	p.measure("SLOW-CLOCK", defects(), nil, func(e *inspection.Entry) {
+		e.Frame.CapturedAt = p.start.Add(time.Minute)
+		e.Received = e.Received.Add(time.Minute)
 	})
+	p.decide(storetest.Key(2).ID(), good) // a change makes no frame late
+	p.settle(c.ID)
+	p.wantListed(c.ID, inspection.Unjudged, "JOURNAL", "SPOOL")
+	p.wantVerdicts(pass, "JOURNAL", "SPOOL")
+
+	p.apply(c.ID, true)
+	p.measure("LATER", defects(), nil, func(e *inspection.Entry) { e.Received = p.start.Add(time.Minute) })
+	p.settle(c.ID)
+	p.wantVerdicts(review, "JOURNAL", "SPOOL", "LATER")
+	p.wantVerdicts(pass, "EARLY", "CLEAN", "SLOW-CLOCK")
 }
 
-func TestLateFramesAreListedAndHeld(t *testing.T) {
-	onBothDatabases(t, func(t *testing.T, p *plant) {
-		p.measure("EARLY", defects(), defects(), func(e *inspection.Entry) { e.Received = p.start.Add(-time.Second) })
-		p.measure("CLEAN", defects(), defects())
-		c := p.apply(p.dryRun().ID, false)
-
-		p.measure("JOURNAL", defects(), nil, func(e *inspection.Entry) { e.Received = p.start.Add(time.Second) })
-		p.measure("SPOOL", defects(), nil, func(e *inspection.Entry) { e.At.Taken = e.At.Taken.Add(-time.Minute) })
-		p.measure("SLOW-CLOCK", defects(), nil, func(e *inspection.Entry) {
-			e.Frame.CapturedAt = p.start.Add(time.Minute)
-			e.Received = e.Received.Add(time.Minute)
-		})
-		p.decide(storetest.Key(2).ID(), good) // a change makes no frame late
-		p.settle(c.ID)
-		p.wantListed(c.ID, inspection.Unjudged, "JOURNAL", "SPOOL")
-		p.wantVerdicts(pass, "JOURNAL", "SPOOL")
-
-		p.apply(c.ID, true)
-		p.measure("LATER", defects(), nil, func(e *inspection.Entry) { e.Received = p.start.Add(time.Minute) })
-		p.settle(c.ID)
-		p.wantVerdicts(review, "JOURNAL", "SPOOL", "LATER")
-		p.wantVerdicts(pass, "EARLY", "CLEAN", "SLOW-CLOCK")
-	})
-}
-
-func TestALotCoversAllViewsOfItsParts(t *testing.T) {
-	onBothDatabases(t, func(t *testing.T, p *plant) {
-		view := func(name, lot string) func(*inspection.Entry) {
-			return func(e *inspection.Entry) {
-				e.Frame.View = name
-				e.Frame.Lot = lot
-				e.Frame.RunID = "run"
-				e.Part.Views = []string{"top", "side", "bottom"}
-			}
+func aLotCoversAllViewsOfItsParts(t *testing.T, p *plant) {
+	view := func(name, lot string) func(*inspection.Entry) {
+		return func(e *inspection.Entry) {
+			e.Frame.View = name
+			e.Frame.Lot = lot
+			e.Frame.RunID = "run"
+			e.Part.Views = []string{"top", "side", "bottom"}
 		}
-		p.measure("A", defects(), defects(), view("top", "lot-7"))
-		p.measure("A", defects(), nil, view("side", "lot-7"))
-		p.measure("A", defects(), nil, view("bottom", ""))
-		p.measure("OTHER-LOT", defects(), defects(0))
-		c, err := p.Plan(
-			t.Context(),
-			[]string{p.replay(inspection.ReplayDone, inspection.Query{Lot: "lot-7"})},
-			nil,
-			"eva",
-		)
-		p.must(err)
-		p.settle(c.ID)
-		c = p.apply(c.ID, true)
-		if want := (inspection.ContainmentCount{Frames: 2, Parts: 1, Held: 2}); c.Unjudged != want {
-			t.Errorf("got %+v, want %+v", c.Unjudged, want)
-		}
-		p.wantVerdicts(review, "A")
-		p.wantVerdicts(pass, "OTHER-LOT")
-	})
+	}
+	p.measure("A", defects(), defects(), view("top", "lot-7"))
+	p.measure("A", defects(), nil, view("side", "lot-7"))
+	p.measure("A", defects(), nil, view("bottom", ""))
+	p.measure("OTHER-LOT", defects(), defects(0))
+	c, err := p.Plan(
+		t.Context(),
+		[]string{p.replay(inspection.ReplayDone, inspection.Query{Lot: "lot-7"})},
+		nil,
+		"eva",
+	)
+	p.must(err)
+	p.settle(c.ID)
+	c = p.apply(c.ID, true)
+	if want := (inspection.ContainmentCount{Frames: 2, Parts: 1, Held: 2}); c.Unjudged != want {
+		t.Errorf("got %+v, want %+v", c.Unjudged, want)
+	}
+	p.wantVerdicts(review, "A")
+	p.wantVerdicts(pass, "OTHER-LOT")
 }
 
 // One node stops after its first transaction. Then two work at once.
-func TestNodesShareTheWorkAndRepeatNothing(t *testing.T) {
-	onBothDatabases(t, func(t *testing.T, p *plant) {
-		ctx := t.Context()
-		var ids []inspection.ResultID
-		for i := range 110 { // more than one page of the search
-			ids = append(ids, p.measure(fmt.Sprint("SN", i), defects(), nil))
-		}
-		p.measure("ELSEWHERE", defects(), nil, func(e *inspection.Entry) {
-			e.Key.Station = "S2"
-			e.Frame.Key = e.Key
-		})
-		c, err := p.PlanHold(ctx, inspection.ContainmentScope{Line: "L1", Station: "S1", From: p.start}, "eva")
-		p.must(err)
-		finish := func(want inspection.ContainmentState, dispositions int) {
-			t.Helper()
-			_, _, err := p.round(ctx)
-			p.must(err)
-			if c, _ = p.Get(ctx, c.ID); !c.State.Busy() {
-				t.Errorf("after one step it is %s", c.State)
-			}
-			var nodes sync.WaitGroup
-			for _, s := range []*Service{p.Service, p.peer} {
-				nodes.Go(func() {
-					for more, err := true, error(nil); more; {
-						if _, more, err = s.round(ctx); err != nil {
-							t.Error(err)
-						}
-					}
-				})
-			}
-			nodes.Wait()
-			if c, _ = p.Get(ctx, c.ID); c.State != want || c.Unjudged.Frames != len(ids) {
-				t.Fatalf("got %+v, want %d frames and the state %s", c, len(ids), want)
-			}
-			for _, id := range ids {
-				if got := p.result(id).Dispositions; len(got) != dispositions {
-					t.Fatalf("%s: got the dispositions %+v, want %d", want, got, dispositions)
-				}
-			}
-		}
-		finish(inspection.ContainmentPlanned, 0)
-		_, err = p.Apply(ctx, c.ID, false, "eva", "the lens was dirty")
-		p.must(err)
-		finish(inspection.ContainmentApplied, 1)
-		p.wantVerdicts(review, "SN0", "SN109")
-		_, err = p.Undo(ctx, c.ID, "eva", "it was clean")
-		p.must(err)
-		finish(inspection.ContainmentUndone, 2)
-		p.wantVerdicts(pass, "SN0", "SN109")
-		if active, err := p.store.ActiveContainments(ctx); err != nil || len(active) > 0 {
-			t.Errorf("still active: %+v, %v", active, err)
-		}
+func nodesShareTheWorkAndRepeatNothing(t *testing.T, p *plant) {
+	ctx := t.Context()
+	var ids []inspection.ResultID
+	for i := range 110 { // more than one page of the search
+		ids = append(ids, p.measure(fmt.Sprint("SN", i), defects(), nil))
+	}
+	p.measure("ELSEWHERE", defects(), nil, func(e *inspection.Entry) {
+		e.Key.Station = "S2"
+		e.Frame.Key = e.Key
 	})
+	c, err := p.PlanHold(ctx, inspection.ContainmentScope{Line: "L1", Station: "S1", From: p.start}, "eva")
+	p.must(err)
+	finish := func(want inspection.ContainmentState, dispositions int) {
+		t.Helper()
+		_, _, err := p.round(ctx)
+		p.must(err)
+		if c, _ = p.Get(ctx, c.ID); !c.State.Busy() {
+			t.Errorf("after one step it is %s", c.State)
+		}
+		var nodes sync.WaitGroup
+		for _, s := range []*Service{p.Service, p.peer} {
+			nodes.Go(func() {
+				for more, err := true, error(nil); more; {
+					if _, more, err = s.round(ctx); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+		}
+		nodes.Wait()
+		if c, _ = p.Get(ctx, c.ID); c.State != want || c.Unjudged.Frames != len(ids) {
+			t.Fatalf("got %+v, want %d frames and the state %s", c, len(ids), want)
+		}
+		for _, id := range ids {
+			if got := p.result(id).Dispositions; len(got) != dispositions {
+				t.Fatalf("%s: got the dispositions %+v, want %d", want, got, dispositions)
+			}
+		}
+	}
+	finish(inspection.ContainmentPlanned, 0)
+	_, err = p.Apply(ctx, c.ID, false, "eva", "the lens was dirty")
+	p.must(err)
+	finish(inspection.ContainmentApplied, 1)
+	p.wantVerdicts(review, "SN0", "SN109")
+	_, err = p.Undo(ctx, c.ID, "eva", "it was clean")
+	p.must(err)
+	finish(inspection.ContainmentUndone, 2)
+	p.wantVerdicts(pass, "SN0", "SN109")
+	if active, err := p.store.ActiveContainments(ctx); err != nil || len(active) > 0 {
+		t.Errorf("still active: %+v, %v", active, err)
+	}
 }
 
-func TestDryRunsThatCannotBeApplied(t *testing.T) {
-	onBothDatabases(t, func(t *testing.T, p *plant) {
-		ctx := t.Context()
-		p.measure("A", defects(), defects(0))
-		all := inspection.Query{From: p.start}
-		_, err := p.Plan(ctx, []string{p.replay(inspection.ReplayDone, all)}, []string{"L1"}, "eva")
-		if !errors.Is(err, inspection.ErrForbidden) {
-			t.Errorf("a replay of all lines, for a caller of one: got %v", err)
-		}
-		onlyPassed := inspection.Query{From: p.start, Verdicts: []inspection.Verdict{pass}}
-		_, err = p.Plan(ctx, []string{p.replay(inspection.ReplayDone, onlyPassed)}, nil, "eva")
-		if !errors.Is(err, inspection.ErrInvalid) {
-			t.Errorf("a replay of some verdicts: got %v", err)
-		}
+func dryRunsThatCannotBeApplied(t *testing.T, p *plant) {
+	ctx := t.Context()
+	p.measure("A", defects(), defects(0))
+	all := inspection.Query{From: p.start}
+	_, err := p.Plan(ctx, []string{p.replay(inspection.ReplayDone, all)}, []string{"L1"}, "eva")
+	if !errors.Is(err, inspection.ErrForbidden) {
+		t.Errorf("a replay of all lines, for a caller of one: got %v", err)
+	}
+	onlyPassed := inspection.Query{From: p.start, Verdicts: []inspection.Verdict{pass}}
+	_, err = p.Plan(ctx, []string{p.replay(inspection.ReplayDone, onlyPassed)}, nil, "eva")
+	if !errors.Is(err, inspection.ErrInvalid) {
+		t.Errorf("a replay of some verdicts: got %v", err)
+	}
 
-		c, err := p.Plan(ctx, []string{p.replay(inspection.ReplayCancelled, all)}, nil, "eva")
+	c, err := p.Plan(ctx, []string{p.replay(inspection.ReplayCancelled, all)}, nil, "eva")
+	p.must(err)
+	_, err = p.Apply(ctx, p.settle(c.ID).ID, true, "eva", "why")
+	if !errors.Is(err, inspection.ErrRefused) {
+		t.Errorf("after a cancelled replay: got %v", err)
+	}
+
+	old := inspection.Containment{ID: "c-old", Scope: c.Scope}
+	old.Created = inspection.ContainmentStep{By: "eva", At: time.Now().Add(-inspection.DryRunLifetime - time.Hour)}
+	p.must(p.store.CreateContainment(ctx, old))
+	p.settle(c.ID)
+	for lines, want := range map[string][]string{"": {c.ID}, "L1": nil} {
+		var got, own []string
+		if lines != "" {
+			own = []string{lines}
+		}
+		list, err := p.List(ctx, own, 0, 10)
 		p.must(err)
-		_, err = p.Apply(ctx, p.settle(c.ID).ID, true, "eva", "why")
-		if !errors.Is(err, inspection.ErrRefused) {
-			t.Errorf("after a cancelled replay: got %v", err)
+		for _, c := range list {
+			got = append(got, c.ID)
 		}
-
-		old := inspection.Containment{ID: "c-old", Scope: c.Scope}
-		old.Created = inspection.ContainmentStep{By: "eva", At: time.Now().Add(-inspection.DryRunLifetime - time.Hour)}
-		p.must(p.store.CreateContainment(ctx, old))
-		p.settle(c.ID)
-		for lines, want := range map[string][]string{"": {c.ID}, "L1": nil} {
-			var got, own []string
-			if lines != "" {
-				own = []string{lines}
-			}
-			list, err := p.List(ctx, own, 0, 10)
-			p.must(err)
-			for _, c := range list {
-				got = append(got, c.ID)
-			}
-			if diff := cmp.Diff(want, got); diff != "" {
-				t.Errorf("the list for line %q (-want +got):\n%s", lines, diff)
-			}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("the list for line %q (-want +got):\n%s", lines, diff)
 		}
-	})
+	}
 }

@@ -25,21 +25,28 @@ type plant struct {
 	images  []inspection.ReplayImage
 }
 
-// onBothDatabases runs a test on SQLite and on PostgreSQL.
-func onBothDatabases(t *testing.T, test func(*testing.T, *plant)) {
-	t.Helper()
-	run := func(t *testing.T, own, peer *store.Store) {
-		log := slog.New(slog.DiscardHandler)
-		test(t, &plant{Service: New(own, log), peer: New(peer, log), t: t, start: time.Now().Add(-time.Hour)})
+func newPlant(t *testing.T, own, peer *store.Store) *plant {
+	log := slog.New(slog.DiscardHandler)
+	return &plant{Service: New(own, log), peer: New(peer, log), t: t, start: time.Now().Add(-time.Hour)}
+}
+
+func TestOnSQLite(t *testing.T) {
+	for name, test := range suite {
+		t.Run(name, func(t *testing.T) {
+			s := storetest.Open(t, t.TempDir())
+			test(t, newPlant(t, s, s))
+		})
 	}
-	t.Run("SQLite", func(t *testing.T) {
-		s := storetest.Open(t, t.TempDir())
-		run(t, s, s)
-	})
-	t.Run("PostgreSQL", func(t *testing.T) {
-		db := pgtest.Database(t)
-		run(t, storetest.OpenShared(t, db, "a"), storetest.OpenShared(t, db, "b"))
-	})
+}
+
+func TestIntegrationOnPostgreSQL(t *testing.T) {
+	for name, test := range suite {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			db := pgtest.Database(t)
+			test(t, newPlant(t, storetest.OpenShared(t, db, "a"), storetest.OpenShared(t, db, "b")))
+		})
+	}
 }
 
 func (p *plant) must(err error) {

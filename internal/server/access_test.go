@@ -101,6 +101,7 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 		deps.Products = noProducts{}
 		deps.Statistics = echoStatistics{}
 		deps.Exporter = echoService{}
+		deps.Containments = lineContainments{}
 		deps.Thresholds = echoService{}
 		deps.Settings = noSettings{}
 		for _, f := range replace {

@@ -50,6 +50,7 @@ func startDescribedServer(t *testing.T) (*testServer, map[string]describedOperat
 		deps.Settings = struct{ api.Settings }{}
 		deps.Access = adminKeys{}
 		deps.Queue = struct{ api.Queue }{}
+		deps.Containments = lineContainments{}
 		deps.Exporter = struct{ api.Exporter }{}
 		deps.Statistics = clockOnly{}
 	})

@@ -195,7 +195,7 @@ func (s *ContainmentService) create(
 func (s *ContainmentService) get(ctx context.Context, r *assayv1.GetContainmentRequest) (*assayv1.Containment, error) {
 	c, err := s.Containments.Get(ctx, r.GetId())
 	if err == nil && !c.Scope.Within(access.Caller(ctx).Lines) {
-		err = fmt.Errorf("containment %q: %w", r.GetId(), inspection.ErrNotFound)
+		err = fmt.Errorf("containment %q: %w", r.GetId(), inspection.ErrOtherLine)
 	}
 	return containmentAnswer(c, err)
 }

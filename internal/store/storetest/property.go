@@ -230,7 +230,7 @@ func effectiveMatchesEvidence(t *testing.T, s Store) {
 	})
 }
 
-// counted reports whether the verdict rests on evidence that only grows. A shadow judgement is no evidence, and an
+// counted reports whether the verdict rests on evidence that only grows. A shadow or a rejudgement is none, and an
 // announced PASS counts as UNDETERMINED until its judgement is recorded.
 func counted(r inspection.Result) bool {
 	if slices.ContainsFunc(r.Announced, func(a inspection.Announcement) bool {
@@ -240,7 +240,7 @@ func counted(r inspection.Result) bool {
 	}
 	return len(r.Announced) > 0 ||
 		slices.ContainsFunc(r.Judgements, func(j inspection.Judgement) bool {
-			return j.Role != inspection.RoleShadow
+			return j.Role.Counts()
 		})
 }
 
