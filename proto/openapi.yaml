@@ -3700,6 +3700,229 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get identity
+  /v1/replays:
+    get:
+      tags:
+        - Replays
+      description: Returns a page of replays, the newest first.
+      operationId: listReplays
+      parameters:
+        - name: recipe
+          in: query
+          schema:
+            type: string
+        - name: draft
+          in: query
+          description: The id of a draft.
+          schema:
+            type: string
+        - name: page_size
+          in: query
+          description: 1 to 1000; 0 means 100.
+          schema:
+            type: integer
+            format: int32
+            minimum: 0
+            maximum: 1000
+        - name: page_token
+          in: query
+          description: The previous page's next_page_token.
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListReplaysResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List replays
+    post:
+      tags:
+        - Replays
+      description: Starts one replay for each recipe that the draft changes, and returns at once.
+      operationId: startReplay
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/StartReplayRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/StartReplayResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Start replay
+  /v1/replays/{id}:
+    get:
+      tags:
+        - Replays
+      description: Returns a replay's progress and report, and can wait for its end (long polling).
+      operationId: getReplay
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+        - name: wait
+          in: query
+          description: How long to wait for the end, such as 30s; at most 60s.
+          schema:
+            pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+            type: string
+            example: 1.5s
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GetReplayResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get replay
+  /v1/replays/{id}/images:
+    get:
+      tags:
+        - Replays
+      description: Returns a page of a replay's images with their outcomes, such as the changed or the missing ones.
+      operationId: listReplayImages
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+        - name: state
+          in: query
+          description: 'Only the images in this state. Default: all.'
+          schema:
+            $ref: '#/components/schemas/ReplayImageState'
+        - name: page_size
+          in: query
+          description: 1 to 1000; 0 means 100.
+          schema:
+            type: integer
+            format: int32
+            minimum: 0
+            maximum: 1000
+        - name: page_token
+          in: query
+          description: The previous page's next_page_token.
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListReplayImagesResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List replay images
+  /v1/replays/{id}/cancel:
+    post:
+      tags:
+        - Replays
+      description: Ends a replay without a report. The call may be repeated.
+      operationId: cancelReplay
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/CancelReplayRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CancelReplayResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The replay is done or has failed.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Cancel replay
   /readyz:
     get:
       tags:
@@ -4223,6 +4446,19 @@ components:
       required:
         - id
         - revision
+    CancelReplayRequest:
+      type: object
+      properties:
+        by:
+          type: string
+          description: Who asks. An authenticated caller's own name is used instead.
+    CancelReplayResponse:
+      type: object
+      properties:
+        replay:
+          $ref: '#/components/schemas/Replay'
+      required:
+        - replay
     ChangePasswordRequest:
       type: object
       properties:
@@ -5385,6 +5621,13 @@ components:
         - recipe
         - yaml
         - templates
+    GetReplayResponse:
+      type: object
+      properties:
+        replay:
+          $ref: '#/components/schemas/Replay'
+      required:
+        - replay
     GetResultResponse:
       type: object
       properties:
@@ -6127,6 +6370,33 @@ components:
       required:
         - recipes
         - problems
+    ListReplayImagesResponse:
+      type: object
+      properties:
+        images:
+          type: array
+          items:
+            $ref: '#/components/schemas/ReplayImage'
+          description: A page may be shorter than page_size, to fit into one message.
+        nextPageToken:
+          type: string
+          description: Empty after the last page.
+      required:
+        - images
+        - nextPageToken
+    ListReplaysResponse:
+      type: object
+      properties:
+        replays:
+          type: array
+          items:
+            $ref: '#/components/schemas/Replay'
+        nextPageToken:
+          type: string
+          description: Empty after the last page.
+      required:
+        - replays
+        - nextPageToken
     ListResultsResponse:
       type: object
       properties:
@@ -7136,6 +7406,342 @@ components:
         - code
         - note
         - at
+    Replay:
+      type: object
+      properties:
+        id:
+          type: string
+        draftId:
+          type: string
+          description: Empty if the active revision is replayed.
+        draft:
+          $ref: '#/components/schemas/ReplaySide'
+        baseline:
+          allOf:
+            - $ref: '#/components/schemas/ReplaySide'
+          description: What was active at the start. Absent if nothing was.
+          nullable: true
+        purpose:
+          type: string
+          description: '"release", "learning" or "containment"; empty if a person asked for the report.'
+        by:
+          type: string
+        source:
+          type: string
+          description: The images in words, such as "test set cups".
+        testSet:
+          type: string
+        testSetDigest:
+          type: string
+          description: The test set's digest at the start.
+        filter:
+          allOf:
+            - $ref: '#/components/schemas/ReplayFilter'
+          nullable: true
+        state:
+          $ref: '#/components/schemas/ReplayState'
+        detail:
+          type: string
+          description: Why it failed, who cancelled it, or what it waits for.
+        listed:
+          type: boolean
+          description: All images are listed, so total is final.
+        total:
+          type: integer
+          format: int32
+        done:
+          type: integer
+          format: int32
+        kept:
+          type: boolean
+          description: A release or a containment cites it, so it is never deleted.
+        startedAt:
+          type: string
+          format: date-time
+        endedAt:
+          type: string
+          format: date-time
+          nullable: true
+        report:
+          allOf:
+            - $ref: '#/components/schemas/ReplayReport'
+          description: Set once it is done.
+          nullable: true
+      description: One recipe with a draft and without it, on some images.
+      required:
+        - id
+        - draftId
+        - draft
+        - baseline
+        - purpose
+        - by
+        - source
+        - testSet
+        - testSetDigest
+        - filter
+        - state
+        - detail
+        - listed
+        - total
+        - done
+        - kept
+        - startedAt
+        - endedAt
+        - report
+    ReplayComparison:
+      type: object
+      properties:
+        good:
+          type: integer
+          format: int32
+        defective:
+          type: integer
+          format: int32
+        undecided:
+          type: integer
+          description: Without truth.
+          format: int32
+        draft:
+          $ref: '#/components/schemas/ReplayScore'
+        baseline:
+          $ref: '#/components/schemas/ReplayScore'
+      required:
+        - good
+        - defective
+        - undecided
+        - draft
+        - baseline
+    ReplayFilter:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        lot:
+          type: string
+        from:
+          type: string
+          description: Frames received at this time or later.
+          format: date-time
+          nullable: true
+        to:
+          type: string
+          description: 'Frames received before this time. Default: the start of the replay.'
+          format: date-time
+          nullable: true
+      description: Selects recorded frames of the replayed recipe. All fields that are set must match.
+      required:
+        - line
+        - station
+        - lot
+        - from
+        - to
+    ReplayImage:
+      type: object
+      properties:
+        name:
+          type: string
+          description: The file's name, or the result's id.
+        result:
+          type: string
+          description: Empty for a file.
+        serial:
+          type: string
+        view:
+          type: string
+        truth:
+          $ref: '#/components/schemas/Truth'
+        state:
+          $ref: '#/components/schemas/ReplayImageState'
+        draft:
+          allOf:
+            - $ref: '#/components/schemas/Judgement'
+          description: Absent where that side gave no judgement. A PASS of a frame that a filter selected has only verdict, source and timings.
+          nullable: true
+        baseline:
+          allOf:
+            - $ref: '#/components/schemas/Judgement'
+          nullable: true
+        recorded:
+          type: boolean
+          description: baseline is the judgement that the line got.
+        learned:
+          type: boolean
+          description: A model of either side has learned from this image or its part.
+        lost:
+          type: boolean
+          description: Defective, and passed by the draft alone.
+        problem:
+          type: string
+          description: Why a side gave no judgement.
+        node:
+          type: string
+          description: That judged it.
+        imagePath:
+          type: string
+          description: Where the HTTP API serves the image, such as /v1/results/ID/image. Empty if it is missing.
+      required:
+        - name
+        - result
+        - serial
+        - view
+        - truth
+        - state
+        - draft
+        - baseline
+        - recorded
+        - learned
+        - lost
+        - problem
+        - node
+        - imagePath
+    ReplayImageState:
+      description: |-
+        - `REPLAY_IMAGE_STATE_OPEN`: Not judged yet.
+        - `REPLAY_IMAGE_STATE_SAME`: Both sides gave one verdict, or there is no baseline.
+        - `REPLAY_IMAGE_STATE_MISSING`: The image is gone, or was never kept.
+        - `REPLAY_IMAGE_STATE_UNJUDGED`: The image may exist: its node stayed away, or judging it failed.
+      enum:
+        - REPLAY_IMAGE_STATE_UNSPECIFIED
+        - REPLAY_IMAGE_STATE_OPEN
+        - REPLAY_IMAGE_STATE_SAME
+        - REPLAY_IMAGE_STATE_CHANGED
+        - REPLAY_IMAGE_STATE_MISSING
+        - REPLAY_IMAGE_STATE_UNJUDGED
+      type: string
+    ReplayLatency:
+      type: object
+      properties:
+        images:
+          type: integer
+          format: int32
+        p50:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          example: 1.5s
+          nullable: true
+        p99:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          example: 1.5s
+          nullable: true
+        max:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          example: 1.5s
+          nullable: true
+        budget:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: The shortest of the images' budgets.
+          example: 1.5s
+          nullable: true
+        overBudget:
+          type: integer
+          description: Images that took longer than their budget.
+          format: int32
+      description: The time that judging one image took, without any queue.
+      required:
+        - images
+        - p50
+        - p99
+        - max
+        - budget
+        - overBudget
+    ReplayReport:
+      type: object
+      properties:
+        images:
+          type: integer
+          description: All, judged or not.
+          format: int32
+        missing:
+          type: integer
+          format: int32
+        unjudged:
+          type: integer
+          format: int32
+        changed:
+          type: integer
+          format: int32
+        lost:
+          type: integer
+          description: Defective, and passed by the draft alone.
+          format: int32
+        unseen:
+          allOf:
+            - $ref: '#/components/schemas/ReplayComparison'
+          description: The judged images that no model of either side has learned from. Only these say how the line will fare.
+        learned:
+          $ref: '#/components/schemas/ReplayComparison'
+        all:
+          allOf:
+            - $ref: '#/components/schemas/ReplayComparison'
+          description: Both together.
+        draftLatency:
+          $ref: '#/components/schemas/ReplayLatency'
+        baselineLatency:
+          $ref: '#/components/schemas/ReplayLatency'
+      description: Counts are of images.
+      required:
+        - images
+        - missing
+        - unjudged
+        - changed
+        - lost
+        - unseen
+        - learned
+        - all
+        - draftLatency
+        - baselineLatency
+    ReplayScore:
+      type: object
+      properties:
+        escapes:
+          allOf:
+            - $ref: '#/components/schemas/Rate'
+          description: PASS among the defective images, without the refused ones.
+        falseCalls:
+          allOf:
+            - $ref: '#/components/schemas/Rate'
+          description: Anything but PASS among the good images.
+        refused:
+          type: integer
+          description: Defective images that were UNDETERMINED.
+          format: int32
+        passed:
+          type: integer
+          description: Images of any truth.
+          format: int32
+      description: The intervals are exact (Clopper-Pearson), at 95 %.
+      required:
+        - escapes
+        - falseCalls
+        - refused
+        - passed
+    ReplaySide:
+      type: object
+      properties:
+        recipe:
+          allOf:
+            - $ref: '#/components/schemas/RecipeRef'
+          description: Its revision is 0 if only a draft has it.
+        model:
+          $ref: '#/components/schemas/ModelRef'
+      description: What judges on one side of a replay.
+      required:
+        - recipe
+        - model
+    ReplayState:
+      description: ""
+      enum:
+        - REPLAY_STATE_UNSPECIFIED
+        - REPLAY_STATE_RUNNING
+        - REPLAY_STATE_DONE
+        - REPLAY_STATE_FAILED
+        - REPLAY_STATE_CANCELLED
+      type: string
     Result:
       type: object
       properties:
@@ -7702,6 +8308,33 @@ components:
         - kind
         - verdict
         - repaired
+    StartReplayRequest:
+      type: object
+      properties:
+        draft:
+          type: string
+          description: 'The id of a draft. Empty: the active revision of recipe.'
+        recipe:
+          type: string
+          description: 'With a draft: only this one of its recipes.'
+        testSet:
+          type: string
+          description: 'At most one of test_set and filter. Default: each recipe''s own test set.'
+        filter:
+          $ref: '#/components/schemas/ReplayFilter'
+        by:
+          type: string
+          description: Who asks. An authenticated caller's own name is used instead.
+    StartReplayResponse:
+      type: object
+      properties:
+        replays:
+          type: array
+          items:
+            $ref: '#/components/schemas/Replay'
+          description: By recipe name.
+      required:
+        - replays
     StatsFigures:
       type: object
       properties:
@@ -8278,6 +8911,8 @@ tags:
     name: Products
   - description: Logins of the review page. A program uses an API key instead.
     name: Sessions
+  - description: A replay tries a draft on kept images, and compares it with the active revision.
+    name: Replays
   - description: The node and its cluster.
     name: Node
 servers:

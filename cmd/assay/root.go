@@ -19,6 +19,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli/modelcmd"
 	"github.com/assay-vision/assay/internal/cli/parts"
 	"github.com/assay-vision/assay/internal/cli/recipes"
+	"github.com/assay-vision/assay/internal/cli/replays"
 	"github.com/assay-vision/assay/internal/cli/results"
 	"github.com/assay-vision/assay/internal/cli/settingscmd"
 	"github.com/assay-vision/assay/internal/cli/status"
@@ -97,6 +98,7 @@ func addCommands(a *cli.App, root *cobra.Command) {
 		recipes.DraftsCommand(a),
 		recipes.ThresholdsCommand(a),
 		recipes.TemplateCommand(a),
+		replays.Command(a),
 		evalcmd.Command(a),
 	)
 	group("Access",

@@ -44,7 +44,7 @@ const (
 	Read                       // results, images, recipes, models
 	Decide                     // record dispositions
 	Repair                     // record repairs
-	Assign                     // set job orders and serials, replay webhooks
+	Assign                     // set job orders and serials, resend parts to consumers
 	Manage                     // upload, activate, measure and remove models
 	Audit                      // read the audit log
 	RunModels                  // the Open Inference Protocol

@@ -19,7 +19,7 @@ type alarmFeed struct {
 
 func (f *alarmFeed) step(ctx context.Context, wait time.Duration) error {
 	cursor := f.state().Cursor
-	alarms, next, err := readUntilReplay(
+	alarms, next, err := readUntilRewind(
 		ctx,
 		f.consumer,
 		cursor,

@@ -38,7 +38,7 @@ type consumer struct {
 
 	mu       sync.Mutex
 	progress store.Consumer
-	rewindTo *uint64 // cursor of a requested replay; nil: none
+	rewindTo *uint64 // cursor of a requested redelivery; nil: none
 	sent     int64   // events accepted by the receiver since the start
 
 	failedAt time.Time // start of the receiver's outage under this lease; zero: none
@@ -61,7 +61,7 @@ func (c *consumer) rewind(ctx context.Context, cursor uint64) error {
 	return c.save(ctx)
 }
 
-// applyRewind moves the cursor to a requested replay position, and reports whether there was one.
+// applyRewind moves the cursor to a requested redelivery position, and reports whether there was one.
 func (c *consumer) applyRewind() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -153,19 +153,19 @@ func (c *consumer) deliver(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// nextParts waits for parts after a cursor, or for a replay.
+// nextParts waits for parts after a cursor, or for a redelivery.
 func (c *consumer) nextParts(
 	ctx context.Context,
 	cursor uint64,
 	wait time.Duration,
 ) ([]inspection.Part, uint64, error) {
-	return readUntilReplay(ctx, c, cursor, func(ctx context.Context) ([]inspection.Part, uint64, error) {
+	return readUntilRewind(ctx, c, cursor, func(ctx context.Context) ([]inspection.Part, uint64, error) {
 		return c.store.Events(ctx, cursor, wait, c.pageQuery())
 	})
 }
 
-// readUntilReplay calls read, and cancels it if a replay is requested. It then returns no events and the same cursor.
-func readUntilReplay[E any](
+// readUntilRewind calls read, and cancels it if a redelivery is requested. It then returns no events and the same cursor.
+func readUntilRewind[E any](
 	ctx context.Context,
 	c *consumer,
 	cursor uint64,

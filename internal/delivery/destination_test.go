@@ -199,6 +199,6 @@ func TestWebhookGetsItsAlarmsInOrderAfterAnOutage(t *testing.T) {
 				t.Fatalf("got %q, want %q", got, want)
 			}
 		}
-		must(t, o.Replay(t.Context(), "mes/alarms", time.Unix(1, 0)))
+		must(t, o.Redeliver(t.Context(), "mes/alarms", time.Unix(1, 0)))
 	}
 }

@@ -86,7 +86,7 @@ func testFilesPerLotAndForChanges(t *testing.T, s *store.Store) {
 	takeCSV(t, d, "LOT.2.csv", "0 FAIL")
 	waitForAcks(t, o)
 	expectEmpty(t, d.Folder)
-	must(t, o.Replay(t.Context(), "mes", time.Unix(1, 0)))
+	must(t, o.Redeliver(t.Context(), "mes", time.Unix(1, 0)))
 	takeCSV(t, d, "LOT.3.csv", append(want[1:], "0 FAIL")...)
 }
 

@@ -61,7 +61,7 @@ func TestIntegrationConsumerFailsOverToAnotherNode(t *testing.T) {
 	record(t, b, "2", inspection.Fail)
 	waitForAcks(t, standby)
 	viaB.waitForExactly()
-	must(t, standby.Replay(t.Context(), "mes", time.Unix(1, 0)))
+	must(t, standby.Redeliver(t.Context(), "mes", time.Unix(1, 0)))
 	viaA.waitForAttempts("2", 2)
 
 	viaA.setAnswer(func(string) int { return http.StatusBadGateway }) // only a is cut off from the receiver

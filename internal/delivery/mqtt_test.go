@@ -117,7 +117,7 @@ func TestIntegrationMQTTChainSpansFiltersOutagesAndRestarts(t *testing.T) {
 			t.Errorf("got %+v, want the alarm %s", m, state)
 		}
 	}
-	must(t, o.Replay(t.Context(), "mes", time.Unix(1, 0)))
+	must(t, o.Redeliver(t.Context(), "mes", time.Unix(1, 0)))
 	expectChained(t, got, expectChained(t, got, published{}, "A"), "B")
 }
 

@@ -210,9 +210,9 @@ func (o *Outbox) Deliveries(ctx context.Context) (all []inspection.DeliveryStatu
 	return all, nil
 }
 
-// Replay redelivers to the named consumer all parts with a frame, or all alarm events, at or after from. The request
+// Redeliver redelivers to the named consumer all parts with a frame, or all alarm events, at or after from. The request
 // survives a restart. It returns ErrNotFound for an unknown name.
-func (o *Outbox) Replay(ctx context.Context, name string, from time.Time) error {
+func (o *Outbox) Redeliver(ctx context.Context, name string, from time.Time) error {
 	for _, c := range o.consumers() {
 		if c.Name != name {
 			continue

@@ -206,17 +206,17 @@ func TestOutboxDeliversAfterReceiverOutage(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.waitForExactly("A PASS", "B FAIL", "A FAIL")
-	if err := o.Replay(t.Context(), "mes", time.Now().Add(-time.Hour)); err != nil {
+	if err := o.Redeliver(t.Context(), "mes", time.Now().Add(-time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	m.waitForExactly("A PASS", "B FAIL", "A FAIL", "A FAIL", "B FAIL")
-	if err := o.Replay(t.Context(), "nobody", time.Now()); !errors.Is(err, inspection.ErrNotFound) {
-		t.Errorf("a replay to nobody: got %v", err)
+	if err := o.Redeliver(t.Context(), "nobody", time.Now()); !errors.Is(err, inspection.ErrNotFound) {
+		t.Errorf("a redelivery to nobody: got %v", err)
 	}
 }
 
-// TestReplaySkipsNothingAndSurvivesRestart: the receiver is away, and the node stops before it is back.
-func TestReplaySkipsNothingAndSurvivesRestart(t *testing.T) {
+// TestRedeliverySkipsNothingAndSurvivesRestart: the receiver is away, and the node stops before it is back.
+func TestRedeliverySkipsNothingAndSurvivesRestart(t *testing.T) {
 	s := open(t, t.TempDir())
 	m := newMES(t)
 	o, stop := startOutbox(t, s, m, inspection.PartQuery{})
@@ -225,8 +225,8 @@ func TestReplaySkipsNothingAndSurvivesRestart(t *testing.T) {
 	waitForAcks(t, o)
 	m.setAnswer(func(string) int { return http.StatusServiceUnavailable })
 	record(t, s, "B", inspection.Pass)
-	// No event is that recent, so this replay repeats nothing.
-	if err := o.Replay(t.Context(), "mes", time.Now().Add(time.Hour)); err != nil {
+	// No event is that recent, so this redelivery repeats nothing.
+	if err := o.Redeliver(t.Context(), "mes", time.Now().Add(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	stop()
@@ -236,7 +236,7 @@ func TestReplaySkipsNothingAndSurvivesRestart(t *testing.T) {
 	waitForAcks(t, o)
 	m.setAnswer(func(string) int { return http.StatusServiceUnavailable })
 	record(t, s, "C", inspection.Pass)
-	if err := o.Replay(t.Context(), "mes", time.Now().Add(-time.Hour)); err != nil {
+	if err := o.Redeliver(t.Context(), "mes", time.Now().Add(-time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	stop()

@@ -17,7 +17,7 @@ const maxBackoffSteps = 4
 // that is sent out of order has the zero link.
 type chainLink struct {
 	Cursor   string `json:"cursor"`
-	Previous string `json:"previous"` // empty for the first message, and the first of a replay
+	Previous string `json:"previous"` // empty for the first message, and the first of a redelivery
 }
 
 // refusalError is a failure that concerns one part and must not hold up the others.

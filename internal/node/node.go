@@ -30,6 +30,7 @@ import (
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
 	"github.com/assay-vision/assay/internal/pipeline"
+	"github.com/assay-vision/assay/internal/replay"
 	"github.com/assay-vision/assay/internal/revisions"
 	"github.com/assay-vision/assay/internal/server"
 	"github.com/assay-vision/assay/internal/server/cameras"
@@ -72,6 +73,7 @@ type Node struct {
 	members      *cluster.Membership // nil: standalone
 	outbox       *delivery.Outbox
 	containments *containment.Service
+	replays      *replay.Service
 	jobs         *jobOrders
 	cameras      *cameras.Registry
 	peers        *cluster.Peers // nil: standalone
@@ -318,6 +320,8 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Parts = n.parts()
 	deps.Images = n.imageSource()
 	n.testSets = testset.New(n.store, deps.Images)
+	n.replays = n.newReplays(deps.Images)
+	deps.Replays = n.replays
 	deps.Stations = n.stationRouter()
 	deps.Modbus = n.serveModbus
 	deps.Queue = n.store
@@ -390,6 +394,7 @@ func (n *Node) Run(ctx context.Context) error {
 	work.Go(func() { n.learner.WatchContradictions(ctx) })
 	work.Go(func() { n.outbox.Run(ctx) })
 	work.Go(func() { n.containments.Run(ctx) })
+	work.Go(func() { n.replays.Work(ctx) })
 	n.startTestSetTasks(ctx, &work)
 	if n.members != nil {
 		work.Go(func() {

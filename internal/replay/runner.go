@@ -58,6 +58,7 @@ type task struct {
 	retryAt     time.Time
 	waitedSince time.Time // for a model, while the replay stood at waitedAt images
 	waitedAt    int
+	lastFault   string
 
 	lastClaim time.Time // only the runner uses it
 }
@@ -213,7 +214,8 @@ func (r *runner) giveUp(ctx context.Context, t *task, im *store.ClaimedImage) {
 	}
 }
 
-// loadFailed fails the replay, unless the error may pass or other nodes get on. It returns what the replay waits for.
+// loadFailed fails the replay if an error comes twice. For a model that cannot be fetched it waits, and for as long as
+// other nodes get on. It returns what the replay waits for.
 func (r *runner) loadFailed(ctx context.Context, t *task, done int, err error) string {
 	if ctx.Err() != nil {
 		return ""
@@ -224,10 +226,12 @@ func (r *runner) loadFailed(ctx context.Context, t *task, done int, err error) s
 		t.waitedAt = done
 	}
 	t.retryAt = time.Now().Add(r.limits.firstPause)
-	if !errors.Is(err, inspection.ErrNotReady) || time.Since(t.waitedSince) > r.limits.loadWait {
+	lasting := err.Error() == t.lastFault && !errors.Is(err, inspection.ErrNotReady)
+	if lasting || time.Since(t.waitedSince) > r.limits.loadWait {
 		r.fail(ctx, t.id, err)
 	}
-	return err.Error()
+	t.lastFault = err.Error()
+	return t.lastFault
 }
 
 // startLeading lists a replay's images, or writes its report, unless another node does.

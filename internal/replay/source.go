@@ -76,7 +76,11 @@ func (s *Service) listFrames(ctx context.Context, r store.RunningReplay) error {
 		}
 		var images []inspection.ReplayImage
 		for _, result := range page.Results {
-			images = append(images, imageOfResult(result, r.Baseline))
+			im := imageOfResult(result, r.Baseline)
+			if im.Truth, err = s.truthOf(ctx, result); err != nil {
+				return err
+			}
+			images = append(images, im)
 		}
 		if err := s.deps.Store.AddReplayImages(ctx, r.ID, total, images, page.Next); err != nil {
 			return err
@@ -88,6 +92,19 @@ func (s *Service) listFrames(ctx context.Context, r store.RunningReplay) error {
 			return nil
 		}
 	}
+}
+
+// truthOf returns the truth that a frame would have in a test set.
+func (s *Service) truthOf(ctx context.Context, r inspection.Result) (inspection.Truth, error) {
+	f := r.Frame
+	if kind := truth.Kind(r, nil); kind != inspection.TestEscape || f.Serial == "" && f.RunID == "" {
+		return kind.Truth(), nil
+	}
+	// Another view may show the defect for which the part was rejected.
+	q := inspection.Query{Line: f.Key.Line, Station: f.Key.Station, Serial: f.Serial, RunID: f.RunID}
+	q.Limit = inspection.MaxDispositions
+	part, err := s.deps.Store.List(ctx, q)
+	return truth.Kind(r, part.Results).Truth(), err
 }
 
 func imageOfFrame(f inspection.Frame, info inspection.ImageInfo) inspection.ReplayImage {
@@ -123,7 +140,6 @@ func imageOfItem(it inspection.TestItem) inspection.ReplayImage {
 func imageOfResult(r inspection.Result, baseline inspection.ReplaySide) inspection.ReplayImage {
 	im := imageOfFrame(r.Frame, r.Image)
 	im.Result = r.ID
-	im.Truth = truth.Of(r).Truth
 	im.Stated = r.StatedIdentity()
 	im.Repeated = r.Frozen()
 	switch {

@@ -75,6 +75,7 @@ type Deps struct {
 	Drafts       api.Drafts       // nil: no drafts are served
 	Products     api.Products     // nil: the node does not teach
 	Thresholds   api.Thresholds   // nil: no scores are shown
+	Replays      api.Replays      // nil: nothing is replayed
 	TypicalImage api.TypicalImage // nil: no model has one
 	Served       oip.Models       // nil: no Open Inference Protocol
 

@@ -107,7 +107,7 @@ func (fakeDeliveries) Deliveries(context.Context) ([]inspection.DeliveryStatus, 
 	}}, nil
 }
 
-func (fakeDeliveries) Replay(_ context.Context, name string, _ time.Time) error {
+func (fakeDeliveries) Redeliver(_ context.Context, name string, _ time.Time) error {
 	if name != "mes" {
 		return inspection.ErrNotFound
 	}
@@ -125,12 +125,12 @@ func TestDeliveries(t *testing.T) {
 	if m.GetBacklog() != 7 || m.GetFailingSince().GetSeconds() != 5 || m.GetLatestRefused()[0].GetId() != partID {
 		t.Errorf("got %v", m)
 	}
-	for want, req := range map[codes.Code]*assayv1.ReplayRequest{
+	for want, req := range map[codes.Code]*assayv1.RedeliverRequest{
 		codes.OK:              {Name: "mes", From: timestamppb.Now()},
 		codes.NotFound:        {Name: "nobody", From: timestamppb.Now()},
 		codes.InvalidArgument: {Name: "mes"},
 	} {
-		if _, err := client.Replay(testContext(t), req); status.Code(err) != want {
+		if _, err := client.Redeliver(testContext(t), req); status.Code(err) != want {
 			t.Errorf("%v: got %v, want %v", req, err, want)
 		}
 	}

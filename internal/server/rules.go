@@ -69,7 +69,12 @@ var rules = ruleTable{
 		"/assay.v1.ContainmentService/GetContainment", "GET /v1/containments/{id}",
 		"/assay.v1.ContainmentService/ListContainmentItems", "GET /v1/containments/{id}/items",
 	},
-	{access.Read, scopeNode}: {"/assay.v1.PartService/ListDeliveries"}, // a webhook carries the parts of all lines
+	{access.Read, scopeNode}: {
+		"/assay.v1.PartService/ListDeliveries", // a webhook carries the parts of all lines
+		"/assay.v1.ReplayService/GetReplay", "GET /v1/replays/{id}",
+		"/assay.v1.ReplayService/ListReplays", "GET /v1/replays",
+		"/assay.v1.ReplayService/ListReplayImages", "GET /v1/replays/{id}/images",
+	},
 	{access.Read, scopeShared}: {
 		"/assay.v1.RecipeService/ListRecipes",
 		"/assay.v1.RecipeService/GetRecipe",
@@ -107,7 +112,7 @@ var rules = ruleTable{
 		"/assay.v1.JobService/SetJob", "PUT /v1/job",
 		"/assay.v1.StationService/Arm",
 	},
-	{access.Assign, scopeNode}: {"/assay.v1.PartService/Replay"},
+	{access.Assign, scopeNode}: {"/assay.v1.PartService/Redeliver"},
 	{access.Manage, scopeNode}: {
 		"/assay.v1.ThresholdService/SaveThresholds",
 		"POST /v1/recipes/{name}/thresholds",
@@ -117,6 +122,8 @@ var rules = ruleTable{
 		"/assay.v1.DraftService/SaveDraft", "POST /v1/drafts",
 		"/assay.v1.DraftService/DiscardDraft", "POST /v1/drafts/{id}/discard",
 		"/assay.v1.DraftService/ReleaseDraft", "POST /v1/drafts/{id}/release",
+		"/assay.v1.ReplayService/StartReplay", "POST /v1/replays",
+		"/assay.v1.ReplayService/CancelReplay", "POST /v1/replays/{id}/cancel",
 		"/assay.v1.ProductService/ListProducts",
 		"/assay.v1.ProductService/Learn",
 		"/assay.v1.ProductService/LearnFromFiles",

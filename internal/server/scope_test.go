@@ -20,7 +20,7 @@ func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
 			if !role.Grants(right) ||
 				right == access.Manage && !strings.Contains(strings.ToLower(call), "containment") ||
 				slices.Contains(
-					[]string{"/assay.v1.PartService/Replay", "/assay.v1.PartService/ListDeliveries", "GET /metrics"},
+					[]string{"/assay.v1.PartService/Redeliver", "/assay.v1.PartService/ListDeliveries", "GET /metrics"},
 					call,
 				) {
 				want = codes.PermissionDenied

@@ -126,6 +126,9 @@ func (w *wiring) recipeServices(jobs *api.JobService) []service {
 			Errors:   w.errs,
 		})
 	}
+	if w.deps.Replays != nil {
+		all = append(all, &api.ReplayService{Replays: w.deps.Replays, Drain: w.drain, Errors: w.errs})
+	}
 	if w.deps.Products != nil {
 		all = append(all, &api.ProductService{
 			Products:      w.deps.Products,

@@ -1296,6 +1296,90 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/replays": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List replays
+         * @description Returns a page of replays, the newest first.
+         */
+        get: operations["listReplays"];
+        put?: never;
+        /**
+         * Start replay
+         * @description Starts one replay for each recipe that the draft changes, and returns at once.
+         */
+        post: operations["startReplay"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/replays/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get replay
+         * @description Returns a replay's progress and report, and can wait for its end (long polling).
+         */
+        get: operations["getReplay"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/replays/{id}/images": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List replay images
+         * @description Returns a page of a replay's images with their outcomes, such as the changed or the missing ones.
+         */
+        get: operations["listReplayImages"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/replays/{id}/cancel": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Cancel replay
+         * @description Ends a replay without a report. The call may be repeated.
+         */
+        post: operations["cancelReplay"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/readyz": {
         parameters: {
             query?: never;
@@ -1620,6 +1704,13 @@ export interface components {
             revision: string;
             /** @description The operator was shown every called defect. Without it JUDGED_GOOD needs an engineer and a comment. */
             shown?: boolean;
+        };
+        CancelReplayRequest: {
+            /** @description Who asks. An authenticated caller's own name is used instead. */
+            by?: string;
+        };
+        CancelReplayResponse: {
+            replay: components["schemas"]["Replay"];
         };
         ChangePasswordRequest: {
             /** @description The account. */
@@ -2211,6 +2302,9 @@ export interface components {
             /** @description Without data. */
             templates: components["schemas"]["TemplateFile"][];
         };
+        GetReplayResponse: {
+            replay: components["schemas"]["Replay"];
+        };
         GetResultResponse: {
             result: components["schemas"]["Result"];
             /**
@@ -2585,6 +2679,17 @@ export interface components {
             recipes: components["schemas"]["Recipe"][];
             /** @description Rejected files in the recipe directory, each with reason and remedy. */
             problems: string[];
+        };
+        ListReplayImagesResponse: {
+            /** @description A page may be shorter than page_size, to fit into one message. */
+            images: components["schemas"]["ReplayImage"][];
+            /** @description Empty after the last page. */
+            nextPageToken: string;
+        };
+        ListReplaysResponse: {
+            replays: components["schemas"]["Replay"][];
+            /** @description Empty after the last page. */
+            nextPageToken: string;
         };
         ListResultsResponse: {
             results: components["schemas"]["Result"][];
@@ -3150,6 +3255,175 @@ export interface components {
              */
             at: string;
         };
+        /** @description One recipe with a draft and without it, on some images. */
+        Replay: {
+            id: string;
+            /** @description Empty if the active revision is replayed. */
+            draftId: string;
+            draft: components["schemas"]["ReplaySide"];
+            /** @description What was active at the start. Absent if nothing was. */
+            baseline: components["schemas"]["ReplaySide"] | null;
+            /** @description "release", "learning" or "containment"; empty if a person asked for the report. */
+            purpose: string;
+            by: string;
+            /** @description The images in words, such as "test set cups". */
+            source: string;
+            testSet: string;
+            /** @description The test set's digest at the start. */
+            testSetDigest: string;
+            filter: components["schemas"]["ReplayFilter"] | null;
+            state: components["schemas"]["ReplayState"];
+            /** @description Why it failed, who cancelled it, or what it waits for. */
+            detail: string;
+            /** @description All images are listed, so total is final. */
+            listed: boolean;
+            /** Format: int32 */
+            total: number;
+            /** Format: int32 */
+            done: number;
+            /** @description A release or a containment cites it, so it is never deleted. */
+            kept: boolean;
+            /** Format: date-time */
+            startedAt: string;
+            /** Format: date-time */
+            endedAt: string | null;
+            /** @description Set once it is done. */
+            report: components["schemas"]["ReplayReport"] | null;
+        };
+        ReplayComparison: {
+            /** Format: int32 */
+            good: number;
+            /** Format: int32 */
+            defective: number;
+            /**
+             * Format: int32
+             * @description Without truth.
+             */
+            undecided: number;
+            draft: components["schemas"]["ReplayScore"];
+            baseline: components["schemas"]["ReplayScore"];
+        };
+        /** @description Selects recorded frames of the replayed recipe. All fields that are set must match. */
+        ReplayFilter: {
+            line: string;
+            station: string;
+            lot: string;
+            /**
+             * Format: date-time
+             * @description Frames received at this time or later.
+             */
+            from: string | null;
+            /**
+             * Format: date-time
+             * @description Frames received before this time. Default: the start of the replay.
+             */
+            to: string | null;
+        };
+        ReplayImage: {
+            /** @description The file's name, or the result's id. */
+            name: string;
+            /** @description Empty for a file. */
+            result: string;
+            serial: string;
+            view: string;
+            truth: components["schemas"]["Truth"];
+            state: components["schemas"]["ReplayImageState"];
+            /** @description Absent where that side gave no judgement. A PASS of a frame that a filter selected has only verdict, source and timings. */
+            draft: components["schemas"]["Judgement"] | null;
+            baseline: components["schemas"]["Judgement"] | null;
+            /** @description baseline is the judgement that the line got. */
+            recorded: boolean;
+            /** @description A model of either side has learned from this image or its part. */
+            learned: boolean;
+            /** @description Defective, and passed by the draft alone. */
+            lost: boolean;
+            /** @description Why a side gave no judgement. */
+            problem: string;
+            /** @description That judged it. */
+            node: string;
+            /** @description Where the HTTP API serves the image, such as /v1/results/ID/image. Empty if it is missing. */
+            imagePath: string;
+        };
+        /**
+         * @description - `REPLAY_IMAGE_STATE_OPEN`: Not judged yet.
+         *     - `REPLAY_IMAGE_STATE_SAME`: Both sides gave one verdict, or there is no baseline.
+         *     - `REPLAY_IMAGE_STATE_MISSING`: The image is gone, or was never kept.
+         *     - `REPLAY_IMAGE_STATE_UNJUDGED`: The image may exist: its node stayed away, or judging it failed.
+         * @enum {string}
+         */
+        ReplayImageState: "REPLAY_IMAGE_STATE_UNSPECIFIED" | "REPLAY_IMAGE_STATE_OPEN" | "REPLAY_IMAGE_STATE_SAME" | "REPLAY_IMAGE_STATE_CHANGED" | "REPLAY_IMAGE_STATE_MISSING" | "REPLAY_IMAGE_STATE_UNJUDGED";
+        /** @description The time that judging one image took, without any queue. */
+        ReplayLatency: {
+            /** Format: int32 */
+            images: number;
+            /** @example 1.5s */
+            p50: string | null;
+            /** @example 1.5s */
+            p99: string | null;
+            /** @example 1.5s */
+            max: string | null;
+            /**
+             * @description The shortest of the images' budgets.
+             * @example 1.5s
+             */
+            budget: string | null;
+            /**
+             * Format: int32
+             * @description Images that took longer than their budget.
+             */
+            overBudget: number;
+        };
+        /** @description Counts are of images. */
+        ReplayReport: {
+            /**
+             * Format: int32
+             * @description All, judged or not.
+             */
+            images: number;
+            /** Format: int32 */
+            missing: number;
+            /** Format: int32 */
+            unjudged: number;
+            /** Format: int32 */
+            changed: number;
+            /**
+             * Format: int32
+             * @description Defective, and passed by the draft alone.
+             */
+            lost: number;
+            /** @description The judged images that no model of either side has learned from. Only these say how the line will fare. */
+            unseen: components["schemas"]["ReplayComparison"];
+            learned: components["schemas"]["ReplayComparison"];
+            /** @description Both together. */
+            all: components["schemas"]["ReplayComparison"];
+            draftLatency: components["schemas"]["ReplayLatency"];
+            baselineLatency: components["schemas"]["ReplayLatency"];
+        };
+        /** @description The intervals are exact (Clopper-Pearson), at 95 %. */
+        ReplayScore: {
+            /** @description PASS among the defective images, without the refused ones. */
+            escapes: components["schemas"]["Rate"];
+            /** @description Anything but PASS among the good images. */
+            falseCalls: components["schemas"]["Rate"];
+            /**
+             * Format: int32
+             * @description Defective images that were UNDETERMINED.
+             */
+            refused: number;
+            /**
+             * Format: int32
+             * @description Images of any truth.
+             */
+            passed: number;
+        };
+        /** @description What judges on one side of a replay. */
+        ReplaySide: {
+            /** @description Its revision is 0 if only a draft has it. */
+            recipe: components["schemas"]["RecipeRef"];
+            model: components["schemas"]["ModelRef"];
+        };
+        /** @enum {string} */
+        ReplayState: "REPLAY_STATE_UNSPECIFIED" | "REPLAY_STATE_RUNNING" | "REPLAY_STATE_DONE" | "REPLAY_STATE_FAILED" | "REPLAY_STATE_CANCELLED";
         /** @description One frame's result. */
         Result: {
             id: string;
@@ -3477,6 +3751,21 @@ export interface components {
             verdict: components["schemas"]["Verdict"];
             /** @description A repair is recorded, and no passing run of the view has followed yet. */
             repaired: boolean;
+        };
+        StartReplayRequest: {
+            /** @description The id of a draft. Empty: the active revision of recipe. */
+            draft?: string;
+            /** @description With a draft: only this one of its recipes. */
+            recipe?: string;
+            /** @description At most one of test_set and filter. Default: each recipe's own test set. */
+            testSet?: string;
+            filter?: components["schemas"]["ReplayFilter"];
+            /** @description Who asks. An authenticated caller's own name is used instead. */
+            by?: string;
+        };
+        StartReplayResponse: {
+            /** @description By recipe name. */
+            replays: components["schemas"]["Replay"][];
         };
         /** @description A share is from 0 to 1, or null where it has no denominator. */
         StatsFigures: {
@@ -3866,6 +4155,8 @@ export type Box = components['schemas']['Box'];
 export type BulkDecisionRequest = components['schemas']['BulkDecisionRequest'];
 export type BulkDecisionResponse = components['schemas']['BulkDecisionResponse'];
 export type BulkTarget = components['schemas']['BulkTarget'];
+export type CancelReplayRequest = components['schemas']['CancelReplayRequest'];
+export type CancelReplayResponse = components['schemas']['CancelReplayResponse'];
 export type ChangePasswordRequest = components['schemas']['ChangePasswordRequest'];
 export type ChangePasswordResponse = components['schemas']['ChangePasswordResponse'];
 export type CheckInterlockResponse = components['schemas']['CheckInterlockResponse'];
@@ -3911,6 +4202,7 @@ export type GetDraftResponse = components['schemas']['GetDraftResponse'];
 export type GetJobResponse = components['schemas']['GetJobResponse'];
 export type GetPartResponse = components['schemas']['GetPartResponse'];
 export type GetRecipeResponse = components['schemas']['GetRecipeResponse'];
+export type GetReplayResponse = components['schemas']['GetReplayResponse'];
 export type GetResultResponse = components['schemas']['GetResultResponse'];
 export type GetScoresResponse = components['schemas']['GetScoresResponse'];
 export type GetSettingsResponse = components['schemas']['GetSettingsResponse'];
@@ -3943,6 +4235,8 @@ export type ListPartsResponse = components['schemas']['ListPartsResponse'];
 export type ListProductsResponse = components['schemas']['ListProductsResponse'];
 export type ListRecipeRevisionsResponse = components['schemas']['ListRecipeRevisionsResponse'];
 export type ListRecipesResponse = components['schemas']['ListRecipesResponse'];
+export type ListReplayImagesResponse = components['schemas']['ListReplayImagesResponse'];
+export type ListReplaysResponse = components['schemas']['ListReplaysResponse'];
 export type ListResultsResponse = components['schemas']['ListResultsResponse'];
 export type ListSettingsRevisionsResponse = components['schemas']['ListSettingsRevisionsResponse'];
 export type Load = components['schemas']['Load'];
@@ -3981,6 +4275,16 @@ export type ReleasePartsResponse = components['schemas']['ReleasePartsResponse']
 export type ReleaseRule = components['schemas']['ReleaseRule'];
 export type RemoveModelResponse = components['schemas']['RemoveModelResponse'];
 export type Repair = components['schemas']['Repair'];
+export type Replay = components['schemas']['Replay'];
+export type ReplayComparison = components['schemas']['ReplayComparison'];
+export type ReplayFilter = components['schemas']['ReplayFilter'];
+export type ReplayImage = components['schemas']['ReplayImage'];
+export type ReplayImageState = components['schemas']['ReplayImageState'];
+export type ReplayLatency = components['schemas']['ReplayLatency'];
+export type ReplayReport = components['schemas']['ReplayReport'];
+export type ReplayScore = components['schemas']['ReplayScore'];
+export type ReplaySide = components['schemas']['ReplaySide'];
+export type ReplayState = components['schemas']['ReplayState'];
 export type Result = components['schemas']['Result'];
 export type ResultEvent = components['schemas']['ResultEvent'];
 export type RetireRecipeRequest = components['schemas']['RetireRecipeRequest'];
@@ -4010,6 +4314,8 @@ export type SettingsOutcome = components['schemas']['SettingsOutcome'];
 export type SettingsSection = components['schemas']['SettingsSection'];
 export type Source = components['schemas']['Source'];
 export type StandingFinding = components['schemas']['StandingFinding'];
+export type StartReplayRequest = components['schemas']['StartReplayRequest'];
+export type StartReplayResponse = components['schemas']['StartReplayResponse'];
 export type StatsFigures = components['schemas']['StatsFigures'];
 export type StatsGroup = components['schemas']['StatsGroup'];
 export type StatsReport = components['schemas']['StatsReport'];
@@ -6851,6 +7157,182 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    listReplays: {
+        parameters: {
+            query?: {
+                recipe?: string;
+                /** @description The id of a draft. */
+                draft?: string;
+                /** @description 1 to 1000; 0 means 100. */
+                page_size?: number;
+                /** @description The previous page's next_page_token. */
+                page_token?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListReplaysResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    startReplay: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["StartReplayRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["StartReplayResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    getReplay: {
+        parameters: {
+            query?: {
+                /** @description How long to wait for the end, such as 30s; at most 60s. */
+                wait?: string;
+            };
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetReplayResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    listReplayImages: {
+        parameters: {
+            query?: {
+                /** @description Only the images in this state. Default: all. */
+                state?: components["schemas"]["ReplayImageState"];
+                /** @description 1 to 1000; 0 means 100. */
+                page_size?: number;
+                /** @description The previous page's next_page_token. */
+                page_token?: string;
+            };
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListReplayImagesResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    cancelReplay: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CancelReplayRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CancelReplayResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The replay is done or has failed. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     getReadiness: {

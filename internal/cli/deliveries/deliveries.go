@@ -12,19 +12,19 @@ import (
 
 // Command returns "assay deliveries".
 func Command(a *cli.App) *cobra.Command {
-	var replay, from string
+	var consumer, from string
 	cmd := &cobra.Command{
 		Use:   "deliveries",
-		Short: "Show webhooks, brokers and folders, or resend parts (--replay)",
-		Long: "Show each webhook, broker and folder with its backlog and rejected parts. --replay NAME --from\n" +
+		Short: "Show webhooks, brokers and folders, or resend parts (--redeliver)",
+		Long: "Show each webhook, broker and folder with its backlog and rejected parts. --redeliver NAME --from\n" +
 			"TIME resends the parts that had a frame at or after that time; NAME/alarms resends alarms.\n\n" +
 			cli.ExitStatusHelp,
 		Example: "  assay deliveries\n" +
-			"  assay deliveries --replay mes --from 2026-11-22T08:00:00Z",
+			"  assay deliveries --redeliver mes --from 2026-11-22T08:00:00Z",
 		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if (replay == "") != (from == "") {
-				return fmt.Errorf("%w: --replay and --from require each other: give both", usage.Err)
+			if (consumer == "") != (from == "") {
+				return fmt.Errorf("%w: --redeliver and --from require each other: give both", usage.Err)
 			}
 			conn, err := a.Dial()
 			if err != nil {
@@ -34,15 +34,15 @@ func Command(a *cli.App) *cobra.Command {
 			client := assayv1.NewPartServiceClient(conn)
 			ctx, cancel := cli.CallContext(cmd.Context())
 			defer cancel()
-			if replay != "" {
+			if consumer != "" {
 				at, err := cli.ParseTime("from", from)
 				if err != nil {
 					return err
 				}
-				if _, err := client.Replay(ctx, &assayv1.ReplayRequest{Name: replay, From: at}); err != nil {
+				if _, err := client.Redeliver(ctx, &assayv1.RedeliverRequest{Name: consumer, From: at}); err != nil {
 					return a.WrapError("send again", err)
 				}
-				fmt.Fprintf(a.Out, "Parts since %s are sent to %s again.\n", from, replay)
+				fmt.Fprintf(a.Out, "Parts since %s are sent to %s again.\n", from, consumer)
 				return nil
 			}
 			resp, err := client.ListDeliveries(ctx, &assayv1.ListDeliveriesRequest{})
@@ -52,8 +52,8 @@ func Command(a *cli.App) *cobra.Command {
 			return printDeliveries(a, resp)
 		},
 	}
-	cmd.Flags().StringVar(&replay, "replay", "", "send parts to this consumer again")
-	cmd.Flags().StringVar(&from, "from", "", "start time of the replay, RFC 3339 such as 2026-11-22T08:00:00Z")
+	cmd.Flags().StringVar(&consumer, "redeliver", "", "send parts to this consumer again")
+	cmd.Flags().StringVar(&from, "from", "", "start time of the redelivery, RFC 3339 such as 2026-11-22T08:00:00Z")
 	return cmd
 }
 

@@ -49,7 +49,7 @@ func (f *resultFlags) register(cmd *cobra.Command) {
 		&f.simulated,
 		"simulated",
 		"exclude",
-		"simulated frames (eval, replay, benchmarks): exclude, only or include",
+		"simulated frames (eval, benchmarks): exclude, only or include",
 	)
 }
 

@@ -10,11 +10,11 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Deliveries reports on consumers and replays them.
+// Deliveries reports on consumers and resends parts to them.
 type Deliveries interface {
 	Deliveries(ctx context.Context) ([]inspection.DeliveryStatus, error)
-	// Replay resends the parts with a frame at or after from. ErrNotFound for an unknown consumer.
-	Replay(ctx context.Context, name string, from time.Time) error
+	// Redeliver resends the parts with a frame at or after from. ErrNotFound for an unknown consumer.
+	Redeliver(ctx context.Context, name string, from time.Time) error
 }
 
 // ListDeliveries implements assayv1.PartServiceServer.
@@ -52,22 +52,22 @@ func (s *PartService) ListDeliveries(
 	return resp, nil
 }
 
-// Replay implements assayv1.PartServiceServer.
-func (s *PartService) Replay(ctx context.Context, r *assayv1.ReplayRequest) (*assayv1.ReplayResponse, error) {
+// Redeliver implements assayv1.PartServiceServer.
+func (s *PartService) Redeliver(ctx context.Context, r *assayv1.RedeliverRequest) (*assayv1.RedeliverResponse, error) {
 	err := proto.ValidTime("from", r.GetFrom())
 	if err == nil && r.GetFrom() == nil {
-		err = fmt.Errorf("%w: from is missing: give the start time of the replay", inspection.ErrInvalid)
+		err = fmt.Errorf("%w: from is missing: give the start time of the redelivery", inspection.ErrInvalid)
 	}
 	if err == nil {
-		err = s.Deliveries.Replay(ctx, r.GetName(), proto.ToTime(r.GetFrom()))
+		err = s.Deliveries.Redeliver(ctx, r.GetName(), proto.ToTime(r.GetFrom()))
 	}
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "Replay", err)
+		return nil, s.Errors.Status(ctx, "Redeliver", err)
 	}
 	s.Audit.Record(ctx, inspection.AuditEntry{
 		Action:  "consumer.redeliver",
 		Subject: r.GetName(),
 		Detail:  "all parts from " + proto.ToTime(r.GetFrom()).UTC().Format(time.RFC3339),
 	})
-	return &assayv1.ReplayResponse{}, nil
+	return &assayv1.RedeliverResponse{}, nil
 }

@@ -37,7 +37,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.AccessService/Invite", "/assay.v1.AccessService/JoinCluster", "/assay.v1.ClusterService/Forget",
 	"/assay.v1.CertificateService/IssueCertificate", "/assay.v1.CertificateService/RevokeCertificate",
 	"/assay.v1.CertificateService/ReplaceCA",
-	"/assay.v1.ConveyorService/ReportWaiting", "/assay.v1.PartService/Replay",
+	"/assay.v1.ConveyorService/ReportWaiting", "/assay.v1.PartService/Redeliver",
 	"/assay.v1.PartService/RecordRepair", "POST /v1/repairs",
 	"/assay.v1.JobService/SetJob", "PUT /v1/job",
 	"/assay.v1.ModelService/ActivateModel", "POST /v1/models/{name}/activate",
@@ -55,6 +55,9 @@ var fixedSizeRoutes = []string{
 	// These compute for long, but outside any transaction. They have tests of their own.
 	"/assay.v1.ModelService/ProfileModel", "/assay.v1.ProductService/Learn", "POST /v1/products/{name}/learn",
 	"/assay.v1.ProductService/LearnFromFiles", "POST /v1/products",
+	// These write in small transactions, and mostly in the background.
+	"/assay.v1.ReplayService/StartReplay", "POST /v1/replays",
+	"/assay.v1.ReplayService/CancelReplay", "POST /v1/replays/{id}/cancel",
 	// Only other nodes may call these.
 	"/assay.v1.HolderService/ForwardArm", "/assay.v1.HolderService/ForwardModbus",
 	"/assay.v1.PeerService/Write",

@@ -2000,7 +2000,7 @@ func (x *RefusedPart) GetAt() *timestamppb.Timestamp {
 	return nil
 }
 
-type ReplayRequest struct {
+type RedeliverRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Parts that had a frame at this time or later.
@@ -2009,20 +2009,20 @@ type ReplayRequest struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *ReplayRequest) Reset() {
-	*x = ReplayRequest{}
+func (x *RedeliverRequest) Reset() {
+	*x = RedeliverRequest{}
 	mi := &file_assay_v1_parts_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ReplayRequest) String() string {
+func (x *RedeliverRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*ReplayRequest) ProtoMessage() {}
+func (*RedeliverRequest) ProtoMessage() {}
 
-func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
+func (x *RedeliverRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_parts_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -2034,45 +2034,45 @@ func (x *ReplayRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use ReplayRequest.ProtoReflect.Descriptor instead.
-func (*ReplayRequest) Descriptor() ([]byte, []int) {
+// Deprecated: Use RedeliverRequest.ProtoReflect.Descriptor instead.
+func (*RedeliverRequest) Descriptor() ([]byte, []int) {
 	return file_assay_v1_parts_proto_rawDescGZIP(), []int{26}
 }
 
-func (x *ReplayRequest) GetName() string {
+func (x *RedeliverRequest) GetName() string {
 	if x != nil {
 		return x.Name
 	}
 	return ""
 }
 
-func (x *ReplayRequest) GetFrom() *timestamppb.Timestamp {
+func (x *RedeliverRequest) GetFrom() *timestamppb.Timestamp {
 	if x != nil {
 		return x.From
 	}
 	return nil
 }
 
-type ReplayResponse struct {
+type RedeliverResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *ReplayResponse) Reset() {
-	*x = ReplayResponse{}
+func (x *RedeliverResponse) Reset() {
+	*x = RedeliverResponse{}
 	mi := &file_assay_v1_parts_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ReplayResponse) String() string {
+func (x *RedeliverResponse) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*ReplayResponse) ProtoMessage() {}
+func (*RedeliverResponse) ProtoMessage() {}
 
-func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
+func (x *RedeliverResponse) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_parts_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -2084,8 +2084,8 @@ func (x *ReplayResponse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use ReplayResponse.ProtoReflect.Descriptor instead.
-func (*ReplayResponse) Descriptor() ([]byte, []int) {
+// Deprecated: Use RedeliverResponse.ProtoReflect.Descriptor instead.
+func (*RedeliverResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_parts_proto_rawDescGZIP(), []int{27}
 }
 
@@ -2246,17 +2246,17 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x14\n" +
 	"\x05error\x18\x03 \x01(\tR\x05error\x12*\n" +
-	"\x02at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"S\n" +
-	"\rReplayRequest\x12\x12\n" +
+	"\x02at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"V\n" +
+	"\x10RedeliverRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
-	"\x04from\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\"\x10\n" +
-	"\x0eReplayResponse*\x8d\x01\n" +
+	"\x04from\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\"\x13\n" +
+	"\x11RedeliverResponse*\x8d\x01\n" +
 	"\vFindingKind\x12\x1c\n" +
 	"\x18FINDING_KIND_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13FINDING_KIND_CALLED\x10\x01\x12\x14\n" +
 	"\x10FINDING_KIND_BAD\x10\x02\x12\x15\n" +
 	"\x11FINDING_KIND_HELD\x10\x03\x12\x1a\n" +
-	"\x16FINDING_KIND_CONTAINED\x10\x042\x96\x06\n" +
+	"\x16FINDING_KIND_CONTAINED\x10\x042\x9f\x06\n" +
 	"\vPartService\x12>\n" +
 	"\aGetPart\x12\x18.assay.v1.GetPartRequest\x1a\x19.assay.v1.GetPartResponse\x12D\n" +
 	"\tListParts\x12\x1a.assay.v1.ListPartsRequest\x1a\x1b.assay.v1.ListPartsResponse\x12I\n" +
@@ -2267,8 +2267,8 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x16RecordPartDispositions\x12'.assay.v1.RecordPartDispositionsRequest\x1a(.assay.v1.RecordPartDispositionsResponse\x12M\n" +
 	"\fRecordRepair\x12\x1d.assay.v1.RecordRepairRequest\x1a\x1e.assay.v1.RecordRepairResponse\x12M\n" +
 	"\fReleaseParts\x12\x1d.assay.v1.ReleasePartsRequest\x1a\x1e.assay.v1.ReleasePartsResponse\x12S\n" +
-	"\x0eListDeliveries\x12\x1f.assay.v1.ListDeliveriesRequest\x1a .assay.v1.ListDeliveriesResponse\x12;\n" +
-	"\x06Replay\x12\x17.assay.v1.ReplayRequest\x1a\x18.assay.v1.ReplayResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x0eListDeliveries\x12\x1f.assay.v1.ListDeliveriesRequest\x1a .assay.v1.ListDeliveriesResponse\x12D\n" +
+	"\tRedeliver\x12\x1a.assay.v1.RedeliverRequest\x1a\x1b.assay.v1.RedeliverResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_parts_proto_rawDescOnce sync.Once
@@ -2312,8 +2312,8 @@ var file_assay_v1_parts_proto_goTypes = []any{
 	(*ListDeliveriesResponse)(nil),         // 24: assay.v1.ListDeliveriesResponse
 	(*Delivery)(nil),                       // 25: assay.v1.Delivery
 	(*RefusedPart)(nil),                    // 26: assay.v1.RefusedPart
-	(*ReplayRequest)(nil),                  // 27: assay.v1.ReplayRequest
-	(*ReplayResponse)(nil),                 // 28: assay.v1.ReplayResponse
+	(*RedeliverRequest)(nil),               // 27: assay.v1.RedeliverRequest
+	(*RedeliverResponse)(nil),              // 28: assay.v1.RedeliverResponse
 	(Verdict)(0),                           // 29: assay.v1.Verdict
 	(*timestamppb.Timestamp)(nil),          // 30: google.protobuf.Timestamp
 	(*NewDisposition)(nil),                 // 31: assay.v1.NewDisposition
@@ -2350,7 +2350,7 @@ var file_assay_v1_parts_proto_depIdxs = []int32{
 	30, // 28: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
 	26, // 29: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
 	30, // 30: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
-	30, // 31: assay.v1.ReplayRequest.from:type_name -> google.protobuf.Timestamp
+	30, // 31: assay.v1.RedeliverRequest.from:type_name -> google.protobuf.Timestamp
 	8,  // 32: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
 	10, // 33: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
 	12, // 34: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
@@ -2360,7 +2360,7 @@ var file_assay_v1_parts_proto_depIdxs = []int32{
 	4,  // 38: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
 	21, // 39: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
 	23, // 40: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
-	27, // 41: assay.v1.PartService.Replay:input_type -> assay.v1.ReplayRequest
+	27, // 41: assay.v1.PartService.Redeliver:input_type -> assay.v1.RedeliverRequest
 	9,  // 42: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
 	11, // 43: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
 	13, // 44: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
@@ -2370,7 +2370,7 @@ var file_assay_v1_parts_proto_depIdxs = []int32{
 	5,  // 48: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
 	22, // 49: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
 	24, // 50: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
-	28, // 51: assay.v1.PartService.Replay:output_type -> assay.v1.ReplayResponse
+	28, // 51: assay.v1.PartService.Redeliver:output_type -> assay.v1.RedeliverResponse
 	42, // [42:52] is the sub-list for method output_type
 	32, // [32:42] is the sub-list for method input_type
 	32, // [32:32] is the sub-list for extension type_name

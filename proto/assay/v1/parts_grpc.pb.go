@@ -28,7 +28,7 @@ const (
 	PartService_RecordRepair_FullMethodName           = "/assay.v1.PartService/RecordRepair"
 	PartService_ReleaseParts_FullMethodName           = "/assay.v1.PartService/ReleaseParts"
 	PartService_ListDeliveries_FullMethodName         = "/assay.v1.PartService/ListDeliveries"
-	PartService_Replay_FullMethodName                 = "/assay.v1.PartService/Replay"
+	PartService_Redeliver_FullMethodName              = "/assay.v1.PartService/Redeliver"
 )
 
 // PartServiceClient is the client API for PartService service.
@@ -63,7 +63,7 @@ type PartServiceClient interface {
 	// Lists the consumers (webhooks, brokers, folders) and their backlog.
 	ListDeliveries(ctx context.Context, in *ListDeliveriesRequest, opts ...grpc.CallOption) (*ListDeliveriesResponse, error)
 	// Resends parts to a consumer. NOT_FOUND for an unknown name.
-	Replay(ctx context.Context, in *ReplayRequest, opts ...grpc.CallOption) (*ReplayResponse, error)
+	Redeliver(ctx context.Context, in *RedeliverRequest, opts ...grpc.CallOption) (*RedeliverResponse, error)
 }
 
 type partServiceClient struct {
@@ -173,10 +173,10 @@ func (c *partServiceClient) ListDeliveries(ctx context.Context, in *ListDeliveri
 	return out, nil
 }
 
-func (c *partServiceClient) Replay(ctx context.Context, in *ReplayRequest, opts ...grpc.CallOption) (*ReplayResponse, error) {
+func (c *partServiceClient) Redeliver(ctx context.Context, in *RedeliverRequest, opts ...grpc.CallOption) (*RedeliverResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ReplayResponse)
-	err := c.cc.Invoke(ctx, PartService_Replay_FullMethodName, in, out, cOpts...)
+	out := new(RedeliverResponse)
+	err := c.cc.Invoke(ctx, PartService_Redeliver_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -215,7 +215,7 @@ type PartServiceServer interface {
 	// Lists the consumers (webhooks, brokers, folders) and their backlog.
 	ListDeliveries(context.Context, *ListDeliveriesRequest) (*ListDeliveriesResponse, error)
 	// Resends parts to a consumer. NOT_FOUND for an unknown name.
-	Replay(context.Context, *ReplayRequest) (*ReplayResponse, error)
+	Redeliver(context.Context, *RedeliverRequest) (*RedeliverResponse, error)
 	mustEmbedUnimplementedPartServiceServer()
 }
 
@@ -253,8 +253,8 @@ func (UnimplementedPartServiceServer) ReleaseParts(context.Context, *ReleasePart
 func (UnimplementedPartServiceServer) ListDeliveries(context.Context, *ListDeliveriesRequest) (*ListDeliveriesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListDeliveries not implemented")
 }
-func (UnimplementedPartServiceServer) Replay(context.Context, *ReplayRequest) (*ReplayResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method Replay not implemented")
+func (UnimplementedPartServiceServer) Redeliver(context.Context, *RedeliverRequest) (*RedeliverResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Redeliver not implemented")
 }
 func (UnimplementedPartServiceServer) mustEmbedUnimplementedPartServiceServer() {}
 func (UnimplementedPartServiceServer) testEmbeddedByValue()                     {}
@@ -432,20 +432,20 @@ func _PartService_ListDeliveries_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
-func _PartService_Replay_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ReplayRequest)
+func _PartService_Redeliver_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RedeliverRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(PartServiceServer).Replay(ctx, in)
+		return srv.(PartServiceServer).Redeliver(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: PartService_Replay_FullMethodName,
+		FullMethod: PartService_Redeliver_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PartServiceServer).Replay(ctx, req.(*ReplayRequest))
+		return srv.(PartServiceServer).Redeliver(ctx, req.(*RedeliverRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -490,8 +490,8 @@ var PartService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _PartService_ListDeliveries_Handler,
 		},
 		{
-			MethodName: "Replay",
-			Handler:    _PartService_Replay_Handler,
+			MethodName: "Redeliver",
+			Handler:    _PartService_Redeliver_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

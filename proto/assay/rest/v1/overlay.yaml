@@ -257,6 +257,9 @@ operations:
     responses:
       "409": { description: "A confirmed defect would pass, or the YAML cannot be edited.", content: *error }
       "412": { description: The recipe or its model has changed., content: *error }
+  cancelReplay:
+    responses:
+      "409": { description: The replay is done or has failed., content: *error }
   activateModel:
     responses:
       "409": { description: The version fails its golden check., content: *error }
@@ -329,6 +332,13 @@ neverNull:
   RecordDispositionsResponse: [result]
   RecordPartDispositionsResponse: [part]
   Repair: [at]
+  CancelReplayResponse: [replay]
+  GetReplayResponse: [replay]
+  Replay: [draft, startedAt]
+  ReplayComparison: [draft, baseline]
+  ReplayReport: [unseen, learned, all, draftLatency, baselineLatency]
+  ReplayScore: [escapes, falseCalls]
+  ReplaySide: [recipe, model]
   Result: [key, effective, frame, image]
   RollbackModelResponse: [activation]
   RuleChange: [from, to]

@@ -1,0 +1,221 @@
+// Package replays has the command "assay replay": it starts replays, follows them and prints their reports.
+package replays
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	// progressEvery is how often a running replay is asked for its progress.
+	progressEvery = time.Second
+	// nodePatience is how long a replay is followed while its node does not answer, as during a restart.
+	nodePatience = 2 * time.Minute
+)
+
+// mode is another use of "assay replay DRAFT". It adds its flags to cmd. If they are given, selected returns true, and
+// run takes the place of session.replay.
+type mode func(cmd *cobra.Command) (selected func() bool, run func(context.Context, *session) error)
+
+// modes returns all modes.
+func modes() []mode {
+	return []mode{}
+}
+
+// session is one run of the command.
+type session struct {
+	app    *cli.App
+	cmd    *cobra.Command
+	conn   *grpc.ClientConn
+	client assayv1.ReplayServiceClient
+	// request is what the command line asks for. Its filter is nil without a flag that selects frames.
+	request *assayv1.StartReplayRequest
+	detach  bool
+}
+
+// Command returns "assay replay".
+func Command(a *cli.App) *cobra.Command {
+	s := &session{app: a, request: &assayv1.StartReplayRequest{}}
+	cmd := &cobra.Command{
+		Use:   "replay DRAFT",
+		Short: "Try a draft on a test set or on recorded frames, and compare it with the active revision",
+		Long: "Judge kept images with a draft, on all nodes, and compare it with the active revision. The lines\n" +
+			"go first, and no verdict changes. DRAFT is a draft's id, a recipe file, MODEL@VERSION, or the name\n" +
+			"of a recipe for its active revision.\n\n" +
+			"The images are the recipe's own test set, another set, or the frames of a time, lot or line.\n" +
+			"The replay goes on if you press Ctrl-C, or if a node restarts. See docs/replay.md.\n\n" +
+			"Exit status: 0 there is a report, 1 an error or no report, 2 wrong usage.",
+		Example: "  assay replay cups.yaml                       # on the recipe's own test set\n" +
+			"  assay replay cups@4 --set cups:golden\n" +
+			"  assay replay cups.yaml --since 8h --line L1\n" +
+			"  assay replay show r-5f0c2a91d7",
+		Args: cli.Args(1, 1, "a draft's id, a recipe file, MODEL@VERSION or the name of a recipe"),
+	}
+	filter := &assayv1.ReplayFilter{}
+	var period cli.PeriodFlags
+	flags := cmd.Flags()
+	flags.StringVar(&s.request.TestSet, "set", "", "this test set (default: the recipe's own)")
+	flags.StringVar(&s.request.Recipe, "recipe", "", "only this one of the recipes that the draft changes")
+	flags.StringVar(&filter.Lot, "lot", "", "the frames of this lot")
+	flags.StringVar(&filter.Line, "line", "", "the frames of this line")
+	flags.StringVar(&filter.Station, "station", "", "the frames of this station")
+	period.Register(flags)
+	flags.BoolVar(&s.detach, "detach", false, "print the replay's id, and do not wait for its report")
+	flags.StringVar(&s.request.By, "by", cli.CurrentUser(), "who asks, unless a credential says so")
+	run := chooseMode(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if filter.From, filter.To, err = period.Times(); err != nil {
+			return err
+		}
+		if filter.GetLot()+filter.GetLine()+filter.GetStation() != "" || filter.From != nil || filter.To != nil {
+			s.request.Filter = filter
+		}
+		if s.request.Filter != nil && s.request.GetTestSet() != "" {
+			return fmt.Errorf("%w: --set and a time, lot, line or station exclude each other: give one", usage.Err)
+		}
+		return s.with(cmd, func(ctx context.Context) error {
+			if err := s.resolve(ctx, args[0]); err != nil {
+				return err
+			}
+			return run(ctx, s)
+		})
+	}
+	cmd.AddCommand(listCommand(a), showCommand(a), imagesCommand(a), cancelCommand(a))
+	return cmd
+}
+
+// chooseMode adds the flags of all modes, and returns a function that runs the one that they select.
+func chooseMode(cmd *cobra.Command) func(context.Context, *session) error {
+	var selected []func() bool
+	var runs []func(context.Context, *session) error
+	for _, m := range modes() {
+		isSelected, run := m(cmd)
+		selected = append(selected, isSelected)
+		runs = append(runs, run)
+	}
+	return func(ctx context.Context, s *session) error {
+		var chosen []int
+		for i, isSelected := range selected {
+			if isSelected() {
+				chosen = append(chosen, i)
+			}
+		}
+		switch len(chosen) {
+		case 0:
+			return s.replay(ctx)
+		case 1:
+			return runs[chosen[0]](ctx, s)
+		}
+		return fmt.Errorf("%w: these flags ask for two kinds of replay: give one", usage.Err)
+	}
+}
+
+// with connects to the node for as long as run takes.
+func (s *session) with(cmd *cobra.Command, run func(context.Context) error) (err error) {
+	if s.conn, err = s.app.Dial(); err != nil {
+		return err
+	}
+	defer s.conn.Close()
+	s.cmd = cmd
+	s.client = assayv1.NewReplayServiceClient(s.conn)
+	return run(cmd.Context())
+}
+
+// resolve puts the command's argument into the request.
+func (s *session) resolve(ctx context.Context, arg string) (err error) {
+	s.request.Draft, err = s.app.ResolveDraft(ctx, s.conn, arg, s.request.GetBy(), "saved for a replay")
+	if !errors.Is(err, cli.ErrNoDraft) {
+		return err
+	}
+	if other := s.request.GetRecipe(); other != "" && other != arg {
+		return fmt.Errorf("%w: %q is no draft, so it names the recipe: leave out --recipe", usage.Err, arg)
+	}
+	s.request.Recipe = arg
+	return nil
+}
+
+// replay starts the replays, and prints their reports.
+func (s *session) replay(ctx context.Context) error {
+	started, err := s.start(ctx)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for i, r := range started {
+		if !s.detach {
+			if r, err = s.follow(ctx, r); err != nil {
+				return err
+			}
+		}
+		if i > 0 && !s.app.JSON {
+			fmt.Fprintln(s.app.Out)
+		}
+		errs = append(errs, s.print(ctx, r))
+	}
+	return errors.Join(errs...)
+}
+
+// start starts one replay for each recipe of the request.
+func (s *session) start(ctx context.Context) ([]*assayv1.Replay, error) {
+	resp, err := s.client.StartReplay(ctx, s.request)
+	if err != nil {
+		return nil, s.app.WrapError("start the replay", err)
+	}
+	return resp.GetReplays(), nil
+}
+
+// follow shows a replay's progress, and returns it once it has ended.
+func (s *session) follow(ctx context.Context, r *assayv1.Replay) (*assayv1.Replay, error) {
+	bar := cli.Progress(-1, "replay "+r.GetId())
+	defer func() { _ = bar.Finish() }()
+	req := &assayv1.GetReplayRequest{Id: r.GetId(), Wait: durationpb.New(progressEvery)}
+	noted := false
+	for answered := time.Now(); r.GetState() == assayv1.ReplayState_REPLAY_STATE_RUNNING; {
+		call, cancel := cli.CallContext(ctx)
+		resp, err := s.client.GetReplay(call, req)
+		cancel()
+		away := status.Code(err) == codes.Unavailable || status.Code(err) == codes.DeadlineExceeded
+		switch {
+		case ctx.Err() != nil:
+			return nil, fmt.Errorf("replay %s goes on: see 'assay replay show %[1]s', or end it with "+
+				"'assay replay cancel %[1]s'", r.GetId())
+		case away && time.Since(answered) < nodePatience:
+			syncutil.Sleep(ctx, progressEvery)
+			continue
+		case err != nil:
+			return nil, s.app.WrapError("follow replay "+r.GetId(), err)
+		}
+		answered = time.Now()
+		r = resp.GetReplay()
+		if r.GetListed() && r.GetTotal() > 0 && bar.GetMax() != int(r.GetTotal()) {
+			_ = bar.Clear()
+			bar = cli.Progress(int(r.GetTotal()), "replay "+r.GetId())
+		}
+		_ = bar.Set(int(r.GetDone()))
+		if !noted && r.GetDetail() != "" && r.GetState() == assayv1.ReplayState_REPLAY_STATE_RUNNING {
+			noted = true
+			_ = bar.Clear()
+			printWaiting(os.Stderr, r)
+		}
+	}
+	return r, nil
+}
+
+func printWaiting(w io.Writer, r *assayv1.Replay) {
+	fmt.Fprintf(w, "Replay %s waits: %s\n", r.GetId(), cli.OneLine(r.GetDetail()))
+}
