@@ -84,16 +84,15 @@ func holdCommand(a *cli.App) *cobra.Command {
 
 // Hold makes and prints the dry run of a containment of all parts in a scope.
 func Hold(a *cli.App, cmd *cobra.Command, scope *assayv1.ContainmentScope) error {
-	return plan(a, cmd, &assayv1.CreateContainmentRequest{Scope: scope})
+	return plan(a, cmd, &assayv1.CreateContainmentRequest{Scope: scope, By: cli.CurrentUser()})
 }
 
 // Plan makes and prints the dry run of a containment from replays.
-func Plan(a *cli.App, cmd *cobra.Command, replays []string) error {
-	return plan(a, cmd, &assayv1.CreateContainmentRequest{ReplayIds: replays})
+func Plan(a *cli.App, cmd *cobra.Command, replays []string, by string) error {
+	return plan(a, cmd, &assayv1.CreateContainmentRequest{ReplayIds: replays, By: by})
 }
 
 func plan(a *cli.App, cmd *cobra.Command, req *assayv1.CreateContainmentRequest) error {
-	req.By = cli.CurrentUser()
 	return run(a, cmd, "dry run", shownItems, func(ctx context.Context, c client) (*assayv1.Containment, error) {
 		return c.CreateContainment(ctx, req)
 	})

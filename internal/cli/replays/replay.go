@@ -34,7 +34,7 @@ type mode func(cmd *cobra.Command) (selected func() bool, run func(context.Conte
 
 // modes returns all modes.
 func modes() []mode {
-	return []mode{}
+	return []mode{containMode}
 }
 
 // session is one run of the command.
