@@ -34,8 +34,8 @@ func (c *Catalog) Draft(ctx context.Context, id string) (inspection.Draft, error
 	return c.store.Draft(ctx, id)
 }
 
-// Drafts implements api.Drafts.
-func (c *Catalog) Drafts(ctx context.Context, all bool, before uint64, limit int) ([]inspection.Draft, error) {
+// ListDrafts implements api.Drafts.
+func (c *Catalog) ListDrafts(ctx context.Context, all bool, before uint64, limit int) ([]inspection.Draft, error) {
 	return c.store.Drafts(ctx, all, before, limit)
 }
 

@@ -30,6 +30,7 @@ import (
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/plc"
 	"github.com/assay-vision/assay/internal/pipeline"
+	"github.com/assay-vision/assay/internal/release"
 	"github.com/assay-vision/assay/internal/replay"
 	"github.com/assay-vision/assay/internal/revisions"
 	"github.com/assay-vision/assay/internal/server"
@@ -322,6 +323,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	n.testSets = testset.New(n.store, deps.Images)
 	n.replays = n.newReplays(deps.Images)
 	deps.Replays = n.replays
+	n.catalog.SetGate(release.New(n.testSets, n.replays))
 	deps.Stations = n.stationRouter()
 	deps.Modbus = n.serveModbus
 	deps.Queue = n.store

@@ -102,6 +102,7 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 		deps.Statistics = echoStatistics{}
 		deps.Exporter = echoService{}
 		deps.Containments = lineContainments{}
+		deps.Drafts = noDrafts{}
 		deps.Thresholds = echoService{}
 		deps.Settings = noSettings{}
 		for _, f := range replace {
@@ -121,6 +122,13 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 	}
 	t.Cleanup(func() { _ = secure.tlsConn.Close() })
 	return secure
+}
+
+// noDrafts has none. The other calls fail before they reach it.
+type noDrafts struct{ api.Drafts }
+
+func (noDrafts) ListDrafts(context.Context, bool, uint64, int) ([]inspection.Draft, error) {
+	return nil, nil
 }
 
 // noSettings has no section, and takes no change.

@@ -46,6 +46,7 @@ func startDescribedServer(t *testing.T) (*testServer, map[string]describedOperat
 	t.Helper()
 	ts := startServerWith(t, nil, func(deps *server.Deps) {
 		deps.Products = struct{ products }{}
+		deps.Drafts = struct{ api.Drafts }{}
 		deps.Thresholds = struct{ api.Thresholds }{}
 		deps.Settings = struct{ api.Settings }{}
 		deps.Access = adminKeys{}

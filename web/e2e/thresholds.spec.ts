@@ -122,6 +122,27 @@ test('missing defects needs consent, and a change by somebody else is not overwr
   expect(await node.cli(['recipes', 'history', recipe])).not.toContain('trial')
 })
 
+test('a release rule keeps new thresholds as a draft, also with consent', async ({
+  node,
+  page,
+  review,
+}) => {
+  appendFileSync(recipeFile(node), 'release: {max_escapes: 0}\n')
+  // The gate first replays the confirmed defects.
+  await expect
+    .poll(() => node.cli(['recipes', recipe]), { timeout: 60_000 })
+    .toContain('release: {')
+  await page.reload()
+  await page.getByLabel('Reject automatically').uncheck()
+  await reviewSlider(page).press('End')
+  await page.getByLabel('Reason for the change').fill('trial')
+  await page.getByLabel(/^I accept: /).check()
+  await review.button(save).click()
+  await expect(page.getByText(/has a release rule.* kept as draft [0-9a-f]{12}/)).toBeVisible()
+  expect(await node.cli(['drafts'])).toContain('refused')
+  expect(await node.cli(['recipes', 'history', recipe])).not.toContain('trial')
+})
+
 test('the page downloads what the command writes, and training data', async ({
   node,
   page,

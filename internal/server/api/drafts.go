@@ -27,8 +27,8 @@ const maxDraftParts = 100
 type Drafts interface {
 	SaveDraft(ctx context.Context, r inspection.DraftRequest) (inspection.Draft, error)
 	Draft(ctx context.Context, id string) (inspection.Draft, error)
-	// Drafts returns at most limit drafts with a Seq below before, or the latest for 0. Without all, only open ones.
-	Drafts(ctx context.Context, all bool, before uint64, limit int) ([]inspection.Draft, error)
+	// ListDrafts returns at most limit drafts with a Seq below before, or the latest for 0. Without all, only open ones.
+	ListDrafts(ctx context.Context, all bool, before uint64, limit int) ([]inspection.Draft, error)
 	// DiscardDraft closes an open draft. ErrNotFound, or ErrRefused if it was released.
 	DiscardDraft(ctx context.Context, id, by, reason string) (inspection.Draft, error)
 	Trials(ctx context.Context, d inspection.Draft) ([]inspection.Trial, error)
@@ -165,7 +165,7 @@ func (s *DraftService) list(ctx context.Context, r *assayv1.ListDraftsRequest) (
 	if err != nil {
 		return nil, err
 	}
-	all, err := s.Drafts.Drafts(ctx, r.GetAll(), before, size+1)
+	all, err := s.Drafts.ListDrafts(ctx, r.GetAll(), before, size+1)
 	resp := &assayv1.ListDraftsResponse{}
 	if len(all) > size {
 		all = all[:size]

@@ -1,14 +1,21 @@
 // JSON requests to the node, and their errors.
+import type { Error as WireError } from '../wire.gen.ts'
+
+/** A change that the gate has refused, and kept as a draft. */
+export type Held = NonNullable<WireError['held']>
 
 /** The node understood the request and refuses it for good. Every other error may be temporary. */
 export class RefusedError extends Error {
   constructor(
     message: string,
     readonly status: number,
+    readonly held?: Held,
   ) {
     super(message)
   }
 }
+
+export const heldOf = (error: unknown) => (error instanceof RefusedError ? error.held : undefined)
 
 /** The node requires a login. */
 export class UnauthenticatedError extends Error {}
@@ -39,7 +46,7 @@ export async function fetchJSON<T>(
   if (response.ok) return (await response.json()) as T
 
   const { status } = response
-  const body = (await response.json().catch(() => ({}))) as { message?: string }
+  const body = (await response.json().catch(() => ({}))) as Partial<WireError>
   const message = body.message ?? `HTTP ${status}`
   if (status === unauthorizedStatus) {
     dispatchEvent(new Event(loginRequiredEvent))
@@ -51,7 +58,9 @@ export async function fetchJSON<T>(
 
   const isClientError = status >= 400 && status < 500
   const isTemporary = status === requestTimeoutStatus || status === tooManyRequestsStatus
-  throw isClientError && !isTemporary ? new RefusedError(message, status) : new Error(message)
+  throw isClientError && !isTemporary
+    ? new RefusedError(message, status, body.held)
+    : new Error(message)
 }
 
 /** Builds a query string from the parameters that are not empty. */

@@ -564,6 +564,18 @@ export const en = (part: string) => ({
     activated: (v: string) => `Version ${v} is active.`,
   },
 
+  release: {
+    byRule: 'The recipe has a release rule, which this change does not meet yet.',
+    passesDefects: (n: number) =>
+      n > 0
+        ? `Confirmed defects that this change would pass: ${n}.`
+        : 'The change could not be checked on all confirmed defects.',
+    kept: (draft: string) => `Nothing has changed on the line. It is kept as draft ${draft}.`,
+    risk: 'confirmed defects may pass',
+    reason: 'Reason to accept that',
+    activateAnyway: 'Accept and activate',
+  },
+
   thresholds: {
     title: 'Thresholds',
     recipe: 'Recipe',

@@ -530,6 +530,16 @@ export const zh = (part: string): Texts => ({
     activated: (v) => `版本 ${v} 已启用。`,
   },
 
+  release: {
+    byRule: '该配方设有发布规则，此更改尚未满足。',
+    passesDefects: (n) =>
+      n > 0 ? `此更改会放过 ${n} 个已确认的缺陷。` : '未能在全部已确认的缺陷上检查此更改。',
+    kept: (draft) => `产线未作任何更改。此更改已保存为草稿 ${draft}。`,
+    risk: '已确认的缺陷可能被放过',
+    reason: '接受的理由',
+    activateAnyway: '接受并启用',
+  },
+
   thresholds: {
     title: '阈值',
     recipe: '配方',

@@ -6,6 +6,7 @@ import { href } from '../app/route.ts'
 import type { Verdict } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import { useRequest } from '../ui/hooks.ts'
+import { Refusal } from '../ui/Refusal.tsx'
 import type { ImageLabel, LearningReport, Product, Thresholds, VersionScore } from '../wire.gen.ts'
 import { api } from './api.ts'
 import { RateTable } from './Rates.tsx'
@@ -24,6 +25,7 @@ export function Learning({
   const { name, version } = product.model
   const [ownReport, setOwnReport] = useState<LearningReport>()
   const [activated, setActivated] = useState('')
+  const [reason, setReason] = useState('')
   const report = ownReport?.base === version ? ownReport : product.proposal
   const learn = () =>
     request.run(async () => {
@@ -31,9 +33,9 @@ export function Learning({
       setOwnReport(await api.learn(name, operator))
       onChanged()
     })
-  const activate = (candidate: string) =>
+  const activate = (candidate: string, override?: string) =>
     request.run(async () => {
-      await api.activate(name, candidate, operator)
+      await api.activate(name, candidate, operator, override)
       setActivated(candidate)
       onChanged()
     })
@@ -93,9 +95,32 @@ export function Learning({
           )}
         </>
       )}
-      <p className="error" role="alert">
-        {request.error}
-      </p>
+      {request.held ? (
+        <Refusal held={request.held} message={request.error} />
+      ) : (
+        <p className="error" role="alert">
+          {request.error}
+        </p>
+      )}
+      {report && request.held?.byRule === false && (
+        <div className="choices">
+          <label>
+            {t.release.reason}
+            <input
+              value={reason}
+              maxLength={160}
+              onChange={(event) => setReason(event.target.value)}
+            />
+          </label>
+          <button
+            className="button-secondary"
+            disabled={reason.trim() === ''}
+            onClick={() => activate(report.version, reason)}
+          >
+            {t.release.activateAnyway}
+          </button>
+        </div>
+      )}
     </section>
   )
 }

@@ -48,10 +48,16 @@ export const api = {
         JSON.stringify({ by } satisfies LearnRequest),
       )
     ).report,
-  activate: (name: string, version: string, by: string) =>
+  /** A reason overrides the gate's objection that confirmed defects would pass. */
+  activate: (name: string, version: string, by: string, reason = '') =>
     post(
       `/v1/products/${name}/activate`,
-      JSON.stringify({ version, by } satisfies ActivateProposalRequest),
+      JSON.stringify({
+        version,
+        by,
+        reason,
+        override: reason !== '',
+      } satisfies ActivateProposalRequest),
     ),
   /** The response lists files before frames. */
   create(draft: Draft, mode: 'dry_run' | 'accept_warnings'): Promise<CreateProductResponse> {

@@ -1,6 +1,7 @@
 import { useMemo, useState, type FormEvent } from 'react'
 import { useApp } from '../app/context.ts'
 import { useRequest } from '../ui/hooks.ts'
+import { Refusal } from '../ui/Refusal.tsx'
 import { api } from './api.ts'
 import { equalThresholds, neverReject, reaches, simulate, toYAML } from './outcome.ts'
 import { OutcomeTable, risks } from './OutcomeTable.tsx'
@@ -24,7 +25,8 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
   const [draft, setDraft] = useState(current)
   const [reason, setReason] = useState('')
   const [accepted, setAccepted] = useState<Thresholds>()
-  const { busy, error, run } = useRequest()
+  const [sent, setSent] = useState<Thresholds>()
+  const { busy, error, held, run } = useRequest()
   const before = useMemo(() => simulate(parts, current, current), [parts, current])
   const after = useMemo(() => simulate(parts, current, draft), [parts, current, draft])
   const regressions = risks.flatMap((risk) =>
@@ -39,6 +41,9 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
   if (missesConfirmed) {
     regressions.push(t.thresholds.confirmedPasses(weakestConfirmed.score.toFixed(2)))
   }
+  // The gate replays the images, so it may object where the recorded scores show nothing.
+  const gateObjects = held?.byRule === false && sent === draft
+  if (gateObjects && !missesConfirmed) regressions.push(t.release.risk)
   const ready =
     !busy &&
     !equalThresholds(draft, current) &&
@@ -50,9 +55,17 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
   }
   const save = (event: FormEvent) => {
     event.preventDefault()
+    setSent(draft)
+    if (!missesConfirmed && !gateObjects) setAccepted(undefined) // a refusal needs its own consent
     run(async () =>
       onSaved(
-        await api.save(report, draft, operator, reason, missesConfirmed && accepted === draft),
+        await api.save(
+          report,
+          draft,
+          operator,
+          reason,
+          (missesConfirmed || gateObjects) && accepted === draft,
+        ),
       ),
     )
   }
@@ -144,7 +157,8 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
                 {t.thresholds.accept(regressions)}
               </label>
             )}
-            {error && (
+            {held && <Refusal held={held} message={error} />}
+            {error && !held && (
               <p className="worse" role="alert">
                 {error}
               </p>

@@ -1,5 +1,5 @@
 // The node's API for thresholds. Names and meaning: proto/assay/v1/thresholds.proto.
-import { fetchJSON } from '../api/http.ts'
+import { fetchJSON, heldOf } from '../api/http.ts'
 import type {
   GetScoresResponse,
   ListRecipesResponse,
@@ -21,27 +21,36 @@ export const api = {
       undefined,
       timeout,
     ),
-  save: (
+  /** `acceptMissed` accepts that confirmed defects pass. It never overrides a release rule. */
+  async save(
     report: GetScoresResponse,
     thresholds: Thresholds,
     by: string,
     reason: string,
     acceptMissed: boolean,
-  ) =>
-    fetchJSON<SaveThresholdsResponse>(
-      `${url(report.recipe.name)}/thresholds`,
-      {
-        method: 'POST',
-        body: JSON.stringify({
-          digest: report.recipe.digest,
-          modelDigest: report.model.digest,
-          class: report.classes[0].class,
-          thresholds,
-          by,
-          reason,
-          acceptMissed,
-        } satisfies SaveThresholdsRequest),
-      },
-      timeout,
-    ),
+  ) {
+    const send = (override: boolean) =>
+      fetchJSON<SaveThresholdsResponse>(
+        `${url(report.recipe.name)}/thresholds`,
+        {
+          method: 'POST',
+          body: JSON.stringify({
+            digest: report.recipe.digest,
+            modelDigest: report.model.digest,
+            class: report.classes[0].class,
+            thresholds,
+            by,
+            reason,
+            override,
+          } satisfies SaveThresholdsRequest),
+        },
+        timeout,
+      )
+    try {
+      return await send(false)
+    } catch (error) {
+      if (acceptMissed && heldOf(error)?.byRule === false) return send(true)
+      throw error
+    }
+  },
 }

@@ -1,4 +1,5 @@
 import { useEffect, useRef, useState, type RefObject } from 'react'
+import { heldOf, type Held } from '../api/http.ts'
 
 /** A ref to the value of the latest render, for listeners that are registered once. */
 export function useLatest<T>(value: T): RefObject<T> {
@@ -39,12 +40,17 @@ export function usePolled<T>(
 export function useRequest() {
   const [busy, setBusy] = useState(false)
   const [error, setError] = useState('')
+  const [held, setHeld] = useState<Held>()
   const run = (request: () => Promise<void>) => {
     setBusy(true)
     setError('')
+    setHeld(undefined)
     void request()
-      .catch((error: Error) => setError(error.message))
+      .catch((error: Error) => {
+        setError(error.message)
+        setHeld(heldOf(error))
+      })
       .finally(() => setBusy(false))
   }
-  return { busy, error, run }
+  return { busy, error, held, run }
 }

@@ -1,0 +1,242 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+)
+
+// fakeGate holds each change of a recipe that has a rule in force, unless it is overridden.
+type fakeGate struct {
+	mu      sync.Mutex
+	checked []inspection.Trial
+	during  func(ctx context.Context, n int) // n counts the checks from 1; may be nil
+}
+
+func (g *fakeGate) Applies(_ context.Context, trials []inspection.Trial) (bool, error) {
+	for _, t := range trials {
+		if t.Rule != nil {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+func (g *fakeGate) Check(
+	ctx context.Context,
+	d inspection.Draft,
+	trials []inspection.Trial,
+	a inspection.Approval,
+) (inspection.Consent, error) {
+	g.mu.Lock()
+	g.checked = append(g.checked, trials[0])
+	n := len(g.checked)
+	g.mu.Unlock()
+	if g.during != nil {
+		g.during(ctx, n)
+	}
+	if !a.Override {
+		return inspection.Consent{}, &inspection.HeldError{Draft: d.ID, Objections: []string{"no"}, Remedy: "ask"}
+	}
+	return inspection.Consent{Overridden: []string{"no"}}, ctx.Err()
+}
+
+func (g *fakeGate) checks() int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return len(g.checked)
+}
+
+const withRule = "\nrelease: {max_escapes: 0}"
+
+// gated is a catalog whose recipe x follows model m, and has a rule since revision 2.
+type gated struct {
+	*versionsFixture
+	gate *fakeGate
+}
+
+func newGated(t *testing.T) gated {
+	t.Helper()
+	s := gated{withVersions(t), &fakeGate{}}
+	s.SetGate(s.gate)
+	s.commit("x", "1s")
+	s.commit("x", "2s"+withRule)
+	return s
+}
+
+func (s gated) base() int { return s.plant.Active(inspection.RevisionRecipe, "x").Number }
+
+func (s gated) change(text string) inspection.RecipeChange {
+	return inspection.RecipeChange{YAML: []byte(text), Base: s.base(), By: "ann", Reason: "a test"}
+}
+
+func (s gated) apply(text string, override bool) error {
+	c := s.change(text)
+	c.Override = override
+	_, _, err := s.ApplyRecipe(s.t.Context(), c)
+	return err
+}
+
+func (s gated) request() inspection.RecipeRequest {
+	return inspection.RecipeRequest{Name: "x", Base: s.base(), By: "ann", Reason: "a test"}
+}
+
+func (s gated) rollBack(to int) error {
+	_, _, err := s.RollBackRecipe(s.t.Context(), s.request(), to)
+	return err
+}
+
+func (s gated) retire() error {
+	_, _, err := s.RetireRecipe(s.t.Context(), s.request(), true)
+	return err
+}
+
+func (s gated) activate(override bool) error {
+	_, _, err := s.Activate(s.t.Context(),
+		inspection.Activation{Model: "m", To: "2", By: "ann", Reason: "a test", Override: override})
+	return err
+}
+
+func (s gated) must(errs ...error) {
+	s.t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func TestNoWayLeadsRoundTheGate(t *testing.T) {
+	loose := recipeText("x", "3s")
+	pinned := strings.Replace(recipeText("x", "2s"+withRule), "model: m", "model: m@1", 1)
+	for name, try := range map[string]func(s gated) error{
+		"remove the rule":  func(s gated) error { return s.apply(loose, false) },
+		"activate a model": func(s gated) error { return s.activate(false) },
+		"roll back further": func(s gated) error {
+			s.must(s.apply(recipeText("x", "4s"+withRule), true))
+			return s.rollBack(1)
+		},
+		"roll back to before the rule, and apply": func(s gated) error {
+			s.must(s.rollBack(0), s.rollBack(0), s.rollBack(0))
+			return s.apply(loose, false)
+		},
+		"retire and make anew": func(s gated) error {
+			s.must(s.retire())
+			return s.apply(loose, false)
+		},
+		"activate while it is retired": func(s gated) error {
+			s.must(s.retire(), s.activate(false))
+			return s.rollBack(0)
+		},
+		"activate while it is pinned": func(s gated) error {
+			s.must(s.apply(pinned, true), s.activate(false))
+			return s.rollBack(0)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newGated(t)
+			s.start()
+			held, ok := errors.AsType[*inspection.HeldError](try(s))
+			if !ok {
+				t.Fatal("the change was not held")
+			}
+			if d, err := s.Draft(t.Context(), held.Draft); err != nil || d.Held != "no: ask" {
+				t.Errorf("got %+v, %v; want the draft with its refusal", d, err)
+			}
+			if r, m, _ := s.Resolve("x"); m.Version == "2" || r != nil && r.Budget.String() == "3s" {
+				t.Errorf("got %+v on %v, which was held", r, m)
+			}
+		})
+	}
+}
+
+func TestRecipeAndVersionGoLiveAndBackTogether(t *testing.T) {
+	s := newGated(t)
+	s.start()
+	want := func(budget, version string) {
+		t.Helper()
+		if r, m, err := s.Resolve("x"); err != nil || r.Budget.String() != budget || m.Version != version {
+			t.Fatalf("got %v on %v, %v; want %s on version %s", r.Budget, m, err, budget, version)
+		}
+	}
+	req := inspection.DraftRequest{
+		Recipes: []inspection.RecipeChange{s.change(recipeText("x", "5s"+withRule))},
+		Models:  []inspection.ModelSelector{{Name: "m", Version: "2"}},
+		By:      "somebody",
+	}
+	var d inspection.Draft
+	for _, who := range []access.Principal{{}, {Name: "ann", Role: access.Engineer}, {Name: "bob", Role: access.Admin}} {
+		var err error
+		d, err = s.SaveDraft(access.WithCaller(t.Context(), who), req)
+		s.must(err)
+	}
+	if d.Author != "ann" || !d.Authenticated || d.Seq != 1 {
+		t.Errorf("got %+v, want one draft by the first caller with a credential", d)
+	}
+	_, err := s.Release(t.Context(), d, inspection.Approval{By: "bob", Reason: "a test", Override: true})
+	s.must(err)
+	want("5s", "2")
+	if d, err = s.Draft(t.Context(), d.ID); err != nil || d.State != inspection.DraftReleased || d.ClosedBy != "bob" {
+		t.Errorf("got %+v, %v; want it released by bob", d, err)
+	}
+	_, err = s.Rollback(t.Context(), toTwo)
+	s.must(err)
+	want("2s", "1")
+	s.must(s.rollBack(0))
+	want("5s", "2")
+}
+
+func TestChangeBetweenCheckAndCommitIsCheckedToo(t *testing.T) {
+	s := newGated(t)
+	s.start()
+	s.gate.during = func(_ context.Context, n int) {
+		if n == 2 { // the last one before the commit
+			s.activateElsewhere(s.two())
+		}
+	}
+	s.must(s.apply(recipeText("x", "5s"+withRule), true))
+	if last := s.gate.checked[s.gate.checks()-1]; last.Draft.Model.Version != "2" {
+		t.Errorf("the revision was last checked with %v, and judges with version 2", last.Draft.Model)
+	}
+}
+
+func TestFileEditBecomesADraftOnce(t *testing.T) {
+	s := gated{withVersions(t), &fakeGate{}}
+	s.write("1s" + withRule)
+	stop := s.start()
+	s.waitFor("revision 1 is active", func() bool { return s.revision() == 1 })
+	stop()
+	restart := func() {
+		s.reopen()
+		s.Catalog.versions = &Versions{catalog: s.Catalog, registry: s.registry, peers: s}
+		s.SetGate(s.gate)
+		stop = s.start()
+	}
+
+	s.write("20s")
+	replayed := make(chan struct{})
+	s.gate.during = func(ctx context.Context, _ int) {
+		select {
+		case <-replayed:
+		case <-ctx.Done():
+		}
+	}
+	restart()
+	s.waitFor("revision 1 judges during the check", func() bool { return s.revision() == 1 && len(s.Notes()) == 1 })
+	close(replayed)
+	s.waitForWarning("its edit is kept as draft")
+	stop()
+	restart()
+	s.waitForWarning("its edit is kept as draft")
+	all, err := s.ListDrafts(t.Context(), true, 0, 10)
+	if err != nil || len(all) != 1 || s.gate.checks() != 1 || s.history() != 1 {
+		t.Fatalf("got %+v, %v after %d checks; want one draft, checked once", all, err, s.gate.checks())
+	}
+
+	_, err = s.Release(t.Context(), all[0], inspection.Approval{By: "bob", Reason: "a test", Override: true})
+	s.must(err)
+	s.waitFor("the file is the active revision", func() bool { return s.revision() == 2 && len(s.warnings()) == 0 })
+}

@@ -1,0 +1,219 @@
+package release
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"strings"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/replay"
+)
+
+// outcome is a test set, and how the draft fares on it.
+type outcome struct {
+	defects, escapes, lost, missing, unjudged int
+	good, falseCalls                          int
+}
+
+// plant plays test sets and replays of the recipe cups.
+type plant struct {
+	sets    map[string]outcome
+	replays []inspection.Replay
+	kept    []string
+	fails   bool
+}
+
+func (p *plant) Items(_ context.Context, name string) (inspection.TestSet, []inspection.TestItem, error) {
+	o, ok := p.sets[name]
+	if !ok && name != "cups" {
+		return inspection.TestSet{}, nil, inspection.ErrNotFound
+	}
+	return inspection.TestSet{
+		Name:         name,
+		Counts:       map[inspection.TestKind]int{inspection.TestDefect: o.defects},
+		Digest:       fmt.Sprint(o.defects, o.good),
+		DefectDigest: fmt.Sprint(o.defects),
+	}, nil, nil
+}
+
+func (p *plant) List(context.Context, inspection.ReplayQuery) ([]inspection.Replay, error) {
+	return append([]inspection.Replay(nil), p.replays...), nil
+}
+
+func (p *plant) Run(ctx context.Context, req inspection.ReplayRequest) (inspection.Replay, error) {
+	set, _, _ := p.Items(ctx, req.TestSet)
+	r := inspection.Replay{
+		ID:            fmt.Sprint("r", len(p.replays)),
+		ReplayRequest: req,
+		SetDigest:     set.Digest,
+		DefectDigest:  set.DefectDigest,
+		State:         inspection.ReplayFailed,
+	}
+	if p.fails {
+		return r, r.Err()
+	}
+	o := p.sets[req.TestSet]
+	all := inspection.ReplayComparison{Defective: o.defects - o.missing - o.unjudged, Good: o.good}
+	all.Draft.Escapes.Count = o.escapes
+	all.Draft.FalseCalls = inspection.Rate{Count: o.falseCalls, Of: o.good}
+	r.State = inspection.ReplayDone
+	r.Report = &inspection.ReplayReport{Lost: o.lost, Unjudged: o.unjudged, All: all, Unseen: all}
+	p.replays = append(p.replays, r)
+	return r, nil
+}
+
+func (p *plant) Images(
+	context.Context,
+	string,
+	...inspection.ReplayImageState,
+) iter.Seq2[inspection.ReplayImage, error] {
+	return func(yield func(inspection.ReplayImage, error) bool) {
+		var all []inspection.ReplayImage
+		for i := range p.sets["cups"].lost {
+			pass := &inspection.Judgement{Verdict: inspection.Pass}
+			all = append(all, inspection.ReplayImage{Serial: fmt.Sprint("S-", i), Draft: pass})
+		}
+		for range p.sets["cups"].unjudged {
+			all = append(all, inspection.ReplayImage{State: inspection.ReplayUnjudged})
+		}
+		for _, im := range all {
+			if im.Truth = inspection.TruthDefective; !yield(im, nil) {
+				return
+			}
+		}
+	}
+}
+
+func (p *plant) Keep(_ context.Context, id string) error {
+	p.kept = append(p.kept, id)
+	return nil
+}
+
+func trialWith(rule *inspection.ReleaseRule) inspection.Trial {
+	return inspection.Trial{
+		Draft:  inspection.Setup{Recipe: &inspection.Recipe{Name: "cups", Digest: "new"}},
+		Active: inspection.Setup{Recipe: &inspection.Recipe{Name: "cups", Digest: "old"}},
+		Rule:   rule,
+	}
+}
+
+// replay is what a person does before a release.
+func (p *plant) replay(t *testing.T, sets ...string) {
+	for _, name := range sets {
+		req := replay.RequestFor("d", trialWith(nil))
+		req.TestSet = name
+		_, _ = p.Run(t.Context(), req)
+	}
+}
+
+func (p *plant) check(
+	t *testing.T,
+	rule *inspection.ReleaseRule,
+	who access.Principal,
+	a inspection.Approval,
+) (inspection.Consent, error) {
+	d := inspection.Draft{ID: "d", Author: "ann", Authenticated: true}
+	return New(p, p).Check(access.WithCaller(t.Context(), who), d, []inspection.Trial{trialWith(rule)}, a)
+}
+
+var (
+	strict = &inspection.ReleaseRule{MaxFalseCalls: 0.05}
+	bob    = access.Principal{Name: "bob", Role: access.Engineer}
+	clean  = outcome{defects: 3, good: 20, falseCalls: 1}
+)
+
+func TestGateObjects(t *testing.T) {
+	type sets = map[string]outcome
+	for name, c := range map[string]struct {
+		rule     *inspection.ReleaseRule
+		sets     sets
+		replayed string
+		want     string // in the refusal; empty: it passes
+	}{
+		"no rule, all called":        {nil, sets{"cups": clean}, "", ""},
+		"no rule, an old escape":     {nil, sets{"cups": {defects: 3, escapes: 1}}, "", ""},
+		"no rule, new escapes":       {nil, sets{"cups": {defects: 3, lost: 2}}, "", "2 confirmed defects (S-0, S-1)"},
+		"no rule, a defect unjudged": {nil, sets{"cups": {defects: 3, unjudged: 1}}, "", "could not judge 1"},
+		"no report":                  {strict, sets{"cups": clean}, "", "run 'assay replay d'"},
+		"at the limit":               {strict, sets{"cups": clean}, "cups", ""},
+		"false calls":                {strict, sets{"cups": {defects: 3, good: 19, falseCalls: 1}}, "cups", "5% false"},
+		"an escape":                  {strict, sets{"cups": {defects: 3, good: 9, escapes: 1}}, "cups", "allows 0 escapes"},
+		"a defect without image":     {strict, sets{"cups": {defects: 3, good: 9, missing: 1}}, "cups", "have no image"},
+		"no defects":                 {strict, sets{"cups": {good: 9}}, "cups", "a report with defects"},
+		"no good images":             {strict, sets{"cups": {defects: 3}}, "cups", "has a good image"},
+		"an easy set beside a hard one": {
+			strict, sets{"cups:easy": clean, "cups:hard": {defects: 3, escapes: 1}}, "cups:hard cups:easy", "cups:hard",
+		},
+		"an easy set instead of the own": {
+			strict, sets{"cups:easy": clean, "cups": {defects: 3, escapes: 1}}, "cups:easy", "of test set cups:",
+		},
+		"allowed escapes are still stated": {
+			&inspection.ReleaseRule{MaxEscapes: 1, MaxFalseCalls: 1},
+			sets{"cups": {defects: 3, escapes: 1, lost: 1}},
+			"cups", "1 confirmed defect (",
+		},
+	} {
+		p := &plant{sets: c.sets}
+		p.replay(t, strings.Fields(c.replayed)...)
+		consent, err := p.check(t, c.rule, bob, inspection.Approval{})
+		_, held := errors.AsType[*inspection.HeldError](err)
+		switch {
+		case c.want != "" && (!held || !strings.Contains(err.Error(), c.want)):
+			t.Errorf("%s: got %v, want a refusal with %q", name, err, c.want)
+		case c.want == "" && (err != nil || len(consent.Reports) != 1 || len(p.kept) != 1 || len(p.replays) != 1):
+			t.Errorf("%s: got %+v, %v after %d replays; want one report, kept", name, consent, err, len(p.replays))
+		}
+	}
+}
+
+func TestEscapeAfterTheReportCounts(t *testing.T) {
+	p := &plant{sets: map[string]outcome{"cups": clean}}
+	p.replay(t, "cups")
+	p.sets["cups"] = outcome{defects: 4, escapes: 1, good: 20}
+	if _, err := p.check(t, strict, bob, inspection.Approval{}); err == nil || len(p.replays) != 2 {
+		t.Errorf("got %v after %d replays, want a refusal by a new report", err, len(p.replays))
+	}
+}
+
+func TestFailedReplayIsNoConsent(t *testing.T) {
+	p := &plant{sets: map[string]outcome{"cups": clean}, fails: true}
+	if _, err := p.check(t, nil, bob, inspection.Approval{}); !errors.Is(err, inspection.ErrRefused) {
+		t.Errorf("got %v, want a refusal", err)
+	}
+}
+
+func TestWhoMayRelease(t *testing.T) {
+	other := &inspection.ReleaseRule{MaxFalseCalls: 1, OtherApprover: true}
+	losing := outcome{defects: 3, escapes: 1, lost: 1}
+	override := inspection.Approval{Override: true}
+	ann := access.Principal{Name: "Ann", Role: access.Engineer}
+	admin := access.Principal{Name: "ann", Role: access.Admin}
+	for name, c := range map[string]struct {
+		rule       *inspection.ReleaseRule
+		set        outcome
+		who        access.Principal
+		approval   inspection.Approval
+		want       error
+		overridden int
+	}{
+		"another engineer":      {other, clean, bob, inspection.Approval{}, nil, 0},
+		"the author, as bob":    {other, clean, ann, inspection.Approval{By: "bob"}, inspection.ErrRefused, 0},
+		"a local caller":        {other, clean, access.Principal{Role: access.Local}, inspection.Approval{By: "bob"}, inspection.ErrRefused, 0},
+		"a file":                {strict, clean, access.Principal{}, inspection.Approval{Unattended: true}, inspection.ErrRefused, 0},
+		"an engineer, the rule": {other, losing, bob, override, inspection.ErrForbidden, 0},
+		"an engineer, a defect": {nil, losing, bob, override, nil, 1},
+		"an admin, the rule":    {other, losing, admin, override, nil, 3},
+		"a needless override":   {other, clean, bob, override, nil, 0},
+	} {
+		p := &plant{sets: map[string]outcome{"cups": c.set}}
+		p.replay(t, "cups")
+		consent, err := p.check(t, c.rule, c.who, c.approval)
+		if !errors.Is(err, c.want) || len(consent.Overridden) != c.overridden {
+			t.Errorf("%s: got %+v, %v; want %v and %d overridden", name, consent, err, c.want, c.overridden)
+		}
+	}
+}

@@ -1,0 +1,33 @@
+import { afterEach, expect, test, vi } from 'vitest'
+import { api } from '../src/thresholds/api.ts'
+import type { GetScoresResponse } from '../src/wire.gen.ts'
+
+afterEach(() => vi.unstubAllGlobals())
+
+const report = {
+  recipe: { name: 'r', digest: 'd' },
+  model: { digest: 'm' },
+  classes: [{ class: '*' }],
+} as GetScoresResponse
+
+// An admin who accepts a missed defect must not override a release rule without knowing.
+test.each([
+  { byRule: false, accepted: true, overrides: [false, true] },
+  { byRule: false, accepted: false, overrides: [false] },
+  { byRule: true, accepted: true, overrides: [false] },
+])('a refused save is overridden only as accepted: %j', async ({ byRule, accepted, overrides }) => {
+  const held = { draft: '0123456789ab', byRule, lost: 1 }
+  const sent: boolean[] = []
+  vi.stubGlobal('fetch', (_: string, init: { body: string }) => {
+    const { override } = JSON.parse(init.body) as { override: boolean }
+    sent.push(override)
+    return override
+      ? Response.json({ revision: 2 })
+      : Response.json({ message: 'refused', held }, { status: 409 })
+  })
+  const outcome = await api
+    .save(report, { reviewAt: 0.9, rejectAt: 2 }, 'eve', 'why', accepted)
+    .catch((error: unknown) => error)
+  expect(sent).toEqual(overrides)
+  expect(outcome).toMatchObject(overrides.includes(true) ? { revision: 2 } : { held })
+})
