@@ -3400,6 +3400,509 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Release draft
+  /v1/testsets:
+    get:
+      tags:
+        - TestSets
+      description: Returns the sets that have an item.
+      operationId: listTestSets
+      parameters:
+        - name: recipe
+          in: query
+          description: 'Empty: all recipes.'
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListTestSetsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List test sets
+  /v1/testsets/{name}:
+    get:
+      tags:
+        - TestSets
+      description: Returns a set with a page of its items, escapes and defects first.
+      operationId: getTestSet
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+        - name: page_size
+          in: query
+          description: 1 to 1000; 0 means 100.
+          schema:
+            type: integer
+            format: int32
+            minimum: 0
+            maximum: 1000
+        - name: page_token
+          in: query
+          schema:
+            type: string
+        - name: kind
+          in: query
+          description: 'Only items of this kind: escape, defect, false_call, good or undecided.'
+          schema:
+            type: string
+        - name: missing
+          in: query
+          description: Only items whose image is not kept.
+          schema:
+            type: boolean
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GetTestSetResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get test set
+  /v1/testsets/{name}/items/{id}/image:
+    get:
+      tags:
+        - TestSets
+      description: Returns an item's image as it was received.
+      operationId: getTestImage
+      parameters:
+        - name: name
+          in: path
+          description: The test set's name.
+          required: true
+          schema:
+            type: string
+        - name: id
+          in: path
+          description: 'The item''s id: 32 hexadecimal digits.'
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            image/jpeg:
+              schema:
+                type: string
+                format: binary
+            image/png:
+              schema:
+                type: string
+                format: binary
+            application/octet-stream:
+              schema:
+                type: string
+                format: binary
+          headers:
+            X-Image-Width:
+              description: Of a raw image, in px.
+              schema:
+                type: integer
+            X-Image-Height:
+              description: Of a raw image, in px.
+              schema:
+                type: integer
+            X-Image-Stride:
+              description: Of a raw image, in bytes.
+              schema:
+                type: integer
+            X-Image-Pixel-Format:
+              description: 'Of a raw image: its PFNC code, in hexadecimal.'
+              schema:
+                type: string
+        "206":
+          description: The requested range.
+          content:
+            image/jpeg:
+              schema:
+                type: string
+                format: binary
+            image/png:
+              schema:
+                type: string
+                format: binary
+            application/octet-stream:
+              schema:
+                type: string
+                format: binary
+        "304":
+          description: The image has that ETag.
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "410":
+          description: The retention policy has deleted the image.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "416":
+          description: The range is outside the image.
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "422":
+          description: The image cannot be decoded.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get test image
+  /v1/testsets/{name}/items/{id}/view:
+    get:
+      tags:
+        - TestSets
+      description: Returns an item's image, or a crop of it, as JPEG.
+      operationId: getTestImageView
+      parameters:
+        - name: name
+          in: path
+          description: The test set's name.
+          required: true
+          schema:
+            type: string
+        - name: id
+          in: path
+          description: 'The item''s id: 32 hexadecimal digits.'
+          required: true
+          schema:
+            type: string
+        - name: width
+          in: query
+          description: The greatest width in px, 1 to 4096. The image is never enlarged.
+          schema:
+            type: integer
+            format: int32
+            minimum: 1
+            maximum: 4096
+        - name: box
+          in: query
+          description: 'The crop in px of the image: x1,y1,x2,y2. Default: the whole image.'
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            image/jpeg:
+              schema:
+                type: string
+                format: binary
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "410":
+          description: The retention policy has deleted the image.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "422":
+          description: The image cannot be decoded.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get test image view
+  /v1/testsets/{name}/items/{id}/tiles/{level}/{place}:
+    get:
+      tags:
+        - TestSets
+      description: Returns a tile of 512 px of an item's image as JPEG, numbered as in Deep Zoom.
+      operationId: getTestImageTile
+      parameters:
+        - name: name
+          in: path
+          description: The test set's name.
+          required: true
+          schema:
+            type: string
+        - name: id
+          in: path
+          description: 'The item''s id: 32 hexadecimal digits.'
+          required: true
+          schema:
+            type: string
+        - name: level
+          in: path
+          description: Level 0 is one pixel, and the highest has the image's own pixels.
+          required: true
+          schema:
+            type: integer
+            format: int32
+            minimum: 0
+        - name: place
+          in: path
+          description: COLUMN_ROW, counted from 0, such as 2_0.
+          required: true
+          schema:
+            type: string
+            pattern: ^[0-9]+_[0-9]+$
+      responses:
+        "200":
+          description: OK
+          content:
+            image/jpeg:
+              schema:
+                type: string
+                format: binary
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "410":
+          description: The retention policy has deleted the image.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "422":
+          description: The image cannot be decoded.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get test image tile
+  /v1/testsets/{name}/results:
+    post:
+      tags:
+        - TestSets
+      description: Adds decided results to a set, and creates it if needed. The call may be repeated.
+      operationId: addTestResults
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/AddTestResultsRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/AddTestResultsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The set would be too large.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Add test results
+  /v1/testsets/{name}/files:
+    post:
+      tags:
+        - TestSets
+      description: Adds up to 1000 JPEG or PNG files with 1 GiB in all. The call may be repeated.
+      operationId: addTestFiles
+      parameters:
+        - name: name
+          in: path
+          description: The test set's name. It is part of the path.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          multipart/form-data:
+            schema:
+              $ref: '#/components/schemas/TestFilesForm'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/AddTestFilesResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The set would be too large.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Add test files
+  /v1/testsets/{name}/remove:
+    post:
+      tags:
+        - TestSets
+      description: Removes items, all or none. A defective one needs a reason.
+      operationId: removeTestItems
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RemoveTestItemsRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RemoveTestItemsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Remove test items
+  /v1/testsets/{name}/delete:
+    post:
+      tags:
+        - TestSets
+      description: Removes all items of a set. A defective one needs a reason.
+      operationId: deleteTestSet
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/DeleteTestSetRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/DeleteTestSetResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Delete test set
   /v1/products:
     get:
       tags:
@@ -4102,6 +4605,42 @@ components:
         - ACTIVATION_ACTION_ADD
         - ACTIVATION_ACTION_REMOVE
       type: string
+    AddTestFilesResponse:
+      type: object
+      properties:
+        addition:
+          allOf:
+            - $ref: '#/components/schemas/TestSetAddition'
+          nullable: true
+      required:
+        - addition
+    AddTestResultsRequest:
+      type: object
+      properties:
+        results:
+          type: array
+          items:
+            type: string
+          description: Up to 10,000 result ids.
+        filter:
+          allOf:
+            - $ref: '#/components/schemas/ResultFilter'
+          description: The decided results that pass it, 10,000 at most. Its recipe is that of the set, unless it names one.
+        by:
+          type: string
+          description: The requester's name. With a credential, its name is recorded instead.
+        reason:
+          type: string
+      description: Give either results or filter.
+    AddTestResultsResponse:
+      type: object
+      properties:
+        addition:
+          allOf:
+            - $ref: '#/components/schemas/TestSetAddition'
+          nullable: true
+      required:
+        - addition
     Alarm:
       type: object
       properties:
@@ -5101,6 +5640,22 @@ components:
         - falseCalls
         - real
         - missed
+    DeleteTestSetRequest:
+      type: object
+      properties:
+        by:
+          type: string
+          description: The requester's name. With a credential, its name is recorded instead.
+        reason:
+          type: string
+    DeleteTestSetResponse:
+      type: object
+      properties:
+        removed:
+          type: integer
+          format: int32
+      required:
+        - removed
     Device:
       type: object
       properties:
@@ -5690,6 +6245,24 @@ components:
             $ref: '#/components/schemas/SettingsSection'
       required:
         - sections
+    GetTestSetResponse:
+      type: object
+      properties:
+        set:
+          allOf:
+            - $ref: '#/components/schemas/TestSet'
+          nullable: true
+        items:
+          type: array
+          items:
+            $ref: '#/components/schemas/TestItem'
+        nextPageToken:
+          type: string
+          description: Empty at the end.
+      required:
+        - set
+        - items
+        - nextPageToken
     GoodImageResponse:
       type: object
       properties:
@@ -6425,6 +6998,15 @@ components:
           description: The latest first.
       required:
         - revisions
+    ListTestSetsResponse:
+      type: object
+      properties:
+        sets:
+          type: array
+          items:
+            $ref: '#/components/schemas/TestSet'
+      required:
+        - sets
     Load:
       type: object
       properties:
@@ -7380,6 +7962,29 @@ components:
     RemoveModelResponse:
       type: object
       properties: {}
+    RemoveTestItemsRequest:
+      type: object
+      properties:
+        items:
+          type: array
+          items:
+            type: string
+          description: The ids of the items.
+        by:
+          type: string
+          description: The requester's name. With a credential, its name is recorded instead.
+        reason:
+          type: string
+      required:
+        - items
+    RemoveTestItemsResponse:
+      type: object
+      properties:
+        removed:
+          type: integer
+          format: int32
+      required:
+        - removed
     Repair:
       type: object
       properties:
@@ -7827,6 +8432,69 @@ components:
             - $ref: '#/components/schemas/QueueStatus'
           description: 'With status=true: at the start and after changes, at most once a second.'
       description: The data of each server-sent event, by its name.
+    ResultFilter:
+      type: object
+      properties:
+        serial:
+          type: string
+        runId:
+          type: string
+        lot:
+          type: string
+        workOrder:
+          type: string
+        line:
+          type: string
+        station:
+          type: string
+        camera:
+          type: string
+        session:
+          type: string
+        product:
+          type: string
+        recipe:
+          type: string
+        model:
+          type: string
+          description: A model's name.
+        modelVersion:
+          type: string
+        verdicts:
+          type: array
+          items:
+            $ref: '#/components/schemas/Verdict'
+          description: Effective verdicts; empty means all.
+        defectClass:
+          type: string
+          description: A called defect of this class in any judgement.
+        from:
+          type: string
+          description: 'By time of receipt: from inclusive, to exclusive.'
+          format: date-time
+        to:
+          type: string
+          format: date-time
+        simulated:
+          $ref: '#/components/schemas/Simulated'
+        open:
+          type: boolean
+          description: 'Only results that await review: the whole frame has no disposition, and either a called defect has none, or the verdict is neither PASS nor an operator''s. Superseded runs are left out.'
+        lines:
+          type: array
+          items:
+            type: string
+          description: 'Restricts to these lines, in addition to `line`. Empty: all.'
+        held:
+          type: boolean
+          description: 'Only results that wait for an engineer: their last whole-frame disposition is inconclusive.'
+        decided:
+          type: boolean
+          description: Only results with a disposition that was not withdrawn.
+        flagged:
+          type: boolean
+          description: Only results that are not PASS, are spot checks, or ever had a disposition. A watch with it sees results enter and leave the queue.
+      description: Empty fields match everything. All set fields must match.
     RetireRecipeRequest:
       type: object
       properties:
@@ -8264,6 +8932,16 @@ components:
       required:
         - revision
         - yaml
+    Simulated:
+      description: |-
+        Whether a query returns simulated results.
+
+        - `SIMULATED_UNSPECIFIED`: Simulated results are left out.
+      enum:
+        - SIMULATED_UNSPECIFIED
+        - SIMULATED_ONLY
+        - SIMULATED_INCLUDE
+      type: string
     Source:
       description: |-
         The origin of a verdict.
@@ -8517,6 +9195,226 @@ components:
         - name
         - sha256
         - data
+    TestCounts:
+      type: object
+      properties:
+        escapes:
+          type: integer
+          format: int32
+        defects:
+          type: integer
+          format: int32
+        falseCalls:
+          type: integer
+          format: int32
+        good:
+          type: integer
+          format: int32
+        undecided:
+          type: integer
+          format: int32
+      description: Numbers of items by kind.
+      required:
+        - escapes
+        - defects
+        - falseCalls
+        - good
+        - undecided
+    TestFilesForm:
+      type: object
+      properties:
+        good:
+          type: array
+          items:
+            type: string
+            format: binary
+          description: Images of good parts.
+        defect:
+          type: array
+          items:
+            type: string
+            format: binary
+          description: Images of defective parts.
+        view:
+          type: string
+          description: As in the frames that the files stand for; both may be empty.
+        reference:
+          type: string
+        by:
+          type: string
+          description: The requester's name. A credential's name replaces it.
+        reason:
+          type: string
+    TestItem:
+      type: object
+      properties:
+        id:
+          type: string
+          description: The result's id, or the first 32 digits of a file's SHA-256.
+        kind:
+          $ref: '#/components/schemas/TestKind'
+        result:
+          type: string
+          description: Empty for a file. Retention may have deleted the result.
+        file:
+          type: string
+          description: The name of a file; empty for a result.
+        key:
+          allOf:
+            - $ref: '#/components/schemas/FrameKey'
+          description: Absent for a file.
+          nullable: true
+        view:
+          type: string
+        reference:
+          type: string
+        serial:
+          type: string
+        lot:
+          type: string
+        image:
+          allOf:
+            - $ref: '#/components/schemas/ImageInfo'
+          description: 'The set''s own copy. PENDING: it is not copied yet. LOST: it was gone before.'
+          nullable: true
+        missing:
+          type: string
+          description: Why the image is not kept.
+        class:
+          type: string
+          description: Of the defect, if a person named exactly one.
+        boxes:
+          type: array
+          items:
+            $ref: '#/components/schemas/Box'
+          description: Around confirmed and missed defects, px of the frame.
+        pinned:
+          type: boolean
+          description: A person added it, so no limit drops it.
+        by:
+          type: string
+          description: Who added it, or made the last decision on it.
+        at:
+          type: string
+          format: date-time
+          nullable: true
+      required:
+        - id
+        - kind
+        - result
+        - file
+        - key
+        - view
+        - reference
+        - serial
+        - lot
+        - image
+        - missing
+        - class
+        - boxes
+        - pinned
+        - by
+        - at
+    TestKind:
+      description: |-
+        Why an image is in a test set.
+
+        - `TEST_KIND_ESCAPE`: Defective, and it passed on the line.
+        - `TEST_KIND_DEFECT`: Defective: a confirmed call, or a file.
+        - `TEST_KIND_FALSE_CALL`: Good, and it was called on the line.
+        - `TEST_KIND_GOOD`: Good: a PASS that somebody checked, or a file.
+        - `TEST_KIND_UNDECIDED`: A person added it, and its decision was withdrawn since.
+      enum:
+        - TEST_KIND_UNSPECIFIED
+        - TEST_KIND_ESCAPE
+        - TEST_KIND_DEFECT
+        - TEST_KIND_FALSE_CALL
+        - TEST_KIND_GOOD
+        - TEST_KIND_UNDECIDED
+      type: string
+    TestSet:
+      type: object
+      properties:
+        name:
+          type: string
+        recipe:
+          type: string
+        own:
+          type: boolean
+          description: It grows by itself.
+        counts:
+          allOf:
+            - $ref: '#/components/schemas/TestCounts'
+          description: All items, also those without image.
+          nullable: true
+        missing:
+          type: integer
+          description: Items whose image is gone, or not copied yet.
+          format: int32
+        bytes:
+          type: string
+          description: Of the kept images.
+          pattern: ^-?[0-9]+$
+          example: "17"
+        dropped:
+          allOf:
+            - $ref: '#/components/schemas/TestCounts'
+          description: What the limits of an own set have dropped so far.
+          nullable: true
+        digest:
+          type: string
+          description: Changes with each item, its truth and the presence of its image.
+        defectDigest:
+          type: string
+          description: The same for the defective items alone.
+      description: For a credential that is limited to lines, all but dropped leaves out the results of other lines.
+      required:
+        - name
+        - recipe
+        - own
+        - counts
+        - missing
+        - bytes
+        - dropped
+        - digest
+        - defectDigest
+    TestSetAddition:
+      type: object
+      properties:
+        added:
+          type: integer
+          format: int32
+        known:
+          type: integer
+          description: Were in the set already.
+          format: int32
+        noTruth:
+          type: integer
+          description: Results that were left out, because no individual decision says what their image shows.
+          format: int32
+        missing:
+          type: array
+          items:
+            type: string
+          description: Ids of added results whose image is not kept.
+        rejected:
+          type: array
+          items:
+            type: string
+          description: One sentence for each file that was left out.
+        set:
+          allOf:
+            - $ref: '#/components/schemas/TestSet'
+          description: Afterwards.
+          nullable: true
+      description: The outcome of adding results or files.
+      required:
+        - added
+        - known
+        - noTruth
+        - missing
+        - rejected
+        - set
     ThresholdOutcome:
       type: object
       properties:
@@ -8907,6 +9805,8 @@ tags:
     name: Models
   - description: Changes of recipes and model versions that are live nowhere yet.
     name: Drafts
+  - description: Images with their truth, on which drafts are replayed. A recipe's own set has the recipe's name, and grows with the operators' decisions. Any other set is named RECIPE:LABEL.
+    name: TestSets
   - description: Models that are taught from good images, and improved with operator decisions.
     name: Products
   - description: Logins of the review page. A program uses an API key instead.

@@ -99,6 +99,7 @@ func addCommands(a *cli.App, root *cobra.Command) {
 		recipes.ThresholdsCommand(a),
 		recipes.TemplateCommand(a),
 		replays.Command(a),
+		results.TestSetsCommand(a),
 		evalcmd.Command(a),
 	)
 	group("Access",

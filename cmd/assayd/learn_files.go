@@ -63,11 +63,7 @@ func (l learnFlags) learnFromFiles(
 }
 
 func sendFile(send func(*assayv1.LearnFromFilesRequest) error, f *assayv1.LabelledFile, im inspection.Image) error {
-	f.Format = proto.FromImageFormat(im.Format)
-	f.PixelFormat = uint32(im.PixelFormat)
-	f.Width = uint32(im.Width)
-	f.Height = uint32(im.Height)
-	f.Stride = uint32(im.Stride)
+	f = proto.FromLabelledImage(f, im)
 	if err := send(&assayv1.LearnFromFilesRequest{Message: &assayv1.LearnFromFilesRequest_File{File: f}}); err != nil {
 		return err
 	}

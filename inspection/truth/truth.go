@@ -1,5 +1,5 @@
 // Package truth derives ground truth from the dispositions of a result. Bulk decisions and withdrawn dispositions
-// give none, and neither does a PASS that nobody looked at.
+// give none, and neither do master parts or a PASS that nobody looked at.
 package truth
 
 import (
@@ -27,6 +27,7 @@ func Of(r inspection.Result) Frame {
 	all := inspection.IndividualDispositions(r.Dispositions)
 	f := Frame{Truth: inspection.TruthUndecided, Defects: Defects(&r)}
 	switch e := inspection.Effective(r.Judgements, r.Announced, all); {
+	case r.Master: // its serial was bound after the decision
 	case e.Verdict == inspection.Fail && e.Source == inspection.SourceOperator:
 		f.Truth = inspection.TruthDefective
 	case len(all) > 0 && e.Verdict == inspection.Pass && r.Effective.Verdict == inspection.Pass:

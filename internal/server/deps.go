@@ -77,6 +77,7 @@ type Deps struct {
 	Thresholds   api.Thresholds   // nil: no scores are shown
 	Replays      api.Replays      // nil: nothing is replayed
 	TypicalImage api.TypicalImage // nil: no model has one
+	TestSets     api.TestSets     // nil: there are none
 	Served       oip.Models       // nil: no Open Inference Protocol
 
 	Settings api.Settings // nil: the plant's settings are not served

@@ -47,6 +47,7 @@ func startDescribedServer(t *testing.T) (*testServer, map[string]describedOperat
 	ts := startServerWith(t, nil, func(deps *server.Deps) {
 		deps.Products = struct{ products }{}
 		deps.Drafts = struct{ api.Drafts }{}
+		deps.TestSets = struct{ api.TestSets }{}
 		deps.Thresholds = struct{ api.Thresholds }{}
 		deps.Settings = struct{ api.Settings }{}
 		deps.Access = adminKeys{}

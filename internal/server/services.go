@@ -138,6 +138,17 @@ func (w *wiring) recipeServices(jobs *api.JobService) []service {
 			Errors:        w.errs,
 		})
 	}
+	if w.deps.TestSets != nil {
+		all = append(all, &api.TestSetService{
+			Sets:          w.deps.TestSets,
+			Catalog:       w.deps.Catalog,
+			MaxImageBytes: int64(w.cfg.MaxFrameBytes),
+			MaxPixels:     w.cfg.MaxPixels,
+			Viewer:        w.viewer,
+			Drain:         w.drain,
+			Errors:        w.errs,
+		})
+	}
 	if w.deps.Thresholds != nil {
 		all = append(all, &api.ThresholdService{
 			Thresholds: w.deps.Thresholds,

@@ -1152,6 +1152,186 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/testsets": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List test sets
+         * @description Returns the sets that have an item.
+         */
+        get: operations["listTestSets"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/testsets/{name}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get test set
+         * @description Returns a set with a page of its items, escapes and defects first.
+         */
+        get: operations["getTestSet"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/testsets/{name}/items/{id}/image": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get test image
+         * @description Returns an item's image as it was received.
+         */
+        get: operations["getTestImage"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/testsets/{name}/items/{id}/view": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get test image view
+         * @description Returns an item's image, or a crop of it, as JPEG.
+         */
+        get: operations["getTestImageView"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/testsets/{name}/items/{id}/tiles/{level}/{place}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get test image tile
+         * @description Returns a tile of 512 px of an item's image as JPEG, numbered as in Deep Zoom.
+         */
+        get: operations["getTestImageTile"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/testsets/{name}/results": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Add test results
+         * @description Adds decided results to a set, and creates it if needed. The call may be repeated.
+         */
+        post: operations["addTestResults"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/testsets/{name}/files": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Add test files
+         * @description Adds up to 1000 JPEG or PNG files with 1 GiB in all. The call may be repeated.
+         */
+        post: operations["addTestFiles"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/testsets/{name}/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Remove test items
+         * @description Removes items, all or none. A defective one needs a reason.
+         */
+        post: operations["removeTestItems"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/testsets/{name}/delete": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Delete test set
+         * @description Removes all items of a set. A defective one needs a reason.
+         */
+        post: operations["deleteTestSet"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/products": {
         parameters: {
             query?: never;
@@ -1496,6 +1676,22 @@ export interface components {
          * @enum {string}
          */
         ActivationAction: "ACTIVATION_ACTION_UNSPECIFIED" | "ACTIVATION_ACTION_ACTIVATE" | "ACTIVATION_ACTION_ROLLBACK" | "ACTIVATION_ACTION_DEACTIVATE" | "ACTIVATION_ACTION_ADD" | "ACTIVATION_ACTION_REMOVE";
+        AddTestFilesResponse: {
+            addition: components["schemas"]["TestSetAddition"] | null;
+        };
+        /** @description Give either results or filter. */
+        AddTestResultsRequest: {
+            /** @description Up to 10,000 result ids. */
+            results?: string[];
+            /** @description The decided results that pass it, 10,000 at most. Its recipe is that of the set, unless it names one. */
+            filter?: components["schemas"]["ResultFilter"];
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
+            reason?: string;
+        };
+        AddTestResultsResponse: {
+            addition: components["schemas"]["TestSetAddition"] | null;
+        };
         /** @description An alarm as of one of its two events. */
         Alarm: {
             /** @description A UUID, the same in both events. */
@@ -2045,6 +2241,15 @@ export interface components {
              */
             missed: number;
         };
+        DeleteTestSetRequest: {
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
+            reason?: string;
+        };
+        DeleteTestSetResponse: {
+            /** Format: int32 */
+            removed: number;
+        };
         /** @description A processor or a graphics card of a node, as one execution provider sees it. */
         Device: {
             /** @description As in settings, metrics and results: cpu, cuda:0, webgpu:1, openvino:GPU. */
@@ -2342,6 +2547,12 @@ export interface components {
         };
         GetSettingsResponse: {
             sections: components["schemas"]["SettingsSection"][];
+        };
+        GetTestSetResponse: {
+            set: components["schemas"]["TestSet"] | null;
+            items: components["schemas"]["TestItem"][];
+            /** @description Empty at the end. */
+            nextPageToken: string;
         };
         /** @description The response of GET /v1/results/{id}/good: a good image to compare with. Both fields are empty if there is none. */
         GoodImageResponse: {
@@ -2704,6 +2915,9 @@ export interface components {
         ListSettingsRevisionsResponse: {
             /** @description The latest first. */
             revisions: components["schemas"]["Revision"][];
+        };
+        ListTestSetsResponse: {
+            sets: components["schemas"]["TestSet"][];
         };
         /** @description How busy a node is. */
         Load: {
@@ -3241,6 +3455,17 @@ export interface components {
             otherApprover: boolean;
         };
         RemoveModelResponse: Record<string, never>;
+        RemoveTestItemsRequest: {
+            /** @description The ids of the items. */
+            items: string[];
+            /** @description The requester's name. With a credential, its name is recorded instead. */
+            by?: string;
+            reason?: string;
+        };
+        RemoveTestItemsResponse: {
+            /** Format: int32 */
+            removed: number;
+        };
         Repair: {
             id: string;
             /** @description Who repaired the part. */
@@ -3463,6 +3688,44 @@ export interface components {
             health?: components["schemas"]["Readiness"];
             /** @description With status=true: at the start and after changes, at most once a second. */
             status?: components["schemas"]["QueueStatus"];
+        };
+        /** @description Empty fields match everything. All set fields must match. */
+        ResultFilter: {
+            serial?: string;
+            runId?: string;
+            lot?: string;
+            workOrder?: string;
+            line?: string;
+            station?: string;
+            camera?: string;
+            session?: string;
+            product?: string;
+            recipe?: string;
+            /** @description A model's name. */
+            model?: string;
+            modelVersion?: string;
+            /** @description Effective verdicts; empty means all. */
+            verdicts?: components["schemas"]["Verdict"][];
+            /** @description A called defect of this class in any judgement. */
+            defectClass?: string;
+            /**
+             * Format: date-time
+             * @description By time of receipt: from inclusive, to exclusive.
+             */
+            from?: string;
+            /** Format: date-time */
+            to?: string;
+            simulated?: components["schemas"]["Simulated"];
+            /** @description Only results that await review: the whole frame has no disposition, and either a called defect has none, or the verdict is neither PASS nor an operator's. Superseded runs are left out. */
+            open?: boolean;
+            /** @description Restricts to these lines, in addition to `line`. Empty: all. */
+            lines?: string[];
+            /** @description Only results that wait for an engineer: their last whole-frame disposition is inconclusive. */
+            held?: boolean;
+            /** @description Only results with a disposition that was not withdrawn. */
+            decided?: boolean;
+            /** @description Only results that are not PASS, are spot checks, or ever had a disposition. A watch with it sees results enter and leave the queue. */
+            flagged?: boolean;
         };
         RetireRecipeRequest: {
             /**
@@ -3729,6 +3992,13 @@ export interface components {
             yaml: string;
         };
         /**
+         * @description Whether a query returns simulated results.
+         *
+         *     - `SIMULATED_UNSPECIFIED`: Simulated results are left out.
+         * @enum {string}
+         */
+        Simulated: "SIMULATED_UNSPECIFIED" | "SIMULATED_ONLY" | "SIMULATED_INCLUDE";
+        /**
          * @description The origin of a verdict.
          *
          *     - `SOURCE_FALLBACK`: The node could not judge in time, or at all.
@@ -3878,6 +4148,117 @@ export interface components {
              * @description In a change, it may be left out for an image that any revision has already.
              */
             data: string;
+        };
+        /** @description Numbers of items by kind. */
+        TestCounts: {
+            /** Format: int32 */
+            escapes: number;
+            /** Format: int32 */
+            defects: number;
+            /** Format: int32 */
+            falseCalls: number;
+            /** Format: int32 */
+            good: number;
+            /** Format: int32 */
+            undecided: number;
+        };
+        TestFilesForm: {
+            /** @description Images of good parts. */
+            good?: string[];
+            /** @description Images of defective parts. */
+            defect?: string[];
+            /** @description As in the frames that the files stand for; both may be empty. */
+            view?: string;
+            reference?: string;
+            /** @description The requester's name. A credential's name replaces it. */
+            by?: string;
+            reason?: string;
+        };
+        TestItem: {
+            /** @description The result's id, or the first 32 digits of a file's SHA-256. */
+            id: string;
+            kind: components["schemas"]["TestKind"];
+            /** @description Empty for a file. Retention may have deleted the result. */
+            result: string;
+            /** @description The name of a file; empty for a result. */
+            file: string;
+            /** @description Absent for a file. */
+            key: components["schemas"]["FrameKey"] | null;
+            view: string;
+            reference: string;
+            serial: string;
+            lot: string;
+            /** @description The set's own copy. PENDING: it is not copied yet. LOST: it was gone before. */
+            image: components["schemas"]["ImageInfo"] | null;
+            /** @description Why the image is not kept. */
+            missing: string;
+            /** @description Of the defect, if a person named exactly one. */
+            class: string;
+            /** @description Around confirmed and missed defects, px of the frame. */
+            boxes: components["schemas"]["Box"][];
+            /** @description A person added it, so no limit drops it. */
+            pinned: boolean;
+            /** @description Who added it, or made the last decision on it. */
+            by: string;
+            /** Format: date-time */
+            at: string | null;
+        };
+        /**
+         * @description Why an image is in a test set.
+         *
+         *     - `TEST_KIND_ESCAPE`: Defective, and it passed on the line.
+         *     - `TEST_KIND_DEFECT`: Defective: a confirmed call, or a file.
+         *     - `TEST_KIND_FALSE_CALL`: Good, and it was called on the line.
+         *     - `TEST_KIND_GOOD`: Good: a PASS that somebody checked, or a file.
+         *     - `TEST_KIND_UNDECIDED`: A person added it, and its decision was withdrawn since.
+         * @enum {string}
+         */
+        TestKind: "TEST_KIND_UNSPECIFIED" | "TEST_KIND_ESCAPE" | "TEST_KIND_DEFECT" | "TEST_KIND_FALSE_CALL" | "TEST_KIND_GOOD" | "TEST_KIND_UNDECIDED";
+        /** @description For a credential that is limited to lines, all but dropped leaves out the results of other lines. */
+        TestSet: {
+            name: string;
+            recipe: string;
+            /** @description It grows by itself. */
+            own: boolean;
+            /** @description All items, also those without image. */
+            counts: components["schemas"]["TestCounts"] | null;
+            /**
+             * Format: int32
+             * @description Items whose image is gone, or not copied yet.
+             */
+            missing: number;
+            /**
+             * @description Of the kept images.
+             * @example 17
+             */
+            bytes: string;
+            /** @description What the limits of an own set have dropped so far. */
+            dropped: components["schemas"]["TestCounts"] | null;
+            /** @description Changes with each item, its truth and the presence of its image. */
+            digest: string;
+            /** @description The same for the defective items alone. */
+            defectDigest: string;
+        };
+        /** @description The outcome of adding results or files. */
+        TestSetAddition: {
+            /** Format: int32 */
+            added: number;
+            /**
+             * Format: int32
+             * @description Were in the set already.
+             */
+            known: number;
+            /**
+             * Format: int32
+             * @description Results that were left out, because no individual decision says what their image shows.
+             */
+            noTruth: number;
+            /** @description Ids of added results whose image is not kept. */
+            missing: string[];
+            /** @description One sentence for each file that was left out. */
+            rejected: string[];
+            /** @description Afterwards. */
+            set: components["schemas"]["TestSet"] | null;
         };
         /** @description Parts, by what would have happened to them. */
         ThresholdOutcome: {
@@ -4140,6 +4521,9 @@ export type ActivateProposalRequest = components['schemas']['ActivateProposalReq
 export type ActivateProposalResponse = components['schemas']['ActivateProposalResponse'];
 export type Activation = components['schemas']['Activation'];
 export type ActivationAction = components['schemas']['ActivationAction'];
+export type AddTestFilesResponse = components['schemas']['AddTestFilesResponse'];
+export type AddTestResultsRequest = components['schemas']['AddTestResultsRequest'];
+export type AddTestResultsResponse = components['schemas']['AddTestResultsResponse'];
 export type Alarm = components['schemas']['Alarm'];
 export type AlarmState = components['schemas']['AlarmState'];
 export type Announcement = components['schemas']['Announcement'];
@@ -4180,6 +4564,8 @@ export type CreateProductForm = components['schemas']['CreateProductForm'];
 export type CreateProductResponse = components['schemas']['CreateProductResponse'];
 export type Defect = components['schemas']['Defect'];
 export type DefectCounts = components['schemas']['DefectCounts'];
+export type DeleteTestSetRequest = components['schemas']['DeleteTestSetRequest'];
+export type DeleteTestSetResponse = components['schemas']['DeleteTestSetResponse'];
 export type Device = components['schemas']['Device'];
 export type DeviceState = components['schemas']['DeviceState'];
 export type DiscardDraftRequest = components['schemas']['DiscardDraftRequest'];
@@ -4206,6 +4592,7 @@ export type GetReplayResponse = components['schemas']['GetReplayResponse'];
 export type GetResultResponse = components['schemas']['GetResultResponse'];
 export type GetScoresResponse = components['schemas']['GetScoresResponse'];
 export type GetSettingsResponse = components['schemas']['GetSettingsResponse'];
+export type GetTestSetResponse = components['schemas']['GetTestSetResponse'];
 export type GoodImageResponse = components['schemas']['GoodImageResponse'];
 export type Heatmap = components['schemas']['Heatmap'];
 export type Identity = components['schemas']['Identity'];
@@ -4239,6 +4626,7 @@ export type ListReplayImagesResponse = components['schemas']['ListReplayImagesRe
 export type ListReplaysResponse = components['schemas']['ListReplaysResponse'];
 export type ListResultsResponse = components['schemas']['ListResultsResponse'];
 export type ListSettingsRevisionsResponse = components['schemas']['ListSettingsRevisionsResponse'];
+export type ListTestSetsResponse = components['schemas']['ListTestSetsResponse'];
 export type Load = components['schemas']['Load'];
 export type LoginRequest = components['schemas']['LoginRequest'];
 export type Mask = components['schemas']['Mask'];
@@ -4274,6 +4662,8 @@ export type ReleasePartsRequest = components['schemas']['ReleasePartsRequest'];
 export type ReleasePartsResponse = components['schemas']['ReleasePartsResponse'];
 export type ReleaseRule = components['schemas']['ReleaseRule'];
 export type RemoveModelResponse = components['schemas']['RemoveModelResponse'];
+export type RemoveTestItemsRequest = components['schemas']['RemoveTestItemsRequest'];
+export type RemoveTestItemsResponse = components['schemas']['RemoveTestItemsResponse'];
 export type Repair = components['schemas']['Repair'];
 export type Replay = components['schemas']['Replay'];
 export type ReplayComparison = components['schemas']['ReplayComparison'];
@@ -4287,6 +4677,7 @@ export type ReplaySide = components['schemas']['ReplaySide'];
 export type ReplayState = components['schemas']['ReplayState'];
 export type Result = components['schemas']['Result'];
 export type ResultEvent = components['schemas']['ResultEvent'];
+export type ResultFilter = components['schemas']['ResultFilter'];
 export type RetireRecipeRequest = components['schemas']['RetireRecipeRequest'];
 export type RetireRecipeResponse = components['schemas']['RetireRecipeResponse'];
 export type ReviewedFrames = components['schemas']['ReviewedFrames'];
@@ -4312,6 +4703,7 @@ export type SetSerialResponse = components['schemas']['SetSerialResponse'];
 export type SettingsChange = components['schemas']['SettingsChange'];
 export type SettingsOutcome = components['schemas']['SettingsOutcome'];
 export type SettingsSection = components['schemas']['SettingsSection'];
+export type Simulated = components['schemas']['Simulated'];
 export type Source = components['schemas']['Source'];
 export type StandingFinding = components['schemas']['StandingFinding'];
 export type StartReplayRequest = components['schemas']['StartReplayRequest'];
@@ -4321,6 +4713,12 @@ export type StatsGroup = components['schemas']['StatsGroup'];
 export type StatsReport = components['schemas']['StatsReport'];
 export type StoppedStation = components['schemas']['StoppedStation'];
 export type TemplateFile = components['schemas']['TemplateFile'];
+export type TestCounts = components['schemas']['TestCounts'];
+export type TestFilesForm = components['schemas']['TestFilesForm'];
+export type TestItem = components['schemas']['TestItem'];
+export type TestKind = components['schemas']['TestKind'];
+export type TestSet = components['schemas']['TestSet'];
+export type TestSetAddition = components['schemas']['TestSetAddition'];
 export type ThresholdOutcome = components['schemas']['ThresholdOutcome'];
 export type Thresholds = components['schemas']['Thresholds'];
 export type Timings = components['schemas']['Timings'];
@@ -6861,6 +7259,421 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["ReleaseDraftResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    listTestSets: {
+        parameters: {
+            query?: {
+                /** @description Empty: all recipes. */
+                recipe?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListTestSetsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    getTestSet: {
+        parameters: {
+            query?: {
+                /** @description 1 to 1000; 0 means 100. */
+                page_size?: number;
+                page_token?: string;
+                /** @description Only items of this kind: escape, defect, false_call, good or undecided. */
+                kind?: string;
+                /** @description Only items whose image is not kept. */
+                missing?: boolean;
+            };
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetTestSetResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    getTestImage: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The test set's name. */
+                name: string;
+                /** @description The item's id: 32 hexadecimal digits. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    /** @description Of a raw image, in px. */
+                    "X-Image-Width"?: number;
+                    /** @description Of a raw image, in px. */
+                    "X-Image-Height"?: number;
+                    /** @description Of a raw image, in bytes. */
+                    "X-Image-Stride"?: number;
+                    /** @description Of a raw image: its PFNC code, in hexadecimal. */
+                    "X-Image-Pixel-Format"?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/jpeg": string;
+                    "image/png": string;
+                    "application/octet-stream": string;
+                };
+            };
+            /** @description The requested range. */
+            206: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/jpeg": string;
+                    "image/png": string;
+                    "application/octet-stream": string;
+                };
+            };
+            /** @description The image has that ETag. */
+            304: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The retention policy has deleted the image. */
+            410: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The range is outside the image. */
+            416: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            /** @description The image cannot be decoded. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    getTestImageView: {
+        parameters: {
+            query?: {
+                /** @description The greatest width in px, 1 to 4096. The image is never enlarged. */
+                width?: number;
+                /** @description The crop in px of the image: x1,y1,x2,y2. Default: the whole image. */
+                box?: string;
+            };
+            header?: never;
+            path: {
+                /** @description The test set's name. */
+                name: string;
+                /** @description The item's id: 32 hexadecimal digits. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/jpeg": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The retention policy has deleted the image. */
+            410: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            /** @description The image cannot be decoded. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    getTestImageTile: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The test set's name. */
+                name: string;
+                /** @description The item's id: 32 hexadecimal digits. */
+                id: string;
+                /** @description Level 0 is one pixel, and the highest has the image's own pixels. */
+                level: number;
+                /** @description COLUMN_ROW, counted from 0, such as 2_0. */
+                place: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/jpeg": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The retention policy has deleted the image. */
+            410: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            /** @description The image cannot be decoded. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    addTestResults: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["AddTestResultsRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AddTestResultsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The set would be too large. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    addTestFiles: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The test set's name. It is part of the path. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "multipart/form-data": components["schemas"]["TestFilesForm"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AddTestFilesResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The set would be too large. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    removeTestItems: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RemoveTestItemsRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RemoveTestItemsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    deleteTestSet: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["DeleteTestSetRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DeleteTestSetResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];

@@ -33,7 +33,7 @@ func (s *ResultService) handleImage(w http.ResponseWriter, r *http.Request) {
 	}
 	defer func() { _ = content.Close() }()
 	w.Header().Set("Vary", "Sec-Fetch-Dest")
-	if err := s.checkForBrowser(r, content, info); err != nil {
+	if err := checkForBrowser(r, content, info, s.MaxPixels); err != nil {
 		s.Errors.WriteHTTP(w, r, fmt.Errorf("image of result %s: %w", id, err))
 		return
 	}
@@ -43,7 +43,7 @@ func (s *ResultService) handleImage(w http.ResponseWriter, r *http.Request) {
 
 // checkForBrowser checks signature and size of an image that a browser is about to decode: it picks its decoder by the
 // bytes, whatever Content-Type says. Other clients get the bytes unchecked, as evidence.
-func (s *ResultService) checkForBrowser(r *http.Request, content io.Reader, info inspection.ImageInfo) error {
+func checkForBrowser(r *http.Request, content io.Reader, info inspection.ImageInfo, maxPixels int64) error {
 	dest := r.Header.Get("Sec-Fetch-Dest")
 	download := dest != "image" && info.Format != inspection.FormatJPEG && info.Format != inspection.FormatPNG
 	if dest == "" || download {
@@ -53,7 +53,7 @@ func (s *ResultService) checkForBrowser(r *http.Request, content io.Reader, info
 	if err != nil {
 		return err
 	}
-	return imaging.CheckEncoded(data, imaging.Limits{MaxPixels: int(s.MaxPixels)})
+	return imaging.CheckEncoded(data, imaging.Limits{MaxPixels: int(maxPixels)})
 }
 
 func (s *ResultService) openImage(

@@ -13,7 +13,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// Limits of one LearnFromFiles.
+// Limits of one fileUpload.
 const (
 	maxLabelledFiles = 1000
 	maxLabelledBytes = 1 << 30
@@ -32,60 +32,84 @@ func (s *ProductService) LearnFromFiles(stream learnStream) error {
 }
 
 func (s *ProductService) learnFromFiles(stream learnStream) (*assayv1.LearnResponse, error) {
-	spool, err := os.CreateTemp("", "assay-files-")
+	upload, err := newFileUpload(s.MaxImageBytes)
 	if err != nil {
 		return nil, err
 	}
-	defer spool.Close()
-	if err := os.Remove(spool.Name()); err != nil { // now, so that a crash leaves nothing
+	defer upload.close()
+	header, err := receiveUpload[*assayv1.LearnRequest](upload, stream.Recv)
+	if err != nil {
 		return nil, err
 	}
-	upload := fileUpload{spool: spool, maxImageBytes: s.MaxImageBytes}
-	for {
-		m, err := stream.Recv()
-		if errors.Is(err, io.EOF) {
-			return s.learn(stream.Context(), upload.header, upload.files)
-		}
-		if err == nil {
-			err = upload.add(m)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
+	return s.learn(stream.Context(), header, upload.files)
 }
 
-// fileUpload joins the messages of a LearnFromFiles. The images wait on disk, because the node is inspecting a line.
+// fileUpload collects labelled images. They wait on disk, because the node is inspecting a line.
 type fileUpload struct {
 	spool         *os.File
 	maxImageBytes int64
-	header        *assayv1.LearnRequest
 	files         []inspection.LabelledFile
 	ends          []int64 // of each file in spool
 	start, size   int64   // of the last file, and of spool
 }
 
-func (u *fileUpload) add(m *assayv1.LearnFromFilesRequest) error {
-	n := int64(len(m.GetChunk()))
-	switch {
-	case m.GetHeader() != nil && u.header == nil:
-		u.header = m.GetHeader()
-		return nil
-	case m.GetFile() != nil && u.header != nil:
-		return u.begin(m.GetFile())
+func newFileUpload(maxImageBytes int64) (*fileUpload, error) {
+	spool, err := os.CreateTemp("", "assay-files-")
+	if err != nil {
+		return nil, err
+	}
+	if err := os.Remove(spool.Name()); err != nil { // now, so that a crash leaves nothing
+		return nil, errors.Join(err, spool.Close())
+	}
+	return &fileUpload{spool: spool, maxImageBytes: maxImageBytes}, nil
+}
+
+func (u *fileUpload) close() { _ = u.spool.Close() }
+
+// uploadMessage is a header, a file, or a chunk of the last file.
+type uploadMessage[Header any] interface {
+	GetHeader() Header
+	GetFile() *assayv1.LabelledFile
+	GetChunk() []byte
+}
+
+// receiveUpload reads a stream to its end, and returns its header.
+func receiveUpload[H comparable, M uploadMessage[H]](u *fileUpload, recv func() (M, error)) (header H, _ error) {
+	var none H
+	for {
+		m, err := recv()
+		switch {
+		case errors.Is(err, io.EOF):
+			return header, nil
+		case err != nil:
+		case m.GetHeader() != none && header == none:
+			header = m.GetHeader()
+		case m.GetFile() != nil && header != none:
+			err = u.begin(m.GetFile())
+		default:
+			_, err = u.Write(m.GetChunk())
+		}
+		if err != nil {
+			return none, err
+		}
+	}
+}
+
+// Write adds bytes to the last file.
+func (u *fileUpload) Write(chunk []byte) (int, error) {
+	switch n := int64(len(chunk)); {
 	case n == 0 || len(u.files) == 0:
-		return fmt.Errorf("%w: a message is out of order: send the header, then each file and its chunks",
+		return 0, fmt.Errorf("%w: a message is out of order: send the header, then each file and its chunks",
 			inspection.ErrInvalid)
 	case u.size+n > maxLabelledBytes:
-		return fmt.Errorf("%w: the files have more than 1 GiB: learn them in several rounds", inspection.ErrInvalid)
+		return 0, fmt.Errorf("%w: the files have more than 1 GiB: send them in several rounds", inspection.ErrInvalid)
 	case u.size+n-u.start > u.maxImageBytes:
-		return fmt.Errorf("%w: %s has more than %d bytes: give images as the camera sends them",
+		return 0, fmt.Errorf("%w: %s has more than %d bytes: give images as the camera sends them",
 			inspection.ErrInvalid, u.files[len(u.files)-1].Name, u.maxImageBytes)
 	}
-	u.size += n
+	u.size += int64(len(chunk))
 	u.ends[len(u.ends)-1] = u.size
-	_, err := u.spool.Write(m.GetChunk())
-	return err
+	return u.spool.Write(chunk)
 }
 
 func (u *fileUpload) begin(f *assayv1.LabelledFile) error {

@@ -108,6 +108,11 @@ document:
       ActivateProposalRequest: { required: [version] }
       LoginRequest: { required: [name, password] }
       Readiness: { required: [ready, reasons, warnings] }
+      RemoveTestItemsRequest: { required: [items] }
+      TestFilesForm:
+        properties:
+          good: { items: { format: binary } }
+          defect: { items: { format: binary } }
       CreateProductForm:
         required: [name]
         properties:
@@ -183,7 +188,7 @@ operations:
         content:
           application/json: null
           text/event-stream: { schema: { type: string } }
-  getImage:
+  getImage: &image
     responses:
       "200":
         headers:
@@ -206,6 +211,19 @@ operations:
       "410": *discarded
       "422": *undecodable
   getImageTile: *resultCrop
+  getTestImage: *image
+  getTestImageView: *resultCrop
+  getTestImageTile: *resultCrop
+  addTestResults:
+    responses:
+      "409": &setFull { description: The set would be too large., content: *error }
+  addTestFiles:
+    requestBody:
+      content:
+        application/json: null
+        multipart/form-data: { schema: { $ref: "#/components/schemas/TestFilesForm" } }
+    responses:
+      "409": *setFull
   getTypicalImageView: &crop
     responses:
       "200": *jpeg

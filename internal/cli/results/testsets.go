@@ -1,0 +1,249 @@
+package results
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+type testSetClient = assayv1.TestSetServiceClient
+
+// TestSetsCommand returns `assay testsets`.
+func TestSetsCommand(a *cli.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "testsets [RECIPE]",
+		Short: "List and fill the sets of images on which changes are tested",
+		Long: "A test set holds images with their truth, and its own copy of each. 'assay replay' runs a draft on it.\n" +
+			"Each recipe has a set of its name that grows by itself: escapes, confirmed defects, false calls and\n" +
+			"a sample of checked good parts. Any other set is named RECIPE:LABEL.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay testsets\n" +
+			"  assay testsets show cups --kind escape\n" +
+			"  assay testsets add cups:golden ./samples                  # with good/ and defect/\n" +
+			"  assay testsets add cups:lot-7 --lot LOT-7                 # its decided results",
+		Args: cli.Args(0, 1, "at most a recipe"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			req := &assayv1.ListTestSetsRequest{Recipe: strings.Join(args, "")}
+			return cli.Call(a, cmd, "list test sets", assayv1.NewTestSetServiceClient,
+				func(ctx context.Context, client testSetClient) error {
+					resp, err := client.ListTestSets(ctx, req)
+					if err != nil {
+						return err
+					}
+					return printTestSets(a, resp.GetSets()...)
+				})
+		},
+	}
+	cmd.AddCommand(showTestSetCommand(a), addToTestSetCommand(a), removeTestItemsCommand(a), deleteTestSetCommand(a))
+	return cmd
+}
+
+func printTestSets(a *cli.App, sets ...*assayv1.TestSet) error {
+	var rows [][]string
+	var notes []string
+	for _, s := range sets {
+		if a.JSON {
+			if err := a.PrintProto(s); err != nil {
+				return err
+			}
+		}
+		n := s.GetCounts()
+		rows = append(rows, []string{
+			s.GetName(),
+			fmt.Sprint(n.GetEscapes()),
+			fmt.Sprint(n.GetDefects()),
+			fmt.Sprint(n.GetFalseCalls()),
+			fmt.Sprint(n.GetGood()),
+			fmt.Sprint(s.GetMissing()),
+			fmt.Sprintf("%.1f", float64(s.GetBytes())/(1<<20)),
+		})
+		notes = append(notes, testSetNotes(s)...)
+	}
+	switch {
+	case a.JSON:
+		return nil
+	case len(sets) == 0:
+		fmt.Fprintln(
+			a.Out,
+			"No test set has an image yet. A recipe's own set grows as operators decide on its results.",
+		)
+		return nil
+	}
+	err := a.PrintGrid([]cli.Column{
+		{Name: "SET"},
+		{Name: "ESCAPES"},
+		{Name: "DEFECTS"},
+		{Name: "FALSE CALLS"},
+		{Name: "GOOD"},
+		{Name: "NO IMAGE"},
+		{Name: "MIB"},
+	}, rows)
+	for _, note := range notes {
+		fmt.Fprintln(a.Out, cli.Sanitize(note))
+	}
+	return err
+}
+
+func testSetNotes(s *assayv1.TestSet) (notes []string) {
+	if n := s.GetMissing(); n > 0 {
+		notes = append(notes, fmt.Sprintf("%s: %d without image, which no replay can check: "+
+			"see 'assay testsets show %[1]s --missing'.", s.GetName(), n))
+	}
+	if n := s.GetCounts().GetUndecided(); n > 0 {
+		notes = append(notes, fmt.Sprintf("%s: %d without truth, because the decision was withdrawn.", s.GetName(), n))
+	}
+	if d := s.GetDropped(); d.GetEscapes()+d.GetDefects()+d.GetFalseCalls()+d.GetGood() > 0 {
+		notes = append(notes, fmt.Sprintf("%s is full, and has dropped %d escapes, %d defects, %d false calls and "+
+			"%d good parts. What 'assay testsets add' adds is never dropped.",
+			s.GetName(), d.GetEscapes(), d.GetDefects(), d.GetFalseCalls(), d.GetGood()))
+	}
+	return notes
+}
+
+func showTestSetCommand(a *cli.App) *cobra.Command {
+	req := &assayv1.GetTestSetRequest{PageSize: 1000}
+	cmd := &cobra.Command{
+		Use:     "show SET",
+		Short:   "List the images of a test set",
+		Long:    "List the images of a test set, escapes and defects first.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay testsets show cups --missing",
+		Args:    cli.Args(1, 1, "a test set"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			req.Name = args[0]
+			return cli.Call(a, cmd, "show the test set", assayv1.NewTestSetServiceClient,
+				func(ctx context.Context, client testSetClient) error {
+					var items []*assayv1.TestItem
+					for {
+						resp, err := client.GetTestSet(ctx, req)
+						if err != nil {
+							return err
+						}
+						items = append(items, resp.GetItems()...)
+						if req.PageToken = resp.GetNextPageToken(); req.GetPageToken() == "" {
+							return printTestItems(a, resp.GetSet(), items)
+						}
+					}
+				})
+		},
+	}
+	cmd.Flags().StringVar(&req.Kind, "kind", "", "only these: escape, defect, false_call, good or undecided")
+	cmd.Flags().BoolVar(&req.Missing, "missing", false, "only the items without image")
+	return cmd
+}
+
+func printTestItems(a *cli.App, set *assayv1.TestSet, items []*assayv1.TestItem) error {
+	var rows [][]string
+	for _, it := range items {
+		if a.JSON {
+			if err := a.PrintProto(it); err != nil {
+				return err
+			}
+		}
+		image := cmp.Or(it.GetFile(), it.GetSerial(), "-")
+		if it.GetImage().GetState() != assayv1.ImageState_IMAGE_STATE_KEPT {
+			image += " (no image: " + cmp.Or(it.GetMissing(), "not copied yet") + ")"
+		}
+		how := "decided"
+		if it.GetPinned() {
+			how = "added"
+		}
+		rows = append(rows, []string{
+			it.GetId(),
+			proto.EnumName(it.GetKind()),
+			cli.OrDash(it.GetClass()),
+			cli.FormatTimestamp(it.GetAt()),
+			how + " by " + it.GetBy(),
+			image,
+		})
+	}
+	if a.JSON {
+		return nil
+	}
+	if len(rows) > 0 {
+		err := a.PrintGrid([]cli.Column{
+			{Name: "ITEM"},
+			{Name: "KIND"},
+			{Name: "CLASS", DropPriority: 1},
+			{Name: "TIME", DropPriority: 3},
+			{Name: "FROM", DropPriority: 2},
+			{Name: "SERIAL OR FILE"},
+		}, rows)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintln(a.Out)
+	}
+	return printTestSets(a, set)
+}
+
+func registerAuthor(cmd *cobra.Command, by, reason *string, reasonHelp string) {
+	cmd.Flags().StringVar(by, "by", cli.CurrentUser(), "your name; the name of a credential takes its place")
+	cmd.Flags().StringVar(reason, "reason", "", reasonHelp)
+}
+
+const removalReason = "why, for the audit log (required if an image is defective)"
+
+func removeTestItemsCommand(a *cli.App) *cobra.Command {
+	req := &assayv1.RemoveTestItemsRequest{}
+	cmd := &cobra.Command{
+		Use:   "remove SET ITEM...",
+		Short: "Remove images from a test set",
+		Long: "Remove images from a test set. Their results and decisions stay.\n" +
+			"A result returns to its recipe's own set with the next decision on it.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay testsets remove cups 208f21b5ff2d93c47320dc96cf64a647 --reason \"the crack is on the far side\"",
+		Args:    cli.Args(2, 10_000, "a test set and the ids of its items"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			req.Name = args[0]
+			req.Items = args[1:]
+			return cli.Call(a, cmd, "remove from the test set", assayv1.NewTestSetServiceClient,
+				func(ctx context.Context, client testSetClient) error {
+					resp, err := client.RemoveTestItems(ctx, req)
+					if err != nil {
+						return err
+					}
+					return printRemoved(a, req.GetName(), resp.GetRemoved())
+				})
+		},
+	}
+	registerAuthor(cmd, &req.By, &req.Reason, removalReason)
+	return cmd
+}
+
+func deleteTestSetCommand(a *cli.App) *cobra.Command {
+	req := &assayv1.DeleteTestSetRequest{}
+	cmd := &cobra.Command{
+		Use:   "delete SET",
+		Short: "Remove all images of a test set",
+		Long: "Remove all images of a test set. A recipe's own set then grows again from the next decisions.\n\n" +
+			cli.ExitStatusHelp,
+		Example: "  assay testsets delete cups:lot-7 --reason \"old fixture\"",
+		Args:    cli.Args(1, 1, "a test set"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			req.Name = args[0]
+			return cli.Call(a, cmd, "delete the test set", assayv1.NewTestSetServiceClient,
+				func(ctx context.Context, client testSetClient) error {
+					resp, err := client.DeleteTestSet(ctx, req)
+					if err != nil {
+						return err
+					}
+					return printRemoved(a, req.GetName(), resp.GetRemoved())
+				})
+		},
+	}
+	registerAuthor(cmd, &req.By, &req.Reason, removalReason)
+	return cmd
+}
+
+func printRemoved(a *cli.App, set string, n int32) error {
+	if a.JSON {
+		return a.PrintProto(&assayv1.RemoveTestItemsResponse{Removed: n})
+	}
+	_, err := fmt.Fprintf(a.Out, "Removed %d from test set %s.\n", n, cli.Sanitize(set))
+	return err
+}

@@ -1,0 +1,127 @@
+package api
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"mime/multipart"
+	"net/http"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+type testFilesStream = grpc.ClientStreamingServer[assayv1.AddTestFilesRequest, assayv1.AddTestFilesResponse]
+
+// AddTestFiles implements assayv1.TestSetServiceServer.
+func (s *TestSetService) AddTestFiles(stream testFilesStream) error {
+	resp, err := s.receiveFiles(stream)
+	if err != nil {
+		return s.Errors.Status(stream.Context(), "AddTestFiles", err)
+	}
+	return stream.SendAndClose(resp)
+}
+
+func (s *TestSetService) receiveFiles(stream testFilesStream) (*assayv1.AddTestFilesResponse, error) {
+	upload, err := newFileUpload(s.MaxImageBytes)
+	if err != nil {
+		return nil, err
+	}
+	defer upload.close()
+	header, err := receiveUpload[*assayv1.TestFilesHeader](upload, stream.Recv)
+	if err != nil {
+		return nil, err
+	}
+	return s.addFiles(stream.Context(), header, upload.files)
+}
+
+// handleAddFiles reads a multipart form with the fields of TestFilesHeader, and JPEG or PNG files in good and defect.
+func (s *TestSetService) handleAddFiles(r *http.Request) (*assayv1.AddTestFilesResponse, error) {
+	form, err := r.MultipartReader()
+	if err != nil || r.URL.RawQuery != "" {
+		return nil, fmt.Errorf("%w: send a multipart form, and no parameters in the URL", inspection.ErrInvalid)
+	}
+	upload, err := newFileUpload(s.MaxImageBytes)
+	if err != nil {
+		return nil, err
+	}
+	defer upload.close()
+	h := &assayv1.TestFilesHeader{Name: r.PathValue("name")}
+	texts := map[string]*string{"view": &h.View, "reference": &h.Reference, "by": &h.By, "reason": &h.Reason}
+	for {
+		part, err := form.NextPart()
+		switch {
+		case err == io.EOF: //nolint:errorlint // a form that is cut short gives a wrapped EOF
+			return s.addFiles(r.Context(), h, upload.files)
+		case err != nil:
+			err = fmt.Errorf("%w: the form is not well formed: %w", inspection.ErrInvalid, err)
+		case part.FormName() == "good", part.FormName() == "defect":
+			err = s.spoolPart(upload, part)
+		case texts[part.FormName()] != nil:
+			var text []byte
+			text, err = io.ReadAll(io.LimitReader(part, maxAuthorText+1))
+			*texts[part.FormName()] = string(text)
+			delete(texts, part.FormName())
+		default:
+			err = fmt.Errorf("%w: field %.40q: use good and defect for files, and view, reference, by and reason once",
+				inspection.ErrInvalid, part.FormName())
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (s *TestSetService) spoolPart(upload *fileUpload, part *multipart.Part) error {
+	start := make([]byte, 4)
+	n, _ := io.ReadFull(part, start) // io.Copy reports the error
+	f := &assayv1.LabelledFile{
+		Name:      part.FileName(),
+		Defective: part.FormName() == "defect",
+		Format:    proto.FromImageFormat(inspection.FormatJPEG),
+	}
+	if string(start) == "\x89PNG" {
+		f.Format = proto.FromImageFormat(inspection.FormatPNG)
+	}
+	if err := upload.begin(f); err != nil {
+		return err
+	}
+	_, err := io.Copy(upload, io.MultiReader(bytes.NewReader(start[:n]), part))
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return fmt.Errorf("%w: the form ends within %s", inspection.ErrInvalid, f.GetName())
+	}
+	return err
+}
+
+func (s *TestSetService) addFiles(
+	ctx context.Context,
+	h *assayv1.TestFilesHeader,
+	files []inspection.LabelledFile,
+) (*assayv1.AddTestFilesResponse, error) {
+	c, err := testSetChange(ctx, h, 0)
+	if err = errors.Join(err, s.checkRecipe(c.Set)); err != nil {
+		return nil, err
+	}
+	for i, f := range files { // an image that no replay can read would only make its reports incomplete
+		files[i].Read = func() (inspection.Image, error) {
+			im, err := f.Read()
+			if err == nil {
+				err = im.Validate()
+			}
+			if err == nil {
+				_, err = imaging.ReadHeader(im, imaging.Limits{MaxPixels: int(s.MaxPixels)})
+			}
+			return im, err
+		}
+	}
+	added, err := abortOnDrain(ctx, s.Drain, func(ctx context.Context) (inspection.TestSetAddition, error) {
+		return s.Sets.AddFiles(ctx, c, h.GetView(), h.GetReference(), files)
+	})
+	return &assayv1.AddTestFilesResponse{Addition: proto.FromTestSetAddition(added)}, err
+}
