@@ -50,6 +50,10 @@ demo-assembly: build ## Teach and inspect assemblies at any angle: screws, seal,
 	@scripts/setup.sh codes
 	@. scripts/env.sh; bin/assay-lab assembly $(if $(SEED),--seed $(SEED))
 
+.PHONY: demo-release
+demo-release: build ## A draft is refused, a better one released; an escape is contained; the audit log shows each step
+	@. scripts/env.sh; bin/assay-lab release
+
 .PHONY: demo-cluster
 demo-cluster: build ## Nodes share one camera and a new product, and survive two kills (DEMO_SECONDS=5 ends it early)
 	@scripts/setup.sh postgres

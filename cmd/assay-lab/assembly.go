@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/childnode"
@@ -79,13 +78,7 @@ func runAssembly(ctx context.Context, a *cli.App, o demo.Options, seed uint64) e
 	}
 
 	models := "models.dir=" + filepath.Join(o.Dir, "models")
-	start := time.Now()
-	reportLongWait := func(what string) { // each model passes through the same steps within a second
-		if time.Since(start) > 10*time.Second {
-			demo.ReportWaiting(what)
-		}
-	}
-	node, err := childnode.Start(ctx, program, o.Dir, reportLongWait, models, "inference.measure=0s")
+	node, err := childnode.Start(ctx, program, o.Dir, reportLongWaits(), models, "inference.measure=0s")
 	if err != nil {
 		return err
 	}

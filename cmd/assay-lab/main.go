@@ -1,10 +1,11 @@
-// Command assay-lab runs the large demos: an assembly, a cluster, an SMT line, and a line with an MES. It launches
-// PostgreSQL, mosquitto and RabbitMQ and simulates machines, so it is not packaged.
+// Command assay-lab runs the large demos: an assembly, a cluster, an SMT line, a line with an MES, and a release. It
+// launches PostgreSQL, mosquitto and RabbitMQ and simulates machines, so it is not packaged.
 package main
 
 import (
 	"context"
 	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -36,7 +37,7 @@ func newRoot() *cobra.Command {
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	usage.CheckFlags(root)
-	root.AddCommand(assemblyCommand(a), clusterCommand(a), hermesCommand(a), mesCommand(a))
+	root.AddCommand(assemblyCommand(a), clusterCommand(a), hermesCommand(a), mesCommand(a), releaseCommand(a))
 	return root
 }
 
@@ -86,6 +87,25 @@ func mesCommand(a *cli.App) *cobra.Command {
 		Long: "Run boards through two stations, and check what each connected system receives. MQTT needs\n" +
 			"mosquitto and IPC-CFX needs RabbitMQ; each is left out if it is not installed.\n\n" + exitStatusHelp,
 	})
+}
+
+func releaseCommand(a *cli.App) *cobra.Command {
+	return demoCommand(a, &demo.Options{}, runRelease, &cobra.Command{
+		Use:   "release",
+		Short: "Show a refused draft, a release, an escape, its containment and the audit log",
+		Long: "Run two lots of boards, and change their recipe three times with the commands of assay. The demo\n" +
+			"checks each refusal, what the interlock answers, and the audit log.\n\n" + exitStatusHelp,
+	})
+}
+
+// reportLongWaits says what a node waits for, but only after 10 s: each model passes the same steps within a second.
+func reportLongWaits() func(what string) {
+	start := time.Now()
+	return func(what string) {
+		if time.Since(start) > 10*time.Second {
+			demo.ReportWaiting(what)
+		}
+	}
 }
 
 // demoCommand makes cmd run a demo, and gives it the flags that all demos have.

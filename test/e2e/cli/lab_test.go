@@ -30,6 +30,13 @@ func TestLabClusterLosesNoFrame(t *testing.T) {
 		"lost 0  twice 0  PASS without a model 0", "node-4 has fetched", "All 8 covers were judged without node-1")
 }
 
+// The demo checks each refusal, the interlock and the audit log itself.
+func TestLabReleaseContainsAnEscape(t *testing.T) {
+	t.Parallel()
+	out := runLab(t, []string{"ASSAYD_MODELS__DIR=" + modeltest.Dir(t)}, "release", "--stay", "0")
+	testutil.WantText(t, out, "The interlock refuses all 4 defective boards", "Every check of this demo has passed")
+}
+
 // runLab runs a demo of assay-lab, which must succeed, and returns its output.
 func runLab(t *testing.T, env []string, args ...string) string {
 	t.Helper()
