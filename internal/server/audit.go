@@ -28,6 +28,7 @@ func countDenials(log Audit) apierror.DenialFunc {
 		why := apierror.From(err).Message
 		if wrong, ok := errors.AsType[access.WrongPasswordError](err); ok {
 			who.Name = wrong.Account
+			who.Role = inspection.RoleAnonymous // that of the connection is not the account's
 		}
 		if errors.Is(err, inspection.ErrOtherLine) {
 			why = "the record is of another line than the credential's"

@@ -1,7 +1,6 @@
 package server_test
 
 import (
-	"context"
 	"io"
 	"net/http"
 	"net/http/cookiejar"
@@ -12,7 +11,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -27,29 +25,25 @@ import (
 
 const proxySecret = "a-secret-for-tests-and-nothing-else"
 
-// ssoServer trusts a proxy, and notes the logins that it records.
+// ssoServer trusts a proxy.
 type ssoServer struct {
-	fakeAudit
 	*secureServer
-
-	mu     sync.Mutex
-	logins []string
+	trail fakeAudit
 }
 
-func (s *ssoServer) Record(ctx context.Context, e inspection.AuditEntry) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if who := inspection.ActorOf(ctx); e.Action == "session.login" {
-		s.logins = append(s.logins, who.Name+" "+who.Role+" "+who.From)
-	}
-}
-
-func (s *ssoServer) wantLogins(t *testing.T, want ...string) {
+// wantAudited checks the entries of an action, each as "NAME ROLE ADDRESS".
+func (s *ssoServer) wantAudited(t *testing.T, action string, want ...string) {
 	t.Helper()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !slices.Equal(s.logins, want) {
-		t.Errorf("got the logins %q, want %q", s.logins, want)
+	s.trail.mu.Lock()
+	defer s.trail.mu.Unlock()
+	var got []string
+	for _, e := range s.trail.entries {
+		if e.Action == action {
+			got = append(got, strings.Join(strings.Fields(e.Actor.Name+" "+e.Actor.Role+" "+e.Actor.From), " "))
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("%s: got %q, want %q", action, got, want)
 	}
 }
 
@@ -66,7 +60,7 @@ func startSSOServer(t *testing.T, proxies string, replace ...func(*server.Deps))
 		c.Proxy.Secrets = secrets
 		c.Proxy.WatchLimit = 2 * time.Second
 	}, append(replace, func(deps *server.Deps) {
-		deps.Audit = s
+		deps.Audit = &s.trail
 		deps.SSOGroups = func() []access.Group {
 			return []access.Group{
 				{Name: "admins", Role: access.Admin},
@@ -134,7 +128,8 @@ func TestProxyHeadersNeedAddressAndSecret(t *testing.T) {
 		stranger.wantAnswer(t, "GET /v1/me", "", 403, "listen.proxies", headers...)
 	}
 	stranger.wantAnswer(t, "GET /healthz", "", 403, "listen.proxies", user)
-	stranger.wantLogins(t)
+	stranger.wantAudited(t, "session.login")
+	stranger.wantAudited(t, "access.deny", slices.Repeat([]string{"127.0.0.1"}, 5)...)
 	if resp, body := startServer(t, nil).get(t, "/v1/me", "Remote-User", "anna"); resp.StatusCode != 403 {
 		t.Errorf("a plain port without proxies: got %d %s, want 403", resp.StatusCode, body)
 	}
@@ -156,12 +151,12 @@ func TestProxyHeadersNeedAddressAndSecret(t *testing.T) {
 		"x-proxy-secret", proxySecret, "remote-user", "anna", "remote-groups", "admins")
 	_, err := assayv1.NewNodeServiceClient(s.tlsConn).GetStatus(ctx, &assayv1.GetStatusRequest{})
 	wantCode(t, "gRPC", err, codes.PermissionDenied, "not accepted over gRPC")
-	s.wantLogins(t)
+	s.wantAudited(t, "session.login")
 
 	// The first address is the client's claim, and the last a second proxy.
 	s.wantAnswer(t, "GET /v1/me", "", 200, `"admin"`, secret, user, admins,
 		"X-Forwarded-For: 10.9.9.9, 10.0.0.7", "X-Forwarded-For: 127.0.0.2")
-	s.wantLogins(t, "sso:anna admin 10.0.0.7")
+	s.wantAudited(t, "session.login", "sso:anna admin 10.0.0.7")
 }
 
 func TestIntegrationSingleSignOnBehindNginx(t *testing.T) {
@@ -218,6 +213,7 @@ func TestIntegrationSingleSignOnBehindNginx(t *testing.T) {
 	send("", "GET /", "", 200, "the provider's login", claims...)
 	send("", "GET /v1/me", "", 401, "", claims...)
 	send("bert", "GET /v1/me", "", 403, "none of the groups of sso:bert", claims...)
+	s.wantAudited(t, "access.deny", "sso:bert anonymous 10.0.0.7")
 	const anna = `{"name":"sso:anna","role":"reviewer","lines":["L3"],"sso":true}`
 	first := send("Anna", "GET /v1/me", "", 200, anna, claims...)
 	cookie, _, _ := strings.Cut(first.Get("Set-Cookie"), ";")
@@ -232,12 +228,12 @@ func TestIntegrationSingleSignOnBehindNginx(t *testing.T) {
 	decide := "POST /v1/results/" + strings.Repeat("a", 32) + "/dispositions"
 	body := `{"dispositions": [{"id": "d", "kind": "DISPOSITION_KIND_JUDGED_BAD"}]}` + strings.Repeat(" ", 2<<20)
 	send("Anna", decide, body, 404, "not found", "Sec-Fetch-Site: same-origin")
-	send("Anna", decide, "{}", 403, "cross-origin", "Sec-Fetch-Site: cross-site")
-	send("Anna", decide, "{}", 403, "cross-origin", "Origin: https://elsewhere.example")
+	send("Anna", decide, "{}", 403, "another origin", "Sec-Fetch-Site: cross-site")
+	send("Anna", decide, "{}", 403, "another origin", "Origin: https://elsewhere.example")
 
 	// It returns only because the node ends the stream.
 	send("Anna", "GET /v1/results/watch", "", 200, "event: health")
-	s.wantLogins(t, "sso:anna reviewer 10.0.0.7")
+	s.wantAudited(t, "session.login", "sso:anna reviewer 10.0.0.7")
 }
 
 func TestChangingThePasswordKeepsOnlyTheOwnSession(t *testing.T) {
