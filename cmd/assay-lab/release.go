@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/childnode"
@@ -13,6 +14,8 @@ import (
 
 const (
 	releaseRecipe = "demo-board"
+	// releaseBudget shows in the reports. A busy machine changes no verdict: stored images wait for theirs.
+	releaseBudget = 500 * time.Millisecond
 	releaseRule   = "release: {max_escapes: 0, max_false_calls: 5%, approver: other}\n"
 	// railRegion takes the strip's width in px. The dust lies within the first 72.
 	railRegion = "regions: [{name: rail, kind: exclude, box: [0, 0, %d, 640]}]\n"
@@ -142,7 +145,7 @@ func (p *releasePlant) contain(ctx context.Context) {
 }
 
 func (p *releasePlant) showAudit(ctx context.Context) {
-	p.show(ctx, "bert", succeeds, "audit")
+	p.show(ctx, "bert", succeeds, "audit", "--limit", "15") // without the node's start and the keys
 	p.wantAudited(ctx,
 		"anna draft.save", "anna replay.start", "bert draft.refuse",
 		"anna draft.save", "anna replay.start", "anna draft.refuse", "bert recipe.change",

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/assay-vision/assay/internal/cli/demo"
 	"github.com/assay-vision/assay/internal/synthetic"
 )
 
@@ -46,7 +45,7 @@ func writeReleaseFiles(dir string) error {
 		return err
 	}
 	recipes := filepath.Join(dir, "recipes")
-	if err := demo.WriteRecipe(recipes, series); err != nil {
+	if err := series.WriteRecipe(recipes, releaseRecipe, releaseBudget); err != nil {
 		return err
 	}
 	text, err := os.ReadFile(filepath.Join(recipes, releaseRecipe+".yaml"))
