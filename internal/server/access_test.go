@@ -426,7 +426,7 @@ func TestRevokingAKeyEndsItsStream(t *testing.T) {
 }
 
 // The name that the request states is ignored.
-func TestAuditTrailNamesTheKeyHolder(t *testing.T) {
+func TestAuditLogNamesTheKeyHolder(t *testing.T) {
 	secure := startSecureServer(t)
 	key := secure.createKey(t, access.Principal{Name: "anna", Role: access.Engineer})
 	_, err := assayv1.NewModelServiceClient(secure.tlsConn).

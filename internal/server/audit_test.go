@@ -2,11 +2,24 @@ package server_test
 
 import (
 	"context"
+	"crypto/tls"
+	"fmt"
 	"io"
+	"maps"
+	"net/http"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
 	"sync"
+	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/audit"
+	"github.com/assay-vision/assay/internal/server"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // fakeAudit keeps what is recorded and denied, and has no entries to read.
@@ -38,3 +51,204 @@ func (*fakeAudit) Verify(context.Context, audit.Check) (audit.Report, error) {
 }
 
 func (*fakeAudit) Export(context.Context, uint64, io.Writer) error { return nil }
+
+// take returns the entries since the last call, each as "action subject by name/role".
+func (a *fakeAudit) take() (lines []string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, e := range a.entries {
+		line := fmt.Sprintf("%s %s by %s/%s %s", e.Action, e.Subject, e.Actor.Name, e.Actor.Role, e.Reason)
+		if e.Actor.From != "127.0.0.1" {
+			line += " from " + e.Actor.From
+		}
+		lines = append(lines, strings.TrimSpace(line))
+	}
+	a.entries = nil
+	return lines
+}
+
+func (secure *secureServer) post(t *testing.T, path, body string, cookies ...*http.Cookie) []*http.Cookie {
+	t.Helper()
+	url := "https://" + secure.HTTPAddr() + path
+	req, err := http.NewRequestWithContext(testContext(t), http.MethodPost, url, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range cookies {
+		req.AddCookie(c)
+	}
+	resp, err := secure.client.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	return resp.Cookies()
+}
+
+func TestDenialsReachTheAuditLog(t *testing.T) {
+	log := &fakeAudit{}
+	secure := startSecureServer(t, func(deps *server.Deps) { deps.Audit = log })
+	want := func(lines ...string) {
+		t.Helper()
+		if got := log.take(); !slices.Equal(got, lines) {
+			t.Errorf("got the entries %q, want %q", got, lines)
+		}
+	}
+	anna := access.Principal{Name: "anna", Role: access.Viewer, Lines: []string{"L3"}}
+	viewer := secure.createKey(t, anna)
+	secure.probe(t, "/assay.v1.RecipeService/ApplyRecipe", viewer)
+	secure.probe(t, "POST /v1/recipes", viewer)
+	secure.probe(t, "GET /v1/recipes", viewer)
+	secure.probe(t, "GET /v1/job?line=L4&station=A", viewer)
+	secure.probe(t, "GET /v1/recipes", "assay_x")
+	want("access.deny ApplyRecipe by anna/viewer", "access.deny POST /v1/recipes by anna/viewer",
+		"access.deny GET /v1/job by anna/viewer", "access.deny GET /v1/recipes by /anonymous")
+
+	secure.probe(t, "GET /v1/results/{id}", viewer)
+	want() // it does not exist
+	secure.results.rows = []inspection.Result{{ID: inspection.ResultID(strings.Repeat("a", 32))}}
+	secure.probe(t, "GET /v1/results/{id}", viewer)
+	want("access.deny GET /v1/results/{id} by anna/viewer")
+
+	if err := secure.registry.AddAccount(t.Context(), "test", anna, "her password"); err != nil {
+		t.Fatal(err)
+	}
+	secure.post(t, "/v1/login", `{"name": "her password", "password": "anna"}`)
+	secure.post(t, "/v1/login", `{"name": "anna", "password": "wrong"}`)
+	session := secure.post(t, "/v1/login", `{"name": "anna", "password": "her password"}`)
+	secure.post(t, "/v1/logout", "", session...)
+	secure.post(t, "/v1/logout", "", session...)
+	want("access.deny POST /v1/login by /anonymous", "access.deny POST /v1/login by anna/anonymous",
+		"session.login anna by anna/viewer", "session.logout anna by anna/viewer")
+
+	admin := withKey(testContext(t), secure.createKey(t, access.Principal{Name: "root", Role: access.Admin}))
+	certificates := assayv1.NewCertificateServiceClient(secure.tlsConn)
+	issued, err := certificates.IssueCertificate(admin, &assayv1.IssueCertificateRequest{
+		Certificate: &assayv1.Certificate{Name: "cam", Role: "camera"},
+	})
+	if err == nil {
+		_, err = certificates.RevokeCertificate(
+			admin,
+			&assayv1.RevokeCertificateRequest{Certificate: "cam", Reason: "stolen"},
+		)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	pair, err := tls.X509KeyPair([]byte(issued.GetCertificate()), []byte(issued.GetKey()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	thief := secure.client.Transport.(*http.Transport).Clone()
+	thief.TLSClientConfig.Certificates = []tls.Certificate{pair}
+	if resp, err := (&http.Client{Transport: thief}).Get("https://" + secure.HTTPAddr() + "/healthz"); err == nil {
+		resp.Body.Close()
+		t.Fatal("a revoked certificate was accepted")
+	}
+	want(
+		"certificate.issue cam by root/admin",
+		"certificate.revoke cam by root/admin stolen",
+		"access.deny TLS handshake by /",
+	)
+}
+
+// auditedRoutes lists the routes that change something by the action that they record. A gRPC method has its short name.
+var auditedRoutes = map[string][]string{
+	"recipe.change": {
+		"ApplyRecipe", "POST /v1/recipes", "SaveThresholds", "POST /v1/recipes/{name}/thresholds", "POST /v1/products",
+	},
+	"recipe.rollback": {"RollbackRecipe", "POST /v1/recipes/{name}/rollback"},
+	"recipe.retire":   {"RetireRecipe", "POST /v1/recipes/{name}/retire"},
+	"model.add":       {"PushModel", "Learn", "LearnFromFiles", "POST /v1/products/{name}/learn"},
+	"model.activate": {
+		"ActivateModel",
+		"POST /v1/models/{name}/activate",
+		"ActivateProposal",
+		"POST /v1/products/{name}/activate",
+	},
+	"model.rollback":         {"RollbackModel", "POST /v1/models/{name}/rollback"},
+	"model.remove":           {"RemoveModel", "DELETE /v1/models/{name}/versions/{version}"},
+	"settings.change":        {"ApplySettings", "POST /v1/settings", "RollbackSettings", "POST /v1/settings/rollback"},
+	"job.set":                {"SetJob", "PUT /v1/job"},
+	"part.repair":            {"RecordRepair", "POST /v1/repairs"},
+	"part.release":           {"ReleaseParts", "POST /v1/releases"},
+	"part.bind":              {"SetSerial", "POST /v1/parts/{id}/serial"},
+	"consumer.redeliver":     {"Redeliver"},
+	"key.create":             {"CreateKey"},
+	"key.revoke":             {"RevokeKey"},
+	"account.create":         {"CreateAccount"},
+	"account.password":       {"ChangePassword", "POST /v1/password"},
+	"account.remove":         {"RemoveAccount"},
+	"certificate.issue":      {"IssueCertificate"},
+	"certificate.revoke":     {"RevokeCertificate"},
+	"certificate.replace_ca": {"ReplaceCA"},
+	"cluster.invite":         {"Invite"},
+	"cluster.join":           {"JoinCluster"},
+	"cluster.forget":         {"Forget"},
+	"session.login":          {"POST /v1/login"},
+	"session.logout":         {"POST /v1/logout"},
+	"containment.plan":       {"CreateContainment", "POST /v1/containments"},
+	"containment.apply":      {"ApplyContainment", "POST /v1/containments/{id}/apply"},
+	"containment.undo":       {"UndoContainment", "POST /v1/containments/{id}/undo"},
+	"draft.save":             {"SaveDraft", "POST /v1/drafts"},
+	"draft.discard":          {"DiscardDraft", "POST /v1/drafts/{id}/discard"},
+	"draft.release":          {"ReleaseDraft", "POST /v1/drafts/{id}/release"},
+	"replay.start":           {"StartReplay", "POST /v1/replays"},
+	"replay.cancel":          {"CancelReplay", "POST /v1/replays/{id}/cancel"},
+	"testset.add": {
+		"AddTestFiles",
+		"POST /v1/testsets/{name}/files",
+		"AddTestResults",
+		"POST /v1/testsets/{name}/results",
+	},
+	"testset.remove": {"RemoveTestItems", "POST /v1/testsets/{name}/remove"},
+	"testset.delete": {"DeleteTestSet", "POST /v1/testsets/{name}/delete"},
+}
+
+// unauditedRoutes lists the other routes that may write, by the reason for which they record no entry.
+var unauditedRoutes = map[string][]string{
+	"it comes with every part, and is in the record of results": {
+		"Inspect", "Arm", "ForwardArm", "ForwardModbus", "Write",
+	},
+	"a disposition is append-only, and names its operator": {
+		"RecordDispositions", "POST /v1/results/{id}/dispositions", "RecordPartDispositions",
+		"POST /v1/parts/{id}/dispositions", "POST /v1/bulk-decisions/{id}", "DELETE /v1/bulk-decisions/{id}",
+	},
+	"it holds for seconds, and decides nothing": {
+		"PUT /v1/results/{id}/claim", "DELETE /v1/results/{id}/claim", "ReportWaiting",
+	},
+	"it changes nothing": {
+		"Judge", "FetchModelFile", "WarmModel", "ProfileModel", "VerifyAudit", "ServerReflectionInfo",
+	},
+}
+
+func TestEveryChangingRouteIsAudited(t *testing.T) {
+	guide, err := os.ReadFile("../../docs/audit.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for action := range auditedRoutes {
+		if !strings.Contains(string(guide), " "+action) {
+			t.Errorf("docs/audit.md does not list the action %s", action)
+		}
+	}
+	listed := slices.Concat(
+		slices.AppendSeq(slices.Collect(maps.Values(auditedRoutes)), maps.Values(unauditedRoutes))...)
+	onlyReads := regexp.MustCompile(`^GET |^POST /v2/|^/inference\.|/(Get|List|Watch|Export|Check)\w*$`)
+	var routes []string
+	for _, route := range slices.DeleteFunc(server.Routes(), onlyReads.MatchString) {
+		if strings.HasPrefix(route, "/") {
+			route = path.Base(route)
+		}
+		routes = append(routes, route)
+		if !slices.Contains(listed, route) {
+			t.Errorf("%s may change something: record an audit entry and list it in auditedRoutes, "+
+				"or give the reason in unauditedRoutes", route)
+		}
+	}
+	for _, route := range listed {
+		if !slices.Contains(routes, route) {
+			t.Errorf("%s is listed, but is no route that may write", route)
+		}
+	}
+}

@@ -17,7 +17,7 @@ func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
 		key := secure.createKey(t, access.Principal{Name: string(role), Role: role, Lines: []string{"L9"}})
 		for call, right := range secure.Calls() {
 			want := codes.OK
-			if !role.Grants(right) ||
+			if !role.Grants(right) || right == access.Audit ||
 				right == access.Manage && !strings.Contains(strings.ToLower(call), "containment") ||
 				slices.Contains(
 					[]string{"/assay.v1.PartService/Redeliver", "/assay.v1.PartService/ListDeliveries", "GET /metrics"},
