@@ -12,6 +12,7 @@ import (
 
 	"github.com/assay-vision/assay/inference/decode"
 	"github.com/assay-vision/assay/inference/plan"
+	"github.com/assay-vision/assay/inference/schedule"
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -381,4 +382,39 @@ func TestWorkerIsFreeAfterItsReply(t *testing.T) {
 			t.Fatalf("task %d: %v", i, err)
 		}
 	}
+}
+
+// A line whose budget needs all threads gets them while a replay waits, and the replay never takes them from it.
+func TestReplayLeavesAllThreadsToLine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, err := startBatcher(BatcherConfig{Workers: 2, Queue: 8})
+		mustSucceed(t, err)
+		defer b.Close()
+		s := newParallelFake(20*ms, 11*ms)
+		mustSucceed(t, b.SetCurve(s, schedule.Curve{{Size: 1, Expected: 20 * ms, P99: 20 * ms}}))
+		b.SetParallelTime(s, 11*ms)
+		frame := func() {
+			opts := TaskOptions{Deadline: time.Now().Add(15 * ms)}
+			mustSucceed(t, b.Do(context.Background(), s, opts, &fakeTask{number: 1}))
+		}
+		for range 10 {
+			frame()
+		}
+		var replay sync.WaitGroup
+		replay.Go(func() {
+			mustSucceed(
+				t,
+				b.Do(context.Background(), s, TaskOptions{Class: inspection.ClassBulk}, &fakeTask{number: 2}),
+			)
+		})
+		synctest.Wait()
+		if depth := b.depth(); depth != 0 {
+			t.Errorf("the node says that %d samples wait, want none", depth)
+		}
+		frame()
+		replay.Wait()
+		if s.parallelRuns != 11 || len(s.ran) != 12 || s.ran[11][0] != 2 {
+			t.Errorf("got %d runs by all threads of %v, want the line's 11, and then the replay", s.parallelRuns, s.ran)
+		}
+	})
 }
