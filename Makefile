@@ -222,6 +222,10 @@ bench-cluster: setup ## Measure how nodes share their work, and what they cost t
 	@scripts/setup.sh postgres
 	@scripts/bench-cluster.sh
 
+.PHONY: bench-replay
+bench-replay: setup ## Measure a line's frames in time beside a replay, and a replay's speed (BENCH_QUICK=1); 3 minutes
+	@BENCH=replay-beside-line BENCH_PAIRS=$(or $(BENCH_PAIRS),$(if $(BENCH_QUICK),1,3)) BENCH_UNIT=$(or $(BENCH_UNIT),$(if $(BENCH_QUICK),1s,4s)) scripts/bench.sh
+
 .PHONY: bench-record
 bench-record: build ## Measure the shared PostgreSQL beside SQLite: answer time, four writers, interlock, lists; 1 minute
 	@. scripts/env.sh; go test -vet=off ./benchmarks -run '^$$' -bench '^BenchmarkRecord$$' -benchtime 1x

@@ -377,6 +377,9 @@ func (r *Results) Write(dir string) (string, error) {
 	if r.isCluster() {
 		path += "-cluster"
 	}
+	if len(r.Rows) > 0 && strings.HasPrefix(r.Rows[0].ID, "replay-") {
+		path += "-replay"
+	}
 	for _, f := range []struct {
 		ending string
 		write  func(io.Writer) error

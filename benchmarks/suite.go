@@ -63,6 +63,7 @@ type benchmark struct {
 	id      string
 	run     func(context.Context, *suite) error
 	cluster bool // of several nodes: runs only where it is asked for
+	apart   bool // has a make target of its own: runs only where it is asked for
 }
 
 // The names of the benchmarks, as Config.Only and the rows have them.
@@ -73,6 +74,9 @@ const (
 	idMixedDeadlines    = "mixed-deadlines"
 	idCameraCount       = "camera-count"
 	idGPUDeadlines      = "gpu-deadlines"
+	idReplayLine        = "replay-beside-line"
+	idReplayRate        = "replay-rate-beside-line" // further rows of replay-beside-line
+	idReplayIdle        = "replay-idle"
 	idClusterScaling    = "cluster-scaling"
 	idForwardingLatency = "forwarding-latency"
 	idUnequalNodes      = "unequal-nodes"
@@ -89,6 +93,7 @@ func benchmarks() []benchmark {
 		{id: idMixedDeadlines, run: mixedDeadlines},
 		{id: idCameraCount, run: cameraCount},
 		{id: idGPUDeadlines, run: gpuDeadlines},
+		{id: idReplayLine, run: replayBesideLine, apart: true},
 		{id: idClusterScaling, run: clusterScaling, cluster: true},
 		{
 			id:      idForwardingLatency,
@@ -106,7 +111,7 @@ func benchmarks() []benchmark {
 // selected reports whether a benchmark is to run.
 func (c Config) selected(b benchmark) bool {
 	if len(c.Only) == 0 {
-		return !b.cluster
+		return !b.cluster && !b.apart
 	}
 	return slices.ContainsFunc(c.Only, func(id string) bool {
 		return strings.EqualFold(b.id, id)
