@@ -64,6 +64,8 @@ var scenarios = []scenario{
 		run:     logoutSurvivesRestore,
 	},
 	{name: "model-pushed", run: modelPushed},
+	{name: "replay-kill", prepare: slowFaintLine, run: replayKilled},
+	{name: "replay-restart", prepare: slowFaintLine, run: replayRestarted},
 
 	{name: "holder-kill", run: holderKilled},
 	{name: "holder-stop", run: holderStopped},
