@@ -44,7 +44,15 @@ type ReplayRequest struct {
 	Filter *Query `json:"filter,omitempty"`
 	// Items are given images: the test sets' copy if Image.State is ImageKept and there is one, else the result's.
 	Items []TestItem `json:"-"`
+
+	// LiveShare makes it a live replay (shadow mode), of this share of the parts that arrive from now on: 0 to 1. Of
+	// Filter only line, station and lot count; the replay sets its time range. LiveFor is its length; 0: 8 hours.
+	LiveShare float64       `json:"live_share,omitempty"`
+	LiveFor   time.Duration `json:"live_for_ns,omitempty"`
 }
+
+// Live reports whether the replay is of live frames.
+func (r ReplayRequest) Live() bool { return r.LiveShare != 0 }
 
 // ReplayState says whether a replay has ended, and how.
 type ReplayState string
@@ -70,6 +78,7 @@ type Replay struct {
 	Detail         string
 	Listed         bool // Total is final
 	Total, Done    int  // images
+	Skipped        int  // live frames that the draft did not see, because a node had no room for them
 	Kept           bool // a release or a containment cites it, so it is never cleaned up
 	Started, Ended time.Time
 	Report         *ReplayReport // set with ReplayDone
@@ -101,6 +110,9 @@ func (r ReplayRequest) Source() string {
 		add("from", r.Filter.From.UTC().Format(time.RFC3339))
 	}
 	add("to", r.Filter.To.UTC().Format(time.RFC3339))
+	if r.Live() {
+		return fmt.Sprintf("%g %% of the live frames %s", float32(100*r.LiveShare), strings.Join(terms, " "))
+	}
 	return "frames " + strings.Join(terms, " ")
 }
 

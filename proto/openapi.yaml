@@ -4378,11 +4378,108 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List replay images
+  /v1/replays/{id}/images/{result}:
+    get:
+      tags:
+        - Replays
+      description: Returns the image of a changed verdict of a live replay, as it was received.
+      operationId: getReplayImage
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+        - name: result
+          in: path
+          description: The id of the frame's result.
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            image/jpeg:
+              schema:
+                type: string
+                format: binary
+            image/png:
+              schema:
+                type: string
+                format: binary
+            application/octet-stream:
+              schema:
+                type: string
+                format: binary
+          headers:
+            X-Image-Width:
+              description: Of a raw image, in px.
+              schema:
+                type: integer
+            X-Image-Height:
+              description: Of a raw image, in px.
+              schema:
+                type: integer
+            X-Image-Stride:
+              description: Of a raw image, in bytes.
+              schema:
+                type: integer
+            X-Image-Pixel-Format:
+              description: 'Of a raw image: its PFNC code, in hexadecimal.'
+              schema:
+                type: string
+        "206":
+          description: The requested range.
+          content:
+            image/jpeg:
+              schema:
+                type: string
+                format: binary
+            image/png:
+              schema:
+                type: string
+                format: binary
+            application/octet-stream:
+              schema:
+                type: string
+                format: binary
+        "304":
+          description: The image has that ETag.
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "410":
+          description: The retention policy has deleted the image.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "416":
+          description: The range is outside the image.
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "422":
+          description: The image cannot be decoded.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get replay image
   /v1/replays/{id}/cancel:
     post:
       tags:
         - Replays
-      description: Ends a replay without a report. The call may be repeated.
+      description: Ends a replay. Only a live one gets a report. The call may be repeated.
       operationId: cancelReplay
       parameters:
         - name: id
@@ -7007,6 +7104,23 @@ components:
             $ref: '#/components/schemas/TestSet'
       required:
         - sets
+    LiveReplay:
+      type: object
+      properties:
+        share:
+          type: number
+          description: 'Of the parts, up to 1. Default: 1.'
+          format: double
+        length:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: 'At most 30 days. Default: 8 hours.'
+          example: 1.5s
+          nullable: true
+      description: 'Shadow mode: the draft also sees live frames, and changes no verdict.'
+      required:
+        - share
+        - length
     Load:
       type: object
       properties:
@@ -8070,8 +8184,17 @@ components:
         report:
           allOf:
             - $ref: '#/components/schemas/ReplayReport'
-          description: Set once it is done.
+          description: Set once it is done. GetReplay gives that of a live replay with the decisions made until now, and without wait also while it runs.
           nullable: true
+        live:
+          allOf:
+            - $ref: '#/components/schemas/LiveReplay'
+          description: Absent unless it is of live frames.
+          nullable: true
+        skipped:
+          type: integer
+          description: Live frames that the draft did not see, because a node had no room for them. They are not in total.
+          format: int32
       description: One recipe with a draft and without it, on some images.
       required:
         - id
@@ -8093,6 +8216,8 @@ components:
         - startedAt
         - endedAt
         - report
+        - live
+        - skipped
     ReplayComparison:
       type: object
       properties:
@@ -9003,6 +9128,10 @@ components:
         by:
           type: string
           description: Who asks. An authenticated caller's own name is used instead.
+        live:
+          allOf:
+            - $ref: '#/components/schemas/LiveReplay'
+          description: Replays the frames from now on. filter may then limit line, station and lot.
     StartReplayResponse:
       type: object
       properties:

@@ -40,6 +40,10 @@ func FromReplay(r inspection.Replay) *assayv1.Replay {
 		StartedAt:     FromTime(r.Started),
 		EndedAt:       FromTime(r.Ended),
 	}
+	if r.Live() {
+		m.Live = &assayv1.LiveReplay{Share: r.LiveShare, Length: FromDuration(r.Filter.To.Sub(r.Filter.From))}
+		m.Skipped = fromInt(r.Skipped)
+	}
 	if q := r.Filter; q != nil {
 		m.Filter = &assayv1.ReplayFilter{
 			Line:    q.Line,

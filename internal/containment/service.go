@@ -78,7 +78,7 @@ func (s *Service) Plan(ctx context.Context, replays, lines []string, by string) 
 
 // scopeOf returns the frames of a replay, without its recipe.
 func scopeOf(r inspection.Replay, lines []string) (scope inspection.ContainmentScope, err error) {
-	if r.Filter == nil {
+	if r.Filter == nil || r.Live() {
 		return scope, fmt.Errorf("%w: replay %s is not of recorded frames: replay a time range or a lot",
 			inspection.ErrInvalid, r.ID)
 	}

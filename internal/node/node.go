@@ -82,6 +82,8 @@ type Node struct {
 	shared       *sharedRecordCache // nil: there is no shared database
 	certs        *certs.Manager     // nil: only local clients can connect
 
+	liveFrames replay.Tap
+
 	stations *arming.Stations
 	plc      *plc.Server
 
@@ -221,6 +223,7 @@ func (n *Node) openPipeline(context.Context) error {
 	cfg.CommitGroup = c.CommitGroup
 	cfg.KeepSimulated = n.cfg.Images.KeepSimulated
 	cfg.Now = n.store.WallClock
+	cfg.Recorded = n.liveFrames.Recorded
 	coordinator, err := pipeline.New(
 		cfg,
 		n.catalog.WaitForModel(n.inspector()),

@@ -22,6 +22,7 @@ func (n *Node) newReplays(images testset.Images) *replay.Service {
 		Engine:  n.engine,
 		Threads: cmp.Or(n.cfg.Inference.Threads, runtime.GOMAXPROCS(0)),
 		Models:  n.models.Repository(),
+		Tap:     &n.liveFrames,
 		Log:     n.log,
 	})
 }

@@ -49,6 +49,9 @@ func (c *Coordinator) commit(
 	}
 
 	rec.Judgements[len(rec.Judgements)-1].Timings.Commit = took
+	rec.Frame = *frame
+	rec.Image = info
+	rec.Received = received
 	c.metrics.count(j, frame.Simulated)
 	if info.State == inspection.ImagePending {
 		c.images.Keep(PendingImage{

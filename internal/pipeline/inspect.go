@@ -65,6 +65,9 @@ func (c *Coordinator) Inspect(ctx context.Context, job inspection.Job) (inspecti
 				c.abandon(f, err)
 			} else {
 				c.complete(f, rec, false)
+				if c.cfg.Recorded != nil {
+					c.cfg.Recorded(&f.job, rec, f.image)
+				}
 			}
 			c.recordLateJudgement(f, late, err == nil)
 		})

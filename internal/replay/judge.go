@@ -134,6 +134,15 @@ func (r *runner) compare(ctx context.Context, with *setups, im *inspection.Repla
 		return err
 	}
 	defer image.Data.Release()
+	return r.compareImage(ctx, with, im, image)
+}
+
+func (r *runner) compareImage(
+	ctx context.Context,
+	with *setups,
+	im *inspection.ReplayImage,
+	image inspection.Image,
+) error {
 	draft, err := r.inspect(ctx, with.draft, im, image)
 	if err != nil {
 		return err

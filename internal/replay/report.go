@@ -12,23 +12,33 @@ import (
 )
 
 // writeReport ends a replay whose images all have their outcome.
-func (s *Service) writeReport(ctx context.Context, id string) error {
-	var t tally
-	for im, err := range s.Images(ctx, id) {
-		if err != nil {
-			return err
-		}
-		t.add(im)
-	}
-	if err := s.deps.Store.EndReplay(ctx, inspection.Replay{
-		ID:     id,
-		State:  inspection.ReplayDone,
-		Report: t.report(),
-	}); err != nil {
+func (s *Service) writeReport(ctx context.Context, r inspection.Replay, detail string) (err error) {
+	r.State = inspection.ReplayDone
+	r.Detail = detail
+	if r.Report, err = s.report(ctx, r); err != nil {
 		return err
 	}
-	s.deps.Log.Info("replay has ended", "replay", id, "state", inspection.ReplayDone, "images", t.Images)
+	if err := s.deps.Store.EndReplay(ctx, r); err != nil {
+		return err
+	}
+	s.deps.Log.Info("replay has ended", "replay", r.ID, "state", r.State, "images", r.Report.Images)
 	return nil
+}
+
+func (s *Service) report(ctx context.Context, r inspection.Replay) (*inspection.ReplayReport, error) {
+	setTruth, err := s.LaterTruth(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	var t tally
+	for im, err := range s.Images(ctx, r.ID) {
+		if err != nil {
+			return nil, err
+		}
+		setTruth(&im)
+		t.add(im)
+	}
+	return t.report(), nil
 }
 
 // tally sums up images in constant memory. The zero value is empty.

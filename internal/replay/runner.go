@@ -32,12 +32,13 @@ const (
 	retryAfter = time.Second
 )
 
-// runner is this node's share of the work. Only the goroutine of Work uses tasks and recovered.
+// runner is this node's share of the work. Only the goroutine of Work uses tasks, shadows and recovered.
 type runner struct {
 	*Service
 	work      sync.WaitGroup
-	tasks     map[string]*task // by replay
-	recovered bool             // the claims from before this node's start have been given up
+	tasks     map[string]*task   // by replay
+	shadows   map[string]*shadow // by live replay
+	recovered bool               // the claims from before this node's start have been given up
 
 	memory  *semaphore.Weighted // bytes of images in flight
 	claims  atomic.Int32        // in flight
@@ -67,6 +68,8 @@ type task struct {
 // claimed, and frees the drafts. Call it once.
 func (s *Service) Work(ctx context.Context) {
 	r := &runner{Service: s, tasks: map[string]*task{}, memory: semaphore.NewWeighted(maxBytesInFlight)}
+	r.shadows = map[string]*shadow{}
+	defer s.deps.Tap.shadows.Store(nil)
 	r.work.Go(func() { s.deleteOld(ctx) })
 	for failing := false; ctx.Err() == nil; {
 		await := s.watch()
@@ -104,6 +107,7 @@ func (r *runner) dispatch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	running = r.followLive(ctx, running)
 	for id, t := range r.tasks {
 		ended := !slices.ContainsFunc(running, func(p store.RunningReplay) bool { return p.ID == id })
 		if t.claims.Load() == 0 && (ended || time.Since(t.lastClaim) > unloadAfter) {
@@ -265,7 +269,7 @@ func (r *runner) lead(ctx context.Context, p store.RunningReplay) error {
 	defer r.keepLeading(ctx, p.ID)()
 	switch {
 	case p.Listed:
-		return r.writeReport(ctx, p.ID)
+		return r.writeReport(ctx, p.Replay, "")
 	case p.Filter != nil:
 		return r.listFrames(ctx, p)
 	}

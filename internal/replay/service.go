@@ -47,6 +47,7 @@ type Deps struct {
 	Engine      inspection.Inspector // this node's, not the cluster's router
 	Threads     int                  // of the engine
 	Models      *models.Repository
+	Tap         *Tap // gives live replays this node's frames; nil: it has none
 	Log         *slog.Logger
 }
 
@@ -56,6 +57,8 @@ type limits struct {
 	poll       time.Duration // between two looks at the database, only while a replay runs
 	firstPause time.Duration // of an image that is put off; it doubles up to maxWaits times
 	loadWait   time.Duration // for a model that no node can fetch
+	storeLive  time.Duration // between two writes of a live replay's outcomes
+	liveImages int           // at which a live replay ends
 }
 
 const (
@@ -78,11 +81,16 @@ type Service struct {
 
 // New returns a service. This node takes part in replays while Work runs.
 func New(deps Deps) *Service {
+	if deps.Tap == nil {
+		deps.Tap = new(Tap)
+	}
 	return &Service{deps: deps, limits: limits{
 		lease:      15 * time.Second,
 		poll:       250 * time.Millisecond,
 		firstPause: time.Second,
 		loadWait:   2 * time.Minute,
+		storeLive:  time.Second,
+		liveImages: maxLiveImages,
 	}}
 }
 
@@ -176,6 +184,10 @@ func (s *Service) newReplay(
 			inspection.ErrInvalid,
 			r.Recipe(),
 		)
+	case req.Live():
+		var err error
+		r.Filter, err = liveFilter(r)
+		return r, nil, err
 	case req.TestSet != "" && req.Filter != nil, len(req.Items) > 0 && (req.TestSet != "" || req.Filter != nil):
 		return r, nil, fmt.Errorf("%w: a replay has one source: give a test set or a filter", inspection.ErrInvalid)
 	case req.Filter != nil:
@@ -237,9 +249,12 @@ func (s *Service) Run(ctx context.Context, req inspection.ReplayRequest) (inspec
 }
 
 // Cancel ends a replay without a report. The outcomes so far stay. Cancelling twice is no error. The error wraps
-// inspection.ErrNotFound, or ErrRefused if it has ended otherwise.
+// inspection.ErrNotFound, or ErrRefused if it has ended otherwise. A live replay ends with its report.
 func (s *Service) Cancel(ctx context.Context, id, by string) (inspection.Replay, error) {
 	defer s.changed.Notify()
+	if r, err := s.Get(ctx, id); err == nil && r.Live() {
+		return s.stopLive(ctx, r, by)
+	}
 	err := s.deps.Store.EndReplay(ctx, inspection.Replay{ID: id, State: inspection.ReplayCancelled, Detail: "by " + by})
 	if err != nil && !errors.Is(err, inspection.ErrStale) {
 		return inspection.Replay{}, err

@@ -79,6 +79,7 @@ var rules = ruleTable{
 		"/assay.v1.ReplayService/GetReplay", "GET /v1/replays/{id}",
 		"/assay.v1.ReplayService/ListReplays", "GET /v1/replays",
 		"/assay.v1.ReplayService/ListReplayImages", "GET /v1/replays/{id}/images",
+		"GET /v1/replays/{id}/images/{result}",
 	},
 	{access.Read, scopeShared}: {
 		"/assay.v1.RecipeService/ListRecipes",

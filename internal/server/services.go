@@ -127,7 +127,12 @@ func (w *wiring) recipeServices(jobs *api.JobService) []service {
 		})
 	}
 	if w.deps.Replays != nil {
-		all = append(all, &api.ReplayService{Replays: w.deps.Replays, Drain: w.drain, Errors: w.errs})
+		all = append(all, &api.ReplayService{
+			Replays:   w.deps.Replays,
+			Drain:     w.drain,
+			Errors:    w.errs,
+			MaxPixels: w.cfg.MaxPixels,
+		})
 	}
 	if w.deps.Products != nil {
 		all = append(all, &api.ProductService{

@@ -27,6 +27,7 @@ func replayColumns(r *inspection.Replay) []column {
 		{"listed", &r.Listed},
 		{"total", &r.Total},
 		{"done", &r.Done},
+		{"skipped", &r.Skipped},
 		{"kept", &r.Kept},
 		{"started", timeColumn{&r.Started}},
 		{"ended", timeColumn{&r.Ended}},
@@ -183,6 +184,9 @@ func (s *Store) EndReplay(ctx context.Context, r inspection.Replay) error {
 			{"report", string(report)},
 			{"ended", micros(t.w.wall())},
 		}, runningReplay(r.ID)...))
+		if err == nil && r.Live() && r.State == inspection.ReplayDone {
+			return t.audit(inspection.AuditEntry{Action: "replay.stop", Subject: r.ID, Detail: r.Detail})
+		}
 		if err != nil || r.State != inspection.ReplayCancelled {
 			return err
 		}

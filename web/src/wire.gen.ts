@@ -1540,6 +1540,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/replays/{id}/images/{result}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get replay image
+         * @description Returns the image of a changed verdict of a live replay, as it was received.
+         */
+        get: operations["getReplayImage"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/replays/{id}/cancel": {
         parameters: {
             query?: never;
@@ -1551,7 +1571,7 @@ export interface paths {
         put?: never;
         /**
          * Cancel replay
-         * @description Ends a replay without a report. The call may be repeated.
+         * @description Ends a replay. Only a live one gets a report. The call may be repeated.
          */
         post: operations["cancelReplay"];
         delete?: never;
@@ -2919,6 +2939,19 @@ export interface components {
         ListTestSetsResponse: {
             sets: components["schemas"]["TestSet"][];
         };
+        /** @description Shadow mode: the draft also sees live frames, and changes no verdict. */
+        LiveReplay: {
+            /**
+             * Format: double
+             * @description Of the parts, up to 1. Default: 1.
+             */
+            share: number;
+            /**
+             * @description At most 30 days. Default: 8 hours.
+             * @example 1.5s
+             */
+            length: string | null;
+        };
         /** @description How busy a node is. */
         Load: {
             /**
@@ -3512,8 +3545,15 @@ export interface components {
             startedAt: string;
             /** Format: date-time */
             endedAt: string | null;
-            /** @description Set once it is done. */
+            /** @description Set once it is done. GetReplay gives that of a live replay with the decisions made until now, and without wait also while it runs. */
             report: components["schemas"]["ReplayReport"] | null;
+            /** @description Absent unless it is of live frames. */
+            live: components["schemas"]["LiveReplay"] | null;
+            /**
+             * Format: int32
+             * @description Live frames that the draft did not see, because a node had no room for them. They are not in total.
+             */
+            skipped: number;
         };
         ReplayComparison: {
             /** Format: int32 */
@@ -4032,6 +4072,8 @@ export interface components {
             filter?: components["schemas"]["ReplayFilter"];
             /** @description Who asks. An authenticated caller's own name is used instead. */
             by?: string;
+            /** @description Replays the frames from now on. filter may then limit line, station and lot. */
+            live?: components["schemas"]["LiveReplay"];
         };
         StartReplayResponse: {
             /** @description By recipe name. */
@@ -4627,6 +4669,7 @@ export type ListReplaysResponse = components['schemas']['ListReplaysResponse'];
 export type ListResultsResponse = components['schemas']['ListResultsResponse'];
 export type ListSettingsRevisionsResponse = components['schemas']['ListSettingsRevisionsResponse'];
 export type ListTestSetsResponse = components['schemas']['ListTestSetsResponse'];
+export type LiveReplay = components['schemas']['LiveReplay'];
 export type Load = components['schemas']['Load'];
 export type LoginRequest = components['schemas']['LoginRequest'];
 export type Mask = components['schemas']['Mask'];
@@ -8101,6 +8144,90 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
             421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    getReplayImage: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+                /** @description The id of the frame's result. */
+                result: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    /** @description Of a raw image, in px. */
+                    "X-Image-Width"?: number;
+                    /** @description Of a raw image, in px. */
+                    "X-Image-Height"?: number;
+                    /** @description Of a raw image, in bytes. */
+                    "X-Image-Stride"?: number;
+                    /** @description Of a raw image: its PFNC code, in hexadecimal. */
+                    "X-Image-Pixel-Format"?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/jpeg": string;
+                    "image/png": string;
+                    "application/octet-stream": string;
+                };
+            };
+            /** @description The requested range. */
+            206: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/jpeg": string;
+                    "image/png": string;
+                    "application/octet-stream": string;
+                };
+            };
+            /** @description The image has that ETag. */
+            304: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The retention policy has deleted the image. */
+            410: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The range is outside the image. */
+            416: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            /** @description The image cannot be decoded. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
         };

@@ -139,8 +139,9 @@ func cancelCommand(a *cli.App) *cobra.Command {
 	req := &assayv1.CancelReplayRequest{}
 	cmd := &cobra.Command{
 		Use:     "cancel ID",
-		Short:   "End a replay without a report",
-		Long:    "End a replay on all nodes. It gets no report.\n\n" + cli.ExitStatusHelp,
+		Aliases: []string{"stop"},
+		Short:   "End a replay; only a live one gets a report",
+		Long:    "End a replay on all nodes. A live one keeps its report, and any other gets none.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay replay cancel r-5f0c2a91d7",
 		Args:    cli.Args(1, 1, replayArg),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -153,6 +154,14 @@ func cancelCommand(a *cli.App) *cobra.Command {
 					}
 					if a.JSON {
 						return a.PrintProto(resp.GetReplay())
+					}
+					if resp.GetReplay().GetLive() != nil {
+						_, err = fmt.Fprintf(
+							a.Out,
+							"Replay %s has ended. See 'assay replay show %[1]s'.\n",
+							req.GetId(),
+						)
+						return err
 					}
 					_, err = fmt.Fprintf(a.Out, "Replay %s is cancelled after %s images.\n", req.GetId(),
 						progress(resp.GetReplay()))

@@ -34,7 +34,7 @@ type mode func(cmd *cobra.Command) (selected func() bool, run func(context.Conte
 
 // modes returns all modes.
 func modes() []mode {
-	return []mode{containMode}
+	return []mode{containMode, liveMode}
 }
 
 // session is one run of the command.
@@ -63,6 +63,7 @@ func Command(a *cli.App) *cobra.Command {
 		Example: "  assay replay cups.yaml                       # on the recipe's own test set\n" +
 			"  assay replay cups@4 --set cups:golden\n" +
 			"  assay replay cups.yaml --since 8h --line L1\n" +
+			"  assay replay cups.yaml --live --share 10%    # shadow mode\n" +
 			"  assay replay show r-5f0c2a91d7",
 		Args: cli.Args(1, 1, "a draft's id, a recipe file, MODEL@VERSION or the name of a recipe"),
 	}

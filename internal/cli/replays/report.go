@@ -16,6 +16,9 @@ import (
 const imagesInReport = 20
 
 func progress(r *assayv1.Replay) string {
+	if r.GetLive() != nil {
+		return fmt.Sprint(r.GetDone())
+	}
 	if !r.GetListed() {
 		return fmt.Sprintf("%d of %d or more", r.GetDone(), r.GetTotal())
 	}
@@ -43,6 +46,8 @@ func (s *session) print(ctx context.Context, r *assayv1.Replay) error {
 	switch {
 	case noReport != nil:
 		return noReport
+	case r.GetLive() != nil:
+		return s.printLive(ctx, r)
 	case running:
 		fmt.Fprintf(out, "It runs, and has %s images. Follow it with 'assay replay show %s --wait'.\n",
 			progress(r), r.GetId())

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,13 @@ type Replays interface {
 	Wait(ctx context.Context, id string) (inspection.Replay, error)
 	List(ctx context.Context, q inspection.ReplayQuery) ([]inspection.Replay, error)
 	Cancel(ctx context.Context, id, by string) (inspection.Replay, error)
+	WithLiveReport(ctx context.Context, r inspection.Replay) (inspection.Replay, error)
+	LaterTruth(ctx context.Context, r inspection.Replay) (func(*inspection.ReplayImage), error)
+	LiveImage(
+		ctx context.Context,
+		id string,
+		result inspection.ResultID,
+	) (inspection.ImageInfo, inspection.Image, error)
 	ImagePage(
 		ctx context.Context,
 		id string,
@@ -47,6 +55,8 @@ type ReplayService struct {
 	Replays Replays
 	Drain   *transport.Drain
 	Errors  *apierror.Reporter
+
+	MaxPixels int64 // of an image that a browser is given to decode
 }
 
 // Register adds the service and its REST routes.
@@ -63,6 +73,7 @@ func (s *ReplayService) Register(server grpc.ServiceRegistrar, mux transport.Rou
 	mux.Handle("GET /v1/replays", withoutBody(s.Errors, s.handleList))
 	mux.Handle("GET /v1/replays/{id}", longRunning(s.Errors, withoutBody(s.Errors, s.handleGet)))
 	mux.Handle("GET /v1/replays/{id}/images", withoutBody(s.Errors, s.handleImages))
+	mux.HandleFunc("GET /v1/replays/{id}/images/{result}", s.handleImage)
 }
 
 // StartReplay implements assayv1.ReplayServiceServer.
@@ -158,7 +169,10 @@ func (s *ReplayService) start(
 			req.By = by
 			req.TestSet = r.GetTestSet()
 			req.Filter = proto.ToReplayFilter(r.GetFilter())
-			if req.TestSet == "" && req.Filter == nil {
+			if live := r.GetLive(); live != nil {
+				req.LiveShare = cmp.Or(live.GetShare(), 1)
+				req.LiveFor = proto.ToDuration(live.GetLength())
+			} else if req.TestSet == "" && req.Filter == nil {
 				req.TestSet = req.Recipe()
 			}
 			started, err := s.Replays.Start(ctx, req)
@@ -183,6 +197,9 @@ func (s *ReplayService) get(ctx context.Context, r *assayv1.GetReplayRequest) (*
 		_, _ = s.Replays.Wait(waiting, r.GetId()) // Get has the same errors, and the latest progress
 	}
 	replay, err := s.Replays.Get(ctx, r.GetId())
+	if err == nil && (r.GetWait() == nil || replay.State != inspection.ReplayRunning) { // not for each poll
+		replay, err = s.Replays.WithLiveReport(ctx, replay)
+	}
 	return &assayv1.GetReplayResponse{Replay: proto.FromReplay(replay)}, err
 }
 
@@ -230,6 +247,10 @@ func (s *ReplayService) images(
 	if err != nil {
 		return nil, err
 	}
+	setTruth, err := s.Replays.LaterTruth(ctx, replay)
+	if err != nil {
+		return nil, err
+	}
 	var states []inspection.ReplayImageState
 	if r.GetState() != assayv1.ReplayImageState_REPLAY_IMAGE_STATE_UNSPECIFIED {
 		states = append(states, inspection.ReplayImageState(proto.EnumName(r.GetState())))
@@ -238,6 +259,7 @@ func (s *ReplayService) images(
 	resp := &assayv1.ListReplayImagesResponse{}
 	bytes := 0
 	for i, im := range page {
+		setTruth(&im)
 		m := proto.FromReplayImage(im)
 		m.ImagePath = replayImagePath(replay, im)
 		resp.Images = append(resp.Images, m)
@@ -253,6 +275,8 @@ func (s *ReplayService) images(
 func replayImagePath(r inspection.Replay, im inspection.ReplayImage) string {
 	switch {
 	case im.State == inspection.ReplayMissing:
+	case r.Live() && im.Image.State == inspection.ImageKept:
+		return "/v1/replays/" + r.ID + "/images/" + string(im.Result)
 	case r.TestSet != "":
 		return "/v1/testsets/" + url.PathEscape(r.TestSet) + "/items/" + im.Item + "/image"
 	case im.Result != "":

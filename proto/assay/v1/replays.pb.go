@@ -229,7 +229,9 @@ type StartReplayRequest struct {
 	TestSet string        `protobuf:"bytes,3,opt,name=test_set,json=testSet,proto3" json:"test_set,omitempty"`
 	Filter  *ReplayFilter `protobuf:"bytes,4,opt,name=filter,proto3" json:"filter,omitempty"`
 	// Who asks. An authenticated caller's own name is used instead.
-	By            string `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
+	By string `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
+	// Replays the frames from now on. filter may then limit line, station and lot.
+	Live          *LiveReplay `protobuf:"bytes,6,opt,name=live,proto3" json:"live,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -299,6 +301,68 @@ func (x *StartReplayRequest) GetBy() string {
 	return ""
 }
 
+func (x *StartReplayRequest) GetLive() *LiveReplay {
+	if x != nil {
+		return x.Live
+	}
+	return nil
+}
+
+// Shadow mode: the draft also sees live frames, and changes no verdict.
+type LiveReplay struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Of the parts, up to 1. Default: 1.
+	Share float64 `protobuf:"fixed64,1,opt,name=share,proto3" json:"share,omitempty"`
+	// At most 30 days. Default: 8 hours.
+	Length        *durationpb.Duration `protobuf:"bytes,2,opt,name=length,proto3" json:"length,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LiveReplay) Reset() {
+	*x = LiveReplay{}
+	mi := &file_assay_v1_replays_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LiveReplay) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LiveReplay) ProtoMessage() {}
+
+func (x *LiveReplay) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_replays_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LiveReplay.ProtoReflect.Descriptor instead.
+func (*LiveReplay) Descriptor() ([]byte, []int) {
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *LiveReplay) GetShare() float64 {
+	if x != nil {
+		return x.Share
+	}
+	return 0
+}
+
+func (x *LiveReplay) GetLength() *durationpb.Duration {
+	if x != nil {
+		return x.Length
+	}
+	return nil
+}
+
 type StartReplayResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// By recipe name.
@@ -309,7 +373,7 @@ type StartReplayResponse struct {
 
 func (x *StartReplayResponse) Reset() {
 	*x = StartReplayResponse{}
-	mi := &file_assay_v1_replays_proto_msgTypes[2]
+	mi := &file_assay_v1_replays_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -321,7 +385,7 @@ func (x *StartReplayResponse) String() string {
 func (*StartReplayResponse) ProtoMessage() {}
 
 func (x *StartReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[2]
+	mi := &file_assay_v1_replays_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -334,7 +398,7 @@ func (x *StartReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartReplayResponse.ProtoReflect.Descriptor instead.
 func (*StartReplayResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *StartReplayResponse) GetReplays() []*Replay {
@@ -355,7 +419,7 @@ type GetReplayRequest struct {
 
 func (x *GetReplayRequest) Reset() {
 	*x = GetReplayRequest{}
-	mi := &file_assay_v1_replays_proto_msgTypes[3]
+	mi := &file_assay_v1_replays_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -367,7 +431,7 @@ func (x *GetReplayRequest) String() string {
 func (*GetReplayRequest) ProtoMessage() {}
 
 func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[3]
+	mi := &file_assay_v1_replays_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -380,7 +444,7 @@ func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayRequest.ProtoReflect.Descriptor instead.
 func (*GetReplayRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *GetReplayRequest) GetId() string {
@@ -406,7 +470,7 @@ type GetReplayResponse struct {
 
 func (x *GetReplayResponse) Reset() {
 	*x = GetReplayResponse{}
-	mi := &file_assay_v1_replays_proto_msgTypes[4]
+	mi := &file_assay_v1_replays_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -418,7 +482,7 @@ func (x *GetReplayResponse) String() string {
 func (*GetReplayResponse) ProtoMessage() {}
 
 func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[4]
+	mi := &file_assay_v1_replays_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -431,7 +495,7 @@ func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayResponse.ProtoReflect.Descriptor instead.
 func (*GetReplayResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *GetReplayResponse) GetReplay() *Replay {
@@ -456,7 +520,7 @@ type ListReplaysRequest struct {
 
 func (x *ListReplaysRequest) Reset() {
 	*x = ListReplaysRequest{}
-	mi := &file_assay_v1_replays_proto_msgTypes[5]
+	mi := &file_assay_v1_replays_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -468,7 +532,7 @@ func (x *ListReplaysRequest) String() string {
 func (*ListReplaysRequest) ProtoMessage() {}
 
 func (x *ListReplaysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[5]
+	mi := &file_assay_v1_replays_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -481,7 +545,7 @@ func (x *ListReplaysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplaysRequest.ProtoReflect.Descriptor instead.
 func (*ListReplaysRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListReplaysRequest) GetRecipe() string {
@@ -523,7 +587,7 @@ type ListReplaysResponse struct {
 
 func (x *ListReplaysResponse) Reset() {
 	*x = ListReplaysResponse{}
-	mi := &file_assay_v1_replays_proto_msgTypes[6]
+	mi := &file_assay_v1_replays_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -535,7 +599,7 @@ func (x *ListReplaysResponse) String() string {
 func (*ListReplaysResponse) ProtoMessage() {}
 
 func (x *ListReplaysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[6]
+	mi := &file_assay_v1_replays_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -548,7 +612,7 @@ func (x *ListReplaysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplaysResponse.ProtoReflect.Descriptor instead.
 func (*ListReplaysResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListReplaysResponse) GetReplays() []*Replay {
@@ -576,7 +640,7 @@ type CancelReplayRequest struct {
 
 func (x *CancelReplayRequest) Reset() {
 	*x = CancelReplayRequest{}
-	mi := &file_assay_v1_replays_proto_msgTypes[7]
+	mi := &file_assay_v1_replays_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -588,7 +652,7 @@ func (x *CancelReplayRequest) String() string {
 func (*CancelReplayRequest) ProtoMessage() {}
 
 func (x *CancelReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[7]
+	mi := &file_assay_v1_replays_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -601,7 +665,7 @@ func (x *CancelReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelReplayRequest.ProtoReflect.Descriptor instead.
 func (*CancelReplayRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *CancelReplayRequest) GetId() string {
@@ -627,7 +691,7 @@ type CancelReplayResponse struct {
 
 func (x *CancelReplayResponse) Reset() {
 	*x = CancelReplayResponse{}
-	mi := &file_assay_v1_replays_proto_msgTypes[8]
+	mi := &file_assay_v1_replays_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -639,7 +703,7 @@ func (x *CancelReplayResponse) String() string {
 func (*CancelReplayResponse) ProtoMessage() {}
 
 func (x *CancelReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[8]
+	mi := &file_assay_v1_replays_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -652,7 +716,7 @@ func (x *CancelReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelReplayResponse.ProtoReflect.Descriptor instead.
 func (*CancelReplayResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CancelReplayResponse) GetReplay() *Replay {
@@ -677,7 +741,7 @@ type ListReplayImagesRequest struct {
 
 func (x *ListReplayImagesRequest) Reset() {
 	*x = ListReplayImagesRequest{}
-	mi := &file_assay_v1_replays_proto_msgTypes[9]
+	mi := &file_assay_v1_replays_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -689,7 +753,7 @@ func (x *ListReplayImagesRequest) String() string {
 func (*ListReplayImagesRequest) ProtoMessage() {}
 
 func (x *ListReplayImagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[9]
+	mi := &file_assay_v1_replays_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -702,7 +766,7 @@ func (x *ListReplayImagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplayImagesRequest.ProtoReflect.Descriptor instead.
 func (*ListReplayImagesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListReplayImagesRequest) GetId() string {
@@ -745,7 +809,7 @@ type ListReplayImagesResponse struct {
 
 func (x *ListReplayImagesResponse) Reset() {
 	*x = ListReplayImagesResponse{}
-	mi := &file_assay_v1_replays_proto_msgTypes[10]
+	mi := &file_assay_v1_replays_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -757,7 +821,7 @@ func (x *ListReplayImagesResponse) String() string {
 func (*ListReplayImagesResponse) ProtoMessage() {}
 
 func (x *ListReplayImagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[10]
+	mi := &file_assay_v1_replays_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -770,7 +834,7 @@ func (x *ListReplayImagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReplayImagesResponse.ProtoReflect.Descriptor instead.
 func (*ListReplayImagesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListReplayImagesResponse) GetImages() []*ReplayImage {
@@ -799,7 +863,7 @@ type ReplaySide struct {
 
 func (x *ReplaySide) Reset() {
 	*x = ReplaySide{}
-	mi := &file_assay_v1_replays_proto_msgTypes[11]
+	mi := &file_assay_v1_replays_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -811,7 +875,7 @@ func (x *ReplaySide) String() string {
 func (*ReplaySide) ProtoMessage() {}
 
 func (x *ReplaySide) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[11]
+	mi := &file_assay_v1_replays_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -824,7 +888,7 @@ func (x *ReplaySide) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaySide.ProtoReflect.Descriptor instead.
 func (*ReplaySide) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ReplaySide) GetRecipe() *RecipeRef {
@@ -870,15 +934,20 @@ type Replay struct {
 	Kept      bool                   `protobuf:"varint,16,opt,name=kept,proto3" json:"kept,omitempty"`
 	StartedAt *timestamppb.Timestamp `protobuf:"bytes,17,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
 	EndedAt   *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
-	// Set once it is done.
-	Report        *ReplayReport `protobuf:"bytes,19,opt,name=report,proto3" json:"report,omitempty"`
+	// Set once it is done. GetReplay gives that of a live replay with the decisions made until now, and without wait
+	// also while it runs.
+	Report *ReplayReport `protobuf:"bytes,19,opt,name=report,proto3" json:"report,omitempty"`
+	// Absent unless it is of live frames.
+	Live *LiveReplay `protobuf:"bytes,20,opt,name=live,proto3" json:"live,omitempty"`
+	// Live frames that the draft did not see, because a node had no room for them. They are not in total.
+	Skipped       int32 `protobuf:"varint,21,opt,name=skipped,proto3" json:"skipped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Replay) Reset() {
 	*x = Replay{}
-	mi := &file_assay_v1_replays_proto_msgTypes[12]
+	mi := &file_assay_v1_replays_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -890,7 +959,7 @@ func (x *Replay) String() string {
 func (*Replay) ProtoMessage() {}
 
 func (x *Replay) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[12]
+	mi := &file_assay_v1_replays_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -903,7 +972,7 @@ func (x *Replay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replay.ProtoReflect.Descriptor instead.
 func (*Replay) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Replay) GetId() string {
@@ -1039,6 +1108,20 @@ func (x *Replay) GetReport() *ReplayReport {
 	return nil
 }
 
+func (x *Replay) GetLive() *LiveReplay {
+	if x != nil {
+		return x.Live
+	}
+	return nil
+}
+
+func (x *Replay) GetSkipped() int32 {
+	if x != nil {
+		return x.Skipped
+	}
+	return 0
+}
+
 // Counts are of images.
 type ReplayReport struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1062,7 +1145,7 @@ type ReplayReport struct {
 
 func (x *ReplayReport) Reset() {
 	*x = ReplayReport{}
-	mi := &file_assay_v1_replays_proto_msgTypes[13]
+	mi := &file_assay_v1_replays_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1074,7 +1157,7 @@ func (x *ReplayReport) String() string {
 func (*ReplayReport) ProtoMessage() {}
 
 func (x *ReplayReport) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[13]
+	mi := &file_assay_v1_replays_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1087,7 +1170,7 @@ func (x *ReplayReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayReport.ProtoReflect.Descriptor instead.
 func (*ReplayReport) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReplayReport) GetImages() int32 {
@@ -1174,7 +1257,7 @@ type ReplayComparison struct {
 
 func (x *ReplayComparison) Reset() {
 	*x = ReplayComparison{}
-	mi := &file_assay_v1_replays_proto_msgTypes[14]
+	mi := &file_assay_v1_replays_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1186,7 +1269,7 @@ func (x *ReplayComparison) String() string {
 func (*ReplayComparison) ProtoMessage() {}
 
 func (x *ReplayComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[14]
+	mi := &file_assay_v1_replays_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1199,7 +1282,7 @@ func (x *ReplayComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayComparison.ProtoReflect.Descriptor instead.
 func (*ReplayComparison) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReplayComparison) GetGood() int32 {
@@ -1254,7 +1337,7 @@ type ReplayScore struct {
 
 func (x *ReplayScore) Reset() {
 	*x = ReplayScore{}
-	mi := &file_assay_v1_replays_proto_msgTypes[15]
+	mi := &file_assay_v1_replays_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1266,7 +1349,7 @@ func (x *ReplayScore) String() string {
 func (*ReplayScore) ProtoMessage() {}
 
 func (x *ReplayScore) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[15]
+	mi := &file_assay_v1_replays_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1279,7 +1362,7 @@ func (x *ReplayScore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayScore.ProtoReflect.Descriptor instead.
 func (*ReplayScore) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ReplayScore) GetEscapes() *Rate {
@@ -1327,7 +1410,7 @@ type ReplayLatency struct {
 
 func (x *ReplayLatency) Reset() {
 	*x = ReplayLatency{}
-	mi := &file_assay_v1_replays_proto_msgTypes[16]
+	mi := &file_assay_v1_replays_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1339,7 +1422,7 @@ func (x *ReplayLatency) String() string {
 func (*ReplayLatency) ProtoMessage() {}
 
 func (x *ReplayLatency) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[16]
+	mi := &file_assay_v1_replays_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1352,7 +1435,7 @@ func (x *ReplayLatency) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayLatency.ProtoReflect.Descriptor instead.
 func (*ReplayLatency) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReplayLatency) GetImages() int32 {
@@ -1429,7 +1512,7 @@ type ReplayImage struct {
 
 func (x *ReplayImage) Reset() {
 	*x = ReplayImage{}
-	mi := &file_assay_v1_replays_proto_msgTypes[17]
+	mi := &file_assay_v1_replays_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1441,7 +1524,7 @@ func (x *ReplayImage) String() string {
 func (*ReplayImage) ProtoMessage() {}
 
 func (x *ReplayImage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_replays_proto_msgTypes[17]
+	mi := &file_assay_v1_replays_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1454,7 +1537,7 @@ func (x *ReplayImage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayImage.ProtoReflect.Descriptor instead.
 func (*ReplayImage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_replays_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_replays_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ReplayImage) GetName() string {
@@ -1565,13 +1648,18 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x10\n" +
 	"\x03lot\x18\x03 \x01(\tR\x03lot\x12.\n" +
 	"\x04from\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
-	"\x02to\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\"\x9d\x01\n" +
+	"\x02to\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\"\xc7\x01\n" +
 	"\x12StartReplayRequest\x12\x14\n" +
 	"\x05draft\x18\x01 \x01(\tR\x05draft\x12\x16\n" +
 	"\x06recipe\x18\x02 \x01(\tR\x06recipe\x12\x19\n" +
 	"\btest_set\x18\x03 \x01(\tR\atestSet\x12.\n" +
 	"\x06filter\x18\x04 \x01(\v2\x16.assay.v1.ReplayFilterR\x06filter\x12\x0e\n" +
-	"\x02by\x18\x05 \x01(\tR\x02by\"A\n" +
+	"\x02by\x18\x05 \x01(\tR\x02by\x12(\n" +
+	"\x04live\x18\x06 \x01(\v2\x14.assay.v1.LiveReplayR\x04live\"U\n" +
+	"\n" +
+	"LiveReplay\x12\x14\n" +
+	"\x05share\x18\x01 \x01(\x01R\x05share\x121\n" +
+	"\x06length\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x06length\"A\n" +
 	"\x13StartReplayResponse\x12*\n" +
 	"\areplays\x18\x01 \x03(\v2\x10.assay.v1.ReplayR\areplays\"Q\n" +
 	"\x10GetReplayRequest\x12\x0e\n" +
@@ -1605,7 +1693,7 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\n" +
 	"ReplaySide\x12+\n" +
 	"\x06recipe\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x06recipe\x12(\n" +
-	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\"\x83\x05\n" +
+	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\"\xc7\x05\n" +
 	"\x06Replay\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x19\n" +
 	"\bdraft_id\x18\x02 \x01(\tR\adraftId\x12*\n" +
@@ -1627,7 +1715,9 @@ const file_assay_v1_replays_proto_rawDesc = "" +
 	"\n" +
 	"started_at\x18\x11 \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x125\n" +
 	"\bended_at\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\aendedAt\x12.\n" +
-	"\x06report\x18\x13 \x01(\v2\x16.assay.v1.ReplayReportR\x06report\"\xa4\x03\n" +
+	"\x06report\x18\x13 \x01(\v2\x16.assay.v1.ReplayReportR\x06report\x12(\n" +
+	"\x04live\x18\x14 \x01(\v2\x14.assay.v1.LiveReplayR\x04live\x12\x18\n" +
+	"\askipped\x18\x15 \x01(\x05R\askipped\"\xa4\x03\n" +
 	"\fReplayReport\x12\x16\n" +
 	"\x06images\x18\x01 \x01(\x05R\x06images\x12\x18\n" +
 	"\amissing\x18\x02 \x01(\x05R\amissing\x12\x1a\n" +
@@ -1710,88 +1800,92 @@ func file_assay_v1_replays_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_replays_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_replays_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_assay_v1_replays_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_assay_v1_replays_proto_goTypes = []any{
 	(ReplayState)(0),                 // 0: assay.v1.ReplayState
 	(ReplayImageState)(0),            // 1: assay.v1.ReplayImageState
 	(*ReplayFilter)(nil),             // 2: assay.v1.ReplayFilter
 	(*StartReplayRequest)(nil),       // 3: assay.v1.StartReplayRequest
-	(*StartReplayResponse)(nil),      // 4: assay.v1.StartReplayResponse
-	(*GetReplayRequest)(nil),         // 5: assay.v1.GetReplayRequest
-	(*GetReplayResponse)(nil),        // 6: assay.v1.GetReplayResponse
-	(*ListReplaysRequest)(nil),       // 7: assay.v1.ListReplaysRequest
-	(*ListReplaysResponse)(nil),      // 8: assay.v1.ListReplaysResponse
-	(*CancelReplayRequest)(nil),      // 9: assay.v1.CancelReplayRequest
-	(*CancelReplayResponse)(nil),     // 10: assay.v1.CancelReplayResponse
-	(*ListReplayImagesRequest)(nil),  // 11: assay.v1.ListReplayImagesRequest
-	(*ListReplayImagesResponse)(nil), // 12: assay.v1.ListReplayImagesResponse
-	(*ReplaySide)(nil),               // 13: assay.v1.ReplaySide
-	(*Replay)(nil),                   // 14: assay.v1.Replay
-	(*ReplayReport)(nil),             // 15: assay.v1.ReplayReport
-	(*ReplayComparison)(nil),         // 16: assay.v1.ReplayComparison
-	(*ReplayScore)(nil),              // 17: assay.v1.ReplayScore
-	(*ReplayLatency)(nil),            // 18: assay.v1.ReplayLatency
-	(*ReplayImage)(nil),              // 19: assay.v1.ReplayImage
-	(*timestamppb.Timestamp)(nil),    // 20: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 21: google.protobuf.Duration
-	(*RecipeRef)(nil),                // 22: assay.v1.RecipeRef
-	(*ModelRef)(nil),                 // 23: assay.v1.ModelRef
-	(*Rate)(nil),                     // 24: assay.v1.Rate
-	(Truth)(0),                       // 25: assay.v1.Truth
-	(*Judgement)(nil),                // 26: assay.v1.Judgement
+	(*LiveReplay)(nil),               // 4: assay.v1.LiveReplay
+	(*StartReplayResponse)(nil),      // 5: assay.v1.StartReplayResponse
+	(*GetReplayRequest)(nil),         // 6: assay.v1.GetReplayRequest
+	(*GetReplayResponse)(nil),        // 7: assay.v1.GetReplayResponse
+	(*ListReplaysRequest)(nil),       // 8: assay.v1.ListReplaysRequest
+	(*ListReplaysResponse)(nil),      // 9: assay.v1.ListReplaysResponse
+	(*CancelReplayRequest)(nil),      // 10: assay.v1.CancelReplayRequest
+	(*CancelReplayResponse)(nil),     // 11: assay.v1.CancelReplayResponse
+	(*ListReplayImagesRequest)(nil),  // 12: assay.v1.ListReplayImagesRequest
+	(*ListReplayImagesResponse)(nil), // 13: assay.v1.ListReplayImagesResponse
+	(*ReplaySide)(nil),               // 14: assay.v1.ReplaySide
+	(*Replay)(nil),                   // 15: assay.v1.Replay
+	(*ReplayReport)(nil),             // 16: assay.v1.ReplayReport
+	(*ReplayComparison)(nil),         // 17: assay.v1.ReplayComparison
+	(*ReplayScore)(nil),              // 18: assay.v1.ReplayScore
+	(*ReplayLatency)(nil),            // 19: assay.v1.ReplayLatency
+	(*ReplayImage)(nil),              // 20: assay.v1.ReplayImage
+	(*timestamppb.Timestamp)(nil),    // 21: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 22: google.protobuf.Duration
+	(*RecipeRef)(nil),                // 23: assay.v1.RecipeRef
+	(*ModelRef)(nil),                 // 24: assay.v1.ModelRef
+	(*Rate)(nil),                     // 25: assay.v1.Rate
+	(Truth)(0),                       // 26: assay.v1.Truth
+	(*Judgement)(nil),                // 27: assay.v1.Judgement
 }
 var file_assay_v1_replays_proto_depIdxs = []int32{
-	20, // 0: assay.v1.ReplayFilter.from:type_name -> google.protobuf.Timestamp
-	20, // 1: assay.v1.ReplayFilter.to:type_name -> google.protobuf.Timestamp
+	21, // 0: assay.v1.ReplayFilter.from:type_name -> google.protobuf.Timestamp
+	21, // 1: assay.v1.ReplayFilter.to:type_name -> google.protobuf.Timestamp
 	2,  // 2: assay.v1.StartReplayRequest.filter:type_name -> assay.v1.ReplayFilter
-	14, // 3: assay.v1.StartReplayResponse.replays:type_name -> assay.v1.Replay
-	21, // 4: assay.v1.GetReplayRequest.wait:type_name -> google.protobuf.Duration
-	14, // 5: assay.v1.GetReplayResponse.replay:type_name -> assay.v1.Replay
-	14, // 6: assay.v1.ListReplaysResponse.replays:type_name -> assay.v1.Replay
-	14, // 7: assay.v1.CancelReplayResponse.replay:type_name -> assay.v1.Replay
-	1,  // 8: assay.v1.ListReplayImagesRequest.state:type_name -> assay.v1.ReplayImageState
-	19, // 9: assay.v1.ListReplayImagesResponse.images:type_name -> assay.v1.ReplayImage
-	22, // 10: assay.v1.ReplaySide.recipe:type_name -> assay.v1.RecipeRef
-	23, // 11: assay.v1.ReplaySide.model:type_name -> assay.v1.ModelRef
-	13, // 12: assay.v1.Replay.draft:type_name -> assay.v1.ReplaySide
-	13, // 13: assay.v1.Replay.baseline:type_name -> assay.v1.ReplaySide
-	2,  // 14: assay.v1.Replay.filter:type_name -> assay.v1.ReplayFilter
-	0,  // 15: assay.v1.Replay.state:type_name -> assay.v1.ReplayState
-	20, // 16: assay.v1.Replay.started_at:type_name -> google.protobuf.Timestamp
-	20, // 17: assay.v1.Replay.ended_at:type_name -> google.protobuf.Timestamp
-	15, // 18: assay.v1.Replay.report:type_name -> assay.v1.ReplayReport
-	16, // 19: assay.v1.ReplayReport.unseen:type_name -> assay.v1.ReplayComparison
-	16, // 20: assay.v1.ReplayReport.learned:type_name -> assay.v1.ReplayComparison
-	16, // 21: assay.v1.ReplayReport.all:type_name -> assay.v1.ReplayComparison
-	18, // 22: assay.v1.ReplayReport.draft_latency:type_name -> assay.v1.ReplayLatency
-	18, // 23: assay.v1.ReplayReport.baseline_latency:type_name -> assay.v1.ReplayLatency
-	17, // 24: assay.v1.ReplayComparison.draft:type_name -> assay.v1.ReplayScore
-	17, // 25: assay.v1.ReplayComparison.baseline:type_name -> assay.v1.ReplayScore
-	24, // 26: assay.v1.ReplayScore.escapes:type_name -> assay.v1.Rate
-	24, // 27: assay.v1.ReplayScore.false_calls:type_name -> assay.v1.Rate
-	21, // 28: assay.v1.ReplayLatency.p50:type_name -> google.protobuf.Duration
-	21, // 29: assay.v1.ReplayLatency.p99:type_name -> google.protobuf.Duration
-	21, // 30: assay.v1.ReplayLatency.max:type_name -> google.protobuf.Duration
-	21, // 31: assay.v1.ReplayLatency.budget:type_name -> google.protobuf.Duration
-	25, // 32: assay.v1.ReplayImage.truth:type_name -> assay.v1.Truth
-	1,  // 33: assay.v1.ReplayImage.state:type_name -> assay.v1.ReplayImageState
-	26, // 34: assay.v1.ReplayImage.draft:type_name -> assay.v1.Judgement
-	26, // 35: assay.v1.ReplayImage.baseline:type_name -> assay.v1.Judgement
-	3,  // 36: assay.v1.ReplayService.StartReplay:input_type -> assay.v1.StartReplayRequest
-	5,  // 37: assay.v1.ReplayService.GetReplay:input_type -> assay.v1.GetReplayRequest
-	7,  // 38: assay.v1.ReplayService.ListReplays:input_type -> assay.v1.ListReplaysRequest
-	9,  // 39: assay.v1.ReplayService.CancelReplay:input_type -> assay.v1.CancelReplayRequest
-	11, // 40: assay.v1.ReplayService.ListReplayImages:input_type -> assay.v1.ListReplayImagesRequest
-	4,  // 41: assay.v1.ReplayService.StartReplay:output_type -> assay.v1.StartReplayResponse
-	6,  // 42: assay.v1.ReplayService.GetReplay:output_type -> assay.v1.GetReplayResponse
-	8,  // 43: assay.v1.ReplayService.ListReplays:output_type -> assay.v1.ListReplaysResponse
-	10, // 44: assay.v1.ReplayService.CancelReplay:output_type -> assay.v1.CancelReplayResponse
-	12, // 45: assay.v1.ReplayService.ListReplayImages:output_type -> assay.v1.ListReplayImagesResponse
-	41, // [41:46] is the sub-list for method output_type
-	36, // [36:41] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	4,  // 3: assay.v1.StartReplayRequest.live:type_name -> assay.v1.LiveReplay
+	22, // 4: assay.v1.LiveReplay.length:type_name -> google.protobuf.Duration
+	15, // 5: assay.v1.StartReplayResponse.replays:type_name -> assay.v1.Replay
+	22, // 6: assay.v1.GetReplayRequest.wait:type_name -> google.protobuf.Duration
+	15, // 7: assay.v1.GetReplayResponse.replay:type_name -> assay.v1.Replay
+	15, // 8: assay.v1.ListReplaysResponse.replays:type_name -> assay.v1.Replay
+	15, // 9: assay.v1.CancelReplayResponse.replay:type_name -> assay.v1.Replay
+	1,  // 10: assay.v1.ListReplayImagesRequest.state:type_name -> assay.v1.ReplayImageState
+	20, // 11: assay.v1.ListReplayImagesResponse.images:type_name -> assay.v1.ReplayImage
+	23, // 12: assay.v1.ReplaySide.recipe:type_name -> assay.v1.RecipeRef
+	24, // 13: assay.v1.ReplaySide.model:type_name -> assay.v1.ModelRef
+	14, // 14: assay.v1.Replay.draft:type_name -> assay.v1.ReplaySide
+	14, // 15: assay.v1.Replay.baseline:type_name -> assay.v1.ReplaySide
+	2,  // 16: assay.v1.Replay.filter:type_name -> assay.v1.ReplayFilter
+	0,  // 17: assay.v1.Replay.state:type_name -> assay.v1.ReplayState
+	21, // 18: assay.v1.Replay.started_at:type_name -> google.protobuf.Timestamp
+	21, // 19: assay.v1.Replay.ended_at:type_name -> google.protobuf.Timestamp
+	16, // 20: assay.v1.Replay.report:type_name -> assay.v1.ReplayReport
+	4,  // 21: assay.v1.Replay.live:type_name -> assay.v1.LiveReplay
+	17, // 22: assay.v1.ReplayReport.unseen:type_name -> assay.v1.ReplayComparison
+	17, // 23: assay.v1.ReplayReport.learned:type_name -> assay.v1.ReplayComparison
+	17, // 24: assay.v1.ReplayReport.all:type_name -> assay.v1.ReplayComparison
+	19, // 25: assay.v1.ReplayReport.draft_latency:type_name -> assay.v1.ReplayLatency
+	19, // 26: assay.v1.ReplayReport.baseline_latency:type_name -> assay.v1.ReplayLatency
+	18, // 27: assay.v1.ReplayComparison.draft:type_name -> assay.v1.ReplayScore
+	18, // 28: assay.v1.ReplayComparison.baseline:type_name -> assay.v1.ReplayScore
+	25, // 29: assay.v1.ReplayScore.escapes:type_name -> assay.v1.Rate
+	25, // 30: assay.v1.ReplayScore.false_calls:type_name -> assay.v1.Rate
+	22, // 31: assay.v1.ReplayLatency.p50:type_name -> google.protobuf.Duration
+	22, // 32: assay.v1.ReplayLatency.p99:type_name -> google.protobuf.Duration
+	22, // 33: assay.v1.ReplayLatency.max:type_name -> google.protobuf.Duration
+	22, // 34: assay.v1.ReplayLatency.budget:type_name -> google.protobuf.Duration
+	26, // 35: assay.v1.ReplayImage.truth:type_name -> assay.v1.Truth
+	1,  // 36: assay.v1.ReplayImage.state:type_name -> assay.v1.ReplayImageState
+	27, // 37: assay.v1.ReplayImage.draft:type_name -> assay.v1.Judgement
+	27, // 38: assay.v1.ReplayImage.baseline:type_name -> assay.v1.Judgement
+	3,  // 39: assay.v1.ReplayService.StartReplay:input_type -> assay.v1.StartReplayRequest
+	6,  // 40: assay.v1.ReplayService.GetReplay:input_type -> assay.v1.GetReplayRequest
+	8,  // 41: assay.v1.ReplayService.ListReplays:input_type -> assay.v1.ListReplaysRequest
+	10, // 42: assay.v1.ReplayService.CancelReplay:input_type -> assay.v1.CancelReplayRequest
+	12, // 43: assay.v1.ReplayService.ListReplayImages:input_type -> assay.v1.ListReplayImagesRequest
+	5,  // 44: assay.v1.ReplayService.StartReplay:output_type -> assay.v1.StartReplayResponse
+	7,  // 45: assay.v1.ReplayService.GetReplay:output_type -> assay.v1.GetReplayResponse
+	9,  // 46: assay.v1.ReplayService.ListReplays:output_type -> assay.v1.ListReplaysResponse
+	11, // 47: assay.v1.ReplayService.CancelReplay:output_type -> assay.v1.CancelReplayResponse
+	13, // 48: assay.v1.ReplayService.ListReplayImages:output_type -> assay.v1.ListReplayImagesResponse
+	44, // [44:49] is the sub-list for method output_type
+	39, // [39:44] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_replays_proto_init() }
@@ -1808,7 +1902,7 @@ func file_assay_v1_replays_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_replays_proto_rawDesc), len(file_assay_v1_replays_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   18,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -385,6 +385,8 @@ CREATE TABLE replays (
     listed        BIGINT NOT NULL DEFAULT 0,
     total         BIGINT NOT NULL DEFAULT 0,
     done          BIGINT NOT NULL DEFAULT 0,
+    skipped       BIGINT NOT NULL DEFAULT 0,
+    kept_bytes    BIGINT NOT NULL DEFAULT 0,
     leader        TEXT COLLATE "C" NOT NULL,
     led_until     BIGINT NOT NULL,
     kept          BIGINT NOT NULL DEFAULT 0,

@@ -205,6 +205,7 @@ operations:
       "410": &discarded { description: The retention policy has deleted the image., content: *error }
       "416": &badRange { description: The range is outside the image. }
       "422": &undecodable { description: The image cannot be decoded., content: *error }
+  getReplayImage: *image
   getImageView: &resultCrop
     responses:
       "200": &jpeg { content: { image/jpeg: *binary } }

@@ -1,0 +1,200 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// maxUnstored bounds the outcomes that a node holds while the database is away. Further frames count as skipped.
+const maxUnstored = 5000
+
+// shadow is one live replay on this node (ADR 0075).
+type shadow struct {
+	inspection.Replay
+	stop    context.CancelFunc
+	frames  chan *inspection.Result // each with its own copy of the image
+	skipped atomic.Int64            // not stored yet
+
+	mu       sync.Mutex
+	stopped  bool
+	unstored []inspection.ReplayImage
+}
+
+func (s *shadow) enqueue(f *inspection.Result) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stopped {
+		return false
+	}
+	select {
+	case s.frames <- f:
+		return true
+	default:
+		return false
+	}
+}
+
+// followLive makes this node's shadows those of the running replays, and returns the replays that are not live.
+func (r *runner) followLive(ctx context.Context, running []store.RunningReplay) []store.RunningReplay {
+	for id, s := range r.shadows {
+		if !slices.ContainsFunc(running, func(p store.RunningReplay) bool { return p.ID == id }) {
+			s.stop()
+			delete(r.shadows, id)
+		}
+	}
+	for _, p := range running {
+		if !p.Live() || r.shadows[p.ID] != nil {
+			continue
+		}
+		own, stop := context.WithCancel(ctx)
+		s := &shadow{Replay: p.Replay, stop: stop, frames: make(chan *inspection.Result, maxShadowFrames)}
+		r.shadows[p.ID] = s
+		r.work.Go(func() { r.runShadow(own, s) })
+	}
+	if all := slices.Collect(maps.Values(r.shadows)); len(all) > 0 {
+		r.deps.Tap.shadows.Store(&all)
+	} else {
+		r.deps.Tap.shadows.Store(nil)
+	}
+	return slices.DeleteFunc(running, func(p store.RunningReplay) bool { return p.Live() })
+}
+
+// runShadow judges the frames of a shadow, and stores the outcomes, until ctx ends. What waits then is skipped.
+func (r *runner) runShadow(ctx context.Context, s *shadow) {
+	t := &task{id: s.ID, request: s.ReplayRequest}
+	defer t.unload()
+	var judges sync.WaitGroup
+	judges.Go(func() {
+		with := r.loadShadow(ctx, t)
+		for i := 0; with != nil && i < 2*max(r.deps.Threads, 1); i++ {
+			judges.Go(func() { r.judgeLive(ctx, s, with) })
+		}
+	})
+	for full := ""; syncutil.Sleep(ctx, r.limits.storeLive); {
+		if full == "" {
+			full, _ = r.storeLive(ctx, s) // tried again
+		}
+		if full != "" || !r.deps.Store.WallClock().Before(s.Filter.To) {
+			_ = r.writeReport(ctx, s.Replay, full) // another node was first, or it is tried again
+			r.changed.Notify()
+		}
+	}
+	judges.Wait()
+	s.mu.Lock()
+	s.stopped = true
+	close(s.frames)
+	s.mu.Unlock()
+	for f := range s.frames {
+		f.Frame.Image.Data.Release()
+		s.skipped.Add(1)
+	}
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	defer cancel()
+	if _, err := r.storeLive(last, s); err != nil {
+		r.deps.Log.Warn("the last frames of a live replay are not in its report", "replay", s.ID, "error", err)
+	}
+}
+
+// loadShadow returns the setups of a live replay, or nil if ctx has ended. One node that cannot fetch the model does
+// not fail the replay: its frames count as skipped.
+func (r *runner) loadShadow(ctx context.Context, t *task) *setups {
+	for noted := false; ; noted = true {
+		with, err := r.load(ctx, t)
+		switch {
+		case err == nil && noted:
+			_ = r.deps.Store.NoteReplay(ctx, t.id, "")
+			return with
+		case err == nil || ctx.Err() != nil:
+			return with
+		}
+		err = fmt.Errorf("node %s cannot load it: %w", r.deps.Node, err)
+		if !errors.Is(err, inspection.ErrNotReady) {
+			r.fail(ctx, t.id, err)
+		} else if !noted {
+			_ = r.deps.Store.NoteReplay(ctx, t.id, err.Error())
+		}
+		syncutil.Sleep(ctx, r.limits.firstPause)
+	}
+}
+
+func (r *runner) judgeLive(ctx context.Context, s *shadow, with *setups) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case f := <-s.frames:
+			im := r.settleLive(ctx, s, with, f)
+			f.Frame.Image.Data.Release()
+			s.mu.Lock()
+			if im.State == inspection.ReplayOpen || len(s.unstored) >= maxUnstored {
+				s.skipped.Add(1)
+			} else {
+				s.unstored = append(s.unstored, im)
+			}
+			s.mu.Unlock()
+		}
+	}
+}
+
+// settleLive gives a frame its outcome, which is open if ctx has ended first. A changed verdict gets a copy of its image,
+// because the line may keep none.
+func (r *runner) settleLive(ctx context.Context, s *shadow, with *setups, f *inspection.Result) inspection.ReplayImage {
+	image := f.Frame.Image
+	f.Image.State = inspection.ImagePending
+	im := imageOfResult(*f, s.Baseline)
+	im.Image.State = inspection.ImageShed
+	im.Truth = inspection.TruthUndecided // see LaterTruth
+	err := inspection.CatchPanic(func() error { return r.compareImage(ctx, with, &im, image) })
+	switch {
+	case err != nil && ctx.Err() == nil:
+		im.State = inspection.ReplayUnjudged
+		im.Problem = err.Error()
+	case im.State == inspection.ReplayChanged:
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+		defer cancel()
+		keep := s.Filter.To.Sub(r.deps.Store.WallClock()) + keepFor
+		digest, err := r.deps.Store.PutTestImage(last, image.Data.Bytes(), keep)
+		if err != nil {
+			im.Problem = "its image could not be kept: " + err.Error()
+			break
+		}
+		im.Image.SHA256 = digest
+		im.Image.State = inspection.ImageKept
+	}
+	return im
+}
+
+// storeLive stores the outcomes and counts so far. If the replay has reached a limit, it says which.
+func (r *runner) storeLive(ctx context.Context, s *shadow) (full string, _ error) {
+	s.mu.Lock()
+	images := s.unstored // judges only append
+	s.mu.Unlock()
+	for skipped := s.skipped.Load(); len(images) > 0 || skipped > 0; skipped = 0 {
+		page := images[:min(len(images), pageSize)]
+		total, keptBytes, err := r.deps.Store.AddLiveImages(ctx, s.ID, page, int(skipped))
+		if err != nil {
+			return full, err
+		}
+		images = images[len(page):]
+		s.skipped.Add(-skipped)
+		s.mu.Lock()
+		s.unstored = s.unstored[len(page):]
+		s.mu.Unlock()
+		switch {
+		case total >= r.limits.liveImages:
+			full = fmt.Sprintf("it ended early, at %d frames: give a smaller share to cover more time", total)
+		case keptBytes >= maxLiveBytes:
+			full = fmt.Sprintf("it ended early, because the images of its changed verdicts take %d MiB", keptBytes>>20)
+		}
+	}
+	return full, nil
+}

@@ -1,0 +1,116 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// DefaultLiveTime is how long a live replay runs unless its request says otherwise: one shift.
+	DefaultLiveTime = 8 * time.Hour
+	maxLiveTime     = 30 * 24 * time.Hour
+	// A live replay ends early at these limits, so that a forgotten one cannot fill the database.
+	maxLiveImages = 250_000
+	maxLiveBytes  = 2 << 30
+)
+
+// liveFilter returns the filter of a live replay: the frames from its start on.
+func liveFilter(r inspection.Replay) (*inspection.Query, error) {
+	var q inspection.Query
+	if f := r.Filter; f != nil {
+		q = inspection.Query{Line: f.Line, Station: f.Station, Lot: f.Lot, Lines: f.Lines}
+	}
+	switch {
+	case !(r.LiveShare > 0 && r.LiveShare <= 1):
+		return nil, fmt.Errorf("%w: the share of live frames is %g %%: give more than 0, and at most 100 %%",
+			inspection.ErrInvalid, 100*r.LiveShare)
+	case r.LiveFor < 0 || r.LiveFor > maxLiveTime:
+		return nil, fmt.Errorf(
+			"%w: a live replay cannot last %v: give at most 30 days",
+			inspection.ErrInvalid,
+			r.LiveFor,
+		)
+	case r.TestSet != "" || r.Filter != nil && !(r.Filter.From.IsZero() && r.Filter.To.IsZero()):
+		return nil, fmt.Errorf("%w: a live replay sees the frames from now on: give no test set and no time range",
+			inspection.ErrInvalid)
+	}
+	q.Recipe = r.Recipe()
+	q.Products = true
+	q.From = r.Started
+	q.To = r.Started.Add(DefaultLiveTime)
+	if r.LiveFor > 0 {
+		q.To = r.Started.Add(r.LiveFor)
+	}
+	return &q, nil
+}
+
+// WithLiveReport returns a live replay with its report as of now, also while it runs: operators decide on frames long
+// after the draft has seen them. It reads all its images. Any other replay is returned as it is.
+func (s *Service) WithLiveReport(ctx context.Context, r inspection.Replay) (_ inspection.Replay, err error) {
+	if r.Live() && r.State != inspection.ReplayFailed {
+		r.Report, err = s.report(ctx, r)
+	}
+	return r, err
+}
+
+// LaterTruth returns a function that gives an image of a replay the truth that it has now. Only that of a live replay
+// can change.
+func (s *Service) LaterTruth(ctx context.Context, r inspection.Replay) (func(*inspection.ReplayImage), error) {
+	decided := map[inspection.ResultID]inspection.Truth{}
+	apply := func(im *inspection.ReplayImage) {
+		if t, ok := decided[im.Result]; ok {
+			im.Truth = t
+		}
+	}
+	if !r.Live() {
+		return apply, nil
+	}
+	q := *r.Filter
+	q.Decided = true
+	q.Limit = pageSize
+	for {
+		page, err := s.deps.Store.List(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		for _, result := range page.Results {
+			if decided[result.ID], err = s.truthOf(ctx, result); err != nil {
+				return nil, err
+			}
+		}
+		if q.Cursor = page.Next; q.Cursor == "" {
+			return apply, nil
+		}
+	}
+}
+
+// stopLive ends a live replay with its report. Stopping twice is no error.
+func (s *Service) stopLive(ctx context.Context, r inspection.Replay, by string) (inspection.Replay, error) {
+	if r.State == inspection.ReplayRunning {
+		if err := s.writeReport(ctx, r, "stopped by "+by); err != nil && !errors.Is(err, inspection.ErrStale) {
+			return r, err
+		}
+	}
+	return s.Get(ctx, r.ID)
+}
+
+// LiveImage returns the copy that a live replay keeps of a result's image. The error wraps inspection.ErrNotFound.
+func (s *Service) LiveImage(
+	ctx context.Context,
+	id string,
+	result inspection.ResultID,
+) (info inspection.ImageInfo, image inspection.Image, _ error) {
+	found, err := s.deps.Store.ReplayImagesOf(ctx, id, []inspection.ResultID{result})
+	if err != nil {
+		return info, image, err
+	}
+	if len(found) == 0 || found[0].Image.State != inspection.ImageKept {
+		return info, image, fmt.Errorf("%w: replay %s keeps no image of result %s", inspection.ErrNotFound, id, result)
+	}
+	image, err = s.deps.TestSets.Image(ctx, found[0].Image)
+	return found[0].Image, image, err
+}

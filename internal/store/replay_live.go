@@ -1,0 +1,84 @@
+package store
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// AddLiveImages appends frames that a node has judged to a live replay, and counts those that it has skipped. A result
+// that the replay has already is left out, so the call may be repeated. It also works after the replay's end, because
+// nodes learn of that later. It returns the replay's totals: its images, and the bytes of those that it keeps.
+func (s *Store) AddLiveImages(
+	ctx context.Context,
+	id string,
+	images []inspection.ReplayImage,
+	skipped int,
+) (total int, keptBytes int64, err error) {
+	bodies := make([]string, len(images))
+	results := make([]inspection.ResultID, len(images))
+	for i, im := range images {
+		body, err := json.Marshal(im)
+		if err != nil {
+			return 0, 0, fmt.Errorf("store: replay %s: %w", id, err)
+		}
+		bodies[i] = string(body)
+		results[i] = im.Result
+	}
+	d := s.dialect()
+	ofResults := "SELECT result FROM " + d.indexed("replay_images", "replay_images_result") +
+		" WHERE replay = $1 AND " + d.inStrings("result", "$2")
+	err = s.writeReplay(ctx, id, func(t *tx) error {
+		const lock = "UPDATE replays SET skipped = skipped + $2 WHERE id = $1 AND kept >= 0 RETURNING total"
+		before, err := selectValues[int](lock, id, skipped).all(t.ctx, t)
+		if err != nil || len(before) == 0 {
+			return err
+		}
+		known, err := selectValues[inspection.ResultID](ofResults, id, jsonList(results)).all(t.ctx, t)
+		if err != nil {
+			return err
+		}
+		has := map[inspection.ResultID]bool{}
+		for _, result := range known {
+			has[result] = true
+		}
+		total = before[0]
+		var added int64
+		for i, im := range images {
+			if has[im.Result] {
+				continue
+			}
+			has[im.Result] = true
+			total++
+			if im.Image.State == inspection.ImageKept {
+				added += im.Image.Size
+			}
+			if err := t.insert("replay_images", []column{
+				{"replay", id},
+				{"n", total},
+				{"result", string(im.Result)},
+				{"state", string(im.State)},
+				{"body", bodies[i]},
+			}); err != nil {
+				return err
+			}
+		}
+		const count = `UPDATE replays SET total = $2, done = $2, kept_bytes = kept_bytes + $3
+			WHERE id = $1 RETURNING kept_bytes`
+		sum, err := selectValues[int64](count, id, total, added).all(t.ctx, t)
+		if err == nil {
+			keptBytes = sum[0]
+		}
+		return err
+	})
+	return total, keptBytes, err
+}
+
+// NoteReplay says what a running live replay waits for.
+func (s *Store) NoteReplay(ctx context.Context, id, detail string) error {
+	return s.writeReplay(ctx, id, func(t *tx) error {
+		return t.update("replays", []column{{"detail", detail}}, runningReplay(id)...)
+	})
+}
