@@ -61,5 +61,6 @@ func (s *session) printLive(ctx context.Context, r *assayv1.Replay) error {
 		_, err := fmt.Fprintln(out, "The draft has seen no frame.")
 		return err
 	}
+	fmt.Fprintln(out)
 	return s.printReport(ctx, r)
 }
