@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/assay-vision/assay/internal/cli"
 	"github.com/assay-vision/assay/internal/cli/childnode"
@@ -14,8 +13,6 @@ import (
 
 const (
 	releaseRecipe = "demo-board"
-	// releaseBudget shows in the reports. A busy machine changes no verdict: stored images wait for theirs.
-	releaseBudget = 500 * time.Millisecond
 	releaseRule   = "release: {max_escapes: 0, max_false_calls: 5%, approver: other}\n"
 	// railRegion takes the strip's width in px. The dust lies within the first 72.
 	railRegion = "regions: [{name: rail, kind: exclude, box: [0, 0, %d, 640]}]\n"

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/assay-vision/assay/internal/cli/demo"
 	"github.com/assay-vision/assay/internal/synthetic"
 )
 
@@ -45,7 +46,7 @@ func writeReleaseFiles(dir string) error {
 		return err
 	}
 	recipes := filepath.Join(dir, "recipes")
-	if err := series.WriteRecipe(recipes, releaseRecipe, releaseBudget); err != nil {
+	if err := demo.WriteRecipe(recipes, series); err != nil {
 		return err
 	}
 	text, err := os.ReadFile(filepath.Join(recipes, releaseRecipe+".yaml"))

@@ -37,8 +37,8 @@ func TestSettingsAreKeptInFiles(t *testing.T) {
 	settingsCommand(n, 0, "export", "--dir", dir)
 	files, _ := filepath.Glob(filepath.Join(dir, "*.yaml"))
 	applyAll := append([]string{"apply", "--reason", "from git"}, files...)
-	if out := settingsCommand(n, 0, applyAll...); strings.Count(out, "unchanged, revision 1") != 6 {
-		t.Errorf("got %q, want six unchanged sections", out)
+	if out := settingsCommand(n, 0, applyAll...); strings.Count(out, "unchanged, revision 1") != 7 {
+		t.Errorf("got %q, want seven unchanged sections", out)
 	}
 
 	retention := filepath.Join(dir, "retention.yaml")
