@@ -3,6 +3,7 @@ package containment
 import (
 	"errors"
 	"fmt"
+	"os"
 	"sync"
 	"testing"
 	"time"
@@ -319,4 +320,24 @@ func dryRunsThatCannotBeApplied(t *testing.T, p *plant) {
 			t.Errorf("the list for line %q (-want +got):\n%s", lines, diff)
 		}
 	}
+}
+
+// Revisions jump at a restore, so far that a search could never step through them.
+func TestSearchCrossesARestore(t *testing.T) {
+	dir, copied := t.TempDir(), t.TempDir()
+	s := storetest.Open(t, dir)
+	p := newPlant(t, s, s)
+	p.measure("BEFORE", defects(), defects(0))
+	p.must(s.Close())
+	p.must(os.CopyFS(copied, os.DirFS(dir)))
+	p.store = storetest.Open(t, copied)
+	p.measure("AFTER", defects(), defects(0))
+
+	c, err := p.PlanHold(t.Context(), inspection.ContainmentScope{From: p.start}, "eva")
+	p.must(err)
+	for range 3 {
+		_, _, err := p.round(t.Context())
+		p.must(err)
+	}
+	p.wantListed(c.ID, inspection.Unjudged, "BEFORE", "AFTER")
 }

@@ -53,6 +53,9 @@ func (s *Store) NextInScope(ctx context.Context, id string) (page ScopePage, err
 				return err
 			}
 		}
+		if after, err = skipUnused(q.dialect(), after, last).one(ctx, q); err != nil {
+			return err
+		}
 		page = ScopePage{
 			containment: id,
 			Planning:    c.State == inspection.ContainmentPlanning,
@@ -90,6 +93,15 @@ func scopeStart(d dialect, scope inspection.ContainmentScope, last uint64) query
 		return "SELECT n FROM " + d.indexed(table, table+"_lot") + " WHERE lot = $2 AND lot <> ''"
 	}
 	return selectValues[uint64](first+"("+ofLot("results")+" UNION ALL "+ofLot("parts")+") l", int64(last), scope.Lot)
+}
+
+// skipUnused selects the revision before the next change of a result, or last if there is none. Revisions jump at a
+// restore, further than any search could step.
+func skipUnused(d dialect, after, last uint64) query[uint64] {
+	changed := d.indexed("results", "results_changed") + " WHERE revision <> n AND revision > $1"
+	return selectValues[uint64](`SELECT coalesce(min(revision) - 1, $2) FROM (
+		SELECT (SELECT n FROM results WHERE n > $1 ORDER BY n LIMIT 1) AS revision
+		UNION ALL SELECT (SELECT revision FROM `+changed+` ORDER BY revision LIMIT 1)) later`, int64(after), int64(last))
 }
 
 // scopeQuery selects the unlisted frames of a containment whose last change is in (after, to], in that order.
