@@ -38,6 +38,7 @@ type release struct {
 	// waits may be nil. It is called before a replay is waited for, and after the commit.
 	waits func()
 
+	stored   bool
 	bases    map[string]inspection.Activation // by model: the activation that it replaces
 	warnings map[string]string                // by model, see inspection.Activation
 }
@@ -70,8 +71,8 @@ func (c *Catalog) Release(
 	d inspection.Draft,
 	a inspection.Approval,
 ) ([]inspection.Revision, error) {
-	if d.State == inspection.DraftDiscarded {
-		return nil, fmt.Errorf("%w: %s has discarded draft %s: save it again", inspection.ErrRefused, d.ClosedBy, d.ID)
+	if err := checkNotDiscarded(d); err != nil {
+		return nil, err
 	}
 	if err := c.sync(ctx); err != nil {
 		return nil, err
@@ -252,7 +253,7 @@ func (c *Catalog) consult(
 		return none, err
 	}
 	r.beginWaiting()
-	stored, err := c.save(ctx, r.draft, r.By, r.Reason)
+	stored, err := c.keep(ctx, r)
 	if err != nil {
 		return none, err
 	}
@@ -262,6 +263,23 @@ func (c *Catalog) consult(
 		err = cmp.Or(c.store.HoldDraft(ctx, stored.ID, held.Why()), err)
 	}
 	return consent, err
+}
+
+// keep stores the draft of a release, once. It fails if the draft was discarded since.
+func (c *Catalog) keep(ctx context.Context, r *release) (inspection.Draft, error) {
+	if !r.stored {
+		r.stored = true
+		return c.save(ctx, r.draft, r.By, r.Reason)
+	}
+	d, err := c.Draft(ctx, r.draft.ID)
+	return d, cmp.Or(err, checkNotDiscarded(d))
+}
+
+func checkNotDiscarded(d inspection.Draft) error {
+	if d.State != inspection.DraftDiscarded {
+		return nil
+	}
+	return fmt.Errorf("%w: %s has discarded draft %s: save it again", inspection.ErrRefused, d.ClosedBy, d.ID)
 }
 
 // switchTo warms the versions of a release on all nodes, and commits it.

@@ -121,5 +121,5 @@ func (c *check) remedy() string {
 		return "correct the change, or accept that with " + release + " --override'"
 	case needsApprover:
 	}
-	return "let another person run " + release + "' with their own credential"
+	return "let somebody other than its author run " + release + "' with their own credential"
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -183,10 +184,10 @@ func (t *tx) beginRelease(changes []inspection.ConfigChange) error {
 	if err != nil || d.State != inspection.DraftOpen {
 		return err
 	}
-	// The entry of each revision has the reports, and marks an override.
 	return t.closeDraft(d, inspection.DraftReleased, c.Author, inspection.AuditEntry{
-		Action: "draft.release",
-		Detail: fmt.Sprintf("%s; author %s; %s", d.Label(), d.Author, c.Detail),
-		Reason: c.Reason,
+		Action:   "draft.release",
+		Detail:   strings.TrimSuffix(fmt.Sprintf("%s; author %s; %s", d.Label(), d.Author, c.Detail), "; "),
+		Reason:   c.Reason,
+		Override: c.Override,
 	})
 }
