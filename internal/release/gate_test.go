@@ -190,6 +190,9 @@ func TestWhoMayRelease(t *testing.T) {
 	other := &inspection.ReleaseRule{MaxFalseCalls: 1, OtherApprover: true}
 	losing := outcome{defects: 3, escapes: 1, lost: 1}
 	override := inspection.Approval{Override: true}
+	asBob := inspection.Approval{By: "bob"}
+	unattended := inspection.Approval{Unattended: true}
+	local := access.Principal{Role: access.Local}
 	ann := access.Principal{Name: "Ann", Role: access.Engineer}
 	admin := access.Principal{Name: "ann", Role: access.Admin}
 	for name, c := range map[string]struct {
@@ -201,9 +204,9 @@ func TestWhoMayRelease(t *testing.T) {
 		overridden int
 	}{
 		"another engineer":      {other, clean, bob, inspection.Approval{}, nil, 0},
-		"the author, as bob":    {other, clean, ann, inspection.Approval{By: "bob"}, inspection.ErrRefused, 0},
-		"a local caller":        {other, clean, access.Principal{Role: access.Local}, inspection.Approval{By: "bob"}, inspection.ErrRefused, 0},
-		"a file":                {strict, clean, access.Principal{}, inspection.Approval{Unattended: true}, inspection.ErrRefused, 0},
+		"the author, as bob":    {other, clean, ann, asBob, inspection.ErrRefused, 0},
+		"a local caller":        {other, clean, local, asBob, inspection.ErrRefused, 0},
+		"a file":                {strict, clean, local, unattended, inspection.ErrRefused, 0},
 		"an engineer, the rule": {other, losing, bob, override, inspection.ErrForbidden, 0},
 		"an engineer, a defect": {nil, losing, bob, override, nil, 1},
 		"an admin, the rule":    {other, losing, admin, override, nil, 3},

@@ -131,7 +131,7 @@ func (resp Response) Status() error { return status.Error(resp.Code, resp.Messag
 // WriteHTTP writes the response as google.rpc.Status in JSON, or under /v2 as the Open Inference Protocol wants it.
 func (resp Response) WriteHTTP(w http.ResponseWriter, r *http.Request) { resp.write(w, r, nil) }
 
-// write is WriteHTTP that also describes a refusal by the gate, if cause is one, so that a page can offer the next step.
+// write is WriteHTTP that also describes a refusal by the gate, if cause is one. A page then offers the next step.
 func (resp Response) write(w http.ResponseWriter, r *http.Request, cause error) {
 	body := map[string]any{"code": int(resp.Code), "message": resp.Message}
 	if held, ok := errors.AsType[*inspection.HeldError](cause); ok {

@@ -1,0 +1,77 @@
+package store_test
+
+import (
+	"errors"
+	"log/slog"
+	"testing"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/revisions"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+func TestDraftIsReleasedOnlyAsChecked(t *testing.T) {
+	draftIsReleasedOnlyAsChecked(t, storetest.Open(t, t.TempDir()))
+}
+
+func TestIntegrationDraftIsReleasedOnlyAsChecked(t *testing.T) {
+	t.Parallel()
+	a := startNode(t, pgtest.Database(t), "a")
+	draftIsReleasedOnlyAsChecked(t, a.store)
+}
+
+func draftIsReleasedOnlyAsChecked(t *testing.T, s *store.Store) {
+	ctx := t.Context()
+	plant, err := revisions.Open(ctx, s, t.TempDir(), slog.New(slog.DiscardHandler))
+	noError(t, err)
+	change := func(name, draft string) inspection.ConfigChange {
+		return inspection.ConfigChange{
+			Kind:     inspection.RevisionRecipe,
+			Name:     name,
+			Digest:   name,
+			Body:     []byte(name),
+			Author:   "bob",
+			Reason:   "a test",
+			Draft:    draft,
+			Rollback: true,
+		}
+	}
+	save := func(name string) inspection.Draft {
+		d := inspection.NewDraft([]inspection.DraftRecipe{{Name: name, Digest: name}}, nil)
+		d.Author = "ann"
+		d.Authenticated = true
+		d, err := s.SaveDraft(ctx, d)
+		noError(t, err)
+		return d
+	}
+	_, err = plant.Submit(ctx, change("first", ""))
+	noError(t, err)
+	d := save("r")
+	_, err = s.DiscardDraft(ctx, save("other").ID, "ann", "")
+	noError(t, errors.Join(err, s.HoldDraft(ctx, d.ID, "no report")))
+
+	_, err = plant.SubmitIf(ctx, func() error {
+		_, err := s.AddRevisions(ctx, change("by another node", ""))
+		return err
+	}, change("r", d.ID))
+	if !errors.Is(err, inspection.ErrStale) {
+		t.Errorf("a revision came between check and commit: got %v, want ErrStale", err)
+	}
+	if open, err := s.Drafts(ctx, false, 0, 10); err != nil || len(open) != 1 || open[0].Held != "no report" {
+		t.Errorf("got %+v, %v; want the one open draft, held", open, err)
+	}
+
+	added, err := plant.SubmitIf(ctx, func() error { return nil }, change("r", d.ID))
+	noError(t, err)
+	if r, err := s.Revision(ctx, added[0].Key()); err != nil || r.Draft != d.ID || !r.Rollback {
+		t.Errorf("got %+v, %v; want a rollback with its draft", r, err)
+	}
+	if _, err := s.DiscardDraft(ctx, d.ID, "ann", ""); !errors.Is(err, inspection.ErrRefused) {
+		t.Errorf("discard a released draft: got %v, want ErrRefused", err)
+	}
+	if again := save("other"); again.State != inspection.DraftOpen || !again.Authenticated || !again.ClosedAt.IsZero() {
+		t.Errorf("a discarded draft, saved again: got %+v, want it open", again)
+	}
+}
