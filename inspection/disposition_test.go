@@ -86,7 +86,7 @@ func TestNeedsReview(t *testing.T) {
 		{"both have a disposition", two, []Disposition{disposition(1, RealDefect, 0, 1), disposition(2, FalseCall, 0, 2)}, false},
 		{"a late judgement has the defect too", twice, []Disposition{disposition(1, RealDefect, 0, 1)}, true},
 		{"decided in both judgements", twice, []Disposition{disposition(1, RealDefect, 0, 1), disposition(1, RealDefect, 1, 1)}, false},
-		{"a shadow's defect needs no disposition", []Judgement{model(Pass), model(Fail, Fail).as(RoleShadow)}, nil, false},
+		{"a rejudgement's defect needs no disposition", []Judgement{model(Pass), model(Fail, Fail).as(RoleRejudge)}, nil, false},
 		{"held for an engineer", two, []Disposition{disposition(1, Inconclusive)}, false},
 		{"judged bad", two, []Disposition{disposition(1, JudgedBad)}, false},
 		{"a missed defect, and the called ones have no disposition", two, []Disposition{disposition(1, Escape)}, true},

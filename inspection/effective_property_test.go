@@ -96,13 +96,13 @@ func TestEffectiveLateEvidenceNeverSoftens(t *testing.T) {
 	})
 }
 
-func TestEffectiveShadowsDoNotCount(t *testing.T) {
+func TestEffectiveRejudgementsDoNotCount(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		k := genFrameRecord().Draw(t, "known")
 		before := k.effect()
-		k.js = append(k.js, genJudgement().Draw(t, "shadow").as(RoleShadow))
+		k.js = append(k.js, genJudgement().Draw(t, "rejudgement").as(RoleRejudge))
 		if after := k.effect(); after != before {
-			t.Fatalf("a shadow made %v of %v", after, before)
+			t.Fatalf("a rejudgement made %v of %v", after, before)
 		}
 	})
 }

@@ -46,7 +46,7 @@ func TestEffectiveEvidence(t *testing.T) {
 		want      Effect
 	}{
 		{"nothing", nil, nil, Effect{}},
-		{"only a shadow", []Judgement{model(Pass).as(RoleShadow)}, nil, Effect{}},
+		{"only a rejudgement", []Judgement{model(Pass).as(RoleRejudge)}, nil, Effect{}},
 		{"a model's PASS", []Judgement{model(Pass)}, nil, Effect{Verdict: Pass, Source: SourceModel}},
 		{
 			"a model's PASS, announced",
@@ -69,8 +69,8 @@ func TestEffectiveEvidence(t *testing.T) {
 			Effect{Verdict: Undetermined, Source: SourceModel},
 		},
 		{
-			"a PASS that only a shadow said",
-			[]Judgement{model(Pass).as(RoleShadow)},
+			"a PASS that only a rejudgement said",
+			[]Judgement{model(Pass).as(RoleRejudge)},
 			[]Announcement{announcement(Pass, SourceModel)},
 			Effect{Verdict: Undetermined, Source: SourceModel},
 		},
@@ -87,8 +87,8 @@ func TestEffectiveEvidence(t *testing.T) {
 			Effect{Review, SourceFallback, ReasonDeadline},
 		},
 		{
-			"a shadow's FAIL does not count",
-			[]Judgement{model(Pass), model(Fail, Fail).as(RoleShadow)},
+			"a rejudgement's FAIL does not count",
+			[]Judgement{model(Pass), model(Fail, Fail).as(RoleRejudge)},
 			nil,
 			Effect{Verdict: Pass, Source: SourceModel},
 		},
@@ -264,16 +264,16 @@ func TestEffectiveDispositions(t *testing.T) {
 			SourceOperator,
 		},
 		{
-			"a shadow's defects need no disposition",
-			[]Judgement{model(Fail, Fail), model(Fail, Fail).as(RoleShadow)},
+			"a rejudgement's defects need no disposition",
+			[]Judgement{model(Fail, Fail), model(Fail, Fail).as(RoleRejudge)},
 			nil,
 			[]Disposition{disposition(1, FalseCall, 0, 1)},
 			Pass,
 			SourceOperator,
 		},
 		{
-			"false calls in a shadow only",
-			[]Judgement{model(Fail, Fail).as(RoleShadow)},
+			"false calls in a rejudgement only",
+			[]Judgement{model(Fail, Fail).as(RoleRejudge)},
 			nil,
 			[]Disposition{disposition(1, FalseCall, 0, 1)},
 			Undetermined,

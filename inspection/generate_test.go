@@ -161,7 +161,7 @@ func genSource() *rapid.Generator[Source] {
 func genJudgement() *rapid.Generator[Judgement] {
 	return rapid.Custom(func(t *rapid.T) Judgement {
 		j := Judgement{
-			Role: rapid.SampledFrom([]Role{RolePrimary, RoleLate, RoleDuplicate, RoleRejudge, RoleShadow}).
+			Role: rapid.SampledFrom([]Role{RolePrimary, RoleLate, RoleDuplicate, RoleRejudge}).
 				Draw(t, "role"),
 			Verdict: rapid.OneOf(genVerdict(), rapid.Just(Verdict(9))).Draw(t, "verdict"),
 			Source:  genSource().Draw(t, "source"),

@@ -9,7 +9,6 @@ type Role uint8
 const (
 	RolePrimary   Role = iota // the judgement that the reply waited for
 	RoleLate                  // arrived after the reply deadline
-	RoleShadow                // from a model under evaluation
 	RoleDuplicate             // a second node's judgement of the same frame, or a conflicting delivery
 	RoleRejudge               // made by a containment from the kept image; its hold stops the part
 )
@@ -17,13 +16,12 @@ const (
 var roleNames = [...]string{
 	RolePrimary:   "primary",
 	RoleLate:      "late",
-	RoleShadow:    "shadow",
 	RoleDuplicate: "duplicate",
 	RoleRejudge:   "rejudge",
 }
 
 // Counts reports whether a judgement with the role is part of the effective verdict.
-func (r Role) Counts() bool { return r != RoleShadow && r != RoleRejudge }
+func (r Role) Counts() bool { return r != RoleRejudge }
 
 // String returns the role's name.
 func (r Role) String() string { return enumName(roleNames[:], uint8(r), "Role") }

@@ -104,7 +104,7 @@ func TestEnumsRoundTrip(t *testing.T) {
 		func(s string) (fmt.Stringer, error) { return ParseSource(s) },
 	)
 	words(
-		[]string{"primary", "late", "shadow", "duplicate", "rejudge"},
+		[]string{"primary", "late", "duplicate", "rejudge"},
 		func(s string) (fmt.Stringer, error) { return ParseRole(s) },
 	)
 	words(

@@ -40,7 +40,10 @@ func fill(t *rapid.T, v reflect.Value, path string) {
 		reflect.TypeFor[inspection.ImageState]():
 		v.SetUint(rapid.Uint64Range(0, 3).Draw(t, path))
 		return
-	case reflect.TypeFor[inspection.Source](), reflect.TypeFor[inspection.Role]():
+	case reflect.TypeFor[inspection.Role]():
+		v.SetUint(rapid.Uint64Range(0, uint64(inspection.RoleRejudge)).Draw(t, path))
+		return
+	case reflect.TypeFor[inspection.Source]():
 		v.SetUint(rapid.Uint64Range(0, 4).Draw(t, path))
 		return
 	case reflect.TypeFor[inspection.DispositionKind]():
@@ -238,7 +241,7 @@ func TestEnumsAgree(t *testing.T) {
 	)
 	compare(
 		"role",
-		5,
+		4,
 		func(i int) string { return inspection.Role(i).String() },
 		func(i int) string { return assayv1.Role(i).String() },
 	)

@@ -8705,11 +8705,10 @@ components:
         - time
         - reason
     Role:
-      description: Why a judgement was made. Every role but ROLE_SHADOW and ROLE_REJUDGE counts for the effective verdict.
+      description: Why a judgement was made. Every role but ROLE_REJUDGE counts for the effective verdict.
       enum:
         - ROLE_PRIMARY
         - ROLE_LATE
-        - ROLE_SHADOW
         - ROLE_DUPLICATE
         - ROLE_REJUDGE
       type: string

@@ -131,8 +131,8 @@ func TestDefectOutcomes(t *testing.T) {
 		{ID: 2, Class: "short", Called: true, Box: inspection.Box{X1: 50, X2: 60, Y2: 10}},
 		{ID: 3, Class: "spur"},
 	}}
-	shadow := inspection.Judgement{
-		Role:    inspection.RoleShadow,
+	rejudgement := inspection.Judgement{
+		Role:    inspection.RoleRejudge,
 		Defects: []inspection.Defect{{ID: 1, Class: "open", Called: true}},
 	}
 	type ds = []inspection.Disposition
@@ -151,7 +151,7 @@ func TestDefectOutcomes(t *testing.T) {
 		"missed":           {ds{{Kind: "escape"}, {Kind: "real", DefectID: 3}}, []Outcome{Undecided, Undecided, Missed, Missed}},
 	} {
 		var got []Outcome
-		for _, d := range Defects(&inspection.Result{Judgements: []inspection.Judgement{j, j, shadow}, Dispositions: c.ds}) {
+		for _, d := range Defects(&inspection.Result{Judgements: []inspection.Judgement{j, j, rejudgement}, Dispositions: c.ds}) {
 			got = append(got, d.Outcome)
 		}
 		if !slices.Equal(got, c.want) {

@@ -48,7 +48,7 @@ func Defects(r *inspection.Result) []Defect {
 				continue
 			}
 			found := decide(i, d, onFrame, uncancelled)
-			if j.Role != inspection.RoleShadow && (d.Called || found.Decision != "") {
+			if d.Called || found.Decision != "" {
 				f.add(found)
 			}
 		}

@@ -3817,10 +3817,10 @@ export interface components {
             reason: string;
         };
         /**
-         * @description Why a judgement was made. Every role but ROLE_SHADOW and ROLE_REJUDGE counts for the effective verdict.
+         * @description Why a judgement was made. Every role but ROLE_REJUDGE counts for the effective verdict.
          * @enum {string}
          */
-        Role: "ROLE_PRIMARY" | "ROLE_LATE" | "ROLE_SHADOW" | "ROLE_DUPLICATE" | "ROLE_REJUDGE";
+        Role: "ROLE_PRIMARY" | "ROLE_LATE" | "ROLE_DUPLICATE" | "ROLE_REJUDGE";
         RollbackModelRequest: {
             /** @description The requester's name, for the audit log. */
             by?: string;

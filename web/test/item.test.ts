@@ -80,9 +80,9 @@ test('a defect that a second judgement finds again is merged, and needs a dispos
   const again = judgement([defect(5, { box: { x1: 11, y1: 0, x2: 19, y2: 8 }, score: 0.95 })], {
     role: 'ROLE_DUPLICATE',
   })
-  const shadow = judgement([defect(1), defect(2)], { role: 'ROLE_SHADOW' })
+  const rejudgement = judgement([defect(1), defect(2)], { role: 'ROLE_REJUDGE' })
   const item = toReviewItem(
-    result('a', 0, 1, { judgements: [judgement([defect(1)]), shadow, again] }),
+    result('a', 0, 1, { judgements: [judgement([defect(1)]), rejudgement, again] }),
   )
   expect(item.defects).toHaveLength(1)
   expect(item.defects[0]).toMatchObject({

@@ -308,9 +308,7 @@ func scoreColumn(r *assayv1.Result) string {
 	score := -1.0
 	for _, j := range r.GetJudgements() {
 		for _, d := range j.GetDefects() {
-			if j.GetRole() != assayv1.Role_ROLE_SHADOW {
-				score = max(score, d.GetScore())
-			}
+			score = max(score, d.GetScore())
 		}
 	}
 	if score < 0 {

@@ -26,7 +26,7 @@ func drawEntry(t *rapid.T, session string) inspection.Entry {
 	e.Key.Session = session
 	e.Frame.Key.Session = session
 	e.Judgement.Node = rapid.SampledFrom([]string{"node-a", "node-b"}).Draw(t, "node")
-	e.Judgement.Role = rapid.SampledFrom([]inspection.Role{inspection.RolePrimary, inspection.RoleLate, inspection.RoleShadow, inspection.RoleRejudge}).
+	e.Judgement.Role = rapid.SampledFrom([]inspection.Role{inspection.RolePrimary, inspection.RoleLate, inspection.RoleRejudge}).
 		Draw(t, "role")
 	e.Frame.Serial += session // or each round would repeat the images of the first
 	e.Frame.Simulated = seq == 6
@@ -230,7 +230,7 @@ func effectiveMatchesEvidence(t *testing.T, s Store) {
 	})
 }
 
-// counted reports whether the verdict rests on evidence that only grows. A shadow or a rejudgement is none, and an
+// counted reports whether the verdict rests on evidence that only grows. A rejudgement is none, and an
 // announced PASS counts as UNDETERMINED until its judgement is recorded.
 func counted(r inspection.Result) bool {
 	if slices.ContainsFunc(r.Announced, func(a inspection.Announcement) bool {

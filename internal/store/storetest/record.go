@@ -277,14 +277,14 @@ func appendEvidence(t *testing.T, s Store) {
 	if got := get(t, s, Key(1)); got.Effective.Verdict != inspection.Review || got.Revision != 2 {
 		t.Errorf("after late evidence: got %s at revision %d, want REVIEW at 2", got.Effective.Verdict, got.Revision)
 	}
-	shadow := Judgement(inspection.Fail)
-	shadow.Role = inspection.RoleShadow
-	if err := s.Append(t.Context(), Key(1), shadow); err != nil {
+	rejudgement := Judgement(inspection.Fail)
+	rejudgement.Role = inspection.RoleRejudge
+	if err := s.Append(t.Context(), Key(1), rejudgement); err != nil {
 		t.Fatalf("append: %v", err)
 	}
 	if got := get(t, s, Key(1)); got.Effective.Verdict != inspection.Review || len(got.Judgements) != 3 {
 		t.Errorf(
-			"after a shadow's FAIL: got %s of %d judgements, want REVIEW of 3",
+			"after a rejudgement's FAIL: got %s of %d judgements, want REVIEW of 3",
 			got.Effective.Verdict,
 			len(got.Judgements),
 		)

@@ -141,15 +141,14 @@ func (Source) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_types_proto_rawDescGZIP(), []int{1}
 }
 
-// Why a judgement was made. Every role but ROLE_SHADOW and ROLE_REJUDGE counts for the effective verdict.
+// Why a judgement was made. Every role but ROLE_REJUDGE counts for the effective verdict.
 type Role int32
 
 const (
 	Role_ROLE_PRIMARY   Role = 0
 	Role_ROLE_LATE      Role = 1
-	Role_ROLE_SHADOW    Role = 2
-	Role_ROLE_DUPLICATE Role = 3
-	Role_ROLE_REJUDGE   Role = 4
+	Role_ROLE_DUPLICATE Role = 2
+	Role_ROLE_REJUDGE   Role = 3
 )
 
 // Enum value maps for Role.
@@ -157,16 +156,14 @@ var (
 	Role_name = map[int32]string{
 		0: "ROLE_PRIMARY",
 		1: "ROLE_LATE",
-		2: "ROLE_SHADOW",
-		3: "ROLE_DUPLICATE",
-		4: "ROLE_REJUDGE",
+		2: "ROLE_DUPLICATE",
+		3: "ROLE_REJUDGE",
 	}
 	Role_value = map[string]int32{
 		"ROLE_PRIMARY":   0,
 		"ROLE_LATE":      1,
-		"ROLE_SHADOW":    2,
-		"ROLE_DUPLICATE": 3,
-		"ROLE_REJUDGE":   4,
+		"ROLE_DUPLICATE": 2,
+		"ROLE_REJUDGE":   3,
 	}
 )
 
@@ -1965,13 +1962,12 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\fSOURCE_MODEL\x10\x01\x12\x0f\n" +
 	"\vSOURCE_RULE\x10\x02\x12\x11\n" +
 	"\rSOURCE_CAMERA\x10\x03\x12\x13\n" +
-	"\x0fSOURCE_OPERATOR\x10\x04*^\n" +
+	"\x0fSOURCE_OPERATOR\x10\x04*M\n" +
 	"\x04Role\x12\x10\n" +
 	"\fROLE_PRIMARY\x10\x00\x12\r\n" +
-	"\tROLE_LATE\x10\x01\x12\x0f\n" +
-	"\vROLE_SHADOW\x10\x02\x12\x12\n" +
-	"\x0eROLE_DUPLICATE\x10\x03\x12\x10\n" +
-	"\fROLE_REJUDGE\x10\x04*n\n" +
+	"\tROLE_LATE\x10\x01\x12\x12\n" +
+	"\x0eROLE_DUPLICATE\x10\x02\x12\x10\n" +
+	"\fROLE_REJUDGE\x10\x03*n\n" +
 	"\vImageFormat\x12\x1c\n" +
 	"\x18IMAGE_FORMAT_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11IMAGE_FORMAT_JPEG\x10\x01\x12\x14\n" +

@@ -219,7 +219,7 @@ func checkVerdict(r *resultRow, o camera.Outcome) (problems []string) {
 			if j.Source != inspection.SourceModel || j.Model.Digest == "" {
 				wrong("judgement %d is PASS from source %s with model digest %q: nothing was inferred",
 					i, j.Source, j.Model.Digest)
-			} else if j.Role != inspection.RoleShadow {
+			} else if j.Role.Counts() {
 				inferred = true
 			}
 		}

@@ -88,8 +88,7 @@ export function parseVerdict(name: string): Verdict {
 }
 
 /** Mirrors inspection.Role.Counts. */
-export const counts = ({ role }: wire.Judgement) =>
-  role !== 'ROLE_SHADOW' && role !== 'ROLE_REJUDGE'
+export const counts = ({ role }: wire.Judgement) => role !== 'ROLE_REJUDGE'
 
 export function toReviewItem(result: wire.Result): ReviewItem {
   const dispositions = result.dispositions.map(toDisposition)

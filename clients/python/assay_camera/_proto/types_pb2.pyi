@@ -27,7 +27,6 @@ class Role(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
     ROLE_PRIMARY: _ClassVar[Role]
     ROLE_LATE: _ClassVar[Role]
-    ROLE_SHADOW: _ClassVar[Role]
     ROLE_DUPLICATE: _ClassVar[Role]
     ROLE_REJUDGE: _ClassVar[Role]
 
@@ -55,7 +54,6 @@ SOURCE_CAMERA: Source
 SOURCE_OPERATOR: Source
 ROLE_PRIMARY: Role
 ROLE_LATE: Role
-ROLE_SHADOW: Role
 ROLE_DUPLICATE: Role
 ROLE_REJUDGE: Role
 IMAGE_FORMAT_UNSPECIFIED: ImageFormat
