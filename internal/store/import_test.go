@@ -141,7 +141,8 @@ func TestIntegrationImportCopiesEveryTable(t *testing.T) {
 			got := dump(t, target, "SELECT "+strings.Join(columns, ", ")+" FROM "+from)
 
 			for i, c := range columns {
-				if c == "image_node" || c == "node" && table != "alarms" && table != "judgements" {
+				if c == "image_node" ||
+					c == "node" && !slices.Contains([]string{"alarms", "audit_log", "judgements"}, table) {
 					columns[i] = "'a'"
 				}
 			}
