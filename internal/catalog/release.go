@@ -38,6 +38,8 @@ type release struct {
 	// waits may be nil. It is called before a replay is waited for, and after the commit.
 	waits func()
 
+	turn     *turn // may be nil at first
+	warming  bool  // switchTo has begun
 	stored   bool
 	bases    map[string]inspection.Activation // by model: the activation that it replaces
 	warnings map[string]string                // by model, see inspection.Activation
@@ -128,6 +130,7 @@ func (c *Catalog) begin(ctx context.Context, r *release) (err error) {
 	if r.draft, err = c.withData(ctx, r.draft); err != nil {
 		return err
 	}
+	r.turn = cmp.Or(r.turn, &turn{})
 	r.warnings = map[string]string{}
 	bases := map[string]inspection.Activation{}
 	for _, ref := range r.draft.Models {
@@ -253,6 +256,9 @@ func (c *Catalog) consult(
 		return none, err
 	}
 	r.beginWaiting()
+	if !r.warming { // a rollback must not wait for this replay
+		r.turn.end()
+	}
 	stored, err := c.keep(ctx, r)
 	if err != nil {
 		return none, err
@@ -286,12 +292,11 @@ func checkNotDiscarded(d inspection.Draft) error {
 func (c *Catalog) switchTo(ctx context.Context, r *release) (added []inspection.Revision, err error) {
 	var warm []inspection.ModelRef
 	if v := c.versions; len(r.draft.Models) > 0 {
-		select {
-		case v.activating <- struct{}{}:
-			defer func() { <-v.activating }()
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := r.turn.take(ctx, v); err != nil {
+			return nil, err
 		}
+		defer r.turn.end()
+		r.warming = true
 		warm, err = v.warmAll(ctx, r)
 		defer func() {
 			for _, ref := range warm {

@@ -149,9 +149,38 @@ func (v *Versions) change(
 	return a, changed, nil
 }
 
+// turn is a release's hold on Versions.activating. The zero value holds nothing.
+type turn struct{ held chan struct{} }
+
+// take waits for the turn, unless it is held already.
+func (t *turn) take(ctx context.Context, v *Versions) error {
+	if t.held != nil {
+		return nil
+	}
+	select {
+	case v.activating <- struct{}{}:
+		t.held = v.activating
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (t *turn) end() {
+	if t.held != nil {
+		<-t.held
+		t.held = nil
+	}
+}
+
 // activate releases the version that by asks for.
 func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []inspection.Revision, err error) {
 	c := v.catalog
+	turn := &turn{}
+	if err := turn.take(ctx, v); err != nil { // before the base is read, so that requests to one node do not collide
+		return nil, err
+	}
+	defer turn.end()
 	if err := c.sync(ctx); err != nil {
 		return nil, err
 	}
@@ -173,6 +202,7 @@ func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []
 		draft:    inspection.NewDraft(nil, []inspection.ModelRef{ref}),
 		Approval: inspection.Approval{By: by.By, Reason: by.Reason, Override: by.Override},
 		peer:     by.Peer,
+		turn:     turn,
 		bases:    map[string]inspection.Activation{by.Model: base},
 	}
 	if by.Act == inspection.ActivationRollback {
