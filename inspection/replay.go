@@ -175,7 +175,8 @@ type ReplayScore struct {
 	Passed  int `json:"passed"` // images of any truth
 }
 
-// ReplayLatency is the time that judging one image took, without any queue. The quantiles are at most 2 % too high.
+// ReplayLatency is the time that judging one image took, without any queue. Images is a sample, which was judged
+// alone. The quantiles are at most 2 % too high.
 type ReplayLatency struct {
 	Images     int           `json:"images"`
 	P50        time.Duration `json:"p50_ns"`

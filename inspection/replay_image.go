@@ -44,6 +44,7 @@ type ReplayImage struct {
 	Baseline *Judgement `json:"baseline,omitempty"`
 	Recorded bool       `json:"recorded,omitempty"` // Baseline is the judgement that the line got
 	Learned  bool       `json:"learned,omitempty"`  // a model of either side has learned from this image or its part
+	Batched  bool       `json:"batched,omitempty"`  // it was judged with other images, so its timings are no latency
 	Problem  string     `json:"problem,omitempty"`  // why a side gave no judgement
 	Node     string     `json:"node,omitempty"`     // that judged it
 }

@@ -146,12 +146,16 @@ func (s *cropSet) add(dir string, a camera.Acquisition, class string) error {
 		return err
 	}
 	part := cmp.Or(a.Frame.Serial, file)
+	data := a.Frame.Image.Data.Bytes()
 	for i, g := range regions {
 		name := file + "#" + g.Name
 		if to := s.cropsOf(g); class == "" {
-			to.good = append(to.good, teach.GoodImage{Name: name, Image: images[i], Part: part})
+			to.good = append(to.good, teach.GoodImage{Name: name, Image: images[i], Part: part, File: data})
 		} else {
-			to.defects = append(to.defects, teach.DefectImage{Name: name, Image: images[i], Class: label, Part: part})
+			to.defects = append(
+				to.defects,
+				teach.DefectImage{Name: name, Image: images[i], Class: label, Part: part, File: data},
+			)
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
@@ -22,6 +23,9 @@ const (
 	maxAbandoned = 3
 	// maxWaits is how often an image is put off. The pauses add up to 8.5 minutes, in which a node can restart.
 	maxWaits = 9
+	// The time of a full batch says nothing about a line. So each node judges its first images alone, and then a few.
+	firstTimed = 16
+	timedEvery = 200
 )
 
 // setups are the two sides of a replay, loaded on this node.
@@ -31,6 +35,7 @@ type setups struct {
 	ofFilter        bool
 	learned         learnedImages
 	unload          []func()
+	turns           atomic.Int64 // images so far
 }
 
 // load returns the setups of a task. A baseline that cannot be loaded is no error: the draft may be its repair.
@@ -87,7 +92,9 @@ func (r *runner) judgeAll(ctx context.Context, with *setups, images []store.Clai
 	for i := range images {
 		im := &images[i]
 		weight := min(max(im.Image.Size, share), maxBytesInFlight)
-		if im.Abandoned > 0 {
+		turn := with.turns.Add(1)
+		im.Batched = im.Abandoned == 0 && turn > firstTimed && turn%timedEvery != 0
+		if !im.Batched {
 			weight = maxBytesInFlight
 		}
 		if r.memory.Acquire(ctx, weight) != nil {

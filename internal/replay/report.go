@@ -69,8 +69,10 @@ func (t *tally) add(im inspection.ReplayImage) {
 	} else {
 		count(&t.Unseen, im)
 	}
-	t.draftTimes.add(im.Draft, im.Budget)
-	t.baselineTimes.add(im.Baseline, im.Budget)
+	if !im.Batched {
+		t.draftTimes.add(im.Draft, im.Budget)
+		t.baselineTimes.add(im.Baseline, im.Budget)
+	}
 }
 
 func count(c *inspection.ReplayComparison, im inspection.ReplayImage) {

@@ -16,6 +16,7 @@ type DefectImage struct {
 	Boxes []inspection.Box // around confirmed defects, px of Image; none: the defect may be anywhere
 	Class string           // empty: nobody named it
 	Part  string           // see GoodImage
+	File  []byte           // see GoodImage
 }
 
 // LearnedDefect is a DefectImage resized to the model's input. It is stored for training the next version.
@@ -41,6 +42,7 @@ func (m *Model) loadDefects(ctx context.Context, l *loader, images []DefectImage
 			m.Skipped = append(m.Skipped, SkippedImage{d.Name, err})
 		default:
 			m.Defects = append(m.Defects, learned)
+			m.noteFile(d.Name, d.Image, d.File)
 		}
 	}
 	return nil

@@ -33,6 +33,8 @@ type GoodImage struct {
 	Image inspection.Image
 	// Part, if not empty, names the part. Images of one part are held out together, such as the crops of one frame.
 	Part string
+	// File has the bytes of the file that Image was cut from; nil: Image is the file.
+	File []byte
 	// FromBase marks a training image of the base version. It already has that version's input size, which is kept.
 	FromBase bool
 	Added    bool // with FromBase: its ScoredImage.Added in that version
@@ -114,7 +116,8 @@ type Model struct {
 	// larger.
 	Hidden float64
 
-	facts map[string]inspection.ImageFacts // of the new images that were learned, by name
+	facts    map[string]inspection.ImageFacts // of the new images that were learned, by name
+	fileKeys map[string]string                // models.PartKey of each image's file, by name
 	// goldenMargin is the most by which both graphs differ on a training image, as a golden set compares them.
 	goldenMargin float64
 	float, int8  graphSource

@@ -44,7 +44,7 @@ func (m *Model) Version(
 		t.Images = append(t.Images, entry)
 	}
 	entryOf := func(file, name, part string) models.TrainingImage {
-		origin := origins[name]
+		origin, known := origins[name]
 		entry := models.TrainingImage{
 			File:      file,
 			Result:    origin.Result,
@@ -54,6 +54,9 @@ func (m *Model) Version(
 		}
 		if len(entry.Part) == 0 && part != "" { // so that the next version holds the same images out together
 			entry.Part = []string{fmt.Sprintf("%.8x", sha256.Sum256([]byte(part)))}
+		}
+		if key := m.fileKeys[name]; !known && key != "" {
+			entry.Part = append(entry.Part, key)
 		}
 		return entry
 	}
@@ -91,6 +94,17 @@ func (m *Model) Version(
 	maps.Copy(files, set.Files)
 	files[models.ManifestFile], err = models.WithTraining(set.Manifest, t)
 	return files, t, err
+}
+
+// noteFile remembers the bytes of a training image, or of the file that it was cut from. A replay knows it by them.
+func (m *Model) noteFile(name string, im inspection.Image, file []byte) {
+	if file == nil {
+		file = im.Data.Bytes()
+	}
+	if m.fileKeys == nil {
+		m.fileKeys = map[string]string{}
+	}
+	m.fileKeys[name] = models.PartKey(file)
 }
 
 func (m *Model) goldenSet(ctx context.Context, cfg Config, images []GoldenImage) (*GoldenSet, error) {

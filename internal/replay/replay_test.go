@@ -1,0 +1,333 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/stats"
+	"github.com/assay-vision/assay/internal/store/storetest"
+	"github.com/assay-vision/assay/models"
+)
+
+var suite = map[string]func(*testing.T, *plant){
+	"ReportComparesBothSides":           reportComparesBothSides,
+	"FilterListsPagesAndUsesTheRecord":  filterListsPagesAndUsesTheRecord,
+	"NodesShareTheImagesAndRepeatNone":  nodesShareTheImagesAndRepeatNone,
+	"DeadNodesImagesGoToAnother":        deadNodesImagesGoToAnother,
+	"ImagesThatKillNodesAreGivenUp":     imagesThatKillNodesAreGivenUp,
+	"StoppedNodeGivesItsImagesBack":     stoppedNodeGivesItsImagesBack,
+	"DraftThatCannotLoadFailsItsReplay": draftThatCannotLoadFailsItsReplay,
+	"OldReplaysGoUnlessCited":           oldReplaysGoUnlessCited,
+}
+
+func TestReplays(t *testing.T) {
+	for name, test := range suite {
+		t.Run(name, func(t *testing.T) { test(t, onSQLite(t)) })
+	}
+}
+
+func TestIntegrationReplaysOnPostgres(t *testing.T) {
+	for name, test := range suite {
+		t.Run(name, func(t *testing.T) { test(t, onPostgres(t)) })
+	}
+}
+
+func reportComparesBothSides(t *testing.T, p *plant) {
+	var tries atomic.Int32
+	p.read = func(text string) error {
+		switch name := strings.Fields(text)[0]; {
+		case name == "gone":
+			return inspection.ErrNotFound
+		case name == "away", name == "back" && tries.Add(1) < 3:
+			return inspection.ErrNotReady
+		}
+		return nil
+	}
+	s := p.service("a")
+	p.work(s)
+	r, err := s.Run(t.Context(), request(
+		item(inspection.TestDefect, "found FAIL REVIEW"),
+		item(inspection.TestDefect, "lost PASS FAIL"),
+		item(inspection.TestEscape, "escape PASS PASS"),
+		item(inspection.TestDefect, "refused UNDETERMINED FAIL"),
+		item(inspection.TestDefect, "gone FAIL FAIL"),
+		item(inspection.TestDefect, "away FAIL FAIL"),
+		item(inspection.TestGood, "back PASS PASS"),
+		item(inspection.TestGood, "blurred UNDETERMINED PASS"),
+		item(inspection.TestUndecided, "unknown PASS PASS"),
+	))
+	must(t, err)
+	all := inspection.ReplayComparison{
+		Good:      2,
+		Defective: 4,
+		Undecided: 1,
+		Draft: inspection.ReplayScore{
+			Escapes:    stats.RateOf(2, 3),
+			FalseCalls: stats.RateOf(1, 2),
+			Refused:    1,
+			Passed:     4,
+		},
+		Baseline: inspection.ReplayScore{Escapes: stats.RateOf(1, 4), FalseCalls: stats.RateOf(0, 2), Passed: 4},
+	}
+	none := inspection.ReplayScore{Escapes: stats.RateOf(0, 0), FalseCalls: stats.RateOf(0, 0)}
+	const took = 3 * time.Millisecond
+	latency := inspection.ReplayLatency{Images: 7, P50: took, P99: took, Max: took, Budget: 10 * time.Millisecond}
+	want := inspection.ReplayReport{
+		Images:          9,
+		Missing:         1,
+		Unjudged:        1,
+		Changed:         4,
+		Lost:            1,
+		Unseen:          all,
+		Learned:         inspection.ReplayComparison{Draft: none, Baseline: none},
+		All:             all,
+		DraftLatency:    latency,
+		BaselineLatency: latency,
+	}
+	if *r.Report != want {
+		t.Errorf("got  %+v\nwant %+v", *r.Report, want)
+	}
+	named := p.images(s, r.ID, inspection.ReplayMissing, inspection.ReplayUnjudged)
+	if len(named) != 2 || named[0].N != 5 || named[0].State != inspection.ReplayMissing || named[1].Problem == "" {
+		t.Errorf("got %+v, want the missing image and the one whose node stayed away", named)
+	}
+	storetest.WaitUntil(t, "the draft is freed", func() bool { return p.loaded.Load() == 0 })
+}
+
+func filterListsPagesAndUsesTheRecord(t *testing.T, p *plant) {
+	s := p.service("a")
+	const frames = 2*pageSize + 10
+	var entries []inspection.Entry
+	for seq := range uint64(frames + 1) {
+		e := storetest.Entry(seq+1, inspection.Pass)
+		e.Received = time.Now().Add(-time.Hour)
+		e.Frame.Recipe = "boards"
+		e.Frame.Lot = "lot"
+		e.Image.State = inspection.ImageShed
+		switch seq {
+		case 0:
+			e.Image.State = inspection.ImagePending
+			e.Judgement.Recipe = activeSide.Recipe
+			e.Judgement.Model = activeSide.Model
+		case frames - 1: // judged by an earlier revision
+			e.Image.State = inspection.ImagePending
+		case frames:
+			e.Frame.Lot = "another"
+		}
+		entries = append(entries, e)
+	}
+	must(t, s.deps.Store.Commit(t.Context(), entries))
+	req := request()
+	req.Filter = &inspection.Query{Lot: "lot"}
+	id := p.start(s, req)
+	p.work(s)
+	r := p.wait(s, id, inspection.ReplayDone)
+	if r.Report.Images != frames || r.Report.Missing != frames-2 || r.Report.Changed != 2 {
+		t.Errorf("got %+v, want %d images, of which 2 are kept and changed", r.Report, frames)
+	}
+	for i, im := range p.images(s, id, inspection.ReplayChanged) {
+		if again := p.timesJudged("active " + string(im.Result) + " FAIL PASS"); again != i || im.Recorded != (i == 0) {
+			t.Errorf("image %d: the baseline judged it %d times, want %d", im.N, again, i)
+		}
+	}
+}
+
+func nodesShareTheImagesAndRepeatNone(t *testing.T, p *plant) {
+	// Neither node gets on before the other has begun.
+	begun := map[string]chan struct{}{"a": make(chan struct{}), "b": make(chan struct{})}
+	begin := map[string]func(){}
+	for name, c := range begun {
+		begin[name] = sync.OnceFunc(func() { close(c) })
+	}
+	p.judging = func(ctx context.Context, node, _ string) error {
+		begin[node]()
+		for _, c := range begun {
+			select {
+			case <-c:
+			case <-ctx.Done():
+			}
+		}
+		return ctx.Err()
+	}
+	a := p.service("a")
+	b := p.service("b")
+	items := goodItems(pageSize + 50)
+	id := p.start(a, request(items...))
+	p.work(a)
+	p.work(b)
+	if r := p.wait(a, id, inspection.ReplayDone); r.Done != len(items) || r.Report.All.Good != len(items) {
+		t.Errorf("got %d done and %+v, want %d", r.Done, r.Report, len(items))
+	}
+	if timed := p.wait(a, id, inspection.ReplayDone).Report.DraftLatency.Images; timed < firstTimed || timed > 50 {
+		t.Errorf("%d images were timed, want a sample", timed)
+	}
+	for _, it := range items {
+		if n := p.timesJudged("draft " + it.ID); n != 1 {
+			t.Errorf("%s was judged %d times", it.ID, n)
+		}
+	}
+}
+
+func deadNodesImagesGoToAnother(t *testing.T, p *plant) {
+	s := p.service("a")
+	st := s.deps.Store
+	id := p.start(s, request(goodItems(10)...))
+	_, err := st.ClaimReplayImages(t.Context(), id, "a", 3, time.Hour) // before its restart
+	must(t, err)
+	hung, err := st.ClaimReplayImages(t.Context(), id, "hung", 3, 0)
+	must(t, err)
+	p.work(s)
+	p.wait(s, id, inspection.ReplayDone)
+
+	for i := range hung.Images {
+		hung.Images[i].State = inspection.ReplayMissing
+	}
+	must(t, st.FinishReplayClaim(t.Context(), hung, ""))
+	if r := p.wait(s, id, inspection.ReplayDone); r.Done != 10 || len(p.images(s, id, inspection.ReplaySame)) != 10 {
+		t.Errorf("got %d done and %+v, want each outcome once", r.Done, p.images(s, id))
+	}
+}
+
+func imagesThatKillNodesAreGivenUp(t *testing.T, p *plant) {
+	s := p.service("a")
+	st := s.deps.Store
+	die := func(id string, want int) {
+		c, err := st.ClaimReplayImages(t.Context(), id, "a", 2, time.Hour)
+		if err != nil || len(c.Images) != want {
+			t.Fatalf("claimed %d images, %v; want %d", len(c.Images), err, want)
+		}
+	}
+	one := p.start(s, request(goodItems(5)...))
+	two := p.start(s, request(goodItems(5)...))
+	die(one, 2)
+	die(two, 2)
+	for range maxAbandoned - 1 {
+		must(t, st.AbandonReplayClaims(t.Context(), one, "a"))
+		must(t, st.AbandonReplayClaims(t.Context(), two, "a"))
+		die(one, 1)
+		die(two, 1)
+		die(two, 1)
+	}
+	p.work(s)
+	if r := p.wait(s, one, inspection.ReplayDone); r.Report.Unjudged != 1 || r.Report.All.Good != 4 {
+		t.Errorf("got %+v, want one image given up", r.Report)
+	}
+	p.wait(s, two, inspection.ReplayFailed)
+	if n := p.timesJudged("draft 1 PASS PASS"); n != 0 {
+		t.Errorf("the image was judged %d more times", n)
+	}
+}
+
+func stoppedNodeGivesItsImagesBack(t *testing.T, p *plant) {
+	var waiting atomic.Bool
+	p.judging = func(ctx context.Context, _, _ string) error {
+		waiting.Store(true)
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	s := p.service("a")
+	id := p.start(s, request(goodItems(20)...))
+	for range maxAbandoned {
+		waiting.Store(false)
+		stop := p.work(s)
+		storetest.WaitUntil(t, "it judges", waiting.Load)
+		stop()
+	}
+	if n := p.loaded.Load(); n != 0 {
+		t.Errorf("%d setups stay loaded", n)
+	}
+	p.judging = nil
+	p.work(s)
+	if r := p.wait(s, id, inspection.ReplayDone); r.Report.All.Good != 20 {
+		t.Errorf("got %+v, want all images judged", r.Report)
+	}
+}
+
+func draftThatCannotLoadFailsItsReplay(t *testing.T, p *plant) {
+	var fetches atomic.Int32
+	p.load = func(_, digest string) error {
+		if digest == "broken" {
+			return errors.New("no such operator")
+		}
+		if digest == "draft" && fetches.Add(1) < 5 {
+			return fmt.Errorf("%w: its holder is away", inspection.ErrNotReady)
+		}
+		return nil
+	}
+	s := p.service("a")
+	p.work(s)
+	req := request(item(inspection.TestDefect, "1 PASS PASS"))
+	req.Draft = side("broken")
+	if _, err := s.Run(
+		t.Context(),
+		req,
+	); err == nil ||
+		!strings.Contains(err.Error(), "node a cannot load it: no such") {
+		t.Errorf("got %v, want the reason", err)
+	}
+	req.Draft = draftSide
+	req.Baseline = side("broken")
+	if r, err := s.Run(t.Context(), req); err != nil || r.Report.Lost != 1 || r.Report.All.Baseline.Escapes.Of != 0 {
+		t.Errorf("with a broken baseline: got %+v, %v; want the draft's escape held against it", r.Report, err)
+	}
+}
+
+func oldReplaysGoUnlessCited(t *testing.T, p *plant) {
+	s := p.service("a")
+	ctx := t.Context()
+	old := p.start(s, request(goodItems(1200)...))
+	cited := p.start(s, request(goodItems(1)...))
+	running := p.start(s, request(goodItems(1)...))
+	for _, id := range []string{old, cited, cited} {
+		r, err := s.Cancel(ctx, id, "eve")
+		if err != nil || !errors.Is(r.Err(), inspection.ErrRefused) {
+			t.Fatalf("got %+v, %v; want it cancelled", r, err)
+		}
+	}
+	must(t, s.Keep(ctx, cited))
+	must(t, s.deps.Store.DeleteReplays(ctx, time.Now().Add(-time.Hour)))
+	p.wait(s, old, inspection.ReplayCancelled)
+	must(t, s.deps.Store.DeleteReplays(ctx, time.Now().Add(time.Hour)))
+	if err := s.Keep(ctx, old); !errors.Is(err, inspection.ErrNotFound) || len(p.images(s, old)) > 0 {
+		t.Errorf("got %v and %d images, want the old replay gone", err, len(p.images(s, old)))
+	}
+	left, err := s.List(ctx, inspection.ReplayQuery{DraftKey: draftSide.Key(), After: running})
+	if err != nil || len(left) != 1 || left[0].ID != cited || !left[0].Kept {
+		t.Errorf("got %+v, %v; want the cited replay after the running one", left, err)
+	}
+}
+
+func TestLearnedImagesAreKnownByResultPartOrBytes(t *testing.T) {
+	file := inspection.Image{Data: inspection.NewBuffer(nil, []byte("file"))}
+	other := inspection.Image{Data: inspection.NewBuffer(nil, []byte("other"))}
+	learned := learnedImages{"id": true, models.PartKey([]byte("file")): true}
+	learned[models.PartKeys(inspection.Frame{Serial: "SN1"}, "")[0]] = true
+	var sum tally
+	for i, c := range []struct {
+		im    inspection.ReplayImage
+		image inspection.Image
+		want  bool
+	}{
+		{inspection.ReplayImage{Result: "id"}, other, true},
+		{inspection.ReplayImage{Result: "other view", Serial: "SN1"}, other, true},
+		{inspection.ReplayImage{}, file, true},
+		{inspection.ReplayImage{Result: "new", Serial: "SN2"}, other, false},
+	} {
+		if c.im.Learned = learned.has(&c.im, c.image); c.im.Learned != c.want {
+			t.Errorf("case %d: got %t, want %t", i, c.im.Learned, c.want)
+		}
+		c.im.State = inspection.ReplaySame
+		c.im.Truth = inspection.TruthGood
+		sum.add(c.im)
+	}
+	if r := sum.report(); r.Learned.Good != 3 || r.Unseen.Good != 1 || r.All.Good != 4 {
+		t.Errorf("got %+v, want 3 counted apart", r)
+	}
+}
