@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -120,11 +121,13 @@ func (t *tx) auditContainment(action string, c inspection.Containment, step insp
 	detail := fmt.Sprintf("%d affected parts", c.Affected.Parts)
 	switch {
 	case c.State == "":
-		detail = fmt.Sprintf("a dry run with the replays %v", c.Replays)
+		detail = strings.Join(append([]string{"a dry run"}, c.Replays...), ", replay ")
+	case len(c.Replays) == 0:
+		detail = fmt.Sprintf("%d parts, without looking", c.Unjudged.Parts)
 	case c.HoldsUnjudged:
 		detail += fmt.Sprintf(", and %d that were not judged again", c.Unjudged.Parts)
-	default:
-		detail += fmt.Sprintf("; left out: %d that were not judged again", c.Unjudged.Parts)
+	case c.Unjudged.Parts > 0:
+		detail += fmt.Sprintf(", but not the %d that were not judged again", c.Unjudged.Parts)
 	}
 	return t.audit(inspection.AuditEntry{
 		Action:  action,

@@ -135,14 +135,17 @@ function isExplainedByDefects(result: wire.Result): boolean {
 function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledDefect[] {
   const merged: CalledDefect[] = []
   for (const [index, judgement] of result.judgements.entries()) {
-    // A containment's judgement is shown while its hold, or a decision on one of its defects, refers to it.
-    const cited = judgement.role === 'ROLE_REJUDGE' && active.some((d) => d.judgement === index)
-    if (!counts(judgement) && !cited) continue
+    if (judgement.role === 'ROLE_SHADOW') continue
     for (const defect of judgement.defects) {
       const { box } = defect
       if (!defect.called || !box) continue
 
       const ref = { judgement: index, defectId: defect.id }
+      // Once a containment is undone, only the defects that somebody decided remain of it.
+      const cites = (d: Disposition) =>
+        d.kind === 'contained' ? d.judgement === index : isSameDefect(d, ref)
+      if (!counts(judgement) && !active.some(cites)) continue
+
       const match = merged.find(
         (other) =>
           other.class === defect.class &&

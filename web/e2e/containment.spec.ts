@@ -1,0 +1,59 @@
+// Boards pass a blind recipe. A containment holds those with defects, and an operator decides them.
+import { readFileSync, writeFileSync } from 'node:fs'
+import { inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
+import { expect, test } from './support/fixtures.ts'
+import type { NodeSetup } from './support/node.ts'
+
+const recipeFile = `recipes/${recipe}.yaml`
+
+const escapedBoards: NodeSetup = {
+  async prepare(node) {
+    await renderBoards(node, 8)
+    const corrected = readFileSync(node.path(recipeFile), 'utf8')
+    writeFileSync(node.path('recipes/corrected.txt'), corrected)
+    writeFileSync(
+      node.path(recipeFile),
+      corrected.replace(/(review|reject)_at: [\d.]+/g, '$1_at: 1'),
+    )
+  },
+  async populate(node) {
+    await inspectBoards(node, readBoards(node))
+    writeFileSync(node.path(recipeFile), readFileSync(node.path('recipes/corrected.txt')))
+    await expect.poll(async () => JSON.stringify(await node.get('v1/recipes'))).toContain('0.49')
+  },
+}
+
+test.use({ nodeSetup: escapedBoards })
+
+test('a contained board shows why it is held, and what was found', async ({ node, review }) => {
+  const interlock = async (serial: string) =>
+    (await fetch(`${node.url}v1/interlock?line=demo&station=aoi&serial=${serial}`)).status
+  const defective = readBoards(node).filter((board) => board.defects.length > 0)
+  // The node runs on a copy of the prepared folder, which counts as a restore.
+  await node.cli(['release', '--all', '--reason=a copy'])
+  const dryRun = await node.cli(['replay', recipe, '--contain', '--since=1h'])
+  const [id] = /c-[0-9a-f]{8}/.exec(dryRun)!
+  for (const { serial } of defective) {
+    expect(dryRun).toContain(serial)
+    expect(await interlock(serial)).toBe(200)
+  }
+
+  await node.cli(['containments', 'apply', id, '--reason=shorts escaped'])
+  for (const { serial } of defective) expect(await interlock(serial)).toBe(409)
+  await review.open(node)
+  await expect(review.details).toContainText(
+    `holds this part (containment ${id}): “shorts escaped”`,
+  )
+  await expect(review.defects.first()).toBeVisible()
+  await review.expectImageDrawn()
+
+  const rejected = await review.currentSerial()
+  await review.press('KeyD')
+  await expect
+    .poll(async () => (await node.result(rejected)).effective?.verdict)
+    .toBe('VERDICT_FAIL')
+  await node.cli(['containments', 'undo', id, '--reason=a test'])
+  for (const { serial } of defective)
+    expect(await interlock(serial)).toBe(serial === rejected ? 409 : 200)
+  await expect(review.remaining).toHaveText(/\b0\b/)
+})
