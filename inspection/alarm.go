@@ -17,15 +17,20 @@ const (
 	AlarmFrozenCamera       AlarmKind = "frozen_camera"       // the camera
 	AlarmDiskSpace          AlarmKind = "disk_space"          // nothing
 	AlarmConsumerFailing    AlarmKind = "consumer_failing"    // the consumer
+	AlarmChallengeOverdue   AlarmKind = "challenge_overdue"   // the recipe
+	AlarmChallengeFailed    AlarmKind = "challenge_failed"    // the recipe
 )
 
 // AlarmKinds returns all kinds in the order of their bits. PLC programs rely on it: only append.
 func AlarmKinds() []AlarmKind {
 	return []AlarmKind{
 		AlarmConsecutiveDefects, AlarmRepeatedLocation, AlarmLateAnswers, AlarmNoFrames, AlarmFrozenCamera,
-		AlarmDiskSpace, AlarmConsumerFailing,
+		AlarmDiskSpace, AlarmConsumerFailing, AlarmChallengeOverdue, AlarmChallengeFailed,
 	}
 }
+
+// OfChallenge reports whether a recipe's Challenge turns the kind on, and not an alarm rule.
+func (k AlarmKind) OfChallenge() bool { return k == AlarmChallengeOverdue || k == AlarmChallengeFailed }
 
 // Bit returns the kind's mask in a PLC's alarm register. A kind that only a newer node knows has the highest bit.
 func (k AlarmKind) Bit() uint16 {

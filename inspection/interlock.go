@@ -14,6 +14,8 @@ type Refusal string
 // The refusals, in the order in which they are checked.
 const (
 	RefusalNotInspected Refusal = "NOT_INSPECTED" // the part has no run at this station
+	RefusalMaster       Refusal = "MASTER"        // it is a master part, and no product
+	RefusalStopped      Refusal = "STOPPED"       // the station is stopped, or was when it inspected the part
 	RefusalRestored     Refusal = "RESTORED"      // it was measured before the store was restored from a backup
 	RefusalSerial       Refusal = "SERIAL"        // many parts have this serial, or two serials have its run id
 	RefusalOld          Refusal = "OLD"           // the latest run is older than required, or was replaced
@@ -46,6 +48,10 @@ func MayPass(latest *Part, conditions InterlockConditions) InterlockResult {
 			RefusalNotInspected,
 			"the part was not inspected at this station: inspect it, or check that the serial was read correctly",
 		)
+	case latest.Master:
+		return refuse(RefusalMaster, "the part is a master for checking stations, and no product: take it off the line")
+	case latest.Stopped != "":
+		return refuse(RefusalStopped, "%s", latest.Stopped)
 	case latest.Restored:
 		return refuse(
 			RefusalRestored,

@@ -110,6 +110,8 @@ const (
 	ReasonNotRecorded   Reason = "NOT_RECORDED"    // the store could not commit in time or is full
 	ReasonSourceGap     Reason = "SOURCE_GAP"      // the camera dropped the frame or skipped its number
 	ReasonShutdown      Reason = "SHUTDOWN"        // the node stopped before the frame was judged
+	// ReasonStationStopped means that the station's check with master parts has failed or is overdue.
+	ReasonStationStopped Reason = "STATION_STOPPED"
 	// ReasonInvalid means that the frame's header is invalid. The frame is answered, but not recorded under its key.
 	ReasonInvalid  Reason = "INVALID"
 	ReasonInternal Reason = "INTERNAL" // a fault inside the node

@@ -48,6 +48,8 @@ type Part struct {
 	Replaced bool    // another run decides: a later one, or a worse one that may be later
 	// InDoubt says why the database may lack newer results, with the remedy. It is set for the interlock only.
 	InDoubt string
+	// Stopped is the StopReason if a stop of the station refuses the run. It is set for the interlock only.
+	Stopped string
 	Asked   []string    // the views that the frames' recipes require
 	Views   []ViewTally // the views received, in order of arrival
 

@@ -97,6 +97,7 @@ func read(source string, data []byte) *recipeParser {
 		"",
 		"name",
 		"release",
+		"challenge",
 		"model",
 		"reference",
 		"image",
@@ -123,6 +124,7 @@ func read(source string, data []byte) *recipeParser {
 	}
 	d.names()
 	d.release()
+	d.challenge()
 	d.reference()
 	d.views()
 	d.viewUnits()

@@ -41,7 +41,7 @@ func Overruled(r *inspection.Result) int64 {
 
 // CountPart returns a part's contribution to the counters. overruled is the sum of Overruled over its frames.
 func CountPart(p *inspection.Part, overruled int64) Parts {
-	if len(p.Views) == 0 || !p.Complete && !p.Closed {
+	if p.Master || len(p.Views) == 0 || !p.Complete && !p.Closed {
 		return Parts{}
 	}
 	stopped := int64(p.Frames()) + overruled // frames that would not pass without dispositions

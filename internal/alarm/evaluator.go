@@ -142,7 +142,7 @@ func (e *evaluator) setActive(active []inspection.Alarm) {
 	e.resolved = e.state.Resolved
 	e.active = slices.DeleteFunc(
 		applyEvents(active, e.pending),
-		func(a inspection.Alarm) bool { return a.Node != e.node },
+		func(a inspection.Alarm) bool { return a.Node != e.node || a.Kind.OfChallenge() },
 	)
 }
 

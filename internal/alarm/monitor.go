@@ -136,6 +136,9 @@ func (m *Monitor) Configure(ctx context.Context, rules Rules, clearAfter time.Du
 	return nil
 }
 
+// Refresh reads the active alarms now. The store raises those of challenges, and a monitor without rules does not look.
+func (m *Monitor) Refresh(ctx context.Context) { m.step(ctx, 0) }
+
 // Run evaluates until ctx ends. It is called once.
 func (m *Monitor) Run(ctx context.Context) {
 	ticker := time.NewTicker(evaluateInterval)

@@ -57,8 +57,14 @@ func (r Rule) isPerStation() bool {
 
 func (r Rule) validate() error {
 	d, known := defaults[r.Kind]
+	if r.Kind.OfChallenge() {
+		return errors.New("a recipe's challenge turns this kind on: remove the rule")
+	}
 	if !known {
-		return fmt.Errorf("the kind is unknown: give one of %v", inspection.AlarmKinds())
+		return fmt.Errorf(
+			"the kind is unknown: give one of %v",
+			slices.DeleteFunc(inspection.AlarmKinds(), inspection.AlarmKind.OfChallenge),
+		)
 	}
 	for _, limit := range [...]struct {
 		name                string

@@ -85,7 +85,7 @@ func (s *cfxSink) sendPart(ctx context.Context, p inspection.Part, l chainLink) 
 		return errors.New("the part's latest run cannot be read: check the database")
 	case latest.ID == p.ID:
 		return s.sendRun(ctx, latest)
-	case p.Carrier: // the later run is another part
+	case p.Carrier, p.Master: // the later run is another part, or is judged alone
 		return s.sendRun(ctx, p)
 	}
 	p.Replaced = true

@@ -224,6 +224,7 @@ func (n *Node) openPipeline(context.Context) error {
 	cfg.KeepSimulated = n.cfg.Images.KeepSimulated
 	cfg.Now = n.store.WallClock
 	cfg.Recorded = n.liveFrames.Recorded
+	cfg.Challenges = n.store
 	coordinator, err := pipeline.New(
 		cfg,
 		n.catalog.WaitForModel(n.inspector()),

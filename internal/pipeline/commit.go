@@ -21,11 +21,17 @@ func (c *Coordinator) commit(
 	}
 	c.pending.removeUnidentified(f)
 	announced := c.announced.take(frame.Key)
-	j.SpotCheck = j.Verdict == inspection.Pass && !frame.Simulated && f.job.Recipe.SpotChecks(frame.Key)
+	master, stopped := c.challengeOf(frame)
+	j.SpotCheck = j.Verdict == inspection.Pass && !frame.Simulated && !master && stopped == "" &&
+		f.job.Recipe.SpotChecks(frame.Key)
+	primary := len(rec.Judgements)
 	rec.Judgements = append(slices.Clone(rec.Judgements), j)
+	if stopped != "" {
+		rec.Judgements = append(rec.Judgements, inspection.StoppedJudgement(j, stopped))
+	}
 	rec.Announced = append(slices.Clone(rec.Announced), announced...)
 	effect := effectForLine(rec)
-	info := c.retention.imageInfo(f, effect.Verdict, &j)
+	info := c.retention.imageInfo(f, effect.Verdict, j.Reason, j.SpotCheck || master)
 	received := c.cfg.Now().Add(-time.Since(f.job.Received)).Round(0)
 
 	entries := []inspection.Entry{{
@@ -38,6 +44,9 @@ func (c *Coordinator) commit(
 		Part:       f.job.Recipe.PartSpec(),
 		SerialRead: serialRead,
 	}}
+	if stopped != "" {
+		entries = append(entries, inspection.Entry{Key: frame.Key, Judgement: new(rec.Judgements[primary+1])})
+	}
 	entries = append(entries, announcementEntries(frame.Key, announced, frame.Simulated)...)
 	took, err := c.committer.commit(entries, c.commitBy(f.job))
 	if err != nil {
@@ -48,10 +57,10 @@ func (c *Coordinator) commit(
 		c.pending.update(frame, f.job.Received, false)
 	}
 
-	rec.Judgements[len(rec.Judgements)-1].Timings.Commit = took
 	rec.Frame = *frame
 	rec.Image = info
 	rec.Received = received
+	rec.Judgements[primary].Timings.Commit = took
 	c.metrics.count(j, frame.Simulated)
 	if info.State == inspection.ImagePending {
 		c.images.Keep(PendingImage{
@@ -66,6 +75,14 @@ func (c *Coordinator) commit(
 		})
 	}
 	return rec, nil
+}
+
+// challengeOf reports whether a frame shows a master part, or else why its station must not pass it.
+func (c *Coordinator) challengeOf(frame *inspection.Frame) (master bool, stopped string) {
+	if c.cfg.Challenges == nil || frame.Simulated {
+		return false, ""
+	}
+	return c.cfg.Challenges.IsMaster(frame.Serial), c.cfg.Challenges.Stopped(frame)
 }
 
 // complete finishes a recorded frame. It commits pending announcements first, because recorded=true covers every

@@ -15,6 +15,8 @@ type Config struct {
 	// Recorded, if set, is called once for each frame that this node has recorded, after its reply was released. r has
 	// the frame, its judgements and Received, but no ID. It must not block, or keep its arguments after it returns.
 	Recorded func(job *inspection.Job, r inspection.Result, image *inspection.Buffer)
+	// Challenges knows master parts and stopped stations. nil: there are none.
+	Challenges Challenges
 	// Node is the name written into judgements that the coordinator itself makes.
 	Node string
 	// InFlight is how many frames may be judged at the same time, late ones included: each holds its image bytes.

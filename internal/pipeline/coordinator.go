@@ -27,6 +27,13 @@ type Store interface {
 	frozen.Store
 }
 
+// Challenges is what the coordinator needs of the checks with master parts. Every frame asks it, so it must not wait.
+type Challenges interface {
+	IsMaster(serial string) bool
+	// Stopped says why a frame's station must not pass it, or returns "".
+	Stopped(f *inspection.Frame) string
+}
+
 // PendingImage is an image that is to be kept, after its result was recorded with ImagePending.
 type PendingImage struct {
 	ID        inspection.ResultID

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -25,6 +26,9 @@ func (c *Coordinator) answerFromRecord(f *inFlightFrame, rec inspection.Result) 
 				Data:      f.image,
 			})
 		}
+		if !rec.Master && effectForLine(rec).Verdict == inspection.Pass {
+			c.refuseIfStopped(f)
+		}
 		c.complete(f, rec, true)
 		return
 	}
@@ -33,6 +37,17 @@ func (c *Coordinator) answerFromRecord(f *inFlightFrame, rec inspection.Result) 
 		rec,
 		fmt.Sprintf("delivered again with another image: XXH128 %s, recorded is %s", f.xxh128, known),
 	)
+}
+
+// refuseIfStopped keeps a stopped station from repeating an earlier PASS. The frame's record gets the new answer.
+func (c *Coordinator) refuseIfStopped(f *inFlightFrame) {
+	if _, stopped := c.challengeOf(&f.job.Frame); stopped != "" {
+		c.cacheAnnouncements(f.job.Frame.Key, inspection.Announcement{
+			Source: inspection.SourceRule,
+			Reason: inspection.ReasonStationStopped,
+			At:     time.Now(),
+		})
+	}
 }
 
 // recordConflict records that the same key came with another image, once for each other image.

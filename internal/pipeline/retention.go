@@ -47,11 +47,13 @@ func newImageRetention(simulated bool) *imageRetention {
 	return &imageRetention{simulated: simulated, pass: map[inspection.CameraName]passCounter{}}
 }
 
-// imageInfo describes a frame's image as it is recorded, with the decision in its state: pending or shed.
+// imageInfo describes a frame's image as it is recorded, with the decision in its state: pending or shed. The
+// image of a spot check or a master is evidence, whatever its verdict.
 func (k *imageRetention) imageInfo(
 	f *inFlightFrame,
 	v inspection.Verdict,
-	j *inspection.Judgement,
+	reason inspection.Reason,
+	isEvidence bool,
 ) inspection.ImageInfo {
 	im := f.job.Frame.Image
 	info := inspection.ImageInfo{
@@ -64,7 +66,7 @@ func (k *imageRetention) imageInfo(
 		XXH128:      f.xxh128,
 		State:       inspection.ImageShed,
 	}
-	if f.image.Len() > 0 && (j.SpotCheck || k.shouldKeep(f, v, j.Reason)) {
+	if f.image.Len() > 0 && (isEvidence || k.shouldKeep(f, v, reason)) {
 		info.State = inspection.ImagePending
 	}
 	return info

@@ -13,7 +13,7 @@ import (
 // Activity is what the lines recorded or changed in a range of revisions, without simulated results.
 type Activity struct {
 	Results []inspection.Result // by Number
-	Parts   []PartResults       // the complete parts of those results, by Number
+	Parts   []PartResults       // the complete parts of those results, by Number; no masters
 	Next    uint64              // the cursor to continue with
 	More    bool                // further changes may be waiting
 }
@@ -76,7 +76,7 @@ func (s *Store) fillActivity(ctx context.Context, q querier, a *Activity, rs []*
 		return err
 	}
 	for _, p := range parts {
-		if !p.Complete {
+		if !p.Complete || p.Master {
 			continue
 		}
 		results, err := p.allResults(ctx, q, changed[p.n])
@@ -114,7 +114,7 @@ func (s *Store) LotIsComplete(ctx context.Context, o inspection.JobOrder) (compl
 	}
 	query := "SELECT count(*) FROM " + s.dialect().indexed("parts p", "parts_lot") + `
 		WHERE p.lot = $1 AND p.lot <> '' AND p.line = $2 AND p.station = $3 AND (p.replaced = 0 OR p.carrier = 1)
-		AND p.views <> '[]'`
+		AND p.views <> '[]' AND p.master = 0`
 	n, err := readFirst(ctx, s, s.queryPool, selectValues[int](query, o.Lot, o.Line, o.Station))
 	if err != nil {
 		return false, fmt.Errorf("store: count the parts of lot %s: %w", o.Lot, err)

@@ -156,6 +156,7 @@ func (t *tx) insertResult(
 	duplicate := to.copyOf != 0
 	// This is inspection.NeedsReview without dispositions.
 	needsReview := e.Verdict != inspection.Pass || it.Judgement != nil && it.Judgement.SpotCheck
+	master := t.isMaster(f, to)
 
 	inserted, err := t.insertResultOnce(it.id, slices.Concat([]column{
 		{"n", n},
@@ -174,7 +175,8 @@ func (t *tx) insertResult(
 		{"revision", n},
 		{"part", part},
 		{"duplicate", duplicate},
-		{"open", needsReview && !duplicate},
+		{"master", master},
+		{"open", needsReview && !duplicate && !master},
 	}, t.frameColumns(f, im, imageRef(it, now))))
 	if err != nil || !inserted {
 		t.revision-- // not used
@@ -182,7 +184,11 @@ func (t *tx) insertResult(
 	}
 
 	t.addToCounts(countScope{t.imageNode, originOf(f.Simulated)}, e.Verdict, imageState(im), +1, im.Size)
-	t.stats.countNewFrame(it, m.received, duplicate)
+	if !master {
+		t.stats.countNewFrame(it, m.received, duplicate)
+	} else if duplicate {
+		return n, t.noteRepeatedMaster(f)
+	}
 	if to.part == nil {
 		return n, nil
 	}
@@ -351,7 +357,7 @@ func (t *tx) updateEffective(r *resultRow) error {
 	if err != nil {
 		return err
 	}
-	needsReview := !r.duplicate && inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions)
+	needsReview := !r.duplicate && !r.Master && inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions)
 	err = t.update("results", []column{
 		{"effective_verdict", e.Verdict.String()},
 		{"effective_source", e.Source.String()},
@@ -479,7 +485,7 @@ func (r *resultRow) isReviewed() bool {
 // isLabelled is the column labelled. It includes a part that was held in bulk or by a containment: somebody still
 // needs its image.
 func (r *resultRow) isLabelled() bool {
-	return !r.Frame.Simulated &&
+	return !r.Frame.Simulated && !r.Master &&
 		(len(inspection.IndividualDispositions(r.Dispositions)) > 0 || inspection.IsHeld(r.Dispositions) ||
 			len(inspection.StandingHolds(r.Judgements, r.Dispositions)) > 0)
 }

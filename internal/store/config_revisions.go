@@ -123,11 +123,12 @@ func (s *Store) AddRevisions(ctx context.Context, changes ...inspection.ConfigCh
 				return err
 			}
 		}
-		return nil
+		return t.followRules()
 	})
 	if err != nil {
 		return nil, err
 	}
+	s.followOwnChange(ctx)
 	return active, nil
 }
 
@@ -225,7 +226,7 @@ func (s *Store) RestoreRevisions(ctx context.Context, lost ...inspection.Revisio
 				return err
 			}
 		}
-		return nil
+		return t.followRules()
 	})
 	if err != nil {
 		return fmt.Errorf("store: write lost revisions back: %w", err)

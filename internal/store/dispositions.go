@@ -193,13 +193,20 @@ func (t *tx) addDispositions(
 }
 
 // checkShowsItsPart refuses "good" for a frame whose image may show another part, which the operator cannot tell.
+// It also refuses "good" for a stopped station's image, and any decision on a master.
 func checkShowsItsPart(r *resultRow, d inspection.Disposition) error {
 	armingFault := func(j inspection.Judgement) bool {
 		return j.Reason == inspection.ReasonSourceGap &&
 			strings.HasPrefix(j.Detail, string(inspection.ReasonArming)+":")
 	}
 	switch {
+	case r.Master && d.Kind != inspection.Withdrawn:
+		return fmt.Errorf("%w: the part is a master, whose runs only a model judges: see 'assay challenges history'",
+			inspection.ErrRefused)
 	case d.Kind != inspection.JudgedGood:
+	case r.Stopped():
+		return fmt.Errorf("%w: the station was stopped, so this image proves nothing: "+
+			"inspect the part again after a good check", inspection.ErrRefused)
 	case slices.ContainsFunc(r.Judgements, armingFault):
 		return fmt.Errorf("%w: the images of this part are missing or may show another part: inspect it again",
 			inspection.ErrRefused)

@@ -40,7 +40,7 @@ func originalQuery(d dialect, m frameInfo, p *partRow) (_ query[original], ok bo
 		return []column{{"r.part", &o.part}, {count, &o.modelJudgements}}
 	}
 	from := sameImage(d) + " AND (r.view = $5 OR r.part <> $6)"
-	if m.judged.CallsDefect() {
+	if m.judged.CallsDefect() && !p.Master { // only a new image proves a station
 		from += defectFound
 	}
 	return selectRows(columns, from+" LIMIT 1", p.Serial, p.Line, p.Station, m.xxh128, m.frame.View, p.n), true
@@ -63,7 +63,7 @@ func (t *tx) originalOf(m frameInfo, p *partRow) (original, error) {
 // frame takes the place of the one that counts so far, in that one's run. others are the runs that none supersedes.
 func (t *tx) placeCopy(m frameInfo, of original, others []*partRow) (placement, error) {
 	asCopy := placement{copyOf: of.part}
-	if of.modelJudgements > 0 || m.judged.Source != inspection.SourceModel {
+	if of.modelJudgements > 0 || m.judged.Source != inspection.SourceModel || t.challenges.masters[m.frame.Serial] {
 		return asCopy, nil
 	}
 	counted, err := readCounted(t.ctx, t, m.frame, m.xxh128)
@@ -129,7 +129,7 @@ func (t *tx) markAsDuplicate(r *resultRow, p *partRow) error {
 // know that the image came twice, and a model may find a new one only after the deadline.
 func (t *tx) copyCounts(r *resultRow) (bool, error) {
 	switch {
-	case !r.duplicate || r.Effective.Verdict == inspection.Pass:
+	case !r.duplicate || r.Master || r.Effective.Verdict == inspection.Pass:
 		return false, nil
 	case len(inspection.ActiveDispositions(r.Dispositions)) > 0:
 		return true, nil

@@ -154,5 +154,9 @@ func (s *Store) readRun(
 		reads = append(reads, readOutdatedPasses(q.dialect(), p))
 	}
 	reads = append(reads, p.readResultIDs(q.dialect())...)
-	return p, reads.run(ctx, q)
+	holds, done := s.readChallengeHolds(q, p)
+	if err := append(reads, holds...).run(ctx, q); err != nil {
+		return nil, err
+	}
+	return p, done(ctx)
 }

@@ -47,6 +47,9 @@ func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o i
 		if _, err := t.nextRevision(); err != nil { // the timeline is saved with a revision
 			return err
 		}
+		if err := t.noteChangeover(o, firstOrZero(last)); err != nil {
+			return err
+		}
 		if err := t.recordCommand(subject); err != nil {
 			return err
 		}
@@ -58,6 +61,7 @@ func (s *Store) AddJobOrder(ctx context.Context, given inspection.JobOrder) (o i
 	if err != nil {
 		return o, fmt.Errorf("store: record a job order: %w", err)
 	}
+	s.changes.Notify() // it may have cleared an alarm
 	return o, refused
 }
 

@@ -19,7 +19,7 @@ type reviewGroup struct {
 }
 
 // CountReviews counts the frames that a recipe revision and a model called and passed, among the latest 50,000 of the
-// recipe. Simulated frames, copies and bulk decisions are left out. It reads the frames, so that commits keep no
+// recipe. Simulated frames, masters, copies and bulk decisions are left out. It reads the frames, so that commits keep no
 // counter for it.
 func (s *Store) CountReviews(
 	ctx context.Context, recipe inspection.RecipeRef, model inspection.ModelRef,
@@ -58,7 +58,7 @@ func readReviewGroups(
 	ctx context.Context, q querier, recipe inspection.RecipeRef, model inspection.ModelRef,
 ) ([]reviewGroup, error) {
 	d := q.dialect()
-	sel, err := newResultFilter(d, inspection.Query{Recipe: recipe.Name})
+	sel, err := newResultFilter(d, inspection.Query{Recipe: recipe.Name, Products: true})
 	if err != nil {
 		return nil, err
 	}

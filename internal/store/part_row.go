@@ -118,6 +118,7 @@ func (p *partRow) fixedColumns() []column {
 		{"began", p.First.UnixMicro()},
 		{"deadline", int64(p.deadline)},
 		{"carrier", p.Carrier},
+		{"master", p.Master},
 	}
 }
 

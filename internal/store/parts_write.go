@@ -55,6 +55,7 @@ func (t *tx) addToPart(to placement, m frameInfo, n int64, revision uint64, stat
 	if to.replaces == nil { // an image that was sent again is as old as it was
 		p.observe(m, state.Verdict)
 	}
+	t.noteForChecks(p, m)
 	return t.saveRun(p, to.others, runChange{
 		before:   before,
 		revision: revision,
@@ -94,7 +95,7 @@ func (t *tx) updatePartOfFrame(r *resultRow, was inspection.FrameState, revision
 		return err
 	} else if counts {
 		r.duplicate = false
-		open := inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions)
+		open := !r.Master && inspection.NeedsReview(r.Judgements, r.Announced, r.Dispositions)
 		if _, err := t.exec("UPDATE results SET duplicate = 0, open = $2 WHERE n = $1", r.n, open); err != nil {
 			return err
 		}
@@ -145,14 +146,18 @@ func (t *tx) assignPart(r *resultRow, m frameInfo) error {
 	}
 	r.part = to.copyOf
 	r.duplicate = to.copyOf != 0
+	r.Master = t.isMaster(m.frame, to)
 	if to.part != nil {
 		if err := t.addToPart(to, m, r.n, revision, state); err != nil {
 			return err
 		}
 		r.part = to.part.n
 	}
-	_, err = t.exec("UPDATE results SET part = $2, duplicate = $3 WHERE n = $1", r.n, r.part, r.duplicate)
-	return err
+	return t.update(
+		"results",
+		[]column{{"part", r.part}, {"duplicate", r.duplicate}, {"master", r.Master}},
+		column{"n", r.n},
+	)
 }
 
 // writePart writes a part under a revision. before is its previous state.
@@ -247,6 +252,7 @@ func (s *Store) closeNextParts(ctx context.Context) (n int, err error) {
 			}
 			if err := t.changePart(p.n, revision, func(p *partRow) {
 				p.Closed = true
+				t.noteMasterRun(p)
 			}); err != nil {
 				return err
 			}

@@ -31,7 +31,8 @@ type Topic string
 
 // The topics.
 const (
-	TopicAlarms        Topic = "alarms" // with their checkpoints
+	TopicAlarms        Topic = "alarms"     // with their checkpoints
+	TopicChallenges    Topic = "challenges" // their states; their rules are in TopicConfig
 	TopicAudit         Topic = "audit"
 	TopicClockOffsets  Topic = "camera_clocks"
 	TopicConfig        Topic = "config"

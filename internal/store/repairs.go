@@ -60,7 +60,7 @@ func (t *tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, erro
 		return nil, err
 	}
 	runs = slices.DeleteFunc(runs, func(p *partRow) bool {
-		return r.Line != "" && p.Line != r.Line ||
+		return p.Master || r.Line != "" && p.Line != r.Line ||
 			r.Station != "" && p.Station != r.Station ||
 			len(lines) > 0 && !slices.Contains(lines, p.Line)
 	})
@@ -82,7 +82,7 @@ func (t *tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, erro
 	switch {
 	case len(runs) == 0:
 		return nil, fmt.Errorf(
-			"%w: it has no run: check serial, line and station with 'assay parts'",
+			"%w: it has no run as a product: check serial, line and station with 'assay parts'",
 			inspection.ErrNotFound,
 		)
 	case len(runs) > maxRepairStations:

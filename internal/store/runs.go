@@ -76,11 +76,11 @@ func (t *tx) runOf(m frameInfo) (to placement, err error) {
 		if err != nil {
 			return to, err
 		}
-		if to.part != nil && !m.inferred && !to.part.accepts(m) {
+		if to.part != nil && !m.inferred && !to.part.accepts(m, fresh.Master) {
 			to.part = nil
 		}
 	} else if i := slices.IndexFunc(to.others, func(r *partRow) bool {
-		return r.Order.Includes(m.at.Taken)
+		return r.Order.Includes(m.at.Taken) && r.Master == fresh.Master && (!r.Master || r.continuesMaster(m))
 	}); i >= 0 {
 		to.part = to.others[i]
 	}
@@ -93,9 +93,12 @@ func (t *tx) runOf(m frameInfo) (to placement, err error) {
 }
 
 // accepts reports whether a frame with the run's id belongs to it. Cameras use their ids again.
-func (p *partRow) accepts(m frameInfo) bool {
+func (p *partRow) accepts(m frameInfo, ofMaster bool) bool {
 	if isArmed(p.RunID) { // the node makes these, each for one part
 		return true
+	}
+	if ofMaster || p.Master {
+		return ofMaster && p.continuesMaster(m)
 	}
 	if p.Serial == "" { // the id is all that identifies the part
 		return p.Order.Continues(m.at.Taken, m.timeout())
@@ -129,6 +132,7 @@ func (t *tx) newRun(m frameInfo) *partRow {
 			Until:   at.Add(wait),
 			Order:   inspection.RunOrder{Start: m.at.Taken, Until: m.at.Taken.Add(wait)},
 			Carrier: t.rules.hasCarriers(f.Key),
+			Master:  t.challenges.masters[serial],
 		},
 	}
 }
@@ -155,6 +159,9 @@ type runChange struct {
 // saveRun writes a run that changed, and brings the other runs of its serial in line with it. Of the runs that none
 // supersedes, one decides: all others are marked as replaced. That one inherits the findings that still stand.
 func (t *tx) saveRun(p *partRow, others []*partRow, c runChange) error {
+	if p.Master {
+		return t.saveMasterRun(p, others, c)
+	}
 	if !c.joins { // a late view may show that the run is older than it seemed
 		older, err := t.runsOf(&p.Part, p.n)
 		if err != nil {

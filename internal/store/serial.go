@@ -104,9 +104,12 @@ func (t *tx) bindSerial(p *partRow, serial string) error {
 	if err := t.resetKnownImageTimes(p, serial); err != nil {
 		return err
 	}
+	if t.challenges.masters[serial] {
+		return t.bindMaster(p, runs, serial)
+	}
 	at := slices.IndexFunc(runs, func(r *partRow) bool {
 		inTime := r.Order.Continues(p.Order.Start, p.Until.Sub(p.First)) && !r.RepairedBefore(p.Order.Start)
-		return p.RunID != "" && r.RunID == p.RunID && inTime
+		return p.RunID != "" && r.RunID == p.RunID && inTime && !r.Master
 	})
 	if at < 0 {
 		at = slices.IndexFunc(runs, func(r *partRow) bool {
@@ -114,7 +117,7 @@ func (t *tx) bindSerial(p *partRow, serial string) error {
 			if p.Order.Start < r.Order.Start {
 				first, second = p, r
 			}
-			return second.RunID == "" && first.Order.Includes(second.Order.Start)
+			return second.RunID == "" && first.Order.Includes(second.Order.Start) && !r.Master
 		})
 	}
 	if at >= 0 {
@@ -207,7 +210,9 @@ func (t *tx) addAsNewRun(p *partRow, runs []*partRow, serial string) error {
 
 // writeBoundPart writes a part with its serial and its run id.
 func (t *tx) writeBoundPart(p *partRow, runs []*partRow, c runChange) (err error) {
-	if _, err := t.exec("UPDATE parts SET serial = $2, run_id = $3 WHERE n = $1", p.n, p.Serial, p.RunID); err != nil {
+	t.noteMasterRun(p)
+	bound := []column{{"serial", p.Serial}, {"run_id", p.RunID}, {"master", p.Master}}
+	if err := t.update("parts", bound, column{"n", p.n}); err != nil {
 		return fmt.Errorf("write the serial of a part: %w", err)
 	}
 	if c.revision, err = t.nextRevision(); err != nil {

@@ -115,7 +115,7 @@ func (ds *statsDeltas) merge(other statsDeltas, sign int64) {
 
 // addDefects counts the defects of a fully loaded result.
 func (ds *statsDeltas) addDefects(r *resultRow) {
-	if r.Frame.Simulated || r.duplicate {
+	if r.Frame.Simulated || r.duplicate || r.Master {
 		return
 	}
 	for _, d := range stats.Defects(&r.Result) {

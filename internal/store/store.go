@@ -104,6 +104,9 @@ func Open(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regi
 	if err := s.recordStart(ctx); err != nil {
 		return nil, fmt.Errorf("store: record the start: %w", err)
 	}
+	if err := s.RefreshChallenges(ctx); err != nil {
+		return nil, err
+	}
 	s.m = newMetrics(reg)
 	s.w.metrics = newLineMetrics(reg)
 	return s, nil

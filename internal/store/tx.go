@@ -19,6 +19,8 @@ type tx struct {
 	resultCounts map[countKey]countDelta
 	stats        statsTracker
 	rules        *PartRules
+	challenges   *challengeRules // as this node knows them; see loadChecks
+	checks       checkTracker
 	bounds       bounds     // only with a shared database
 	group        groupReads // only with a shared database
 
@@ -121,6 +123,9 @@ func (t *tx) nextRevision() (uint64, error) {
 
 // flushCounters writes the revision, the counts, the statistics and the test items that the transaction accumulated.
 func (t *tx) flushCounters() error {
+	if err := t.flushChecks(); err != nil {
+		return fmt.Errorf("update the checks with master parts: %w", err)
+	}
 	if err := t.updateTestSets(); err != nil {
 		return fmt.Errorf("update the test sets: %w", err)
 	}

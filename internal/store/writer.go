@@ -25,6 +25,7 @@ type writer struct {
 
 	ownTestSet  TestSetLimit
 	rules       latestRules
+	challenges  *challengeCache
 	wall        func() time.Time
 	timeline    *timeline
 	deadlines   *deadlineFloor
@@ -46,19 +47,20 @@ type writer struct {
 
 func newWriter(db *sql.DB, cfg Config) *writer {
 	w := &writer{
-		lock:      make(chan struct{}, 1),
-		turn:      make(chan struct{}, 1),
-		db:        db,
-		shared:    cfg.shared(),
-		dialect:   cfg.dialect(),
-		node:      cfg.imageNode(),
-		name:      cfg.Node,
-		wall:      cfg.Now,
-		timeline:  &timeline{},
-		deadlines: &deadlineFloor{},
-		stmts:     map[string]*sql.Stmt{},
-		execs:     map[string]driver.Stmt{},
-		inserts:   map[insertKind]*insertStatement{},
+		lock:       make(chan struct{}, 1),
+		turn:       make(chan struct{}, 1),
+		db:         db,
+		shared:     cfg.shared(),
+		dialect:    cfg.dialect(),
+		node:       cfg.imageNode(),
+		name:       cfg.Node,
+		wall:       cfg.Now,
+		timeline:   &timeline{},
+		challenges: newChallengeCache(),
+		deadlines:  &deadlineFloor{},
+		stmts:      map[string]*sql.Stmt{},
+		execs:      map[string]driver.Stmt{},
+		inserts:    map[insertKind]*insertStatement{},
 	}
 	w.ownTestSet = cfg.OwnTestSet
 	w.rules.parse = cfg.ParsePartRules
@@ -141,6 +143,7 @@ func (w *writer) transactFirst(ctx context.Context, prefetch func(t *tx), fn fun
 		imageNode:    w.node,
 		revision:     w.revision,
 		rules:        w.rules.Load(),
+		challenges:   w.challenges.Load().challengeRules,
 		resultCounts: map[countKey]countDelta{},
 	}
 	defer func() { w.metrics.observeStatements(t.statements) }()
@@ -168,10 +171,19 @@ func (w *writer) transactFirst(ctx context.Context, prefetch func(t *tx), fn fun
 	if err := t.flushCounters(); err != nil {
 		return classify(err)
 	}
+	var challenges *challengeView
+	if t.checks.changed {
+		if challenges, err = w.challenges.Load().reread(t.ctx, t); err != nil {
+			return classify(err)
+		}
+	}
 	if _, err := t.exec("COMMIT"); err != nil {
 		return fmt.Errorf("commit: %w", classify(err))
 	}
 	committed = true
+	if challenges != nil {
+		w.challenges.adopt(challenges)
+	}
 	w.newEpoch = w.newEpoch && !t.hasChanges
 	w.metrics.observeCommit(&t.stats)
 	return nil

@@ -587,6 +587,41 @@ CREATE TABLE test_image_pieces (
 -- Images are compressed already, or not worth the time.
 ALTER TABLE test_image_pieces ALTER COLUMN data SET STORAGE EXTERNAL;
 
+-- == Checks with master parts (ADR 0078)
+
+CREATE TABLE challenge_states (
+    line    TEXT COLLATE "C" NOT NULL,
+    station TEXT COLLATE "C" NOT NULL,
+    recipe  TEXT COLLATE "C" NOT NULL,
+    state   TEXT COLLATE "C" NOT NULL,
+    PRIMARY KEY (line, station, recipe)
+);
+
+CREATE TABLE station_stops (
+    n       BIGINT PRIMARY KEY,
+    line    TEXT COLLATE "C" NOT NULL,
+    station TEXT COLLATE "C" NOT NULL,
+    recipe  TEXT COLLATE "C" NOT NULL,
+    failed  BIGINT NOT NULL,
+    since   BIGINT NOT NULL,
+    until   BIGINT NOT NULL
+);
+CREATE INDEX station_stops_until ON station_stops (line, station, until);
+
+CREATE TABLE challenge_events (
+    n            BIGINT PRIMARY KEY,
+    line         TEXT COLLATE "C" NOT NULL,
+    station      TEXT COLLATE "C" NOT NULL,
+    recipe       TEXT COLLATE "C" NOT NULL,
+    kind         TEXT COLLATE "C" NOT NULL,
+    serial       TEXT COLLATE "C" NOT NULL,
+    part         TEXT COLLATE "C" NOT NULL,
+    detail       TEXT COLLATE "C" NOT NULL,
+    at           BIGINT NOT NULL,
+    suspect_from BIGINT,
+    suspect_to   BIGINT
+);
+
 -- == Consumers and alarms
 
 CREATE TABLE consumers (
@@ -864,6 +899,8 @@ CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON alarms EXECUTE FUNCTION
 CREATE TRIGGER stamp AFTER UPDATE OR DELETE ON alarm_checkpoints EXECUTE FUNCTION stamp_change('alarms');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON audit_log EXECUTE FUNCTION stamp_change('audit');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON camera_clocks EXECUTE FUNCTION stamp_change('camera_clocks');
+CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON challenge_states EXECUTE FUNCTION stamp_change('challenges');
+CREATE TRIGGER stamp AFTER INSERT ON restores EXECUTE FUNCTION stamp_change('challenges');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON config_state EXECUTE FUNCTION stamp_change('config');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE ON containments EXECUTE FUNCTION stamp_change('containments');
 CREATE TRIGGER stamp AFTER INSERT OR UPDATE OR DELETE ON epochs EXECUTE FUNCTION stamp_change('epochs');

@@ -644,6 +644,44 @@ CREATE TABLE test_image_pieces (
     PRIMARY KEY (image, n)
 );
 
+-- == Checks with master parts (ADR 0078)
+
+-- One row for each station and each recipe with a challenge that has run there.
+CREATE TABLE challenge_states (
+    line    TEXT NOT NULL,
+    station TEXT NOT NULL,
+    recipe  TEXT NOT NULL,
+    state   TEXT NOT NULL, -- JSON of inspection.ChallengeState
+    PRIMARY KEY (line, station, recipe)
+);
+
+-- Every stop there has been. The interlock refuses the runs that were taken during one.
+CREATE TABLE station_stops (
+    n       INTEGER PRIMARY KEY, -- the revision at which it began
+    line    TEXT    NOT NULL,
+    station TEXT    NOT NULL,
+    recipe  TEXT    NOT NULL,
+    failed  INTEGER NOT NULL, -- 0: the check was overdue, which stops only the parts of the recipe
+    since   INTEGER NOT NULL, -- timeline
+    until   INTEGER NOT NULL -- timeline, or inspection.StillStopped
+);
+CREATE INDEX station_stops_until ON station_stops (line, station, until);
+
+-- Append-only; see inspection.ChallengeEvent. n is a revision.
+CREATE TABLE challenge_events (
+    n            INTEGER PRIMARY KEY,
+    line         TEXT    NOT NULL,
+    station      TEXT    NOT NULL,
+    recipe       TEXT    NOT NULL,
+    kind         TEXT    NOT NULL,
+    serial       TEXT    NOT NULL,
+    part         TEXT    NOT NULL, -- its id; retention may have deleted it
+    detail       TEXT    NOT NULL,
+    at           INTEGER NOT NULL,
+    suspect_from INTEGER,
+    suspect_to   INTEGER
+);
+
 -- == Consumers and alarms
 
 -- A consumer has handled all events (parts.event) up to its cursor.

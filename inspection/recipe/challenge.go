@@ -1,0 +1,114 @@
+package recipe
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// DefaultGrace is challenge.grace where the recipe states none, unless a tenth of challenge.every is less.
+	DefaultGrace = 15 * time.Minute
+
+	minEvery, maxEvery = time.Second, 366 * 24 * time.Hour
+	maxGrace           = 24 * time.Hour
+	maxMasters         = 32
+)
+
+// challenge reads the key challenge. It needs the regions.
+func (d *recipeParser) challenge() {
+	n := d.root.fields["challenge"]
+	if n == nil {
+		return
+	}
+	o := d.object(n, "challenge", "every", "after", "grace", "overdue", "parts")
+	c := &inspection.Challenge{
+		Every:       o.duration("every", minEvery, maxEvery),
+		Grace:       DefaultGrace,
+		StopOverdue: o.choice("overdue", "alarm", "stop") == "stop",
+	}
+	if o.has("grace") {
+		c.Grace = o.duration("grace", 0, maxGrace)
+	} else if c.Every > 0 {
+		c.Grace = min(DefaultGrace, c.Every/10)
+	}
+	after := o.list("after")
+	for i, n := range after {
+		field := fmt.Sprintf("challenge.after[%d]", i)
+		event := object{
+			reader: d.reader,
+			fields: map[string]*yaml.Node{field: n},
+		}.choice(
+			field,
+			"changeover",
+			"release",
+		)
+		c.AfterChangeover = c.AfterChangeover || event == "changeover"
+		c.AfterRelease = c.AfterRelease || event == "release"
+	}
+	if len(after) == 0 {
+		o.require("every", "say when a check is due, as in every: 8h or after: [changeover, release]")
+	}
+	if o.require("parts", "list the masters by serial, as in parts: {MASTER-NG: {verdict: FAIL}}") {
+		c.Masters = d.masters(d.object(o.at("parts"), o.name("parts")))
+	}
+	d.recipe.Challenge = c
+}
+
+func (d *recipeParser) masters(parts object) (masters []inspection.Master) {
+	faults := len(d.errs)
+	for _, serial := range parts.keys {
+		path := parts.name(clip(serial))
+		if serial == "" || inspection.CleanName(serial) != serial || inspection.ValidName("serial", serial) != nil {
+			d.fail(parts.at(serial), path, "write it as the scanner reads it", "%q is no serial", clip(serial))
+		}
+		masters = append(masters, d.master(serial, d.object(parts.at(serial), path, "verdict", "region")))
+	}
+	switch {
+	case len(masters) > maxMasters:
+		d.fail(parts.node, parts.path, fmt.Sprintf("list at most %d", maxMasters), "it has %d masters", len(masters))
+	case len(d.errs) > faults || parts.node.Kind != yaml.MappingNode:
+	case !slices.ContainsFunc(masters, func(m inspection.Master) bool { return m.Bad }):
+		d.fail(parts.node, parts.path, "add one with verdict: FAIL",
+			"no master is bad, so a station that passes everything would pass the check")
+	}
+	return masters
+}
+
+func (d *recipeParser) master(serial string, o object) inspection.Master {
+	m := inspection.Master{Serial: serial, Region: o.text("region")}
+	if !o.require("verdict", "write verdict: PASS for a good master, or verdict: FAIL for a bad one") {
+		return m
+	}
+	if n := o.at("verdict"); strings.EqualFold(n.Value, "REVIEW") {
+		d.fail(n, o.name("verdict"), "write FAIL: a call with REVIEW counts too", "a master is good or bad")
+		return m
+	}
+	verdict := o.choice("verdict", "PASS", "FAIL")
+	m.Bad = verdict == "FAIL"
+	if m.Region == "" {
+		return m
+	}
+
+	var names []string
+	for _, g := range d.recipe.Regions {
+		if !g.Exclude {
+			names = append(names, g.Name)
+		}
+	}
+	at := o.at("region")
+	switch field := o.name("region"); {
+	case verdict == "PASS":
+		d.fail(at, field, "remove it, or write verdict: FAIL", "a good master must pass in every region")
+	case len(names) == 0:
+		d.fail(at, field, "remove it, or add it to regions", "the recipe has no region in which defects are called")
+	case !slices.Contains(names, m.Region):
+		d.fail(at, field, suggest(m.Region, names), "%q is not a region in which defects are called", m.Region)
+	}
+	return m
+}

@@ -1,0 +1,347 @@
+package store
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/inspection/syncutil"
+)
+
+// challengeRules are the challenges of the active recipes. They are never changed.
+type challengeRules struct {
+	stamp    string // the ConfigState.Stamp that they were read under
+	byRecipe map[string]*inspection.ChallengeRule
+	masters  map[string]bool // by serial, of all recipes
+}
+
+var (
+	configStampQuery = selectValues[string]("SELECT stamp FROM config_state WHERE one = 1")
+
+	activeRevisionsQuery = selectRevisions(`c WHERE kind IN ('recipe', 'activation') AND revision =
+		(SELECT max(revision) FROM config_revisions l WHERE l.kind = c.kind AND l.name = c.name)`)
+)
+
+// asOf returns the rules of the configuration with a stamp, which q has just read. Usually they are r.
+func (r *challengeRules) asOf(ctx context.Context, q querier, stamp string) (*challengeRules, error) {
+	if stamp == r.stamp {
+		return r, nil
+	}
+	active, err := activeRevisionsQuery.all(ctx, q)
+	if err != nil {
+		return nil, fmt.Errorf("read the recipes' challenges: %w", err)
+	}
+	next := &challengeRules{
+		stamp:    stamp,
+		byRecipe: map[string]*inspection.ChallengeRule{},
+		masters:  map[string]bool{},
+	}
+	for _, revision := range active {
+		if rule := challengeRuleOf(revision, active); rule != nil {
+			next.byRecipe[rule.Name] = rule
+			for _, m := range rule.Challenge.Masters {
+				next.masters[m.Serial] = true
+			}
+		}
+	}
+	return next, nil
+}
+
+// challengeRuleOf returns nil unless a revision is a recipe with a challenge. active has the models' activations.
+func challengeRuleOf(revision inspection.Revision, active []inspection.Revision) *inspection.ChallengeRule {
+	if revision.Kind != inspection.RevisionRecipe || !bytes.Contains(revision.Body, []byte("challenge")) {
+		return nil
+	}
+	r, err := recipe.FromRevision(revision)
+	if err != nil || r.Challenge == nil { // the node's status names a revision that it cannot read
+		return nil
+	}
+	rule := &inspection.ChallengeRule{Recipe: r, Released: revision.Since, Active: map[string]string{}}
+	followed := r.Models()
+	for _, a := range active {
+		if a.Kind == inspection.RevisionActivation &&
+			slices.Contains(followed, inspection.ModelSelector{Name: a.Name}) {
+			rule.Released = max(rule.Released, a.Since)
+			rule.Active[a.Name] = a.Digest
+		}
+	}
+	return rule
+}
+
+// challengeStation names a station.
+type challengeStation struct{ line, name string }
+
+func selectChallengeStates(terms string, args ...any) query[inspection.ChallengeState] {
+	return selectRows(func(s *inspection.ChallengeState) []column {
+		return []column{
+			{"line", &s.Line},
+			{"station", &s.Station},
+			{"recipe", &s.Recipe},
+			{"state", jsonColumn{s}},
+			{"(SELECT coalesce(max(instant), 0) FROM restores)", &s.Restored},
+		}
+	}, "challenge_states "+terms+" ORDER BY line, station, recipe", args...)
+}
+
+// challengeView is the rules and all states at one moment. It is never changed.
+type challengeView struct {
+	*challengeRules
+	states    []inspection.ChallengeState
+	byStation map[challengeStation][]inspection.ChallengeState
+}
+
+// reread returns the view as q sees it.
+func (v *challengeView) reread(ctx context.Context, q querier) (_ *challengeView, err error) {
+	next := &challengeView{byStation: map[challengeStation][]inspection.ChallengeState{}}
+	var stamp string
+	reads := readBatch{configStampQuery.oneInto(&stamp), selectChallengeStates("").allInto(&next.states)}
+	if err := reads.run(ctx, q); err != nil {
+		return nil, fmt.Errorf("read the states of challenges: %w", err)
+	}
+	for _, s := range next.states {
+		at := challengeStation{s.Line, s.Station}
+		next.byStation[at] = append(next.byStation[at], s)
+	}
+	next.challengeRules, err = v.asOf(ctx, q, stamp)
+	return next, err
+}
+
+// challengeCache is the copy of the challenges that frames consult, so that they need no read. On SQLite the
+// transaction that changes them replaces it. A node of a cluster must call RefreshChallenges.
+type challengeCache struct {
+	atomic.Pointer[challengeView]
+	refreshing sync.Mutex // keeps an older read from replacing a newer one
+	changed    syncutil.Broadcast
+}
+
+func newChallengeCache() *challengeCache {
+	c := &challengeCache{}
+	c.Store(&challengeView{challengeRules: &challengeRules{}})
+	return c
+}
+
+func (c *challengeCache) adopt(v *challengeView) {
+	c.Store(v)
+	c.changed.Notify()
+}
+
+func (s *Store) readChallenges(ctx context.Context) (v *challengeView, err error) {
+	err = s.snapshot(ctx, s.nodePool, func(q querier) (err error) {
+		v, err = s.w.challenges.Load().reread(ctx, q)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("store: %w", err)
+	}
+	return v, nil
+}
+
+// RefreshChallenges reads the copy that IsMaster and Stopped answer from. It is for a shared database, after
+// TopicChallenges or TopicConfig has changed.
+func (s *Store) RefreshChallenges(ctx context.Context) error {
+	c := s.w.challenges
+	c.refreshing.Lock()
+	defer c.refreshing.Unlock()
+	v, err := s.readChallenges(ctx)
+	if err == nil {
+		c.adopt(v)
+	}
+	return err
+}
+
+// followOwnChange lets this node's next frames see a command that has changed the challenges.
+func (s *Store) followOwnChange(ctx context.Context) {
+	s.changes.Notify() // it may have cleared an alarm
+	if s.cfg.shared() {
+		_ = s.RefreshChallenges(ctx) // the next pulse repeats it
+	}
+}
+
+// NextChallengeChange returns a channel that is closed when the copy of the challenges is replaced.
+func (s *Store) NextChallengeChange() <-chan struct{} { return s.w.challenges.changed.Next() }
+
+// IsMaster reports whether an active recipe lists a serial as that of a master part. It does no I/O.
+func (s *Store) IsMaster(serial string) bool { return s.w.challenges.Load().masters[serial] }
+
+// Stopped says why a frame's station must not pass it, or returns "". It does no I/O. The frame that makes a check
+// overdue is refused too, although only its commit records the stop.
+func (s *Store) Stopped(f *inspection.Frame) (why string) {
+	v := s.w.challenges.Load()
+	states := v.byStation[challengeStation{f.Key.Line, f.Key.Station}]
+	rule := v.byRecipe[f.Recipe]
+	if len(states) == 0 && rule == nil || f.Simulated || v.masters[f.Serial] {
+		return ""
+	}
+	taken := s.w.timeline.Load().entryCaptureTime(&inspection.Entry{Frame: f}).Taken
+	own := inspection.ChallengeState{Recipe: f.Recipe}
+	for i := range states {
+		if why := states[i].Refuses(f.Recipe, taken); why != "" {
+			return why
+		}
+		if states[i].Recipe == f.Recipe {
+			own = states[i]
+		}
+	}
+	own.NoteProduct(rule, taken)
+	return own.Refuses(f.Recipe, taken)
+}
+
+// readChallengeHolds returns the reads that tell the interlock of a run's stop, and of a serial that has become a
+// master's. done must be called after them.
+func (s *Store) readChallengeHolds(q querier, p *partRow) (reads readBatch, done func(context.Context) error) {
+	type stop struct {
+		recipe string
+		failed bool
+		until  inspection.Instant
+	}
+	const refusing = `station_stops WHERE line = $1 AND station = $2 AND until > $3 AND (since <= $4 OR until = $5)
+		AND (failed = 1 OR recipe IN ($6, $7)) ORDER BY until DESC, failed DESC LIMIT 1`
+	stops := selectRows(func(s *stop) []column {
+		return []column{{"recipe", &s.recipe}, {"failed", &s.failed}, {"until", &s.until}}
+	}, refusing, p.Line, p.Station, int64(p.Order.Start), int64(p.Order.Latest), int64(inspection.StillStopped),
+		p.Recipe, p.OtherRecipe)
+	reads = readBatch{stops.then(func(found []stop) {
+		for _, s := range found {
+			p.Stopped = inspection.StopReason(s.recipe, s.failed, s.until == inspection.StillStopped)
+		}
+	})}
+
+	known := s.w.challenges.Load().challengeRules
+	stamp := known.stamp
+	if s.cfg.shared() { // the only node of a database knows of each change at once
+		reads = append(reads, configStampQuery.oneInto(&stamp))
+	}
+	return reads, func(ctx context.Context) error {
+		rules, err := known.asOf(ctx, q, stamp)
+		p.Master = p.Master || err == nil && rules.masters[p.Serial]
+		return err
+	}
+}
+
+func (v *challengeView) statuses(q inspection.ChallengeQuery, now inspection.Instant) []inspection.ChallengeStatus {
+	var all []inspection.ChallengeStatus
+	for _, s := range v.states {
+		if rule := v.byRecipe[s.Recipe]; q.Matches(s.Line, s.Station) && (rule != nil || s.FailedStop.Open()) {
+			all = append(all, s.Status(rule, now))
+		}
+	}
+	return all
+}
+
+// Challenges returns the state of each station with each recipe that has a challenge and has run there, sorted. A
+// failed check stays listed after its recipe has lost the challenge.
+func (s *Store) Challenges(ctx context.Context, q inspection.ChallengeQuery) ([]inspection.ChallengeStatus, error) {
+	v, err := s.readChallenges(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return v.statuses(q, s.Now()), nil
+}
+
+// KnownChallenges is Challenges by this node's copy. It does no I/O.
+func (s *Store) KnownChallenges(q inspection.ChallengeQuery) []inspection.ChallengeStatus {
+	return s.w.challenges.Load().statuses(q, s.Now())
+}
+
+// ChallengeEvents returns one page of the history, the latest first.
+func (s *Store) ChallengeEvents(ctx context.Context, q inspection.ChallengeQuery) ([]inspection.ChallengeEvent, error) {
+	limit, err := pageSize(q.Limit)
+	if err != nil {
+		return nil, err
+	}
+	sel := filterSQL{dialect: s.dialect()}
+	sel.addTerm("n < %s", cmp.Or(q.Before, math.MaxInt64))
+	if q.Line != "" {
+		sel.addTerm("line = %s", q.Line)
+	}
+	if q.Station != "" {
+		sel.addTerm("station = %s", q.Station)
+	}
+	sel.restrictToLines("line", q.Lines)
+	from := "challenge_events WHERE " + rowByRow(sel.terms...) + " ORDER BY n DESC LIMIT " + sel.addArg(limit)
+	events, err := readAll(ctx, s, s.queryPool, selectRows(func(e *inspection.ChallengeEvent) []column {
+		return []column{
+			{"n", &e.Number},
+			{"line", &e.Line},
+			{"station", &e.Station},
+			{"recipe", &e.Recipe},
+			{"kind", &e.Kind},
+			{"serial", &e.Serial},
+			{"part", &e.Part},
+			{"detail", &e.Detail},
+			{"at", timeColumn{&e.At}},
+			{"suspect_from", timeColumn{&e.Suspect.From}},
+			{"suspect_to", timeColumn{&e.Suspect.To}},
+		}
+	}, from, sel.args...))
+	if err != nil {
+		return nil, fmt.Errorf("store: read the history of challenges: %w", err)
+	}
+	return events, nil
+}
+
+// WaiveChallenges ends a station's failed and overdue checks without a good one, and audits that as an override. What
+// the station inspected while it was stopped stays refused.
+//
+// Errors: ErrInvalid, ErrRefused if no check has failed or is overdue, and ErrStale if one failed after the call began.
+func (s *Store) WaiveChallenges(ctx context.Context, w inspection.ChallengeWaiver) error {
+	if err := w.Validate(); err != nil {
+		return err
+	}
+	err := s.w.transact(ctx, func(t *tx) error {
+		checks, err := t.loadChecks(challengeStation{w.Line, w.Station})
+		if err != nil {
+			return err
+		}
+		waived := slices.DeleteFunc(slices.Clone(checks.states), func(c *checkState) bool {
+			return !c.FailedStop.Open() && !c.Overdue
+		})
+		if len(waived) == 0 {
+			return fmt.Errorf("%w: no check has failed or is overdue: see 'assay challenges'", inspection.ErrRefused)
+		}
+		for _, c := range waived {
+			if t.arrivedBefore(c.Failed) {
+				return fmt.Errorf("%w: a check failed while the command waited: look at it first", inspection.ErrStale)
+			}
+			if err := t.waive(c, w); err != nil {
+				return err
+			}
+		}
+		return t.saveChecks(checks)
+	})
+	if err != nil {
+		return fmt.Errorf("store: resume station %s/%s: %w", w.Line, w.Station, err)
+	}
+	s.followOwnChange(ctx)
+	return nil
+}
+
+func (t *tx) waive(c *checkState, w inspection.ChallengeWaiver) error {
+	what := "overdue check"
+	if c.FailedStop.Open() {
+		what = "failed check"
+	}
+	c.Waive(t.w.timeline.now())
+	c.waived = true
+	err := t.audit(inspection.AuditEntry{
+		Action:   "station.resume",
+		Subject:  c.subject(),
+		Detail:   fmt.Sprintf("the %s of recipe %q was waived", what, c.Recipe),
+		Reason:   w.Reason,
+		Override: true,
+		Actor:    inspection.Actor{Name: w.By},
+	})
+	if err != nil {
+		return err
+	}
+	return t.addChallengeEvent(
+		c.event(inspection.ChallengeResumed, fmt.Sprintf("%s waived the %s: %s", w.By, what, w.Reason)),
+	)
+}
