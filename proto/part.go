@@ -40,6 +40,7 @@ func FromPart(p inspection.Part) *assayv1.Part {
 		Repairs:        mapSlice(p.Repairs, fromRepair),
 		Retested:       p.Retested(),
 		Carrier:        p.Carrier,
+		Master:         p.Master,
 	}
 }
 

@@ -37,6 +37,7 @@ func FromResult(r inspection.Result) *assayv1.Result {
 		Node:         r.Node,
 		Number:       r.Number,
 		Superseded:   r.Superseded,
+		Master:       r.Master,
 	}
 }
 
@@ -79,6 +80,7 @@ func ToResult(m *assayv1.Result) inspection.Result {
 		Node:         m.GetNode(),
 		Number:       m.GetNumber(),
 		Superseded:   m.GetSuperseded(),
+		Master:       m.GetMaster(),
 	}
 	if f != nil && f.Encoder != nil {
 		encoder := *f.Encoder

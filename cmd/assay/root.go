@@ -10,6 +10,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli/admin"
 	"github.com/assay-vision/assay/internal/cli/bench"
 	"github.com/assay-vision/assay/internal/cli/cameras"
+	"github.com/assay-vision/assay/internal/cli/challenges"
 	"github.com/assay-vision/assay/internal/cli/completion"
 	"github.com/assay-vision/assay/internal/cli/containments"
 	"github.com/assay-vision/assay/internal/cli/deliveries"
@@ -86,6 +87,7 @@ func addCommands(a *cli.App, root *cobra.Command) {
 		settingscmd.Command(a),
 		stream.Command(a),
 		parts.JobCommand(a),
+		challenges.Command(a),
 		containments.Command(a),
 		parts.ReleaseCommand(a),
 		deliveries.Command(a),

@@ -61,6 +61,7 @@ func writePart(w io.Writer, format string, p inspection.Part, header bool) error
 		{"repair_note", repairsCell(p, func(r inspection.Repair) string {
 			return r.Note
 		})},
+		{"master", p.Master},
 	})
 }
 

@@ -311,6 +311,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Releases = n.store
 	n.containments = containment.New(n.store, n.log)
 	deps.Containments = n.containments
+	deps.Challenges = n.store
 	deps.Alarms = alarmView{n.alarms, n.store}
 	deps.Statistics = n.store
 	deps.Calendar = n.calendar
@@ -393,6 +394,7 @@ func (n *Node) Run(ctx context.Context) error {
 	work.Go(func() { n.versions.Run(ctx) })
 	work.Go(func() { n.stations.Run(ctx) })
 	work.Go(func() { n.alarms.Run(ctx) })
+	work.Go(func() { n.followChallenges(ctx) })
 	n.startAuditTasks(ctx, &work)
 	n.startSettingsTasks(ctx, &work)
 	n.startStatsFlush(ctx, &work)

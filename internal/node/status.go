@@ -85,6 +85,9 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	s.Warnings = slices.Concat(s.Warnings, n.unvalidatedModelWarnings(ctx), n.goldenSetWarnings())
 	s.Warnings = append(s.Warnings, n.cameraWarnings(ctx)...)
 	s.Warnings = append(s.Warnings, leases{n}.Warnings(ctx)...)
+	stopped, due := n.challengeStatus()
+	s.Warnings = append(s.Warnings, stopped...)
+	s.Notes = append(s.Notes, due...)
 	s.Frames, s.DeadlineMisses = n.frameCounts()
 	s.Ready = len(s.Reasons) == 0
 	return s

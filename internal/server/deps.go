@@ -94,6 +94,7 @@ type Deps struct {
 	Calendar   func() stats.Calendar // nil: UTC, with one shift a day
 
 	Containments api.Containments // nil: they are not served
+	Challenges   api.Challenges   // nil: they are not served
 
 	// Health.
 	Status     api.Status

@@ -70,6 +70,8 @@ var rules = ruleTable{
 		"GET /v1/parts/{id}",
 		"GET /v1/interlock",
 		"GET /v1/stats",
+		"/assay.v1.ChallengeService/ListChallenges", "GET /v1/challenges",
+		"/assay.v1.ChallengeService/ListChallengeEvents", "GET /v1/challenges/events",
 		"/assay.v1.ContainmentService/ListContainments", "GET /v1/containments",
 		"/assay.v1.ContainmentService/GetContainment", "GET /v1/containments/{id}",
 		"/assay.v1.ContainmentService/ListContainmentItems", "GET /v1/containments/{id}/items",
@@ -107,6 +109,7 @@ var rules = ruleTable{
 		"POST /v1/bulk-decisions/{id}", "DELETE /v1/bulk-decisions/{id}",
 	},
 	{access.Manage, scopeLine}: {
+		"/assay.v1.ChallengeService/ResumeStation", "POST /v1/challenges/resume",
 		"/assay.v1.ContainmentService/CreateContainment", "POST /v1/containments",
 		"/assay.v1.ContainmentService/ApplyContainment", "POST /v1/containments/{id}/apply",
 		"/assay.v1.ContainmentService/UndoContainment", "POST /v1/containments/{id}/undo",

@@ -204,6 +204,9 @@ func (w *wiring) recordServices() []service {
 			Errors:     w.errs,
 		},
 	}
+	if w.deps.Challenges != nil {
+		all = append(all, &api.ChallengeService{Challenges: w.deps.Challenges, Errors: w.errs})
+	}
 	if w.deps.Containments != nil {
 		all = append(all, &api.ContainmentService{Containments: w.deps.Containments, Errors: w.errs})
 	}

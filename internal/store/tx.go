@@ -121,7 +121,7 @@ func (t *tx) nextRevision() (uint64, error) {
 	return t.revision, t.ensurePartition()
 }
 
-// flushCounters writes the revision, the counts, the statistics and the test items that the transaction accumulated.
+// flushCounters writes the checks, revision, counts, statistics and test items that the transaction accumulated.
 func (t *tx) flushCounters() error {
 	if err := t.flushChecks(); err != nil {
 		return fmt.Errorf("update the checks with master parts: %w", err)

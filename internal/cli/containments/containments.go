@@ -4,6 +4,7 @@ package containments
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"time"
 
@@ -85,6 +86,24 @@ func holdCommand(a *cli.App) *cobra.Command {
 // Hold makes and prints the dry run of a containment of all parts in a scope.
 func Hold(a *cli.App, cmd *cobra.Command, scope *assayv1.ContainmentScope) error {
 	return plan(a, cmd, &assayv1.CreateContainmentRequest{Scope: scope, By: cli.CurrentUser()})
+}
+
+// HoldAndApply is Hold, and then holds the parts of that dry run.
+func HoldAndApply(a *cli.App, cmd *cobra.Command, scope *assayv1.ContainmentScope, reason string) error {
+	req := &assayv1.ApplyContainmentRequest{Reason: reason, By: cli.CurrentUser()}
+	quiet := *a
+	quiet.Out = io.Discard
+	err := run(&quiet, cmd, "dry run", shownItems, func(ctx context.Context, c client) (*assayv1.Containment, error) {
+		planned, err := c.CreateContainment(ctx, &assayv1.CreateContainmentRequest{Scope: scope, By: req.GetBy()})
+		req.Id = planned.GetId()
+		return planned, err
+	})
+	if err != nil {
+		return err
+	}
+	return decide(a, cmd, reason, func(ctx context.Context, c client) (*assayv1.Containment, error) {
+		return c.ApplyContainment(ctx, req)
+	})
 }
 
 // Plan makes and prints the dry run of a containment from replays.

@@ -84,6 +84,9 @@ func describeRework(p *assayv1.Part) (text string) {
 	if repairs := p.GetRepairs(); len(repairs) > 0 {
 		text += "; repaired by " + repairs[len(repairs)-1].GetBy()
 	}
+	if p.GetMaster() {
+		text += "; a master part"
+	}
 	if p.GetRetested() {
 		text += "; passed a retest without a repair"
 	}

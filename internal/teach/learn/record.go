@@ -63,7 +63,7 @@ func (s *Service) sampleControlSet(ctx context.Context, p product, pl *plan) (c 
 	all, called := 0, 0
 	var decidedCalls inspection.FrameCounts
 	for _, recipe := range p.recipeNames() {
-		page, err := s.deps.Results.List(ctx, inspection.Query{Recipe: recipe, Limit: recentFrames})
+		page, err := s.deps.Results.List(ctx, inspection.Query{Recipe: recipe, Products: true, Limit: recentFrames})
 		if err != nil {
 			return c, err
 		}

@@ -77,8 +77,8 @@ type Alarm struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A UUID, the same in both events.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space or consumer_failing.
-	// Later versions may add kinds.
+	// consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing,
+	// challenge_overdue or challenge_failed. Later versions may add kinds.
 	Kind  string     `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	State AlarmState `protobuf:"varint,3,opt,name=state,proto3,enum=assay.v1.AlarmState" json:"state,omitempty"`
 	// Both are empty for disk_space and consumer_failing, which concern all stations.
@@ -86,7 +86,7 @@ type Alarm struct {
 	Station string `protobuf:"bytes,5,opt,name=station,proto3" json:"station,omitempty"`
 	// Only for disk_space.
 	Node string `protobuf:"bytes,6,opt,name=node,proto3" json:"node,omitempty"`
-	// The defect class, camera or consumer, depending on the kind.
+	// The defect class, camera, consumer or recipe, depending on the kind.
 	Subject string `protobuf:"bytes,7,opt,name=subject,proto3" json:"subject,omitempty"`
 	// The cause when it was raised, then the remedy.
 	Message string `protobuf:"bytes,8,opt,name=message,proto3" json:"message,omitempty"`

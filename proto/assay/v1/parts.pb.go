@@ -133,7 +133,9 @@ type Part struct {
 	// It cleared a called defect without a repair; see the setting parts.max_retests.
 	Retested bool `protobuf:"varint,28,opt,name=retested,proto3" json:"retested,omitempty"`
 	// The serial is that of a reusable carrier, so each of its runs is another part; see parts.carrier_stations.
-	Carrier       bool `protobuf:"varint,29,opt,name=carrier,proto3" json:"carrier,omitempty"`
+	Carrier bool `protobuf:"varint,29,opt,name=carrier,proto3" json:"carrier,omitempty"`
+	// It is a master part, and no product. It never passes the interlock, whatever its verdict.
+	Master        bool `protobuf:"varint,30,opt,name=master,proto3" json:"master,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -360,6 +362,13 @@ func (x *Part) GetRetested() bool {
 func (x *Part) GetCarrier() bool {
 	if x != nil {
 		return x.Carrier
+	}
+	return false
+}
+
+func (x *Part) GetMaster() bool {
+	if x != nil {
+		return x.Master
 	}
 	return false
 }
@@ -1508,7 +1517,8 @@ type CheckInterlockResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The part may pass only if this is true.
 	Allowed bool `protobuf:"varint,1,opt,name=allowed,proto3" json:"allowed,omitempty"`
-	// Why not: NOT_INSPECTED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty if it is allowed.
+	// Why not: NOT_INSPECTED, MASTER, STOPPED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty
+	// if it is allowed.
 	Refusal string `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	// The reason and the next step, for a person.
 	Detail string `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
@@ -2093,7 +2103,7 @@ var File_assay_v1_parts_proto protoreflect.FileDescriptor
 
 const file_assay_v1_parts_proto_rawDesc = "" +
 	"\n" +
-	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb2\a\n" +
+	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xca\a\n" +
 	"\x04Part\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -2125,7 +2135,8 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\bstanding\x18\x1a \x03(\v2\x19.assay.v1.StandingFindingR\bstanding\x12*\n" +
 	"\arepairs\x18\x1b \x03(\v2\x10.assay.v1.RepairR\arepairs\x12\x1a\n" +
 	"\bretested\x18\x1c \x01(\bR\bretested\x12\x18\n" +
-	"\acarrier\x18\x1d \x01(\bR\acarrier\"\xc4\x01\n" +
+	"\acarrier\x18\x1d \x01(\bR\acarrier\x12\x16\n" +
+	"\x06master\x18\x1e \x01(\bR\x06master\"\xc4\x01\n" +
 	"\x0fStandingFinding\x12\x17\n" +
 	"\apart_id\x18\x01 \x01(\tR\x06partId\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x05R\x03run\x12\x12\n" +

@@ -173,7 +173,9 @@ type Result struct {
 	// Rises in the order of recording.
 	Number int64 `protobuf:"varint,15,opt,name=number,proto3" json:"number,omitempty"`
 	// It would await review, but a later run of its serial has replaced its run.
-	Superseded    bool `protobuf:"varint,16,opt,name=superseded,proto3" json:"superseded,omitempty"`
+	Superseded bool `protobuf:"varint,16,opt,name=superseded,proto3" json:"superseded,omitempty"`
+	// It shows a master part, and no product; see docs/challenge-parts.md.
+	Master        bool `protobuf:"varint,17,opt,name=master,proto3" json:"master,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -309,6 +311,13 @@ func (x *Result) GetNumber() int64 {
 func (x *Result) GetSuperseded() bool {
 	if x != nil {
 		return x.Superseded
+	}
+	return false
+}
+
+func (x *Result) GetMaster() bool {
+	if x != nil {
+		return x.Master
 	}
 	return false
 }
@@ -1623,7 +1632,7 @@ var File_assay_v1_results_proto protoreflect.FileDescriptor
 
 const file_assay_v1_results_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/results.proto\x12\bassay.v1\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xea\x04\n" +
+	"\x16assay/v1/results.proto\x12\bassay.v1\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x82\x05\n" +
 	"\x06Result\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12$\n" +
 	"\x03key\x18\x02 \x01(\v2\x12.assay.v1.FrameKeyR\x03key\x128\n" +
@@ -1644,7 +1653,8 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x06number\x18\x0f \x01(\x03R\x06number\x12\x1e\n" +
 	"\n" +
 	"superseded\x18\x10 \x01(\bR\n" +
-	"superseded\"\x84\x03\n" +
+	"superseded\x12\x16\n" +
+	"\x06master\x18\x11 \x01(\bR\x06master\"\x84\x03\n" +
 	"\tFrameInfo\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\tR\x04view\x12\x1c\n" +
 	"\treference\x18\x02 \x01(\tR\treference\x12\x16\n" +

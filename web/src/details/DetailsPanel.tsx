@@ -37,6 +37,7 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
     <aside className="details-panel" tabIndex={0} aria-label={t.verdictReason(t[item.verdict])}>
       {claimant && <StatusHint>{t.claimedBy(claimant)}</StatusHint>}
       {item.result.superseded && <StatusHint>{t.supersededHint}</StatusHint>}
+      {item.result.master && <StatusHint>{t.masterHint}</StatusHint>}
       {whole?.kind === 'inconclusive' && (
         <p className="hint">{t.heldBy(operatorOf(item, whole) ?? '…', whole.comment)}</p>
       )}

@@ -22,6 +22,7 @@ const causes: Record<string, keyof Texts['causes'] | 'late'> = {
 export function explainVerdict(item: ReviewItem, t: Texts): string {
   const { defects, result } = item
   if (result.effective?.reason === 'CONTAINED') return t.containedCause
+  if (item.stopped) return t.stopped
   if (defects.length > 0) {
     const failing = defects.filter((defect) => defect.verdict === 'FAIL').length
     return t.calledDefects(failing, defects.length - failing)

@@ -26,7 +26,7 @@ export function partState(resultId: string, runs: Part[]): PartState | undefined
   const own = runs.find((run) => run.views.some((view) => view.resultIds.includes(resultId)))
   const latest = runs.find((run) => !run.replaced)
   // Each run of a reusable carrier is another part, and a repair would reach the last one.
-  if (!latest || (latest.carrier && own !== latest)) return
+  if (!latest || latest.master || (latest.carrier && own !== latest)) return
   const others = latest.standing.flatMap((finding) => {
     const views = runs.find((run) => run.id === finding.partId)?.views
     const frames = views?.find((view) => view.view === finding.view)?.resultIds ?? []

@@ -267,6 +267,11 @@ export const en = (part: string) => ({
   noneHeld: 'No part is held',
   noneHeldHint: 'Parts that an operator is unsure about appear here, with the note.',
   superseded: 'Superseded',
+  master: 'Master',
+  masterHint: 'This is a master part for checking the station. It takes no decision.',
+  stopped:
+    'The station was stopped, because its check with master parts had failed or was overdue. ' +
+    `Inspect the ${part} again after a good check.`,
   supersededHint: `This ${part} was inspected again. The later run counts, so this one needs no decision.`,
   frozen:
     `The camera was frozen, so this image cannot pass the ${part}. ` +

@@ -254,6 +254,9 @@ export const zh = (part: string): Texts => ({
   noneHeld: '没有被扣留的工件',
   noneHeldHint: '操作员不确定的工件会连同备注显示在这里。',
   superseded: '已重检',
+  master: '样件',
+  masterHint: '这是用于工位点检的样件，无需判定。',
+  stopped: `样件点检失败或已超期，工位当时已停止放行。请在点检合格后重新检测此${part}。`,
   supersededHint: `此${part}已重新检测。以后一次为准，本次无需判定。`,
   frozen: `相机画面冻结，不能凭此图像判为合格。请检查相机，然后重新检测此${part}。`,
 

@@ -147,6 +147,9 @@ export function ItemStatus({ item }: { item: ReviewItem }) {
     )
   }
 
+  if (item.result.master) {
+    return <VerdictBadge verdict={item.verdict}>{t.master}</VerdictBadge>
+  }
   if (item.result.superseded) {
     return <VerdictBadge verdict={item.verdict}>{t.superseded}</VerdictBadge>
   }

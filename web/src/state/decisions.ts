@@ -77,6 +77,7 @@ function checkDecision(
   named?: NamedDefect,
 ): Notice | undefined {
   if (kind === 'judged_good' && item.frozen) return 'frozen'
+  if (kind === 'judged_good' && item.stopped) return 'stopped'
   if (appliesToDefect(kind) && !item.defects[state.selection.defectIndex]) return 'noCalledDefect'
   // Drawing a missed defect proves that the image was seen.
   return named?.box ? undefined : checkImageSeen(state.snapshot.display, kind, at)

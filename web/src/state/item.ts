@@ -58,6 +58,8 @@ export interface ReviewItem {
   explainedByDefects: boolean
   /** The camera repeated an earlier image, so the node refuses "good". Mirrors inspection.Result.Frozen. */
   frozen: boolean
+  /** Its station was stopped by a check with master parts, so the image cannot pass the part. */
+  stopped: boolean
   /** Milliseconds since 1970. */
   received: number
   result: wire.Result
@@ -100,6 +102,7 @@ export function toReviewItem(result: wire.Result): ReviewItem {
     decidedByOperator: result.effective?.source === 'SOURCE_OPERATOR',
     explainedByDefects: isExplainedByDefects(result),
     frozen: result.judgements.some((j) => j.reason === 'REPEATED_IMAGE' || j.imageStats?.repeated),
+    stopped: !result.master && result.judgements.some((j) => j.reason === 'STATION_STOPPED'),
     received: Date.parse(result.received ?? ''),
     result,
   }
@@ -283,7 +286,8 @@ export function summarizeDecisions(item: ReviewItem, pending: Disposition[]): De
       ? (item.verdict === 'PASS' && !isSpotCheck(item)) || item.decidedByOperator
       : hasRealDefect || (item.explainedByDefects && !isSpotCheck(item))
   const undecided = holds.length > 0 || defects.includes(undefined) || !verdictIsFinal
-  return { whole, defects, missed, holds, open: !whole && !item.result.superseded && undecided }
+  const exempt = item.result.superseded || item.result.master
+  return { whole, defects, missed, holds, open: !whole && !exempt && undecided }
 }
 
 export const operatorOf = (item: ReviewItem, disposition: Disposition) =>

@@ -159,6 +159,8 @@ export type Notice =
   | 'noImageToDrawOn'
   | 'drawMissedDefect'
   | 'frozen'
+  | 'stopped'
+  | 'masterHint'
   | 'tooSoon'
   | 'tooFast'
   | 'imageMissing'

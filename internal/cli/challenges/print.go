@@ -1,0 +1,112 @@
+package challenges
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	pb "google.golang.org/protobuf/proto"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/cli"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+var causes = map[inspection.DueCause]string{
+	inspection.DueFirst:      "no check yet",
+	inspection.DueInterval:   "by time",
+	inspection.DueChangeover: "after a changeover",
+	inspection.DueRelease:    "after a release",
+	inspection.DueRestore:    "after a restore",
+}
+
+func hasFailed(c *assayv1.Challenge) bool { return c.GetPhase() == string(inspection.PhaseFailed) }
+
+func printJSON[M pb.Message](a *cli.App, all []M) error {
+	for _, m := range all {
+		if err := a.PrintProto(m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func printChallenges(a *cli.App, all []*assayv1.Challenge) error {
+	if a.JSON {
+		return printJSON(a, all)
+	}
+	if len(all) == 0 {
+		fmt.Fprintln(a.Out, "No station has run a recipe with a challenge. See docs/challenge-parts.md.")
+		return nil
+	}
+	err := a.PrintTable("STATION\tRECIPE\tCHECK\tLAST GOOD\tNEXT", func(w io.Writer) {
+		for _, c := range all {
+			phase := c.GetPhase()
+			if c.GetStopped() {
+				phase += ", STOPPED"
+			}
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", cli.Sanitize(c.GetLine()+"/"+c.GetStation()),
+				cli.Sanitize(c.GetRecipe()), phase, cli.FormatTimestamp(c.GetLastGood()), cli.Sanitize(nextStep(c)))
+		}
+	})
+	for _, c := range all {
+		printFailure(a.Out, c)
+	}
+	return err
+}
+
+func nextStep(c *assayv1.Challenge) string {
+	run := "run " + strings.Join(c.GetAwaited(), ", ")
+	cause := causes[inspection.DueCause(c.GetCause())]
+	switch phase := inspection.ChallengePhase(c.GetPhase()); {
+	case phase == inspection.PhaseGood && c.GetDueIn() != nil:
+		return fmt.Sprintf("due in %v", c.GetDueIn().AsDuration().Round(time.Second))
+	case phase == inspection.PhaseGood:
+		return "-"
+	case phase == inspection.PhaseDue:
+		return fmt.Sprintf("%s (%s; %v of grace left)", run, cause, c.GetGraceLeft().AsDuration().Round(time.Second))
+	case len(c.GetAwaited()) == 0:
+		return "the recipe has no challenge any more: put it back, or resume"
+	case cause != "":
+		return fmt.Sprintf("%s (%s)", run, cause)
+	}
+	return run
+}
+
+// printFailure offers the hold also after the stop has ended: a line is often restarted first.
+func printFailure(w io.Writer, c *assayv1.Challenge) {
+	station := cli.Sanitize(c.GetLine() + "/" + c.GetStation())
+	if c.GetSuspect() == nil {
+		return
+	}
+	fmt.Fprintf(w, "\n%s failed a check at %s. %s.\n",
+		station, cli.FormatTimestamp(c.GetSuspect().GetTo()), cli.OneLine(c.GetFailure()))
+	fmt.Fprintf(
+		w,
+		"Its images since %s cannot be trusted. To hold those parts:\n  assay challenges hold %s --reason \"...\"\n",
+		cli.FormatTimestamp(c.GetSuspect().GetFrom()),
+		station,
+	)
+	if hasFailed(c) {
+		fmt.Fprintf(w, "A good check ends the stop. If a master is lost or damaged:\n"+
+			"  assay challenges resume %s --reason \"...\"\n", station)
+	}
+}
+
+func printEvents(a *cli.App, events []*assayv1.ChallengeEvent) error {
+	if a.JSON {
+		return printJSON(a, events)
+	}
+	if len(events) == 0 {
+		fmt.Fprintln(a.Out, "No master has run.")
+		return nil
+	}
+	return a.PrintTable("TIME\tSTATION\tRECIPE\tEVENT\tMASTER\tDETAIL", func(w io.Writer) {
+		for _, e := range events {
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", cli.FormatTimestamp(e.GetAt()),
+				cli.Sanitize(e.GetLine()+"/"+e.GetStation()), cli.Sanitize(e.GetRecipe()), e.GetKind(),
+				cli.OrDash(cli.Sanitize(e.GetSerial())), cli.OneLine(e.GetDetail()))
+		}
+	})
+}

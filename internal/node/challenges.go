@@ -1,0 +1,56 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// followChallenges keeps the node's stops and their alarms those of the database until ctx ends. While a shared
+// database is unreachable, the known stops apply and the journal warns.
+func (n *Node) followChallenges(ctx context.Context) {
+	changed := n.store.NextChallengeChange()
+	n.alarms.Refresh(ctx) // a frame may have come before this goroutine
+	for known := ""; ; {
+		pulse := n.store.NextPulse()
+		version := n.store.Version(store.TopicChallenges) + n.store.Version(store.TopicConfig)
+		if version != "" && version != known && n.store.RefreshChallenges(ctx) == nil {
+			known = version
+		}
+		select {
+		case <-pulse:
+		case <-changed:
+			changed = n.store.NextChallengeChange()
+			if n.journal == nil { // in a cluster the monitor looks by itself
+				n.alarms.Refresh(ctx)
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// challengeStatus returns a warning for each check that has failed or is overdue, and a note for each that is due.
+func (n *Node) challengeStatus() (warnings, notes []string) {
+	for _, c := range n.store.KnownChallenges(inspection.ChallengeQuery{}) {
+		station := fmt.Sprintf("station %s/%s", c.Line, c.Station)
+		if c.Stopped {
+			station += " is stopped"
+		}
+		text := fmt.Sprintf("%s: its check with the master parts of recipe %q", station, c.Recipe)
+		run := "run " + strings.Join(c.Awaited, ", ")
+		switch c.Phase {
+		case inspection.PhaseFailed:
+			warnings = append(warnings, text+" has failed: see 'assay challenges'")
+		case inspection.PhaseOverdue:
+			warnings = append(warnings, text+" is overdue: "+run)
+		case inspection.PhaseDue:
+			notes = append(notes, text+" is due: "+run)
+		case inspection.PhaseGood:
+		}
+	}
+	return warnings, notes
+}

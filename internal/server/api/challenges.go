@@ -1,0 +1,160 @@
+package api
+
+import (
+	"context"
+	"math"
+	"net/http"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Challenges keeps the stations' checks with master parts.
+type Challenges interface {
+	Challenges(ctx context.Context, q inspection.ChallengeQuery) ([]inspection.ChallengeStatus, error)
+	ChallengeEvents(ctx context.Context, q inspection.ChallengeQuery) ([]inspection.ChallengeEvent, error)
+	WaiveChallenges(ctx context.Context, w inspection.ChallengeWaiver) error
+}
+
+// ChallengeService serves the checks of the caller's lines.
+type ChallengeService struct {
+	assayv1.UnsafeChallengeServiceServer
+	Challenges Challenges
+	Errors     *apierror.Reporter
+}
+
+// Register adds the service and its REST routes.
+func (s *ChallengeService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	assayv1.RegisterChallengeServiceServer(server, s)
+	mux.Handle("GET /v1/challenges", withoutBody(s.Errors, s.handleList))
+	mux.Handle("GET /v1/challenges/events", withoutBody(s.Errors, s.handleEvents))
+	mux.Handle("POST /v1/challenges/resume", withBody(s.Errors, "line, station, reason and by",
+		func(r *http.Request, body *assayv1.ResumeStationRequest) (*assayv1.ResumeStationResponse, error) {
+			return s.resume(r.Context(), body)
+		}))
+}
+
+func (s *ChallengeService) handleList(r *http.Request) (*assayv1.ListChallengesResponse, error) {
+	req := &assayv1.ListChallengesRequest{}
+	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
+		"line":    textField(&req.Line),
+		"station": textField(&req.Station),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s.list(r.Context(), req)
+}
+
+func (s *ChallengeService) handleEvents(r *http.Request) (*assayv1.ListChallengeEventsResponse, error) {
+	req := &assayv1.ListChallengeEventsRequest{}
+	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
+		"line":       textField(&req.Line),
+		"station":    textField(&req.Station),
+		"page_size":  numberField(&req.PageSize),
+		"page_token": textField(&req.PageToken),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s.events(r.Context(), req)
+}
+
+// ListChallenges implements assayv1.ChallengeServiceServer.
+func (s *ChallengeService) ListChallenges(
+	ctx context.Context,
+	r *assayv1.ListChallengesRequest,
+) (*assayv1.ListChallengesResponse, error) {
+	return overGRPC(ctx, s.Errors, "ListChallenges", s.list, r)
+}
+
+// ListChallengeEvents implements assayv1.ChallengeServiceServer.
+func (s *ChallengeService) ListChallengeEvents(
+	ctx context.Context,
+	r *assayv1.ListChallengeEventsRequest,
+) (*assayv1.ListChallengeEventsResponse, error) {
+	return overGRPC(ctx, s.Errors, "ListChallengeEvents", s.events, r)
+}
+
+// ResumeStation implements assayv1.ChallengeServiceServer.
+func (s *ChallengeService) ResumeStation(
+	ctx context.Context,
+	r *assayv1.ResumeStationRequest,
+) (*assayv1.ResumeStationResponse, error) {
+	return overGRPC(ctx, s.Errors, "ResumeStation", s.resume, r)
+}
+
+// challengeQuery confines a request to the caller's lines.
+func challengeQuery(ctx context.Context, line, station string) inspection.ChallengeQuery {
+	return inspection.ChallengeQuery{
+		Line:    inspection.CleanName(line),
+		Station: inspection.CleanName(station),
+		Lines:   access.Caller(ctx).Lines,
+	}
+}
+
+func (s *ChallengeService) list(
+	ctx context.Context,
+	r *assayv1.ListChallengesRequest,
+) (*assayv1.ListChallengesResponse, error) {
+	all, err := s.Challenges.Challenges(ctx, challengeQuery(ctx, r.GetLine(), r.GetStation()))
+	if err != nil {
+		return nil, err
+	}
+	return &assayv1.ListChallengesResponse{Challenges: proto.FromChallenges(all)}, nil
+}
+
+func (s *ChallengeService) events(
+	ctx context.Context,
+	r *assayv1.ListChallengeEventsRequest,
+) (*assayv1.ListChallengeEventsResponse, error) {
+	size, before, err := parsePage(r)
+	if err != nil {
+		return nil, err
+	}
+	q := challengeQuery(ctx, r.GetLine(), r.GetStation())
+	q.Before = int64(min(before, math.MaxInt64))
+	q.Limit = size
+	events, err := s.Challenges.ChallengeEvents(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	resp := &assayv1.ListChallengeEventsResponse{Events: proto.FromChallengeEvents(events)}
+	if len(events) == size {
+		resp.NextPageToken = pageToken(uint64(events[size-1].Number))
+	}
+	return resp, nil
+}
+
+func (s *ChallengeService) resume(
+	ctx context.Context,
+	r *assayv1.ResumeStationRequest,
+) (*assayv1.ResumeStationResponse, error) {
+	q := challengeQuery(ctx, r.GetLine(), r.GetStation())
+	w := inspection.ChallengeWaiver{
+		Line:    q.Line,
+		Station: q.Station,
+		By:      authorName(ctx, r.GetBy()),
+		Reason:  r.GetReason(),
+	}
+	if err := w.Validate(); err != nil {
+		return nil, err
+	}
+	if _, err := allowedLines(ctx, []string{w.Line}); err != nil {
+		return nil, err
+	}
+	if err := s.Challenges.WaiveChallenges(ctx, w); err != nil {
+		return nil, err
+	}
+	all, err := s.Challenges.Challenges(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	return &assayv1.ResumeStationResponse{Challenges: proto.FromChallenges(all)}, nil
+}

@@ -1,0 +1,51 @@
+package proto
+
+import (
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// FromChallenges returns the states of stations' checks as messages.
+func FromChallenges(all []inspection.ChallengeStatus) []*assayv1.Challenge {
+	return mapSlice(all, func(s inspection.ChallengeStatus) *assayv1.Challenge {
+		return &assayv1.Challenge{
+			Line:      s.Line,
+			Station:   s.Station,
+			Recipe:    s.Recipe,
+			Phase:     string(s.Phase),
+			Stopped:   s.Stopped,
+			Cause:     string(s.Cause),
+			DueIn:     FromDuration(s.DueIn),
+			GraceLeft: FromDuration(s.GraceLeft),
+			Awaited:   s.Awaited,
+			LastGood:  FromTime(s.LastGood),
+			Failure:   s.Failure,
+			Suspect:   fromSuspectRange(s.Suspect),
+		}
+	})
+}
+
+// FromChallengeEvents returns the history of checks as messages.
+func FromChallengeEvents(all []inspection.ChallengeEvent) []*assayv1.ChallengeEvent {
+	return mapSlice(all, func(e inspection.ChallengeEvent) *assayv1.ChallengeEvent {
+		return &assayv1.ChallengeEvent{
+			Number:  e.Number,
+			Line:    e.Line,
+			Station: e.Station,
+			Recipe:  e.Recipe,
+			Kind:    string(e.Kind),
+			Serial:  e.Serial,
+			PartId:  string(e.Part),
+			Detail:  e.Detail,
+			At:      FromTime(e.At),
+			Suspect: fromSuspectRange(e.Suspect),
+		}
+	})
+}
+
+func fromSuspectRange(r inspection.SuspectRange) *assayv1.SuspectRange {
+	if r.To.IsZero() {
+		return nil
+	}
+	return &assayv1.SuspectRange{From: FromTime(r.From), To: FromTime(r.To)}
+}
