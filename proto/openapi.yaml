@@ -1959,6 +1959,125 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Undo containment
+  /v1/challenges:
+    get:
+      tags:
+        - Challenges
+      description: Returns the state of each station with each recipe that has a challenge and has run there.
+      operationId: listChallenges
+      parameters:
+        - name: line
+          in: query
+          description: 'Empty: all.'
+          schema:
+            type: string
+        - name: station
+          in: query
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListChallengesResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List challenges
+  /v1/challenges/events:
+    get:
+      tags:
+        - Challenges
+      description: Returns a page of the history, the latest first.
+      operationId: listChallengeEvents
+      parameters:
+        - name: line
+          in: query
+          description: 'Empty: all.'
+          schema:
+            type: string
+        - name: station
+          in: query
+          schema:
+            type: string
+        - name: page_size
+          in: query
+          description: 1 to 1000; 0 means 100.
+          schema:
+            type: integer
+            format: int32
+            minimum: 0
+            maximum: 1000
+        - name: page_token
+          in: query
+          description: The previous page's next_page_token.
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListChallengeEventsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List challenge events
+  /v1/challenges/resume:
+    post:
+      tags:
+        - Challenges
+      description: Ends a station's failed and overdue checks without a good one. The audit log marks it as an override.
+      operationId: resumeStation
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ResumeStationRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ResumeStationResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Resume station
   /v1/stats:
     get:
       tags:
@@ -4746,7 +4865,7 @@ components:
           description: A UUID, the same in both events.
         kind:
           type: string
-          description: consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space or consumer_failing. Later versions may add kinds.
+          description: consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue or challenge_failed. Later versions may add kinds.
         state:
           $ref: '#/components/schemas/AlarmState'
         line:
@@ -4759,7 +4878,7 @@ components:
           description: Only for disk_space.
         subject:
           type: string
-          description: The defect class, camera or consumer, depending on the kind.
+          description: The defect class, camera, consumer or recipe, depending on the kind.
         message:
           type: string
           description: The cause when it was raised, then the remedy.
@@ -5095,6 +5214,115 @@ components:
           $ref: '#/components/schemas/Replay'
       required:
         - replay
+    Challenge:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        recipe:
+          type: string
+        phase:
+          type: string
+          description: good, due, overdue or failed.
+        stopped:
+          type: boolean
+          description: 'The station passes no part: of any recipe if the check has failed, of this recipe if it is overdue.'
+        cause:
+          type: string
+          description: 'Why a check is due: first, interval, changeover, release, restore or failure. Empty in the phase good.'
+        dueIn:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: 'In the phase good: until the next check is due by time. Absent if the recipe has no `every`.'
+          example: 1.5s
+          nullable: true
+        graceLeft:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: 'In the phase due: for how long products may still be inspected. It runs from the first one.'
+          example: 1.5s
+          nullable: true
+        awaited:
+          type: array
+          items:
+            type: string
+          description: The serials of the masters that the next check still needs. Empty if the recipe has lost its challenge.
+        lastGood:
+          type: string
+          description: The first run of the last good check. Absent if there was none.
+          format: date-time
+          nullable: true
+        failure:
+          type: string
+          description: The wrong run of the last failed check. It outlasts the stop.
+        suspect:
+          allOf:
+            - $ref: '#/components/schemas/SuspectRange'
+          description: The parts that this failure puts in doubt. ContainmentService holds them.
+          nullable: true
+      description: The state of one station's checks with one recipe.
+      required:
+        - line
+        - station
+        - recipe
+        - phase
+        - stopped
+        - cause
+        - dueIn
+        - graceLeft
+        - awaited
+        - lastGood
+        - failure
+        - suspect
+    ChallengeEvent:
+      type: object
+      properties:
+        number:
+          type: string
+          description: Rises with each event, with gaps.
+          pattern: ^-?[0-9]+$
+          example: "17"
+        line:
+          type: string
+        station:
+          type: string
+        recipe:
+          type: string
+        kind:
+          type: string
+          description: 'For a master''s run: right, wrong or unproven. For a check: good, overdue or resumed.'
+        serial:
+          type: string
+          description: Only for a run.
+        partId:
+          type: string
+          description: The run. Empty for a repeated image, which makes none.
+        detail:
+          type: string
+          description: One sentence for a person.
+        at:
+          type: string
+          format: date-time
+          nullable: true
+        suspect:
+          allOf:
+            - $ref: '#/components/schemas/SuspectRange'
+          description: Only for the kind wrong.
+          nullable: true
+      description: One entry in the history of a station's checks.
+      required:
+        - number
+        - line
+        - station
+        - recipe
+        - kind
+        - serial
+        - partId
+        - detail
+        - at
+        - suspect
     ChangePasswordRequest:
       type: object
       properties:
@@ -5117,7 +5345,7 @@ components:
           description: The part may pass only if this is true.
         refusal:
           type: string
-          description: 'Why not: NOT_INSPECTED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty if it is allowed.'
+          description: 'Why not: NOT_INSPECTED, MASTER, STOPPED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty if it is allowed.'
         detail:
           type: string
           description: The reason and the next step, for a person.
@@ -6929,6 +7157,28 @@ components:
       required:
         - entries
         - nextPageToken
+    ListChallengeEventsResponse:
+      type: object
+      properties:
+        events:
+          type: array
+          items:
+            $ref: '#/components/schemas/ChallengeEvent'
+        nextPageToken:
+          type: string
+          description: Empty on the last page.
+      required:
+        - events
+        - nextPageToken
+    ListChallengesResponse:
+      type: object
+      properties:
+        challenges:
+          type: array
+          items:
+            $ref: '#/components/schemas/Challenge'
+      required:
+        - challenges
     ListContainmentItemsResponse:
       type: object
       properties:
@@ -7476,6 +7726,9 @@ components:
         carrier:
           type: boolean
           description: The serial is that of a reusable carrier, so each of its runs is another part; see parts.carrier_stations.
+        master:
+          type: boolean
+          description: It is a master part, and no product. It never passes the interlock, whatever its verdict.
       required:
         - id
         - line
@@ -7505,6 +7758,7 @@ components:
         - repairs
         - retested
         - carrier
+        - master
     PartCounts:
       type: object
       properties:
@@ -8524,6 +8778,9 @@ components:
         superseded:
           type: boolean
           description: It would await review, but a later run of its serial has replaced its run.
+        master:
+          type: boolean
+          description: It shows a master part, and no product; see docs/challenge-parts.md.
       description: One frame's result.
       required:
         - id
@@ -8541,6 +8798,7 @@ components:
         - node
         - number
         - superseded
+        - master
     ResultEvent:
       type: object
       properties:
@@ -8620,6 +8878,29 @@ components:
           type: boolean
           description: Only results that are not PASS, are spot checks, or ever had a disposition. A watch with it sees results enter and leave the queue.
       description: Empty fields match everything. All set fields must match.
+    ResumeStationRequest:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        reason:
+          type: string
+          description: Why the station may go on without a good check. Required.
+        by:
+          type: string
+          description: Who decides. A credential's name replaces it.
+    ResumeStationResponse:
+      type: object
+      properties:
+        challenges:
+          type: array
+          items:
+            $ref: '#/components/schemas/Challenge'
+          description: The station's states afterwards.
+      required:
+        - challenges
     RetireRecipeRequest:
       type: object
       properties:
@@ -9305,6 +9586,23 @@ components:
         - station
         - cause
         - reason
+    SuspectRange:
+      type: object
+      properties:
+        from:
+          type: string
+          description: 'Inclusive: the last good check, or else when the station began to be checked.'
+          format: date-time
+          nullable: true
+        to:
+          type: string
+          description: 'Exclusive: when the station stopped.'
+          format: date-time
+          nullable: true
+      description: The parts that a station received in a time.
+      required:
+        - from
+        - to
     TemplateFile:
       type: object
       properties:
@@ -9919,6 +10217,8 @@ tags:
     name: Review
   - description: 'Holding the parts that may have escaped. The nodes work in the background: read the containment until its state is none of PLANNING, APPLYING and UNDOING.'
     name: Containments
+  - description: The stations' checks with master parts.
+    name: Challenges
   - description: Statistics and downloads.
     name: Reports
   - description: Trouble at a station, a disk or a consumer.

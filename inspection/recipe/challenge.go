@@ -64,7 +64,8 @@ func (d *recipeParser) masters(parts object) (masters []inspection.Master) {
 	faults := len(d.errs)
 	for _, serial := range parts.keys {
 		path := parts.name(clip(serial))
-		if serial == "" || inspection.CleanName(serial) != serial || inspection.ValidName("serial", serial) != nil {
+		clean := strings.TrimSpace(inspection.CleanName(serial))
+		if serial == "" || clean != serial || inspection.ValidName("serial", serial) != nil {
 			d.fail(parts.at(serial), path, "write it as the scanner reads it", "%q is no serial", clip(serial))
 		}
 		masters = append(masters, d.master(serial, d.object(parts.at(serial), path, "verdict", "region")))

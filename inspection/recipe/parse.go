@@ -124,7 +124,6 @@ func read(source string, data []byte) *recipeParser {
 	}
 	d.names()
 	d.release()
-	d.challenge()
 	d.reference()
 	d.views()
 	d.viewUnits()
@@ -134,6 +133,7 @@ func read(source string, data []byte) *recipeParser {
 	d.report()
 	d.tools()
 	d.regions()
+	d.challenge()
 	d.policies()
 	d.checkCoverage()
 	return d

@@ -102,7 +102,8 @@ func (s *cfxSink) sendRun(ctx context.Context, p inspection.Part) error {
 	// These holds end without an event. Refuse the part, so that it is retried as a dead letter until then.
 	refusal := inspection.MayPass(&p, inspection.InterlockConditions{}).Refusal
 	if p.Verdict == inspection.Pass && !p.Replaced &&
-		(refusal == inspection.RefusalRestored || refusal == inspection.RefusalInDoubt) {
+		(refusal == inspection.RefusalRestored || refusal == inspection.RefusalInDoubt ||
+			refusal == inspection.RefusalStopped) {
 		return refusalError{
 			fmt.Errorf(
 				"the node withholds Passed while the interlock says %s: 'assay interlock' gives the remedy",

@@ -93,6 +93,7 @@ func (e *Exporter) writeLabels(
 	}
 	sum.LeftOut = map[string]int64{}
 	q.Decided = true
+	q.Products = true
 	if err := e.eachResult(ctx, q, func(r inspection.Result) error {
 		leftOut, err := e.addExample(ctx, set, r)
 		if err != nil {

@@ -36,6 +36,7 @@ type partRow struct {
 	Frames    int       `column:"frames"`
 	Complete  bool      `column:"complete"`
 	Replaced  bool      `column:"replaced"`
+	Master    bool      `column:"master"`
 	DecidedAt time.Time `column:"decided_at"`
 }
 
@@ -48,6 +49,7 @@ func newPartRow(p inspection.Part, frames []inspection.Result) partRow {
 		Frames:   p.Frames(),
 		Complete: p.Complete,
 		Replaced: p.Replaced,
+		Master:   p.Master,
 		origin: origin{
 			p.First,
 			p.Line,
@@ -87,6 +89,7 @@ type frameOrigin struct {
 	Model     string `column:"model"`
 	Version   string `column:"model_version"`
 	Simulated bool   `column:"simulated"`
+	Master    bool   `column:"master"`
 }
 
 func originOf(r inspection.Result, j inspection.Judgement) frameOrigin {
@@ -98,6 +101,7 @@ func originOf(r inspection.Result, j inspection.Judgement) frameOrigin {
 		Model:     j.Model.Name,
 		Version:   j.Model.Version,
 		Simulated: f.Simulated,
+		Master:    r.Master,
 		origin: origin{
 			r.Received,
 			f.Key.Line,

@@ -102,6 +102,7 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 		deps.Statistics = echoStatistics{}
 		deps.Exporter = echoService{}
 		deps.Containments = lineContainments{}
+		deps.Challenges = lineChallenges{}
 		deps.Drafts = noDrafts{}
 		deps.Thresholds = echoService{}
 		deps.Settings = noSettings{}

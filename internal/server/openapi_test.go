@@ -53,6 +53,7 @@ func startDescribedServer(t *testing.T) (*testServer, map[string]describedOperat
 		deps.Access = adminKeys{}
 		deps.Queue = struct{ api.Queue }{}
 		deps.Containments = lineContainments{}
+		deps.Challenges = lineChallenges{}
 		deps.Exporter = struct{ api.Exporter }{}
 		deps.Statistics = clockOnly{}
 	})

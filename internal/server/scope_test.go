@@ -18,7 +18,8 @@ func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
 		for call, right := range secure.Calls() {
 			want := codes.OK
 			if !role.Grants(right) || right == access.Audit ||
-				right == access.Manage && !strings.Contains(strings.ToLower(call), "containment") ||
+				right == access.Manage && !strings.Contains(strings.ToLower(call), "containment") &&
+					!strings.Contains(strings.ToLower(call), "challenge") ||
 				slices.Contains(
 					[]string{"/assay.v1.PartService/Redeliver", "/assay.v1.PartService/ListDeliveries", "GET /metrics"},
 					call,

@@ -100,6 +100,9 @@ func (s *Service) Scores(
 	}
 	samples := make([][]sample, len(names))
 	err = s.deps.Parts.EachPart(ctx, q, func(p inspection.Part, results []inspection.Result) bool {
+		if p.Master {
+			return true
+		}
 		if frames := c.frames(ctx, p, results); frames != nil {
 			found := truth.OfPart(p, results)
 			for i, name := range names {

@@ -600,6 +600,66 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/challenges": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List challenges
+         * @description Returns the state of each station with each recipe that has a challenge and has run there.
+         */
+        get: operations["listChallenges"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/challenges/events": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List challenge events
+         * @description Returns a page of the history, the latest first.
+         */
+        get: operations["listChallengeEvents"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/challenges/resume": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Resume station
+         * @description Ends a station's failed and overdue checks without a good one. The audit log marks it as an override.
+         */
+        post: operations["resumeStation"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/stats": {
         parameters: {
             query?: never;
@@ -1716,7 +1776,7 @@ export interface components {
         Alarm: {
             /** @description A UUID, the same in both events. */
             id: string;
-            /** @description consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space or consumer_failing. Later versions may add kinds. */
+            /** @description consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue or challenge_failed. Later versions may add kinds. */
             kind: string;
             state: components["schemas"]["AlarmState"];
             /** @description Both are empty for disk_space and consumer_failing, which concern all stations. */
@@ -1724,7 +1784,7 @@ export interface components {
             station: string;
             /** @description Only for disk_space. */
             node: string;
-            /** @description The defect class, camera or consumer, depending on the kind. */
+            /** @description The defect class, camera, consumer or recipe, depending on the kind. */
             subject: string;
             /** @description The cause when it was raised, then the remedy. */
             message: string;
@@ -1928,6 +1988,62 @@ export interface components {
         CancelReplayResponse: {
             replay: components["schemas"]["Replay"];
         };
+        /** @description The state of one station's checks with one recipe. */
+        Challenge: {
+            line: string;
+            station: string;
+            recipe: string;
+            /** @description good, due, overdue or failed. */
+            phase: string;
+            /** @description The station passes no part: of any recipe if the check has failed, of this recipe if it is overdue. */
+            stopped: boolean;
+            /** @description Why a check is due: first, interval, changeover, release, restore or failure. Empty in the phase good. */
+            cause: string;
+            /**
+             * @description In the phase good: until the next check is due by time. Absent if the recipe has no `every`.
+             * @example 1.5s
+             */
+            dueIn: string | null;
+            /**
+             * @description In the phase due: for how long products may still be inspected. It runs from the first one.
+             * @example 1.5s
+             */
+            graceLeft: string | null;
+            /** @description The serials of the masters that the next check still needs. Empty if the recipe has lost its challenge. */
+            awaited: string[];
+            /**
+             * Format: date-time
+             * @description The first run of the last good check. Absent if there was none.
+             */
+            lastGood: string | null;
+            /** @description The wrong run of the last failed check. It outlasts the stop. */
+            failure: string;
+            /** @description The parts that this failure puts in doubt. ContainmentService holds them. */
+            suspect: components["schemas"]["SuspectRange"] | null;
+        };
+        /** @description One entry in the history of a station's checks. */
+        ChallengeEvent: {
+            /**
+             * @description Rises with each event, with gaps.
+             * @example 17
+             */
+            number: string;
+            line: string;
+            station: string;
+            recipe: string;
+            /** @description For a master's run: right, wrong or unproven. For a check: good, overdue or resumed. */
+            kind: string;
+            /** @description Only for a run. */
+            serial: string;
+            /** @description The run. Empty for a repeated image, which makes none. */
+            partId: string;
+            /** @description One sentence for a person. */
+            detail: string;
+            /** Format: date-time */
+            at: string | null;
+            /** @description Only for the kind wrong. */
+            suspect: components["schemas"]["SuspectRange"] | null;
+        };
         ChangePasswordRequest: {
             /** @description The account. */
             name?: string;
@@ -1939,7 +2055,7 @@ export interface components {
         CheckInterlockResponse: {
             /** @description The part may pass only if this is true. */
             allowed: boolean;
-            /** @description Why not: NOT_INSPECTED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty if it is allowed. */
+            /** @description Why not: NOT_INSPECTED, MASTER, STOPPED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty if it is allowed. */
             refusal: string;
             /** @description The reason and the next step, for a person. */
             detail: string;
@@ -2870,6 +2986,14 @@ export interface components {
             /** @description Empty on the last page. */
             nextPageToken: string;
         };
+        ListChallengeEventsResponse: {
+            events: components["schemas"]["ChallengeEvent"][];
+            /** @description Empty on the last page. */
+            nextPageToken: string;
+        };
+        ListChallengesResponse: {
+            challenges: components["schemas"]["Challenge"][];
+        };
         ListContainmentItemsResponse: {
             items: components["schemas"]["ContainmentItem"][];
             /** @description Empty at the end. */
@@ -3159,6 +3283,8 @@ export interface components {
             retested: boolean;
             /** @description The serial is that of a reusable carrier, so each of its runs is another part; see parts.carrier_stations. */
             carrier: boolean;
+            /** @description It is a master part, and no product. It never passes the interlock, whatever its verdict. */
+            master: boolean;
         };
         /** @description Runs that are complete or timed out. */
         PartCounts: {
@@ -3719,6 +3845,8 @@ export interface components {
             number: string;
             /** @description It would await review, but a later run of its serial has replaced its run. */
             superseded: boolean;
+            /** @description It shows a master part, and no product; see docs/challenge-parts.md. */
+            master: boolean;
         };
         /** @description The data of each server-sent event, by its name. */
         ResultEvent: {
@@ -3766,6 +3894,18 @@ export interface components {
             decided?: boolean;
             /** @description Only results that are not PASS, are spot checks, or ever had a disposition. A watch with it sees results enter and leave the queue. */
             flagged?: boolean;
+        };
+        ResumeStationRequest: {
+            line?: string;
+            station?: string;
+            /** @description Why the station may go on without a good check. Required. */
+            reason?: string;
+            /** @description Who decides. A credential's name replaces it. */
+            by?: string;
+        };
+        ResumeStationResponse: {
+            /** @description The station's states afterwards. */
+            challenges: components["schemas"]["Challenge"][];
         };
         RetireRecipeRequest: {
             /**
@@ -4179,6 +4319,19 @@ export interface components {
             /** @description The cause for a person, with the remedy. */
             reason: string;
         };
+        /** @description The parts that a station received in a time. */
+        SuspectRange: {
+            /**
+             * Format: date-time
+             * @description Inclusive: the last good check, or else when the station began to be checked.
+             */
+            from: string | null;
+            /**
+             * Format: date-time
+             * @description Exclusive: when the station stopped.
+             */
+            to: string | null;
+        };
         /** @description A template image. Consecutive ones of the same name are pieces of one file. */
         TemplateFile: {
             /** @description Within the recipe's reference folder: KEY.png, KEY.jpg or KEY.jpeg. */
@@ -4583,6 +4736,8 @@ export type BulkDecisionResponse = components['schemas']['BulkDecisionResponse']
 export type BulkTarget = components['schemas']['BulkTarget'];
 export type CancelReplayRequest = components['schemas']['CancelReplayRequest'];
 export type CancelReplayResponse = components['schemas']['CancelReplayResponse'];
+export type Challenge = components['schemas']['Challenge'];
+export type ChallengeEvent = components['schemas']['ChallengeEvent'];
 export type ChangePasswordRequest = components['schemas']['ChangePasswordRequest'];
 export type ChangePasswordResponse = components['schemas']['ChangePasswordResponse'];
 export type CheckInterlockResponse = components['schemas']['CheckInterlockResponse'];
@@ -4655,6 +4810,8 @@ export type ListActivationsResponse = components['schemas']['ListActivationsResp
 export type ListAlarmEventsResponse = components['schemas']['ListAlarmEventsResponse'];
 export type ListAlarmsResponse = components['schemas']['ListAlarmsResponse'];
 export type ListAuditEntriesResponse = components['schemas']['ListAuditEntriesResponse'];
+export type ListChallengeEventsResponse = components['schemas']['ListChallengeEventsResponse'];
+export type ListChallengesResponse = components['schemas']['ListChallengesResponse'];
 export type ListContainmentItemsResponse = components['schemas']['ListContainmentItemsResponse'];
 export type ListContainmentsResponse = components['schemas']['ListContainmentsResponse'];
 export type ListDraftsResponse = components['schemas']['ListDraftsResponse'];
@@ -4721,6 +4878,8 @@ export type ReplayState = components['schemas']['ReplayState'];
 export type Result = components['schemas']['Result'];
 export type ResultEvent = components['schemas']['ResultEvent'];
 export type ResultFilter = components['schemas']['ResultFilter'];
+export type ResumeStationRequest = components['schemas']['ResumeStationRequest'];
+export type ResumeStationResponse = components['schemas']['ResumeStationResponse'];
 export type RetireRecipeRequest = components['schemas']['RetireRecipeRequest'];
 export type RetireRecipeResponse = components['schemas']['RetireRecipeResponse'];
 export type ReviewedFrames = components['schemas']['ReviewedFrames'];
@@ -4755,6 +4914,7 @@ export type StatsFigures = components['schemas']['StatsFigures'];
 export type StatsGroup = components['schemas']['StatsGroup'];
 export type StatsReport = components['schemas']['StatsReport'];
 export type StoppedStation = components['schemas']['StoppedStation'];
+export type SuspectRange = components['schemas']['SuspectRange'];
 export type TemplateFile = components['schemas']['TemplateFile'];
 export type TestCounts = components['schemas']['TestCounts'];
 export type TestFilesForm = components['schemas']['TestFilesForm'];
@@ -6207,6 +6367,101 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    listChallenges: {
+        parameters: {
+            query?: {
+                /** @description Empty: all. */
+                line?: string;
+                station?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListChallengesResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    listChallengeEvents: {
+        parameters: {
+            query?: {
+                /** @description Empty: all. */
+                line?: string;
+                station?: string;
+                /** @description 1 to 1000; 0 means 100. */
+                page_size?: number;
+                /** @description The previous page's next_page_token. */
+                page_token?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListChallengeEventsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    resumeStation: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ResumeStationRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ResumeStationResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];

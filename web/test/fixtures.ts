@@ -95,6 +95,7 @@ export const result = (
   node: '',
   simulated: false,
   superseded: false,
+  master: false,
   recorded: null,
   received: new Date(Date.UTC(2026, 0, 1) + 1000 * second).toISOString(),
   ...overrides,
@@ -154,5 +155,6 @@ export const part = (overrides: Partial<Part>): Part => ({
   repairs: [],
   retested: false,
   carrier: false,
+  master: false,
   ...overrides,
 })

@@ -160,7 +160,6 @@ export type Notice =
   | 'drawMissedDefect'
   | 'frozen'
   | 'stopped'
-  | 'masterHint'
   | 'tooSoon'
   | 'tooFast'
   | 'imageMissing'

@@ -1,0 +1,49 @@
+package server_test
+
+import (
+	"context"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// lineChallenges has one station on each of the lines L1 and L2.
+type lineChallenges struct{}
+
+func (lineChallenges) Challenges(_ context.Context, q inspection.ChallengeQuery) ([]inspection.ChallengeStatus, error) {
+	var all []inspection.ChallengeStatus
+	for _, line := range []string{"L1", "L2"} {
+		if q.Matches(line, "aoi") {
+			all = append(all, inspection.ChallengeStatus{Line: line, Station: "aoi"})
+		}
+	}
+	return all, nil
+}
+
+func (lineChallenges) ChallengeEvents(context.Context, inspection.ChallengeQuery) ([]inspection.ChallengeEvent, error) {
+	return nil, nil
+}
+
+func (lineChallenges) WaiveChallenges(context.Context, inspection.ChallengeWaiver) error { return nil }
+
+func TestChallengesAreConfinedToTheCallersLines(t *testing.T) {
+	secure := startSecureServer(t)
+	key := secure.createKey(t, access.Principal{Name: "eva", Role: access.Engineer, Lines: []string{"L1"}})
+	ctx := withKey(testContext(t), key)
+	client := assayv1.NewChallengeServiceClient(secure.tlsConn)
+	resp, err := client.ListChallenges(ctx, &assayv1.ListChallengesRequest{})
+	if all := resp.GetChallenges(); err != nil || len(all) != 1 || all[0].GetLine() != "L1" {
+		t.Errorf("got %v (%v), want only L1", all, err)
+	}
+	for line, want := range map[string]codes.Code{"L1": codes.OK, "L2": codes.PermissionDenied} {
+		_, err := client.ResumeStation(ctx, &assayv1.ResumeStationRequest{Line: line, Station: "aoi", Reason: "lost"})
+		if status.Code(err) != want {
+			t.Errorf("resume %s: got %v, want %v", line, err, want)
+		}
+	}
+}

@@ -1,0 +1,358 @@
+package store_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+const (
+	plainBoard = `name: board
+model: pcb-pair
+budget: 1s
+classes: {"*": {review_at: 0.3, reject_at: 0.6}}
+image: {size: [640, 480]}
+regions: [{name: left, kind: include, box: [0, 0, 100, 100]}, {name: right, kind: include, box: [300, 0, 400, 100]}]
+`
+	boardMasters = "parts: {OK: {verdict: PASS}, NG: {verdict: FAIL, region: left}}"
+)
+
+// checkedStation is a station whose frames one store records, and whose interlock another may answer.
+type checkedStation struct {
+	t            *testing.T
+	s, interlock *store.Store
+	recipe       inspection.RecipeRef
+	seq          uint64
+}
+
+func newCheckedStation(t *testing.T, keys string) *checkedStation {
+	s := storetest.Open(t, t.TempDir())
+	c := &checkedStation{t: t, s: s, interlock: s}
+	c.release(keys)
+	return c
+}
+
+// release activates a revision whose challenge has keys besides its masters. Without keys it has no challenge.
+func (c *checkedStation) release(keys string) {
+	c.t.Helper()
+	text := fmt.Sprintf("%s# after %d\n", plainBoard, c.recipe.Revision)
+	if keys != "" {
+		text += "challenge: {" + keys + ", " + boardMasters + "}\n"
+	}
+	r, err := recipe.Parse("board", []byte(text), nil)
+	noError(c.t, err)
+	change := recipe.Change(r, []byte(text))
+	change.Base = c.recipe.Revision
+	change.Author = "ana"
+	change.Reason = "test"
+	added, err := c.s.AddRevisions(c.t.Context(), change)
+	noError(c.t, err)
+	c.recipe = inspection.RecipeRef{Name: r.Name, Revision: added[0].Number, Digest: r.Digest}
+}
+
+// inspect records a new image. A call lies in the region left.
+func (c *checkedStation) inspect(
+	serial string,
+	v inspection.Verdict,
+	changes ...func(*inspection.Entry),
+) inspection.Result {
+	c.t.Helper()
+	c.seq++
+	e := storetest.TakenNow(storetest.Entry(c.seq, v), c.s, c.interlock)
+	e.Received = time.Time{}
+	e.Frame.Serial = serial
+	e.Frame.RunID = ""
+	e.Image.XXH128 = storetest.XXH128(fmt.Append(nil, c.seq))
+	e.Judgement.Recipe = c.recipe
+	for _, change := range changes {
+		change(&e)
+	}
+	noError(c.t, c.s.Commit(c.t.Context(), []inspection.Entry{e}))
+	r, err := c.s.Get(c.t.Context(), e.Key.ID())
+	noError(c.t, err)
+	return r
+}
+
+func (c *checkedStation) goodCheck() {
+	c.t.Helper()
+	c.inspect("OK", inspection.Pass)
+	c.inspect("NG", inspection.Fail)
+	c.want(inspection.PhaseGood, false)
+}
+
+func (c *checkedStation) want(phase inspection.ChallengePhase, stopped bool) inspection.ChallengeStatus {
+	c.t.Helper()
+	all, err := c.interlock.Challenges(c.t.Context(), inspection.ChallengeQuery{})
+	noError(c.t, err)
+	if len(all) != 1 || all[0].Phase != phase || all[0].Stopped != stopped {
+		c.t.Fatalf("got %+v, want %s with stopped = %v", all, phase, stopped)
+	}
+	return all[0]
+}
+
+func (c *checkedStation) wantRefusal(serial string, want inspection.Refusal) {
+	c.t.Helper()
+	key := storetest.Key(1)
+	p, err := c.interlock.LatestRun(c.t.Context(), key.Line, key.Station, serial)
+	noError(c.t, err)
+	if got := inspection.MayPass(&p, inspection.InterlockConditions{}); got.Refusal != want {
+		c.t.Errorf("%s: got %+v, want refusal %q", serial, got, want)
+	}
+}
+
+func (c *checkedStation) wantAlarms(want ...inspection.AlarmKind) {
+	c.t.Helper()
+	_, active, err := c.interlock.AlarmState(c.t.Context(), "lines", "")
+	noError(c.t, err)
+	var got []inspection.AlarmKind
+	for _, a := range active {
+		got = append(got, a.Kind)
+	}
+	if !slices.Equal(got, want) {
+		c.t.Errorf("got alarms %v, want %v", got, want)
+	}
+}
+
+func (c *checkedStation) changeOver(lot string) {
+	c.t.Helper()
+	key := storetest.Key(1)
+	_, err := c.s.AddJobOrder(c.t.Context(), inspection.JobOrder{Line: key.Line, Station: key.Station, Lot: lot})
+	noError(c.t, err)
+}
+
+func TestFailedCheckStopsTheStation(t *testing.T) {
+	failedCheckStopsTheStation(newCheckedStation(t, "every: 8h"))
+}
+
+// The second node never refreshes its copy, so its interlock must be exact without it.
+func TestIntegrationFailedCheckStopsTheStationOnAllNodes(t *testing.T) {
+	t.Parallel()
+	_, db := pgtest.Server(t)
+	c := &checkedStation{t: t, s: storetest.OpenShared(t, db, "a"), interlock: storetest.OpenShared(t, db, "b")}
+	c.release("every: 8h")
+	failedCheckStopsTheStation(c)
+}
+
+func failedCheckStopsTheStation(c *checkedStation) {
+	t := c.t
+	c.goodCheck()
+	before := c.inspect("before", inspection.Pass)
+	c.wantRefusal("before", "")
+	c.wantRefusal("OK", inspection.RefusalMaster)
+
+	c.inspect("NG", inspection.Pass)
+	suspect := c.want(inspection.PhaseFailed, true).Suspect
+	if before.Received.Before(suspect.From) || !before.Received.Before(suspect.To) {
+		t.Errorf("the suspect range %+v lacks the part from %v", suspect, before.Received)
+	}
+	c.wantAlarms(inspection.AlarmChallengeFailed)
+	c.wantRefusal("before", inspection.RefusalStopped)
+	during := c.inspect("during", inspection.Pass)
+	if during.Effective.Reason != inspection.ReasonStationStopped {
+		t.Errorf("a part of the stopped station is %+v", during.Effective)
+	}
+	good := inspection.Disposition{ID: "1", Kind: inspection.JudgedGood, Operator: "li"}
+	if _, err := c.s.Dispose(t.Context(), during.ID, good); !errors.Is(err, inspection.ErrRefused) {
+		t.Errorf("an operator passes it: got %v, want ErrRefused", err)
+	}
+	other := c.inspect("other", inspection.Pass, func(e *inspection.Entry) { e.Frame.Recipe = "plain" })
+	noError(t, c.interlock.RefreshChallenges(t.Context()))
+	if c.interlock.Stopped(&other.Frame) == "" {
+		t.Error("a camera would be told PASS for another recipe")
+	}
+
+	c.inspect("NG", inspection.Review) // the good master's last run is from before the failure
+	c.want(inspection.PhaseFailed, true)
+	c.inspect("OK", inspection.Pass)
+	c.want(inspection.PhaseGood, false)
+	c.wantAlarms()
+	c.inspect("after", inspection.Pass)
+	c.wantRefusal("before", "")
+	c.wantRefusal("during", inspection.RefusalStopped)
+	c.wantRefusal("other", inspection.RefusalStopped)
+	c.wantRefusal("after", "")
+}
+
+func TestWhatAMastersRunProves(t *testing.T) {
+	const right, wrong, unproven = inspection.ChallengeRight, inspection.ChallengeWrong, inspection.ChallengeUnproven
+	c := newCheckedStation(t, "every: 8h")
+	first := c.inspect("NG", inspection.Pass)
+	for _, tc := range []struct {
+		name, serial string
+		verdict      inspection.Verdict
+		change       func(e *inspection.Entry)
+		want         inspection.ChallengeEventKind
+	}{
+		{"called", "NG", inspection.Fail, func(*inspection.Entry) {}, right},
+		{"missed right after a call", "NG", inspection.Pass, func(*inspection.Entry) {}, wrong},
+		{"called elsewhere", "NG", inspection.Fail, func(e *inspection.Entry) {
+			e.Judgement.Defects[0].Box = inspection.Box{X1: 310, Y1: 10, X2: 320, Y2: 20}
+		}, wrong},
+		{"false call", "OK", inspection.Review, func(*inspection.Entry) {}, wrong},
+		{"passed right after a false call", "OK", inspection.Pass, func(*inspection.Entry) {}, right},
+		{"undetermined", "NG", inspection.Undetermined, func(*inspection.Entry) {}, unproven},
+		{"fallback", "NG", inspection.Fail, func(e *inspection.Entry) {
+			e.Judgement.Source = inspection.SourceFallback
+		}, unproven},
+		{"frozen", "NG", inspection.Pass, func(e *inspection.Entry) { e.Judgement.Facts.Repeated = true }, unproven},
+		{"sent again", "NG", inspection.Fail, func(e *inspection.Entry) { e.Image = first.Image }, unproven},
+	} {
+		r := c.inspect(tc.serial, tc.verdict, tc.change)
+		events, err := c.s.ChallengeEvents(t.Context(), inspection.ChallengeQuery{Limit: 1})
+		noError(t, err)
+		if e := events[0]; e.Kind != tc.want || e.Number < r.Number || !r.Master {
+			t.Errorf("%s: got %+v and master = %v, want a new event %s", tc.name, e, r.Master, tc.want)
+		}
+	}
+
+	incomplete := c.inspect(
+		"NG",
+		inspection.Pass,
+		func(e *inspection.Entry) { e.Part.Views = []string{"top", "bottom"} },
+	)
+	events, err := c.s.ChallengeEvents(t.Context(), inspection.ChallengeQuery{Limit: 1})
+	if err != nil || events[0].Number > incomplete.Number {
+		t.Errorf("an incomplete run: got %+v (%v), want no event", events, err)
+	}
+}
+
+func TestMastersAreNoProducts(t *testing.T) {
+	c := newCheckedStation(t, "every: 8h")
+	c.s.SetPartRules(store.PartRules{MaxRuns: 1})
+	c.inspect("OK", inspection.Pass)
+	c.inspect("NG", inspection.Fail)
+	c.inspect("NG", inspection.Fail)
+	unnamed := c.inspect("", inspection.Fail)
+	c.inspect("", inspection.Pass) // the only product
+
+	p, err := c.s.SetSerial(t.Context(), unnamed.ID, "NG")
+	noError(t, err)
+	if !p.Master || p.Run != 3 || p.SerialInDoubt || len(p.StandingFindings()) > 0 {
+		t.Errorf("a master whose serial was bound later: got %+v, want its run 3, judged alone", p)
+	}
+	c.wantRefusal("NG", inspection.RefusalMaster)
+	for what, tc := range map[string]struct {
+		query string
+		want  int64
+	}{
+		"results that await review": {"SELECT sum(open) FROM results", 0},
+		"parts in the yield":        {"SELECT sum(pass + fail) FROM stats_parts", 1},
+		"defects in the statistics": {"SELECT coalesce(sum(undecided), 0) FROM stats_defects", 0},
+		"runs that were right":      {"SELECT count(*) FROM challenge_events WHERE kind = 'right'", 4},
+	} {
+		if got, err := c.s.NumberForTest(t.Context(), tc.query); got != tc.want || err != nil {
+			t.Errorf("%s: got %d (%v), want %d", what, got, err, tc.want)
+		}
+	}
+	if a, err := c.s.ActivityAfter(t.Context(), 0); err != nil || len(a.Parts) != 1 {
+		t.Errorf("the defect alarms see %d parts (%v), want 1", len(a.Parts), err)
+	}
+	good := inspection.Disposition{ID: "1", Kind: inspection.JudgedGood, Operator: "li"}
+	if _, err := c.s.Dispose(t.Context(), unnamed.ID, good); !errors.Is(err, inspection.ErrRefused) {
+		t.Errorf("a decision on a master: got %v, want ErrRefused", err)
+	}
+}
+
+func TestARunOfASerialThatBecameAMasterIsRefused(t *testing.T) {
+	c := newCheckedStation(t, "")
+	c.inspect("OK", inspection.Pass)
+	c.wantRefusal("OK", "")
+	c.release("every: 8h")
+	c.wantRefusal("OK", inspection.RefusalMaster)
+}
+
+func TestOverdueCheck(t *testing.T) {
+	const keys = "after: [changeover, release], grace: 0s"
+	c := newCheckedStation(t, keys)
+	c.changeOver("lot-1")
+	c.goodCheck()
+	c.changeOver("lot-1")
+	c.want(inspection.PhaseGood, false)
+
+	c.inspect("OK", inspection.Pass)
+	c.changeOver("lot-2")
+	c.inspect("NG", inspection.Fail)
+	if got := c.want(inspection.PhaseDue, false); !slices.Equal(got.Awaited, []string{"OK"}) {
+		t.Errorf("got %+v, want the master that ran before the changeover awaited", got)
+	}
+	c.inspect("alarmed", inspection.Pass)
+	c.want(inspection.PhaseOverdue, false)
+	c.wantAlarms(inspection.AlarmChallengeOverdue)
+	c.wantRefusal("alarmed", "")
+	c.goodCheck()
+	c.wantAlarms()
+
+	c.release(keys + ", overdue: stop")
+	c.want(inspection.PhaseDue, false)
+	if f := storetest.Entry(99, inspection.Pass).Frame; c.s.Stopped(f) == "" {
+		t.Error("the first product beyond the grace would be told PASS")
+	}
+	c.inspect("stopped", inspection.Pass)
+	c.want(inspection.PhaseOverdue, true)
+	c.release("") // an overdue stop is the recipe's own wish
+	c.wantAlarms()
+	c.inspect("free", inspection.Pass)
+	c.wantRefusal("stopped", inspection.RefusalStopped)
+	c.wantRefusal("free", "")
+}
+
+func TestGraceCountsFromTheFirstProduct(t *testing.T) {
+	c := newCheckedStation(t, "every: 8h, overdue: stop")
+	c.goodCheck()
+	in := func(d time.Duration) func(*inspection.Entry) {
+		at := c.s.Now().Add(d)
+		return func(e *inspection.Entry) {
+			e.At = inspection.CaptureTime{Earliest: at, Taken: at, Latest: at, Received: at}
+		}
+	}
+	const weekend = 60 * time.Hour
+	c.inspect("first", inspection.Pass, in(weekend))
+	c.inspect("in grace", inspection.Pass, in(weekend+14*time.Minute))
+	c.wantRefusal("in grace", "")
+	c.inspect("late", inspection.Pass, in(weekend+16*time.Minute))
+	c.wantRefusal("late", inspection.RefusalStopped)
+}
+
+func TestOnlyAWaiverEndsAFailedCheckWithoutMasters(t *testing.T) {
+	dir := t.TempDir()
+	c := &checkedStation{t: t, s: storetest.Open(t, dir)}
+	c.interlock = c.s
+	c.release("every: 8h")
+	wrong := c.inspect("NG", inspection.Pass)
+	c.release("")
+	c.changeOver("lot-2")
+	noError(t, c.s.Close())
+	c.s = storetest.Open(t, dir)
+	c.interlock = c.s
+	c.want(inspection.PhaseFailed, true)
+	if why := c.s.Stopped(storetest.Entry(99, inspection.Pass).Frame); !strings.Contains(why, "has failed") {
+		t.Errorf("after a restart: got %q, want the stop", why)
+	}
+
+	w := inspection.ChallengeWaiver{
+		Line:    wrong.Frame.Key.Line,
+		Station: wrong.Frame.Key.Station,
+		By:      "ana",
+		Reason:  "lost",
+	}
+	noError(t, c.s.WaiveChallenges(t.Context(), w))
+	c.inspect("after", inspection.Pass)
+	c.wantRefusal("after", "")
+	c.wantAlarms()
+	const overrides = "SELECT count(*) FROM audit_log WHERE action = 'station.resume' AND override = 1 AND reason = 'lost'"
+	if n, err := c.s.NumberForTest(t.Context(), overrides); n != 1 || err != nil {
+		t.Errorf("got %d audited overrides (%v), want 1", n, err)
+	}
+	if err := c.s.WaiveChallenges(t.Context(), w); !errors.Is(err, inspection.ErrRefused) {
+		t.Errorf("a station that runs: got %v, want ErrRefused", err)
+	}
+}
