@@ -67,6 +67,9 @@ func (d *recipeParser) masters(parts object) (masters []inspection.Master) {
 		clean := strings.TrimSpace(inspection.CleanName(serial))
 		if serial == "" || clean != serial || inspection.ValidName("serial", serial) != nil {
 			d.fail(parts.at(serial), path, "write it as the scanner reads it", "%q is no serial", clip(serial))
+		} else if inspection.IsNoRead(serial, nil) {
+			d.fail(parts.at(serial), path, "give the master a serial such as MASTER-NG",
+				"scanners send %q for a code that they cannot read", clip(serial))
 		}
 		masters = append(masters, d.master(serial, d.object(parts.at(serial), path, "verdict", "region")))
 	}

@@ -54,6 +54,7 @@ func TestChallengeErrors(t *testing.T) {
 		"every: 8h, parts: {A: {verdict: FAIL, region: screw-3}}": `"screw-3" is not a region`,
 		"every: 8h, parts: {A: {verdict: PASS, region: screw-2}}": "must pass in every region",
 		`every: 8h, parts: {" A": {verdict: FAIL}}`:               "is no serial",
+		"every: 8h, parts: {NG: {verdict: FAIL}}":                 "a code that they cannot read",
 	} {
 		if _, err := parseChallenge(keys); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", keys, err, want)

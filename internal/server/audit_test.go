@@ -190,6 +190,7 @@ var auditedRoutes = map[string][]string{
 	"containment.plan":       {"CreateContainment", "POST /v1/containments"},
 	"containment.apply":      {"ApplyContainment", "POST /v1/containments/{id}/apply"},
 	"containment.undo":       {"UndoContainment", "POST /v1/containments/{id}/undo"},
+	"station.resume":         {"ResumeStation", "POST /v1/challenges/resume"},
 	"draft.save":             {"SaveDraft", "POST /v1/drafts"},
 	"draft.discard":          {"DiscardDraft", "POST /v1/drafts/{id}/discard"},
 	"draft.release":          {"ReleaseDraft", "POST /v1/drafts/{id}/release"},

@@ -23,7 +23,7 @@ classes: {"*": {review_at: 0.3, reject_at: 0.6}}
 image: {size: [640, 480]}
 regions: [{name: left, kind: include, box: [0, 0, 100, 100]}, {name: right, kind: include, box: [300, 0, 400, 100]}]
 `
-	boardMasters = "parts: {OK: {verdict: PASS}, NG: {verdict: FAIL, region: left}}"
+	boardMasters = "parts: {OK: {verdict: PASS}, BAD: {verdict: FAIL, region: left}}"
 )
 
 // checkedStation is a station whose frames one store records, and whose interlock another may answer.
@@ -85,7 +85,7 @@ func (c *checkedStation) inspect(
 func (c *checkedStation) goodCheck() {
 	c.t.Helper()
 	c.inspect("OK", inspection.Pass)
-	c.inspect("NG", inspection.Fail)
+	c.inspect("BAD", inspection.Fail)
 	c.want(inspection.PhaseGood, false)
 }
 
@@ -149,7 +149,7 @@ func failedCheckStopsTheStation(c *checkedStation) {
 	c.wantRefusal("before", "")
 	c.wantRefusal("OK", inspection.RefusalMaster)
 
-	c.inspect("NG", inspection.Pass)
+	c.inspect("BAD", inspection.Pass)
 	suspect := c.want(inspection.PhaseFailed, true).Suspect
 	if before.Received.Before(suspect.From) || !before.Received.Before(suspect.To) {
 		t.Errorf("the suspect range %+v lacks the part from %v", suspect, before.Received)
@@ -170,7 +170,7 @@ func failedCheckStopsTheStation(c *checkedStation) {
 		t.Error("a camera would be told PASS for another recipe")
 	}
 
-	c.inspect("NG", inspection.Review) // the good master's last run is from before the failure
+	c.inspect("BAD", inspection.Review) // the good master's last run is from before the failure
 	c.want(inspection.PhaseFailed, true)
 	c.inspect("OK", inspection.Pass)
 	c.want(inspection.PhaseGood, false)
@@ -185,26 +185,26 @@ func failedCheckStopsTheStation(c *checkedStation) {
 func TestWhatAMastersRunProves(t *testing.T) {
 	const right, wrong, unproven = inspection.ChallengeRight, inspection.ChallengeWrong, inspection.ChallengeUnproven
 	c := newCheckedStation(t, "every: 8h")
-	first := c.inspect("NG", inspection.Pass)
+	first := c.inspect("BAD", inspection.Pass)
 	for _, tc := range []struct {
 		name, serial string
 		verdict      inspection.Verdict
 		change       func(e *inspection.Entry)
 		want         inspection.ChallengeEventKind
 	}{
-		{"called", "NG", inspection.Fail, func(*inspection.Entry) {}, right},
-		{"missed right after a call", "NG", inspection.Pass, func(*inspection.Entry) {}, wrong},
-		{"called elsewhere", "NG", inspection.Fail, func(e *inspection.Entry) {
+		{"called", "BAD", inspection.Fail, func(*inspection.Entry) {}, right},
+		{"missed right after a call", "BAD", inspection.Pass, func(*inspection.Entry) {}, wrong},
+		{"called elsewhere", "BAD", inspection.Fail, func(e *inspection.Entry) {
 			e.Judgement.Defects[0].Box = inspection.Box{X1: 310, Y1: 10, X2: 320, Y2: 20}
 		}, wrong},
 		{"false call", "OK", inspection.Review, func(*inspection.Entry) {}, wrong},
 		{"passed right after a false call", "OK", inspection.Pass, func(*inspection.Entry) {}, right},
-		{"undetermined", "NG", inspection.Undetermined, func(*inspection.Entry) {}, unproven},
-		{"fallback", "NG", inspection.Fail, func(e *inspection.Entry) {
+		{"undetermined", "BAD", inspection.Undetermined, func(*inspection.Entry) {}, unproven},
+		{"fallback", "BAD", inspection.Fail, func(e *inspection.Entry) {
 			e.Judgement.Source = inspection.SourceFallback
 		}, unproven},
-		{"frozen", "NG", inspection.Pass, func(e *inspection.Entry) { e.Judgement.Facts.Repeated = true }, unproven},
-		{"sent again", "NG", inspection.Fail, func(e *inspection.Entry) { e.Image = first.Image }, unproven},
+		{"frozen", "BAD", inspection.Pass, func(e *inspection.Entry) { e.Judgement.Facts.Repeated = true }, unproven},
+		{"sent again", "BAD", inspection.Fail, func(e *inspection.Entry) { e.Image = first.Image }, unproven},
 	} {
 		r := c.inspect(tc.serial, tc.verdict, tc.change)
 		events, err := c.s.ChallengeEvents(t.Context(), inspection.ChallengeQuery{Limit: 1})
@@ -215,7 +215,7 @@ func TestWhatAMastersRunProves(t *testing.T) {
 	}
 
 	incomplete := c.inspect(
-		"NG",
+		"BAD",
 		inspection.Pass,
 		func(e *inspection.Entry) { e.Part.Views = []string{"top", "bottom"} },
 	)
@@ -229,17 +229,17 @@ func TestMastersAreNoProducts(t *testing.T) {
 	c := newCheckedStation(t, "every: 8h")
 	c.s.SetPartRules(store.PartRules{MaxRuns: 1})
 	c.inspect("OK", inspection.Pass)
-	c.inspect("NG", inspection.Fail)
-	c.inspect("NG", inspection.Fail)
+	c.inspect("BAD", inspection.Fail)
+	c.inspect("BAD", inspection.Fail)
 	unnamed := c.inspect("", inspection.Fail)
 	c.inspect("", inspection.Pass) // the only product
 
-	p, err := c.s.SetSerial(t.Context(), unnamed.ID, "NG")
+	p, err := c.s.SetSerial(t.Context(), unnamed.ID, "BAD")
 	noError(t, err)
 	if !p.Master || p.Run != 3 || p.SerialInDoubt || len(p.StandingFindings()) > 0 {
 		t.Errorf("a master whose serial was bound later: got %+v, want its run 3, judged alone", p)
 	}
-	c.wantRefusal("NG", inspection.RefusalMaster)
+	c.wantRefusal("BAD", inspection.RefusalMaster)
 	for what, tc := range map[string]struct {
 		query string
 		want  int64
@@ -280,7 +280,7 @@ func TestOverdueCheck(t *testing.T) {
 
 	c.inspect("OK", inspection.Pass)
 	c.changeOver("lot-2")
-	c.inspect("NG", inspection.Fail)
+	c.inspect("BAD", inspection.Fail)
 	if got := c.want(inspection.PhaseDue, false); !slices.Equal(got.Awaited, []string{"OK"}) {
 		t.Errorf("got %+v, want the master that ran before the changeover awaited", got)
 	}
@@ -327,7 +327,7 @@ func TestOnlyAWaiverEndsAFailedCheckWithoutMasters(t *testing.T) {
 	c := &checkedStation{t: t, s: storetest.Open(t, dir)}
 	c.interlock = c.s
 	c.release("every: 8h")
-	wrong := c.inspect("NG", inspection.Pass)
+	wrong := c.inspect("BAD", inspection.Pass)
 	c.release("")
 	c.changeOver("lot-2")
 	noError(t, c.s.Close())
