@@ -67,7 +67,7 @@ func TestProposalFollowsTheDispositions(t *testing.T) {
 
 	// Somebody takes a stamp for a defect after the proposal was made.
 	contrary := l.decide(104, parts.Stamped, "judged_bad")
-	wantError(t, l.activate("2"), contrary)
+	wantError(t, l.activate("2"), "would pass 1 confirmed defect (cover-104)")
 	if rule := l.Recipe("cover").GetClasses()["*"]; rule.GetReviewAt() != 0.62 {
 		t.Errorf("got %v, want the threshold of version 1", rule)
 	}
