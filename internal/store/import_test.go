@@ -69,11 +69,16 @@ func fillEveryTable(t *testing.T) string {
 	succeeds(s.SetSerial(ctx, unread.Key.ID(), "BOUND"))
 	succeeds(s.AddJobOrder(ctx, inspection.JobOrder{Line: "L1", Station: "S1", Lot: "lot"}))
 	succeeds(s.SaveSharedRecords(ctx, inspection.SharedRecord{Kind: "key", Name: "empty", Count: 1, Body: []byte{}}))
+	scope := inspection.ContainmentScope{Lot: "lot-1", To: time.Now()}
+	noError(t, s.CreateContainment(ctx, inspection.Containment{ID: "c", Scope: scope}))
+	page, err := s.NextInScope(ctx, "c")
+	noError(t, err)
+	noError(t, s.ListInScope(ctx, page, []store.Listing{{Result: &page.Results[0], Judgement: fail.Judgement}}))
 	succeeds(s.Consumer(ctx, "mes"))
 	succeeds(s.ReserveFile(ctx, "mes", "lot", "digest", 1))
 	alarm := inspection.Alarm{ID: "alarm", RaisedAt: time.Now()}
 	succeeds(s.SaveAlarmState(ctx, store.AlarmCheckpoint{Scope: "lines"}, []inspection.Alarm{alarm}))
-	_, _, err := s.Claim(ctx, inspection.Claim{Result: fail.Key.ID(), Operator: "Li"})
+	_, _, err = s.Claim(ctx, inspection.Claim{Result: fail.Key.ID(), Operator: "Li"})
 	noError(t, err)
 	noError(t, s.AddDeadLetter(ctx, inspection.RefusedPart{Consumer: "mes", Part: fail.Key.ID()}))
 	noError(t, s.SaveClockOffsets(ctx, map[inspection.CameraName]time.Duration{fail.Key.CameraName(): time.Second}))

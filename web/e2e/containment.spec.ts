@@ -53,7 +53,8 @@ test('a contained board shows why it is held, and what was found', async ({ node
     .poll(async () => (await node.result(rejected)).effective?.verdict)
     .toBe('VERDICT_FAIL')
   await node.cli(['containments', 'undo', id, '--reason=a test'])
-  for (const { serial } of defective)
+  for (const { serial } of defective) {
     expect(await interlock(serial)).toBe(serial === rejected ? 409 : 200)
+  }
   await expect(review.remaining).toHaveText(/\b0\b/)
 })

@@ -31,7 +31,8 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
   const defect = item.defects.at(defectIndex)
   const claimant = store.claimantOf(item)
   const { open, defects, whole, holds } = store.decisionsOf(item)
-  const needsWholeDecision = open && defects.length > 0 && !defects.includes(undefined)
+  const needsWholeDecision =
+    open && holds.length === 0 && defects.length > 0 && !defects.includes(undefined)
   return (
     // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- it scrolls, also by keyboard
     <aside className="details-panel" tabIndex={0} aria-label={t.verdictReason(t[item.verdict])}>
