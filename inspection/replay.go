@@ -182,6 +182,6 @@ type ReplayLatency struct {
 	P50        time.Duration `json:"p50_ns"`
 	P99        time.Duration `json:"p99_ns"`
 	Max        time.Duration `json:"max_ns"`
-	Budget     time.Duration `json:"budget_ns"`   // the shortest: a frame's own, or else the recipe's
+	Budget     time.Duration `json:"budget_ns"`   // the draft's, or the shortest that a frame came with
 	OverBudget int           `json:"over_budget"` // images that took longer than theirs
 }

@@ -173,7 +173,8 @@ func (r *runner) compareImage(
 		im.State = inspection.ReplayChanged
 	}
 	im.Learned = with.learned.has(im, image)
-	im.Budget = cmp.Or(im.Budget, with.draft.Recipe.Budget)
+	// A frame that was sent from a folder may have had an hour.
+	im.Budget = min(cmp.Or(im.Budget, with.draft.Recipe.Budget), with.draft.Recipe.Budget)
 	im.Node = r.deps.Node
 	return nil
 }
