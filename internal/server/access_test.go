@@ -104,6 +104,7 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 		deps.Containments = lineContainments{}
 		deps.Challenges = lineChallenges{}
 		deps.Drafts = noDrafts{}
+		deps.Replays = noReplays{}
 		deps.Thresholds = echoService{}
 		deps.Settings = noSettings{}
 		for _, f := range replace {
@@ -130,6 +131,17 @@ type noDrafts struct{ api.Drafts }
 
 func (noDrafts) ListDrafts(context.Context, bool, uint64, int) ([]inspection.Draft, error) {
 	return nil, nil
+}
+
+// noReplays has none. The other calls fail before they reach it.
+type noReplays struct{ api.Replays }
+
+func (noReplays) List(context.Context, inspection.ReplayQuery) ([]inspection.Replay, error) {
+	return nil, nil
+}
+
+func (noReplays) Get(context.Context, string) (inspection.Replay, error) {
+	return inspection.Replay{}, inspection.ErrNotFound
 }
 
 // noSettings has no section, and takes no change.

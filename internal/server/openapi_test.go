@@ -48,6 +48,7 @@ func startDescribedServer(t *testing.T) (*testServer, map[string]describedOperat
 		deps.Products = struct{ products }{}
 		deps.Drafts = struct{ api.Drafts }{}
 		deps.TestSets = struct{ api.TestSets }{}
+		deps.Replays = struct{ api.Replays }{}
 		deps.Thresholds = struct{ api.Thresholds }{}
 		deps.Settings = struct{ api.Settings }{}
 		deps.Access = adminKeys{}

@@ -74,6 +74,8 @@ func fillEveryTable(t *testing.T) string {
 	page, err := s.NextInScope(ctx, "c")
 	noError(t, err)
 	noError(t, s.ListInScope(ctx, page, []store.Listing{{Result: &page.Results[0], Judgement: fail.Judgement}}))
+	noError(t, s.CreateReplay(ctx, inspection.Replay{ID: "r", Started: time.Now()}, "a", time.Second))
+	noError(t, s.AddReplayImages(ctx, "r", 0, []inspection.ReplayImage{{State: inspection.ReplayOpen}}, ""))
 	succeeds(s.Consumer(ctx, "mes"))
 	succeeds(s.ReserveFile(ctx, "mes", "lot", "digest", 1))
 	alarm := inspection.Alarm{ID: "alarm", RaisedAt: time.Now()}

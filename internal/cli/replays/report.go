@@ -133,6 +133,10 @@ func (s *session) printReport(ctx context.Context, r *assayv1.Replay) error {
 				list.count-imagesInReport, r.GetId(), proto.EnumName(list.state))
 		}
 	}
+	if r.GetDraftId() != "" && r.GetPurpose() == "" {
+		fmt.Fprintf(out, "\n'assay drafts show %s' has the recipe's release rule. "+
+			"'assay recipes release %[1]s --reason ...' applies it, and makes the draft live.\n", r.GetDraftId())
+	}
 	return nil
 }
 
@@ -146,7 +150,7 @@ func (s *session) printComparison(title string, c *assayv1.ReplayComparison, wit
 	}
 	fmt.Fprintf(s.app.Out, "\n%s: %d defective, %d good, %d without truth\n",
 		title, c.GetDefective(), c.GetGood(), c.GetUndecided())
-	header := "\tESCAPES (95 % INTERVAL)\tFALSE CALLS (95 % INTERVAL)\tDEFECTS REFUSED\tPASS"
+	header := "\tESCAPES (95 % INTERVAL)\tFALSE CALLS (95 % INTERVAL)\tDEFECTS UNDETERMINED\tPASS"
 	return s.app.PrintTable(header, func(w io.Writer) {
 		writeScore(w, "draft", c.GetDraft())
 		if withBaseline {
