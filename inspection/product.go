@@ -54,72 +54,76 @@ func (o LearningOutcome) Proposed() bool {
 
 // LearningReport describes one attempt to learn from operator decisions.
 type LearningReport struct {
-	Outcome   LearningOutcome `yaml:"outcome"`
-	Base      string          `yaml:"base"`      // the version that was active
-	Version   string          `yaml:"version"`   // the new one; empty unless it is proposed
-	Operators []string        `yaml:"operators"` // whose decisions were added
-	Added     FrameCounts     `yaml:"added"`     // to the training images
+	Outcome   LearningOutcome `json:"outcome"`
+	Base      string          `json:"base"`      // the version that was active
+	Version   string          `json:"version"`   // the new one; empty unless it is proposed
+	Operators []string        `json:"operators"` // whose decisions were added
+	Added     FrameCounts     `json:"added"`     // to the training images
 	// training images removed because their decision was withdrawn or contradicted
-	Retracted int          `yaml:"retracted"`
-	Disputed  int          `yaml:"disputed"`  // frames not used: a decision on the same part contradicts them
-	Unusable  int          `yaml:"unusable"`  // frames not used: the image is gone, or no model could judge it
-	HeldOut   FrameCounts  `yaml:"held_out"`  // added frames of new parts, which the candidate scores out of fold
-	Confirmed int          `yaml:"confirmed"` // all defective frames that were judged, held out or not
-	Passed    int          `yaml:"passed"`    // sampled frames that passed and were never reviewed
-	Active    VersionScore `yaml:"active"`
-	Candidate VersionScore `yaml:"candidate"`
+	Retracted int          `json:"retracted"`
+	Disputed  int          `json:"disputed"`  // frames not used: a decision on the same part contradicts them
+	Unusable  int          `json:"unusable"`  // frames not used: the image is gone, or no model could judge it
+	HeldOut   FrameCounts  `json:"held_out"`  // added frames of new parts, which the candidate scores out of fold
+	Confirmed int          `json:"confirmed"` // all defective frames that were judged, held out or not
+	Passed    int          `json:"passed"`    // sampled frames that passed and were never reviewed
+	Active    VersionScore `json:"active"`
+	Candidate VersionScore `json:"candidate"`
 	// Lost lists the defective images that only the candidate passes.
-	Lost []ImageLabel `yaml:"lost,omitempty"`
+	Lost []ImageLabel `json:"lost,omitempty"`
 	// Outliers were added as good although they are unlike most training images.
-	Outliers []ImageLabel `yaml:"outliers,omitempty"`
+	Outliers []ImageLabel `json:"outliers,omitempty"`
 	// Doubtful lists the labels that the candidate contradicts, the most doubtful first.
-	Doubtful []ImageLabel `yaml:"doubtful,omitempty"`
-	Notes    []string     `yaml:"notes,omitempty"` // about files that were not learned, or that the recipe refuses
+	Doubtful []ImageLabel `json:"doubtful,omitempty"`
+	Notes    []string     `json:"notes,omitempty"` // about files that were not learned, or that the recipe refuses
 
-	Grade      string   `yaml:"grade"`
-	Classifier bool     `yaml:"classifier"`             // it has one beside the nearest-neighbour score
-	Classes    []string `yaml:"classes,omitempty,flow"` // that it names
+	Grade      string   `json:"grade"`
+	Classifier bool     `json:"classifier"`        // it has one beside the nearest-neighbour score
+	Classes    []string `json:"classes,omitempty"` // that it names
 	// Threshold is the score, on the scale that training proposed, that the candidate's graph maps to 0.5.
-	Threshold float64 `yaml:"threshold"`
+	Threshold float64 `json:"threshold"`
 	// Expected are the errors at that threshold on all training images, each scored out of fold.
-	Expected ErrorRates `yaml:"expected"`
+	Expected ErrorRates `json:"expected"`
 	// RejectAt is above the scores of all held-out good parts, or NeverReject if too few defects are known.
-	RejectAt float64      `yaml:"reject_at"`
-	Changes  []RuleChange `yaml:"changes,omitempty"` // that activation makes to recipes
+	RejectAt float64      `json:"reject_at"`
+	Changes  []RuleChange `json:"changes,omitempty"` // that activation makes to recipes
+
+	// Replays are the ids of those that compared the candidate with the active version.
+	Replays []string `json:"replays,omitempty"`
+	Draft   string   `json:"draft,omitempty"` // has Version and Changes; empty unless it is proposed
 }
 
 // ImageLabel names a labelled image for a person to look at.
 type ImageLabel struct {
-	Result    ResultID `yaml:"result,omitempty"` // empty for a file
-	Name      string   `yaml:"name,omitempty"`   // of a file, or of a training image within the active version
-	Defective bool     `yaml:"defective"`
-	Score     float64  `yaml:"score"` // by the candidate, 0..1
+	Result    ResultID `json:"result,omitempty"` // empty for a file
+	Name      string   `json:"name,omitempty"`   // of a file, or of a training image within the active version
+	Defective bool     `json:"defective"`
+	Score     float64  `json:"score"` // by the candidate, 0..1
 }
 
 // RuleChange gives a class rule the thresholds that belong to a new model version.
 type RuleChange struct {
-	Recipe string     `yaml:"recipe"`
-	Class  string     `yaml:"class"`
-	From   Thresholds `yaml:"from,flow"`
-	To     Thresholds `yaml:"to,flow"`
+	Recipe string     `json:"recipe"`
+	Class  string     `json:"class"`
+	From   Thresholds `json:"from"`
+	To     Thresholds `json:"to"`
 	// Widen means that the rule is renamed to "*", so that it covers the classes that the version names.
-	Widen bool `yaml:"widen,omitempty"`
+	Widen bool `json:"widen,omitempty"`
 }
 
 // FrameCounts counts frames by their operator's decision.
 type FrameCounts struct {
-	Good      int `yaml:"good"`
-	Defective int `yaml:"defective"`
+	Good      int `json:"good"`
+	Defective int `json:"defective"`
 }
 
 // VersionScore is how one version judged the frames of a LearningReport.
 type VersionScore struct {
-	FalseCalls   int `yaml:"false_calls"`   // of HeldOut.Good
-	Missed       int `yaml:"missed"`        // of HeldOut.Defective
-	Found        int `yaml:"found"`         // of Confirmed
-	PassedCalled int `yaml:"passed_called"` // of Passed
+	FalseCalls   int `json:"false_calls"`   // of HeldOut.Good
+	Missed       int `json:"missed"`        // of HeldOut.Defective
+	Found        int `json:"found"`         // of Confirmed
+	PassedCalled int `json:"passed_called"` // of Passed
 	// CallRate estimates the share, 0..1, of the line's frames that are called without a confirmed defect.
-	CallRate float64 `yaml:"call_rate"`
+	CallRate float64 `json:"call_rate"`
 }
 
 // NewProduct asks for a model and a recipe from images of good parts.

@@ -30,9 +30,8 @@ type Training struct {
 	// Threshold is the version's threshold as a score on the scale that its good images alone give. The next version
 	// starts from it. Default: defects set the threshold.
 	Threshold float64 `yaml:"threshold,omitempty"`
-	// BaseDigest is the digest of Comparison.Base.
-	BaseDigest string                     `yaml:"base_digest,omitempty"`
-	Comparison *inspection.LearningReport `yaml:"comparison,omitempty"`
+	// BaseDigest is the digest of the version that a node has learned this one from.
+	BaseDigest string `yaml:"base_digest,omitempty"`
 	// Considered lists the decided frames that were known and are no training images. All others are new.
 	Considered []inspection.ResultID `yaml:"considered,omitempty,flow"`
 	Images     []TrainingImage       `yaml:"images"`

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -18,8 +17,7 @@ func TestTrainingSurvivesAnyOperatorName(t *testing.T) {
 	names := []string{"UNKNOWN", "null", "007", "*a", "a: [b", "李娜"}
 	for _, file := range []string{"good/0001.png", "../0001.png"} {
 		want := models.Training{
-			By:         "eve\ngolden:",
-			Comparison: &inspection.LearningReport{Operators: names, Base: "1"},
+			By: "eve\ngolden:",
 			Images: []models.TrainingImage{
 				{File: file, Operators: names, Defects: []models.Corners{{1, 2, 3, 4.5}}},
 			},

@@ -7061,6 +7061,14 @@ components:
           items:
             $ref: '#/components/schemas/RuleChange'
           description: What activation changes in recipes.
+        replays:
+          type: array
+          items:
+            type: string
+          description: The ids of the replays that compared the candidate with the active version.
+        draft:
+          type: string
+          description: The id of the draft with the version and the changes; empty unless it is proposed.
       required:
         - outcome
         - base
@@ -7085,6 +7093,8 @@ components:
         - threshold
         - expected
         - changes
+        - replays
+        - draft
     LineRates:
       type: object
       properties:

@@ -45,6 +45,8 @@ func FromLearningReport(r inspection.LearningReport) *assayv1.LearningReport {
 		Classes:    r.Classes,
 		Threshold:  r.Threshold,
 		Changes:    mapSlice(r.Changes, fromRuleChange),
+		Replays:    r.Replays,
+		Draft:      r.Draft,
 	}
 	if r.Outcome != inspection.OutcomeTooFew {
 		m.Expected = fromErrorRates(r.Expected)

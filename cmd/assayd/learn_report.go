@@ -38,6 +38,7 @@ func printReport(out io.Writer, r *assayv1.LearningReport) {
 	if !outcome.Proposed() {
 		return
 	}
+	fmt.Fprintf(out, "It is draft %s.\n", r.GetDraft())
 	for _, c := range r.GetChanges() {
 		class := c.GetClass()
 		if c.GetWiden() {
@@ -142,8 +143,11 @@ func printComparison(out io.Writer, r *assayv1.LearningReport) {
 	if r.GetPassed() > 0 {
 		fmt.Fprintf(w, "estimated calls without a defect\t%.0f %%\t%.0f %%\n", 100*a.GetCallRate(), 100*c.GetCallRate())
 	}
-	fmt.Fprintln(w)
 	_ = w.Flush()
+	for _, id := range r.GetReplays() {
+		fmt.Fprintf(out, "Report: assay replay show %s\n", id)
+	}
+	fmt.Fprintln(out)
 }
 
 func printLabels(out io.Writer, labels []*assayv1.ImageLabel, heading string) {

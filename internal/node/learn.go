@@ -3,15 +3,18 @@ package node
 import (
 	"github.com/assay-vision/assay/internal/teach/learn"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/internal/testset"
 )
 
-func (n *Node) newLearner(images learn.Images) *learn.Service {
+func (n *Node) newLearner(images testset.Images) *learn.Service {
 	deps := learn.Deps{
 		Node:      n.cfg.Name(),
 		ModelsDir: n.cfg.Models.Dir,
 		NoRead:    n.noReadTexts,
 		Results:   n.store,
 		Images:    images,
+		TestSets:  n.testSets,
+		Replays:   n.replays,
 		Catalog:   n.catalog,
 		Models:    n.models.Repository(),
 		Versions:  n.versions,

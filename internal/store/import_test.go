@@ -77,6 +77,9 @@ func fillEveryTable(t *testing.T) string {
 	noError(t, s.CreateReplay(ctx, inspection.Replay{ID: "r", Started: time.Now()}, "a", time.Second))
 	noError(t, s.AddReplayImages(ctx, "r", 0, []inspection.ReplayImage{{State: inspection.ReplayOpen}}, ""))
 	succeeds(s.Consumer(ctx, "mes"))
+	succeeds(s.PutTestImage(ctx, []byte("image"), time.Hour))
+	noError(t, s.SaveLearningReport(ctx, inspection.ModelRef{Digest: "digest"}, inspection.LearningReport{}))
+	noError(t, s.ExecForTest(ctx, "INSERT INTO test_drops VALUES ('board', 'good', 1)"))
 	succeeds(s.ReserveFile(ctx, "mes", "lot", "digest", 1))
 	alarm := inspection.Alarm{ID: "alarm", RaisedAt: time.Now()}
 	succeeds(s.SaveAlarmState(ctx, store.AlarmCheckpoint{Scope: "lines"}, []inspection.Alarm{alarm}))

@@ -65,7 +65,16 @@ func (f features) compare(ctx context.Context, indices []int, visit func(image i
 		_, err := binary.Encode(input, binary.NativeEndian, f.images[i])
 		return err
 	}
-	return tensorGraph{file, taught.SimilarityManifest(f.patches, f.width)}.run(ctx, f.rt, len(f.images), fill, visit)
+	return tensorGraph{
+		file:     file,
+		manifest: taught.SimilarityManifest(f.patches, f.width),
+	}.run(
+		ctx,
+		f.rt,
+		len(f.images),
+		fill,
+		visit,
+	)
 }
 
 // memoryBank is a memory bank under construction. It tracks the distance of every training patch to it.

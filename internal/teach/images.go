@@ -117,19 +117,11 @@ func (m *Model) loadImages(ctx context.Context, l *loader, images iter.Seq2[Good
 
 // load reads the images of a request. Defects come first: an image that is given as both must not count as good.
 func (m *Model) load(ctx context.Context, req Request) (trainingSet, error) {
-	w, err := imaging.NewWorker(imaging.Limits{})
+	l, err := m.newLoader()
 	if err != nil {
 		return trainingSet{}, err
 	}
-	defer w.Close()
-	l := &loader{
-		worker:  w,
-		decoded: imaging.NewImage(),
-		size:    m.Size,
-		scaled:  m.Decode == models.DecodeScaled,
-		names:   map[[sha256.Size]byte]string{},
-	}
-	defer l.decoded.Close()
+	defer l.close()
 	if err := m.loadDefects(ctx, l, req.Defects); err != nil {
 		return trainingSet{}, err
 	}
@@ -149,6 +141,25 @@ type loadedImage struct {
 	resized *image.NRGBA
 	facts   inspection.ImageFacts
 	colour  [3]float64
+}
+
+func (m *Model) newLoader() (*loader, error) {
+	w, err := imaging.NewWorker(imaging.Limits{})
+	if err != nil {
+		return nil, err
+	}
+	return &loader{
+		worker:  w,
+		decoded: imaging.NewImage(),
+		size:    m.Size,
+		scaled:  m.Decode == models.DecodeScaled,
+		names:   map[[sha256.Size]byte]string{},
+	}, nil
+}
+
+func (l *loader) close() {
+	l.decoded.Close()
+	l.worker.Close()
 }
 
 func (l *loader) load(im inspection.Image) (loadedImage, error) {

@@ -139,7 +139,16 @@ func (l labelFeatures) logits(ctx context.Context, networks []taught.Network, co
 			out[n] = append(out[n], one)
 		}
 	}
-	err = tensorGraph{file, taught.SimilarityManifest(patches, width)}.run(ctx, l[0].rt, count, fill, visit)
+	err = tensorGraph{
+		file:     file,
+		manifest: taught.SimilarityManifest(patches, width),
+	}.run(
+		ctx,
+		l[0].rt,
+		count,
+		fill,
+		visit,
+	)
 	return out, err
 }
 

@@ -9,8 +9,11 @@ import (
 	"github.com/assay-vision/assay/models"
 )
 
-// tensorGraph is a graph with one input and one output, and a manifest that lets a runtime open it.
-type tensorGraph struct{ file, manifest []byte }
+// tensorGraph is a graph with one input, and a manifest that lets a runtime open it.
+type tensorGraph struct {
+	file, manifest []byte
+	output         string // the one that is read; empty: the graph has only one
+}
 
 // run runs the graph on count inputs, one at a time, with the session options of a node. fill writes an input. An
 // output is valid until visit returns.
@@ -56,7 +59,11 @@ func (g tensorGraph) run(
 		if err != nil {
 			return err
 		}
-		visit(i, outs[0].Data)
+		for _, out := range outs {
+			if g.output == "" || g.output == out.Name {
+				visit(i, out.Data)
+			}
+		}
 	}
 	return nil
 }

@@ -111,14 +111,23 @@ func (t *trainer) extract(ctx context.Context, e taught.Extractor, step func()) 
 		taught.Tensor(input, t.image(i))
 		return nil
 	}
-	err = tensorGraph{file, e.FeaturesManifest()}.run(ctx, t.rt, len(t.parts), fill, func(_ int, out []float32) {
-		for k, f := range maps {
-			n := f.patches * f.width
-			maps[k].images = append(f.images, slices.Clone(out[:n]))
-			out = out[n:]
-		}
-		step()
-	})
+	err = tensorGraph{
+		file:     file,
+		manifest: e.FeaturesManifest(),
+	}.run(
+		ctx,
+		t.rt,
+		len(t.parts),
+		fill,
+		func(_ int, out []float32) {
+			for k, f := range maps {
+				n := f.patches * f.width
+				maps[k].images = append(f.images, slices.Clone(out[:n]))
+				out = out[n:]
+			}
+			step()
+		},
+	)
 	return maps, err
 }
 

@@ -2954,6 +2954,10 @@ export interface components {
             expected: components["schemas"]["ErrorRates"] | null;
             /** @description What activation changes in recipes. */
             changes: components["schemas"]["RuleChange"][];
+            /** @description The ids of the replays that compared the candidate with the active version. */
+            replays: string[];
+            /** @description The id of the draft with the version and the changes; empty unless it is proposed. */
+            draft: string;
         };
         /** @description How the active revision of a recipe and its model have done on their latest frames. */
         LineRates: {

@@ -27,28 +27,32 @@ type comparison struct {
 	control controlSet
 	// known are the confirmed defects, and the kept defective images whose frame is gone or that never had one.
 	known    []frame
-	active   worker.Calls // on known, plan.heldOut and control.passed
-	classes  []string     // that the active version names
+	active   calls    // on known, plan.heldOut and control.passed
+	classes  []string // that the active version names
 	regraded bool
 	carried  float64 // see carriedThreshold
 }
 
-// calledAt predicts a call if the threshold moves away from teach.ProposedScore. A call that its score does not explain
-// follows from the recipe's regions or limits, and stays.
-func calledAt(c worker.Call, threshold float64) bool {
-	if c.Called != (c.Score >= teach.ProposedScore) {
-		return c.Called
-	}
-	return c.Score >= threshold
+func callAt(score, threshold float64) call {
+	return call{judged: true, called: score >= threshold, score: score}
 }
 
-// outOfFold returns the calls of cross-validation.
-func outOfFold(v teach.Validation) worker.Calls {
-	calls := worker.Calls{}
-	for _, s := range v.Scores {
-		calls[s.Name] = worker.Call{Judged: true, Called: s.Score >= teach.ProposedScore, Score: s.Score}
+// callsAt returns the calls that scores would give at a threshold.
+func callsAt(scores map[string]float64, threshold float64) calls {
+	all := calls{}
+	for key, score := range scores {
+		all[key] = callAt(score, threshold)
 	}
-	return calls
+	return all
+}
+
+// outOfFold returns the scores of cross-validation.
+func outOfFold(v teach.Validation) map[string]float64 {
+	scores := map[string]float64{}
+	for _, s := range v.Scores {
+		scores[s.Name] = s.Score
+	}
+	return scores
 }
 
 // tally counts frames that both versions judged.
@@ -57,33 +61,39 @@ type tally struct {
 	lost                          []inspection.ImageLabel // called by the active version alone
 }
 
-func (c *comparison) tally(frames []frame, l label, candidate worker.Calls, threshold float64) (t tally) {
+func (c *comparison) tally(frames []frame, l label, candidate calls) (t tally) {
 	for _, f := range frames {
 		a := c.active[f.Key()]
 		b := candidate[f.Key()]
-		if f.label != l || !a.Judged || !b.Judged {
+		if f.label != l || !a.judged || !b.judged {
 			continue
 		}
 		t.frames++
-		if a.Called {
+		if a.called {
 			t.byActive++
 		}
-		if calledAt(b, threshold) {
+		if b.called {
 			t.byCandidate++
-		} else if a.Called {
-			t.lost = append(t.lost, f.imageLabel(b.Score))
+		} else if a.called {
+			t.lost = append(t.lost, f.imageLabel(b.score))
 		}
 	}
 	return t
 }
 
-// at compares the active version with a draft at a threshold.
-func (c *comparison) at(d worker.Draft, threshold float64) (r inspection.LearningReport) {
-	folds := outOfFold(d.Validation)
-	goodParts := c.tally(c.plan.heldOut, good, folds, threshold)
-	badParts := c.tally(c.plan.heldOut, defective, folds, threshold)
-	known := c.tally(c.known, defective, d.Calls, threshold)
-	passed := c.tally(c.control.passed, undecided, d.Calls, threshold)
+// predict is what the threshold's choice expects of the comparison. It knows only scores, and no recipe.
+func (c *comparison) predict(d worker.Draft, threshold float64) inspection.LearningReport {
+	return c.at(d, threshold, callsAt(d.Scores, threshold))
+}
+
+// at rules on a draft by its cross-validation at a threshold, and by its calls on the known defects and the passed
+// frames. A replay cannot replace cross-validation: the draft has learned the held-out frames.
+func (c *comparison) at(d worker.Draft, threshold float64, candidate calls) (r inspection.LearningReport) {
+	folds := callsAt(outOfFold(d.Validation), threshold)
+	goodParts := c.tally(c.plan.heldOut, good, folds)
+	badParts := c.tally(c.plan.heldOut, defective, folds)
+	known := c.tally(c.known, defective, candidate)
+	passed := c.tally(c.control.passed, undecided, candidate)
 	r.HeldOut = inspection.FrameCounts{Good: goodParts.frames, Defective: badParts.frames}
 	r.Confirmed = known.frames
 	r.Passed = passed.frames

@@ -14,6 +14,7 @@ import (
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/internal/teach/taught"
+	"github.com/assay-vision/assay/internal/testset"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -159,7 +160,7 @@ func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (no
 	return s.deps.Worker.Train(ctx, task, func(ctx context.Context, key string) (inspection.Image, error) {
 		f, uploaded := files[key]
 		if !uploaded {
-			return s.image(ctx, key)
+			return testset.ReadImage(ctx, s.deps.Images, inspection.ResultID(key))
 		}
 		data, err := f.Read()
 		im := inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/models"
 )
@@ -16,14 +17,15 @@ const (
 	undecided label = iota
 	good
 	defective
-	disputed // it passes, but a disposition on the frame or its part says that it is defective
+	disputed // a disposition on the frame or its part claims a defect, but not one that this image shows
 )
 
 // frame is a result or an uploaded file, reduced to what learning needs.
 type frame struct {
 	worker.Frame
-	file      string // the name of an upload, or of a kept training image; empty for a result
-	class     string // that operators named
+	item      *inspection.TestItem // its whole image, for a replay; nil for a kept training image
+	file      string               // the name of an upload, or of a kept training image; empty for a result
+	class     string               // that operators named
 	label     label
 	called    bool // its first verdict was not PASS
 	usable    bool
@@ -43,8 +45,9 @@ func (s *Service) noRead() []string {
 	return s.deps.NoRead()
 }
 
-// newFrame labels a result. noRead lists further serials that identify nothing.
-func newFrame(r inspection.Result, noRead []string) frame {
+// newFrame labels a result by the rule of package truth. noRead lists further serials that identify nothing. part is as
+// for truth.Kind.
+func newFrame(r inspection.Result, noRead []string, part ...inspection.Result) frame {
 	f := frame{
 		Frame: worker.Frame{
 			ID:        r.ID,
@@ -59,40 +62,35 @@ func newFrame(r inspection.Result, noRead []string) frame {
 	individual := inspection.IndividualDispositions(r.Dispositions)
 	for _, d := range individual {
 		f.operators = append(f.operators, d.Operator)
-		bad = bad || saysDefective(d)
+		bad = bad || truth.SaysDefective(d)
 	}
 	f.operators = distinct(f.operators)
 	f.usable = r.Image.State == inspection.ImageKept || r.Image.State == inspection.ImagePending
-	switch e := r.Effective; {
-	case !bad && inspection.Effective(r.Judgements, r.Announced, individual) != e:
-		// a bulk decision made the verdict
-		f.usable = false
-		f.rejected = e.Verdict == inspection.Fail
-	case bad && e.Verdict == inspection.Fail && e.Source == inspection.SourceOperator:
+	f.item = new(truth.Item(r, part))
+	switch t := truth.Of(r); {
+	case f.item.Kind.Truth() == inspection.TruthDefective:
 		f.label = defective
-		f.boxes = defectBoxes(r)
+		f.boxes = t.Boxes()
 		f.class = namedClass(individual)
 	case bad:
 		f.label = disputed
-	case len(f.operators) > 0 && e.Verdict == inspection.Pass:
+	case t.Truth == inspection.TruthGood:
 		f.label = good
-		// If the recipe refused the image, the operator judged the part, but the image itself may be invalid.
-		f.usable = f.usable && r.Primary().Source == inspection.SourceModel
+		f.usable = f.usable &&
+			f.item.Kind != inspection.TestUndecided // the part is good, but this image may be invalid
+	case inspection.Effective(r.Judgements, r.Announced, individual) != r.Effective:
+		// a bulk decision or a containment made the verdict
+		f.usable = false
+		f.rejected = r.Effective.Verdict == inspection.Fail
 	}
 	return f
 }
 
-func saysDefective(d inspection.Disposition) bool {
-	return d.Kind == inspection.RealDefect || d.Kind == inspection.Escape || d.Kind == inspection.JudgedBad
-}
-
-// namedClass returns the class that operators gave a frame's defects, or "" if they named none or several. The model's
-// own class does not count: confirming a defect does not confirm its name.
+// namedClass returns the class that operators gave a frame's defects, or "" if they named none or several.
 func namedClass(ds []inspection.Disposition) string {
 	var names []string
-	for _, d := range ds {
-		name := strings.TrimSpace(d.Class)
-		if saysDefective(d) && name != unnamedClass && models.CheckLabels("", []string{name}) == nil {
+	for _, name := range truth.Classes(ds) {
+		if name = strings.TrimSpace(name); name != unnamedClass && models.CheckLabels("", []string{name}) == nil {
 			names = append(names, name)
 		}
 	}
@@ -100,29 +98,6 @@ func namedClass(ds []inspection.Disposition) string {
 		return names[0]
 	}
 	return ""
-}
-
-// defectBoxes returns the missed defects, and the called ones that somebody confirmed and nobody cleared.
-func defectBoxes(r inspection.Result) (boxes []inspection.Box) {
-	active := inspection.ActiveDispositions(r.Dispositions)
-	for i, j := range r.Judgements {
-		for _, defect := range j.Defects {
-			hasDisposition := func(kind inspection.DispositionKind) bool {
-				return slices.ContainsFunc(active, func(d inspection.Disposition) bool {
-					return d.Kind == kind && d.Judgement == i && d.DefectID == defect.ID
-				})
-			}
-			if hasDisposition(inspection.RealDefect) && !hasDisposition(inspection.FalseCall) {
-				boxes = append(boxes, defect.Box)
-			}
-		}
-	}
-	for _, d := range active {
-		if d.Kind == inspection.Escape && d.Box != (inspection.Box{}) {
-			boxes = append(boxes, d.Box)
-		}
-	}
-	return boxes
 }
 
 func partKeys(r inspection.Result, noRead []string) []string {

@@ -7,11 +7,16 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/internal/testset"
 	"github.com/assay-vision/assay/models"
 )
 
 // withFiles returns an example for each uploaded file, and a source of their images and those of results.
-func (s *Service) withFiles(p product, files []inspection.LabelledFile) ([]frame, worker.Source, error) {
+func (s *Service) withFiles(
+	ctx context.Context,
+	p product,
+	files []inspection.LabelledFile,
+) ([]frame, worker.Source, error) {
 	var frames []frame
 	byID := map[string]inspection.LabelledFile{}
 	for i, file := range files {
@@ -29,7 +34,12 @@ func (s *Service) withFiles(p product, files []inspection.LabelledFile) ([]frame
 			part:   []string{models.PartKey(im.Data.Bytes())}, // as that of a frame with these bytes
 		}
 		f.file = cmp.Or(file.Name, string(f.ID))
+		f.item = &inspection.TestItem{ID: string(f.ID), Kind: inspection.TestGood, File: f.file}
+		if f.item.Image, err = s.deps.TestSets.Keep(ctx, im); err != nil { // any node may replay it
+			return nil, nil, err
+		}
 		if file.Defective {
+			f.item.Kind = inspection.TestDefect
 			f.label = defective
 			f.class = namedClass([]inspection.Disposition{{Kind: inspection.JudgedBad, Class: file.Class}})
 			f.boxes = file.Boxes
@@ -45,6 +55,6 @@ func (s *Service) withFiles(p product, files []inspection.LabelledFile) ([]frame
 		if file, uploaded := byID[id]; uploaded {
 			return file.Read()
 		}
-		return s.image(ctx, id)
+		return testset.ReadImage(ctx, s.deps.Images, inspection.ResultID(id))
 	}, nil
 }

@@ -3,7 +3,6 @@ package learn
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -16,8 +15,9 @@ import (
 // maxConsidered keeps the manifest of a product with many recipes within its size limit.
 const maxConsidered = 8000
 
-// Learn trains a candidate from a product's decisions and the request's files, chooses its threshold, and compares it
-// with the active version. A candidate that wins is stored, and replaces an earlier proposal. Nothing is activated.
+// Learn trains a candidate from a product's decisions and the request's files, chooses its threshold, and replays it as
+// a draft beside the active version. A candidate that wins replaces an earlier proposal; any other is removed again.
+// Nothing is activated.
 // Errors wrap inspection.ErrUnknownModel, ErrInvalid, ErrRefused, or ErrNotReady if an image or the database cannot be
 // reached.
 func (s *Service) Learn(ctx context.Context, req inspection.LearnRequest) (none inspection.LearningReport, _ error) {
@@ -31,23 +31,24 @@ func (s *Service) Learn(ctx context.Context, req inspection.LearnRequest) (none 
 		return none, err
 	}
 	p := newPlan(r.base, r.frames)
-	c, err := s.trainCandidate(ctx, r, p)
+	earlier, earlierReport, err := s.proposal(ctx, r.product)
+	if err != nil {
+		return none, err
+	}
+	c, err := s.tryCandidate(ctx, r, p)
 	if err == nil && !c.report.Outcome.Proposed() && p.retracted > 0 && len(p.add) > 0 {
 		// A defective part that was learned as good must be removed, even if the new images make the model worse.
 		var retractionsOnly candidate
 		p.addNothing()
-		if retractionsOnly, err = s.trainCandidate(ctx, r, p); retractionsOnly.report.Outcome.Proposed() {
+		if retractionsOnly, err = s.tryCandidate(ctx, r, p); retractionsOnly.report.Outcome.Proposed() {
 			c = retractionsOnly
-			c.postponed = true
-			c.report.Notes = append(c.report.Notes, "nothing new was learned, because confirmed defects would pass: "+
-				"activate this version, and learn again")
 		}
-	}
-	if err == nil && c.report.Outcome.Proposed() {
-		err = s.propose(ctx, r, &c, req.By)
 	}
 	if err != nil {
 		return none, err
+	}
+	if c.report.Outcome.Proposed() && earlier != nil {
+		s.withdraw(ctx, earlier.Ref, earlierReport.Draft, req.By, "it was replaced by version "+c.report.Version)
 	}
 	s.deps.Log.InfoContext(ctx, "learning from decisions has ended",
 		"model", req.Name,
@@ -64,6 +65,7 @@ func (s *Service) Learn(ctx context.Context, req inspection.LearnRequest) (none 
 // round holds the inputs of one call of Learn.
 type round struct {
 	product
+	by     string
 	files  map[string][]byte // of the active version
 	base   models.Training
 	frames []frame // the decided ones, then the uploaded files
@@ -75,6 +77,7 @@ type round struct {
 }
 
 func (s *Service) newRound(ctx context.Context, req inspection.LearnRequest) (r round, err error) {
+	r.by = req.By
 	if r.product, err = s.product(req.Name); err != nil {
 		return r, err
 	}
@@ -97,19 +100,18 @@ func (s *Service) newRound(ctx context.Context, req inspection.LearnRequest) (r 
 		return r, err
 	}
 	var files []frame
-	files, r.images, err = s.withFiles(r.product, req.Files)
+	files, r.images, err = s.withFiles(ctx, r.product, req.Files)
 	r.frames = append(r.frames, files...)
 	return r, err
 }
 
 type candidate struct {
 	worker.Trained
-	report    inspection.LearningReport
-	postponed bool // the new decisions were left out, and stay new
+	report inspection.LearningReport
 }
 
-// trainCandidate trains one candidate and compares it with the active version.
-func (s *Service) trainCandidate(ctx context.Context, r round, p *plan) (c candidate, err error) {
+// tryCandidate trains one candidate, and proposes it if it wins against the active version.
+func (s *Service) tryCandidate(ctx context.Context, r round, p *plan) (c candidate, err error) {
 	if r.tiled() { // whole frames only check the candidate
 		isResult := func(f frame) bool { return f.file == "" }
 		p.add = slices.DeleteFunc(p.add, isResult)
@@ -119,22 +121,82 @@ func (s *Service) trainCandidate(ctx context.Context, r round, p *plan) (c candi
 		return c, refusal("the version would have %d training images, and may have %d: give fewer files",
 			n, models.MaxTrainingImages)
 	}
-	c.report.Outcome = inspection.OutcomeTooFew
-	if p.hasNews() || r.regraded {
-		against, err := s.newComparison(ctx, r, p)
-		if err != nil {
-			return c, err
-		}
-		if c.Trained, err = s.deps.Worker.Train(ctx, r.task(against), r.images, against.threshold); err != nil {
-			return c, err
-		}
-		c.report = against.report(r, c.Trained)
+	if !p.hasNews() && !r.regraded {
+		c.report.Outcome = inspection.OutcomeTooFew
+		p.describe(&c.report, r)
+		return c, nil
 	}
-	c.report.Base = r.model.Ref.Version
-	c.report.Retracted = p.retracted
-	c.report.Disputed = p.disputed
-	c.report.Unusable += p.unusable
-	return c, nil
+	against, err := s.newComparison(ctx, r, p)
+	if err != nil {
+		return c, err
+	}
+	if c.Trained, err = s.deps.Worker.Train(ctx, r.task(against), r.images, against.threshold); err != nil {
+		return c, err
+	}
+	c.report, err = s.compare(ctx, r, against, c.Trained)
+	return c, err
+}
+
+// describe adds to a report what is known without a candidate.
+func (p *plan) describe(report *inspection.LearningReport, r round) {
+	report.Base = r.model.Ref.Version
+	report.Retracted = p.retracted
+	report.Disputed = p.disputed
+	report.Unusable += p.unusable
+}
+
+// compare stores a candidate as a version and a draft, because only those can be replayed. They stay only as a proposal.
+func (s *Service) compare(
+	ctx context.Context,
+	r round,
+	c *comparison,
+	t worker.Trained,
+) (report inspection.LearningReport, err error) {
+	t.Training.BaseDigest = r.model.Ref.Digest
+	t.Training.Considered = considered(r.frames, t.Training.Images)
+	if c.plan.postponed {
+		t.Training.Considered = r.base.Considered
+	}
+	ref, err := s.install(ctx, inspection.Activation{
+		Model:  r.model.Ref.Name,
+		To:     s.deps.Versions.NextVersion(r.model.Ref.Name),
+		By:     r.by,
+		Reason: "learned from decisions on version " + r.model.Ref.Version,
+	}, t)
+	if err != nil {
+		return report, err
+	}
+	var d inspection.Draft
+	defer func() {
+		if err != nil {
+			s.withdraw(ctx, ref, d.ID, r.by, "its comparison has failed")
+		} else if !report.Outcome.Proposed() {
+			s.withdraw(ctx, ref, d.ID, r.by, "the outcome of its comparison is "+string(report.Outcome))
+		}
+	}()
+	changes := r.ruleChanges(rejectAt(t.Draft.Validation), len(t.Draft.Classes) > 0)
+	if d, err = s.draftOf(ctx, r.product, ref.Version, changes, r.by); err != nil {
+		return report, err
+	}
+	found, err := s.replay(ctx, r, d.ID, slices.Concat(c.plan.confirmed, c.control.passed))
+	if err != nil {
+		return report, err
+	}
+	report = c.report(t, c.include(found, r.frames, t.Draft))
+	c.plan.describe(&report, r)
+	report.Grade = string(r.grade)
+	report.Changes = changes
+	report.Replays = found.ids
+	if !report.Outcome.Proposed() {
+		return report, nil
+	}
+	if c.plan.postponed {
+		report.Notes = append(report.Notes, "nothing new was learned, because confirmed defects would pass: "+
+			"activate this version, and learn again")
+	}
+	report.Version = ref.Version
+	report.Draft = d.ID
+	return report, s.deps.Results.SaveLearningReport(ctx, ref, report)
 }
 
 // newComparison lets the active version judge again: the recipe may have changed since the frames were recorded.
@@ -153,13 +215,18 @@ func (s *Service) newComparison(ctx context.Context, r round, p *plan) (_ *compa
 		return nil, err
 	}
 	frames := slices.Concat(p.heldOut, p.confirmed, c.control.passed)
-	if c.active, err = s.judge(ctx, r.product, r.files, frames, r.images); err != nil {
+	if err := s.checkImages(ctx, frames); err != nil {
 		return nil, err
 	}
+	found, err := s.replay(ctx, r, "", frames)
+	if err != nil {
+		return nil, err
+	}
+	c.active = found.active
 	for _, im := range p.kept {
-		if im.Defective() && !c.active[keyOf(im)].Judged {
+		if im.Defective() && !c.active[keyOf(im)].judged {
 			c.known = append(c.known, keptFrame(im))
-			c.active[im.File] = worker.Call{Judged: true, Called: !im.Missed}
+			c.active[im.File] = call{judged: true, called: !im.Missed}
 		}
 	}
 	return c, nil
@@ -182,8 +249,7 @@ func (r round) task(c *comparison) worker.TrainTask {
 		Parts:     map[string]string{},
 		Grade:     r.grade,
 		Backbone:  r.backbone,
-		Model:     r.model.Ref.Name,
-		Recipes:   r.forNewVersion().recipes,
+		Recipes:   r.recipes,
 	}
 	t.Base.Images = p.kept
 	for _, im := range p.kept {
@@ -212,63 +278,4 @@ func considered(frames []frame, images []models.TrainingImage) (ids []inspection
 	}
 	ids = slices.Compact(ids) // the regions of a result follow each other
 	return ids[max(len(ids)-maxConsidered, 0):]
-}
-
-func (s *Service) judge(
-	ctx context.Context, p product, files map[string][]byte, frames []frame, images worker.Source,
-) (worker.Calls, error) {
-	all := worker.Calls{}
-	if len(frames) == 0 {
-		return all, nil
-	}
-	task := worker.JudgeTask{
-		Model:   p.model.Ref.Name,
-		Files:   files,
-		Recipes: p.recipes,
-	}
-	for _, f := range frames {
-		task.Frames = append(task.Frames, f.Frame)
-	}
-	calls, err := s.deps.Worker.Judge(ctx, task, images)
-	maps.Copy(all, calls)
-	return all, err
-}
-
-// propose stores a candidate with its report.
-func (s *Service) propose(ctx context.Context, r round, c *candidate, by string) error {
-	name := r.model.Ref.Name
-	earlier := s.proposal(r.product)
-	c.report.Version = s.deps.Versions.NextVersion(name)
-	c.Training.BaseDigest = r.model.Ref.Digest
-	c.Training.Comparison = &c.report
-	c.Training.Considered = considered(r.frames, c.Training.Images)
-	if c.postponed {
-		c.Training.Considered = r.base.Considered
-	}
-	change := inspection.Activation{
-		Model:  name,
-		To:     c.report.Version,
-		By:     by,
-		Reason: "learned from decisions on version " + r.model.Ref.Version,
-	}
-	if _, err := s.install(ctx, change, c.Trained); err != nil {
-		return err
-	}
-	if earlier != nil {
-		change.To = earlier.Ref.Version
-		change.Reason = "the proposal was replaced by version " + c.report.Version
-		if err := s.deps.Versions.RemoveModel(ctx, change); err != nil {
-			s.deps.Log.WarnContext(
-				ctx,
-				"an earlier proposal stays",
-				"model",
-				name,
-				"version",
-				earlier.Ref.Version,
-				"error",
-				err,
-			)
-		}
-	}
-	return nil
 }

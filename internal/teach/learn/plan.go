@@ -28,6 +28,7 @@ type plan struct {
 
 	fresh                                  inspection.FrameCounts // decided frames that are new since the base version
 	retracted, renamed, disputed, unusable int
+	postponed                              bool // the new decisions are left out, and stay new
 
 	parts   partGroups
 	trained map[string]bool // by part: either version has an image of it
@@ -180,6 +181,7 @@ func (p *plan) addNothing() {
 	p.kept = p.valid
 	p.add = nil
 	p.heldOut = nil
+	p.postponed = true
 }
 
 // hasNews reports whether a candidate would differ from the base version by a decision or a file.

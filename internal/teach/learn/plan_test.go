@@ -66,7 +66,7 @@ func TestLabels(t *testing.T) {
 		{kinds{"real", "withdrawn", "false_call"}, good, nil},
 		{kinds{"real", "false_call"}, disputed, nil},
 		{kinds{"escape", "judged_good"}, disputed, nil},
-		{kinds{"false_call", "real"}, defective, nil},
+		{kinds{"false_call", "real"}, defective, []inspection.Box{calledBox}},
 		{kinds{"judged_bad"}, defective, nil},
 		{kinds{"false_call", "escape"}, defective, []inspection.Box{drawnBox}},
 		{kinds{"real", "escape"}, defective, []inspection.Box{calledBox, drawnBox}},
@@ -79,6 +79,18 @@ func TestLabels(t *testing.T) {
 	dark.Judgements[0].Source = inspection.SourceRule
 	if newFrame(dark, nil).usable {
 		t.Error("an image that the recipe refused would be learned")
+	}
+}
+
+func TestViewThatPassedIsNotLearnedAsTheDefectOfAnother(t *testing.T) {
+	called := decided("a", "s", inspection.JudgedBad)
+	passed := decided("b", "s", inspection.JudgedBad)
+	passed.Judgements = []inspection.Judgement{{Verdict: inspection.Pass, Source: inspection.SourceModel}}
+	if got := newFrame(passed, nil, called, passed).label; got != disputed {
+		t.Errorf("beside a called view: got label %d, want disputed", got)
+	}
+	if got := newFrame(passed, nil, passed).label; got != defective {
+		t.Errorf("alone: got label %d, want defective", got)
 	}
 }
 

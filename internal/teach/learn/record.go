@@ -4,23 +4,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/models"
 )
 
 const (
-	maxDecisions        = 1000 // read for each recipe and verdict
-	recentFrames        = 500  // of each recipe, for the control set
-	controlFrames       = 60
-	pendingImageTimeout = time.Minute // for an image that is still being written
-	pollInterval        = 100 * time.Millisecond
+	maxDecisions  = 1000 // read for each recipe and verdict
+	recentFrames  = 500  // of each recipe, for the control set
+	controlFrames = 60
 )
 
 // decisions returns a product's decided frames and the frames behind training images, the oldest first.
@@ -51,8 +45,16 @@ func (s *Service) decisions(ctx context.Context, p product, t models.Training) (
 	byNumber := func(a, b inspection.Result) int {
 		return cmp.Compare(a.Number, b.Number)
 	}
+	type run struct{ line, station, serial, id string }
+	runOf := func(f inspection.Frame) run { return run{f.Key.Line, f.Key.Station, f.Serial, f.RunID} }
+	runs := map[run][]inspection.Result{}
+	for _, r := range byID {
+		if r.Frame.Serial+r.Frame.RunID != "" {
+			runs[runOf(r.Frame)] = append(runs[runOf(r.Frame)], r)
+		}
+	}
 	for _, r := range slices.SortedFunc(maps.Values(byID), byNumber) {
-		frames = append(frames, p.examplesOf(r)...)
+		frames = append(frames, p.examplesOf(r, runs[runOf(r.Frame)]...)...)
 	}
 	return frames, nil
 }
@@ -101,34 +103,4 @@ func (s *Service) sampleControlSet(ctx context.Context, p product, pl *plan) (c 
 		c.falseCallRate = falseCalls / (falseCalls + float64(all-called))
 	}
 	return c, nil
-}
-
-// image is the worker.Source of recorded frames. An image on an unreachable node is an error and is not skipped: it may
-// show a defect that the candidate misses.
-func (s *Service) image(ctx context.Context, id string) (inspection.Image, error) {
-	for start := time.Now(); time.Since(start) < pendingImageTimeout; {
-		content, info, err := s.deps.Images.Open(ctx, inspection.ResultID(id))
-		if err == nil {
-			data, err := io.ReadAll(content)
-			im := inspection.Image{Format: info.Format, Data: inspection.NewBuffer(nil, data)}
-			if im.Format == inspection.FormatRaw {
-				im.PixelFormat = info.PixelFormat
-				im.Width = info.Width
-				im.Height = info.Height
-				im.Stride = info.Stride
-			}
-			return im, errors.Join(err, content.Close())
-		}
-		if !errors.Is(err, inspection.ErrNotFound) || info.State != inspection.ImagePending || info.Size == 0 {
-			return inspection.Image{}, err
-		}
-		if !syncutil.Sleep(ctx, pollInterval) {
-			return inspection.Image{}, ctx.Err()
-		}
-	}
-	return inspection.Image{}, fmt.Errorf(
-		"%w: the image of result %s is not stored yet: try again",
-		inspection.ErrNotReady,
-		id,
-	)
 }

@@ -10,14 +10,13 @@ import (
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 )
 
-// maxNotes bounds the notes of a report, which is stored in a manifest.
+// maxNotes bounds the notes of a report.
 const maxNotes = 20
 
-// report describes a finished candidate.
-func (c *comparison) report(in round, t worker.Trained) inspection.LearningReport {
+// report describes a finished candidate. candidate holds its calls in the replays.
+func (c *comparison) report(t worker.Trained, candidate calls) inspection.LearningReport {
 	v := t.Draft.Validation
-	r := c.at(t.Draft, teach.ProposedScore)
-	r.Grade = string(in.grade)
+	r := c.at(t.Draft, teach.ProposedScore, candidate)
 	r.Classifier = v.Classifier
 	r.Classes = t.Draft.Classes
 	r.Threshold = t.Threshold
@@ -25,7 +24,6 @@ func (c *comparison) report(in round, t worker.Trained) inspection.LearningRepor
 	r.Expected.FalseCalls = stats.RateOf(falseCalls, v.Good)
 	r.Expected.Escapes = stats.RateOf(escapes, v.Defective)
 	r.RejectAt = rejectAt(v)
-	r.Changes = in.ruleChanges(r.RejectAt, len(r.Classes) > 0)
 	c.countAdded(&r, t.Draft)
 
 	labels := map[string]inspection.ImageLabel{}
@@ -40,7 +38,7 @@ func (c *comparison) report(in round, t worker.Trained) inspection.LearningRepor
 	folds := outOfFold(v)
 	scored := func(name string) inspection.ImageLabel {
 		l := labels[name]
-		l.Score = folds[name].Score
+		l.Score = folds[name]
 		return l
 	}
 	for _, s := range v.Contradicted {
@@ -58,7 +56,7 @@ func (c *comparison) countAdded(r *inspection.LearningReport, d worker.Draft) {
 		r.Notes = append(r.Notes, name+" was not learned: the same image or part is also labelled defective")
 	}
 	for _, f := range c.plan.confirmed {
-		if !c.active[f.Key()].Judged && f.file == "" && d.Skipped[f.Key()] == "" {
+		if !c.active[f.Key()].judged && f.file == "" && d.Skipped[f.Key()] == "" {
 			r.Unusable++
 		}
 	}
@@ -72,7 +70,7 @@ func (c *comparison) countAdded(r *inspection.LearningReport, d worker.Draft) {
 		}
 		count(&r.Added, f)
 		r.Operators = distinct(append(r.Operators, f.operators...))
-		if why := c.active[f.Key()].Detail; why != "" && f.file != "" && f.label == good {
+		if why := c.active[f.Key()].detail; why != "" && f.file != "" && f.label == good {
 			r.Notes = append(r.Notes, fmt.Sprintf("recipe %s refuses frames like %s: %s", f.Recipe, f.file, why))
 		}
 	}

@@ -58,32 +58,6 @@ func (p product) ruleChanges(rejectAt float64, namesClasses bool) (changes []ins
 	return changes
 }
 
-// forNewVersion returns the product with copies of its recipes that call what a new version would call.
-func (p product) forNewVersion() product {
-	changes := p.ruleChanges(inspection.NeverReject, true)
-	p.recipes = maps.Clone(p.recipes)
-	for _, c := range changes {
-		r := *p.recipes[c.Recipe]
-		tool, class := r.SplitClassKey(c.Class)
-		changed := r.Tool(tool)
-		rules := maps.Clone(changed.Classes)
-		if changed.Classes = rules; tool == "" {
-			r.Classes = rules
-		} else {
-			r.Tools = maps.Clone(r.Tools)
-			r.Tools[tool] = changed
-		}
-		rule := rules[class]
-		rule.ReviewAt = c.To.ReviewAt
-		rule.RejectAt = c.To.RejectAt
-		if rules[class] = rule; c.Widen {
-			rules["*"] = rule
-		}
-		p.recipes[c.Recipe] = &r
-	}
-	return p
-}
-
 // draftOf saves a version together with the thresholds that it needs, so that neither ever judges without the other.
 func (s *Service) draftOf(
 	ctx context.Context,

@@ -3,7 +3,7 @@ package learn
 import (
 	"context"
 	"fmt"
-	"io"
+	"iter"
 	"log/slog"
 	"maps"
 	"slices"
@@ -11,10 +11,11 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/internal/testset"
 	"github.com/assay-vision/assay/models"
 )
 
-// Results reads recorded frames. store.Store implements it.
+// Results reads recorded frames, and keeps the reports of proposals. store.Store implements it.
 type Results interface {
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
@@ -22,11 +23,23 @@ type Results interface {
 	CountReviews(
 		ctx context.Context, recipe inspection.RecipeRef, model inspection.ModelRef,
 	) (called, passed inspection.ReviewedFrames, err error)
+	SaveLearningReport(ctx context.Context, m inspection.ModelRef, r inspection.LearningReport) error
+	LearningReport(ctx context.Context, m inspection.ModelRef) (*inspection.LearningReport, error)
 }
 
-// Images opens the image of a result, on whichever node it is.
-type Images interface {
-	Open(ctx context.Context, id inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error)
+// Replays judges images on all nodes. replay.Service implements it, and documents the methods.
+type Replays interface {
+	Requests(ctx context.Context, draftID, recipe string) ([]inspection.ReplayRequest, error)
+	Run(ctx context.Context, req inspection.ReplayRequest) (inspection.Replay, error)
+	Images(
+		ctx context.Context, id string, states ...inspection.ReplayImageState,
+	) iter.Seq2[inspection.ReplayImage, error]
+}
+
+// TestSets has the images that all nodes can read. testset.Service implements it.
+type TestSets interface {
+	Items(ctx context.Context, name string) (inspection.TestSet, []inspection.TestItem, error)
+	Keep(ctx context.Context, im inspection.Image) (inspection.ImageInfo, error)
 }
 
 // Catalog knows the active recipes. catalog.Catalog implements it.
@@ -35,6 +48,7 @@ type Catalog interface {
 	Recipe(ctx context.Context, name string, revision int) (_ inspection.RecipeStatus, text string, _ error)
 	ApplyRecipe(ctx context.Context, c inspection.RecipeChange) (active inspection.Revision, changed bool, err error)
 	SaveDraft(ctx context.Context, r inspection.DraftRequest) (inspection.Draft, error)
+	DiscardDraft(ctx context.Context, id, by, reason string) (inspection.Draft, error)
 	Release(ctx context.Context, d inspection.Draft, a inspection.Approval) ([]inspection.Revision, error)
 }
 
@@ -47,10 +61,9 @@ type Versions interface {
 	NextVersion(name string) string
 }
 
-// Worker trains and runs versions. worker.Runner implements it.
+// Worker trains versions. worker.Runner implements it.
 type Worker interface {
 	Train(ctx context.Context, t worker.TrainTask, images worker.Source, choose worker.Chooser) (worker.Trained, error)
-	Judge(ctx context.Context, t worker.JudgeTask, images worker.Source) (worker.Calls, error)
 }
 
 // Deps holds the dependencies of a Service.
@@ -59,7 +72,9 @@ type Deps struct {
 	ModelsDir string          // where the backbone of grade fine may be
 	NoRead    func() []string // see inspection.IsNoRead; may be nil
 	Results   Results
-	Images    Images
+	Images    testset.Images
+	TestSets  TestSets
+	Replays   Replays
 	Catalog   Catalog
 	Models    *models.Repository
 	Versions  Versions
@@ -157,8 +172,8 @@ func (s *Service) Products(ctx context.Context) ([]inspection.Product, error) {
 			NewDefective: pl.fresh.Defective,
 			Retracted:    pl.retracted,
 		}
-		if m := s.proposal(p); m != nil {
-			out.Proposal = m.Manifest.Training.Comparison
+		if _, out.Proposal, err = s.proposal(ctx, p); err != nil {
+			return nil, err
 		}
 		all = append(all, out)
 	}

@@ -3,10 +3,13 @@ package learn
 import (
 	"context"
 	"errors"
+	"io"
+	"iter"
 	"log/slog"
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -31,12 +34,15 @@ type serviceFixture struct {
 	t       *testing.T
 	results []inspection.Result
 	catalog *fakeCatalog
+	reports map[string]*inspection.LearningReport // by digest
+	ownSet  []inspection.TestItem
+	replays [][]inspection.ReplayImage
 }
 
 // newServiceFixture has version 1 active, which learned the frame a1.
 func newServiceFixture(t *testing.T) *serviceFixture {
 	t.Helper()
-	p := &serviceFixture{t: t, catalog: &fakeCatalog{}}
+	p := &serviceFixture{t: t, catalog: &fakeCatalog{}, reports: map[string]*inspection.LearningReport{}}
 	p.setRules(`{"*": {review_at: 0.5}}`)
 	log := slog.New(slog.DiscardHandler)
 	db, err := store.Open(t.Context(), store.Config{Dir: t.TempDir()}, log, prometheus.NewRegistry())
@@ -55,6 +61,9 @@ func newServiceFixture(t *testing.T) *serviceFixture {
 	p.catalog.versions = versions
 	p.Service = New(Deps{
 		Results:  p,
+		Images:   p,
+		TestSets: p,
+		Replays:  p,
 		Catalog:  p.catalog,
 		Models:   plant.Repository(),
 		Versions: versions,
@@ -86,6 +95,7 @@ func (p *serviceFixture) check(err error) {
 func (p *serviceFixture) decide(ids string, kinds ...inspection.DispositionKind) {
 	for id := range strings.FieldsSeq(ids) {
 		r := decided(id, id, kinds...)
+		r.Frame.Recipe = "part"
 		p.results = slices.DeleteFunc(p.results, func(old inspection.Result) bool { return old.ID == r.ID })
 		if len(p.results) > 0 {
 			r.Number = p.results[len(p.results)-1].Number + 1
@@ -165,35 +175,98 @@ func (*serviceFixture) Train(
 	for i, im := range out.Training.Images {
 		others := maps.Clone(out.Files)
 		delete(others, im.File)
-		s := teach.HeldOutScore{Name: names[i], Defective: im.Bad, Score: callBy(others, path.Base(im.File)).Score}
+		s := teach.HeldOutScore{Name: names[i], Defective: im.Bad, Score: scoreBy(others, path.Base(im.File))}
 		out.Draft.Validation.Scores = append(out.Draft.Validation.Scores, s)
 	}
-	out.Draft.Calls = callsBy(out.Files, t.Trial)
+	out.Draft.Scores = map[string]float64{}
+	for _, f := range t.Trial {
+		out.Draft.Scores[f.Key()] = scoreBy(out.Files, f.Key())
+	}
 	if choose != nil {
 		out.Threshold = choose(out.Draft)
 	}
 	return out, err
 }
 
-func callBy(files map[string][]byte, id string) worker.Call {
+func scoreBy(files map[string][]byte, id string) float64 {
 	for file := range files {
 		if strings.HasPrefix(file, "good/"+id[:1]) {
-			return worker.Call{Judged: true, Score: 0.2}
+			return 0.2
 		}
 	}
-	return worker.Call{Judged: true, Called: true, Score: 0.9}
+	return 0.9
 }
 
-func callsBy(files map[string][]byte, frames []worker.Frame) worker.Calls {
-	calls := worker.Calls{}
-	for _, f := range frames {
-		calls[f.Key()] = callBy(files, f.Key())
+func (p *serviceFixture) SaveLearningReport(
+	_ context.Context,
+	m inspection.ModelRef,
+	r inspection.LearningReport,
+) error {
+	p.reports[m.Digest] = &r
+	return nil
+}
+
+func (p *serviceFixture) LearningReport(_ context.Context, m inspection.ModelRef) (*inspection.LearningReport, error) {
+	return p.reports[m.Digest], nil
+}
+
+func (*serviceFixture) Open(context.Context, inspection.ResultID) (io.ReadSeekCloser, inspection.ImageInfo, error) {
+	return nil, inspection.ImageInfo{}, inspection.ErrNotFound
+}
+
+func (p *serviceFixture) Items(_ context.Context, name string) (inspection.TestSet, []inspection.TestItem, error) {
+	return inspection.NewTestSet(name, p.ownSet), p.ownSet, nil
+}
+
+func (*serviceFixture) Keep(context.Context, inspection.Image) (inspection.ImageInfo, error) {
+	return inspection.ImageInfo{}, errors.ErrUnsupported
+}
+
+// Requests takes a draft's id for its version, as fakeCatalog does.
+func (*serviceFixture) Requests(_ context.Context, draftID, _ string) ([]inspection.ReplayRequest, error) {
+	return []inspection.ReplayRequest{{DraftID: draftID}}, nil
+}
+
+func (p *serviceFixture) Run(_ context.Context, req inspection.ReplayRequest) (inspection.Replay, error) {
+	judge := func(version, id string) *inspection.Judgement {
+		m, err := p.deps.Models.Get("part", version)
+		p.check(err)
+		files, err := m.Contents()
+		p.check(err)
+		j := &inspection.Judgement{Verdict: inspection.Pass, Source: inspection.SourceModel}
+		if scoreBy(files, id) >= 0.5 {
+			j.Verdict = inspection.Review
+		}
+		return j
 	}
-	return calls
+	if req.TestSet != "" {
+		req.Items = p.ownSet
+	}
+	var images []inspection.ReplayImage
+	for _, it := range req.Items {
+		images = append(images, inspection.ReplayImage{
+			Item:     it.ID,
+			Result:   it.Result,
+			Truth:    it.Kind.Truth(),
+			Draft:    judge(req.DraftID, it.ID),
+			Baseline: judge("", it.ID),
+		})
+	}
+	p.replays = append(p.replays, images)
+	return inspection.Replay{ID: strconv.Itoa(len(p.replays) - 1)}, nil
 }
 
-func (*serviceFixture) Judge(_ context.Context, t worker.JudgeTask, _ worker.Source) (worker.Calls, error) {
-	return callsBy(t.Files, t.Frames), nil
+func (p *serviceFixture) Images(
+	_ context.Context, id string, _ ...inspection.ReplayImageState,
+) iter.Seq2[inspection.ReplayImage, error] {
+	return func(yield func(inspection.ReplayImage, error) bool) {
+		n, err := strconv.Atoi(id)
+		for _, im := range p.replays[n] {
+			if !yield(im, err) {
+				return
+			}
+		}
+	}
 }
 
 // fakeCatalog has the one recipe "part".
@@ -240,6 +313,10 @@ func (c *fakeCatalog) ApplyRecipe(_ context.Context, to inspection.RecipeChange)
 
 func (c *fakeCatalog) SaveDraft(_ context.Context, r inspection.DraftRequest) (inspection.Draft, error) {
 	c.draft = r
+	return inspection.Draft{ID: r.Models[0].Version}, nil
+}
+
+func (*fakeCatalog) DiscardDraft(context.Context, string, string, string) (inspection.Draft, error) {
 	return inspection.Draft{}, nil
 }
 
@@ -286,6 +363,19 @@ func TestLearnRetractsDespiteHarmfulDecisions(t *testing.T) {
 	p.check(err)
 	if images := m.TrainingImages(); len(images) != 1 || images[0].File != "good/first.png" {
 		t.Errorf("got %+v, want only the engineer's image", images)
+	}
+}
+
+func TestDefectThatOnlyTheTestSetHasStopsAProposal(t *testing.T) {
+	p := newServiceFixture(t)
+	p.decide("b1 b2", inspection.FalseCall)
+	p.ownSet = []inspection.TestItem{{ID: "b9", Result: "b9", Kind: inspection.TestDefect}} // retention took its result
+	r := p.learn(inspection.OutcomeLosesDefects)
+	if len(r.Lost) != 1 || r.Lost[0].Result != "b9" || len(r.Replays) != 1 {
+		t.Errorf("got %+v, want b9 lost in one replay", r)
+	}
+	if m, err := p.deps.Models.Get("part", "2"); err == nil {
+		t.Errorf("the candidate stays as %v", m.Ref)
 	}
 }
 

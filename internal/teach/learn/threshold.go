@@ -29,16 +29,16 @@ func (c *comparison) threshold(d worker.Draft) float64 {
 		start = c.raise(d)
 	}
 	floor := c.floor(v)
-	lower := func(threshold float64, defects []frame, calls worker.Calls) float64 {
+	lower := func(threshold float64, defects []frame, scores map[string]float64) float64 {
 		for _, f := range defects {
-			call := calls[f.Key()]
-			if f.label == defective && c.active[f.Key()].Called && call.Judged && call.Score-margin > floor {
-				threshold = min(threshold, call.Score-margin)
+			score, scored := scores[f.Key()]
+			if f.label == defective && c.active[f.Key()].called && scored && score-margin > floor {
+				threshold = min(threshold, score-margin)
 			}
 		}
 		return threshold
 	}
-	keepsKnown := lower(start, c.known, d.Calls)
+	keepsKnown := lower(start, c.known, d.Scores)
 	folds := outOfFold(v)
 	for _, s := range v.Contradicted { // one wrong label must not set the threshold
 		delete(folds, s.Name)
@@ -48,9 +48,9 @@ func (c *comparison) threshold(d worker.Draft) float64 {
 	before, _ := v.At(keepsKnown)
 	after, _ := v.At(keepsHeldOut)
 	switch {
-	case float64(after-before) <= maxCallRateRise*float64(v.Good) && c.at(d, keepsHeldOut).Outcome.Proposed():
+	case float64(after-before) <= maxCallRateRise*float64(v.Good) && c.predict(d, keepsHeldOut).Outcome.Proposed():
 		return keepsHeldOut
-	case c.at(d, keepsKnown).Outcome.Proposed():
+	case c.predict(d, keepsKnown).Outcome.Proposed():
 		return keepsKnown
 	}
 	return start // so that the report names the defects that stand in the way
@@ -64,26 +64,26 @@ func (c *comparison) threshold(d worker.Draft) float64 {
 func (c *comparison) raise(d worker.Draft) float64 {
 	const step = 0.002
 	folds := outOfFold(d.Validation)
-	byActive := map[bool][]worker.Call{} // the draft's calls on good parts, by whether the active version calls them
-	sample := func(frames []frame, calls worker.Calls) {
+	byActive := map[bool][]float64{} // the draft's scores of good parts, by whether the active version calls them
+	sample := func(frames []frame, scores map[string]float64) {
 		for _, f := range frames {
 			active := c.active[f.Key()]
-			if call := calls[f.Key()]; f.label != defective && f.file == "" && active.Judged && call.Judged {
-				byActive[active.Called] = append(byActive[active.Called], call)
+			if score, scored := scores[f.Key()]; f.label != defective && f.file == "" && active.judged && scored {
+				byActive[active.called] = append(byActive[active.called], score)
 			}
 		}
 	}
 	sample(c.plan.heldOut, folds)
-	sample(c.control.passed, d.Calls)
+	sample(c.control.passed, d.Scores)
 	called := byActive[true]
 	passed := byActive[false]
 	if len(called) < minFalseCalls {
 		return c.carried
 	}
 	falseCalls := func(threshold float64) float64 {
-		count := func(calls []worker.Call) (n float64) {
-			for _, call := range calls {
-				if calledAt(call, threshold) {
+		count := func(scores []float64) (n float64) {
+			for _, score := range scores {
+				if score >= threshold {
 					n++
 				}
 			}
@@ -95,9 +95,9 @@ func (c *comparison) raise(d worker.Draft) float64 {
 	}
 	ceiling := maxRaised
 	for _, f := range c.known {
-		for _, call := range []worker.Call{d.Calls[f.Key()], folds[f.Key()]} {
-			if call.Score >= c.carried {
-				ceiling = min(ceiling, call.Score-margin)
+		for _, score := range []float64{d.Scores[f.Key()], folds[f.Key()]} {
+			if score >= c.carried {
+				ceiling = min(ceiling, score-margin)
 			}
 		}
 	}
@@ -114,8 +114,8 @@ func (c *comparison) floor(v teach.Validation) float64 {
 	folds := outOfFold(v)
 	var scores []float64
 	for _, im := range c.plan.kept {
-		if call := folds[im.File]; call.Judged && !im.Defective() && !im.Added {
-			scores = append(scores, call.Score)
+		if score, scored := folds[im.File]; scored && !im.Defective() && !im.Added {
+			scores = append(scores, score)
 		}
 	}
 	if len(scores) == 0 {

@@ -18,8 +18,8 @@ import (
 // parts. The active version calls all that were decided, except y. The candidate is right on all, but for the scores
 // that are given. A name that ends in ' is a defect's out-of-fold score.
 func scene(scores map[string]float64, contradicted string) (*comparison, worker.Draft) {
-	c := &comparison{plan: &plan{}, active: worker.Calls{}, carried: teach.ProposedScore}
-	d := worker.Draft{Calls: worker.Calls{}}
+	c := &comparison{plan: &plan{}, active: calls{}, carried: teach.ProposedScore}
+	d := worker.Draft{Scores: map[string]float64{}}
 	v := &d.Validation
 	score := func(name string, usual float64) float64 {
 		if s, ok := scores[name]; ok {
@@ -27,19 +27,18 @@ func scene(scores map[string]float64, contradicted string) (*comparison, worker.
 		}
 		return usual
 	}
-	call := func(score float64) worker.Call { return worker.Call{Judged: true, Called: score >= 0.5, Score: score} }
 	for i := range 20 {
 		c.plan.kept = append(c.plan.kept, models.TrainingImage{File: fmt.Sprint("first", i)})
 		v.Scores = append(v.Scores, teach.HeldOutScore{Name: c.plan.kept[i].File, Score: 0.21 + float64(i)/100})
 	}
 	for name := range strings.SplitSeq("abcuvwxyz0123456789", "") {
 		f := frame{Frame: worker.Frame{ID: inspection.ResultID(name)}}
-		c.active[name] = call(0.7)
+		c.active[name] = callAt(0.7, 0.5)
 		switch {
 		case name < "a":
 			c.control.passed = append(c.control.passed, f)
-			c.active[name] = call(0.3)
-			d.Calls[name] = call(score(name, 0.3))
+			c.active[name] = callAt(0.3, 0.5)
+			d.Scores[name] = score(name, 0.3)
 			continue
 		case name < "u":
 			f.label = good
@@ -47,7 +46,7 @@ func scene(scores map[string]float64, contradicted string) (*comparison, worker.
 		default:
 			f.label = defective
 			c.known = append(c.known, f)
-			d.Calls[name] = call(score(name, 0.8))
+			d.Scores[name] = score(name, 0.8)
 			v.Scores = append(
 				v.Scores,
 				teach.HeldOutScore{Name: name, Defective: true, Score: score(name+"'", score(name, 0.8))},
@@ -55,7 +54,7 @@ func scene(scores map[string]float64, contradicted string) (*comparison, worker.
 		}
 		c.plan.heldOut = append(c.plan.heldOut, f)
 	}
-	c.active["y"] = call(0.3)
+	c.active["y"] = callAt(0.3, 0.5)
 	c.control.callRate = 0.1
 	v.Good = 23
 	v.Defective = 6
@@ -92,7 +91,7 @@ func TestThresholdAndOutcome(t *testing.T) {
 	} {
 		c, d := scene(tc.scores, tc.contradicted)
 		got := c.threshold(d)
-		r := c.at(d, got)
+		r := c.predict(d, got)
 		if math.Abs(got-tc.threshold) > 1e-9 || r.Outcome != tc.outcome {
 			t.Errorf("%s: got %g and %+v, want %g and %s", tc.name, got, r, tc.threshold, tc.outcome)
 		}
@@ -142,7 +141,7 @@ func TestThresholdRisesToHoldTheLinesFalseCallRate(t *testing.T) {
 		for i := range tc.falseCalls {
 			f := frame{Frame: worker.Frame{ID: inspection.ResultID(fmt.Sprint("false", i))}, label: good}
 			c.plan.heldOut = append(c.plan.heldOut, f)
-			c.active[f.Key()] = worker.Call{Judged: true, Called: true}
+			c.active[f.Key()] = call{judged: true, called: true}
 			s := teach.HeldOutScore{Name: f.Key(), Score: 0.501 + 0.004*float64(i) + tc.shift}
 			d.Validation.Scores = append(d.Validation.Scores, s)
 		}

@@ -19,9 +19,9 @@ func (p product) tools(r *inspection.Recipe) []string {
 }
 
 // examplesOf returns what a product can learn from a result and its decisions: the whole frame, or the crop of each
-// region that the product's model checks.
-func (p product) examplesOf(r inspection.Result) []frame {
-	whole := newFrame(r, p.noRead)
+// region that the product's model checks. part holds the decided frames of its part.
+func (p product) examplesOf(r inspection.Result, part ...inspection.Result) []frame {
+	whole := newFrame(r, p.noRead, part...)
 	recipe := p.recipes[r.Frame.Recipe]
 	decided := truth.Regions(r)
 	var crops []frame

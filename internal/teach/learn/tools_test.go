@@ -98,10 +98,9 @@ func TestNewVersionChangesOnlyTheRulesOfItsTool(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, r := range []*inspection.Recipe{edited, p.forNewVersion().recipes["part"]} {
-		if r.Tools["screws"].Classes["*"].ReviewAt != 0.5 || r.Tools["seal"].Classes["anomaly"].ReviewAt != 0.7 {
-			t.Errorf("got %+v, want 0.5 for all classes of screws, and the seal as it was", r.Tools)
-		}
+	if tools := edited.Tools; tools["screws"].Classes["*"].ReviewAt != 0.5 ||
+		tools["seal"].Classes["anomaly"].ReviewAt != 0.7 {
+		t.Errorf("got %+v, want 0.5 for all classes of screws, and the seal as it was", tools)
 	}
 	if rules := p.recipes["part"].Tools["screws"].Classes; len(rules) != 1 || rules["anomaly"].ReviewAt != 0.6 {
 		t.Errorf("the active recipe has become %+v", rules)

@@ -9,26 +9,44 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/models"
 )
 
-// proposal returns the latest version that won against the active one and was never activated, or nil.
-func (s *Service) proposal(p product) *models.Model {
+// proposal returns the latest version that won against the active one and was never activated, with its report, or nil.
+func (s *Service) proposal(ctx context.Context, p product) (*models.Model, *inspection.LearningReport, error) {
 	history := s.deps.Versions.Activations(p.model.Ref.Name, false)
 	for _, e := range slices.Backward(s.deps.Models.List()) {
-		if e.Name != p.model.Ref.Name || e.Model == nil {
+		activated := func(a inspection.Activation) bool { return a.To == e.Version }
+		if e.Name != p.model.Ref.Name || e.Model == nil ||
+			e.Model.Manifest.Training.BaseDigest != p.model.Ref.Digest || slices.ContainsFunc(history, activated) {
 			continue
 		}
-		t := e.Model.Manifest.Training
-		if t.BaseDigest == p.model.Ref.Digest && t.Comparison != nil && t.Comparison.Version == e.Version &&
-			!slices.ContainsFunc(history, func(a inspection.Activation) bool {
-				return a.To == e.Version
-			}) {
-			return e.Model
+		if r, err := s.deps.Results.LearningReport(ctx, e.Model.Ref); err != nil || r != nil && r.Version == e.Version {
+			return e.Model, r, err
 		}
 	}
-	return nil
+	return nil, nil, nil
+}
+
+// withdraw removes a version that will not be activated, and its draft if it has one. It does so also after ctx has
+// ended. What stays after an error judges nothing.
+func (s *Service) withdraw(ctx context.Context, m inspection.ModelRef, draftID, by, reason string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+	defer cancel()
+	var errDraft error
+	if draftID != "" {
+		_, errDraft = s.deps.Catalog.DiscardDraft(ctx, draftID, by, reason)
+	}
+	change := inspection.Activation{Model: m.Name, To: m.Version, By: by, Reason: reason}
+	err := s.deps.Versions.RemoveModel(ctx, change)
+	for errors.Is(err, inspection.ErrRefused) && syncutil.Sleep(ctx, 50*time.Millisecond) { // a replay still has it loaded
+		err = s.deps.Versions.RemoveModel(ctx, change)
+	}
+	if err = errors.Join(errDraft, err); err != nil {
+		s.deps.Log.WarnContext(ctx, "a learned version that is not proposed stays", "model", m.Label(), "error", err)
+	}
 }
 
 // install adds version by.To of by.Model like a model push: atomically, and without activating it.
@@ -67,11 +85,18 @@ func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspec
 		return a, err
 	}
 	defer done()
-	p, m, err := s.openProposal(a)
+	p, err := s.product(a.Model)
 	if err != nil {
 		return a, err
 	}
-	r := m.Manifest.Training.Comparison
+	m, r, err := s.proposal(ctx, p)
+	if err != nil {
+		return a, err
+	}
+	if m == nil || m.Ref.Version != a.To {
+		return a, refusal("version %s is not the proposal for the active version %s: learn again",
+			a.To, p.model.Ref.Version)
+	}
 	if !slices.Equal(p.ruleChanges(r.RejectAt, len(r.Classes) > 0), r.Changes) {
 		return a, refusal("the thresholds of a recipe have changed since version %s was compared: learn again", a.To)
 	}
@@ -105,20 +130,4 @@ func (s *Service) Activate(ctx context.Context, a inspection.Activation) (inspec
 		return a, err
 	}
 	return s.deps.Versions.Activations(a.Model, false)[0], nil
-}
-
-func (s *Service) openProposal(a inspection.Activation) (product, *models.Model, error) {
-	p, err := s.product(a.Model)
-	if err != nil {
-		return p, nil, err
-	}
-	m := s.proposal(p)
-	if m == nil || m.Ref.Version != a.To {
-		return p, nil, refusal(
-			"version %s is not the proposal for the active version %s: learn again",
-			a.To,
-			p.model.Ref.Version,
-		)
-	}
-	return p, m, nil
 }

@@ -726,7 +726,11 @@ type LearningReport struct {
 	// The errors at that threshold on all training images, each scored out of fold. Absent without a candidate.
 	Expected *ErrorRates `protobuf:"bytes,22,opt,name=expected,proto3" json:"expected,omitempty"`
 	// What activation changes in recipes.
-	Changes       []*RuleChange `protobuf:"bytes,23,rep,name=changes,proto3" json:"changes,omitempty"`
+	Changes []*RuleChange `protobuf:"bytes,23,rep,name=changes,proto3" json:"changes,omitempty"`
+	// The ids of the replays that compared the candidate with the active version.
+	Replays []string `protobuf:"bytes,24,rep,name=replays,proto3" json:"replays,omitempty"`
+	// The id of the draft with the version and the changes; empty unless it is proposed.
+	Draft         string `protobuf:"bytes,25,opt,name=draft,proto3" json:"draft,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -920,6 +924,20 @@ func (x *LearningReport) GetChanges() []*RuleChange {
 		return x.Changes
 	}
 	return nil
+}
+
+func (x *LearningReport) GetReplays() []string {
+	if x != nil {
+		return x.Replays
+	}
+	return nil
+}
+
+func (x *LearningReport) GetDraft() string {
+	if x != nil {
+		return x.Draft
+	}
+	return ""
 }
 
 // A labelled image for a person to look at.
@@ -1856,7 +1874,7 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\awaiting\x18\x04 \x01(\x05R\awaiting\"?\n" +
 	"\vFrameCounts\x12\x12\n" +
 	"\x04good\x18\x01 \x01(\x05R\x04good\x12\x1c\n" +
-	"\tdefective\x18\x02 \x01(\x05R\tdefective\"\xd6\x06\n" +
+	"\tdefective\x18\x02 \x01(\x05R\tdefective\"\x86\a\n" +
 	"\x0eLearningReport\x123\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x19.assay.v1.LearningOutcomeR\aoutcome\x12\x12\n" +
 	"\x04base\x18\x02 \x01(\tR\x04base\x12\x18\n" +
@@ -1883,7 +1901,9 @@ const file_assay_v1_products_proto_rawDesc = "" +
 	"\aclasses\x18\x14 \x03(\tR\aclasses\x12\x1c\n" +
 	"\tthreshold\x18\x15 \x01(\x01R\tthreshold\x120\n" +
 	"\bexpected\x18\x16 \x01(\v2\x14.assay.v1.ErrorRatesR\bexpected\x12.\n" +
-	"\achanges\x18\x17 \x03(\v2\x14.assay.v1.RuleChangeR\achanges\"l\n" +
+	"\achanges\x18\x17 \x03(\v2\x14.assay.v1.RuleChangeR\achanges\x12\x18\n" +
+	"\areplays\x18\x18 \x03(\tR\areplays\x12\x14\n" +
+	"\x05draft\x18\x19 \x01(\tR\x05draft\"l\n" +
 	"\n" +
 	"ImageLabel\x12\x16\n" +
 	"\x06result\x18\x01 \x01(\tR\x06result\x12\x12\n" +

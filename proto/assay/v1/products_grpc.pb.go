@@ -33,7 +33,7 @@ const (
 type ProductServiceClient interface {
 	// Lists the taught models that judge on this node. HTTP: GET /v1/products.
 	ListProducts(ctx context.Context, in *ListProductsRequest, opts ...grpc.CallOption) (*ListProductsResponse, error)
-	// Trains a candidate, compares it with the active version, and stores it if it is proposed. It activates nothing.
+	// Trains a candidate, replays it beside the active version, and keeps it if it is proposed. It activates nothing.
 	// It takes seconds to minutes; a cancelled call leaves nothing. HTTP: POST /v1/products/{name}/learn.
 	Learn(ctx context.Context, in *LearnRequest, opts ...grpc.CallOption) (*LearnResponse, error)
 	// Is Learn with further labelled images, of up to 1 GiB in all.
@@ -103,7 +103,7 @@ func (c *productServiceClient) ActivateProposal(ctx context.Context, in *Activat
 type ProductServiceServer interface {
 	// Lists the taught models that judge on this node. HTTP: GET /v1/products.
 	ListProducts(context.Context, *ListProductsRequest) (*ListProductsResponse, error)
-	// Trains a candidate, compares it with the active version, and stores it if it is proposed. It activates nothing.
+	// Trains a candidate, replays it beside the active version, and keeps it if it is proposed. It activates nothing.
 	// It takes seconds to minutes; a cancelled call leaves nothing. HTTP: POST /v1/products/{name}/learn.
 	Learn(context.Context, *LearnRequest) (*LearnResponse, error)
 	// Is Learn with further labelled images, of up to 1 GiB in all.

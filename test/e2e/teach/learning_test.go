@@ -50,52 +50,63 @@ func TestProposalFollowsTheDispositions(t *testing.T) {
 	l.learn("too_few")
 	learned := l.decide(100, parts.Stamped, "judged_good")
 	l.learn("not_better")
+	if _, err := l.Models().GetModel(l.Context(), &assayv1.GetModelRequest{Name: "cover", Version: "2"}); err == nil {
+		t.Error("the candidate that was not better stays as version 2")
+	}
 	l.decide(101, parts.Stamped, "judged_good")
 	l.decide(102, parts.Stamped, "judged_good")
 	l.decide(103, parts.MissingPlate, "judged_bad")
 	l.learn("better")
-	tr := l.training("2")
+	tr := l.training("3")
 	if tr.By != "eve" || len(tr.Images) != 12 || string(tr.Images[8].Result) != learned ||
 		!slices.Equal(tr.Images[8].Operators, []string{"anna"}) {
 		t.Errorf("got %+v, want four more images with their origin", tr)
 	}
 	l.Restart()
 	l.WaitReady()
-	if p := l.product(); p.GetModel().GetVersion() != "1" || p.GetProposal().GetVersion() != "2" {
-		t.Fatalf("after a restart: got %v, want 1 active and 2 proposed", p)
+	if p := l.product(); p.GetModel().GetVersion() != "1" || p.GetProposal().GetVersion() != "3" {
+		t.Fatalf("after a restart: got %v, want 1 active and 3 proposed", p)
+	}
+
+	cited := l.product().GetProposal().GetReplays()
+	replay := must(
+		assayv1.NewReplayServiceClient(l.Conn()).GetReplay(l.Context(), &assayv1.GetReplayRequest{Id: cited[0]}),
+	)
+	if got := replay.GetReplay(); got.GetTestSet() != "cover" || got.GetReport().GetAll().GetDefective() != 1 {
+		t.Errorf("the proposal cites %v, want a report on the one defect of the recipe's own test set", got)
 	}
 
 	// Somebody takes a stamp for a defect after the proposal was made.
 	contrary := l.decide(104, parts.Stamped, "judged_bad")
-	wantError(t, l.activate("2"), "would pass 1 confirmed defect (cover-104)")
+	wantError(t, l.activate("3"), "would pass 1 confirmed defect (cover-104)")
 	if rule := l.Recipe("cover").GetClasses()["*"]; rule.GetReviewAt() != 0.62 {
 		t.Errorf("got %v, want the threshold of version 1", rule)
 	}
 	l.withdraw(contrary, "first")
 	l.withdraw(learned, "first")
-	wantError(t, l.activate("2"), "withdrawn")
+	wantError(t, l.activate("3"), "withdrawn")
 	l.withdraw(learned, "not first")
-	check(l.activate("2"))
+	check(l.activate("3"))
 	if rule := l.Recipe("cover").GetClasses()["*"]; rule.GetReviewAt() != 0.5 {
-		t.Errorf("got %v, want the threshold that is built into version 2", rule)
+		t.Errorf("got %v, want the threshold that is built into version 3", rule)
 	}
 	if a := l.inspect(105, parts.Stamped); a.Verdict != inspection.Pass {
 		t.Errorf("the next stamped cover: got %+v, want PASS", a.Judgement)
 	}
-	wantError(t, l.activate("2"), "not the proposal")
+	wantError(t, l.activate("3"), "not the proposal")
 	l.learn("too_few")
 
 	l.withdraw(learned, "not not first")
-	l.waitForWarning("cover@2 learned result "+learned, "It may pass such defects", "it passed: "+parts.Serial(105)+";")
+	l.waitForWarning("cover@3 learned result "+learned, "It may pass such defects", "it passed: "+parts.Serial(105)+";")
 	l.learn("corrected")
 	if slices.ContainsFunc(
-		l.training("3").Images,
+		l.training("4").Images,
 		func(im models.TrainingImage) bool { return string(im.Result) == learned },
 	) {
-		t.Error("version 3 still has the image whose decision was withdrawn")
+		t.Error("version 4 still has the image whose decision was withdrawn")
 	}
-	check(l.activate("3"))
-	l.waitForWarning("cover@2 learned result "+learned, "It has been replaced", parts.Serial(105))
+	check(l.activate("4"))
+	l.waitForWarning("cover@3 learned result "+learned, "It has been replaced", parts.Serial(105))
 }
 
 // waitForWarning waits until one warning of the node's status has all the texts.

@@ -538,6 +538,11 @@ CREATE TABLE bucket_cursor (
 );
 INSERT INTO bucket_cursor (one, revision) VALUES (1, 0);
 
+CREATE TABLE learning_reports (
+    digest TEXT COLLATE "C" PRIMARY KEY,
+    report TEXT COLLATE "C" NOT NULL
+);
+
 -- == Test sets (ADR 0072)
 
 CREATE TABLE test_items (

@@ -594,6 +594,12 @@ CREATE TABLE bucket_cursor (
 );
 INSERT INTO bucket_cursor (one, revision) VALUES (1, 0);
 
+-- The inspection.LearningReport of each learned version that was proposed.
+CREATE TABLE learning_reports (
+    digest TEXT PRIMARY KEY, -- of the version
+    report TEXT NOT NULL -- JSON
+);
+
 -- == Test sets (ADR 0072)
 
 -- One row for each inspection.TestItem. A set exists while it has a row.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"image"
-	"maps"
 	"slices"
 
 	"github.com/assay-vision/assay/inference/imaging"
@@ -90,23 +89,4 @@ func (t *TrainTask) closeCutters() {
 		c.Close()
 	}
 	t.cutters = nil
-}
-
-// withOnlyModel returns a recipe without the tools that have another model or read codes, and without their regions.
-func withOnlyModel(r *inspection.Recipe, model string) *inspection.Recipe {
-	if len(r.Tools) == 0 {
-		return r
-	}
-	one := *r
-	one.Tools = maps.Clone(r.Tools)
-	maps.DeleteFunc(one.Tools, func(_ string, t inspection.Tool) bool { return t.Model.Name != model })
-	for name, tool := range one.Tools {
-		tool.Model.Version = "" // the worker has one version
-		one.Tools[name] = tool
-	}
-	one.Regions = slices.DeleteFunc(slices.Clone(r.Regions), func(g inspection.Region) bool {
-		_, kept := one.Tools[g.Tool]
-		return g.Tool != "" && !kept
-	})
-	return &one
 }

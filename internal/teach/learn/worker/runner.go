@@ -1,4 +1,4 @@
-// Package worker trains and evaluates model versions for a running node, in a child process at the lowest priority.
+// Package worker trains model versions for a running node, in a child process at the lowest priority.
 // A low-priority thread would not do: the garbage collector would stop the node until that thread gets a core, and
 // running out of memory would end the node.
 //
@@ -28,11 +28,10 @@ type Source func(ctx context.Context, key string) (inspection.Image, error)
 // Runner runs each task in a process of its own. A task ends when its context does.
 type Runner struct{ Config teach.Config }
 
-// request is the parent's first message. It has one task.
+// request is the parent's first message.
 type request struct {
 	Config teach.Config
 	Train  *TrainTask
-	Judge  *JudgeTask
 }
 
 // reply is a message from the child: a request for an image or a threshold, or the task's result.
@@ -41,7 +40,6 @@ type reply struct {
 	Want    string
 	Draft   *Draft // is answered with a float64
 	Trained Trained
-	Calls   Calls
 	Error   string
 	Invalid bool // the error wraps inspection.ErrInvalid
 }
@@ -60,12 +58,6 @@ type imageMessage struct {
 func (r Runner) Train(ctx context.Context, t TrainTask, images Source, choose Chooser) (Trained, error) {
 	out, err := run(ctx, request{Config: r.Config, Train: &t}, images, choose)
 	return out.Trained, err
-}
-
-// Judge runs a version on recorded frames as a node would. Nothing is recorded.
-func (r Runner) Judge(ctx context.Context, t JudgeTask, images Source) (Calls, error) {
-	out, err := run(ctx, request{Config: r.Config, Judge: &t}, images, nil)
-	return out.Calls, err
 }
 
 var errChildExited = fmt.Errorf(
@@ -179,11 +171,7 @@ func Serve(ctx context.Context, from io.Reader, to io.Writer) error {
 		return threshold
 	}
 	out := reply{Done: true}
-	if req.Train != nil {
-		out.Trained, err = req.Train.run(ctx, req.Config, images, choose)
-	} else {
-		out.Calls, err = req.Judge.run(ctx, req.Config, images)
-	}
+	out.Trained, err = req.Train.run(ctx, req.Config, images, choose)
 	if err != nil {
 		out = reply{
 			Done:    true,

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/locate"
@@ -24,15 +25,29 @@ type TrainTask struct {
 	Backbone  []byte            // for a change to grade fine
 
 	// For a later version:
-	Model   string
-	Recipes map[string]*inspection.Recipe // by name, with the thresholds of the new version
-	Trial   []Frame                       // are judged for the Draft
+	Recipes map[string]*inspection.Recipe // by name; they say how frames are cut
+	Trial   []Frame                       // are scored for the Chooser
 
 	// For a first version:
 	Side       int  // see teach.Request
 	ScreenOnly bool // Trained has no files
 
 	cutters map[string]*locate.Cutter // by recipe
+}
+
+// Frame is a recorded frame or an uploaded file, or one region of it. Its id is the key of its image.
+type Frame struct {
+	ID                      inspection.ResultID
+	Region                  string // empty: the whole frame
+	Recipe, View, Reference string
+}
+
+// Key identifies the frame and its region.
+func (f Frame) Key() string {
+	if f.Region == "" {
+		return string(f.ID)
+	}
+	return string(f.ID) + "/" + f.Region
 }
 
 // Example is a new training image. Origin.Defects are in px of the frame.
@@ -45,8 +60,9 @@ type Example struct {
 type Draft struct {
 	Validation teach.Validation
 	Classes    []string
-	Calls      Calls             // on TrainTask.Trial, and on the kept defective images
-	Skipped    map[string]string // the reason for each image that was not learned
+	// Scores are those of the learned defective images and, for the Chooser, of TrainTask.Trial. No recipe applies.
+	Scores  map[string]float64
+	Skipped map[string]string // the reason for each image that was not learned
 }
 
 // Chooser returns the score of a draft that becomes the version's threshold.
@@ -179,9 +195,20 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 			training.FrameSize = []int{m.Frames[0].Width, m.Frames[0].Height}
 		}
 	} else {
-		out, err = setThreshold(m, choose, func() (Draft, error) { return t.draft(ctx, cfg, m, set, images) })
-		if err != nil {
-			return out, err
+		d := draftOf(m, set)
+		if err := t.scoreTrial(ctx, cfg, m, images, d.Scores); err != nil {
+			return out, fmt.Errorf("score the new version: %w", err)
+		}
+		if out.Threshold = choose(d); out.Threshold != teach.ProposedScore {
+			if err := m.Rethreshold(out.Threshold); err != nil {
+				return out, err
+			}
+		}
+		out.Draft = draftOf(m, set)
+		for _, p := range m.Images {
+			if p.KeptOutlier {
+				out.Outliers = append(out.Outliers, p.Name)
+			}
 		}
 	}
 	if !t.ScreenOnly {
@@ -192,49 +219,34 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 	return out, nil
 }
 
-// setThreshold builds the chosen threshold into a later version. Its draft is then measured again, not converted: a
-// recipe's size limits see other regions at another threshold.
-func setThreshold(m *teach.Model, choose Chooser, measure func() (Draft, error)) (out Trained, err error) {
-	for _, p := range m.Images {
-		if p.KeptOutlier {
-			out.Outliers = append(out.Outliers, p.Name)
-		}
+func draftOf(m *teach.Model, set trainingSet) Draft {
+	d := Draft{Validation: m.Validation, Classes: m.Classes, Scores: map[string]float64{}, Skipped: set.skipped}
+	for _, defect := range m.Defects {
+		d.Scores[defect.Name] = defect.Score
 	}
-	if out.Draft, err = measure(); err != nil {
-		return out, err
-	}
-	if out.Threshold = choose(out.Draft); out.Threshold == teach.ProposedScore {
-		return out, nil
-	}
-	if err := m.Rethreshold(out.Threshold); err != nil {
-		return out, err
-	}
-	out.Draft, err = measure()
-	return out, err
+	return d
 }
 
-func (t *TrainTask) draft(
-	ctx context.Context, cfg teach.Config, m *teach.Model, set trainingSet, images Source,
-) (Draft, error) {
-	trial := JudgeTask{
-		Model:   t.Model,
-		Files:   m.Files(),
-		Recipes: t.Recipes,
-		Frames:  t.Trial,
+// scoreTrial adds the scores that are missing. It skips the frames of a recipe with tiling: the model sees only tiles.
+func (t *TrainTask) scoreTrial(
+	ctx context.Context, cfg teach.Config, m *teach.Model, images Source, scores map[string]float64,
+) error {
+	frames := slices.DeleteFunc(slices.Clone(t.Trial), func(f Frame) bool {
+		_, known := scores[f.Key()]
+		r := t.Recipes[f.Recipe]
+		return known || r == nil || r.Tiling != (inspection.Tiling{})
+	})
+	if len(frames) == 0 {
+		return nil
 	}
-	calls, err := trial.run(ctx, cfg, images)
-	if err != nil {
-		return Draft{}, fmt.Errorf("try the new version: %w", err)
-	}
-	for _, d := range m.Defects {
-		if t.BaseFiles[d.Name] != nil {
-			calls[d.Name] = Call{Judged: true, Called: d.Score >= teach.ProposedScore, Score: d.Score}
+	all, err := m.Score(ctx, cfg, len(frames), func(i int) (inspection.Image, error) {
+		im, _, err := t.cut(ctx, Example{Frame: frames[i]}, images)
+		return im, err
+	})
+	for i, score := range all {
+		if score != inspection.NoScore {
+			scores[frames[i].Key()] = score
 		}
 	}
-	return Draft{
-		Validation: m.Validation,
-		Classes:    m.Classes,
-		Calls:      calls,
-		Skipped:    set.skipped,
-	}, nil
+	return err
 }

@@ -1,0 +1,185 @@
+package learn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/internal/teach/learn/worker"
+	"github.com/assay-vision/assay/internal/testset"
+)
+
+// call is what a version makes of a frame or a region.
+type call struct {
+	judged bool    // false: the image is gone, or the recipe refuses it whatever the model says
+	called bool    // REVIEW or FAIL
+	score  float64 // the highest, 0..1
+	detail string  // why the recipe refuses the image
+}
+
+// calls are by worker.Frame.Key.
+type calls map[string]call
+
+// add reads the calls on a frame and on its regions from a replay's judgement, which may be nil.
+func (all calls) add(id string, j *inspection.Judgement) {
+	if j == nil {
+		return
+	}
+	if j.Source != inspection.SourceModel {
+		all[id] = call{detail: j.Detail}
+		return
+	}
+	highest := func(region string, verdict inspection.Verdict) call {
+		c := call{judged: true, called: verdict != inspection.Pass}
+		for _, d := range j.Defects { // the model's own scores, never that of a count
+			if d.Called == c.called && d.Count == nil && (region == "" || d.Region == region) {
+				c.score = max(c.score, d.Score)
+			}
+		}
+		return c
+	}
+	all[id] = highest("", j.Verdict)
+	for _, g := range j.Regions {
+		all[worker.Frame{ID: inspection.ResultID(id), Region: g.Name}.Key()] = highest(g.Name, g.Verdict)
+	}
+}
+
+// replayed is what the replays of one version have found.
+type replayed struct {
+	ids           []string
+	active, draft calls
+	defects       []inspection.ReplayImage // of the recipes' own test sets
+}
+
+// replay lets the nodes judge frames with a draft and with the active version; without a draft, with that alone. A
+// draft is also replayed on each recipe's own test set, as the release gate asks for it.
+func (s *Service) replay(ctx context.Context, r round, draftID string, frames []frame) (replayed, error) {
+	out := replayed{active: calls{}, draft: calls{}}
+	for _, name := range r.recipeNames() {
+		requests, err := s.deps.Replays.Requests(ctx, draftID, name)
+		if err != nil {
+			return out, err
+		}
+		req := requests[0]
+		req.Purpose = inspection.ReplayForLearning
+		req.By = r.by
+		done := map[string]bool{}
+		if draftID != "" {
+			if err := s.replayOwnSet(ctx, req, r.recipes[name], &out, done); err != nil {
+				return out, err
+			}
+		}
+		for _, f := range frames {
+			if f.Recipe == name && !done[f.item.ID] {
+				done[f.item.ID] = true
+				req.Items = append(req.Items, *f.item)
+			}
+		}
+		if len(req.Items) > 0 {
+			if _, err := s.runReplay(ctx, req, &out); err != nil {
+				return out, err
+			}
+		}
+	}
+	return out, nil
+}
+
+// replayOwnSet marks the items that it has judged as done.
+func (s *Service) replayOwnSet(
+	ctx context.Context,
+	req inspection.ReplayRequest,
+	recipe *inspection.Recipe,
+	out *replayed,
+	done map[string]bool,
+) error {
+	req.TestSet = recipe.Name
+	if recipe.Release == nil {
+		req.Only = inspection.TruthDefective
+	}
+	set, _, err := s.deps.TestSets.Items(ctx, recipe.Name)
+	if err != nil || set.Defective() == 0 && (req.Only != "" || set.Good() == 0) {
+		return err
+	}
+	images, err := s.runReplay(ctx, req, out)
+	for _, im := range images {
+		done[im.Item] = im.Draft != nil
+		if im.Truth == inspection.TruthDefective && im.Draft != nil {
+			out.defects = append(out.defects, im)
+		}
+	}
+	return err
+}
+
+// runReplay adds the outcomes of a replay to out. An image that could not be judged is an error: it may show a defect
+// that the candidate misses.
+func (s *Service) runReplay(
+	ctx context.Context,
+	req inspection.ReplayRequest,
+	out *replayed,
+) (images []inspection.ReplayImage, _ error) {
+	r, err := s.deps.Replays.Run(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	out.ids = append(out.ids, r.ID)
+	for im, err := range s.deps.Replays.Images(ctx, r.ID) {
+		switch {
+		case err != nil:
+			return nil, err
+		case im.State != inspection.ReplayMissing && (im.Draft == nil || im.Baseline == nil):
+			return nil, fmt.Errorf("%w: replay %s could not judge %s (%s): learn again",
+				inspection.ErrNotReady, r.ID, im.Name(), im.Problem)
+		case im.Draft != nil && im.Draft.Reason == inspection.ReasonModelOutput:
+			return nil, fmt.Errorf("%s: %w: %s", im.Name(), inspection.ErrModelOutput, im.Draft.Detail)
+		}
+		out.active.add(im.Item, im.Baseline)
+		out.draft.add(im.Item, im.Draft)
+		images = append(images, im)
+	}
+	return images, nil
+}
+
+// checkImages fails at once if the node of an image is away. A replay would wait minutes for it.
+func (s *Service) checkImages(ctx context.Context, frames []frame) error {
+	var ids []inspection.ResultID
+	for _, f := range frames {
+		if f.file == "" {
+			ids = append(ids, f.ID)
+		}
+	}
+	for _, id := range slices.Compact(ids) { // the regions of a result follow each other
+		if _, err := testset.ReadImage(ctx, s.deps.Images, id); err != nil && !errors.Is(err, inspection.ErrNotFound) {
+			return err
+		}
+	}
+	return nil
+}
+
+// include takes over what the replays of a candidate have found, and returns the candidate's calls. The test sets keep
+// defects whose frames are gone, and files that people have added: these become known defects too.
+func (c *comparison) include(r replayed, frames []frame, d worker.Draft) calls {
+	maps.Copy(c.active, r.active)
+	for _, im := range r.defects {
+		same := func(f frame) bool { return f.ID == im.Result && f.usable }
+		if slices.ContainsFunc(c.known, same) || slices.ContainsFunc(frames, same) && !im.Lost() {
+			continue
+		}
+		for _, kept := range c.plan.kept { // the whole image says more than what training has kept of it
+			if kept.Result == im.Result && im.Result != "" {
+				c.known = slices.DeleteFunc(c.known, func(f frame) bool { return f.file == kept.File })
+			}
+		}
+		f := frame{Frame: worker.Frame{ID: inspection.ResultID(im.Item)}, file: im.File, label: defective}
+		c.known = append(c.known, f)
+	}
+	for _, im := range c.plan.kept { // no recipe can judge these: they are cut and resized
+		if score, scored := d.Scores[im.File]; scored {
+			r.draft[im.File] = callAt(score, teach.ProposedScore)
+		}
+	}
+	return r.draft
+}

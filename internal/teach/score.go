@@ -1,0 +1,59 @@
+package teach
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+
+	"github.com/assay-vision/assay/inference/ort"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/teach/taught"
+)
+
+// Score returns the scores, 0..1, that the float graph gives to count whole images. It is for choosing a threshold: no
+// recipe applies. An image that read refuses, or that cannot be decoded, gets inspection.NoScore.
+func (m *Model) Score(
+	ctx context.Context,
+	cfg Config,
+	count int,
+	read func(i int) (inspection.Image, error),
+) ([]float64, error) {
+	l, err := m.newLoader()
+	if err != nil {
+		return nil, err
+	}
+	defer l.close()
+	rt, err := ort.New(cfg.Runtime, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = rt.Close() }()
+	scores := make([]float64, count)
+	fill := func(i int, input []byte) error {
+		var loaded loadedImage
+		im, err := read(i)
+		if err == nil {
+			loaded, err = l.load(im)
+		}
+		switch {
+		case errors.Is(err, inspection.ErrUnavailable):
+			return err
+		case err == nil:
+			taught.Tensor(input, loaded.resized)
+		default:
+			scores[i] = inspection.NoScore
+		}
+		return nil
+	}
+	graph := tensorGraph{
+		file:     m.Graph,
+		manifest: m.float.extractor.Manifest(m.Decode, len(m.Images), len(m.Defects), m.Classes),
+		output:   taught.ScoreOutput,
+	}
+	err = graph.run(ctx, rt, count, fill, func(i int, out []float32) {
+		if scores[i] != inspection.NoScore {
+			scores[i] = float64(out[0])
+		}
+	})
+	return scores, err
+}
