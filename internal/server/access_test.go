@@ -99,6 +99,7 @@ func startSecureServerWith(t *testing.T, configure func(*server.Config), replace
 		deps.Page = http.NotFoundHandler()
 		deps.Served = realcatalog.NewServedModels(nil, nil, nil, log)
 		deps.Products = noProducts{}
+		deps.TestSets = lineTestSets{}
 		deps.Statistics = echoStatistics{}
 		deps.Exporter = echoService{}
 		deps.Containments = lineContainments{}

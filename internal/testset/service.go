@@ -58,6 +58,9 @@ func (s *Service) Get(
 
 // List returns the sets that have an item, by name. An empty recipe means all. lines is as for Get.
 func (s *Service) List(ctx context.Context, recipe string, lines []string) (sets []inspection.TestSet, _ error) {
+	if err := s.CopyImages(ctx); err != nil { // or the latest decisions would seem to have no image
+		return nil, err
+	}
 	names, err := s.store.TestSetNames(ctx)
 	if err != nil {
 		return nil, err
