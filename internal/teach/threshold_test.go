@@ -21,6 +21,10 @@ func TestAddedImagesDoNotRaiseTheThreshold(t *testing.T) {
 			t.Fatal(err)
 		}
 		kept, _, _ := BaseImages(training.Images, files)
+		file := models.PartKey(covers(t, 1)[0].Image.Data.Bytes())
+		if got := training.Images[0].Part; i == 0 && (len(got) != 1 || got[0] != file) {
+			t.Errorf("the first image has the keys %q, want that of its file, %s", got, file)
+		}
 		hard := cover(t, 50+i, kind)
 		m = must(trainSmall(t.Context(), Request{BaseDecode: models.DecodeFull, Good: readable(append(kept, hard))}))
 		if score := engineScore(t, m, hard); m.Threshold > first || score >= 0.5 {
