@@ -319,7 +319,7 @@ func (s *Store) RemoveTestItems(ctx context.Context, c inspection.TestSetChange,
 		case n == 0:
 			return fmt.Errorf("test set %s: %w", c.Set, inspection.ErrNotFound)
 		case defects > 0 && strings.TrimSpace(c.Reason) == "":
-			return fmt.Errorf("%w: %d of the images are defective, and no release would be checked on them again: "+
+			return fmt.Errorf("%w: this removes defective images (%d), on which no release would be checked again: "+
 				"give a reason", inspection.ErrInvalid, defects)
 		}
 		if _, err := t.exec("DELETE FROM test_items WHERE "+terms.text, terms.args...); err != nil {

@@ -121,6 +121,14 @@ func TestLearningFromLabels(t *testing.T) {
 				t.Errorf("%s: float %.4f, int8 %.4f, training %.4f", defects[i].Name, score, rounded[i], want)
 			}
 		}
+		images := []inspection.Image{defects[0].Image, {}, defects[2].Image}
+		scores, err := m.Score(t.Context(), Config{}, 3, func(i int) (inspection.Image, error) {
+			return images[i], images[i].Validate()
+		})
+		if err != nil || math.Abs(scores[0]-exact[0])+math.Abs(scores[2]-exact[2]) > 1e-3 ||
+			scores[1] != inspection.NoScore {
+			t.Errorf("Score: got %v, %v; want those of the engine, %v, and none for the second", scores, err, exact)
+		}
 		if _, kept, _ := BaseImages(training.Images, files); len(kept) != len(defects) || kept[1].Class != "crack" {
 			t.Errorf("the version keeps %d of %d defects, or not their classes", len(kept), len(defects))
 		}
