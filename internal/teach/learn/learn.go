@@ -145,7 +145,7 @@ func (p *plan) describe(report *inspection.LearningReport, r round) {
 	report.Unusable += p.unusable
 }
 
-// compare stores a candidate as a version and a draft, because only those can be replayed. They stay only as a proposal.
+// compare stores a candidate as a version and a draft, which a replay needs. They stay only as a proposal.
 func (s *Service) compare(
 	ctx context.Context,
 	r round,

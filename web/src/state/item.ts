@@ -138,7 +138,6 @@ function isExplainedByDefects(result: wire.Result): boolean {
 function mergeCalledDefects(result: wire.Result, active: Disposition[]): CalledDefect[] {
   const merged: CalledDefect[] = []
   for (const [index, judgement] of result.judgements.entries()) {
-    if (judgement.role === 'ROLE_SHADOW') continue
     for (const defect of judgement.defects) {
       const { box } = defect
       if (!defect.called || !box) continue
