@@ -1,0 +1,44 @@
+package pipeline
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// fakeChallenges has the master MASTER.
+type fakeChallenges struct{ stopped atomic.Bool }
+
+func (*fakeChallenges) IsMaster(serial string) bool { return serial == "MASTER" }
+
+func (c *fakeChallenges) Stopped(f *inspection.Frame) string {
+	if c.stopped.Load() && !c.IsMaster(f.Serial) {
+		return "the station is stopped"
+	}
+	return ""
+}
+
+func TestStoppedStationTellsNoProductPass(t *testing.T) {
+	challenges := &fakeChallenges{}
+	configure := func(c *Config, _ *memStore) { c.Challenges = challenges }
+	withFixture(t, after(time.Millisecond, inspection.Pass), configure, func(t *testing.T, b *fixture) {
+		passed := answer{inspection.Pass, inspection.SourceModel, inspection.ReasonNone, true, false}
+		refused := answer{inspection.Undetermined, inspection.SourceRule, inspection.ReasonStationStopped, true, false}
+		check(t, "before the stop", b.inspect(t, newJob(1, "a")), passed)
+
+		challenges.stopped.Store(true)
+		product := newJob(2, "b")
+		check(t, "a product", b.inspect(t, product), refused)
+		if r := b.store.result(t, product.Frame.Key); r.Primary().Verdict != inspection.Pass || !r.Stopped() {
+			t.Errorf("judgements %+v, want the model's PASS and the stop", r.Judgements)
+		}
+		if got := b.inspect(t, newJob(1, "a")); got.Effect.Reason != inspection.ReasonStationStopped {
+			t.Errorf("a frame from before the stop that is sent again: got %+v, want the stop", got.Effect)
+		}
+		master := newJob(3, "c")
+		master.Frame.Serial = "MASTER"
+		check(t, "a master", b.inspect(t, master), passed)
+	})
+}
