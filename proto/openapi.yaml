@@ -8887,6 +8887,9 @@ components:
         flagged:
           type: boolean
           description: Only results that are not PASS, are spot checks, or ever had a disposition. A watch with it sees results enter and leave the queue.
+        products:
+          type: boolean
+          description: No results of master parts.
       description: Empty fields match everything. All set fields must match.
     ResumeStationRequest:
       type: object

@@ -42,6 +42,7 @@ func ToFilter(f *assayv1.ResultFilter) (inspection.Query, error) {
 		Held:         f.GetHeld(),
 		Decided:      f.GetDecided(),
 		Flagged:      f.GetFlagged(),
+		Products:     f.GetProducts(),
 	}
 	for _, v := range f.GetVerdicts() {
 		if validOrZero(v, assayv1.Verdict_name) != v {

@@ -96,8 +96,6 @@ func read(source string, data []byte) *recipeParser {
 		n,
 		"",
 		"name",
-		"release",
-		"challenge",
 		"model",
 		"reference",
 		"image",
@@ -118,6 +116,8 @@ func read(source string, data []byte) *recipeParser {
 		"keep",
 		"spot_check",
 		"noun",
+		"release",
+		"challenge",
 	)
 	if n.Kind != yaml.MappingNode {
 		return d

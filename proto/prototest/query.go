@@ -46,5 +46,6 @@ func fromFilter(q inspection.Query) *assayv1.ResultFilter {
 		Held:         q.Held,
 		Decided:      q.Decided,
 		Flagged:      q.Flagged,
+		Products:     q.Products,
 	}
 }

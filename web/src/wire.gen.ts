@@ -3898,6 +3898,8 @@ export interface components {
             decided?: boolean;
             /** @description Only results that are not PASS, are spot checks, or ever had a disposition. A watch with it sees results enter and leave the queue. */
             flagged?: boolean;
+            /** @description No results of master parts. */
+            products?: boolean;
         };
         ResumeStationRequest: {
             line?: string;

@@ -81,6 +81,7 @@ func queryFields(req *assayv1.ListResultsRequest) map[string]func(string) error 
 		"held":       boolField(&f.Held),
 		"decided":    boolField(&f.Decided),
 		"flagged":    boolField(&f.Flagged),
+		"products":   boolField(&f.Products),
 	}
 	for name, field := range map[string]*string{
 		"serial":        &f.Serial,

@@ -1200,7 +1200,9 @@ type ResultFilter struct {
 	Decided bool `protobuf:"varint,22,opt,name=decided,proto3" json:"decided,omitempty"`
 	// Only results that are not PASS, are spot checks, or ever had a disposition. A watch with it sees results enter and
 	// leave the queue.
-	Flagged       bool `protobuf:"varint,23,opt,name=flagged,proto3" json:"flagged,omitempty"`
+	Flagged bool `protobuf:"varint,23,opt,name=flagged,proto3" json:"flagged,omitempty"`
+	// No results of master parts.
+	Products      bool `protobuf:"varint,24,opt,name=products,proto3" json:"products,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1385,6 +1387,13 @@ func (x *ResultFilter) GetDecided() bool {
 func (x *ResultFilter) GetFlagged() bool {
 	if x != nil {
 		return x.Flagged
+	}
+	return false
+}
+
+func (x *ResultFilter) GetProducts() bool {
+	if x != nil {
+		return x.Products
 	}
 	return false
 }
@@ -1732,7 +1741,7 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"with_image\x18\x03 \x01(\bR\twithImage\"S\n" +
 	"\x11GetResultResponse\x12(\n" +
 	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\x12\x14\n" +
-	"\x05image\x18\x02 \x01(\fR\x05image\"\x8e\x05\n" +
+	"\x05image\x18\x02 \x01(\fR\x05image\"\xaa\x05\n" +
 	"\fResultFilter\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\tR\x06serial\x12\x15\n" +
 	"\x06run_id\x18\x02 \x01(\tR\x05runId\x12\x10\n" +
@@ -1757,7 +1766,8 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x05lines\x18\x14 \x03(\tR\x05lines\x12\x12\n" +
 	"\x04held\x18\x15 \x01(\bR\x04held\x12\x18\n" +
 	"\adecided\x18\x16 \x01(\bR\adecided\x12\x18\n" +
-	"\aflagged\x18\x17 \x01(\bR\aflagged\"\x9e\x01\n" +
+	"\aflagged\x18\x17 \x01(\bR\aflagged\x12\x1a\n" +
+	"\bproducts\x18\x18 \x01(\bR\bproducts\"\x9e\x01\n" +
 	"\x12ListResultsRequest\x12.\n" +
 	"\x06filter\x18\x01 \x01(\v2\x16.assay.v1.ResultFilterR\x06filter\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
