@@ -691,6 +691,11 @@ paths:
           description: Only results that are not PASS, are spot checks, or ever had a disposition.
           schema:
             type: boolean
+        - name: products
+          in: query
+          description: No results of master parts.
+          schema:
+            type: boolean
         - name: page_size
           in: query
           description: 1 to 1000; 0 means 100.
@@ -851,6 +856,11 @@ paths:
         - name: flagged
           in: query
           description: Only results that are not PASS, are spot checks, or ever had a disposition.
+          schema:
+            type: boolean
+        - name: products
+          in: query
+          description: No results of master parts.
           schema:
             type: boolean
       responses:
@@ -2292,6 +2302,11 @@ paths:
         - name: flagged
           in: query
           description: Only results that are not PASS, are spot checks, or ever had a disposition.
+          schema:
+            type: boolean
+        - name: products
+          in: query
+          description: No results of master parts.
           schema:
             type: boolean
       responses:

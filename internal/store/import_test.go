@@ -90,6 +90,9 @@ func fillEveryTable(t *testing.T) string {
 	s.ObserveAnswer(inspection.Job{Frame: *fail.Frame, Received: time.Now()}, inspection.Answer{})
 	noError(t, s.FlushAnswerTimes(ctx))
 	noError(t, s.ExecForTest(ctx,
+		"INSERT INTO challenge_states VALUES ('L9', 'S1', 'board', '{}')",
+		"INSERT INTO station_stops VALUES (1, 'L9', 'S1', 'board', 1, 2, 3)",
+		"INSERT INTO challenge_events VALUES (1, 'L9', 'S1', 'board', 'good', '', '', 'detail', 2, NULL, NULL)",
 		"INSERT INTO clock_steps VALUES (1, 2)",
 		"INSERT INTO age_checkpoints VALUES ('', 1, 2, 3)",
 		"INSERT INTO bucket_images VALUES ('id', 1, 2, 'object', 1)",

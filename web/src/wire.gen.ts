@@ -5404,6 +5404,8 @@ export interface operations {
                 decided?: boolean;
                 /** @description Only results that are not PASS, are spot checks, or ever had a disposition. */
                 flagged?: boolean;
+                /** @description No results of master parts. */
+                products?: boolean;
                 /** @description 1 to 1000; 0 means 100. */
                 page_size?: number;
                 /** @description The previous page's nextPageToken. The filter must stay the same. */
@@ -5472,6 +5474,8 @@ export interface operations {
                 decided?: boolean;
                 /** @description Only results that are not PASS, are spot checks, or ever had a disposition. */
                 flagged?: boolean;
+                /** @description No results of master parts. */
+                products?: boolean;
             };
             header?: {
                 /** @description It replaces `cursor`. */
@@ -6551,6 +6555,8 @@ export interface operations {
                 decided?: boolean;
                 /** @description Only results that are not PASS, are spot checks, or ever had a disposition. */
                 flagged?: boolean;
+                /** @description No results of master parts. */
+                products?: boolean;
             };
             header?: never;
             path: {
