@@ -17,6 +17,8 @@ func (s *Store) SharedRecords(ctx context.Context) ([]inspection.SharedRecord, e
 }
 
 // SaveSharedRecords atomically stores each record that supersedes the stored one, and returns those that it stored.
+// A new change, which has an Audit, must also have seen the stored version. Otherwise a change of a password could undo
+// the account's removal at another node.
 func (s *Store) SaveSharedRecords(
 	ctx context.Context,
 	records ...inspection.SharedRecord,
@@ -28,7 +30,7 @@ func (s *Store) SaveSharedRecords(
 			if err != nil {
 				return err
 			}
-			if len(existing) > 0 && !r.Supersedes(existing[0]) {
+			if len(existing) > 0 && (!r.Supersedes(existing[0]) || r.Audit != nil && r.Count == existing[0].Count) {
 				continue
 			}
 
