@@ -180,17 +180,19 @@ func (c Consent) String() string {
 type HeldError struct {
 	Draft      string   // its id
 	Objections []string // each names its recipe
+	Summaries  []string // the objections without serials
 	ByRule     bool     // a ReleaseRule objects, which only an admin can override
 	Lost       int      // confirmed defects that are called now, and would pass
 	Remedy     string   // the next command
 }
 
 func (e *HeldError) Error() string {
-	return fmt.Sprintf("%v: the change is kept as draft %s: %s", ErrRefused, e.Draft, e.Why())
+	objections := strings.Join(e.Objections, "; ")
+	return fmt.Sprintf("%v: the change is kept as draft %s: %s: %s", ErrRefused, e.Draft, objections, e.Remedy)
 }
 
-// Why returns the objections and the remedy.
-func (e *HeldError) Why() string { return strings.Join(e.Objections, "; ") + ": " + e.Remedy }
+// Why returns the objections and the remedy. It names no part, because every line may read drafts and recipes.
+func (e *HeldError) Why() string { return strings.Join(e.Summaries, "; ") + ": " + e.Remedy }
 
 // Unwrap returns ErrRefused.
 func (e *HeldError) Unwrap() error { return ErrRefused }

@@ -41,7 +41,12 @@ func (g *fakeGate) Check(
 		g.during(ctx, n)
 	}
 	if !a.Override {
-		return inspection.Consent{}, &inspection.HeldError{Draft: d.ID, Objections: []string{"no"}, Remedy: "ask"}
+		return inspection.Consent{}, &inspection.HeldError{
+			Draft:      d.ID,
+			Objections: []string{"no"},
+			Summaries:  []string{"no"},
+			Remedy:     "ask",
+		}
 	}
 	return inspection.Consent{Overridden: []string{"no"}}, ctx.Err()
 }

@@ -37,7 +37,7 @@ type check struct {
 
 func (c *check) object(k kind, format string, args ...any) {
 	text := fmt.Sprintf("recipe %s ", c.request.Recipe()) + fmt.Sprintf(format, args...)
-	c.objections = append(c.objections, objection{k, text})
+	c.objections = append(c.objections, objection{k, text, text})
 }
 
 func (c *check) trial(ctx context.Context, t inspection.Trial) (err error) {
@@ -194,8 +194,10 @@ func (c *check) confirmedDefects(ctx context.Context, own inspection.TestSet) er
 		if n == 1 {
 			noun = "defect"
 		}
-		c.object(passesDefects, "would pass %d confirmed %s (%s), see 'assay replay show %s'",
-			n, noun, strings.Join(lost, ", "), r.ID)
+		what := fmt.Sprintf("recipe %s would pass %d confirmed %s", c.request.Recipe(), n, noun)
+		see := fmt.Sprintf(", see 'assay replay show %s'", r.ID)
+		named := fmt.Sprintf("%s (%s)%s", what, strings.Join(lost, ", "), see)
+		c.objections = append(c.objections, objection{passesDefects, named, what + see})
 	}
 	if unjudged > 0 {
 		c.object(

@@ -68,14 +68,17 @@ func (g *Gate) Check(
 		}
 	}
 	byRule := slices.ContainsFunc(c.objections, func(o objection) bool { return o.kind != passesDefects })
+	var summaries []string
 	for _, o := range c.objections {
 		consent.Overridden = append(consent.Overridden, o.text)
+		summaries = append(summaries, o.summary)
 	}
 	switch {
 	case len(c.objections) > 0 && !a.Override:
 		return inspection.Consent{}, &inspection.HeldError{
 			Draft:      d.ID,
 			Objections: consent.Overridden,
+			Summaries:  summaries,
 			ByRule:     byRule,
 			Lost:       c.lost,
 			Remedy:     c.remedy(),
@@ -104,8 +107,9 @@ const (
 )
 
 type objection struct {
-	kind kind
-	text string
+	kind    kind
+	text    string
+	summary string // text without serials
 }
 
 // remedy returns the next step.

@@ -160,8 +160,10 @@ func TestGateObjects(t *testing.T) {
 		p := &plant{sets: c.sets}
 		p.replay(t, strings.Fields(c.replayed)...)
 		consent, err := p.check(t, c.rule, bob, inspection.Approval{})
-		_, held := errors.AsType[*inspection.HeldError](err)
+		refusal, held := errors.AsType[*inspection.HeldError](err)
 		switch {
+		case held && (strings.Contains(refusal.Why(), "S-0") || !strings.HasPrefix(refusal.Why(), "recipe cups")):
+			t.Errorf("%s: got %q, want a reason without serials, which other lines may read", name, refusal.Why())
 		case c.want != "" && (!held || !strings.Contains(err.Error(), c.want)):
 			t.Errorf("%s: got %v, want a refusal with %q", name, err, c.want)
 		case c.want == "" && (err != nil || len(consent.Reports) != 1 || len(p.kept) != 1 || len(p.replays) != 1):
