@@ -36,9 +36,10 @@ func (a *authenticator) routeSessions(mux *router) {
 	mux.HandleFunc("POST /v1/logout", func(w http.ResponseWriter, r *http.Request) {
 		if cookie, err := r.Cookie(sessionCookie); err == nil {
 			a.credentials.LogOut(r.Context(), cookie.Value)
-			// Anybody may call this, with any cookie.
-			if name := access.Caller(r.Context()).Name; name != "" && r.Header.Get("Authorization") == "" {
-				a.audit.Record(r.Context(), inspection.AuditEntry{Action: "session.logout", Subject: name})
+			// Anybody may call this, with any cookie. Only a caller whom the cookie has identified had a session.
+			who := access.Caller(r.Context())
+			if who.Name != "" && !who.IsSSO() && r.Header.Get("Authorization") == "" {
+				a.audit.Record(r.Context(), inspection.AuditEntry{Action: "session.logout", Subject: who.Name})
 			}
 		}
 		setSessionCookie(w, "", -1)

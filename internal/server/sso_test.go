@@ -159,6 +159,17 @@ func TestProxyHeadersNeedAddressAndSecret(t *testing.T) {
 	s.wantAudited(t, "session.login", "sso:anna admin 10.0.0.7")
 }
 
+func TestEntriesBehindAProxyAreTrue(t *testing.T) {
+	s := startSSOServer(t, "127.0.0.0/8")
+	anna := []string{
+		"X-Proxy-Secret: " + proxySecret, "Remote-User: anna", "Remote-Groups: l3", "X-Forwarded-For: 10.0.0.7",
+	}
+	s.wantAnswer(t, "POST /v1/logout", "", 403, "cross-origin", append(anna, "Sec-Fetch-Site: cross-site")...)
+	s.wantAudited(t, "access.deny", "10.0.0.7")
+	s.wantAnswer(t, "POST /v1/logout", "", 204, "", append(anna, "Cookie: __Host-assay=none")...)
+	s.wantAudited(t, "session.logout")
+}
+
 func TestIntegrationSingleSignOnBehindNginx(t *testing.T) {
 	t.Parallel() // it waits for the end of a stream
 	record := openTestStore(t)
@@ -228,8 +239,8 @@ func TestIntegrationSingleSignOnBehindNginx(t *testing.T) {
 	decide := "POST /v1/results/" + strings.Repeat("a", 32) + "/dispositions"
 	body := `{"dispositions": [{"id": "d", "kind": "DISPOSITION_KIND_JUDGED_BAD"}]}` + strings.Repeat(" ", 2<<20)
 	send("Anna", decide, body, 404, "not found", "Sec-Fetch-Site: same-origin")
-	send("Anna", decide, "{}", 403, "another origin", "Sec-Fetch-Site: cross-site")
-	send("Anna", decide, "{}", 403, "another origin", "Origin: https://elsewhere.example")
+	send("Anna", decide, "{}", 403, "cross-origin", "Sec-Fetch-Site: cross-site")
+	send("Anna", decide, "{}", 403, "cross-origin", "Origin: https://elsewhere.example")
 
 	// It returns only because the node ends the stream.
 	send("Anna", "GET /v1/results/watch", "", 200, "event: health")

@@ -60,7 +60,8 @@ func (rep *Reporter) Status(ctx context.Context, call string, err error) error {
 func (rep *Reporter) WriteHTTP(w http.ResponseWriter, r *http.Request, err error) {
 	who := inspection.ActorOf(r.Context())
 	if who.From == "" { // it was refused before it reached a route
-		who.From, _, _ = net.SplitHostPort(r.RemoteAddr)
+		host, _, _ := net.SplitHostPort(r.RemoteAddr)
+		who.From = cmp.Or(host, r.RemoteAddr) // the client of a proxy has no port
 	}
 	rep.NoteDenial(who, cmp.Or(r.Pattern, "HTTP request"), err)
 	resp := From(err)
