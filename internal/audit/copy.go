@@ -1,7 +1,6 @@
 package audit
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"crypto/sha256"
@@ -36,18 +35,9 @@ func (c *copyFile) load() error {
 		return err
 	}
 	defer f.Close()
-	var last []byte
-	var size int64
-	for lines := bufio.NewReader(f); ; {
-		text, err := lines.ReadBytes('\n')
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return err
-		}
-		last = text
-		size += int64(len(text))
+	last, size, err := lastLine(f)
+	if err != nil {
+		return err
 	}
 	e, err := parseLine(last)
 	if err != nil && size > 0 {
@@ -57,6 +47,27 @@ func (c *copyFile) load() error {
 	err = f.Truncate(size)
 	c.loaded = err == nil
 	return err
+}
+
+// lastLine returns the last complete line of a file, and the offset of its end. It reads from the end, because a full
+// disk makes the node load its copy each second.
+func lastLine(f *os.File) (line []byte, end int64, _ error) {
+	size, err := f.Seek(0, io.SeekEnd)
+	if err != nil {
+		return nil, 0, err
+	}
+	for window := int64(4 << 10); ; window *= 2 {
+		start := max(size-window, 0)
+		tail := make([]byte, size-start)
+		if _, err := f.ReadAt(tail, start); err != nil {
+			return nil, 0, err
+		}
+		tail = tail[:bytes.LastIndexByte(tail, '\n')+1]
+		before := bytes.LastIndexByte(bytes.TrimSuffix(tail, []byte("\n")), '\n')
+		if before >= 0 || start == 0 {
+			return tail[before+1:], start + int64(len(tail)), nil
+		}
+	}
 }
 
 func (c *copyFile) append(entries []inspection.AuditEntry) error {

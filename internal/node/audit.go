@@ -29,13 +29,15 @@ func (n *Node) openAudit(ctx context.Context) error {
 		return err
 	}
 	n.onClose(n.audit.Close)
-	// The node's own settings change only with a start. These say who needs a credential.
+	// The node's own settings change only with a start. These say who needs a credential, and who may vouch for one.
 	n.audit.Record(ctx, inspection.AuditEntry{
 		Action:  "node.start",
 		Subject: n.cfg.Name(),
 		Detail:  "version " + n.version,
 		After: fmt.Sprintf("listen.grpc: %s\nlisten.http: %s\naccess.require: %s\naccess.admin_key_file: %s\n",
-			n.cfg.Listen.GRPC, n.cfg.Listen.HTTP, n.cfg.Access.Require, n.cfg.Access.AdminKeyFile),
+			n.cfg.Listen.GRPC, n.cfg.Listen.HTTP, n.cfg.Access.Require, n.cfg.Access.AdminKeyFile) +
+			fmt.Sprintf("listen.proxies: %q\naccess.proxy.secret_file: %s\n",
+				n.cfg.Listen.Proxies, n.cfg.Access.Proxy.SecretFile),
 	})
 	return nil
 }

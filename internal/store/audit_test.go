@@ -232,6 +232,42 @@ func TestARewrittenChainIsFoundByTheCopyAndByANotedHead(t *testing.T) {
 	}
 }
 
+func TestACopyOfTheAuditLogThatEndsInTheMiddleOfALineGoesOn(t *testing.T) {
+	s := openAuditStore(t, t.TempDir(), postgres.Config{})
+	dir := t.TempDir()
+	long := strings.Repeat("x", 10_000)
+	recordNotes(t, openAuditLog(t, s, "a", dir, time.Now), "1", long, long)
+	files, err := filepath.Glob(filepath.Join(dir, "copy-*"))
+	noError(t, err)
+	whole, err := os.ReadFile(files[0])
+	noError(t, err)
+	for _, size := range []int{len(whole), len(whole) - 1, 5000, 10} {
+		noError(t, os.Truncate(files[0], int64(size)))
+		recordNotes(t, openAuditLog(t, s, "a", dir, time.Now))
+		if got, err := os.ReadFile(files[0]); err != nil || !bytes.Equal(got, whole) {
+			t.Errorf("cut to %d bytes: got %d bytes, %v; want the %d of before", size, len(got), err, len(whole))
+		}
+	}
+}
+
+func TestAChangeDoesNotReplaceARecordThatItHasNotSeen(t *testing.T) {
+	s := openAuditStore(t, t.TempDir(), postgres.Config{})
+	for i, action := range []string{"account.remove", "account.password"} { // at two nodes, both from version 1
+		saved, err := s.SaveSharedRecords(t.Context(), inspection.SharedRecord{
+			Kind:  "account",
+			Name:  "bo",
+			Count: 2,
+			At:    time.Unix(int64(1+i), 0),
+			Body:  []byte(action),
+			Audit: &inspection.AuditEntry{Action: action, Subject: action},
+		})
+		if err != nil || len(saved) != 1-i {
+			t.Errorf("%s: got %d records saved, %v; want %d", action, len(saved), err, 1-i)
+		}
+	}
+	wantSubjects(t, s, inspection.AuditQuery{}, "account.remove")
+}
+
 func wantRewind(t *testing.T, s *store.Store, logs ...*audit.Log) {
 	t.Helper()
 	for _, l := range logs {

@@ -90,6 +90,7 @@ func (s *Store) SaveDraft(ctx context.Context, d inspection.Draft) (stored inspe
 			Subject: d.ID,
 			Detail:  fmt.Sprintf("%s; author %s", d.Label(), stored.Author),
 			Reason:  d.Reason,
+			Actor:   inspection.Actor{Name: d.Author},
 		})
 	})
 	return stored, err
@@ -163,6 +164,7 @@ func (t *tx) closeDraft(d inspection.Draft, state inspection.DraftState, by stri
 		return err
 	}
 	e.Subject = d.ID
+	e.Actor.Name = by
 	return t.audit(e)
 }
 

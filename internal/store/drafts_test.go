@@ -71,6 +71,8 @@ func draftIsReleasedOnlyAsChecked(t *testing.T, s *store.Store) {
 	if _, err := s.DiscardDraft(ctx, d.ID, "ann", ""); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("discard a released draft: got %v, want ErrRefused", err)
 	}
+	wantSubjects(t, s, inspection.AuditQuery{Actor: "ann", Action: "draft.save", Subject: d.ID}, d.ID)
+	wantSubjects(t, s, inspection.AuditQuery{Actor: "bob", Action: "draft.release"}, d.ID)
 	if again := save("other"); again.State != inspection.DraftOpen || !again.Authenticated || !again.ClosedAt.IsZero() {
 		t.Errorf("a discarded draft, saved again: got %+v, want it open", again)
 	}

@@ -62,7 +62,8 @@ func (s *Store) CreateReplay(ctx context.Context, r inspection.Replay, node stri
 		if r.DraftID != "" {
 			detail = "draft " + r.DraftID + ", " + detail
 		}
-		return t.audit(inspection.AuditEntry{Action: "replay.start", Subject: r.ID, Detail: detail})
+		by := inspection.Actor{Name: r.By}
+		return t.audit(inspection.AuditEntry{Action: "replay.start", Subject: r.ID, Detail: detail, Actor: by})
 	})
 	if err != nil {
 		return fmt.Errorf("store: create replay: %w", err)
