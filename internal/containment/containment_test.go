@@ -31,6 +31,7 @@ var suite = map[string]func(*testing.T, *plant){
 	"LateFramesAreListedAndHeld":             lateFramesAreListedAndHeld,
 	"ALotCoversAllViewsOfItsParts":           aLotCoversAllViewsOfItsParts,
 	"NodesShareTheWorkAndRepeatNothing":      nodesShareTheWorkAndRepeatNothing,
+	"NoHoldThatNobodyCouldEnd":               noHoldThatNobodyCouldEnd,
 	"DryRunsThatCannotBeApplied":             dryRunsThatCannotBeApplied,
 }
 
@@ -103,6 +104,16 @@ func holdsWhatNobodyHasSeenAndUndoesIt(t *testing.T, p *plant) {
 	if _, err := p.Apply(t.Context(), c.ID, true, "eva", "again"); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("applying it again: got %v, want ErrRefused", err)
 	}
+}
+
+func noHoldThatNobodyCouldEnd(t *testing.T, p *plant) {
+	first := p.result(p.measure("A", defects(), nil))
+	p.must(p.store.Append(t.Context(), first.Frame.Key, inspection.StoppedJudgement(first.Primary(), "overdue")))
+	again := p.measure("A", defects(), nil)
+	p.apply(p.dryRun().ID, true)
+	p.wantVerdicts(review, "A")
+	p.decide(again, good)
+	p.wantVerdicts(pass, "A")
 }
 
 func onlyADecisionMadeAfterTheHoldEndsIt(t *testing.T, p *plant) {

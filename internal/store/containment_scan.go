@@ -150,6 +150,9 @@ func (s *Store) ListInScope(ctx context.Context, page ScopePage, listed []Listin
 			return err
 		}
 		for _, l := range listed {
+			if l.Judgement == nil && neverPasses(l.Result) {
+				continue
+			}
 			if err := t.insertIfNew("containment_items", l.columns(page)); err != nil {
 				return err
 			}
@@ -164,6 +167,13 @@ func (s *Store) ListInScope(ctx context.Context, page ScopePage, listed []Listin
 		return fmt.Errorf("store: list the frames of containment %s: %w", page.containment, err)
 	}
 	return nil
+}
+
+// neverPasses reports whether only a new run can let a frame's part pass. A hold would add nothing, and no operator
+// could end it.
+func neverPasses(r *inspection.Result) bool {
+	good := inspection.Disposition{Kind: inspection.JudgedGood}
+	return r.Effective.Verdict != inspection.Pass && checkShowsItsPart(&resultRow{Result: *r}, good) != nil
 }
 
 func (l Listing) columns(page ScopePage) []column {
