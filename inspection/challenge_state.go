@@ -65,7 +65,7 @@ func (s *Stop) begin(at Instant) {
 
 func (s *Stop) end(now Instant) {
 	if s.Open() {
-		s.Until = now
+		s.Until = max(s.From, now)
 	}
 }
 
@@ -101,7 +101,8 @@ type ChallengeState struct {
 	Changeover Instant                `json:"changeover,omitempty"` // the last one
 	Proofs     map[string]MasterProof `json:"proofs,omitempty"`     // by serial; they are for the next check
 
-	Unchecked   Instant `json:"unchecked,omitempty"` // the first product since the check became due
+	Unchecked   Instant `json:"unchecked,omitempty"`  // the first product since the check became due
+	GraceUsed   bool    `json:"grace_used,omitempty"` // the check that is due has been overdue
 	Overdue     bool    `json:"overdue,omitempty"`
 	OverdueStop Stop    `json:"overdue_stop,omitzero"` // the last one; it refuses only the parts of Recipe
 
@@ -155,11 +156,16 @@ func (s *ChallengeState) Awaited(r *ChallengeRule, at Instant) (serials []string
 
 // NoteProduct notes that the station has inspected a product, whose image was taken at an instant.
 func (s *ChallengeState) NoteProduct(r *ChallengeRule, taken Instant) {
-	if cause, _ := s.Due(r, taken); cause == "" || cause == DueFailure {
+	cause, _ := s.Due(r, taken)
+	if cause == "" || cause == DueFailure {
+		return
+	}
+	if cause == DueFirst && taken < r.Released { // from a spool or a journal: no check may have been asked for then
 		return
 	}
 	s.Unchecked = cmp.Or(s.Unchecked, taken)
-	if taken.Sub(s.Unchecked) >= r.Challenge.Grace {
+	if taken.Sub(s.Unchecked) >= r.Challenge.Grace || s.GraceUsed && !s.Overdue {
+		s.GraceUsed = true
 		s.Overdue = true
 		if r.Challenge.StopOverdue {
 			s.OverdueStop.begin(taken)
@@ -167,7 +173,8 @@ func (s *ChallengeState) NoteProduct(r *ChallengeRule, taken Instant) {
 	}
 }
 
-// NoteRight notes a run in which a master was right, and reports whether that completes a good check.
+// NoteRight notes a run in which a master was right, and reports whether that completes a good check. A stop ends with
+// the check's last run, although a journal or a spool may deliver that much later.
 func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Part, now Instant) (good bool) {
 	taken, _ := run.Order.StartTimes()
 	if taken > s.Proofs[run.Serial].Taken {
@@ -180,33 +187,54 @@ func (s *ChallengeState) NoteRight(r *ChallengeRule, run *Part, now Instant) (go
 		return false
 	}
 	oldest := s.Proofs[run.Serial]
+	done := run.Order.Latest
 	for _, m := range r.Challenge.Masters {
-		if proof := s.Proofs[m.Serial]; proof.Taken < oldest.Taken {
+		proof := s.Proofs[m.Serial]
+		done = max(done, proof.Taken)
+		if proof.Taken < oldest.Taken {
 			oldest = proof
 		}
 	}
 	s.PreviousGood = s.LastGood
 	s.LastGood = oldest.Received
-	s.close(oldest.Taken, now)
+	s.close(oldest.Taken, min(done, now))
 	return true
 }
 
 // NoteWrong notes a run in which a master was wrong. The station is stopped from that run on. now is the wall
-// clock.
-func (s *ChallengeState) NoteWrong(run *Part, why string, now time.Time) {
+// clock, and station has the station's states with all recipes.
+func (s *ChallengeState) NoteWrong(run *Part, why string, now time.Time, station []ChallengeState) {
 	if !s.FailedStop.Open() {
 		s.Failure = run.Serial + ": " + why
-		s.Suspect = SuspectRange{From: s.Began, To: now}
-		// A run that is recorded late may be older than the last good check.
-		for _, good := range [...]time.Time{s.PreviousGood, s.LastGood} {
-			if !good.IsZero() && !good.After(run.First) {
-				s.Suspect.From = good
-			}
+		// The fault may be the recipe's or the station's, so the earlier of their last good checks counts.
+		s.Suspect = SuspectRange{From: trustedUntil(run.First, *s), To: now}
+		if from := trustedUntil(run.First, station...); from.Before(s.Suspect.From) {
+			s.Suspect.From = from
 		}
 	}
 	s.Failed = max(s.Failed, run.Order.Latest)
 	s.FailedStop.begin(run.Order.Start)
 	s.Proofs = nil
+}
+
+// trustedUntil returns the last good check of any of the states before a run, or else when the first of them began. A
+// run that is recorded late may be older than a state's last good check.
+func trustedUntil(run time.Time, states ...ChallengeState) (last time.Time) {
+	began := run
+	for _, s := range states {
+		if s.Began.Before(began) {
+			began = s.Began
+		}
+		for _, good := range [...]time.Time{s.PreviousGood, s.LastGood} {
+			if good.After(last) && !good.After(run) {
+				last = good
+			}
+		}
+	}
+	if last.IsZero() {
+		return began
+	}
+	return last
 }
 
 // Waive ends the stops without a good check. The next check is due as if there had been one now.
@@ -221,16 +249,19 @@ func (s *ChallengeState) close(checked, now Instant) {
 
 func (s *ChallengeState) endOverdue(now Instant) {
 	s.Unchecked = 0
+	s.GraceUsed = false
 	s.Overdue = false
 	s.OverdueStop.end(now)
 }
 
 // NoteChangeover notes the station's new job order. A recipe that no longer runs there is not overdue, but a failed
-// check stays.
+// check stays. So does a grace that is used up, or two job orders would replace a check.
 func (s *ChallengeState) NoteChangeover(o JobOrder, now Instant) {
 	s.Changeover = now
 	if o.Contradicts(s.Recipe) {
+		usedUp := s.GraceUsed
 		s.endOverdue(now)
+		s.GraceUsed = usedUp
 	}
 }
 
@@ -321,7 +352,9 @@ func (s *ChallengeState) Status(r *ChallengeRule, now Instant) ChallengeStatus {
 		status.Phase = PhaseOverdue
 	case status.Cause != "":
 		status.Phase = PhaseDue
-		status.GraceLeft = max(r.Challenge.Grace-now.Sub(cmp.Or(s.Unchecked, now)), 0)
+		if !s.GraceUsed {
+			status.GraceLeft = max(r.Challenge.Grace-now.Sub(cmp.Or(s.Unchecked, now)), 0)
+		}
 	case r != nil && r.Challenge.Every > 0:
 		status.DueIn = s.Checked.Add(r.Challenge.Every).Sub(now)
 	}

@@ -68,7 +68,7 @@ func (c *Coordinator) commit(
 			Key:       frame.Key,
 			Received:  received,
 			Verdict:   effect.Verdict,
-			SpotCheck: j.SpotCheck,
+			SpotCheck: j.SpotCheck || master,
 			Simulated: frame.Simulated,
 			Info:      info,
 			Data:      f.image,

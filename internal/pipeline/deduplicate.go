@@ -20,7 +20,7 @@ func (c *Coordinator) answerFromRecord(f *inFlightFrame, rec inspection.Result) 
 				Key:       rec.Frame.Key,
 				Received:  rec.Received,
 				Verdict:   rec.Effective.Verdict,
-				SpotCheck: rec.Primary().SpotCheck,
+				SpotCheck: rec.Primary().SpotCheck || rec.Master,
 				Simulated: rec.Frame.Simulated,
 				Info:      rec.Image,
 				Data:      f.image,

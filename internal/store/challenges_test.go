@@ -247,6 +247,7 @@ func TestMastersAreNoProducts(t *testing.T) {
 		"results that await review": {"SELECT sum(open) FROM results", 0},
 		"parts in the yield":        {"SELECT sum(pass + fail) FROM stats_parts", 1},
 		"defects in the statistics": {"SELECT coalesce(sum(undecided), 0) FROM stats_defects", 0},
+		"images that go first":      {"SELECT count(*) FROM results WHERE base_rank = 0", 1},
 		"runs that were right":      {"SELECT count(*) FROM challenge_events WHERE kind = 'right'", 4},
 	} {
 		if got, err := c.s.NumberForTest(t.Context(), tc.query); got != tc.want || err != nil {
@@ -354,5 +355,57 @@ func TestOnlyAWaiverEndsAFailedCheckWithoutMasters(t *testing.T) {
 	}
 	if err := c.s.WaiveChallenges(t.Context(), w); !errors.Is(err, inspection.ErrRefused) {
 		t.Errorf("a station that runs: got %v, want ErrRefused", err)
+	}
+}
+
+// takenAt dates an entry that a spool or a journal delivers late.
+func takenAt(at inspection.Instant) func(*inspection.Entry) {
+	return func(e *inspection.Entry) {
+		e.At = inspection.CaptureTime{Earliest: at, Taken: at, Latest: at, Received: at}
+	}
+}
+
+func TestAStopEndsWithItsCheckAndNotWithItsRecord(t *testing.T) {
+	c := newCheckedStation(t, "every: 8h")
+	past := c.s.Now().Add(-time.Hour)
+	minute := func(n time.Duration) func(*inspection.Entry) { return takenAt(past.Add(n * time.Minute)) }
+	c.inspect("BAD", inspection.Pass, minute(0))
+	c.inspect("BAD", inspection.Fail, minute(1))
+	c.inspect("OK", inspection.Pass, minute(3))
+	c.inspect("during", inspection.Pass, minute(2))
+	c.inspect("after", inspection.Pass, minute(4))
+	c.wantRefusal("during", inspection.RefusalStopped)
+	c.wantRefusal("after", "")
+}
+
+func TestAProductFromBeforeTheChallengeUsesNoGrace(t *testing.T) {
+	c := newCheckedStation(t, "every: 8h, overdue: stop")
+	c.inspect("spooled", inspection.Pass, takenAt(c.s.Now().Add(-time.Hour)))
+	c.inspect("live", inspection.Pass)
+	c.wantRefusal("live", "")
+}
+
+func TestJobOrdersDoNotRenewAGraceThatIsUsedUp(t *testing.T) {
+	c := newCheckedStation(t, "every: 8h, overdue: stop")
+	c.inspect("first", inspection.Pass, takenAt(c.s.Now()))
+	c.inspect("late", inspection.Pass, takenAt(c.s.Now().Add(time.Hour)))
+	key := storetest.Key(1)
+	for _, name := range []string{"other", "board"} {
+		_, err := c.s.AddJobOrder(t.Context(), inspection.JobOrder{Line: key.Line, Station: key.Station, Recipe: name})
+		noError(t, err)
+	}
+	c.want(inspection.PhaseDue, false)
+	c.inspect("next", inspection.Pass)
+	c.want(inspection.PhaseOverdue, true)
+	c.goodCheck()
+}
+
+func TestAFailedFirstCheckDoubtsThePartsOfThePreviousRecipe(t *testing.T) {
+	hour := func(h int) time.Time { return time.Date(2026, 1, 1, h, 0, 0, 0, time.UTC) }
+	previous := inspection.ChallengeState{Began: hour(1), LastGood: hour(6)}
+	s := inspection.ChallengeState{Began: hour(10)}
+	s.NoteWrong(&inspection.Part{First: hour(10)}, "PASS", hour(11), []inspection.ChallengeState{previous, s})
+	if !s.Suspect.From.Equal(hour(6)) {
+		t.Errorf("got %+v, want the parts since the station's last good check", s.Suspect)
 	}
 }

@@ -109,6 +109,16 @@ func (s *checkSet) state(at challengeStation, recipe string, received time.Time)
 	return c
 }
 
+// at returns copies of a station's states.
+func (s *checkSet) at(at challengeStation) (states []inspection.ChallengeState) {
+	for _, c := range s.states {
+		if c.Line == at.line && c.Station == at.name {
+			states = append(states, c.ChallengeState)
+		}
+	}
+	return states
+}
+
 // flushChecks applies the notes in their order.
 func (t *tx) flushChecks() error {
 	notes := t.checks.notes
@@ -149,10 +159,8 @@ func (t *tx) checkProduct(set *checkSet, note checkNote) error {
 		}
 	}
 	why := ""
-	for _, c := range set.states {
-		if c.Line == f.Key.Line && c.Station == f.Key.Station {
-			why = cmp.Or(why, c.Refuses(f.Recipe, note.taken))
-		}
+	for _, c := range set.at(note.at) {
+		why = cmp.Or(why, c.Refuses(f.Recipe, note.taken))
 	}
 	if why == "" {
 		return nil
@@ -186,7 +194,7 @@ func (t *tx) checkMaster(set *checkSet, note checkNote) error {
 	c := set.state(note.at, p.Recipe, p.First)
 	good := e.Kind == inspection.ChallengeRight && c.NoteRight(rule, &p.Part, t.w.timeline.now())
 	if e.Kind == inspection.ChallengeWrong {
-		c.NoteWrong(&p.Part, e.Detail, t.w.wall().UTC().Truncate(time.Microsecond))
+		c.NoteWrong(&p.Part, e.Detail, t.w.wall().UTC().Truncate(time.Microsecond), set.at(note.at))
 		e.Suspect = c.Suspect // a further wrong run of a stopped station adds no part
 	}
 	if err := t.addChallengeEvent(e); err != nil {

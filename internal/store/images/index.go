@@ -80,10 +80,10 @@ type Rank int
 
 // The ranks, as the database computes them.
 const (
-	RankPass Rank = iota // PASS and simulated
-	RankBulk             // decided only in bulk, or a spot check that waits
-	RankUnreviewed
-	RankReviewed // whatever the verdict: these are training data
+	RankPass       Rank = iota // PASS and simulated
+	RankBulk                   // decided only in bulk, or a spot check that waits
+	RankUnreviewed             // and masters, whatever their verdict
+	RankReviewed               // whatever the verdict: these are training data
 )
 
 // Amount is a number of images and their bytes.

@@ -103,7 +103,7 @@ type Pending struct {
 	Key       inspection.FrameKey
 	Received  time.Time // wall clock, as in the result
 	Verdict   inspection.Verdict
-	SpotCheck bool // it passed, and an operator will look at it
+	SpotCheck bool // it passed, and an operator will look at it, or it shows a master
 	Simulated bool
 	Info      inspection.ImageInfo // Size and XXH128 are what the bytes must have
 	Data      *inspection.Buffer

@@ -60,7 +60,8 @@ CREATE TABLE results (
     reviewed          BIGINT NOT NULL DEFAULT 0 CHECK (reviewed IN (0, 1)),
     labelled          BIGINT NOT NULL DEFAULT 0,
     base_rank         BIGINT GENERATED ALWAYS AS (
-        CASE WHEN simulated = 1 THEN 0 WHEN effective_verdict = 'PASS' THEN open WHEN reviewed = 1 THEN 1 ELSE 2 END
+        CASE WHEN simulated = 1 THEN 0 WHEN master = 1 THEN 2 WHEN effective_verdict = 'PASS' THEN open
+            WHEN reviewed = 1 THEN 1 ELSE 2 END
     ) STORED,
     CHECK (revision >= n),
     CHECK (image_state <> 'kept' OR (image_ref <> '' AND image_sha256 <> ''))

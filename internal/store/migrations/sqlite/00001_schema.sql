@@ -66,7 +66,8 @@ CREATE TABLE results (
     labelled          INTEGER NOT NULL DEFAULT 0, -- its image is training data, or is on hold
     -- The eviction rank of an image that is not labelled; see images.Rank. An open PASS is a spot check.
     base_rank         INTEGER GENERATED ALWAYS AS (
-        CASE WHEN simulated = 1 THEN 0 WHEN effective_verdict = 'PASS' THEN open WHEN reviewed = 1 THEN 1 ELSE 2 END
+        CASE WHEN simulated = 1 THEN 0 WHEN master = 1 THEN 2 WHEN effective_verdict = 'PASS' THEN open
+            WHEN reviewed = 1 THEN 1 ELSE 2 END
     ) VIRTUAL,
     changed           INTEGER GENERATED ALWAYS AS (revision <> n) VIRTUAL CHECK (revision >= n),
     CHECK (image_state <> 'kept' OR (image_ref <> '' AND image_sha256 <> ''))
