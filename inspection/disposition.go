@@ -85,6 +85,12 @@ func (d Disposition) Validate() error {
 			d.Kind,
 			d.Of,
 		)
+	}
+	return d.validateBox()
+}
+
+func (d Disposition) validateBox() error {
+	switch {
 	case d.Box == Box{}:
 		return nil
 	case d.Kind != Escape:

@@ -266,7 +266,8 @@ func (r *runner) lead(ctx context.Context, p store.RunningReplay) error {
 	if err := r.deps.Store.LeadReplay(ctx, p.ID, r.deps.Node, r.limits.lease); err != nil {
 		return err
 	}
-	defer r.keepLeading(ctx, p.ID)()
+	stop := r.keepLeading(ctx, p.ID)
+	defer stop()
 	switch {
 	case p.Listed:
 		return r.writeReport(ctx, p.Replay, "")

@@ -38,7 +38,8 @@ func fixFilter(q inspection.Query, r inspection.Replay) (*inspection.Query, erro
 
 // addItems gives a new replay its images.
 func (s *Service) addItems(ctx context.Context, id string, items []inspection.TestItem) error {
-	defer s.keepLeading(ctx, id)()
+	stop := s.keepLeading(ctx, id)
+	defer stop()
 	for total := 0; ; total += pageSize {
 		var page []inspection.ReplayImage
 		for _, it := range items[total:min(total+pageSize, len(items))] {

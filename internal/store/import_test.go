@@ -76,6 +76,9 @@ func fillEveryTable(t *testing.T) string {
 	noError(t, s.ListInScope(ctx, page, []store.Listing{{Result: &page.Results[0], Judgement: fail.Judgement}}))
 	noError(t, s.CreateReplay(ctx, inspection.Replay{ID: "r", Started: time.Now()}, "a", time.Second))
 	noError(t, s.AddReplayImages(ctx, "r", 0, []inspection.ReplayImage{{State: inspection.ReplayOpen}}, ""))
+	draft := inspection.NewDraft([]inspection.DraftRecipe{{Name: "board", Digest: "digest"}}, nil)
+	draft.Author = "ann"
+	succeeds(s.SaveDraft(ctx, draft))
 	succeeds(s.Consumer(ctx, "mes"))
 	succeeds(s.PutTestImage(ctx, []byte("image"), time.Hour))
 	noError(t, s.SaveLearningReport(ctx, inspection.ModelRef{Digest: "digest"}, inspection.LearningReport{}))

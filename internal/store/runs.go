@@ -80,7 +80,7 @@ func (t *tx) runOf(m frameInfo) (to placement, err error) {
 			to.part = nil
 		}
 	} else if i := slices.IndexFunc(to.others, func(r *partRow) bool {
-		return r.Order.Includes(m.at.Taken) && r.Master == fresh.Master && (!r.Master || r.continuesMaster(m))
+		return r.acceptsByTime(m, fresh.Master)
 	}); i >= 0 {
 		to.part = to.others[i]
 	}
@@ -90,6 +90,11 @@ func (t *tx) runOf(m frameInfo) (to placement, err error) {
 		return to, err
 	}
 	return t.placeCopy(m, original, to.others)
+}
+
+// acceptsByTime reports whether a frame of the run's serial that has no run id belongs to it.
+func (p *partRow) acceptsByTime(m frameInfo, ofMaster bool) bool {
+	return p.Order.Includes(m.at.Taken) && p.Master == ofMaster && (!p.Master || p.continuesMaster(m))
 }
 
 // accepts reports whether a frame with the run's id belongs to it. Cameras use their ids again.

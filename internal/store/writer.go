@@ -173,7 +173,7 @@ func (w *writer) transactFirst(ctx context.Context, prefetch func(t *tx), fn fun
 	}
 	var challenges *challengeView
 	if t.checks.changed {
-		if challenges, err = w.challenges.Load().reread(t.ctx, t); err != nil {
+		if challenges, err = w.challenges.Load().reread(context.WithoutCancel(ctx), t); err != nil {
 			return classify(err)
 		}
 	}

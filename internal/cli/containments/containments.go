@@ -44,9 +44,9 @@ func Command(a *cli.App) *cobra.Command {
 				return c.GetContainment(ctx, &assayv1.GetContainmentRequest{Id: args[0]})
 			}
 			if all {
-				return run(a, cmd, "show containment", allItems, get)
+				return run(cmd.Context(), a, "show containment", allItems, get)
 			}
-			return run(a, cmd, "show containment", shownItems, get)
+			return run(cmd.Context(), a, "show containment", shownItems, get)
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "list every frame, not only the last ones")
@@ -85,7 +85,7 @@ func holdCommand(a *cli.App) *cobra.Command {
 
 // Hold makes and prints the dry run of a containment of all parts in a scope.
 func Hold(a *cli.App, cmd *cobra.Command, scope *assayv1.ContainmentScope) error {
-	return plan(a, cmd, &assayv1.CreateContainmentRequest{Scope: scope, By: cli.CurrentUser()})
+	return plan(cmd.Context(), a, &assayv1.CreateContainmentRequest{Scope: scope, By: cli.CurrentUser()})
 }
 
 // HoldAndApply is Hold, and then holds the parts of that dry run.
@@ -93,11 +93,17 @@ func HoldAndApply(a *cli.App, cmd *cobra.Command, scope *assayv1.ContainmentScop
 	req := &assayv1.ApplyContainmentRequest{Reason: reason, By: cli.CurrentUser()}
 	quiet := *a
 	quiet.Out = io.Discard
-	err := run(&quiet, cmd, "dry run", shownItems, func(ctx context.Context, c client) (*assayv1.Containment, error) {
-		planned, err := c.CreateContainment(ctx, &assayv1.CreateContainmentRequest{Scope: scope, By: req.GetBy()})
-		req.Id = planned.GetId()
-		return planned, err
-	})
+	err := run(
+		cmd.Context(),
+		&quiet,
+		"dry run",
+		shownItems,
+		func(ctx context.Context, c client) (*assayv1.Containment, error) {
+			planned, err := c.CreateContainment(ctx, &assayv1.CreateContainmentRequest{Scope: scope, By: req.GetBy()})
+			req.Id = planned.GetId()
+			return planned, err
+		},
+	)
 	if err != nil {
 		return err
 	}
@@ -107,12 +113,12 @@ func HoldAndApply(a *cli.App, cmd *cobra.Command, scope *assayv1.ContainmentScop
 }
 
 // Plan makes and prints the dry run of a containment from replays.
-func Plan(a *cli.App, cmd *cobra.Command, replays []string, by string) error {
-	return plan(a, cmd, &assayv1.CreateContainmentRequest{ReplayIds: replays, By: by})
+func Plan(ctx context.Context, a *cli.App, replays []string, by string) error {
+	return plan(ctx, a, &assayv1.CreateContainmentRequest{ReplayIds: replays, By: by})
 }
 
-func plan(a *cli.App, cmd *cobra.Command, req *assayv1.CreateContainmentRequest) error {
-	return run(a, cmd, "dry run", shownItems, func(ctx context.Context, c client) (*assayv1.Containment, error) {
+func plan(ctx context.Context, a *cli.App, req *assayv1.CreateContainmentRequest) error {
+	return run(ctx, a, "dry run", shownItems, func(ctx context.Context, c client) (*assayv1.Containment, error) {
 		return c.CreateContainment(ctx, req)
 	})
 }
@@ -169,19 +175,19 @@ func decide(a *cli.App, cmd *cobra.Command, reason string, first call) error {
 	if reason == "" {
 		return fmt.Errorf("%w: --reason is missing: say why", usage.Err)
 	}
-	return run(a, cmd, cmd.Name()+" containment", 0, first)
+	return run(cmd.Context(), a, cmd.Name()+" containment", 0, first)
 }
 
 // run makes a call, waits until the nodes have finished, and prints the containment with some frames of each kind.
-func run(a *cli.App, cmd *cobra.Command, action string, items int, first call) error {
+func run(ctx context.Context, a *cli.App, action string, items int, first call) error {
 	conn, err := a.Dial()
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	c, err := await(cmd.Context(), conn, first)
+	c, err := await(ctx, conn, first)
 	if err == nil {
-		err = show(cmd.Context(), a, assayv1.NewContainmentServiceClient(conn), c, items)
+		err = show(ctx, a, assayv1.NewContainmentServiceClient(conn), c, items)
 	}
 	if err != nil {
 		return a.WrapError(action, err)

@@ -41,5 +41,5 @@ func planContainment(ctx context.Context, s *session) error {
 				r.GetDraftId())
 		}
 	}
-	return containments.Plan(s.app, s.cmd, ids, s.request.GetBy())
+	return containments.Plan(ctx, s.app, ids, s.request.GetBy())
 }

@@ -40,7 +40,6 @@ func modes() []mode {
 // session is one run of the command.
 type session struct {
 	app    *cli.App
-	cmd    *cobra.Command
 	conn   *grpc.ClientConn
 	client assayv1.ReplayServiceClient
 	// request is what the command line asks for. Its filter is nil without a flag that selects frames.
@@ -132,7 +131,6 @@ func (s *session) with(cmd *cobra.Command, run func(context.Context) error) (err
 		return err
 	}
 	defer s.conn.Close()
-	s.cmd = cmd
 	s.client = assayv1.NewReplayServiceClient(s.conn)
 	return run(cmd.Context())
 }
