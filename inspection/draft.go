@@ -162,6 +162,7 @@ type Approval struct {
 type Consent struct {
 	Reports    []string // the ids of the replays that it rests on
 	Overridden []string // the objections that were overridden
+	Unchecked  []string // names the confirmed defects whose images are gone, by recipe
 }
 
 // String describes the consent for the audit log. It is empty if the gate had nothing to check.
@@ -172,6 +173,9 @@ func (c Consent) String() string {
 	}
 	for _, objection := range c.Overridden {
 		parts = append(parts, "overridden: "+objection)
+	}
+	for _, gap := range c.Unchecked {
+		parts = append(parts, "not checked: "+gap)
 	}
 	return strings.Join(parts, "; ")
 }

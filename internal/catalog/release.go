@@ -35,11 +35,12 @@ type release struct {
 	peer string // the requester's network address
 	// undoes is when the change began that a rollback undoes; nil: it is no rollback to the previous state.
 	undoes *inspection.Instant
+	// redoes says that the undone change was a rollback. What comes back was withdrawn, perhaps for an escape.
+	redoes bool
 	// waits may be nil. It is called before a replay is waited for, and after the commit.
 	waits func()
 
 	turn     *turn // may be nil at first
-	warming  bool  // switchTo has begun
 	stored   bool
 	bases    map[string]inspection.Activation // by model: the activation that it replaces
 	warnings map[string]string                // by model, see inspection.Activation
@@ -239,8 +240,22 @@ func (c *Catalog) prepareDraft(ctx context.Context, r *release, trials []inspect
 	return all, nil
 }
 
-// consult asks the gate about the trials that change something and are no mere return to the previous state. If the
-// gate has anything to check, the draft is stored first, so that all nodes can replay it.
+// toCheck returns the trials that change something and are no mere return to the previous state. Undoing a rollback
+// needs no report either, but it must not pass a confirmed defect.
+func (c *Catalog) toCheck(r *release, trials []inspection.Trial) (checked []inspection.Trial) {
+	for _, t := range trials {
+		returns := r.undoes != nil && c.restores(t, *r.undoes)
+		if returns {
+			t.Rule = nil
+		}
+		if !t.Draft.Same(t.Active) && (!returns || r.redoes) {
+			checked = append(checked, t)
+		}
+	}
+	return checked
+}
+
+// consult asks the gate. If that has anything to check, the draft is stored first, so that all nodes can replay it.
 func (c *Catalog) consult(
 	ctx context.Context,
 	r *release,
@@ -249,16 +264,12 @@ func (c *Catalog) consult(
 	if c.gate == nil {
 		return none, nil
 	}
-	trials = slices.DeleteFunc(slices.Clone(trials), func(t inspection.Trial) bool {
-		return t.Draft.Same(t.Active) || r.undoes != nil && c.restores(t, *r.undoes)
-	})
+	trials = c.toCheck(r, trials)
 	if applies, err := c.gate.Applies(ctx, trials); err != nil || !applies {
 		return none, err
 	}
 	r.beginWaiting()
-	if !r.warming { // a rollback must not wait for this replay
-		r.turn.end()
-	}
+	r.turn.end() // a rollback must not wait for this replay
 	stored, err := c.keep(ctx, r)
 	if err != nil {
 		return none, err
@@ -266,7 +277,7 @@ func (c *Catalog) consult(
 	consent, err := c.gate.Check(ctx, stored, trials, r.Approval)
 	if held, ok := errors.AsType[*inspection.HeldError](err); ok {
 		c.log.Warn("a change is kept as a draft", "draft", stored.ID, "by", r.By, "error", held.Why())
-		err = cmp.Or(c.store.HoldDraft(ctx, stored.ID, held.Why()), err)
+		err = cmp.Or(c.store.HoldDraft(ctx, held), err)
 	}
 	return consent, err
 }
@@ -296,7 +307,6 @@ func (c *Catalog) switchTo(ctx context.Context, r *release) (added []inspection.
 			return nil, err
 		}
 		defer r.turn.end()
-		r.warming = true
 		warm, err = v.warmAll(ctx, r)
 		defer func() {
 			for _, ref := range warm {
@@ -334,6 +344,9 @@ func (c *Catalog) commit(ctx context.Context, r *release, warm []inspection.Mode
 		return nil, err
 	}
 	if v := c.versions; len(r.draft.Models) > 0 {
+		if err := r.turn.take(ctx, v); err != nil {
+			return nil, err
+		}
 		done, err := c.lockSwitch(ctx)
 		if err != nil {
 			return nil, err
@@ -349,6 +362,9 @@ func (c *Catalog) commit(ctx context.Context, r *release, warm []inspection.Mode
 	}
 	if len(changes) == 0 {
 		return nil, nil
+	}
+	for _, gap := range consent.Unchecked {
+		c.log.Warn("a change is not checked on all confirmed defects", "draft", r.draft.ID, "reason", gap)
 	}
 	for i := range changes {
 		changes[i].Draft = r.draft.ID

@@ -15,12 +15,13 @@ import (
 type fakeGate struct {
 	mu      sync.Mutex
 	checked []inspection.Trial
+	defects bool                             // the recipe has confirmed defects, so it holds a change without a rule too
 	during  func(ctx context.Context, n int) // n counts the checks from 1; may be nil
 }
 
 func (g *fakeGate) Applies(_ context.Context, trials []inspection.Trial) (bool, error) {
 	for _, t := range trials {
-		if t.Rule != nil {
+		if t.Rule != nil || g.defects {
 			return true, nil
 		}
 	}
@@ -206,6 +207,41 @@ func TestChangeBetweenCheckAndCommitIsCheckedToo(t *testing.T) {
 	if last := s.gate.checked[s.gate.checks()-1]; last.Draft.Model.Version != "2" {
 		t.Errorf("the revision was last checked with %v, and judges with version 2", last.Draft.Model)
 	}
+}
+
+func TestSecondRollbackIsCheckedOnConfirmedDefects(t *testing.T) {
+	for name, back := range map[string]func(s gated) error{
+		"recipe": func(s gated) error { return s.rollBack(0) },
+		"model": func(s gated) error {
+			_, err := s.Rollback(s.t.Context(), toTwo)
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newGated(t)
+			s.start()
+			s.must(s.activate(true))
+			s.gate.defects = true
+			s.must(back(s))
+			if _, held := errors.AsType[*inspection.HeldError](back(s)); !held {
+				t.Fatal("what was withdrawn came back unchecked")
+			}
+			if rule := s.gate.checked[s.gate.checks()-1].Rule; rule != nil {
+				t.Errorf("got the rule %v, and a rollback needs no report", rule)
+			}
+		})
+	}
+}
+
+func TestNoReplayHoldsUpARollback(t *testing.T) {
+	s := newGated(t)
+	s.start()
+	s.gate.during = func(_ context.Context, n int) {
+		if len(s.activating) > 0 {
+			t.Errorf("check %d keeps other activations waiting", n)
+		}
+	}
+	s.must(s.activate(true))
 }
 
 func TestFileEditBecomesADraftOnce(t *testing.T) {

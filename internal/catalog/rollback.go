@@ -12,6 +12,7 @@ import (
 // thresholds that came with a version do not suit the previous one.
 func (c *Catalog) undo(r *release, undone inspection.Revision) error {
 	r.undoes = &undone.Since
+	r.redoes = undone.Rollback
 	recipes := r.draft.Recipes
 	models := r.draft.Models
 	active := slices.Concat(

@@ -1,7 +1,6 @@
 package release
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,12 +12,8 @@ import (
 	"github.com/assay-vision/assay/internal/replay"
 )
 
-const (
-	// maxReports is how many of the latest reports on one content are read.
-	maxReports = 1000
-	// maxNamed is how many lost defects an objection names.
-	maxNamed = 5
-)
+// maxReports is how many of a recipe's latest reports are read.
+const maxReports = 1000
 
 // check collects what speaks against one release.
 type check struct {
@@ -28,36 +23,42 @@ type check struct {
 
 	objections []objection
 	reports    []string // the ids of those that were used
+	unchecked  []string // see inspection.Consent
 	lost       int
 
 	// Of the trial that is being checked:
 	request inspection.ReplayRequest // without a source
-	done    []inspection.Replay      // of its draft side, the latest first
+	ownRead inspection.Replay        // the report on the own set that the rule has read; may be zero
+	done    []inspection.Replay      // of its recipe, the latest first
 }
 
 func (c *check) object(k kind, format string, args ...any) {
-	text := fmt.Sprintf("recipe %s ", c.request.Recipe()) + fmt.Sprintf(format, args...)
+	text := c.about(format, args...)
 	c.objections = append(c.objections, objection{k, text, text})
+}
+
+func (c *check) about(format string, args ...any) string {
+	return fmt.Sprintf("recipe %s ", c.request.Recipe()) + fmt.Sprintf(format, args...)
 }
 
 func (c *check) trial(ctx context.Context, t inspection.Trial) (err error) {
 	c.request = replay.RequestFor(c.draft.ID, t)
 	c.request.Purpose = inspection.ReplayForRelease
 	c.request.By = c.approval.By
+	c.ownRead = inspection.Replay{}
 	if t.Rule != nil && c.approval.Unattended {
 		c.object(needsReport, "has a release rule, so a person must release the change")
 		return nil
 	}
 	c.done, err = c.replays.List(ctx, inspection.ReplayQuery{
-		Recipe:   c.request.Recipe(),
-		DraftKey: c.request.Draft.Key(),
-		State:    inspection.ReplayDone,
-		Limit:    maxReports,
+		Recipe: c.request.Recipe(),
+		State:  inspection.ReplayDone,
+		Limit:  maxReports,
 	})
 	if err != nil {
 		return err
 	}
-	own, _, err := c.sets.Items(ctx, c.request.Recipe())
+	own, items, err := c.sets.Items(ctx, c.request.Recipe())
 	if err != nil {
 		return err
 	}
@@ -78,7 +79,7 @@ func (c *check) trial(ctx context.Context, t inspection.Trial) (err error) {
 			return err
 		}
 	}
-	return c.confirmedDefects(ctx, own)
+	return c.confirmedDefects(ctx, own, items, t.Rule)
 }
 
 // approver demands two identities that credentials prove. A stated name proves nothing.
@@ -91,16 +92,27 @@ func (c *check) approver(ctx context.Context) {
 	}
 }
 
-// replayedSets returns the test sets that count for the rule: each on which somebody has replayed this content, so
-// that an easy set cannot outvote another, and then also the recipe's own.
+// replayedSets returns the test sets that count for the rule, or none if nobody has replayed this content on one. An
+// easy set must not outvote another, and a changed comment must not shake one off. So each counts on which this content
+// was replayed, or any change of what is active now; and so does the recipe's own.
 func (c *check) replayedSets(ctx context.Context, own inspection.TestSet) (sets []inspection.TestSet, _ error) {
 	var names []string
+	replayed := false
+	active := c.request.Baseline.Key()
 	for _, r := range c.done {
-		if r.TestSet != "" && r.Only == "" {
+		if r.TestSet == "" || r.Only != "" {
+			continue
+		}
+		same := r.Draft.Key() == c.request.Draft.Key()
+		replayed = replayed || same
+		if same || r.Baseline.Key() == active && r.Draft.Key() != active {
 			names = append(names, r.TestSet)
 		}
 	}
-	if len(names) > 0 && own.Defective() > 0 {
+	if !replayed {
+		return nil, nil
+	}
+	if own.Defective() > 0 {
 		names = append(names, own.Name)
 	}
 	slices.Sort(names)
@@ -117,7 +129,8 @@ func (c *check) replayedSets(ctx context.Context, own inspection.TestSet) (sets 
 	return sets, nil
 }
 
-// rule compares a current report on each set with the limits.
+// rule compares a current report on each set with the limits. If all escapes on the own set are lost defects, it leaves
+// them to confirmedDefects, which names them.
 func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []inspection.TestSet) error {
 	var defective, good int
 	for _, set := range sets {
@@ -125,10 +138,18 @@ func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []i
 		if err != nil || r.Report == nil {
 			return err
 		}
+		if set.Own() {
+			c.ownRead = r
+		}
 		all := r.Report.All
-		// An image that is gone, or was refused, does not show that its defect is found.
-		unproven := max(set.Defective()-all.Defective, 0) + all.Draft.Refused
-		if missed := all.Draft.Escapes.Count + unproven; missed > rule.MaxEscapes {
+		refused, err := c.newlyRefused(ctx, r)
+		if err != nil {
+			return err
+		}
+		// An image that is gone, or that the change refuses, does not show that its defect is found.
+		unproven := max(set.Defective()-all.Defective, 0) + refused
+		missed := all.Draft.Escapes.Count + unproven
+		if onlyLost := set.Own() && missed == r.Report.Lost; missed > rule.MaxEscapes && !onlyLost {
 			note := ""
 			if unproven > 0 {
 				note = fmt.Sprintf(" (%d of them have no image that it can judge)", unproven)
@@ -152,7 +173,7 @@ func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []i
 		if r.Report.Unjudged > 0 {
 			c.object(failsRule, "needs a complete report, and %s could not judge %d images", r.ID, r.Report.Unjudged)
 		}
-		defective += all.Defective
+		defective += all.Defective - all.Draft.Refused
 		good += calls.Of
 	}
 	if defective == 0 {
@@ -164,50 +185,21 @@ func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []i
 	return nil
 }
 
-// confirmedDefects objects if the change passes a defect of the own set that the active revision calls.
-func (c *check) confirmedDefects(ctx context.Context, own inspection.TestSet) error {
-	if own.Defective() == 0 {
-		return nil
+// newlyRefused counts the defective images that the change refuses, but not those that are refused now too: a line has
+// dark and blurred frames, and operators reject their parts.
+func (c *check) newlyRefused(ctx context.Context, r inspection.Replay) (n int, _ error) {
+	if r.Report.All.Draft.Refused == 0 {
+		return 0, nil
 	}
-	r, err := c.report(ctx, own, inspection.TruthDefective, passesDefects)
-	if err != nil || r.Report == nil || r.Report.Lost+r.Report.Unjudged == 0 {
-		return err
-	}
-	var lost []string
-	unjudged := 0
 	for im, err := range c.replays.Images(ctx, r.ID) {
-		switch {
-		case err != nil:
-			return err
-		case im.Lost():
-			lost = append(lost, cmp.Or(im.Serial, im.Name()))
-		case im.Truth == inspection.TruthDefective && im.Draft == nil && im.State == inspection.ReplayUnjudged:
-			unjudged++
+		if err != nil {
+			return 0, err
+		}
+		if im.Truth == inspection.TruthDefective && refuses(im.Draft) && !refuses(im.Baseline) {
+			n++
 		}
 	}
-	if n := len(lost); n > 0 {
-		c.lost += n
-		if n > maxNamed {
-			lost = append(lost[:maxNamed], "...")
-		}
-		noun := "defects"
-		if n == 1 {
-			noun = "defect"
-		}
-		what := fmt.Sprintf("recipe %s would pass %d confirmed %s", c.request.Recipe(), n, noun)
-		see := fmt.Sprintf(", see 'assay replay show %s'", r.ID)
-		named := fmt.Sprintf("%s (%s)%s", what, strings.Join(lost, ", "), see)
-		c.objections = append(c.objections, objection{passesDefects, named, what + see})
-	}
-	if unjudged > 0 {
-		c.object(
-			passesDefects,
-			"could not judge %d of its confirmed defects, see 'assay replay show %s'",
-			unjudged,
-			r.ID,
-		)
-	}
-	return nil
+	return n, nil
 }
 
 // report returns a current report on the items of a set with a truth, or on all. It replays them if the set or the
@@ -223,9 +215,10 @@ func (c *check) report(
 		if only == inspection.TruthDefective {
 			current = (r.Only == "" || r.Only == only) && r.DefectDigest == set.DefectDigest
 		}
-		// What could not be judged may be now.
-		return current && r.TestSet == set.Name && r.Baseline.Key() == c.request.Baseline.Key() &&
-			r.Report.Unjudged == 0
+		// What could not be judged may be now. But trying takes minutes, and an override accepts the gap.
+		complete := r.Report.Unjudged == 0 || c.approval.Override || slices.Contains(c.reports, r.ID)
+		return current && complete && r.TestSet == set.Name &&
+			r.Draft.Key() == c.request.Draft.Key() && r.Baseline.Key() == c.request.Baseline.Key()
 	})
 	if i >= 0 {
 		r = c.done[i]

@@ -93,6 +93,7 @@ func (g *Gate) Check(
 		}
 	}
 	consent.Reports = c.reports
+	consent.Unchecked = c.unchecked
 	return consent, nil
 }
 

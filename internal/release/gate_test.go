@@ -17,6 +17,21 @@ import (
 type outcome struct {
 	defects, escapes, lost, missing, unjudged int
 	good, falseCalls                          int
+	refused, blurred                          int // UNDETERMINED by the draft, and by both sides
+	dropped                                   int // called only at another place
+}
+
+var (
+	confirmed = inspection.Box{X2: 9, Y2: 9}
+	elsewhere = inspection.Box{X1: 20, X2: 29, Y2: 9}
+)
+
+func calling(boxes ...inspection.Box) *inspection.Judgement {
+	j := &inspection.Judgement{Verdict: inspection.Fail}
+	for _, b := range boxes {
+		j.Defects = append(j.Defects, inspection.Defect{Box: b, Called: true})
+	}
+	return j
 }
 
 // plant plays test sets and replays of the recipe cups.
@@ -34,10 +49,11 @@ func (p *plant) Items(_ context.Context, name string) (inspection.TestSet, []ins
 	}
 	return inspection.TestSet{
 		Name:         name,
+		Recipe:       "cups",
 		Counts:       map[inspection.TestKind]int{inspection.TestDefect: o.defects},
 		Digest:       fmt.Sprint(o.defects, o.good),
 		DefectDigest: fmt.Sprint(o.defects),
-	}, nil, nil
+	}, []inspection.TestItem{{ID: "item", Boxes: []inspection.Box{confirmed}}}, nil
 }
 
 func (p *plant) List(context.Context, inspection.ReplayQuery) ([]inspection.Replay, error) {
@@ -59,6 +75,7 @@ func (p *plant) Run(ctx context.Context, req inspection.ReplayRequest) (inspecti
 	o := p.sets[req.TestSet]
 	all := inspection.ReplayComparison{Defective: o.defects - o.missing - o.unjudged, Good: o.good}
 	all.Draft.Escapes.Count = o.escapes
+	all.Draft.Refused = o.refused + o.blurred
 	all.Draft.FalseCalls = inspection.Rate{Count: o.falseCalls, Of: o.good}
 	r.State = inspection.ReplayDone
 	r.Report = &inspection.ReplayReport{Lost: o.lost, Unjudged: o.unjudged, All: all, Unseen: all}
@@ -72,14 +89,23 @@ func (p *plant) Images(
 	...inspection.ReplayImageState,
 ) iter.Seq2[inspection.ReplayImage, error] {
 	return func(yield func(inspection.ReplayImage, error) bool) {
+		o := p.sets["cups"]
 		var all []inspection.ReplayImage
-		for i := range p.sets["cups"].lost {
-			pass := &inspection.Judgement{Verdict: inspection.Pass}
-			all = append(all, inspection.ReplayImage{Serial: fmt.Sprint("S-", i), Draft: pass})
+		add := func(n int, im inspection.ReplayImage) {
+			for range n {
+				im.Item = "item"
+				im.Serial = fmt.Sprint("S-", len(all))
+				all = append(all, im)
+			}
 		}
-		for range p.sets["cups"].unjudged {
-			all = append(all, inspection.ReplayImage{State: inspection.ReplayUnjudged})
-		}
+		refusal := &inspection.Judgement{Verdict: inspection.Undetermined}
+		add(o.lost, inspection.ReplayImage{Draft: &inspection.Judgement{Verdict: inspection.Pass}})
+		add(o.unjudged, inspection.ReplayImage{State: inspection.ReplayUnjudged})
+		add(o.missing, inspection.ReplayImage{State: inspection.ReplayMissing})
+		add(o.refused, inspection.ReplayImage{Baseline: calling(confirmed), Draft: refusal})
+		add(o.blurred, inspection.ReplayImage{Baseline: refusal, Draft: refusal})
+		add(o.dropped, inspection.ReplayImage{Baseline: calling(elsewhere, confirmed), Draft: calling(elsewhere)})
+		add(1, inspection.ReplayImage{Baseline: calling(elsewhere, confirmed), Draft: calling(confirmed)})
 		for _, im := range all {
 			if im.Truth = inspection.TruthDefective; !yield(im, nil) {
 				return
@@ -138,6 +164,11 @@ func TestGateObjects(t *testing.T) {
 		"no rule, an old escape":     {nil, sets{"cups": {defects: 3, escapes: 1}}, "", ""},
 		"no rule, new escapes":       {nil, sets{"cups": {defects: 3, lost: 2}}, "", "2 confirmed defects (S-0, S-1)"},
 		"no rule, a defect unjudged": {nil, sets{"cups": {defects: 3, unjudged: 1}}, "", "could not judge 1"},
+		"no rule, a refused image":   {nil, sets{"cups": {defects: 3, refused: 1}}, "", "no longer find 1"},
+		"no rule, another place":     {nil, sets{"cups": {defects: 3, dropped: 1}}, "", "(S-0) on a part without"},
+		"a refused image":            {strict, sets{"cups": {defects: 3, good: 9, refused: 1}}, "cups", "allows 0 escapes"},
+		"a blurred frame":            {strict, sets{"cups": {defects: 3, good: 9, blurred: 1}}, "cups", ""},
+		"only blurred frames":        {strict, sets{"cups": {defects: 3, good: 9, blurred: 3}}, "cups", "with defects"},
 		"no report":                  {strict, sets{"cups": clean}, "", "run 'assay replay d'"},
 		"at the limit":               {strict, sets{"cups": clean}, "cups", ""},
 		"false calls":                {strict, sets{"cups": {defects: 3, good: 19, falseCalls: 1}}, "cups", "5% false"},
@@ -181,6 +212,33 @@ func TestEscapeAfterTheReportCounts(t *testing.T) {
 	}
 }
 
+func TestChangedCommentShakesOffNoSet(t *testing.T) {
+	p := &plant{sets: map[string]outcome{"cups": clean, "cups:hard": {defects: 3, escapes: 1}}}
+	p.replay(t, "cups:hard", "cups")
+	p.replays[0].Draft.Recipe.Digest = "with another comment"
+	_, err := p.check(t, strict, bob, inspection.Approval{})
+	if err == nil || !strings.Contains(err.Error(), "report r2 has 1 among the 3 defects of test set cups:hard") {
+		t.Errorf("got %v, want a refusal by a new report on the hard set", err)
+	}
+}
+
+func TestConsentNamesDefectsWithoutImage(t *testing.T) {
+	p := &plant{sets: map[string]outcome{"cups": {defects: 3, missing: 1}}}
+	consent, err := p.check(t, nil, bob, inspection.Approval{})
+	if err != nil || !strings.Contains(consent.String(), "has no image of 1 confirmed defect (S-0)") {
+		t.Errorf("got %q, %v; want a consent that names the gap", consent, err)
+	}
+}
+
+func TestOverrideDoesNotWaitForAnAbsentImageAgain(t *testing.T) {
+	p := &plant{sets: map[string]outcome{"cups": {defects: 3, unjudged: 1}}}
+	p.replay(t, "cups")
+	consent, err := p.check(t, nil, bob, inspection.Approval{Override: true})
+	if err != nil || len(consent.Overridden) != 1 || len(p.replays) != 1 {
+		t.Errorf("got %q, %v after %d replays; want the first report, overridden", consent, err, len(p.replays))
+	}
+}
+
 func TestFailedReplayIsNoConsent(t *testing.T) {
 	p := &plant{sets: map[string]outcome{"cups": clean}, fails: true}
 	if _, err := p.check(t, nil, bob, inspection.Approval{}); !errors.Is(err, inspection.ErrRefused) {
@@ -211,7 +269,7 @@ func TestWhoMayRelease(t *testing.T) {
 		"a file":                {strict, clean, local, unattended, inspection.ErrRefused, 0},
 		"an engineer, the rule": {other, losing, bob, override, inspection.ErrForbidden, 0},
 		"an engineer, a defect": {nil, losing, bob, override, nil, 1},
-		"an admin, the rule":    {other, losing, admin, override, nil, 3},
+		"an admin, the rule":    {other, losing, admin, override, nil, 2},
 		"a needless override":   {other, clean, bob, override, nil, 0},
 	} {
 		p := &plant{sets: map[string]outcome{"cups": c.set}}

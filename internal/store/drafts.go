@@ -122,16 +122,18 @@ func (t *tx) insertDraft(d inspection.Draft) error {
 }
 
 // HoldDraft notes why the gate has refused an open draft.
-func (s *Store) HoldDraft(ctx context.Context, id, why string) error {
+func (s *Store) HoldDraft(ctx context.Context, held *inspection.HeldError) error {
+	id := held.Draft
 	return s.w.transact(ctx, func(t *tx) error {
 		d, err := selectDraft(id).first(t.ctx, t)
 		if err != nil || d.State != inspection.DraftOpen {
 			return err
 		}
-		if err := t.update("drafts", []column{{"held", why}}, column{"id", id}); err != nil {
+		if err := t.update("drafts", []column{{"held", held.Why()}}, column{"id", id}); err != nil {
 			return err
 		}
-		return t.audit(inspection.AuditEntry{Action: "draft.refuse", Subject: id, Detail: d.Label() + ": " + why})
+		detail := strings.Join(held.Summaries, "; ")
+		return t.audit(inspection.AuditEntry{Action: "draft.refuse", Subject: id, Detail: detail})
 	})
 }
 

@@ -239,8 +239,9 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback name",
 		Short: "Reactivate the previous model version",
-		Long: "Reactivate the previous model version. A second rollback undoes the first. To go back further,\n" +
-			"activate a version by its number. Recipes that were released with the version go back too.\n\n" + cli.ExitStatusHelp,
+		Long: "Reactivate the previous model version. A second rollback undoes the first, unless that would\n" +
+			"pass a confirmed defect. To go back further, activate a version by its number. Recipes that were\n" +
+			"released with the version go back too.\n\n" + cli.ExitStatusHelp,
 		Args: cli.Args(1, 1, "one model"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withModels(

@@ -189,7 +189,8 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 		Use:   "rollback NAME",
 		Short: "Make an earlier revision of a recipe active again",
 		Long: "Make a new revision with the text and templates of the previous one, or of the one that --to names.\n" +
-			"A second rollback undoes the first. It also brings a retired recipe back.\n\n" +
+			"A second rollback undoes the first, unless that would pass a confirmed defect. A rollback also\n" +
+			"brings a retired recipe back.\n\n" +
 			"The way back to the previous revision needs no report, and also undoes what was released with the\n" +
 			"active one. Any other passes the gate: see docs/release.md.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay recipes rollback board-top --to 7 --reason \"too many false calls\"",

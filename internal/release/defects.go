@@ -1,0 +1,118 @@
+package release
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// maxNamed is how many images an objection names.
+const maxNamed = 5
+
+// losses names the defective images of a report on which the change does not hold what the active revision does.
+type losses struct {
+	passed   []string // see inspection.ReplayImage.Lost
+	dropped  []string // still called, but no longer at a defect that was confirmed by itself
+	refused  []string // called now, and UNDETERMINED with the change
+	unjudged []string
+	missing  []string // the image is gone
+}
+
+// add takes a defective image, and the boxes of its confirmed defects.
+func (l *losses) add(im inspection.ReplayImage, confirmed []inspection.Box) {
+	name := cmp.Or(im.Serial, im.Name())
+	dropped := func(b inspection.Box) bool { return callsAt(im.Baseline, b) && !callsAt(im.Draft, b) }
+	switch {
+	case im.State == inspection.ReplayMissing:
+		l.missing = append(l.missing, name)
+	case im.Draft == nil:
+		l.unjudged = append(l.unjudged, name)
+	case im.Lost():
+		l.passed = append(l.passed, name)
+	case im.Baseline == nil || im.Baseline.Verdict == inspection.Pass || refuses(im.Baseline):
+	case refuses(im.Draft):
+		l.refused = append(l.refused, name)
+	case slices.ContainsFunc(confirmed, dropped):
+		l.dropped = append(l.dropped, name)
+	}
+}
+
+func refuses(j *inspection.Judgement) bool { return j != nil && j.Verdict == inspection.Undetermined }
+
+// callsAt reports whether a called defect touches a box. More is not asked: another version draws other boxes.
+func callsAt(j *inspection.Judgement, b inspection.Box) bool {
+	return slices.ContainsFunc(j.Called(), func(d inspection.Defect) bool { return d.Box.Overlap(b) > 0 })
+}
+
+// confirmedDefects objects if the change no longer calls a defect of the own set that the active revision calls. rule
+// may be nil.
+func (c *check) confirmedDefects(
+	ctx context.Context,
+	own inspection.TestSet,
+	items []inspection.TestItem,
+	rule *inspection.ReleaseRule,
+) (err error) {
+	r := c.ownRead
+	if r.Report == nil {
+		if own.Defective() == 0 {
+			return nil
+		}
+		if r, err = c.report(ctx, own, inspection.TruthDefective, passesDefects); err != nil || r.Report == nil {
+			return err
+		}
+	}
+	boxes := map[string][]inspection.Box{}
+	for _, it := range items {
+		boxes[it.ID] = it.Boxes
+	}
+	var l losses
+	for im, err := range c.replays.Images(ctx, r.ID) {
+		if err != nil {
+			return err
+		}
+		if im.Truth == inspection.TruthDefective {
+			l.add(im, boxes[im.Item])
+		}
+	}
+	c.lost += len(l.passed) + len(l.dropped)
+	object := func(k kind, verb string, names []string, note string) {
+		text := func(defects string) string {
+			return c.about("%s %s%s, see 'assay replay show %s'", verb, defects, note, r.ID)
+		}
+		if len(names) > 0 {
+			c.objections = append(c.objections, objection{k, text(nameDefects(names)), text(countDefects(len(names)))})
+		}
+	}
+	if rule != nil && len(l.passed) > rule.MaxEscapes {
+		object(failsRule, fmt.Sprintf("allows %d escapes, and would pass", rule.MaxEscapes), l.passed, "")
+	} else {
+		object(passesDefects, "would pass", l.passed, "")
+	}
+	object(passesDefects, "would pass", l.dropped, " on a part without the image's other defects")
+	object(passesDefects, "would no longer find", l.refused, ", because it refuses the image")
+	object(passesDefects, "could not judge", l.unjudged, "")
+	if len(l.missing) > 0 {
+		c.unchecked = append(c.unchecked, c.about("has no image of %s", nameDefects(l.missing)))
+	}
+	return nil
+}
+
+func countDefects(n int) string {
+	if n == 1 {
+		return "1 confirmed defect"
+	}
+	return fmt.Sprintf("%d confirmed defects", n)
+}
+
+// nameDefects returns a text such as "2 confirmed defects (S-1, S-2)".
+func nameDefects(names []string) string {
+	count := countDefects(len(names))
+	if len(names) > maxNamed {
+		names = append(names[:maxNamed:maxNamed], "...")
+	}
+	return fmt.Sprintf("%s (%s)", count, strings.Join(names, ", "))
+}
