@@ -13,12 +13,12 @@ import (
 // frame holds only its encoded bytes. Each class has its own slots, so that slow replayed frames do not block a line.
 type classSemaphore struct {
 	slots   [int(inspection.ClassBackground) + 1]chan struct{}
-	waiting atomic.Int64
+	waiting [int(inspection.ClassBackground) + 1]atomic.Int64
 	limit   int64
 	purpose string // completes "frames wait already"
 }
 
-// newClassSemaphore allows inFlight frames per class, and waiting frames in total to wait.
+// newClassSemaphore allows each class inFlight frames, and waiting more to wait.
 func newClassSemaphore(inFlight, waiting int, purpose string) *classSemaphore {
 	g := &classSemaphore{limit: int64(waiting), purpose: purpose}
 	for i := range g.slots {
@@ -39,8 +39,9 @@ func (g *classSemaphore) acquire(ctx context.Context, class inspection.Class, la
 		return nil
 	default:
 	}
-	defer g.waiting.Add(-1)
-	if g.waiting.Add(1) > g.limit {
+	waiting := &g.waiting[min(class, inspection.ClassBackground)]
+	defer waiting.Add(-1)
+	if waiting.Add(1) > g.limit {
 		return fmt.Errorf("%w: %d frames wait already %s", inspection.ErrOverloaded, g.limit, g.purpose)
 	}
 	for {
@@ -64,3 +65,12 @@ func (g *classSemaphore) acquire(ctx context.Context, class inspection.Class, la
 
 // release frees a slot.
 func (g *classSemaphore) release(class inspection.Class) { <-g.slotsFor(class) }
+
+// slotClass returns whose slots a frame takes. One that yields may hold its slot for minutes, so it must not share them
+// with a bulk frame that has a deadline, such as a late one whose serial is still to be read.
+func (o TaskOptions) slotClass() inspection.Class {
+	if o.yields() {
+		return inspection.ClassBackground
+	}
+	return o.Class
+}

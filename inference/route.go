@@ -135,11 +135,11 @@ func (t *route) do(ctx context.Context, opts TaskOptions, task Task) error {
 		defer release()
 	}
 	latest := func() (time.Time, bool) { return t.latestAdmission(opts) }
-	if err := r.stagingSlots.acquire(ctx, opts.Class, latest); err != nil {
+	if err := r.stagingSlots.acquire(ctx, opts.slotClass(), latest); err != nil {
 		r.device.batcher.metrics.countRejection(opts.Class, err)
 		return err
 	}
-	defer r.stagingSlots.release(opts.Class)
+	defer r.stagingSlots.release(opts.slotClass())
 	buffer, slots := r.stagingBuffer()
 	defer r.buffers.Put(buffer)
 	if err := t.stage(ctx, opts, task, slots); err != nil {

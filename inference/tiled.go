@@ -70,7 +70,7 @@ func (e *Engine) inspectTiled(ctx context.Context, opts TaskOptions, s *frameTas
 	var cancelReservation func()
 	opts.Reservation, cancelReservation = s.route.reserve(tiles)
 	defer cancelReservation()
-	err := e.tileSlots.acquire(ctx, opts.Class, func() (time.Time, bool) {
+	err := e.tileSlots.acquire(ctx, opts.slotClass(), func() (time.Time, bool) {
 		return s.route.latestAdmission(opts)
 	})
 	if err != nil {
@@ -212,7 +212,7 @@ func (f *tiledFrame) release() {
 		return
 	}
 	f.sharedImage.Close()
-	f.engine.tileSlots.release(f.opts.Class)
+	f.engine.tileSlots.release(f.opts.slotClass())
 	f.Release()
 }
 

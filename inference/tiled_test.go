@@ -649,7 +649,7 @@ func TestClassSemaphoreHonoursDeadline(t *testing.T) {
 		mustSucceed(t, g.acquire(t.Context(), inspection.ClassBulk, never)) // classes do not wait for each other
 		g.release(inspection.ClassLine)
 		mustSucceed(t, g.acquire(t.Context(), inspection.ClassLine, never))
-		if n := g.waiting.Load(); n != 0 {
+		if n := g.waiting[inspection.ClassLine].Load(); n != 0 {
 			t.Errorf("%d are counted as waiting", n)
 		}
 	})
@@ -674,4 +674,22 @@ func TestTileProblem(t *testing.T) {
 			t.Errorf("tiles of %d x %d for %+v: got %q, want %q", c.w, c.h, c.in, got, c.want)
 		}
 	}
+}
+
+// A late frame's serial is read in the bulk class, at the very time when a replay hardly moves.
+func TestReplayHoldsUpNoFrameWithADeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newClassSemaphore(1, 1, "to be cut into tiles")
+		noDeadline := func() (time.Time, bool) { return time.Time{}, false }
+		replayed := TaskOptions{Class: inspection.ClassBulk}.slotClass()
+		mustSucceed(t, g.acquire(t.Context(), replayed, noDeadline))
+		go func() { _ = g.acquire(t.Context(), replayed, noDeadline) }()
+		synctest.Wait()
+
+		late := TaskOptions{Class: inspection.ClassBulk, Deadline: time.Now().Add(time.Second)}
+		latest := func() (time.Time, bool) { return late.Deadline, true }
+		mustSucceed(t, g.acquire(t.Context(), late.slotClass(), latest))
+		time.AfterFunc(time.Millisecond, func() { g.release(late.slotClass()) })
+		mustSucceed(t, g.acquire(t.Context(), late.slotClass(), latest)) // it may also wait
+	})
 }

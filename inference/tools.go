@@ -114,7 +114,7 @@ func (e *Engine) inspectTools(
 	f.regions, f.groups = planTools(in, f.opts)
 	endReservations := f.reserve()
 	defer endReservations()
-	if err := e.tileSlots.acquire(ctx, job.Class, f.latestAdmission); err != nil {
+	if err := e.tileSlots.acquire(ctx, f.opts.slotClass(), f.latestAdmission); err != nil {
 		e.metrics.countRejection(job.Class, err)
 		e.releaseInstance(in)
 		return inspection.Judgement{}, err
@@ -350,7 +350,7 @@ func (f *toolFrame) release() {
 		return
 	}
 	f.engine.frameImages.put(f.pixels)
-	f.engine.tileSlots.release(f.opts.Class)
+	f.engine.tileSlots.release(f.opts.slotClass())
 	f.image.Data.Release()
 	f.engine.releaseInstance(f.in)
 }

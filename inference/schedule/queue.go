@@ -204,7 +204,7 @@ func (q *Queue[K, V]) Add(s *Sample[K, V], now time.Time) error {
 			s.due-t,
 			q.minLatency(s, e, t),
 		)
-	case q.depth[class] >= q.config.Depth:
+	case q.depth[class] >= q.config.Depth && !q.overtakesYielding(s):
 		return fmt.Errorf("%w: %d samples of class %s wait already", inspection.ErrOverloaded, q.config.Depth, s.Class)
 	}
 	if q.depth[class] == 0 {

@@ -140,3 +140,8 @@ func (q *Queue[K, V]) Yielding() (n int) {
 	}
 	return n
 }
+
+// overtakesYielding reports whether a bulk sample with a deadline finds room, if those that yield are not counted.
+func (q *Queue[K, V]) overtakesYielding(s *Sample[K, V]) bool {
+	return classOf(s) == bulk && s.due != noDeadline && q.depth[bulk]-q.Yielding() < q.config.Depth
+}

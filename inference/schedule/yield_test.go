@@ -177,3 +177,16 @@ func TestForecastIgnoresQueuedReplay(t *testing.T) {
 		t.Errorf("got a wait of %v with %d that yield, want the line's own 450 ms, and 3", f.Wait, q.Yielding())
 	}
 }
+
+func TestReplayLeavesRoomForBulkWorkWithADeadline(t *testing.T) {
+	q, now := lineBeside(t)
+	for full := false; !full; {
+		full = q.Add(&sample{Session: draftModel, Class: inspection.ClassBulk, Arrival: now}, now) != nil
+	}
+	if err := q.Add(
+		&sample{Class: inspection.ClassBulk, Arrival: now, Deadline: now.Add(time.Second)},
+		now,
+	); err != nil {
+		t.Error(err)
+	}
+}
