@@ -38,11 +38,32 @@ type setups struct {
 	turns           atomic.Int64 // images so far
 }
 
-// load returns the setups of a task. A baseline that cannot be loaded is no error: the draft may be its repair.
+// load returns the setups of a task.
 func (r *runner) load(ctx context.Context, t *task) (*setups, error) {
 	if loaded := t.setups.Load(); loaded != nil {
 		return loaded, nil
 	}
+	leave, err := r.enter(ctx, t.id)
+	if err != nil {
+		return nil, err
+	}
+	s, err := r.loadSides(ctx, t)
+	if err != nil {
+		leave() // not deferred: a panic is a death
+		return nil, err
+	}
+	if t.request.Live() {
+		s.unload = append(s.unload, leave) // its frames have no claims that would show a death
+	} else {
+		leave()
+	}
+	t.setups.Store(s)
+	r.changed.Notify() // there may be more claims now
+	return s, nil
+}
+
+// loadSides loads the setups of a task. A baseline that cannot be loaded is no error: the draft may be its repair.
+func (r *runner) loadSides(ctx context.Context, t *task) (*setups, error) {
 	req := t.request
 	draft, unloadDraft, err := r.deps.Catalog.Load(ctx, req.DraftID, req.Draft.Recipe, req.Draft.Model)
 	if err != nil {
@@ -66,8 +87,6 @@ func (r *runner) load(ctx context.Context, t *task) (*setups, error) {
 		s.free()
 		return nil, err
 	}
-	t.setups.Store(s)
-	r.changed.Notify() // there may be more claims now
 	return s, nil
 }
 

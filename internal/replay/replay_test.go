@@ -24,6 +24,8 @@ var suite = map[string]func(*testing.T, *plant){
 	"ImagesThatKillNodesAreGivenUp":     imagesThatKillNodesAreGivenUp,
 	"StoppedNodeGivesItsImagesBack":     stoppedNodeGivesItsImagesBack,
 	"DraftThatCannotLoadFailsItsReplay": draftThatCannotLoadFailsItsReplay,
+	"DeadlyDraftIsNotLoadedAgain":       deadlyDraftIsNotLoadedAgain,
+	"ReleaseCheckGoesOnWhereItStopped":  releaseCheckGoesOnWhereItStopped,
 	"OldReplaysGoUnlessCited":           oldReplaysGoUnlessCited,
 }
 
@@ -276,6 +278,81 @@ func draftThatCannotLoadFailsItsReplay(t *testing.T, p *plant) {
 	req.Baseline = side("broken")
 	if r, err := s.Run(t.Context(), req); err != nil || r.Report.Lost != 1 || r.Report.All.Baseline.Escapes.Of != 0 {
 		t.Errorf("with a broken baseline: got %+v, %v; want the draft's escape held against it", r.Report, err)
+	}
+}
+
+func deadlyDraftIsNotLoadedAgain(t *testing.T, p *plant) {
+	var loads atomic.Int32
+	p.load = func(_, _ string) error {
+		loads.Add(1)
+		return nil
+	}
+	s := p.service("a")
+	die := func(id string, nodes ...string) {
+		for _, name := range nodes {
+			_, err := s.deps.Store.EnterReplay(t.Context(), id, name)
+			must(t, err)
+		}
+	}
+	kept := p.start(s, request(goodItems(9)...))
+	live := p.startLive(s, 1)
+	die(kept, "a", "a")
+	die(live, "a", "b", "b")
+	stop := p.work(s)
+	for id, want := range map[string]inspection.ReplayState{kept: inspection.ReplayFailed, live: inspection.ReplayDone} {
+		if r := p.wait(s, id, want); !strings.Contains(r.Detail, errDeadly.Error()) || loads.Load() != 0 {
+			t.Errorf("got %q after %d loads, want the reason and no load", r.Detail, loads.Load())
+		}
+	}
+	stop()
+
+	live = p.startLive(s, 1)
+	die(live, "a")            // by chance
+	for range maxDeaths + 1 { // an orderly stop is no death
+		stop := p.work(s)
+		storetest.WaitUntil(t, "the draft is loaded", func() bool { return p.loaded.Load() == 2 })
+		stop()
+	}
+}
+
+type fixedSet struct {
+	TestSets
+	items []inspection.TestItem
+}
+
+func (f *fixedSet) Items(_ context.Context, name string) (inspection.TestSet, []inspection.TestItem, error) {
+	return inspection.NewTestSet(name, f.items), f.items, nil
+}
+
+func releaseCheckGoesOnWhereItStopped(t *testing.T, p *plant) {
+	set := &fixedSet{items: []inspection.TestItem{
+		item(inspection.TestGood, "first PASS FAIL"),
+		item(inspection.TestDefect, "slow FAIL FAIL"),
+	}}
+	p.TestSets = set
+	s := p.service("a")
+	req := request()
+	req.TestSet = "boards"
+	req.Purpose = inspection.ReplayForRelease
+	id := p.start(s, req)
+	c, err := s.deps.Store.ClaimReplayImages(t.Context(), id, "b", 1, time.Hour)
+	must(t, err)
+	c.Images[0].State = inspection.ReplayChanged
+	c.Images[0].Draft = &inspection.Judgement{Verdict: inspection.Pass, Source: inspection.SourceModel}
+	c.Images[0].Baseline = &inspection.Judgement{Verdict: inspection.Fail, Source: inspection.SourceModel}
+	must(t, s.deps.Store.FinishReplayClaim(t.Context(), c, ""))
+	_, err = s.Cancel(t.Context(), id, "a timeout")
+	must(t, err)
+
+	set.items[0].Kind = inspection.TestDefect
+	p.work(s)
+	for i, baseline := range []inspection.ReplaySide{activeSide, side("newer")} {
+		req.Baseline = baseline
+		r, err := s.Run(t.Context(), req)
+		must(t, err)
+		if n := p.timesJudged("draft first PASS FAIL"); n != i || r.Report.All.Defective != 2 || r.Report.Lost != 1-i {
+			t.Errorf("against %s: judged %d times, with %+v", baseline.Recipe.Digest, n, r.Report)
+		}
 	}
 }
 

@@ -152,7 +152,7 @@ func (s *Service) Start(ctx context.Context, req inspection.ReplayRequest) (insp
 		return r, err
 	}
 	if r.Filter == nil {
-		if err := s.addItems(ctx, r.ID, items); err != nil {
+		if err := s.addItems(ctx, r, items); err != nil {
 			s.fail(ctx, r.ID, fmt.Errorf("its images could not be added: %w", err))
 			return r, err
 		}

@@ -74,7 +74,7 @@ func (r *runner) runShadow(ctx context.Context, s *shadow) {
 	defer t.unload()
 	var judges sync.WaitGroup
 	judges.Go(func() {
-		with := r.loadShadow(ctx, t)
+		with := r.loadShadow(ctx, s, t)
 		for i := 0; with != nil && i < 2*max(r.deps.Threads, 1); i++ {
 			judges.Go(func() { r.judgeLive(ctx, s, with) })
 		}
@@ -106,7 +106,7 @@ func (r *runner) runShadow(ctx context.Context, s *shadow) {
 
 // loadShadow returns the setups of a live replay, or nil if ctx has ended. One node that cannot fetch the model does
 // not fail the replay: its frames count as skipped.
-func (r *runner) loadShadow(ctx context.Context, t *task) *setups {
+func (r *runner) loadShadow(ctx context.Context, s *shadow, t *task) *setups {
 	for noted := false; ; noted = true {
 		with, err := r.load(ctx, t)
 		switch {
@@ -115,6 +115,11 @@ func (r *runner) loadShadow(ctx context.Context, t *task) *setups {
 			return with
 		case err == nil || ctx.Err() != nil:
 			return with
+		case errors.Is(err, errDeadly): // the frames so far keep their report
+			_ = r.writeReport(ctx, s.Replay, "it ended early, because "+err.Error())
+			r.changed.Notify()
+			syncutil.Sleep(ctx, r.limits.firstPause)
+			continue
 		}
 		err = fmt.Errorf("node %s cannot load it: %w", r.deps.Node, err)
 		if !errors.Is(err, inspection.ErrNotReady) {
@@ -159,10 +164,12 @@ func (r *runner) settleLive(ctx context.Context, s *shadow, with *setups, f *ins
 		im.State = inspection.ReplayUnjudged
 		im.Problem = err.Error()
 	case im.State == inspection.ReplayChanged:
-		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
-		defer cancel()
 		keep := s.Filter.To.Sub(r.deps.Store.WallClock()) + keepFor
-		digest, err := r.deps.Store.PutTestImage(last, image.Data.Bytes(), keep)
+		digest, err := r.deps.Store.PutTestImage(ctx, image.Data.Bytes(), keep)
+		if err != nil && ctx.Err() != nil {
+			im.State = inspection.ReplayOpen
+			break
+		}
 		if err != nil {
 			im.Problem = "its image could not be kept: " + err.Error()
 			break

@@ -37,13 +37,18 @@ func fixFilter(q inspection.Query, r inspection.Replay) (*inspection.Query, erro
 }
 
 // addItems gives a new replay its images.
-func (s *Service) addItems(ctx context.Context, id string, items []inspection.TestItem) error {
+func (s *Service) addItems(ctx context.Context, r inspection.Replay, items []inspection.TestItem) error {
+	id := r.ID
 	stop := s.keepLeading(ctx, id)
 	defer stop()
+	known, err := s.earlierOutcomes(ctx, r)
+	if err != nil {
+		return err
+	}
 	for total := 0; ; total += pageSize {
 		var page []inspection.ReplayImage
 		for _, it := range items[total:min(total+pageSize, len(items))] {
-			page = append(page, imageOfItem(it))
+			page = append(page, known.apply(imageOfItem(it)))
 		}
 		if total+pageSize >= len(items) {
 			return s.deps.Store.AddReplayImages(ctx, id, total, page, "")

@@ -167,6 +167,21 @@ func (w *writer) transactUnordered(ctx context.Context, fn func(t *tx) error) er
 	return err
 }
 
+// transactInTurn is transactUnordered for work that comes from many goroutines at once. They queue as in transact, so
+// this node's frames wait for one of them at most.
+func (w *writer) transactInTurn(ctx context.Context, fn func(t *tx) error) error {
+	if !w.shared {
+		return w.transact(ctx, fn)
+	}
+	select {
+	case w.turn <- struct{}{}:
+		defer func() { <-w.turn }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	return w.transactUnordered(ctx, fn)
+}
+
 // transactionScope is the scope of prefetched answers that are used before the transaction can change them.
 type transactionScope struct{}
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -154,6 +155,46 @@ func (s *Store) LeadReplay(ctx context.Context, id, node string, ttl time.Durati
 	})
 }
 
+// EnterReplay notes that a node begins work that may kill it, until LeaveReplay. It returns how often a node has come
+// back to this replay without having left it.
+func (s *Store) EnterReplay(ctx context.Context, id, node string) (deaths int, err error) {
+	err = s.changeNodesAtRisk(ctx, id, func(nodes []string) []string {
+		nodes = append(nodes, node)
+		deaths = len(nodes) - len(slices.Compact(slices.Sorted(slices.Values(nodes))))
+		return nodes
+	})
+	return deaths, err
+}
+
+// LeaveReplay undoes one EnterReplay.
+func (s *Store) LeaveReplay(ctx context.Context, id, node string) error {
+	return s.changeNodesAtRisk(ctx, id, func(nodes []string) []string {
+		if at := slices.Index(nodes, node); at >= 0 {
+			return slices.Delete(nodes, at, at+1)
+		}
+		return nodes
+	})
+}
+
+func (s *Store) changeNodesAtRisk(ctx context.Context, id string, change func(nodes []string) []string) error {
+	return s.writeReplay(ctx, id, func(t *tx) error {
+		const lock = "UPDATE replays SET at_risk = at_risk WHERE id = $1 RETURNING at_risk"
+		found, err := selectValues[string](lock, id).all(t.ctx, t)
+		if err != nil || len(found) == 0 {
+			return err
+		}
+		var nodes []string
+		if err := json.Unmarshal([]byte(found[0]), &nodes); err != nil {
+			return err
+		}
+		changed, err := json.Marshal(change(nodes))
+		if err != nil {
+			return err
+		}
+		return t.update("replays", []column{{"at_risk", string(changed)}}, column{"id", id})
+	})
+}
+
 func staleUnless(found bool, err error) error {
 	if err != nil || !found {
 		return cmp.Or(err, inspection.ErrStale)
@@ -162,7 +203,7 @@ func staleUnless(found bool, err error) error {
 }
 
 func (s *Store) writeReplay(ctx context.Context, id string, fn func(t *tx) error) error {
-	if err := s.w.transactUnordered(ctx, fn); err != nil {
+	if err := s.w.transactInTurn(ctx, fn); err != nil {
 		return fmt.Errorf("store: replay %s: %w", id, err)
 	}
 	return nil

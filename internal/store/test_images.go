@@ -18,6 +18,8 @@ const (
 	testPieceBytes = 256 << 10
 	// testImageReserve is the free space that test images leave to the results on SQLite's disk.
 	testImageReserve = 128 << 20
+	// keepIncomplete is how long the pieces of an image stay if writing it has failed.
+	keepIncomplete = time.Hour
 )
 
 // PutTestImage stores an image for all nodes, and returns its SHA-256. It stays for the time keep, and for as long as a
@@ -32,19 +34,21 @@ func (s *Store) PutTestImage(ctx context.Context, data []byte, keep time.Duratio
 	digest = hex.EncodeToString(sum[:])
 	id := rand.Text()
 	until := s.cfg.Now().Add(keep).UnixMicro()
+	const extend = `UPDATE test_images SET keep_until = CASE WHEN keep_until < $2 THEN $2 ELSE keep_until END
+		WHERE sha256 = $1`
 	var copies int64
 	err = s.w.transact(ctx, func(t *tx) (err error) {
-		const extend = "UPDATE test_images SET keep_until = CASE WHEN keep_until < $2 THEN $2 ELSE keep_until END"
-		if copies, err = t.execCounting(extend+" WHERE sha256 = $1", digest, until); err != nil || copies > 0 {
+		if copies, err = t.execCounting(extend, digest, until); err != nil || copies > 0 {
 			return err
 		}
-		return t.insert("test_images", []column{{"id", id}, {"sha256", ""}, {"keep_until", until}})
+		atFirst := s.cfg.Now().Add(min(keep, keepIncomplete)).UnixMicro()
+		return t.insert("test_images", []column{{"id", id}, {"sha256", ""}, {"keep_until", atFirst}})
 	})
 	for n, piece := range slices.Collect(slices.Chunk(data, testPieceBytes)) {
 		if err != nil || copies > 0 {
 			break
 		}
-		err = s.w.transactUnordered(ctx, func(t *tx) error {
+		err = s.w.transactInTurn(ctx, func(t *tx) error {
 			return t.insert("test_image_pieces", []column{{"image", id}, {"n", n}, {"data", piece}})
 		})
 	}
@@ -53,6 +57,9 @@ func (s *Store) PutTestImage(ctx context.Context, data []byte, keep time.Duratio
 		err = s.w.transact(ctx, func(t *tx) error {
 			const name = "UPDATE test_images SET sha256 = $2 WHERE id = $1"
 			_, err := t.exec(name+" AND NOT EXISTS (SELECT 1 FROM test_images WHERE sha256 = $2)", id, digest)
+			if err == nil {
+				_, err = t.exec(extend, digest, until)
+			}
 			return err
 		})
 	}
@@ -98,7 +105,7 @@ func (s *Store) SweepTestImages(ctx context.Context) error {
 			return err
 		})
 		for err == nil && doomed {
-			err = s.w.transactUnordered(ctx, func(t *tx) error {
+			err = s.w.transactInTurn(ctx, func(t *tx) error {
 				const lastPiece = "image = $1 AND n = (SELECT max(n) FROM test_image_pieces WHERE image = $1)"
 				n, err := t.execCounting("DELETE FROM test_image_pieces WHERE "+lastPiece, id)
 				if doomed = n > 0; err == nil && !doomed {

@@ -184,20 +184,29 @@ func (t *tx) pinTestItems(
 	items []inspection.TestItem,
 	out *inspection.TestSetAddition,
 ) error {
-	rows, err := selectTestSummaries("test_set = $1", c.Set).all(t.ctx, t)
+	// Frames wait meanwhile, so it does not read the whole set.
+	ids := make([]string, len(items))
+	for i, it := range items {
+		ids[i] = it.ID
+	}
+	these := "test_set = $1 AND " + t.dialect().inStrings("id", "$2")
+	rows, err := selectTestSummaries(these, c.Set, jsonList(ids)).all(t.ctx, t)
 	if err != nil {
 		return err
 	}
-	var pinned TestSetLimit
+	pinned, err := selectRows(func(l *TestSetLimit) []column {
+		return []column{{"count(*)", &l.Items}, {"CAST(coalesce(sum(image_size), 0) AS BIGINT)", &l.Bytes}}
+	}, "test_items WHERE test_set = $1 AND pinned = 1", c.Set).one(t.ctx, t)
+	if err != nil {
+		return err
+	}
 	count := func(it inspection.TestItem) {
 		pinned.Items++
 		pinned.Bytes += it.Image.Size
 	}
 	known := map[string]inspection.TestItem{}
 	for _, r := range rows {
-		if known[r.ID] = r.TestItem; r.Pinned {
-			count(r.TestItem)
-		}
+		known[r.ID] = r.TestItem
 	}
 	var changed []inspection.TestItem
 	for _, it := range items {

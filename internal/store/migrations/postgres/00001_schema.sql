@@ -388,6 +388,7 @@ CREATE TABLE replays (
     done          BIGINT NOT NULL DEFAULT 0,
     skipped       BIGINT NOT NULL DEFAULT 0,
     kept_bytes    BIGINT NOT NULL DEFAULT 0,
+    at_risk       TEXT COLLATE "C" NOT NULL DEFAULT '[]',
     leader        TEXT COLLATE "C" NOT NULL,
     led_until     BIGINT NOT NULL,
     kept          BIGINT NOT NULL DEFAULT 0,

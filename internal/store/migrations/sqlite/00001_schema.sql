@@ -432,6 +432,7 @@ CREATE TABLE replays (
     done          INTEGER NOT NULL DEFAULT 0,
     skipped       INTEGER NOT NULL DEFAULT 0, -- frames that a live replay had no room for
     kept_bytes    INTEGER NOT NULL DEFAULT 0, -- of the images that a live replay keeps
+    at_risk       TEXT    NOT NULL DEFAULT '[]', -- JSON: nodes, see EnterReplay
     leader        TEXT    NOT NULL, -- the node that lists the images, or writes the report
     led_until     INTEGER NOT NULL, -- timeline
     kept          INTEGER NOT NULL DEFAULT 0, -- 1: it is cited; -1: it is being deleted

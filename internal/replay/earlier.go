@@ -1,0 +1,62 @@
+package replay
+
+import (
+	"context"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Of the latest searchedReplays of a draft, the latest reusedReplays on the same set and baseline are read.
+const (
+	searchedReplays = 50
+	reusedReplays   = 3
+)
+
+// outcomes holds judged images by their item.
+type outcomes map[string]inspection.ReplayImage
+
+// earlierOutcomes returns what a release check need not judge again. Beside a tight line a test set may take longer
+// than a caller waits, and change meanwhile. If each attempt began anew, none would ever end.
+func (s *Service) earlierOutcomes(ctx context.Context, r inspection.Replay) (outcomes, error) {
+	known := outcomes{}
+	if r.Purpose != inspection.ReplayForRelease || r.TestSet == "" {
+		return known, nil
+	}
+	all, err := s.List(ctx, inspection.ReplayQuery{Recipe: r.Recipe(), DraftKey: r.Draft.Key(), Limit: searchedReplays})
+	if err != nil {
+		return nil, err
+	}
+	read := 0
+	for _, e := range all {
+		if read == reusedReplays || e.Done == 0 || e.TestSet != r.TestSet || e.Baseline.Key() != r.Baseline.Key() {
+			continue
+		}
+		read++
+		for im, err := range s.Images(ctx, e.ID, inspection.ReplaySame, inspection.ReplayChanged) {
+			if err != nil {
+				return nil, err
+			}
+			if im.Problem == "" && im.Image.SHA256 != "" {
+				known[im.Item] = im
+			}
+		}
+	}
+	return known, nil
+}
+
+// apply gives an open image the outcome that the same bytes had in the same context. Its truth stays today's.
+func (known outcomes) apply(im inspection.ReplayImage) inspection.ReplayImage {
+	was, found := known[im.Item]
+	if !found || im.State != inspection.ReplayOpen || was.Image.SHA256 != im.Image.SHA256 ||
+		was.View != im.View || was.Reference != im.Reference || was.Stated != im.Stated {
+		return im
+	}
+	im.State = was.State
+	im.Draft = was.Draft
+	im.Baseline = was.Baseline
+	im.Learned = was.Learned
+	im.Batched = was.Batched
+	im.Budget = was.Budget
+	im.Node = was.Node
+	return im
+}
