@@ -58,11 +58,15 @@ func (s *Store) Drafts(ctx context.Context, all bool, before uint64, limit int) 
 }
 
 // SaveDraft stores a draft with the data of its templates, and returns it as stored. One that exists is opened again,
-// and keeps its author, unless d has the first authenticated one.
+// and keeps its author, unless d has the first authenticated one. A released one without models stays as it is: its base
+// is gone for good, and a slower node with the same file may save it late.
 func (s *Store) SaveDraft(ctx context.Context, d inspection.Draft) (stored inspection.Draft, _ error) {
 	err := s.w.transact(ctx, func(t *tx) (err error) {
 		if stored, err = selectDraft(d.ID).first(t.ctx, t); err != nil {
 			return err
+		}
+		if stored.State == inspection.DraftReleased && len(d.Models) == 0 {
+			return nil
 		}
 		var set []column
 		if stored.State != inspection.DraftOpen {

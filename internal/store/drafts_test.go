@@ -74,6 +74,9 @@ func draftIsReleasedOnlyAsChecked(t *testing.T, s *store.Store) {
 	}
 	wantSubjects(t, s, inspection.AuditQuery{Actor: "ann", Action: "draft.save", Subject: d.ID}, d.ID)
 	wantSubjects(t, s, inspection.AuditQuery{Actor: "bob", Action: "draft.release"}, d.ID)
+	if late := save("r"); late.State != inspection.DraftReleased || late.ClosedBy != "bob" {
+		t.Errorf("a released draft, saved by a slower node: got %+v, want it released by bob", late)
+	}
 	if again := save("other"); again.State != inspection.DraftOpen || !again.Authenticated || !again.ClosedAt.IsZero() {
 		t.Errorf("a discarded draft, saved again: got %+v, want it open", again)
 	}

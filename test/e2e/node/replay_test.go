@@ -134,3 +134,37 @@ func TestReplayOfTheActiveRevisionChangesNoVerdict(t *testing.T) {
 		t.Error("the line passes a defective board after the draft was replayed")
 	}
 }
+
+// One node has the image and the file. The other replays, refuses and releases under the rule.
+func TestReleaseUnderARuleSwitchesAllNodes(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	recipe := "release: {max_escapes: 0}\n" + testutil.BoardRecipe(testutil.Boards)
+	a := joinCluster(testutil.NewNode(t), "a", db)
+	a.WriteRecipe("boards.yaml", recipe)
+	a.Start().WaitReady()
+	b := joinCluster(testutil.NewNode(t), "b", db, a)
+	b.Config.Recipes.Dir = ""
+	b.Start().WaitReady()
+	id := a.Judge(a.ConnectCamera("top"), a.BadBoard(inspection.FormatPNG)).Frame.Key.ID()
+	a.WaitImageKept(id)
+	a.MustCall(http.MethodPost, "/v1/results/"+string(id)+"/dispositions",
+		`{"operator": "Li", "dispositions": [{"id": "1", "kind": "DISPOSITION_KIND_JUDGED_BAD"}]}`, nil)
+
+	release := func(draft string) string {
+		out, errs, _ := b.Assay("recipes", "release", draft, "--reason", "a test")
+		return out + errs
+	}
+	loose := draftOfBoards(a, strings.NewReplacer("0.3", "1", "0.49", "1").Replace(recipe))
+	testutil.WantText(t, release(loose), "has no report")
+	replayOn(a, `{"draft": "`+loose+`", "by": "eve"}`)
+	testutil.WantText(t, release(loose), "allows 0 escapes, and would pass 1 confirmed defect")
+
+	strict := draftOfBoards(a, strings.Replace(recipe, "0.49", "0.48", 1))
+	replayOn(a, `{"draft": "`+strict+`", "by": "eve"}`)
+	testutil.WantText(t, release(strict), "revision 2 is active")
+	testutil.WaitFor(t, "the other node has switched", func() bool {
+		r := a.Recipe(testutil.Boards)
+		return r.GetRef().GetRevision() == 2 && r.GetReady()
+	})
+}
