@@ -11,6 +11,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/postgres"
 	"github.com/assay-vision/assay/internal/store/storetest"
 )
 
@@ -47,6 +48,34 @@ func TestIntegrationOnPostgreSQL(t *testing.T) {
 			test(t, newPlant(t, storetest.OpenShared(t, db, "a"), storetest.OpenShared(t, db, "b")))
 		})
 	}
+}
+
+func TestIntegrationDryRunTakesNoWriteLock(t *testing.T) {
+	db := pgtest.Database(t)
+	s := storetest.OpenShared(t, db, "a")
+	p := newPlant(t, s, s)
+	p.measure("A", defects(), defects(0))
+	c, err := p.Plan(
+		t.Context(),
+		[]string{p.replay(inspection.ReplayDone, inspection.Query{From: p.start})},
+		nil,
+		"eva",
+	)
+	p.must(err)
+	other := postgres.Open(db, 1, time.Minute)
+	defer other.Close()
+	conn, err := other.Conn(t.Context())
+	p.must(err)
+	defer conn.Close()
+	for _, statement := range []string{"BEGIN", "UPDATE revision_counter SET one = 1"} {
+		_, err = conn.ExecContext(t.Context(), statement)
+		p.must(err)
+	}
+	if c = p.settle(c.ID); c.State != inspection.ContainmentPlanned || c.Affected.Parts != 1 {
+		t.Errorf("got %+v, want a complete dry run", c)
+	}
+	_, err = conn.ExecContext(t.Context(), "ROLLBACK")
+	p.must(err)
 }
 
 func (p *plant) must(err error) {

@@ -144,7 +144,15 @@ func (s *Store) ListInScope(ctx context.Context, page ScopePage, listed []Listin
 	if !page.Planning && len(page.Results) == 0 && page.to < page.from+scopeIdle {
 		return nil
 	}
-	err := s.w.transact(ctx, func(t *tx) error {
+	transact := s.w.transact
+	if page.Planning { // a dry run changes no frame, so other nodes' frames need not wait for its many pages
+		transact = s.w.transactInTurn
+	}
+	err := transact(ctx, func(t *tx) error {
+		const lock = "UPDATE containments SET cursor = cursor WHERE id = $1"
+		if _, err := t.exec(lock, page.containment); err != nil {
+			return err
+		}
 		c, err := readContainment(t.ctx, t, page.containment)
 		if err != nil || c.cursor != page.from || page.Planning != (c.State == inspection.ContainmentPlanning) {
 			return err
