@@ -17,9 +17,9 @@ func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
 		key := secure.createKey(t, access.Principal{Name: string(role), Role: role, Lines: []string{"L9"}})
 		for call, right := range secure.Calls() {
 			want := codes.OK
-			if !role.Grants(right) || right == access.Audit ||
-				right == access.Manage && !strings.Contains(strings.ToLower(call), "containment") &&
-					!strings.Contains(strings.ToLower(call), "challenge") ||
+			about := func(subject string) bool { return strings.Contains(strings.ToLower(call), subject) }
+			if !role.Grants(right) || right == access.Audit || about("replay") || // a report covers all lines
+				right == access.Manage && !about("containment") && !about("challenge") ||
 				slices.Contains(
 					[]string{"/assay.v1.PartService/Redeliver", "/assay.v1.PartService/ListDeliveries", "GET /metrics"},
 					call,

@@ -401,7 +401,7 @@ func TestDenialsAreCountedPerCallerAndMinuteWithinBounds(t *testing.T) {
 }
 
 // The guide's script stands for an auditor who does not trust Assay's own check.
-func TestAnAuditExportIsVerifiedOfflineAndByTheScriptOfTheGuide(t *testing.T) {
+func TestIntegrationAuditExportIsVerifiedOfflineAndByTheGuidesScript(t *testing.T) {
 	l := openAuditLog(t, openAuditStore(t, t.TempDir(), postgres.Config{}), "a", t.TempDir(), time.Now)
 	recordNotes(t, l, "one", "<检测> \"\\\n\u2028😀", "bad\xff\x00")
 	var export bytes.Buffer
@@ -424,7 +424,7 @@ func TestAnAuditExportIsVerifiedOfflineAndByTheScriptOfTheGuide(t *testing.T) {
 		if err != nil || !strings.Contains(r.Fault, c.fault) || (r.Fault == "") != (c.fault == "") {
 			t.Errorf("got %+v, %v; want the fault %q", r, err, c.fault)
 		}
-		if c.ownOnly || testing.Short() {
+		if c.ownOnly {
 			continue
 		}
 		file := filepath.Join(t.TempDir(), "audit.jsonl")
