@@ -11,8 +11,9 @@ const (
 	line = int(inspection.ClassLine)
 	bulk = int(inspection.ClassBulk)
 
-	// toleratedRisk is the share of the time in which yielding work may be in the way of a line frame.
-	toleratedRisk = 0.01
+	// toleratedRisk is the share of the time in which yielding work may be in the way of a line frame. A real line
+	// loses more than that, because a replay also reads images and stores outcomes: see benchmarks/replay.md.
+	toleratedRisk = 0.005
 	// A line counts as running for twice the gap before its last sample, within these limits.
 	minLineMemory = 10 * time.Second
 	maxLineMemory = 10 * time.Minute

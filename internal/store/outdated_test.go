@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/testutil/poll"
 )
 
 // revise adds a revision whose digest is its body.
@@ -19,7 +21,7 @@ func revise(
 	base int,
 ) inspection.Revision {
 	t.Helper()
-	added, err := s.AddRevisions(t.Context(), inspection.ConfigChange{
+	change := inspection.ConfigChange{
 		Kind:   kind,
 		Name:   name,
 		Base:   base,
@@ -27,6 +29,14 @@ func revise(
 		Body:   []byte(body),
 		Author: "anna",
 		Reason: "a test",
+	}
+	var added []inspection.Revision
+	var err error
+	poll.Until(t, "the node reaches the database", func() error { // it may have been restarted a moment ago
+		if added, err = s.AddRevisions(t.Context(), change); errors.Is(err, inspection.ErrNotReady) {
+			return err
+		}
+		return nil
 	})
 	noError(t, err)
 	return added[0]

@@ -60,6 +60,11 @@ func waitAlarms(n *testutil.Node, kinds ...inspection.AlarmKind) {
 	})
 }
 
+// ruleKinds returns the kinds that alarm rules turn on.
+func ruleKinds() []inspection.AlarmKind {
+	return slices.DeleteFunc(inspection.AlarmKinds(), inspection.AlarmKind.OfChallenge)
+}
+
 // alarmHistory returns all events in order. Each condition must have been raised once and cleared once.
 func alarmHistory(n *testutil.Node) []alarmEvent {
 	var history struct{ Events []alarmEvent }
@@ -78,7 +83,7 @@ func alarmHistory(n *testutil.Node) []alarmEvent {
 			n.T.Errorf("%s: got %q, want it raised once and cleared once", condition, got)
 		}
 	}
-	if len(kinds) != len(inspection.AlarmKinds()) {
+	if len(kinds) != len(ruleKinds()) {
 		n.T.Errorf("got %v, want every kind", kinds)
 	}
 	return history.Events
@@ -120,13 +125,13 @@ func TestAlarmsSurviveAKillAndAFullDisk(t *testing.T) {
 	waitAlarms(
 		n,
 		slices.DeleteFunc(
-			inspection.AlarmKinds(),
+			ruleKinds(),
 			func(k inspection.AlarmKind) bool { return k == inspection.AlarmDiskSpace },
 		)...)
 	n.Kill()
 	disk.Fill()
 	n.Start().WaitReady()
-	waitAlarms(n, inspection.AlarmKinds()...)
+	waitAlarms(n, ruleKinds()...)
 	metrics := n.Metrics()
 	if !strings.Contains(metrics, `assay_alarms_active{kind="no_frames",line="line-1",station="aoi"} 1`) {
 		t.Error("the metrics lack the alarm no_frames")
