@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -108,10 +106,15 @@ func (s *Store) Attachment(ctx context.Context, digest string) ([]byte, error) {
 //
 // ErrStale: a change is not based on the active revision. ErrInvalid: it is incomplete.
 func (s *Store) AddRevisions(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.Revision, error) {
+	var attachments []inspection.Attachment
 	for _, c := range changes {
 		if err := c.Validate(); err != nil {
 			return nil, err
 		}
+		attachments = append(attachments, c.Attachments...)
+	}
+	if err := s.stageAttachments(ctx, attachments); err != nil {
+		return nil, err
 	}
 	active := make([]inspection.Revision, len(changes))
 	err := s.w.transact(ctx, func(t *tx) (err error) {
@@ -234,21 +237,8 @@ func (s *Store) RestoreRevisions(ctx context.Context, lost ...inspection.Revisio
 	return nil
 }
 
-func (t *tx) insertAttachments(r inspection.Revision) error {
-	for _, a := range r.Attachments {
-		if sum := sha256.Sum256(a.Data); hex.EncodeToString(sum[:]) != a.Digest {
-			return fmt.Errorf("%w: %s: the SHA-256 of %s is %x, not %s",
-				inspection.ErrInvalid, r.Key(), a.Path, sum, a.Digest)
-		}
-		if err := t.insertIfNew("config_attachments", []column{{"digest", a.Digest}, {"data", a.Data}}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (t *tx) insertRevision(r inspection.Revision) error {
-	if err := t.insertAttachments(r); err != nil {
+	if err := t.insertAttachments(r.Attachments); err != nil {
 		return err
 	}
 	attachments, err := json.Marshal(r.Attachments)

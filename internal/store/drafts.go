@@ -61,6 +61,13 @@ func (s *Store) Drafts(ctx context.Context, all bool, before uint64, limit int) 
 // and keeps its author, unless d has the first authenticated one. A released one without models stays as it is: its base
 // is gone for good, and a slower node with the same file may save it late.
 func (s *Store) SaveDraft(ctx context.Context, d inspection.Draft) (stored inspection.Draft, _ error) {
+	var attachments []inspection.Attachment
+	for _, r := range d.Recipes {
+		attachments = append(attachments, r.Attachments...)
+	}
+	if err := s.stageAttachments(ctx, attachments); err != nil {
+		return stored, err
+	}
 	err := s.w.transact(ctx, func(t *tx) (err error) {
 		if stored, err = selectDraft(d.ID).first(t.ctx, t); err != nil {
 			return err
@@ -102,7 +109,7 @@ func (s *Store) SaveDraft(ctx context.Context, d inspection.Draft) (stored inspe
 
 func (t *tx) insertDraft(d inspection.Draft) error {
 	for _, r := range d.Recipes {
-		if err := t.insertAttachments(r.Revision()); err != nil {
+		if err := t.insertAttachments(r.Attachments); err != nil {
 			return err
 		}
 	}

@@ -5,10 +5,12 @@ import (
 	"encoding/base64"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/store/storetest"
 	"github.com/assay-vision/assay/internal/testutil"
 )
@@ -20,6 +22,10 @@ type routeCall struct {
 	query   string
 	body    string // JSON; for gRPC one message a line
 	refusal string // part of the error; empty: it must succeed
+
+	contentType string
+	// then follows a success, still beside the line. It may set routeWalker.made.
+	then func(*routeWalker) error
 }
 
 // onlyReads matches the routes that write nothing. Those that largestCalls lacks are called with anyRequest.
@@ -39,6 +45,8 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.CertificateService/ReplaceCA",
 	"/assay.v1.ConveyorService/ReportWaiting", "/assay.v1.PartService/Redeliver",
 	"/assay.v1.PartService/RecordRepair", "POST /v1/repairs",
+	"/assay.v1.ChallengeService/ResumeStation", "POST /v1/challenges/resume",
+	"/assay.v1.DraftService/DiscardDraft", "POST /v1/drafts/{id}/discard",
 	"/assay.v1.JobService/SetJob", "PUT /v1/job",
 	"/assay.v1.ModelService/ActivateModel", "POST /v1/models/{name}/activate",
 	"/assay.v1.ModelService/RollbackModel", "POST /v1/models/{name}/rollback",
@@ -68,7 +76,13 @@ var fixedSizeRoutes = []string{
 const (
 	singleParts  = 1    // 1,000 parts of one frame
 	widePart     = 1001 // a part of inspection.MaxDispositions frames
-	unnamedParts = 2001 // two parts of 1,000 frames without a serial
+	unnamedParts = 2001 // three parts of 1,000 frames without a serial
+)
+
+// The first heldParts of singleParts are of heldLot.
+const (
+	heldLot   = "held"
+	heldParts = 400
 )
 
 // largestMessage is limits.frame_bytes of the node.
@@ -90,11 +104,15 @@ func seededRecords() (entries []inspection.Entry) {
 			entries = append(entries, e)
 		}
 	}
-	add(singleParts, 1000, func(*inspection.Frame) {})
+	add(singleParts, 1000, func(f *inspection.Frame) {
+		if f.Key.Seq <= heldParts {
+			f.Lot = heldLot
+		}
+	})
 	add(widePart, inspection.MaxDispositions, func(f *inspection.Frame) {
 		f.Serial = "wide"
 	})
-	add(unnamedParts, 2000, func(f *inspection.Frame) {
+	add(unnamedParts, 3000, func(f *inspection.Frame) {
 		f.Serial = ""
 		f.RunID = fmt.Sprint("roll-", (f.Key.Seq-unnamedParts)/1000)
 	})
@@ -118,7 +136,7 @@ func zerosBase64(n int) string {
 func largestCalls() []routeCall {
 	const page = "?page_size=1000"
 	const arm = `{"line": "L1", "station": "armed", "serial": "A", "timeout": "86400s"}`
-	return append(append(largestDecisions(), largestUploads()...), []routeCall{
+	reads := []routeCall{
 		{route: "GET /v1/results", query: page},
 		{route: "GET /v1/parts", query: page},
 		{route: "GET /v1/parts/changes", query: page + "&cursor=0"},
@@ -133,7 +151,14 @@ func largestCalls() []routeCall {
 		{route: "/assay.v1.PartService/WatchParts", body: `{"cursor": "0", "pageSize": 1000}`},
 		{route: "/assay.v1.StationService/Arm", body: arm},
 		{route: "/assay.v1.StationService/ListHolders"},
-	}...)
+	}
+	audit := []routeCall{ // last, when the log is longest
+		{route: "/assay.v1.AuditService/VerifyAudit", body: "{}"},
+		{route: "/assay.v1.AuditService/ExportAudit", body: "{}"},
+	}
+	images := smallImages(recipe.MaxTemplates)
+	return slices.Concat(largestDecisions(), largestUploads(), reads,
+		largestTestSets(images), largestContainments(), largestDrafts(images), audit)
 }
 
 func largestDecisions() []routeCall {
@@ -218,7 +243,7 @@ func largestUploads() []routeCall {
 	model := fmt.Sprintf(`{"header": {"name": "m", "version": "1"}}
 		{"file": {"name": "model.onnx", "size": %d, "sha256": "%x"}}
 		{"chunk": %q}`, chunk, sha256.Sum256(make([]byte, chunk)), zerosBase64(chunk))
-	recipe := fmt.Sprintf(`{"yaml": %q, "by": "a", "reason": "b", "templates": [{"name": "top.png", "data": %q}]}`,
+	change := fmt.Sprintf(`{"yaml": %q, "by": "a", "reason": "b", "templates": [{"name": "top.png", "data": %q}]}`,
 		testutil.BoardRecipe("large"), zerosBase64(chunk-4096))
 	input := `"inputs": [{"name": "images", "datatype": "UINT8", "shape": [%d, 2, 640, 640]`
 	asJSON := fmt.Sprintf(`{`+input+`, "data": [%s0]}]}`, batch, strings.Repeat("0,", batch*sample-1))
@@ -234,12 +259,12 @@ func largestUploads() []routeCall {
 		}, // once all of it has arrived
 		{
 			route:   "/assay.v1.RecipeService/ApplyRecipe",
-			body:    recipe,
+			body:    change,
 			refusal: "not a png file",
 		},
 		{
 			route:   "POST /v1/recipes",
-			body:    recipe,
+			body:    change,
 			refusal: "not a png file",
 		},
 		{route: "/inference.GRPCInferenceService/ModelInfer", body: raw},

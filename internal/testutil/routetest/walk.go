@@ -37,6 +37,9 @@ import (
 // maxStatements bounds the work of a write transaction. It is the limit of a bucket of the histogram.
 const maxStatements = 4096
 
+// cycle is the time between two frames of the line.
+const cycle = 50 * time.Millisecond
+
 // Walk calls every route while a camera sends frames with the budget. Each frame must be judged by the model, and no
 // transaction may exceed maxStatements.
 func Walk(t testing.TB, budget time.Duration) {
@@ -57,6 +60,9 @@ func Walk(t testing.TB, budget time.Duration) {
 	for _, c := range largest {
 		w.besideLine(c.route, func() {
 			err := w.call(c)
+			if err == nil && c.then != nil {
+				err = c.then(w)
+			}
 			if (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
 				t.Errorf("%s: got %v, want %s", c.route, err, cmp.Or(c.refusal, "success"))
 			}
@@ -81,7 +87,8 @@ type routeWalker struct {
 	frame   inspection.Frame
 	control *grpc.ClientConn
 	key     string
-	tooLong int // the transactions so far with more than maxStatements
+	made    string // the id of the latest draft or containment; it replaces "{made}" in a call
+	tooLong int    // the transactions so far with more than maxStatements
 }
 
 func newRouteWalker(t testing.TB, budget time.Duration) *routeWalker {
@@ -132,7 +139,7 @@ func (w *routeWalker) besideLine(what string, calls func()) {
 		select {
 		case <-done:
 			running = false
-		case <-time.After(50 * time.Millisecond): // the line's cycle
+		case <-time.After(cycle):
 		}
 	}
 	w.T.Logf("%-50s took %5d ms, the slowest frame %4d ms",
@@ -160,6 +167,8 @@ func (w *routeWalker) longTransactions() int {
 var errRefused = errors.New("refused")
 
 func (w *routeWalker) call(c routeCall) error {
+	c.id = strings.ReplaceAll(c.id, "{made}", w.made)
+	c.body = strings.ReplaceAll(c.body, "{made}", w.made)
 	if strings.HasPrefix(c.route, "/") {
 		return w.callGRPC(c)
 	}
@@ -180,6 +189,9 @@ func (w *routeWalker) call(c routeCall) error {
 		return err
 	}
 	req.Header.Set("Authorization", "Bearer "+w.key)
+	if c.contentType != "" {
+		req.Header.Set("Content-Type", c.contentType)
+	}
 	req.Close = true
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
