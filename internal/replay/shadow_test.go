@@ -45,7 +45,8 @@ func offer(s *Service, e inspection.Entry, draftSays string) {
 		Frame:      *e.Frame,
 		Image:      e.Image,
 		Judgements: []inspection.Judgement{*e.Judgement},
-		Received:   e.Received,
+		// A live replay begins by the database's clock, which a node knows only to within a round trip.
+		Received: e.Received.Add(time.Minute),
 	}, image)
 	clear(data)
 }

@@ -19,7 +19,9 @@ const escapedBoards: NodeSetup = {
   async populate(node) {
     await inspectBoards(node, readBoards(node))
     writeFileSync(node.path(recipeFile), readFileSync(node.path('recipes/corrected.txt')))
-    await expect.poll(async () => JSON.stringify(await node.get('v1/recipes'))).toContain('0.49')
+    await expect
+      .poll(async () => JSON.stringify(await node.get('v1/recipes')))
+      .toContain('"rejectAt":0.49')
   },
 }
 

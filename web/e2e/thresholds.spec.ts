@@ -129,9 +129,7 @@ test('a release rule keeps new thresholds as a draft, also with consent', async 
 }) => {
   appendFileSync(recipeFile(node), 'release: {max_escapes: 0}\n')
   // The gate first replays the confirmed defects.
-  await expect
-    .poll(() => node.cli(['recipes', recipe]), { timeout: 60_000 })
-    .toContain('release: {')
+  await expect.poll(() => node.cli(['recipes', recipe])).toContain('release: {')
   await page.reload()
   await page.getByLabel('Reject automatically').uncheck()
   await reviewSlider(page).press('End')
