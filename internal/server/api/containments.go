@@ -117,16 +117,18 @@ func overGRPC[Q, A pb.Message](
 func (s *ContainmentService) CreateContainment(
 	ctx context.Context,
 	r *assayv1.CreateContainmentRequest,
-) (*assayv1.Containment, error) {
-	return overGRPC(ctx, s.Errors, "CreateContainment", s.create, r)
+) (*assayv1.CreateContainmentResponse, error) {
+	c, err := overGRPC(ctx, s.Errors, "CreateContainment", s.create, r)
+	return &assayv1.CreateContainmentResponse{Containment: c}, err
 }
 
 // GetContainment implements assayv1.ContainmentServiceServer.
 func (s *ContainmentService) GetContainment(
 	ctx context.Context,
 	r *assayv1.GetContainmentRequest,
-) (*assayv1.Containment, error) {
-	return overGRPC(ctx, s.Errors, "GetContainment", s.get, r)
+) (*assayv1.GetContainmentResponse, error) {
+	c, err := overGRPC(ctx, s.Errors, "GetContainment", s.get, r)
+	return &assayv1.GetContainmentResponse{Containment: c}, err
 }
 
 // ListContainments implements assayv1.ContainmentServiceServer.
@@ -149,16 +151,18 @@ func (s *ContainmentService) ListContainmentItems(
 func (s *ContainmentService) ApplyContainment(
 	ctx context.Context,
 	r *assayv1.ApplyContainmentRequest,
-) (*assayv1.Containment, error) {
-	return overGRPC(ctx, s.Errors, "ApplyContainment", s.apply, r)
+) (*assayv1.ApplyContainmentResponse, error) {
+	c, err := overGRPC(ctx, s.Errors, "ApplyContainment", s.apply, r)
+	return &assayv1.ApplyContainmentResponse{Containment: c}, err
 }
 
 // UndoContainment implements assayv1.ContainmentServiceServer.
 func (s *ContainmentService) UndoContainment(
 	ctx context.Context,
 	r *assayv1.UndoContainmentRequest,
-) (*assayv1.Containment, error) {
-	return overGRPC(ctx, s.Errors, "UndoContainment", s.undo, r)
+) (*assayv1.UndoContainmentResponse, error) {
+	c, err := overGRPC(ctx, s.Errors, "UndoContainment", s.undo, r)
+	return &assayv1.UndoContainmentResponse{Containment: c}, err
 }
 
 func containmentAnswer(c inspection.Containment, err error) (*assayv1.Containment, error) {

@@ -687,6 +687,50 @@ func (x *CreateContainmentRequest) GetBy() string {
 	return ""
 }
 
+type CreateContainmentResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Containment   *Containment           `protobuf:"bytes,1,opt,name=containment,proto3" json:"containment,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateContainmentResponse) Reset() {
+	*x = CreateContainmentResponse{}
+	mi := &file_assay_v1_containments_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateContainmentResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateContainmentResponse) ProtoMessage() {}
+
+func (x *CreateContainmentResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_containments_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateContainmentResponse.ProtoReflect.Descriptor instead.
+func (*CreateContainmentResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *CreateContainmentResponse) GetContainment() *Containment {
+	if x != nil {
+		return x.Containment
+	}
+	return nil
+}
+
 type GetContainmentRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -696,7 +740,7 @@ type GetContainmentRequest struct {
 
 func (x *GetContainmentRequest) Reset() {
 	*x = GetContainmentRequest{}
-	mi := &file_assay_v1_containments_proto_msgTypes[6]
+	mi := &file_assay_v1_containments_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -708,7 +752,7 @@ func (x *GetContainmentRequest) String() string {
 func (*GetContainmentRequest) ProtoMessage() {}
 
 func (x *GetContainmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[6]
+	mi := &file_assay_v1_containments_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -721,7 +765,7 @@ func (x *GetContainmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetContainmentRequest.ProtoReflect.Descriptor instead.
 func (*GetContainmentRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetContainmentRequest) GetId() string {
@@ -729,6 +773,50 @@ func (x *GetContainmentRequest) GetId() string {
 		return x.Id
 	}
 	return ""
+}
+
+type GetContainmentResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Containment   *Containment           `protobuf:"bytes,1,opt,name=containment,proto3" json:"containment,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetContainmentResponse) Reset() {
+	*x = GetContainmentResponse{}
+	mi := &file_assay_v1_containments_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetContainmentResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetContainmentResponse) ProtoMessage() {}
+
+func (x *GetContainmentResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_containments_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetContainmentResponse.ProtoReflect.Descriptor instead.
+func (*GetContainmentResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *GetContainmentResponse) GetContainment() *Containment {
+	if x != nil {
+		return x.Containment
+	}
+	return nil
 }
 
 type ListContainmentsRequest struct {
@@ -742,7 +830,7 @@ type ListContainmentsRequest struct {
 
 func (x *ListContainmentsRequest) Reset() {
 	*x = ListContainmentsRequest{}
-	mi := &file_assay_v1_containments_proto_msgTypes[7]
+	mi := &file_assay_v1_containments_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -754,7 +842,7 @@ func (x *ListContainmentsRequest) String() string {
 func (*ListContainmentsRequest) ProtoMessage() {}
 
 func (x *ListContainmentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[7]
+	mi := &file_assay_v1_containments_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -767,7 +855,7 @@ func (x *ListContainmentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListContainmentsRequest.ProtoReflect.Descriptor instead.
 func (*ListContainmentsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListContainmentsRequest) GetPageSize() int32 {
@@ -795,7 +883,7 @@ type ListContainmentsResponse struct {
 
 func (x *ListContainmentsResponse) Reset() {
 	*x = ListContainmentsResponse{}
-	mi := &file_assay_v1_containments_proto_msgTypes[8]
+	mi := &file_assay_v1_containments_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -807,7 +895,7 @@ func (x *ListContainmentsResponse) String() string {
 func (*ListContainmentsResponse) ProtoMessage() {}
 
 func (x *ListContainmentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[8]
+	mi := &file_assay_v1_containments_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -820,7 +908,7 @@ func (x *ListContainmentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListContainmentsResponse.ProtoReflect.Descriptor instead.
 func (*ListContainmentsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListContainmentsResponse) GetContainments() []*Containment {
@@ -851,7 +939,7 @@ type ListContainmentItemsRequest struct {
 
 func (x *ListContainmentItemsRequest) Reset() {
 	*x = ListContainmentItemsRequest{}
-	mi := &file_assay_v1_containments_proto_msgTypes[9]
+	mi := &file_assay_v1_containments_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -863,7 +951,7 @@ func (x *ListContainmentItemsRequest) String() string {
 func (*ListContainmentItemsRequest) ProtoMessage() {}
 
 func (x *ListContainmentItemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[9]
+	mi := &file_assay_v1_containments_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -876,7 +964,7 @@ func (x *ListContainmentItemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListContainmentItemsRequest.ProtoReflect.Descriptor instead.
 func (*ListContainmentItemsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListContainmentItemsRequest) GetId() string {
@@ -918,7 +1006,7 @@ type ListContainmentItemsResponse struct {
 
 func (x *ListContainmentItemsResponse) Reset() {
 	*x = ListContainmentItemsResponse{}
-	mi := &file_assay_v1_containments_proto_msgTypes[10]
+	mi := &file_assay_v1_containments_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -930,7 +1018,7 @@ func (x *ListContainmentItemsResponse) String() string {
 func (*ListContainmentItemsResponse) ProtoMessage() {}
 
 func (x *ListContainmentItemsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[10]
+	mi := &file_assay_v1_containments_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -943,7 +1031,7 @@ func (x *ListContainmentItemsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListContainmentItemsResponse.ProtoReflect.Descriptor instead.
 func (*ListContainmentItemsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListContainmentItemsResponse) GetItems() []*ContainmentItem {
@@ -975,7 +1063,7 @@ type ApplyContainmentRequest struct {
 
 func (x *ApplyContainmentRequest) Reset() {
 	*x = ApplyContainmentRequest{}
-	mi := &file_assay_v1_containments_proto_msgTypes[11]
+	mi := &file_assay_v1_containments_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -987,7 +1075,7 @@ func (x *ApplyContainmentRequest) String() string {
 func (*ApplyContainmentRequest) ProtoMessage() {}
 
 func (x *ApplyContainmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[11]
+	mi := &file_assay_v1_containments_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1000,7 +1088,7 @@ func (x *ApplyContainmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyContainmentRequest.ProtoReflect.Descriptor instead.
 func (*ApplyContainmentRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ApplyContainmentRequest) GetId() string {
@@ -1031,6 +1119,50 @@ func (x *ApplyContainmentRequest) GetBy() string {
 	return ""
 }
 
+type ApplyContainmentResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Containment   *Containment           `protobuf:"bytes,1,opt,name=containment,proto3" json:"containment,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ApplyContainmentResponse) Reset() {
+	*x = ApplyContainmentResponse{}
+	mi := &file_assay_v1_containments_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ApplyContainmentResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ApplyContainmentResponse) ProtoMessage() {}
+
+func (x *ApplyContainmentResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_containments_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ApplyContainmentResponse.ProtoReflect.Descriptor instead.
+func (*ApplyContainmentResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ApplyContainmentResponse) GetContainment() *Containment {
+	if x != nil {
+		return x.Containment
+	}
+	return nil
+}
+
 type UndoContainmentRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1044,7 +1176,7 @@ type UndoContainmentRequest struct {
 
 func (x *UndoContainmentRequest) Reset() {
 	*x = UndoContainmentRequest{}
-	mi := &file_assay_v1_containments_proto_msgTypes[12]
+	mi := &file_assay_v1_containments_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1056,7 +1188,7 @@ func (x *UndoContainmentRequest) String() string {
 func (*UndoContainmentRequest) ProtoMessage() {}
 
 func (x *UndoContainmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_containments_proto_msgTypes[12]
+	mi := &file_assay_v1_containments_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1069,7 +1201,7 @@ func (x *UndoContainmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoContainmentRequest.ProtoReflect.Descriptor instead.
 func (*UndoContainmentRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_containments_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *UndoContainmentRequest) GetId() string {
@@ -1091,6 +1223,50 @@ func (x *UndoContainmentRequest) GetBy() string {
 		return x.By
 	}
 	return ""
+}
+
+type UndoContainmentResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Containment   *Containment           `protobuf:"bytes,1,opt,name=containment,proto3" json:"containment,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UndoContainmentResponse) Reset() {
+	*x = UndoContainmentResponse{}
+	mi := &file_assay_v1_containments_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UndoContainmentResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UndoContainmentResponse) ProtoMessage() {}
+
+func (x *UndoContainmentResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_containments_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UndoContainmentResponse.ProtoReflect.Descriptor instead.
+func (*UndoContainmentResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_containments_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *UndoContainmentResponse) GetContainment() *Containment {
+	if x != nil {
+		return x.Containment
+	}
+	return nil
 }
 
 var File_assay_v1_containments_proto protoreflect.FileDescriptor
@@ -1148,9 +1324,13 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	"\n" +
 	"replay_ids\x18\x01 \x03(\tR\treplayIds\x120\n" +
 	"\x05scope\x18\x02 \x01(\v2\x1a.assay.v1.ContainmentScopeR\x05scope\x12\x0e\n" +
-	"\x02by\x18\x03 \x01(\tR\x02by\"'\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\"T\n" +
+	"\x19CreateContainmentResponse\x127\n" +
+	"\vcontainment\x18\x01 \x01(\v2\x15.assay.v1.ContainmentR\vcontainment\"'\n" +
 	"\x15GetContainmentRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"U\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"Q\n" +
+	"\x16GetContainmentResponse\x127\n" +
+	"\vcontainment\x18\x01 \x01(\v2\x15.assay.v1.ContainmentR\vcontainment\"U\n" +
 	"\x17ListContainmentsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -1171,11 +1351,15 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\bunjudged\x18\x02 \x01(\bR\bunjudged\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x0e\n" +
-	"\x02by\x18\x04 \x01(\tR\x02by\"P\n" +
+	"\x02by\x18\x04 \x01(\tR\x02by\"S\n" +
+	"\x18ApplyContainmentResponse\x127\n" +
+	"\vcontainment\x18\x01 \x01(\v2\x15.assay.v1.ContainmentR\vcontainment\"P\n" +
 	"\x16UndoContainmentRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x0e\n" +
-	"\x02by\x18\x03 \x01(\tR\x02by*\x8e\x02\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\"R\n" +
+	"\x17UndoContainmentResponse\x127\n" +
+	"\vcontainment\x18\x01 \x01(\v2\x15.assay.v1.ContainmentR\vcontainment*\x8e\x02\n" +
 	"\x10ContainmentState\x12!\n" +
 	"\x1dCONTAINMENT_STATE_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aCONTAINMENT_STATE_PLANNING\x10\x01\x12\x1d\n" +
@@ -1188,14 +1372,14 @@ const file_assay_v1_containments_proto_rawDesc = "" +
 	"\x0fContainmentKind\x12 \n" +
 	"\x1cCONTAINMENT_KIND_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19CONTAINMENT_KIND_AFFECTED\x10\x01\x12\x1d\n" +
-	"\x19CONTAINMENT_KIND_UNJUDGED\x10\x022\x8a\x04\n" +
-	"\x12ContainmentService\x12N\n" +
-	"\x11CreateContainment\x12\".assay.v1.CreateContainmentRequest\x1a\x15.assay.v1.Containment\x12H\n" +
-	"\x0eGetContainment\x12\x1f.assay.v1.GetContainmentRequest\x1a\x15.assay.v1.Containment\x12Y\n" +
+	"\x19CONTAINMENT_KIND_UNJUDGED\x10\x022\xbc\x04\n" +
+	"\x12ContainmentService\x12\\\n" +
+	"\x11CreateContainment\x12\".assay.v1.CreateContainmentRequest\x1a#.assay.v1.CreateContainmentResponse\x12S\n" +
+	"\x0eGetContainment\x12\x1f.assay.v1.GetContainmentRequest\x1a .assay.v1.GetContainmentResponse\x12Y\n" +
 	"\x10ListContainments\x12!.assay.v1.ListContainmentsRequest\x1a\".assay.v1.ListContainmentsResponse\x12e\n" +
-	"\x14ListContainmentItems\x12%.assay.v1.ListContainmentItemsRequest\x1a&.assay.v1.ListContainmentItemsResponse\x12L\n" +
-	"\x10ApplyContainment\x12!.assay.v1.ApplyContainmentRequest\x1a\x15.assay.v1.Containment\x12J\n" +
-	"\x0fUndoContainment\x12 .assay.v1.UndoContainmentRequest\x1a\x15.assay.v1.ContainmentB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x14ListContainmentItems\x12%.assay.v1.ListContainmentItemsRequest\x1a&.assay.v1.ListContainmentItemsResponse\x12Y\n" +
+	"\x10ApplyContainment\x12!.assay.v1.ApplyContainmentRequest\x1a\".assay.v1.ApplyContainmentResponse\x12V\n" +
+	"\x0fUndoContainment\x12 .assay.v1.UndoContainmentRequest\x1a!.assay.v1.UndoContainmentResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_containments_proto_rawDescOnce sync.Once
@@ -1210,7 +1394,7 @@ func file_assay_v1_containments_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_containments_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_containments_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_assay_v1_containments_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_assay_v1_containments_proto_goTypes = []any{
 	(ContainmentState)(0),                // 0: assay.v1.ContainmentState
 	(ContainmentKind)(0),                 // 1: assay.v1.ContainmentKind
@@ -1220,19 +1404,23 @@ var file_assay_v1_containments_proto_goTypes = []any{
 	(*Containment)(nil),                  // 5: assay.v1.Containment
 	(*ContainmentItem)(nil),              // 6: assay.v1.ContainmentItem
 	(*CreateContainmentRequest)(nil),     // 7: assay.v1.CreateContainmentRequest
-	(*GetContainmentRequest)(nil),        // 8: assay.v1.GetContainmentRequest
-	(*ListContainmentsRequest)(nil),      // 9: assay.v1.ListContainmentsRequest
-	(*ListContainmentsResponse)(nil),     // 10: assay.v1.ListContainmentsResponse
-	(*ListContainmentItemsRequest)(nil),  // 11: assay.v1.ListContainmentItemsRequest
-	(*ListContainmentItemsResponse)(nil), // 12: assay.v1.ListContainmentItemsResponse
-	(*ApplyContainmentRequest)(nil),      // 13: assay.v1.ApplyContainmentRequest
-	(*UndoContainmentRequest)(nil),       // 14: assay.v1.UndoContainmentRequest
-	(*timestamppb.Timestamp)(nil),        // 15: google.protobuf.Timestamp
+	(*CreateContainmentResponse)(nil),    // 8: assay.v1.CreateContainmentResponse
+	(*GetContainmentRequest)(nil),        // 9: assay.v1.GetContainmentRequest
+	(*GetContainmentResponse)(nil),       // 10: assay.v1.GetContainmentResponse
+	(*ListContainmentsRequest)(nil),      // 11: assay.v1.ListContainmentsRequest
+	(*ListContainmentsResponse)(nil),     // 12: assay.v1.ListContainmentsResponse
+	(*ListContainmentItemsRequest)(nil),  // 13: assay.v1.ListContainmentItemsRequest
+	(*ListContainmentItemsResponse)(nil), // 14: assay.v1.ListContainmentItemsResponse
+	(*ApplyContainmentRequest)(nil),      // 15: assay.v1.ApplyContainmentRequest
+	(*ApplyContainmentResponse)(nil),     // 16: assay.v1.ApplyContainmentResponse
+	(*UndoContainmentRequest)(nil),       // 17: assay.v1.UndoContainmentRequest
+	(*UndoContainmentResponse)(nil),      // 18: assay.v1.UndoContainmentResponse
+	(*timestamppb.Timestamp)(nil),        // 19: google.protobuf.Timestamp
 }
 var file_assay_v1_containments_proto_depIdxs = []int32{
-	15, // 0: assay.v1.ContainmentScope.from:type_name -> google.protobuf.Timestamp
-	15, // 1: assay.v1.ContainmentScope.to:type_name -> google.protobuf.Timestamp
-	15, // 2: assay.v1.ContainmentStep.time:type_name -> google.protobuf.Timestamp
+	19, // 0: assay.v1.ContainmentScope.from:type_name -> google.protobuf.Timestamp
+	19, // 1: assay.v1.ContainmentScope.to:type_name -> google.protobuf.Timestamp
+	19, // 2: assay.v1.ContainmentStep.time:type_name -> google.protobuf.Timestamp
 	2,  // 3: assay.v1.Containment.scope:type_name -> assay.v1.ContainmentScope
 	0,  // 4: assay.v1.Containment.state:type_name -> assay.v1.ContainmentState
 	3,  // 5: assay.v1.Containment.created:type_name -> assay.v1.ContainmentStep
@@ -1241,28 +1429,32 @@ var file_assay_v1_containments_proto_depIdxs = []int32{
 	4,  // 8: assay.v1.Containment.affected:type_name -> assay.v1.ContainmentCount
 	4,  // 9: assay.v1.Containment.unjudged:type_name -> assay.v1.ContainmentCount
 	1,  // 10: assay.v1.ContainmentItem.kind:type_name -> assay.v1.ContainmentKind
-	15, // 11: assay.v1.ContainmentItem.received:type_name -> google.protobuf.Timestamp
+	19, // 11: assay.v1.ContainmentItem.received:type_name -> google.protobuf.Timestamp
 	2,  // 12: assay.v1.CreateContainmentRequest.scope:type_name -> assay.v1.ContainmentScope
-	5,  // 13: assay.v1.ListContainmentsResponse.containments:type_name -> assay.v1.Containment
-	1,  // 14: assay.v1.ListContainmentItemsRequest.kind:type_name -> assay.v1.ContainmentKind
-	6,  // 15: assay.v1.ListContainmentItemsResponse.items:type_name -> assay.v1.ContainmentItem
-	7,  // 16: assay.v1.ContainmentService.CreateContainment:input_type -> assay.v1.CreateContainmentRequest
-	8,  // 17: assay.v1.ContainmentService.GetContainment:input_type -> assay.v1.GetContainmentRequest
-	9,  // 18: assay.v1.ContainmentService.ListContainments:input_type -> assay.v1.ListContainmentsRequest
-	11, // 19: assay.v1.ContainmentService.ListContainmentItems:input_type -> assay.v1.ListContainmentItemsRequest
-	13, // 20: assay.v1.ContainmentService.ApplyContainment:input_type -> assay.v1.ApplyContainmentRequest
-	14, // 21: assay.v1.ContainmentService.UndoContainment:input_type -> assay.v1.UndoContainmentRequest
-	5,  // 22: assay.v1.ContainmentService.CreateContainment:output_type -> assay.v1.Containment
-	5,  // 23: assay.v1.ContainmentService.GetContainment:output_type -> assay.v1.Containment
-	10, // 24: assay.v1.ContainmentService.ListContainments:output_type -> assay.v1.ListContainmentsResponse
-	12, // 25: assay.v1.ContainmentService.ListContainmentItems:output_type -> assay.v1.ListContainmentItemsResponse
-	5,  // 26: assay.v1.ContainmentService.ApplyContainment:output_type -> assay.v1.Containment
-	5,  // 27: assay.v1.ContainmentService.UndoContainment:output_type -> assay.v1.Containment
-	22, // [22:28] is the sub-list for method output_type
-	16, // [16:22] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	5,  // 13: assay.v1.CreateContainmentResponse.containment:type_name -> assay.v1.Containment
+	5,  // 14: assay.v1.GetContainmentResponse.containment:type_name -> assay.v1.Containment
+	5,  // 15: assay.v1.ListContainmentsResponse.containments:type_name -> assay.v1.Containment
+	1,  // 16: assay.v1.ListContainmentItemsRequest.kind:type_name -> assay.v1.ContainmentKind
+	6,  // 17: assay.v1.ListContainmentItemsResponse.items:type_name -> assay.v1.ContainmentItem
+	5,  // 18: assay.v1.ApplyContainmentResponse.containment:type_name -> assay.v1.Containment
+	5,  // 19: assay.v1.UndoContainmentResponse.containment:type_name -> assay.v1.Containment
+	7,  // 20: assay.v1.ContainmentService.CreateContainment:input_type -> assay.v1.CreateContainmentRequest
+	9,  // 21: assay.v1.ContainmentService.GetContainment:input_type -> assay.v1.GetContainmentRequest
+	11, // 22: assay.v1.ContainmentService.ListContainments:input_type -> assay.v1.ListContainmentsRequest
+	13, // 23: assay.v1.ContainmentService.ListContainmentItems:input_type -> assay.v1.ListContainmentItemsRequest
+	15, // 24: assay.v1.ContainmentService.ApplyContainment:input_type -> assay.v1.ApplyContainmentRequest
+	17, // 25: assay.v1.ContainmentService.UndoContainment:input_type -> assay.v1.UndoContainmentRequest
+	8,  // 26: assay.v1.ContainmentService.CreateContainment:output_type -> assay.v1.CreateContainmentResponse
+	10, // 27: assay.v1.ContainmentService.GetContainment:output_type -> assay.v1.GetContainmentResponse
+	12, // 28: assay.v1.ContainmentService.ListContainments:output_type -> assay.v1.ListContainmentsResponse
+	14, // 29: assay.v1.ContainmentService.ListContainmentItems:output_type -> assay.v1.ListContainmentItemsResponse
+	16, // 30: assay.v1.ContainmentService.ApplyContainment:output_type -> assay.v1.ApplyContainmentResponse
+	18, // 31: assay.v1.ContainmentService.UndoContainment:output_type -> assay.v1.UndoContainmentResponse
+	26, // [26:32] is the sub-list for method output_type
+	20, // [20:26] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_containments_proto_init() }
@@ -1276,7 +1468,7 @@ func file_assay_v1_containments_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_containments_proto_rawDesc), len(file_assay_v1_containments_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   13,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

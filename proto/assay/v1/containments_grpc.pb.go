@@ -35,17 +35,17 @@ const (
 // and the nodes do the work. Call GetContainment until the state is none of PLANNING, APPLYING and UNDOING.
 type ContainmentServiceClient interface {
 	// Begins a dry run, which lists frames and holds nothing. It expires after a day.
-	CreateContainment(ctx context.Context, in *CreateContainmentRequest, opts ...grpc.CallOption) (*Containment, error)
-	GetContainment(ctx context.Context, in *GetContainmentRequest, opts ...grpc.CallOption) (*Containment, error)
+	CreateContainment(ctx context.Context, in *CreateContainmentRequest, opts ...grpc.CallOption) (*CreateContainmentResponse, error)
+	GetContainment(ctx context.Context, in *GetContainmentRequest, opts ...grpc.CallOption) (*GetContainmentResponse, error)
 	// The newest first.
 	ListContainments(ctx context.Context, in *ListContainmentsRequest, opts ...grpc.CallOption) (*ListContainmentsResponse, error)
 	// The listed frames, the last recorded first.
 	ListContainmentItems(ctx context.Context, in *ListContainmentItemsRequest, opts ...grpc.CallOption) (*ListContainmentItemsResponse, error)
 	// Holds what the dry run lists. A repeat changes nothing. FAILED_PRECONDITION unless the dry run is complete, recent,
 	// and was not undone.
-	ApplyContainment(ctx context.Context, in *ApplyContainmentRequest, opts ...grpc.CallOption) (*Containment, error)
+	ApplyContainment(ctx context.Context, in *ApplyContainmentRequest, opts ...grpc.CallOption) (*ApplyContainmentResponse, error)
 	// Withdraws the containment's own holds. Operators' decisions and other containments' holds stay.
-	UndoContainment(ctx context.Context, in *UndoContainmentRequest, opts ...grpc.CallOption) (*Containment, error)
+	UndoContainment(ctx context.Context, in *UndoContainmentRequest, opts ...grpc.CallOption) (*UndoContainmentResponse, error)
 }
 
 type containmentServiceClient struct {
@@ -56,9 +56,9 @@ func NewContainmentServiceClient(cc grpc.ClientConnInterface) ContainmentService
 	return &containmentServiceClient{cc}
 }
 
-func (c *containmentServiceClient) CreateContainment(ctx context.Context, in *CreateContainmentRequest, opts ...grpc.CallOption) (*Containment, error) {
+func (c *containmentServiceClient) CreateContainment(ctx context.Context, in *CreateContainmentRequest, opts ...grpc.CallOption) (*CreateContainmentResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(Containment)
+	out := new(CreateContainmentResponse)
 	err := c.cc.Invoke(ctx, ContainmentService_CreateContainment_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
@@ -66,9 +66,9 @@ func (c *containmentServiceClient) CreateContainment(ctx context.Context, in *Cr
 	return out, nil
 }
 
-func (c *containmentServiceClient) GetContainment(ctx context.Context, in *GetContainmentRequest, opts ...grpc.CallOption) (*Containment, error) {
+func (c *containmentServiceClient) GetContainment(ctx context.Context, in *GetContainmentRequest, opts ...grpc.CallOption) (*GetContainmentResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(Containment)
+	out := new(GetContainmentResponse)
 	err := c.cc.Invoke(ctx, ContainmentService_GetContainment_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
@@ -96,9 +96,9 @@ func (c *containmentServiceClient) ListContainmentItems(ctx context.Context, in 
 	return out, nil
 }
 
-func (c *containmentServiceClient) ApplyContainment(ctx context.Context, in *ApplyContainmentRequest, opts ...grpc.CallOption) (*Containment, error) {
+func (c *containmentServiceClient) ApplyContainment(ctx context.Context, in *ApplyContainmentRequest, opts ...grpc.CallOption) (*ApplyContainmentResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(Containment)
+	out := new(ApplyContainmentResponse)
 	err := c.cc.Invoke(ctx, ContainmentService_ApplyContainment_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
@@ -106,9 +106,9 @@ func (c *containmentServiceClient) ApplyContainment(ctx context.Context, in *App
 	return out, nil
 }
 
-func (c *containmentServiceClient) UndoContainment(ctx context.Context, in *UndoContainmentRequest, opts ...grpc.CallOption) (*Containment, error) {
+func (c *containmentServiceClient) UndoContainment(ctx context.Context, in *UndoContainmentRequest, opts ...grpc.CallOption) (*UndoContainmentResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(Containment)
+	out := new(UndoContainmentResponse)
 	err := c.cc.Invoke(ctx, ContainmentService_UndoContainment_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
@@ -124,17 +124,17 @@ func (c *containmentServiceClient) UndoContainment(ctx context.Context, in *Undo
 // and the nodes do the work. Call GetContainment until the state is none of PLANNING, APPLYING and UNDOING.
 type ContainmentServiceServer interface {
 	// Begins a dry run, which lists frames and holds nothing. It expires after a day.
-	CreateContainment(context.Context, *CreateContainmentRequest) (*Containment, error)
-	GetContainment(context.Context, *GetContainmentRequest) (*Containment, error)
+	CreateContainment(context.Context, *CreateContainmentRequest) (*CreateContainmentResponse, error)
+	GetContainment(context.Context, *GetContainmentRequest) (*GetContainmentResponse, error)
 	// The newest first.
 	ListContainments(context.Context, *ListContainmentsRequest) (*ListContainmentsResponse, error)
 	// The listed frames, the last recorded first.
 	ListContainmentItems(context.Context, *ListContainmentItemsRequest) (*ListContainmentItemsResponse, error)
 	// Holds what the dry run lists. A repeat changes nothing. FAILED_PRECONDITION unless the dry run is complete, recent,
 	// and was not undone.
-	ApplyContainment(context.Context, *ApplyContainmentRequest) (*Containment, error)
+	ApplyContainment(context.Context, *ApplyContainmentRequest) (*ApplyContainmentResponse, error)
 	// Withdraws the containment's own holds. Operators' decisions and other containments' holds stay.
-	UndoContainment(context.Context, *UndoContainmentRequest) (*Containment, error)
+	UndoContainment(context.Context, *UndoContainmentRequest) (*UndoContainmentResponse, error)
 	mustEmbedUnimplementedContainmentServiceServer()
 }
 
@@ -145,10 +145,10 @@ type ContainmentServiceServer interface {
 // pointer dereference when methods are called.
 type UnimplementedContainmentServiceServer struct{}
 
-func (UnimplementedContainmentServiceServer) CreateContainment(context.Context, *CreateContainmentRequest) (*Containment, error) {
+func (UnimplementedContainmentServiceServer) CreateContainment(context.Context, *CreateContainmentRequest) (*CreateContainmentResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CreateContainment not implemented")
 }
-func (UnimplementedContainmentServiceServer) GetContainment(context.Context, *GetContainmentRequest) (*Containment, error) {
+func (UnimplementedContainmentServiceServer) GetContainment(context.Context, *GetContainmentRequest) (*GetContainmentResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetContainment not implemented")
 }
 func (UnimplementedContainmentServiceServer) ListContainments(context.Context, *ListContainmentsRequest) (*ListContainmentsResponse, error) {
@@ -157,10 +157,10 @@ func (UnimplementedContainmentServiceServer) ListContainments(context.Context, *
 func (UnimplementedContainmentServiceServer) ListContainmentItems(context.Context, *ListContainmentItemsRequest) (*ListContainmentItemsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListContainmentItems not implemented")
 }
-func (UnimplementedContainmentServiceServer) ApplyContainment(context.Context, *ApplyContainmentRequest) (*Containment, error) {
+func (UnimplementedContainmentServiceServer) ApplyContainment(context.Context, *ApplyContainmentRequest) (*ApplyContainmentResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ApplyContainment not implemented")
 }
-func (UnimplementedContainmentServiceServer) UndoContainment(context.Context, *UndoContainmentRequest) (*Containment, error) {
+func (UnimplementedContainmentServiceServer) UndoContainment(context.Context, *UndoContainmentRequest) (*UndoContainmentResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method UndoContainment not implemented")
 }
 func (UnimplementedContainmentServiceServer) mustEmbedUnimplementedContainmentServiceServer() {}
