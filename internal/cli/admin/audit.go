@@ -90,7 +90,7 @@ func printAuditEntries(a *cli.App, entries []*assayv1.AuditEntry) error {
 			cli.OrDash(e.GetFrom()),
 			describeAction(e),
 			e.GetSubject(),
-			cli.OneLine(strings.Trim(e.GetDetail()+": "+e.GetReason(), ": ")),
+			cli.OneLine(detailAndReason(e)),
 		})
 	}
 	switch {
@@ -110,6 +110,14 @@ func printAuditEntries(a *cli.App, entries []*assayv1.AuditEntry) error {
 		{Name: "SUBJECT", Width: 28},
 		{Name: "DETAIL AND REASON"},
 	}, rows)
+}
+
+// detailAndReason sets the caller's own words apart from what the node has recorded.
+func detailAndReason(e *assayv1.AuditEntry) string {
+	if e.GetReason() == "" {
+		return e.GetDetail()
+	}
+	return strings.TrimSpace(e.GetDetail() + " (reason: " + e.GetReason() + ")")
 }
 
 func describeAction(e *assayv1.AuditEntry) string {

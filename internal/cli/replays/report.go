@@ -134,8 +134,8 @@ func (s *session) printReport(ctx context.Context, r *assayv1.Replay) error {
 		}
 	}
 	if r.GetDraftId() != "" && r.GetPurpose() == "" {
-		fmt.Fprintf(out, "\n'assay drafts show %s' has the recipe's release rule. "+
-			"'assay recipes release %[1]s --reason ...' applies it, and makes the draft live.\n", r.GetDraftId())
+		fmt.Fprintf(out, "\nTo see the release rule: assay drafts show %s\n"+
+			"To release the draft:    assay recipes release %[1]s --reason TEXT\n", r.GetDraftId())
 	}
 	return nil
 }
