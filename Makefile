@@ -104,7 +104,7 @@ golden: setup ## Record the golden set of the model that ships, of rendered boar
 ##@ Further tests
 
 .PHONY: chaos
-chaos: ## Inject faults into three nodes and their database, and check every yes (CHAOS=kill); needs root, 20 minutes
+chaos: ## Inject faults into three nodes and their database, and check every yes (CHAOS=kill); needs root, 16 minutes
 	@scripts/setup.sh chaos
 	@scripts/chaos.sh
 
