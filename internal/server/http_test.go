@@ -17,6 +17,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/server"
+	"github.com/assay-vision/assay/internal/testutil/poll"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -67,10 +68,10 @@ func TestProbes(t *testing.T) {
 		t.Errorf("readyz: got %d %s, want 503 %s", resp.StatusCode, body, want)
 	}
 	ts.dial(t, "cam")
-	resp, body = ts.get(t, "/metrics")
-	if resp.StatusCode != 200 || !strings.Contains(body, "assay_server_streams 1\n") {
-		t.Errorf("metrics: got %d and %d bytes, want 200 and one stream", resp.StatusCode, len(body))
-	}
+	poll.UntilTrue(t, "the metrics show one stream", func() bool { // it is counted after its welcome is sent
+		resp, body := ts.get(t, "/metrics")
+		return resp.StatusCode == 200 && strings.Contains(body, "assay_server_streams 1\n")
+	})
 	if resp, _ := ts.get(t, "/nothing"); resp.StatusCode != 404 {
 		t.Errorf("unknown path: got %d, want 404", resp.StatusCode)
 	}
