@@ -49,6 +49,7 @@ test("an engineer teaches from photos, and a reviewer's false calls are learned"
   await node.addUser('anna', '--role=reviewer')
   await engineer.open(node)
   await engineer.logIn('eve')
+  await page.getByRole('link', { name: 'Console' }).click()
   await page.getByRole('link', { name: 'Products' }).click()
   await page.getByLabel('Product name').fill('cell')
   await page.getByLabel('Grade').selectOption(fineModelsDir ? 'fine' : 'standard')

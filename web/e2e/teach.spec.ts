@@ -59,6 +59,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
     await sendUnjudged(node, covers(node, 'empty'))
     await review.open(node)
     await review.press('KeyS')
+    await page.getByRole('link', { name: 'Console' }).click()
     await page.getByRole('link', { name: 'Products' }).click()
     await fillProductForm(review, 'Pump cover')
     await dropImages(review, [...covers(node, 'good'), ...covers(node, 'empty')])
@@ -113,6 +114,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
   })
 
   await test.step('learn', async () => {
+    await page.getByRole('link', { name: 'Console' }).click()
     await page.getByRole('link', { name: 'Products' }).click()
     await submit(review, 'Learn from today’s decisions')
     await expect(page.getByText('The new version is better')).toBeVisible()

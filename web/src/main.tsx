@@ -4,7 +4,6 @@ import { App } from './app/App.tsx'
 import { ReviewStore } from './state/store.ts'
 import './style.css'
 import './grid/style.css'
-import './products/style.css'
 
 const store = new ReviewStore(apiClient, localStorage, sessionStorage)
 createRoot(document.getElementById('page')!).render(<App store={store} />)

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest'
-import { api } from '../src/thresholds/api.ts'
+import { api } from '../src/console/thresholds/api.ts'
 import type { GetScoresResponse } from '../src/wire.gen.ts'
 
 afterEach(() => vi.unstubAllGlobals())

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { moveThreshold, simulate } from '../src/thresholds/outcome.ts'
+import { moveThreshold, simulate } from '../src/console/thresholds/outcome.ts'
 import type { ScoredPart, Thresholds } from '../src/wire.gen.ts'
 
 const { parts: domainParts, outcomes } = JSON.parse(

@@ -1,5 +1,7 @@
 import {
-  memo,
+  Activity,
+  lazy,
+  Suspense,
   useEffect,
   useLayoutEffect,
   useMemo,
@@ -7,12 +9,11 @@ import {
   useSyncExternalStore,
   type MouseEvent,
 } from 'react'
-import { canChangeRecipes, hasEngineerRole, hasReviewerRole } from '../auth/api.ts'
+import { hasEngineerRole, hasReviewerRole } from '../auth/api.ts'
 import { AccountDialog, BarrierDialog, LoginDialog, OperatorDialog } from '../auth/AuthDialogs.tsx'
 import { PasswordDialog } from '../auth/PasswordDialog.tsx'
 import { useIdentity } from '../auth/useIdentity.ts'
 import { builtInLabel, pickLabel, textsFor } from '../i18n/index.ts'
-import { ProductsView } from '../products/ProductsView.tsx'
 import { ConflictDialogs } from '../review/ConflictDialogs.tsx'
 import { ReviewView } from '../review/ReviewView.tsx'
 import { listNames, scopeOf } from '../state/lists.ts'
@@ -24,9 +25,9 @@ import { NodesDialog } from './NodesDialog.tsx'
 import { useRoute } from './route.ts'
 import { loadOperator, saveOperator, useSettings } from './settings.ts'
 import { TopBar } from './TopBar.tsx'
-import { actions, views, type Action } from './views.ts'
+import { actions, consoleViews, views, type Action } from './views.ts'
 
-const MemoProductsView = memo(ProductsView)
+const Console = lazy(() => import('../console/Console.tsx'))
 
 /** A click leaves the focus with the page, so that Space presses no button and F is not typed into the search field. */
 function keepFocusOnPage(event: MouseEvent): void {
@@ -52,15 +53,13 @@ export function App({ store }: { store: ReviewStore }) {
     [store, operator],
   )
 
-  const canTeach = canChangeRecipes(identity)
   const view = identity ? views.find(({ name }) => name === route.view) : undefined
-  const showsProducts = canTeach && route.view.startsWith('products')
+  const showsConsole = consoleViews.some((name) => name === route.view)
+  const [consoleOpened, setConsoleOpened] = useState(false)
+  if (showsConsole && !consoleOpened) setConsoleOpened(true)
   const showsList = listNames.some((name) => name === route.view)
-  const showsReview = showsList || (identity !== undefined && !showsProducts && !view)
-  const activeTab = showsProducts ? 'products' : (view?.name ?? 'queue')
-  const productsRoute = showsProducts
-    ? [route.view, route.path].filter(Boolean).join('/')
-    : undefined
+  const showsReview = showsList || (identity !== undefined && !showsConsole && !view)
+  const activeTab = showsConsole ? 'console' : (view?.name ?? 'queue')
 
   // The list stays open behind the other views.
   const scope = showsList ? scopeOf(route) : snapshot.scope
@@ -108,7 +107,7 @@ export function App({ store }: { store: ReviewStore }) {
       <div className="page" onMouseDown={keepFocusOnPage}>
         <TopBar
           settings={settings}
-          canTeach={canTeach}
+          hasConsole={Boolean(identity)}
           activeTab={activeTab}
           views={identity ? views : []}
           actions={identity ? actions : []}
@@ -116,9 +115,15 @@ export function App({ store }: { store: ReviewStore }) {
           onOperatorClick={() => setDialog('operator')}
           onStatusClick={() => setDialog('nodes')}
         />
-        <Banner teaching={showsProducts} />
+        <Banner teaching={showsConsole} />
         {showsReview && <ReviewView />}
-        {canTeach && <MemoProductsView route={productsRoute} operator={operator} />}
+        {consoleOpened && identity && (
+          <Activity mode={showsConsole ? 'visible' : 'hidden'}>
+            <Suspense>
+              <Console route={route} identity={identity} operator={operator} />
+            </Suspense>
+          </Activity>
+        )}
         {view && identity && (
           <view.Component route={route} identity={identity} operator={operator} />
         )}

@@ -10,7 +10,7 @@ import type { Action, View } from './views.ts'
 
 interface Props {
   settings: Settings
-  canTeach: boolean
+  hasConsole: boolean
   activeTab: string
   views: View[]
   actions: Action[]
@@ -20,7 +20,7 @@ interface Props {
 }
 
 export function TopBar(props: Props) {
-  const { settings, canTeach, activeTab, views, actions } = props
+  const { settings, hasConsole, activeTab, views, actions } = props
   const { t, snapshot, operator } = useApp()
   const { scope } = snapshot
   const status = nodeStatus(snapshot)
@@ -45,9 +45,9 @@ export function TopBar(props: Props) {
           {view.title(t)}
         </a>
       ))}
-      {canTeach && (
-        <a className="tab" href="#products" aria-current={activeTab === 'products'}>
-          {t.products.title}
+      {hasConsole && (
+        <a className="tab" href="#stations" aria-current={activeTab === 'console'}>
+          {t.console}
         </a>
       )}
       <span className="grow" />

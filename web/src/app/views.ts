@@ -5,7 +5,6 @@ import type { Identity } from '../wire.gen.ts'
 import { ExportDialog } from '../export/ExportDialog.tsx'
 import type { Texts } from '../i18n/index.ts'
 import { LineView } from '../line/LineView.tsx'
-import { ThresholdsView } from '../thresholds/ThresholdsView.tsx'
 import type { Route } from './route.ts'
 
 export interface ViewProps {
@@ -32,8 +31,18 @@ export interface Action {
 
 export const views: View[] = [
   { name: 'line', title: (t) => t.statistics.line, Component: LineView },
-  { name: 'thresholds', title: (t) => t.thresholds.title, Component: ThresholdsView },
 ]
+
+/** The views of the engineer's console. Their code is loaded when one of them is opened. */
+export const consoleViews = [
+  'start',
+  'stations',
+  'products',
+  'thresholds',
+  'versions',
+  'system',
+] as const
+export type ConsoleView = (typeof consoleViews)[number]
 
 export const actions: Action[] = [
   { name: 'export', title: (t) => t.export.title, Icon: Download, Component: ExportDialog },

@@ -6,6 +6,7 @@ const parts = (n: number) => (n === 1 ? '1 part' : `${n} parts`)
 /** part is the recipe's noun. Plurals say "parts", because a list may mix products. */
 export const en = (part: string) => ({
   title: 'Review',
+  console: 'Console',
   remaining: 'left',
   decided: (n: number) => `${n} decided`,
   queue: 'Waiting, oldest first',

@@ -3,6 +3,7 @@ import type { Texts } from './en.ts'
 
 export const zh = (part: string): Texts => ({
   title: '复判',
+  console: '控制台',
   remaining: '待复判',
   decided: (n) => `已判 ${n} 次`,
   queue: '等待中，先到先判',

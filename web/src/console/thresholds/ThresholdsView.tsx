@@ -1,17 +1,17 @@
 import { useEffect, useState } from 'react'
-import { useApp } from '../app/context.ts'
-import { navigate } from '../app/route.ts'
-import type { ViewProps } from '../app/views.ts'
-import { canChangeRecipes } from '../auth/api.ts'
-import { languageTag, type Texts } from '../i18n/index.ts'
-import { usePolled } from '../ui/hooks.ts'
+import { useApp } from '../../app/context.ts'
+import { navigate } from '../../app/route.ts'
+import type { ViewProps } from '../../app/views.ts'
+import { canChangeRecipes } from '../../auth/api.ts'
+import { languageTag, type Texts } from '../../i18n/index.ts'
+import { usePolled } from '../../ui/hooks.ts'
 import { api } from './api.ts'
 import { Editor } from './Editor.tsx'
-import type { GetScoresResponse, Recipe, SaveThresholdsResponse } from '../wire.gen.ts'
+import type { GetScoresResponse, Recipe, SaveThresholdsResponse } from '../../wire.gen.ts'
 import './style.css'
 
 /** The view at "#thresholds/RECIPE?class=NAME&last=N". */
-export function ThresholdsView({ route, identity, operator }: ViewProps) {
+export default function ThresholdsView({ route, identity, operator }: ViewProps) {
   const { t, language } = useApp()
   const [reloadCount, setReloadCount] = useState(0)
   const reload = () => setReloadCount((n) => n + 1)

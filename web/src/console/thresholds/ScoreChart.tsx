@@ -1,8 +1,8 @@
 import { memo, useRef, type KeyboardEvent, type PointerEvent } from 'react'
-import { shortName } from '../api/enums.ts'
-import { useApp } from '../app/context.ts'
+import { shortName } from '../../api/enums.ts'
+import { useApp } from '../../app/context.ts'
 import { allowedRange, moveThreshold, neverReject, plottedScore, truths } from './outcome.ts'
-import type { ScoredPart, Thresholds } from '../wire.gen.ts'
+import type { ScoredPart, Thresholds } from '../../wire.gen.ts'
 
 const bins = 100
 const percent = (score: number) => `${Math.min(score, 1) * 100}%`

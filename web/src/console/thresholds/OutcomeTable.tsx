@@ -1,5 +1,5 @@
-import { useApp } from '../app/context.ts'
-import { href } from '../app/route.ts'
+import { useApp } from '../../app/context.ts'
+import { href } from '../../app/route.ts'
 import { plottedScore, type Outcome } from './outcome.ts'
 
 /** The figures that must not grow unnoticed. */

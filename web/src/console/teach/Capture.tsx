@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'react'
-import { useApp } from '../app/context.ts'
-import { api, type StationKey } from './api.ts'
+import { useApp } from '../../app/context.ts'
+import { api, type StationKey } from '../products/api.ts'
 import { sampleFromFrame, type Sample } from './samples.ts'
 
 export interface Camera extends StationKey {

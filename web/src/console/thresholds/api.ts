@@ -1,12 +1,12 @@
 // The node's API for thresholds. Names and meaning: proto/assay/v1/thresholds.proto.
-import { fetchJSON, heldOf } from '../api/http.ts'
+import { fetchJSON, heldOf } from '../../api/http.ts'
 import type {
   GetScoresResponse,
   ListRecipesResponse,
   SaveThresholdsRequest,
   SaveThresholdsResponse,
   Thresholds,
-} from '../wire.gen.ts'
+} from '../../wire.gen.ts'
 
 /** A save waits until the revision is active. Milliseconds. */
 const timeout = 300_000

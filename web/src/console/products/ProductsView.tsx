@@ -1,21 +1,20 @@
 import { Plus } from 'lucide-react'
 import { useState } from 'react'
-import { useApp } from '../app/context.ts'
-import { usePolled } from '../ui/hooks.ts'
-import type { ListProductsResponse } from '../wire.gen.ts'
+import { useApp } from '../../app/context.ts'
+import type { ViewProps } from '../../app/views.ts'
+import { usePolled } from '../../ui/hooks.ts'
+import type { ListProductsResponse } from '../../wire.gen.ts'
 import { api } from './api.ts'
-import { NewProduct, type Created } from './NewProduct.tsx'
+import { NewProduct, type Created } from '../teach/NewProduct.tsx'
 import { ProductDetails } from './ProductDetails.tsx'
+import './style.css'
 
-/** The engineer's tab. It stays mounted while hidden, so that a draft or a request in flight is not lost. */
-export function ProductsView({ route, operator }: { route?: string; operator: string }) {
+export default function ProductsView({ route, operator }: ViewProps) {
   const { t } = useApp()
-  const shown = route !== undefined
+  const shown = true
   const [changes, setChanges] = useState(0)
   const [created, setCreated] = useState<Created>()
   const [list, setList] = useState<ListProductsResponse>()
-  const [selected, setSelected] = useState('products')
-  if (shown && route !== selected) setSelected(route)
   const { error } = usePolled(
     async () => {
       if (shown) setList(await api.list())
@@ -24,15 +23,15 @@ export function ProductsView({ route, operator }: { route?: string; operator: st
     `${shown} ${changes} ${operator}`,
   )
   const changed = () => setChanges((n) => n + 1)
-  const name = selected.split('/')[1]
-  const drafting = selected === 'products+' || (!name && list?.products.length === 0)
+  const name = route.path
+  const drafting = route.params.new !== undefined || (!name && list?.products.length === 0)
   const product = drafting
     ? undefined
     : list?.products.find((listed) => !name || listed.model.name === name)
   return (
     <main className="products" hidden={!shown}>
       <nav aria-label={t.products.title}>
-        <a className="button-secondary" href="#products+" aria-current={drafting}>
+        <a className="button-secondary" href="#products?new" aria-current={drafting}>
           <Plus size={17} />
           {t.products.newProduct}
         </a>

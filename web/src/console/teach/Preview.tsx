@@ -1,7 +1,7 @@
 import { useEffect, useRef } from 'react'
-import { shortName } from '../api/enums.ts'
-import { useApp } from '../app/context.ts'
-import type { ScreenedImage } from '../wire.gen.ts'
+import { shortName } from '../../api/enums.ts'
+import { useApp } from '../../app/context.ts'
+import type { ScreenedImage } from '../../wire.gen.ts'
 import type { Sample } from './samples.ts'
 
 /** A training image, under its heatmap once it has been screened. */

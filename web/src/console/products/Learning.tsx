@@ -1,13 +1,19 @@
 import { useState } from 'react'
-import { shortName } from '../api/enums.ts'
-import { previewURL } from '../api/images.ts'
-import { useApp } from '../app/context.ts'
-import { href } from '../app/route.ts'
-import type { Verdict } from '../state/item.ts'
-import { VerdictBadge } from '../ui/badges.tsx'
-import { useRequest } from '../ui/hooks.ts'
-import { Refusal } from '../ui/Refusal.tsx'
-import type { ImageLabel, LearningReport, Product, Thresholds, VersionScore } from '../wire.gen.ts'
+import { shortName } from '../../api/enums.ts'
+import { previewURL } from '../../api/images.ts'
+import { useApp } from '../../app/context.ts'
+import { href } from '../../app/route.ts'
+import type { Verdict } from '../../state/item.ts'
+import { VerdictBadge } from '../../ui/badges.tsx'
+import { useRequest } from '../../ui/hooks.ts'
+import { Refusal } from '../../ui/Refusal.tsx'
+import type {
+  ImageLabel,
+  LearningReport,
+  Product,
+  Thresholds,
+  VersionScore,
+} from '../../wire.gen.ts'
 import { api } from './api.ts'
 import { RateTable } from './Rates.tsx'
 

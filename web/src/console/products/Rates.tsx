@@ -1,7 +1,7 @@
 import { Fragment } from 'react'
-import { useApp } from '../app/context.ts'
-import { usePolled } from '../ui/hooks.ts'
-import type { ErrorRates, ModelRef, Rate } from '../wire.gen.ts'
+import { useApp } from '../../app/context.ts'
+import { usePolled } from '../../ui/hooks.ts'
+import type { ErrorRates, ModelRef, Rate } from '../../wire.gen.ts'
 import { api } from './api.ts'
 
 /** The node reads thousands of frames for the rates. Milliseconds. */

@@ -1,7 +1,7 @@
 // Training images in the browser. The page's policy allows no blob: URL, so they are drawn on canvases.
-import { previewURL } from '../api/images.ts'
-import type { Result } from '../wire.gen.ts'
-import type { ImageSource } from './api.ts'
+import { previewURL } from '../../api/images.ts'
+import type { Result } from '../../wire.gen.ts'
+import type { ImageSource } from '../products/api.ts'
 
 /** width and height are the upright original's, px. */
 export interface Sample {

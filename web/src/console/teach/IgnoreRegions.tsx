@@ -1,7 +1,7 @@
 import { X } from 'lucide-react'
 import { useState, type PointerEvent } from 'react'
-import { useApp } from '../app/context.ts'
-import type { Box } from '../wire.gen.ts'
+import { useApp } from '../../app/context.ts'
+import type { Box } from '../../wire.gen.ts'
 import { Preview } from './Preview.tsx'
 import type { Sample } from './samples.ts'
 

@@ -1,6 +1,6 @@
 // What thresholds would have done. internal/thresholds/propose.go does the same, and its
 // testdata/outcomes.json tests both.
-import type { ScoredPart, Thresholds } from '../wire.gen.ts'
+import type { ScoredPart, Thresholds } from '../../wire.gen.ts'
 
 export const truths = ['good', 'defective', 'other_defect', 'undecided'] as const
 

@@ -1,5 +1,5 @@
 // The node's API for taught products. Names and meaning: proto/assay/v1/products.proto.
-import { fetchJSON } from '../api/http.ts'
+import { fetchJSON } from '../../api/http.ts'
 import type {
   ActivateProposalRequest,
   Box,
@@ -9,7 +9,7 @@ import type {
   ListProductsResponse,
   ListResultsResponse,
   Result,
-} from '../wire.gen.ts'
+} from '../../wire.gen.ts'
 
 /** Training has the lowest priority, so it may take long on a busy node. Milliseconds. */
 const trainingTimeout = 3600_000

@@ -1,12 +1,12 @@
 import { useMemo, useState, type FormEvent } from 'react'
-import { useApp } from '../app/context.ts'
-import { useRequest } from '../ui/hooks.ts'
-import { Refusal } from '../ui/Refusal.tsx'
+import { useApp } from '../../app/context.ts'
+import { useRequest } from '../../ui/hooks.ts'
+import { Refusal } from '../../ui/Refusal.tsx'
 import { api } from './api.ts'
 import { equalThresholds, neverReject, reaches, simulate, toYAML } from './outcome.ts'
 import { OutcomeTable, risks } from './OutcomeTable.tsx'
 import { ScoreChart } from './ScoreChart.tsx'
-import type { GetScoresResponse, SaveThresholdsResponse, Thresholds } from '../wire.gen.ts'
+import type { GetScoresResponse, SaveThresholdsResponse, Thresholds } from '../../wire.gen.ts'
 
 interface Props {
   report: GetScoresResponse
