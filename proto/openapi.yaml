@@ -4122,6 +4122,49 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Create product
+  /v1/sample/{kind}/{number}:
+    get:
+      tags:
+        - Products
+      description: Returns a rendered pump cover as JPEG, for trying Assay without any image. Nothing is recorded.
+      operationId: getSample
+      parameters:
+        - name: kind
+          in: path
+          description: good or bad.
+          required: true
+          schema:
+            type: string
+        - name: number
+          in: path
+          description: 0 to 65535. The same number gives the same image. Bad parts have four kinds of defect in turn.
+          required: true
+          schema:
+            type: integer
+            format: int32
+      responses:
+        "200":
+          description: OK
+          content:
+            image/jpeg:
+              schema:
+                type: string
+                format: binary
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get sample
   /v1/products/{name}/learn:
     post:
       tags:
@@ -4218,6 +4261,78 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Activate proposal
+  /v1/first-admin:
+    get:
+      tags:
+        - Sessions
+      description: Says whether the node waits for its first account.
+      operationId: getFirstAdmin
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/FirstAdmin'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get first admin
+      security: []
+    post:
+      tags:
+        - Sessions
+      description: Creates the first account, an admin. The token of the node's one-time link is the credential.
+      operationId: createFirstAdmin
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/CreateFirstAdminRequest'
+        required: true
+      responses:
+        "200":
+          description: The account exists now.
+          content:
+            application/json:
+              schema:
+                type: object
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+          description: The token is wrong.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "409":
+          description: The link is no longer valid.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Create first admin
+      security: []
   /v1/login:
     post:
       tags:
@@ -5804,6 +5919,22 @@ components:
           type: string
           description: The requester's name. Required without a credential.
       description: Give either replay_ids or scope.
+    CreateFirstAdminRequest:
+      type: object
+      properties:
+        token:
+          type: string
+          description: From the link that the node logs at its start, and keeps in first-admin.url in its data directory.
+        name:
+          type: string
+        password:
+          type: string
+          description: At least 8 characters.
+      description: The first account.
+      required:
+        - token
+        - name
+        - password
     CreateProductForm:
       type: object
       properties:
@@ -6352,6 +6483,15 @@ components:
         - FINDING_KIND_HELD
         - FINDING_KIND_CONTAINED
       type: string
+    FirstAdmin:
+      type: object
+      properties:
+        needed:
+          type: boolean
+          description: The plant has never had an account or an admin, so the node's one-time link is valid.
+      description: Whether the first account is still to be made.
+      required:
+        - needed
     FrameCounts:
       type: object
       properties:
@@ -7991,6 +8131,9 @@ components:
           items:
             type: string
           description: Deviations from the configuration, each with its remedy.
+        fresh:
+          type: boolean
+          description: The plant has never had a recipe, and that is the only reason. Left out otherwise.
         waiting:
           type: array
           items:

@@ -31,6 +31,7 @@ done
 nsenter --mount --target "$(property MainPID)" setpriv --reuid=assay touch /var/cache/assay/shader
 echo "the service may open GPUs, and write a shader cache"
 
+await grep -q '^https://127.0.0.1:7071/#start?token=' /var/lib/assay/first-admin.url
 head -c 18 /dev/urandom | base64 | assay users add anna --role admin >/root/users.log
 assay render /root/boards --set demo --boards 20 --products 1 >/root/render.log
 chown -R assay: /root/boards/recipes

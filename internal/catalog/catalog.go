@@ -215,4 +215,4 @@ func (c *Catalog) unknownRecipeError(name string) error {
 	return fmt.Errorf("%w %q: this node has %s", inspection.ErrUnknownRecipe, name, have)
 }
 
-const howToAdd = "put a file into recipes.dir, or use 'assay recipes apply'"
+const howToAdd = "teach a product on the node's page, put a file into recipes.dir, or use 'assay recipes apply'"

@@ -177,6 +177,16 @@ func (c *Catalog) Readiness() (reasons, warnings []string) {
 	return append(reasons, notReady...), warnings
 }
 
+// Fresh reports whether the plant has never had a recipe, and nobody has tried to give it one by a file.
+func (c *Catalog) Fresh() bool {
+	if len(c.plant.AllActive(inspection.RevisionRecipe)) > 0 { // also retired ones
+		return false
+	}
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.scanned && c.scanErr == nil && len(c.files) == 0
+}
+
 // StartupDone reports whether every recipe that was known at the start is active or has failed.
 func (c *Catalog) StartupDone() bool {
 	c.mu.RLock()

@@ -79,6 +79,7 @@ type Node struct {
 	cameras      *cameras.Registry
 	peers        *cluster.Peers // nil: standalone
 	access       *access.Registry
+	firstAdmin   *access.FirstAdmin
 	shared       *sharedRecordCache // nil: there is no shared database
 	certs        *certs.Manager     // nil: only local clients can connect
 
@@ -302,6 +303,9 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 		Gatherer:   n.reg,
 	}
 	deps.Access = n.access
+	n.firstAdmin = n.newFirstAdmin()
+	deps.FirstAdmin = n.firstAdmin
+	deps.Fresh = n.catalog.Fresh
 	deps.SSOGroups = n.ssoGroups
 	deps.Audit = n.audit
 	deps.Served = n.served
@@ -418,6 +422,7 @@ func (n *Node) Run(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
+	n.welcome(ctx, &work)
 	untilDrained, drained := context.WithCancel(context.WithoutCancel(ctx))
 	defer drained()
 	work.Go(func() { n.served.Run(untilDrained) })

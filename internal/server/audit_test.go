@@ -176,7 +176,7 @@ var auditedRoutes = map[string][]string{
 	"consumer.redeliver":     {"Redeliver"},
 	"key.create":             {"CreateKey"},
 	"key.revoke":             {"RevokeKey"},
-	"account.create":         {"CreateAccount"},
+	"account.create":         {"POST /v1/first-admin", "CreateAccount"},
 	"account.password":       {"ChangePassword", "POST /v1/password"},
 	"account.remove":         {"RemoveAccount"},
 	"certificate.issue":      {"IssueCertificate"},

@@ -100,6 +100,7 @@ type Deps struct {
 	Status     api.Status
 	Alarms     api.Alarms
 	Started    func() bool                       // for /startedz; must not wait; nil: always
+	Fresh      func() bool                       // the plant has never had a recipe; must not wait; nil: it has
 	Recording  func() inspection.RecordingStatus // must not wait; nil: the node always records
 	ReadyFlags func() []inspection.StationStatus // of the stations in use; must not wait; nil: there are none
 	Cluster    Cluster                           // a standalone node is a cluster of one
@@ -107,6 +108,7 @@ type Deps struct {
 
 	// Security.
 	Access       Access
+	FirstAdmin   *access.FirstAdmin // nil: no link creates the first account
 	Audit        Audit
 	SSOGroups    func() []access.Group // the plant's sso.groups; required with Config.Proxy.Networks
 	Certificates Certificates

@@ -19,6 +19,7 @@ var rules = ruleTable{
 		"GET /", "GET /v1/", // the page without its data
 		"GET /openapi.yaml", "GET /docs/",
 		"POST /v1/login", "POST /v1/logout",
+		"GET /v1/first-admin", "POST /v1/first-admin", // the link's token is the credential
 		"POST /v1/password", "/assay.v1.AccessService/ChangePassword", // the old password is the credential
 		"/inference.GRPCInferenceService/ServerLive", "/inference.GRPCInferenceService/ServerReady",
 		"GET /v2/health/live", "GET /v2/health/ready",
@@ -143,6 +144,7 @@ var rules = ruleTable{
 		"/assay.v1.ProductService/ActivateProposal",
 		"GET /v1/products",
 		"POST /v1/products",
+		"GET /v1/sample/{kind}/{number}",
 		"POST /v1/products/{name}/learn",
 		"POST /v1/products/{name}/activate",
 		"/assay.v1.ModelService/ProfileModel",

@@ -68,6 +68,7 @@ func assemble(cfg Config, deps Deps, lis *listeners) *Server {
 		waiting:   waiting,
 		readiness: api.NewReadiness(deps.Status, deps.ReadyFlags, waiting, drain, cfg.PollInterval),
 	}
+	w.readiness.Fresh = deps.Fresh
 
 	authn := &authenticator{
 		credentials: deps.Access,
@@ -94,6 +95,7 @@ func assemble(cfg Config, deps Deps, lis *listeners) *Server {
 	}
 	reflection.Register(grpcServer)
 	authn.routeSessions(mux)
+	w.routeFirstAdmin(mux)
 	w.routeBuiltins(mux)
 
 	return &Server{

@@ -1416,6 +1416,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/sample/{kind}/{number}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get sample
+         * @description Returns a rendered pump cover as JPEG, for trying Assay without any image. Nothing is recorded.
+         */
+        get: operations["getSample"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/products/{name}/learn": {
         parameters: {
             query?: never;
@@ -1450,6 +1470,30 @@ export interface paths {
          * @description Checks a proposal against the current decisions, copies it to the other nodes, and activates it.
          */
         post: operations["activateProposal"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/first-admin": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get first admin
+         * @description Says whether the node waits for its first account.
+         */
+        get: operations["getFirstAdmin"];
+        put?: never;
+        /**
+         * Create first admin
+         * @description Creates the first account, an admin. The token of the node's one-time link is the credential.
+         */
+        post: operations["createFirstAdmin"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2280,6 +2324,14 @@ export interface components {
             /** @description The requester's name. Required without a credential. */
             by?: string;
         };
+        /** @description The first account. */
+        CreateFirstAdminRequest: {
+            /** @description From the link that the node logs at its start, and keeps in first-admin.url in its data directory. */
+            token: string;
+            name: string;
+            /** @description At least 8 characters. */
+            password: string;
+        };
         /** @description A multipart form. */
         CreateProductForm: {
             /** @description Of the model and its recipe. */
@@ -2571,6 +2623,11 @@ export interface components {
          * @enum {string}
          */
         FindingKind: "FINDING_KIND_UNSPECIFIED" | "FINDING_KIND_CALLED" | "FINDING_KIND_BAD" | "FINDING_KIND_HELD" | "FINDING_KIND_CONTAINED";
+        /** @description Whether the first account is still to be made. */
+        FirstAdmin: {
+            /** @description The plant has never had an account or an admin, so the node's one-time link is valid. */
+            needed: boolean;
+        };
         FrameCounts: {
             /** Format: int32 */
             good: number;
@@ -3415,6 +3472,8 @@ export interface components {
             reasons: string[];
             /** @description Deviations from the configuration, each with its remedy. */
             warnings: string[];
+            /** @description The plant has never had a recipe, and that is the only reason. Left out otherwise. */
+            fresh?: boolean;
             /** @description Left out if there is none. */
             waiting?: components["schemas"]["BlockingBoard"][];
             /** @description Left out if there is none. They do not affect ready. */
@@ -4763,6 +4822,7 @@ export type ContainmentStep = components['schemas']['ContainmentStep'];
 export type ControlLimits = components['schemas']['ControlLimits'];
 export type CountRange = components['schemas']['CountRange'];
 export type CreateContainmentRequest = components['schemas']['CreateContainmentRequest'];
+export type CreateFirstAdminRequest = components['schemas']['CreateFirstAdminRequest'];
 export type CreateProductForm = components['schemas']['CreateProductForm'];
 export type CreateProductResponse = components['schemas']['CreateProductResponse'];
 export type Defect = components['schemas']['Defect'];
@@ -4783,6 +4843,7 @@ export type EffectiveVerdict = components['schemas']['EffectiveVerdict'];
 export type Error = components['schemas']['Error'];
 export type ErrorRates = components['schemas']['ErrorRates'];
 export type FindingKind = components['schemas']['FindingKind'];
+export type FirstAdmin = components['schemas']['FirstAdmin'];
 export type FrameCounts = components['schemas']['FrameCounts'];
 export type FrameInfo = components['schemas']['FrameInfo'];
 export type FrameKey = components['schemas']['FrameKey'];
@@ -8084,6 +8145,38 @@ export interface operations {
             507: components["responses"]["DiskFull"];
         };
     };
+    getSample: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description good or bad. */
+                kind: string;
+                /** @description 0 to 65535. The same number gives the same image. Bad parts have four kinds of defect in turn. */
+                number: number;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/jpeg": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
     learn: {
         parameters: {
             query?: never;
@@ -8156,6 +8249,73 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
             /** @description The proposal is out of date. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    getFirstAdmin: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["FirstAdmin"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    createFirstAdmin: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CreateFirstAdminRequest"];
+            };
+        };
+        responses: {
+            /** @description The account exists now. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": Record<string, never>;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            /** @description The token is wrong. */
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            /** @description The link is no longer valid. */
             409: {
                 headers: {
                     [name: string]: unknown;

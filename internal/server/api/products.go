@@ -164,6 +164,7 @@ func (s *ProductService) registerRoutes(mux transport.Router) {
 		}
 		writeMessage(s.Errors, w, r, resp)
 	})
+	mux.HandleFunc("GET /v1/sample/{kind}/{number}", s.handleSample)
 	mux.Handle("POST /v1/products", longRunning(s.Errors, http.HandlerFunc(s.handleCreateProduct)))
 	mux.Handle("POST /v1/products/{name}/learn", longRunning(s.Errors, withBody(s.Errors, "by",
 		func(r *http.Request, body *assayv1.LearnRequest) (*assayv1.LearnResponse, error) {

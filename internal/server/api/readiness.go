@@ -21,6 +21,9 @@ type Status interface {
 // Readiness combines the node's status with what the server knows, and hides what a caller may not see. Probes, the
 // status call and event streams share it.
 type Readiness struct {
+	// Fresh reports whether the plant has never had a recipe. It may be nil.
+	Fresh func() bool
+
 	node     Status
 	stations func() []inspection.StationStatus
 	waiting  *WaitingBoards
@@ -82,6 +85,8 @@ type readyzBody struct {
 	Ready    bool     `json:"ready"`
 	Reasons  []string `json:"reasons"`
 	Warnings []string `json:"warnings"`
+	// Fresh says that the only reason is the lack of a first recipe, which is no fault.
+	Fresh bool `json:"fresh,omitempty"`
 
 	Waiting []*assayv1.WaitingBoard `json:"waiting,omitempty"`
 	// Stations do not affect Ready: a load balancer must not drop a node for one camera.
@@ -103,6 +108,7 @@ func (r *Readiness) newReadyzBody(ctx context.Context, st inspection.NodeStatus)
 		Ready:    st.Ready,
 		Reasons:  orEmpty(st.Reasons),
 		Warnings: orEmpty(st.Warnings),
+		Fresh:    len(st.Reasons) == 1 && r.Fresh != nil && r.Fresh(),
 		Waiting:  r.waiting.list(access.Caller(ctx)),
 		Stations: r.stoppedStations(ctx),
 	}

@@ -106,6 +106,7 @@ document:
       SaveThresholdsRequest: { required: [digest, class, thresholds, reason] }
       ActivateModelRequest: { required: [version], example: { version: "1", by: eve, reason: ECO-112 } }
       ActivateProposalRequest: { required: [version] }
+      CreateFirstAdminRequest: { required: [token, name, password] }
       LoginRequest: { required: [name, password] }
       Readiness: { required: [ready, reasons, warnings] }
       RemoveTestItemsRequest: { required: [items] }
@@ -308,6 +309,17 @@ operations:
   activateProposal:
     responses:
       "409": { description: The proposal is out of date., content: *error }
+  getSample:
+    responses:
+      "200": *jpeg
+  getFirstAdmin:
+    security: []
+  createFirstAdmin:
+    security: []
+    responses:
+      "200": { description: The account exists now., content: { application/json: { schema: { type: object } } } }
+      "401": { description: The token is wrong., content: *error }
+      "409": { description: The link is no longer valid., content: *error }
   logIn:
     security: []
   changePassword:

@@ -1,0 +1,78 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/access/certs"
+)
+
+// firstAdminFile, in the data directory, has the link that creates the first account, while that link is valid.
+const firstAdminFile = "first-admin.url"
+
+func (n *Node) newFirstAdmin() *access.FirstAdmin {
+	return access.NewFirstAdmin(n.access, filepath.Join(n.cfg.Node.DataDir, firstAdminFile), n.hasOtherAdmin)
+}
+
+// hasOtherAdmin reports whether somebody can be an admin without an account or a key of the database.
+func (n *Node) hasOtherAdmin() bool {
+	if n.cfg.Access.AdminKeyFile != "" || n.cfg.TLS.ClientCA != "" || len(n.cfg.Listen.Proxies) > 0 {
+		return true
+	}
+	isAdmin := func(c certs.IssuedCertificate) bool { return c.Role == access.Admin }
+	return n.certs != nil && slices.ContainsFunc(n.certs.ListIssued(), isAdmin)
+}
+
+// welcome logs where a new user begins. If that is the link for the first account, it ends the link when it is due.
+func (n *Node) welcome(ctx context.Context, work *sync.WaitGroup) {
+	page := n.pageURL()
+	if n.cfg.RequiresAuth(n.cfg.Listen.HTTP) {
+		link, err := n.firstAdmin.Offer(page)
+		if err != nil {
+			n.log.Warn("there is no link for the first account: run 'assay users add NAME --role admin'", "error", err)
+		}
+		if link != "" {
+			n.log.Info("there is no account yet: open this link to create the admin", "link", link)
+			work.Go(func() { n.withdrawFirstAdmin(ctx) })
+			return
+		}
+	}
+	if n.catalog.Fresh() {
+		n.log.Info("there is no product yet: open this page to get started", "link", page)
+	}
+}
+
+func (n *Node) withdrawFirstAdmin(ctx context.Context) {
+	ctx, done := context.WithCancel(ctx)
+	defer done()
+	n.runEverySecond(ctx, firstAdminFile+" is void, and cannot be removed", func(context.Context) error {
+		if n.firstAdmin.Open() {
+			return nil
+		}
+		err := n.firstAdmin.Withdraw()
+		if err == nil {
+			done()
+		}
+		return err
+	})
+}
+
+// pageURL returns the address of the node's page, with a slash at its end.
+func (n *Node) pageURL() string {
+	host, port, _ := net.SplitHostPort(n.HTTPAddr()) // a listener's address has both
+	if net.ParseIP(host).IsUnspecified() {
+		name, _ := os.Hostname()
+		host = cmp.Or(name, "localhost")
+	}
+	scheme := "http"
+	if n.cfg.RequiresAuth(n.cfg.Listen.HTTP) {
+		scheme = "https"
+	}
+	return scheme + "://" + net.JoinHostPort(cmp.Or(n.cfg.Listen.PublicHost, host), port) + "/"
+}

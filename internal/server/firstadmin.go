@@ -1,0 +1,28 @@
+package server
+
+import (
+	"net/http"
+
+	"github.com/assay-vision/assay/internal/server/transport"
+)
+
+// routeFirstAdmin adds the routes of the one-time link that creates the first account.
+func (w *wiring) routeFirstAdmin(mux *router) {
+	first := w.deps.FirstAdmin
+	errs := w.errs
+	mux.HandleFunc("GET /v1/first-admin", func(w http.ResponseWriter, _ *http.Request) {
+		transport.WriteJSON(w, http.StatusOK, map[string]bool{"needed": first.Open()})
+	})
+	mux.HandleFunc("POST /v1/first-admin", func(w http.ResponseWriter, r *http.Request) {
+		var body struct{ Token, Name, Password string }
+		err := readLogin(w, r, &body, "token, name and password")
+		if err == nil {
+			err = first.Create(r.Context(), body.Token, body.Name, body.Password)
+		}
+		if err != nil {
+			errs.WriteHTTP(w, r, err)
+			return
+		}
+		transport.WriteJSON(w, http.StatusOK, struct{}{})
+	})
+}
