@@ -1,6 +1,7 @@
 package inspection
 
 import (
+	"bytes"
 	"math"
 	"slices"
 )
@@ -144,6 +145,16 @@ type NewProduct struct {
 type ImageFile struct {
 	Name string
 	Read func() ([]byte, error)
+}
+
+// Image reads the file. One that is no PNG is taken for a JPEG, whose decoder refuses anything else.
+func (f ImageFile) Image() (Image, error) {
+	data, err := f.Read()
+	im := Image{Format: FormatJPEG, Data: NewBuffer(nil, data)}
+	if bytes.HasPrefix(data, []byte("\x89PNG")) {
+		im.Format = FormatPNG
+	}
+	return im, err
 }
 
 // ImageWarning is a reason to look at a training image.

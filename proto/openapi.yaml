@@ -3339,6 +3339,162 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List activations
+  /v1/recipes/check:
+    post:
+      tags:
+        - Trials
+      description: 'Lists why a recipe cannot judge: the faults of its text by line, and how it fits its models and templates.'
+      operationId: checkRecipe
+      requestBody:
+        content:
+          multipart/form-data:
+            schema:
+              $ref: '#/components/schemas/CheckRecipeForm'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CheckRecipeResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Check recipe
+  /v1/try:
+    post:
+      tags:
+        - Trials
+      description: Judges one image, and records nothing. It waits while the line needs the node. An image that the recipe refuses is an answer, and no error.
+      operationId: tryImage
+      requestBody:
+        content:
+          multipart/form-data:
+            schema:
+              $ref: '#/components/schemas/TryImageForm'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/TryImageResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Try image
+  /v1/recipes/teach:
+    post:
+      tags:
+        - Trials
+      description: Teaches a tool's model from 3 to 200 images of good parts, and adds it as a version that is not active.
+      operationId: teachTool
+      requestBody:
+        content:
+          multipart/form-data:
+            schema:
+              $ref: '#/components/schemas/TeachToolForm'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/TeachToolResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The model was not taught, or another recipe uses it.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Teach tool
+  /v1/templates/{sha256}:
+    get:
+      tags:
+        - Trials
+      description: Returns a template of any revision or draft.
+      operationId: getTemplate
+      parameters:
+        - name: sha256
+          in: path
+          description: Of the file, hexadecimal, as a revision or a draft lists it.
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            image/jpeg:
+              schema:
+                type: string
+                format: binary
+            image/png:
+              schema:
+                type: string
+                format: binary
+            application/octet-stream:
+              schema:
+                type: string
+                format: binary
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get template
   /v1/drafts:
     get:
       tags:
@@ -3386,13 +3542,25 @@ paths:
     post:
       tags:
         - Drafts
-      description: Stores a change without making it live. The same change gives the same draft.
+      description: 'Stores a change without making it live. The same change gives the same draft. A JSON body may have 4 MiB: send larger templates in a form.'
       operationId: saveDraft
       requestBody:
         content:
           application/json:
             schema:
               $ref: '#/components/schemas/SaveDraftRequest'
+          multipart/form-data:
+            schema:
+              type: object
+              properties:
+                request:
+                  $ref: '#/components/schemas/SaveDraftRequest'
+                template:
+                  description: New templates of the last recipe, as files named KEY.png or KEY.jpg.
+                  type: array
+                  items:
+                    type: string
+                    format: binary
         required: true
       responses:
         "200":
@@ -5500,6 +5668,39 @@ components:
         - part
         - checkedAt
         - units
+    CheckRecipeForm:
+      type: object
+      properties:
+        request:
+          $ref: '#/components/schemas/CheckRecipeRequest'
+        template:
+          type: array
+          items:
+            type: string
+            format: byte
+          description: New templates, as files named KEY.png or KEY.jpg.
+    CheckRecipeRequest:
+      type: object
+      properties:
+        edited:
+          $ref: '#/components/schemas/EditedRecipe'
+    CheckRecipeResponse:
+      type: object
+      properties:
+        problems:
+          type: array
+          items:
+            $ref: '#/components/schemas/RecipeProblem'
+          description: By line.
+        missingModels:
+          type: array
+          items:
+            type: string
+          description: The models that the recipe names and that have no active version. Teach them, or upload them.
+      description: The recipe can judge if both lists are empty.
+      required:
+        - problems
+        - missingModels
     Claim:
       type: object
       properties:
@@ -6409,6 +6610,22 @@ components:
         - DRAFT_STATE_RELEASED
         - DRAFT_STATE_DISCARDED
       type: string
+    EditedRecipe:
+      type: object
+      properties:
+        yaml:
+          type: string
+        templates:
+          type: array
+          items:
+            $ref: '#/components/schemas/TemplateFile'
+          description: The templates that a revision or a draft has already, by name and SHA-256. New ones are files of the form.
+        models:
+          type: array
+          items:
+            type: string
+          description: Versions that take the place of the active ones, each as NAME@VERSION.
+      description: A recipe that is not saved.
     EffectiveVerdict:
       type: object
       properties:
@@ -8239,6 +8456,31 @@ components:
         - regions
         - tools
         - noun
+    RecipeProblem:
+      type: object
+      properties:
+        line:
+          type: integer
+          description: 'From 1. 0: it has no single place in the text, as when the recipe does not fit its model.'
+          format: int32
+        column:
+          type: integer
+          format: int32
+        field:
+          type: string
+          description: As in classes.short.review_at or regions[2].polygon; may be empty.
+        problem:
+          type: string
+        remedy:
+          type: string
+          description: Empty if problem includes it.
+      description: A reason why a recipe cannot judge.
+      required:
+        - line
+        - column
+        - field
+        - problem
+        - remedy
     RecipeRef:
       type: object
       properties:
@@ -9774,6 +10016,63 @@ components:
       required:
         - from
         - to
+    TeachToolForm:
+      type: object
+      properties:
+        request:
+          $ref: '#/components/schemas/TeachToolRequest'
+        template:
+          type: array
+          items:
+            type: string
+            format: byte
+          description: New templates, as files named KEY.png or KEY.jpg.
+        image:
+          type: array
+          items:
+            type: string
+            format: byte
+          description: JPEG or PNG files of good parts.
+    TeachToolRequest:
+      type: object
+      properties:
+        edited:
+          $ref: '#/components/schemas/EditedRecipe'
+        tool:
+          type: string
+          description: The tool whose model is taught, from the crops of all regions with that model. Empty for a recipe without tools.
+        results:
+          type: array
+          items:
+            type: string
+          description: The ids of results that show good parts, besides the form's images.
+        view:
+          type: string
+          description: Of the form's images, as in a frame.
+        reference:
+          type: string
+        grade:
+          type: string
+          description: 'standard or fine. Empty: standard.'
+        by:
+          type: string
+          description: The name of the caller's credential takes its place.
+    TeachToolResponse:
+      type: object
+      properties:
+        model:
+          allOf:
+            - $ref: '#/components/schemas/ModelRef'
+          description: 'The new version. It is not active: name it in EditedRecipe.models, and in the draft.'
+          nullable: true
+        crops:
+          type: array
+          items:
+            $ref: '#/components/schemas/ScreenedImage'
+          description: One for each crop, named IMAGE/REGION, without a heatmap.
+      required:
+        - model
+        - crops
     TemplateFile:
       type: object
       properties:
@@ -10166,6 +10465,64 @@ components:
         - TRUTH_DEFECTIVE
         - TRUTH_OTHER_DEFECT
       type: string
+    TryImageForm:
+      type: object
+      properties:
+        request:
+          $ref: '#/components/schemas/TryImageRequest'
+        template:
+          type: array
+          items:
+            type: string
+            format: byte
+          description: New templates, as files named KEY.png or KEY.jpg.
+        image:
+          type: string
+          description: A JPEG or PNG file.
+          format: byte
+    TryImageRequest:
+      type: object
+      properties:
+        recipe:
+          type: string
+          description: The name of a recipe whose active revision judges. Give it or edited.
+        edited:
+          $ref: '#/components/schemas/EditedRecipe'
+        result:
+          type: string
+          description: The id of a result whose image is judged. Give it or the form's image.
+        view:
+          type: string
+          description: As in a frame. With result, an empty one is that of the recorded frame.
+        reference:
+          type: string
+        serial:
+          type: string
+        lot:
+          type: string
+    TryImageResponse:
+      type: object
+      properties:
+        judgement:
+          allOf:
+            - $ref: '#/components/schemas/Judgement'
+          description: What a frame would get with unlimited time. Its heatmap has the PNG.
+          nullable: true
+        regions:
+          type: array
+          items:
+            $ref: '#/components/schemas/Region'
+          description: The recipe's regions, for their outlines.
+        budget:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: The recipe's budget.
+          example: 1.5s
+          nullable: true
+      required:
+        - judgement
+        - regions
+        - budget
     UndoContainmentRequest:
       type: object
       properties:
@@ -10402,6 +10759,8 @@ tags:
     name: Recipes
   - description: The model repository. A version is uploaded over gRPC, with `assay models push`.
     name: Models
+  - description: For editing a recipe. Nothing here changes what judges on the line.
+    name: Trials
   - description: Changes of recipes and model versions that are live nowhere yet.
     name: Drafts
   - description: Images with their truth, on which drafts are replayed. A recipe's own set has the recipe's name, and grows with the operators' decisions. Any other set is named RECIPE:LABEL.

@@ -1,12 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"log/slog"
 	"maps"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,12 +26,8 @@ import (
 	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/node"
 	"github.com/assay-vision/assay/internal/teach"
-	"github.com/assay-vision/assay/internal/teach/taught"
 	"github.com/assay-vision/assay/models"
 )
-
-// partFalseCalls is the share of good parts that all regions together may call, where no defects say better.
-const partFalseCalls = 0.1
 
 // taughtTool is a new version of the model that one or more tools name.
 type taughtTool struct {
@@ -164,7 +160,7 @@ func (t teachFlags) cutFolders(ctx context.Context, r *inspection.Recipe, names,
 	return set, nil
 }
 
-// trainTool trains one model. Its input has about the size of its largest region, since enlarging adds no detail.
+// trainTool trains one model.
 func (t teachFlags) trainTool(
 	ctx context.Context,
 	cfg config.Config,
@@ -173,20 +169,7 @@ func (t teachFlags) trainTool(
 	name string,
 	c *crops,
 ) (*teach.Model, error) {
-	area := 0.0
-	regions := 0
-	for _, g := range r.Regions {
-		model := r.Tools[g.Tool].Model.Name
-		if model == name {
-			area = max(area, g.Box().W()*g.Box().H())
-		}
-		if model != "" {
-			regions++
-		}
-	}
-	if req.Side = t.size; t.size == 0 {
-		req.Side = min(max(int(math.Sqrt(area)), taught.MinSide), req.Grade.DefaultSide())
-	}
+	req.Side = cmp.Or(t.size, teach.ToolSide(r, name, req.Grade))
 	req.Defects = c.defects
 	req.Good = func(yield func(teach.GoodImage, error) bool) {
 		for _, im := range c.good {
@@ -196,26 +179,10 @@ func (t teachFlags) trainTool(
 		}
 	}
 	model, err := teach.Train(ctx, node.TeachConfig(cfg), req, slog.New(slog.DiscardHandler))
-	if err != nil || model.Validation.Balanced {
-		return model, err
+	if err != nil {
+		return nil, err
 	}
-	// Each region is one more chance of a false call, so they share the rate (Bonferroni).
-	return model, model.Rethreshold(scoreAboveGood(model.Validation, partFalseCalls/float64(regions)))
-}
-
-// scoreAboveGood returns the score that this share of later good images will reach, or just above all that were seen if
-// they are too few to tell.
-func scoreAboveGood(v teach.Validation, share float64) float64 {
-	var good []float64
-	for _, s := range v.Scores {
-		if !s.Defective {
-			good = append(good, s.Score)
-		}
-	}
-	slices.Sort(good)
-	rank := min(int(math.Ceil((1-share)*float64(len(good)+1))), len(good))
-	const margin = 0.001 // a score at the threshold is called
-	return good[rank-1] + margin
+	return model, model.ShareFalseCalls(r)
 }
 
 // reportTools prints how each tool did on held-out parts at the recipe's thresholds, and what to do next.

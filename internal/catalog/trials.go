@@ -151,19 +151,60 @@ func (c *Catalog) Load(
 	if err != nil {
 		return s, nil, err
 	}
-	if err := c.obtain(ctx, model); err != nil {
-		return s, nil, err
+	s = inspection.Setup{Recipe: n.recipe, Model: model}
+	unload, err = c.LoadSetup(ctx, s)
+	return s, unload, err
+}
+
+// LoadSetup is Load for a setup whose recipe has the data of its templates.
+func (c *Catalog) LoadSetup(ctx context.Context, s inspection.Setup) (unload func(), _ error) {
+	if err := c.obtain(ctx, s.Model); err != nil {
+		return nil, err
 	}
-	got, err := c.engine.PrepareOn(ctx, n.recipe, model.Version)
+	got, err := c.engine.PrepareOn(ctx, s.Recipe, s.Model.Version)
+	if err != nil {
+		return nil, err
+	}
+	if got != s.Model {
+		c.engine.Release(s.Recipe, got)
+		return nil, fmt.Errorf("%w: %s was removed, and pushed again with other files: make a new draft",
+			inspection.ErrStale, s.Model.Label())
+	}
+	return func() { c.engine.Release(s.Recipe, got) }, nil
+}
+
+// Unsaved returns what would judge after the release of a request with one recipe, and stores nothing. missing names
+// the models without an active version; if there is one, the setup has no Model. A fault of the text is a
+// recipe.Errors.
+func (c *Catalog) Unsaved(
+	ctx context.Context,
+	req inspection.DraftRequest,
+) (s inspection.Setup, missing []string, _ error) {
+	d, err := c.newDraft(ctx, req)
 	if err != nil {
 		return s, nil, err
 	}
-	if got != model {
-		c.engine.Release(n.recipe, got)
-		return s, nil, fmt.Errorf("%w: %s was removed, and pushed again with other files: make a new draft",
-			inspection.ErrStale, model.Label())
+	if s.Recipe, err = recipe.FromRevision(d.Recipes[0].Revision()); err != nil {
+		return s, nil, err
 	}
-	return inspection.Setup{Recipe: n.recipe, Model: got}, func() { c.engine.Release(n.recipe, got) }, nil
+	resolve := c.resolveWith(d)
+	for _, selector := range s.Recipe.Models() {
+		switch {
+		case resolve(selector).Name != "":
+		case selector.Version == "":
+			missing = append(missing, selector.Name)
+		default:
+			_, err := c.version(selector)
+			return s, nil, err
+		}
+	}
+	s.Model = s.Recipe.ResolveModels(resolve)
+	return s, missing, nil
+}
+
+// TemplateData returns the template of a revision or draft that has this SHA-256, or inspection.ErrNotFound.
+func (c *Catalog) TemplateData(ctx context.Context, digest string) ([]byte, error) {
+	return c.plant.Attachment(ctx, digest)
 }
 
 // obtain fetches the files of versions that were pushed to another node a moment ago.

@@ -339,6 +339,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.TypicalImage = (&learn.TypicalImages{Models: n.models.Repository()}).Of
 	n.learner = n.newLearner(deps.Images)
 	deps.Products = n.learner
+	deps.Trials = n.newTrials(deps.Images)
 	deps.TestSets = n.testSets
 	deps.Thresholds = thresholds.New(thresholds.Deps{Parts: n.store, Catalog: n.catalog})
 	deps.Exporter = export.New(n.store, deps.Images)

@@ -159,7 +159,13 @@ var auditedRoutes = map[string][]string{
 	},
 	"recipe.rollback": {"RollbackRecipe", "POST /v1/recipes/{name}/rollback"},
 	"recipe.retire":   {"RetireRecipe", "POST /v1/recipes/{name}/retire"},
-	"model.add":       {"PushModel", "Learn", "LearnFromFiles", "POST /v1/products/{name}/learn"},
+	"model.add": {
+		"PushModel",
+		"Learn",
+		"LearnFromFiles",
+		"POST /v1/products/{name}/learn",
+		"POST /v1/recipes/teach",
+	},
 	"model.activate": {
 		"ActivateModel",
 		"POST /v1/models/{name}/activate",
@@ -219,6 +225,7 @@ var unauditedRoutes = map[string][]string{
 		"PUT /v1/results/{id}/claim", "DELETE /v1/results/{id}/claim", "ReportWaiting",
 	},
 	"it changes nothing": {
+		"POST /v1/recipes/check", "POST /v1/try",
 		"Judge", "FetchModelFile", "WarmModel", "ProfileModel", "VerifyAudit", "ServerReflectionInfo",
 	},
 }

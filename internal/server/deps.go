@@ -76,6 +76,7 @@ type Deps struct {
 	Products     api.Products     // nil: the node does not teach
 	Thresholds   api.Thresholds   // nil: no scores are shown
 	Replays      api.Replays      // nil: nothing is replayed
+	Trials       api.Trials       // nil: no recipe is edited
 	TypicalImage api.TypicalImage // nil: no model has one
 	TestSets     api.TestSets     // nil: there are none
 	Served       oip.Models       // nil: no Open Inference Protocol

@@ -46,6 +46,7 @@ func startDescribedServer(t *testing.T) (*testServer, map[string]describedOperat
 	t.Helper()
 	ts := startServerWith(t, nil, func(deps *server.Deps) {
 		deps.Products = struct{ products }{}
+		deps.Trials = struct{ api.Trials }{}
 		deps.Drafts = struct{ api.Drafts }{}
 		deps.TestSets = struct{ api.TestSets }{}
 		deps.Replays = struct{ api.Replays }{}

@@ -143,6 +143,14 @@ func (w *wiring) recipeServices(jobs *api.JobService) []service {
 			Errors:        w.errs,
 		})
 	}
+	if w.deps.Trials != nil {
+		all = append(all, &api.TrialService{
+			Trials:        w.deps.Trials,
+			MaxImageBytes: int64(w.cfg.MaxFrameBytes),
+			Drain:         w.drain,
+			Errors:        w.errs,
+		})
+	}
 	if w.deps.TestSets != nil {
 		all = append(all, &api.TestSetService{
 			Sets:          w.deps.TestSets,

@@ -1128,6 +1128,86 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/recipes/check": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Check recipe
+         * @description Lists why a recipe cannot judge: the faults of its text by line, and how it fits its models and templates.
+         */
+        post: operations["checkRecipe"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/try": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Try image
+         * @description Judges one image, and records nothing. It waits while the line needs the node. An image that the recipe refuses is an answer, and no error.
+         */
+        post: operations["tryImage"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/recipes/teach": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Teach tool
+         * @description Teaches a tool's model from 3 to 200 images of good parts, and adds it as a version that is not active.
+         */
+        post: operations["teachTool"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/templates/{sha256}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get template
+         * @description Returns a template of any revision or draft.
+         */
+        get: operations["getTemplate"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/drafts": {
         parameters: {
             query?: never;
@@ -1143,7 +1223,7 @@ export interface paths {
         put?: never;
         /**
          * Save draft
-         * @description Stores a change without making it live. The same change gives the same draft.
+         * @description Stores a change without making it live. The same change gives the same draft. A JSON body may have 4 MiB: send larger templates in a form.
          */
         post: operations["saveDraft"];
         delete?: never;
@@ -2113,6 +2193,21 @@ export interface components {
             /** @description On request, sorted by name. Empty if the recipe names no units. */
             units: components["schemas"]["UnitResult"][];
         };
+        CheckRecipeForm: {
+            request?: components["schemas"]["CheckRecipeRequest"];
+            /** @description New templates, as files named KEY.png or KEY.jpg. */
+            template?: string[];
+        };
+        CheckRecipeRequest: {
+            edited?: components["schemas"]["EditedRecipe"];
+        };
+        /** @description The recipe can judge if both lists are empty. */
+        CheckRecipeResponse: {
+            /** @description By line. */
+            problems: components["schemas"]["RecipeProblem"][];
+            /** @description The models that the recipe names and that have no active version. Teach them, or upload them. */
+            missingModels: string[];
+        };
         /** @description Who is reviewing a result. A claim is advisory: it refuses no disposition. */
         Claim: {
             resultId: string;
@@ -2580,6 +2675,14 @@ export interface components {
         };
         /** @enum {string} */
         DraftState: "DRAFT_STATE_UNSPECIFIED" | "DRAFT_STATE_OPEN" | "DRAFT_STATE_RELEASED" | "DRAFT_STATE_DISCARDED";
+        /** @description A recipe that is not saved. */
+        EditedRecipe: {
+            yaml?: string;
+            /** @description The templates that a revision or a draft has already, by name and SHA-256. New ones are files of the form. */
+            templates?: components["schemas"]["TemplateFile"][];
+            /** @description Versions that take the place of the active ones, each as NAME@VERSION. */
+            models?: string[];
+        };
         /** @description The effective verdict and what decided it. */
         EffectiveVerdict: {
             verdict: components["schemas"]["Verdict"];
@@ -3524,6 +3627,21 @@ export interface components {
                 [key: string]: string;
             };
         };
+        /** @description A reason why a recipe cannot judge. */
+        RecipeProblem: {
+            /**
+             * Format: int32
+             * @description From 1. 0: it has no single place in the text, as when the recipe does not fit its model.
+             */
+            line: number;
+            /** Format: int32 */
+            column: number;
+            /** @description As in classes.short.review_at or regions[2].polygon; may be empty. */
+            field: string;
+            problem: string;
+            /** @description Empty if problem includes it. */
+            remedy: string;
+        };
         /** @description The recipe revision that was applied. */
         RecipeRef: {
             name: string;
@@ -4397,6 +4515,33 @@ export interface components {
              */
             to: string | null;
         };
+        TeachToolForm: {
+            request?: components["schemas"]["TeachToolRequest"];
+            /** @description New templates, as files named KEY.png or KEY.jpg. */
+            template?: string[];
+            /** @description JPEG or PNG files of good parts. */
+            image?: string[];
+        };
+        TeachToolRequest: {
+            edited?: components["schemas"]["EditedRecipe"];
+            /** @description The tool whose model is taught, from the crops of all regions with that model. Empty for a recipe without tools. */
+            tool?: string;
+            /** @description The ids of results that show good parts, besides the form's images. */
+            results?: string[];
+            /** @description Of the form's images, as in a frame. */
+            view?: string;
+            reference?: string;
+            /** @description standard or fine. Empty: standard. */
+            grade?: string;
+            /** @description The name of the caller's credential takes its place. */
+            by?: string;
+        };
+        TeachToolResponse: {
+            /** @description The new version. It is not active: name it in EditedRecipe.models, and in the draft. */
+            model: components["schemas"]["ModelRef"] | null;
+            /** @description One for each crop, named IMAGE/REGION, without a heatmap. */
+            crops: components["schemas"]["ScreenedImage"][];
+        };
         /** @description A template image. Consecutive ones of the same name are pieces of one file. */
         TemplateFile: {
             /** @description Within the recipe's reference folder: KEY.png, KEY.jpg or KEY.jpeg. */
@@ -4609,6 +4754,39 @@ export interface components {
          * @enum {string}
          */
         Truth: "TRUTH_UNSPECIFIED" | "TRUTH_UNDECIDED" | "TRUTH_GOOD" | "TRUTH_DEFECTIVE" | "TRUTH_OTHER_DEFECT";
+        TryImageForm: {
+            request?: components["schemas"]["TryImageRequest"];
+            /** @description New templates, as files named KEY.png or KEY.jpg. */
+            template?: string[];
+            /**
+             * Format: byte
+             * @description A JPEG or PNG file.
+             */
+            image?: string;
+        };
+        TryImageRequest: {
+            /** @description The name of a recipe whose active revision judges. Give it or edited. */
+            recipe?: string;
+            edited?: components["schemas"]["EditedRecipe"];
+            /** @description The id of a result whose image is judged. Give it or the form's image. */
+            result?: string;
+            /** @description As in a frame. With result, an empty one is that of the recorded frame. */
+            view?: string;
+            reference?: string;
+            serial?: string;
+            lot?: string;
+        };
+        TryImageResponse: {
+            /** @description What a frame would get with unlimited time. Its heatmap has the PNG. */
+            judgement: components["schemas"]["Judgement"] | null;
+            /** @description The recipe's regions, for their outlines. */
+            regions: components["schemas"]["Region"][];
+            /**
+             * @description The recipe's budget.
+             * @example 1.5s
+             */
+            budget: string | null;
+        };
         UndoContainmentRequest: {
             /** @description Required. */
             reason?: string;
@@ -4806,6 +4984,9 @@ export type ChallengeEvent = components['schemas']['ChallengeEvent'];
 export type ChangePasswordRequest = components['schemas']['ChangePasswordRequest'];
 export type ChangePasswordResponse = components['schemas']['ChangePasswordResponse'];
 export type CheckInterlockResponse = components['schemas']['CheckInterlockResponse'];
+export type CheckRecipeForm = components['schemas']['CheckRecipeForm'];
+export type CheckRecipeRequest = components['schemas']['CheckRecipeRequest'];
+export type CheckRecipeResponse = components['schemas']['CheckRecipeResponse'];
 export type Claim = components['schemas']['Claim'];
 export type ClaimResponse = components['schemas']['ClaimResponse'];
 export type ClassRule = components['schemas']['ClassRule'];
@@ -4839,6 +5020,7 @@ export type Draft = components['schemas']['Draft'];
 export type DraftEffect = components['schemas']['DraftEffect'];
 export type DraftRecipe = components['schemas']['DraftRecipe'];
 export type DraftState = components['schemas']['DraftState'];
+export type EditedRecipe = components['schemas']['EditedRecipe'];
 export type EffectiveVerdict = components['schemas']['EffectiveVerdict'];
 export type Error = components['schemas']['Error'];
 export type ErrorRates = components['schemas']['ErrorRates'];
@@ -4913,6 +5095,7 @@ export type QueueStatus = components['schemas']['QueueStatus'];
 export type Rate = components['schemas']['Rate'];
 export type Readiness = components['schemas']['Readiness'];
 export type Recipe = components['schemas']['Recipe'];
+export type RecipeProblem = components['schemas']['RecipeProblem'];
 export type RecipeRef = components['schemas']['RecipeRef'];
 export type RecordDispositionsRequest = components['schemas']['RecordDispositionsRequest'];
 export type RecordDispositionsResponse = components['schemas']['RecordDispositionsResponse'];
@@ -4982,6 +5165,9 @@ export type StatsGroup = components['schemas']['StatsGroup'];
 export type StatsReport = components['schemas']['StatsReport'];
 export type StoppedStation = components['schemas']['StoppedStation'];
 export type SuspectRange = components['schemas']['SuspectRange'];
+export type TeachToolForm = components['schemas']['TeachToolForm'];
+export type TeachToolRequest = components['schemas']['TeachToolRequest'];
+export type TeachToolResponse = components['schemas']['TeachToolResponse'];
 export type TemplateFile = components['schemas']['TemplateFile'];
 export type TestCounts = components['schemas']['TestCounts'];
 export type TestFilesForm = components['schemas']['TestFilesForm'];
@@ -4994,6 +5180,9 @@ export type Thresholds = components['schemas']['Thresholds'];
 export type Timings = components['schemas']['Timings'];
 export type Tool = components['schemas']['Tool'];
 export type Truth = components['schemas']['Truth'];
+export type TryImageForm = components['schemas']['TryImageForm'];
+export type TryImageRequest = components['schemas']['TryImageRequest'];
+export type TryImageResponse = components['schemas']['TryImageResponse'];
 export type UndoContainmentRequest = components['schemas']['UndoContainmentRequest'];
 export type UnitResult = components['schemas']['UnitResult'];
 export type Verdict = components['schemas']['Verdict'];
@@ -7482,6 +7671,142 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
+    checkRecipe: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "multipart/form-data": components["schemas"]["CheckRecipeForm"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CheckRecipeResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    tryImage: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "multipart/form-data": components["schemas"]["TryImageForm"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TryImageResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    teachTool: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "multipart/form-data": components["schemas"]["TeachToolForm"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TeachToolResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The model was not taught, or another recipe uses it. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    getTemplate: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Of the file, hexadecimal, as a revision or a draft lists it. */
+                sha256: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/jpeg": string;
+                    "image/png": string;
+                    "application/octet-stream": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
     listDrafts: {
         parameters: {
             query?: {
@@ -7524,6 +7849,11 @@ export interface operations {
         requestBody: {
             content: {
                 "application/json": components["schemas"]["SaveDraftRequest"];
+                "multipart/form-data": {
+                    request?: components["schemas"]["SaveDraftRequest"];
+                    /** @description New templates of the last recipe, as files named KEY.png or KEY.jpg. */
+                    template?: string[];
+                };
             };
         };
         responses: {

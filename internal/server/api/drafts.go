@@ -63,10 +63,10 @@ func (s *DraftService) Register(server grpc.ServiceRegistrar, mux transport.Rout
 	mux.Handle("GET /v1/drafts/{id}", withoutBody(s.Errors, func(r *http.Request) (*assayv1.GetDraftResponse, error) {
 		return s.get(r.Context(), r.PathValue("id"))
 	}))
-	mux.Handle("POST /v1/drafts", withBody(s.Errors, "recipes or models",
-		func(r *http.Request, body *assayv1.SaveDraftRequest) (*assayv1.SaveDraftResponse, error) {
-			var upload draftUpload
-			if err := upload.add(body); err != nil {
+	mux.Handle("POST /v1/drafts", withForm(s.Errors, "recipes or models", 0,
+		func(r *http.Request, body *assayv1.SaveDraftRequest, f formFiles) (*assayv1.SaveDraftResponse, error) {
+			upload, err := f.draft(body)
+			if err != nil {
 				return nil, err
 			}
 			return s.save(r.Context(), upload)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"mime/multipart"
 	"net/http"
 	"strconv"
@@ -103,17 +102,7 @@ func readProductForm(m *multipart.Form, maxImage int64) (f productForm, err erro
 				return f, fmt.Errorf("%w: file %.80q: send it in the field image, with at most %d bytes",
 					inspection.ErrInvalid, h.Filename, maxImage)
 			}
-			f.Files = append(f.Files, inspection.ImageFile{
-				Name: inspection.TruncateDetail(h.Filename),
-				Read: func() ([]byte, error) {
-					file, err := h.Open()
-					if err != nil {
-						return nil, err
-					}
-					data, err := io.ReadAll(file)
-					return data, errors.Join(err, file.Close())
-				},
-			})
+			f.Files = append(f.Files, uploadedFile(h))
 		}
 	}
 	f.station.CleanNames()

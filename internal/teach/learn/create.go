@@ -1,7 +1,6 @@
 package learn
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +13,6 @@ import (
 	"github.com/assay-vision/assay/internal/teach"
 	"github.com/assay-vision/assay/internal/teach/learn/worker"
 	"github.com/assay-vision/assay/internal/teach/taught"
-	"github.com/assay-vision/assay/internal/testset"
 	"github.com/assay-vision/assay/models"
 )
 
@@ -120,55 +118,14 @@ func (s *Service) trainFirst(ctx context.Context, req inspection.NewProduct) (no
 		ScreenOnly: req.DryRun,
 	}
 	task.Base.Ignore = models.CornersOf(req.Ignore)
-	files := map[string]inspection.ImageFile{}
-	for _, f := range req.Files {
-		data, err := f.Read()
-		if err != nil {
-			return none, err
-		}
-		key := f.Name
-		for n := 2; files[key].Read != nil; n++ { // files of different folders may share a name
-			key = fmt.Sprintf("%s (%d)", f.Name, n)
-		}
-		files[key] = f
-		task.New = append(
-			task.New,
-			worker.Example{
-				Frame:  worker.Frame{ID: inspection.ResultID(key)},
-				Origin: models.TrainingImage{Part: []string{models.PartKey(data)}},
-			},
-		)
+	frames, images, err := s.goodFrames(ctx, req, inspection.Frame{})
+	if err != nil {
+		return none, err
 	}
-	for _, id := range req.Results {
-		r, err := s.deps.Results.Get(ctx, id)
-		if err != nil {
-			return none, err
-		}
-		f := newFrame(r, s.noRead())
-		if f.label == defective || f.label == disputed || f.rejected {
-			return none, refusal(
-				"an operator found a defect in result %s (serial %q): leave it out",
-				id,
-				r.Frame.Serial,
-			)
-		}
-		task.New = append(
-			task.New,
-			worker.Example{Frame: f.Frame, Origin: models.TrainingImage{Result: id, Part: f.part}},
-		)
+	for _, f := range frames {
+		task.New = append(task.New, worker.Example{Frame: f.Frame, Origin: f.origin()})
 	}
-	return s.deps.Worker.Train(ctx, task, func(ctx context.Context, key string) (inspection.Image, error) {
-		f, uploaded := files[key]
-		if !uploaded {
-			return testset.ReadImage(ctx, s.deps.Images, inspection.ResultID(key))
-		}
-		data, err := f.Read()
-		im := inspection.Image{Format: inspection.FormatJPEG, Data: inspection.NewBuffer(nil, data)}
-		if bytes.HasPrefix(data, []byte("\x89PNG")) {
-			im.Format = inspection.FormatPNG
-		}
-		return im, err
-	}, nil)
+	return s.deps.Worker.Train(ctx, task, images, nil)
 }
 
 // backbone returns the file that a grade needs, or none.

@@ -64,6 +64,7 @@ var fixedSizeRoutes = []string{
 	// These compute for long, but outside any transaction. They have tests of their own.
 	"/assay.v1.ModelService/ProfileModel", "/assay.v1.ProductService/Learn", "POST /v1/products/{name}/learn",
 	"/assay.v1.ProductService/LearnFromFiles", "POST /v1/products",
+	"POST /v1/recipes/check", "POST /v1/recipes/teach", "POST /v1/try",
 	// These write in small transactions, and mostly in the background.
 	"/assay.v1.ReplayService/StartReplay", "POST /v1/replays",
 	"/assay.v1.ReplayService/CancelReplay", "POST /v1/replays/{id}/cancel",

@@ -31,6 +31,8 @@ type TrainTask struct {
 	// For a first version:
 	Side       int  // see teach.Request
 	ScreenOnly bool // Trained has no files
+	// For is the recipe that the model is made for. Recipes must have it. nil: the worker proposes an alignment.
+	For *inspection.Recipe
 
 	cutters map[string]*locate.Cutter // by recipe
 }
@@ -174,12 +176,18 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 	}
 	defer t.closeCutters()
 	set := t.addImages(ctx, cfg, &req, images)
-	if t.BaseFiles == nil && len(req.Ignore) == 0 { // regions to ignore are fixed in the frame
+	if t.For != nil && len(t.For.Tools) == 0 {
+		req.Turns = teach.AlignmentOf(t.For).Turns
+	}
+	if t.For == nil && t.BaseFiles == nil && len(req.Ignore) == 0 { // regions to ignore are fixed in the frame
 		if out.Alignment, err = teach.ProposeAlignment(ctx, req.Good, len(set.good), false); err != nil {
 			return out, err
 		}
 	}
 	m, err := out.Alignment.Train(ctx, cfg, req, slog.New(slog.DiscardHandler))
+	if err == nil && t.For != nil {
+		err = m.ShareFalseCalls(t.For)
+	}
 	if err != nil {
 		return out, err
 	}

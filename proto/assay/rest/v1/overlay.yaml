@@ -303,6 +303,41 @@ operations:
       "404": *notFound
       "409": { description: "The name is in use, a warning was not accepted, or this node cannot teach.", content: *error }
       "422": *undecodable
+  checkRecipe:
+    requestBody:
+      content:
+        application/json: null
+        multipart/form-data: { schema: { $ref: "#/components/schemas/CheckRecipeForm" } }
+  tryImage:
+    requestBody:
+      content:
+        application/json: null
+        multipart/form-data: { schema: { $ref: "#/components/schemas/TryImageForm" } }
+    responses:
+      "404": *notFound
+  teachTool:
+    requestBody:
+      content:
+        application/json: null
+        multipart/form-data: { schema: { $ref: "#/components/schemas/TeachToolForm" } }
+    responses:
+      "404": *notFound
+      "409": { description: "The model was not taught, or another recipe uses it.", content: *error }
+  getTemplate:
+    responses:
+      "200": { content: *original }
+  saveDraft:
+    requestBody:
+      content:
+        multipart/form-data:
+          schema:
+            type: object
+            properties:
+              request: { $ref: "#/components/schemas/SaveDraftRequest" }
+              template:
+                description: New templates of the last recipe, as files named KEY.png or KEY.jpg.
+                type: array
+                items: { type: string, format: binary }
   learn:
     responses:
       "409": { description: The model cannot be improved on this node., content: *error }

@@ -1,0 +1,218 @@
+// Package trial checks a recipe that is being edited, tries it on single images, and has its tools taught. It records
+// no result, and changes nothing that judges on the line.
+package trial
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+const (
+	// maxRunning bounds the memory of trials: a check and an image may overlap.
+	maxRunning = 2
+	// keepLoaded is how long the last setup stays loaded, so that the next edit does not wait for its models. A loaded
+	// version cannot be removed.
+	keepLoaded = time.Minute
+)
+
+// Catalog finds and loads setups. catalog.Catalog implements it, and documents the methods.
+type Catalog interface {
+	ActiveSetup(ctx context.Context, name string) (inspection.Setup, error)
+	Load(
+		ctx context.Context,
+		draft string,
+		r inspection.RecipeRef,
+		m inspection.ModelRef,
+	) (inspection.Setup, func(), error)
+	Unsaved(ctx context.Context, req inspection.DraftRequest) (_ inspection.Setup, missing []string, _ error)
+	LoadSetup(ctx context.Context, s inspection.Setup) (unload func(), _ error)
+	TemplateData(ctx context.Context, digest string) ([]byte, error)
+}
+
+// Teacher teaches models. learn.Service implements it, and documents the method.
+type Teacher interface {
+	TeachTool(
+		ctx context.Context, r *inspection.Recipe, req inspection.NewProduct, files inspection.Frame,
+	) (inspection.TaughtProduct, error)
+}
+
+// Deps holds the dependencies of a Service.
+type Deps struct {
+	Node    string
+	Catalog Catalog
+	Engine  inspection.Inspector // of this node: no other has the recipe
+	Teacher Teacher
+	// Recorded returns the frame of a result, with its image.
+	Recorded func(ctx context.Context, id inspection.ResultID) (inspection.Frame, error)
+}
+
+// Service is safe for concurrent use.
+type Service struct {
+	deps    Deps
+	running chan struct{} // semaphore
+
+	mu     sync.Mutex
+	unload func() // of the last setup; nil: there is none
+	idle   *time.Timer
+}
+
+// New returns a service. Close it before the engine.
+func New(deps Deps) *Service {
+	return &Service{deps: deps, running: make(chan struct{}, maxRunning)}
+}
+
+// Close unloads what the last trial has left. No call may be running.
+func (s *Service) Close() { s.keep(nil) }
+
+// keep takes over a loaded setup, and unloads the one before. In this order, the models that they share stay loaded.
+func (s *Service) keep(unload func()) {
+	s.mu.Lock()
+	previous := s.unload
+	s.unload = unload
+	if s.idle != nil {
+		s.idle.Stop()
+	}
+	if unload != nil {
+		s.idle = time.AfterFunc(keepLoaded, s.Close)
+	}
+	s.mu.Unlock()
+	if previous != nil {
+		previous()
+	}
+}
+
+func (s *Service) enter(ctx context.Context) (leave func(), _ error) {
+	select {
+	case s.running <- struct{}{}:
+		return func() { <-s.running }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// Check returns why the one recipe of a request cannot judge: its faults, and the models that have no active version.
+// It loads the recipe as a release would. An error means that the answer is not known.
+func (s *Service) Check(ctx context.Context, edited inspection.DraftRequest) (recipe.Errors, []string, error) {
+	leave, err := s.enter(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer leave()
+	setup, missing, err := s.deps.Catalog.Unsaved(ctx, edited)
+	if err == nil && len(missing) == 0 {
+		var unload func()
+		if unload, err = s.deps.Catalog.LoadSetup(ctx, setup); err == nil {
+			s.keep(unload)
+		}
+	}
+	var faults recipe.Errors
+	switch {
+	case errors.As(err, &faults):
+		return faults, nil, nil
+	case errors.Is(err, inspection.ErrInvalid), errors.Is(err, inspection.ErrUnknownModel),
+		errors.Is(err, inspection.ErrUnavailable):
+		return recipe.Errors{{Problem: err.Error()}}, nil, nil
+	}
+	return nil, missing, err
+}
+
+// Try judges one image as the line would with unlimited time, while the line does not need the engine. The recipe is
+// the active revision of f.Recipe, or without that name the one of edited. The image is that of a result, or without an
+// id f.Image; the fields that f has take the place of the recorded ones. An image that is at fault gets UNDETERMINED.
+func (s *Service) Try(
+	ctx context.Context,
+	edited inspection.DraftRequest,
+	f inspection.Frame,
+	result inspection.ResultID,
+) (j inspection.Judgement, _ *inspection.Recipe, _ error) {
+	leave, err := s.enter(ctx)
+	if err != nil {
+		return j, nil, err
+	}
+	defer leave()
+	setup, unload, err := s.load(ctx, f.Recipe, edited)
+	if err != nil {
+		return j, nil, err
+	}
+	defer s.keep(unload)
+	if result != "" {
+		was, err := s.deps.Recorded(ctx, result)
+		if err != nil {
+			return j, nil, fmt.Errorf("image of result %s: %w", result, err)
+		}
+		defer was.Image.Data.Release()
+		f.Image = was.Image
+		f.View = cmp.Or(f.View, was.View)
+		f.Reference = cmp.Or(f.Reference, was.Reference)
+		f.Serial = cmp.Or(f.Serial, was.Serial)
+		f.Lot = cmp.Or(f.Lot, was.Lot)
+	}
+	f.Recipe = setup.Recipe.Name
+	f.Simulated = true // it says nothing about the line's lighting
+	job := inspection.Job{Frame: f, Recipe: setup.Recipe, Model: setup.Model, Class: inspection.ClassBulk}
+	if err = f.Image.Validate(); err == nil {
+		j, err = s.deps.Engine.Inspect(ctx, job)
+	}
+	if err != nil && inspection.ReasonFor(err).DecidedByRule() {
+		return inspection.ErrorJudgement(job, err, s.deps.Node, time.Now()), setup.Recipe, nil
+	}
+	return j, setup.Recipe, err
+}
+
+func (s *Service) load(
+	ctx context.Context,
+	name string,
+	edited inspection.DraftRequest,
+) (inspection.Setup, func(), error) {
+	if name != "" {
+		active, err := s.deps.Catalog.ActiveSetup(ctx, name)
+		if err != nil {
+			return active, nil, err
+		}
+		return s.deps.Catalog.Load(ctx, "", active.Recipe.Ref(), active.Model)
+	}
+	setup, missing, err := s.deps.Catalog.Unsaved(ctx, edited)
+	if err != nil {
+		return setup, nil, err
+	}
+	if len(missing) > 0 {
+		return setup, nil, fmt.Errorf("%w: %s has no active version: teach it, or name a version",
+			inspection.ErrUnknownModel, strings.Join(missing, ", "))
+	}
+	unload, err := s.deps.Catalog.LoadSetup(ctx, setup)
+	return setup, unload, err
+}
+
+// Teach adds a version of the model of an edited recipe's tool. req.Name is not read. See Teacher.
+func (s *Service) Teach(
+	ctx context.Context,
+	edited inspection.DraftRequest,
+	tool string,
+	req inspection.NewProduct,
+	files inspection.Frame,
+) (none inspection.TaughtProduct, _ error) {
+	setup, _, err := s.deps.Catalog.Unsaved(ctx, edited)
+	if err != nil {
+		return none, err
+	}
+	model := setup.Recipe.Tool(tool).Model
+	if model.Name == "" || model.Version != "" {
+		return none, fmt.Errorf("%w: the recipe has no tool %.80q with a model that may change: "+
+			"name one whose model has no @VERSION", inspection.ErrInvalid, tool)
+	}
+	req.Name = model.Name
+	return s.deps.Teacher.TeachTool(ctx, setup.Recipe, req, files)
+}
+
+// Template returns the image of a revision or draft that has this SHA-256, or inspection.ErrNotFound.
+func (s *Service) Template(ctx context.Context, digest string) ([]byte, error) {
+	return s.deps.Catalog.TemplateData(ctx, digest)
+}
