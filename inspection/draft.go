@@ -180,6 +180,43 @@ func (c Consent) String() string {
 	return strings.Join(parts, "; ")
 }
 
+// ObjectionCause says why the gate objects. See the enum of this name in proto/assay/v1/drafts.proto.
+type ObjectionCause string
+
+// The causes of objections, as they are sent.
+const (
+	ObjectionNoReport       ObjectionCause = "no_report"
+	ObjectionEscapes        ObjectionCause = "escapes"
+	ObjectionFalseCalls     ObjectionCause = "false_calls"
+	ObjectionNoDefects      ObjectionCause = "no_defects"
+	ObjectionNoGoodImages   ObjectionCause = "no_good_images"
+	ObjectionNotJudged      ObjectionCause = "not_judged"
+	ObjectionPassesDefects  ObjectionCause = "passes_defects"
+	ObjectionCallsElsewhere ObjectionCause = "calls_elsewhere"
+	ObjectionRefusesImages  ObjectionCause = "refuses_images"
+	ObjectionNoIdentity     ObjectionCause = "no_identity"
+	ObjectionNoSecondPerson ObjectionCause = "no_second_person"
+)
+
+// Objection is one reason why the gate refuses a draft.
+type Objection struct {
+	Recipe          string
+	Cause           ObjectionCause
+	Text            string // it may name serials
+	ByRule          bool   // only an admin can override it
+	Count           int    // the images that it is about
+	Report, TestSet string // the replay that shows it; empty: none does
+}
+
+// Assessment is the outcome of a dry run of the gate, which replays nothing.
+type Assessment struct {
+	Objections []Objection
+	Pending    []string // the test sets that a release would replay first
+	Reports    []string // see Consent
+	Unchecked  []string // see Consent
+	Remedy     string   // see HeldError; empty without objections
+}
+
 // HeldError says that the gate has refused a change, which is kept as a draft. It wraps ErrRefused.
 type HeldError struct {
 	Draft      string   // its id

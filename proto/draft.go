@@ -49,3 +49,25 @@ func FromTrial(t inspection.Trial) *assayv1.DraftEffect {
 	}
 	return m
 }
+
+// FromAssessment returns the message for a dry run of the gate.
+func FromAssessment(a inspection.Assessment) *assayv1.CheckDraftResponse {
+	m := &assayv1.CheckDraftResponse{
+		PendingTestSets: a.Pending,
+		Reports:         a.Reports,
+		Unchecked:       a.Unchecked,
+		Remedy:          a.Remedy,
+	}
+	for _, o := range a.Objections {
+		m.Objections = append(m.Objections, &assayv1.Objection{
+			Recipe:  o.Recipe,
+			Cause:   enumByName[assayv1.ObjectionCause](o.Cause),
+			Text:    o.Text,
+			ByRule:  o.ByRule,
+			Count:   int32(o.Count),
+			Report:  o.Report,
+			TestSet: o.TestSet,
+		})
+	}
+	return m
+}

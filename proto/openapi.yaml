@@ -3128,6 +3128,207 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List models
+  /v1/models/{name}/versions/{version}:
+    get:
+      tags:
+        - Models
+      description: Returns a model version with its manifest.
+      operationId: getModel
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+        - name: version
+          in: path
+          description: 'Empty: the active version.'
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GetModelResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get model
+    put:
+      tags:
+        - Models
+      description: Adds a version to all nodes, and does not activate it. The same files may be sent again.
+      operationId: uploadModel
+      parameters:
+        - name: name
+          in: path
+          description: The model's name. It is part of the path.
+          required: true
+          schema:
+            type: string
+        - name: version
+          in: path
+          description: A whole number from 1 on. It is part of the path.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          multipart/form-data:
+            schema:
+              $ref: '#/components/schemas/UploadModelForm'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/PushModelResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The version exists with other files.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Upload model
+    delete:
+      tags:
+        - Models
+      description: Removes a version from all nodes, unless it is in use.
+      operationId: removeModel
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+        - name: version
+          in: path
+          required: true
+          schema:
+            type: string
+        - name: by
+          in: query
+          description: The requester's name, for the audit log.
+          schema:
+            type: string
+            enum:
+              - hour
+              - lot
+              - line
+              - station
+              - recipe
+              - class
+              - location
+        - name: reason
+          in: query
+          description: For the audit log.
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RemoveModelResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The version is active, named by a recipe, judging, or was not pushed.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Remove model
+  /v1/models/{name}/import:
+    post:
+      tags:
+        - Models
+      description: Prepares an upload, and stores nothing. For model.onnx alone it proposes a manifest, as `assay models import` does. It checks a model.yaml, also against the graph if that is sent too.
+      operationId: importModel
+      parameters:
+        - name: name
+          in: path
+          description: The model's name. It is part of the path.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          multipart/form-data:
+            schema:
+              $ref: '#/components/schemas/ImportModelForm'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ImportModelResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Import model
   /v1/models/{name}/activate:
     post:
       tags:
@@ -3224,71 +3425,6 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Rollback model
-  /v1/models/{name}/versions/{version}:
-    delete:
-      tags:
-        - Models
-      description: Removes a version from all nodes, unless it is in use.
-      operationId: removeModel
-      parameters:
-        - name: name
-          in: path
-          required: true
-          schema:
-            type: string
-        - name: version
-          in: path
-          required: true
-          schema:
-            type: string
-        - name: by
-          in: query
-          description: The requester's name, for the audit log.
-          schema:
-            type: string
-            enum:
-              - hour
-              - lot
-              - line
-              - station
-              - recipe
-              - class
-              - location
-        - name: reason
-          in: query
-          description: For the audit log.
-          schema:
-            type: string
-      responses:
-        "200":
-          description: OK
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/RemoveModelResponse'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "409":
-          description: The version is active, named by a recipe, judging, or was not pushed.
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Error'
-        "421":
-          $ref: '#/components/responses/MisdirectedRequest'
-        "500":
-          $ref: '#/components/responses/InternalError'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-        "507":
-          $ref: '#/components/responses/DiskFull'
-      summary: Remove model
   /v1/activations:
     get:
       tags:
@@ -3618,6 +3754,52 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get draft
+  /v1/drafts/{id}/check:
+    get:
+      tags:
+        - Drafts
+      description: Says what the gate would answer if the caller released the draft now. It starts no replay, and changes nothing.
+      operationId: checkDraft
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CheckDraftResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The draft is released or discarded.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "412":
+          description: The change is not based on the active revision.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Check draft
   /v1/drafts/{id}/discard:
     post:
       tags:
@@ -4892,6 +5074,72 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get replay image
+  /v1/replays/{id}/images/{result}/view:
+    get:
+      tags:
+        - Replays
+      description: Returns that image, or a crop of it, as JPEG.
+      operationId: getReplayImageView
+      parameters:
+        - name: id
+          in: path
+          required: true
+          schema:
+            type: string
+        - name: result
+          in: path
+          description: The id of the frame's result.
+          required: true
+          schema:
+            type: string
+        - name: width
+          in: query
+          description: The greatest width in px, 1 to 4096. The image is never enlarged.
+          schema:
+            type: integer
+            format: int32
+            minimum: 1
+            maximum: 4096
+        - name: box
+          in: query
+          description: 'The crop in px of the image: x1,y1,x2,y2. Default: the whole image.'
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            image/jpeg:
+              schema:
+                type: string
+                format: binary
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "410":
+          description: The retention policy has deleted the image.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "422":
+          description: The image cannot be decoded.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get replay image view
   /v1/replays/{id}/cancel:
     post:
       tags:
@@ -5635,6 +5883,38 @@ components:
     ChangePasswordResponse:
       type: object
       properties: {}
+    CheckDraftResponse:
+      type: object
+      properties:
+        objections:
+          type: array
+          items:
+            $ref: '#/components/schemas/Objection'
+        pendingTestSets:
+          type: array
+          items:
+            type: string
+          description: The test sets without a current report. A release replays them first, and may then find further objections.
+        reports:
+          type: array
+          items:
+            type: string
+          description: The ids of the replays that the answer rests on.
+        unchecked:
+          type: array
+          items:
+            type: string
+          description: Names the confirmed defects that are not checked because their images are gone, by recipe.
+        remedy:
+          type: string
+          description: The next command, if there is an objection.
+      description: The gate lets the draft through if there is no objection, and no test set is pending.
+      required:
+        - objections
+        - pendingTestSets
+        - reports
+        - unchecked
+        - remedy
     CheckInterlockResponse:
       type: object
       properties:
@@ -6819,9 +7099,7 @@ components:
       type: object
       properties:
         draft:
-          allOf:
-            - $ref: '#/components/schemas/Draft'
-          nullable: true
+          $ref: '#/components/schemas/Draft'
         effects:
           type: array
           items:
@@ -6850,6 +7128,17 @@ components:
       required:
         - job
         - earlier
+    GetModelResponse:
+      type: object
+      properties:
+        model:
+          $ref: '#/components/schemas/Model'
+        manifest:
+          type: string
+          description: The manifest's text (YAML).
+      required:
+        - model
+        - manifest
     GetPartResponse:
       type: object
       properties:
@@ -7180,6 +7469,54 @@ components:
         - IMAGE_WARNING_OTHER_LIGHT
         - IMAGE_WARNING_ANOTHER_SIZE
       type: string
+    ImportModelForm:
+      type: object
+      properties:
+        file:
+          type: array
+          items:
+            type: string
+            format: binary
+          description: 'Files by their file names: model.onnx, its external weights as model.onnx.data, and model.yaml.'
+        labels:
+          type: string
+          description: 'For a proposal: the class names in the order of the graph''s classes, separated by commas or line breaks.'
+      description: A multipart form.
+    ImportModelResponse:
+      type: object
+      properties:
+        manifest:
+          type: string
+          description: The text of model.yaml. A proposal marks each value in a comment as known, assumed or UNKNOWN.
+        problems:
+          type: array
+          items:
+            type: string
+          description: 'Why a node would refuse it, each as "model.yaml:LINE: reason" where there is a line. Empty: it can be uploaded.'
+        files:
+          type: array
+          items:
+            type: string
+          description: The files to upload with it. Empty if there is a problem.
+        nextVersion:
+          type: string
+          description: A number that no version of the model has had.
+        family:
+          type: string
+          description: 'Of a proposal: what the graph was recognised as. Empty for nothing.'
+        warnings:
+          type: array
+          items:
+            type: string
+          description: 'Of a proposal: what the model will not see, or may be misunderstood in.'
+      description: 'A manifest that was proposed or checked. HTTP: POST /v1/models/{name}/import.'
+      required:
+        - manifest
+        - problems
+        - files
+        - nextVersion
+        - family
+        - warnings
     JobOrder:
       type: object
       properties:
@@ -8009,6 +8346,64 @@ components:
       required:
         - id
         - kind
+    Objection:
+      type: object
+      properties:
+        recipe:
+          type: string
+        cause:
+          $ref: '#/components/schemas/ObjectionCause'
+        text:
+          type: string
+          description: The objection in English, with its figures.
+        byRule:
+          type: boolean
+          description: It comes from the release rule, so only an admin can override it.
+        count:
+          type: integer
+          description: The images that it is about. 0 where the cause counts none.
+          format: int32
+        report:
+          type: string
+          description: The id of the replay that shows it, and its test set. Both are empty if no replay does.
+        testSet:
+          type: string
+      description: One reason why the gate refuses a draft.
+      required:
+        - recipe
+        - cause
+        - text
+        - byRule
+        - count
+        - report
+        - testSet
+    ObjectionCause:
+      description: |-
+        - `OBJECTION_CAUSE_NO_REPORT`: The rule needs a replay of the change on a test set, and there is none.
+        - `OBJECTION_CAUSE_ESCAPES`: More escapes than the rule allows.
+        - `OBJECTION_CAUSE_FALSE_CALLS`: More false calls than the rule allows.
+        - `OBJECTION_CAUSE_NO_DEFECTS`: No replayed test set has a defective image.
+        - `OBJECTION_CAUSE_NO_GOOD_IMAGES`: The rule limits false calls, and no replayed test set has a good image that is new to the model.
+        - `OBJECTION_CAUSE_NOT_JUDGED`: The replay failed, or could not judge some images.
+        - `OBJECTION_CAUSE_PASSES_DEFECTS`: Confirmed defects that are called now would pass.
+        - `OBJECTION_CAUSE_CALLS_ELSEWHERE`: Images would still be called, but no longer at their confirmed defect.
+        - `OBJECTION_CAUSE_REFUSES_IMAGES`: Images with a confirmed defect would be UNDETERMINED.
+        - `OBJECTION_CAUSE_NO_IDENTITY`: The rule needs two persons, and the caller has used no key or account.
+        - `OBJECTION_CAUSE_NO_SECOND_PERSON`: The rule needs two persons, and the caller is the author, or no credential proves an author.
+      enum:
+        - OBJECTION_CAUSE_UNSPECIFIED
+        - OBJECTION_CAUSE_NO_REPORT
+        - OBJECTION_CAUSE_ESCAPES
+        - OBJECTION_CAUSE_FALSE_CALLS
+        - OBJECTION_CAUSE_NO_DEFECTS
+        - OBJECTION_CAUSE_NO_GOOD_IMAGES
+        - OBJECTION_CAUSE_NOT_JUDGED
+        - OBJECTION_CAUSE_PASSES_DEFECTS
+        - OBJECTION_CAUSE_CALLS_ELSEWHERE
+        - OBJECTION_CAUSE_REFUSES_IMAGES
+        - OBJECTION_CAUSE_NO_IDENTITY
+        - OBJECTION_CAUSE_NO_SECOND_PERSON
+      type: string
     Part:
       type: object
       properties:
@@ -8286,6 +8681,20 @@ components:
         - retracted
         - proposal
         - lineRates
+    PushModelResponse:
+      type: object
+      properties:
+        model:
+          allOf:
+            - $ref: '#/components/schemas/ModelRef'
+          description: The version with its digest, as results will name it.
+          nullable: true
+        existed:
+          type: boolean
+          description: The version existed already, with the same files.
+      required:
+        - model
+        - existed
     QueueStatus:
       type: object
       properties:
@@ -9543,9 +9952,7 @@ components:
       type: object
       properties:
         draft:
-          allOf:
-            - $ref: '#/components/schemas/Draft'
-          nullable: true
+          $ref: '#/components/schemas/Draft'
       required:
         - draft
     SaveThresholdsRequest:
@@ -10550,6 +10957,21 @@ components:
         - unit
         - good
         - classes
+    UploadModelForm:
+      type: object
+      properties:
+        file:
+          type: array
+          items:
+            type: string
+            format: binary
+          description: model.onnx, model.yaml and the files that the manifest lists. A file name is the path within the version's folder, such as golden/a.png. External weights in model.onnx.data are merged into the graph.
+        by:
+          type: string
+          description: The requester's name. A credential's name replaces it.
+        reason:
+          type: string
+      description: A multipart form.
     Verdict:
       description: |-
         The outcome of an inspection. A line must treat VERDICT_UNDETERMINED, and any number that it does not know, as not good.

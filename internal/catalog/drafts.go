@@ -44,6 +44,28 @@ func (c *Catalog) DiscardDraft(ctx context.Context, id, by, reason string) (insp
 	return c.store.DiscardDraft(ctx, id, by, reason)
 }
 
+// CheckDraft says what the gate would answer if the caller released a stored draft now. It changes nothing. The error
+// wraps inspection.ErrRefused unless the draft is open, ErrStale as for Release, or is that of Trials.
+func (c *Catalog) CheckDraft(ctx context.Context, d inspection.Draft) (none inspection.Assessment, _ error) {
+	if d.State != inspection.DraftOpen {
+		return none, fmt.Errorf("%w: draft %s is %s", inspection.ErrRefused, d.ID, d.State)
+	}
+	trials, err := c.Trials(ctx, d)
+	if err != nil {
+		return none, err
+	}
+	for _, r := range d.Recipes {
+		change := inspection.ConfigChange{Kind: inspection.RevisionRecipe, Name: r.Name, Base: r.Base}
+		if active := c.plant.Active(change.Kind, r.Name); active.Digest != r.Digest {
+			err = cmp.Or(err, change.CheckBase(active))
+		}
+	}
+	if err != nil || c.gate == nil {
+		return none, err
+	}
+	return c.gate.Assess(ctx, d, c.toCheck(&release{draft: d}, trials))
+}
+
 // newDraft parses a request. The draft has the data of its templates.
 func (c *Catalog) newDraft(ctx context.Context, req inspection.DraftRequest) (none inspection.Draft, _ error) {
 	if err := c.sync(ctx); err != nil {

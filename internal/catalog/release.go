@@ -20,6 +20,7 @@ type Gate interface {
 		trials []inspection.Trial,
 		a inspection.Approval,
 	) (inspection.Consent, error)
+	Assess(ctx context.Context, d inspection.Draft, trials []inspection.Trial) (inspection.Assessment, error)
 }
 
 // SetGate makes every change pass g, which itself needs the catalog. Call it before Run.

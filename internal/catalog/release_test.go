@@ -52,6 +52,10 @@ func (g *fakeGate) Check(
 	return inspection.Consent{Overridden: []string{"no"}}, ctx.Err()
 }
 
+func (g *fakeGate) Assess(context.Context, inspection.Draft, []inspection.Trial) (inspection.Assessment, error) {
+	return inspection.Assessment{}, nil
+}
+
 func (g *fakeGate) checks() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -263,6 +263,7 @@ func serverConfig(c config.Config) server.Config {
 	sc.PublicHost = c.Listen.PublicHost
 	sc.MaxFrameBytes = int(l.FrameBytes)
 	sc.MaxPixels = int64(l.FramePixels)
+	sc.MaxModelBytes = int64(c.Models.UploadBytes)
 	sc.Credits = l.StreamCredits
 	sc.InFlightBytes = int64(l.InFlightBytes)
 	sc.MaxStreams = l.Streams

@@ -20,10 +20,12 @@ type check struct {
 	*Gate
 	draft    inspection.Draft
 	approval inspection.Approval
+	dryRun   bool // nothing is replayed
 
 	objections []objection
 	reports    []string // the ids of those that were used
 	unchecked  []string // see inspection.Consent
+	pending    []string // see inspection.Assessment
 	lost       int
 
 	// Of the trial that is being checked:
@@ -32,13 +34,39 @@ type check struct {
 	done    []inspection.Replay      // of its recipe, the latest first
 }
 
-func (c *check) object(k kind, format string, args ...any) {
-	text := c.about(format, args...)
-	c.objections = append(c.objections, objection{k, text, text})
+// evidence is the report that shows an objection, and how many of its images do. It may be zero.
+type evidence struct {
+	report inspection.Replay
+	count  int
+}
+
+// object adds an objection, and returns it.
+func (c *check) object(k kind, cause inspection.ObjectionCause, e evidence, format string, args ...any) *objection {
+	o := objection{kind: k, summary: c.about(format, args...)}
+	o.Objection = inspection.Objection{
+		Recipe:  c.request.Recipe(),
+		Cause:   cause,
+		Text:    o.summary,
+		ByRule:  k != passesDefects,
+		Count:   e.count,
+		Report:  e.report.ID,
+		TestSet: e.report.TestSet,
+	}
+	c.objections = append(c.objections, o)
+	return &c.objections[len(c.objections)-1]
 }
 
 func (c *check) about(format string, args ...any) string {
 	return fmt.Sprintf("recipe %s ", c.request.Recipe()) + fmt.Sprintf(format, args...)
+}
+
+func (c *check) run(ctx context.Context, trials []inspection.Trial) error {
+	for _, t := range trials {
+		if err := c.trial(ctx, t); err != nil {
+			return fmt.Errorf("check recipe %s: %w", t.Draft.Recipe.Name, err)
+		}
+	}
+	return nil
 }
 
 func (c *check) trial(ctx context.Context, t inspection.Trial) (err error) {
@@ -47,7 +75,8 @@ func (c *check) trial(ctx context.Context, t inspection.Trial) (err error) {
 	c.request.By = c.approval.By
 	c.ownRead = inspection.Replay{}
 	if t.Rule != nil && c.approval.Unattended {
-		c.object(needsReport, "has a release rule, so a person must release the change")
+		c.object(needsReport, inspection.ObjectionNoReport, evidence{},
+			"has a release rule, so a person must release the change")
 		return nil
 	}
 	c.done, err = c.replays.List(ctx, inspection.ReplayQuery{
@@ -71,7 +100,8 @@ func (c *check) trial(ctx context.Context, t inspection.Trial) (err error) {
 			return err
 		}
 		if len(sets) == 0 {
-			c.object(needsReport, "has the rule %s, and the change has no report on a test set", t.Rule)
+			c.object(needsReport, inspection.ObjectionNoReport, evidence{},
+				"has the rule %s, and the change has no report on a test set", t.Rule)
 			if !c.approval.Override { // an override must say what it passes
 				return nil
 			}
@@ -86,9 +116,11 @@ func (c *check) trial(ctx context.Context, t inspection.Trial) (err error) {
 func (c *check) approver(ctx context.Context) {
 	switch name, ok := access.Caller(ctx).Identity(); {
 	case !ok:
-		c.object(needsApprover, "needs two persons with a key or an account, and you have used none")
+		c.object(needsApprover, inspection.ObjectionNoIdentity, evidence{},
+			"needs two persons with a key or an account, and you have used none")
 	case !c.draft.Authenticated || strings.EqualFold(name, c.draft.Author):
-		c.object(needsApprover, "needs another approver than the draft's author, %s", c.draft.Author)
+		c.object(needsApprover, inspection.ObjectionNoSecondPerson, evidence{},
+			"needs another approver than the draft's author, %s", c.draft.Author)
 	}
 }
 
@@ -133,8 +165,13 @@ func (c *check) replayedSets(ctx context.Context, own inspection.TestSet) (sets 
 // them to confirmedDefects, which names them.
 func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []inspection.TestSet) error {
 	var defective, good int
+	complete := true
 	for _, set := range sets {
 		r, err := c.report(ctx, set, "", failsRule)
+		if err == nil && r.Report == nil && c.dryRun { // the other sets may object already
+			complete = false
+			continue
+		}
 		if err != nil || r.Report == nil {
 			return err
 		}
@@ -154,7 +191,8 @@ func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []i
 			if unproven > 0 {
 				note = fmt.Sprintf(" (%d of them have no image that it can judge)", unproven)
 			}
-			c.object(failsRule, "allows %d escapes, and report %s has %d among the %d defects of test set %s%s",
+			c.object(failsRule, inspection.ObjectionEscapes, evidence{r, missed},
+				"allows %d escapes, and report %s has %d among the %d defects of test set %s%s",
 				rule.MaxEscapes, r.ID, missed, set.Defective(), set.Name, note)
 		}
 		// A model passes the images that it has learned from, whatever it does on the line.
@@ -162,6 +200,8 @@ func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []i
 		if calls.Of > 0 && float64(calls.Count)/float64(calls.Of) > rule.MaxFalseCalls+1e-12 {
 			c.object(
 				failsRule,
+				inspection.ObjectionFalseCalls,
+				evidence{r, calls.Count},
 				"allows %.4g%% false calls, and report %s has %d among the %d good images of test set %s",
 				100*rule.MaxFalseCalls,
 				r.ID,
@@ -171,16 +211,22 @@ func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []i
 			)
 		}
 		if r.Report.Unjudged > 0 {
-			c.object(failsRule, "needs a complete report, and %s could not judge %d images", r.ID, r.Report.Unjudged)
+			c.object(failsRule, inspection.ObjectionNotJudged, evidence{r, r.Report.Unjudged},
+				"needs a complete report, and %s could not judge %d images", r.ID, r.Report.Unjudged)
 		}
 		defective += all.Defective - all.Draft.Refused
 		good += calls.Of
 	}
+	if !complete {
+		return nil
+	}
 	if defective == 0 {
-		c.object(failsRule, "needs a report with defects, and no replayed test set has one")
+		c.object(failsRule, inspection.ObjectionNoDefects, evidence{},
+			"needs a report with defects, and no replayed test set has one")
 	}
 	if good == 0 && rule.MaxFalseCalls < 1 {
-		c.object(failsRule, "limits false calls, and no replayed test set has a good image that is new to the model")
+		c.object(failsRule, inspection.ObjectionNoGoodImages, evidence{},
+			"limits false calls, and no replayed test set has a good image that is new to the model")
 	}
 	return nil
 }
@@ -204,6 +250,7 @@ func (c *check) newlyRefused(ctx context.Context, r inspection.Replay) (n int, _
 
 // report returns a current report on the items of a set with a truth, or on all. It replays them if the set or the
 // active revision has changed since the last one. A replay that fails has no Report, and is an objection of kind k.
+// A dry run notes the set as pending instead, and returns no Report.
 func (c *check) report(
 	ctx context.Context,
 	set inspection.TestSet,
@@ -216,19 +263,27 @@ func (c *check) report(
 			current = (r.Only == "" || r.Only == only) && r.DefectDigest == set.DefectDigest
 		}
 		// What could not be judged may be now. But trying takes minutes, and an override accepts the gap.
-		complete := r.Report.Unjudged == 0 || c.approval.Override || slices.Contains(c.reports, r.ID)
+		// A dry run names it.
+		complete := r.Report.Unjudged == 0 || c.approval.Override || c.dryRun || slices.Contains(c.reports, r.ID)
 		return current && complete && r.TestSet == set.Name &&
 			r.Draft.Key() == c.request.Draft.Key() && r.Baseline.Key() == c.request.Baseline.Key()
 	})
-	if i >= 0 {
+	switch {
+	case i >= 0:
 		r = c.done[i]
-	} else {
+	case c.dryRun:
+		if !slices.Contains(c.pending, set.Name) {
+			c.pending = append(c.pending, set.Name)
+		}
+		return r, nil
+	default:
 		req := c.request
 		req.TestSet = set.Name
 		req.Only = only
 		r, err = c.replays.Run(ctx, req)
 		if errors.Is(err, inspection.ErrRefused) {
-			c.object(k, "could not be checked: replay %s %s: %s", r.ID, r.State, r.Detail)
+			c.object(k, inspection.ObjectionNotJudged, evidence{report: r},
+				"could not be checked: replay %s %s: %s", r.ID, r.State, r.Detail)
 			return inspection.Replay{}, nil
 		}
 		if err != nil {

@@ -79,22 +79,24 @@ func (c *check) confirmedDefects(
 		}
 	}
 	c.lost += len(l.passed) + len(l.dropped)
-	object := func(k kind, verb string, names []string, note string) {
-		text := func(defects string) string {
-			return c.about("%s %s%s, see 'assay replay show %s'", verb, defects, note, r.ID)
-		}
+	object := func(k kind, cause inspection.ObjectionCause, verb string, names []string, note string) {
+		const format = "%s %s%s, see 'assay replay show %s'"
 		if len(names) > 0 {
-			c.objections = append(c.objections, objection{k, text(nameDefects(names)), text(countDefects(len(names)))})
+			o := c.object(k, cause, evidence{r, len(names)}, format, verb, countDefects(len(names)), note, r.ID)
+			o.Text = c.about(format, verb, nameDefects(names), note, r.ID)
 		}
 	}
 	if rule != nil && len(l.passed) > rule.MaxEscapes {
-		object(failsRule, fmt.Sprintf("allows %d escapes, and would pass", rule.MaxEscapes), l.passed, "")
+		verb := fmt.Sprintf("allows %d escapes, and would pass", rule.MaxEscapes)
+		object(failsRule, inspection.ObjectionPassesDefects, verb, l.passed, "")
 	} else {
-		object(passesDefects, "would pass", l.passed, "")
+		object(passesDefects, inspection.ObjectionPassesDefects, "would pass", l.passed, "")
 	}
-	object(passesDefects, "would pass", l.dropped, " on a part without the image's other defects")
-	object(passesDefects, "would no longer find", l.refused, ", because it refuses the image")
-	object(passesDefects, "could not judge", l.unjudged, "")
+	object(passesDefects, inspection.ObjectionCallsElsewhere, "would pass", l.dropped,
+		" on a part without the image's other defects")
+	object(passesDefects, inspection.ObjectionRefusesImages, "would no longer find", l.refused,
+		", because it refuses the image")
+	object(passesDefects, inspection.ObjectionNotJudged, "could not judge", l.unjudged, "")
 	if len(l.missing) > 0 {
 		c.unchecked = append(c.unchecked, c.about("has no image of %s", nameDefects(l.missing)))
 	}

@@ -62,15 +62,13 @@ func (g *Gate) Check(
 	a inspection.Approval,
 ) (consent inspection.Consent, _ error) {
 	c := check{Gate: g, draft: d, approval: a}
-	for _, t := range trials {
-		if err := c.trial(ctx, t); err != nil {
-			return consent, fmt.Errorf("check recipe %s: %w", t.Draft.Recipe.Name, err)
-		}
+	if err := c.run(ctx, trials); err != nil {
+		return consent, err
 	}
-	byRule := slices.ContainsFunc(c.objections, func(o objection) bool { return o.kind != passesDefects })
+	byRule := slices.ContainsFunc(c.objections, func(o objection) bool { return o.ByRule })
 	var summaries []string
 	for _, o := range c.objections {
-		consent.Overridden = append(consent.Overridden, o.text)
+		consent.Overridden = append(consent.Overridden, o.Text)
 		summaries = append(summaries, o.summary)
 	}
 	switch {
@@ -97,6 +95,27 @@ func (g *Gate) Check(
 	return consent, nil
 }
 
+// Assess is a dry run of Check without an override. It names the test sets that Check would replay, and keeps no
+// report.
+func (g *Gate) Assess(
+	ctx context.Context,
+	d inspection.Draft,
+	trials []inspection.Trial,
+) (a inspection.Assessment, _ error) {
+	c := check{Gate: g, draft: d, dryRun: true}
+	if err := c.run(ctx, trials); err != nil {
+		return a, err
+	}
+	a = inspection.Assessment{Pending: c.pending, Reports: c.reports, Unchecked: c.unchecked}
+	for _, o := range c.objections {
+		a.Objections = append(a.Objections, o.Objection)
+	}
+	if len(c.objections) > 0 {
+		a.Remedy = c.remedy()
+	}
+	return a, nil
+}
+
 // kind says what removes an objection. The first that applies decides the remedy.
 type kind uint8
 
@@ -108,9 +127,9 @@ const (
 )
 
 type objection struct {
+	inspection.Objection
 	kind    kind
-	text    string
-	summary string // text without serials
+	summary string // Text without serials
 }
 
 // remedy returns the next step.

@@ -280,3 +280,55 @@ func TestWhoMayRelease(t *testing.T) {
 		}
 	}
 }
+
+// A dry run must agree with the gate wherever it has the reports, and must never claim a consent without them.
+func TestDryRunAnswersAsTheGateDoes(t *testing.T) {
+	type sets = map[string]outcome
+	other := &inspection.ReleaseRule{MaxFalseCalls: 1, OtherApprover: true}
+	escaping := outcome{defects: 3, good: 9, escapes: 1}
+	for name, c := range map[string]struct {
+		rule     *inspection.ReleaseRule
+		sets     sets
+		replayed string
+		want     string // the causes with their counts, and then the pending sets
+	}{
+		"nothing to check":     {nil, nil, "", "[] []"},
+		"met":                  {strict, sets{"cups": clean}, "cups", "[] []"},
+		"defects not replayed": {nil, sets{"cups": clean}, "", "[] [cups]"},
+		"no report":            {strict, sets{"cups": clean}, "", "[no_report 0] []"},
+		"an escape":            {strict, sets{"cups": escaping}, "cups", "[escapes 1] []"},
+		"false calls":          {strict, sets{"cups": {defects: 3, good: 9, falseCalls: 2}}, "cups", "[false_calls 2] []"},
+		"lost defects":         {nil, sets{"cups": {defects: 3, lost: 2}}, "cups", "[passes_defects 2] []"},
+		"an unjudged defect":   {nil, sets{"cups": {defects: 3, unjudged: 1}}, "cups", "[not_judged 1] []"},
+		"the author":           {other, sets{"cups": clean}, "cups", "[no_second_person 0] []"},
+		"only an easy set":     {strict, sets{"cups": clean, "cups:easy": clean}, "cups:easy", "[] [cups]"},
+		"only a hard set":      {strict, sets{"cups": clean, "cups:hard": escaping}, "cups:hard", "[escapes 1] [cups]"},
+	} {
+		p := &plant{sets: c.sets}
+		p.replay(t, strings.Fields(c.replayed)...)
+		replays := len(p.replays)
+		ann := access.Principal{Name: "ann", Role: access.Engineer}
+		d := inspection.Draft{ID: "d", Author: "ann", Authenticated: true}
+		a, err := New(p, p).Assess(access.WithCaller(t.Context(), ann), d, []inspection.Trial{trialWith(c.rule)})
+		if err != nil || len(p.replays) != replays || len(p.kept) > 0 {
+			t.Errorf(
+				"%s: got %v, %d new replays and %d kept; want none",
+				name,
+				err,
+				len(p.replays)-replays,
+				len(p.kept),
+			)
+		}
+		var causes []any
+		for _, o := range a.Objections {
+			causes = append(causes, o.Cause, o.Count)
+		}
+		if got := fmt.Sprint(causes, a.Pending); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+		_, err = p.check(t, c.rule, ann, inspection.Approval{})
+		if (err != nil) != (len(a.Objections) > 0) {
+			t.Errorf("%s: the gate answers %v, and its dry run %+v", name, err, a)
+		}
+	}
+}

@@ -165,6 +165,7 @@ var auditedRoutes = map[string][]string{
 		"LearnFromFiles",
 		"POST /v1/products/{name}/learn",
 		"POST /v1/recipes/teach",
+		"PUT /v1/models/{name}/versions/{version}",
 	},
 	"model.activate": {
 		"ActivateModel",
@@ -226,6 +227,7 @@ var unauditedRoutes = map[string][]string{
 	},
 	"it changes nothing": {
 		"POST /v1/recipes/check", "POST /v1/try",
+		"POST /v1/models/{name}/import",
 		"Judge", "FetchModelFile", "WarmModel", "ProfileModel", "VerifyAudit", "ServerReflectionInfo",
 	},
 }

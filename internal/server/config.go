@@ -25,6 +25,7 @@ type Config struct {
 
 	MaxFrameBytes int   // largest message of a camera's stream, in bytes; must be positive
 	MaxPixels     int64 // most pixels of an image, announced to cameras; the engine enforces it; must be positive
+	MaxModelBytes int64 // largest model version that is uploaded over HTTP, all its files together
 	Credits       int   // frames that one stream may have without an answer; must be positive
 	// InFlightBytes limits the image bytes held over all streams. Beyond it reading pauses. At least MaxFrameBytes.
 	InFlightBytes int64
@@ -47,6 +48,7 @@ func Default() Config {
 		HTTPAddress:       "127.0.0.1:7071",
 		MaxFrameBytes:     64 << 20,
 		MaxPixels:         128 << 20,
+		MaxModelBytes:     512 << 20,
 		Credits:           8,
 		InFlightBytes:     256 << 20,
 		MaxStreams:        1024,

@@ -82,7 +82,8 @@ var rules = ruleTable{
 		"/assay.v1.ReplayService/GetReplay", "GET /v1/replays/{id}",
 		"/assay.v1.ReplayService/ListReplays", "GET /v1/replays",
 		"/assay.v1.ReplayService/ListReplayImages", "GET /v1/replays/{id}/images",
-		"GET /v1/replays/{id}/images/{result}",
+		"GET /v1/replays/{id}/images/{result}", "GET /v1/replays/{id}/images/{result}/view",
+		"/assay.v1.DraftService/CheckDraft", "GET /v1/drafts/{id}/check", // it reads reports
 	},
 	{access.Read, scopeShared}: {
 		"/assay.v1.RecipeService/ListRecipes",
@@ -90,7 +91,7 @@ var rules = ruleTable{
 		"/assay.v1.RecipeService/ListRecipeRevisions",
 		"/assay.v1.RecipeService/ExportRecipe",
 		"/assay.v1.ModelService/ListModels",
-		"/assay.v1.ModelService/GetModel",
+		"/assay.v1.ModelService/GetModel", "GET /v1/models/{name}/versions/{version}",
 		"/assay.v1.ModelService/ListActivations",
 		"/assay.v1.DraftService/ListDrafts", "GET /v1/drafts",
 		"/assay.v1.DraftService/GetDraft", "GET /v1/drafts/{id}",
@@ -149,7 +150,8 @@ var rules = ruleTable{
 		"POST /v1/products/{name}/learn",
 		"POST /v1/products/{name}/activate",
 		"/assay.v1.ModelService/ProfileModel",
-		"/assay.v1.ModelService/PushModel",
+		"/assay.v1.ModelService/PushModel", "PUT /v1/models/{name}/versions/{version}",
+		"POST /v1/models/{name}/import",
 		"/assay.v1.ModelService/ActivateModel",
 		"/assay.v1.ModelService/RollbackModel",
 		"/assay.v1.ModelService/RemoveModel",

@@ -19,6 +19,7 @@ func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
 			want := codes.OK
 			about := func(subject string) bool { return strings.Contains(strings.ToLower(call), subject) }
 			if !role.Grants(right) || right == access.Audit || about("replay") || // a report covers all lines
+				about("checkdraft") || about("drafts/{id}/check") ||
 				right == access.Manage && !about("containment") && !about("challenge") ||
 				slices.Contains(
 					[]string{"/assay.v1.PartService/Redeliver", "/assay.v1.PartService/ListDeliveries", "GET /metrics"},

@@ -47,6 +47,8 @@ func (w *wiring) services() []service {
 		Versions: w.deps.Versions,
 		Errors:   w.errs,
 		Log:      w.deps.Log,
+
+		MaxUploadBytes: w.cfg.MaxModelBytes,
 	}
 	jobs := &api.JobService{
 		JobOrders: w.deps.JobOrders,
@@ -129,6 +131,7 @@ func (w *wiring) recipeServices(jobs *api.JobService) []service {
 	if w.deps.Replays != nil {
 		all = append(all, &api.ReplayService{
 			Replays:   w.deps.Replays,
+			Viewer:    w.viewer,
 			Drain:     w.drain,
 			Errors:    w.errs,
 			MaxPixels: w.cfg.MaxPixels,

@@ -61,6 +61,8 @@ func (v *fakeVersions) BeginUpload(by inspection.Activation) (inspection.ModelUp
 	return u, nil
 }
 
+func (v *fakeVersions) NextVersion(string) string { return "2" }
+
 func (v *fakeVersions) Activate(_ context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -1048,6 +1048,54 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/models/{name}/versions/{version}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get model
+         * @description Returns a model version with its manifest.
+         */
+        get: operations["getModel"];
+        /**
+         * Upload model
+         * @description Adds a version to all nodes, and does not activate it. The same files may be sent again.
+         */
+        put: operations["uploadModel"];
+        post?: never;
+        /**
+         * Remove model
+         * @description Removes a version from all nodes, unless it is in use.
+         */
+        delete: operations["removeModel"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/models/{name}/import": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Import model
+         * @description Prepares an upload, and stores nothing. For model.onnx alone it proposes a manifest, as `assay models import` does. It checks a model.yaml, also against the graph if that is sent too.
+         */
+        post: operations["importModel"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/models/{name}/activate": {
         parameters: {
             query?: never;
@@ -1083,26 +1131,6 @@ export interface paths {
          */
         post: operations["rollbackModel"];
         delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/models/{name}/versions/{version}": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        post?: never;
-        /**
-         * Remove model
-         * @description Removes a version from all nodes, unless it is in use.
-         */
-        delete: operations["removeModel"];
         options?: never;
         head?: never;
         patch?: never;
@@ -1244,6 +1272,26 @@ export interface paths {
          * @description Returns a draft with what it would change, and the rules that it must pass.
          */
         get: operations["getDraft"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/drafts/{id}/check": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Check draft
+         * @description Says what the gate would answer if the caller released the draft now. It starts no replay, and changes nothing.
+         */
+        get: operations["checkDraft"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1744,6 +1792,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/replays/{id}/images/{result}/view": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get replay image view
+         * @description Returns that image, or a crop of it, as JPEG.
+         */
+        get: operations["getReplayImageView"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/replays/{id}/cancel": {
         parameters: {
             query?: never;
@@ -2176,6 +2244,18 @@ export interface components {
             newPassword?: string;
         };
         ChangePasswordResponse: Record<string, never>;
+        /** @description The gate lets the draft through if there is no objection, and no test set is pending. */
+        CheckDraftResponse: {
+            objections: components["schemas"]["Objection"][];
+            /** @description The test sets without a current report. A release replays them first, and may then find further objections. */
+            pendingTestSets: string[];
+            /** @description The ids of the replays that the answer rests on. */
+            reports: string[];
+            /** @description Names the confirmed defects that are not checked because their images are gone, by recipe. */
+            unchecked: string[];
+            /** @description The next command, if there is an objection. */
+            remedy: string;
+        };
         CheckInterlockResponse: {
             /** @description The part may pass only if this is true. */
             allowed: boolean;
@@ -2782,7 +2862,7 @@ export interface components {
             diff: string;
         };
         GetDraftResponse: {
-            draft: components["schemas"]["Draft"] | null;
+            draft: components["schemas"]["Draft"];
             /** @description Of an open draft, by recipe. */
             effects: components["schemas"]["DraftEffect"][];
             /** @description Why there are none, such as a model that the plant lacks. */
@@ -2793,6 +2873,11 @@ export interface components {
             job: components["schemas"]["JobOrder"] | null;
             /** @description The latest first, at most 100. */
             earlier: components["schemas"]["JobOrder"][];
+        };
+        GetModelResponse: {
+            model: components["schemas"]["Model"];
+            /** @description The manifest's text (YAML). */
+            manifest: string;
         };
         GetPartResponse: {
             part: components["schemas"]["Part"];
@@ -2977,6 +3062,28 @@ export interface components {
          * @enum {string}
          */
         ImageWarning: "IMAGE_WARNING_UNSPECIFIED" | "IMAGE_WARNING_UNUSABLE" | "IMAGE_WARNING_OUTLIER" | "IMAGE_WARNING_WOULD_PASS" | "IMAGE_WARNING_SAME_PART" | "IMAGE_WARNING_OTHER_LIGHT" | "IMAGE_WARNING_ANOTHER_SIZE";
+        /** @description A multipart form. */
+        ImportModelForm: {
+            /** @description Files by their file names: model.onnx, its external weights as model.onnx.data, and model.yaml. */
+            file?: string[];
+            /** @description For a proposal: the class names in the order of the graph's classes, separated by commas or line breaks. */
+            labels?: string;
+        };
+        /** @description A manifest that was proposed or checked. HTTP: POST /v1/models/{name}/import. */
+        ImportModelResponse: {
+            /** @description The text of model.yaml. A proposal marks each value in a comment as known, assumed or UNKNOWN. */
+            manifest: string;
+            /** @description Why a node would refuse it, each as "model.yaml:LINE: reason" where there is a line. Empty: it can be uploaded. */
+            problems: string[];
+            /** @description The files to upload with it. Empty if there is a problem. */
+            files: string[];
+            /** @description A number that no version of the model has had. */
+            nextVersion: string;
+            /** @description Of a proposal: what the graph was recognised as. Empty for nothing. */
+            family: string;
+            /** @description Of a proposal: what the model will not see, or may be misunderstood in. */
+            warnings: string[];
+        };
         /** @description Defaults for the fields that a station's frames leave empty. */
         JobOrder: {
             line: string;
@@ -3380,6 +3487,38 @@ export interface components {
              */
             revision?: string;
         };
+        /** @description One reason why the gate refuses a draft. */
+        Objection: {
+            recipe: string;
+            cause: components["schemas"]["ObjectionCause"];
+            /** @description The objection in English, with its figures. */
+            text: string;
+            /** @description It comes from the release rule, so only an admin can override it. */
+            byRule: boolean;
+            /**
+             * Format: int32
+             * @description The images that it is about. 0 where the cause counts none.
+             */
+            count: number;
+            /** @description The id of the replay that shows it, and its test set. Both are empty if no replay does. */
+            report: string;
+            testSet: string;
+        };
+        /**
+         * @description - `OBJECTION_CAUSE_NO_REPORT`: The rule needs a replay of the change on a test set, and there is none.
+         *     - `OBJECTION_CAUSE_ESCAPES`: More escapes than the rule allows.
+         *     - `OBJECTION_CAUSE_FALSE_CALLS`: More false calls than the rule allows.
+         *     - `OBJECTION_CAUSE_NO_DEFECTS`: No replayed test set has a defective image.
+         *     - `OBJECTION_CAUSE_NO_GOOD_IMAGES`: The rule limits false calls, and no replayed test set has a good image that is new to the model.
+         *     - `OBJECTION_CAUSE_NOT_JUDGED`: The replay failed, or could not judge some images.
+         *     - `OBJECTION_CAUSE_PASSES_DEFECTS`: Confirmed defects that are called now would pass.
+         *     - `OBJECTION_CAUSE_CALLS_ELSEWHERE`: Images would still be called, but no longer at their confirmed defect.
+         *     - `OBJECTION_CAUSE_REFUSES_IMAGES`: Images with a confirmed defect would be UNDETERMINED.
+         *     - `OBJECTION_CAUSE_NO_IDENTITY`: The rule needs two persons, and the caller has used no key or account.
+         *     - `OBJECTION_CAUSE_NO_SECOND_PERSON`: The rule needs two persons, and the caller is the author, or no credential proves an author.
+         * @enum {string}
+         */
+        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON";
         Part: {
             /** @description The result id of the run's first frame. */
             id: string;
@@ -3537,6 +3676,12 @@ export interface components {
             proposal: components["schemas"]["LearningReport"] | null;
             /** @description One for each recipe, if rates_of names this product. */
             lineRates: components["schemas"]["LineRates"][];
+        };
+        PushModelResponse: {
+            /** @description The version with its digest, as results will name it. */
+            model: components["schemas"]["ModelRef"] | null;
+            /** @description The version existed already, with the same files. */
+            existed: boolean;
         };
         /** @description The status event of GET /v1/results/watch. */
         QueueStatus: {
@@ -4231,7 +4376,7 @@ export interface components {
             reason?: string;
         };
         SaveDraftResponse: {
-            draft: components["schemas"]["Draft"] | null;
+            draft: components["schemas"]["Draft"];
         };
         SaveThresholdsRequest: {
             /** @description Of the revision that the caller saw, which is the base of the change. */
@@ -4801,6 +4946,14 @@ export interface components {
             /** @description Of the unit's called defects, without false calls. */
             classes: string[];
         };
+        /** @description A multipart form. */
+        UploadModelForm: {
+            /** @description model.onnx, model.yaml and the files that the manifest lists. A file name is the path within the version's folder, such as golden/a.png. External weights in model.onnx.data are merged into the graph. */
+            file?: string[];
+            /** @description The requester's name. A credential's name replaces it. */
+            by?: string;
+            reason?: string;
+        };
         /**
          * @description The outcome of an inspection. A line must treat VERDICT_UNDETERMINED, and any number that it does not know, as not good.
          *
@@ -4983,6 +5136,7 @@ export type Challenge = components['schemas']['Challenge'];
 export type ChallengeEvent = components['schemas']['ChallengeEvent'];
 export type ChangePasswordRequest = components['schemas']['ChangePasswordRequest'];
 export type ChangePasswordResponse = components['schemas']['ChangePasswordResponse'];
+export type CheckDraftResponse = components['schemas']['CheckDraftResponse'];
 export type CheckInterlockResponse = components['schemas']['CheckInterlockResponse'];
 export type CheckRecipeForm = components['schemas']['CheckRecipeForm'];
 export type CheckRecipeRequest = components['schemas']['CheckRecipeRequest'];
@@ -5032,6 +5186,7 @@ export type FrameKey = components['schemas']['FrameKey'];
 export type GetAuditEntryResponse = components['schemas']['GetAuditEntryResponse'];
 export type GetDraftResponse = components['schemas']['GetDraftResponse'];
 export type GetJobResponse = components['schemas']['GetJobResponse'];
+export type GetModelResponse = components['schemas']['GetModelResponse'];
 export type GetPartResponse = components['schemas']['GetPartResponse'];
 export type GetRecipeResponse = components['schemas']['GetRecipeResponse'];
 export type GetReplayResponse = components['schemas']['GetReplayResponse'];
@@ -5048,6 +5203,8 @@ export type ImageLabel = components['schemas']['ImageLabel'];
 export type ImageState = components['schemas']['ImageState'];
 export type ImageStats = components['schemas']['ImageStats'];
 export type ImageWarning = components['schemas']['ImageWarning'];
+export type ImportModelForm = components['schemas']['ImportModelForm'];
+export type ImportModelResponse = components['schemas']['ImportModelResponse'];
 export type JobOrder = components['schemas']['JobOrder'];
 export type Judgement = components['schemas']['Judgement'];
 export type LearnRequest = components['schemas']['LearnRequest'];
@@ -5085,12 +5242,15 @@ export type ModelInput = components['schemas']['ModelInput'];
 export type ModelRef = components['schemas']['ModelRef'];
 export type ModelState = components['schemas']['ModelState'];
 export type NewDisposition = components['schemas']['NewDisposition'];
+export type Objection = components['schemas']['Objection'];
+export type ObjectionCause = components['schemas']['ObjectionCause'];
 export type Part = components['schemas']['Part'];
 export type PartCounts = components['schemas']['PartCounts'];
 export type PartView = components['schemas']['PartView'];
 export type Point = components['schemas']['Point'];
 export type Pose = components['schemas']['Pose'];
 export type Product = components['schemas']['Product'];
+export type PushModelResponse = components['schemas']['PushModelResponse'];
 export type QueueStatus = components['schemas']['QueueStatus'];
 export type Rate = components['schemas']['Rate'];
 export type Readiness = components['schemas']['Readiness'];
@@ -5185,6 +5345,7 @@ export type TryImageRequest = components['schemas']['TryImageRequest'];
 export type TryImageResponse = components['schemas']['TryImageResponse'];
 export type UndoContainmentRequest = components['schemas']['UndoContainmentRequest'];
 export type UnitResult = components['schemas']['UnitResult'];
+export type UploadModelForm = components['schemas']['UploadModelForm'];
 export type Verdict = components['schemas']['Verdict'];
 export type VerifyAuditResponse = components['schemas']['VerifyAuditResponse'];
 export type VersionScore = components['schemas']['VersionScore'];
@@ -7505,6 +7666,163 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
+    getModel: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                name: string;
+                /** @description Empty: the active version. */
+                version: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetModelResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    uploadModel: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The model's name. It is part of the path. */
+                name: string;
+                /** @description A whole number from 1 on. It is part of the path. */
+                version: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "multipart/form-data": components["schemas"]["UploadModelForm"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PushModelResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The version exists with other files. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    removeModel: {
+        parameters: {
+            query?: {
+                /** @description The requester's name, for the audit log. */
+                by?: "hour" | "lot" | "line" | "station" | "recipe" | "class" | "location";
+                /** @description For the audit log. */
+                reason?: string;
+            };
+            header?: never;
+            path: {
+                name: string;
+                version: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RemoveModelResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The version is active, named by a recipe, judging, or was not pushed. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    importModel: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The model's name. It is part of the path. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "multipart/form-data": components["schemas"]["ImportModelForm"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ImportModelResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
     activateModel: {
         parameters: {
             query?: never;
@@ -7577,51 +7895,6 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
             /** @description No other version was active before, or it fails its golden check. */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Error"];
-                };
-            };
-            421: components["responses"]["MisdirectedRequest"];
-            500: components["responses"]["InternalError"];
-            503: components["responses"]["Unavailable"];
-            507: components["responses"]["DiskFull"];
-        };
-    };
-    removeModel: {
-        parameters: {
-            query?: {
-                /** @description The requester's name, for the audit log. */
-                by?: "hour" | "lot" | "line" | "station" | "recipe" | "class" | "location";
-                /** @description For the audit log. */
-                reason?: string;
-            };
-            header?: never;
-            path: {
-                name: string;
-                version: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description OK */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["RemoveModelResponse"];
-                };
-            };
-            400: components["responses"]["BadRequest"];
-            401: components["responses"]["Unauthorized"];
-            403: components["responses"]["Forbidden"];
-            404: components["responses"]["NotFound"];
-            /** @description The version is active, named by a recipe, judging, or was not pushed. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -7899,6 +8172,53 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    checkDraft: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CheckDraftResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The draft is released or discarded. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The change is not based on the active revision. */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
@@ -8974,6 +9294,60 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content?: never;
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            /** @description The image cannot be decoded. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    getReplayImageView: {
+        parameters: {
+            query?: {
+                /** @description The greatest width in px, 1 to 4096. The image is never enlarged. */
+                width?: number;
+                /** @description The crop in px of the image: x1,y1,x2,y2. Default: the whole image. */
+                box?: string;
+            };
+            header?: never;
+            path: {
+                id: string;
+                /** @description The id of the frame's result. */
+                result: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "image/jpeg": string;
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The retention policy has deleted the image. */
+            410: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
             };
             421: components["responses"]["MisdirectedRequest"];
             /** @description The image cannot be decoded. */

@@ -231,8 +231,9 @@ func retireCommand(a *cli.App) *cobra.Command {
 	var flags cli.ChangeFlags
 	var force bool
 	cmd := &cobra.Command{
-		Use:   "retire NAME",
-		Short: "Take a recipe out of service on all nodes",
+		Use:     "retire NAME",
+		Aliases: []string{"archive"},
+		Short:   "Take a recipe out of service on all nodes",
 		Long: "Take a recipe out of service on all nodes. Its frames are then UNDETERMINED, and its model is unloaded\n" +
 			"unless another recipe uses it. Its history stays, and 'rollback' brings it back.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay recipes retire board-top --reason \"end of production\"",

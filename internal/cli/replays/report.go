@@ -5,6 +5,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
+
+	"google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
@@ -134,10 +137,44 @@ func (s *session) printReport(ctx context.Context, r *assayv1.Replay) error {
 		}
 	}
 	if r.GetDraftId() != "" && r.GetPurpose() == "" {
-		fmt.Fprintf(out, "\nTo see the release rule: assay drafts show %s\n"+
-			"To release the draft:    assay recipes release %[1]s --reason TEXT\n", r.GetDraftId())
+		s.printCheck(ctx, r.GetDraftId())
 	}
 	return nil
+}
+
+// printCheck says what the gate would answer if the caller released a draft now. The report stands without that, so an
+// error is only printed.
+func (s *session) printCheck(ctx context.Context, draft string) {
+	out := s.app.Out
+	ctx, cancel := cli.CallContext(ctx)
+	defer cancel()
+	check, err := assayv1.NewDraftServiceClient(s.conn).CheckDraft(ctx, &assayv1.CheckDraftRequest{Id: draft})
+	pending := cli.Sanitize(strings.Join(check.GetPendingTestSets(), ", "))
+	switch {
+	case err != nil:
+		fmt.Fprintf(out, "\nRelease check: none: %s\n", cli.OneLine(status.Convert(err).Message()))
+		return
+	case len(check.GetObjections()) > 0:
+		fmt.Fprintln(out, "\nRelease check: a release by you would be refused.")
+	case pending != "":
+		fmt.Fprintln(out, "\nRelease check: not decided yet.")
+	default:
+		fmt.Fprintln(out, "\nRelease check: passed. The draft meets any release rule, and loses no confirmed defect.")
+	}
+	for _, o := range check.GetObjections() {
+		fmt.Fprintf(out, "  %s\n", cli.OneLine(o.GetText()))
+	}
+	for _, gap := range check.GetUnchecked() {
+		fmt.Fprintf(out, "  not checked: %s\n", cli.OneLine(gap))
+	}
+	if pending != "" {
+		fmt.Fprintf(out, "  a release first replays these test sets: %s\n", pending)
+	}
+	if remedy := check.GetRemedy(); remedy != "" {
+		fmt.Fprintf(out, "Next: %s\n", cli.OneLine(remedy))
+		return
+	}
+	fmt.Fprintf(out, "To release the draft: assay recipes release %s --reason TEXT\n", draft)
 }
 
 func imagesOf(c *assayv1.ReplayComparison) int32 {

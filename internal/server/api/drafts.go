@@ -32,6 +32,7 @@ type Drafts interface {
 	// DiscardDraft closes an open draft. ErrNotFound, or ErrRefused if it was released.
 	DiscardDraft(ctx context.Context, id, by, reason string) (inspection.Draft, error)
 	Trials(ctx context.Context, d inspection.Draft) ([]inspection.Trial, error)
+	CheckDraft(ctx context.Context, d inspection.Draft) (inspection.Assessment, error)
 	Release(ctx context.Context, d inspection.Draft, a inspection.Approval) ([]inspection.Revision, error)
 	RecipeHistory(name string) ([]inspection.Revision, error)
 }
@@ -63,6 +64,10 @@ func (s *DraftService) Register(server grpc.ServiceRegistrar, mux transport.Rout
 	mux.Handle("GET /v1/drafts/{id}", withoutBody(s.Errors, func(r *http.Request) (*assayv1.GetDraftResponse, error) {
 		return s.get(r.Context(), r.PathValue("id"))
 	}))
+	mux.Handle("GET /v1/drafts/{id}/check",
+		withoutBody(s.Errors, func(r *http.Request) (*assayv1.CheckDraftResponse, error) {
+			return s.check(r.Context(), r.PathValue("id"))
+		}))
 	mux.Handle("POST /v1/drafts", withForm(s.Errors, "recipes or models", 0,
 		func(r *http.Request, body *assayv1.SaveDraftRequest, f formFiles) (*assayv1.SaveDraftResponse, error) {
 			upload, err := f.draft(body)
@@ -193,11 +198,36 @@ func validateDraftID(id string) error {
 	return fmt.Errorf("%w: %.40q is no id of a draft: see 'assay drafts'", inspection.ErrInvalid, id)
 }
 
-func (s *DraftService) get(ctx context.Context, id string) (*assayv1.GetDraftResponse, error) {
+func (s *DraftService) find(ctx context.Context, id string) (inspection.Draft, error) {
 	if err := validateDraftID(id); err != nil {
+		return inspection.Draft{}, err
+	}
+	return s.Drafts.Draft(ctx, id)
+}
+
+// CheckDraft implements assayv1.DraftServiceServer.
+func (s *DraftService) CheckDraft(
+	ctx context.Context,
+	r *assayv1.CheckDraftRequest,
+) (*assayv1.CheckDraftResponse, error) {
+	resp, err := s.check(ctx, r.GetId())
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "CheckDraft", err)
+	}
+	return resp, nil
+}
+
+func (s *DraftService) check(ctx context.Context, id string) (*assayv1.CheckDraftResponse, error) {
+	d, err := s.find(ctx, id)
+	if err != nil {
 		return nil, err
 	}
-	d, err := s.Drafts.Draft(ctx, id)
+	a, err := s.Drafts.CheckDraft(ctx, d)
+	return proto.FromAssessment(a), err
+}
+
+func (s *DraftService) get(ctx context.Context, id string) (*assayv1.GetDraftResponse, error) {
+	d, err := s.find(ctx, id)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -32,6 +33,8 @@ type ModelCatalog interface {
 type Versions interface {
 	// BeginUpload starts the upload of a version.
 	BeginUpload(by inspection.Activation) (inspection.ModelUpload, error)
+	// NextVersion returns a number above all that a model's versions have ever had.
+	NextVersion(name string) string
 	// Activate makes by.To the active version; changed is false if it had already been activated. ctx ends the attempt.
 	Activate(ctx context.Context, by inspection.Activation) (done inspection.Activation, changed bool, err error)
 	// Rollback activates the version that was active before.
@@ -50,6 +53,10 @@ type ModelService struct {
 	Versions Versions
 	Errors   *apierror.Reporter
 	Log      *slog.Logger
+
+	MaxUploadBytes int64 // of all files of a form
+
+	graphMemory sync.Mutex // held while a form's graph is in memory, which may take 1 GiB
 }
 
 // Register adds the service and its REST routes.
@@ -69,12 +76,20 @@ func (s *ModelService) ListModels(context.Context, *assayv1.ListModelsRequest) (
 
 // GetModel implements assayv1.ModelServiceServer.
 func (s *ModelService) GetModel(ctx context.Context, r *assayv1.GetModelRequest) (*assayv1.GetModelResponse, error) {
-	if err := validateName(r.GetName(), r.GetVersion()); err != nil {
+	resp, err := s.get(r.GetName(), r.GetVersion())
+	if err != nil {
 		return nil, s.Errors.Status(ctx, "GetModel", err)
 	}
-	m, manifest, err := s.Catalog.Model(r.GetName(), r.GetVersion())
+	return resp, nil
+}
+
+func (s *ModelService) get(name, version string) (*assayv1.GetModelResponse, error) {
+	if err := validateName(name, version); err != nil {
+		return nil, err
+	}
+	m, manifest, err := s.Catalog.Model(name, version)
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "GetModel", fmt.Errorf("model %q: %w", r.GetName(), err))
+		return nil, fmt.Errorf("model %q: %w", name, err)
 	}
 	return &assayv1.GetModelResponse{Model: fromModel(m), Manifest: manifest}, nil
 }

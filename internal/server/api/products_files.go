@@ -54,6 +54,12 @@ type fileUpload struct {
 }
 
 func newFileUpload(maxImageBytes int64) (*fileUpload, error) {
+	spool, err := newSpool()
+	return &fileUpload{spool: spool, maxImageBytes: maxImageBytes}, err
+}
+
+// newSpool returns a temporary file that is gone once it is closed.
+func newSpool() (*os.File, error) {
 	spool, err := os.CreateTemp("", "assay-files-")
 	if err != nil {
 		return nil, err
@@ -61,7 +67,7 @@ func newFileUpload(maxImageBytes int64) (*fileUpload, error) {
 	if err := os.Remove(spool.Name()); err != nil { // now, so that a crash leaves nothing
 		return nil, errors.Join(err, spool.Close())
 	}
-	return &fileUpload{spool: spool, maxImageBytes: maxImageBytes}, nil
+	return spool, nil
 }
 
 func (u *fileUpload) close() { _ = u.spool.Close() }

@@ -53,6 +53,7 @@ type Replays interface {
 type ReplayService struct {
 	assayv1.UnsafeReplayServiceServer
 	Replays Replays
+	Viewer  *Viewer
 	Drain   *transport.Drain
 	Errors  *apierror.Reporter
 
@@ -74,6 +75,7 @@ func (s *ReplayService) Register(server grpc.ServiceRegistrar, mux transport.Rou
 	mux.Handle("GET /v1/replays/{id}", longRunning(s.Errors, withoutBody(s.Errors, s.handleGet)))
 	mux.Handle("GET /v1/replays/{id}/images", withoutBody(s.Errors, s.handleImages))
 	mux.HandleFunc("GET /v1/replays/{id}/images/{result}", s.handleImage)
+	mux.HandleFunc("GET /v1/replays/{id}/images/{result}/view", s.Viewer.handleView(s.imageSource, parseBoxCrop))
 }
 
 // StartReplay implements assayv1.ReplayServiceServer.

@@ -51,36 +51,34 @@ func (s *ModelService) push(
 	if err != nil {
 		return nil, err
 	}
-	what := fmt.Sprintf("push model %s@%s", header.GetName(), header.GetVersion())
+	return s.addVersion(stream.Context(), by, func(up inspection.ModelUpload) error { return receiveFiles(stream, up) })
+}
+
+// addVersion adds the version by.To of by.Model, with the files that write gives it.
+func (s *ModelService) addVersion(
+	ctx context.Context,
+	by inspection.Activation,
+	write func(inspection.ModelUpload) error,
+) (*assayv1.PushModelResponse, error) {
+	what := fmt.Sprintf("push model %s@%s", by.Model, by.To)
 	up, err := s.Versions.BeginUpload(by)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
 	defer func() {
-		if cerr := up.Close(); cerr != nil {
-			s.Log.WarnContext(
-				stream.Context(),
-				"cannot clean up an upload; the next start removes it",
-				"error", cerr,
-			)
+		if err := up.Close(); err != nil {
+			s.Log.WarnContext(ctx, "cannot clean up an upload; the next start removes it", "error", err)
 		}
 	}()
-	if err := receiveFiles(stream, up); err != nil {
+	if err := write(up); err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
-	ref, existed, err := up.Commit(stream.Context())
+	ref, existed, err := up.Commit(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
-	s.Log.InfoContext(
-		stream.Context(),
-		"model version is pushed",
-		"model", ref.Name,
-		"version", ref.Version,
-		"digest", ref.Digest,
-		"existed", existed,
-		"peer", transport.PeerAddress(stream.Context()),
-	)
+	s.Log.InfoContext(ctx, "model version is pushed",
+		"model", ref.Name, "version", ref.Version, "digest", ref.Digest, "existed", existed, "peer", by.Peer)
 	return &assayv1.PushModelResponse{Model: proto.FromModelRef(ref), Existed: existed}, nil
 }
 
@@ -285,7 +283,7 @@ func validateVersion(name, version string) error {
 	return validateName(name, version)
 }
 
-// registerRoutes adds the REST endpoints of ModelService, except the upload and the profile.
+// registerRoutes adds the REST endpoints of ModelService, except the profile.
 func (s *ModelService) registerRoutes(mux transport.Router) {
 	mux.HandleFunc("GET /v1/models", func(w http.ResponseWriter, r *http.Request) {
 		resp, _ := s.ListModels(r.Context(), &assayv1.ListModelsRequest{}) // never fails
@@ -307,6 +305,12 @@ func (s *ModelService) registerRoutes(mux transport.Router) {
 			return s.listActivations(req)
 		}),
 	)
+	mux.Handle("GET /v1/models/{name}/versions/{version}",
+		withoutBody(s.Errors, func(r *http.Request) (*assayv1.GetModelResponse, error) {
+			return s.get(r.PathValue("name"), r.PathValue("version"))
+		}))
+	mux.Handle("POST /v1/models/{name}/import", longRunning(s.Errors, withoutBody(s.Errors, s.handleImport)))
+	mux.Handle("PUT /v1/models/{name}/versions/{version}", longRunning(s.Errors, withoutBody(s.Errors, s.handleUpload)))
 	mux.HandleFunc("POST /v1/models/{name}/activate", s.handleActivate)
 	mux.HandleFunc("POST /v1/models/{name}/rollback", s.handleRollback)
 	mux.HandleFunc("DELETE /v1/models/{name}/versions/{version}", func(w http.ResponseWriter, r *http.Request) {

@@ -30,7 +30,7 @@ type routeCall struct {
 
 // onlyReads matches the routes that write nothing. Those that largestCalls lacks are called with anyRequest.
 var onlyReads = regexp.MustCompile(
-	`^GET |^/grpc\.|/(Get|List|Watch|Server)\w*$|/Model(Ready|Metadata|Config)$|/CheckInterlock$`)
+	`^GET |^/grpc\.|/(Get|List|Watch|Server)\w*$|/Model(Ready|Metadata|Config)$|/Check(Interlock|Draft)$`)
 
 // anyRequest fits every gRPC method, which takes the fields that it knows. Sizes are at their documented maximum.
 var anyRequest = `{"id": "` + seededID(1) + `", "name": "nobody", "line": "L1", "station": "S1", "serial": "SN0001", ` +
@@ -259,6 +259,8 @@ func largestUploads() []routeCall {
 			body:    model,
 			refusal: "model.yaml",
 		}, // once all of it has arrived
+		modelForm("POST /v1/models/{name}/import", chunk),
+		modelForm("PUT /v1/models/{name}/versions/{version}", chunk),
 		{
 			route:   "/assay.v1.RecipeService/ApplyRecipe",
 			body:    change,

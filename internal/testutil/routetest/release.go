@@ -173,3 +173,21 @@ func largestDrafts(images [][]byte) []routeCall {
 		{route: "POST /v1/drafts/{id}/release", id: "{made}", body: "{" + signed + "}"},
 	}
 }
+
+// modelForm sends a graph of zeros, which is refused once all of it has arrived.
+func modelForm(route string, size int) routeCall {
+	const part = "--edge\r\nContent-Disposition: form-data; name=\"file\"; filename=%q\r\n\r\n%s\r\n"
+	return routeCall{
+		route:       route,
+		id:          "m",
+		contentType: "multipart/form-data; boundary=edge",
+		body: fmt.Sprintf(
+			part+part+"--edge--\r\n",
+			"model.onnx",
+			make([]byte, size),
+			"model.yaml",
+			"task: detect",
+		),
+		refusal: "model.onnx",
+	}
+}

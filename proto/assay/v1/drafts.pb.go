@@ -74,6 +74,93 @@ func (DraftState) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{0}
 }
 
+type ObjectionCause int32
+
+const (
+	ObjectionCause_OBJECTION_CAUSE_UNSPECIFIED ObjectionCause = 0
+	// The rule needs a replay of the change on a test set, and there is none.
+	ObjectionCause_OBJECTION_CAUSE_NO_REPORT ObjectionCause = 1
+	// More escapes than the rule allows.
+	ObjectionCause_OBJECTION_CAUSE_ESCAPES ObjectionCause = 2
+	// More false calls than the rule allows.
+	ObjectionCause_OBJECTION_CAUSE_FALSE_CALLS ObjectionCause = 3
+	// No replayed test set has a defective image.
+	ObjectionCause_OBJECTION_CAUSE_NO_DEFECTS ObjectionCause = 4
+	// The rule limits false calls, and no replayed test set has a good image that is new to the model.
+	ObjectionCause_OBJECTION_CAUSE_NO_GOOD_IMAGES ObjectionCause = 5
+	// The replay failed, or could not judge some images.
+	ObjectionCause_OBJECTION_CAUSE_NOT_JUDGED ObjectionCause = 6
+	// Confirmed defects that are called now would pass.
+	ObjectionCause_OBJECTION_CAUSE_PASSES_DEFECTS ObjectionCause = 7
+	// Images would still be called, but no longer at their confirmed defect.
+	ObjectionCause_OBJECTION_CAUSE_CALLS_ELSEWHERE ObjectionCause = 8
+	// Images with a confirmed defect would be UNDETERMINED.
+	ObjectionCause_OBJECTION_CAUSE_REFUSES_IMAGES ObjectionCause = 9
+	// The rule needs two persons, and the caller has used no key or account.
+	ObjectionCause_OBJECTION_CAUSE_NO_IDENTITY ObjectionCause = 10
+	// The rule needs two persons, and the caller is the author, or no credential proves an author.
+	ObjectionCause_OBJECTION_CAUSE_NO_SECOND_PERSON ObjectionCause = 11
+)
+
+// Enum value maps for ObjectionCause.
+var (
+	ObjectionCause_name = map[int32]string{
+		0:  "OBJECTION_CAUSE_UNSPECIFIED",
+		1:  "OBJECTION_CAUSE_NO_REPORT",
+		2:  "OBJECTION_CAUSE_ESCAPES",
+		3:  "OBJECTION_CAUSE_FALSE_CALLS",
+		4:  "OBJECTION_CAUSE_NO_DEFECTS",
+		5:  "OBJECTION_CAUSE_NO_GOOD_IMAGES",
+		6:  "OBJECTION_CAUSE_NOT_JUDGED",
+		7:  "OBJECTION_CAUSE_PASSES_DEFECTS",
+		8:  "OBJECTION_CAUSE_CALLS_ELSEWHERE",
+		9:  "OBJECTION_CAUSE_REFUSES_IMAGES",
+		10: "OBJECTION_CAUSE_NO_IDENTITY",
+		11: "OBJECTION_CAUSE_NO_SECOND_PERSON",
+	}
+	ObjectionCause_value = map[string]int32{
+		"OBJECTION_CAUSE_UNSPECIFIED":      0,
+		"OBJECTION_CAUSE_NO_REPORT":        1,
+		"OBJECTION_CAUSE_ESCAPES":          2,
+		"OBJECTION_CAUSE_FALSE_CALLS":      3,
+		"OBJECTION_CAUSE_NO_DEFECTS":       4,
+		"OBJECTION_CAUSE_NO_GOOD_IMAGES":   5,
+		"OBJECTION_CAUSE_NOT_JUDGED":       6,
+		"OBJECTION_CAUSE_PASSES_DEFECTS":   7,
+		"OBJECTION_CAUSE_CALLS_ELSEWHERE":  8,
+		"OBJECTION_CAUSE_REFUSES_IMAGES":   9,
+		"OBJECTION_CAUSE_NO_IDENTITY":      10,
+		"OBJECTION_CAUSE_NO_SECOND_PERSON": 11,
+	}
+)
+
+func (x ObjectionCause) Enum() *ObjectionCause {
+	p := new(ObjectionCause)
+	*p = x
+	return p
+}
+
+func (x ObjectionCause) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ObjectionCause) Descriptor() protoreflect.EnumDescriptor {
+	return file_assay_v1_drafts_proto_enumTypes[1].Descriptor()
+}
+
+func (ObjectionCause) Type() protoreflect.EnumType {
+	return &file_assay_v1_drafts_proto_enumTypes[1]
+}
+
+func (x ObjectionCause) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ObjectionCause.Descriptor instead.
+func (ObjectionCause) EnumDescriptor() ([]byte, []int) {
+	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{1}
+}
+
 // A proposed change. Its content never changes.
 type Draft struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -783,6 +870,228 @@ func (x *GetDraftResponse) GetProblem() string {
 	return ""
 }
 
+type CheckDraftRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckDraftRequest) Reset() {
+	*x = CheckDraftRequest{}
+	mi := &file_assay_v1_drafts_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckDraftRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckDraftRequest) ProtoMessage() {}
+
+func (x *CheckDraftRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_drafts_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckDraftRequest.ProtoReflect.Descriptor instead.
+func (*CheckDraftRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *CheckDraftRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+// The gate lets the draft through if there is no objection, and no test set is pending.
+type CheckDraftResponse struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Objections []*Objection           `protobuf:"bytes,1,rep,name=objections,proto3" json:"objections,omitempty"`
+	// The test sets without a current report. A release replays them first, and may then find further objections.
+	PendingTestSets []string `protobuf:"bytes,2,rep,name=pending_test_sets,json=pendingTestSets,proto3" json:"pending_test_sets,omitempty"`
+	// The ids of the replays that the answer rests on.
+	Reports []string `protobuf:"bytes,3,rep,name=reports,proto3" json:"reports,omitempty"`
+	// Names the confirmed defects that are not checked because their images are gone, by recipe.
+	Unchecked []string `protobuf:"bytes,4,rep,name=unchecked,proto3" json:"unchecked,omitempty"`
+	// The next command, if there is an objection.
+	Remedy        string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckDraftResponse) Reset() {
+	*x = CheckDraftResponse{}
+	mi := &file_assay_v1_drafts_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckDraftResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckDraftResponse) ProtoMessage() {}
+
+func (x *CheckDraftResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_drafts_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckDraftResponse.ProtoReflect.Descriptor instead.
+func (*CheckDraftResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *CheckDraftResponse) GetObjections() []*Objection {
+	if x != nil {
+		return x.Objections
+	}
+	return nil
+}
+
+func (x *CheckDraftResponse) GetPendingTestSets() []string {
+	if x != nil {
+		return x.PendingTestSets
+	}
+	return nil
+}
+
+func (x *CheckDraftResponse) GetReports() []string {
+	if x != nil {
+		return x.Reports
+	}
+	return nil
+}
+
+func (x *CheckDraftResponse) GetUnchecked() []string {
+	if x != nil {
+		return x.Unchecked
+	}
+	return nil
+}
+
+func (x *CheckDraftResponse) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+// One reason why the gate refuses a draft.
+type Objection struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Recipe string                 `protobuf:"bytes,1,opt,name=recipe,proto3" json:"recipe,omitempty"`
+	Cause  ObjectionCause         `protobuf:"varint,2,opt,name=cause,proto3,enum=assay.v1.ObjectionCause" json:"cause,omitempty"`
+	// The objection in English, with its figures.
+	Text string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	// It comes from the release rule, so only an admin can override it.
+	ByRule bool `protobuf:"varint,4,opt,name=by_rule,json=byRule,proto3" json:"by_rule,omitempty"`
+	// The images that it is about. 0 where the cause counts none.
+	Count int32 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
+	// The id of the replay that shows it, and its test set. Both are empty if no replay does.
+	Report        string `protobuf:"bytes,6,opt,name=report,proto3" json:"report,omitempty"`
+	TestSet       string `protobuf:"bytes,7,opt,name=test_set,json=testSet,proto3" json:"test_set,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Objection) Reset() {
+	*x = Objection{}
+	mi := &file_assay_v1_drafts_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Objection) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Objection) ProtoMessage() {}
+
+func (x *Objection) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_drafts_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Objection.ProtoReflect.Descriptor instead.
+func (*Objection) Descriptor() ([]byte, []int) {
+	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *Objection) GetRecipe() string {
+	if x != nil {
+		return x.Recipe
+	}
+	return ""
+}
+
+func (x *Objection) GetCause() ObjectionCause {
+	if x != nil {
+		return x.Cause
+	}
+	return ObjectionCause_OBJECTION_CAUSE_UNSPECIFIED
+}
+
+func (x *Objection) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *Objection) GetByRule() bool {
+	if x != nil {
+		return x.ByRule
+	}
+	return false
+}
+
+func (x *Objection) GetCount() int32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Objection) GetReport() string {
+	if x != nil {
+		return x.Report
+	}
+	return ""
+}
+
+func (x *Objection) GetTestSet() string {
+	if x != nil {
+		return x.TestSet
+	}
+	return ""
+}
+
 type DiscardDraftRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -795,7 +1104,7 @@ type DiscardDraftRequest struct {
 
 func (x *DiscardDraftRequest) Reset() {
 	*x = DiscardDraftRequest{}
-	mi := &file_assay_v1_drafts_proto_msgTypes[10]
+	mi := &file_assay_v1_drafts_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -807,7 +1116,7 @@ func (x *DiscardDraftRequest) String() string {
 func (*DiscardDraftRequest) ProtoMessage() {}
 
 func (x *DiscardDraftRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_drafts_proto_msgTypes[10]
+	mi := &file_assay_v1_drafts_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -820,7 +1129,7 @@ func (x *DiscardDraftRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDraftRequest.ProtoReflect.Descriptor instead.
 func (*DiscardDraftRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DiscardDraftRequest) GetId() string {
@@ -853,7 +1162,7 @@ type DiscardDraftResponse struct {
 
 func (x *DiscardDraftResponse) Reset() {
 	*x = DiscardDraftResponse{}
-	mi := &file_assay_v1_drafts_proto_msgTypes[11]
+	mi := &file_assay_v1_drafts_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -865,7 +1174,7 @@ func (x *DiscardDraftResponse) String() string {
 func (*DiscardDraftResponse) ProtoMessage() {}
 
 func (x *DiscardDraftResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_drafts_proto_msgTypes[11]
+	mi := &file_assay_v1_drafts_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -878,7 +1187,7 @@ func (x *DiscardDraftResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardDraftResponse.ProtoReflect.Descriptor instead.
 func (*DiscardDraftResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DiscardDraftResponse) GetDraft() *Draft {
@@ -903,7 +1212,7 @@ type ReleaseDraftRequest struct {
 
 func (x *ReleaseDraftRequest) Reset() {
 	*x = ReleaseDraftRequest{}
-	mi := &file_assay_v1_drafts_proto_msgTypes[12]
+	mi := &file_assay_v1_drafts_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -915,7 +1224,7 @@ func (x *ReleaseDraftRequest) String() string {
 func (*ReleaseDraftRequest) ProtoMessage() {}
 
 func (x *ReleaseDraftRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_drafts_proto_msgTypes[12]
+	mi := &file_assay_v1_drafts_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -928,7 +1237,7 @@ func (x *ReleaseDraftRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseDraftRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseDraftRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReleaseDraftRequest) GetId() string {
@@ -973,7 +1282,7 @@ type ReleaseDraftResponse struct {
 
 func (x *ReleaseDraftResponse) Reset() {
 	*x = ReleaseDraftResponse{}
-	mi := &file_assay_v1_drafts_proto_msgTypes[13]
+	mi := &file_assay_v1_drafts_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -985,7 +1294,7 @@ func (x *ReleaseDraftResponse) String() string {
 func (*ReleaseDraftResponse) ProtoMessage() {}
 
 func (x *ReleaseDraftResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_drafts_proto_msgTypes[13]
+	mi := &file_assay_v1_drafts_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -998,7 +1307,7 @@ func (x *ReleaseDraftResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseDraftResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseDraftResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_drafts_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ReleaseDraftResponse) GetRecipes() []*Revision {
@@ -1081,7 +1390,25 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x10GetDraftResponse\x12%\n" +
 	"\x05draft\x18\x01 \x01(\v2\x0f.assay.v1.DraftR\x05draft\x12/\n" +
 	"\aeffects\x18\x02 \x03(\v2\x15.assay.v1.DraftEffectR\aeffects\x12\x18\n" +
-	"\aproblem\x18\x03 \x01(\tR\aproblem\"M\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem\"#\n" +
+	"\x11CheckDraftRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\xc5\x01\n" +
+	"\x12CheckDraftResponse\x123\n" +
+	"\n" +
+	"objections\x18\x01 \x03(\v2\x13.assay.v1.ObjectionR\n" +
+	"objections\x12*\n" +
+	"\x11pending_test_sets\x18\x02 \x03(\tR\x0fpendingTestSets\x12\x18\n" +
+	"\areports\x18\x03 \x03(\tR\areports\x12\x1c\n" +
+	"\tunchecked\x18\x04 \x03(\tR\tunchecked\x12\x16\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\"\xc9\x01\n" +
+	"\tObjection\x12\x16\n" +
+	"\x06recipe\x18\x01 \x01(\tR\x06recipe\x12.\n" +
+	"\x05cause\x18\x02 \x01(\x0e2\x18.assay.v1.ObjectionCauseR\x05cause\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\x12\x17\n" +
+	"\aby_rule\x18\x04 \x01(\bR\x06byRule\x12\x14\n" +
+	"\x05count\x18\x05 \x01(\x05R\x05count\x12\x16\n" +
+	"\x06report\x18\x06 \x01(\tR\x06report\x12\x19\n" +
+	"\btest_set\x18\a \x01(\tR\atestSet\"M\n" +
 	"\x13DiscardDraftRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
@@ -1102,12 +1429,28 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x17DRAFT_STATE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10DRAFT_STATE_OPEN\x10\x01\x12\x18\n" +
 	"\x14DRAFT_STATE_RELEASED\x10\x02\x12\x19\n" +
-	"\x15DRAFT_STATE_DISCARDED\x10\x032\x80\x03\n" +
+	"\x15DRAFT_STATE_DISCARDED\x10\x03*\xa6\x03\n" +
+	"\x0eObjectionCause\x12\x1f\n" +
+	"\x1bOBJECTION_CAUSE_UNSPECIFIED\x10\x00\x12\x1d\n" +
+	"\x19OBJECTION_CAUSE_NO_REPORT\x10\x01\x12\x1b\n" +
+	"\x17OBJECTION_CAUSE_ESCAPES\x10\x02\x12\x1f\n" +
+	"\x1bOBJECTION_CAUSE_FALSE_CALLS\x10\x03\x12\x1e\n" +
+	"\x1aOBJECTION_CAUSE_NO_DEFECTS\x10\x04\x12\"\n" +
+	"\x1eOBJECTION_CAUSE_NO_GOOD_IMAGES\x10\x05\x12\x1e\n" +
+	"\x1aOBJECTION_CAUSE_NOT_JUDGED\x10\x06\x12\"\n" +
+	"\x1eOBJECTION_CAUSE_PASSES_DEFECTS\x10\a\x12#\n" +
+	"\x1fOBJECTION_CAUSE_CALLS_ELSEWHERE\x10\b\x12\"\n" +
+	"\x1eOBJECTION_CAUSE_REFUSES_IMAGES\x10\t\x12\x1f\n" +
+	"\x1bOBJECTION_CAUSE_NO_IDENTITY\x10\n" +
+	"\x12$\n" +
+	" OBJECTION_CAUSE_NO_SECOND_PERSON\x10\v2\xc9\x03\n" +
 	"\fDraftService\x12F\n" +
 	"\tSaveDraft\x12\x1a.assay.v1.SaveDraftRequest\x1a\x1b.assay.v1.SaveDraftResponse(\x01\x12G\n" +
 	"\n" +
 	"ListDrafts\x12\x1b.assay.v1.ListDraftsRequest\x1a\x1c.assay.v1.ListDraftsResponse\x12A\n" +
-	"\bGetDraft\x12\x19.assay.v1.GetDraftRequest\x1a\x1a.assay.v1.GetDraftResponse\x12M\n" +
+	"\bGetDraft\x12\x19.assay.v1.GetDraftRequest\x1a\x1a.assay.v1.GetDraftResponse\x12G\n" +
+	"\n" +
+	"CheckDraft\x12\x1b.assay.v1.CheckDraftRequest\x1a\x1c.assay.v1.CheckDraftResponse\x12M\n" +
 	"\fDiscardDraft\x12\x1d.assay.v1.DiscardDraftRequest\x1a\x1e.assay.v1.DiscardDraftResponse\x12M\n" +
 	"\fReleaseDraft\x12\x1d.assay.v1.ReleaseDraftRequest\x1a\x1e.assay.v1.ReleaseDraftResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
@@ -1123,65 +1466,73 @@ func file_assay_v1_drafts_proto_rawDescGZIP() []byte {
 	return file_assay_v1_drafts_proto_rawDescData
 }
 
-var file_assay_v1_drafts_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_drafts_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_assay_v1_drafts_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_assay_v1_drafts_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_assay_v1_drafts_proto_goTypes = []any{
 	(DraftState)(0),               // 0: assay.v1.DraftState
-	(*Draft)(nil),                 // 1: assay.v1.Draft
-	(*DraftRecipe)(nil),           // 2: assay.v1.DraftRecipe
-	(*DraftEffect)(nil),           // 3: assay.v1.DraftEffect
-	(*ReleaseRule)(nil),           // 4: assay.v1.ReleaseRule
-	(*SaveDraftRequest)(nil),      // 5: assay.v1.SaveDraftRequest
-	(*SaveDraftResponse)(nil),     // 6: assay.v1.SaveDraftResponse
-	(*ListDraftsRequest)(nil),     // 7: assay.v1.ListDraftsRequest
-	(*ListDraftsResponse)(nil),    // 8: assay.v1.ListDraftsResponse
-	(*GetDraftRequest)(nil),       // 9: assay.v1.GetDraftRequest
-	(*GetDraftResponse)(nil),      // 10: assay.v1.GetDraftResponse
-	(*DiscardDraftRequest)(nil),   // 11: assay.v1.DiscardDraftRequest
-	(*DiscardDraftResponse)(nil),  // 12: assay.v1.DiscardDraftResponse
-	(*ReleaseDraftRequest)(nil),   // 13: assay.v1.ReleaseDraftRequest
-	(*ReleaseDraftResponse)(nil),  // 14: assay.v1.ReleaseDraftResponse
-	(*ModelRef)(nil),              // 15: assay.v1.ModelRef
-	(*timestamppb.Timestamp)(nil), // 16: google.protobuf.Timestamp
-	(*TemplateFile)(nil),          // 17: assay.v1.TemplateFile
-	(*RecipeRef)(nil),             // 18: assay.v1.RecipeRef
-	(*ApplyRecipeRequest)(nil),    // 19: assay.v1.ApplyRecipeRequest
-	(*Revision)(nil),              // 20: assay.v1.Revision
+	(ObjectionCause)(0),           // 1: assay.v1.ObjectionCause
+	(*Draft)(nil),                 // 2: assay.v1.Draft
+	(*DraftRecipe)(nil),           // 3: assay.v1.DraftRecipe
+	(*DraftEffect)(nil),           // 4: assay.v1.DraftEffect
+	(*ReleaseRule)(nil),           // 5: assay.v1.ReleaseRule
+	(*SaveDraftRequest)(nil),      // 6: assay.v1.SaveDraftRequest
+	(*SaveDraftResponse)(nil),     // 7: assay.v1.SaveDraftResponse
+	(*ListDraftsRequest)(nil),     // 8: assay.v1.ListDraftsRequest
+	(*ListDraftsResponse)(nil),    // 9: assay.v1.ListDraftsResponse
+	(*GetDraftRequest)(nil),       // 10: assay.v1.GetDraftRequest
+	(*GetDraftResponse)(nil),      // 11: assay.v1.GetDraftResponse
+	(*CheckDraftRequest)(nil),     // 12: assay.v1.CheckDraftRequest
+	(*CheckDraftResponse)(nil),    // 13: assay.v1.CheckDraftResponse
+	(*Objection)(nil),             // 14: assay.v1.Objection
+	(*DiscardDraftRequest)(nil),   // 15: assay.v1.DiscardDraftRequest
+	(*DiscardDraftResponse)(nil),  // 16: assay.v1.DiscardDraftResponse
+	(*ReleaseDraftRequest)(nil),   // 17: assay.v1.ReleaseDraftRequest
+	(*ReleaseDraftResponse)(nil),  // 18: assay.v1.ReleaseDraftResponse
+	(*ModelRef)(nil),              // 19: assay.v1.ModelRef
+	(*timestamppb.Timestamp)(nil), // 20: google.protobuf.Timestamp
+	(*TemplateFile)(nil),          // 21: assay.v1.TemplateFile
+	(*RecipeRef)(nil),             // 22: assay.v1.RecipeRef
+	(*ApplyRecipeRequest)(nil),    // 23: assay.v1.ApplyRecipeRequest
+	(*Revision)(nil),              // 24: assay.v1.Revision
 }
 var file_assay_v1_drafts_proto_depIdxs = []int32{
-	2,  // 0: assay.v1.Draft.recipes:type_name -> assay.v1.DraftRecipe
-	15, // 1: assay.v1.Draft.models:type_name -> assay.v1.ModelRef
-	16, // 2: assay.v1.Draft.time:type_name -> google.protobuf.Timestamp
+	3,  // 0: assay.v1.Draft.recipes:type_name -> assay.v1.DraftRecipe
+	19, // 1: assay.v1.Draft.models:type_name -> assay.v1.ModelRef
+	20, // 2: assay.v1.Draft.time:type_name -> google.protobuf.Timestamp
 	0,  // 3: assay.v1.Draft.state:type_name -> assay.v1.DraftState
-	16, // 4: assay.v1.Draft.close_time:type_name -> google.protobuf.Timestamp
-	17, // 5: assay.v1.DraftRecipe.templates:type_name -> assay.v1.TemplateFile
-	18, // 6: assay.v1.DraftEffect.active_recipe:type_name -> assay.v1.RecipeRef
-	15, // 7: assay.v1.DraftEffect.active_model:type_name -> assay.v1.ModelRef
-	15, // 8: assay.v1.DraftEffect.draft_model:type_name -> assay.v1.ModelRef
-	4,  // 9: assay.v1.DraftEffect.rule:type_name -> assay.v1.ReleaseRule
-	19, // 10: assay.v1.SaveDraftRequest.recipes:type_name -> assay.v1.ApplyRecipeRequest
-	1,  // 11: assay.v1.SaveDraftResponse.draft:type_name -> assay.v1.Draft
-	1,  // 12: assay.v1.ListDraftsResponse.drafts:type_name -> assay.v1.Draft
-	1,  // 13: assay.v1.GetDraftResponse.draft:type_name -> assay.v1.Draft
-	3,  // 14: assay.v1.GetDraftResponse.effects:type_name -> assay.v1.DraftEffect
-	1,  // 15: assay.v1.DiscardDraftResponse.draft:type_name -> assay.v1.Draft
-	20, // 16: assay.v1.ReleaseDraftResponse.recipes:type_name -> assay.v1.Revision
-	15, // 17: assay.v1.ReleaseDraftResponse.models:type_name -> assay.v1.ModelRef
-	5,  // 18: assay.v1.DraftService.SaveDraft:input_type -> assay.v1.SaveDraftRequest
-	7,  // 19: assay.v1.DraftService.ListDrafts:input_type -> assay.v1.ListDraftsRequest
-	9,  // 20: assay.v1.DraftService.GetDraft:input_type -> assay.v1.GetDraftRequest
-	11, // 21: assay.v1.DraftService.DiscardDraft:input_type -> assay.v1.DiscardDraftRequest
-	13, // 22: assay.v1.DraftService.ReleaseDraft:input_type -> assay.v1.ReleaseDraftRequest
-	6,  // 23: assay.v1.DraftService.SaveDraft:output_type -> assay.v1.SaveDraftResponse
-	8,  // 24: assay.v1.DraftService.ListDrafts:output_type -> assay.v1.ListDraftsResponse
-	10, // 25: assay.v1.DraftService.GetDraft:output_type -> assay.v1.GetDraftResponse
-	12, // 26: assay.v1.DraftService.DiscardDraft:output_type -> assay.v1.DiscardDraftResponse
-	14, // 27: assay.v1.DraftService.ReleaseDraft:output_type -> assay.v1.ReleaseDraftResponse
-	23, // [23:28] is the sub-list for method output_type
-	18, // [18:23] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	20, // 4: assay.v1.Draft.close_time:type_name -> google.protobuf.Timestamp
+	21, // 5: assay.v1.DraftRecipe.templates:type_name -> assay.v1.TemplateFile
+	22, // 6: assay.v1.DraftEffect.active_recipe:type_name -> assay.v1.RecipeRef
+	19, // 7: assay.v1.DraftEffect.active_model:type_name -> assay.v1.ModelRef
+	19, // 8: assay.v1.DraftEffect.draft_model:type_name -> assay.v1.ModelRef
+	5,  // 9: assay.v1.DraftEffect.rule:type_name -> assay.v1.ReleaseRule
+	23, // 10: assay.v1.SaveDraftRequest.recipes:type_name -> assay.v1.ApplyRecipeRequest
+	2,  // 11: assay.v1.SaveDraftResponse.draft:type_name -> assay.v1.Draft
+	2,  // 12: assay.v1.ListDraftsResponse.drafts:type_name -> assay.v1.Draft
+	2,  // 13: assay.v1.GetDraftResponse.draft:type_name -> assay.v1.Draft
+	4,  // 14: assay.v1.GetDraftResponse.effects:type_name -> assay.v1.DraftEffect
+	14, // 15: assay.v1.CheckDraftResponse.objections:type_name -> assay.v1.Objection
+	1,  // 16: assay.v1.Objection.cause:type_name -> assay.v1.ObjectionCause
+	2,  // 17: assay.v1.DiscardDraftResponse.draft:type_name -> assay.v1.Draft
+	24, // 18: assay.v1.ReleaseDraftResponse.recipes:type_name -> assay.v1.Revision
+	19, // 19: assay.v1.ReleaseDraftResponse.models:type_name -> assay.v1.ModelRef
+	6,  // 20: assay.v1.DraftService.SaveDraft:input_type -> assay.v1.SaveDraftRequest
+	8,  // 21: assay.v1.DraftService.ListDrafts:input_type -> assay.v1.ListDraftsRequest
+	10, // 22: assay.v1.DraftService.GetDraft:input_type -> assay.v1.GetDraftRequest
+	12, // 23: assay.v1.DraftService.CheckDraft:input_type -> assay.v1.CheckDraftRequest
+	15, // 24: assay.v1.DraftService.DiscardDraft:input_type -> assay.v1.DiscardDraftRequest
+	17, // 25: assay.v1.DraftService.ReleaseDraft:input_type -> assay.v1.ReleaseDraftRequest
+	7,  // 26: assay.v1.DraftService.SaveDraft:output_type -> assay.v1.SaveDraftResponse
+	9,  // 27: assay.v1.DraftService.ListDrafts:output_type -> assay.v1.ListDraftsResponse
+	11, // 28: assay.v1.DraftService.GetDraft:output_type -> assay.v1.GetDraftResponse
+	13, // 29: assay.v1.DraftService.CheckDraft:output_type -> assay.v1.CheckDraftResponse
+	16, // 30: assay.v1.DraftService.DiscardDraft:output_type -> assay.v1.DiscardDraftResponse
+	18, // 31: assay.v1.DraftService.ReleaseDraft:output_type -> assay.v1.ReleaseDraftResponse
+	26, // [26:32] is the sub-list for method output_type
+	20, // [20:26] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_drafts_proto_init() }
@@ -1197,8 +1548,8 @@ func file_assay_v1_drafts_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_drafts_proto_rawDesc), len(file_assay_v1_drafts_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   14,
+			NumEnums:      2,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -22,6 +22,7 @@ const (
 	DraftService_SaveDraft_FullMethodName    = "/assay.v1.DraftService/SaveDraft"
 	DraftService_ListDrafts_FullMethodName   = "/assay.v1.DraftService/ListDrafts"
 	DraftService_GetDraft_FullMethodName     = "/assay.v1.DraftService/GetDraft"
+	DraftService_CheckDraft_FullMethodName   = "/assay.v1.DraftService/CheckDraft"
 	DraftService_DiscardDraft_FullMethodName = "/assay.v1.DraftService/DiscardDraft"
 	DraftService_ReleaseDraft_FullMethodName = "/assay.v1.DraftService/ReleaseDraft"
 )
@@ -40,6 +41,9 @@ type DraftServiceClient interface {
 	ListDrafts(ctx context.Context, in *ListDraftsRequest, opts ...grpc.CallOption) (*ListDraftsResponse, error)
 	// Returns a draft with what it would change. NOT_FOUND when the id is unknown.
 	GetDraft(ctx context.Context, in *GetDraftRequest, opts ...grpc.CallOption) (*GetDraftResponse, error)
+	// Says what the gate would answer if the caller released the draft now. It starts no replay, and changes nothing.
+	// FAILED_PRECONDITION: the draft is not open. ABORTED: a recipe has changed since the draft was made.
+	CheckDraft(ctx context.Context, in *CheckDraftRequest, opts ...grpc.CallOption) (*CheckDraftResponse, error)
 	DiscardDraft(ctx context.Context, in *DiscardDraftRequest, opts ...grpc.CallOption) (*DiscardDraftResponse, error)
 	// Makes all of a draft active on all nodes, or nothing. ABORTED: a recipe has changed since the draft was made.
 	// PERMISSION_DENIED: the override needs an admin.
@@ -87,6 +91,16 @@ func (c *draftServiceClient) GetDraft(ctx context.Context, in *GetDraftRequest, 
 	return out, nil
 }
 
+func (c *draftServiceClient) CheckDraft(ctx context.Context, in *CheckDraftRequest, opts ...grpc.CallOption) (*CheckDraftResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CheckDraftResponse)
+	err := c.cc.Invoke(ctx, DraftService_CheckDraft_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *draftServiceClient) DiscardDraft(ctx context.Context, in *DiscardDraftRequest, opts ...grpc.CallOption) (*DiscardDraftResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(DiscardDraftResponse)
@@ -121,6 +135,9 @@ type DraftServiceServer interface {
 	ListDrafts(context.Context, *ListDraftsRequest) (*ListDraftsResponse, error)
 	// Returns a draft with what it would change. NOT_FOUND when the id is unknown.
 	GetDraft(context.Context, *GetDraftRequest) (*GetDraftResponse, error)
+	// Says what the gate would answer if the caller released the draft now. It starts no replay, and changes nothing.
+	// FAILED_PRECONDITION: the draft is not open. ABORTED: a recipe has changed since the draft was made.
+	CheckDraft(context.Context, *CheckDraftRequest) (*CheckDraftResponse, error)
 	DiscardDraft(context.Context, *DiscardDraftRequest) (*DiscardDraftResponse, error)
 	// Makes all of a draft active on all nodes, or nothing. ABORTED: a recipe has changed since the draft was made.
 	// PERMISSION_DENIED: the override needs an admin.
@@ -143,6 +160,9 @@ func (UnimplementedDraftServiceServer) ListDrafts(context.Context, *ListDraftsRe
 }
 func (UnimplementedDraftServiceServer) GetDraft(context.Context, *GetDraftRequest) (*GetDraftResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetDraft not implemented")
+}
+func (UnimplementedDraftServiceServer) CheckDraft(context.Context, *CheckDraftRequest) (*CheckDraftResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CheckDraft not implemented")
 }
 func (UnimplementedDraftServiceServer) DiscardDraft(context.Context, *DiscardDraftRequest) (*DiscardDraftResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DiscardDraft not implemented")
@@ -214,6 +234,24 @@ func _DraftService_GetDraft_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _DraftService_CheckDraft_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CheckDraftRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DraftServiceServer).CheckDraft(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DraftService_CheckDraft_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DraftServiceServer).CheckDraft(ctx, req.(*CheckDraftRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _DraftService_DiscardDraft_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DiscardDraftRequest)
 	if err := dec(in); err != nil {
@@ -264,6 +302,10 @@ var DraftService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetDraft",
 			Handler:    _DraftService_GetDraft_Handler,
+		},
+		{
+			MethodName: "CheckDraft",
+			Handler:    _DraftService_CheckDraft_Handler,
 		},
 		{
 			MethodName: "DiscardDraft",

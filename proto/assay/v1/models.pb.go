@@ -1245,6 +1245,97 @@ func (x *PushModelResponse) GetExisted() bool {
 	return false
 }
 
+// A manifest that was proposed or checked. HTTP: POST /v1/models/{name}/import.
+type ImportModelResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The text of model.yaml. A proposal marks each value in a comment as known, assumed or UNKNOWN.
+	Manifest string `protobuf:"bytes,1,opt,name=manifest,proto3" json:"manifest,omitempty"`
+	// Why a node would refuse it, each as "model.yaml:LINE: reason" where there is a line. Empty: it can be uploaded.
+	Problems []string `protobuf:"bytes,2,rep,name=problems,proto3" json:"problems,omitempty"`
+	// The files to upload with it. Empty if there is a problem.
+	Files []string `protobuf:"bytes,3,rep,name=files,proto3" json:"files,omitempty"`
+	// A number that no version of the model has had.
+	NextVersion string `protobuf:"bytes,4,opt,name=next_version,json=nextVersion,proto3" json:"next_version,omitempty"`
+	// Of a proposal: what the graph was recognised as. Empty for nothing.
+	Family string `protobuf:"bytes,5,opt,name=family,proto3" json:"family,omitempty"`
+	// Of a proposal: what the model will not see, or may be misunderstood in.
+	Warnings      []string `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportModelResponse) Reset() {
+	*x = ImportModelResponse{}
+	mi := &file_assay_v1_models_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportModelResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportModelResponse) ProtoMessage() {}
+
+func (x *ImportModelResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_models_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportModelResponse.ProtoReflect.Descriptor instead.
+func (*ImportModelResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ImportModelResponse) GetManifest() string {
+	if x != nil {
+		return x.Manifest
+	}
+	return ""
+}
+
+func (x *ImportModelResponse) GetProblems() []string {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
+func (x *ImportModelResponse) GetFiles() []string {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+func (x *ImportModelResponse) GetNextVersion() string {
+	if x != nil {
+		return x.NextVersion
+	}
+	return ""
+}
+
+func (x *ImportModelResponse) GetFamily() string {
+	if x != nil {
+		return x.Family
+	}
+	return ""
+}
+
+func (x *ImportModelResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
 type ActivateModelRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Name    string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1263,7 +1354,7 @@ type ActivateModelRequest struct {
 
 func (x *ActivateModelRequest) Reset() {
 	*x = ActivateModelRequest{}
-	mi := &file_assay_v1_models_proto_msgTypes[14]
+	mi := &file_assay_v1_models_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1275,7 +1366,7 @@ func (x *ActivateModelRequest) String() string {
 func (*ActivateModelRequest) ProtoMessage() {}
 
 func (x *ActivateModelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[14]
+	mi := &file_assay_v1_models_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1288,7 +1379,7 @@ func (x *ActivateModelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateModelRequest.ProtoReflect.Descriptor instead.
 func (*ActivateModelRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ActivateModelRequest) GetName() string {
@@ -1344,7 +1435,7 @@ type ActivateModelResponse struct {
 
 func (x *ActivateModelResponse) Reset() {
 	*x = ActivateModelResponse{}
-	mi := &file_assay_v1_models_proto_msgTypes[15]
+	mi := &file_assay_v1_models_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1356,7 +1447,7 @@ func (x *ActivateModelResponse) String() string {
 func (*ActivateModelResponse) ProtoMessage() {}
 
 func (x *ActivateModelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[15]
+	mi := &file_assay_v1_models_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1369,7 +1460,7 @@ func (x *ActivateModelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateModelResponse.ProtoReflect.Descriptor instead.
 func (*ActivateModelResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ActivateModelResponse) GetActivation() *Activation {
@@ -1403,7 +1494,7 @@ type RollbackModelRequest struct {
 
 func (x *RollbackModelRequest) Reset() {
 	*x = RollbackModelRequest{}
-	mi := &file_assay_v1_models_proto_msgTypes[16]
+	mi := &file_assay_v1_models_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1415,7 +1506,7 @@ func (x *RollbackModelRequest) String() string {
 func (*RollbackModelRequest) ProtoMessage() {}
 
 func (x *RollbackModelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[16]
+	mi := &file_assay_v1_models_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1428,7 +1519,7 @@ func (x *RollbackModelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackModelRequest.ProtoReflect.Descriptor instead.
 func (*RollbackModelRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RollbackModelRequest) GetName() string {
@@ -1475,7 +1566,7 @@ type RollbackModelResponse struct {
 
 func (x *RollbackModelResponse) Reset() {
 	*x = RollbackModelResponse{}
-	mi := &file_assay_v1_models_proto_msgTypes[17]
+	mi := &file_assay_v1_models_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1487,7 +1578,7 @@ func (x *RollbackModelResponse) String() string {
 func (*RollbackModelResponse) ProtoMessage() {}
 
 func (x *RollbackModelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[17]
+	mi := &file_assay_v1_models_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1500,7 +1591,7 @@ func (x *RollbackModelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackModelResponse.ProtoReflect.Descriptor instead.
 func (*RollbackModelResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RollbackModelResponse) GetActivation() *Activation {
@@ -1524,7 +1615,7 @@ type RemoveModelRequest struct {
 
 func (x *RemoveModelRequest) Reset() {
 	*x = RemoveModelRequest{}
-	mi := &file_assay_v1_models_proto_msgTypes[18]
+	mi := &file_assay_v1_models_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1536,7 +1627,7 @@ func (x *RemoveModelRequest) String() string {
 func (*RemoveModelRequest) ProtoMessage() {}
 
 func (x *RemoveModelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[18]
+	mi := &file_assay_v1_models_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1549,7 +1640,7 @@ func (x *RemoveModelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveModelRequest.ProtoReflect.Descriptor instead.
 func (*RemoveModelRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RemoveModelRequest) GetName() string {
@@ -1588,7 +1679,7 @@ type RemoveModelResponse struct {
 
 func (x *RemoveModelResponse) Reset() {
 	*x = RemoveModelResponse{}
-	mi := &file_assay_v1_models_proto_msgTypes[19]
+	mi := &file_assay_v1_models_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1600,7 +1691,7 @@ func (x *RemoveModelResponse) String() string {
 func (*RemoveModelResponse) ProtoMessage() {}
 
 func (x *RemoveModelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[19]
+	mi := &file_assay_v1_models_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1613,7 +1704,7 @@ func (x *RemoveModelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveModelResponse.ProtoReflect.Descriptor instead.
 func (*RemoveModelResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{20}
 }
 
 type ListActivationsRequest struct {
@@ -1632,7 +1723,7 @@ type ListActivationsRequest struct {
 
 func (x *ListActivationsRequest) Reset() {
 	*x = ListActivationsRequest{}
-	mi := &file_assay_v1_models_proto_msgTypes[20]
+	mi := &file_assay_v1_models_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1644,7 +1735,7 @@ func (x *ListActivationsRequest) String() string {
 func (*ListActivationsRequest) ProtoMessage() {}
 
 func (x *ListActivationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[20]
+	mi := &file_assay_v1_models_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1657,7 +1748,7 @@ func (x *ListActivationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActivationsRequest.ProtoReflect.Descriptor instead.
 func (*ListActivationsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListActivationsRequest) GetName() string {
@@ -1699,7 +1790,7 @@ type ListActivationsResponse struct {
 
 func (x *ListActivationsResponse) Reset() {
 	*x = ListActivationsResponse{}
-	mi := &file_assay_v1_models_proto_msgTypes[21]
+	mi := &file_assay_v1_models_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1711,7 +1802,7 @@ func (x *ListActivationsResponse) String() string {
 func (*ListActivationsResponse) ProtoMessage() {}
 
 func (x *ListActivationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[21]
+	mi := &file_assay_v1_models_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1724,7 +1815,7 @@ func (x *ListActivationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActivationsResponse.ProtoReflect.Descriptor instead.
 func (*ListActivationsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListActivationsResponse) GetActivations() []*Activation {
@@ -1768,7 +1859,7 @@ type Activation struct {
 
 func (x *Activation) Reset() {
 	*x = Activation{}
-	mi := &file_assay_v1_models_proto_msgTypes[22]
+	mi := &file_assay_v1_models_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1780,7 +1871,7 @@ func (x *Activation) String() string {
 func (*Activation) ProtoMessage() {}
 
 func (x *Activation) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_models_proto_msgTypes[22]
+	mi := &file_assay_v1_models_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1793,7 +1884,7 @@ func (x *Activation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activation.ProtoReflect.Descriptor instead.
 func (*Activation) Descriptor() ([]byte, []int) {
-	return file_assay_v1_models_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_models_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Activation) GetName() string {
@@ -1964,7 +2055,14 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\x06sha256\x18\x03 \x01(\tR\x06sha256\"W\n" +
 	"\x11PushModelResponse\x12(\n" +
 	"\x05model\x18\x01 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x12\x18\n" +
-	"\aexisted\x18\x02 \x01(\bR\aexisted\"\x9c\x01\n" +
+	"\aexisted\x18\x02 \x01(\bR\aexisted\"\xba\x01\n" +
+	"\x13ImportModelResponse\x12\x1a\n" +
+	"\bmanifest\x18\x01 \x01(\tR\bmanifest\x12\x1a\n" +
+	"\bproblems\x18\x02 \x03(\tR\bproblems\x12\x14\n" +
+	"\x05files\x18\x03 \x03(\tR\x05files\x12!\n" +
+	"\fnext_version\x18\x04 \x01(\tR\vnextVersion\x12\x16\n" +
+	"\x06family\x18\x05 \x01(\tR\x06family\x12\x1a\n" +
+	"\bwarnings\x18\x06 \x03(\tR\bwarnings\"\x9c\x01\n" +
 	"\x14ActivateModelRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x0e\n" +
@@ -2054,7 +2152,7 @@ func file_assay_v1_models_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_models_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assay_v1_models_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_assay_v1_models_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_assay_v1_models_proto_goTypes = []any{
 	(ModelState)(0),                 // 0: assay.v1.ModelState
 	(ActivationAction)(0),           // 1: assay.v1.ActivationAction
@@ -2072,61 +2170,62 @@ var file_assay_v1_models_proto_goTypes = []any{
 	(*PushHeader)(nil),              // 13: assay.v1.PushHeader
 	(*PushFile)(nil),                // 14: assay.v1.PushFile
 	(*PushModelResponse)(nil),       // 15: assay.v1.PushModelResponse
-	(*ActivateModelRequest)(nil),    // 16: assay.v1.ActivateModelRequest
-	(*ActivateModelResponse)(nil),   // 17: assay.v1.ActivateModelResponse
-	(*RollbackModelRequest)(nil),    // 18: assay.v1.RollbackModelRequest
-	(*RollbackModelResponse)(nil),   // 19: assay.v1.RollbackModelResponse
-	(*RemoveModelRequest)(nil),      // 20: assay.v1.RemoveModelRequest
-	(*RemoveModelResponse)(nil),     // 21: assay.v1.RemoveModelResponse
-	(*ListActivationsRequest)(nil),  // 22: assay.v1.ListActivationsRequest
-	(*ListActivationsResponse)(nil), // 23: assay.v1.ListActivationsResponse
-	(*Activation)(nil),              // 24: assay.v1.Activation
-	(*ModelRef)(nil),                // 25: assay.v1.ModelRef
-	(*timestamppb.Timestamp)(nil),   // 26: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 27: google.protobuf.Duration
+	(*ImportModelResponse)(nil),     // 16: assay.v1.ImportModelResponse
+	(*ActivateModelRequest)(nil),    // 17: assay.v1.ActivateModelRequest
+	(*ActivateModelResponse)(nil),   // 18: assay.v1.ActivateModelResponse
+	(*RollbackModelRequest)(nil),    // 19: assay.v1.RollbackModelRequest
+	(*RollbackModelResponse)(nil),   // 20: assay.v1.RollbackModelResponse
+	(*RemoveModelRequest)(nil),      // 21: assay.v1.RemoveModelRequest
+	(*RemoveModelResponse)(nil),     // 22: assay.v1.RemoveModelResponse
+	(*ListActivationsRequest)(nil),  // 23: assay.v1.ListActivationsRequest
+	(*ListActivationsResponse)(nil), // 24: assay.v1.ListActivationsResponse
+	(*Activation)(nil),              // 25: assay.v1.Activation
+	(*ModelRef)(nil),                // 26: assay.v1.ModelRef
+	(*timestamppb.Timestamp)(nil),   // 27: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 28: google.protobuf.Duration
 }
 var file_assay_v1_models_proto_depIdxs = []int32{
-	25, // 0: assay.v1.Model.ref:type_name -> assay.v1.ModelRef
+	26, // 0: assay.v1.Model.ref:type_name -> assay.v1.ModelRef
 	3,  // 1: assay.v1.Model.inputs:type_name -> assay.v1.ModelInput
 	0,  // 2: assay.v1.Model.state:type_name -> assay.v1.ModelState
 	2,  // 3: assay.v1.ListModelsResponse.models:type_name -> assay.v1.Model
 	2,  // 4: assay.v1.GetModelResponse.model:type_name -> assay.v1.Model
-	25, // 5: assay.v1.ProfileModelResponse.model:type_name -> assay.v1.ModelRef
+	26, // 5: assay.v1.ProfileModelResponse.model:type_name -> assay.v1.ModelRef
 	10, // 6: assay.v1.ProfileModelResponse.points:type_name -> assay.v1.ProfilePoint
 	10, // 7: assay.v1.ProfileModelResponse.throughput:type_name -> assay.v1.ProfilePoint
 	10, // 8: assay.v1.ProfileModelResponse.idle:type_name -> assay.v1.ProfilePoint
-	26, // 9: assay.v1.ProfileModelResponse.measured:type_name -> google.protobuf.Timestamp
-	27, // 10: assay.v1.ProfileModelResponse.elapsed:type_name -> google.protobuf.Duration
+	27, // 9: assay.v1.ProfileModelResponse.measured:type_name -> google.protobuf.Timestamp
+	28, // 10: assay.v1.ProfileModelResponse.elapsed:type_name -> google.protobuf.Duration
 	11, // 11: assay.v1.ProfileModelResponse.single_threaded:type_name -> assay.v1.RunEstimate
 	11, // 12: assay.v1.ProfileModelResponse.multi_threaded:type_name -> assay.v1.RunEstimate
-	27, // 13: assay.v1.ProfilePoint.median:type_name -> google.protobuf.Duration
-	27, // 14: assay.v1.ProfilePoint.p99:type_name -> google.protobuf.Duration
-	27, // 15: assay.v1.RunEstimate.mean:type_name -> google.protobuf.Duration
-	27, // 16: assay.v1.RunEstimate.p99:type_name -> google.protobuf.Duration
+	28, // 13: assay.v1.ProfilePoint.median:type_name -> google.protobuf.Duration
+	28, // 14: assay.v1.ProfilePoint.p99:type_name -> google.protobuf.Duration
+	28, // 15: assay.v1.RunEstimate.mean:type_name -> google.protobuf.Duration
+	28, // 16: assay.v1.RunEstimate.p99:type_name -> google.protobuf.Duration
 	13, // 17: assay.v1.PushModelRequest.header:type_name -> assay.v1.PushHeader
 	14, // 18: assay.v1.PushModelRequest.file:type_name -> assay.v1.PushFile
-	25, // 19: assay.v1.PushModelResponse.model:type_name -> assay.v1.ModelRef
-	24, // 20: assay.v1.ActivateModelResponse.activation:type_name -> assay.v1.Activation
-	24, // 21: assay.v1.RollbackModelResponse.activation:type_name -> assay.v1.Activation
-	24, // 22: assay.v1.ListActivationsResponse.activations:type_name -> assay.v1.Activation
+	26, // 19: assay.v1.PushModelResponse.model:type_name -> assay.v1.ModelRef
+	25, // 20: assay.v1.ActivateModelResponse.activation:type_name -> assay.v1.Activation
+	25, // 21: assay.v1.RollbackModelResponse.activation:type_name -> assay.v1.Activation
+	25, // 22: assay.v1.ListActivationsResponse.activations:type_name -> assay.v1.Activation
 	1,  // 23: assay.v1.Activation.action:type_name -> assay.v1.ActivationAction
-	26, // 24: assay.v1.Activation.time:type_name -> google.protobuf.Timestamp
+	27, // 24: assay.v1.Activation.time:type_name -> google.protobuf.Timestamp
 	4,  // 25: assay.v1.ModelService.ListModels:input_type -> assay.v1.ListModelsRequest
 	6,  // 26: assay.v1.ModelService.GetModel:input_type -> assay.v1.GetModelRequest
 	8,  // 27: assay.v1.ModelService.ProfileModel:input_type -> assay.v1.ProfileModelRequest
 	12, // 28: assay.v1.ModelService.PushModel:input_type -> assay.v1.PushModelRequest
-	16, // 29: assay.v1.ModelService.ActivateModel:input_type -> assay.v1.ActivateModelRequest
-	18, // 30: assay.v1.ModelService.RollbackModel:input_type -> assay.v1.RollbackModelRequest
-	20, // 31: assay.v1.ModelService.RemoveModel:input_type -> assay.v1.RemoveModelRequest
-	22, // 32: assay.v1.ModelService.ListActivations:input_type -> assay.v1.ListActivationsRequest
+	17, // 29: assay.v1.ModelService.ActivateModel:input_type -> assay.v1.ActivateModelRequest
+	19, // 30: assay.v1.ModelService.RollbackModel:input_type -> assay.v1.RollbackModelRequest
+	21, // 31: assay.v1.ModelService.RemoveModel:input_type -> assay.v1.RemoveModelRequest
+	23, // 32: assay.v1.ModelService.ListActivations:input_type -> assay.v1.ListActivationsRequest
 	5,  // 33: assay.v1.ModelService.ListModels:output_type -> assay.v1.ListModelsResponse
 	7,  // 34: assay.v1.ModelService.GetModel:output_type -> assay.v1.GetModelResponse
 	9,  // 35: assay.v1.ModelService.ProfileModel:output_type -> assay.v1.ProfileModelResponse
 	15, // 36: assay.v1.ModelService.PushModel:output_type -> assay.v1.PushModelResponse
-	17, // 37: assay.v1.ModelService.ActivateModel:output_type -> assay.v1.ActivateModelResponse
-	19, // 38: assay.v1.ModelService.RollbackModel:output_type -> assay.v1.RollbackModelResponse
-	21, // 39: assay.v1.ModelService.RemoveModel:output_type -> assay.v1.RemoveModelResponse
-	23, // 40: assay.v1.ModelService.ListActivations:output_type -> assay.v1.ListActivationsResponse
+	18, // 37: assay.v1.ModelService.ActivateModel:output_type -> assay.v1.ActivateModelResponse
+	20, // 38: assay.v1.ModelService.RollbackModel:output_type -> assay.v1.RollbackModelResponse
+	22, // 39: assay.v1.ModelService.RemoveModel:output_type -> assay.v1.RemoveModelResponse
+	24, // 40: assay.v1.ModelService.ListActivations:output_type -> assay.v1.ListActivationsResponse
 	33, // [33:41] is the sub-list for method output_type
 	25, // [25:33] is the sub-list for method input_type
 	25, // [25:25] is the sub-list for extension type_name
@@ -2151,7 +2250,7 @@ func file_assay_v1_models_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_models_proto_rawDesc), len(file_assay_v1_models_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -114,6 +114,10 @@ document:
         properties:
           good: { items: { format: binary } }
           defect: { items: { format: binary } }
+      ImportModelForm: &modelForm
+        properties:
+          file: { items: { format: binary } }
+      UploadModelForm: *modelForm
       CreateProductForm:
         required: [name]
         properties:
@@ -213,6 +217,7 @@ operations:
       "410": *discarded
       "422": *undecodable
   getImageTile: *resultCrop
+  getReplayImageView: *resultCrop
   getTestImage: *image
   getTestImageView: *resultCrop
   getTestImageTile: *resultCrop
@@ -280,6 +285,22 @@ operations:
   cancelReplay:
     responses:
       "409": { description: The replay is done or has failed., content: *error }
+  checkDraft:
+    responses:
+      "409": { description: The draft is released or discarded., content: *error }
+      "412": *staleRecipe
+  importModel:
+    requestBody:
+      content:
+        application/json: null
+        multipart/form-data: { schema: { $ref: "#/components/schemas/ImportModelForm" } }
+  uploadModel:
+    requestBody:
+      content:
+        application/json: null
+        multipart/form-data: { schema: { $ref: "#/components/schemas/UploadModelForm" } }
+    responses:
+      "409": { description: The version exists with other files., content: *error }
   activateModel:
     responses:
       "409": { description: The version fails its golden check., content: *error }
@@ -383,6 +404,8 @@ neverNull:
   ClassScores: [current]
   Defect: [box]
   ErrorRates: [falseCalls, escapes]
+  GetDraftResponse: [draft]
+  GetModelResponse: [model]
   GetPartResponse: [part]
   GetRecipeResponse: [recipe]
   GetResultResponse: [result]
@@ -408,6 +431,7 @@ neverNull:
   Result: [key, effective, frame, image]
   RollbackModelResponse: [activation]
   RuleChange: [from, to]
+  SaveDraftResponse: [draft]
   SetJobResponse: [job]
   SetSerialResponse: [part]
   StatsFigures: [parts, defects]

@@ -1,0 +1,277 @@
+package api
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"mime"
+	"mime/multipart"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/modelimport"
+	"github.com/assay-vision/assay/models"
+	"github.com/assay-vision/assay/models/onnx"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	// weightsFile holds the external tensors of a graph, as PyTorch exports them.
+	weightsFile = models.GraphFile + ".data"
+	// maxModelFormFiles is more than any manifest lists. models.Upload has the exact limit.
+	maxModelFormFiles = models.MaxTrainingImages + 256
+	// maxModelFormText limits a text field and the manifest, in bytes.
+	maxModelFormText = 1 << 20
+)
+
+// modelForm is a multipart form with the files of a model version. They wait on disk, because the node is inspecting a
+// line.
+type modelForm struct {
+	spool    *os.File
+	size     int64 // of spool
+	maxBytes int64
+	files    map[string]*io.SectionReader // by their path within the version's folder
+}
+
+// readModelForm reads the files in the field "file", and other fields into texts. The caller must close the form.
+func readModelForm(r *http.Request, maxBytes int64, texts map[string]*string) (*modelForm, error) {
+	parts, err := r.MultipartReader()
+	if err != nil || r.URL.RawQuery != "" {
+		return nil, fmt.Errorf("%w: send a multipart form, and no parameters in the URL", inspection.ErrInvalid)
+	}
+	spool, err := newSpool()
+	if err != nil {
+		return nil, err
+	}
+	f := &modelForm{spool: spool, maxBytes: maxBytes, files: map[string]*io.SectionReader{}}
+	fields := strings.Join(slices.Sorted(maps.Keys(texts)), ", ")
+	for {
+		part, err := parts.NextPart()
+		switch {
+		case err == io.EOF: //nolint:errorlint // a form that is cut short gives a wrapped EOF
+			return f, nil
+		case err != nil:
+			err = fmt.Errorf("%w: the form is not well formed: %w", inspection.ErrInvalid, err)
+		case part.FormName() == "file":
+			err = f.add(part)
+		case texts[part.FormName()] != nil:
+			text, _ := io.ReadAll(io.LimitReader(part, maxModelFormText)) // NextPart reports the error
+			*texts[part.FormName()] = string(text)
+			delete(texts, part.FormName())
+		default:
+			err = fmt.Errorf("%w: field %.40q: use file for files, and once each: %s",
+				inspection.ErrInvalid, part.FormName(), fields)
+		}
+		if err != nil {
+			f.close()
+			return nil, err
+		}
+	}
+}
+
+func (f *modelForm) close() { _ = f.spool.Close() }
+
+func (f *modelForm) add(part *multipart.Part) error {
+	// Part.FileName would drop the folder.
+	_, disposition, _ := mime.ParseMediaType(part.Header.Get("Content-Disposition"))
+	name := disposition["filename"]
+	switch {
+	case !models.ValidFile(name) || f.files[name] != nil:
+		return fmt.Errorf("%w: file %.80q: name each file once, by its path within the version's folder",
+			inspection.ErrInvalid, name)
+	case len(f.files) >= maxModelFormFiles:
+		return fmt.Errorf("%w: file %s is one too many: no version has so many files", inspection.ErrInvalid, name)
+	}
+	n, err := io.Copy(f.spool, io.LimitReader(part, f.maxBytes-f.size+1))
+	f.files[name] = io.NewSectionReader(f.spool, f.size, n)
+	f.size += n
+	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return fmt.Errorf("%w: the form ends within %s", inspection.ErrInvalid, name)
+	case f.size > f.maxBytes:
+		return fmt.Errorf("%w: the files have more than %d bytes: export a smaller model, or raise models.upload_bytes",
+			inspection.ErrInvalid, f.maxBytes)
+	}
+	return err
+}
+
+// read returns a file of at most limit bytes, or nil if the form lacks it.
+func (f *modelForm) read(name string, limit int64) ([]byte, error) {
+	file := f.files[name]
+	switch {
+	case file == nil:
+		return nil, nil
+	case file.Size() > limit:
+		return nil, fmt.Errorf("%w: file %s has %d bytes: a node takes at most %d",
+			inspection.ErrInvalid, name, file.Size(), limit)
+	}
+	data := make([]byte, file.Size())
+	_, err := io.ReadFull(io.NewSectionReader(file, 0, file.Size()), data)
+	return data, err
+}
+
+// graph returns the checked graph, and merges its external weights into the form's copy of it.
+func (f *modelForm) graph() (*onnx.Model, error) {
+	graph, err := f.read(models.GraphFile, models.MaxGraphBytes)
+	if err != nil {
+		return nil, err
+	}
+	if weights := f.files[weightsFile]; weights != nil {
+		room := min(f.maxBytes, models.MaxGraphBytes) - int64(len(graph))
+		if graph, err = onnx.Inline(graph, weights, room); err != nil {
+			return nil, fmt.Errorf("file %s with %s: %w", models.GraphFile, weightsFile, err)
+		}
+		delete(f.files, weightsFile)
+		f.files[models.GraphFile] = io.NewSectionReader(bytes.NewReader(graph), 0, int64(len(graph)))
+	}
+	m, err := models.CheckGraph(graph)
+	if err != nil {
+		return nil, fmt.Errorf("file %s: %w", models.GraphFile, err)
+	}
+	return m, nil
+}
+
+// writeTo gives all files to an upload.
+func (f *modelForm) writeTo(up inspection.ModelUpload) error {
+	for _, name := range slices.Sorted(maps.Keys(f.files)) {
+		file := f.files[name]
+		sum := sha256.New()
+		if _, err := io.Copy(sum, io.NewSectionReader(file, 0, file.Size())); err != nil {
+			return err
+		}
+		if err := up.File(name, file.Size(), fmt.Sprintf("%x", sum.Sum(nil))); err != nil {
+			return err
+		}
+		if _, err := io.Copy(up, file); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// handleImport proposes a manifest for a graph, or checks one.
+func (s *ModelService) handleImport(r *http.Request) (*assayv1.ImportModelResponse, error) {
+	name := r.PathValue("name")
+	if !models.ValidName(name) {
+		return nil, fmt.Errorf("%w: model name %.80q: use a-z, 0-9, _ and -, and begin with a letter or digit",
+			inspection.ErrInvalid, name)
+	}
+	var labels string
+	form, err := readModelForm(r, s.MaxUploadBytes, map[string]*string{"labels": &labels})
+	if err != nil {
+		return nil, err
+	}
+	defer form.close()
+	text, err := form.read(models.ManifestFile, maxModelFormText)
+	if err != nil {
+		return nil, err
+	}
+	var graph *onnx.Model
+	if form.files[models.GraphFile] != nil {
+		s.graphMemory.Lock()
+		defer s.graphMemory.Unlock()
+		if graph, err = form.graph(); err != nil {
+			return nil, err
+		}
+	}
+	resp := &assayv1.ImportModelResponse{NextVersion: s.Versions.NextVersion(name)}
+	switch {
+	case text != nil:
+	case graph == nil:
+		return nil, fmt.Errorf("%w: the form has neither %s nor %s: send one of them, or both",
+			inspection.ErrInvalid, models.GraphFile, models.ManifestFile)
+	default:
+		p, err := modelimport.Propose(graph, s.importOptions(name, labels))
+		if err != nil {
+			return nil, err
+		}
+		text = p.Manifest(models.GraphFile)
+		resp.Family = p.Family
+		resp.Warnings = p.Warnings
+	}
+	resp.Manifest = strings.ToValidUTF8(string(text), "?")
+	if manifest, err := checkManifest(text, graph); err != nil {
+		resp.Problems = separateErrors(err)
+	} else {
+		resp.Files = manifest.Files()
+	}
+	return resp, nil
+}
+
+// importOptions makes a further version decode as the active one does, for which the recipes were written.
+func (s *ModelService) importOptions(name, labels string) (o modelimport.Options) {
+	for label := range strings.FieldsFuncSeq(labels, func(r rune) bool { return r == ',' || r == '\n' }) {
+		if label = strings.TrimSpace(label); label != "" {
+			o.Labels = append(o.Labels, label)
+		}
+	}
+	active, text, err := s.Catalog.Model(name, "")
+	if err != nil { // it is a new model
+		return o
+	}
+	if m, err := models.ParseManifest(models.ManifestFile, []byte(text)); err == nil {
+		o.Predecessor = &modelimport.Predecessor{Name: active.Ref.Label(), Decode: m.Inputs[0].Decode}
+	}
+	return o
+}
+
+// checkManifest validates a manifest as a node does when it loads the version. graph may be nil.
+func checkManifest(text []byte, graph *onnx.Model) (models.Manifest, error) {
+	manifest, err := models.ParseManifest(models.ManifestFile, text)
+	if err != nil || graph == nil {
+		return manifest, err
+	}
+	return manifest, manifest.Check(models.InfoOf(graph))
+}
+
+// separateErrors returns the texts of joined errors, without that of inspection.ErrInvalid.
+func separateErrors(err error) (texts []string) {
+	joined, ok := err.(interface{ Unwrap() []error }) //nolint:errorlint // it walks the tree itself
+	if !ok {
+		return []string{strings.ToValidUTF8(err.Error(), "?")}
+	}
+	for _, e := range joined.Unwrap() {
+		if e != inspection.ErrInvalid { //nolint:errorlint // only the bare sentinel says nothing
+			texts = append(texts, separateErrors(e)...)
+		}
+	}
+	return texts
+}
+
+// handleUpload adds a version. It refuses a manifest that does not fit its graph, which no node could load.
+func (s *ModelService) handleUpload(r *http.Request) (*assayv1.PushModelResponse, error) {
+	h := &assayv1.PushHeader{Name: r.PathValue("name"), Version: r.PathValue("version")}
+	form, err := readModelForm(r, s.MaxUploadBytes, map[string]*string{"by": &h.By, "reason": &h.Reason})
+	if err != nil {
+		return nil, err
+	}
+	defer form.close()
+	by, err := versionChange(r.Context(), h, r.RemoteAddr)
+	if err != nil {
+		return nil, err
+	}
+	text, err := form.read(models.ManifestFile, maxModelFormText)
+	if err != nil {
+		return nil, err
+	}
+	if text == nil || form.files[models.GraphFile] == nil {
+		return nil, fmt.Errorf("%w: a version needs %s and %s: send both",
+			inspection.ErrInvalid, models.GraphFile, models.ManifestFile)
+	}
+	s.graphMemory.Lock()
+	defer s.graphMemory.Unlock()
+	graph, err := form.graph()
+	if err == nil {
+		_, err = checkManifest(text, graph)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.addVersion(r.Context(), by, form.writeTo)
+}
