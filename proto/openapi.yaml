@@ -1969,6 +1969,416 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Undo containment
+  /v1/agents:
+    get:
+      tags:
+        - Cameras
+      description: Returns the connected agents with their cameras. With line and station, only those that have or can get a camera there.
+      operationId: listAgents
+      parameters:
+        - name: line
+          in: query
+          schema:
+            type: string
+        - name: station
+          in: query
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListAgentsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List agents
+  /v1/agents/{id}/devices:
+    get:
+      tags:
+        - Cameras
+      description: Has an agent search for cameras, which takes about a second.
+      operationId: listDevices
+      parameters:
+        - name: id
+          in: path
+          description: The agent's id.
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListDevicesResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List devices
+  /v1/agents/{id}/cameras:
+    post:
+      tags:
+        - Cameras
+      description: Adds a camera, and waits until it streams. A camera that does not is taken out again.
+      operationId: addCamera
+      parameters:
+        - name: id
+          in: path
+          description: Agent.id.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/AddCameraRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CameraActionResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The station is in production and that was not confirmed, or the camera refuses.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "412":
+          description: The agent's file has an edit that is not in effect.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Add camera
+  /v1/agents/{id}/cameras/{name}/preview:
+    get:
+      tags:
+        - Cameras
+      description: Returns a camera's latest image with focus and histogram. It takes no frame away from the inspection. An agent renders one preview at a time, and refuses with 503 while too many wait.
+      operationId: getPreview
+      parameters:
+        - name: id
+          in: path
+          description: The agent's id.
+          required: true
+          schema:
+            type: string
+        - name: name
+          in: path
+          description: The camera's name.
+          required: true
+          schema:
+            type: string
+        - name: after
+          in: query
+          description: The id of the preview that the caller has. The answer is empty until there is a newer image.
+          schema:
+            type: string
+        - name: region
+          in: query
+          description: 'Where to measure the focus, in px: x,y,width,height. Default: the middle.'
+          schema:
+            type: string
+        - name: zoom
+          in: query
+          description: 'What to show unscaled and lossless, in px: x,y,width,height. Default: the whole image, scaled down.'
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CameraPreview'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "422":
+          description: The image cannot be decoded.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get preview
+  /v1/agents/{id}/cameras/{name}/settings:
+    get:
+      tags:
+        - Cameras
+      description: Returns the settings of a GenICam camera, with the ranges that it states.
+      operationId: getCameraSettings
+      parameters:
+        - name: id
+          in: path
+          description: The agent's id.
+          required: true
+          schema:
+            type: string
+        - name: name
+          in: path
+          description: The camera's name.
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CameraSettings'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get camera settings
+    post:
+      tags:
+        - Cameras
+      description: Changes settings, and restarts the camera. **It sees no parts meanwhile.** If it refuses a value, it gets its previous settings back.
+      operationId: changeCamera
+      parameters:
+        - name: id
+          in: path
+          description: Agent.id.
+          required: true
+          schema:
+            type: string
+        - name: name
+          in: path
+          description: The camera's name.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ChangeCameraRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CameraActionResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The station is in production and that was not confirmed, or the camera refuses.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "412":
+          description: The agent's file has an edit that is not in effect.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Change camera
+  /v1/agents/{id}/cameras/{name}/trigger:
+    post:
+      tags:
+        - Cameras
+      description: Takes one image with a camera that waits for software triggers.
+      operationId: triggerCamera
+      parameters:
+        - name: id
+          in: path
+          description: Agent.id.
+          required: true
+          schema:
+            type: string
+        - name: name
+          in: path
+          description: The camera's name.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/CameraActionRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CameraActionResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The station is in production and that was not confirmed, or the camera refuses.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "412":
+          description: The agent's file has an edit that is not in effect.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Trigger camera
+  /v1/agents/{id}/cameras/{name}/remove:
+    post:
+      tags:
+        - Cameras
+      description: Stops a camera, and takes it out of its agent's file.
+      operationId: removeCamera
+      parameters:
+        - name: id
+          in: path
+          description: Agent.id.
+          required: true
+          schema:
+            type: string
+        - name: name
+          in: path
+          description: The camera's name.
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/CameraActionRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CameraActionResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          description: The station is in production and that was not confirmed, or the camera refuses.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "412":
+          description: The agent's file has an edit that is not in effect.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Remove camera
   /v1/challenges:
     get:
       tags:
@@ -5367,6 +5777,27 @@ components:
         - ACTIVATION_ACTION_ADD
         - ACTIVATION_ACTION_REMOVE
       type: string
+    AddCameraRequest:
+      type: object
+      properties:
+        name:
+          type: string
+          description: Up to 64 letters, digits, '.', '_' and '-'. It is unique within the agent.
+        line:
+          type: string
+        station:
+          type: string
+        source:
+          $ref: '#/components/schemas/NewCamera'
+        inProduction:
+          type: boolean
+          description: Required unless the station is in setup mode. It confirms that each image counts as a part at once.
+        reason:
+          type: string
+          description: For the audit log. Required with in_production.
+        by:
+          type: string
+          description: Who adds it. A credential's name replaces it.
     AddTestFilesResponse:
       type: object
       properties:
@@ -5403,6 +5834,131 @@ components:
           nullable: true
       required:
         - addition
+    Agent:
+      type: object
+      properties:
+        id:
+          type: string
+          description: It changes whenever the agent connects anew.
+        host:
+          type: string
+          description: The name of its computer.
+        version:
+          type: string
+        node:
+          type: string
+          description: The node that it is attached to.
+        silent:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: Since its last announcement. Above a few seconds, the agent hangs or its cable is pulled.
+          example: 1.5s
+          nullable: true
+        problem:
+          type: string
+          description: Why its configuration file is not fully in effect.
+        canAdd:
+          type: boolean
+          description: 'The caller may add a camera here: in a list for one station, to that station.'
+        cameras:
+          type: array
+          items:
+            $ref: '#/components/schemas/AgentCamera'
+      description: A running `assay cameras run`.
+      required:
+        - id
+        - host
+        - version
+        - node
+        - silent
+        - problem
+        - canAdd
+        - cameras
+    AgentCamera:
+      type: object
+      properties:
+        name:
+          type: string
+        line:
+          type: string
+        station:
+          type: string
+        view:
+          type: string
+        recipe:
+          type: string
+          description: 'Empty: that of the station''s job order.'
+        kind:
+          type: string
+          description: genicam, uvc, rtsp, video or watch.
+        model:
+          type: string
+        serial:
+          type: string
+        address:
+          type: string
+          description: It holds no user name or password.
+        state:
+          type: string
+          description: connecting, streaming, away, failed or ended.
+        problem:
+          type: string
+          description: Why it does not stream.
+        nodeProblem:
+          type: string
+          description: Why no node takes or judges its frames.
+        session:
+          type: string
+          description: It changes with each start of the camera.
+        triggers:
+          type: boolean
+          description: It waits for a software trigger.
+        simulated:
+          type: boolean
+          description: Its frames are recorded apart from production.
+        setup:
+          type: boolean
+          description: Its station is in setup mode. Otherwise changes and triggers need `in_production`.
+        framesPerSecond:
+          type: number
+          format: double
+        frames:
+          type: string
+          description: Images that arrived whole.
+          pattern: ^-?[0-9]+$
+          example: "17"
+        lost:
+          type: string
+          description: Gaps, whatever the cause.
+          pattern: ^-?[0-9]+$
+          example: "17"
+        recent:
+          type: array
+          items:
+            $ref: '#/components/schemas/Verdict'
+          description: The latest verdicts, the newest first.
+      description: One camera of an agent. Counts start when it is started or changed.
+      required:
+        - name
+        - line
+        - station
+        - view
+        - recipe
+        - kind
+        - model
+        - serial
+        - address
+        - state
+        - problem
+        - nodeProblem
+        - session
+        - triggers
+        - simulated
+        - setup
+        - framesPerSecond
+        - frames
+        - lost
+        - recent
     Alarm:
       type: object
       properties:
@@ -5747,6 +6303,199 @@ components:
       required:
         - id
         - revision
+    CameraActionRequest:
+      type: object
+      properties:
+        inProduction:
+          type: boolean
+          description: Required unless the station is in setup mode. It confirms that the image counts as a part, or that parts are no longer seen by this camera.
+        reason:
+          type: string
+          description: For the audit log. Required with in_production.
+        by:
+          type: string
+          description: Who acts. A credential's name replaces it.
+      description: The body of a trigger or a removal.
+    CameraActionResponse:
+      type: object
+      properties: {}
+    CameraChange:
+      type: object
+      properties:
+        exposure:
+          type: number
+          format: double
+        gain:
+          type: number
+          format: double
+        rate:
+          type: number
+          description: Only with the trigger free.
+          format: double
+        trigger:
+          type: string
+        region:
+          $ref: '#/components/schemas/PixelRect'
+      description: New settings, in the units of CameraSettings. Absent ones stay as they are.
+    CameraNumber:
+      type: object
+      properties:
+        value:
+          type: number
+          format: double
+        min:
+          type: number
+          description: Both are 0 if the camera states no range.
+          format: double
+        max:
+          type: number
+          format: double
+        step:
+          type: number
+          description: '0: any value.'
+          format: double
+        unit:
+          type: string
+        automatic:
+          type: boolean
+          description: The camera adjusts it by itself. Setting a value turns that off.
+      description: A numeric feature of a camera.
+      required:
+        - value
+        - min
+        - max
+        - step
+        - unit
+        - automatic
+    CameraPreview:
+      type: object
+      properties:
+        id:
+          type: string
+          description: 'Identifies the image. Empty: there is none, or none but that of `after`. All other fields are then zero.'
+        age:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: Since the agent received it.
+          example: 1.5s
+          nullable: true
+        width:
+          type: integer
+          description: Of the whole image, in px.
+          format: int32
+        height:
+          type: integer
+          format: int32
+        shown:
+          allOf:
+            - $ref: '#/components/schemas/PixelRect'
+          description: The part of the image that `data` shows.
+          nullable: true
+        data:
+          type: string
+          description: A JPEG of at most 1024 px a side, or with `lossless` a PNG of the camera's own pixels.
+          format: byte
+        lossless:
+          type: boolean
+        region:
+          allOf:
+            - $ref: '#/components/schemas/PixelRect'
+          description: Where the focus was measured.
+          nullable: true
+        focus:
+          type: number
+          description: The variance of the Laplacian, in the unit of a recipe's min_sharpness.
+          format: double
+        histogram:
+          type: array
+          items:
+            type: integer
+            format: int64
+          description: 256 counts of grey values. Of large images, evenly spaced rows are counted.
+        mean:
+          type: number
+          format: double
+        black:
+          type: number
+          description: The share of pixels, 0 to 1, whose channels are all 0.
+          format: double
+        white:
+          type: number
+          description: The share of pixels, 0 to 1, with a channel at 255.
+          format: double
+      description: A camera's latest image, with figures that were measured at full resolution.
+      required:
+        - id
+        - age
+        - width
+        - height
+        - shown
+        - data
+        - lossless
+        - region
+        - focus
+        - histogram
+        - mean
+        - black
+        - white
+    CameraSettings:
+      type: object
+      properties:
+        exposure:
+          allOf:
+            - $ref: '#/components/schemas/CameraNumber'
+          nullable: true
+        gain:
+          allOf:
+            - $ref: '#/components/schemas/CameraNumber'
+          nullable: true
+        rate:
+          allOf:
+            - $ref: '#/components/schemas/CameraNumber'
+          description: In frames/s, while it runs free.
+          nullable: true
+        trigger:
+          type: string
+          description: free, software, or an input such as Line1.
+        triggers:
+          type: array
+          items:
+            type: string
+          description: The values that `trigger` may have.
+        x:
+          allOf:
+            - $ref: '#/components/schemas/CameraNumber'
+          description: The region of the sensor, in px. The maximum of width and height is the whole sensor.
+          nullable: true
+        y:
+          allOf:
+            - $ref: '#/components/schemas/CameraNumber'
+          nullable: true
+        width:
+          allOf:
+            - $ref: '#/components/schemas/CameraNumber'
+          nullable: true
+        height:
+          allOf:
+            - $ref: '#/components/schemas/CameraNumber'
+          nullable: true
+        notes:
+          type: array
+          items:
+            type: string
+          description: The camera's warnings, such as a rounded value.
+      description: What a GenICam camera reported when it was last started. A feature that it lacks is absent.
+      required:
+        - exposure
+        - gain
+        - rate
+        - trigger
+        - triggers
+        - x
+        - "y"
+        - width
+        - height
+        - notes
     CancelReplayRequest:
       type: object
       properties:
@@ -5869,6 +6618,20 @@ components:
         - detail
         - at
         - suspect
+    ChangeCameraRequest:
+      type: object
+      properties:
+        settings:
+          $ref: '#/components/schemas/CameraChange'
+        inProduction:
+          type: boolean
+          description: Required unless the station is in setup mode. It confirms that parts which pass while the camera restarts are not inspected.
+        reason:
+          type: string
+          description: For the audit log. Required with in_production.
+        by:
+          type: string
+          description: Who makes the change. A credential's name replaces it.
     ChangePasswordRequest:
       type: object
       properties:
@@ -6989,6 +7752,32 @@ components:
       description: Whether the first account is still to be made.
       required:
         - needed
+    FoundDevice:
+      type: object
+      properties:
+        kind:
+          type: string
+          description: genicam or uvc.
+        device:
+          type: string
+          description: The value for NewCamera.device.
+        model:
+          type: string
+        serial:
+          type: string
+        address:
+          type: string
+        busy:
+          type: boolean
+          description: Another program controls it.
+      description: A camera that is connected to an agent's computer, and that the agent does not run.
+      required:
+        - kind
+        - device
+        - model
+        - serial
+        - address
+        - busy
     FrameCounts:
       type: object
       properties:
@@ -7841,6 +8630,22 @@ components:
       required:
         - activations
         - nextPageToken
+    ListAgentsResponse:
+      type: object
+      properties:
+        agents:
+          type: array
+          items:
+            $ref: '#/components/schemas/Agent'
+          description: By host name.
+        unreachable:
+          type: array
+          items:
+            type: string
+          description: Nodes that did not answer. Their agents are missing from the list.
+      required:
+        - agents
+        - unreachable
     ListAlarmEventsResponse:
       type: object
       properties:
@@ -7924,6 +8729,19 @@ components:
       required:
         - containments
         - nextPageToken
+    ListDevicesResponse:
+      type: object
+      properties:
+        devices:
+          type: array
+          items:
+            $ref: '#/components/schemas/FoundDevice'
+        problem:
+          type: string
+          description: Why the list may be incomplete.
+      required:
+        - devices
+        - problem
     ListDraftsResponse:
       type: object
       properties:
@@ -8301,6 +9119,24 @@ components:
         - MODEL_STATE_READY
         - MODEL_STATE_FAILED
       type: string
+    NewCamera:
+      type: object
+      properties:
+        kind:
+          type: string
+          description: genicam, uvc or rtsp.
+        device:
+          type: string
+          description: FoundDevice.device, the IPv4 address of a GigE Vision camera, or an RTSP URL.
+        user:
+          type: string
+          description: The login of an RTSP camera. Only the agent's configuration file keeps it.
+        password:
+          type: string
+        view:
+          type: string
+          description: 'The side of the part that it shows. Empty: the camera''s name.'
+      description: The source of a new camera.
     NewDisposition:
       type: object
       properties:
@@ -8604,6 +9440,27 @@ components:
         - verdict
         - frames
         - resultIds
+    PixelRect:
+      type: object
+      properties:
+        x:
+          type: integer
+          format: int32
+        y:
+          type: integer
+          format: int32
+        width:
+          type: integer
+          format: int32
+        height:
+          type: integer
+          format: int32
+      description: A rectangle in pixels.
+      required:
+        - x
+        - "y"
+        - width
+        - height
     Point:
       type: object
       properties:
@@ -11167,6 +12024,8 @@ tags:
     name: Review
   - description: 'Holding the parts that may have escaped. The nodes work in the background: read the containment until its state is none of PLANNING, APPLYING and UNDOING.'
     name: Containments
+  - description: The cameras that agents run. A change is written to the agent's cameras.yaml. Outside setup mode, each call that changes something needs `inProduction` and a reason.
+    name: Cameras
   - description: The stations' checks with master parts.
     name: Challenges
   - description: Statistics and downloads.

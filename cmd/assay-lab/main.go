@@ -37,6 +37,7 @@ func newRoot() *cobra.Command {
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	usage.CheckFlags(root)
+	root.AddCommand(cameraCommand(a))
 	root.AddCommand(assemblyCommand(a), clusterCommand(a), hermesCommand(a), mesCommand(a), releaseCommand(a))
 	return root
 }

@@ -198,6 +198,10 @@ var auditedRoutes = map[string][]string{
 	"containment.apply":      {"ApplyContainment", "POST /v1/containments/{id}/apply"},
 	"containment.undo":       {"UndoContainment", "POST /v1/containments/{id}/undo"},
 	"station.resume":         {"ResumeStation", "POST /v1/challenges/resume"},
+	"camera.add":             {"POST /v1/agents/{id}/cameras"},
+	"camera.change":          {"POST /v1/agents/{id}/cameras/{name}/settings"},
+	"camera.trigger":         {"POST /v1/agents/{id}/cameras/{name}/trigger"},
+	"camera.remove":          {"POST /v1/agents/{id}/cameras/{name}/remove"},
 	"draft.save":             {"SaveDraft", "POST /v1/drafts"},
 	"draft.discard":          {"DiscardDraft", "POST /v1/drafts/{id}/discard"},
 	"draft.release":          {"ReleaseDraft", "POST /v1/drafts/{id}/release"},
@@ -225,6 +229,7 @@ var unauditedRoutes = map[string][]string{
 	"it holds for seconds, and decides nothing": {
 		"PUT /v1/results/{id}/claim", "DELETE /v1/results/{id}/claim", "ReportWaiting",
 	},
+	"the node that takes the request records it": {"Attach", "ForwardCommand"},
 	"it changes nothing": {
 		"POST /v1/recipes/check", "POST /v1/try",
 		"POST /v1/models/{name}/import",

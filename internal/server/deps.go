@@ -68,6 +68,7 @@ type Deps struct {
 	Stations   control.Router    // the zero value: no station is armed
 	Modbus     api.ModbusServer  // nil: other nodes forward no Modbus requests
 	JobOrders  JobOrders
+	InSetup    func(line, station string) bool // must not wait; nil: every station is in production
 
 	// Recipes and models.
 	Catalog      Catalog

@@ -24,7 +24,7 @@ var rules = ruleTable{
 		"/inference.GRPCInferenceService/ServerLive", "/inference.GRPCInferenceService/ServerReady",
 		"GET /v2/health/live", "GET /v2/health/ready",
 	},
-	{access.Inspect, scopeLine}: {"/assay.v1.InspectionService/Inspect"},
+	{access.Inspect, scopeLine}: {"/assay.v1.InspectionService/Inspect", "/assay.v1.AgentService/Attach"},
 	{access.Observe, scopeLine}: {
 		"/assay.v1.AlarmService/ListAlarms",
 		"/assay.v1.AlarmService/ListAlarmEvents",
@@ -71,6 +71,7 @@ var rules = ruleTable{
 		"GET /v1/parts/{id}",
 		"GET /v1/interlock",
 		"GET /v1/stats",
+		"GET /v1/agents", "GET /v1/agents/{id}/cameras/{name}/preview", "GET /v1/agents/{id}/cameras/{name}/settings",
 		"/assay.v1.ChallengeService/ListChallenges", "GET /v1/challenges",
 		"/assay.v1.ChallengeService/ListChallengeEvents", "GET /v1/challenges/events",
 		"/assay.v1.ContainmentService/ListContainments", "GET /v1/containments",
@@ -112,6 +113,8 @@ var rules = ruleTable{
 	},
 	{access.Manage, scopeLine}: {
 		"/assay.v1.ChallengeService/ResumeStation", "POST /v1/challenges/resume",
+		"GET /v1/agents/{id}/devices", "POST /v1/agents/{id}/cameras", "POST /v1/agents/{id}/cameras/{name}/settings",
+		"POST /v1/agents/{id}/cameras/{name}/trigger", "POST /v1/agents/{id}/cameras/{name}/remove",
 		"/assay.v1.ContainmentService/CreateContainment", "POST /v1/containments",
 		"/assay.v1.ContainmentService/ApplyContainment", "POST /v1/containments/{id}/apply",
 		"/assay.v1.ContainmentService/UndoContainment", "POST /v1/containments/{id}/undo",
@@ -168,6 +171,7 @@ var rules = ruleTable{
 	{access.Peer, scopeNode}: {
 		"/assay.v1.HolderService/ForwardArm",
 		"/assay.v1.HolderService/ForwardModbus",
+		"/assay.v1.AgentService/ListAttachedAgents", "/assay.v1.AgentService/ForwardCommand",
 		"/assay.v1.PeerService/Write",
 		"/assay.v1.PeerService/Judge",
 		"/assay.v1.PeerService/FetchModelFile",

@@ -20,7 +20,7 @@ func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
 			about := func(subject string) bool { return strings.Contains(strings.ToLower(call), subject) }
 			if !role.Grants(right) || right == access.Audit || about("replay") || // a report covers all lines
 				about("checkdraft") || about("drafts/{id}/check") ||
-				right == access.Manage && !about("containment") && !about("challenge") ||
+				right == access.Manage && !about("agents") && !about("containment") && !about("challenge") ||
 				slices.Contains(
 					[]string{"/assay.v1.PartService/Redeliver", "/assay.v1.PartService/ListDeliveries", "GET /metrics"},
 					call,

@@ -68,6 +68,15 @@ func (w *wiring) services() []service {
 			Drain:   w.drain,
 			Errors:  w.errs,
 		},
+		&api.AgentService{
+			Node:    w.cfg.Node,
+			Cluster: w.deps.Cluster,
+			Connect: w.deps.Stations.Connect,
+			InSetup: w.deps.InSetup,
+			Audit:   w.deps.Audit,
+			Drain:   w.drain,
+			Errors:  w.errs,
+		},
 		&api.ConveyorService{Waiting: w.waiting, Errors: w.errs},
 	}
 	if w.deps.PeerEngine != nil {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/internal/capture/agent"
-	"github.com/assay-vision/assay/internal/capture/livepage"
+	"github.com/assay-vision/assay/internal/capture/localapi"
 )
 
 // CameraAgent is `assay cameras run` with its folder.
@@ -18,7 +18,7 @@ type CameraAgent struct {
 	MetricsAddr string
 
 	t        testing.TB
-	pageAddr string
+	portAddr string
 }
 
 // NewCameraAgent writes an agent's configuration, to which it adds the addresses. These are fixed, because other
@@ -28,10 +28,10 @@ func NewCameraAgent(t testing.TB, cameras string) *CameraAgent {
 	a := &CameraAgent{
 		t:           t,
 		Dir:         t.TempDir(),
-		pageAddr:    PrivateAddr(t),
+		portAddr:    PrivateAddr(t),
 		MetricsAddr: PrivateAddr(t),
 	}
-	text := fmt.Appendf(nil, "%s\nlisten: %s\nmetrics_listen: %s\n", cameras, a.pageAddr, a.MetricsAddr)
+	text := fmt.Appendf(nil, "%s\nlisten: %s\nmetrics_listen: %s\n", cameras, a.portAddr, a.MetricsAddr)
 	a.ConfigFile = a.WriteFile("cameras.yaml", text)
 	return a
 }
@@ -56,7 +56,7 @@ func (a *CameraAgent) WaitCamera(
 ) (found agent.CameraStatus) {
 	a.t.Helper()
 	a.Eventually("camera "+name+" "+what, func() error {
-		state, err := livepage.FetchStatus(Context(a.t), a.pageAddr)
+		state, err := localapi.FetchStatus(Context(a.t), a.portAddr)
 		if err != nil {
 			return err
 		}

@@ -600,6 +600,150 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/agents": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List agents
+         * @description Returns the connected agents with their cameras. With line and station, only those that have or can get a camera there.
+         */
+        get: operations["listAgents"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/agents/{id}/devices": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List devices
+         * @description Has an agent search for cameras, which takes about a second.
+         */
+        get: operations["listDevices"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/agents/{id}/cameras": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Add camera
+         * @description Adds a camera, and waits until it streams. A camera that does not is taken out again.
+         */
+        post: operations["addCamera"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/agents/{id}/cameras/{name}/preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get preview
+         * @description Returns a camera's latest image with focus and histogram. It takes no frame away from the inspection. An agent renders one preview at a time, and refuses with 503 while too many wait.
+         */
+        get: operations["getPreview"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/agents/{id}/cameras/{name}/settings": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get camera settings
+         * @description Returns the settings of a GenICam camera, with the ranges that it states.
+         */
+        get: operations["getCameraSettings"];
+        put?: never;
+        /**
+         * Change camera
+         * @description Changes settings, and restarts the camera. **It sees no parts meanwhile.** If it refuses a value, it gets its previous settings back.
+         */
+        post: operations["changeCamera"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/agents/{id}/cameras/{name}/trigger": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Trigger camera
+         * @description Takes one image with a camera that waits for software triggers.
+         */
+        post: operations["triggerCamera"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/agents/{id}/cameras/{name}/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Remove camera
+         * @description Stops a camera, and takes it out of its agent's file.
+         */
+        post: operations["removeCamera"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/challenges": {
         parameters: {
             query?: never;
@@ -1948,6 +2092,19 @@ export interface components {
          * @enum {string}
          */
         ActivationAction: "ACTIVATION_ACTION_UNSPECIFIED" | "ACTIVATION_ACTION_ACTIVATE" | "ACTIVATION_ACTION_ROLLBACK" | "ACTIVATION_ACTION_DEACTIVATE" | "ACTIVATION_ACTION_ADD" | "ACTIVATION_ACTION_REMOVE";
+        AddCameraRequest: {
+            /** @description Up to 64 letters, digits, '.', '_' and '-'. It is unique within the agent. */
+            name?: string;
+            line?: string;
+            station?: string;
+            source?: components["schemas"]["NewCamera"];
+            /** @description Required unless the station is in setup mode. It confirms that each image counts as a part at once. */
+            inProduction?: boolean;
+            /** @description For the audit log. Required with in_production. */
+            reason?: string;
+            /** @description Who adds it. A credential's name replaces it. */
+            by?: string;
+        };
         AddTestFilesResponse: {
             addition: components["schemas"]["TestSetAddition"] | null;
         };
@@ -1963,6 +2120,69 @@ export interface components {
         };
         AddTestResultsResponse: {
             addition: components["schemas"]["TestSetAddition"] | null;
+        };
+        /** @description A running `assay cameras run`. */
+        Agent: {
+            /** @description It changes whenever the agent connects anew. */
+            id: string;
+            /** @description The name of its computer. */
+            host: string;
+            version: string;
+            /** @description The node that it is attached to. */
+            node: string;
+            /**
+             * @description Since its last announcement. Above a few seconds, the agent hangs or its cable is pulled.
+             * @example 1.5s
+             */
+            silent: string | null;
+            /** @description Why its configuration file is not fully in effect. */
+            problem: string;
+            /** @description The caller may add a camera here: in a list for one station, to that station. */
+            canAdd: boolean;
+            cameras: components["schemas"]["AgentCamera"][];
+        };
+        /** @description One camera of an agent. Counts start when it is started or changed. */
+        AgentCamera: {
+            name: string;
+            line: string;
+            station: string;
+            view: string;
+            /** @description Empty: that of the station's job order. */
+            recipe: string;
+            /** @description genicam, uvc, rtsp, video or watch. */
+            kind: string;
+            model: string;
+            serial: string;
+            /** @description It holds no user name or password. */
+            address: string;
+            /** @description connecting, streaming, away, failed or ended. */
+            state: string;
+            /** @description Why it does not stream. */
+            problem: string;
+            /** @description Why no node takes or judges its frames. */
+            nodeProblem: string;
+            /** @description It changes with each start of the camera. */
+            session: string;
+            /** @description It waits for a software trigger. */
+            triggers: boolean;
+            /** @description Its frames are recorded apart from production. */
+            simulated: boolean;
+            /** @description Its station is in setup mode. Otherwise changes and triggers need `in_production`. */
+            setup: boolean;
+            /** Format: double */
+            framesPerSecond: number;
+            /**
+             * @description Images that arrived whole.
+             * @example 17
+             */
+            frames: string;
+            /**
+             * @description Gaps, whatever the cause.
+             * @example 17
+             */
+            lost: string;
+            /** @description The latest verdicts, the newest first. */
+            recent: components["schemas"]["Verdict"][];
         };
         /** @description An alarm as of one of its two events. */
         Alarm: {
@@ -2173,6 +2393,114 @@ export interface components {
             /** @description The operator was shown every called defect. Without it JUDGED_GOOD needs an engineer and a comment. */
             shown?: boolean;
         };
+        /** @description The body of a trigger or a removal. */
+        CameraActionRequest: {
+            /** @description Required unless the station is in setup mode. It confirms that the image counts as a part, or that parts are no longer seen by this camera. */
+            inProduction?: boolean;
+            /** @description For the audit log. Required with in_production. */
+            reason?: string;
+            /** @description Who acts. A credential's name replaces it. */
+            by?: string;
+        };
+        CameraActionResponse: Record<string, never>;
+        /** @description New settings, in the units of CameraSettings. Absent ones stay as they are. */
+        CameraChange: {
+            /** Format: double */
+            exposure?: number;
+            /** Format: double */
+            gain?: number;
+            /**
+             * Format: double
+             * @description Only with the trigger free.
+             */
+            rate?: number;
+            trigger?: string;
+            region?: components["schemas"]["PixelRect"];
+        };
+        /** @description A numeric feature of a camera. */
+        CameraNumber: {
+            /** Format: double */
+            value: number;
+            /**
+             * Format: double
+             * @description Both are 0 if the camera states no range.
+             */
+            min: number;
+            /** Format: double */
+            max: number;
+            /**
+             * Format: double
+             * @description 0: any value.
+             */
+            step: number;
+            unit: string;
+            /** @description The camera adjusts it by itself. Setting a value turns that off. */
+            automatic: boolean;
+        };
+        /** @description A camera's latest image, with figures that were measured at full resolution. */
+        CameraPreview: {
+            /** @description Identifies the image. Empty: there is none, or none but that of `after`. All other fields are then zero. */
+            id: string;
+            /**
+             * @description Since the agent received it.
+             * @example 1.5s
+             */
+            age: string | null;
+            /**
+             * Format: int32
+             * @description Of the whole image, in px.
+             */
+            width: number;
+            /** Format: int32 */
+            height: number;
+            /** @description The part of the image that `data` shows. */
+            shown: components["schemas"]["PixelRect"] | null;
+            /**
+             * Format: byte
+             * @description A JPEG of at most 1024 px a side, or with `lossless` a PNG of the camera's own pixels.
+             */
+            data: string;
+            lossless: boolean;
+            /** @description Where the focus was measured. */
+            region: components["schemas"]["PixelRect"] | null;
+            /**
+             * Format: double
+             * @description The variance of the Laplacian, in the unit of a recipe's min_sharpness.
+             */
+            focus: number;
+            /** @description 256 counts of grey values. Of large images, evenly spaced rows are counted. */
+            histogram: number[];
+            /** Format: double */
+            mean: number;
+            /**
+             * Format: double
+             * @description The share of pixels, 0 to 1, whose channels are all 0.
+             */
+            black: number;
+            /**
+             * Format: double
+             * @description The share of pixels, 0 to 1, with a channel at 255.
+             */
+            white: number;
+        };
+        /** @description What a GenICam camera reported when it was last started. A feature that it lacks is absent. */
+        CameraSettings: {
+            exposure: components["schemas"]["CameraNumber"] | null;
+            gain: components["schemas"]["CameraNumber"] | null;
+            /** @description In frames/s, while it runs free. */
+            rate: components["schemas"]["CameraNumber"] | null;
+            /** @description free, software, or an input such as Line1. */
+            trigger: string;
+            /** @description The values that `trigger` may have. */
+            triggers: string[];
+            /** @description The region of the sensor, in px. The maximum of width and height is the whole sensor. */
+            x: components["schemas"]["CameraNumber"] | null;
+            y: components["schemas"]["CameraNumber"] | null;
+            width: components["schemas"]["CameraNumber"] | null;
+            height: components["schemas"]["CameraNumber"] | null;
+            /** @description The camera's warnings, such as a rounded value. */
+            notes: string[];
+        };
         CancelReplayRequest: {
             /** @description Who asks. An authenticated caller's own name is used instead. */
             by?: string;
@@ -2235,6 +2563,15 @@ export interface components {
             at: string | null;
             /** @description Only for the kind wrong. */
             suspect: components["schemas"]["SuspectRange"] | null;
+        };
+        ChangeCameraRequest: {
+            settings?: components["schemas"]["CameraChange"];
+            /** @description Required unless the station is in setup mode. It confirms that parts which pass while the camera restarts are not inspected. */
+            inProduction?: boolean;
+            /** @description For the audit log. Required with in_production. */
+            reason?: string;
+            /** @description Who makes the change. A credential's name replaces it. */
+            by?: string;
         };
         ChangePasswordRequest: {
             /** @description The account. */
@@ -2811,6 +3148,18 @@ export interface components {
             /** @description The plant has never had an account or an admin, so the node's one-time link is valid. */
             needed: boolean;
         };
+        /** @description A camera that is connected to an agent's computer, and that the agent does not run. */
+        FoundDevice: {
+            /** @description genicam or uvc. */
+            kind: string;
+            /** @description The value for NewCamera.device. */
+            device: string;
+            model: string;
+            serial: string;
+            address: string;
+            /** @description Another program controls it. */
+            busy: boolean;
+        };
         FrameCounts: {
             /** Format: int32 */
             good: number;
@@ -3244,6 +3593,12 @@ export interface components {
             /** @description Empty on the last page. */
             nextPageToken: string;
         };
+        ListAgentsResponse: {
+            /** @description By host name. */
+            agents: components["schemas"]["Agent"][];
+            /** @description Nodes that did not answer. Their agents are missing from the list. */
+            unreachable: string[];
+        };
         ListAlarmEventsResponse: {
             events: components["schemas"]["Alarm"][];
             /** @description Empty on the last page. */
@@ -3274,6 +3629,11 @@ export interface components {
             containments: components["schemas"]["Containment"][];
             /** @description Empty at the end. */
             nextPageToken: string;
+        };
+        ListDevicesResponse: {
+            devices: components["schemas"]["FoundDevice"][];
+            /** @description Why the list may be incomplete. */
+            problem: string;
         };
         ListDraftsResponse: {
             /** @description The latest first. */
@@ -3456,6 +3816,18 @@ export interface components {
          * @enum {string}
          */
         ModelState: "MODEL_STATE_UNSPECIFIED" | "MODEL_STATE_UNLOADED" | "MODEL_STATE_LOADING" | "MODEL_STATE_READY" | "MODEL_STATE_FAILED";
+        /** @description The source of a new camera. */
+        NewCamera: {
+            /** @description genicam, uvc or rtsp. */
+            kind?: string;
+            /** @description FoundDevice.device, the IPv4 address of a GigE Vision camera, or an RTSP URL. */
+            device?: string;
+            /** @description The login of an RTSP camera. Only the agent's configuration file keeps it. */
+            user?: string;
+            password?: string;
+            /** @description The side of the part that it shows. Empty: the camera's name. */
+            view?: string;
+        };
         /** @description A disposition to be recorded. */
         NewDisposition: {
             /** @description Required idempotency key of up to 256 bytes, such as a random UUID. */
@@ -3631,6 +4003,17 @@ export interface components {
             frames: number;
             /** @description Of its frames, by time of receipt: ResultService.GetResult gives each with its defects. Of a part with more than 1000 frames some are left out. */
             resultIds: string[];
+        };
+        /** @description A rectangle in pixels. */
+        PixelRect: {
+            /** Format: int32 */
+            x: number;
+            /** Format: int32 */
+            y: number;
+            /** Format: int32 */
+            width: number;
+            /** Format: int32 */
+            height: number;
         };
         Point: {
             /** Format: double */
@@ -5112,9 +5495,12 @@ export type ActivateProposalRequest = components['schemas']['ActivateProposalReq
 export type ActivateProposalResponse = components['schemas']['ActivateProposalResponse'];
 export type Activation = components['schemas']['Activation'];
 export type ActivationAction = components['schemas']['ActivationAction'];
+export type AddCameraRequest = components['schemas']['AddCameraRequest'];
 export type AddTestFilesResponse = components['schemas']['AddTestFilesResponse'];
 export type AddTestResultsRequest = components['schemas']['AddTestResultsRequest'];
 export type AddTestResultsResponse = components['schemas']['AddTestResultsResponse'];
+export type Agent = components['schemas']['Agent'];
+export type AgentCamera = components['schemas']['AgentCamera'];
 export type Alarm = components['schemas']['Alarm'];
 export type AlarmState = components['schemas']['AlarmState'];
 export type Announcement = components['schemas']['Announcement'];
@@ -5130,10 +5516,17 @@ export type Box = components['schemas']['Box'];
 export type BulkDecisionRequest = components['schemas']['BulkDecisionRequest'];
 export type BulkDecisionResponse = components['schemas']['BulkDecisionResponse'];
 export type BulkTarget = components['schemas']['BulkTarget'];
+export type CameraActionRequest = components['schemas']['CameraActionRequest'];
+export type CameraActionResponse = components['schemas']['CameraActionResponse'];
+export type CameraChange = components['schemas']['CameraChange'];
+export type CameraNumber = components['schemas']['CameraNumber'];
+export type CameraPreview = components['schemas']['CameraPreview'];
+export type CameraSettings = components['schemas']['CameraSettings'];
 export type CancelReplayRequest = components['schemas']['CancelReplayRequest'];
 export type CancelReplayResponse = components['schemas']['CancelReplayResponse'];
 export type Challenge = components['schemas']['Challenge'];
 export type ChallengeEvent = components['schemas']['ChallengeEvent'];
+export type ChangeCameraRequest = components['schemas']['ChangeCameraRequest'];
 export type ChangePasswordRequest = components['schemas']['ChangePasswordRequest'];
 export type ChangePasswordResponse = components['schemas']['ChangePasswordResponse'];
 export type CheckDraftResponse = components['schemas']['CheckDraftResponse'];
@@ -5180,6 +5573,7 @@ export type Error = components['schemas']['Error'];
 export type ErrorRates = components['schemas']['ErrorRates'];
 export type FindingKind = components['schemas']['FindingKind'];
 export type FirstAdmin = components['schemas']['FirstAdmin'];
+export type FoundDevice = components['schemas']['FoundDevice'];
 export type FrameCounts = components['schemas']['FrameCounts'];
 export type FrameInfo = components['schemas']['FrameInfo'];
 export type FrameKey = components['schemas']['FrameKey'];
@@ -5213,6 +5607,7 @@ export type LearningOutcome = components['schemas']['LearningOutcome'];
 export type LearningReport = components['schemas']['LearningReport'];
 export type LineRates = components['schemas']['LineRates'];
 export type ListActivationsResponse = components['schemas']['ListActivationsResponse'];
+export type ListAgentsResponse = components['schemas']['ListAgentsResponse'];
 export type ListAlarmEventsResponse = components['schemas']['ListAlarmEventsResponse'];
 export type ListAlarmsResponse = components['schemas']['ListAlarmsResponse'];
 export type ListAuditEntriesResponse = components['schemas']['ListAuditEntriesResponse'];
@@ -5220,6 +5615,7 @@ export type ListChallengeEventsResponse = components['schemas']['ListChallengeEv
 export type ListChallengesResponse = components['schemas']['ListChallengesResponse'];
 export type ListContainmentItemsResponse = components['schemas']['ListContainmentItemsResponse'];
 export type ListContainmentsResponse = components['schemas']['ListContainmentsResponse'];
+export type ListDevicesResponse = components['schemas']['ListDevicesResponse'];
 export type ListDraftsResponse = components['schemas']['ListDraftsResponse'];
 export type ListMembersResponse = components['schemas']['ListMembersResponse'];
 export type ListModelsResponse = components['schemas']['ListModelsResponse'];
@@ -5241,12 +5637,14 @@ export type Model = components['schemas']['Model'];
 export type ModelInput = components['schemas']['ModelInput'];
 export type ModelRef = components['schemas']['ModelRef'];
 export type ModelState = components['schemas']['ModelState'];
+export type NewCamera = components['schemas']['NewCamera'];
 export type NewDisposition = components['schemas']['NewDisposition'];
 export type Objection = components['schemas']['Objection'];
 export type ObjectionCause = components['schemas']['ObjectionCause'];
 export type Part = components['schemas']['Part'];
 export type PartCounts = components['schemas']['PartCounts'];
 export type PartView = components['schemas']['PartView'];
+export type PixelRect = components['schemas']['PixelRect'];
 export type Point = components['schemas']['Point'];
 export type Pose = components['schemas']['Pose'];
 export type Product = components['schemas']['Product'];
@@ -6788,6 +7186,363 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    listAgents: {
+        parameters: {
+            query?: {
+                line?: string;
+                station?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListAgentsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    listDevices: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The agent's id. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListDevicesResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    addCamera: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Agent.id. */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["AddCameraRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CameraActionResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The station is in production and that was not confirmed, or the camera refuses. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The agent's file has an edit that is not in effect. */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    getPreview: {
+        parameters: {
+            query?: {
+                /** @description The id of the preview that the caller has. The answer is empty until there is a newer image. */
+                after?: string;
+                /** @description Where to measure the focus, in px: x,y,width,height. Default: the middle. */
+                region?: string;
+                /** @description What to show unscaled and lossless, in px: x,y,width,height. Default: the whole image, scaled down. */
+                zoom?: string;
+            };
+            header?: never;
+            path: {
+                /** @description The agent's id. */
+                id: string;
+                /** @description The camera's name. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CameraPreview"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            /** @description The image cannot be decoded. */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    getCameraSettings: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The agent's id. */
+                id: string;
+                /** @description The camera's name. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CameraSettings"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    changeCamera: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Agent.id. */
+                id: string;
+                /** @description The camera's name. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ChangeCameraRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CameraActionResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The station is in production and that was not confirmed, or the camera refuses. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The agent's file has an edit that is not in effect. */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    triggerCamera: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Agent.id. */
+                id: string;
+                /** @description The camera's name. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CameraActionRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CameraActionResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The station is in production and that was not confirmed, or the camera refuses. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The agent's file has an edit that is not in effect. */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    removeCamera: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Agent.id. */
+                id: string;
+                /** @description The camera's name. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CameraActionRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CameraActionResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            404: components["responses"]["NotFound"];
+            /** @description The station is in production and that was not confirmed, or the camera refuses. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
+            /** @description The agent's file has an edit that is not in effect. */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Error"];
+                };
+            };
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];

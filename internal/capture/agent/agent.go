@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"reflect"
@@ -31,6 +32,11 @@ type Agent struct {
 	claims claims
 	work   sync.WaitGroup
 
+	links     map[string]*link // by their key; only Run's goroutine uses it
+	stopping  chan struct{}    // closed when Run's context has ended
+	rendering chan struct{}    // holds a token while a preview is rendered, and for a pause after it
+	editing   sync.Mutex       // held by the one edit that is being applied
+
 	mu         sync.Mutex
 	cfg        *Config
 	runners    []*runner
@@ -41,17 +47,27 @@ type Agent struct {
 // New returns an agent that does nothing until Run.
 func New(cfg *Config, client Client, log *slog.Logger) *Agent {
 	return &Agent{
-		client: client,
-		log:    log,
-		first:  cfg,
-		cfg:    cfg,
-		reload: make(chan struct{}, 1),
+		client:    client,
+		log:       log,
+		first:     cfg,
+		cfg:       cfg,
+		reload:    make(chan struct{}, 1),
+		links:     map[string]*link{},
+		stopping:  make(chan struct{}),
+		rendering: make(chan struct{}, 1),
 	}
 }
 
 // Run streams all cameras and follows the file until ctx ends. It then waits up to 10 s for frames to be recorded. The
 // only error is ErrUnrecorded. Run may be called once.
 func (a *Agent) Run(ctx context.Context) error {
+	if a.first.text == nil {
+		a.log.Warn(
+			"there is no configuration file yet: add a camera in the console, which writes it",
+			"file",
+			a.first.File,
+		)
+	}
 	a.apply(ctx, a.first)
 	poll := time.NewTicker(pollInterval)
 	defer poll.Stop()
@@ -61,6 +77,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		forced := false
 		select {
 		case <-ctx.Done():
+			close(a.stopping)
 			a.work.Wait()
 			return a.unrecorded
 		case <-a.reload:
@@ -68,6 +85,9 @@ func (a *Agent) Run(ctx context.Context) error {
 		case <-poll.C:
 		}
 		text, err := os.ReadFile(a.first.File)
+		if applied == nil && errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
 		if forced || bytes.Equal(text, previous) && !bytes.Equal(text, applied) {
 			applied = text
 			a.load(ctx, text, err)
@@ -129,6 +149,7 @@ func (a *Agent) apply(ctx context.Context, cfg *Config) {
 			r.retire()
 		}
 	}
+	a.updateLinks(ctx, cfg, next)
 	a.log.Info("configuration applied", "file", cfg.File, "cameras", len(next), "started", len(started))
 	for _, err := range problems {
 		a.log.Error("a change was refused", "error", err)

@@ -134,8 +134,9 @@ func TestLineScanYieldsLabelledParts(t *testing.T) {
 	s.start("web: {recipe: web, view: top, genicam: {device: " + cam.Address() +
 		", encoder: ChunkEncoderValue, line_scan: {counts_per_line: 1, pitch: 120, length: 100}}}")
 	s.await("a part", func() bool { return s.camera("web").Verdicts["PASS"] > 0 })
-	if im, err := s.Image(t.Context(), "web", time.Time{}); err != nil || im.Height != 100 || im.View != "top" {
-		t.Errorf("got %+v, %v", im, err)
+	r, _ := s.findRunner("web")
+	if im := r.tap.latestImage(); im.Height != 100 || s.viewOf("web") != "top" {
+		t.Errorf("got %+v of view %q", im, s.viewOf("web"))
 	}
 }
 

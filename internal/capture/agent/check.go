@@ -85,7 +85,10 @@ func (c *checker) add(level Level, format string, args ...any) {
 func (c *checker) acquireImage(ctx context.Context) (acq camera.Acquisition, err error) {
 	_, k := c.cam.kind()
 	if t := k.traits(); c.Running && t.live && t.claim != (claim{}) {
-		c.add(Warning, "the running agent streams this camera, so no image was taken: see its live page, or stop it")
+		c.add(
+			Warning,
+			"the running agent streams this camera, so no image was taken: see it in the console, or stop the agent",
+		)
 	} else if s, ok := k.(sampler); ok {
 		acq, err = s.sample(ctx, c)
 	} else {

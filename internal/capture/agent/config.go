@@ -22,22 +22,20 @@ import (
 	"github.com/assay-vision/assay/proto"
 )
 
-// DefaultListen is the address of the live page.
+// DefaultListen is the address of the agent's port.
 const DefaultListen = "127.0.0.1:7075"
 
 // Config is a configuration file. docs/cameras.md describes its keys. All paths are absolute after parsing.
 type Config struct {
 	Shared `yaml:",inline"`
-	// Listen is the loopback address of the live page and the metrics.
+	// Listen is the loopback address of the agent's status, software triggers and metrics.
 	Listen string `yaml:"listen"`
 	// MetricsListen is a further address that serves the metrics alone. Empty: none.
 	MetricsListen string `yaml:"metrics_listen"`
-	// TeachDir is the folder in which the live page saves training images.
-	TeachDir string `yaml:"teach_dir"`
 
 	File    string   `yaml:"-"`
 	Cameras []Camera `yaml:"-"` // in the file's order, the faulty ones too
-	text    []byte
+	text    []byte   // nil: there is no file
 }
 
 // Shared are the keys at the top of the file and that a camera may override.
@@ -90,6 +88,15 @@ func Load(file string) (*Config, error) {
 	return Parse(file, text)
 }
 
+// LoadOrEmpty is Load, but takes a missing file for one without cameras. The console then creates it.
+func LoadOrEmpty(file string) (*Config, error) {
+	if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
+		return Load(file)
+	}
+	file, err := filepath.Abs(file)
+	return &Config{File: file, Listen: DefaultListen}, err
+}
+
 // Parse is Load for the contents of file. Relative paths start at the file's folder.
 func Parse(file string, text []byte) (*Config, error) {
 	file, err := filepath.Abs(file)
@@ -105,22 +112,16 @@ func Parse(file string, text []byte) (*Config, error) {
 		Config  `yaml:",inline"`
 		Entries yaml.Node `yaml:"cameras"`
 	}{Config: Config{
-		File:     file,
-		Listen:   DefaultListen,
-		TeachDir: "good-images",
-		text:     text,
+		File:   file,
+		Listen: DefaultListen,
+		text:   text,
 	}}
 	if err := doc.decode(root, &top); err != nil {
 		return nil, err
 	}
 	cfg := &top.Config
-	cfg.TeachDir = cfg.resolvePath(cfg.TeachDir)
-	if addr, err := netip.ParseAddrPort(cfg.Listen); err != nil || !addr.Addr().IsLoopback() {
-		return nil, doc.withLine(
-			root,
-			fmt.Errorf("listen %q is no loopback address, and the live page has no login: use %s",
-				cfg.Listen, DefaultListen),
-		)
+	if err := CheckListen(cfg.Listen); err != nil {
+		return nil, doc.withLine(root, err)
 	}
 	if err := checkNodes(cfg.Nodes); err != nil {
 		return nil, doc.withLine(root, err)
@@ -208,6 +209,15 @@ func CheckName(what, name string) error {
 	return nil
 }
 
+// CheckListen reports whether an address is fit for the agent's port.
+func CheckListen(listen string) error {
+	if addr, err := netip.ParseAddrPort(listen); err != nil || !addr.Addr().IsLoopback() {
+		return fmt.Errorf("listen %q is no loopback address, and the agent's port has no login: use %s",
+			listen, DefaultListen)
+	}
+	return nil
+}
+
 func checkNodes(nodes []string) error {
 	for _, addr := range nodes {
 		_, port, err := net.SplitHostPort(addr)
@@ -240,14 +250,17 @@ func (c *Camera) complete(cfg *Config) error {
 		errs = append(errs, errors.New("budget, keep_frames and keep_bytes may not be negative"))
 	}
 	_, err := c.policy()
-	errs = append(errs, err)
-	if c.Credential = cfg.resolvePath(cmp.Or(c.Credential, cfg.Credential)); c.Credential != "" {
-		if c.credential, err = proto.ReadCredential(c.Credential); err == nil {
-			_, err = c.credential.DialOptions()
-		}
-		errs = append(errs, err)
+	return errors.Join(append(errs, err, c.readCredential(cfg))...)
+}
+
+func (c *Camera) readCredential(cfg *Config) (err error) {
+	if c.Credential = cfg.resolvePath(cmp.Or(c.Credential, cfg.Credential)); c.Credential == "" {
+		return nil
 	}
-	return errors.Join(errs...)
+	if c.credential, err = proto.ReadCredential(c.Credential); err == nil {
+		_, err = c.credential.DialOptions()
+	}
+	return err
 }
 
 func (c Camera) policy() (camera.Policy, error) {

@@ -51,7 +51,6 @@ func TestParseIsolatesInvalidCameraEntry(t *testing.T) {
 		"watch: {dir: a}\npolicy: never":                `:9: policy "never"`,
 		"watch: {dir: a}\nnodes: [node1]":               `:9: nodes has "node1"`,
 		"watch: {dir: a}\ncredential: none":             ":6: read the credential",
-		"watch: {dir: ., recursive: true}":              ":8: dir overlaps teach_dir",
 		"watch: {dir: /srv/x/../vision/top}":            ":6: /srv/vision/top is also the source of camera old",
 		"video: {path: a, loop: true}":                  ":6: rate 0",
 		"rtsp: {url: 'http://user:secret@host/stream'}": ":8: url is not",

@@ -38,6 +38,7 @@ type agentFixture struct {
 
 	mu      sync.Mutex
 	records map[string]int // frames and gaps by recipe
+	views   sync.Map       // of the last frame, by recipe
 }
 
 func newAgentFixture(t *testing.T) *agentFixture {
@@ -77,6 +78,7 @@ func (s *agentFixture) answer(request *assayv1.InspectRequest) *assayv1.InspectR
 		}
 	case *assayv1.InspectRequest_Frame:
 		s.records[m.Frame.Header.Recipe]++
+		s.views.Store(m.Frame.Header.Recipe, m.Frame.Header.View)
 		response.Message = &assayv1.InspectResponse_Answer{Answer: &assayv1.Answer{
 			Seq:      m.Frame.Header.Seq,
 			Verdict:  assayv1.Verdict_VERDICT_PASS,
@@ -95,6 +97,11 @@ func (s *agentFixture) recorded(recipe string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.records[recipe]
+}
+
+func (s *agentFixture) viewOf(recipe string) any {
+	view, _ := s.views.Load(recipe)
+	return view
 }
 
 func (s *agentFixture) write(name string, data []byte) string {

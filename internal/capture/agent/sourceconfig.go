@@ -7,6 +7,7 @@ import (
 	"reflect"
 
 	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/internal/capture/genicam"
 )
 
 // sourceConfig is the configuration of one kind of source.
@@ -34,10 +35,11 @@ type traits struct {
 // input is an open source. All but Source is optional.
 type input struct {
 	camera.Source
-	stats   func() camera.LiveStats
-	trigger func(context.Context) error
-	device  func() Device
-	notes   []string
+	stats    func() camera.LiveStats
+	trigger  func(context.Context) error
+	device   func() Device
+	controls func() genicam.Controls
+	notes    []string
 }
 
 // kind returns the first source that is set and its key, or nil.

@@ -119,7 +119,7 @@ func (g *GenICam) open(c Camera, log *slog.Logger) (*input, error) {
 	if err != nil {
 		return nil, err
 	}
-	in := &input{Source: src, stats: src.LiveStats, notes: src.Notes()}
+	in := &input{Source: src, stats: src.LiveStats, controls: src.Controls, notes: src.Notes()}
 	in.device = func() Device { return genicamDevice(src.Device()) }
 	if strings.EqualFold(g.Trigger, genicam.TriggerSoftware) && g.Rate == 0 {
 		in.trigger = src.Trigger
@@ -264,8 +264,6 @@ func (w *Watch) prepare(cfg *Config) (err error) {
 		return errors.New("poll, give_up, row_timeout and max_bytes may not be negative")
 	case w.RowOrder.Validate() != nil:
 		return w.RowOrder.Validate()
-	case w.claim.overlaps(claim{realPath(cfg.TeachDir), true}):
-		return errors.New("dir overlaps teach_dir, so training images would be inspected as parts: move teach_dir")
 	case w.Levels != "":
 		w.levels, err = formats.ParseLevels(w.Levels)
 	}

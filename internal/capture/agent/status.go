@@ -27,10 +27,9 @@ const (
 
 // Status is the state of an agent.
 type Status struct {
-	File     string         `json:"file"`
-	TeachDir string         `json:"teach_dir"`
-	Problem  string         `json:"problem,omitempty"` // why the file is not fully in effect
-	Cameras  []CameraStatus `json:"cameras"`
+	File    string         `json:"file"`
+	Problem string         `json:"problem,omitempty"` // why the file is not fully in effect
+	Cameras []CameraStatus `json:"cameras"`
 }
 
 // Device identifies a camera's hardware, as far as it is known.
@@ -95,9 +94,8 @@ type history struct {
 func (a *Agent) Status() Status {
 	a.mu.Lock()
 	s := Status{
-		File:     a.cfg.File,
-		TeachDir: a.cfg.TeachDir,
-		Problem:  errorText(a.problem),
+		File:    a.cfg.File,
+		Problem: errorText(a.problem),
 	}
 	runners := a.runners
 	a.mu.Unlock()

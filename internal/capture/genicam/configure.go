@@ -11,10 +11,11 @@ import (
 
 // configurator writes a Config to a camera. After the first error its methods do nothing.
 type configurator struct {
-	nodes nodeMap
-	cfg   Config
-	notes []string
-	err   error
+	nodes    nodeMap
+	cfg      Config
+	notes    []string
+	controls Controls
+	err      error
 }
 
 func (s *configurator) fail(err error) {
@@ -84,6 +85,7 @@ func (s *configurator) configure() (layout, error) {
 	}
 	s.reset()
 	format := s.configurePixelFormat()
+	s.readSensor()
 	wanted := s.configureRegion()
 	s.configureTrigger()
 	s.configureChunks()
@@ -107,6 +109,7 @@ func (s *configurator) configure() (layout, error) {
 	if s.err != nil {
 		return layout{}, s.err
 	}
+	s.readControls(got)
 	// A camera that renames its format for an odd offset has accounted for the moved Bayer pattern.
 	l, err := newLayout(code, got, name == format, s.cfg)
 	if errors.Is(err, errFormat) {

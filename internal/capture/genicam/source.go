@@ -38,9 +38,10 @@ var _ camera.Live = (*Source)(nil)
 
 // connectionInfo describes the latest connection.
 type connectionInfo struct {
-	device  Device
-	summary string
-	notes   []string
+	device   Device
+	summary  string
+	notes    []string
+	controls Controls
 }
 
 // Open configures a camera and starts its acquisition. A nil log discards. ErrAway and ErrBusy are transient;
@@ -194,9 +195,10 @@ func (s *Source) reconnect(ctx context.Context) *session {
 // publishConnection publishes a new connection and logs what is new about it.
 func (s *Source) publishConnection(c *session) {
 	now := &connectionInfo{
-		device:  c.device,
-		notes:   slices.Clone(c.notes),
-		summary: fmt.Sprintf("%s at %s, region %v, %s", c.device.ID, c.device.Address, c.layout.region, c.transport),
+		device:   c.device,
+		controls: c.controls,
+		notes:    slices.Clone(c.notes),
+		summary:  fmt.Sprintf("%s at %s, region %v, %s", c.device.ID, c.device.Address, c.layout.region, c.transport),
 	}
 	before := s.latest.Swap(now)
 	s.log.Info("camera connected", "connection", now.summary)

@@ -17,7 +17,7 @@ import (
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/internal/capture/agent"
 	"github.com/assay-vision/assay/internal/capture/genicam"
-	"github.com/assay-vision/assay/internal/capture/livepage"
+	"github.com/assay-vision/assay/internal/capture/localapi"
 	"github.com/assay-vision/assay/internal/cli"
 )
 
@@ -44,7 +44,7 @@ func Command(app *cli.App) *cobra.Command {
 			"Exit status: 0 listed, 1 an error, 2 wrong usage.",
 		Example: "  assay cameras init --recipe my-product   # 1. write cameras.yaml for the connected cameras\n" +
 			"  assay cameras check                      # 2. try one image of each\n" +
-			"  assay cameras run                        # 3. stream them all, with a live page",
+			"  assay cameras run                        # 3. stream them all, and show them in the console",
 		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := c.loadIfPresent(cmd)
@@ -91,7 +91,7 @@ func discover() []agent.Found {
 
 // agentStatus returns the status of the agent that runs cfg's file. Without a file, any agent counts.
 func agentStatus(ctx context.Context, cfg *agent.Config) (agent.Status, bool) {
-	status, err := livepage.FetchStatus(ctx, cfg.Listen)
+	status, err := localapi.FetchStatus(ctx, cfg.Listen)
 	configFile, _ := os.Stat(cfg.File)
 	agentFile, _ := os.Stat(status.File)
 	if err != nil || cfg.File != "" && !os.SameFile(configFile, agentFile) {

@@ -1,6 +1,7 @@
 package cameras
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,18 +19,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/assay-vision/assay/internal/capture/agent"
-	"github.com/assay-vision/assay/internal/capture/livepage"
+	"github.com/assay-vision/assay/internal/capture/localapi"
 	"github.com/assay-vision/assay/internal/cli"
 )
 
 func (c *command) runCommand() *cobra.Command {
 	var verbose bool
+	var listen string
 	cmd := &cobra.Command{
 		Use:   "run",
-		Short: "Stream all configured cameras, and serve the live page",
+		Short: "Stream all configured cameras, and show them in the console",
 		Long: "Stream all configured cameras until interrupted. A camera that fails affects no other. " +
 			"The file is read again\n" +
 			"when it changes and on SIGHUP; cameras whose settings are unchanged keep streaming.\n\n" +
+			"Without a file, the agent starts with no camera. Add one on a node's page, under Console > Stations,\n" +
+			"which also has the live image and the settings. Changes there are written to the file.\n\n" +
 			"Exit status: 0 every frame and gap was recorded, 3 not so, 1 an error, 2 wrong usage.",
 		Example: "  assay cameras run --config /etc/assay/cameras.yaml",
 		Args:    cli.Args(0, 0, "none"),
@@ -39,18 +43,24 @@ func (c *command) runCommand() *cobra.Command {
 				options.Level = slog.LevelDebug
 			}
 			if c.JSON {
-				return c.run(cmd.Context(), slog.New(slog.NewJSONHandler(os.Stderr, options)))
+				return c.run(cmd.Context(), listen, slog.New(slog.NewJSONHandler(os.Stderr, options)))
 			}
-			return c.run(cmd.Context(), slog.New(slog.NewTextHandler(os.Stderr, options)))
+			return c.run(cmd.Context(), listen, slog.New(slog.NewTextHandler(os.Stderr, options)))
 		},
 	}
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "log every verdict")
+	cmd.Flags().StringVar(&listen, "listen", "",
+		"loopback address of status, triggers and metrics (default: listen in the file, or "+agent.DefaultListen+")")
 	return cmd
 }
 
-func (c *command) run(ctx context.Context, log *slog.Logger) error {
-	cfg, err := agent.Load(c.file)
+func (c *command) run(ctx context.Context, listen string, log *slog.Logger) error {
+	cfg, err := agent.LoadOrEmpty(c.file)
 	if err != nil {
+		return err
+	}
+	listen = cmp.Or(listen, cfg.Listen)
+	if err := agent.CheckListen(listen); err != nil {
 		return err
 	}
 	a := agent.New(cfg, c.client(), log)
@@ -61,10 +71,8 @@ func (c *command) run(ctx context.Context, log *slog.Logger) error {
 	metrics := http.NewServeMux()
 	metrics.Handle("GET /metrics", promhttp.HandlerFor(prometheus.Gatherers{registry, prometheus.DefaultGatherer},
 		promhttp.HandlerOpts{MaxRequestsInFlight: 2}))
-	page := livepage.New(a, metrics)
-	defer page.Close()
 	// The port also keeps a second agent from sending the same folders.
-	addr, stop, err := serve(cfg.Listen, page, log)
+	addr, stop, err := serve(listen, localapi.Handler(a, metrics), log)
 	if err != nil {
 		return fmt.Errorf(
 			"%w: see with 'assay cameras' whether an agent runs already, or set listen in %s",
@@ -80,10 +88,10 @@ func (c *command) run(ctx context.Context, log *slog.Logger) error {
 		}
 		defer stop()
 	}
-	if url := fmt.Sprintf("http://%s/", addr); c.JSON {
-		_ = c.PrintJSON(map[string]string{"page": url}) // cameras run without a reader of the output
+	if c.JSON {
+		_ = c.PrintJSON(map[string]string{"listen": addr.String()}) // cameras run without a reader of the output
 	} else {
-		fmt.Fprintln(c.Out, "Live page:", url)
+		fmt.Fprintln(c.Out, "The agent runs. See and add its cameras on a node's page, under Console > Stations.")
 	}
 	if err := a.Run(ctx); err != nil {
 		return &cli.CheckError{Reason: err.Error()}

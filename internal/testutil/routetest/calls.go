@@ -68,7 +68,11 @@ var fixedSizeRoutes = []string{
 	// These write in small transactions, and mostly in the background.
 	"/assay.v1.ReplayService/StartReplay", "POST /v1/replays",
 	"/assay.v1.ReplayService/CancelReplay", "POST /v1/replays/{id}/cancel",
+	// These change an agent's file, and write one audit entry.
+	"/assay.v1.AgentService/Attach", "POST /v1/agents/{id}/cameras", "POST /v1/agents/{id}/cameras/{name}/settings",
+	"POST /v1/agents/{id}/cameras/{name}/trigger", "POST /v1/agents/{id}/cameras/{name}/remove",
 	// Only other nodes may call these.
+	"/assay.v1.AgentService/ForwardCommand",
 	"/assay.v1.HolderService/ForwardArm", "/assay.v1.HolderService/ForwardModbus",
 	"/assay.v1.PeerService/Write",
 	"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/FetchModelFile", "/assay.v1.PeerService/WarmModel",

@@ -110,6 +110,13 @@ export class AssayNode {
     return client
   }
 
+  /** Starts a command of `assay-lab` that runs until the node is disposed of. */
+  startLab(args: string[]): Program {
+    const program = new Program('assay-lab', args, this.dir, null)
+    this.programs.push(program)
+    return program
+  }
+
   /** Sends images, or a folder of them, as a camera does. The keys of flags are those of `assay stream`. */
   async stream(sources: string[], flags: Record<string, string | number | boolean>, status = 0) {
     // The budget is long, so that a busy machine changes no verdict.

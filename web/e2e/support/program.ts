@@ -17,7 +17,8 @@ export class Program {
   readonly exited: Promise<number | null>
   private readonly child: ChildProcessWithoutNullStreams
 
-  constructor(name: 'assay' | 'assayd', args: string[], cwd: string, input = '') {
+  /** With the input null, standard input stays open for `type`. */
+  constructor(name: string, args: string[], cwd: string, input: string | null = '') {
     // Linux shares the CPU between sessions first. In ours, a busy process would starve a node's
     // low-priority inference threads, so each child gets its own.
     this.child = spawn(join(binDir, name), args, { cwd, detached: true })
@@ -25,7 +26,7 @@ export class Program {
     this.child.stdout.setEncoding('utf8').on('data', (text: string) => (this.stdout += text))
     this.child.stderr.setEncoding('utf8').on('data', (text: string) => (this.stderr += text))
     this.child.on('error', (error) => (this.stderr += `${error.message}: run scripts/build.sh`))
-    this.child.stdin.end(input || undefined)
+    if (input !== null) this.child.stdin.end(input || undefined)
     this.exited = new Promise((resolve) => {
       this.child.on('close', (status) => {
         running.delete(this.child)
@@ -52,6 +53,10 @@ export class Program {
     const record = find()
     if (!record) throw new Error(`${this.child.spawnfile} ended early:\n${this.stderr}`)
     return record
+  }
+
+  type(line: string): void {
+    this.child.stdin.write(`${line}\n`)
   }
 
   async stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {

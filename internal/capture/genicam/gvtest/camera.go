@@ -1,4 +1,4 @@
-// Package gvtest is a GigE Vision camera for tests. It speaks GVCP and GVSP on a loopback address, and has what Aravis'
+// Package gvtest is a GigE Vision camera for tests and demos. It speaks GVCP and GVSP on a loopback address, and has what Aravis'
 // fake camera lacks: chosen images, chunk data, packet resend, chosen loss, and power loss. It shares no code with
 // package genicam.
 package gvtest
@@ -31,6 +31,9 @@ type Config struct {
 	LineScan    bool
 	LineChunks  bool // encoder and inputs for each scan line, by ChunkScanLineSelector
 	Colour      bool // offers colour formats too
+	PacketSize  int  // in bytes, after power-on; 0 means 1500
+	// Discoverable makes it answer the discovery broadcasts of this computer.
+	Discoverable bool
 }
 
 // Frame is one frame and what happens to it.
@@ -55,6 +58,8 @@ type Camera struct {
 	control, stream *net.UDPConn
 	triggers        chan struct{}
 	done            chan struct{}
+	sockets         []*net.UDPConn
+	running         sync.WaitGroup
 
 	mu         sync.Mutex
 	memory     []byte
@@ -69,13 +74,24 @@ type Camera struct {
 	random     *rand.Rand
 }
 
-// Start starts a camera on an address of its own, and stops it when the test ends. It answers discovery broadcasts only
-// under Isolate.
+// Start starts a camera that stops when the test ends. Under Isolate it is Discoverable.
 func Start(t testing.TB, cfg Config) *Camera {
 	t.Helper()
+	cfg.Discoverable = cfg.Discoverable || isolated()
+	c, err := Open(cfg)
+	if err != nil {
+		t.Fatalf("gvtest: %v", err)
+	}
+	t.Cleanup(c.Close)
+	return c
+}
+
+// Open starts a camera on a loopback address of its own. It needs no privileges.
+func Open(cfg Config) (*Camera, error) {
 	cfg.Width = cmp.Or(cfg.Width, 64)
 	cfg.Height = cmp.Or(cfg.Height, 48)
 	cfg.Rate = cmp.Or(cfg.Rate, 25)
+	cfg.PacketSize = cmp.Or(cfg.PacketSize, 1500)
 	cfg.Serial = cmp.Or(cfg.Serial, fmt.Sprint(20000000+rand.IntN(10000000)))
 	c := &Camera{
 		cfg:      cfg,
@@ -84,29 +100,36 @@ func Start(t testing.TB, cfg Config) *Camera {
 		damaged:  map[int]bool{},
 		random:   rand.New(rand.NewPCG(1, 2)),
 	}
-	var running sync.WaitGroup
-	t.Cleanup(func() {
-		close(c.done)
-		running.Wait()
-	})
-	listen := func(ip net.IP, port int) *net.UDPConn {
-		conn, err := listenUDP(&net.UDPAddr{IP: ip, Port: port})
-		if err != nil {
-			t.Fatalf("gvtest: %v", err)
-		}
-		t.Cleanup(func() { _ = conn.Close() })
-		return conn
-	}
 	ip := net.IPv4(127, byte(1+rand.IntN(254)), byte(rand.IntN(256)), byte(1+rand.IntN(254)))
-	c.control, c.stream = listen(ip, controlPort), listen(ip, 0)
-	c.boot()
-	if isolated() {
-		broadcasts := listen(net.IPv4bcast, controlPort)
-		running.Go(func() { c.serve(broadcasts) })
+	addresses := []*net.UDPAddr{{IP: ip}, {IP: ip, Port: controlPort}}
+	if cfg.Discoverable {
+		addresses = append(addresses, &net.UDPAddr{IP: net.IPv4bcast, Port: controlPort})
 	}
-	running.Go(func() { c.serve(c.control) })
-	running.Go(c.acquire)
-	return c
+	for _, address := range addresses {
+		conn, err := listenUDP(address)
+		if err != nil {
+			c.Close()
+			return nil, err
+		}
+		c.sockets = append(c.sockets, conn)
+	}
+	c.stream = c.sockets[0]
+	c.control = c.sockets[1]
+	c.boot()
+	for _, conn := range c.sockets[1:] {
+		c.running.Go(func() { c.serve(conn) })
+	}
+	c.running.Go(c.acquire)
+	return c, nil
+}
+
+// Close stops a camera of Open. Call it once.
+func (c *Camera) Close() {
+	close(c.done)
+	for _, conn := range c.sockets {
+		_ = conn.Close()
+	}
+	c.running.Wait()
 }
 
 // Address returns the camera's IPv4 address.

@@ -74,7 +74,7 @@ func (c *Camera) boot() {
 	}
 	c.put(atChannels, 1)
 	c.put(atTickRate, uint32(time.Second/tick))
-	c.put(atPacketSize, 1500)
+	c.put(atPacketSize, uint32(c.cfg.PacketSize))
 	c.put(atSourcePort, uint32(local(c.stream).Port()))
 	c.loadDefaults()
 }
@@ -111,6 +111,7 @@ func (c *Camera) serve(conn *net.UDPConn) {
 		c.mu.Lock()
 		switch command := be.Uint16(packet[2:]); {
 		case c.unplugged || n < 8 || packet[0] != 0x42:
+		case !from.Addr().IsLoopback(): // a broadcast on a real network
 		case command == cmdResend:
 			c.resend(packet[8:n])
 		default:

@@ -21,7 +21,7 @@ func (c *Camera) streaming() bool {
 	return !c.unplugged && c.get("AcquisitionStart") != 0 && c.at(atStreamPort) != 0 && !awaitsTrigger
 }
 
-// acquire exposes frames until the test ends.
+// acquire exposes frames until the camera is closed.
 func (c *Camera) acquire() {
 	for last := time.Now(); ; {
 		c.mu.Lock()

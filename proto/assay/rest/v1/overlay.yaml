@@ -282,6 +282,16 @@ operations:
     responses:
       "409": { description: "A confirmed defect would pass, or the YAML cannot be edited.", content: *error }
       "412": { description: The recipe or its model has changed., content: *error }
+  addCamera: &cameraChange
+    responses:
+      "409": { description: "The station is in production and that was not confirmed, or the camera refuses.", content: *error }
+      "412": { description: The agent's file has an edit that is not in effect., content: *error }
+  changeCamera: *cameraChange
+  triggerCamera: *cameraChange
+  removeCamera: *cameraChange
+  getPreview:
+    responses:
+      "422": *undecodable
   cancelReplay:
     responses:
       "409": { description: The replay is done or has failed., content: *error }

@@ -1,22 +1,14 @@
-package livepage
+package preview
 
 import (
 	"image"
 	"image/color"
+
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-const (
-	previewSide = 1024    // px
-	maxSamples  = 1 << 19 // of larger areas, evenly spaced rows are measured
-)
-
-// exposure describes the whole image. Shares are 0 to 1.
-type exposure struct {
-	Histogram [256]int `json:"histogram"` // of grey values
-	Mean      float64  `json:"mean"`
-	Black     float64  `json:"black"` // all channels are 0
-	White     float64  `json:"white"` // any channel is 255
-}
+// maxSamples bounds the pixels that are measured. Of larger areas, evenly spaced rows are.
+const maxSamples = 1 << 19
 
 // grey is BT.601 luma, 0 to 255.
 func grey(c color.RGBA64) int {
@@ -28,7 +20,9 @@ func rowStep(r image.Rectangle) int {
 	return (r.Dx()*r.Dy()+maxSamples-1)/maxSamples | 1
 }
 
-func measureExposure(im image.RGBA64Image) (e exposure) {
+// measureExposure returns a preview with the histogram, mean and clipped shares of the whole image.
+func measureExposure(im image.RGBA64Image) *assayv1.CameraPreview {
+	e := &assayv1.CameraPreview{Histogram: make([]uint32, 256)}
 	all, n := im.Bounds(), 0.0
 	for y := 0; y < all.Dy(); y += rowStep(all) {
 		for x := range all.Dx() {
@@ -75,11 +69,11 @@ func measureFocus(im image.RGBA64Image, region image.Rectangle) float64 {
 	return squares/n - sum/n*sum/n
 }
 
-// downscale reduces an image to previewSide at most. It averages two samples a pixel, so its cost does not grow with
+// downscale reduces an image to maxSide at most. It averages two samples a pixel, so its cost does not grow with
 // the sensor.
 func downscale(im image.RGBA64Image) image.Image {
 	size := im.Bounds().Size()
-	step := (max(size.X, size.Y) + previewSide - 1) / previewSide
+	step := (max(size.X, size.Y) + maxSide - 1) / maxSide
 	if step <= 1 {
 		return im
 	}

@@ -1,0 +1,103 @@
+package agent
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// freeDevices lists the connected cameras that the agent does not run.
+func (a *Agent) freeDevices() *assayv1.ListDevicesResponse {
+	found, err := Discover()
+	out := &assayv1.ListDevicesResponse{Problem: validText(errorText(err))}
+	a.mu.Lock()
+	runners := a.runners
+	a.mu.Unlock()
+	for _, f := range found {
+		if slices.ContainsFunc(runners, func(r *runner) bool { return f.Is(r.cam) }) {
+			continue
+		}
+		out.Devices = append(out.Devices, &assayv1.FoundDevice{
+			Kind:    f.Kind,
+			Device:  validText(cmp.Or(f.Serial, f.Address)),
+			Model:   validText(f.Model),
+			Serial:  f.Serial,
+			Address: validText(f.Address),
+			Busy:    f.Busy,
+		})
+	}
+	return out
+}
+
+// addCamera writes a new entry. Only the keys that it names here can come from a node: never a path, a credential or
+// another node.
+func (a *Agent) addCamera(c *assayv1.AgentCommand, reply *assayv1.AgentReply) error {
+	name := c.GetCamera()
+	if err := CheckName("name", name); err != nil {
+		return fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
+	}
+	source, err := a.newSource(c.GetAdd())
+	if err != nil {
+		return fmt.Errorf("%w: %w", inspection.ErrInvalid, err)
+	}
+	return a.edit(name, reply, func(cameras *yaml.Node) error {
+		if valueOf(cameras, name) != nil {
+			return fmt.Errorf("the agent has a camera %s already: choose another name", name)
+		}
+		entry := mapping()
+		set(entry, "line", text(c.GetLine()))
+		set(entry, "station", text(c.GetStation()))
+		set(entry, "view", text(cmp.Or(c.GetAdd().GetView(), name)))
+		set(entry, c.GetAdd().GetKind(), source)
+		if len(cameras.Content) == 0 {
+			cameras.Style = 0 // no longer {}
+		}
+		set(cameras, name, entry)
+		return nil
+	})
+}
+
+// newSource returns the keys of a new camera's source. Its errors do not quote a URL.
+func (a *Agent) newSource(c *assayv1.NewCamera) (*yaml.Node, error) {
+	source := mapping()
+	switch c.GetKind() {
+	case "genicam":
+		set(source, "device", text(c.GetDevice()))
+		set(source, "rate", plain(decimal(setupRate)))
+	case "uvc":
+		if !slices.ContainsFunc(a.freeDevices().GetDevices(), func(d *assayv1.FoundDevice) bool {
+			return d.GetKind() == "uvc" && d.GetDevice() == c.GetDevice()
+		}) {
+			return nil, errors.New("the agent finds no free USB camera there: take one from its list of devices")
+		}
+		set(source, "device", text(c.GetDevice()))
+	case "rtsp":
+		u, err := url.Parse(c.GetDevice())
+		switch {
+		case err != nil:
+			return nil, errors.New("the address is not of the form rtsp://HOST[:PORT]/PATH: correct it")
+		case c.GetUser() != "":
+			u.User = url.UserPassword(c.GetUser(), c.GetPassword())
+		case c.GetPassword() != "":
+			return nil, errors.New("there is a password and no user: give both")
+		}
+		set(source, "url", text(u.String()))
+	default:
+		return nil, fmt.Errorf("kind %q: use genicam, uvc or rtsp, or edit the agent's file", c.GetKind())
+	}
+	return source, nil
+}
+
+func (a *Agent) removeCamera(r *runner, reply *assayv1.AgentReply) error {
+	return a.edit(r.cam.Name, reply, func(cameras *yaml.Node) error {
+		unset(cameras, r.cam.Name)
+		return nil
+	})
+}

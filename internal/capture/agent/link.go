@@ -1,0 +1,238 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	announceInterval = time.Second
+	attachTimeout    = 10 * time.Second
+	// maxCommands bounds the commands of a link that are being carried out or answered. A node sends fewer.
+	maxCommands = 32
+)
+
+// link shows cameras to the console, and carries out its commands. It has a connection of its own, so that a preview
+// never waits in a queue with frames. An agent has one for each pair of nodes and credential in its file.
+type link struct {
+	agent  *Agent
+	target Camera // only its nodes and credential count
+	key    string
+	stop   context.CancelFunc
+	peers  []string // as the last node has named them
+}
+
+// linkKey identifies the link of a camera, also of one whose entry is faulty.
+func (cfg *Config) linkKey(s Shared) string {
+	if len(s.Nodes) == 0 {
+		s.Nodes = cfg.Nodes
+	}
+	return strings.Join(s.Nodes, " ") + "\n" + cfg.resolvePath(cmp.Or(s.Credential, cfg.Credential))
+}
+
+// updateLinks starts and stops links without waiting for any. Only Run's goroutine calls it.
+func (a *Agent) updateLinks(ctx context.Context, cfg *Config, runners []*runner) {
+	wanted := map[string]Camera{}
+	for _, r := range runners {
+		if r.cam.Err == nil {
+			wanted[cfg.linkKey(r.cam.Shared)] = r.cam
+		}
+	}
+	top := Camera{Shared: cfg.Shared}
+	if err := top.readCredential(cfg); err != nil {
+		a.log.Error("the console cannot add cameras here", "error", err)
+	} else {
+		wanted[cfg.linkKey(cfg.Shared)] = top
+	}
+	for key, l := range a.links {
+		if target, ok := wanted[key]; !ok || !reflect.DeepEqual(target.credential, l.target.credential) {
+			l.stop()
+			delete(a.links, key)
+		}
+	}
+	for key, target := range wanted {
+		if a.links[key] == nil {
+			linked, stop := context.WithCancel(ctx)
+			l := &link{agent: a, target: target, key: key, stop: stop}
+			a.links[key] = l
+			a.work.Go(func() { l.run(linked) })
+		}
+	}
+}
+
+// run keeps the link attached to any of its nodes. It logs each outage once.
+func (l *link) run(ctx context.Context) {
+	cfg, _ := l.target.streamConfig(l.agent.client) // readCredential has made the same options
+	log := l.agent.log
+	for logged := false; ctx.Err() == nil; {
+		var err error
+		for _, addr := range slices.Concat(cfg.Addrs, l.peers) {
+			err = l.attach(ctx, addr, cfg.DialOptions, func() {
+				log.Info("the console shows this agent", "addr", addr)
+				logged = false
+			})
+		}
+		if err != nil && !logged && ctx.Err() == nil {
+			log.Warn("the console does not show this agent", "error", noNodeError(err))
+			logged = true
+		}
+		pause := retryOffline
+		if code := status.Code(err); code == codes.Unauthenticated || code == codes.PermissionDenied {
+			pause = retryInvalid
+		}
+		syncutil.Sleep(ctx, pause)
+	}
+}
+
+// attach serves one node until the stream breaks.
+func (l *link) attach(ctx context.Context, addr string, options []grpc.DialOption, attached func()) error {
+	alive := grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 10 * time.Second})
+	conn, err := proto.Connect(addr, append(slices.Clip(options), alive)...)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	var work sync.WaitGroup
+	defer work.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	giveUp := time.AfterFunc(attachTimeout, cancel)
+	defer giveUp.Stop()
+	stream, err := assayv1.NewAgentServiceClient(conn).Attach(ctx)
+	if err != nil {
+		return err
+	}
+	first, err := stream.Recv()
+	if err != nil {
+		return err
+	}
+	giveUp.Stop()
+	l.peers = first.GetPeers()
+	attached()
+
+	out := &sender{link: l, stream: stream}
+	work.Go(func() {
+		for out.announce() == nil && syncutil.Sleep(ctx, announceInterval) {
+		}
+	})
+	slots := make(chan struct{}, maxCommands)
+	for {
+		m, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		select {
+		case slots <- struct{}{}:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		work.Go(func() {
+			defer func() { <-slots }()
+			command := m.GetCommand()
+			reply := l.execute(ctx, command)
+			var err error
+			if reply.GetBefore() != reply.GetAfter() { // the caller's next list shows the change
+				err = out.announce()
+			}
+			if errors.Join(err, out.reply(reply)) != nil {
+				cancel()
+			}
+		})
+	}
+}
+
+// sender lets several goroutines send on a stream.
+type sender struct {
+	link *link
+
+	mu     sync.Mutex
+	stream assayv1.AgentService_AttachClient
+}
+
+func (s *sender) announce() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	announcement := &assayv1.AttachRequest_Announcement{Announcement: s.link.announcement()}
+	return s.stream.Send(&assayv1.AttachRequest{Message: announcement})
+}
+
+func (s *sender) reply(r *assayv1.AgentReply) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.stream.Send(&assayv1.AttachRequest{Message: &assayv1.AttachRequest_Reply{Reply: r}})
+}
+
+// view returns the configuration, and the runners that belong to the link.
+func (l *link) view() (*Config, []*runner) {
+	l.agent.mu.Lock()
+	defer l.agent.mu.Unlock()
+	cfg := l.agent.cfg
+	return cfg, slices.DeleteFunc(slices.Clone(l.agent.runners), func(r *runner) bool {
+		return cfg.linkKey(r.cam.Shared) != l.key
+	})
+}
+
+// canAdd reports whether a new camera, which has the nodes and credential of the file's top, belongs to the link.
+func (l *link) canAdd(cfg *Config) bool { return cfg.linkKey(cfg.Shared) == l.key }
+
+func (l *link) announcement() *assayv1.Agent {
+	cfg, runners := l.view()
+	host, _ := os.Hostname() // only for display
+	out := &assayv1.Agent{Host: validText(host), Version: l.agent.client.Name, CanAdd: l.canAdd(cfg)}
+	l.agent.mu.Lock()
+	out.Problem = validText(errorText(l.agent.problem))
+	l.agent.mu.Unlock()
+	for _, r := range runners {
+		s := r.status()
+		line, station := cfg.placeOf(r.cam)
+		c := &assayv1.AgentCamera{
+			Name:            s.Name,
+			Line:            validText(line),
+			Station:         validText(station),
+			View:            validText(s.View),
+			Recipe:          validText(s.Recipe),
+			Kind:            s.Kind,
+			Model:           s.Model,
+			Serial:          s.Serial,
+			Address:         validText(s.Address),
+			State:           string(s.State),
+			Problem:         validText(s.Problem),
+			NodeProblem:     validText(s.NodeProblem),
+			Session:         s.Session,
+			Triggers:        s.Triggers,
+			Simulated:       s.Simulated,
+			FramesPerSecond: s.Rate,
+			Frames:          s.Whole,
+			Lost:            s.Lost,
+		}
+		for _, v := range s.Recent {
+			c.Recent = append(c.Recent, proto.FromVerdict(v.Verdict))
+		}
+		out.Cameras = append(out.Cameras, c)
+	}
+	return out
+}
+
+// placeOf returns a camera's line and station, also if its entry is faulty.
+func (cfg *Config) placeOf(c Camera) (line, station string) {
+	return cmp.Or(c.Line, cfg.Line), cmp.Or(c.Station, cfg.Station)
+}
+
+// validText makes text fit for a protobuf string. Paths and a camera's answers may hold any bytes.
+func validText(s string) string { return strings.ToValidUTF8(s, "?") }

@@ -1,0 +1,206 @@
+package agent
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/genicam"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// setupRate is the frames/s of a free-running camera for which nobody has chosen a rate.
+const setupRate = 2
+
+// controls returns what the console may set.
+func (r *runner) controls() (genicam.Controls, error) {
+	in := r.input.Load()
+	switch {
+	case r.cam.GenICam == nil:
+		return genicam.Controls{}, fmt.Errorf("camera %s is no GenICam camera: set it in the agent's file", r.cam.Name)
+	case in == nil:
+		return genicam.Controls{}, fmt.Errorf("camera %s has not answered yet: try again when it streams", r.cam.Name)
+	}
+	c := in.controls()
+	if r.cam.GenICam.LineScan != nil { // the rest must agree with line_scan
+		c = genicam.Controls{Exposure: c.Exposure, Gain: c.Gain}
+	}
+	return c, nil
+}
+
+func (r *runner) settings() (*assayv1.CameraSettings, error) {
+	c, err := r.controls()
+	if err != nil {
+		return nil, err
+	}
+	s := &assayv1.CameraSettings{
+		Exposure: fromNumber(c.Exposure),
+		Gain:     fromNumber(c.Gain),
+		Rate:     fromNumber(c.Rate),
+		Trigger:  r.cam.GenICam.trigger(),
+		Triggers: c.Triggers,
+		X:        fromNumber(c.X),
+		Y:        fromNumber(c.Y),
+		Width:    fromNumber(c.Width),
+		Height:   fromNumber(c.Height),
+	}
+	for _, note := range r.input.Load().notes {
+		s.Notes = append(s.Notes, validText(note))
+	}
+	return s, nil
+}
+
+func fromNumber(n genicam.Number) *assayv1.CameraNumber {
+	if n.Name == "" {
+		return nil
+	}
+	return &assayv1.CameraNumber{
+		Value:     n.Value,
+		Min:       n.Min,
+		Max:       n.Max,
+		Step:      n.Step,
+		Unit:      n.Unit,
+		Automatic: n.Auto != "",
+	}
+}
+
+// trigger returns the trigger as genicam.Controls spells it.
+func (g *GenICam) trigger() string {
+	if strings.HasPrefix(g.Trigger, "Line") {
+		return g.Trigger
+	}
+	return strings.ToLower(cmp.Or(g.Trigger, genicam.TriggerFree))
+}
+
+// changeCamera writes new settings to the file. It checks them first, so that a slip restarts nothing.
+func (a *Agent) changeCamera(r *runner, change *assayv1.CameraChange, reply *assayv1.AgentReply) error {
+	c, err := r.controls()
+	if err != nil {
+		return err
+	}
+	return a.edit(r.cam.Name, reply, func(cameras *yaml.Node) error {
+		source := valueOf(valueOf(cameras, r.cam.Name), "genicam")
+		features := valueOf(source, "features")
+		if source == nil || isShared(source) || features != nil && isShared(features) {
+			return errShared
+		}
+		return errors.Join(
+			setFeature(source, "exposure", c.Exposure, change.Exposure),
+			setFeature(source, "gain", c.Gain, change.Gain),
+			setTrigger(source, c, r.cam.GenICam.trigger(), change),
+			setRegion(source, c, change.GetRegion()),
+		)
+	})
+}
+
+func checkRange(what string, n genicam.Number, value float64) error {
+	switch {
+	case n.Name == "":
+		return fmt.Errorf("%w: the camera's %s cannot be set here", inspection.ErrInvalid, what)
+	case n.Max > n.Min && !(value >= n.Min && value <= n.Max):
+		return fmt.Errorf("%w: %s %s is out of range: use %s to %s", inspection.ErrInvalid,
+			what, decimal(value), decimal(n.Min), strings.TrimSpace(decimal(n.Max)+" "+n.Unit))
+	}
+	return nil
+}
+
+func decimal(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) }
+
+// setFeature sets a feature, and turns off what would adjust it. In a list, the feature's last entry counts.
+func setFeature(source *yaml.Node, what string, n genicam.Number, value *float64) error {
+	if value == nil {
+		return nil
+	}
+	if err := checkRange(what, n, *value); err != nil {
+		return err
+	}
+	features := valueOf(source, "features")
+	if features == nil {
+		features = mapping()
+		set(source, "features", features)
+	}
+	groups := []*yaml.Node{features}
+	if features.Kind == yaml.SequenceNode {
+		groups = features.Content
+	}
+	lastWith := func(name string) *yaml.Node {
+		for _, group := range slices.Backward(groups) {
+			if valueOf(group, name) != nil {
+				return group
+			}
+		}
+		return nil
+	}
+	group := lastWith(n.Name)
+	if group == nil && features.Kind == yaml.SequenceNode {
+		group = mapping()
+		features.Content = append(features.Content, group)
+	}
+	group = cmp.Or(group, features)
+	set(group, n.Name, plain(decimal(*value)))
+	if n.Auto == "" {
+		return nil
+	}
+	if auto := lastWith(n.Auto); auto != nil {
+		set(auto, n.Auto, plain("Off"))
+	} else {
+		group.Content = slices.Insert(group.Content, indexOf(group, n.Name), plain(n.Auto), plain("Off"))
+	}
+	return nil
+}
+
+func setTrigger(source *yaml.Node, c genicam.Controls, current string, change *assayv1.CameraChange) error {
+	trigger := cmp.Or(change.GetTrigger(), current)
+	if trigger != current {
+		if !slices.Contains(c.Triggers, trigger) {
+			return fmt.Errorf(
+				"%w: the camera has no trigger %q: use one of %v",
+				inspection.ErrInvalid,
+				trigger,
+				c.Triggers,
+			)
+		}
+		set(source, "trigger", text(trigger))
+		unset(source, "rate")
+		if trigger == genicam.TriggerFree { // a trigger has turned the camera's own limit off
+			set(source, "rate", plain(decimal(setupRate)))
+		}
+	}
+	switch {
+	case change.Rate == nil:
+		return nil
+	case trigger != genicam.TriggerFree:
+		return fmt.Errorf("%w: trigger %s sets the pace: leave the rate out", inspection.ErrInvalid, trigger)
+	}
+	set(source, "rate", plain(decimal(change.GetRate())))
+	return checkRange("rate", c.Rate, change.GetRate())
+}
+
+func setRegion(source *yaml.Node, c genicam.Controls, r *assayv1.PixelRect) error {
+	if r == nil {
+		return nil
+	}
+	x := float64(r.GetX())
+	y := float64(r.GetY())
+	width := float64(r.GetWidth())
+	height := float64(r.GetHeight())
+	if err := errors.Join(checkRange("width", c.Width, width), checkRange("height", c.Height, height)); err != nil {
+		return err
+	}
+	switch {
+	case min(x, y) < 0 || x+width > c.Width.Max || y+height > c.Height.Max:
+		return fmt.Errorf("%w: the region leaves the sensor of %.0f x %.0f px: make it smaller, or move it",
+			inspection.ErrInvalid, c.Width.Max, c.Height.Max)
+	case width == c.Width.Max && height == c.Height.Max:
+		unset(source, "region")
+	default:
+		set(source, "region", text(fmt.Sprintf("%.0fx%.0f+%.0f+%.0f", width, height, x, y)))
+	}
+	return nil
+}

@@ -1,0 +1,139 @@
+package agent
+
+import (
+	"bytes"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// blankLine stands for an empty line while a file is edited: the library drops those, and keeps comments.
+const blankLine = "#assay-blank-line"
+
+var (
+	emptyLines = regexp.MustCompile(`(?m)^[ \t]*\n`)
+	blankLines = regexp.MustCompile(`(?m)^[ \t]*` + blankLine + `\n`)
+)
+
+// editCameras returns the text of a valid file after a change of its mapping "cameras". Comments and empty lines stay.
+func editCameras(text []byte, change func(cameras *yaml.Node) error) ([]byte, error) {
+	text = bytes.ReplaceAll(inspection.PlainText(text), []byte("\r\n"), []byte("\n"))
+	var root yaml.Node
+	if yaml.Unmarshal(emptyLines.ReplaceAll(text, []byte(blankLine+"\n")), &root) != nil || len(root.Content) == 0 {
+		return nil, errors.New("the agent's file has a form that the console cannot keep: edit it by hand")
+	}
+	cameras := valueOf(root.Content[0], "cameras")
+	if cameras == nil || cameras.Kind != yaml.MappingNode {
+		return nil, errShared
+	}
+	// The comments at the end of the file belong to none of its entries.
+	comments := takeClosingComments(cameras)
+	if err := change(cameras); err != nil {
+		return nil, err
+	}
+	cameraKey := root.Content[0].Content[indexOf(root.Content[0], "cameras")]
+	if len(cameras.Content) > 0 && cameras.Style == 0 {
+		cameraKey = cameras.Content[len(cameras.Content)-2]
+	}
+	cameraKey.FootComment = joinComments(comments, cameraKey.FootComment)
+	untagMerges(&root)
+
+	var out bytes.Buffer
+	encoder := yaml.NewEncoder(&out)
+	encoder.SetIndent(2)
+	if err := errors.Join(encoder.Encode(&root), encoder.Close()); err != nil {
+		return nil, err
+	}
+	return blankLines.ReplaceAll(emptyLines.ReplaceAll(out.Bytes(), nil), []byte("\n")), nil
+}
+
+// takeClosingComments removes and returns the comments below a mapping's last entry.
+func takeClosingComments(m *yaml.Node) string {
+	if m.Kind != yaml.MappingNode || len(m.Content) == 0 {
+		return ""
+	}
+	key := m.Content[len(m.Content)-2]
+	comments := key.FootComment
+	key.FootComment = ""
+	return comments
+}
+
+func joinComments(comments ...string) string {
+	return strings.Join(slices.DeleteFunc(comments, func(c string) bool { return c == "" }), "\n")
+}
+
+// untagMerges keeps the library from writing "!!merge <<".
+func untagMerges(n *yaml.Node) {
+	if n.Tag == "!!merge" {
+		n.Tag = ""
+	}
+	for _, child := range n.Content {
+		untagMerges(child)
+	}
+}
+
+// isShared reports whether a node takes its content from elsewhere.
+func isShared(n *yaml.Node) bool {
+	return n.Kind == yaml.AliasNode || valueOf(n, "<<") != nil
+}
+
+func mapping() *yaml.Node { return &yaml.Node{Kind: yaml.MappingNode} }
+
+// text is a string, which is quoted where YAML would read it as something else.
+func text(s string) *yaml.Node {
+	n := &yaml.Node{}
+	n.SetString(s)
+	return n
+}
+
+// plain is a number or a word.
+func plain(s string) *yaml.Node { return &yaml.Node{Kind: yaml.ScalarNode, Value: s} }
+
+// indexOf returns the position of a key in a mapping's content, or -1. m may be nil.
+func indexOf(m *yaml.Node, key string) int {
+	for i := 0; m != nil && m.Kind == yaml.MappingNode && i < len(m.Content); i += 2 {
+		if m.Content[i].Value == key {
+			return i
+		}
+	}
+	return -1
+}
+
+// valueOf returns the value of a key, or nil.
+func valueOf(m *yaml.Node, key string) *yaml.Node {
+	if i := indexOf(m, key); i >= 0 {
+		return m.Content[i+1]
+	}
+	return nil
+}
+
+// set replaces or appends a value. The comment behind it stays.
+func set(m *yaml.Node, key string, value *yaml.Node) {
+	if i := indexOf(m, key); i >= 0 {
+		value.LineComment = m.Content[i+1].LineComment
+		m.Content[i+1] = value
+		return
+	}
+	m.Content = append(m.Content, text(key), value)
+}
+
+// unset removes a key. The comments below it move to a neighbour.
+func unset(m *yaml.Node, key string) {
+	i := indexOf(m, key)
+	if i < 0 {
+		return
+	}
+	below := m.Content[i].FootComment
+	m.Content = slices.Delete(m.Content, i, i+2)
+	switch {
+	case i < len(m.Content):
+		m.Content[i].HeadComment = joinComments(below, m.Content[i].HeadComment)
+	case i > 0:
+		m.Content[i-2].FootComment = joinComments(m.Content[i-2].FootComment, below)
+	}
+}

@@ -1,0 +1,76 @@
+// Package preview makes the image and the figures by which a camera is aimed, focused and exposed. It does not know
+// where images come from or go to.
+package preview
+
+import (
+	"bytes"
+	"image"
+	"image/draw"
+	"image/jpeg"
+	"image/png"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/capture/imagefile"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// maxSide bounds a preview, in px. Noise of this size in colour still fits one gRPC message.
+const maxSide = 1024
+
+// Render measures and encodes an image. It leaves the preview's id and age empty. The error is that of an image that
+// cannot be decoded.
+func Render(im inspection.Image, r *assayv1.GetPreviewRequest) (*assayv1.CameraPreview, error) {
+	view, err := imagefile.View(im)
+	if err != nil {
+		return nil, err
+	}
+	all := view.Bounds()
+	region := toRectangle(r.GetRegion()).Intersect(all)
+	if region.Empty() {
+		region = image.Rectangle{all.Max.Div(4), all.Max.Sub(all.Max.Div(4))}
+	}
+	p := measureExposure(view)
+	p.Width = int32(all.Dx())
+	p.Height = int32(all.Dy())
+	p.Region = fromRectangle(region)
+	p.Focus = measureFocus(view, region)
+
+	var out bytes.Buffer
+	if zoom := toRectangle(r.GetZoom()); zoom.Empty() {
+		p.Shown = fromRectangle(all)
+		err = jpeg.Encode(&out, downscale(view), &jpeg.Options{Quality: 85})
+	} else {
+		zoom = moveInside(zoom, all)
+		p.Shown = fromRectangle(zoom)
+		p.Lossless = true
+		err = (&png.Encoder{CompressionLevel: png.NoCompression}).Encode(&out, crop(view, zoom))
+	}
+	p.Data = out.Bytes()
+	return p, err
+}
+
+// moveInside shrinks and shifts r until it lies within all, which starts at the origin.
+func moveInside(r, all image.Rectangle) image.Rectangle {
+	size := image.Pt(min(r.Dx(), maxSide, all.Dx()), min(r.Dy(), maxSide, all.Dy()))
+	last := all.Max.Sub(size)
+	from := image.Pt(min(max(r.Min.X, 0), last.X), min(max(r.Min.Y, 0), last.Y))
+	return image.Rectangle{from, from.Add(size)}
+}
+
+func crop(im image.Image, r image.Rectangle) image.Image {
+	if grey, ok := im.(*image.Gray); ok {
+		return grey.SubImage(r)
+	}
+	out := image.NewRGBA(r)
+	draw.Draw(out, r, im, r.Min, draw.Src)
+	return out
+}
+
+func toRectangle(r *assayv1.PixelRect) image.Rectangle {
+	from := image.Pt(int(r.GetX()), int(r.GetY()))
+	return image.Rectangle{from, from.Add(image.Pt(int(r.GetWidth()), int(r.GetHeight())))}
+}
+
+func fromRectangle(r image.Rectangle) *assayv1.PixelRect {
+	return &assayv1.PixelRect{X: int32(r.Min.X), Y: int32(r.Min.Y), Width: int32(r.Dx()), Height: int32(r.Dy())}
+}

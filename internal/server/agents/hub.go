@@ -1,0 +1,191 @@
+// Package agents keeps the camera agents that are attached to this node, and passes commands to them. It knows neither
+// other nodes nor the rights of those who send commands.
+package agents
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	pb "google.golang.org/protobuf/proto"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	// MaxPending bounds an agent's unanswered commands. Those that only read have one such bound and all others
+	// another, so that viewers cannot lock an engineer out.
+	MaxPending = 8
+	// maxAnnouncement is in bytes. A camera takes about 300.
+	maxAnnouncement = 256 << 10
+)
+
+// Hub is the set of attached agents. The zero value is empty. It is safe for concurrent use.
+type Hub struct {
+	mu       sync.Mutex
+	sessions map[string]*Session
+}
+
+// Session is the stream of one agent.
+type Session struct {
+	id, node       string
+	who            access.Principal
+	commands       chan *assayv1.AgentCommand
+	reads, changes chan struct{} // semaphores
+	detached       chan struct{}
+
+	mu        sync.Mutex
+	announced *assayv1.Agent // nil before the first announcement
+	heard     time.Time
+	lastID    uint64
+	pending   map[uint64]chan *assayv1.AgentReply
+}
+
+// NodeOf returns the node that an agent's id belongs to.
+func NodeOf(id string) string {
+	_, node, _ := strings.Cut(id, "@")
+	return node
+}
+
+// Attach adds an agent with its credential, until Detach. The hub chooses the id, so no agent can take another's.
+func (h *Hub) Attach(node string, who access.Principal) *Session {
+	s := &Session{
+		id:       rand.Text()[:12] + "@" + node,
+		node:     node,
+		who:      who,
+		commands: make(chan *assayv1.AgentCommand),
+		reads:    make(chan struct{}, MaxPending),
+		changes:  make(chan struct{}, MaxPending),
+		detached: make(chan struct{}),
+		pending:  map[uint64]chan *assayv1.AgentReply{},
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.sessions == nil {
+		h.sessions = map[string]*Session{}
+	}
+	h.sessions[s.id] = s
+	return s
+}
+
+// Detach removes an agent, and fails its pending commands.
+func (h *Hub) Detach(s *Session) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.sessions, s.id)
+	close(s.detached)
+}
+
+// List returns copies of the agents that have announced themselves.
+func (h *Hub) List() (list []*assayv1.AttachedAgent) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, s := range h.sessions {
+		if a := s.snapshot(); a != nil {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+func (s *Session) snapshot() *assayv1.AttachedAgent {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.announced == nil {
+		return nil
+	}
+	a := pb.CloneOf(s.announced)
+	a.Id = s.id
+	a.Node = s.node
+	a.Silent = proto.FromDuration(time.Since(s.heard))
+	return &assayv1.AttachedAgent{Agent: a, Lines: s.who.Lines, Station: s.who.Station, Camera: s.who.Camera}
+}
+
+// Commands delivers what must be sent to the agent.
+func (s *Session) Commands() <-chan *assayv1.AgentCommand { return s.commands }
+
+// Receive takes a message of the agent. It drops the cameras that the credential does not cover. The error is
+// ErrInvalid.
+func (s *Session) Receive(m *assayv1.AttachRequest) error {
+	a := m.GetAnnouncement()
+	if size := pb.Size(a); size > maxAnnouncement {
+		return fmt.Errorf("%w: the announcement has %d bytes, at most %d are allowed: run fewer cameras in one agent",
+			inspection.ErrInvalid, size, maxAnnouncement)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.heard = time.Now()
+	if a != nil {
+		a.Cameras = slices.DeleteFunc(a.Cameras, func(c *assayv1.AgentCamera) bool {
+			key := inspection.FrameKey{Line: c.GetLine(), Station: c.GetStation(), Camera: c.GetName()}
+			return s.who.CheckCamera(key) != nil
+		})
+		s.announced = a
+	}
+	if answer := s.pending[m.GetReply().GetId()]; answer != nil {
+		delete(s.pending, m.GetReply().GetId())
+		answer <- m.GetReply()
+	}
+	return nil
+}
+
+// Call sends a command to an agent, and waits for the reply. After ErrNotFound and ErrOverloaded it was not sent.
+// After ErrNotReady and ctx's error, the agent may have carried it out.
+func (h *Hub) Call(ctx context.Context, id string, c *assayv1.AgentCommand) (*assayv1.AgentReply, error) {
+	h.mu.Lock()
+	s := h.sessions[id]
+	h.mu.Unlock()
+	if s == nil {
+		return nil, NotFound(id)
+	}
+	slots := s.changes
+	if c.GetPreview() != nil || c.GetGetSettings() {
+		slots = s.reads
+	}
+	select {
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
+	default:
+		return nil, fmt.Errorf(
+			"%w: %d requests wait for the agent: ask again later",
+			inspection.ErrOverloaded,
+			MaxPending,
+		)
+	}
+
+	answer := make(chan *assayv1.AgentReply, 1)
+	s.mu.Lock()
+	s.lastID++
+	c.Id = s.lastID
+	s.pending[c.Id] = answer
+	s.mu.Unlock()
+	defer func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.pending, c.Id)
+	}()
+	for commands := s.commands; ; commands = nil {
+		select {
+		case commands <- c:
+		case reply := <-answer:
+			return reply, nil
+		case <-s.detached:
+			return nil, fmt.Errorf("%w: the agent has disconnected: see its log", inspection.ErrNotReady)
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// NotFound is the error for an id that no attached agent has.
+func NotFound(id string) error {
+	return fmt.Errorf("agent %q: %w: list the agents again, for an id changes with each connection",
+		id, inspection.ErrNotFound)
+}
