@@ -2,6 +2,7 @@ package inspection
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -19,13 +20,14 @@ const (
 	AlarmConsumerFailing    AlarmKind = "consumer_failing"    // the consumer
 	AlarmChallengeOverdue   AlarmKind = "challenge_overdue"   // the recipe
 	AlarmChallengeFailed    AlarmKind = "challenge_failed"    // the recipe
+	AlarmCameraAway         AlarmKind = "camera_away"         // the camera
 )
 
 // AlarmKinds returns all kinds in the order of their bits. PLC programs rely on it: only append.
 func AlarmKinds() []AlarmKind {
 	return []AlarmKind{
 		AlarmConsecutiveDefects, AlarmRepeatedLocation, AlarmLateAnswers, AlarmNoFrames, AlarmFrozenCamera,
-		AlarmDiskSpace, AlarmConsumerFailing, AlarmChallengeOverdue, AlarmChallengeFailed,
+		AlarmDiskSpace, AlarmConsumerFailing, AlarmChallengeOverdue, AlarmChallengeFailed, AlarmCameraAway,
 	}
 }
 
@@ -63,6 +65,16 @@ type Alarm struct {
 	RaisedAt  time.Time // wall clock; for display only
 	ClearedAt time.Time // zero while it is active
 	Event     uint64    // store revision of this event; 0: not recorded yet
+
+	// Who has acknowledged it, and when (ISA-18.2). That is no event, and the event that raised it never has them.
+	AcknowledgedBy string
+	AcknowledgedAt time.Time
+}
+
+// Label names the condition for a person, such as "camera_away L1/aoi top".
+func (k AlarmKey) Label() string {
+	return strings.Join(strings.Fields(
+		string(k.Kind)+" "+strings.Trim(k.Line+"/"+k.Station, "/")+" "+k.Node+" "+k.Subject), " ")
 }
 
 // Active reports whether the alarm had not been cleared as of this event.
@@ -98,4 +110,24 @@ type AlarmQuery struct {
 // Matches reports whether an alarm concerns the query's lines and station.
 func (q AlarmQuery) Matches(k AlarmKey) bool {
 	return k.Concerns(q.Line, q.Station) && (k.Station == "" || len(q.Lines) == 0 || slices.Contains(q.Lines, k.Line))
+}
+
+// AlarmRule turns one kind of alarm on or off. A zero limit takes the kind's default.
+type AlarmRule struct {
+	Kind          AlarmKind
+	Line, Station string // empty: all; the most specific rule of a kind applies
+	Disabled      bool   // exempts a line or station from a wider rule, or the plant from a default
+
+	Count  int           // parts or frames that raise the alarm
+	Of     int           // size of the sliding window in which Count is counted
+	Radius float64       // pixels between the centres of two defects at the same place
+	For    time.Duration // how long the condition must last
+	Days   float64       // until the disk is full
+}
+
+// AlarmSettings is one revision of the plant's section alarms.
+type AlarmSettings struct {
+	Rules      []AlarmRule
+	ClearAfter time.Duration
+	Revision   int
 }

@@ -73,4 +73,5 @@ type CameraReport struct {
 	View      string `json:"view,omitempty"`      // of all its frames; empty: any
 	Fault     string `json:"fault,omitempty"`     // why it cannot take images now
 	Simulated bool   `json:"simulated,omitempty"` // its frames do not count towards any part
+	Live      bool   `json:"live,omitempty"`      // it sends its state periodically, and is expected to stay
 }

@@ -12,6 +12,7 @@ type NodeStatus struct {
 	Storage        StorageStatus
 	Frames         map[string]uint64 // since start, by outcome: pass, fail, review, undetermined
 	DeadlineMisses uint64
+	JudgedBy       map[string]uint64 // the frames of its cameras since start, by node; nil without a cluster
 	Libraries      map[string]string // version by name
 	Devices        []DeviceStatus
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // Credential is all that a program needs to call a node from another machine. `assay keys create` writes it as a file
@@ -27,6 +28,23 @@ type Credential struct {
 	Key       string   `json:"key"`
 	CA        string   `json:"ca,omitempty"`    // certificates to trust, as PEM
 	Plain     bool     `json:"plain,omitempty"` // the gRPC addresses are loopback and do not use TLS
+}
+
+// CredentialFile returns the text of the credential file for a new key.
+func CredentialFile(k *assayv1.Key, made *assayv1.CreateKeyResponse) string {
+	text, _ := json.MarshalIndent(Credential{ // strings and a bool cannot fail
+		Name:      k.GetName(),
+		Role:      k.GetRole(),
+		Lines:     k.GetLines(),
+		Station:   k.GetStation(),
+		Camera:    k.GetCamera(),
+		Addresses: made.GetAddresses(),
+		HTTP:      made.GetHttp(),
+		Key:       made.GetKey(),
+		CA:        made.GetCa(),
+		Plain:     made.GetPlaintext(),
+	}, "", "  ")
+	return string(text) + "\n"
 }
 
 // ReadCredential reads a credential file. Errors say what to do.

@@ -2839,6 +2839,379 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List alarm events
+  /v1/alarms/acknowledge:
+    post:
+      tags:
+        - Alarms
+      description: Records who has seen active alarms, and when. It clears none. The call may be repeated.
+      operationId: acknowledgeAlarms
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/AcknowledgeAlarmsRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/AcknowledgeAlarmsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Acknowledge alarms
+  /v1/alarms/forget-camera:
+    post:
+      tags:
+        - Alarms
+      description: States that a camera which is away was removed for good, and so clears its alarm.
+      operationId: forgetCamera
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/ForgetCameraRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ForgetCameraResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Forget camera
+  /v1/alarms/rules:
+    get:
+      tags:
+        - Alarms
+      description: Returns the alarm rules of the plant's settings, and the defaults.
+      operationId: getAlarmRules
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GetAlarmRulesResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get alarm rules
+    post:
+      tags:
+        - Alarms
+      description: 'Replaces the alarm rules on all nodes. Status 412: base is not the active revision.'
+      operationId: setAlarmRules
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/SetAlarmRulesRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SetAlarmRulesResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Set alarm rules
+  /v1/deliveries:
+    get:
+      tags:
+        - Deliveries
+      description: Returns each consumer with its backlog and its last error.
+      operationId: listDeliveries
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListDeliveriesResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List deliveries
+  /v1/deliveries/redeliver:
+    post:
+      tags:
+        - Deliveries
+      description: Sends the parts from a time on to one consumer again.
+      operationId: redeliver
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RedeliverRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RedeliverResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Redeliver
+  /v1/accounts:
+    get:
+      tags:
+        - Access
+      description: Returns all accounts by name.
+      operationId: listAccounts
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListAccountsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List accounts
+    post:
+      tags:
+        - Access
+      description: Creates an account.
+      operationId: createAccount
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/CreateAccountRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CreateAccountResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Create account
+  /v1/accounts/remove:
+    post:
+      tags:
+        - Access
+      description: 'Removes an account, and ends its sessions. Status 409: it is the caller''s own, and the last one of an admin.'
+      operationId: removeAccount
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RemoveAccountRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RemoveAccountResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Remove account
+  /v1/keys:
+    get:
+      tags:
+        - Access
+      description: Returns all keys by name, also revoked ones, without their secrets.
+      operationId: listKeys
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListKeysResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List keys
+    post:
+      tags:
+        - Access
+      description: Creates a key, and returns it with its credential file. Neither can be read again.
+      operationId: createKey
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/CreateKeyRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CreateKeyResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Create key
+  /v1/keys/revoke:
+    post:
+      tags:
+        - Access
+      description: 'Revokes a key, and ends its calls. Status 409: it is the caller''s own, and the last credential of an admin.'
+      operationId: revokeKey
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RevokeKeyRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RevokeKeyResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Revoke key
   /v1/audit:
     get:
       tags:
@@ -5654,8 +6027,108 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: List members
+  /v1/status:
+    get:
+      tags:
+        - Node
+      description: Returns what `assay status` shows of this node.
+      operationId: getStatus
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GetStatusResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get status
+  /v1/nodes:
+    get:
+      tags:
+        - Node
+      description: Returns all nodes, each with its load, devices and disk, and who judged its frames.
+      operationId: listNodes
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListNodesResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List nodes
 components:
   schemas:
+    Account:
+      type: object
+      properties:
+        name:
+          type: string
+        role:
+          type: string
+          description: monitor, viewer, reviewer, engineer or admin.
+        lines:
+          type: array
+          items:
+            type: string
+          description: 'The lines that the account is limited to. Empty: all.'
+        created:
+          type: string
+          format: date-time
+          nullable: true
+        by:
+          type: string
+          description: Who created it.
+      description: Account is a user of the review page.
+      required:
+        - name
+        - role
+        - lines
+        - created
+        - by
+    AcknowledgeAlarmsRequest:
+      type: object
+      properties:
+        ids:
+          type: array
+          items:
+            type: string
+          description: 1 to 200 ids. An alarm that concerns all stations needs a credential for all lines.
+        by:
+          type: string
+          description: The person's name, if the caller has no credential with a name.
+    AcknowledgeAlarmsResponse:
+      type: object
+      properties:
+        alarms:
+          type: array
+          items:
+            $ref: '#/components/schemas/Alarm'
+          description: Those of the alarms that are active, each with its acknowledgement. An id that is missing here was cleared, or is unknown.
+      required:
+        - alarms
     ActivateModelRequest:
       type: object
       properties:
@@ -5967,7 +6440,7 @@ components:
           description: A UUID, the same in both events.
         kind:
           type: string
-          description: consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue or challenge_failed. Later versions may add kinds.
+          description: consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed or camera_away. Later versions may add kinds.
         state:
           $ref: '#/components/schemas/AlarmState'
         line:
@@ -5999,6 +6472,13 @@ components:
           description: 'Rises with each event, with gaps. 0: the node could not record it yet.'
           pattern: ^-?[0-9]+$
           example: "17"
+        acknowledgedBy:
+          type: string
+          description: 'Who acknowledged it, and when. Empty: nobody. They are also empty in the event that raised it.'
+        acknowledgedAt:
+          type: string
+          format: date-time
+          nullable: true
       description: An alarm as of one of its two events.
       required:
         - id
@@ -6012,6 +6492,55 @@ components:
         - raisedAt
         - clearedAt
         - event
+        - acknowledgedBy
+        - acknowledgedAt
+    AlarmRule:
+      type: object
+      properties:
+        kind:
+          type: string
+          description: As in Alarm, but none of a challenge.
+        line:
+          type: string
+          description: 'Empty: all. The most specific rule of a kind applies.'
+        station:
+          type: string
+        disabled:
+          type: boolean
+          description: No alarm of this kind is raised there.
+        count:
+          type: integer
+          description: The parts or frames that raise the alarm.
+          format: int32
+        of:
+          type: integer
+          description: The size of the sliding window in which they are counted.
+          format: int32
+        radiusPx:
+          type: number
+          description: How far apart two defects at the same place may be.
+          format: double
+        duration:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: How long the condition must last. The settings call it "for".
+          example: 1.5s
+          nullable: true
+        days:
+          type: number
+          description: Until the disk is full.
+          format: double
+      description: Turns one kind of alarm on or off. A limit of 0 takes its default. A kind refuses the limits that it does not use.
+      required:
+        - kind
+        - line
+        - station
+        - disabled
+        - count
+        - of
+        - radiusPx
+        - duration
+        - days
     AlarmState:
       description: Whether an alarm is active.
       enum:
@@ -7147,6 +7676,22 @@ components:
       required:
         - min
         - max
+    CreateAccountRequest:
+      type: object
+      properties:
+        account:
+          allOf:
+            - $ref: '#/components/schemas/Account'
+          description: Only name, role and lines are read.
+        password:
+          type: string
+          description: 8 characters or more, up to 1000 bytes.
+        reason:
+          type: string
+          description: Why, for the audit log. Optional.
+    CreateAccountResponse:
+      type: object
+      properties: {}
     CreateContainmentRequest:
       type: object
       properties:
@@ -7179,6 +7724,48 @@ components:
         - token
         - name
         - password
+    CreateKeyRequest:
+      type: object
+      properties:
+        key:
+          allOf:
+            - $ref: '#/components/schemas/Key'
+          description: Only name, role, lines, station, camera and expires are read.
+        reason:
+          type: string
+          description: Why, for the audit log. Optional.
+    CreateKeyResponse:
+      type: object
+      properties:
+        key:
+          type: string
+          description: 'The key itself: 256 random bits after "assay_".'
+        addresses:
+          type: array
+          items:
+            type: string
+          description: 'The gRPC addresses as host:port, in order of preference: this node''s, then those of all other nodes.'
+        http:
+          type: array
+          items:
+            type: string
+          description: The HTTP addresses, likewise.
+        ca:
+          type: string
+          description: 'Certificates to trust, as PEM. Empty: these addresses are loopback, and need neither TLS nor key.'
+        plaintext:
+          type: boolean
+          description: The gRPC addresses are loopback and do not use TLS.
+        credentialFile:
+          type: string
+          description: 'Secret: all of the above as the text of a credential file, for `assay --as FILE`.'
+      required:
+        - key
+        - addresses
+        - http
+        - ca
+        - plaintext
+        - credentialFile
     CreateProductForm:
       type: object
       properties:
@@ -7371,6 +7958,42 @@ components:
           format: int32
       required:
         - removed
+    Delivery:
+      type: object
+      properties:
+        name:
+          type: string
+        url:
+          type: string
+          description: 'Scheme, host and port only: path and query may be secret. For a folder, "file:" and its path.'
+        backlog:
+          type: integer
+          description: Parts not yet delivered, including those that its filter will exclude.
+          format: int32
+        failingSince:
+          type: string
+          description: Absent while deliveries succeed.
+          format: date-time
+          nullable: true
+        lastError:
+          type: string
+        refused:
+          type: integer
+          description: How many parts the consumer refused and are being retried, and the latest of them.
+          format: int32
+        latestRefused:
+          type: array
+          items:
+            $ref: '#/components/schemas/RefusedPart'
+      description: A consumer of the node's configuration.
+      required:
+        - name
+        - url
+        - backlog
+        - failingSince
+        - lastError
+        - refused
+        - latestRefused
     Device:
       type: object
       properties:
@@ -7752,6 +8375,24 @@ components:
       description: Whether the first account is still to be made.
       required:
         - needed
+    ForgetCameraRequest:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        camera:
+          type: string
+        by:
+          type: string
+          description: The person's name, if the caller has no credential with a name.
+        reason:
+          type: string
+          description: Why, for the audit log. Optional.
+    ForgetCameraResponse:
+      type: object
+      properties: {}
     FoundDevice:
       type: object
       properties:
@@ -7863,6 +8504,34 @@ components:
         - camera
         - session
         - seq
+    GetAlarmRulesResponse:
+      type: object
+      properties:
+        rules:
+          type: array
+          items:
+            $ref: '#/components/schemas/AlarmRule'
+          description: A credential for some lines gets no rule of another line.
+        clearAfter:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: How long the trouble must be over before its alarm is cleared.
+          example: 1.5s
+          nullable: true
+        revision:
+          type: integer
+          description: Of the section.
+          format: int32
+        defaults:
+          type: array
+          items:
+            $ref: '#/components/schemas/AlarmRule'
+          description: For each kind, what applies where no rule does, with its default limits.
+      required:
+        - rules
+        - clearAfter
+        - revision
+        - defaults
     GetAuditEntryResponse:
       type: object
       properties:
@@ -8020,6 +8689,110 @@ components:
             $ref: '#/components/schemas/SettingsSection'
       required:
         - sections
+    GetStatusResponse:
+      type: object
+      properties:
+        node:
+          type: string
+        version:
+          type: string
+        uptime:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          example: 1.5s
+          nullable: true
+        ready:
+          type: boolean
+          description: 'Accepted frames are judged and recorded: every recipe ready, disk fine.'
+        warnings:
+          type: array
+          items:
+            type: string
+          description: Deviations from the configuration, each with its remedy.
+        notes:
+          type: array
+          items:
+            type: string
+          description: Worth knowing, but normal, such as a file that holds an earlier revision.
+        storage:
+          allOf:
+            - $ref: '#/components/schemas/Storage'
+          nullable: true
+        frames:
+          type: object
+          additionalProperties:
+            type: string
+          description: 'Since start, by outcome: pass, fail, review, undetermined.'
+        deadlineMisses:
+          type: string
+          pattern: ^-?[0-9]+$
+          example: "17"
+        judgedBy:
+          type: object
+          additionalProperties:
+            type: string
+          description: The frames of this node's cameras since start, by the node that judged them. Empty without a cluster.
+        streams:
+          type: integer
+          format: int64
+        inFlight:
+          type: integer
+          format: int64
+        alarms:
+          type: array
+          items:
+            $ref: '#/components/schemas/Alarm'
+          description: The active alarms, the oldest first.
+        waiting:
+          type: array
+          items:
+            $ref: '#/components/schemas/WaitingBoard'
+          description: Boards that block a line.
+        libraries:
+          type: object
+          additionalProperties:
+            type: string
+          description: 'Libraries that the node runs on: onnxruntime, opencv, turbojpeg, sqlite.'
+        reasons:
+          type: array
+          items:
+            type: string
+          description: Why it is not ready; empty when it is.
+        stations:
+          type: array
+          items:
+            $ref: '#/components/schemas/StationStatus'
+          description: The stations that are in use, by line and name. They do not affect ready.
+        holders:
+          type: array
+          items:
+            $ref: '#/components/schemas/StationHolder'
+          description: The armed stations of a cluster, by line and name.
+        devices:
+          type: array
+          items:
+            $ref: '#/components/schemas/Device'
+          description: The CPU and each device that models.providers selects. They do not affect ready.
+      required:
+        - node
+        - version
+        - uptime
+        - ready
+        - warnings
+        - notes
+        - storage
+        - frames
+        - deadlineMisses
+        - judgedBy
+        - streams
+        - inFlight
+        - alarms
+        - waiting
+        - libraries
+        - reasons
+        - stations
+        - holders
+        - devices
     GetTestSetResponse:
       type: object
       properties:
@@ -8431,6 +9204,54 @@ components:
         - regions
         - codes
         - spotCheck
+    Key:
+      type: object
+      properties:
+        name:
+          type: string
+        role:
+          type: string
+          description: infer, camera, monitor, viewer, mes, reviewer, engineer or admin.
+        lines:
+          type: array
+          items:
+            type: string
+          description: 'The lines that the key is limited to. Empty: all.'
+        station:
+          type: string
+          description: 'The station and camera names that the holder must use. Empty: any.'
+        camera:
+          type: string
+        created:
+          type: string
+          format: date-time
+          nullable: true
+        expires:
+          type: string
+          description: 'Unset: valid until revoked.'
+          format: date-time
+          nullable: true
+        revoked:
+          type: boolean
+        by:
+          type: string
+          description: Who created or revoked it last, and when.
+        at:
+          type: string
+          format: date-time
+          nullable: true
+      description: Key describes the holder and scope of an API key.
+      required:
+        - name
+        - role
+        - lines
+        - station
+        - camera
+        - created
+        - expires
+        - revoked
+        - by
+        - at
     LearnRequest:
       type: object
       properties:
@@ -8617,6 +9438,15 @@ components:
         - called
         - passed
         - rates
+    ListAccountsResponse:
+      type: object
+      properties:
+        accounts:
+          type: array
+          items:
+            $ref: '#/components/schemas/Account'
+      required:
+        - accounts
     ListActivationsResponse:
       type: object
       properties:
@@ -8729,6 +9559,15 @@ components:
       required:
         - containments
         - nextPageToken
+    ListDeliveriesResponse:
+      type: object
+      properties:
+        deliveries:
+          type: array
+          items:
+            $ref: '#/components/schemas/Delivery'
+      required:
+        - deliveries
     ListDevicesResponse:
       type: object
       properties:
@@ -8756,6 +9595,15 @@ components:
       required:
         - drafts
         - nextPageToken
+    ListKeysResponse:
+      type: object
+      properties:
+        keys:
+          type: array
+          items:
+            $ref: '#/components/schemas/Key'
+      required:
+        - keys
     ListMembersResponse:
       type: object
       properties:
@@ -8780,6 +9628,21 @@ components:
             $ref: '#/components/schemas/Model'
       required:
         - models
+    ListNodesResponse:
+      type: object
+      properties:
+        nodes:
+          type: array
+          items:
+            $ref: '#/components/schemas/NodeReport'
+        warnings:
+          type: array
+          items:
+            type: string
+          description: As in ListMembersResponse.
+      required:
+        - nodes
+        - warnings
     ListPartsResponse:
       type: object
       properties:
@@ -9182,6 +10045,30 @@ components:
       required:
         - id
         - kind
+    NodeReport:
+      type: object
+      properties:
+        name:
+          type: string
+        member:
+          allOf:
+            - $ref: '#/components/schemas/Member'
+          description: 'Its addresses and load. Absent: it does not run, or cannot be reached.'
+          nullable: true
+        status:
+          allOf:
+            - $ref: '#/components/schemas/GetStatusResponse'
+          description: 'Without notes, alarms, waiting boards, stations and holders. Absent: it has not answered.'
+          nullable: true
+        error:
+          type: string
+          description: Why a member has not answered.
+      description: What is known of one node of the cluster.
+      required:
+        - name
+        - member
+        - status
+        - error
     Objection:
       type: object
       properties:
@@ -9861,6 +10748,38 @@ components:
           description: The run that decides at each station concerned.
       required:
         - parts
+    RedeliverRequest:
+      type: object
+      properties:
+        name:
+          type: string
+        from:
+          type: string
+          description: Parts that had a frame at this time or later.
+          format: date-time
+    RedeliverResponse:
+      type: object
+      properties: {}
+    RefusedPart:
+      type: object
+      properties:
+        id:
+          type: string
+        revision:
+          type: string
+          pattern: ^-?[0-9]+$
+          example: "17"
+        error:
+          type: string
+        at:
+          type: string
+          format: date-time
+          nullable: true
+      required:
+        - id
+        - revision
+        - error
+        - at
     Region:
       type: object
       properties:
@@ -10003,6 +10922,17 @@ components:
         - maxEscapes
         - maxFalseCalls
         - otherApprover
+    RemoveAccountRequest:
+      type: object
+      properties:
+        name:
+          type: string
+        reason:
+          type: string
+          description: Why, for the audit log. Optional.
+    RemoveAccountResponse:
+      type: object
+      properties: {}
     RemoveModelResponse:
       type: object
       properties: {}
@@ -10664,6 +11594,17 @@ components:
         - author
         - time
         - reason
+    RevokeKeyRequest:
+      type: object
+      properties:
+        name:
+          type: string
+        reason:
+          type: string
+          description: Why, for the audit log. Optional.
+    RevokeKeyResponse:
+      type: object
+      properties: {}
     Role:
       description: Why a judgement was made. Every role but ROLE_REJUDGE counts for the effective verdict.
       enum:
@@ -10930,6 +11871,38 @@ components:
         - detail
         - heatmap
         - heatmapWidth
+    SetAlarmRulesRequest:
+      type: object
+      properties:
+        rules:
+          type: array
+          items:
+            $ref: '#/components/schemas/AlarmRule'
+          description: All rules.
+        clearAfter:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: 'Absent: no delay.'
+          example: 1.5s
+        base:
+          type: integer
+          description: The revision that the author started from.
+          format: int32
+        reason:
+          type: string
+          description: Required.
+        by:
+          type: string
+          description: The author, if the caller has no credential with a name.
+    SetAlarmRulesResponse:
+      type: object
+      properties:
+        revision:
+          type: integer
+          description: The active revision of the section.
+          format: int32
+      required:
+        - revision
     SetJobRequest:
       type: object
       properties:
@@ -11099,6 +12072,58 @@ components:
           description: By recipe name.
       required:
         - replays
+    StationHolder:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        node:
+          type: string
+          description: 'Empty: there is none. A node takes the station when a camera or a controller reaches it.'
+        address:
+          type: string
+          description: 'host:port of its gRPC port. Empty: it is the answering node, is not in the cluster, or has lost its lease.'
+        term:
+          type: string
+          description: Grows with each change of the holder.
+          pattern: ^-?[0-9]+$
+          example: "17"
+        confirmed:
+          type: boolean
+          description: The answering node is the holder, and its lease proves that no other has taken over.
+      description: The node that matches images to the requests of an armed station, as the answering node knows it.
+      required:
+        - line
+        - station
+        - node
+        - address
+        - term
+        - confirmed
+    StationStatus:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        ready:
+          type: boolean
+          description: A good part that comes now can pass.
+        cause:
+          type: string
+          description: 'Why it is not ready: CAMERA, RECIPE or NODE. Empty while it is ready.'
+        reason:
+          type: string
+          description: The same for a person, with the remedy.
+      description: A station's ready flag, as the PLC and MQTT get it from this node.
+      required:
+        - line
+        - station
+        - ready
+        - cause
+        - reason
     StatsFigures:
       type: object
       properties:
@@ -11263,6 +12288,54 @@ components:
         - station
         - cause
         - reason
+    Storage:
+      type: object
+      properties:
+        directory:
+          type: string
+        freeBytes:
+          type: string
+          pattern: ^-?[0-9]+$
+          example: "17"
+        usedBytes:
+          type: string
+          pattern: ^-?[0-9]+$
+          example: "17"
+        imageBudgetBytes:
+          type: string
+          description: The bytes that images may take.
+          pattern: ^-?[0-9]+$
+          example: "17"
+        imageBytes:
+          type: string
+          pattern: ^-?[0-9]+$
+          example: "17"
+        images:
+          type: object
+          additionalProperties:
+            type: string
+          description: 'By image state: pending, kept, shed, lost.'
+        results:
+          type: string
+          pattern: ^-?[0-9]+$
+          example: "17"
+        daysLeft:
+          type: number
+          description: Days until the budget is used at the rate of the last day; absent when that cannot be estimated yet.
+          format: double
+        full:
+          type: boolean
+          description: Nothing can be recorded now.
+      description: The data directory.
+      required:
+        - directory
+        - freeBytes
+        - usedBytes
+        - imageBudgetBytes
+        - imageBytes
+        - images
+        - results
+        - full
     SuspectRange:
       type: object
       properties:
@@ -11910,6 +12983,34 @@ components:
         nanos:
           type: integer
           format: int32
+    WaitingBoard:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        serial:
+          type: string
+        reason:
+          type: string
+          description: NO_IMAGE, REVIEW, INTERLOCK, NO_ANSWER, WRONG_SIDE, GOOD_ONLY, FAILED_ONLY or TRANSPORT; see docs/hermes.md.
+        detail:
+          type: string
+          description: The reason and its remedy, in English.
+        waited:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          example: 1.5s
+          nullable: true
+      description: A board that blocks the line.
+      required:
+        - line
+        - station
+        - serial
+        - reason
+        - detail
+        - waited
     WatchPartsResponse:
       type: object
       properties:
@@ -12032,6 +13133,10 @@ tags:
     name: Reports
   - description: Trouble at a station, a disk or a consumer.
     name: Alarms
+  - description: The webhooks, brokers and folders that get parts.
+    name: Deliveries
+  - description: Accounts for people, and keys for programs. Only an admin may read or change them.
+    name: Access
   - description: The append-only record of every change and every denied access. It is for admins, and for engineers of all lines.
     name: Audit
   - description: 'The plant''s settings: parts, arming, alarms, delivery, stats and retention. Only an admin may read or change them.'

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -53,6 +54,7 @@ type Router struct {
 	closed  bool
 	backlog backlog               // of this node's own engine
 	peers   map[string]*peerState // by Member.ID
+	judged  map[string]uint64     // frames, by the name of the node
 }
 
 var _ inspection.Inspector = (*Router)(nil)
@@ -80,6 +82,7 @@ func NewRouter(
 		members: members,
 		log:     log,
 		peers:   map[string]*peerState{},
+		judged:  map[string]uint64{},
 		dial:    func(m cluster.Member) (peer, error) { return dial(to, m) },
 		frames: f.NewCounterVec(
 			prometheus.CounterOpts{
@@ -120,6 +123,23 @@ func (r *Router) Close(context.Context) error {
 
 // Inspect implements inspection.Inspector. Errors are always those of this node's engine.
 func (r *Router) Inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
+	j, err := r.inspect(ctx, job)
+	if err == nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.judged[j.Node]++
+	}
+	return j, err
+}
+
+// JudgedBy counts the frames that were judged so far, by the name of the node that did it.
+func (r *Router) JudgedBy() map[string]uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return maps.Clone(r.judged)
+}
+
+func (r *Router) inspect(ctx context.Context, job inspection.Job) (inspection.Judgement, error) {
 	if mustStayLocal(job) {
 		return r.local.Inspect(ctx, job)
 	}

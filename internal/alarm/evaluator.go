@@ -25,6 +25,7 @@ type state struct {
 	Start    int64  // results up to this number are older than the rules
 	Cursor   uint64 // changes up to this revision were evaluated
 	Stations map[string]*station
+	Cameras  map[string]*liveCamera   // by LINE/STATION/CAMERA
 	Failing  map[string]time.Duration // by consumer
 	Resolved map[string]time.Duration // see tracker.resolved
 
@@ -34,6 +35,7 @@ type state struct {
 func newState() state {
 	return state{
 		Stations: map[string]*station{},
+		Cameras:  map[string]*liveCamera{},
 		Failing:  map[string]time.Duration{},
 		Resolved: map[string]time.Duration{},
 	}
@@ -56,9 +58,10 @@ type evaluator struct {
 	shared   bool   // other nodes use the same checkpoint
 	check    func(ctx context.Context, e *evaluator, elapsed time.Duration) error
 
-	saved store.AlarmCheckpoint
-	age   time.Duration // for how long saved was seen unchanged
-	state state
+	saved  store.AlarmCheckpoint
+	age    time.Duration // for how long saved was seen unchanged
+	state  state
+	urgent bool // state has a change that cannot be replayed, and is saved at once
 
 	version string // Sources.Version before the last sync
 }
@@ -81,7 +84,7 @@ func (e *evaluator) step(ctx context.Context, elapsed time.Duration) error {
 	if readErr != nil {
 		return readErr
 	}
-	if len(e.pending) > 0 || e.age >= saveInterval || e.saved.Settings != e.settings {
+	if len(e.pending) > 0 || e.urgent || e.age >= saveInterval || e.saved.Settings != e.settings {
 		return errors.Join(checkErr, e.save(ctx))
 	}
 	return checkErr
@@ -94,7 +97,8 @@ func (e *evaluator) disabled() bool {
 
 // isStandby reports whether another node evaluates.
 func (e *evaluator) isStandby() bool {
-	return e.shared && e.saved.Settings != "" && e.saved.Holder != e.m.cfg.Node && e.age < takeoverTimeout
+	return e.shared && e.saved.Settings != "" && e.saved.Holder != e.m.cfg.Node && e.age < takeoverTimeout &&
+		!e.knowsOfEnd(e.m.src.Cameras().Ended)
 }
 
 // syncChanged is sync without a read where nothing has changed.
@@ -157,6 +161,7 @@ func (e *evaluator) save(ctx context.Context) error {
 	c.State = string(text)
 	if c == e.saved && len(e.pending) == 0 && !e.shared {
 		e.age = 0
+		e.urgent = false
 		return nil
 	}
 	switch c.Token, err = e.m.store.SaveAlarmState(ctx, c, e.pending); {
@@ -168,6 +173,7 @@ func (e *evaluator) save(ctx context.Context) error {
 	e.m.markRecorded(e.pending)
 	e.saved = c
 	e.age = 0
+	e.urgent = false
 	e.pending = nil
 	return e.sync(ctx)
 }

@@ -28,6 +28,7 @@ type testNode struct {
 
 	orders  []inspection.JobOrder
 	failing []string
+	cameras Cameras
 	disk    images.DiskForecast
 
 	clockStep         time.Duration
@@ -56,6 +57,7 @@ func openOn(t *testing.T, db postgres.Config, name string, rules ...Rule) *testN
 	t.Cleanup(func() { _ = st.Close() })
 	n := &testNode{Store: st, t: t, cfg: Config{Node: name, Shared: db.URL != "", Rules: rules}}
 	n.disk = images.DiskForecast{Space: 100 << 30, BudgetLeft: math.MaxInt64}
+	n.cameras.InSetup = func(_, _ string) bool { return false }
 	n.restart()
 	return n
 }
@@ -69,6 +71,7 @@ func (n *testNode) restart() {
 		Orders:    func() []inspection.JobOrder { return n.orders },
 		Failing:   func(context.Context) ([]string, error) { return n.failing, nil },
 		Disk:      func(context.Context) (images.DiskForecast, error) { return n.disk, nil },
+		Cameras:   func() Cameras { return n.cameras },
 		Recording: func() bool { return !n.diskFull },
 	}, slog.New(slog.NewTextHandler(n.t.Output(), &slog.HandlerOptions{Level: slog.LevelError})), prometheus.NewRegistry())
 	must(n.t, err)

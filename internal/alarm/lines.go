@@ -11,7 +11,8 @@ import (
 
 // checkLines evaluates everything that the nodes of a cluster have in common.
 func (m *Monitor) checkLines(ctx context.Context, e *evaluator, elapsed time.Duration) error {
-	if slices.ContainsFunc(e.rules, Rule.isPerStation) {
+	e.checkCameras(m.src.Cameras(), elapsed)
+	if slices.ContainsFunc(e.rules, Rule.readsResults) {
 		caughtUp, err := m.readActivity(ctx, e)
 		if err == nil && caughtUp && m.src.Recording() { // otherwise frames may have come
 			err = m.checkSilence(ctx, e, elapsed)

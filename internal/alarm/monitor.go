@@ -49,7 +49,8 @@ type Sources struct {
 	Orders    func() []inspection.JobOrder                       // the current one of each station
 	Failing   func(context.Context) ([]string, error)            // the consumers that fail now, at any node
 	Disk      func(context.Context) (images.DiskForecast, error) // this node's
-	Recording func() bool                                        // a frame that arrives now reaches the database
+	Cameras   func() Cameras
+	Recording func() bool // a frame that arrives now reaches the database
 	// Version stays the same while no alarm and no checkpoint changes. Empty: that is not known.
 	Version func() string
 }
@@ -136,8 +137,13 @@ func (m *Monitor) Configure(ctx context.Context, rules Rules, clearAfter time.Du
 	return nil
 }
 
-// Refresh reads the active alarms now. The store raises those of challenges, and a monitor without rules does not look.
-func (m *Monitor) Refresh(ctx context.Context) { m.step(ctx, 0) }
+// Refresh reads the active alarms now, after the store has changed them.
+func (m *Monitor) Refresh(ctx context.Context) {
+	m.mu.Lock()
+	m.lines.version = ""
+	m.mu.Unlock()
+	m.step(ctx, 0)
+}
 
 // Run evaluates until ctx ends. It is called once.
 func (m *Monitor) Run(ctx context.Context) {
@@ -147,21 +153,25 @@ func (m *Monitor) Run(ctx context.Context) {
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
+			m.finish(ctx)
 			return
 		}
 		now := time.Now()
-		if !m.idle() {
-			m.step(ctx, min(now.Sub(last), maxElapsed))
-		}
+		m.step(ctx, min(now.Sub(last), maxElapsed))
 		last = now
 	}
 }
 
-// idle reports whether a step would have nothing to do.
-func (m *Monitor) idle() bool {
+// finish records the cameras that have ended their stream since the last step. The next start would miss them.
+func (m *Monitor) finish(ctx context.Context) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	return !m.cfg.Shared && m.lines.disabled() && m.disk.disabled() && !m.snapshot.Load().failing
+	unrecorded := m.lines.knowsOfEnd(m.src.Cameras().Ended)
+	m.mu.Unlock()
+	if unrecorded {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxElapsed)
+		defer cancel()
+		m.step(ctx, 0)
+	}
 }
 
 func (m *Monitor) step(ctx context.Context, elapsed time.Duration) {

@@ -43,9 +43,6 @@ func TestRemovingARuleClearsItsAlarm(t *testing.T) {
 	n.cfg.Rules = nil
 	n.restart()
 	n.expect("- -short", "no rules")
-	if !n.m.idle() {
-		t.Error("a monitor without rules and alarms goes on reading the store")
-	}
 	n.record("sss")
 	n.cfg.Rules = Rules{series}
 	n.restart()

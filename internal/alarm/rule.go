@@ -14,18 +14,8 @@ import (
 // maxWindow bounds Rule.Count and Rule.Of, and with them the size of a checkpoint.
 const maxWindow = 200
 
-// Rule turns on one kind of alarm. A zero limit takes its value from defaults.
-type Rule struct {
-	Kind          inspection.AlarmKind
-	Line, Station string // empty: all; the most specific rule of a kind applies
-	Disabled      bool   // exempts a line or station from a wider rule
-
-	Count  int           // parts or frames that raise the alarm
-	Of     int           // size of the sliding window in which Count is counted
-	Radius float64       // pixels between the centres of two defects at the same place
-	For    time.Duration // how long the condition must last
-	Days   float64       // until the disk is full
-}
+// Rule turns one kind of alarm on or off. A zero limit takes its value from defaults.
+type Rule inspection.AlarmRule
 
 // defaults has the limits that each kind uses.
 var defaults = map[inspection.AlarmKind]Rule{
@@ -36,6 +26,21 @@ var defaults = map[inspection.AlarmKind]Rule{
 	inspection.AlarmFrozenCamera:       {Count: 3},
 	inspection.AlarmDiskSpace:          {Days: 7},
 	inspection.AlarmConsumerFailing:    {For: 5 * time.Minute},
+	inspection.AlarmCameraAway:         {For: 30 * time.Second},
+}
+
+// onByDefault are the kinds whose limits suit every plant. None of them reads results.
+var onByDefault = []inspection.AlarmKind{
+	inspection.AlarmCameraAway, inspection.AlarmDiskSpace, inspection.AlarmConsumerFailing,
+}
+
+// Defaults returns, for each kind that takes rules, what applies where no rule does.
+func Defaults() (all []inspection.AlarmRule) {
+	for _, kind := range slices.DeleteFunc(inspection.AlarmKinds(), inspection.AlarmKind.OfChallenge) {
+		r := Rule{Kind: kind, Disabled: !slices.Contains(onByDefault, kind)}
+		all = append(all, inspection.AlarmRule(r.withDefaults()))
+	}
+	return all
 }
 
 func (r Rule) withDefaults() Rule {
@@ -53,6 +58,11 @@ func (r Rule) withDefaults() Rule {
 // isPerStation reports whether the rule watches stations.
 func (r Rule) isPerStation() bool {
 	return r.Kind != inspection.AlarmDiskSpace && r.Kind != inspection.AlarmConsumerFailing
+}
+
+// readsResults reports whether the rule follows the recorded results.
+func (r Rule) readsResults() bool {
+	return r.isPerStation() && r.Kind != inspection.AlarmCameraAway && !r.Disabled
 }
 
 func (r Rule) validate() error {
@@ -118,6 +128,17 @@ func (rs Rules) Validate() error {
 		seen[key] = true
 	}
 	return nil
+}
+
+// Effective adds a rule for each kind that is on by default, unless one for the whole plant replaces it.
+func (rs Rules) Effective() Rules {
+	all := slices.Clone(rs)
+	for _, kind := range onByDefault {
+		if !slices.ContainsFunc(rs.withDefaults(), func(r Rule) bool { return r.Kind == kind && r.Line == "" }) {
+			all = append(all, Rule{Kind: kind})
+		}
+	}
+	return all
 }
 
 func (rs Rules) withDefaults() (complete Rules) {

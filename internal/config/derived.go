@@ -80,6 +80,28 @@ func (c Alarms) ParseRules() (rules alarm.Rules, err error) {
 	return rules, rules.Validate()
 }
 
+// NewAlarms is the inverse of ParseRules.
+func NewAlarms(s inspection.AlarmSettings) Alarms {
+	c := Alarms{ClearAfter: s.ClearAfter}
+	for _, r := range s.Rules {
+		rule := AlarmRule{
+			Kind:     string(r.Kind),
+			Line:     r.Line,
+			Station:  r.Station,
+			Disabled: r.Disabled,
+			Count:    r.Count,
+			Of:       r.Of,
+			Radius:   r.Radius,
+			Days:     r.Days,
+		}
+		if r.For != 0 {
+			rule.For = r.For.String()
+		}
+		c.Rules = append(c.Rules, rule)
+	}
+	return c
+}
+
 // ClusterPort is where nodes gossip unless listen.cluster says otherwise.
 const ClusterPort = "7072"
 

@@ -2,11 +2,13 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/alarm"
+	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/images"
 )
@@ -20,13 +22,14 @@ func (n *Node) openAlarms(ctx context.Context) error {
 	cfg := alarm.Config{
 		Node:       n.cfg.Name(),
 		Shared:     n.journal != nil,
-		Rules:      rules,
+		Rules:      rules.Effective(),
 		ClearAfter: c.ClearAfter,
 	}
 	n.alarms, err = alarm.New(ctx, cfg, n.store, alarm.Sources{
 		Orders:  n.jobs.current,
 		Failing: n.failingConsumers,
 		Disk:    n.diskForecaster(),
+		Cameras: n.liveCameras,
 		Version: func() string { return n.store.Version(store.TopicAlarms) },
 		Recording: func() bool {
 			return n.recordingStatus() == inspection.RecordingStatus{}
@@ -35,13 +38,22 @@ func (n *Node) openAlarms(ctx context.Context) error {
 	return err
 }
 
+func (n *Node) liveCameras() alarm.Cameras {
+	connected, ended := n.cameras.Live()
+	return alarm.Cameras{Connected: connected, Ended: ended, InSetup: func(_, _ string) bool { return false }}
+}
+
 // failingConsumers returns the plant's consumers that fail at any node. One that was removed fails no longer.
 func (n *Node) failingConsumers(ctx context.Context) (names []string, err error) {
+	consumers := n.settings.Current().Delivery.Subscriptions()
+	if len(consumers) == 0 {
+		return nil, nil
+	}
 	cursors, err := n.store.FailingConsumers(ctx)
 	for _, d := range n.outbox.Failing() {
 		cursors = append(cursors, d.Name)
 	}
-	for _, s := range n.settings.Current().Delivery.Subscriptions() {
+	for _, s := range consumers {
 		if slices.ContainsFunc(s.CursorNames(), func(name string) bool {
 			return slices.Contains(cursors, name)
 		}) {
@@ -76,8 +88,62 @@ func (n *Node) alarmBits(line, station string) uint16 {
 	return n.alarms.Bits(line, station)
 }
 
-// alarmView implements api.Alarms.
-type alarmView struct {
-	*alarm.Monitor
-	*store.Store
+// alarmView implements api.Alarms. A change shows at this node when its call returns.
+type alarmView struct{ n *Node }
+
+func (v alarmView) Active() []inspection.Alarm { return v.n.alarms.Active() }
+
+func (v alarmView) AlarmHistory(ctx context.Context, q inspection.AlarmQuery) ([]inspection.Alarm, error) {
+	return v.n.store.AlarmHistory(ctx, q)
+}
+
+func (v alarmView) Acknowledge(ctx context.Context, ids []string, by string) ([]inspection.Alarm, error) {
+	active, err := v.n.store.AcknowledgeAlarms(ctx, ids, by)
+	if err == nil {
+		v.n.alarms.Refresh(ctx)
+	}
+	return active, err
+}
+
+func (v alarmView) ForgetCamera(ctx context.Context, name inspection.CameraName, by string) error {
+	err := v.n.store.ForgetCamera(ctx, name, by)
+	if err == nil {
+		v.n.alarms.Refresh(ctx)
+	}
+	return err
+}
+
+func (alarmView) DefaultRules() []inspection.AlarmRule { return alarm.Defaults() }
+
+func (v alarmView) Rules() (inspection.AlarmSettings, error) {
+	now := v.n.settings.Current()
+	s := inspection.AlarmSettings{ClearAfter: now.Alarms.ClearAfter, Revision: now.Revisions[config.SectionAlarms]}
+	rules, err := now.Alarms.ParseRules()
+	for _, r := range rules {
+		s.Rules = append(s.Rules, inspection.AlarmRule(r))
+	}
+	return s, err
+}
+
+func (v alarmView) SetRules(
+	ctx context.Context,
+	req inspection.SettingsRequest,
+	s inspection.AlarmSettings,
+) (int, error) {
+	text, _, err := config.Plant{Alarms: config.NewAlarms(s)}.EncodeSection(config.SectionAlarms)
+	if err != nil {
+		return 0, fmt.Errorf("%w: %w", inspection.ErrInvalid, err) // a limit that is no number
+	}
+	active, _, err := plantSettings{
+		v.n.settings,
+		v.n,
+	}.Apply(
+		ctx,
+		req,
+		inspection.SettingsText{YAML: text, Base: s.Revision},
+	)
+	if err != nil {
+		return 0, err
+	}
+	return active[0].Number, nil
 }

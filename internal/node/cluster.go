@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/oklog/ulid/v2"
+	"google.golang.org/grpc"
 
 	"github.com/assay-vision/assay/cluster"
 	"github.com/assay-vision/assay/cluster/routing"
@@ -71,9 +72,9 @@ func (n *Node) inspector() inspection.Inspector {
 	if n.members == nil {
 		return n.engine
 	}
-	router := routing.NewRouter(n.engine, n.members.Members, n.transport, n.log, n.reg)
-	n.onClose(router.Close)
-	return router
+	n.router = routing.NewRouter(n.engine, n.members.Members, n.transport, n.log, n.reg)
+	n.onClose(n.router.Close)
+	return n.router
 }
 
 // imageSource returns this node's images, or in a cluster those of all nodes.
@@ -207,4 +208,11 @@ func (o clusterView) Warnings() []string {
 		return nil
 	}
 	return o.n.members.Warnings()
+}
+
+func (o clusterView) Connect(node string) (grpc.ClientConnInterface, error) {
+	if o.n.peers == nil {
+		return nil, fmt.Errorf("node %s: %w: this node has no cluster", node, inspection.ErrNotFound)
+	}
+	return o.n.peers.Connect(node)
 }

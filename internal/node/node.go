@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/assay-vision/assay/cluster"
+	"github.com/assay-vision/assay/cluster/routing"
 	"github.com/assay-vision/assay/inference"
 	"github.com/assay-vision/assay/inference/imaging"
 	"github.com/assay-vision/assay/inference/ort"
@@ -72,6 +73,7 @@ type Node struct {
 	alarms       *alarm.Monitor
 	server       *server.Server
 	members      *cluster.Membership // nil: standalone
+	router       *routing.Router     // nil: standalone
 	outbox       *delivery.Outbox
 	containments *containment.Service
 	replays      *replay.Service
@@ -317,7 +319,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	n.containments = containment.New(n.store, n.log)
 	deps.Containments = n.containments
 	deps.Challenges = n.store
-	deps.Alarms = alarmView{n.alarms, n.store}
+	deps.Alarms = alarmView{n}
 	deps.Statistics = n.store
 	deps.Calendar = n.calendar
 	deps.Settings = plantSettings{n.settings, n}

@@ -105,7 +105,7 @@ func (n *Node) configureAlarms(ctx context.Context, v *settings.Values) error {
 	if err != nil {
 		return err
 	}
-	return n.alarms.Configure(ctx, rules, v.Alarms.ClearAfter)
+	return n.alarms.Configure(ctx, rules.Effective(), v.Alarms.ClearAfter)
 }
 
 func (n *Node) configureDelivery(ctx context.Context, v *settings.Values) error {

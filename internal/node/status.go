@@ -89,6 +89,9 @@ func (n *Node) Status(ctx context.Context) inspection.NodeStatus {
 	s.Warnings = append(s.Warnings, stopped...)
 	s.Notes = append(s.Notes, due...)
 	s.Frames, s.DeadlineMisses = n.frameCounts()
+	if n.router != nil {
+		s.JudgedBy = n.router.JudgedBy()
+	}
 	s.Ready = len(s.Reasons) == 0
 	return s
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 
 	"google.golang.org/grpc"
 
@@ -62,18 +61,9 @@ func withHandshakeDenials(config *tls.Config, errs *apierror.Reporter) *tls.Conf
 
 // withReason is the interceptor that gives the reason of a request to the audit entries that the call causes.
 func withReason(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-	r, ok := req.(interface{ GetReason() string })
-	if !ok {
-		return handle(ctx, req)
-	}
-	if size := len(r.GetReason()); size > inspection.MaxReason {
-		err := fmt.Errorf(
-			"%w: reason has %d bytes: write at most %d",
-			inspection.ErrInvalid,
-			size,
-			inspection.MaxReason,
-		)
+	ctx, err := api.WithReason(ctx, req)
+	if err != nil {
 		return nil, apierror.From(err).Status()
 	}
-	return handle(inspection.WithReason(ctx, r.GetReason()), req)
+	return handle(ctx, req)
 }

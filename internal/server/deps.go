@@ -36,6 +36,7 @@ type Cluster interface {
 	ingest.Cluster
 	api.Cluster
 	api.Directory
+	api.Peers
 }
 
 // Statistics keeps production statistics.

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/assay-vision/assay/inspection"
 )
 
@@ -440,4 +442,8 @@ func (m *fakeCluster) set(all ...inspection.MemberStatus) {
 
 func (*fakeParts) Repair(context.Context, inspection.Repair, ...string) ([]inspection.Part, error) {
 	return nil, inspection.ErrNotFound
+}
+
+func (*fakeCluster) Connect(string) (grpc.ClientConnInterface, error) {
+	return nil, inspection.ErrNotReady
 }

@@ -31,11 +31,13 @@ var rules = ruleTable{
 		"/assay.v1.StationService/ListHolders",
 		"GET /v1/alarms",
 		"GET /v1/alarms/events",
+		"/assay.v1.AlarmService/GetAlarmRules", "GET /v1/alarms/rules",
 	},
 	{access.Observe, scopeShared}: {
 		"/grpc.health.v1.Health/List",
 		"/assay.v1.NodeService/GetStatus", "/assay.v1.ClusterService/ListMembers",
-		"GET /v1/members",
+		"GET /v1/members", "GET /v1/status",
+		"/assay.v1.NodeService/ListNodes", "GET /v1/nodes",
 	},
 	{access.Observe, scopeNode}:         {"GET /metrics"},
 	{access.Authenticated, scopeShared}: {"GET /v1/me"},
@@ -79,7 +81,7 @@ var rules = ruleTable{
 		"/assay.v1.ContainmentService/ListContainmentItems", "GET /v1/containments/{id}/items",
 	},
 	{access.Read, scopeNode}: {
-		"/assay.v1.PartService/ListDeliveries", // a webhook carries the parts of all lines
+		"/assay.v1.PartService/ListDeliveries", "GET /v1/deliveries", // a webhook carries the parts of all lines
 		"/assay.v1.ReplayService/GetReplay", "GET /v1/replays/{id}",
 		"/assay.v1.ReplayService/ListReplays", "GET /v1/replays",
 		"/assay.v1.ReplayService/ListReplayImages", "GET /v1/replays/{id}/images",
@@ -110,6 +112,7 @@ var rules = ruleTable{
 		"/assay.v1.PartService/RecordPartDispositions", "POST /v1/parts/{id}/dispositions",
 		"PUT /v1/results/{id}/claim", "DELETE /v1/results/{id}/claim",
 		"POST /v1/bulk-decisions/{id}", "DELETE /v1/bulk-decisions/{id}",
+		"/assay.v1.AlarmService/AcknowledgeAlarms", "POST /v1/alarms/acknowledge",
 	},
 	{access.Manage, scopeLine}: {
 		"/assay.v1.ChallengeService/ResumeStation", "POST /v1/challenges/resume",
@@ -118,6 +121,7 @@ var rules = ruleTable{
 		"/assay.v1.ContainmentService/CreateContainment", "POST /v1/containments",
 		"/assay.v1.ContainmentService/ApplyContainment", "POST /v1/containments/{id}/apply",
 		"/assay.v1.ContainmentService/UndoContainment", "POST /v1/containments/{id}/undo",
+		"/assay.v1.AlarmService/ForgetCamera", "POST /v1/alarms/forget-camera",
 	},
 	{access.Repair, scopeLine}: {"/assay.v1.PartService/RecordRepair", "POST /v1/repairs"},
 	{access.Assign, scopeLine}: {
@@ -126,7 +130,7 @@ var rules = ruleTable{
 		"/assay.v1.JobService/SetJob", "PUT /v1/job",
 		"/assay.v1.StationService/Arm",
 	},
-	{access.Assign, scopeNode}: {"/assay.v1.PartService/Redeliver"},
+	{access.Assign, scopeNode}: {"/assay.v1.PartService/Redeliver", "POST /v1/deliveries/redeliver"},
 	{access.Manage, scopeNode}: {
 		"/assay.v1.ThresholdService/SaveThresholds",
 		"POST /v1/recipes/{name}/thresholds",
@@ -152,6 +156,7 @@ var rules = ruleTable{
 		"GET /v1/sample/{kind}/{number}",
 		"POST /v1/products/{name}/learn",
 		"POST /v1/products/{name}/activate",
+		"/assay.v1.AlarmService/SetAlarmRules", "POST /v1/alarms/rules",
 		"/assay.v1.ModelService/ProfileModel",
 		"/assay.v1.ModelService/PushModel", "PUT /v1/models/{name}/versions/{version}",
 		"POST /v1/models/{name}/import",
@@ -203,12 +208,12 @@ var rules = ruleTable{
 		"GET /debug/pprof/trace",
 	},
 	{access.Administer, scopeNode}: {
-		"/assay.v1.AccessService/CreateKey",
-		"/assay.v1.AccessService/ListKeys",
-		"/assay.v1.AccessService/RevokeKey",
-		"/assay.v1.AccessService/CreateAccount",
-		"/assay.v1.AccessService/ListAccounts",
-		"/assay.v1.AccessService/RemoveAccount",
+		"/assay.v1.AccessService/CreateKey", "POST /v1/keys",
+		"/assay.v1.AccessService/ListKeys", "GET /v1/keys",
+		"/assay.v1.AccessService/RevokeKey", "POST /v1/keys/revoke",
+		"/assay.v1.AccessService/CreateAccount", "POST /v1/accounts",
+		"/assay.v1.AccessService/ListAccounts", "GET /v1/accounts",
+		"/assay.v1.AccessService/RemoveAccount", "POST /v1/accounts/remove",
 		"/assay.v1.AccessService/Invite",
 		"/assay.v1.ClusterService/Forget",
 		"/assay.v1.PartService/ReleaseParts",

@@ -1,7 +1,6 @@
 package server_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -20,11 +19,10 @@ func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
 			about := func(subject string) bool { return strings.Contains(strings.ToLower(call), subject) }
 			if !role.Grants(right) || right == access.Audit || about("replay") || // a report covers all lines
 				about("checkdraft") || about("drafts/{id}/check") ||
-				right == access.Manage && !about("agents") && !about("containment") && !about("challenge") ||
-				slices.Contains(
-					[]string{"/assay.v1.PartService/Redeliver", "/assay.v1.PartService/ListDeliveries", "GET /metrics"},
-					call,
-				) {
+				right == access.Manage && !about("agents") && !about("containment") && !about("challenge") &&
+					!about("forget") ||
+				about("deliver") ||
+				call == "GET /metrics" {
 				want = codes.PermissionDenied
 			}
 			if got := secure.probe(t, call, key); got != want {

@@ -242,6 +242,12 @@ func (w *wiring) recordServices() []service {
 
 // adminServices monitor and administer the node.
 func (w *wiring) adminServices(load api.CameraLoad) []service {
+	members := &api.ClusterService{
+		Cluster: w.deps.Cluster,
+		Leases:  w.deps.Leases,
+		Errors:  w.errs,
+		Audit:   w.deps.Audit,
+	}
 	all := []service{
 		&api.HealthService{
 			Readiness:    w.readiness,
@@ -258,14 +264,12 @@ func (w *wiring) adminServices(load api.CameraLoad) []service {
 			Load:      load,
 			Stations:  w.deps.Stations.Stations,
 			Alarms:    w.deps.Alarms,
+			Members:   members,
+			Peers:     w.deps.Cluster,
+			Errors:    w.errs,
 		},
 		&api.AlarmService{Alarms: w.deps.Alarms, Errors: w.errs},
-		&api.ClusterService{
-			Cluster: w.deps.Cluster,
-			Leases:  w.deps.Leases,
-			Errors:  w.errs,
-			Audit:   w.deps.Audit,
-		},
+		members,
 		&api.AccessService{
 			Credentials: w.deps.Access,
 			Node:        w.cfg.Node,

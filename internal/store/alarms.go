@@ -14,8 +14,8 @@ import (
 // hardly any brings an alarm.
 const alarmReadPause = 100 * time.Millisecond
 
-// alarmColumns reads one of the two events of a row of alarms, given the expressions that differ between them.
-func alarmColumns(clearedAt, event string) func(*inspection.Alarm) []column {
+// alarmColumns reads a row of alarms as of one moment, given the expressions that differ between moments.
+func alarmColumns(clearedAt, event, acknowledgedBy, acknowledgedAt string) func(*inspection.Alarm) []column {
 	return func(a *inspection.Alarm) []column {
 		return []column{
 			{"id", &a.ID},
@@ -28,13 +28,19 @@ func alarmColumns(clearedAt, event string) func(*inspection.Alarm) []column {
 			{"raised_at", timeColumn{&a.RaisedAt}},
 			{clearedAt, timeColumn{&a.ClearedAt}},
 			{event + " AS event", &a.Event},
+			{acknowledgedBy, &a.AcknowledgedBy},
+			{acknowledgedAt, timeColumn{&a.AcknowledgedAt}},
 		}
 	}
 }
 
+const noAlarmTime = "CAST(NULL AS BIGINT)"
+
+// An event never changes, because a consumer may get it twice. So the first has no acknowledgement.
 var (
-	raisedColumns  = alarmColumns("CAST(NULL AS BIGINT)", "raised")
-	clearedColumns = alarmColumns("cleared_at", "cleared")
+	raisedColumns  = alarmColumns(noAlarmTime, "raised", "CAST('' AS TEXT)", noAlarmTime)
+	activeColumns  = alarmColumns(noAlarmTime, "raised", "acknowledged_by", "acknowledged_at")
+	clearedColumns = alarmColumns("cleared_at", "cleared", "acknowledged_by", "acknowledged_at")
 )
 
 // readAlarmEvents returns the first events, in an order, whose revision compares with a cursor by operator.
@@ -90,6 +96,7 @@ func (t *tx) recordAlarms(events []inspection.Alarm) error {
 				{"raised_at", micros(a.RaisedAt)},
 				{"raised", int64(event)},
 				{"cleared", 0},
+				{"acknowledged_by", ""},
 			})
 		} else {
 			cleared := []column{{"cleared", int64(event)}, {"cleared_at", micros(a.ClearedAt)}}
@@ -99,6 +106,71 @@ func (t *tx) recordAlarms(events []inspection.Alarm) error {
 			return err
 		}
 	}
+	return nil
+}
+
+// AcknowledgeAlarms records that a person has seen alarms, and returns those of them that are active. An earlier
+// acknowledgement stays.
+func (s *Store) AcknowledgeAlarms(ctx context.Context, ids []string, by string) (active []inspection.Alarm, err error) {
+	err = s.w.transact(ctx, func(t *tx) (err error) {
+		from := "alarms WHERE " + t.dialect().inStrings("id", "$1") + " AND cleared = 0 ORDER BY event"
+		if active, err = selectRows(activeColumns, from, jsonList(ids)).all(t.ctx, t); err != nil {
+			return err
+		}
+		var entries []inspection.AuditEntry
+		for i := range active {
+			a := &active[i]
+			if a.AcknowledgedBy != "" {
+				continue
+			}
+			a.AcknowledgedBy = storableText(by)
+			a.AcknowledgedAt = t.w.wall().UTC().Truncate(time.Microsecond)
+			set := []column{{"acknowledged_by", a.AcknowledgedBy}, {"acknowledged_at", micros(a.AcknowledgedAt)}}
+			if err := t.update("alarms", set, column{"id", a.ID}); err != nil {
+				return err
+			}
+			entries = append(entries, inspection.AuditEntry{
+				Action:  "alarm.acknowledge",
+				Actor:   inspection.Actor{Name: by},
+				Subject: a.Label(),
+				Detail:  a.Message,
+			})
+		}
+		return t.audit(entries...)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("store: acknowledge alarms: %w", err)
+	}
+	return active, nil
+}
+
+// ForgetCamera clears the alarm of a camera that is away. ErrNotFound if it has none.
+func (s *Store) ForgetCamera(ctx context.Context, name inspection.CameraName, by string) error {
+	err := s.w.transact(ctx, func(t *tx) error {
+		const from = "alarms WHERE cleared = 0 AND kind = $1 AND line = $2 AND station = $3 AND subject = $4"
+		kind := string(inspection.AlarmCameraAway)
+		a, err := selectRows(activeColumns, from, kind, name.Line, name.Station, name.Camera).first(t.ctx, t)
+		if err != nil {
+			return err
+		}
+		if a.ID == "" {
+			return fmt.Errorf("%w: no alarm says that it is away: 'assay alarms' lists them", inspection.ErrNotFound)
+		}
+		a.ClearedAt = t.w.wall()
+		if err := t.recordAlarms([]inspection.Alarm{a}); err != nil {
+			return err
+		}
+		return t.audit(inspection.AuditEntry{
+			Action:  "alarm.forget_camera",
+			Actor:   inspection.Actor{Name: by},
+			Subject: name.String(),
+			Detail:  "the camera was removed for good, and its alarm is cleared",
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("forget camera %s: %w", name, err)
+	}
+	s.changes.Notify()
 	return nil
 }
 

@@ -41,7 +41,7 @@ func (s *Store) AlarmState(
 		}
 
 		from := q.dialect().indexed("alarms", "alarms_cleared") + " WHERE cleared = 0 ORDER BY event"
-		active, err = selectRows(raisedColumns, from).all(ctx, q)
+		active, err = selectRows(activeColumns, from).all(ctx, q)
 		return err
 	})
 	if err != nil {

@@ -884,6 +884,198 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/alarms/acknowledge": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Acknowledge alarms
+         * @description Records who has seen active alarms, and when. It clears none. The call may be repeated.
+         */
+        post: operations["acknowledgeAlarms"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/alarms/forget-camera": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Forget camera
+         * @description States that a camera which is away was removed for good, and so clears its alarm.
+         */
+        post: operations["forgetCamera"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/alarms/rules": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get alarm rules
+         * @description Returns the alarm rules of the plant's settings, and the defaults.
+         */
+        get: operations["getAlarmRules"];
+        put?: never;
+        /**
+         * Set alarm rules
+         * @description Replaces the alarm rules on all nodes. Status 412: base is not the active revision.
+         */
+        post: operations["setAlarmRules"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/deliveries": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List deliveries
+         * @description Returns each consumer with its backlog and its last error.
+         */
+        get: operations["listDeliveries"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/deliveries/redeliver": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Redeliver
+         * @description Sends the parts from a time on to one consumer again.
+         */
+        post: operations["redeliver"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/accounts": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List accounts
+         * @description Returns all accounts by name.
+         */
+        get: operations["listAccounts"];
+        put?: never;
+        /**
+         * Create account
+         * @description Creates an account.
+         */
+        post: operations["createAccount"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/accounts/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Remove account
+         * @description Removes an account, and ends its sessions. Status 409: it is the caller's own, and the last one of an admin.
+         */
+        post: operations["removeAccount"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/keys": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List keys
+         * @description Returns all keys by name, also revoked ones, without their secrets.
+         */
+        get: operations["listKeys"];
+        put?: never;
+        /**
+         * Create key
+         * @description Creates a key, and returns it with its credential file. Neither can be read again.
+         */
+        post: operations["createKey"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/keys/revoke": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Revoke key
+         * @description Revokes a key, and ends its calls. Status 409: it is the caller's own, and the last credential of an admin.
+         */
+        post: operations["revokeKey"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/audit": {
         parameters: {
             query?: never;
@@ -2016,10 +2208,72 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/status": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get status
+         * @description Returns what `assay status` shows of this node.
+         */
+        get: operations["getStatus"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/nodes": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List nodes
+         * @description Returns all nodes, each with its load, devices and disk, and who judged its frames.
+         */
+        get: operations["listNodes"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
 }
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
+        /** @description Account is a user of the review page. */
+        Account: {
+            name: string;
+            /** @description monitor, viewer, reviewer, engineer or admin. */
+            role: string;
+            /** @description The lines that the account is limited to. Empty: all. */
+            lines: string[];
+            /** Format: date-time */
+            created: string | null;
+            /** @description Who created it. */
+            by: string;
+        };
+        AcknowledgeAlarmsRequest: {
+            /** @description 1 to 200 ids. An alarm that concerns all stations needs a credential for all lines. */
+            ids?: string[];
+            /** @description The person's name, if the caller has no credential with a name. */
+            by?: string;
+        };
+        AcknowledgeAlarmsResponse: {
+            /** @description Those of the alarms that are active, each with its acknowledgement. An id that is missing here was cleared, or is unknown. */
+            alarms: components["schemas"]["Alarm"][];
+        };
         /**
          * @example {
          *       "version": "1",
@@ -2188,7 +2442,7 @@ export interface components {
         Alarm: {
             /** @description A UUID, the same in both events. */
             id: string;
-            /** @description consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue or challenge_failed. Later versions may add kinds. */
+            /** @description consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing, challenge_overdue, challenge_failed or camera_away. Later versions may add kinds. */
             kind: string;
             state: components["schemas"]["AlarmState"];
             /** @description Both are empty for disk_space and consumer_failing, which concern all stations. */
@@ -2215,6 +2469,45 @@ export interface components {
              * @example 17
              */
             event: string;
+            /** @description Who acknowledged it, and when. Empty: nobody. They are also empty in the event that raised it. */
+            acknowledgedBy: string;
+            /** Format: date-time */
+            acknowledgedAt: string | null;
+        };
+        /** @description Turns one kind of alarm on or off. A limit of 0 takes its default. A kind refuses the limits that it does not use. */
+        AlarmRule: {
+            /** @description As in Alarm, but none of a challenge. */
+            kind: string;
+            /** @description Empty: all. The most specific rule of a kind applies. */
+            line: string;
+            station: string;
+            /** @description No alarm of this kind is raised there. */
+            disabled: boolean;
+            /**
+             * Format: int32
+             * @description The parts or frames that raise the alarm.
+             */
+            count: number;
+            /**
+             * Format: int32
+             * @description The size of the sliding window in which they are counted.
+             */
+            of: number;
+            /**
+             * Format: double
+             * @description How far apart two defects at the same place may be.
+             */
+            radiusPx: number;
+            /**
+             * @description How long the condition must last. The settings call it "for".
+             * @example 1.5s
+             */
+            duration: string | null;
+            /**
+             * Format: double
+             * @description Until the disk is full.
+             */
+            days: number;
         };
         /**
          * @description Whether an alarm is active.
@@ -2827,6 +3120,15 @@ export interface components {
              */
             max: number;
         };
+        CreateAccountRequest: {
+            /** @description Only name, role and lines are read. */
+            account?: components["schemas"]["Account"];
+            /** @description 8 characters or more, up to 1000 bytes. */
+            password?: string;
+            /** @description Why, for the audit log. Optional. */
+            reason?: string;
+        };
+        CreateAccountResponse: Record<string, never>;
         /** @description Give either replay_ids or scope. */
         CreateContainmentRequest: {
             /** @description Replays of one time range or lot, each of another recipe. They may still be running. */
@@ -2843,6 +3145,26 @@ export interface components {
             name: string;
             /** @description At least 8 characters. */
             password: string;
+        };
+        CreateKeyRequest: {
+            /** @description Only name, role, lines, station, camera and expires are read. */
+            key?: components["schemas"]["Key"];
+            /** @description Why, for the audit log. Optional. */
+            reason?: string;
+        };
+        CreateKeyResponse: {
+            /** @description The key itself: 256 random bits after "assay_". */
+            key: string;
+            /** @description The gRPC addresses as host:port, in order of preference: this node's, then those of all other nodes. */
+            addresses: string[];
+            /** @description The HTTP addresses, likewise. */
+            http: string[];
+            /** @description Certificates to trust, as PEM. Empty: these addresses are loopback, and need neither TLS nor key. */
+            ca: string;
+            /** @description The gRPC addresses are loopback and do not use TLS. */
+            plaintext: boolean;
+            /** @description Secret: all of the above as the text of a credential file, for `assay --as FILE`. */
+            credentialFile: string;
         };
         /** @description A multipart form. */
         CreateProductForm: {
@@ -2949,6 +3271,29 @@ export interface components {
         DeleteTestSetResponse: {
             /** Format: int32 */
             removed: number;
+        };
+        /** @description A consumer of the node's configuration. */
+        Delivery: {
+            name: string;
+            /** @description Scheme, host and port only: path and query may be secret. For a folder, "file:" and its path. */
+            url: string;
+            /**
+             * Format: int32
+             * @description Parts not yet delivered, including those that its filter will exclude.
+             */
+            backlog: number;
+            /**
+             * Format: date-time
+             * @description Absent while deliveries succeed.
+             */
+            failingSince: string | null;
+            lastError: string;
+            /**
+             * Format: int32
+             * @description How many parts the consumer refused and are being retried, and the latest of them.
+             */
+            refused: number;
+            latestRefused: components["schemas"]["RefusedPart"][];
         };
         /** @description A processor or a graphics card of a node, as one execution provider sees it. */
         Device: {
@@ -3148,6 +3493,16 @@ export interface components {
             /** @description The plant has never had an account or an admin, so the node's one-time link is valid. */
             needed: boolean;
         };
+        ForgetCameraRequest: {
+            line?: string;
+            station?: string;
+            camera?: string;
+            /** @description The person's name, if the caller has no credential with a name. */
+            by?: string;
+            /** @description Why, for the audit log. Optional. */
+            reason?: string;
+        };
+        ForgetCameraResponse: Record<string, never>;
         /** @description A camera that is connected to an agent's computer, and that the agent does not run. */
         FoundDevice: {
             /** @description genicam or uvc. */
@@ -3200,6 +3555,22 @@ export interface components {
              * @example 17
              */
             seq: string;
+        };
+        GetAlarmRulesResponse: {
+            /** @description A credential for some lines gets no rule of another line. */
+            rules: components["schemas"]["AlarmRule"][];
+            /**
+             * @description How long the trouble must be over before its alarm is cleared.
+             * @example 1.5s
+             */
+            clearAfter: string | null;
+            /**
+             * Format: int32
+             * @description Of the section.
+             */
+            revision: number;
+            /** @description For each kind, what applies where no rule does, with its default limits. */
+            defaults: components["schemas"]["AlarmRule"][];
         };
         GetAuditEntryResponse: {
             entry: components["schemas"]["AuditEntry"] | null;
@@ -3277,6 +3648,49 @@ export interface components {
         };
         GetSettingsResponse: {
             sections: components["schemas"]["SettingsSection"][];
+        };
+        GetStatusResponse: {
+            node: string;
+            version: string;
+            /** @example 1.5s */
+            uptime: string | null;
+            /** @description Accepted frames are judged and recorded: every recipe ready, disk fine. */
+            ready: boolean;
+            /** @description Deviations from the configuration, each with its remedy. */
+            warnings: string[];
+            /** @description Worth knowing, but normal, such as a file that holds an earlier revision. */
+            notes: string[];
+            storage: components["schemas"]["Storage"] | null;
+            /** @description Since start, by outcome: pass, fail, review, undetermined. */
+            frames: {
+                [key: string]: string;
+            };
+            /** @example 17 */
+            deadlineMisses: string;
+            /** @description The frames of this node's cameras since start, by the node that judged them. Empty without a cluster. */
+            judgedBy: {
+                [key: string]: string;
+            };
+            /** Format: int64 */
+            streams: number;
+            /** Format: int64 */
+            inFlight: number;
+            /** @description The active alarms, the oldest first. */
+            alarms: components["schemas"]["Alarm"][];
+            /** @description Boards that block a line. */
+            waiting: components["schemas"]["WaitingBoard"][];
+            /** @description Libraries that the node runs on: onnxruntime, opencv, turbojpeg, sqlite. */
+            libraries: {
+                [key: string]: string;
+            };
+            /** @description Why it is not ready; empty when it is. */
+            reasons: string[];
+            /** @description The stations that are in use, by line and name. They do not affect ready. */
+            stations: components["schemas"]["StationStatus"][];
+            /** @description The armed stations of a cluster, by line and name. */
+            holders: components["schemas"]["StationHolder"][];
+            /** @description The CPU and each device that models.providers selects. They do not affect ready. */
+            devices: components["schemas"]["Device"][];
         };
         GetTestSetResponse: {
             set: components["schemas"]["TestSet"] | null;
@@ -3488,6 +3902,29 @@ export interface components {
             /** @description The frame passed, and is in the random sample that operators review. The part is not held. */
             spotCheck: boolean;
         };
+        /** @description Key describes the holder and scope of an API key. */
+        Key: {
+            name: string;
+            /** @description infer, camera, monitor, viewer, mes, reviewer, engineer or admin. */
+            role: string;
+            /** @description The lines that the key is limited to. Empty: all. */
+            lines: string[];
+            /** @description The station and camera names that the holder must use. Empty: any. */
+            station: string;
+            camera: string;
+            /** Format: date-time */
+            created: string | null;
+            /**
+             * Format: date-time
+             * @description Unset: valid until revoked.
+             */
+            expires: string | null;
+            revoked: boolean;
+            /** @description Who created or revoked it last, and when. */
+            by: string;
+            /** Format: date-time */
+            at: string | null;
+        };
         LearnRequest: {
             /** @description The requester's name. With a credential, its name is recorded instead. */
             by?: string;
@@ -3588,6 +4025,9 @@ export interface components {
             passed: components["schemas"]["ReviewedFrames"];
             rates: components["schemas"]["ErrorRates"];
         };
+        ListAccountsResponse: {
+            accounts: components["schemas"]["Account"][];
+        };
         ListActivationsResponse: {
             activations: components["schemas"]["Activation"][];
             /** @description Empty on the last page. */
@@ -3630,6 +4070,9 @@ export interface components {
             /** @description Empty at the end. */
             nextPageToken: string;
         };
+        ListDeliveriesResponse: {
+            deliveries: components["schemas"]["Delivery"][];
+        };
         ListDevicesResponse: {
             devices: components["schemas"]["FoundDevice"][];
             /** @description Why the list may be incomplete. */
@@ -3641,6 +4084,9 @@ export interface components {
             /** @description Empty on the last page. */
             nextPageToken: string;
         };
+        ListKeysResponse: {
+            keys: components["schemas"]["Key"][];
+        };
         ListMembersResponse: {
             members: components["schemas"]["Member"][];
             /** @description Membership problems, each with its remedy, such as an unreachable address in cluster.join or a duplicate name. */
@@ -3648,6 +4094,11 @@ export interface components {
         };
         ListModelsResponse: {
             models: components["schemas"]["Model"][];
+        };
+        ListNodesResponse: {
+            nodes: components["schemas"]["NodeReport"][];
+            /** @description As in ListMembersResponse. */
+            warnings: string[];
         };
         ListPartsResponse: {
             parts: components["schemas"]["Part"][];
@@ -3858,6 +4309,16 @@ export interface components {
              * @example 17
              */
             revision?: string;
+        };
+        /** @description What is known of one node of the cluster. */
+        NodeReport: {
+            name: string;
+            /** @description Its addresses and load. Absent: it does not run, or cannot be reached. */
+            member: components["schemas"]["Member"] | null;
+            /** @description Without notes, alarms, waiting boards, stations and holders. Absent: it has not answered. */
+            status: components["schemas"]["GetStatusResponse"] | null;
+            /** @description Why a member has not answered. */
+            error: string;
         };
         /** @description One reason why the gate refuses a draft. */
         Objection: {
@@ -4253,6 +4714,23 @@ export interface components {
             /** @description The run that decides at each station concerned. */
             parts: components["schemas"]["Part"][];
         };
+        RedeliverRequest: {
+            name?: string;
+            /**
+             * Format: date-time
+             * @description Parts that had a frame at this time or later.
+             */
+            from?: string;
+        };
+        RedeliverResponse: Record<string, never>;
+        RefusedPart: {
+            id: string;
+            /** @example 17 */
+            revision: string;
+            error: string;
+            /** Format: date-time */
+            at: string | null;
+        };
         /** @description A polygon in pixels of the original frame, or of the template if the recipe aligns. */
         Region: {
             name: string;
@@ -4322,6 +4800,12 @@ export interface components {
             /** @description Whoever releases a draft must not be its author. */
             otherApprover: boolean;
         };
+        RemoveAccountRequest: {
+            name?: string;
+            /** @description Why, for the audit log. Optional. */
+            reason?: string;
+        };
+        RemoveAccountResponse: Record<string, never>;
         RemoveModelResponse: Record<string, never>;
         RemoveTestItemsRequest: {
             /** @description The ids of the items. */
@@ -4667,6 +5151,12 @@ export interface components {
             time: string | null;
             reason: string;
         };
+        RevokeKeyRequest: {
+            name?: string;
+            /** @description Why, for the audit log. Optional. */
+            reason?: string;
+        };
+        RevokeKeyResponse: Record<string, never>;
         /**
          * @description Why a judgement was made. Every role but ROLE_REJUDGE counts for the effective verdict.
          * @enum {string}
@@ -4831,6 +5321,31 @@ export interface components {
             /** Format: int32 */
             heatmapWidth: number;
         };
+        SetAlarmRulesRequest: {
+            /** @description All rules. */
+            rules?: components["schemas"]["AlarmRule"][];
+            /**
+             * @description Absent: no delay.
+             * @example 1.5s
+             */
+            clearAfter?: string;
+            /**
+             * Format: int32
+             * @description The revision that the author started from.
+             */
+            base?: number;
+            /** @description Required. */
+            reason?: string;
+            /** @description The author, if the caller has no credential with a name. */
+            by?: string;
+        };
+        SetAlarmRulesResponse: {
+            /**
+             * Format: int32
+             * @description The active revision of the section.
+             */
+            revision: number;
+        };
         /**
          * @example {
          *       "lot": "LOT-8",
@@ -4929,6 +5444,33 @@ export interface components {
         StartReplayResponse: {
             /** @description By recipe name. */
             replays: components["schemas"]["Replay"][];
+        };
+        /** @description The node that matches images to the requests of an armed station, as the answering node knows it. */
+        StationHolder: {
+            line: string;
+            station: string;
+            /** @description Empty: there is none. A node takes the station when a camera or a controller reaches it. */
+            node: string;
+            /** @description host:port of its gRPC port. Empty: it is the answering node, is not in the cluster, or has lost its lease. */
+            address: string;
+            /**
+             * @description Grows with each change of the holder.
+             * @example 17
+             */
+            term: string;
+            /** @description The answering node is the holder, and its lease proves that no other has taken over. */
+            confirmed: boolean;
+        };
+        /** @description A station's ready flag, as the PLC and MQTT get it from this node. */
+        StationStatus: {
+            line: string;
+            station: string;
+            /** @description A good part that comes now can pass. */
+            ready: boolean;
+            /** @description Why it is not ready: CAMERA, RECIPE or NODE. Empty while it is ready. */
+            cause: string;
+            /** @description The same for a person, with the remedy. */
+            reason: string;
         };
         /** @description A share is from 0 to 1, or null where it has no denominator. */
         StatsFigures: {
@@ -5029,6 +5571,34 @@ export interface components {
             cause: string;
             /** @description The cause for a person, with the remedy. */
             reason: string;
+        };
+        /** @description The data directory. */
+        Storage: {
+            directory: string;
+            /** @example 17 */
+            freeBytes: string;
+            /** @example 17 */
+            usedBytes: string;
+            /**
+             * @description The bytes that images may take.
+             * @example 17
+             */
+            imageBudgetBytes: string;
+            /** @example 17 */
+            imageBytes: string;
+            /** @description By image state: pending, kept, shed, lost. */
+            images: {
+                [key: string]: string;
+            };
+            /** @example 17 */
+            results: string;
+            /**
+             * Format: double
+             * @description Days until the budget is used at the rate of the last day; absent when that cannot be estimated yet.
+             */
+            daysLeft?: number;
+            /** @description Nothing can be recorded now. */
+            full: boolean;
         };
         /** @description The parts that a station received in a time. */
         SuspectRange: {
@@ -5393,6 +5963,18 @@ export interface components {
             /** Format: int32 */
             nanos?: number;
         };
+        /** @description A board that blocks the line. */
+        WaitingBoard: {
+            line: string;
+            station: string;
+            serial: string;
+            /** @description NO_IMAGE, REVIEW, INTERLOCK, NO_ANSWER, WRONG_SIDE, GOOD_ONLY, FAILED_ONLY or TRANSPORT; see docs/hermes.md. */
+            reason: string;
+            /** @description The reason and its remedy, in English. */
+            detail: string;
+            /** @example 1.5s */
+            waited: string | null;
+        };
         WatchPartsResponse: {
             /** @description In the order of their changes. */
             parts: components["schemas"]["Part"][];
@@ -5489,6 +6071,9 @@ export interface components {
     headers: never;
     pathItems: never;
 }
+export type Account = components['schemas']['Account'];
+export type AcknowledgeAlarmsRequest = components['schemas']['AcknowledgeAlarmsRequest'];
+export type AcknowledgeAlarmsResponse = components['schemas']['AcknowledgeAlarmsResponse'];
 export type ActivateModelRequest = components['schemas']['ActivateModelRequest'];
 export type ActivateModelResponse = components['schemas']['ActivateModelResponse'];
 export type ActivateProposalRequest = components['schemas']['ActivateProposalRequest'];
@@ -5502,6 +6087,7 @@ export type AddTestResultsResponse = components['schemas']['AddTestResultsRespon
 export type Agent = components['schemas']['Agent'];
 export type AgentCamera = components['schemas']['AgentCamera'];
 export type Alarm = components['schemas']['Alarm'];
+export type AlarmRule = components['schemas']['AlarmRule'];
 export type AlarmState = components['schemas']['AlarmState'];
 export type Announcement = components['schemas']['Announcement'];
 export type AnswerTimes = components['schemas']['AnswerTimes'];
@@ -5549,14 +6135,19 @@ export type ContainmentState = components['schemas']['ContainmentState'];
 export type ContainmentStep = components['schemas']['ContainmentStep'];
 export type ControlLimits = components['schemas']['ControlLimits'];
 export type CountRange = components['schemas']['CountRange'];
+export type CreateAccountRequest = components['schemas']['CreateAccountRequest'];
+export type CreateAccountResponse = components['schemas']['CreateAccountResponse'];
 export type CreateContainmentRequest = components['schemas']['CreateContainmentRequest'];
 export type CreateFirstAdminRequest = components['schemas']['CreateFirstAdminRequest'];
+export type CreateKeyRequest = components['schemas']['CreateKeyRequest'];
+export type CreateKeyResponse = components['schemas']['CreateKeyResponse'];
 export type CreateProductForm = components['schemas']['CreateProductForm'];
 export type CreateProductResponse = components['schemas']['CreateProductResponse'];
 export type Defect = components['schemas']['Defect'];
 export type DefectCounts = components['schemas']['DefectCounts'];
 export type DeleteTestSetRequest = components['schemas']['DeleteTestSetRequest'];
 export type DeleteTestSetResponse = components['schemas']['DeleteTestSetResponse'];
+export type Delivery = components['schemas']['Delivery'];
 export type Device = components['schemas']['Device'];
 export type DeviceState = components['schemas']['DeviceState'];
 export type DiscardDraftRequest = components['schemas']['DiscardDraftRequest'];
@@ -5573,10 +6164,13 @@ export type Error = components['schemas']['Error'];
 export type ErrorRates = components['schemas']['ErrorRates'];
 export type FindingKind = components['schemas']['FindingKind'];
 export type FirstAdmin = components['schemas']['FirstAdmin'];
+export type ForgetCameraRequest = components['schemas']['ForgetCameraRequest'];
+export type ForgetCameraResponse = components['schemas']['ForgetCameraResponse'];
 export type FoundDevice = components['schemas']['FoundDevice'];
 export type FrameCounts = components['schemas']['FrameCounts'];
 export type FrameInfo = components['schemas']['FrameInfo'];
 export type FrameKey = components['schemas']['FrameKey'];
+export type GetAlarmRulesResponse = components['schemas']['GetAlarmRulesResponse'];
 export type GetAuditEntryResponse = components['schemas']['GetAuditEntryResponse'];
 export type GetDraftResponse = components['schemas']['GetDraftResponse'];
 export type GetJobResponse = components['schemas']['GetJobResponse'];
@@ -5587,6 +6181,7 @@ export type GetReplayResponse = components['schemas']['GetReplayResponse'];
 export type GetResultResponse = components['schemas']['GetResultResponse'];
 export type GetScoresResponse = components['schemas']['GetScoresResponse'];
 export type GetSettingsResponse = components['schemas']['GetSettingsResponse'];
+export type GetStatusResponse = components['schemas']['GetStatusResponse'];
 export type GetTestSetResponse = components['schemas']['GetTestSetResponse'];
 export type GoodImageResponse = components['schemas']['GoodImageResponse'];
 export type Heatmap = components['schemas']['Heatmap'];
@@ -5601,11 +6196,13 @@ export type ImportModelForm = components['schemas']['ImportModelForm'];
 export type ImportModelResponse = components['schemas']['ImportModelResponse'];
 export type JobOrder = components['schemas']['JobOrder'];
 export type Judgement = components['schemas']['Judgement'];
+export type Key = components['schemas']['Key'];
 export type LearnRequest = components['schemas']['LearnRequest'];
 export type LearnResponse = components['schemas']['LearnResponse'];
 export type LearningOutcome = components['schemas']['LearningOutcome'];
 export type LearningReport = components['schemas']['LearningReport'];
 export type LineRates = components['schemas']['LineRates'];
+export type ListAccountsResponse = components['schemas']['ListAccountsResponse'];
 export type ListActivationsResponse = components['schemas']['ListActivationsResponse'];
 export type ListAgentsResponse = components['schemas']['ListAgentsResponse'];
 export type ListAlarmEventsResponse = components['schemas']['ListAlarmEventsResponse'];
@@ -5615,10 +6212,13 @@ export type ListChallengeEventsResponse = components['schemas']['ListChallengeEv
 export type ListChallengesResponse = components['schemas']['ListChallengesResponse'];
 export type ListContainmentItemsResponse = components['schemas']['ListContainmentItemsResponse'];
 export type ListContainmentsResponse = components['schemas']['ListContainmentsResponse'];
+export type ListDeliveriesResponse = components['schemas']['ListDeliveriesResponse'];
 export type ListDevicesResponse = components['schemas']['ListDevicesResponse'];
 export type ListDraftsResponse = components['schemas']['ListDraftsResponse'];
+export type ListKeysResponse = components['schemas']['ListKeysResponse'];
 export type ListMembersResponse = components['schemas']['ListMembersResponse'];
 export type ListModelsResponse = components['schemas']['ListModelsResponse'];
+export type ListNodesResponse = components['schemas']['ListNodesResponse'];
 export type ListPartsResponse = components['schemas']['ListPartsResponse'];
 export type ListProductsResponse = components['schemas']['ListProductsResponse'];
 export type ListRecipeRevisionsResponse = components['schemas']['ListRecipeRevisionsResponse'];
@@ -5639,6 +6239,7 @@ export type ModelRef = components['schemas']['ModelRef'];
 export type ModelState = components['schemas']['ModelState'];
 export type NewCamera = components['schemas']['NewCamera'];
 export type NewDisposition = components['schemas']['NewDisposition'];
+export type NodeReport = components['schemas']['NodeReport'];
 export type Objection = components['schemas']['Objection'];
 export type ObjectionCause = components['schemas']['ObjectionCause'];
 export type Part = components['schemas']['Part'];
@@ -5661,6 +6262,9 @@ export type RecordPartDispositionsRequest = components['schemas']['RecordPartDis
 export type RecordPartDispositionsResponse = components['schemas']['RecordPartDispositionsResponse'];
 export type RecordRepairRequest = components['schemas']['RecordRepairRequest'];
 export type RecordRepairResponse = components['schemas']['RecordRepairResponse'];
+export type RedeliverRequest = components['schemas']['RedeliverRequest'];
+export type RedeliverResponse = components['schemas']['RedeliverResponse'];
+export type RefusedPart = components['schemas']['RefusedPart'];
 export type Region = components['schemas']['Region'];
 export type RegionResult = components['schemas']['RegionResult'];
 export type ReleaseClaimResponse = components['schemas']['ReleaseClaimResponse'];
@@ -5669,6 +6273,8 @@ export type ReleaseDraftResponse = components['schemas']['ReleaseDraftResponse']
 export type ReleasePartsRequest = components['schemas']['ReleasePartsRequest'];
 export type ReleasePartsResponse = components['schemas']['ReleasePartsResponse'];
 export type ReleaseRule = components['schemas']['ReleaseRule'];
+export type RemoveAccountRequest = components['schemas']['RemoveAccountRequest'];
+export type RemoveAccountResponse = components['schemas']['RemoveAccountResponse'];
 export type RemoveModelResponse = components['schemas']['RemoveModelResponse'];
 export type RemoveTestItemsRequest = components['schemas']['RemoveTestItemsRequest'];
 export type RemoveTestItemsResponse = components['schemas']['RemoveTestItemsResponse'];
@@ -5692,6 +6298,8 @@ export type RetireRecipeRequest = components['schemas']['RetireRecipeRequest'];
 export type RetireRecipeResponse = components['schemas']['RetireRecipeResponse'];
 export type ReviewedFrames = components['schemas']['ReviewedFrames'];
 export type Revision = components['schemas']['Revision'];
+export type RevokeKeyRequest = components['schemas']['RevokeKeyRequest'];
+export type RevokeKeyResponse = components['schemas']['RevokeKeyResponse'];
 export type Role = components['schemas']['Role'];
 export type RollbackModelRequest = components['schemas']['RollbackModelRequest'];
 export type RollbackModelResponse = components['schemas']['RollbackModelResponse'];
@@ -5706,6 +6314,8 @@ export type SaveThresholdsRequest = components['schemas']['SaveThresholdsRequest
 export type SaveThresholdsResponse = components['schemas']['SaveThresholdsResponse'];
 export type ScoredPart = components['schemas']['ScoredPart'];
 export type ScreenedImage = components['schemas']['ScreenedImage'];
+export type SetAlarmRulesRequest = components['schemas']['SetAlarmRulesRequest'];
+export type SetAlarmRulesResponse = components['schemas']['SetAlarmRulesResponse'];
 export type SetJobRequest = components['schemas']['SetJobRequest'];
 export type SetJobResponse = components['schemas']['SetJobResponse'];
 export type SetSerialRequest = components['schemas']['SetSerialRequest'];
@@ -5718,10 +6328,13 @@ export type Source = components['schemas']['Source'];
 export type StandingFinding = components['schemas']['StandingFinding'];
 export type StartReplayRequest = components['schemas']['StartReplayRequest'];
 export type StartReplayResponse = components['schemas']['StartReplayResponse'];
+export type StationHolder = components['schemas']['StationHolder'];
+export type StationStatus = components['schemas']['StationStatus'];
 export type StatsFigures = components['schemas']['StatsFigures'];
 export type StatsGroup = components['schemas']['StatsGroup'];
 export type StatsReport = components['schemas']['StatsReport'];
 export type StoppedStation = components['schemas']['StoppedStation'];
+export type Storage = components['schemas']['Storage'];
 export type SuspectRange = components['schemas']['SuspectRange'];
 export type TeachToolForm = components['schemas']['TeachToolForm'];
 export type TeachToolRequest = components['schemas']['TeachToolRequest'];
@@ -5748,6 +6361,7 @@ export type Verdict = components['schemas']['Verdict'];
 export type VerifyAuditResponse = components['schemas']['VerifyAuditResponse'];
 export type VersionScore = components['schemas']['VersionScore'];
 export type WaitTime = components['schemas']['WaitTime'];
+export type WaitingBoard = components['schemas']['WaitingBoard'];
 export type WatchPartsResponse = components['schemas']['WatchPartsResponse'];
 export type WrongCount = components['schemas']['WrongCount'];
 export type ResponseBadRequest = components['responses']['BadRequest'];
@@ -7815,6 +8429,358 @@ export interface operations {
             421: components["responses"]["MisdirectedRequest"];
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
+        };
+    };
+    acknowledgeAlarms: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["AcknowledgeAlarmsRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AcknowledgeAlarmsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    forgetCamera: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ForgetCameraRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ForgetCameraResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    getAlarmRules: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetAlarmRulesResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    setAlarmRules: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SetAlarmRulesRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SetAlarmRulesResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    listDeliveries: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListDeliveriesResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    redeliver: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RedeliverRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RedeliverResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    listAccounts: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListAccountsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    createAccount: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CreateAccountRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CreateAccountResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    removeAccount: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RemoveAccountRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RemoveAccountResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    listKeys: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListKeysResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    createKey: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CreateKeyRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CreateKeyResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    revokeKey: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RevokeKeyRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RevokeKeyResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
         };
     };
     listAuditEntries: {
@@ -10211,6 +11177,58 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["ListMembersResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    getStatus: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GetStatusResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    listNodes: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListNodesResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];

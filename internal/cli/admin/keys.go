@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -89,18 +88,8 @@ func createKeyCommand(a *cli.App) *cobra.Command {
 			if len(addresses) > 0 {
 				resp.Addresses = addresses
 			}
-			return printCredential(a, wire.Credential{
-				Name:      key.GetName(),
-				Role:      key.GetRole(),
-				Lines:     key.GetLines(),
-				Station:   key.GetStation(),
-				Camera:    key.GetCamera(),
-				Addresses: resp.GetAddresses(),
-				HTTP:      resp.GetHttp(),
-				Key:       resp.GetKey(),
-				CA:        resp.GetCa(),
-				Plain:     resp.GetPlaintext(),
-			})
+			_, err = io.WriteString(a.Out, wire.CredentialFile(key, resp))
+			return err
 		},
 	}
 	f := cmd.Flags()
@@ -126,13 +115,6 @@ func createKeyCommand(a *cli.App) *cobra.Command {
 		"host:port to put in the file, for a node behind a proxy or in a container (default: all nodes' addresses)",
 	)
 	return cmd
-}
-
-// printCredential writes a credential file.
-func printCredential(a *cli.App, c wire.Credential) error {
-	e := json.NewEncoder(a.Out)
-	e.SetIndent("", "  ")
-	return e.Encode(c)
 }
 
 func listKeysCommand(a *cli.App) *cobra.Command {

@@ -19,7 +19,8 @@ func AlarmsCommand(a *cli.App) *cobra.Command {
 		Use:   "alarms",
 		Short: "Show the active alarms, or past ones (--history)",
 		Long: "Show the active alarms. --history shows when alarms were raised and cleared, the latest first.\n" +
-			"Only the alarms that the plant's setting alarms.rules lists are raised.\n\n" + cli.ExitStatusHelp,
+			"camera_away, disk_space and consumer_failing are on by default. The plant's setting alarms.rules\n" +
+			"turns these off, and others on.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay alarms\n" +
 			"  assay alarms --history --line line-1",
 		Args: cli.Args(0, 0, "none"),
@@ -53,6 +54,7 @@ func AlarmsCommand(a *cli.App) *cobra.Command {
 	cmd.Flags().StringVar(&req.Line, "line", "", "only alarms that concern this line")
 	cmd.Flags().StringVar(&req.Station, "station", "", "only alarms that concern this station")
 	cmd.Flags().Int32Var(&req.PageSize, "limit", 100, "events to show with --history, at most 1000")
+	cmd.AddCommand(acknowledgeCommand(a), forgetCameraCommand(a))
 	return cmd
 }
 
@@ -64,7 +66,8 @@ func printAlarms(a *cli.App, alarms []*assayv1.Alarm, emptyText string) error {
 		if !a.JSON {
 			fmt.Fprintf(
 				a.Out,
-				"%s  %-7s  %s\n",
+				"%.8s  %s  %-7s  %s\n",
+				alarm.GetId(),
 				cli.FormatTimestamp(cmp.Or(alarm.GetClearedAt(), alarm.GetRaisedAt())),
 				proto.EnumName(alarm.GetState()),
 				describeAlarm(alarm),
@@ -81,5 +84,13 @@ func describeAlarm(a *assayv1.Alarm) string {
 	if a.GetStation() != "" {
 		where = " at " + a.GetLine() + "/" + a.GetStation()
 	}
-	return cli.Sanitize(a.GetKind() + where + ": " + a.GetMessage())
+	text := a.GetKind() + where + ": " + a.GetMessage()
+	if a.GetAcknowledgedBy() != "" {
+		text += fmt.Sprintf(
+			" (acknowledged by %s at %s)",
+			a.GetAcknowledgedBy(),
+			cli.FormatTimestamp(a.GetAcknowledgedAt()),
+		)
+	}
+	return cli.Sanitize(text)
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/netip"
 	"slices"
@@ -67,13 +68,26 @@ type AccessService struct {
 	Audit       inspection.Auditor
 }
 
-// Register adds the service.
-func (s *AccessService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
+// Register adds the service and its REST routes.
+func (s *AccessService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterAccessServiceServer(server, s)
+	mux.Handle("GET /v1/accounts", withoutParams(s.Errors, s.listAccounts))
+	mux.Handle("POST /v1/accounts", overHTTP(s.Errors, "account and password", s.createAccount))
+	mux.Handle("POST /v1/accounts/remove", overHTTP(s.Errors, "name", s.removeAccount))
+	mux.Handle("GET /v1/keys", withoutParams(s.Errors, s.listKeys))
+	mux.Handle("POST /v1/keys", overHTTP(s.Errors, "key", s.createKey))
+	mux.Handle("POST /v1/keys/revoke", overHTTP(s.Errors, "name", s.revokeKey))
 }
 
 // CreateKey implements assayv1.AccessServiceServer.
 func (s *AccessService) CreateKey(
+	ctx context.Context,
+	r *assayv1.CreateKeyRequest,
+) (*assayv1.CreateKeyResponse, error) {
+	return overGRPC(ctx, s.Errors, "CreateKey", s.createKey, r)
+}
+
+func (s *AccessService) createKey(
 	ctx context.Context,
 	r *assayv1.CreateKeyRequest,
 ) (*assayv1.CreateKeyResponse, error) {
@@ -94,7 +108,7 @@ func (s *AccessService) CreateKey(
 		}, proto.ToTime(k.GetExpires()))
 	}
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "CreateKey", err)
+		return nil, err
 	}
 	resp := &assayv1.CreateKeyResponse{
 		Key:       key,
@@ -106,6 +120,7 @@ func (s *AccessService) CreateKey(
 		resp.Addresses = appendNew(resp.Addresses, node.GRPC)
 		resp.Http = appendNew(resp.Http, node.HTTP)
 	}
+	resp.CredentialFile = proto.CredentialFile(k, resp)
 	return resp, nil
 }
 
@@ -119,7 +134,14 @@ func appendNew(list, more []string) []string {
 }
 
 // ListKeys implements assayv1.AccessServiceServer.
-func (s *AccessService) ListKeys(context.Context, *assayv1.ListKeysRequest) (*assayv1.ListKeysResponse, error) {
+func (s *AccessService) ListKeys(
+	ctx context.Context,
+	r *assayv1.ListKeysRequest,
+) (*assayv1.ListKeysResponse, error) {
+	return overGRPC(ctx, s.Errors, "ListKeys", s.listKeys, r)
+}
+
+func (s *AccessService) listKeys(context.Context, *assayv1.ListKeysRequest) (*assayv1.ListKeysResponse, error) {
 	resp := &assayv1.ListKeysResponse{}
 	for _, k := range s.Credentials.Keys() {
 		resp.Keys = append(resp.Keys, &assayv1.Key{
@@ -143,8 +165,19 @@ func (s *AccessService) RevokeKey(
 	ctx context.Context,
 	r *assayv1.RevokeKeyRequest,
 ) (*assayv1.RevokeKeyResponse, error) {
+	return overGRPC(ctx, s.Errors, "RevokeKey", s.revokeKey, r)
+}
+
+func (s *AccessService) revokeKey(
+	ctx context.Context,
+	r *assayv1.RevokeKeyRequest,
+) (*assayv1.RevokeKeyResponse, error) {
+	if keys := s.adminKeys(); len(s.adminAccounts()) == 0 && locksOut(ctx, r.GetName(), keys) {
+		return nil, fmt.Errorf("%w: your key is the last credential of an admin: create another one first",
+			inspection.ErrRefused)
+	}
 	if err := s.Credentials.RevokeKey(ctx, access.Caller(ctx).Name, r.GetName()); err != nil {
-		return nil, s.Errors.Status(ctx, "RevokeKey", err)
+		return nil, err
 	}
 	return &assayv1.RevokeKeyResponse{}, nil
 }
@@ -194,6 +227,13 @@ func (s *AccessService) CreateAccount(
 	ctx context.Context,
 	r *assayv1.CreateAccountRequest,
 ) (*assayv1.CreateAccountResponse, error) {
+	return overGRPC(ctx, s.Errors, "CreateAccount", s.createAccount, r)
+}
+
+func (s *AccessService) createAccount(
+	ctx context.Context,
+	r *assayv1.CreateAccountRequest,
+) (*assayv1.CreateAccountResponse, error) {
 	a := r.GetAccount()
 	who := access.Principal{
 		Name:  a.GetName(),
@@ -201,13 +241,20 @@ func (s *AccessService) CreateAccount(
 		Lines: a.GetLines(),
 	}
 	if err := s.Credentials.AddAccount(ctx, access.Caller(ctx).Name, who, r.GetPassword()); err != nil {
-		return nil, s.Errors.Status(ctx, "CreateAccount", err)
+		return nil, err
 	}
 	return &assayv1.CreateAccountResponse{}, nil
 }
 
 // ListAccounts implements assayv1.AccessServiceServer.
 func (s *AccessService) ListAccounts(
+	ctx context.Context,
+	r *assayv1.ListAccountsRequest,
+) (*assayv1.ListAccountsResponse, error) {
+	return overGRPC(ctx, s.Errors, "ListAccounts", s.listAccounts, r)
+}
+
+func (s *AccessService) listAccounts(
 	context.Context,
 	*assayv1.ListAccountsRequest,
 ) (*assayv1.ListAccountsResponse, error) {
@@ -229,8 +276,19 @@ func (s *AccessService) RemoveAccount(
 	ctx context.Context,
 	r *assayv1.RemoveAccountRequest,
 ) (*assayv1.RemoveAccountResponse, error) {
+	return overGRPC(ctx, s.Errors, "RemoveAccount", s.removeAccount, r)
+}
+
+func (s *AccessService) removeAccount(
+	ctx context.Context,
+	r *assayv1.RemoveAccountRequest,
+) (*assayv1.RemoveAccountResponse, error) {
+	if locksOut(ctx, r.GetName(), s.adminAccounts()) {
+		return nil, fmt.Errorf("%w: your account is the last one of an admin: add another admin first",
+			inspection.ErrRefused)
+	}
 	if err := s.Credentials.RemoveAccount(ctx, access.Caller(ctx).Name, r.GetName()); err != nil {
-		return nil, s.Errors.Status(ctx, "RemoveAccount", err)
+		return nil, err
 	}
 	return &assayv1.RemoveAccountResponse{}, nil
 }

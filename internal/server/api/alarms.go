@@ -22,9 +22,19 @@ type Alarms interface {
 	Active() []inspection.Alarm
 	// AlarmHistory returns a page of events, the latest first.
 	AlarmHistory(ctx context.Context, q inspection.AlarmQuery) ([]inspection.Alarm, error)
+	// Acknowledge records who has seen alarms, and returns those of them that are active in the database.
+	Acknowledge(ctx context.Context, ids []string, by string) ([]inspection.Alarm, error)
+	// ForgetCamera clears the alarm of a camera that is away. ErrNotFound if it has none.
+	ForgetCamera(ctx context.Context, name inspection.CameraName, by string) error
+	// DefaultRules returns, for each kind, what applies where no rule does.
+	DefaultRules() []inspection.AlarmRule
+	// Rules returns the active revision of the rules.
+	Rules() (inspection.AlarmSettings, error)
+	// SetRules replaces the revision that s names, and returns the active one. The errors are those of Settings.Apply.
+	SetRules(ctx context.Context, req inspection.SettingsRequest, s inspection.AlarmSettings) (int, error)
 }
 
-// AlarmService lists active alarms and their history.
+// AlarmService serves active alarms, their history and their rules.
 type AlarmService struct {
 	assayv1.UnsafeAlarmServiceServer
 	Alarms Alarms
@@ -100,6 +110,10 @@ func (s *AlarmService) listAlarmEvents(
 
 // registerRoutes adds the REST endpoints of AlarmService.
 func (s *AlarmService) registerRoutes(mux transport.Router) {
+	mux.Handle("POST /v1/alarms/acknowledge", overHTTP(s.Errors, "ids and by", s.acknowledge))
+	mux.Handle("POST /v1/alarms/forget-camera", overHTTP(s.Errors, "line, station, camera and by", s.forgetCamera))
+	mux.Handle("GET /v1/alarms/rules", withoutParams(s.Errors, s.getRules))
+	mux.Handle("POST /v1/alarms/rules", overHTTP(s.Errors, "rules, base and reason", s.setRules))
 	mux.HandleFunc("GET /v1/alarms", func(w http.ResponseWriter, r *http.Request) {
 		var line, station string
 		err := readQuery(r.URL.RawQuery, map[string]func(string) error{

@@ -20,11 +20,18 @@ type Deliveries interface {
 // ListDeliveries implements assayv1.PartServiceServer.
 func (s *PartService) ListDeliveries(
 	ctx context.Context,
+	r *assayv1.ListDeliveriesRequest,
+) (*assayv1.ListDeliveriesResponse, error) {
+	return overGRPC(ctx, s.Errors, "ListDeliveries", s.listDeliveries, r)
+}
+
+func (s *PartService) listDeliveries(
+	ctx context.Context,
 	_ *assayv1.ListDeliveriesRequest,
 ) (*assayv1.ListDeliveriesResponse, error) {
 	all, err := s.Deliveries.Deliveries(ctx)
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "ListDeliveries", fmt.Errorf("list deliveries: %w", err))
+		return nil, fmt.Errorf("list deliveries: %w", err)
 	}
 	resp := &assayv1.ListDeliveriesResponse{}
 	for _, d := range all {
@@ -53,7 +60,14 @@ func (s *PartService) ListDeliveries(
 }
 
 // Redeliver implements assayv1.PartServiceServer.
-func (s *PartService) Redeliver(ctx context.Context, r *assayv1.RedeliverRequest) (*assayv1.RedeliverResponse, error) {
+func (s *PartService) Redeliver(
+	ctx context.Context,
+	r *assayv1.RedeliverRequest,
+) (*assayv1.RedeliverResponse, error) {
+	return overGRPC(ctx, s.Errors, "Redeliver", s.redeliver, r)
+}
+
+func (s *PartService) redeliver(ctx context.Context, r *assayv1.RedeliverRequest) (*assayv1.RedeliverResponse, error) {
 	err := proto.ValidTime("from", r.GetFrom())
 	if err == nil && r.GetFrom() == nil {
 		err = fmt.Errorf("%w: from is missing: give the start time of the redelivery", inspection.ErrInvalid)
@@ -62,7 +76,7 @@ func (s *PartService) Redeliver(ctx context.Context, r *assayv1.RedeliverRequest
 		err = s.Deliveries.Redeliver(ctx, r.GetName(), proto.ToTime(r.GetFrom()))
 	}
 	if err != nil {
-		return nil, s.Errors.Status(ctx, "Redeliver", err)
+		return nil, err
 	}
 	s.Audit.Record(ctx, inspection.AuditEntry{
 		Action:  "consumer.redeliver",

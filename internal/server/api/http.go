@@ -56,6 +56,31 @@ func withoutBody[A pb.Message](errs *apierror.Reporter, call func(r *http.Reques
 	})
 }
 
+// overHTTP is withBody for a call that overGRPC serves too. As there, the body's reason reaches the audit log.
+func overHTTP[T any, Q interface {
+	*T
+	pb.Message
+}, A pb.Message](errs *apierror.Reporter, fields string, call func(context.Context, Q) (A, error)) http.Handler {
+	return withBody(errs, fields, func(r *http.Request, body Q) (none A, _ error) {
+		ctx, err := WithReason(r.Context(), body)
+		if err != nil {
+			return none, err
+		}
+		return call(ctx, body)
+	})
+}
+
+// withoutParams serves a call whose request has no fields.
+func withoutParams[Q, A pb.Message](errs *apierror.Reporter, call func(context.Context, Q) (A, error)) http.Handler {
+	return withoutBody(errs, func(r *http.Request) (none A, _ error) {
+		if err := readQuery(r.URL.RawQuery, nil); err != nil {
+			return none, err
+		}
+		var empty Q
+		return call(r.Context(), empty)
+	})
+}
+
 func readBody(w http.ResponseWriter, r *http.Request, m pb.Message, fields string) error {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
 	if err == nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/server/apierror"
 	"github.com/assay-vision/assay/internal/server/transport"
 	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -29,11 +30,16 @@ type NodeService struct {
 	Load      CameraLoad
 	Alarms    Alarms
 	Stations  *arming.Stations // nil: no station is armed
+	Members   *ClusterService
+	Peers     Peers
+	Errors    *apierror.Reporter
 }
 
-// Register adds the service.
-func (s *NodeService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
+// Register adds the service and its REST routes.
+func (s *NodeService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterNodeServiceServer(server, s)
+	mux.Handle("GET /v1/status", withoutParams(s.Errors, s.GetStatus))
+	mux.Handle("GET /v1/nodes", withoutParams(s.Errors, s.ListNodes))
 }
 
 // GetStatus implements assayv1.NodeServiceServer.
@@ -49,6 +55,7 @@ func (s *NodeService) GetStatus(ctx context.Context, _ *assayv1.GetStatusRequest
 		Notes:          st.Notes,
 		Frames:         st.Frames,
 		DeadlineMisses: st.DeadlineMisses,
+		JudgedBy:       st.JudgedBy,
 		Libraries:      st.Libraries,
 		Devices:        proto.FromDevices(st.Devices),
 		Streams:        uint32(max(s.Load.OpenStreams(), 0)),

@@ -74,6 +74,8 @@ type PartService struct {
 func (s *PartService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
 	assayv1.RegisterPartServiceServer(server, s)
 	s.registerRoutes(mux)
+	mux.Handle("GET /v1/deliveries", withoutParams(s.Errors, s.listDeliveries))
+	mux.Handle("POST /v1/deliveries/redeliver", overHTTP(s.Errors, "name and from", s.redeliver))
 }
 
 // GetPart implements assayv1.PartServiceServer.

@@ -61,12 +61,16 @@ func (r *Readiness) adjustForCaller(ctx context.Context, st inspection.NodeStatu
 		st.Ready = false
 		st.Reasons = append(slices.Clone(st.Reasons), "the node is shutting down")
 	}
-	if len(access.Caller(ctx).Lines) > 0 && len(st.Warnings) > 0 { // they name stations and serials of any line
-		st.Warnings = []string{
-			fmt.Sprintf("warnings of this node: %d; a credential without --line can read them", len(st.Warnings)),
-		}
-	}
+	st.Warnings = visibleWarnings(ctx, st.Warnings)
 	return st
+}
+
+// visibleWarnings only counts a node's warnings for a caller of some lines. They name stations and serials of any line.
+func visibleWarnings(ctx context.Context, all []string) []string {
+	if len(access.Caller(ctx).Lines) == 0 || len(all) == 0 {
+		return all
+	}
+	return []string{fmt.Sprintf("warnings of this node: %d; a credential without --line can read them", len(all))}
 }
 
 // cachedStatus is Status for probes and watches. It is computed once per maxAge for all of them.

@@ -88,3 +88,36 @@ func (r *Registry) SetRemote(conns []inspection.CameraConn) {
 	r.remoteWithoutView = withoutView
 	r.remoteConns = conns
 }
+
+// endedTTL is how long a clean end is remembered. It outlasts a failover of the database, which must record it.
+const endedTTL = 10 * time.Minute
+
+// End notes that the client has ended its stream on purpose. Close follows.
+func (c *Conn) End() {
+	r := c.registry
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if conn := c.describe(); conn.Live {
+		r.ended = append(r.ended[max(0, len(r.ended)+1-maxClosed):], closedConn{conn, time.Now()})
+	}
+}
+
+// Live returns the connections, at any node, of the real cameras that report their state. It also returns the sessions
+// of those that have lately called End.
+func (r *Registry) Live() (connected []inspection.CameraConn, ended []inspection.FrameKey) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, camera := range r.cameras {
+		for _, c := range camera.conns {
+			connected = append(connected, c.describe())
+		}
+	}
+	for _, c := range r.ended {
+		if time.Since(c.at) < endedTTL {
+			ended = append(ended, c.Key)
+		}
+	}
+	return slices.DeleteFunc(append(connected, r.remoteConns...), func(c inspection.CameraConn) bool {
+		return !c.Live || c.Simulated
+	}), ended
+}

@@ -34,6 +34,7 @@ type Registry struct {
 	views             map[viewKey]*view
 	lastID            uint64
 	closed            []closedConn
+	ended             []closedConn // of live cameras that ended their stream cleanly
 	remoteByView      map[viewKey][]*Conn
 	remoteWithoutView map[inspection.CameraName][]*Conn // at other nodes, and without a view so far
 	remoteConns       []inspection.CameraConn           // all that are at other nodes
@@ -112,6 +113,7 @@ func (r *Registry) Connect(key inspection.FrameKey, host string, sent *inspectio
 		camera:   r.trackCamera(key.CameraName()),
 		views:    map[string]*view{},
 	}
+	r.ended = slices.DeleteFunc(r.ended, func(e closedConn) bool { return e.Key == key }) // a session may resume
 	r.lastID++
 	c.id = r.lastID
 	c.connectedAt = time.Now()

@@ -47,6 +47,7 @@ func (c *Conn) Touch() {
 // currentReport is called under mu.
 func (c *Conn) currentReport() inspection.CameraReport {
 	report := c.report
+	report.Live = !c.lastMessageAt.IsZero()
 	switch {
 	case len(c.views) > 0: // it has sent a real frame, whatever it declared
 		report.Simulated = false

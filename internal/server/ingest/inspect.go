@@ -76,8 +76,11 @@ func (st *stream) receiveLoop() error {
 	defer st.camera.Close()
 	for {
 		var up proto.Upstream
-		if err := st.rpc.RecvMsg(&up); err != nil {
-			return ignoreEOF(err)
+		if err := st.rpc.RecvMsg(&up); errors.Is(err, io.EOF) {
+			st.camera.End()
+			return nil
+		} else if err != nil {
+			return err
 		}
 		received := time.Now()
 		st.camera.Touch()

@@ -44,6 +44,11 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.CertificateService/IssueCertificate", "/assay.v1.CertificateService/RevokeCertificate",
 	"/assay.v1.CertificateService/ReplaceCA",
 	"/assay.v1.ConveyorService/ReportWaiting", "/assay.v1.PartService/Redeliver",
+	"POST /v1/accounts", "POST /v1/accounts/remove", "POST /v1/keys", "POST /v1/keys/revoke",
+	"POST /v1/deliveries/redeliver",
+	"/assay.v1.AlarmService/ForgetCamera", "POST /v1/alarms/forget-camera",
+	"/assay.v1.AlarmService/SetAlarmRules", "POST /v1/alarms/rules",
+	"/assay.v1.AlarmService/AcknowledgeAlarms", "POST /v1/alarms/acknowledge", // two statements for each of 200 alarms
 	"/assay.v1.PartService/RecordRepair", "POST /v1/repairs",
 	"/assay.v1.ChallengeService/ResumeStation", "POST /v1/challenges/resume",
 	"/assay.v1.DraftService/DiscardDraft", "POST /v1/drafts/{id}/discard",

@@ -941,9 +941,11 @@ type CreateKeyResponse struct {
 	// Certificates to trust, as PEM. Empty: these addresses are loopback, and need neither TLS nor key.
 	Ca string `protobuf:"bytes,4,opt,name=ca,proto3" json:"ca,omitempty"`
 	// The gRPC addresses are loopback and do not use TLS.
-	Plaintext     bool `protobuf:"varint,5,opt,name=plaintext,proto3" json:"plaintext,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Plaintext bool `protobuf:"varint,5,opt,name=plaintext,proto3" json:"plaintext,omitempty"`
+	// Secret: all of the above as the text of a credential file, for `assay --as FILE`.
+	CredentialFile string `protobuf:"bytes,6,opt,name=credential_file,json=credentialFile,proto3" json:"credential_file,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *CreateKeyResponse) Reset() {
@@ -1009,6 +1011,13 @@ func (x *CreateKeyResponse) GetPlaintext() bool {
 		return x.Plaintext
 	}
 	return false
+}
+
+func (x *CreateKeyResponse) GetCredentialFile() string {
+	if x != nil {
+		return x.CredentialFile
+	}
+	return ""
 }
 
 type ListKeysRequest struct {
@@ -1243,13 +1252,14 @@ const file_assay_v1_access_proto_rawDesc = "" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"K\n" +
 	"\x10CreateKeyRequest\x12\x1f\n" +
 	"\x03key\x18\x01 \x01(\v2\r.assay.v1.KeyR\x03key\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x85\x01\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xae\x01\n" +
 	"\x11CreateKeyResponse\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n" +
 	"\taddresses\x18\x02 \x03(\tR\taddresses\x12\x12\n" +
 	"\x04http\x18\x03 \x03(\tR\x04http\x12\x0e\n" +
 	"\x02ca\x18\x04 \x01(\tR\x02ca\x12\x1c\n" +
-	"\tplaintext\x18\x05 \x01(\bR\tplaintext\"\x11\n" +
+	"\tplaintext\x18\x05 \x01(\bR\tplaintext\x12'\n" +
+	"\x0fcredential_file\x18\x06 \x01(\tR\x0ecredentialFile\"\x11\n" +
 	"\x0fListKeysRequest\"5\n" +
 	"\x10ListKeysResponse\x12!\n" +
 	"\x04keys\x18\x01 \x03(\v2\r.assay.v1.KeyR\x04keys\">\n" +

@@ -42,12 +42,14 @@ type AccessServiceClient interface {
 	// ListKeys returns all keys, including revoked ones, sorted by name and without secrets.
 	ListKeys(ctx context.Context, in *ListKeysRequest, opts ...grpc.CallOption) (*ListKeysResponse, error)
 	// RevokeKey revokes a key and cancels the calls that use it. NOT_FOUND for an unknown name.
+	// FAILED_PRECONDITION if the caller's own key is the last credential of an admin.
 	RevokeKey(ctx context.Context, in *RevokeKeyRequest, opts ...grpc.CallOption) (*RevokeKeyResponse, error)
 	// CreateAccount creates a login for the review page. ALREADY_EXISTS if the name has an account.
 	CreateAccount(ctx context.Context, in *CreateAccountRequest, opts ...grpc.CallOption) (*CreateAccountResponse, error)
 	// ListAccounts returns all accounts, sorted by name and without secrets.
 	ListAccounts(ctx context.Context, in *ListAccountsRequest, opts ...grpc.CallOption) (*ListAccountsResponse, error)
 	// RemoveAccount removes an account and ends its sessions. NOT_FOUND for an unknown name.
+	// FAILED_PRECONDITION if the caller's own account is the last one of an admin.
 	RemoveAccount(ctx context.Context, in *RemoveAccountRequest, opts ...grpc.CallOption) (*RemoveAccountResponse, error)
 	// ChangePassword replaces an account's password, and ends its sessions. It needs no role: the old password is the
 	// credential. UNAUTHENTICATED if that or the name is wrong; each such attempt delays the next.
@@ -169,12 +171,14 @@ type AccessServiceServer interface {
 	// ListKeys returns all keys, including revoked ones, sorted by name and without secrets.
 	ListKeys(context.Context, *ListKeysRequest) (*ListKeysResponse, error)
 	// RevokeKey revokes a key and cancels the calls that use it. NOT_FOUND for an unknown name.
+	// FAILED_PRECONDITION if the caller's own key is the last credential of an admin.
 	RevokeKey(context.Context, *RevokeKeyRequest) (*RevokeKeyResponse, error)
 	// CreateAccount creates a login for the review page. ALREADY_EXISTS if the name has an account.
 	CreateAccount(context.Context, *CreateAccountRequest) (*CreateAccountResponse, error)
 	// ListAccounts returns all accounts, sorted by name and without secrets.
 	ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error)
 	// RemoveAccount removes an account and ends its sessions. NOT_FOUND for an unknown name.
+	// FAILED_PRECONDITION if the caller's own account is the last one of an admin.
 	RemoveAccount(context.Context, *RemoveAccountRequest) (*RemoveAccountResponse, error)
 	// ChangePassword replaces an account's password, and ends its sessions. It needs no role: the old password is the
 	// credential. UNAUTHENTICATED if that or the name is wrong; each such attempt delays the next.

@@ -9,6 +9,7 @@ package assayv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
@@ -78,7 +79,7 @@ type Alarm struct {
 	// A UUID, the same in both events.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// consecutive_defects, repeated_location, late_answers, no_frames, frozen_camera, disk_space, consumer_failing,
-	// challenge_overdue or challenge_failed. Later versions may add kinds.
+	// challenge_overdue, challenge_failed or camera_away. Later versions may add kinds.
 	Kind  string     `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	State AlarmState `protobuf:"varint,3,opt,name=state,proto3,enum=assay.v1.AlarmState" json:"state,omitempty"`
 	// Both are empty for disk_space and consumer_failing, which concern all stations.
@@ -95,9 +96,12 @@ type Alarm struct {
 	// Absent while it is raised.
 	ClearedAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=cleared_at,json=clearedAt,proto3" json:"cleared_at,omitempty"`
 	// Rises with each event, with gaps. 0: the node could not record it yet.
-	Event         uint64 `protobuf:"varint,11,opt,name=event,proto3" json:"event,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Event uint64 `protobuf:"varint,11,opt,name=event,proto3" json:"event,omitempty"`
+	// Who acknowledged it, and when. Empty: nobody. They are also empty in the event that raised it.
+	AcknowledgedBy string                 `protobuf:"bytes,12,opt,name=acknowledged_by,json=acknowledgedBy,proto3" json:"acknowledged_by,omitempty"`
+	AcknowledgedAt *timestamppb.Timestamp `protobuf:"bytes,13,opt,name=acknowledged_at,json=acknowledgedAt,proto3" json:"acknowledged_at,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Alarm) Reset() {
@@ -205,6 +209,20 @@ func (x *Alarm) GetEvent() uint64 {
 		return x.Event
 	}
 	return 0
+}
+
+func (x *Alarm) GetAcknowledgedBy() string {
+	if x != nil {
+		return x.AcknowledgedBy
+	}
+	return ""
+}
+
+func (x *Alarm) GetAcknowledgedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.AcknowledgedAt
+	}
+	return nil
 }
 
 type ListAlarmsRequest struct {
@@ -428,11 +446,576 @@ func (x *ListAlarmEventsResponse) GetNextPageToken() string {
 	return ""
 }
 
+type AcknowledgeAlarmsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 1 to 200 ids. An alarm that concerns all stations needs a credential for all lines.
+	Ids []string `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`
+	// The person's name, if the caller has no credential with a name.
+	By            string `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcknowledgeAlarmsRequest) Reset() {
+	*x = AcknowledgeAlarmsRequest{}
+	mi := &file_assay_v1_alarms_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcknowledgeAlarmsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcknowledgeAlarmsRequest) ProtoMessage() {}
+
+func (x *AcknowledgeAlarmsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_alarms_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcknowledgeAlarmsRequest.ProtoReflect.Descriptor instead.
+func (*AcknowledgeAlarmsRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *AcknowledgeAlarmsRequest) GetIds() []string {
+	if x != nil {
+		return x.Ids
+	}
+	return nil
+}
+
+func (x *AcknowledgeAlarmsRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+type AcknowledgeAlarmsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Those of the alarms that are active, each with its acknowledgement. An id that is missing here was cleared, or is
+	// unknown.
+	Alarms        []*Alarm `protobuf:"bytes,1,rep,name=alarms,proto3" json:"alarms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcknowledgeAlarmsResponse) Reset() {
+	*x = AcknowledgeAlarmsResponse{}
+	mi := &file_assay_v1_alarms_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcknowledgeAlarmsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcknowledgeAlarmsResponse) ProtoMessage() {}
+
+func (x *AcknowledgeAlarmsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_alarms_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcknowledgeAlarmsResponse.ProtoReflect.Descriptor instead.
+func (*AcknowledgeAlarmsResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *AcknowledgeAlarmsResponse) GetAlarms() []*Alarm {
+	if x != nil {
+		return x.Alarms
+	}
+	return nil
+}
+
+type ForgetCameraRequest struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Line    string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
+	Station string                 `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
+	Camera  string                 `protobuf:"bytes,3,opt,name=camera,proto3" json:"camera,omitempty"`
+	// The person's name, if the caller has no credential with a name.
+	By string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	// Why, for the audit log. Optional.
+	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetCameraRequest) Reset() {
+	*x = ForgetCameraRequest{}
+	mi := &file_assay_v1_alarms_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetCameraRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetCameraRequest) ProtoMessage() {}
+
+func (x *ForgetCameraRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_alarms_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetCameraRequest.ProtoReflect.Descriptor instead.
+func (*ForgetCameraRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ForgetCameraRequest) GetLine() string {
+	if x != nil {
+		return x.Line
+	}
+	return ""
+}
+
+func (x *ForgetCameraRequest) GetStation() string {
+	if x != nil {
+		return x.Station
+	}
+	return ""
+}
+
+func (x *ForgetCameraRequest) GetCamera() string {
+	if x != nil {
+		return x.Camera
+	}
+	return ""
+}
+
+func (x *ForgetCameraRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *ForgetCameraRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+type ForgetCameraResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetCameraResponse) Reset() {
+	*x = ForgetCameraResponse{}
+	mi := &file_assay_v1_alarms_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetCameraResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetCameraResponse) ProtoMessage() {}
+
+func (x *ForgetCameraResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_alarms_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetCameraResponse.ProtoReflect.Descriptor instead.
+func (*ForgetCameraResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{8}
+}
+
+// Turns one kind of alarm on or off. A limit of 0 takes its default. A kind refuses the limits that it does not use.
+type AlarmRule struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in Alarm, but none of a challenge.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// Empty: all. The most specific rule of a kind applies.
+	Line    string `protobuf:"bytes,2,opt,name=line,proto3" json:"line,omitempty"`
+	Station string `protobuf:"bytes,3,opt,name=station,proto3" json:"station,omitempty"`
+	// No alarm of this kind is raised there.
+	Disabled bool `protobuf:"varint,4,opt,name=disabled,proto3" json:"disabled,omitempty"`
+	// The parts or frames that raise the alarm.
+	Count int32 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
+	// The size of the sliding window in which they are counted.
+	Of int32 `protobuf:"varint,6,opt,name=of,proto3" json:"of,omitempty"`
+	// How far apart two defects at the same place may be.
+	RadiusPx float64 `protobuf:"fixed64,7,opt,name=radius_px,json=radiusPx,proto3" json:"radius_px,omitempty"`
+	// How long the condition must last. The settings call it "for".
+	Duration *durationpb.Duration `protobuf:"bytes,8,opt,name=duration,proto3" json:"duration,omitempty"`
+	// Until the disk is full.
+	Days          float64 `protobuf:"fixed64,9,opt,name=days,proto3" json:"days,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlarmRule) Reset() {
+	*x = AlarmRule{}
+	mi := &file_assay_v1_alarms_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlarmRule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlarmRule) ProtoMessage() {}
+
+func (x *AlarmRule) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_alarms_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlarmRule.ProtoReflect.Descriptor instead.
+func (*AlarmRule) Descriptor() ([]byte, []int) {
+	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *AlarmRule) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *AlarmRule) GetLine() string {
+	if x != nil {
+		return x.Line
+	}
+	return ""
+}
+
+func (x *AlarmRule) GetStation() string {
+	if x != nil {
+		return x.Station
+	}
+	return ""
+}
+
+func (x *AlarmRule) GetDisabled() bool {
+	if x != nil {
+		return x.Disabled
+	}
+	return false
+}
+
+func (x *AlarmRule) GetCount() int32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *AlarmRule) GetOf() int32 {
+	if x != nil {
+		return x.Of
+	}
+	return 0
+}
+
+func (x *AlarmRule) GetRadiusPx() float64 {
+	if x != nil {
+		return x.RadiusPx
+	}
+	return 0
+}
+
+func (x *AlarmRule) GetDuration() *durationpb.Duration {
+	if x != nil {
+		return x.Duration
+	}
+	return nil
+}
+
+func (x *AlarmRule) GetDays() float64 {
+	if x != nil {
+		return x.Days
+	}
+	return 0
+}
+
+type GetAlarmRulesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetAlarmRulesRequest) Reset() {
+	*x = GetAlarmRulesRequest{}
+	mi := &file_assay_v1_alarms_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetAlarmRulesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetAlarmRulesRequest) ProtoMessage() {}
+
+func (x *GetAlarmRulesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_alarms_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetAlarmRulesRequest.ProtoReflect.Descriptor instead.
+func (*GetAlarmRulesRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{10}
+}
+
+type GetAlarmRulesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A credential for some lines gets no rule of another line.
+	Rules []*AlarmRule `protobuf:"bytes,1,rep,name=rules,proto3" json:"rules,omitempty"`
+	// How long the trouble must be over before its alarm is cleared.
+	ClearAfter *durationpb.Duration `protobuf:"bytes,2,opt,name=clear_after,json=clearAfter,proto3" json:"clear_after,omitempty"`
+	// Of the section.
+	Revision int32 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	// For each kind, what applies where no rule does, with its default limits.
+	Defaults      []*AlarmRule `protobuf:"bytes,4,rep,name=defaults,proto3" json:"defaults,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetAlarmRulesResponse) Reset() {
+	*x = GetAlarmRulesResponse{}
+	mi := &file_assay_v1_alarms_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetAlarmRulesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetAlarmRulesResponse) ProtoMessage() {}
+
+func (x *GetAlarmRulesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_alarms_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetAlarmRulesResponse.ProtoReflect.Descriptor instead.
+func (*GetAlarmRulesResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *GetAlarmRulesResponse) GetRules() []*AlarmRule {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
+func (x *GetAlarmRulesResponse) GetClearAfter() *durationpb.Duration {
+	if x != nil {
+		return x.ClearAfter
+	}
+	return nil
+}
+
+func (x *GetAlarmRulesResponse) GetRevision() int32 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *GetAlarmRulesResponse) GetDefaults() []*AlarmRule {
+	if x != nil {
+		return x.Defaults
+	}
+	return nil
+}
+
+type SetAlarmRulesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// All rules.
+	Rules []*AlarmRule `protobuf:"bytes,1,rep,name=rules,proto3" json:"rules,omitempty"`
+	// Absent: no delay.
+	ClearAfter *durationpb.Duration `protobuf:"bytes,2,opt,name=clear_after,json=clearAfter,proto3" json:"clear_after,omitempty"`
+	// The revision that the author started from.
+	Base int32 `protobuf:"varint,3,opt,name=base,proto3" json:"base,omitempty"`
+	// Required.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The author, if the caller has no credential with a name.
+	By            string `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetAlarmRulesRequest) Reset() {
+	*x = SetAlarmRulesRequest{}
+	mi := &file_assay_v1_alarms_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetAlarmRulesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetAlarmRulesRequest) ProtoMessage() {}
+
+func (x *SetAlarmRulesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_alarms_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetAlarmRulesRequest.ProtoReflect.Descriptor instead.
+func (*SetAlarmRulesRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *SetAlarmRulesRequest) GetRules() []*AlarmRule {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
+func (x *SetAlarmRulesRequest) GetClearAfter() *durationpb.Duration {
+	if x != nil {
+		return x.ClearAfter
+	}
+	return nil
+}
+
+func (x *SetAlarmRulesRequest) GetBase() int32 {
+	if x != nil {
+		return x.Base
+	}
+	return 0
+}
+
+func (x *SetAlarmRulesRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *SetAlarmRulesRequest) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+type SetAlarmRulesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The active revision of the section.
+	Revision      int32 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetAlarmRulesResponse) Reset() {
+	*x = SetAlarmRulesResponse{}
+	mi := &file_assay_v1_alarms_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetAlarmRulesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetAlarmRulesResponse) ProtoMessage() {}
+
+func (x *SetAlarmRulesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_alarms_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetAlarmRulesResponse.ProtoReflect.Descriptor instead.
+func (*SetAlarmRulesResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_alarms_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *SetAlarmRulesResponse) GetRevision() int32 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 var File_assay_v1_alarms_proto protoreflect.FileDescriptor
 
 const file_assay_v1_alarms_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/alarms.proto\x12\bassay.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd7\x02\n" +
+	"\x15assay/v1/alarms.proto\x12\bassay.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc5\x03\n" +
 	"\x05Alarm\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12*\n" +
@@ -446,7 +1029,9 @@ const file_assay_v1_alarms_proto_rawDesc = "" +
 	"\n" +
 	"cleared_at\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\tclearedAt\x12\x14\n" +
-	"\x05event\x18\v \x01(\x04R\x05event\"A\n" +
+	"\x05event\x18\v \x01(\x04R\x05event\x12'\n" +
+	"\x0facknowledged_by\x18\f \x01(\tR\x0eacknowledgedBy\x12C\n" +
+	"\x0facknowledged_at\x18\r \x01(\v2\x1a.google.protobuf.TimestampR\x0eacknowledgedAt\"A\n" +
 	"\x11ListAlarmsRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\"=\n" +
@@ -460,16 +1045,58 @@ const file_assay_v1_alarms_proto_rawDesc = "" +
 	"page_token\x18\x04 \x01(\tR\tpageToken\"j\n" +
 	"\x17ListAlarmEventsResponse\x12'\n" +
 	"\x06events\x18\x01 \x03(\v2\x0f.assay.v1.AlarmR\x06events\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken*Z\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"<\n" +
+	"\x18AcknowledgeAlarmsRequest\x12\x10\n" +
+	"\x03ids\x18\x01 \x03(\tR\x03ids\x12\x0e\n" +
+	"\x02by\x18\x02 \x01(\tR\x02by\"D\n" +
+	"\x19AcknowledgeAlarmsResponse\x12'\n" +
+	"\x06alarms\x18\x01 \x03(\v2\x0f.assay.v1.AlarmR\x06alarms\"\x83\x01\n" +
+	"\x13ForgetCameraRequest\x12\x12\n" +
+	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
+	"\astation\x18\x02 \x01(\tR\astation\x12\x16\n" +
+	"\x06camera\x18\x03 \x01(\tR\x06camera\x12\x0e\n" +
+	"\x02by\x18\x04 \x01(\tR\x02by\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x16\n" +
+	"\x14ForgetCameraResponse\"\xf7\x01\n" +
+	"\tAlarmRule\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
+	"\astation\x18\x03 \x01(\tR\astation\x12\x1a\n" +
+	"\bdisabled\x18\x04 \x01(\bR\bdisabled\x12\x14\n" +
+	"\x05count\x18\x05 \x01(\x05R\x05count\x12\x0e\n" +
+	"\x02of\x18\x06 \x01(\x05R\x02of\x12\x1b\n" +
+	"\tradius_px\x18\a \x01(\x01R\bradiusPx\x125\n" +
+	"\bduration\x18\b \x01(\v2\x19.google.protobuf.DurationR\bduration\x12\x12\n" +
+	"\x04days\x18\t \x01(\x01R\x04days\"\x16\n" +
+	"\x14GetAlarmRulesRequest\"\xcb\x01\n" +
+	"\x15GetAlarmRulesResponse\x12)\n" +
+	"\x05rules\x18\x01 \x03(\v2\x13.assay.v1.AlarmRuleR\x05rules\x12:\n" +
+	"\vclear_after\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\n" +
+	"clearAfter\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\x05R\brevision\x12/\n" +
+	"\bdefaults\x18\x04 \x03(\v2\x13.assay.v1.AlarmRuleR\bdefaults\"\xb9\x01\n" +
+	"\x14SetAlarmRulesRequest\x12)\n" +
+	"\x05rules\x18\x01 \x03(\v2\x13.assay.v1.AlarmRuleR\x05rules\x12:\n" +
+	"\vclear_after\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\n" +
+	"clearAfter\x12\x12\n" +
+	"\x04base\x18\x03 \x01(\x05R\x04base\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x0e\n" +
+	"\x02by\x18\x05 \x01(\tR\x02by\"3\n" +
+	"\x15SetAlarmRulesResponse\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x05R\brevision*Z\n" +
 	"\n" +
 	"AlarmState\x12\x1b\n" +
 	"\x17ALARM_STATE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12ALARM_STATE_RAISED\x10\x01\x12\x17\n" +
-	"\x13ALARM_STATE_CLEARED\x10\x022\xaf\x01\n" +
+	"\x13ALARM_STATE_CLEARED\x10\x022\x80\x04\n" +
 	"\fAlarmService\x12G\n" +
 	"\n" +
 	"ListAlarms\x12\x1b.assay.v1.ListAlarmsRequest\x1a\x1c.assay.v1.ListAlarmsResponse\x12V\n" +
-	"\x0fListAlarmEvents\x12 .assay.v1.ListAlarmEventsRequest\x1a!.assay.v1.ListAlarmEventsResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x0fListAlarmEvents\x12 .assay.v1.ListAlarmEventsRequest\x1a!.assay.v1.ListAlarmEventsResponse\x12\\\n" +
+	"\x11AcknowledgeAlarms\x12\".assay.v1.AcknowledgeAlarmsRequest\x1a#.assay.v1.AcknowledgeAlarmsResponse\x12M\n" +
+	"\fForgetCamera\x12\x1d.assay.v1.ForgetCameraRequest\x1a\x1e.assay.v1.ForgetCameraResponse\x12P\n" +
+	"\rGetAlarmRules\x12\x1e.assay.v1.GetAlarmRulesRequest\x1a\x1f.assay.v1.GetAlarmRulesResponse\x12P\n" +
+	"\rSetAlarmRules\x12\x1e.assay.v1.SetAlarmRulesRequest\x1a\x1f.assay.v1.SetAlarmRulesResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_alarms_proto_rawDescOnce sync.Once
@@ -484,31 +1111,57 @@ func file_assay_v1_alarms_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_alarms_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_alarms_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_assay_v1_alarms_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_assay_v1_alarms_proto_goTypes = []any{
-	(AlarmState)(0),                 // 0: assay.v1.AlarmState
-	(*Alarm)(nil),                   // 1: assay.v1.Alarm
-	(*ListAlarmsRequest)(nil),       // 2: assay.v1.ListAlarmsRequest
-	(*ListAlarmsResponse)(nil),      // 3: assay.v1.ListAlarmsResponse
-	(*ListAlarmEventsRequest)(nil),  // 4: assay.v1.ListAlarmEventsRequest
-	(*ListAlarmEventsResponse)(nil), // 5: assay.v1.ListAlarmEventsResponse
-	(*timestamppb.Timestamp)(nil),   // 6: google.protobuf.Timestamp
+	(AlarmState)(0),                   // 0: assay.v1.AlarmState
+	(*Alarm)(nil),                     // 1: assay.v1.Alarm
+	(*ListAlarmsRequest)(nil),         // 2: assay.v1.ListAlarmsRequest
+	(*ListAlarmsResponse)(nil),        // 3: assay.v1.ListAlarmsResponse
+	(*ListAlarmEventsRequest)(nil),    // 4: assay.v1.ListAlarmEventsRequest
+	(*ListAlarmEventsResponse)(nil),   // 5: assay.v1.ListAlarmEventsResponse
+	(*AcknowledgeAlarmsRequest)(nil),  // 6: assay.v1.AcknowledgeAlarmsRequest
+	(*AcknowledgeAlarmsResponse)(nil), // 7: assay.v1.AcknowledgeAlarmsResponse
+	(*ForgetCameraRequest)(nil),       // 8: assay.v1.ForgetCameraRequest
+	(*ForgetCameraResponse)(nil),      // 9: assay.v1.ForgetCameraResponse
+	(*AlarmRule)(nil),                 // 10: assay.v1.AlarmRule
+	(*GetAlarmRulesRequest)(nil),      // 11: assay.v1.GetAlarmRulesRequest
+	(*GetAlarmRulesResponse)(nil),     // 12: assay.v1.GetAlarmRulesResponse
+	(*SetAlarmRulesRequest)(nil),      // 13: assay.v1.SetAlarmRulesRequest
+	(*SetAlarmRulesResponse)(nil),     // 14: assay.v1.SetAlarmRulesResponse
+	(*timestamppb.Timestamp)(nil),     // 15: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),       // 16: google.protobuf.Duration
 }
 var file_assay_v1_alarms_proto_depIdxs = []int32{
-	0, // 0: assay.v1.Alarm.state:type_name -> assay.v1.AlarmState
-	6, // 1: assay.v1.Alarm.raised_at:type_name -> google.protobuf.Timestamp
-	6, // 2: assay.v1.Alarm.cleared_at:type_name -> google.protobuf.Timestamp
-	1, // 3: assay.v1.ListAlarmsResponse.alarms:type_name -> assay.v1.Alarm
-	1, // 4: assay.v1.ListAlarmEventsResponse.events:type_name -> assay.v1.Alarm
-	2, // 5: assay.v1.AlarmService.ListAlarms:input_type -> assay.v1.ListAlarmsRequest
-	4, // 6: assay.v1.AlarmService.ListAlarmEvents:input_type -> assay.v1.ListAlarmEventsRequest
-	3, // 7: assay.v1.AlarmService.ListAlarms:output_type -> assay.v1.ListAlarmsResponse
-	5, // 8: assay.v1.AlarmService.ListAlarmEvents:output_type -> assay.v1.ListAlarmEventsResponse
-	7, // [7:9] is the sub-list for method output_type
-	5, // [5:7] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	0,  // 0: assay.v1.Alarm.state:type_name -> assay.v1.AlarmState
+	15, // 1: assay.v1.Alarm.raised_at:type_name -> google.protobuf.Timestamp
+	15, // 2: assay.v1.Alarm.cleared_at:type_name -> google.protobuf.Timestamp
+	15, // 3: assay.v1.Alarm.acknowledged_at:type_name -> google.protobuf.Timestamp
+	1,  // 4: assay.v1.ListAlarmsResponse.alarms:type_name -> assay.v1.Alarm
+	1,  // 5: assay.v1.ListAlarmEventsResponse.events:type_name -> assay.v1.Alarm
+	1,  // 6: assay.v1.AcknowledgeAlarmsResponse.alarms:type_name -> assay.v1.Alarm
+	16, // 7: assay.v1.AlarmRule.duration:type_name -> google.protobuf.Duration
+	10, // 8: assay.v1.GetAlarmRulesResponse.rules:type_name -> assay.v1.AlarmRule
+	16, // 9: assay.v1.GetAlarmRulesResponse.clear_after:type_name -> google.protobuf.Duration
+	10, // 10: assay.v1.GetAlarmRulesResponse.defaults:type_name -> assay.v1.AlarmRule
+	10, // 11: assay.v1.SetAlarmRulesRequest.rules:type_name -> assay.v1.AlarmRule
+	16, // 12: assay.v1.SetAlarmRulesRequest.clear_after:type_name -> google.protobuf.Duration
+	2,  // 13: assay.v1.AlarmService.ListAlarms:input_type -> assay.v1.ListAlarmsRequest
+	4,  // 14: assay.v1.AlarmService.ListAlarmEvents:input_type -> assay.v1.ListAlarmEventsRequest
+	6,  // 15: assay.v1.AlarmService.AcknowledgeAlarms:input_type -> assay.v1.AcknowledgeAlarmsRequest
+	8,  // 16: assay.v1.AlarmService.ForgetCamera:input_type -> assay.v1.ForgetCameraRequest
+	11, // 17: assay.v1.AlarmService.GetAlarmRules:input_type -> assay.v1.GetAlarmRulesRequest
+	13, // 18: assay.v1.AlarmService.SetAlarmRules:input_type -> assay.v1.SetAlarmRulesRequest
+	3,  // 19: assay.v1.AlarmService.ListAlarms:output_type -> assay.v1.ListAlarmsResponse
+	5,  // 20: assay.v1.AlarmService.ListAlarmEvents:output_type -> assay.v1.ListAlarmEventsResponse
+	7,  // 21: assay.v1.AlarmService.AcknowledgeAlarms:output_type -> assay.v1.AcknowledgeAlarmsResponse
+	9,  // 22: assay.v1.AlarmService.ForgetCamera:output_type -> assay.v1.ForgetCameraResponse
+	12, // 23: assay.v1.AlarmService.GetAlarmRules:output_type -> assay.v1.GetAlarmRulesResponse
+	14, // 24: assay.v1.AlarmService.SetAlarmRules:output_type -> assay.v1.SetAlarmRulesResponse
+	19, // [19:25] is the sub-list for method output_type
+	13, // [13:19] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_alarms_proto_init() }
@@ -522,7 +1175,7 @@ func file_assay_v1_alarms_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_alarms_proto_rawDesc), len(file_assay_v1_alarms_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   5,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

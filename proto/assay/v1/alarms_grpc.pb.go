@@ -19,8 +19,12 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	AlarmService_ListAlarms_FullMethodName      = "/assay.v1.AlarmService/ListAlarms"
-	AlarmService_ListAlarmEvents_FullMethodName = "/assay.v1.AlarmService/ListAlarmEvents"
+	AlarmService_ListAlarms_FullMethodName        = "/assay.v1.AlarmService/ListAlarms"
+	AlarmService_ListAlarmEvents_FullMethodName   = "/assay.v1.AlarmService/ListAlarmEvents"
+	AlarmService_AcknowledgeAlarms_FullMethodName = "/assay.v1.AlarmService/AcknowledgeAlarms"
+	AlarmService_ForgetCamera_FullMethodName      = "/assay.v1.AlarmService/ForgetCamera"
+	AlarmService_GetAlarmRules_FullMethodName     = "/assay.v1.AlarmService/GetAlarmRules"
+	AlarmService_SetAlarmRules_FullMethodName     = "/assay.v1.AlarmService/SetAlarmRules"
 )
 
 // AlarmServiceClient is the client API for AlarmService service.
@@ -33,6 +37,15 @@ type AlarmServiceClient interface {
 	ListAlarms(ctx context.Context, in *ListAlarmsRequest, opts ...grpc.CallOption) (*ListAlarmsResponse, error)
 	// The recorded events, the latest first.
 	ListAlarmEvents(ctx context.Context, in *ListAlarmEventsRequest, opts ...grpc.CallOption) (*ListAlarmEventsResponse, error)
+	// Records who has seen active alarms, and when. It clears none. The first acknowledgement of an alarm stays.
+	AcknowledgeAlarms(ctx context.Context, in *AcknowledgeAlarmsRequest, opts ...grpc.CallOption) (*AcknowledgeAlarmsResponse, error)
+	// States that a camera which is away was removed for good, and so clears its alarm. It is watched again when it
+	// connects. NOT_FOUND if it has no active alarm.
+	ForgetCamera(ctx context.Context, in *ForgetCameraRequest, opts ...grpc.CallOption) (*ForgetCameraResponse, error)
+	// The section alarms of the plant's settings, and the defaults.
+	GetAlarmRules(ctx context.Context, in *GetAlarmRulesRequest, opts ...grpc.CallOption) (*GetAlarmRulesResponse, error)
+	// Replaces that section. ABORTED: base is not the active revision.
+	SetAlarmRules(ctx context.Context, in *SetAlarmRulesRequest, opts ...grpc.CallOption) (*SetAlarmRulesResponse, error)
 }
 
 type alarmServiceClient struct {
@@ -63,6 +76,46 @@ func (c *alarmServiceClient) ListAlarmEvents(ctx context.Context, in *ListAlarmE
 	return out, nil
 }
 
+func (c *alarmServiceClient) AcknowledgeAlarms(ctx context.Context, in *AcknowledgeAlarmsRequest, opts ...grpc.CallOption) (*AcknowledgeAlarmsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AcknowledgeAlarmsResponse)
+	err := c.cc.Invoke(ctx, AlarmService_AcknowledgeAlarms_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *alarmServiceClient) ForgetCamera(ctx context.Context, in *ForgetCameraRequest, opts ...grpc.CallOption) (*ForgetCameraResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ForgetCameraResponse)
+	err := c.cc.Invoke(ctx, AlarmService_ForgetCamera_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *alarmServiceClient) GetAlarmRules(ctx context.Context, in *GetAlarmRulesRequest, opts ...grpc.CallOption) (*GetAlarmRulesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetAlarmRulesResponse)
+	err := c.cc.Invoke(ctx, AlarmService_GetAlarmRules_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *alarmServiceClient) SetAlarmRules(ctx context.Context, in *SetAlarmRulesRequest, opts ...grpc.CallOption) (*SetAlarmRulesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetAlarmRulesResponse)
+	err := c.cc.Invoke(ctx, AlarmService_SetAlarmRules_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AlarmServiceServer is the server API for AlarmService service.
 // All implementations must embed UnimplementedAlarmServiceServer
 // for forward compatibility.
@@ -73,6 +126,15 @@ type AlarmServiceServer interface {
 	ListAlarms(context.Context, *ListAlarmsRequest) (*ListAlarmsResponse, error)
 	// The recorded events, the latest first.
 	ListAlarmEvents(context.Context, *ListAlarmEventsRequest) (*ListAlarmEventsResponse, error)
+	// Records who has seen active alarms, and when. It clears none. The first acknowledgement of an alarm stays.
+	AcknowledgeAlarms(context.Context, *AcknowledgeAlarmsRequest) (*AcknowledgeAlarmsResponse, error)
+	// States that a camera which is away was removed for good, and so clears its alarm. It is watched again when it
+	// connects. NOT_FOUND if it has no active alarm.
+	ForgetCamera(context.Context, *ForgetCameraRequest) (*ForgetCameraResponse, error)
+	// The section alarms of the plant's settings, and the defaults.
+	GetAlarmRules(context.Context, *GetAlarmRulesRequest) (*GetAlarmRulesResponse, error)
+	// Replaces that section. ABORTED: base is not the active revision.
+	SetAlarmRules(context.Context, *SetAlarmRulesRequest) (*SetAlarmRulesResponse, error)
 	mustEmbedUnimplementedAlarmServiceServer()
 }
 
@@ -88,6 +150,18 @@ func (UnimplementedAlarmServiceServer) ListAlarms(context.Context, *ListAlarmsRe
 }
 func (UnimplementedAlarmServiceServer) ListAlarmEvents(context.Context, *ListAlarmEventsRequest) (*ListAlarmEventsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListAlarmEvents not implemented")
+}
+func (UnimplementedAlarmServiceServer) AcknowledgeAlarms(context.Context, *AcknowledgeAlarmsRequest) (*AcknowledgeAlarmsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method AcknowledgeAlarms not implemented")
+}
+func (UnimplementedAlarmServiceServer) ForgetCamera(context.Context, *ForgetCameraRequest) (*ForgetCameraResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ForgetCamera not implemented")
+}
+func (UnimplementedAlarmServiceServer) GetAlarmRules(context.Context, *GetAlarmRulesRequest) (*GetAlarmRulesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetAlarmRules not implemented")
+}
+func (UnimplementedAlarmServiceServer) SetAlarmRules(context.Context, *SetAlarmRulesRequest) (*SetAlarmRulesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetAlarmRules not implemented")
 }
 func (UnimplementedAlarmServiceServer) mustEmbedUnimplementedAlarmServiceServer() {}
 func (UnimplementedAlarmServiceServer) testEmbeddedByValue()                      {}
@@ -146,6 +220,78 @@ func _AlarmService_ListAlarmEvents_Handler(srv interface{}, ctx context.Context,
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AlarmService_AcknowledgeAlarms_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AcknowledgeAlarmsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AlarmServiceServer).AcknowledgeAlarms(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AlarmService_AcknowledgeAlarms_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AlarmServiceServer).AcknowledgeAlarms(ctx, req.(*AcknowledgeAlarmsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AlarmService_ForgetCamera_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ForgetCameraRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AlarmServiceServer).ForgetCamera(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AlarmService_ForgetCamera_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AlarmServiceServer).ForgetCamera(ctx, req.(*ForgetCameraRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AlarmService_GetAlarmRules_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetAlarmRulesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AlarmServiceServer).GetAlarmRules(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AlarmService_GetAlarmRules_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AlarmServiceServer).GetAlarmRules(ctx, req.(*GetAlarmRulesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AlarmService_SetAlarmRules_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetAlarmRulesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AlarmServiceServer).SetAlarmRules(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AlarmService_SetAlarmRules_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AlarmServiceServer).SetAlarmRules(ctx, req.(*SetAlarmRulesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // AlarmService_ServiceDesc is the grpc.ServiceDesc for AlarmService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -160,6 +306,22 @@ var AlarmService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListAlarmEvents",
 			Handler:    _AlarmService_ListAlarmEvents_Handler,
+		},
+		{
+			MethodName: "AcknowledgeAlarms",
+			Handler:    _AlarmService_AcknowledgeAlarms_Handler,
+		},
+		{
+			MethodName: "ForgetCamera",
+			Handler:    _AlarmService_ForgetCamera_Handler,
+		},
+		{
+			MethodName: "GetAlarmRules",
+			Handler:    _AlarmService_GetAlarmRules_Handler,
+		},
+		{
+			MethodName: "SetAlarmRules",
+			Handler:    _AlarmService_SetAlarmRules_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

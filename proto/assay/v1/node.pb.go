@@ -22,6 +22,167 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type ListNodesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListNodesRequest) Reset() {
+	*x = ListNodesRequest{}
+	mi := &file_assay_v1_node_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListNodesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListNodesRequest) ProtoMessage() {}
+
+func (x *ListNodesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_node_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListNodesRequest.ProtoReflect.Descriptor instead.
+func (*ListNodesRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{0}
+}
+
+type ListNodesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Nodes []*NodeReport          `protobuf:"bytes,1,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	// As in ListMembersResponse.
+	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListNodesResponse) Reset() {
+	*x = ListNodesResponse{}
+	mi := &file_assay_v1_node_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListNodesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListNodesResponse) ProtoMessage() {}
+
+func (x *ListNodesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_node_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListNodesResponse.ProtoReflect.Descriptor instead.
+func (*ListNodesResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ListNodesResponse) GetNodes() []*NodeReport {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+func (x *ListNodesResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+// What is known of one node of the cluster.
+type NodeReport struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Its addresses and load. Absent: it does not run, or cannot be reached.
+	Member *Member `protobuf:"bytes,2,opt,name=member,proto3" json:"member,omitempty"`
+	// Without notes, alarms, waiting boards, stations and holders. Absent: it has not answered.
+	Status *GetStatusResponse `protobuf:"bytes,3,opt,name=status,proto3" json:"status,omitempty"`
+	// Why a member has not answered.
+	Error         string `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NodeReport) Reset() {
+	*x = NodeReport{}
+	mi := &file_assay_v1_node_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NodeReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NodeReport) ProtoMessage() {}
+
+func (x *NodeReport) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_node_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NodeReport.ProtoReflect.Descriptor instead.
+func (*NodeReport) Descriptor() ([]byte, []int) {
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *NodeReport) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *NodeReport) GetMember() *Member {
+	if x != nil {
+		return x.Member
+	}
+	return nil
+}
+
+func (x *NodeReport) GetStatus() *GetStatusResponse {
+	if x != nil {
+		return x.Status
+	}
+	return nil
+}
+
+func (x *NodeReport) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
 type GetStatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -30,7 +191,7 @@ type GetStatusRequest struct {
 
 func (x *GetStatusRequest) Reset() {
 	*x = GetStatusRequest{}
-	mi := &file_assay_v1_node_proto_msgTypes[0]
+	mi := &file_assay_v1_node_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -42,7 +203,7 @@ func (x *GetStatusRequest) String() string {
 func (*GetStatusRequest) ProtoMessage() {}
 
 func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_node_proto_msgTypes[0]
+	mi := &file_assay_v1_node_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -55,7 +216,7 @@ func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
 func (*GetStatusRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_node_proto_rawDescGZIP(), []int{0}
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{3}
 }
 
 type GetStatusResponse struct {
@@ -73,8 +234,10 @@ type GetStatusResponse struct {
 	// Since start, by outcome: pass, fail, review, undetermined.
 	Frames         map[string]uint64 `protobuf:"bytes,7,rep,name=frames,proto3" json:"frames,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	DeadlineMisses uint64            `protobuf:"varint,8,opt,name=deadline_misses,json=deadlineMisses,proto3" json:"deadline_misses,omitempty"`
-	Streams        uint32            `protobuf:"varint,9,opt,name=streams,proto3" json:"streams,omitempty"`
-	InFlight       uint32            `protobuf:"varint,10,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
+	// The frames of this node's cameras since start, by the node that judged them. Empty without a cluster.
+	JudgedBy map[string]uint64 `protobuf:"bytes,32,rep,name=judged_by,json=judgedBy,proto3" json:"judged_by,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Streams  uint32            `protobuf:"varint,9,opt,name=streams,proto3" json:"streams,omitempty"`
+	InFlight uint32            `protobuf:"varint,10,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
 	// The active alarms, the oldest first.
 	Alarms []*Alarm `protobuf:"bytes,21,rep,name=alarms,proto3" json:"alarms,omitempty"`
 	// Boards that block a line.
@@ -95,7 +258,7 @@ type GetStatusResponse struct {
 
 func (x *GetStatusResponse) Reset() {
 	*x = GetStatusResponse{}
-	mi := &file_assay_v1_node_proto_msgTypes[1]
+	mi := &file_assay_v1_node_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -107,7 +270,7 @@ func (x *GetStatusResponse) String() string {
 func (*GetStatusResponse) ProtoMessage() {}
 
 func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_node_proto_msgTypes[1]
+	mi := &file_assay_v1_node_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -120,7 +283,7 @@ func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStatusResponse.ProtoReflect.Descriptor instead.
 func (*GetStatusResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_node_proto_rawDescGZIP(), []int{1}
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *GetStatusResponse) GetNode() string {
@@ -184,6 +347,13 @@ func (x *GetStatusResponse) GetDeadlineMisses() uint64 {
 		return x.DeadlineMisses
 	}
 	return 0
+}
+
+func (x *GetStatusResponse) GetJudgedBy() map[string]uint64 {
+	if x != nil {
+		return x.JudgedBy
+	}
+	return nil
 }
 
 func (x *GetStatusResponse) GetStreams() uint32 {
@@ -266,7 +436,7 @@ type StationStatus struct {
 
 func (x *StationStatus) Reset() {
 	*x = StationStatus{}
-	mi := &file_assay_v1_node_proto_msgTypes[2]
+	mi := &file_assay_v1_node_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -278,7 +448,7 @@ func (x *StationStatus) String() string {
 func (*StationStatus) ProtoMessage() {}
 
 func (x *StationStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_node_proto_msgTypes[2]
+	mi := &file_assay_v1_node_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -291,7 +461,7 @@ func (x *StationStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StationStatus.ProtoReflect.Descriptor instead.
 func (*StationStatus) Descriptor() ([]byte, []int) {
-	return file_assay_v1_node_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *StationStatus) GetLine() string {
@@ -351,7 +521,7 @@ type Storage struct {
 
 func (x *Storage) Reset() {
 	*x = Storage{}
-	mi := &file_assay_v1_node_proto_msgTypes[3]
+	mi := &file_assay_v1_node_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -363,7 +533,7 @@ func (x *Storage) String() string {
 func (*Storage) ProtoMessage() {}
 
 func (x *Storage) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_node_proto_msgTypes[3]
+	mi := &file_assay_v1_node_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -376,7 +546,7 @@ func (x *Storage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Storage.ProtoReflect.Descriptor instead.
 func (*Storage) Descriptor() ([]byte, []int) {
-	return file_assay_v1_node_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_node_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Storage) GetDirectory() string {
@@ -446,8 +616,18 @@ var File_assay_v1_node_proto protoreflect.FileDescriptor
 
 const file_assay_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x13assay/v1/node.proto\x12\bassay.v1\x1a\x15assay/v1/alarms.proto\x1a\x17assay/v1/conveyor.proto\x1a\x16assay/v1/devices.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\x12\n" +
-	"\x10GetStatusRequest\"\xd6\x06\n" +
+	"\x13assay/v1/node.proto\x12\bassay.v1\x1a\x15assay/v1/alarms.proto\x1a\x17assay/v1/conveyor.proto\x1a\x16assay/v1/devices.proto\x1a\x16assay/v1/members.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\x12\n" +
+	"\x10ListNodesRequest\"[\n" +
+	"\x11ListNodesResponse\x12*\n" +
+	"\x05nodes\x18\x01 \x03(\v2\x14.assay.v1.NodeReportR\x05nodes\x12\x1a\n" +
+	"\bwarnings\x18\x02 \x03(\tR\bwarnings\"\x95\x01\n" +
+	"\n" +
+	"NodeReport\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12(\n" +
+	"\x06member\x18\x02 \x01(\v2\x10.assay.v1.MemberR\x06member\x123\n" +
+	"\x06status\x18\x03 \x01(\v2\x1b.assay.v1.GetStatusResponseR\x06status\x12\x14\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\"\x12\n" +
+	"\x10GetStatusRequest\"\xdb\a\n" +
 	"\x11GetStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x121\n" +
@@ -457,7 +637,8 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x05notes\x18\x0e \x03(\tR\x05notes\x12+\n" +
 	"\astorage\x18\x06 \x01(\v2\x11.assay.v1.StorageR\astorage\x12?\n" +
 	"\x06frames\x18\a \x03(\v2'.assay.v1.GetStatusResponse.FramesEntryR\x06frames\x12'\n" +
-	"\x0fdeadline_misses\x18\b \x01(\x04R\x0edeadlineMisses\x12\x18\n" +
+	"\x0fdeadline_misses\x18\b \x01(\x04R\x0edeadlineMisses\x12F\n" +
+	"\tjudged_by\x18  \x03(\v2).assay.v1.GetStatusResponse.JudgedByEntryR\bjudgedBy\x12\x18\n" +
 	"\astreams\x18\t \x01(\rR\astreams\x12\x1b\n" +
 	"\tin_flight\x18\n" +
 	" \x01(\rR\binFlight\x12'\n" +
@@ -469,6 +650,9 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\aholders\x18\x1f \x03(\v2\x17.assay.v1.StationHolderR\aholders\x12*\n" +
 	"\adevices\x18\r \x03(\v2\x10.assay.v1.DeviceR\adevices\x1a9\n" +
 	"\vFramesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a;\n" +
+	"\rJudgedByEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a<\n" +
 	"\x0eLibrariesEntry\x12\x10\n" +
@@ -497,9 +681,10 @@ const file_assay_v1_node_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01B\f\n" +
 	"\n" +
-	"_days_left2S\n" +
+	"_days_left2\x99\x01\n" +
 	"\vNodeService\x12D\n" +
-	"\tGetStatus\x12\x1a.assay.v1.GetStatusRequest\x1a\x1b.assay.v1.GetStatusResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\tGetStatus\x12\x1a.assay.v1.GetStatusRequest\x1a\x1b.assay.v1.GetStatusResponse\x12D\n" +
+	"\tListNodes\x12\x1a.assay.v1.ListNodesRequest\x1a\x1b.assay.v1.ListNodesResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_node_proto_rawDescOnce sync.Once
@@ -513,39 +698,50 @@ func file_assay_v1_node_proto_rawDescGZIP() []byte {
 	return file_assay_v1_node_proto_rawDescData
 }
 
-var file_assay_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_assay_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_assay_v1_node_proto_goTypes = []any{
-	(*GetStatusRequest)(nil),    // 0: assay.v1.GetStatusRequest
-	(*GetStatusResponse)(nil),   // 1: assay.v1.GetStatusResponse
-	(*StationStatus)(nil),       // 2: assay.v1.StationStatus
-	(*Storage)(nil),             // 3: assay.v1.Storage
-	nil,                         // 4: assay.v1.GetStatusResponse.FramesEntry
-	nil,                         // 5: assay.v1.GetStatusResponse.LibrariesEntry
-	nil,                         // 6: assay.v1.Storage.ImagesEntry
-	(*durationpb.Duration)(nil), // 7: google.protobuf.Duration
-	(*Alarm)(nil),               // 8: assay.v1.Alarm
-	(*WaitingBoard)(nil),        // 9: assay.v1.WaitingBoard
-	(*StationHolder)(nil),       // 10: assay.v1.StationHolder
-	(*Device)(nil),              // 11: assay.v1.Device
+	(*ListNodesRequest)(nil),    // 0: assay.v1.ListNodesRequest
+	(*ListNodesResponse)(nil),   // 1: assay.v1.ListNodesResponse
+	(*NodeReport)(nil),          // 2: assay.v1.NodeReport
+	(*GetStatusRequest)(nil),    // 3: assay.v1.GetStatusRequest
+	(*GetStatusResponse)(nil),   // 4: assay.v1.GetStatusResponse
+	(*StationStatus)(nil),       // 5: assay.v1.StationStatus
+	(*Storage)(nil),             // 6: assay.v1.Storage
+	nil,                         // 7: assay.v1.GetStatusResponse.FramesEntry
+	nil,                         // 8: assay.v1.GetStatusResponse.JudgedByEntry
+	nil,                         // 9: assay.v1.GetStatusResponse.LibrariesEntry
+	nil,                         // 10: assay.v1.Storage.ImagesEntry
+	(*Member)(nil),              // 11: assay.v1.Member
+	(*durationpb.Duration)(nil), // 12: google.protobuf.Duration
+	(*Alarm)(nil),               // 13: assay.v1.Alarm
+	(*WaitingBoard)(nil),        // 14: assay.v1.WaitingBoard
+	(*StationHolder)(nil),       // 15: assay.v1.StationHolder
+	(*Device)(nil),              // 16: assay.v1.Device
 }
 var file_assay_v1_node_proto_depIdxs = []int32{
-	7,  // 0: assay.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
-	3,  // 1: assay.v1.GetStatusResponse.storage:type_name -> assay.v1.Storage
-	4,  // 2: assay.v1.GetStatusResponse.frames:type_name -> assay.v1.GetStatusResponse.FramesEntry
-	8,  // 3: assay.v1.GetStatusResponse.alarms:type_name -> assay.v1.Alarm
-	9,  // 4: assay.v1.GetStatusResponse.waiting:type_name -> assay.v1.WaitingBoard
-	5,  // 5: assay.v1.GetStatusResponse.libraries:type_name -> assay.v1.GetStatusResponse.LibrariesEntry
-	2,  // 6: assay.v1.GetStatusResponse.stations:type_name -> assay.v1.StationStatus
-	10, // 7: assay.v1.GetStatusResponse.holders:type_name -> assay.v1.StationHolder
-	11, // 8: assay.v1.GetStatusResponse.devices:type_name -> assay.v1.Device
-	6,  // 9: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
-	0,  // 10: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
-	1,  // 11: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
-	11, // [11:12] is the sub-list for method output_type
-	10, // [10:11] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	2,  // 0: assay.v1.ListNodesResponse.nodes:type_name -> assay.v1.NodeReport
+	11, // 1: assay.v1.NodeReport.member:type_name -> assay.v1.Member
+	4,  // 2: assay.v1.NodeReport.status:type_name -> assay.v1.GetStatusResponse
+	12, // 3: assay.v1.GetStatusResponse.uptime:type_name -> google.protobuf.Duration
+	6,  // 4: assay.v1.GetStatusResponse.storage:type_name -> assay.v1.Storage
+	7,  // 5: assay.v1.GetStatusResponse.frames:type_name -> assay.v1.GetStatusResponse.FramesEntry
+	8,  // 6: assay.v1.GetStatusResponse.judged_by:type_name -> assay.v1.GetStatusResponse.JudgedByEntry
+	13, // 7: assay.v1.GetStatusResponse.alarms:type_name -> assay.v1.Alarm
+	14, // 8: assay.v1.GetStatusResponse.waiting:type_name -> assay.v1.WaitingBoard
+	9,  // 9: assay.v1.GetStatusResponse.libraries:type_name -> assay.v1.GetStatusResponse.LibrariesEntry
+	5,  // 10: assay.v1.GetStatusResponse.stations:type_name -> assay.v1.StationStatus
+	15, // 11: assay.v1.GetStatusResponse.holders:type_name -> assay.v1.StationHolder
+	16, // 12: assay.v1.GetStatusResponse.devices:type_name -> assay.v1.Device
+	10, // 13: assay.v1.Storage.images:type_name -> assay.v1.Storage.ImagesEntry
+	3,  // 14: assay.v1.NodeService.GetStatus:input_type -> assay.v1.GetStatusRequest
+	0,  // 15: assay.v1.NodeService.ListNodes:input_type -> assay.v1.ListNodesRequest
+	4,  // 16: assay.v1.NodeService.GetStatus:output_type -> assay.v1.GetStatusResponse
+	1,  // 17: assay.v1.NodeService.ListNodes:output_type -> assay.v1.ListNodesResponse
+	16, // [16:18] is the sub-list for method output_type
+	14, // [14:16] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_node_proto_init() }
@@ -556,15 +752,16 @@ func file_assay_v1_node_proto_init() {
 	file_assay_v1_alarms_proto_init()
 	file_assay_v1_conveyor_proto_init()
 	file_assay_v1_devices_proto_init()
+	file_assay_v1_members_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_node_proto_msgTypes[3].OneofWrappers = []any{}
+	file_assay_v1_node_proto_msgTypes[6].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_node_proto_rawDesc), len(file_assay_v1_node_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -675,7 +675,9 @@ CREATE TABLE alarms (
     raised     BIGINT NOT NULL,
     raised_at  BIGINT,
     cleared    BIGINT NOT NULL,
-    cleared_at BIGINT
+    cleared_at BIGINT,
+    acknowledged_by TEXT COLLATE "C" NOT NULL,
+    acknowledged_at BIGINT
 );
 CREATE INDEX alarms_raised ON alarms (raised);
 CREATE UNIQUE INDEX alarms_cleared ON alarms (cleared, kind, line, station, node, subject);

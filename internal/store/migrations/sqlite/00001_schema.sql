@@ -741,7 +741,9 @@ CREATE TABLE alarms (
     raised     INTEGER NOT NULL,
     raised_at  INTEGER,
     cleared    INTEGER NOT NULL,
-    cleared_at INTEGER
+    cleared_at INTEGER,
+    acknowledged_by TEXT NOT NULL,
+    acknowledged_at INTEGER
 );
 CREATE INDEX alarms_raised ON alarms (raised);
 -- It also admits only one active alarm for a condition.

@@ -1,0 +1,88 @@
+package api
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// nodeStatusTimeout bounds ListNodes. One node that hangs must not hide the others.
+const nodeStatusTimeout = 5 * time.Second
+
+// Peers reaches the other nodes of the cluster.
+type Peers interface {
+	// OtherNodes is that of Directory.
+	OtherNodes(ctx context.Context) ([]inspection.NodeAddresses, error)
+	// Connect returns a shared connection to a member.
+	Connect(node string) (grpc.ClientConnInterface, error)
+}
+
+// ListNodes implements assayv1.NodeServiceServer.
+func (s *NodeService) ListNodes(ctx context.Context, _ *assayv1.ListNodesRequest) (*assayv1.ListNodesResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, nodeStatusTimeout)
+	defer cancel()
+	members := s.Members.listMembers(ctx)
+	resp := &assayv1.ListNodesResponse{Warnings: members.GetWarnings()}
+	var calls sync.WaitGroup
+	for _, m := range members.GetMembers() {
+		report := &assayv1.NodeReport{Name: m.GetName(), Member: m}
+		resp.Nodes = append(resp.Nodes, report)
+		calls.Go(func() {
+			err := inspection.CatchPanic(func() (err error) {
+				report.Status, err = s.statusOf(ctx, m.GetName())
+				return err
+			})
+			report.Error = status.Convert(err).Message()
+		})
+	}
+	listed, err := s.Peers.OtherNodes(ctx)
+	calls.Wait()
+	if err != nil {
+		resp.Warnings = append(resp.Warnings, "nodes that do not run are left out: "+err.Error())
+	}
+	for _, node := range listed {
+		if !slices.ContainsFunc(resp.GetNodes(), func(r *assayv1.NodeReport) bool { return r.GetName() == node.Name }) {
+			resp.Nodes = append(resp.Nodes, &assayv1.NodeReport{Name: node.Name})
+		}
+	}
+	return resp, nil
+}
+
+// statusOf returns a member's status without what concerns single lines: another node answers with this node's rights,
+// and not with the caller's.
+func (s *NodeService) statusOf(ctx context.Context, node string) (st *assayv1.GetStatusResponse, err error) {
+	if node == s.Node {
+		st, err = s.GetStatus(ctx, nil)
+	} else {
+		st, err = s.askPeer(ctx, node)
+	}
+	if err != nil {
+		return nil, err
+	}
+	st.Alarms = nil
+	st.Waiting = nil
+	st.Stations = nil
+	st.Holders = nil
+	st.Notes = nil
+	return st, nil
+}
+
+func (s *NodeService) askPeer(ctx context.Context, node string) (*assayv1.GetStatusResponse, error) {
+	conn, err := s.Peers.Connect(node)
+	if err != nil {
+		return nil, err
+	}
+	st, err := assayv1.NewNodeServiceClient(conn).GetStatus(ctx, &assayv1.GetStatusRequest{})
+	if err != nil {
+		return nil, err
+	}
+	st.Warnings = visibleWarnings(ctx, st.GetWarnings())
+	return st, nil
+}
