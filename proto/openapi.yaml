@@ -1065,6 +1065,54 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get image
+  /v1/results/{id}/png:
+    get:
+      tags:
+        - Images
+      description: Returns a result's image as PNG, with the pixels that a model gets. Use it to keep a raw frame as a file.
+      operationId: getImagePng
+      parameters:
+        - name: id
+          in: path
+          description: 'The result id: 32 hexadecimal digits.'
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            image/png:
+              schema:
+                type: string
+                format: binary
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "410":
+          description: The retention policy has deleted the image.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "422":
+          description: The image cannot be decoded.
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: Get image png
   /v1/results/{id}/view:
     get:
       tags:

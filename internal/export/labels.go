@@ -6,8 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"image"
-	"image/png"
 	"io"
 	"time"
 
@@ -209,15 +207,5 @@ func writePNG(w io.Writer, im inspection.Image) error {
 	if err := worker.DecodeForDisplay(im, p); err != nil {
 		return err
 	}
-	enc := png.Encoder{CompressionLevel: png.BestSpeed}
-	bounds := image.Rect(0, 0, p.Width(), p.Height())
-	pix := p.Bytes()
-	if p.Channels() == 1 {
-		return enc.Encode(w, &image.Gray{Pix: pix, Stride: p.Width(), Rect: bounds})
-	}
-	rgb := image.NewRGBA(bounds)
-	for i := range p.Width() * p.Height() {
-		copy(rgb.Pix[4*i:], []byte{pix[3*i+2], pix[3*i+1], pix[3*i], 0xff})
-	}
-	return enc.Encode(w, rgb)
+	return p.WritePNG(w)
 }

@@ -317,7 +317,7 @@ func TestOtherLinesAreHidden(t *testing.T) {
 		if status.Code(err) != want {
 			t.Errorf("a disposition on a result of %s: got %v, want %v", line, err, want)
 		}
-		for _, what := range []string{"image", "heatmap", "view"} {
+		for _, what := range []string{"image", "heatmap", "view", "png"} {
 			req, err := http.NewRequestWithContext(
 				testContext(t),
 				http.MethodGet,

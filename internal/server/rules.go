@@ -62,6 +62,7 @@ var rules = ruleTable{
 		"GET /v1/results",
 		"GET /v1/results/{id}",
 		"GET /v1/results/{id}/image",
+		"GET /v1/results/{id}/png",
 		"GET /v1/results/{id}/heatmap",
 		"GET /v1/results/watch",
 		"GET /v1/results/{id}/good",

@@ -99,6 +99,25 @@ func TestImageCrop(t *testing.T) {
 	}
 }
 
+func TestRawFrameAsPNGHasTheSamePixels(t *testing.T) {
+	ts := startServer(t, nil)
+	ts.images[unknownID] = storedImage{
+		data: []byte{0, 1, 255, 99, 7, 128, 64, 99},
+		info: inspection.ImageInfo{
+			Format:      inspection.FormatRaw,
+			PixelFormat: inspection.Mono8,
+			Width:       3,
+			Height:      2,
+			Stride:      4,
+		},
+	}
+	_, body := ts.get(t, "/v1/results/"+unknownID+"/png")
+	im, err := png.Decode(bytes.NewReader([]byte(body)))
+	if grey, ok := im.(*image.Gray); !ok || !bytes.Equal(grey.Pix, []byte{0, 1, 255, 7, 128, 64}) {
+		t.Errorf("got %v, %v; want the frame's six grey pixels", im, err)
+	}
+}
+
 func TestTilesCoverTheImage(t *testing.T) {
 	ts := startServer(t, nil)
 	const w, h, tileSize = 1300, 600, 512

@@ -41,6 +41,21 @@ func (s *ResultService) handleImage(w http.ResponseWriter, r *http.Request) {
 	http.ServeContent(w, r, "", time.Time{}, content)
 }
 
+// handlePNG sends an image's pixels without loss, in a file that can be taught from after the result is gone.
+func (s *ResultService) handlePNG(w http.ResponseWriter, r *http.Request) {
+	var png []byte
+	from, err := s.resultSource(r)
+	if err == nil {
+		png, err = s.Viewer.render(r.Context(), from, nil)
+	}
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	w.Header().Set("Content-Type", "image/png")
+	_, _ = w.Write(png)
+}
+
 // checkForBrowser checks signature and size of an image that a browser is about to decode: it picks its decoder by the
 // bytes, whatever Content-Type says. Other clients get the bytes unchecked, as evidence.
 func checkForBrowser(r *http.Request, content io.Reader, info inspection.ImageInfo, maxPixels int64) error {

@@ -65,6 +65,7 @@ func (s *ResultService) Register(server grpc.ServiceRegistrar, mux transport.Rou
 	mux.HandleFunc("GET /v1/results", s.handleListResults)
 	mux.HandleFunc("GET /v1/results/{id}", s.handleGetResult)
 	mux.HandleFunc("GET /v1/results/{id}/image", s.handleImage)
+	mux.HandleFunc("GET /v1/results/{id}/png", s.handlePNG)
 	mux.HandleFunc("GET /v1/results/{id}/heatmap", s.handleHeatmap)
 	mux.Handle(
 		"POST /v1/results/{id}/dispositions",

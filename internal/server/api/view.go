@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -186,12 +187,12 @@ type Viewer struct {
 type viewJob struct {
 	ctx   context.Context
 	from  imageSource
-	crop  cropFunc
+	crop  cropFunc          // nil: the whole image, as PNG
 	reply chan<- viewResult // buffered
 }
 
 type viewResult struct {
-	jpeg []byte
+	data []byte
 	err  error
 }
 
@@ -206,7 +207,8 @@ func NewViewer(maxPixels int64, closing <-chan struct{}, errs *apierror.Reporter
 	}
 }
 
-// render returns a part of an image as JPEG. It returns ErrOverloaded if the queue is full.
+// render returns a part of an image as JPEG, or without crop all of it as PNG. It returns ErrOverloaded if the queue
+// is full.
 func (v *Viewer) render(ctx context.Context, from imageSource, crop cropFunc) ([]byte, error) {
 	// The thread starts on first use, because most nodes never show an image.
 	v.start.Do(func() { v.running.Go(v.run) })
@@ -218,7 +220,7 @@ func (v *Viewer) render(ctx context.Context, from imageSource, crop cropFunc) ([
 	}
 	select {
 	case got := <-reply:
-		return got.jpeg, got.err
+		return got.data, got.err
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	case <-v.closing:
@@ -279,6 +281,11 @@ func (c *imageCache) crop(worker *imaging.Worker, j viewJob) viewResult {
 	p, err := c.get(worker, j)
 	if err != nil {
 		return viewResult{err: err}
+	}
+	if j.crop == nil {
+		var png bytes.Buffer
+		err := p.WritePNG(&png)
+		return viewResult{png.Bytes(), err}
 	}
 	box, size, err := j.crop(image.Pt(p.Width(), p.Height()))
 	if err != nil {

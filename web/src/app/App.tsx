@@ -9,8 +9,9 @@ import {
   useSyncExternalStore,
   type MouseEvent,
 } from 'react'
-import { hasEngineerRole, hasReviewerRole } from '../auth/api.ts'
-import { AccountDialog, BarrierDialog, LoginDialog, OperatorDialog } from '../auth/AuthDialogs.tsx'
+import { canChangeRecipes, hasEngineerRole, hasReviewerRole } from '../auth/api.ts'
+import { AccountDialog, BarrierDialog, OperatorDialog } from '../auth/AuthDialogs.tsx'
+import { EntryDialog } from '../auth/FirstAdminDialog.tsx'
 import { PasswordDialog } from '../auth/PasswordDialog.tsx'
 import { useIdentity } from '../auth/useIdentity.ts'
 import { builtInLabel, pickLabel, textsFor } from '../i18n/index.ts'
@@ -22,7 +23,7 @@ import type { ReviewStore } from '../state/store.ts'
 import { Banner } from './Banner.tsx'
 import { AppContext, type AppContextValue } from './context.ts'
 import { NodesDialog } from './NodesDialog.tsx'
-import { useRoute } from './route.ts'
+import { navigate, useRoute } from './route.ts'
 import { loadOperator, saveOperator, useSettings } from './settings.ts'
 import { TopBar } from './TopBar.tsx'
 import { actions, consoleViews, views, type Action } from './views.ts'
@@ -60,6 +61,12 @@ export function App({ store }: { store: ReviewStore }) {
   const showsList = listNames.some((name) => name === route.view)
   const showsReview = showsList || (identity !== undefined && !showsConsole && !view)
   const activeTab = showsConsole ? 'console' : (view?.name ?? 'queue')
+
+  // A plant that has never had a product opens on the guide, unless a link names another view.
+  const opensGuide = Boolean(snapshot.readiness?.fresh) && canChangeRecipes(identity)
+  useEffect(() => {
+    if (opensGuide && !location.hash) navigate('start', {}, true)
+  }, [opensGuide])
 
   // The list stays open behind the other views.
   const scope = showsList ? scopeOf(route) : snapshot.scope
@@ -115,7 +122,7 @@ export function App({ store }: { store: ReviewStore }) {
           onOperatorClick={() => setDialog('operator')}
           onStatusClick={() => setDialog('nodes')}
         />
-        <Banner teaching={showsConsole} />
+        <Banner inConsole={showsConsole} />
         {showsReview && <ReviewView />}
         {consoleOpened && identity && (
           <Activity mode={showsConsole ? 'visible' : 'hidden'}>
@@ -140,7 +147,7 @@ export function App({ store }: { store: ReviewStore }) {
       <ConflictDialogs />
       {barrier && <BarrierDialog barrier={barrier} />}
       {identity === null && !barrier && dialog !== 'password' && (
-        <LoginDialog onLoggedIn={setIdentity} />
+        <EntryDialog token={route.params.token} onLoggedIn={setIdentity} />
       )}
       {dialog === 'password' && <PasswordDialog name={operator} onClose={closeDialog} />}
       {asksForName && <OperatorDialog onClose={closeOperatorDialog} />}

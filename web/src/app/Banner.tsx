@@ -5,10 +5,10 @@ import { StoppedStations } from './StoppedStations.tsx'
 import { WaitingBoards } from './WaitingBoards.tsx'
 
 /** Everything that is wrong at present, and what to do about it. */
-export function Banner({ teaching }: { teaching: boolean }) {
+export function Banner({ inConsole }: { inConsole: boolean }) {
   return (
     <div className="banner" role="alert">
-      <NodeProblem teaching={teaching} />
+      <NodeProblem inConsole={inConsole} />
       <OthersDecisions />
       <RefusedDecisions />
       <StoppedStations />
@@ -17,8 +17,8 @@ export function Banner({ teaching }: { teaching: boolean }) {
   )
 }
 
-function NodeProblem({ teaching }: { teaching: boolean }) {
-  const { t, snapshot, store, language } = useApp()
+function NodeProblem({ inConsole }: { inConsole: boolean }) {
+  const { t, snapshot, store, language, isEngineer } = useApp()
   const { unreachableSince, readiness } = snapshot
   if (unreachableSince) {
     return (
@@ -34,8 +34,19 @@ function NodeProblem({ teaching }: { teaching: boolean }) {
     )
   }
 
-  // No node is ready before its first product is taught.
-  if (!readiness || readiness.ready || teaching) return null
+  if (!readiness || readiness.ready || inConsole) return null
+  if (readiness.fresh) {
+    return (
+      <p className="fresh">
+        {t.firstStart.noProduct}
+        {isEngineer && (
+          <a className="tool-button button-secondary" href="#start">
+            {t.firstStart.getStarted}
+          </a>
+        )}
+      </p>
+    )
+  }
   return (
     <div>
       <b>{t.nodeNotReady}</b> {t.nodeNotReadyHint}

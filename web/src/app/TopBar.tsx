@@ -98,6 +98,7 @@ export function TopBar(props: Props) {
 
 function nodeStatus({ unreachableSince, readiness }: Snapshot) {
   if (unreachableSince) return 'unreachable'
+  if (readiness?.fresh) return 'notSetUp'
   return readiness && !readiness.ready ? 'notReady' : 'live'
 }
 

@@ -8,10 +8,12 @@ import type { Identity } from '../wire.gen.ts'
 
 /** Asks for a name on a node that needs no login. onClose gets "" if the dialog is dismissed. */
 export function OperatorDialog({ onClose }: { onClose(name: string): void }) {
-  const { t, operator } = useApp()
+  const { t, operator, snapshot } = useApp()
+  const isNew = snapshot.readiness?.fresh && !operator
+  const title = isNew ? t.firstStart.welcome : t.operatorPrompt
   return (
-    <Dialog title={t.operatorPrompt} onClose={() => onClose('')} className="small">
-      <p className="muted">{t.operatorPromptHint}</p>
+    <Dialog title={title} onClose={() => onClose('')} className="small">
+      <p className="muted">{isNew ? t.firstStart.nameHint : t.operatorPromptHint}</p>
       <UnsentWarning />
       <TextPrompt
         label={t.operatorName}
@@ -24,8 +26,14 @@ export function OperatorDialog({ onClose }: { onClose(name: string): void }) {
   )
 }
 
+interface LoginProps {
+  /** The node waits for its first account. */
+  noAccount: boolean
+  onLoggedIn(identity: Identity): void
+}
+
 /** It cannot be dismissed: after Esc it opens again. */
-export function LoginDialog({ onLoggedIn }: { onLoggedIn(identity: Identity): void }) {
+export function LoginDialog({ noAccount, onLoggedIn }: LoginProps) {
   const { t } = useApp()
   const [dismissals, setDismissals] = useState(0)
   const [name, setName] = useState('')
@@ -50,7 +58,7 @@ export function LoginDialog({ onLoggedIn }: { onLoggedIn(identity: Identity): vo
       onClose={() => setDismissals((n) => n + 1)}
       className="small"
     >
-      <p className="muted">{t.loginHint}</p>
+      <p className="muted">{noAccount ? t.firstStart.noAccount : t.loginHint}</p>
       <form className="login" onSubmit={(event) => void submit(event)}>
         <input
           aria-label={t.userName}

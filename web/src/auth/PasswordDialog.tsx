@@ -2,9 +2,7 @@ import { useState, type FormEvent } from 'react'
 import { identityChangedEvent } from '../api/http.ts'
 import { useApp } from '../app/context.ts'
 import { Dialog } from '../ui/Dialog.tsx'
-import { changePassword } from './api.ts'
-
-const minLength = 8 // as on the node
+import { changePassword, minPasswordLength } from './api.ts'
 
 /** Changes the password of the account that is logged in. */
 export function PasswordDialog({ name, onClose }: { name: string; onClose(): void }) {
@@ -18,7 +16,9 @@ export function PasswordDialog({ name, onClose }: { name: string; onClose(): voi
     const [oldPassword, newPassword, again] = new FormData(event.currentTarget).getAll(
       'password',
     ) as string[]
-    if ([...newPassword].length < minLength) return setError(t.passwordTooShort(minLength))
+    if ([...newPassword].length < minPasswordLength) {
+      return setError(t.passwordTooShort(minPasswordLength))
+    }
     if (newPassword !== again) return setError(t.passwordsDiffer)
     if (newPassword === oldPassword) return setError(t.passwordUnchanged)
 
@@ -54,7 +54,7 @@ export function PasswordDialog({ name, onClose }: { name: string; onClose(): voi
         </>
       ) : (
         <>
-          <p className="muted">{t.changePasswordHint(minLength)}</p>
+          <p className="muted">{t.changePasswordHint(minPasswordLength)}</p>
           <form className="login" onSubmit={(event) => void submit(event)}>
             <input name="username" autoComplete="username" value={account} readOnly hidden />
             {field(t.oldPassword, 'current-password', true)}

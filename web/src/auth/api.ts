@@ -1,6 +1,14 @@
 // Who uses this browser, and what they may do.
 import { defaultTimeout, fetchJSON, unauthorizedStatus } from '../api/http.ts'
-import type { ChangePasswordRequest, Identity, LoginRequest } from '../wire.gen.ts'
+import type {
+  ChangePasswordRequest,
+  CreateFirstAdminRequest,
+  FirstAdmin,
+  Identity,
+  LoginRequest,
+} from '../wire.gen.ts'
+
+export const minPasswordLength = 8 // as on the node
 
 // The node enforces the roles. The page only hides what would be refused.
 export const hasEngineerRole = (identity?: Identity | null) =>
@@ -17,6 +25,11 @@ export const canChangeRecipes = (identity?: Identity | null) =>
 export const displayName = (name: string) => name.replace(/^sso:/, '')
 
 export const fetchIdentity = () => fetchJSON<Identity>('/v1/me')
+
+export const needsFirstAdmin = async () => (await fetchJSON<FirstAdmin>('/v1/first-admin')).needed
+
+export const createFirstAdmin = (request: CreateFirstAdminRequest) =>
+  fetchJSON('/v1/first-admin', { method: 'POST', body: JSON.stringify(request) })
 
 /** Returns undefined if the name or the password is wrong. */
 export async function logIn(name: string, password: string): Promise<Identity | undefined> {

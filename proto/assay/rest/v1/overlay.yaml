@@ -216,6 +216,11 @@ operations:
       "200": &jpeg { content: { image/jpeg: *binary } }
       "410": *discarded
       "422": *undecodable
+  getImagePng:
+    responses:
+      "200": { content: { image/png: *binary } }
+      "410": *discarded
+      "422": *undecodable
   getImageTile: *resultCrop
   getReplayImageView: *resultCrop
   getTestImage: *image

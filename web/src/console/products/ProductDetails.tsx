@@ -6,19 +6,16 @@ import { usePolled } from '../../ui/hooks.ts'
 import type { Product } from '../../wire.gen.ts'
 import { api } from './api.ts'
 import { Learning } from './Learning.tsx'
-import type { Created } from '../teach/NewProduct.tsx'
-import { Caption, Preview } from '../teach/Preview.tsx'
 import { LineRates } from './Rates.tsx'
 
 interface Props {
   shown: boolean
   product: Product
-  created?: Created
   operator: string
   onChanged(): void
 }
 
-export function ProductDetails({ shown, product, created, operator, onChanged }: Props) {
+export function ProductDetails({ shown, product, operator, onChanged }: Props) {
   const { t } = useApp()
   const facts = [
     [t.products.activeVersion, product.model.version],
@@ -28,11 +25,6 @@ export function ProductDetails({ shown, product, created, operator, onChanged }:
   return (
     <div className="sheet">
       <h1>{product.model.name}</h1>
-      {created?.notes.map((note) => (
-        <p key={note} className="hint">
-          {note}
-        </p>
-      ))}
       <div className="columns">
         <div className="main">
           <section className="card">
@@ -49,24 +41,6 @@ export function ProductDetails({ shown, product, created, operator, onChanged }:
           <Learning product={product} operator={operator} onChanged={onChanged} />
           {shown && <LineRates model={product.model} />}
         </div>
-        {created && (
-          <section className="card unlike">
-            <h2>{t.products.leastTypical}</h2>
-            <ul className="tiles">
-              {created.images
-                .toSorted((a, b) => b.screened.score - a.screened.score)
-                .slice(0, 6)
-                .map((image) => (
-                  <li key={image.sample.id}>
-                    <Preview {...image} />
-                    <Caption {...image} />
-                    {!image.screened.learned && <span className="muted">{t.products.leftOut}</span>}
-                  </li>
-                ))}
-            </ul>
-            <p className="muted">{t.products.leastTypicalHint}</p>
-          </section>
-        )}
         {shown && <LatestVerdicts recipe={product.recipes[0]} />}
       </div>
     </div>

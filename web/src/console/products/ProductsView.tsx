@@ -5,7 +5,7 @@ import type { ViewProps } from '../../app/views.ts'
 import { usePolled } from '../../ui/hooks.ts'
 import type { ListProductsResponse } from '../../wire.gen.ts'
 import { api } from './api.ts'
-import { NewProduct, type Created } from '../teach/NewProduct.tsx'
+import { NewProduct } from '../teach/NewProduct.tsx'
 import { ProductDetails } from './ProductDetails.tsx'
 import './style.css'
 
@@ -13,7 +13,6 @@ export default function ProductsView({ route, operator }: ViewProps) {
   const { t } = useApp()
   const shown = true
   const [changes, setChanges] = useState(0)
-  const [created, setCreated] = useState<Created>()
   const [list, setList] = useState<ListProductsResponse>()
   const { error } = usePolled(
     async () => {
@@ -53,17 +52,16 @@ export default function ProductsView({ route, operator }: ViewProps) {
           {error}
         </p>
       </nav>
-      {list && (
-        <NewProduct
-          key={`after ${created?.name}`}
-          shown={shown && drafting}
-          operator={operator}
-          onCreated={(created) => {
-            setCreated(created)
-            changed()
-            location.hash = `products/${created.name}`
-          }}
-        />
+      {list && drafting && (
+        <div className="sheet">
+          <h1>{t.products.newProduct}</h1>
+          <NewProduct
+            onCreated={(created) => {
+              changed()
+              location.hash = `products/${created}`
+            }}
+          />
+        </div>
       )}
       {product && (
         <ProductDetails
@@ -72,7 +70,6 @@ export default function ProductsView({ route, operator }: ViewProps) {
           product={product}
           operator={operator}
           onChanged={changed}
-          created={created?.name === product.model.name ? created : undefined}
         />
       )}
       {shown && !product && !(list && drafting) && (

@@ -1,75 +1,89 @@
 import { useEffect, useState } from 'react'
-import { useApp } from '../../app/context.ts'
-import { api, type StationKey } from '../products/api.ts'
+import { useLatest } from '../../ui/hooks.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { listFrames, type Camera } from './api.ts'
 import { sampleFromFrame, type Sample } from './samples.ts'
+import { texts } from './texts.ts'
 
-export interface Camera extends StationKey {
-  camera: string
-}
+const series = 20
+/** Milliseconds. */
+const pollInterval = 300
 
-const framesToCapture = 20
-
-/** Collects the frames that a camera sends from now on. */
-export function Capture({
-  camera,
-  onSample,
-  onProblem,
-}: {
-  camera?: Camera
+interface Props {
+  camera: Camera
   onSample(sample: Sample): void
   onProblem(text: string): void
-}) {
-  const { t } = useApp()
-  const [running, setRunning] = useState(false)
-  const [captured, setCaptured] = useState<number>()
+}
+
+/** Collects the frames that a camera sends from now on: a series from a running belt, or one for each part. */
+export function Capture({ camera, onSample, onProblem }: Props) {
+  const text = useTexts(texts)
+  const [missing, setMissing] = useState(0)
+  const [wanted, setWanted] = useState(0)
+  const [waiting, setWaiting] = useState(false)
+  const stillMissing = useLatest(missing) // the effect runs again when a hidden page is shown
+
   useEffect(() => {
-    if (!running || !camera) return
+    if (!wanted) return
     let cancelled = false
     const collect = async () => {
       // "Now" is the camera's latest frame: the browser's clock may differ from the node's.
-      const [last] = await api.results({ ...camera, page_size: '1' })
+      const [last] = await listFrames({ ...camera, page_size: '1' })
       const seen = new Set([last?.id])
       let from = last?.received
-      let count = 0
-      let missing = 0
-      setCaptured(0)
-      while (!cancelled && count < framesToCapture) {
-        await new Promise((done) => setTimeout(done, 500))
-        for (const result of await api.results({
-          ...camera,
-          ascending: 'true',
-          page_size: '50',
-          ...(from ? { from } : {}),
-        })) {
+      let left = stillMissing.current
+      let notKept = 0
+      setWaiting(true)
+      while (!cancelled && left > 0) {
+        await new Promise((done) => setTimeout(done, pollInterval))
+        const filter = { ...camera, ascending: 'true', page_size: '50', ...(from && { from }) }
+        for (const result of await listFrames(filter)) {
           if (seen.has(result.id)) continue
-          if (count === framesToCapture || result.image?.state === 'IMAGE_STATE_PENDING') break
+          if (left === 0 || result.image?.state === 'IMAGE_STATE_PENDING') break
           const sample = await sampleFromFrame(result).catch(() => undefined)
           if (cancelled) return
           seen.add(result.id)
-          // Frames are recorded in any order, so the list starts early. Only frames without an image could fill it.
-          if (!sample) from = result.received
           if (sample) {
             onSample(sample)
-            setCaptured(++count)
-          } else onProblem(t.products.notKept(++missing))
+            setMissing(--left)
+          } else {
+            // Frames are recorded in any order, so the list starts early. Only such frames could fill it.
+            from = result.received
+            if (!result.simulated) onProblem(text.notKept(++notKept))
+          }
         }
       }
     }
     void collect()
       .catch((error: Error) => onProblem(error.message))
       .finally(() => {
-        if (!cancelled) setRunning(false)
+        if (!cancelled) setWanted(0)
       })
     return () => {
       cancelled = true
-      setCaptured(undefined)
+      setWaiting(false)
     }
-  }, [running])
+  }, [wanted])
+
+  if (wanted) {
+    return (
+      <button className="button-secondary" disabled={!waiting} onClick={() => setWanted(0)}>
+        {text.stop(wanted - missing, wanted)}
+      </button>
+    )
+  }
+  const take = (count: number) => () => {
+    setMissing(count)
+    setWanted(count)
+  }
   return (
-    <button className="button-secondary" disabled={!camera} onClick={() => setRunning(!running)}>
-      {running && captured !== undefined
-        ? t.products.stop(captured, framesToCapture)
-        : t.products.capture(framesToCapture)}
-    </button>
+    <>
+      <button className="button-secondary" onClick={take(series)}>
+        {text.takeSeries(series)}
+      </button>
+      <button className="button-secondary" onClick={take(1)}>
+        {text.takeOne}
+      </button>
+    </>
   )
 }

@@ -1,9 +1,10 @@
 import { X } from 'lucide-react'
 import { useState, type PointerEvent } from 'react'
-import { useApp } from '../../app/context.ts'
 import type { Box } from '../../wire.gen.ts'
+import { useTexts } from '../ui/useTexts.ts'
 import { Preview } from './Preview.tsx'
 import type { Sample } from './samples.ts'
+import { texts } from './texts.ts'
 
 const normalizeBox = (box: Box): Box => ({
   x1: Math.min(box.x1, box.x2),
@@ -22,7 +23,7 @@ export function IgnoreRegions({
   boxes: Box[]
   onChange(boxes: Box[]): void
 }) {
-  const { t } = useApp()
+  const text = useTexts(texts)
   const { width, height } = sample
   const [drag, setDrag] = useState<Box>()
   const dragEnd = (event: PointerEvent) => {
@@ -48,7 +49,7 @@ export function IgnoreRegions({
   }
   return (
     <>
-      <div className="regions">
+      <div className="teach-regions">
         <Preview sample={sample} />
         <svg
           viewBox={`0 0 ${width} ${height}`}
@@ -65,10 +66,10 @@ export function IgnoreRegions({
         </svg>
       </div>
       {boxes.map((box, i) => (
-        <div key={i} className="edges" role="group" aria-label={t.products.region(i + 1)}>
+        <div key={i} className="teach-edges" role="group" aria-label={text.region(i + 1)}>
           {(['x1', 'y1', 'x2', 'y2'] as const).map((edge) => (
             <label key={edge}>
-              <span className="muted">{t.products.edge[edge]}</span>
+              <span className="muted">{text.edge[edge]}</span>
               <input
                 type="number"
                 min={0}
@@ -82,8 +83,8 @@ export function IgnoreRegions({
           ))}
           <button
             className="tool-button"
-            aria-label={t.products.remove}
-            title={t.products.remove}
+            aria-label={text.remove}
+            title={text.remove}
             onClick={() => onChange(boxes.toSpliced(i, 1))}
           >
             <X size={17} />
@@ -94,7 +95,7 @@ export function IgnoreRegions({
         className="button-secondary"
         onClick={() => onChange([...boxes, { x1: 0, y1: 0, x2: width >> 3, y2: height >> 3 }])}
       >
-        {t.products.addRegion}
+        {text.addRegion}
       </button>
     </>
   )

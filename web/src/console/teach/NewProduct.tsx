@@ -1,72 +1,60 @@
 import { ImagePlus } from 'lucide-react'
-import { useRef, useState } from 'react'
+import { useEffect, useRef, useState } from 'react'
 import { useApp } from '../../app/context.ts'
-import { usePolled, useRequest } from '../../ui/hooks.ts'
+import { useRequest } from '../../ui/hooks.ts'
 import type { Box, ScreenedImage } from '../../wire.gen.ts'
-import { api } from '../products/api.ts'
-import { Capture, type Camera } from './Capture.tsx'
-import { Caption, Preview } from './Preview.tsx'
+import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { createProduct, fetchRenderedPart, type StationKey } from './api.ts'
+import { Capture } from './Capture.tsx'
 import { IgnoreRegions } from './IgnoreRegions.tsx'
 import { sampleFromFile, type Sample } from './samples.ts'
-
-/** What this tab knows of a product that it has just created. */
-export interface Created {
-  name: string
-  notes: string[]
-  images: { sample: Sample; screened: ScreenedImage }[]
-}
+import './style.css'
+import { texts } from './texts.ts'
+import { Tile } from './Tile.tsx'
+import { useCameras } from './useCameras.ts'
 
 const validName = /^[a-z0-9][a-z0-9_-]*$/
+const minImages = 3
+const advisedImages = 20
 
-/** The cameras seen while the form is open, by label. Unjudged frames are listed too, to find a new camera. */
-function useCameras(shown: boolean): Map<string, Camera> {
-  const [known] = useState(() => new Map<string, Camera>())
-  usePolled(
-    async () => {
-      if (!shown) return
-      const lists = await Promise.all([api.results({}), api.results({ verdict: 'UNDETERMINED' })])
-      for (const { key } of lists.flat()) {
-        if (key) {
-          known.set(`${key.line} / ${key.station} / ${key.camera}`, {
-            line: key.line,
-            station: key.station,
-            camera: key.camera,
-          })
-        }
-      }
-    },
-    3000,
-    shown,
-  )
-  return known
+/** The product that is taught from the node's rendered parts. */
+export const sampleProduct = 'sample-cover'
+
+interface Props {
+  /** The station that gets the product, and whose camera is chosen. Without it, the form offers all cameras. */
+  station?: StationKey
+  /** Fills the form with rendered parts. */
+  rendered?: boolean
+  onCreated(name: string): void
 }
 
-export function NewProduct({
-  shown,
-  operator,
-  onCreated,
-}: {
-  shown: boolean
-  operator: string
-  onCreated(created: Created): void
-}) {
-  const { t } = useApp()
+/** What the node said of a selection of images. */
+interface Check {
+  selection: string
+  byId: Map<number, ScreenedImage>
+  hidden: number
+}
+
+/** The form that teaches a product from good images. It belongs into a Page. */
+export function NewProduct({ station, rendered, onCreated }: Props) {
+  const { operator } = useApp()
+  const text = useTexts(texts)
   const request = useRequest()
-  const cameras = useCameras(shown)
+  const cameras = useCameras(station)
   const picker = useRef<HTMLInputElement>(null)
-  const [name, setName] = useState('')
-  const [cameraLabel, setCameraLabel] = useState('')
+  const [name, setName] = useState(rendered ? sampleProduct : '')
+  const [chosenCamera, setChosenCamera] = useState<string>()
   const [problem, setProblem] = useState('')
   const [samples, setSamples] = useState<Sample[]>([])
   const [ignore, setIgnore] = useState<Box[]>([])
   const [grade, setGrade] = useState('standard')
-  const [check, setCheck] = useState<{
-    selection: string
-    byId: Map<number, ScreenedImage>
-    hidden: number
-  }>()
+  const [check, setCheck] = useState<Check>()
   const [acceptedSelection, setAcceptedSelection] = useState('')
+  const [notes, setNotes] = useState<string[]>()
 
+  const cameraLabels = [...cameras.keys()].sort()
+  const cameraLabel = chosenCamera ?? (station && cameraLabels[0]) ?? ''
   const camera = cameras.get(cameraLabel)
   const selected = samples
     .filter((sample) => sample.good)
@@ -74,186 +62,185 @@ export function NewProduct({
   const selection = JSON.stringify([selected.map((sample) => sample.id), ignore, grade])
   const checked = check?.selection === selection
   const warnings = (sample: Sample) => check?.byId.get(sample.id)?.warnings.length ?? 0
+  const score = (sample: Sample) => check?.byId.get(sample.id)?.score ?? 0
   const warned = selected.filter(warnings).length
   const hidden = checked ? check.hidden : 0
   const acceptHidden = hidden > 0 && acceptedSelection === selection
   const mustAccept = hidden > 0 && !acceptHidden
-  const complete = validName.test(name) && selected.length >= 3
+  const complete = validName.test(name) && selected.length >= minImages
 
   const add = (sample: Sample) => setSamples((all) => [...all, sample])
   const addFiles = async (files: File[]) => {
     const failed: string[] = []
     for (const file of files) await sampleFromFile(file).then(add, () => failed.push(file.name))
-    setProblem(failed.length ? t.products.unreadable(failed.join(', ')) : '')
+    setProblem(failed.length ? text.unreadable(failed.join(', ')) : '')
   }
+
+  const filled = useRef(false)
+  useEffect(() => {
+    if (!rendered || filled.current) return
+    filled.current = true
+    request.run(async () => {
+      for (let n = 0; n < advisedImages; n++) await addFiles([await fetchRenderedPart('good', n)])
+    })
+  }, [rendered])
+
   const submit = () =>
     request.run(async () => {
-      const place = camera && { line: camera.line, station: camera.station }
-      const draft = {
-        name,
-        grade,
-        place,
-        images: selected.map((sample) => sample.source),
-        ignore,
-        acceptHidden,
-        by: operator,
-      }
-      const response = await api.create(draft, checked ? 'accept_warnings' : 'dry_run')
-      if (checked) {
-        onCreated({
-          ...response,
-          name,
-          images: selected.map((sample, i) => ({ sample, screened: response.images[i] })),
-        })
-      } else {
-        setCheck({
-          selection,
-          byId: new Map(selected.map((sample, i) => [sample.id, response.images[i]])),
-          hidden: response.hiddenShare,
-        })
-      }
+      const place = station ?? (camera && { line: camera.line, station: camera.station })
+      const images = selected.map((sample) => sample.source)
+      const draft = { name, grade, place, images, ignore, acceptHidden, by: operator }
+      const response = await createProduct(draft, checked ? 'accept_warnings' : 'dry_run')
+      if (!checked) {
+        const byId = new Map(selected.map((sample, i) => [sample.id, response.images[i]]))
+        setCheck({ selection, byId, hidden: response.hiddenShare })
+      } else if (response.notes.length > 0) setNotes(response.notes)
+      else onCreated(name)
     })
 
+  const intro = rendered ? text.rendered : text.intro
   const statusText = () => {
-    if (request.busy) return t.products.working
-    if (!complete) return t.products.incomplete
+    if (request.busy) return text.working
+    if (!complete) return text.incomplete
     if (!checked) return ''
-    if (mustAccept) return t.products.hidesMost
-    return warned ? t.products.warned(warned) : t.products.noWarnings
+    if (mustAccept) return text.hidesMost
+    return warned ? text.warned(warned) : text.noWarnings
   }
   const submitLabel = () => {
-    if (!checked) return t.products.check
-    return warned ? t.products.createAnyway : t.products.create
+    if (!checked) return text.check
+    return warned ? text.createAnyway : text.create
+  }
+
+  if (notes) {
+    return (
+      <Card title={text.created(name)}>
+        {notes.map((note) => (
+          <Note key={note} tone="warning">
+            <span lang="en">{note}</span>
+          </Note>
+        ))}
+        <button className="button-primary" onClick={() => onCreated(name)}>
+          {text.next}
+        </button>
+      </Card>
+    )
   }
 
   return (
     <div
-      className="draft"
-      hidden={!shown}
+      className="teach"
       onDragOver={(event) => event.preventDefault()}
       onDrop={(event) => {
         event.preventDefault()
         if (!request.busy) void addFiles([...event.dataTransfer.files])
       }}
     >
-      <div className="sheet">
-        <div>
-          <h1>{t.products.newProduct}</h1>
-          <p className="muted">{t.products.intro}</p>
-        </div>
-        <div className="columns" inert={request.busy}>
-          <div className="side">
-            <section className="card">
-              <label>
-                <b>{t.products.name}</b>
-                <input
-                  value={name}
-                  maxLength={64}
-                  aria-invalid={!!name && !validName.test(name)}
-                  onChange={(event) =>
-                    setName(event.target.value.toLowerCase().replaceAll(' ', '-'))
-                  }
-                />
-                <span className="muted">{t.products.nameRule}</span>
-              </label>
-              <label>
-                <b>{t.products.station}</b>
+      <div className="teach-columns" inert={request.busy}>
+        <div className="teach-side">
+          <Card title={text.product}>
+            <Field label={text.name} hint={text.nameRule}>
+              <input
+                value={name}
+                maxLength={64}
+                readOnly={rendered}
+                aria-invalid={!!name && !validName.test(name)}
+                onChange={(event) => setName(event.target.value.toLowerCase().replaceAll(' ', '-'))}
+              />
+            </Field>
+            {!rendered && (
+              <Field label={text.station} hint={text.stationRule}>
                 <select
                   value={cameraLabel}
-                  onChange={(event) => setCameraLabel(event.target.value)}
+                  onChange={(event) => setChosenCamera(event.target.value)}
                 >
-                  <option value="">{t.products.noStation}</option>
-                  {[...cameras.keys()].sort().map((label) => (
+                  <option value="">{text.noStation}</option>
+                  {cameraLabels.map((label) => (
                     <option key={label}>{label}</option>
                   ))}
                 </select>
-                <span className="muted">{t.products.stationRule}</span>
-              </label>
-              <label>
-                <b>{t.products.grade}</b>
-                <select value={grade} onChange={(event) => setGrade(event.target.value)}>
-                  <option value="standard">{t.products.standard}</option>
-                  <option value="fast">{t.products.fast}</option>
-                  <option value="fine">{t.products.fine}</option>
-                </select>
-              </label>
-            </section>
-            {selected[0] && (
-              <section className="card">
-                <h2>{t.products.regions}</h2>
-                <p className="muted">{t.products.regionsHint}</p>
-                {hidden > 0 && (
-                  <label className="checkbox hint">
-                    <input
-                      type="checkbox"
-                      checked={acceptHidden}
-                      onChange={(event) =>
-                        setAcceptedSelection(event.target.checked ? selection : '')
-                      }
-                    />
-                    {t.products.acceptHidden(Math.round(100 * hidden))}
-                  </label>
-                )}
-                <IgnoreRegions sample={selected[0]} boxes={ignore} onChange={setIgnore} />
-              </section>
+              </Field>
             )}
-          </div>
-          <section className="card">
-            <h2>
-              {samples.length
-                ? `${t.products.images}: ${t.products.chosen(selected.length, samples.length)}`
-                : t.products.images}
-            </h2>
-            <div className="drop-zone">
-              <ImagePlus size={22} />
-              <span className="grow">{t.products.drop}</span>
-              <button className="button-secondary" onClick={() => picker.current!.click()}>
-                {t.products.choose}
-              </button>
-              <Capture key={cameraLabel} camera={camera} onSample={add} onProblem={setProblem} />
-              <input
-                ref={picker}
-                type="file"
-                accept="image/jpeg,image/png"
-                multiple
-                hidden
-                onChange={(event) => {
-                  void addFiles([...event.target.files!])
-                  event.target.value = ''
-                }}
-              />
-            </div>
-            {problem && (
-              <p className="hint" role="alert">
-                {problem}
-              </p>
-            )}
-            {selected.length > 0 && selected.length < 20 && (
-              <p className="muted">{t.products.fewImages}</p>
-            )}
-            <ul className="tiles">
-              {samples
-                .toSorted((a, b) => warnings(b) - warnings(a))
-                .map((sample) => (
-                  <Tile
-                    key={sample.id}
-                    sample={sample}
-                    screened={check?.byId.get(sample.id)}
-                    onChoose={(good) =>
-                      setSamples((all) =>
-                        all.map((other) => (other === sample ? { ...sample, good } : other)),
-                      )
+            <Field label={text.grade}>
+              <select value={grade} onChange={(event) => setGrade(event.target.value)}>
+                <option value="standard">{text.standard}</option>
+                <option value="fast">{text.fast}</option>
+                <option value="fine">{text.fine}</option>
+              </select>
+            </Field>
+          </Card>
+          {selected[0] && (
+            <Card title={text.regions}>
+              <p className="muted">{text.regionsHint}</p>
+              {hidden > 0 && (
+                <label className="check hint">
+                  <input
+                    type="checkbox"
+                    checked={acceptHidden}
+                    onChange={(event) =>
+                      setAcceptedSelection(event.target.checked ? selection : '')
                     }
                   />
-                ))}
-            </ul>
-          </section>
+                  {text.acceptHidden(Math.round(100 * hidden))}
+                </label>
+              )}
+              <IgnoreRegions sample={selected[0]} boxes={ignore} onChange={setIgnore} />
+            </Card>
+          )}
         </div>
+        <Card
+          title={text.images}
+          actions={samples.length > 0 && <b>{text.chosen(selected.length, samples.length)}</b>}
+        >
+          <p className="muted">{check ? text.checkedHint : intro}</p>
+          <div className="drop-zone">
+            <ImagePlus size={22} />
+            <span className="grow">{text.drop}</span>
+            <button className="button-secondary" onClick={() => picker.current!.click()}>
+              {text.choose}
+            </button>
+            {camera && (
+              <Capture key={cameraLabel} camera={camera} onSample={add} onProblem={setProblem} />
+            )}
+            <input
+              ref={picker}
+              type="file"
+              accept="image/jpeg,image/png"
+              multiple
+              hidden
+              onChange={(event) => {
+                void addFiles([...event.target.files!])
+                event.target.value = ''
+              }}
+            />
+          </div>
+          {problem && (
+            <p className="hint" role="alert">
+              {problem}
+            </p>
+          )}
+          <ul className="teach-tiles">
+            {samples
+              .toSorted((a, b) => warnings(b) - warnings(a) || score(b) - score(a))
+              .map((sample) => (
+                <Tile
+                  key={sample.id}
+                  sample={sample}
+                  screened={check?.byId.get(sample.id)}
+                  onChoose={(good) =>
+                    setSamples((all) =>
+                      all.map((other) => (other === sample ? { ...sample, good } : other)),
+                    )
+                  }
+                />
+              ))}
+          </ul>
+          {selected.length > 0 && selected.length < advisedImages && (
+            <p className="muted">{text.fewImages}</p>
+          )}
+        </Card>
       </div>
       <div className="actions">
-        <p className="error" role="alert">
-          {request.error}
-        </p>
+        <ErrorText error={request.error} />
         <p className="grow" role="status">
           {statusText()}
         </p>
@@ -266,38 +253,5 @@ export function NewProduct({
         </button>
       </div>
     </div>
-  )
-}
-
-function Tile({
-  sample,
-  screened,
-  onChoose,
-}: {
-  sample: Sample
-  screened?: ScreenedImage
-  onChoose(good: boolean): void
-}) {
-  const { t } = useApp()
-  const refused = screened?.learned === false
-  const good = sample.good && !refused
-  return (
-    <li className={`${good ? '' : 'excluded'} ${screened?.warnings.length ? 'warned' : ''}`}>
-      <Preview sample={sample} screened={screened} />
-      <Caption sample={sample} screened={screened} />
-      <div className="toggle-group" role="group" aria-label={sample.name}>
-        <button
-          className="tool-button"
-          aria-pressed={good}
-          disabled={refused}
-          onClick={() => onChoose(true)}
-        >
-          {t.products.good}
-        </button>
-        <button className="tool-button" aria-pressed={!good} onClick={() => onChoose(false)}>
-          {t.products.leaveOut}
-        </button>
-      </div>
-    </li>
   )
 }

@@ -1,8 +1,9 @@
 import { useEffect, useRef } from 'react'
 import { shortName } from '../../api/enums.ts'
-import { useApp } from '../../app/context.ts'
 import type { ScreenedImage } from '../../wire.gen.ts'
+import { useTexts } from '../ui/useTexts.ts'
 import type { Sample } from './samples.ts'
+import { texts } from './texts.ts'
 
 /** A training image, under its heatmap once it has been screened. */
 export function Preview({
@@ -37,16 +38,16 @@ function heatLayer({ heatmap, heatmapWidth }: ScreenedImage): OffscreenCanvas {
 }
 
 export function Caption({ sample, screened }: { sample: Sample; screened?: ScreenedImage }) {
-  const { t } = useApp()
+  const text = useTexts(texts)
   return (
     <>
-      <span className="caption">
+      <span className="teach-caption">
         <span title={sample.name}>{sample.name}</span>
         {!!screened?.heatmapWidth && <b>{screened.score.toFixed(2)}</b>}
       </span>
       {screened?.warnings.map((warning) => (
-        <span key={warning} className="warning" title={screened.detail}>
-          {t.products.warning[shortName(warning, 'IMAGE_WARNING_')]}
+        <span key={warning} className="teach-warning" title={screened.detail}>
+          {text.warning[shortName(warning, 'IMAGE_WARNING_')]}
         </span>
       ))}
     </>

@@ -1,7 +1,8 @@
 // Training images in the browser. The page's policy allows no blob: URL, so they are drawn on canvases.
+import { resultURL } from '../../api/http.ts'
 import { previewURL } from '../../api/images.ts'
 import type { Result } from '../../wire.gen.ts'
-import type { ImageSource } from '../products/api.ts'
+import { fetchFile, type ImageSource } from './api.ts'
 
 /** width and height are the upright original's, px. */
 export interface Sample {
@@ -29,19 +30,27 @@ export async function sampleFromFile(file: File): Promise<Sample> {
   return { id: ++count, name: file.name, source: file, preview, width, height, good: true }
 }
 
+/** A frame with every pixel as a model gets it. */
+export function frameAsFile(result: Result, name: string): Promise<File> {
+  const isRaw = result.image?.format === 'IMAGE_FORMAT_RAW'
+  return fetchFile(`${resultURL(result.id)}/${isRaw ? 'png' : 'image'}`, name)
+}
+
 export async function sampleFromFrame(result: Result): Promise<Sample> {
+  const name = result.frame?.serial || `${result.key.camera} #${result.key.seq}`
+  // A running camera replaces its setup frames within seconds, so the browser keeps a copy.
+  if (result.simulated) return sampleFromFile(await frameAsFile(result, name))
+
   // The record of a frame that no model has seen may lack its size.
-  const response = await fetch(
-    result.image?.width ? previewURL(result.id, previewWidth) : `/v1/results/${result.id}/image`,
-  )
-  const blob = await response.blob()
-  const sample = await sampleFromFile(
-    new File([blob], result.frame?.serial || result.id, { type: blob.type }),
-  )
+  const { width, height } = result.image ?? {}
+  const file = width
+    ? fetchFile(previewURL(result.id, previewWidth), name)
+    : frameAsFile(result, name)
+  const sample = await sampleFromFile(await file)
   return {
     ...sample,
     source: result.id,
-    width: result.image?.width || sample.width,
-    height: result.image?.height || sample.height,
+    width: width || sample.width,
+    height: height || sample.height,
   }
 }
