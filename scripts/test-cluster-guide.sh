@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Types the commands of docs/cluster.md on three hosts, and counts them. Each host has its own network, name, /etc and
+# Types the commands of docs/how-to/cluster.md on three hosts, and counts them. Each host has its own network, name, /etc and
 # /var/lib. It runs the programs of bin/, the package's configuration and postinst, and Debian's PostgreSQL.
 # systemctl and sudo are stand-ins, so the service runs as its user but without its sandbox. Needs root.
 set -Eeuo pipefail
@@ -20,7 +20,7 @@ work=$2
 mount -t tmpfs -o mode=755 guide "$work"
 mkdir "$work/bin"
 cp bin/assay bin/assayd "$ASSAY_ONNXRUNTIME_LIB" "$work/bin/"
-cp deploy/debian/{assay.yaml,assayd.service,postinst} docs/cluster.md "$work/"
+cp deploy/debian/{assay.yaml,assayd.service,postinst} docs/how-to/cluster.md "$work/"
 install scripts/testdata/systemctl "$work/bin/"
 printf '#!/bin/sh\nexec "$@"\n' >"$work/bin/sudo"
 printf '#!/bin/sh\nexec systemctl "$@"\n' >"$work/bin/deb-systemd-invoke"

@@ -28,7 +28,10 @@ contents:
   - {src: bin/libZXing.so.4, dst: /usr/lib/assay/libZXing.so.4}
   - {src: deploy/prometheus/*, dst: /usr/share/assay/prometheus/, file_info: {mode: 0644}}
   - {src: deploy/grafana/*, dst: /usr/share/assay/grafana/, file_info: {mode: 0644}}
-  - {src: docs/*.md, dst: /usr/share/doc/assayd/, file_info: {mode: 0644}}
+  - {src: docs/tutorial.md, dst: /usr/share/doc/assayd/, file_info: {mode: 0644}}
+  - {src: docs/how-to/*.md, dst: /usr/share/doc/assayd/how-to/, file_info: {mode: 0644}}
+  - {src: docs/reference/*.md, dst: /usr/share/doc/assayd/reference/, file_info: {mode: 0644}}
+  - {src: docs/explanation/*.md, dst: /usr/share/doc/assayd/explanation/, file_info: {mode: 0644}}
   - {src: deploy/debian/*.service, dst: /lib/systemd/system/, file_info: {mode: 0644}}
   - {src: deploy/debian/assay.yaml, dst: /etc/assay/assay.yaml, type: config, file_info: {mode: 0644}}
 scripts:

@@ -168,10 +168,10 @@ func TestExportValidatesBeforeWriting(t *testing.T) {
 }
 
 func TestEveryColumnIsDescribed(t *testing.T) {
-	guide := string(must(os.ReadFile("../../docs/export.md")))
+	guide := string(must(os.ReadFile("../../docs/how-to/export.md")))
 	for _, c := range slices.Concat(columnsOf[partRow](), columnsOf[resultRow](), columnsOf[defectRow]()) {
 		if !strings.Contains(guide, fmt.Sprintf("`%s`", c.name)) {
-			t.Errorf("docs/export.md lacks %s", c.name)
+			t.Errorf("docs/how-to/export.md lacks %s", c.name)
 		}
 	}
 }

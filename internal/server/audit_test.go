@@ -243,13 +243,13 @@ var unauditedRoutes = map[string][]string{
 }
 
 func TestEveryChangingRouteIsAudited(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/audit.md")
+	guide, err := os.ReadFile("../../docs/how-to/audit.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for action := range auditedRoutes {
 		if !strings.Contains(string(guide), " "+action) {
-			t.Errorf("docs/audit.md does not list the action %s", action)
+			t.Errorf("docs/how-to/audit.md does not list the action %s", action)
 		}
 	}
 	listed := slices.Concat(

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -104,11 +103,10 @@ func TestIntegrationNginxProxyIsNotLocal(t *testing.T) {
 
 func TestIntegrationNginxExampleFromDocs(t *testing.T) {
 	secure := startSecureServer(t)
-	doc, err := os.ReadFile("../../docs/security.md")
+	block, err := os.ReadFile("../../deploy/nginx/proxy.conf")
 	if err != nil {
 		t.Fatal(err)
 	}
-	block := regexp.MustCompile(`(?s)\n    server \{.*?\n    \}`).FindString(string(doc))
 	cert, private, err := secure.certs.Issue(access.Principal{Name: "proxy", Role: access.Node}, 0, "127.0.0.1")
 	if err != nil {
 		t.Fatal(err)
@@ -116,7 +114,7 @@ func TestIntegrationNginxExampleFromDocs(t *testing.T) {
 	const at = "https://127.0.0.1"
 	secure.startNginx(
 		t,
-		strings.NewReplacer("443", "LISTEN", "127.0.0.1:7071", secure.HTTPAddr()).Replace(block),
+		strings.NewReplacer("443", "LISTEN", "127.0.0.1:7071", secure.HTTPAddr()).Replace(string(block)),
 		map[string][]byte{"site.crt": cert, "site.key": private, "assay-ca.crt": secure.certs.TrustAnchors()},
 	)
 	for key, want := range map[string]int{

@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -194,12 +193,12 @@ func TestIntegrationSingleSignOnBehindNginx(t *testing.T) {
 	}))
 	defer provider.Close()
 
-	guide, err := os.ReadFile("../../docs/single-sign-on.md")
+	conf, err := os.ReadFile("../../deploy/nginx/single-sign-on.conf")
 	if err != nil {
 		t.Fatal(err)
 	}
 	block := strings.NewReplacer("443", "LISTEN", "127.0.0.1:7071", s.HTTPAddr(), "http://127.0.0.1:4180", provider.URL).
-		Replace(regexp.MustCompile(`(?s)\n    server \{.*?\n    \}`).FindString(string(guide)))
+		Replace(string(conf))
 	cert, private, err := s.certs.Issue(access.Principal{Name: "proxy", Role: access.Node}, 0, "127.0.0.1")
 	if err != nil {
 		t.Fatal(err)

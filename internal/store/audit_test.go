@@ -407,9 +407,6 @@ func TestIntegrationAuditExportIsVerifiedOfflineAndByTheGuidesScript(t *testing.
 	var export bytes.Buffer
 	noError(t, l.Export(t.Context(), 0, &export))
 	lines := slices.Collect(strings.Lines(export.String()))
-	guide, err := os.ReadFile("../../docs/audit.md")
-	noError(t, err)
-	script := regexp.MustCompile("(?s)```python\n(.*?)```").FindSubmatch(guide)[1]
 	for _, c := range []struct {
 		text, fault string
 		ownOnly     bool
@@ -429,7 +426,7 @@ func TestIntegrationAuditExportIsVerifiedOfflineAndByTheGuidesScript(t *testing.
 		}
 		file := filepath.Join(t.TempDir(), "audit.jsonl")
 		noError(t, os.WriteFile(file, []byte(c.text), 0o600))
-		out, err := exec.CommandContext(t.Context(), "python3", "-c", string(script), file).CombinedOutput()
+		out, err := exec.CommandContext(t.Context(), "python3", "../../clients/audit/verify.py", file).CombinedOutput()
 		if (err == nil) != (c.fault == "") || err == nil && strings.TrimSpace(string(out)) != r.Head.String() {
 			t.Errorf("the script gave %q, %v; want the fault %q, or the head %v", out, err, c.fault, r.Head)
 		}

@@ -24,7 +24,7 @@ const comesBack = "replayed"
 // survival reads from the guide what a restore does to each table: the first word of the row that names it.
 func survival(t *testing.T) map[string]string {
 	t.Helper()
-	guide, err := os.ReadFile("../../docs/restore.md")
+	guide, err := os.ReadFile("RESTORE.md")
 	noError(t, err)
 	ways := map[string]string{}
 	row := regexp.MustCompile("(?m)^\\| (replayed|written back|held|renewed|lost) \\|[^|]+\\| (`[^|]+) \\|$")

@@ -3,7 +3,6 @@ package modelcmd
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -81,7 +80,7 @@ func TestImportNamesAModelAfterItsFile(t *testing.T) {
 
 // TestGuideShowsWhatImportPrints: the fixture declares what the true yolox_nano.onnx does.
 func TestGuideShowsWhatImportPrints(t *testing.T) {
-	guide, err := os.ReadFile("../../../docs/models.md")
+	guide, err := os.ReadFile("../../../docs/reference/model-outputs.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,13 +100,9 @@ func TestGuideShowsWhatImportPrints(t *testing.T) {
 		t.Errorf("got %v, want the labels to be unknown", err)
 	}
 	_, shown, ok := strings.Cut(string(guide), "```text import\n")
-	shown, _, ok2 := strings.Cut(shown, "   ```\n")
-	var want strings.Builder
-	for line := range strings.Lines(shown) {
-		fmt.Fprint(&want, strings.TrimPrefix(line, "   "))
-	}
-	if !ok || !ok2 || out.String() != want.String() {
-		t.Errorf("got\n%s\nthe guide shows\n%s", out.String(), want.String())
+	shown, _, ok2 := strings.Cut(shown, "```\n")
+	if !ok || !ok2 || out.String() != shown {
+		t.Errorf("got\n%s\nthe guide shows\n%s", out.String(), shown)
 	}
 }
 

@@ -177,8 +177,8 @@ func (k *kube) untilPLCIsServed(host string) {
 
 func testOneNode(k *kube) {
 	// The commands of the guide.
-	guide := testutil.ReadFile(k.t, testutil.RepoPath("docs/kubernetes.md"))
-	commands := regexp.MustCompile(`(?s)    kubectl create secret generic assay-keys .*?\n\n`).Find(guide)
+	guide := testutil.ReadFile(k.t, testutil.RepoPath("docs/how-to/kubernetes.md"))
+	commands := regexp.MustCompile(`(?s)kubectl create secret generic assay-keys .*?\)\n`).Find(guide)
 	k.shell(strings.Replace(string(commands), "kubectl", "kubectl -n "+k.namespace, 1))
 	k.install(commonValues+recipeValues+"existingSecret: assay-keys\nservice: {podAddresses: [192.168.8.30]}", "--wait")
 	k.pushModel()

@@ -186,14 +186,14 @@ func TestImportErrorsNameTheRemedy(t *testing.T) {
 	}
 }
 
-// The README's next command after the import, typed as it stands, finds the model.
-func TestReadmeCommandFindsTheImportedModel(t *testing.T) {
+// The guide's next command after the import, typed as it stands, finds the model.
+func TestGuidesCommandFindsTheImportedModel(t *testing.T) {
 	t.Parallel()
-	readme := testutil.ReadFile(t, testutil.RepoPath("README.md"))
-	_, rest, ok := strings.Cut(string(readme), "`bin/assay models import scratch-net.onnx`")
-	_, rest, ok2 := strings.Cut(rest, "\n    bin/assayd --set models.dir=")
+	guide := testutil.ReadFile(t, testutil.RepoPath("docs/how-to/models.md"))
+	_, rest, ok := strings.Cut(string(guide), "`assay models import scratch-net.onnx`")
+	_, rest, ok2 := strings.Cut(rest, "\nassayd --set models.dir=")
 	if !ok || !ok2 {
-		t.Fatal("the README no longer shows the import and then a node on it")
+		t.Fatal("the guide no longer shows the import and then a node on it")
 	}
 	graph := testutil.ReadFile(t, onnxFixture(t, "yolov8"))
 	cmd := testutil.Command(t, "assay", "models", "import", "scratch-net.onnx")

@@ -1,0 +1,66 @@
+(* Assay's Modbus handshake (docs/reference/plc.md), for a station at which the part stops. It has not run on a PLC.
+
+   The PLC's Modbus client cyclically writes Holding and reads Inputs. Store Number with the part when Done rises,
+   and apply it to GateNumber at the gate. Clear the numbers of parts on the conveyor when the PLC starts.
+
+   On a moving belt, leave the retry out. Go from phase 2 to 3 when the part reaches the camera, and withdraw the
+   request if it is not armed by then. *)
+FUNCTION_BLOCK AssayStation
+VAR_INPUT
+    Inputs : ARRAY[0..47] OF UINT;
+    Serial : ARRAY[0..31] OF UINT;
+    LinkUp : BOOL;       (* the last write and the last read succeeded *)
+    PartPresent : BOOL;  (* under the camera, with Serial valid *)
+    GateNumber : UINT;
+END_VAR
+VAR_OUTPUT
+    Holding : ARRAY[0..34] OF UINT;
+    Trigger : BOOL;
+    Done : BOOL;         (* the part may move on to the gate *)
+    Number : UINT;       (* 0: it was not inspected *)
+    Pass : BOOL;         (* FALSE: reject the part at the gate *)
+END_VAR
+VAR
+    Phase : INT;
+    LastBeat, Slot, i : UINT;
+    Alive, Retried : BOOL;
+    Silent, NotArmed, Exposure : TON;
+END_VAR
+
+Silent(IN := Inputs[0] = LastBeat, PT := T#500ms);
+LastBeat := Inputs[0];
+Holding[33] := Inputs[0];
+Alive := LinkUp AND NOT Silent.Q;
+NotArmed(IN := Phase = 2, PT := T#15s);  (* above 2 x (arming.timeout + arming.settle) *)
+Exposure(IN := Phase = 3, PT := T#50ms);
+
+CASE Phase OF
+0:  (* after a start the number is 0, which empties the slots *)
+    IF Alive AND Inputs[3] = 0 THEN Phase := 1; END_IF;
+1:  IF PartPresent AND Alive AND Inputs[1] = 1 THEN
+        FOR i := 0 TO 31 DO Holding[i] := Serial[i]; END_FOR;
+        Number := Holding[32] MOD 65535 + 1;
+        Holding[32] := Number;
+        Retried := FALSE;
+        Phase := 2;
+    END_IF;
+2:  IF Alive AND Inputs[3] = Number THEN
+        Phase := 3;
+    ELSIF Alive AND Inputs[16 + 4 * (Number MOD 8)] = Number AND NOT Retried THEN
+        Number := Number MOD 65535 + 1;  (* it expired, and the part is still here *)
+        Holding[32] := Number;
+        Retried := TRUE;
+    ELSIF NotArmed.Q THEN
+        Holding[34] := Number;  (* withdraw it *)
+        Number := 0;
+        Phase := 4;
+    END_IF;
+3:  IF Exposure.Q THEN Phase := 4; END_IF;
+4:  IF NOT PartPresent THEN Phase := 1; END_IF;
+END_CASE;
+Trigger := Phase = 3;
+Done := Phase = 4;
+
+Slot := 16 + 4 * (GateNumber MOD 8);
+Pass := Alive AND Phase > 0 AND GateNumber <> 0 AND Inputs[Slot] = GateNumber AND Inputs[Slot + 2] = 1;
+END_FUNCTION_BLOCK
