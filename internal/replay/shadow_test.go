@@ -33,7 +33,8 @@ func liveFrame(seq int) inspection.Entry {
 	e.Judgement.Recipe = activeSide.Recipe
 	e.Judgement.Model = activeSide.Model
 	e.Image.State = inspection.ImageShed
-	e.Received = time.Now()
+	// A live replay begins by the database's clock, which a node knows only to within a round trip.
+	e.Received = time.Now().Add(time.Minute)
 	return e
 }
 
@@ -45,8 +46,7 @@ func offer(s *Service, e inspection.Entry, draftSays string) {
 		Frame:      *e.Frame,
 		Image:      e.Image,
 		Judgements: []inspection.Judgement{*e.Judgement},
-		// A live replay begins by the database's clock, which a node knows only to within a round trip.
-		Received: e.Received.Add(time.Minute),
+		Received:   e.Received,
 	}, image)
 	clear(data)
 }
