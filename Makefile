@@ -90,8 +90,9 @@ lint: ## Check the format, and run the linters
 	@scripts/lint.sh
 
 .PHONY: generate
-generate: ## Generate the Go in proto/, openapi.yaml and the page's wire types from the .proto files
+generate: ## Generate the Go in proto/, openapi.yaml, the page's wire types and the pages of docs/reference
 	@scripts/generate.sh
+	@scripts/reference.sh
 
 .PHONY: check-generate
 check-generate: ## Fail if a generated file is out of date

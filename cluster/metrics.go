@@ -15,13 +15,13 @@ var (
 	)
 	waitingDesc = prometheus.NewDesc(
 		"assay_cluster_waiting_frames",
-		"Frames that wait for a thread on another node, as it said last.",
+		"Frames that wait for a thread on another node, as last reported.",
 		[]string{"member"},
 		nil,
 	)
 	inFlightDesc = prometheus.NewDesc(
 		"assay_cluster_in_flight_frames",
-		"Frames that another node is judging, those that wait among them, as it said last.",
+		"Frames that another node is judging, including queued ones, as last reported.",
 		[]string{"member"},
 		nil,
 	)
@@ -33,7 +33,7 @@ var (
 	)
 	waitDesc = prometheus.NewDesc(
 		"assay_cluster_wait_seconds",
-		"How long a frame that comes now would wait on another node, as it said last.",
+		"How long a frame that comes now would wait on another node, as last reported.",
 		[]string{"member"},
 		nil,
 	)

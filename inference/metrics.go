@@ -68,7 +68,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		),
 		refused: f.NewCounter(prometheus.CounterOpts{
 			Name: "assay_queue_refused_total",
-			Help: "Samples refused because the queue was full.",
+			Help: "Samples refused because the queue was full (inference.queue).",
 		}),
 		retried: f.NewCounter(prometheus.CounterOpts{
 			Name: "assay_batch_retried_total",
@@ -77,19 +77,18 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		drift: f.NewGaugeVec(
 			prometheus.GaugeOpts{
 				Name: "assay_plan_drift_ratio",
-				Help: "Time that a model's runs take over the time that was measured when it was planned; " +
-					"1 where that is true.",
+				Help: "Actual over profiled run time of a model; 1 while they match, or the load is low.",
 			},
 			[]string{"model", "version", "device"},
 		),
 		padded: f.NewCounter(prometheus.CounterOpts{
 			Name: "assay_jpeg_padded_total",
-			Help: "JPEGs with bytes too many before their markers, as many USB cameras write them; they were judged.",
+			Help: "JPEGs with extra bytes before their markers, as many USB cameras write them; they were judged.",
 		}),
 		skipped: f.NewCounterVec(
 			prometheus.CounterOpts{
 				Name: "assay_pixels_skipped_total",
-				Help: "Frames that were shrunk by a filter that leaves pixels out.",
+				Help: "Frames that were shrunk by more than 2 with interpolation: linear, which skips pixels.",
 			},
 			[]string{"model", "version"},
 		),

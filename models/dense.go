@@ -39,14 +39,19 @@ const (
 // (s - threshold) / (max - min) + 0.5, cut to 0..1: the threshold of the image's score is image_threshold, that of
 // the map pixel_threshold. All are finite, and each max above its min.
 type Normalization struct {
-	ImageThreshold float64 `yaml:"image_threshold"` // required
-	PredScoresMin  float64 `yaml:"pred_scores.min"` // required
-	PredScoresMax  float64 `yaml:"pred_scores.max"` // required
+	// The image's score that becomes 0.5. Values: raw score. Required.
+	ImageThreshold float64 `yaml:"image_threshold"`
+	// The lowest score of an image in validation. Values: raw score. Required.
+	PredScoresMin float64 `yaml:"pred_scores.min"`
+	// The highest score of an image in validation. Values: raw score, above the minimum. Required.
+	PredScoresMax float64 `yaml:"pred_scores.max"`
 
-	// these three: required with the role map, and not to be given without it
+	// The map's score that becomes 0.5. Values: raw score. Required with a `map`.
 	PixelThreshold float64 `yaml:"pixel_threshold"`
-	MapsMin        float64 `yaml:"anomaly_maps.min"` //
-	MapsMax        float64 `yaml:"anomaly_maps.max"` //
+	// The lowest score of a map in validation. Values: raw score. Required with a `map`.
+	MapsMin float64 `yaml:"anomaly_maps.min"`
+	// The highest score of a map in validation. Values: raw score, above the minimum. Required with a `map`.
+	MapsMax float64 `yaml:"anomaly_maps.max"`
 }
 
 // denseAxes is allAxes for the dense decoders. It returns nil for others.

@@ -11,41 +11,59 @@ import (
 
 // Golden is a set of images with known answers. A version that answers differently on this device is not loaded.
 type Golden struct {
-	// candidates below are not compared; default: output.score_floor and tolerance.score together
-	ReportAt  float64       `yaml:"report_at"`
-	Tolerance Tolerance     `yaml:"tolerance"` // what an answer may differ by
-	Images    []GoldenImage `yaml:"images"`    // at most 16
+	// Candidates below it are not compared. Values: score, from the default to below 1. Default: `output.score_floor`
+	// plus `golden.tolerance.score`.
+	ReportAt float64 `yaml:"report_at"`
+	// Allowed deviation from the expected result.
+	Tolerance Tolerance `yaml:"tolerance"`
+	// The images. Values: 1 to 16. Required.
+	Images []GoldenImage `yaml:"images"`
 }
 
 // Tolerance is what an answer may differ by from the expected one.
 type Tolerance struct {
-	Score   float64 `yaml:"score"`    // of a candidate, up or down; default: 0.02
-	BoxPx   float64 `yaml:"box_px"`   // of each side of a box, px of the image; default: 2
-	MaskIoU float64 `yaml:"mask_iou"` // the least overlap of a mask with the expected one; default: 0.9
-	Heatmap float64 `yaml:"heatmap"`  // mean difference of a heatmap's scores; default: 0.02
+	// Deviation of a candidate's score, up or down. Values: above 0, below 0.5. Default: 0.02.
+	Score float64 `yaml:"score"`
+	// Deviation of each side of a box. Values: px of the image, above 0. Default: 2.
+	BoxPx float64 `yaml:"box_px"`
+	// Minimum overlap of a mask with the expected one. Values: above 0, at most 1. Default: 0.9.
+	MaskIoU float64 `yaml:"mask_iou"`
+	// Mean difference of an anomaly map. Values: score, above 0. Default: 0.02.
+	Heatmap float64 `yaml:"heatmap"`
 }
 
 // GoldenImage is an image and all candidates that the model must find in it.
 type GoldenImage struct {
-	Image     string            `yaml:"image"`     // a PNG or JPEG beside the graph, such as golden/a.png; required
-	Reference string            `yaml:"reference"` // its template, where the model compares with one
-	Expect    []GoldenCandidate `yaml:"expect"`    // all candidates from report_at on; required, [] where there is none
-	Heatmap   GoldenHeatmap     `yaml:"heatmap"`   // the anomaly map; optional
+	// PNG or JPEG beside `model.onnx`, at most one folder deep, 8 MiB at most. Values: path. Required.
+	Image string `yaml:"image"`
+	// Path of its template. Required if the model compares with one.
+	Reference string `yaml:"reference"`
+	// Every candidate from `report_at` on; `[]` where there is none. Required.
+	Expect []GoldenCandidate `yaml:"expect"`
+	// The anomaly map. Default: not compared.
+	Heatmap GoldenHeatmap `yaml:"heatmap"`
 }
 
 // GoldenCandidate is a candidate that must be found.
 type GoldenCandidate struct {
-	Class string    `yaml:"class"` // one of labels; required
-	Score float64   `yaml:"score"` // required
-	Box   []float64 `yaml:"box"`   // x1, y1, x2, y2 in px of the image; required
-	Mask  string    `yaml:"mask"`  // COCO's compressed run lengths over the image; optional
+	// One of `labels`. Required.
+	Class string `yaml:"class"`
+	// Its score. Values: score, from `report_at` to 1. Required.
+	Score float64 `yaml:"score"`
+	// Its box in the image. Values: x1, y1, x2, y2 in px. Required.
+	Box []float64 `yaml:"box"`
+	// Its mask over the image, as COCO's compressed run lengths. Default: not compared.
+	Mask string `yaml:"mask"`
 }
 
 // GoldenHeatmap is an expected anomaly map: grey value g of the file stands for the score low + g/255*(high-low).
 type GoldenHeatmap struct {
-	File string  `yaml:"file"` // an 8-bit grey PNG of the map's size, such as golden/a_heatmap.png
-	Low  float64 `yaml:"low"`  // the score of black
-	High float64 `yaml:"high"` // the score of white
+	// An 8-bit grey PNG of the map's size. Values: path. Required.
+	File string `yaml:"file"`
+	// What black stands for. Values: score. Default: 0.
+	Low float64 `yaml:"low"`
+	// What white stands for. Values: score, above `low`. Required.
+	High float64 `yaml:"high"`
 }
 
 // Bounds of a golden set: it is read whenever a version is, and run whenever one is loaded.

@@ -11,8 +11,11 @@ const lightingTolerance = 0.03
 
 // Lighting is the range of lighting in a model's training images. Each field is [lowest, highest]; default: unchecked.
 type Lighting struct {
-	Brightness []float64 `yaml:"brightness"`  // mean grey value, 0..255
-	RedToBlue  []float64 `yaml:"red_to_blue"` // mean of red over mean of blue
+	// Mean grey value. Values: `[lowest, highest]`, 0 to 255. Default: not checked.
+	Brightness []float64 `yaml:"brightness"`
+	// Mean of red over mean of blue. It is always 1 for a grey input. Values: `[lowest, highest]`. Default: not
+	// checked.
+	RedToBlue []float64 `yaml:"red_to_blue"`
 }
 
 // IsSet reports whether there is a range to compare with.

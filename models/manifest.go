@@ -3,26 +3,35 @@ package models
 // Manifest is a model version's model.yaml: what the graph file cannot say about itself. ParseManifest creates one and
 // applies the defaults.
 type Manifest struct {
-	Task        Task   `yaml:"task"`        // detect, classify, anomaly or segment; required
-	Description string `yaml:"description"` // one line for people
-	License     string `yaml:"license"`     // of the weights, for people
-	// the image inputs, as the graph names them; required. Boxes are in pixels of the first
+	// What the model does. The decoder must suit it. Values: `detect`, `classify`, `segment`, `anomaly`. Required.
+	Task Task `yaml:"task"`
+	// A one-line description.
+	Description string `yaml:"description"`
+	// Licence of the weights, for information.
+	License string `yaml:"license"`
+	// The graph's image inputs. A pixel value v, 0 to 255, becomes `(v * scale - mean) / std`. Boxes are in pixels of
+	// the first input. Required.
 	Inputs []Input `yaml:"inputs"`
-	// the graph's inputs that are no images, with what they are fed; default: none
+	// List of the graph's inputs that are not images. Every sample is fed the same values.
 	Constants []Constant `yaml:"constants"`
-	Output    Output     `yaml:"output"` // how outputs become candidates; required
-	Labels    []string   `yaml:"labels"` // class names in the order of the graph's class axis; required
-	NMS       NMS        `yaml:"nms"`    // non-maximum suppression; default: none
-	// which images the model knows, where it compares with a template; see its fields for defaults
+	// How outputs become candidates. Required.
+	Output Output `yaml:"output"`
+	// Class names in the order of the graph's class axis. Recipes use them. Required.
+	Labels []string `yaml:"labels"`
+	// Non-maximum suppression, in pixels of the frame.
+	NMS NMS `yaml:"nms"`
+	// The images that a template-based model supports. Others are refused, because it would miss their defects.
 	MadeFor MadeFor `yaml:"made_for"`
-	// of the training images; other lighting is reported; default: unchecked
-	Lighting   Lighting `yaml:"lighting"`
-	BatchSizes []int    `yaml:"batch_sizes"` // tensor batches to prepare and warm, ascending; default: [1]
-	// other graphs of this version, which are used where they are faster; default: none
+	// The lighting of the training images. Frames more than 3 % outside a range are reported, never refused. `assayd
+	// teach` writes it.
+	Lighting Lighting `yaml:"lighting"`
+	// Batch sizes to prepare and warm up. Values: ascending, 1 to 64. Default: `[1]`.
+	BatchSizes []int `yaml:"batch_sizes"`
+	// List of other graphs of this version, used where they are faster.
 	Variants []Variant `yaml:"variants"`
-	// images with known answers, which are checked whenever the version is loaded; default: none
+	// Images with known answers, which are checked whenever the version is loaded. `assayd golden` writes this section.
 	Golden Golden `yaml:"golden"`
-	// what a taught version was made from; without it the version cannot learn
+	// What a taught version was made from. Teaching writes it, and without it the version cannot learn.
 	Training Training `yaml:"training"`
 }
 
@@ -32,8 +41,10 @@ const DefaultVariant = "default"
 // Variant is another graph of the same version, such as an int8 one, with the same inputs and outputs. Profiling
 // decides which one runs.
 type Variant struct {
-	Name string `yaml:"name"` // a-z, 0-9, _ and -; required
-	File string `yaml:"file"` // beside model.onnx, such as model.int8.onnx; required
+	// Its name: a-z, 0-9, _ and -. The graph in `model.onnx` is `default`. Required.
+	Name string `yaml:"name"`
+	// The graph's file, beside `model.onnx`, such as `model.int8.onnx`. Required.
+	File string `yaml:"file"`
 }
 
 // VariantNames returns the names of all graphs of the version, the default first.
@@ -60,22 +71,46 @@ const (
 // (v*scale - mean) / std; the channels of source "difference" are those of the frame minus those of the reference,
 // after that. The channel order of the tensor is: for each source, for each component of color.
 type Input struct {
-	Name          string        `yaml:"name"`          // the graph's input name; required
-	Layout        Layout        `yaml:"layout"`        // NCHW or NHWC; required
-	Type          TensorType    `yaml:"type"`          // float32 or uint8; default: float32
-	Width         int           `yaml:"width"`         // input width, px; required
-	Height        int           `yaml:"height"`        // input height, px; required
-	Color         Color         `yaml:"color"`         // gray, rgb or bgr; required
-	Sources       []Source      `yaml:"sources"`       // frame, reference, difference; default: [frame]
-	Decode        Decode        `yaml:"decode"`        // full or scaled; default: full
-	Resize        Resize        `yaml:"resize"`        // letterbox, stretch or none; required
-	Interpolation Interpolation `yaml:"interpolation"` // antialias, area or linear; default: antialias
-	Anchor        Anchor        `yaml:"anchor"`        // letterbox: top-left or center; default: center
-	Pad           float64       `yaml:"pad"`           // letterbox: pixel value of the border, 0..255; default: 0
-	Scale         float64       `yaml:"scale"`         // default: 1
-	// one, or one per component of color; default: 0. Parsed: one per component
+	// The graph's name of the input. Required.
+	Name string `yaml:"name"`
+	// Order of the tensor's axes. A graph whose input has no batch axis takes one image: CHW or HWC. Values: `NCHW`,
+	// `NHWC`. Required.
+	Layout Layout `yaml:"layout"`
+	// Element type. `uint8` takes pixels as they are: without `scale`, `mean`, `std` and `difference`. `float32` also
+	// feeds a float16 input. Values: `float32`, `uint8`. Default: `float32`.
+	Type TensorType `yaml:"type"`
+	// Width of the input. If the graph begins with a resize, `width` and `height` may be the size after it: the node
+	// then resizes in its place. Values: px, 1 to 8192. Required.
+	Width int `yaml:"width"`
+	// Height of the input. Values: px, 1 to 8192. Required.
+	Height int `yaml:"height"`
+	// Components and their order. A frame is decoded once, so several inputs must be all `gray` or all in colour.
+	// Values: `gray`, `rgb`, `bgr`. Required.
+	Color Color `yaml:"color"`
+	// What fills the channels, in this order, each with all components of `color`. `difference` is frame minus
+	// reference, after scaling. Values: `frame`, `reference`, `difference`. Default: `[frame]`.
+	Sources []Source `yaml:"sources"`
+	// `scaled`: a JPEG much larger than the input is decoded smaller, which is less work. The same for all inputs. Not
+	// with `resize: none`, `reference` or `difference`. Values: `full`, `scaled`. Default: `full`.
+	Decode Decode `yaml:"decode"`
+	// How a frame is fitted to the input: padded, stretched, centre-cropped, or not at all (another size is refused).
+	// `crop` is for `task: classify`, as torchvision's `Resize` and `CenterCrop`: the rest is not inspected, and an
+	// image of which less than a sixteenth would be seen is refused. Values: `letterbox`, `stretch`, `crop`, `none`.
+	// Required.
+	Resize Resize `yaml:"resize"`
+	// The resize filter; use the one from training. `antialias` is Pillow's BILINEAR, `area` takes the mean, and
+	// `linear` is OpenCV's INTER_LINEAR, which skips pixels. Not with `resize: none`. Values: `antialias`, `area`,
+	// `linear`. Default: `antialias`.
+	Interpolation Interpolation `yaml:"interpolation"`
+	// Where the letterboxed image lies. Values: `center`, `top-left`. Default: `center`.
+	Anchor Anchor `yaml:"anchor"`
+	// Pixel value of the letterbox's border. Values: grey value, 0 to 255. Default: 0.
+	Pad float64 `yaml:"pad"`
+	// Factor of each pixel value, such as 0.003921569 for 1/255. Values: not 0. Default: 1.
+	Scale float64 `yaml:"scale"`
+	// Subtracted from each scaled pixel value. Values: one, or one for each component of `color`. Default: 0.
 	Mean []float64 `yaml:"mean"`
-	// one, or one per component of color; default: 1. Parsed: one per component
+	// Divides each pixel value, after `scale` and `mean`. Values: one, or one for each component, above 0. Default: 1.
 	Std []float64 `yaml:"std"`
 }
 
@@ -189,64 +224,85 @@ func (in Input) NeedsReference() bool {
 // sample gets the same values: a graph whose input has two axes gets them once for each sample, one whose input has one
 // axis once.
 type Constant struct {
-	Name   string     `yaml:"name"`   // the graph's input name; required
-	Type   TensorType `yaml:"type"`   // float32, float64, int64, int32, uint8 or bool; required
-	Values []float64  `yaml:"values"` // one or more; required. bool: 0 or 1
+	// The graph's name of the input. Required.
+	Name string `yaml:"name"`
+	// Element type. Values: `float32`, `float64`, `int64`, `int32`, `uint8`, `bool`. Required.
+	Type TensorType `yaml:"type"`
+	// The values: once for each sample where the graph's input has two axes, else once. `bool`: 0 or 1. Values:
+	// numbers, up to 1024. Required.
+	Values []float64 `yaml:"values"`
 }
 
 // Output says how the graph's outputs become candidates.
 type Output struct {
-	Decoder string `yaml:"decoder"` // the layout of the outputs, such as yolov8; required
-	// the decoder's roles (such as scores, boxes, output) to the graph's output names; required
+	// The layout of the outputs. Values: `peak-grid`, `yolox`, `ssd`, `yolov5`, `yolov8`, `yolo-end2end`, `rtdetr`,
+	// `rfdetr`, `detections`, `mmdeploy`, `classifier`, `segmentation`, `anomaly`. Required.
+	Decoder string `yaml:"decoder"`
+	// The graph's output for each role of the decoder, such as `scores` and `boxes`, or `output`. Values: name by role.
+	// Required.
 	Tensors map[string]string `yaml:"tensors"`
-	// px per cell, one for each level, in the graph's order; required by peak-grid (one) and yolox
-	Strides   []int  `yaml:"strides"`
-	BoxFormat string `yaml:"box_format"` // ssd, detections: xyxy, yxyx or cxcywh; default: xyxy
-	// ssd, detections: normalized (0..1 of the input) or pixel; default: normalized
+	// Pixels of the input for each cell, one for each level. Each must divide width and height. Values: px. Required by
+	// `peak-grid` (one) and `yolox`.
+	Strides []int `yaml:"strides"`
+	// `ssd`, `detections` and `yolo-end2end`: the order of a box's four numbers. Values: `xyxy`, `yxyx`, `cxcywh`.
+	// Default: `xyxy`.
+	BoxFormat string `yaml:"box_format"`
+	// `ssd`, `detections` and `yolo-end2end`: 0 to 1 of the input's size, or pixels of it. Values: `normalized`,
+	// `pixel`. Default: `normalized`; `pixel` for `yolo-end2end`.
 	BoxUnit string `yaml:"box_unit"`
-	// ssd, rfdetr, segmentation: index of the class that means nothing, if the graph has one; not counted in Labels
+	// `ssd`, `rfdetr` and `segmentation`: the background class, if the graph has one. `labels` does not name it.
+	// Values: index, from 0.
 	Background *int `yaml:"background"`
-	// rfdetr, classifier, segmentation with scores: what makes scores of the graph's numbers: none, softmax or sigmoid;
-	// required there
+	// The function that turns outputs into scores. `softmax` goes over the classes of a box, an image or a pixel.
+	// Values: `none`, `softmax`, `sigmoid`. Required by `rfdetr`, `classifier`, and `segmentation` with `scores`.
 	Activation string `yaml:"activation"`
-	// detections: the graph's number of the first label, 0 or 1; default: 0
+	// `detections`: the graph's index for the first of `labels`. Values: 0, 1. Default: 0.
 	LabelOffset int `yaml:"label_offset"`
-	// segmentation with scores, anomaly: score from which a pixel belongs to a region; default: 0.5, and 0 where a
-	// segmentation's classes share one total; required where the manifest leaves that open
+	// `segmentation` with `scores`, `anomaly` with a `map` and no `mask`: the score from which a pixel belongs to a
+	// region. 0 means that its strongest class is enough. It must be stated with `activation: none`, several classes
+	// and no `background`. Values: score, 0 to 1. Default: 0.5; 0 if the classes share one total.
 	RegionAt float64 `yaml:"region_at"`
-	// segmentation, anomaly: regions of fewer px of the map are left out; default: 1
+	// `segmentation`, `anomaly`: smaller regions are left out. Of an image in tiles, a region is measured as a whole.
+	// Values: px of the map, from 1. Default: 1.
 	MinRegion int `yaml:"min_region"`
-	// anomaly: how anomalib 1's raw scores become scores; default: the graph does it
+	// `anomaly` only: how the raw scores of anomalib 1 become scores from 0 to 1, as `(s - threshold) / (max - min) +
+	// 0.5`. The names are those of its `metadata.json`. Default: the graph does it.
 	Normalization *Normalization `yaml:"normalization"`
-	// segmentation, anomaly: order of the axes of the maps, NCHW or NHWC; default: NCHW
+	// `segmentation`, `anomaly`: the order of the axes of maps. Keras writes `NHWC`. Values: `NCHW`, `NHWC`. Default:
+	// `NCHW`.
 	Layout Layout `yaml:"layout"`
-	// segmentation, anomaly: x1, y1, x2, y2 of what the maps show, in px of the first input, where the graph crops it;
-	// default: all of it
+	// `segmentation`, `anomaly`: the part of the input that the maps show; state it if the graph crops. The rest is not
+	// inspected. A recipe with `tiling` is refused. Values: x1, y1, x2, y2 in px of the input. Default: the whole
+	// input.
 	MapArea []float64 `yaml:"map_area"`
-	// classifier: the graph has one score, that of the second of two labels, and the first gets the rest to 1; left
-	// out: a score for each label
+	// `classifier`: the graph has one score, that of the second of two `labels`. The first gets 1 minus it.
 	Binary bool `yaml:"binary"`
-	// candidates below are never decoded, above 0 and below 1; default: 0.01. A recipe's report_at may not lie below
+	// Candidates below it are never decoded. A recipe whose `report_at` is below it is refused. Values: score, above 0,
+	// below 1. Default: 0.01.
 	ScoreFloor float64 `yaml:"score_floor"`
 }
 
 // NMS is non-maximum suppression over decoded candidates, per class unless said otherwise. It keeps the highest score
 // and drops what overlaps it by more than IoU.
 type NMS struct {
-	IoU           float64 `yaml:"iou"`            // 0: no suppression
-	ClassAgnostic bool    `yaml:"class_agnostic"` // across classes too
+	// Boxes that overlap a higher-scoring one by more than this are suppressed. 0: no suppression. Values: 0 to below
+	// 1. Default: 0.
+	IoU float64 `yaml:"iou"`
+	// `true`: across classes too, once the recipe has been applied to each. `false`: within each class.
+	ClassAgnostic bool `yaml:"class_agnostic"`
 }
 
 // MadeFor describes the domain of a model that compares with a template. A model trained on boards finds no fault in a
 // bottle, so such images must be rejected.
 type MadeFor struct {
-	// grey values between the dark and the bright parts of a template, 0..255; a recipe with a flatter one is refused;
-	// default: 0
+	// Minimum difference between a template's dark and bright areas. A recipe with a flatter template is refused.
+	// Values: grey values, 0 to 255. Default: 0.
 	MinContrast float64 `yaml:"min_contrast"`
-	// share of a frame that may differ from its template, above 0, at most 1; beyond it the frame is UNDETERMINED; left
-	// out: 0.5
+	// How much of a frame may differ from its template. Beyond it the frame is UNDETERMINED: no part, another part, or
+	// the wrong template. Thin differences, such as displaced edges, count less. 1: no limit. Values: share, above 0 to
+	// 1. Default: 0.5.
 	MaxDifference float64 `yaml:"max_difference"`
-	// MinSimilarity is the least structural similarity of a frame and its template, 0..1; below it the frame is
-	// UNDETERMINED. Left out: 0.6, or 0 where MaxDifference is 1.
+	// How similar the coarse layouts of frame and template must be. Below it the frame is UNDETERMINED. 0: no limit.
+	// Values: 0 to 1. Default: 0.6; 0 where `max_difference` is 1.
 	MinSimilarity float64 `yaml:"min_similarity"`
 }

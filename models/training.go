@@ -20,36 +20,48 @@ const maxTurns = 64
 
 // Training records what a taught version was made from, and by whom. The next version starts from it.
 type Training struct {
-	By string `yaml:"by,omitempty"` // who asked a node for the version; default: it was made by `assayd teach`
-	At string `yaml:"at,omitempty"` // RFC 3339
-	// Ignore lists the boxes that the graph blanks out, in px of a frame of FrameSize (width, height).
-	Ignore    []Corners `yaml:"ignore,omitempty,flow"`
-	FrameSize []int     `yaml:"frame_size,omitempty,flow"`
-	// Turns is the number of angles at which each good image is learned; default: only as it is.
+	// Who asked a node for the version.
+	By string `yaml:"by,omitempty"`
+	// When it was asked for. Values: RFC 3339.
+	At string `yaml:"at,omitempty"`
+	// Regions that the graph is blind to. A recipe must exclude them. Values: boxes, px.
+	Ignore []Corners `yaml:"ignore,omitempty,flow"`
+	// The frames that these regions refer to. Values: `[width, height]`.
+	FrameSize []int `yaml:"frame_size,omitempty,flow"`
+	// The number of angles at which each good image is learned. Values: 0 to 64. Default: only as it is.
 	Turns int `yaml:"turns,omitempty"`
-	// Threshold is the version's threshold as a score on the scale that its good images alone give. The next version
-	// starts from it. Default: defects set the threshold.
+	// With fewer than five defective parts: the threshold on the scale of the good images. The next version starts from
+	// it. Values: 0 to 1. Default: defects set the threshold.
 	Threshold float64 `yaml:"threshold,omitempty"`
-	// BaseDigest is the digest of the version that a node has learned this one from.
+	// Digest of the version that it was compared with.
 	BaseDigest string `yaml:"base_digest,omitempty"`
-	// Considered lists the decided frames that were known and are no training images. All others are new.
+	// Decided frames that were known and not learned. Values: result ids.
 	Considered []inspection.ResultID `yaml:"considered,omitempty,flow"`
-	Images     []TrainingImage       `yaml:"images"`
+	// The training images. They are part of the version and its digest. Values: at most 1500.
+	Images []TrainingImage `yaml:"images"`
 }
 
 // TrainingImage is one image of a Training, at the size of the model's input.
 type TrainingImage struct {
-	File      string              `yaml:"file"`
-	Result    inspection.ResultID `yaml:"result,omitempty"`         // the frame that it came from
-	Region    string              `yaml:"region,omitempty"`         // of that frame; default: all of it
-	Operators []string            `yaml:"operators,omitempty,flow"` // who decided on that frame
-	// Part holds hashes of serial, run and image bytes. Frames that share one are never held out against this version.
-	Part    []string  `yaml:"part,omitempty,flow"`
-	Defects []Corners `yaml:"defects,omitempty,flow"` // px of File; a box implies Bad
-	Bad     bool      `yaml:"bad,omitempty"`          // the part is defective; default: it is good
-	Class   string    `yaml:"class,omitempty"`        // of its defect; default: nobody named it
-	Missed  bool      `yaml:"missed,omitempty"`       // the part is defective, and this version passes it
-	// Added marks a good image that the first version did not have. It cannot raise the threshold.
+	// A PNG at the size of the input. Values: path. Required.
+	File string `yaml:"file"`
+	// The frame that it came from. Values: result id.
+	Result inspection.ResultID `yaml:"result,omitempty"`
+	// The region of that frame. Default: all of it.
+	Region string `yaml:"region,omitempty"`
+	// Who decided on that frame.
+	Operators []string `yaml:"operators,omitempty,flow"`
+	// Hashes of serial, run and image bytes. Frames that share one are never held out against this version.
+	Part []string `yaml:"part,omitempty,flow"`
+	// Defects in the file. Values: boxes, px.
+	Defects []Corners `yaml:"defects,omitempty,flow"`
+	// The part is defective. A box implies it.
+	Bad bool `yaml:"bad,omitempty"`
+	// The class of its defect. Default: unnamed.
+	Class string `yaml:"class,omitempty"`
+	// The part is defective, and this version passes it.
+	Missed bool `yaml:"missed,omitempty"`
+	// A good image that came after the first version. Without known defects it cannot raise the threshold.
 	Added bool `yaml:"added,omitempty"`
 }
 

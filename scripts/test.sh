@@ -116,8 +116,8 @@ setup() { # TIER
 
 static() {
   stage lint scripts/lint.sh
-  stage "generated code" scripts/check-generate.sh
   stage "build without OpenCV" build_untagged
+  stage "generated files" scripts/check-generate.sh
   stage "build for Windows" env GOOS=windows CGO_ENABLED=0 GOFLAGS=-buildvcs=false \
     go build -o build/assay.exe ./cmd/assay
 }

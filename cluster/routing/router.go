@@ -87,14 +87,14 @@ func NewRouter(
 		frames: f.NewCounterVec(
 			prometheus.CounterOpts{
 				Name: "assay_cluster_forwarded_total",
-				Help: "Frames that were sent to another node, by what came of it.",
+				Help: "Frames sent to another node: judged, refused, broken (no answer) or abandoned (this node was first).",
 			},
 			[]string{"outcome"},
 		),
 		hedged: f.NewCounter(
 			prometheus.CounterOpts{
 				Name: "assay_cluster_silent_total",
-				Help: "Frames that were begun here too because the node that had them fell silent.",
+				Help: "Forwarded frames that were also started here, because the other node stopped responding.",
 			},
 		),
 	}

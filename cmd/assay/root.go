@@ -59,6 +59,7 @@ func newRoot(completionTimeout time.Duration) *cobra.Command {
 	}
 	root.PersistentFlags().BoolVar(&a.JSON, "json", false, "print JSON, one object per line, for scripts")
 	usage.CheckFlags(root)
+	usage.AddDescribe(root)
 	addCommands(a, root)
 	completion.Register(a, root, completionTimeout)
 	return root

@@ -76,6 +76,7 @@ func newRoot() *cobra.Command {
 		},
 	}
 	usage.CheckFlags(root)
+	usage.AddDescribe(root)
 	root.PersistentFlags().StringVarP(&path, "config", "c", "", "configuration file (YAML)")
 	root.PersistentFlags().
 		StringArrayVar(&set, "set", nil, "override one key, such as --set listen.grpc=127.0.0.1:7070; may be repeated")

@@ -26,7 +26,7 @@ func (d *recipeParser) challenge() {
 	if n == nil {
 		return
 	}
-	o := d.object(n, "challenge", "every", "after", "grace", "overdue", "parts")
+	o := d.object(n, "challenge", keysOf[challengeKeys]()...)
 	c := &inspection.Challenge{
 		Every:       o.duration("every", minEvery, maxEvery),
 		Grace:       DefaultGrace,
@@ -71,7 +71,7 @@ func (d *recipeParser) masters(parts object) (masters []inspection.Master) {
 			d.fail(parts.at(serial), path, "give the master a serial such as MASTER-NG",
 				"scanners send %q for a code that they cannot read", clip(serial))
 		}
-		masters = append(masters, d.master(serial, d.object(parts.at(serial), path, "verdict", "region")))
+		masters = append(masters, d.master(serial, d.object(parts.at(serial), path, keysOf[masterKeys]()...)))
 	}
 	switch {
 	case len(masters) > maxMasters:

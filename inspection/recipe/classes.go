@@ -37,21 +37,7 @@ func (d *recipeParser) classes(owner object) map[string]inspection.ClassRule {
 }
 
 func (d *recipeParser) class(n *yaml.Node, path, label string) inspection.ClassRule {
-	o := d.object(
-		n,
-		path,
-		"review_at",
-		"reject_at",
-		"min_size_px",
-		"min_size_mm",
-		"max_count",
-		"severity",
-		"code",
-		"label",
-		"ignore",
-		"expect",
-		"present_at",
-	)
+	o := d.object(n, path, keysOf[classKeys]()...)
 	c := inspection.ClassRule{
 		Ignore:    o.flag("ignore"),
 		MinSizePx: o.number("min_size_px", 0, maxCoordinate, 0),

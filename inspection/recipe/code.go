@@ -14,7 +14,7 @@ const minModulePx, maxModulePx = 3, 200
 
 // codeTool reads the keys code, sets and matches of a tool.
 func (d *recipeParser) codeTool(tool object) *inspection.CodeSpec {
-	o := d.object(tool.at("code"), tool.name("code"), "format", "pattern", "dotted", "module_px")
+	o := d.object(tool.at("code"), tool.name("code"), keysOf[codeKeys]()...)
 	spec := &inspection.CodeSpec{
 		Dotted:   o.flag("dotted"),
 		ModulePx: o.number("module_px", minModulePx, maxModulePx, 0),

@@ -92,33 +92,7 @@ func read(source string, data []byte) *recipeParser {
 		d.fail(nil, "", "save it with that encoding", "the file is not in UTF-8")
 		return d
 	}
-	d.root = d.object(
-		n,
-		"",
-		"name",
-		"model",
-		"reference",
-		"image",
-		"tiling",
-		"px_per_mm",
-		"regions",
-		"classes",
-		"tools",
-		"report_at",
-		"max_candidates",
-		"max_defects",
-		"min_ignored_score",
-		"views",
-		"view_units",
-		"part_timeout",
-		"budget",
-		"fallback",
-		"keep",
-		"spot_check",
-		"noun",
-		"release",
-		"challenge",
-	)
+	d.root = d.object(n, "", keysOf[Schema]()...)
 	if n.Kind != yaml.MappingNode {
 		return d
 	}
@@ -156,7 +130,7 @@ func (d *recipeParser) image() {
 	if n == nil {
 		return
 	}
-	o := d.object(n, "image", "size", "min_mean", "max_mean", "min_contrast", "min_sharpness", "refuse_repeated")
+	o := d.object(n, "image", keysOf[imageKeys]()...)
 	l := &d.recipe.Image
 	if o.has("size") {
 		l.Size = d.sizes(o.at("size"))
@@ -267,7 +241,7 @@ func (d *recipeParser) regions() {
 	seen := map[string]bool{}
 	for i, n := range d.root.list("regions") {
 		path := "regions[" + strconv.Itoa(i) + "]"
-		o := d.object(n, path, "name", "view", "kind", "tool", "unit", "box", "polygon")
+		o := d.object(n, path, keysOf[regionKeys]()...)
 		g := inspection.Region{View: o.text("view"), Unit: o.text("unit")}
 		if o.require("name", "name the region; defects in it will say so") {
 			g.Name = o.text("name")
@@ -353,7 +327,7 @@ func (d *recipeParser) policies() {
 		d.recipe.Noun = d.labels(d.object(n, "noun"))
 	}
 	if n := d.root.fields["keep"]; n != nil {
-		d.keep(d.object(n, "keep", "pass"))
+		d.keep(d.object(n, "keep", keysOf[keepKeys]()...))
 	}
 	d.spotCheck()
 }

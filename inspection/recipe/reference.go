@@ -27,7 +27,7 @@ func (d *recipeParser) reference() {
 	if n == nil {
 		return
 	}
-	d.ref = d.object(n, "reference", slices.Concat([]string{"folder", "align", "max_shift_px"}, rigidKeys)...)
+	d.ref = d.object(n, "reference", keysOf[referenceKeys]()...)
 	if d.ref.require("folder", "name the folder with the template images, relative to this file") {
 		if s := d.ref.scalar("folder", "text", "put it in quotes", "!!str"); s != nil {
 			d.folder = s.Value
@@ -93,7 +93,7 @@ func (d *recipeParser) areas(key string) []inspection.Area {
 	}
 	var areas []inspection.Area
 	for i, n := range nodes {
-		o := d.object(n, d.ref.name(key)+"["+strconv.Itoa(i)+"]", "template", "box", "polygon")
+		o := d.object(n, d.ref.name(key)+"["+strconv.Itoa(i)+"]", keysOf[areaKeys]()...)
 		areas = append(areas, inspection.Area{Template: o.text("template"), Polygon: d.outline(o)})
 	}
 	return areas

@@ -13,7 +13,7 @@ func (d *recipeParser) release() {
 	if n == nil {
 		return
 	}
-	o := d.object(n, "release", "max_escapes", "max_false_calls", "approver")
+	o := d.object(n, "release", keysOf[releaseKeys]()...)
 	rule := &inspection.ReleaseRule{
 		MaxEscapes:    o.integer("max_escapes", 0, maxCount, 0, "write how many defective images may be missed"),
 		MaxFalseCalls: 1,

@@ -20,7 +20,7 @@ func (d *recipeParser) tiling() {
 	if n == nil {
 		return
 	}
-	o := d.object(n, "tiling", "size", "overlap")
+	o := d.object(n, "tiling", keysOf[tilingKeys]()...)
 	t := &d.recipe.Tiling
 	if o.require(
 		"size",

@@ -40,7 +40,7 @@ func (d *recipeParser) tools() {
 }
 
 func (d *recipeParser) tool(n *yaml.Node, path string) inspection.Tool {
-	o := d.object(n, path, "model", "classes", "code", "sets", "matches")
+	o := d.object(n, path, keysOf[toolKeys]()...)
 	refuse := func(why string, keys ...string) {
 		for _, key := range keys {
 			if o.has(key) {
@@ -195,7 +195,7 @@ func (d *recipeParser) count(o object) *inspection.Count {
 		n := o.integer("expect", 0, maxCount, 0, remedy)
 		return &inspection.Count{Min: n, Max: n}
 	}
-	ends := d.object(o.at("expect"), o.name("expect"), "min", "max")
+	ends := d.object(o.at("expect"), o.name("expect"), keysOf[countKeys]()...)
 	c := inspection.Count{
 		Min: ends.integer("min", 0, maxCount, 0, remedy),
 		Max: ends.integer("max", 0, maxCount, inspection.NoMaximum, remedy),

@@ -9,7 +9,7 @@ import (
 var (
 	activeDesc = prometheus.NewDesc(
 		"assay_alarms_active",
-		"Active alarms of all nodes.",
+		"Active alarms; the same on all nodes of a cluster.",
 		[]string{"kind", "line", "station"},
 		nil,
 	)

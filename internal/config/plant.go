@@ -31,8 +31,11 @@ type SSO struct {
 
 // SSOGroup is an access.Group as it is written.
 type SSOGroup struct {
-	Group string   `koanf:"group" json:"group"`
-	Role  string   `koanf:"role" json:"role"`
+	// The group's name, as the proxy sends it. Required.
+	Group string `koanf:"group" json:"group"`
+	// The role of its users. Required.
+	Role string `koanf:"role" json:"role"`
+	// The lines to which the role is limited. Default: all lines.
 	Lines []string `koanf:"lines" json:"lines,omitempty"`
 }
 
@@ -70,15 +73,24 @@ type Alarms struct {
 
 // AlarmRule is an alarm.Rule as it is written.
 type AlarmRule struct {
-	Kind     string  `koanf:"kind" json:"kind"`
-	Line     string  `koanf:"line" json:"line,omitempty"`
-	Station  string  `koanf:"station" json:"station,omitempty"`
-	Disabled bool    `koanf:"disabled" json:"disabled,omitempty"`
-	Count    int     `koanf:"count" json:"count,omitempty"`
-	Of       int     `koanf:"of" json:"of,omitempty"`
-	Radius   float64 `koanf:"radius_px" json:"radius_px,omitempty"`
-	For      string  `koanf:"for" json:"for,omitempty"`
-	Days     float64 `koanf:"days" json:"days,omitempty"`
+	// What the rule watches: one of the kinds above. Required.
+	Kind string `koanf:"kind" json:"kind"`
+	// The only line to which the rule applies. Default: all.
+	Line string `koanf:"line" json:"line,omitempty"`
+	// The only station to which the rule applies. Default: all.
+	Station string `koanf:"station" json:"station,omitempty"`
+	// Exempt this line or station from the alarm.
+	Disabled bool `koanf:"disabled" json:"disabled,omitempty"`
+	// How many parts, frames or answers raise the alarm. Default: by kind.
+	Count int `koanf:"count" json:"count,omitempty"`
+	// Among how many of the latest ones they are counted. Default: by kind.
+	Of int `koanf:"of" json:"of,omitempty"`
+	// How close defects must lie to count as one location. Values: px. Default: 20.
+	Radius float64 `koanf:"radius_px" json:"radius_px,omitempty"`
+	// How long the trouble must last. Values: a duration such as `5m`. Default: by kind.
+	For string `koanf:"for" json:"for,omitempty"`
+	// The alarm is raised when the disk will be full within this time. Values: days. Default: 7.
+	Days float64 `koanf:"days" json:"days,omitempty"`
 }
 
 // Delivery configures notifications about parts and alarms.
@@ -106,60 +118,90 @@ type Delivery struct {
 
 // Consumer is what all consumers have in common. The fields after Alarms are filters; empty ones match all.
 type Consumer struct {
-	Name      string   `koanf:"name" json:"name"`
-	Alarms    bool     `koanf:"alarms" json:"alarms,omitempty"`
-	Line      string   `koanf:"line" json:"line,omitempty"`
-	Station   string   `koanf:"station" json:"station,omitempty"`
-	Lot       string   `koanf:"lot" json:"lot,omitempty"`
-	WorkOrder string   `koanf:"work_order" json:"work_order,omitempty"`
-	Product   string   `koanf:"product" json:"product,omitempty"`
-	Recipe    string   `koanf:"recipe" json:"recipe,omitempty"`
-	Verdicts  []string `koanf:"verdicts" json:"verdicts,omitempty"`
+	// The consumer's name, under which its progress is kept. Required.
+	Name string `koanf:"name" json:"name"`
+	// Send alarms too.
+	Alarms bool `koanf:"alarms" json:"alarms,omitempty"`
+	// Send only parts of this line. Default: all.
+	Line string `koanf:"line" json:"line,omitempty"`
+	// Send only parts of this station. Default: all.
+	Station string `koanf:"station" json:"station,omitempty"`
+	// Send only parts of this lot. Default: all.
+	Lot string `koanf:"lot" json:"lot,omitempty"`
+	// Send only parts of this work order. Default: all.
+	WorkOrder string `koanf:"work_order" json:"work_order,omitempty"`
+	// Send only parts of this product. Default: all.
+	Product string `koanf:"product" json:"product,omitempty"`
+	// Send only parts of this recipe. Default: all.
+	Recipe string `koanf:"recipe" json:"recipe,omitempty"`
+	// Send only parts with one of these verdicts. Default: all.
+	Verdicts []string `koanf:"verdicts" json:"verdicts,omitempty"`
 }
 
 // Webhook is a delivery.Webhook.
 type Webhook struct {
-	Consumer   `koanf:",squash"`
-	URL        string `koanf:"url" json:"url,omitempty"`
-	URLFile    string `koanf:"url_file" json:"url_file,omitempty"`
+	Consumer `koanf:",squash"`
+	// The receiver's URL, without a query. Required without `url_file`.
+	URL string `koanf:"url" json:"url,omitempty"`
+	// A file with the URL, for one that holds a token.
+	URLFile string `koanf:"url_file" json:"url_file,omitempty"`
+	// A file with the secret that signs each request. With two lines, both sign. Required.
 	SecretFile string `koanf:"secret_file" json:"secret_file"`
-	CAFile     string `koanf:"ca_file" json:"ca_file,omitempty"`
+	// The CA of an https receiver, in PEM. Default: the system's.
+	CAFile string `koanf:"ca_file" json:"ca_file,omitempty"`
 }
 
 // Broker is a delivery.Broker.
 type Broker struct {
-	URL                    string `koanf:"url" json:"url"`
-	User                   string `koanf:"user" json:"user,omitempty"`
-	PasswordFile           string `koanf:"password_file" json:"password_file,omitempty"`
-	CAFile                 string `koanf:"ca_file" json:"ca_file,omitempty"`
-	AllowPlaintextPassword bool   `koanf:"allow_plaintext_password" json:"allow_plaintext_password,omitempty"`
+	// The broker's URL. Required.
+	URL string `koanf:"url" json:"url"`
+	// The user to log in as.
+	User string `koanf:"user" json:"user,omitempty"`
+	// A file with the user's password.
+	PasswordFile string `koanf:"password_file" json:"password_file,omitempty"`
+	// The broker's CA, in PEM. Default: the system's.
+	CAFile string `koanf:"ca_file" json:"ca_file,omitempty"`
+	// Allow the password to cross the network without TLS.
+	AllowPlaintextPassword bool `koanf:"allow_plaintext_password" json:"allow_plaintext_password,omitempty"`
 }
 
 // MQTT is a delivery.MQTT.
 type MQTT struct {
-	Consumer    `koanf:",squash"`
-	Broker      `koanf:",squash"`
-	Topic       string `koanf:"topic" json:"topic,omitempty"`
-	AlarmTopic  string `koanf:"alarm_topic" json:"alarm_topic,omitempty"`
+	Consumer `koanf:",squash"`
+	Broker   `koanf:",squash"`
+	// The topic of parts. Further placeholders are `{product}`, `{recipe}` and `{lot}`. Default:
+	// `assay/{line}/{station}/part`.
+	Topic string `koanf:"topic" json:"topic,omitempty"`
+	// The topic of alarms. A further placeholder is `{kind}`. Default: `assay/{line}/{station}/alarm`.
+	AlarmTopic string `koanf:"alarm_topic" json:"alarm_topic,omitempty"`
+	// The topic of the node's retained status, or `none`. Default: `assay/nodes/{node}`.
 	StatusTopic string `koanf:"status_topic" json:"status_topic,omitempty"`
 }
 
 // CFX is a delivery.CFX.
 type CFX struct {
-	Consumer    `koanf:",squash"`
-	Broker      `koanf:",squash"`
-	Address     string `koanf:"address" json:"address"`
+	Consumer `koanf:",squash"`
+	Broker   `koanf:",squash"`
+	// Where messages go. In RabbitMQ 4: `/exchanges/NAME`, `/exchanges/NAME/ROUTING_KEY` or `/queues/NAME`. Required.
+	Address string `koanf:"address" json:"address"`
+	// RabbitMQ's virtual host. Default: the broker's.
 	VirtualHost string `koanf:"virtual_host" json:"virtual_host,omitempty"`
-	Handle      string `koanf:"handle" json:"handle,omitempty"`
+	// The messages' `Source`. Default: `Assay.{line}.{station}`.
+	Handle string `koanf:"handle" json:"handle,omitempty"`
 }
 
 // Files is a delivery.Files.
 type Files struct {
 	Consumer `koanf:",squash"`
-	Folder   string `koanf:"folder" json:"folder"`
-	Format   string `koanf:"format" json:"format,omitempty"`
-	Per      string `koanf:"per" json:"per,omitempty"`
-	Quiet    string `koanf:"quiet" json:"quiet,omitempty"` // a duration, as text: JSON would print nanoseconds
+	// The folder, which must exist. Required.
+	Folder string `koanf:"folder" json:"folder"`
+	// The files' format. Values: `csv`, `ndjson`. Default: `csv`.
+	Format string `koanf:"format" json:"format,omitempty"`
+	// What one file holds. Values: `lot`, `hour`. Default: `lot`.
+	Per string `koanf:"per" json:"per,omitempty"`
+	// The time from a lot's last event, or from the end of the hour, until the file is written. Values: a duration.
+	// Default: `10m` for a lot, `1m` for an hour.
+	Quiet string `koanf:"quiet" json:"quiet,omitempty"`
 }
 
 // Arming configures the stations at which a line controller announces each part.

@@ -278,12 +278,18 @@ type Modbus struct {
 
 // ModbusStation gives a station its unit id, and says how its PLC stores strings.
 type ModbusStation struct {
-	Unit    int    `koanf:"unit" json:"unit"`
-	Line    string `koanf:"line" json:"line"`
+	// The Modbus unit id under which the PLC reaches the station. Required.
+	Unit int `koanf:"unit" json:"unit"`
+	// The station's line. Required.
+	Line string `koanf:"line" json:"line"`
+	// The station's name. Required.
 	Station string `koanf:"station" json:"station"`
 
+	// Which byte of a register holds the first character of a string. Values: `high_first`, `low_first`. Default:
+	// `high_first`.
 	ByteOrder string `koanf:"byte_order" json:"byte_order,omitempty"`
-	S7Header  bool   `koanf:"s7_header" json:"s7_header,omitempty"`
+	// Strings begin with the two length bytes of a Siemens STRING.
+	S7Header bool `koanf:"s7_header" json:"s7_header,omitempty"`
 }
 
 // Text configures the text interface.
@@ -306,8 +312,11 @@ type Text struct {
 
 // TextStation gives a station its port.
 type TextStation struct {
-	Listen  string `koanf:"listen" json:"listen"`
-	Line    string `koanf:"line" json:"line"`
+	// The station's own port. Values: host:port. Required.
+	Listen string `koanf:"listen" json:"listen"`
+	// The station's line. Required.
+	Line string `koanf:"line" json:"line"`
+	// The station's name. Required.
 	Station string `koanf:"station" json:"station"`
 }
 

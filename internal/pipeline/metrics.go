@@ -38,7 +38,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	return &metrics{
 		frames: vec(
 			"frames_total",
-			"Finished frames, by outcome; NOT_RECORDED ones will be resent.",
+			"Finished frames; NOT_RECORDED ones will be resent. Those with simulated=false are the outcome of the line.",
 			"verdict",
 			"source",
 			"reason",

@@ -283,6 +283,12 @@ func (t ruleTable) byCall() map[string]rule {
 // Routes returns every call that a server can answer, sorted: gRPC's by their full name, HTTP's by their pattern.
 func Routes() []string { return slices.Sorted(maps.Keys(rules.byCall())) }
 
+// Requires returns the right that one of Routes needs, and whether it refuses a credential that is limited to lines.
+func Requires(call string) (right access.Right, allLines, ok bool) {
+	r, ok := rules.byCall()[call]
+	return r.right, r.scope == scopeNode, ok
+}
+
 // checkRules returns an error that names the calls without a rule.
 func checkRules(routes []string) error {
 	known := rules.byCall()

@@ -19,7 +19,7 @@ func (j *Journal) registerMetrics(reg prometheus.Registerer) {
 	}
 	gauge("journal_backlog", "Records of the journal that the shared database does not have yet.",
 		func() float64 { return float64(j.last - j.shipped) })
-	gauge("journal_backlog_seconds", "Age of the backlog; 0 without one.", func() float64 {
+	gauge("journal_backlog_seconds", "Age of the journal's backlog; 0 without one.", func() float64 {
 		if j.shipped == j.last || j.caughtUp.IsZero() {
 			return 0
 		}

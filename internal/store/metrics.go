@@ -32,7 +32,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		}, []string{"cause"}),
 		farWrites: f.NewCounter(prometheus.CounterOpts{
 			Name: "assay_store_far_writes_total",
-			Help: "Writes that this node made by itself although it is far from the shared database. All nodes wait.",
+			Help: "Writes of a node that is far from the shared database and found no nearer node. All nodes wait for them.",
 		}),
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 // `make test-dashboard` takes twelve minutes. A renamed metric should be noticed sooner.
 func TestDashboardAndAlertsNameRealMetrics(t *testing.T) {
-	metrics := rows(t, "docs/operations.md", "Metrics")
+	metrics := rows(t, "docs/reference/metrics.md")
 	for _, file := range []string{"grafana/assay.json", "prometheus/alerts.yaml"} {
 		text, err := os.ReadFile(root + "/deploy/" + file)
 		if err != nil {

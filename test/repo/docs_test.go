@@ -1,5 +1,5 @@
-// Package docs holds the guides. Its tests keep them true: what the guides show is read by the code that it is for, the
-// keys that they list are the keys that exist, what they quote is what the code says, and where they point to is there.
+// These tests keep the guides true: the code reads what they show, the commands and settings that they name exist, what
+// they quote is what the code says, and their links lead somewhere.
 package repo_test
 
 import (
@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -74,18 +75,19 @@ func read(t *testing.T, file string) string {
 	return string(b)
 }
 
-// guides returns every Markdown file of the project, relative to it. What is generated, downloaded or hidden is left
-// out.
-func guides(t *testing.T) []string {
+// files returns the project's text files, relative to it. What is built, downloaded or hidden is left out.
+func files(t *testing.T) []string {
 	t.Helper()
+	skipped := []string{"build", "bin", "dist", "node_modules", "__pycache__", "assay-data"}
+	binary := []string{".onnx", ".png", ".jpg", ".gz", ".mp4"}
 	var out []string
 	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && name != root && (strings.HasPrefix(d.Name(), ".") || d.Name() == "build" || d.Name() == "bin" || d.Name() == "node_modules"):
+		case d.IsDir() && name != root && (strings.HasPrefix(d.Name(), ".") || slices.Contains(skipped, d.Name())):
 			return fs.SkipDir
-		case !d.IsDir() && strings.HasSuffix(name, ".md"):
+		case d.Type().IsRegular() && !slices.Contains(binary, filepath.Ext(name)):
 			rel, err := filepath.Rel(root, name)
 			out = append(out, filepath.ToSlash(rel))
 			return err
@@ -96,6 +98,20 @@ func guides(t *testing.T) []string {
 		t.Fatal(err)
 	}
 	return out
+}
+
+// guides returns every Markdown file of the project.
+func guides(t *testing.T) []string {
+	t.Helper()
+	return slices.DeleteFunc(files(t), func(file string) bool { return path.Ext(file) != ".md" })
+}
+
+// handWritten returns the guides that `make generate` does not write.
+func handWritten(t *testing.T) []string {
+	t.Helper()
+	return slices.DeleteFunc(guides(t), func(file string) bool {
+		return strings.HasPrefix(read(t, file), "<!-- Generated")
+	})
 }
 
 // TestExamplesAreRead gives every YAML block to the code that it is for.
@@ -229,6 +245,7 @@ var (
 // TestLinksLeadSomewhere follows every relative link, and its anchor where it names one.
 func TestLinksLeadSomewhere(t *testing.T) {
 	followed := 0
+	headings := anchors{}
 	for _, file := range guides(t) {
 		for _, m := range inlineLink.FindAllStringSubmatch(read(t, file), -1) {
 			if strings.Contains(m[1], "://") || strings.HasPrefix(m[1], "mailto:") {
@@ -245,7 +262,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 				t.Errorf("%s: the link to %s leads nowhere: %v", file, m[1], err)
 				continue
 			}
-			if hasAnchor && !hasHeading(read(t, target), anchor) {
+			if hasAnchor && !headings.has(t, target, anchor) {
 				t.Errorf("%s: the link to %s: %s has no such heading", file, m[1], target)
 			}
 		}
@@ -255,13 +272,65 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
-// hasHeading reports whether a text has a heading whose anchor, as code hosts make it, is the one given.
-func hasHeading(text, anchor string) bool {
-	for _, m := range heading.FindAllStringSubmatch(text, -1) {
-		slug := notInSlug.ReplaceAllString(strings.ToLower(m[1]), "")
-		if strings.ReplaceAll(slug, " ", "-") == anchor {
-			return true
+// anchors holds the anchors of each guide's headings, as git hosts and the site make them.
+type anchors map[string][]string
+
+var fencedBlock = regexp.MustCompile("(?ms)^ *```.*?^ *```")
+
+func (a anchors) has(t *testing.T, file, anchor string) bool {
+	t.Helper()
+	if a[file] == nil {
+		for _, m := range heading.FindAllStringSubmatch(fencedBlock.ReplaceAllString(read(t, file), ""), -1) {
+			slug := notInSlug.ReplaceAllString(strings.ToLower(m[1]), "")
+			a[file] = append(a[file], strings.ReplaceAll(slug, " ", "-"))
 		}
 	}
-	return false
+	return slices.Contains(a[file], anchor)
+}
+
+var guidePath = regexp.MustCompile(`(?:^|[^\w/.-]|/usr/share/doc/assay/|\.\./)(docs/[\w/.-]+\.md)(?:#([\w-]+))?`)
+
+// TestNamedGuidesExist follows the paths of guides in code, messages, scripts and Markdown.
+func TestNamedGuidesExist(t *testing.T) {
+	headings := anchors{}
+	named := 0
+	for _, file := range files(t) {
+		text := read(t, file)
+		if !strings.Contains(text, "docs/") {
+			continue
+		}
+		for _, m := range guidePath.FindAllStringSubmatch(text, -1) {
+			named++
+			if _, err := os.Stat(filepath.Join(root, m[1])); err != nil {
+				t.Errorf("%s names %s, which does not exist", file, m[1])
+			} else if m[2] != "" && !headings.has(t, m[1], m[2]) {
+				t.Errorf("%s names %s#%s: there is no such heading", file, m[1], m[2])
+			}
+		}
+	}
+	if named < 10 {
+		t.Errorf("found %d paths of guides, want 10 or more: are they written in another way now?", named)
+	}
+}
+
+func TestREADMEIsShort(t *testing.T) {
+	const most = 150
+	if lines := strings.Count(read(t, "README.md"), "\n"); lines > most {
+		t.Errorf("README.md has %d lines, want at most %d: move details into a guide", lines, most)
+	}
+}
+
+// Words are counted as by `wc -w`. Decision records and the project's status are not guides.
+func TestGuidesAreShort(t *testing.T) {
+	const most = 30_000
+	words := 0
+	for _, file := range handWritten(t) {
+		if strings.HasPrefix(file, "docs/") && !strings.HasPrefix(file, "docs/adr/") && file != "docs/STATUS.md" {
+			words += len(strings.Fields(read(t, file)))
+		}
+	}
+	t.Logf("the hand-written guides have %d words", words)
+	if words > most {
+		t.Errorf("got %d words, want at most %d: shorten a guide, or describe a key at its source", words, most)
+	}
 }

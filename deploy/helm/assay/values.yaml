@@ -56,7 +56,7 @@ supplementalGroups: []
 # How long a rolling update waits after each pod, so that cameras settle.
 minReadySeconds: 20
 
-# The nodes' configuration, as in docs/assayd.yaml. The Services get the ports of its section plc.
+# The nodes' configuration, as in docs/reference/settings.md. The Services get the ports of its section plc.
 config: {}
 
 # Recipes without template images, by name: --set-file recipes.board-top=board-top.yaml.

@@ -25,12 +25,12 @@ import (
 // DefaultListen is the address of the agent's port.
 const DefaultListen = "127.0.0.1:7075"
 
-// Config is a configuration file. docs/cameras.md describes its keys. All paths are absolute after parsing.
+// Config is a configuration file. docs/reference/cameras-file.md lists its keys. All paths are absolute after parsing.
 type Config struct {
 	Shared `yaml:",inline"`
-	// Listen is the loopback address of the agent's status, software triggers and metrics.
+	// The loopback address of the agent's status, software triggers and `/metrics`. Default: `127.0.0.1:7075`.
 	Listen string `yaml:"listen"`
-	// MetricsListen is a further address that serves the metrics alone. Empty: none.
+	// A further address that serves `/metrics` alone, without TLS or login.
 	MetricsListen string `yaml:"metrics_listen"`
 
 	File    string   `yaml:"-"`
@@ -40,28 +40,40 @@ type Config struct {
 
 // Shared are the keys at the top of the file and that a camera may override.
 type Shared struct {
-	// Nodes are host:port in the order to try. Empty: those of the credential, or else of the Client.
+	// The nodes' gRPC addresses, in the order to try. Values: host:port. Default: those of the credential, or else
+	// `--addr`.
 	Nodes []string `yaml:"nodes"`
-	// Credential is a file of `assay keys create`. Empty: the Client's.
+	// A file of `assay keys create`: the key, and the certificate to trust for TLS. Default: that of `--as`.
 	Credential string `yaml:"credential"`
-	Line       string `yaml:"line"`
-	Station    string `yaml:"station"`
+	// The line at which the camera stands. Required at the top or for each camera.
+	Line string `yaml:"line"`
+	// The station at which the camera stands. Required at the top or for each camera.
+	Station string `yaml:"station"`
 }
 
 // Camera is one entry of the file, with the shared keys filled in. A reload restarts a camera unless it is deeply
 // equal.
 type Camera struct {
-	Shared    `yaml:",inline"`
-	Sources   `yaml:",inline"`
-	Recipe    string        `yaml:"recipe"` // empty: that of the station's job order
-	View      string        `yaml:"view"`
-	Reference string        `yaml:"reference"`
-	Budget    time.Duration `yaml:"budget"`    // 0: the recipe's
-	Simulated *bool         `yaml:"simulated"` // nil: only for a video file
-	// Policy, KeepFrames and KeepBytes are camera.StreamConfig's Policy, MaxFrames and MaxBytes; zero: its defaults.
-	Policy     string `yaml:"policy"`
-	KeepFrames int    `yaml:"keep_frames"`
-	KeepBytes  int64  `yaml:"keep_bytes"`
+	Shared  `yaml:",inline"`
+	Sources `yaml:",inline"`
+	// The recipe. Leave it out if an MES changes products: a job order with another one is refused. Default: that of
+	// the station's job order.
+	Recipe string `yaml:"recipe"`
+	// The side of the part that the camera shows.
+	View string `yaml:"view"`
+	// The key of the template to compare with. Default: the view.
+	Reference string `yaml:"reference"`
+	// The time to the verdict, such as `150ms`. Default: the recipe's.
+	Budget time.Duration `yaml:"budget"`
+	// Record the frames apart from production. Default: only for a video file.
+	Simulated *bool `yaml:"simulated"`
+	// What happens beyond `keep_frames` or `keep_bytes`. A live camera never blocks. Values: `block`, `drop-oldest`,
+	// `drop-newest`. Default: files block, cameras drop the oldest.
+	Policy string `yaml:"policy"`
+	// Frames that may wait in memory for a node. Default: 256.
+	KeepFrames int `yaml:"keep_frames"`
+	// Size of the frames that may wait in memory for a node. Values: bytes. Default: 512 MiB.
+	KeepBytes int64 `yaml:"keep_bytes"`
 
 	Name string `yaml:"-"`
 	// Err says why the entry cannot be used, with file and line.

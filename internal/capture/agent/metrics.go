@@ -31,7 +31,7 @@ func (a *Agent) Collect(out chan<- prometheus.Metric) {
 		labels = prometheus.Labels{"camera": c.Name}
 		flag("up", "1 while the camera streams.", c.State == camera.Streaming)
 		flag("node_connected", "1 while the camera is connected to a node.", c.Connected)
-		counter("frames_whole_total", "Frames that arrived intact.", c.Whole)
+		counter("frames_whole_total", "Frames, or line-scan strips, that arrived intact.", c.Whole)
 		counter("frames_incomplete_total", "Frames that arrived cut or damaged.", c.Incomplete)
 		counter("frames_missing_total", "Frames of which nothing arrived.", c.Missing)
 		counter("packets_resent_total", "Packets that the camera sent again.", c.Resent)
@@ -42,7 +42,7 @@ func (a *Agent) Collect(out chan<- prometheus.Metric) {
 		emit("frames_waiting", "Frames that are not recorded yet.", prometheus.GaugeValue, float64(c.Waiting))
 		for _, v := range []inspection.Verdict{inspection.Pass, inspection.Review, inspection.Undetermined, inspection.Fail} {
 			labels["verdict"] = v.String()
-			counter("verdicts_total", "Verdicts, fallbacks included.", c.Verdicts[v.String()])
+			counter("verdicts_total", "Verdicts, fallbacks included, by the label verdict.", c.Verdicts[v.String()])
 		}
 	}
 }

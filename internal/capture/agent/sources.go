@@ -23,11 +23,16 @@ import (
 // Sources has one field for each kind of source; a camera sets exactly one. To add a kind, add a field whose type
 // implements sourceConfig.
 type Sources struct {
+	// A GigE Vision or USB3 Vision camera.
 	GenICam *GenICam `yaml:"genicam"`
-	RTSP    *RTSP    `yaml:"rtsp"`
-	UVC     *UVC     `yaml:"uvc"`
-	Video   *Video   `yaml:"video"`
-	Watch   *Watch   `yaml:"watch"`
+	// An IP camera that sends MJPEG, H.264 or H.265.
+	RTSP *RTSP `yaml:"rtsp"`
+	// A USB camera of the video class, such as a webcam or a microscope. Linux only.
+	UVC *UVC `yaml:"uvc"`
+	// A video file.
+	Video *Video `yaml:"video"`
+	// A folder into which another program writes images.
+	Watch *Watch `yaml:"watch"`
 }
 
 // isPermanent reports whether opening a source will keep failing until a person intervenes.
@@ -81,7 +86,7 @@ func Discover() ([]Found, error) {
 // GenICam is a GigE Vision or USB3 Vision camera.
 type GenICam struct {
 	genicam.Config `yaml:",inline"`
-	// LineScan joins strips into one image for each part. Nil: an area-scan camera.
+	// Joins the strips of a line-scan camera into one image for each part. Default: an area-scan camera.
 	LineScan *strips.Config `yaml:"line_scan"`
 }
 
@@ -200,8 +205,10 @@ func liveInput(src camera.Live, err error) (*input, error) {
 // Video is a video file. It is sent from its beginning at each start.
 type Video struct {
 	video.Config `yaml:",inline"`
-	Rate         float64 `yaml:"rate"` // frames/s; 0: as fast as the node answers
-	Loop         bool    `yaml:"loop"`
+	// How fast frames are sent. Values: frames/s. Default: as fast as the node answers.
+	Rate float64 `yaml:"rate"`
+	// Start again at the end of the file.
+	Loop bool `yaml:"loop"`
 }
 
 func (v *Video) prepare(cfg *Config) error {
@@ -238,16 +245,27 @@ func (v *Video) open(c Camera, _ *slog.Logger) (*input, error) {
 
 // Watch is a folder into which another program writes. See files.WatchConfig.
 type Watch struct {
-	Dir        string         `yaml:"dir"`
-	Recursive  bool           `yaml:"recursive"`
-	CSV        string         `yaml:"csv"`
-	RowTimeout time.Duration  `yaml:"row_timeout"`
-	RowOrder   files.RowOrder `yaml:"row_order"`
-	NoSerial   bool           `yaml:"no_serial"`
-	Levels     string         `yaml:"levels"`
-	Poll       time.Duration  `yaml:"poll"`
-	GiveUp     time.Duration  `yaml:"give_up"`
-	MaxBytes   int64          `yaml:"max_bytes"`
+	// The folder. The agent must be allowed to write there: it moves files to `processed/` and `failed/`. Required.
+	Dir string `yaml:"dir"`
+	// Take sub-folders too.
+	Recursive bool `yaml:"recursive"`
+	// A table with a row for each image, and the columns `file`, `serial`, `view`, `lot` and so on.
+	CSV string `yaml:"csv"`
+	// How long a row of the table waits for its image. Default: `30s`.
+	RowTimeout time.Duration `yaml:"row_timeout"`
+	// Whether a row is written before or after its image. State it if file names repeat. Values: `before`, `after`.
+	// Default: as for the first image of a name.
+	RowOrder files.RowOrder `yaml:"row_order"`
+	// The file's name is not the serial.
+	NoSerial bool `yaml:"no_serial"`
+	// Black and white of images with more than 8 bits, such as `"0:4095"`. Default: such images are refused.
+	Levels string `yaml:"levels"`
+	// The time between two polls of the folder. Default: `200ms`.
+	Poll time.Duration `yaml:"poll"`
+	// How long a file may stay incomplete, or wait for its row. Default: `30s`.
+	GiveUp time.Duration `yaml:"give_up"`
+	// The largest file. Values: bytes. Default: 64 MiB.
+	MaxBytes int64 `yaml:"max_bytes"`
 
 	levels formats.Levels
 	claim  claim

@@ -22,44 +22,48 @@ const (
 // Config selects a camera and states its settings. Only Device is required. A camera keeps the settings of its last
 // user, so pixel format, region and trigger are written at each start, also when they are left empty here.
 type Config struct {
-	// Device is the camera's ID, user-defined name, serial number, MAC address or IPv4 address. With an IPv4 address
-	// no discovery broadcast is sent.
+	// The camera's serial number, ID, user-defined name, MAC or IPv4 address. Prefer the serial number: an address can
+	// move to another camera. With an IPv4 address no discovery broadcast is sent. Required.
 	Device string `yaml:"device"`
 	// Strips says that frames are line-scan strips, also if the camera does not say so in DeviceScanType.
 	Strips bool `yaml:"-"`
-	// UserSet is loaded before all other settings, such as Default or UserSet1. Empty: none.
+	// A user set to load before all other settings, such as `Default` or `UserSet1`.
 	UserSet string `yaml:"user_set,omitempty"`
-	// PixelFormat is the camera's name of the format. Empty: Mono8, or an 8-bit colour format if there is no Mono8.
+	// The camera's name of the format: Mono or Bayer of 8, 10, 12 or 16 bits (also `p` and `Packed`), RGB8, BGR8,
+	// RGB8_Planar or YUV422. Default: Mono8, or else an 8-bit colour format.
 	PixelFormat string `yaml:"pixel_format,omitempty"`
-	// Region is WIDTHxHEIGHT or WIDTHxHEIGHT+X+Y in pixels. Empty: the whole sensor.
+	// The part of the sensor to read, such as `1280x960` or `1280x960+320+0`. Values: px. Default: the whole sensor.
 	Region string `yaml:"region,omitempty"`
-	// Trigger is TriggerFree (also when empty), TriggerSoftware, or an input line such as Line1.
+	// What starts an exposure. Values: `free`, `software`, or an input such as `Line1`. Default: `free`.
 	Trigger string `yaml:"trigger,omitempty"`
-	// Rate is in frames/s. Free-running, 0 leaves the camera's rate. With TriggerSoftware, 0 waits for Source.Trigger.
+	// The rate of a free-running camera, or of software triggers. Values: frames/s. Default: the camera's; software
+	// triggers only on request.
 	Rate float64 `yaml:"rate,omitempty"`
-	// Features are written after the settings above, in order, and read back.
+	// GenICam features, such as `{ExposureTime: 800}`. They are written in order after the keys above, and read back.
+	// Use a list of mappings if a name repeats; a command takes the value `execute`.
 	Features Settings `yaml:"features,omitempty"`
 
-	// Levels is BLACK:WHITE for formats of more than 8 bits. Empty: the format's range; 16-bit formats need it.
+	// Black and white of formats above 8 bits, such as `"0:4095"`. 16-bit formats need it. Default: the format's range.
 	Levels string `yaml:"levels,omitempty"`
-	// YUVRange is "full" (also when empty: nothing is clipped) or "limited" (luma 16 to 235).
+	// The range of YUV pixels. `limited` clips below 16 and above 235, which can hide a scratch. Values: `full`,
+	// `limited`. Default: `full`.
 	YUVRange string `yaml:"yuv_range,omitempty"`
-	// Chunks turns on the chunks for timestamp, exposure time and input lines, as far as the camera has them.
+	// Read timestamp, exposure time and input lines with each frame, as far as the camera has them.
 	Chunks bool `yaml:"chunks,omitempty"`
-	// Encoder is the chunk feature that becomes Frame.Encoder, such as ChunkEncoderValue. It implies Chunks.
+	// The chunk that holds the encoder position, such as `ChunkEncoderValue`. It implies `chunks`.
 	Encoder string `yaml:"encoder,omitempty"`
-	// IgnoreTimestamps dates frames by their arrival, for a camera whose timestamps disagree with its own clock.
+	// Date frames by their arrival, for a camera whose timestamps disagree with its own clock.
 	IgnoreTimestamps bool `yaml:"ignore_timestamps,omitempty"`
 
-	// Buffers is the number of receive buffers, and of images that may wait for Next. 0: 256 MiB worth, 8 to 128.
+	// The number of receive buffers. As many images may wait besides. Default: 256 MiB worth, 8 to 128.
 	Buffers int `yaml:"buffers,omitempty"`
-	// Resend asks a GigE Vision camera for lost packets. Nil: on for area scan, off for line scan.
+	// Ask a GigE Vision camera for lost packets. Default: on; off for line scan.
 	Resend *bool `yaml:"resend,omitempty"`
-	// FrameTimeout is how long a frame waits for its next packet. 0: 200 ms; for line scan without resend one hour,
-	// because the belt may stop inside a strip.
+	// How long a frame waits for its next packet. With `resend`, later frames wait too. Default: `200ms`; `1h` for line
+	// scan without `resend`, because the belt may stop inside a strip.
 	FrameTimeout time.Duration `yaml:"frame_timeout,omitempty"`
-	// Socket is "udp" or "packet" (needs CAP_NET_RAW). Empty: UDP, unless its buffer is too small and the packet
-	// socket is permitted.
+	// How packets are received. `packet` needs CAP_NET_RAW. Values: `udp`, `packet`. Default: `udp`, unless its buffer
+	// is too small and `packet` is permitted.
 	Socket string `yaml:"socket,omitempty"`
 }
 

@@ -23,28 +23,30 @@ import (
 type Config struct {
 	// Name stands for the camera in errors; empty means Address.
 	Name string `yaml:"-"`
-	// URL is rtsp://HOST[:PORT]/PATH, or rtsps:// for TLS. It may hold credentials, so show Address instead.
+	// `rtsp://HOST[:PORT]/PATH`, or `rtsps://` for TLS. It may hold credentials, so logs show only host and port.
+	// Required.
 	URL string `yaml:"url"`
-	// User and the content of PasswordFile override the credentials of URL. The file is read at each connection.
-	User         string `yaml:"user,omitempty"`
+	// The user to log in as. Default: that of `url`.
+	User string `yaml:"user,omitempty"`
+	// A file with the password, read at each connection. Default: the password of `url`.
 	PasswordFile string `yaml:"password_file,omitempty"`
-	// CAFile holds the certificates, in PEM, that rtsps trusts; empty means the system's.
+	// A file with the certificates, in PEM, that `rtsps://` trusts. Default: the system's.
 	CAFile string `yaml:"ca_file,omitempty"`
-	// Transport is tcp or udp; empty means tcp.
+	// How video is carried. For `udp`, raise `net.core.rmem_max` to 4194304. Values: `tcp`, `udp`. Default: `tcp`.
 	Transport string `yaml:"transport,omitempty"`
-	// Width and Height are the size of MJPEG frames in pixels. They are needed above 2040, which RTP cannot express,
-	// unless the stream's description has x-dimensions.
-	Width  int `yaml:"width,omitempty"`
+	// Width of MJPEG frames. It is needed above 2040, unless the camera sends `x-dimensions`. Values: px. Default: from
+	// the stream.
+	Width int `yaml:"width,omitempty"`
+	// Height of MJPEG frames, needed like `width`. Values: px. Default: from the stream.
 	Height int `yaml:"height,omitempty"`
-	// FPS is the camera's constant frame rate. With it, frames that the camera skips are gaps too. 0 means that the
-	// rate may vary, and only frames that were lost on the way are.
+	// The camera's constant rate. With it, frames that the camera itself skips are gaps too. Values: frames/s. Default:
+	// the rate may vary.
 	FPS float64 `yaml:"fps,omitempty"`
-	// Timeout is the time without video after which the camera counts as away; 0 means 3 s.
+	// The time without video after which the camera counts as away. Raise it below 1 frame/s. Default: `3s`.
 	Timeout time.Duration `yaml:"timeout,omitempty"`
-	// IgnoreTimestamps dates frames by their arrival, for a camera whose timestamps do not follow real time. A frame
-	// that was delayed in flight then looks fresh.
+	// Date frames by their arrival. Only for a camera with wrong timestamps: delayed frames then look fresh.
 	IgnoreTimestamps bool `yaml:"ignore_timestamps,omitempty"`
-	// MaxBytes is the largest decoded frame (3 x width x height); 0 means 64 MiB.
+	// The largest decoded frame, 3 x width x height. Values: bytes. Default: 64 MiB.
 	MaxBytes     int64 `yaml:"max_bytes,omitempty"`
 	video.Colour `yaml:",inline"`
 }

@@ -24,34 +24,36 @@ const maxLines = 1 << 22
 
 // Config says where parts are on the belt. Distances are in scan lines. Exactly one of Input and Pitch is set.
 type Config struct {
-	// CountsPerLine is the encoder's step from one line to the next; negative if it counts down. Required.
+	// Encoder counts from one line to the next; negative if the encoder counts down. Required.
 	CountsPerLine float64 `yaml:"counts_per_line"`
-	// EncoderBits is the width at which the counter overflows. 0: 32.
+	// The width at which the counter overflows. Values: bits. Default: 32.
 	EncoderBits int `yaml:"encoder_bits,omitempty"`
 
-	// Input is the bit of ChunkLineStatusAll whose rising edge begins a part. If the camera samples it only once a
-	// strip, the image begins with the strip before the edge and is one strip longer than Length.
+	// The bit of `ChunkLineStatusAll` whose rising edge begins a part. If the camera samples it only once a strip, the
+	// image begins with the strip before the edge and is one strip longer than `length`. Required without `pitch`.
 	Input *int `yaml:"input,omitempty"`
-	// Offset is the distance from that edge to the image's first line. It may be negative.
+	// The distance from that edge to the image's first line. It may be negative. Values: lines.
 	Offset int `yaml:"offset,omitempty"`
-	// Holdoff is the distance after an edge in which further edges are ignored, such as those of holes in the part.
+	// The distance after an edge in which further edges are ignored, such as those of holes in the part. Values: lines.
 	Holdoff int `yaml:"holdoff,omitempty"`
-	// Pitch is the distance from one part's start to the next.
+	// A fixed distance from one part's start to the next. Values: lines. Required without `input`.
 	Pitch float64 `yaml:"pitch,omitempty"`
-	// Origin is an encoder value at which a part starts, with Pitch.
+	// With `pitch`: an encoder value at which a part starts.
 	Origin int64 `yaml:"origin,omitempty"`
 
-	// Length is the number of lines of a part. 0, for endless material: Pitch plus Overlap.
+	// The length of a part. Values: lines. Default: `pitch` plus `overlap`, for endless material.
 	Length int `yaml:"length,omitempty"`
-	// Overlap is the number of lines that neighbouring views share at least. 0: 64.
+	// What neighbouring views share at least. Values: lines. Default: 64.
 	Overlap int `yaml:"overlap,omitempty"`
-	// MaxBytes is the largest image; a larger part becomes views. 0: 63 MiB, for a node's default limits.frame_bytes.
+	// The largest image; a larger part becomes several views. Keep it below the node's `limits.frame_bytes`. Values:
+	// bytes. Default: 63 MiB.
 	MaxBytes int `yaml:"max_bytes,omitempty"`
 
-	// MaxReverse is how far the belt may run back; more is taken for a reset of the encoder. 0: four times Length.
+	// How far the belt may run back; more is taken for a reset of the encoder. Values: lines. Default: four times
+	// `length`.
 	MaxReverse int `yaml:"max_reverse,omitempty"`
-	// Tolerance is by how many grey values a pixel of a repeated line may differ from the kept one, where lines have
-	// no positions of their own. 0: 16.
+	// How much a pixel of a repeated line may differ from the kept one, where lines have no positions of their own.
+	// Values: grey values. Default: 16.
 	Tolerance int `yaml:"tolerance,omitempty"`
 }
 

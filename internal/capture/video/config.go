@@ -15,9 +15,11 @@ import (
 // Colour overrides how YUV becomes RGB, for a stream that declares it wrongly or not at all. An empty field means what
 // the stream declares, else BT.601 and limited range. JPEG that is passed on undecoded is not affected.
 type Colour struct {
-	// Matrix is bt601, bt709 or bt2020.
+	// The colour matrix of YUV video. HD video that declares none is usually `bt709`. Values: `bt601`, `bt709`,
+	// `bt2020`. Default: as declared, or else `bt601`.
 	Matrix string `yaml:"matrix,omitempty"`
-	// Range is limited (black 16, white 235; values beyond are clipped) or full (0 and 255).
+	// The range of YUV video. `limited` clips below 16 and above 235; use `full` if highlights lose detail. Values:
+	// `limited`, `full`. Default: as declared, or else `limited`.
 	Range string `yaml:"range,omitempty"`
 }
 
@@ -34,13 +36,12 @@ func (c Colour) Validate() error {
 
 // Config says which video file to read.
 type Config struct {
-	// Path is the file: any container and codec that the machine's FFmpeg libraries read.
+	// The file: any container and codec that the machine's FFmpeg libraries read. Required.
 	Path string `yaml:"path"`
-	// NoSerial leaves the serial empty; false means the file's name without extension, "-" and the frame's number in
-	// six digits, from 1.
+	// Send frames without a serial. Otherwise it is the file's name and the frame's number, as in `line-3-000001`.
 	NoSerial bool `yaml:"no_serial,omitempty"`
-	// MaxBytes is the largest frame, in bytes of raw pixels (3 x width x height); a file with larger ones is refused. 0
-	// means 64 MiB, what a node takes by default.
+	// The largest decoded frame, 3 x width x height. A file with larger ones is refused. Values: bytes. Default: 64
+	// MiB.
 	MaxBytes int64 `yaml:"max_bytes,omitempty"`
 	Colour   `yaml:",inline"`
 }

@@ -24,18 +24,21 @@ import (
 type UVCConfig struct {
 	// Name stands for the camera in errors; empty means Device.
 	Name string `yaml:"-"`
-	// Device is a path under /dev/v4l/by-path or /dev/v4l/by-id. /dev/videoN works, but N may change at any plugging.
+	// A path under `/dev/v4l/by-path` or `/dev/v4l/by-id`. `/dev/video0` works, but its number may change at any
+	// plugging. Required.
 	Device string `yaml:"device"`
-	// Format is mjpeg, which is sent undecoded, or yuyv, which is sent as RGB8. Empty means the first that exists.
+	// `mjpeg` is sent undecoded, `yuyv` as RGB8. Values: `mjpeg`, `yuyv`. Default: the first that the camera has.
 	Format string `yaml:"format,omitempty"`
-	// Width and Height are in pixels; 0 means the largest size.
-	Width  int `yaml:"width,omitempty"`
+	// The images' width. A size that the camera lacks is an error that names the nearest one. Values: px. Default: the
+	// largest.
+	Width int `yaml:"width,omitempty"`
+	// The images' height. Values: px. Default: the largest.
 	Height int `yaml:"height,omitempty"`
-	// FPS is the number of frames a second; 0 means the camera's default.
+	// The frame rate. `v4l2-ctl --list-formats-ext` lists all modes. Values: frames/s. Default: the camera's.
 	FPS float64 `yaml:"fps,omitempty"`
-	// Timeout is the time without a frame after which the camera counts as away; 0 means 5 s.
+	// The time without a frame after which the camera counts as away. Default: `5s`.
 	Timeout time.Duration `yaml:"timeout,omitempty"`
-	// MaxBytes is the largest image; 0 means 64 MiB.
+	// The largest image. Values: bytes. Default: 64 MiB.
 	MaxBytes int64 `yaml:"max_bytes,omitempty"`
 	Colour   `yaml:",inline"`
 }

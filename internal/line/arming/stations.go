@@ -82,7 +82,7 @@ func New(
 		added:    make(chan struct{}, 1),
 		faults: promauto.With(reg).NewCounterVec(prometheus.CounterOpts{
 			Name: "assay_arming_faults_total",
-			Help: "Requests whose images were missing or may show another part.",
+			Help: "Requests at an armed station whose images were missing or may show another part.",
 		}, []string{"line", "station"}),
 	}
 	if cluster != nil {

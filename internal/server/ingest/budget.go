@@ -30,7 +30,7 @@ func NewBudget(limit int64, reg prometheus.Registerer) *Budget {
 	b := &Budget{limit: limit, byOwner: map[quota.Key]int64{}}
 	promauto.With(reg).NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "assay_server_image_bytes_in_flight",
-		Help: "Bytes of images that were received whole and are not released yet.",
+		Help: "Bytes of fully received images in memory. At limits.in_flight_bytes, cameras wait.",
 	}, func() float64 { return float64(b.inUse()) })
 	return b
 }

@@ -25,7 +25,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	return &metrics{
 		streams: with.NewGauge(prometheus.GaugeOpts{
 			Name: "assay_server_streams",
-			Help: "Camera streams that said Hello and are open.",
+			Help: "Camera streams that are open.",
 		}),
 		frames: with.NewCounter(prometheus.CounterOpts{
 			Name: "assay_server_frames_received_total",
