@@ -37,7 +37,7 @@ func writeCommand(p *page, c usage.Command, level int) {
 		c.Long = c.Short + "."
 	}
 	p.prose(c.Long)
-	p.paragraph("Usage: %s", code(c.Usage))
+	p.paragraph("Usage: %s", code(strings.TrimSuffix(c.Usage, " [flags]")))
 	if len(c.Aliases) > 0 {
 		p.paragraph("Aliases: %s", codes(c.Aliases))
 	}

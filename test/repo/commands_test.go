@@ -48,7 +48,7 @@ func readCommands(t *testing.T) *command {
 				current.flags["--version"] = false
 			}
 		case strings.HasPrefix(line, "Usage: "):
-			current.takesArgs = strings.ReplaceAll(line, " [flags]", "") != "Usage: `"+current.path+"`"
+			current.takesArgs = line != "Usage: `"+current.path+"`"
 		case strings.HasPrefix(line, "Aliases: "):
 			for _, alias := range codeSpan.FindAllStringSubmatch(line, -1) {
 				parent.below[alias[1]] = current

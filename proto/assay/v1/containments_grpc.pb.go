@@ -36,6 +36,7 @@ const (
 type ContainmentServiceClient interface {
 	// Begins a dry run, which lists frames and holds nothing. It expires after a day.
 	CreateContainment(ctx context.Context, in *CreateContainmentRequest, opts ...grpc.CallOption) (*CreateContainmentResponse, error)
+	// Returns a containment with its counts.
 	GetContainment(ctx context.Context, in *GetContainmentRequest, opts ...grpc.CallOption) (*GetContainmentResponse, error)
 	// The newest first.
 	ListContainments(ctx context.Context, in *ListContainmentsRequest, opts ...grpc.CallOption) (*ListContainmentsResponse, error)
@@ -125,6 +126,7 @@ func (c *containmentServiceClient) UndoContainment(ctx context.Context, in *Undo
 type ContainmentServiceServer interface {
 	// Begins a dry run, which lists frames and holds nothing. It expires after a day.
 	CreateContainment(context.Context, *CreateContainmentRequest) (*CreateContainmentResponse, error)
+	// Returns a containment with its counts.
 	GetContainment(context.Context, *GetContainmentRequest) (*GetContainmentResponse, error)
 	// The newest first.
 	ListContainments(context.Context, *ListContainmentsRequest) (*ListContainmentsResponse, error)

@@ -38,12 +38,14 @@ const (
 type DraftServiceClient interface {
 	// Stores a change. The same change gives the same draft. Later messages add recipes and pieces of templates.
 	SaveDraft(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[SaveDraftRequest, SaveDraftResponse], error)
+	// Returns a page of the open drafts, the latest first.
 	ListDrafts(ctx context.Context, in *ListDraftsRequest, opts ...grpc.CallOption) (*ListDraftsResponse, error)
 	// Returns a draft with what it would change. NOT_FOUND when the id is unknown.
 	GetDraft(ctx context.Context, in *GetDraftRequest, opts ...grpc.CallOption) (*GetDraftResponse, error)
 	// Says what the gate would answer if the caller released the draft now. It starts no replay, and changes nothing.
 	// FAILED_PRECONDITION: the draft is not open. ABORTED: a recipe has changed since the draft was made.
 	CheckDraft(ctx context.Context, in *CheckDraftRequest, opts ...grpc.CallOption) (*CheckDraftResponse, error)
+	// Closes a draft without releasing it.
 	DiscardDraft(ctx context.Context, in *DiscardDraftRequest, opts ...grpc.CallOption) (*DiscardDraftResponse, error)
 	// Makes all of a draft active on all nodes, or nothing. ABORTED: a recipe has changed since the draft was made.
 	// PERMISSION_DENIED: the override needs an admin.
@@ -132,12 +134,14 @@ func (c *draftServiceClient) ReleaseDraft(ctx context.Context, in *ReleaseDraftR
 type DraftServiceServer interface {
 	// Stores a change. The same change gives the same draft. Later messages add recipes and pieces of templates.
 	SaveDraft(grpc.ClientStreamingServer[SaveDraftRequest, SaveDraftResponse]) error
+	// Returns a page of the open drafts, the latest first.
 	ListDrafts(context.Context, *ListDraftsRequest) (*ListDraftsResponse, error)
 	// Returns a draft with what it would change. NOT_FOUND when the id is unknown.
 	GetDraft(context.Context, *GetDraftRequest) (*GetDraftResponse, error)
 	// Says what the gate would answer if the caller released the draft now. It starts no replay, and changes nothing.
 	// FAILED_PRECONDITION: the draft is not open. ABORTED: a recipe has changed since the draft was made.
 	CheckDraft(context.Context, *CheckDraftRequest) (*CheckDraftResponse, error)
+	// Closes a draft without releasing it.
 	DiscardDraft(context.Context, *DiscardDraftRequest) (*DiscardDraftResponse, error)
 	// Makes all of a draft active on all nodes, or nothing. ABORTED: a recipe has changed since the draft was made.
 	// PERMISSION_DENIED: the override needs an admin.

@@ -35,6 +35,7 @@ const (
 //
 // The plant's model versions, and their state on this node. A change applies to all nodes.
 type ModelServiceClient interface {
+	// Returns all model versions and their states on this node.
 	ListModels(ctx context.Context, in *ListModelsRequest, opts ...grpc.CallOption) (*ListModelsResponse, error)
 	// NOT_FOUND when the name or version is unknown.
 	GetModel(ctx context.Context, in *GetModelRequest, opts ...grpc.CallOption) (*GetModelResponse, error)
@@ -159,6 +160,7 @@ func (c *modelServiceClient) ListActivations(ctx context.Context, in *ListActiva
 //
 // The plant's model versions, and their state on this node. A change applies to all nodes.
 type ModelServiceServer interface {
+	// Returns all model versions and their states on this node.
 	ListModels(context.Context, *ListModelsRequest) (*ListModelsResponse, error)
 	// NOT_FOUND when the name or version is unknown.
 	GetModel(context.Context, *GetModelRequest) (*GetModelResponse, error)

@@ -29,6 +29,7 @@ const (
 //
 // The node itself: what `assay status` shows.
 type NodeServiceClient interface {
+	// Returns the node's readiness, warnings, devices, storage and frame counts.
 	GetStatus(ctx context.Context, in *GetStatusRequest, opts ...grpc.CallOption) (*GetStatusResponse, error)
 	// This node, then the other nodes that run, then those that do not. This node asks each for its status.
 	ListNodes(ctx context.Context, in *ListNodesRequest, opts ...grpc.CallOption) (*ListNodesResponse, error)
@@ -68,6 +69,7 @@ func (c *nodeServiceClient) ListNodes(ctx context.Context, in *ListNodesRequest,
 //
 // The node itself: what `assay status` shows.
 type NodeServiceServer interface {
+	// Returns the node's readiness, warnings, devices, storage and frame counts.
 	GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error)
 	// This node, then the other nodes that run, then those that do not. This node asks each for its status.
 	ListNodes(context.Context, *ListNodesRequest) (*ListNodesResponse, error)

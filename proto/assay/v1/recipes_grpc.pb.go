@@ -37,6 +37,7 @@ const (
 // A change makes a new revision, which is active on all nodes. It returns when that judges on the called node. ABORTED:
 // it is not based on the active revision. FAILED_PRECONDITION: the recipe cannot judge, for example without its model.
 type RecipeServiceClient interface {
+	// Returns all recipes at their current revision.
 	ListRecipes(ctx context.Context, in *ListRecipesRequest, opts ...grpc.CallOption) (*ListRecipesResponse, error)
 	// NOT_FOUND when the name or revision is unknown.
 	GetRecipe(ctx context.Context, in *GetRecipeRequest, opts ...grpc.CallOption) (*GetRecipeResponse, error)
@@ -151,6 +152,7 @@ func (c *recipeServiceClient) RetireRecipe(ctx context.Context, in *RetireRecipe
 // A change makes a new revision, which is active on all nodes. It returns when that judges on the called node. ABORTED:
 // it is not based on the active revision. FAILED_PRECONDITION: the recipe cannot judge, for example without its model.
 type RecipeServiceServer interface {
+	// Returns all recipes at their current revision.
 	ListRecipes(context.Context, *ListRecipesRequest) (*ListRecipesResponse, error)
 	// NOT_FOUND when the name or revision is unknown.
 	GetRecipe(context.Context, *GetRecipeRequest) (*GetRecipeResponse, error)
