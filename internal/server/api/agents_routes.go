@@ -58,6 +58,11 @@ func credentialOf(a *assayv1.AttachedAgent) access.Principal {
 	return access.Principal{Name: "the agent", Lines: a.GetLines(), Station: a.GetStation(), Camera: a.GetCamera()}
 }
 
+// covers reports whether a credential reaches a line and a station. An empty name stands for any that it reaches.
+func covers(p access.Principal, line, station string) bool {
+	return (line == "" || p.CanAccessLine(line)) && (station == "" || cmp.Or(p.Station, station) == station)
+}
+
 // confine takes from an agent what the caller may not see, and reports whether anything is left. A caller who sees only
 // some of its cameras may not add one: that could take the device of another line.
 func confine(who access.Principal, attached *assayv1.AttachedAgent) bool {
@@ -87,7 +92,10 @@ func (s *AgentService) handleList(r *http.Request) (*assayv1.ListAgentsResponse,
 	station = inspection.CleanName(station)
 	who := access.Caller(r.Context())
 	all, unreachable := s.attachedAnywhere(r.Context())
-	resp := &assayv1.ListAgentsResponse{Unreachable: unreachable}
+	resp := &assayv1.ListAgentsResponse{
+		Unreachable: unreachable,
+		Setup:       who.CanAccessLine(line) && s.inSetup(line, station),
+	}
 	for _, attached := range all {
 		if !confine(who, attached) {
 			continue
@@ -96,14 +104,7 @@ func (s *AgentService) handleList(r *http.Request) (*assayv1.ListAgentsResponse,
 		a.Cameras = slices.DeleteFunc(a.Cameras, func(c *assayv1.AgentCamera) bool {
 			return cmp.Or(line, c.GetLine()) != c.GetLine() || cmp.Or(station, c.GetStation()) != c.GetStation()
 		})
-		for _, c := range a.GetCameras() {
-			c.Setup = s.inSetup(c.GetLine(), c.GetStation())
-		}
-		credential := credentialOf(attached)
-		if line != "" && !(credential.CanAccessLine(line) && who.CanAccessLine(line)) ||
-			station != "" && cmp.Or(credential.Station, station) != station {
-			a.CanAdd = false
-		}
+		a.CanAdd = a.GetCanAdd() && covers(who, line, station) && covers(credentialOf(attached), line, station)
 		if a.GetCanAdd() || len(a.GetCameras()) > 0 {
 			resp.Agents = append(resp.Agents, a)
 		}

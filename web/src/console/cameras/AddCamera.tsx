@@ -1,0 +1,211 @@
+import { RefreshCw } from 'lucide-react'
+import { useId, useState, type FormEvent } from 'react'
+import { useApp } from '../../app/context.ts'
+import type { Agent, ListDevicesResponse, NewCamera } from '../../wire.gen.ts'
+import { ErrorText, Field, Note, Status } from '../ui/layout.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { agentURL, useCameras, type StationProps } from './api.ts'
+import { texts } from './texts.ts'
+import { useChange } from './useChange.tsx'
+
+interface Props extends StationProps {
+  /** Called once the camera streams. */
+  onAdded?(name: string): void
+  /** With it, the form has a button to cancel. */
+  onCancel?(): void
+}
+
+/** Each search is a broadcast on the camera network. Milliseconds. */
+const searchInterval = 15_000
+const namePattern = String.raw`[\p{L}\p{N}][\p{L}\p{N}._\-]{0,63}`
+
+/** The choices beside the devices that were found. */
+const byAddress = 'address'
+const rtsp = 'rtsp'
+
+/** Adds a camera to a station. Without an agent, it tells how to start one. */
+export function AddCamera(props: Props) {
+  const { t, isEngineer } = useApp()
+  const text = useTexts(texts)
+  const { agents, cameras, loaded, setup, error, reload } = useCameras(props.line, props.station)
+  const [chosenID, setChosenID] = useState('')
+  const open = agents.filter((agent) => agent.canAdd)
+  const agent = open.find(({ id }) => id === chosenID) ?? open.at(0)
+
+  if (!isEngineer) return <p className="muted">{text.engineersAdd}</p>
+  if (!loaded) return error ? <ErrorText error={error} /> : <p className="muted">{t.loading}</p>
+  if (!agent) return <StartAgent onCancel={props.onCancel} />
+
+  const taken = cameras.map(({ name }) => name)
+  const freeName = ['top', 'side', 'bottom'].find((name) => !taken.includes(name)) ?? ''
+  const onAdded = (name: string) => {
+    reload()
+    props.onAdded?.(name)
+  }
+  return (
+    <div className="camera-add">
+      {open.length > 1 && (
+        <Field label={text.computer}>
+          <select value={agent.id} onChange={(event) => setChosenID(event.target.value)}>
+            {open.map(({ id, host }) => (
+              <option key={id} value={id}>
+                {host}
+              </option>
+            ))}
+          </select>
+        </Field>
+      )}
+      <CameraForm {...props} {...{ agent, setup, freeName, onAdded }} />
+    </div>
+  )
+}
+
+function StartAgent({ onCancel }: Pick<Props, 'onCancel'>) {
+  const { t } = useApp()
+  const text = useTexts(texts)
+  return (
+    <div className="camera-add">
+      <p>{text.startAgent}</p>
+      <pre className="camera-command">assay cameras run</pre>
+      <p className="muted">
+        {text.otherComputer} <code>assay --as station.assay cameras run</code>
+      </p>
+      <p className="muted">
+        {text.noHardware} <code>assay-lab camera</code>
+      </p>
+      <div className="button-row">
+        <output className="grow">
+          <Status tone="neutral">{text.waitingForAgent}</Status>
+        </output>
+        {onCancel && (
+          <button className="button-secondary" onClick={onCancel}>
+            {t.cancel}
+          </button>
+        )}
+      </div>
+    </div>
+  )
+}
+
+function CameraForm(props: Props & { agent: Agent; setup: boolean; freeName: string }) {
+  const { agent, line, station } = props
+  const { t } = useApp()
+  const text = useTexts(texts)
+  const group = useId()
+  const found = useResource<ListDevicesResponse>(`${agentURL(agent)}/devices`, searchInterval)
+  const change = useChange(props.setup)
+  const [picked, setPicked] = useState<string>()
+  const [typed, setTyped] = useState({
+    name: props.freeName,
+    view: '',
+    address: '',
+    url: '',
+    user: '',
+    password: '',
+  })
+  const input = (key: keyof typeof typed) => ({
+    value: typed[key],
+    onChange: ({ target }: { target: HTMLInputElement }) =>
+      setTyped((last) => ({ ...last, [key]: target.value })),
+  })
+
+  const devices = found.value?.devices ?? []
+  const choice = picked ?? devices.find(({ busy }) => !busy)?.device
+  const device = devices.find((candidate) => candidate.device === choice)
+  let source: NewCamera | undefined = device && { kind: device.kind, device: device.device }
+  if (choice === byAddress) source = { kind: 'genicam', device: typed.address.trim() }
+  if (choice === rtsp) {
+    source = { kind: 'rtsp', device: typed.url.trim(), user: typed.user, password: typed.password }
+  }
+
+  const submit = (event: FormEvent) => {
+    event.preventDefault()
+    change.start({
+      kind: 'add',
+      url: `${agentURL(agent)}/cameras`,
+      body: { name: typed.name, line, station, source: { ...source, view: typed.view } },
+      onDone() {
+        found.reload()
+        props.onAdded?.(typed.name)
+      },
+    })
+  }
+  const option = (value: string, title: string, detail: string, disabled = false) => (
+    <label key={value} className="check camera-option">
+      <input
+        type="radio"
+        name={group}
+        checked={choice === value}
+        disabled={disabled}
+        onChange={() => setPicked(value)}
+      />
+      <b>{title}</b> <span className="muted">{detail}</span>
+    </label>
+  )
+  return (
+    <>
+      <form onSubmit={submit}>
+        <div className="button-row">
+          <p className="grow" id={group}>
+            {found.value ? text.found(devices.length, agent.host) : text.searching(agent.host)}
+          </p>
+          <button type="button" className="tool-button" onClick={found.reload}>
+            <RefreshCw size={16} aria-hidden /> {text.searchAgain}
+          </button>
+        </div>
+        {found.value?.problem && (
+          <Note tone="warning">
+            <span lang="en">{found.value.problem}</span>
+          </Note>
+        )}
+        <div className="camera-options" role="radiogroup" aria-labelledby={group}>
+          {devices.map(({ device, model, serial, address, busy }) => {
+            const facts = [serial, address, busy && text.busy].filter(Boolean)
+            return option(device, model, facts.join(' · '), busy)
+          })}
+          {option(byAddress, text.byAddress, text.byAddressHint)}
+          {option(rtsp, text.ipCamera, text.ipCameraHint)}
+        </div>
+        <div className="fields">
+          {choice === byAddress && (
+            <Field label={text.ipAddress}>
+              <input required placeholder="192.168.1.20" {...input('address')} />
+            </Field>
+          )}
+          {choice === rtsp && (
+            <>
+              <Field label={text.streamURL}>
+                <input required placeholder="rtsp://10.0.0.20/stream1" {...input('url')} />
+              </Field>
+              <Field label={text.user}>
+                <input autoComplete="off" {...input('user')} />
+              </Field>
+              <Field label={text.password} hint={text.passwordHint}>
+                <input type="password" autoComplete="new-password" {...input('password')} />
+              </Field>
+            </>
+          )}
+          <Field label={text.name} hint={text.nameHint}>
+            <input required pattern={namePattern} {...input('name')} />
+          </Field>
+          <Field label={text.view} hint={text.viewHint}>
+            <input placeholder={typed.name} {...input('view')} />
+          </Field>
+        </div>
+        <ErrorText error={change.error || found.error} />
+        <div className="button-row">
+          <button className="button-primary" disabled={!source || change.busy}>
+            {change.busy ? text.connecting : text.verb.add}
+          </button>
+          {props.onCancel && (
+            <button type="button" className="button-secondary" onClick={props.onCancel}>
+              {t.cancel}
+            </button>
+          )}
+        </div>
+      </form>
+      {change.dialog}
+    </>
+  )
+}

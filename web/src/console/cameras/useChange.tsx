@@ -1,0 +1,51 @@
+import { useState } from 'react'
+import { useApp } from '../../app/context.ts'
+import { useRequest } from '../../ui/hooks.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
+import { Note } from '../ui/layout.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { postChange } from './api.ts'
+import { texts } from './texts.ts'
+
+export interface Change {
+  kind: 'add' | 'change' | 'trigger' | 'remove'
+  url: string
+  body?: object
+  onDone?(): void
+}
+
+/**
+ * Makes changes of cameras. In production each one first says what it costs, and asks for a reason.
+ * Place the dialog outside any form.
+ */
+export function useChange(setup: boolean) {
+  const { operator } = useApp()
+  const text = useTexts(texts)
+  const [asked, setAsked] = useState<Change>()
+  const { busy, error, run } = useRequest()
+
+  const send = async (change: Change, reason = '') => {
+    await postChange(change.url, { ...change.body, by: operator, reason, inProduction: !setup })
+    change.onDone?.()
+  }
+  const dialog = asked && (
+    <FormDialog
+      title={text.confirm[asked.kind]}
+      submit={text.verb[asked.kind]}
+      withReason={!setup}
+      onSubmit={(reason) => send(asked, reason)}
+      onClose={() => setAsked(undefined)}
+    >
+      {setup ? (
+        <p>{text.removal}</p>
+      ) : (
+        <Note tone="warning">
+          <b>{text.inProduction}</b> {text.risk[asked.kind]} {text.preferSetup}
+        </Note>
+      )}
+    </FormDialog>
+  )
+  const start = (change: Change) =>
+    setup && change.kind !== 'remove' ? run(() => send(change)) : setAsked(change)
+  return { start, busy, error, dialog }
+}
