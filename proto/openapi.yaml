@@ -6437,9 +6437,6 @@ components:
         simulated:
           type: boolean
           description: Its frames are recorded apart from production.
-        setup:
-          type: boolean
-          description: Its station is in setup mode. Otherwise changes and triggers need `in_production`.
         framesPerSecond:
           type: number
           format: double
@@ -6475,7 +6472,6 @@ components:
         - session
         - triggers
         - simulated
-        - setup
         - framesPerSecond
         - frames
         - lost
@@ -9521,9 +9517,13 @@ components:
           items:
             type: string
           description: Nodes that did not answer. Their agents are missing from the list.
+        setup:
+          type: boolean
+          description: 'In a list for one station: it is in setup mode. Otherwise changes and triggers need `in_production`.'
       required:
         - agents
         - unreachable
+        - setup
     ListAlarmEventsResponse:
       type: object
       properties:

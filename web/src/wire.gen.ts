@@ -2441,8 +2441,6 @@ export interface components {
             triggers: boolean;
             /** @description Its frames are recorded apart from production. */
             simulated: boolean;
-            /** @description Its station is in setup mode. Otherwise changes and triggers need `in_production`. */
-            setup: boolean;
             /** Format: double */
             framesPerSecond: number;
             /**
@@ -4058,6 +4056,8 @@ export interface components {
             agents: components["schemas"]["Agent"][];
             /** @description Nodes that did not answer. Their agents are missing from the list. */
             unreachable: string[];
+            /** @description In a list for one station: it is in setup mode. Otherwise changes and triggers need `in_production`. */
+            setup: boolean;
         };
         ListAlarmEventsResponse: {
             events: components["schemas"]["Alarm"][];

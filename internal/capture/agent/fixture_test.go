@@ -30,8 +30,10 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // agentFixture is an agent, its folder, and a node that passes and records every frame.
 type agentFixture struct {
 	assayv1.UnimplementedInspectionServiceServer
+	assayv1.UnimplementedAgentServiceServer
 	*Agent
-	t         *testing.T
+	t         testing.TB
+	attached  chan assayv1.AgentService_AttachServer // see console
 	dir, addr string
 	nodeAway  atomic.Bool
 	stop      func() error
@@ -41,13 +43,16 @@ type agentFixture struct {
 	views   sync.Map       // of the last frame, by recipe
 }
 
-func newAgentFixture(t *testing.T) *agentFixture {
+func newAgentFixture(t testing.TB) *agentFixture {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := &agentFixture{t: t, dir: t.TempDir(), addr: listener.Addr().String(), records: map[string]int{}}
-	server := grpc.NewServer()
+	s.attached = make(chan assayv1.AgentService_AttachServer)
+	const window = 64 << 10 // a fixed one, so that a node that does not read stalls the sender
+	server := grpc.NewServer(grpc.StaticStreamWindowSize(window), grpc.MaxRecvMsgSize(16<<20))
+	assayv1.RegisterAgentServiceServer(server, s)
 	assayv1.RegisterInspectionServiceServer(server, s)
 	go server.Serve(listener)
 	t.Cleanup(server.Stop)
@@ -133,7 +138,11 @@ func (s *agentFixture) load(cameras string) *Config {
 }
 
 func (s *agentFixture) start(cameras string) {
-	s.Agent = New(s.load(cameras), Client{}, slog.New(slog.NewTextHandler(s.t.Output(), nil)))
+	s.run(s.load(cameras))
+}
+
+func (s *agentFixture) run(cfg *Config) {
+	s.Agent = New(cfg, Client{Nodes: []string{s.addr}}, slog.New(slog.NewTextHandler(s.t.Output(), nil)))
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error)
 	go func() { done <- s.Run(ctx) }()

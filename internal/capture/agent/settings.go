@@ -84,8 +84,13 @@ func (a *Agent) changeCamera(r *runner, change *assayv1.CameraChange, reply *ass
 	if err != nil {
 		return err
 	}
-	return a.edit(r.cam.Name, reply, func(cameras *yaml.Node) error {
-		source := valueOf(valueOf(cameras, r.cam.Name), "genicam")
+	return a.edit(r.cam.Name, reply, withSettings(r.cam, c, change))
+}
+
+// withSettings returns the edit that gives a GenICam camera new settings.
+func withSettings(cam Camera, c genicam.Controls, change *assayv1.CameraChange) func(cameras *yaml.Node) error {
+	return func(cameras *yaml.Node) error {
+		source := valueOf(valueOf(cameras, cam.Name), "genicam")
 		features := valueOf(source, "features")
 		if source == nil || isShared(source) || features != nil && isShared(features) {
 			return errShared
@@ -93,10 +98,10 @@ func (a *Agent) changeCamera(r *runner, change *assayv1.CameraChange, reply *ass
 		return errors.Join(
 			setFeature(source, "exposure", c.Exposure, change.Exposure),
 			setFeature(source, "gain", c.Gain, change.Gain),
-			setTrigger(source, c, r.cam.GenICam.trigger(), change),
+			setTrigger(source, c, cam.GenICam.trigger(), change),
 			setRegion(source, c, change.GetRegion()),
 		)
-	})
+	}
 }
 
 func checkRange(what string, n genicam.Number, value float64) error {

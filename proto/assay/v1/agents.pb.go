@@ -834,16 +834,14 @@ type AgentCamera struct {
 	// It waits for a software trigger.
 	Triggers bool `protobuf:"varint,14,opt,name=triggers,proto3" json:"triggers,omitempty"`
 	// Its frames are recorded apart from production.
-	Simulated bool `protobuf:"varint,15,opt,name=simulated,proto3" json:"simulated,omitempty"`
-	// Its station is in setup mode. Otherwise changes and triggers need `in_production`.
-	Setup           bool    `protobuf:"varint,16,opt,name=setup,proto3" json:"setup,omitempty"`
-	FramesPerSecond float64 `protobuf:"fixed64,17,opt,name=frames_per_second,json=framesPerSecond,proto3" json:"frames_per_second,omitempty"`
+	Simulated       bool    `protobuf:"varint,15,opt,name=simulated,proto3" json:"simulated,omitempty"`
+	FramesPerSecond float64 `protobuf:"fixed64,16,opt,name=frames_per_second,json=framesPerSecond,proto3" json:"frames_per_second,omitempty"`
 	// Images that arrived whole.
-	Frames uint64 `protobuf:"varint,18,opt,name=frames,proto3" json:"frames,omitempty"`
+	Frames uint64 `protobuf:"varint,17,opt,name=frames,proto3" json:"frames,omitempty"`
 	// Gaps, whatever the cause.
-	Lost uint64 `protobuf:"varint,19,opt,name=lost,proto3" json:"lost,omitempty"`
+	Lost uint64 `protobuf:"varint,18,opt,name=lost,proto3" json:"lost,omitempty"`
 	// The latest verdicts, the newest first.
-	Recent        []Verdict `protobuf:"varint,20,rep,packed,name=recent,proto3,enum=assay.v1.Verdict" json:"recent,omitempty"`
+	Recent        []Verdict `protobuf:"varint,19,rep,packed,name=recent,proto3,enum=assay.v1.Verdict" json:"recent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -983,13 +981,6 @@ func (x *AgentCamera) GetSimulated() bool {
 	return false
 }
 
-func (x *AgentCamera) GetSetup() bool {
-	if x != nil {
-		return x.Setup
-	}
-	return false
-}
-
 func (x *AgentCamera) GetFramesPerSecond() float64 {
 	if x != nil {
 		return x.FramesPerSecond
@@ -1023,7 +1014,9 @@ type ListAgentsResponse struct {
 	// By host name.
 	Agents []*Agent `protobuf:"bytes,1,rep,name=agents,proto3" json:"agents,omitempty"`
 	// Nodes that did not answer. Their agents are missing from the list.
-	Unreachable   []string `protobuf:"bytes,2,rep,name=unreachable,proto3" json:"unreachable,omitempty"`
+	Unreachable []string `protobuf:"bytes,2,rep,name=unreachable,proto3" json:"unreachable,omitempty"`
+	// In a list for one station: it is in setup mode. Otherwise changes and triggers need `in_production`.
+	Setup         bool `protobuf:"varint,3,opt,name=setup,proto3" json:"setup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1070,6 +1063,13 @@ func (x *ListAgentsResponse) GetUnreachable() []string {
 		return x.Unreachable
 	}
 	return nil
+}
+
+func (x *ListAgentsResponse) GetSetup() bool {
+	if x != nil {
+		return x.Setup
+	}
+	return false
 }
 
 // A rectangle in pixels.
@@ -2236,7 +2236,7 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\x06silent\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x06silent\x12\x18\n" +
 	"\aproblem\x18\x06 \x01(\tR\aproblem\x12\x17\n" +
 	"\acan_add\x18\a \x01(\bR\x06canAdd\x12/\n" +
-	"\acameras\x18\b \x03(\v2\x15.assay.v1.AgentCameraR\acameras\"\x97\x04\n" +
+	"\acameras\x18\b \x03(\v2\x15.assay.v1.AgentCameraR\acameras\"\x81\x04\n" +
 	"\vAgentCamera\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -2253,15 +2253,15 @@ const file_assay_v1_agents_proto_rawDesc = "" +
 	"\fnode_problem\x18\f \x01(\tR\vnodeProblem\x12\x18\n" +
 	"\asession\x18\r \x01(\tR\asession\x12\x1a\n" +
 	"\btriggers\x18\x0e \x01(\bR\btriggers\x12\x1c\n" +
-	"\tsimulated\x18\x0f \x01(\bR\tsimulated\x12\x14\n" +
-	"\x05setup\x18\x10 \x01(\bR\x05setup\x12*\n" +
-	"\x11frames_per_second\x18\x11 \x01(\x01R\x0fframesPerSecond\x12\x16\n" +
-	"\x06frames\x18\x12 \x01(\x04R\x06frames\x12\x12\n" +
-	"\x04lost\x18\x13 \x01(\x04R\x04lost\x12)\n" +
-	"\x06recent\x18\x14 \x03(\x0e2\x11.assay.v1.VerdictR\x06recent\"_\n" +
+	"\tsimulated\x18\x0f \x01(\bR\tsimulated\x12*\n" +
+	"\x11frames_per_second\x18\x10 \x01(\x01R\x0fframesPerSecond\x12\x16\n" +
+	"\x06frames\x18\x11 \x01(\x04R\x06frames\x12\x12\n" +
+	"\x04lost\x18\x12 \x01(\x04R\x04lost\x12)\n" +
+	"\x06recent\x18\x13 \x03(\x0e2\x11.assay.v1.VerdictR\x06recent\"u\n" +
 	"\x12ListAgentsResponse\x12'\n" +
 	"\x06agents\x18\x01 \x03(\v2\x0f.assay.v1.AgentR\x06agents\x12 \n" +
-	"\vunreachable\x18\x02 \x03(\tR\vunreachable\"U\n" +
+	"\vunreachable\x18\x02 \x03(\tR\vunreachable\x12\x14\n" +
+	"\x05setup\x18\x03 \x01(\bR\x05setup\"U\n" +
 	"\tPixelRect\x12\f\n" +
 	"\x01x\x18\x01 \x01(\x05R\x01x\x12\f\n" +
 	"\x01y\x18\x02 \x01(\x05R\x01y\x12\x14\n" +

@@ -105,7 +105,11 @@ function CameraDetails(props: { camera: Camera; setup: boolean; onChanged(): voi
           <span lang="en">{problem}</span>
         </Note>
       ))}
-      <LiveView camera={camera} box={box} onBox={(box) => setDrawn({ session: camera.session, box })}>
+      <LiveView
+        camera={camera}
+        box={box}
+        onBox={(box) => setDrawn({ session: camera.session, box })}
+      >
         {isEngineer && camera.triggers && (
           <button className="button-primary" disabled={change.busy} onClick={act('trigger')}>
             <Zap size={16} aria-hidden /> {text.verb.trigger}

@@ -83,7 +83,8 @@ export function LiveView({ camera, box, onBox, children }: Props) {
     onPointerMove(event: PointerEvent) {
       if (!drag || !event.isPrimary) return
       const moved = Math.hypot(event.clientX - drag.screen.x, event.clientY - drag.screen.y)
-      if (moved >= tapSlack) setDrag({ ...drag, box: boxBetween(drag.from, pixelAt(event, preview)) })
+      if (moved < tapSlack) return
+      setDrag({ ...drag, box: boxBetween(drag.from, pixelAt(event, preview)) })
     },
     onPointerUp() {
       if (drag?.box) onBox(drag.box)
@@ -113,7 +114,12 @@ export function LiveView({ camera, box, onBox, children }: Props) {
             onBox(next)
           }}
         >
-          <div className="camera-sheet" hidden={!preview || !!error} style={styles?.sheet} {...pointer}>
+          <div
+            className="camera-sheet"
+            hidden={!preview || !!error}
+            style={styles?.sheet}
+            {...pointer}
+          >
             <canvas ref={canvas} className={preview?.lossless ? 'lossless' : ''} />
             <div className="camera-box" style={styles?.box} />
           </div>

@@ -9,12 +9,22 @@ const clippedWarning = 0.01
 const formatFocus = (value?: number) => value?.toFixed(value < 100 ? 1 : 0) ?? '–'
 
 /** The latest focus value against the best one so far. */
-export function Focus({ trend, peak, onReset }: { trend: number[]; peak: number; onReset(): void }) {
+export function Focus({
+  trend,
+  peak,
+  onReset,
+}: {
+  trend: number[]
+  peak: number
+  onReset(): void
+}) {
   const text = useTexts(texts)
   const title = useId()
   const percent = (value = 0) => (peak ? (100 * value) / peak : 0)
   const latest = trend.at(-1)
-  const points = trend.map((value, i) => `${(100 * i) / (trend.length - 1 || 1)},${100 - percent(value)}`)
+  const points = trend.map(
+    (value, i) => `${(100 * i) / (trend.length - 1 || 1)},${100 - percent(value)}`,
+  )
   return (
     <section className="camera-meter" aria-labelledby={title}>
       <div className="heading">

@@ -77,7 +77,11 @@ export function Settings({ camera, setup, box, onChanged }: Props) {
     const isEdited = key in edits
     return (
       number && (
-        <NumberField key={key} label={text[key]} {...{ number, value, isEdited, slider, onChange }} />
+        <NumberField
+          key={key}
+          label={text[key]}
+          {...{ number, value, isEdited, slider, onChange }}
+        />
       )
     )
   }

@@ -60,8 +60,7 @@ const en = {
   y: 'Region: top',
   width: 'Region: width',
   height: 'Region: height',
-  range: (min: number, max: number) =>
-    `${min.toLocaleString('en')} to ${max.toLocaleString('en')}`,
+  range: (min: number, max: number) => `${min.toLocaleString('en')} to ${max.toLocaleString('en')}`,
   step: (step: number) => `in steps of ${step}`,
   automatic: 'automatic until you set it',
   slider: (label: string) => `Slider for: ${label}`,
