@@ -18,11 +18,16 @@ const blankLine = "#assay-blank-line"
 var (
 	emptyLines = regexp.MustCompile(`(?m)^[ \t]*\n`)
 	blankLines = regexp.MustCompile(`(?m)^[ \t]*` + blankLine + `\n`)
+	// closingComments end the file, and belong to no camera.
+	closingComments = regexp.MustCompile(`(?m)(^( {0,2}#.*|[ \t]*)\n)*\z`)
 )
 
 // editCameras returns the text of a valid file after a change of its mapping "cameras". Comments and empty lines stay.
 func editCameras(text []byte, change func(cameras *yaml.Node) error) ([]byte, error) {
 	text = bytes.ReplaceAll(inspection.PlainText(text), []byte("\r\n"), []byte("\n"))
+	text = slices.Concat(bytes.TrimRight(text, "\n"), []byte("\n"))
+	closing := closingComments.Find(text)
+	text = text[:len(text)-len(closing)]
 	var root yaml.Node
 	if yaml.Unmarshal(emptyLines.ReplaceAll(text, []byte(blankLine+"\n")), &root) != nil || len(root.Content) == 0 {
 		return nil, errors.New("the agent's file has a form that the console cannot keep: edit it by hand")
@@ -31,16 +36,9 @@ func editCameras(text []byte, change func(cameras *yaml.Node) error) ([]byte, er
 	if cameras == nil || cameras.Kind != yaml.MappingNode {
 		return nil, errShared
 	}
-	// The comments at the end of the file belong to none of its entries.
-	comments := takeClosingComments(cameras)
 	if err := change(cameras); err != nil {
 		return nil, err
 	}
-	cameraKey := root.Content[0].Content[indexOf(root.Content[0], "cameras")]
-	if len(cameras.Content) > 0 && cameras.Style == 0 {
-		cameraKey = cameras.Content[len(cameras.Content)-2]
-	}
-	cameraKey.FootComment = joinComments(comments, cameraKey.FootComment)
 	untagMerges(&root)
 
 	var out bytes.Buffer
@@ -49,18 +47,8 @@ func editCameras(text []byte, change func(cameras *yaml.Node) error) ([]byte, er
 	if err := errors.Join(encoder.Encode(&root), encoder.Close()); err != nil {
 		return nil, err
 	}
-	return blankLines.ReplaceAll(emptyLines.ReplaceAll(out.Bytes(), nil), []byte("\n")), nil
-}
-
-// takeClosingComments removes and returns the comments below a mapping's last entry.
-func takeClosingComments(m *yaml.Node) string {
-	if m.Kind != yaml.MappingNode || len(m.Content) == 0 {
-		return ""
-	}
-	key := m.Content[len(m.Content)-2]
-	comments := key.FootComment
-	key.FootComment = ""
-	return comments
+	text = blankLines.ReplaceAll(emptyLines.ReplaceAll(out.Bytes(), nil), []byte("\n"))
+	return slices.Concat(bytes.TrimRight(text, "\n"), []byte("\n"), closing), nil
 }
 
 func joinComments(comments ...string) string {
