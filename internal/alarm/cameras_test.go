@@ -91,7 +91,8 @@ func TestIntegrationCameraEndsItsStreamAtAStandbyNode(t *testing.T) {
 		_, err := a.AcknowledgeAlarms(t.Context(), []string{raised[0].ID}, by)
 		must(t, err)
 	}
-	b.expect("", "an acknowledgement is no event")
+	b.run(1)
+	a.expect("", "an acknowledgement is no event")
 	if got := b.m.Active(); len(got) != 1 || got[0].AcknowledgedBy != "anna" || got[0].AcknowledgedAt.IsZero() {
 		t.Errorf("the other node has %+v, want the alarm with its first acknowledgement", got)
 	}

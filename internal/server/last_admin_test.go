@@ -10,7 +10,7 @@ import (
 func TestTheLastAdminCannotLockEverybodyOut(t *testing.T) {
 	secure := startSecureServer(t)
 	root := secure.createKey(t, access.Principal{Name: "root", Role: access.Admin})
-	secure.createKey(t, access.Principal{Name: "limited", Role: access.Admin, Lines: []string{"L3"}})
+	secure.createKey(t, access.Principal{Name: "anna", Role: access.Engineer})
 	for _, c := range []struct {
 		path, body string
 		status     int

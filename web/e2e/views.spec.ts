@@ -39,23 +39,6 @@ function mockEscapeByAnna(page: Page, results: Result[]): Promise<void> {
   return mockResults(page, results)
 }
 
-const members = {
-  members: [
-    {
-      name: 'node-2',
-      version: '1',
-      draining: false,
-      devices: [
-        { id: 'cpu', state: 'DEVICE_STATE_READY' },
-        { id: 'cuda:0', state: 'DEVICE_STATE_LOST', message: 'check the card' },
-      ],
-      load: { waiting: 3, inFlight: 4, threads: 2, wait: '0.012s' },
-    },
-    { name: 'node-3', version: '1', draining: true, devices: [], load: null },
-  ],
-  warnings: ['10.0.0.3:7072 does not answer: check cluster.join'],
-}
-
 const views: View[] = [
   {
     name: 'a board',
@@ -78,22 +61,6 @@ const views: View[] = [
     name: 'a note',
     act: pressing('KeyN'),
     texts: [['Enter keeps it, Esc leaves.', '回车保留，Esc 离开。']],
-  },
-  {
-    name: 'the nodes',
-    mock: (page) => mockJson(page, '**/v1/members', members),
-    async act(review) {
-      await review.connectionButton.click()
-      await review.dialog.getByText('Details for engineers').click()
-    },
-    texts: [
-      ['Frames that wait', '等待的帧'],
-      ['node-2', 'node-2'],
-      ['12 ms', '12 ms'],
-      ['out of service', '不可用'],
-      ['node-2, cuda:0: check the card', 'node-2, cuda:0: check the card'],
-      ['check cluster.join', 'check cluster.join'],
-    ],
   },
   {
     name: 'the login dialog',

@@ -67,7 +67,6 @@ export function createFakeNode(results: Result[]) {
     getResult: async (id: string) => find(id),
     findBySerial: async (serial: string) =>
       results.filter((result) => result.frame?.serial === serial),
-    listMembers: async () => ({ members: [], warnings: [], differences: [] }),
     getReadiness: async () => ({ ready: true, reasons: [], warnings: [] }),
     getRecipe: async () => ({
       references: [],

@@ -19,12 +19,9 @@ func locksOut(ctx context.Context, name string, admins []string) bool {
 		slices.Equal(admins, []string{name})
 }
 
-// administers reports whether a credential may manage credentials.
-func administers(p access.Principal) bool { return p.Role == access.Admin && len(p.Lines) == 0 }
-
 func (s *AccessService) adminAccounts() (names []string) {
 	for _, a := range s.Credentials.Accounts() {
-		if administers(a.Principal) {
+		if a.Role == access.Admin {
 			names = append(names, a.Name)
 		}
 	}
@@ -33,7 +30,7 @@ func (s *AccessService) adminAccounts() (names []string) {
 
 func (s *AccessService) adminKeys() (names []string) {
 	for _, k := range s.Credentials.Keys() {
-		if administers(k.Principal) && !k.Revoked && (k.Expires.IsZero() || time.Now().Before(k.Expires)) {
+		if k.Role == access.Admin && !k.Revoked && (k.Expires.IsZero() || time.Now().Before(k.Expires)) {
 			names = append(names, k.Name)
 		}
 	}

@@ -7,7 +7,6 @@ import type {
   ClaimResponse,
   GetRecipeResponse,
   GetResultResponse,
-  ListMembersResponse,
   ListResultsResponse,
   Readiness,
   Recipe,
@@ -126,11 +125,6 @@ export const apiClient = {
   async getRecipe(name: string, revision: number): Promise<ReviewRecipe> {
     const { recipe } = await fetchJSON<GetRecipeResponse>(recipeRevisionURL(name, revision))
     return recipe
-  },
-
-  /** The answering node comes first. */
-  listMembers(): Promise<ListMembersResponse> {
-    return fetchJSON('/v1/members')
   },
 
   /** A node that is not ready answers with an error status and the same body. */

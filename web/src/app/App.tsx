@@ -22,7 +22,6 @@ import { rulesOf } from '../state/rules.ts'
 import type { ReviewStore } from '../state/store.ts'
 import { Banner } from './Banner.tsx'
 import { AppContext, type AppContextValue } from './context.ts'
-import { NodesDialog } from './NodesDialog.tsx'
 import { navigate, useRoute } from './route.ts'
 import { loadOperator, saveOperator, useSettings } from './settings.ts'
 import { TopBar } from './TopBar.tsx'
@@ -44,7 +43,7 @@ export function App({ store }: { store: ReviewStore }) {
   const { identity, setIdentity, barrier } = useIdentity()
   const [typedName, setTypedName] = useState(loadOperator)
   const [action, setAction] = useState<Action>()
-  const [dialog, setDialog] = useState<'nodes' | 'operator' | 'password'>()
+  const [dialog, setDialog] = useState<'operator' | 'password'>()
 
   // The operator is the name that this tab shows, whatever another tab stores. A typed name expires with its shift.
   const operator = identity ? identity.name || (loadOperator() && typedName) : ''
@@ -120,9 +119,8 @@ export function App({ store }: { store: ReviewStore }) {
           actions={identity ? actions : []}
           onAction={setAction}
           onOperatorClick={() => setDialog('operator')}
-          onStatusClick={() => setDialog('nodes')}
         />
-        <Banner inConsole={showsConsole} />
+        <Banner identity={identity} inConsole={showsConsole} />
         {showsReview && <ReviewView />}
         {consoleOpened && identity && (
           <Activity mode={showsConsole ? 'visible' : 'hidden'}>
@@ -143,7 +141,6 @@ export function App({ store }: { store: ReviewStore }) {
           onClose={() => setAction(undefined)}
         />
       )}
-      {dialog === 'nodes' && <NodesDialog onClose={closeDialog} />}
       <ConflictDialogs />
       {barrier && <BarrierDialog barrier={barrier} />}
       {identity === null && !barrier && dialog !== 'password' && (

@@ -1,17 +1,24 @@
+import { AlarmBar } from '../alarms/AlarmBar.tsx'
 import { formatTime } from '../i18n/index.ts'
 import { EngineerDetails } from '../ui/EngineerDetails.tsx'
+import type { Identity } from '../wire.gen.ts'
 import { useApp } from './context.ts'
-import { StoppedStations } from './StoppedStations.tsx'
 import { WaitingBoards } from './WaitingBoards.tsx'
 
 /** Everything that is wrong at present, and what to do about it. */
-export function Banner({ inConsole }: { inConsole: boolean }) {
+export function Banner({
+  identity,
+  inConsole,
+}: {
+  identity?: Identity | null
+  inConsole: boolean
+}) {
   return (
     <div className="banner" role="alert">
       <NodeProblem inConsole={inConsole} />
       <OthersDecisions />
       <RefusedDecisions />
-      <StoppedStations />
+      {identity && <AlarmBar key={identity.name} identity={identity} />}
       <WaitingBoards />
     </div>
   )

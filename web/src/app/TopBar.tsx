@@ -16,7 +16,6 @@ interface Props {
   actions: Action[]
   onAction(action: Action): void
   onOperatorClick(): void
-  onStatusClick(): void
 }
 
 export function TopBar(props: Props) {
@@ -51,15 +50,10 @@ export function TopBar(props: Props) {
         </a>
       )}
       <span className="grow" />
-      <button
-        key={t[status]}
-        className={`node-status ${status}`}
-        title={t.nodes}
-        onClick={props.onStatusClick}
-      >
+      <a key={t[status]} className={`node-status ${status}`} title={t.nodes} href="#system/nodes">
         <i />
         {t[status]}
-      </button>
+      </a>
       {actions.map((action) => (
         <button
           key={action.name}

@@ -87,14 +87,6 @@ export const en = (part: string) => ({
   hours: (n: number) => `${n} h`,
   days: (n: number) => `${n} d`,
   nodes: 'Nodes',
-  node: 'Node',
-  version: 'Version',
-  devices: 'Devices',
-  deviceDown: 'out of service',
-  nodeWaiting: 'Frames that wait',
-  nodeJudging: 'In flight',
-  nodeWait: 'Wait of a new one',
-  draining: 'stopping',
   live: 'Live',
   unreachable: 'No answer',
   notReady: 'Not judging',
@@ -641,12 +633,73 @@ export const en = (part: string) => ({
       'with their defects. Its summary.json counts those left out.',
   },
 
-  stoppedStation: {
-    title: (at: string) => `Station ${at} is not ready.`,
+  alarms: {
+    title: 'Alarms and stations',
+    at: (station: string, text: string) => `${station}: ${text}`,
+    counts: {
+      new: (n: number) => (n === 1 ? '1 new alarm' : `${n} new alarms`),
+      stopped: (n: number) => `${n} stopped`,
+      acknowledged: (n: number) => `${n} acknowledged`,
+      setup: (n: number) => `${n} in setup`,
+    },
+    acknowledge: 'Acknowledge',
+    acknowledgeAgain: 'Not saved: try again',
+    acknowledgeAll: (n: number) => `Acknowledge all ${n}`,
+    acknowledgeHint:
+      'Acknowledging records that you have seen an alarm. It stays until its cause is gone.',
+    notAcknowledged: 'The acknowledgement was not saved.',
+    acknowledgedBy: (name: string, time: string) => `Acknowledged by ${name}, ${time}`,
+    since: (time: string) => `Since ${time}`,
+    notRecorded: 'It can be acknowledged once the node has saved it.',
+    kinds: {
+      camera_away: {
+        title: (camera: string) => `Camera ${camera} is away.`,
+        hint: 'Check its power, its cable and its computer.',
+      },
+      consecutive_defects: {
+        title: (defect: string) => `“${defect}” occurs several times in a row.`,
+        hint: 'Check the process before this station.',
+      },
+      repeated_location: {
+        title: (defect: string) => `“${defect}” keeps occurring at one place.`,
+        hint: 'Check the tooling before this station, and the lens.',
+      },
+      late_answers: {
+        title: () => 'Verdicts come too late.',
+        hint: 'Good parts may be rejected. Notify an engineer.',
+      },
+      no_frames: {
+        title: () => 'No images arrive.',
+        hint: 'Check the camera and its trigger, or end the job.',
+      },
+      frozen_camera: {
+        title: (camera: string) => `Camera ${camera} repeats the same image.`,
+        hint: 'Restart it, and inspect those parts again.',
+      },
+      disk_space: {
+        title: (node: string) => `The disk of ${node} is running full.`,
+        hint: 'Notify an engineer. With a full disk, nothing passes.',
+      },
+      consumer_failing: {
+        title: (name: string) => `Results do not reach ${name}.`,
+        hint: 'They are kept, and sent later. Notify an engineer.',
+      },
+      challenge_overdue: {
+        title: (recipe: string) => `The check of ${recipe} with master parts is overdue.`,
+        hint: 'Run all master parts.',
+      },
+      challenge_failed: {
+        title: (recipe: string) => `A master part of ${recipe} got a wrong verdict.`,
+        hint: 'Check lens and light, then run all master parts again.',
+      },
+    },
+    stopped: 'The station is stopped.',
+    inSetup: 'The station is in setup.',
     causes: {
       CAMERA: 'A camera gives no images. Check its power and its cable, or notify an engineer.',
       RECIPE: 'Its recipe cannot be used. Notify an engineer.',
       NODE: 'Results cannot be recorded. Notify an engineer.',
+      SETUP: 'Its images are not counted, and nothing passes until it goes live.',
     },
   },
 

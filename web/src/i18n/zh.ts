@@ -84,14 +84,6 @@ export const zh = (part: string): Texts => ({
   hours: (n) => `${n} 小时`,
   days: (n) => `${n} 天`,
   nodes: '节点',
-  node: '节点',
-  version: '版本',
-  devices: '推理设备',
-  deviceDown: '不可用',
-  nodeWaiting: '等待的帧',
-  nodeJudging: '处理中',
-  nodeWait: '新帧等待时间',
-  draining: '正在停止',
   live: '实时',
   unreachable: '无响应',
   notReady: '未在判定',
@@ -596,12 +588,72 @@ export const zh = (part: string): Texts => ({
     aboutLabels: 'ZIP 压缩包，包含已完整复判的图像及其缺陷。未导出的数量见其中的 summary.json。',
   },
 
-  stoppedStation: {
-    title: (at) => `工位 ${at} 未就绪。`,
+  alarms: {
+    title: '报警与工位',
+    at: (station, text) => `${station}：${text}`,
+    counts: {
+      new: (n) => `${n} 条新报警`,
+      stopped: (n) => `${n} 个已停止`,
+      acknowledged: (n) => `${n} 条已确认`,
+      setup: (n) => `${n} 个调试中`,
+    },
+    acknowledge: '确认',
+    acknowledgeAgain: '未保存，请重试',
+    acknowledgeAll: (n) => `确认全部 ${n} 条`,
+    acknowledgeHint: '确认仅表示您已看到报警。原因消除后，报警才会解除。',
+    notAcknowledged: '确认未能保存。',
+    acknowledgedBy: (name, time) => `${name} 已于 ${time} 确认`,
+    since: (time) => `始于 ${time}`,
+    notRecorded: '节点保存此报警后才能确认。',
+    kinds: {
+      camera_away: {
+        title: (camera) => `相机 ${camera} 已离线。`,
+        hint: '请检查其电源、线缆和所连的电脑。',
+      },
+      consecutive_defects: {
+        title: (defect) => `连续多次出现“${defect}”。`,
+        hint: '请检查本工位之前的工序。',
+      },
+      repeated_location: {
+        title: (defect) => `同一位置反复出现“${defect}”。`,
+        hint: '请检查前道工装和镜头。',
+      },
+      late_answers: {
+        title: () => '判定结果超时。',
+        hint: '良品可能被剔除。请通知工程师。',
+      },
+      no_frames: {
+        title: () => '没有收到图像。',
+        hint: '请检查相机及其触发信号，或结束当前作业。',
+      },
+      frozen_camera: {
+        title: (camera) => `相机 ${camera} 重复发送同一图像。`,
+        hint: '请重启相机，并重新检测这些工件。',
+      },
+      disk_space: {
+        title: (node) => `${node} 的磁盘即将写满。`,
+        hint: '请通知工程师。磁盘写满后将无法放行。',
+      },
+      consumer_failing: {
+        title: (name) => `结果无法送达 ${name}。`,
+        hint: '结果已保留，稍后补发。请通知工程师。',
+      },
+      challenge_overdue: {
+        title: (recipe) => `${recipe} 的样件点检已超期。`,
+        hint: '请检测全部样件。',
+      },
+      challenge_failed: {
+        title: (recipe) => `${recipe} 的样件判定错误。`,
+        hint: '请检查镜头和光源，再重新检测全部样件。',
+      },
+    },
+    stopped: '工位已停止。',
+    inSetup: '工位处于调试模式。',
     causes: {
       CAMERA: '有相机无法提供图像。请检查其电源和线缆，或通知工程师。',
       RECIPE: '其配方无法使用。请通知工程师。',
       NODE: '无法记录结果。请通知工程师。',
+      SETUP: '其图像不计入统计，上线之前不会放行。',
     },
   },
 

@@ -1,5 +1,37 @@
-import { Page } from '../ui/layout.tsx'
+import type { ComponentType } from 'react'
+import type { ViewProps } from '../../app/views.ts'
+import { Page, Tabs } from '../ui/layout.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { Access } from './Access.tsx'
+import { Alarms } from './Alarms.tsx'
+import { Audit } from './Audit.tsx'
+import { Deliveries } from './Deliveries.tsx'
+import { Nodes } from './Nodes.tsx'
+import './style.css'
+import { texts } from './texts.ts'
 
-export default function SystemPage() {
-  return <Page title="System">{null}</Page>
+const tabs = {
+  nodes: Nodes,
+  alarms: Alarms,
+  deliveries: Deliveries,
+  access: Access,
+  audit: Audit,
+} satisfies Record<string, ComponentType<ViewProps>>
+const names = Object.keys(tabs) as (keyof typeof tabs)[]
+
+export default function SystemPage(props: ViewProps) {
+  const text = useTexts(texts)
+  const current = names.find((name) => name === props.route.path) ?? 'nodes'
+  const Tab: ComponentType<ViewProps> = tabs[current]
+  const links = names.map((name) => ({
+    href: `#system/${name}`,
+    title: text[name].title,
+    current: name === current,
+  }))
+  return (
+    <Page title={text.title} className="system-page">
+      <Tabs label={text.title} links={links} />
+      <Tab key={props.identity.name} {...props} />
+    </Page>
+  )
 }

@@ -1,0 +1,234 @@
+// The alarm bar on every view, and the console's System page.
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import type { Page } from '@playwright/test'
+import type { ListNodesResponse } from '../src/wire.gen.ts'
+import { allFaults, audit, layoutFaults } from './support/audit.ts'
+import { inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
+import { screenshotDir } from './support/environment.ts'
+import { expect, test } from './support/fixtures.ts'
+import { mockJson } from './support/mocks.ts'
+import { password, type AssayNode } from './support/node.ts'
+import { Program } from './support/program.ts'
+import type { ReviewPage } from './support/review-page.ts'
+
+test.use({
+  operator: '',
+  shareNode: true,
+  viewport: { width: 1280, height: 900 },
+  nodeSetup: {
+    settings: {
+      'access.require': 'always',
+      'alarms.rules': '[{kind: consumer_failing, for: 1ms}]',
+      'delivery.webhooks': '[{name: mes, url: "http://127.0.0.1:9/parts", secret_file: secret}]',
+    },
+    async prepare(node) {
+      writeFileSync(node.path('secret'), Buffer.alloc(32, 'assay').toString('base64'))
+      await renderBoards(node, 2)
+    },
+    async populate(node) {
+      await inspectBoards(node, readBoards(node), { line: 'line-1' })
+      const roles = { root: 'admin', erik: 'engineer', vera: 'viewer' }
+      for (const [name, role] of Object.entries(roles)) await node.addUser(name, `--role=${role}`)
+    },
+  },
+})
+
+async function openAs(name: string, review: ReviewPage, node: AssayNode, hash: string) {
+  const data = { name, password }
+  await expect(await review.page.request.post(`${node.url}v1/login`, { data })).toBeOK()
+  await review.open(node, { hash })
+}
+
+const barOf = (page: Page) => page.locator('.alarm-bar')
+
+/** Checks a view in one language. For screenshots it checks both, also on a tablet. */
+async function check(review: ReviewPage, view: string) {
+  if (!screenshotDir) return expect.soft(await allFaults(review.page), view).toEqual([])
+  await audit(review, `system-${view}`)
+  await review.page.setViewportSize({ width: 820, height: 1100 })
+  await audit(review, `system-${view}-tablet`, layoutFaults)
+  await review.page.setViewportSize({ width: 1280, height: 900 })
+}
+
+async function submit(review: ReviewPage, button: string, reason?: string) {
+  if (reason) await review.dialog.getByLabel('Reason').fill(reason)
+  await review.dialog.getByRole('button', { name: button, exact: true }).click()
+  await expect(review.dialog).toBeHidden()
+}
+
+test('an engineer tunes a rule, and deals with a camera that vanishes', async ({
+  node,
+  page,
+  review,
+}) => {
+  await openAs('erik', review, node, 'system/alarms')
+  await review.button('Edit: Camera away, Whole plant').click()
+  await review.dialog.getByLabel('Time in seconds').fill('0.5')
+  await check(review, 'rule')
+  await submit(review, 'Save', 'a fast line')
+  await review.button('Add an exception').click()
+  await review.dialog.getByLabel('Line').fill('lab')
+  await review.dialog.getByLabel('Raise this alarm').uncheck()
+  await submit(review, 'Save', 'cameras come and go there')
+  await expect(page.getByRole('row', { name: /Camera away lab Off/ })).toBeVisible()
+
+  mkdirSync(node.path('watched'), { recursive: true })
+  const flags = ['--watch=watched', '--line=line-1', '--station=aoi', '--camera=top']
+  const address = `--addr=unix:${node.path('data/control.sock')}`
+  const camera = new Program('assay', [address, 'stream', `--recipe=${recipe}`, ...flags], node.dir)
+  try {
+    await expect.poll(() => node.log).toContain('"camera":"top"')
+    await review.navigate('line')
+    // A fault proves that the node watches the camera, before it is killed.
+    rmSync(node.path('watched'), { recursive: true })
+    await expect(barOf(page)).toContainText('line-1/aoi: Camera top is away.')
+  } finally {
+    await camera.stop('SIGKILL')
+  }
+  await barOf(page).getByRole('button', { name: 'Acknowledge' }).click()
+  await expect(barOf(page)).toContainText('1 acknowledged')
+
+  await review.navigate('system/alarms')
+  const active = review.section('Active alarms')
+  await expect(active).toContainText('Acknowledged by erik')
+  await check(review, 'alarms')
+  await review.button('This camera was removed').click()
+  await submit(review, 'Forget camera', 'dismantled')
+  await expect(active).not.toContainText('Camera top')
+  await expect(page.getByRole('row', { name: /Cleared.*Camera top is away.*erik/ })).toBeVisible()
+
+  await review.navigate('system/audit')
+  await page.getByLabel('Action').fill('settings')
+  await page.getByLabel('Who').fill('erik')
+  await review.button('Filter').click()
+  await expect(page.getByRole('row')).toHaveCount(3)
+  await page.getByRole('row', { name: 'a fast line' }).getByRole('button').click()
+  await expect(review.dialog.locator('.added').last()).toContainText('500ms')
+  await check(review, 'entry')
+  await review.button('Close').click()
+  await review.navigate('system/audit')
+  await expect(page.getByRole('row', { name: /erik alarm.acknowledge/ })).toBeVisible()
+  await check(review, 'audit')
+  const exported = page.waitForEvent('download')
+  await page.getByRole('link', { name: 'Export all' }).click()
+  expect(readFileSync(await (await exported).path(), 'utf8')).toContain('dismantled')
+  await review.button('Verify').click()
+  await review.dialog.getByRole('button', { name: 'Verify' }).click()
+  await expect(review.dialog).toContainText('The log is intact.')
+})
+
+test('an admin manages users and keys, and sends parts again', async ({ node, page, review }) => {
+  await openAs('root', review, node, 'system/access?new=camera&line=line-1&station=aoi')
+  await review.dialog.getByLabel('Name').fill('top')
+  await check(review, 'new-key')
+  await review.button('Add').click()
+  const saved = page.waitForEvent('download')
+  await review.button('Download top.assay').click()
+  await (await saved).saveAs(node.path('top.assay'))
+  const file = JSON.parse(readFileSync(node.path('top.assay'), 'utf8'))
+  expect(file).toMatchObject({ role: 'camera', lines: ['line-1'], station: 'aoi' })
+  const headers = { authorization: `Bearer ${file.key}` }
+  const status = async () => (await page.request.get(`${node.url}v1/me`, { headers })).status()
+  expect(await status()).toBe(200)
+  await check(review, 'file')
+  await review.button('Close').click()
+  await expect(page.locator('body')).not.toContainText(file.key)
+
+  await review.button('Add a user').click()
+  await review.dialog.getByLabel('Name').fill('li')
+  await review.dialog.getByLabel('Password').fill(password)
+  await submit(review, 'Add')
+  await expect(page.getByRole('row', { name: /root.*The only admin/ })).toBeVisible()
+  await check(review, 'access')
+  await review.button('Remove: li').click()
+  await submit(review, 'Remove', 'left')
+  await expect(review.button('Remove: li')).toBeHidden()
+  await review.button('Revoke: top').click()
+  await submit(review, 'Revoke', 'lost')
+  expect(await status()).toBe(401)
+
+  await review.navigate('system/deliveries')
+  await expect(review.section('mes')).toContainText(/Failing since.*Parts waiting2/)
+  await review.button('Send again').click()
+  await review.dialog.getByLabel('Parts inspected since').fill('2020-01-01T00:00')
+  await submit(review, 'Send again')
+  await check(review, 'deliveries')
+  expect(await node.cli(['audit'])).toMatch(/key\.revoke.*lost|lost.*key\.revoke/)
+})
+
+test('a viewer sees the state, and no control that would be refused', async ({
+  node,
+  page,
+  review,
+}) => {
+  const refused: string[] = []
+  page.on('response', (response) => response.status() === 403 && refused.push(response.url()))
+  await openAs('vera', review, node, '')
+  await expect(barOf(page)).toContainText('Results do not reach mes.')
+  await expect(review.button('Acknowledge')).toHaveCount(0)
+  await review.connectionButton.click()
+  const shown = {
+    Alarms: 'Camera away',
+    Deliveries: 'Parts waiting',
+    'Users and keys': 'Only an admin',
+    'Audit log': 'Only admins and engineers',
+    Nodes: 'Free space',
+  }
+  const main = page.getByRole('main')
+  for (const [name, text] of Object.entries(shown)) {
+    await main.getByRole('link', { name }).click()
+    await expect(main).toContainText(text)
+    await expect(main.getByRole('button')).toHaveCount(0)
+  }
+  expect(refused).toEqual([])
+
+  const { nodes }: ListNodesResponse = await (await page.request.get(`${node.url}v1/nodes`)).json()
+  const copy = (name: string, judgedBy: object) => ({
+    ...nodes[0],
+    name,
+    status: { ...nodes[0].status, judgedBy },
+  })
+  const cluster = [copy('a', { a: '750', b: '250' }), copy('b', { b: '40' }), { name: 'c' }]
+  await mockJson(page, '**/v1/nodes', { nodes: cluster, warnings: [] })
+  await expect(page.getByRole('row', { name: 'a 750 (75 %) 250 (25 %)' })).toBeVisible()
+  await expect(review.section('c')).toContainText('Not running')
+  await check(review, 'nodes')
+})
+
+test('fifty alarms take one row', async ({ node, page, review }) => {
+  const alarms = Array.from({ length: 50 }, (_, i) => ({
+    id: `${i}`,
+    kind: i % 2 ? 'camera_away' : 'no_frames',
+    line: 'line-1',
+    station: `station-${i}`,
+    subject: 'top',
+    event: '1',
+    raisedAt: '2026-01-01T08:00:00Z',
+    ...(i < 3 && { acknowledgedBy: 'li', acknowledgedAt: '2026-01-01T08:05:00Z' }),
+  }))
+  const stoppedStations = [
+    { line: 'line-2', station: 'aoi', cause: 'RECIPE', reason: 'no recipe is ready' },
+    { line: 'line-2', station: 'new', cause: 'SETUP', reason: '' },
+  ]
+  const health = JSON.stringify({ ready: true, reasons: [], stoppedStations })
+  await mockJson(page, '**/v1/alarms', { alarms })
+  await page.route('**/v1/results/watch?*', (route) =>
+    route.fulfill({
+      contentType: 'text/event-stream',
+      body: `id: 1\nevent: health\ndata: ${health}\n\n`,
+    }),
+  )
+  await mockJson(page, '**/readyz', JSON.parse(health))
+  await openAs('erik', review, node, '')
+  await expect(barOf(page)).toContainText('47 new alarms1 stopped3 acknowledged1 in setup')
+  expect((await barOf(page).boundingBox())!.height).toBeLessThan(52)
+  await check(review, 'bar')
+
+  await barOf(page).getByTitle('Alarms and stations').click()
+  await expect(review.dialog.getByRole('listitem')).toHaveCount(52)
+  await expect(review.button('Close')).toBeFocused()
+  await check(review, 'list')
+  const sent = page.waitForRequest('**/v1/alarms/acknowledge')
+  await review.button('Acknowledge all 47').click()
+  expect((await sent).postDataJSON().ids).toHaveLength(47)
+})

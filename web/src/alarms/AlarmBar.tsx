@@ -1,0 +1,82 @@
+import { ChevronRight } from 'lucide-react'
+import { useState } from 'react'
+import { createPortal } from 'react-dom'
+import { useApp } from '../app/context.ts'
+import { Dialog } from '../ui/Dialog.tsx'
+import type { Identity } from '../wire.gen.ts'
+import { icons, NoticeList, NoticeText } from './NoticeList.tsx'
+import { levels, noticesOf, type Notice } from './notices.ts'
+import './style.css'
+import { useAcknowledge, useAlarmClassLabel, useAlarms } from './useAlarms.ts'
+
+/** One row with the most urgent alarm or station, however many there are. It opens the list of all. */
+export function AlarmBar({ identity }: { identity: Identity }) {
+  const { t, snapshot } = useApp()
+  const alarms = useAlarms()
+  const classLabel = useAlarmClassLabel(alarms)
+  const stations = snapshot.unreachableSince ? [] : snapshot.readiness?.stoppedStations
+  const notices = noticesOf(alarms ?? [], stations ?? [], t, classLabel)
+  return notices.length > 0 && <Bar notices={notices} identity={identity} />
+}
+
+/** Else the dialog focuses its first button, and the Enter of a scanned code would acknowledge all. */
+const takeFirstFocus = (button: HTMLElement | null) => button?.setAttribute('autofocus', '')
+
+function Bar({ notices, identity }: { notices: Notice[]; identity: Identity }) {
+  const { t, isEngineer } = useApp()
+  const acknowledge = useAcknowledge(identity)
+  const [listed, setListed] = useState(false)
+  const [first] = notices
+  const { alarm } = first
+  const Icon = icons[first.level]
+  const detail = ({ detail }: Notice) =>
+    isEngineer && (
+      <p className="muted" lang="en">
+        {detail}
+      </p>
+    )
+  return (
+    <div className={`alarm-bar level-${first.level}`}>
+      <Icon size={18} />
+      <NoticeText notice={first} />
+      {acknowledge.allows(alarm) && (
+        <button
+          className="button-secondary"
+          title={acknowledge.error}
+          disabled={acknowledge.busy}
+          // The second click of a double click would meet the next alarm, which nobody has read.
+          onClick={(event) => event.detail < 2 && acknowledge.send([alarm])}
+        >
+          {acknowledge.error ? t.alarms.acknowledgeAgain : t.alarms.acknowledge}
+        </button>
+      )}
+      <button className="alarm-counts" title={t.alarms.title} onClick={() => setListed(true)}>
+        {levels.map((level) => {
+          const count = notices.filter((notice) => notice.level === level).length
+          return (
+            count > 0 && (
+              <span key={level} className={`level-${level}`}>
+                {t.alarms.counts[level](count)}
+              </span>
+            )
+          )
+        })}
+        <ChevronRight size={16} />
+      </button>
+      {listed &&
+        createPortal(
+          <Dialog title={t.alarms.title} className="alarm-dialog" onClose={() => setListed(false)}>
+            <NoticeList notices={notices} identity={identity} extra={detail} />
+            <button
+              ref={takeFirstFocus}
+              className="button-primary"
+              onClick={() => setListed(false)}
+            >
+              {t.close}
+            </button>
+          </Dialog>,
+          document.body,
+        )}
+    </div>
+  )
+}

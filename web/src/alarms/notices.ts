@@ -1,0 +1,68 @@
+// What the alarm bar shows, and in which order.
+import type { Texts } from '../i18n/index.ts'
+import type { Alarm, StoppedStation } from '../wire.gen.ts'
+
+/** The most urgent first. */
+export const levels = ['new', 'stopped', 'acknowledged', 'setup'] as const
+export type Level = (typeof levels)[number]
+
+export interface Notice {
+  key: string
+  level: Level
+  /** LINE/STATION, or empty for the whole plant. */
+  place: string
+  title: string
+  hint: string
+  /** The node's own words, in English. */
+  detail: string
+  alarm?: Alarm
+}
+
+type KindTexts = Record<string, { title(subject: string): string; hint: string } | undefined>
+
+export const placeOf = ({ line, station }: { line: string; station: string }) =>
+  station && `${line}/${station}`
+
+export const isAboutDefect = ({ kind }: Alarm) =>
+  kind === 'consecutive_defects' || kind === 'repeated_location'
+
+/** A kind that only a newer node knows shows that node's message. */
+export function alarmNotice(alarm: Alarm, t: Texts, classLabel: (name: string) => string): Notice {
+  const text = (t.alarms.kinds as KindTexts)[alarm.kind]
+  const subject = isAboutDefect(alarm) ? classLabel(alarm.subject) : alarm.subject || alarm.node
+  return {
+    key: alarm.id,
+    level: alarm.acknowledgedBy ? 'acknowledged' : 'new',
+    place: placeOf(alarm),
+    title: text?.title(subject) ?? alarm.kind,
+    hint: text?.hint ?? alarm.message,
+    detail: alarm.message,
+    alarm,
+  }
+}
+
+function stationNotice(station: StoppedStation, t: Texts): Notice {
+  const hints: Record<string, string | undefined> = t.alarms.causes
+  const inSetup = station.cause === 'SETUP'
+  return {
+    key: placeOf(station),
+    level: inSetup ? 'setup' : 'stopped',
+    place: placeOf(station),
+    title: inSetup ? t.alarms.inSetup : t.alarms.stopped,
+    hint: hints[station.cause] ?? station.reason,
+    detail: inSetup ? '' : station.reason,
+  }
+}
+
+/** By urgency. Among alarms the newest comes first, and the node lists the oldest first. */
+export function noticesOf(
+  alarms: Alarm[],
+  stations: StoppedStation[],
+  t: Texts,
+  classLabel: (name: string) => string,
+): Notice[] {
+  return [
+    ...alarms.toReversed().map((alarm) => alarmNotice(alarm, t, classLabel)),
+    ...stations.map((station) => stationNotice(station, t)),
+  ].sort((a, b) => levels.indexOf(a.level) - levels.indexOf(b.level))
+}

@@ -1,0 +1,124 @@
+import { useState } from 'react'
+import type { ViewProps } from '../../app/views.ts'
+import type { Delivery, ListDeliveriesResponse, RedeliverRequest } from '../../wire.gen.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
+import { send } from '../ui/http.ts'
+import { Card, Field, Loaded, Note, Status } from '../ui/layout.tsx'
+import { Table } from '../ui/Table.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { fromLocalTime, useFormats } from './format.ts'
+import { texts } from './texts.ts'
+
+const pollInterval = 3000 // milliseconds
+
+export function Deliveries({ identity }: ViewProps) {
+  const text = useTexts(texts).deliveries
+  const mayRead = !identity.lines?.length
+  const list = useResource<ListDeliveriesResponse>(
+    mayRead ? '/v1/deliveries' : undefined,
+    pollInterval,
+  )
+  if (!mayRead) return <p className="muted">{text.forAllLines}</p>
+
+  const mayResend = ['admin', 'local', 'mes'].includes(identity.role)
+  return (
+    <Loaded from={list}>
+      {({ deliveries }) => (
+        <>
+          {deliveries.map((delivery) => (
+            <Consumer
+              key={delivery.name}
+              delivery={delivery}
+              mayResend={mayResend}
+              onResent={list.reload}
+            />
+          ))}
+          <p className="muted">
+            {deliveries.length === 0 && text.none} {text.configure}{' '}
+            <code>assay settings apply delivery.yaml</code>
+          </p>
+        </>
+      )}
+    </Loaded>
+  )
+}
+
+function Consumer(props: { delivery: Delivery; mayResend: boolean; onResent(): void }) {
+  const { name, url, backlog, failingSince, lastError, refused, latestRefused } = props.delivery
+  const text = useTexts(texts).deliveries
+  const { time, count } = useFormats()
+  const [from, setFrom] = useState<string>()
+  const [resentFrom, setResentFrom] = useState('')
+  const resend = async () => {
+    const request: RedeliverRequest = { name, from: fromLocalTime(from) }
+    await send('POST', '/v1/deliveries/redeliver', request)
+    setResentFrom(request.from!)
+    props.onResent()
+  }
+  const progress = backlog ? text.sending : text.upToDate
+  const state = failingSince ? (
+    <Status tone="bad">{text.failingSince(time(failingSince))}</Status>
+  ) : (
+    <Status tone={refused ? 'warning' : 'good'}>{refused ? text.refuses : progress}</Status>
+  )
+  return (
+    <Card title={name} actions={state}>
+      <div className="button-row">
+        <dl className="grow">
+          {[
+            [text.backlog, count(backlog)],
+            [text.refused, count(refused)],
+            [text.address, url],
+          ].map(([label, value]) => (
+            <div key={label}>
+              <dt className="muted">{label}</dt>
+              <dd>{value}</dd>
+            </div>
+          ))}
+        </dl>
+        {props.mayResend && (
+          <button className="button-secondary" onClick={() => setFrom('')}>
+            {text.resend}
+          </button>
+        )}
+      </div>
+      {failingSince && (
+        <Note tone="bad">
+          {text.failingHint} <span lang="en">{lastError}</span>
+        </Note>
+      )}
+      {resentFrom && <Note tone="good">{text.resent(time(resentFrom))}</Note>}
+      {latestRefused.length > 0 && (
+        <Table
+          label={`${name}: ${text.refused}`}
+          rows={latestRefused}
+          keyOf={({ id, revision }) => `${id} ${revision}`}
+          empty=""
+          columns={[
+            { title: text.refusedAt, cell: ({ at }) => time(at) },
+            { title: text.part, cell: ({ id }) => <code>{id}</code> },
+            { title: text.answer, cell: ({ error }) => <span lang="en">{error}</span> },
+          ]}
+        />
+      )}
+      {from !== undefined && (
+        <FormDialog
+          title={text.resendTo(name)}
+          submit={text.resend}
+          onSubmit={resend}
+          onClose={() => setFrom(undefined)}
+        >
+          <Field label={text.from} hint={text.resendHint}>
+            <input
+              type="datetime-local"
+              required
+              value={from}
+              onChange={(event) => setFrom(event.target.value)}
+            />
+          </Field>
+        </FormDialog>
+      )}
+    </Card>
+  )
+}

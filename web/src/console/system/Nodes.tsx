@@ -1,0 +1,194 @@
+import type { ReactNode } from 'react'
+import { useApp } from '../../app/context.ts'
+import { formatAge } from '../../i18n/index.ts'
+import type { GetStatusResponse, ListNodesResponse, NodeReport } from '../../wire.gen.ts'
+import { Card, Loaded, Note, Status, type Tone } from '../ui/layout.tsx'
+import { Table } from '../ui/Table.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { formatBytes, secondsOf, useFormats } from './format.ts'
+import { texts } from './texts.ts'
+
+const pollInterval = 3000 // milliseconds
+
+export function Nodes() {
+  const cluster = useResource<ListNodesResponse>('/v1/nodes', pollInterval)
+  return (
+    <Loaded from={cluster}>
+      {({ nodes, warnings }) => (
+        <>
+          <Messages tone="warning" messages={warnings} />
+          {nodes.map((node) => (
+            <NodeCard key={node.name} node={node} shown={cluster.value?.warnings ?? []} />
+          ))}
+          <JudgedBy nodes={nodes} />
+        </>
+      )}
+    </Loaded>
+  )
+}
+
+/** The node's own messages, which are English. */
+function Messages({ tone, messages }: { tone: Tone; messages: string[] }) {
+  if (messages.length === 0) return null
+  return (
+    <Note tone={tone}>
+      <ul className="system-messages" lang="en">
+        {[...new Set(messages)].map((message) => (
+          <li key={message}>{message}</li>
+        ))}
+      </ul>
+    </Note>
+  )
+}
+
+function stateOf({ member, status }: NodeReport) {
+  if (!member) return ['down', 'bad'] as const
+  if (member.draining) return ['stopping', 'warning'] as const
+  if (!status) return ['silent', 'bad'] as const
+  return status.ready ? (['ready', 'good'] as const) : (['notReady', 'warning'] as const)
+}
+
+/** `shown` are the warnings that stand above all nodes. */
+function NodeCard({ node, shown }: { node: NodeReport; shown: string[] }) {
+  const { t } = useApp()
+  const text = useTexts(texts).nodes
+  const { name, member, status, error } = node
+  const [state, tone] = stateOf(node)
+  const uptime = status && text.uptime(formatAge(1000 * secondsOf(status.uptime), t))
+  const about = [member?.http, member && text.version(member.version), uptime].filter(Boolean)
+  const warnings = status?.warnings.filter((warning) => !shown.includes(warning)) ?? []
+  return (
+    <Card
+      title={name}
+      actions={
+        <>
+          <span className="muted">{about.join(' · ')}</span>
+          <Status tone={tone}>{text.states[state]}</Status>
+        </>
+      }
+    >
+      {member ? (
+        <div className="system-node">
+          <Load node={node} />
+          <Devices node={node} />
+          {status && <Disk status={status} />}
+        </div>
+      ) : (
+        <p className="muted">
+          {text.downHint} <code>assay cluster forget {name}</code>
+        </p>
+      )}
+      <Messages tone="bad" messages={error ? [error] : []} />
+      <Messages tone="warning" messages={[...(status?.reasons ?? []), ...warnings]} />
+    </Card>
+  )
+}
+
+function Facts({ title, facts }: { title: string; facts: [string, ReactNode][] }) {
+  return (
+    <div>
+      <h3>{title}</h3>
+      <dl>
+        {facts.map(([name, value]) => (
+          <div key={name}>
+            <dt className="muted">{name}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
+      </dl>
+    </div>
+  )
+}
+
+const sum = (counts: Record<string, string>) =>
+  Object.values(counts).reduce((total, n) => total + Number(n), 0)
+
+function Load({ node: { member, status } }: { node: NodeReport }) {
+  const text = useTexts(texts).nodes
+  const { count } = useFormats()
+  const load = member?.load
+  return (
+    <Facts
+      title={text.load}
+      facts={[
+        [text.cameras, status?.streams ?? '–'],
+        [text.inFlight, load?.inFlight ?? '–'],
+        [text.wait, load ? `${count(Math.round(1000 * secondsOf(load.wait)))} ms` : '–'],
+        [text.frames, status ? count(sum(status.frames)) : '–'],
+        [text.late, status ? count(status.deadlineMisses) : '–'],
+      ]}
+    />
+  )
+}
+
+function Devices({ node: { member, status } }: { node: NodeReport }) {
+  const text = useTexts(texts).nodes
+  const devices = status?.devices ?? member?.devices ?? []
+  const rows = devices.map(({ id, name, state }): [string, ReactNode] => {
+    const works = state === 'DEVICE_STATE_READY'
+    return [
+      name ? `${id} · ${name}` : id,
+      <Status key={id} tone={works ? 'good' : 'bad'}>
+        {works ? text.inService : text.outOfService}
+      </Status>,
+    ]
+  })
+  return (
+    <Facts title={text.devices} facts={[...rows, [text.threads, member?.load?.threads ?? '–']]} />
+  )
+}
+
+function Disk({ status: { storage } }: { status: GetStatusResponse }) {
+  const text = useTexts(texts).nodes
+  const { count } = useFormats()
+  if (!storage) return null
+  const { freeBytes, usedBytes, imageBytes, imageBudgetBytes, daysLeft, full } = storage
+  const images = formatBytes(imageBytes)
+  const hasBudget = Number(imageBudgetBytes) > 0
+  const facts: [string, ReactNode][] = [
+    [text.free, full ? <Status tone="bad">{text.full}</Status> : formatBytes(freeBytes)],
+    [text.used, formatBytes(usedBytes)],
+    [text.images, hasBudget ? text.ofBudget(images, formatBytes(imageBudgetBytes)) : images],
+  ]
+  if (daysLeft !== undefined) facts.push([text.budgetLasts, text.days(count(Math.floor(daysLeft)))])
+  return <Facts title={text.disk} facts={facts} />
+}
+
+/** A row for each node that receives frames, and a column for each one that judges. */
+function JudgedBy({ nodes }: { nodes: NodeReport[] }) {
+  const text = useTexts(texts).nodes
+  const { count } = useFormats()
+  if (nodes.length === 1) return <p className="muted">{text.alone}</p>
+
+  const rows = nodes.flatMap(({ name, status }) => (status ? [{ name, by: status.judgedBy }] : []))
+  const judges = new Set(rows.flatMap(({ name, by }) => [name, ...Object.keys(by)]))
+  const share = (by: Record<string, string>, judge: string) =>
+    by[judge] ? (
+      <>
+        {count(by[judge])}{' '}
+        <span className="muted">({Math.round((100 * Number(by[judge])) / sum(by))} %)</span>
+      </>
+    ) : (
+      '–'
+    )
+  return (
+    <Card title={text.judgedBy}>
+      <p className="muted">{text.judgedByHint}</p>
+      <Table
+        label={text.judgedBy}
+        rows={rows.toSorted((a, b) => a.name.localeCompare(b.name))}
+        keyOf={({ name }) => name}
+        empty={text.states.silent}
+        columns={[
+          { title: text.receivedBy, cell: ({ name }) => <b>{name}</b> },
+          ...[...judges].sort().map((judge) => ({
+            title: text.judge(judge),
+            kind: 'number' as const,
+            cell: ({ by }: (typeof rows)[number]) => share(by, judge),
+          })),
+        ]}
+      />
+    </Card>
+  )
+}
