@@ -12449,7 +12449,6 @@ components:
           allOf:
             - $ref: '#/components/schemas/ModelRef'
           description: 'The new version. It is not active: name it in EditedRecipe.models, and in the draft.'
-          nullable: true
         crops:
           type: array
           items:
@@ -12892,7 +12891,6 @@ components:
           allOf:
             - $ref: '#/components/schemas/Judgement'
           description: What a frame would get with unlimited time. Its heatmap has the PNG.
-          nullable: true
         regions:
           type: array
           items:
@@ -12903,7 +12901,6 @@ components:
           type: string
           description: The recipe's budget.
           example: 1.5s
-          nullable: true
       required:
         - judgement
         - regions

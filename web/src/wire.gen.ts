@@ -5656,7 +5656,7 @@ export interface components {
         };
         TeachToolResponse: {
             /** @description The new version. It is not active: name it in EditedRecipe.models, and in the draft. */
-            model: components["schemas"]["ModelRef"] | null;
+            model: components["schemas"]["ModelRef"];
             /** @description One for each crop, named IMAGE/REGION, without a heatmap. */
             crops: components["schemas"]["ScreenedImage"][];
         };
@@ -5896,14 +5896,14 @@ export interface components {
         };
         TryImageResponse: {
             /** @description What a frame would get with unlimited time. Its heatmap has the PNG. */
-            judgement: components["schemas"]["Judgement"] | null;
+            judgement: components["schemas"]["Judgement"];
             /** @description The recipe's regions, for their outlines. */
             regions: components["schemas"]["Region"][];
             /**
              * @description The recipe's budget.
              * @example 1.5s
              */
-            budget: string | null;
+            budget: string;
         };
         UndoContainmentRequest: {
             /** @description Required. */

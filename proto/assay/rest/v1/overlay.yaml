@@ -412,6 +412,8 @@ operations:
 
 # In a response, a field that holds a message or a time may be null, unless it is listed here.
 neverNull:
+  TeachToolResponse: [model]
+  TryImageResponse: [judgement, budget]
   ActivateModelResponse: [activation]
   ActivateProposalResponse: [activation]
   CheckInterlockResponse: [checkedAt]

@@ -1,0 +1,166 @@
+import { useRef, useState, type DragEvent } from 'react'
+import { previewURL } from '../../../api/images.ts'
+import { useApp } from '../../../app/context.ts'
+import { formatTime } from '../../../i18n/index.ts'
+import { parseVerdict } from '../../../state/item.ts'
+import { VerdictBadge } from '../../../ui/badges.tsx'
+import { Dialog } from '../../../ui/Dialog.tsx'
+import type { Result } from '../../../wire.gen.ts'
+import { Field, Loaded } from '../../ui/layout.tsx'
+import { useResource } from '../../ui/useResource.ts'
+import { useTexts } from '../../ui/useTexts.ts'
+import type { TestImage } from './api.ts'
+import './style.css'
+import { texts } from './texts.ts'
+
+/** The frames must not move away under the pointer. Milliseconds. */
+const rarely = 3600_000
+const pageSize = '60'
+
+interface Props {
+  /** Names the file input. */
+  label: string
+  prompt: string
+  /** The product whose recorded parts are offered. */
+  recipe: string
+  /** Takes several images, of good parts. */
+  multiple?: boolean
+  onChosen(images: TestImage[]): void
+}
+
+/** Takes dropped files, chosen files, setup frames or recorded parts. */
+export function ImageChooser({ label, prompt, ...props }: Props) {
+  const text = useTexts(texts)
+  const input = useRef<HTMLInputElement>(null)
+  const [picking, setPicking] = useState(false)
+  const take = (files: FileList | null) => {
+    if (files?.length) props.onChosen([...files].map((file) => ({ file })))
+  }
+  const onDrop = (event: DragEvent) => {
+    event.preventDefault()
+    take(event.dataTransfer.files)
+  }
+  return (
+    <div className="drop-zone image-chooser" onDragOver={(e) => e.preventDefault()} onDrop={onDrop}>
+      <span className="grow">{prompt}</span>
+      <input
+        ref={input}
+        hidden
+        type="file"
+        accept="image/jpeg,image/png"
+        aria-label={label}
+        multiple={props.multiple}
+        onChange={({ target }) => {
+          take(target.files)
+          target.value = '' // so that the same file can be chosen again
+        }}
+      />
+      <div className="button-row">
+        <button type="button" className="button-secondary" onClick={() => input.current!.click()}>
+          {props.multiple ? text.chooseFiles : text.chooseFile}
+        </button>
+        <button type="button" className="button-secondary" onClick={() => setPicking(true)}>
+          {text.fromCamera}
+        </button>
+      </div>
+      {picking && <FramePicker {...props} onClose={() => setPicking(false)} />}
+    </div>
+  )
+}
+
+type Stations = { stations: { line: string; station: string; mode: string }[] }
+type Frames = { results?: Result[]; frames?: Result[] }
+
+function FramePicker(props: Omit<Props, 'label' | 'prompt'> & { onClose(): void }) {
+  const { recipe, multiple, onChosen, onClose } = props
+  const { t, language } = useApp()
+  const text = useTexts(texts)
+  const stations = useResource<Stations>('/v1/stations', rarely)
+  const urlOf = (path: string, params: object) =>
+    `${path}?${new URLSearchParams({ ...params, page_size: pageSize })}`
+  const sources = [
+    ...(stations.value?.stations ?? [])
+      .filter(({ mode }) => mode === 'STATION_MODE_SETUP')
+      .map(({ line, station }) => ({
+        title: text.setupFrames(`${line} / ${station}`),
+        url: urlOf('/v1/stations/frames', { line, station }),
+      })),
+    multiple
+      ? { title: text.passedParts, url: urlOf('/v1/results', { recipe, verdict: 'PASS' }) }
+      : { title: text.latestParts, url: urlOf('/v1/results', { recipe }) },
+  ]
+  const [url = sources[0].url, setURL] = useState<string>()
+  const frames = useResource<Frames>(stations.value || stations.error ? url : undefined, rarely)
+  const kept = (frames.value?.results ?? frames.value?.frames ?? []).filter(
+    ({ image }) => image?.state === 'IMAGE_STATE_KEPT',
+  )
+  const [chosen, setChosen] = useState<Result[]>([])
+  const isChosen = (result: Result) => chosen.some(({ id }) => id === result.id)
+  const nameOf = (result: Result) => result.frame?.serial || formatTime(result.received!, language)
+  const finish = (results: Result[]) => {
+    onChosen(results.map((result) => ({ result: result.id, name: nameOf(result) })))
+    onClose()
+  }
+  const press = (result: Result) => {
+    if (!multiple) finish([result])
+    else if (isChosen(result)) setChosen(chosen.filter(({ id }) => id !== result.id))
+    else setChosen([...chosen, result])
+  }
+  return (
+    <Dialog title={text.fromCamera} className="frame-picker" onClose={onClose}>
+      <div className="source">
+        <Field label={text.source}>
+          <select value={url} onChange={(event) => setURL(event.target.value)}>
+            {sources.map((source) => (
+              <option key={source.url} value={source.url}>
+                {source.title}
+              </option>
+            ))}
+          </select>
+        </Field>
+        <button type="button" className="button-secondary" onClick={frames.reload}>
+          {text.refresh}
+        </button>
+      </div>
+      <Loaded from={frames}>
+        {() => kept.length === 0 && <p className="muted">{text.noFrames}</p>}
+      </Loaded>
+      <div className="frames">
+        {kept.map((result) => (
+          <button
+            key={result.id}
+            type="button"
+            aria-pressed={multiple ? isChosen(result) : undefined}
+            onClick={() => press(result)}
+          >
+            <img src={previewURL(result.id, 240)} alt="" loading="lazy" />
+            <span>{nameOf(result)}</span>
+            {!result.simulated && (
+              <VerdictBadge verdict={parseVerdict(result.effective?.verdict ?? '')} />
+            )}
+          </button>
+        ))}
+      </div>
+      <div className="button-row end">
+        <button type="button" className="button-secondary" onClick={onClose}>
+          {t.cancel}
+        </button>
+        {multiple && (
+          <>
+            <button type="button" className="button-secondary" onClick={() => setChosen(kept)}>
+              {text.selectAll}
+            </button>
+            <button
+              type="button"
+              className="button-primary"
+              disabled={chosen.length === 0}
+              onClick={() => finish(chosen)}
+            >
+              {text.take(chosen.length)}
+            </button>
+          </>
+        )}
+      </div>
+    </Dialog>
+  )
+}
