@@ -28,6 +28,11 @@ type Capture struct {
 	// Order is Since of the job order that the frame's recipe was checked against, or BeforeOrders. 0: no order applies
 	// to the frame.
 	Order Instant
+
+	// These are set by Frame.SetTaken.
+	Taken     Taken   `json:",omitzero"`
+	Mode      Instant `json:",omitzero"` // Since of the last ModeChange that the node knew for the image
+	Simulated bool    `json:",omitzero"` // the sender had marked a setup frame as simulated
 }
 
 // BeforeOrders is the Capture.Order of a frame whose node knew no job order for it.

@@ -171,7 +171,7 @@ type Frame struct {
 	Capture    Capture       // set by the node that receives the frame
 	Encoder    *int64        // encoder position at capture, if the line has one
 	Budget     time.Duration // time from receipt until the verdict must be out; 0 means the recipe's
-	Simulated  bool          // from an evaluation or benchmark; recorded separately
+	Simulated  bool          // from an evaluation, a benchmark or setup mode; recorded separately
 	Image      Image
 
 	// Segments is the number of views NAME-1, NAME-2, ... that the camera cut one image into; 0: not cut. The node

@@ -2,6 +2,7 @@ package inspection
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ type Refusal string
 
 // The refusals, in the order in which they are checked.
 const (
+	RefusalSetup        Refusal = "SETUP"         // the station is in setup mode
 	RefusalNotInspected Refusal = "NOT_INSPECTED" // the part has no run at this station
 	RefusalMaster       Refusal = "MASTER"        // it is a master part, and no product
 	RefusalStopped      Refusal = "STOPPED"       // the station is stopped, or was when it inspected the part
@@ -48,6 +50,8 @@ func MayPass(latest *Part, conditions InterlockConditions) InterlockResult {
 			RefusalNotInspected,
 			"the part was not inspected at this station: inspect it, or check that the serial was read correctly",
 		)
+	case latest.Setup:
+		return refuse(RefusalSetup, SetupRefusal)
 	case latest.Master:
 		return refuse(RefusalMaster, "the part is a master for checking stations, and no product: take it off the line")
 	case latest.Stopped != "":
@@ -108,6 +112,14 @@ func MayPass(latest *Part, conditions InterlockConditions) InterlockResult {
 		)
 	}
 	return resultByVerdict(latest)
+}
+
+// RefuseUnknown is the interlock's answer where looking for the last run gave err, which wraps ErrNotFound.
+func RefuseUnknown(err error) InterlockResult {
+	if errors.Is(err, ErrSetup) {
+		return refuse(RefusalSetup, SetupRefusal)
+	}
+	return MayPass(nil, InterlockConditions{})
 }
 
 const recipeRemedy = "select the right recipe, and measure the part again"

@@ -27,13 +27,17 @@ func (o JobOrder) Contradicts(recipe string) bool {
 	return recipe != "" && o.Recipe != "" && !o.RecipeKept && recipe != o.Recipe
 }
 
+// IsEmpty reports whether the order states nothing, and so ends the job.
+func (o JobOrder) IsEmpty() bool {
+	return o.Lot == "" && o.WorkOrder == "" && o.Product == "" && o.Recipe == "" && o.Expected == 0
+}
+
 // KeepRecipe lets an order without a recipe inherit the previous order's. earlier holds the station's orders, latest
 // first. An order whose fields are all empty ends the job and inherits nothing.
 //
 // The error wraps ErrRefused if the product differs from the one that the recipe was used for.
 func (o *JobOrder) KeepRecipe(earlier []JobOrder) error {
-	empty := o.Lot == "" && o.WorkOrder == "" && o.Product == "" && o.Expected == 0
-	if o.Recipe != "" || empty || len(earlier) == 0 || earlier[0].Recipe == "" {
+	if o.Recipe != "" || o.IsEmpty() || len(earlier) == 0 || earlier[0].Recipe == "" {
 		return nil
 	}
 	for _, e := range earlier {

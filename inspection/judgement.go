@@ -112,6 +112,8 @@ const (
 	ReasonShutdown      Reason = "SHUTDOWN"        // the node stopped before the frame was judged
 	// ReasonStationStopped means that the station's check with master parts has failed or is overdue.
 	ReasonStationStopped Reason = "STATION_STOPPED"
+	// ReasonSetup means that the station was in setup mode when the image was taken or answered, or may have been.
+	ReasonSetup Reason = "SETUP"
 	// ReasonInvalid means that the frame's header is invalid. The frame is answered, but not recorded under its key.
 	ReasonInvalid  Reason = "INVALID"
 	ReasonInternal Reason = "INTERNAL" // a fault inside the node

@@ -50,8 +50,10 @@ type Part struct {
 	InDoubt string
 	// Stopped is the StopReason if a stop of the station refuses the run. It is set for the interlock only.
 	Stopped string
-	Asked   []string    // the views that the frames' recipes require
-	Views   []ViewTally // the views received, in order of arrival
+	// Setup means that the run's station is in setup mode now. It is set for the interlock only.
+	Setup bool        `json:"-"`
+	Asked []string    // the views that the frames' recipes require
+	Views []ViewTally // the views received, in order of arrival
 
 	First, Last time.Time // when the first and the last of its frames were received
 	Until       time.Time // frames without a run id join the run until this time

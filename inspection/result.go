@@ -86,6 +86,8 @@ type Drop struct {
 	Recipe    string    // of all these frames; empty where it is not known
 	Detail    string    // one sentence for a person; may be empty
 	Part      *PartSpec // of that recipe; nil where it is not known
+	// Setup is Since of the ModeChange that made the drop Simulated, or 0.
+	Setup Instant `json:",omitzero"`
 }
 
 // KeyOf returns the key of the frame with a seq in d's stream.

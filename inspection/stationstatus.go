@@ -24,6 +24,7 @@ const (
 	CauseCamera StopCause = "CAMERA" // a camera is missing, or cannot take images
 	CauseRecipe StopCause = "RECIPE" // a recipe cannot judge, or contradicts the job order
 	CauseNode   StopCause = "NODE"   // the node cannot record
+	CauseSetup  StopCause = "SETUP"  // the station is in setup mode
 )
 
 // StationStatus is a station's readiness as one node sees it. The PLC, MQTT, the page and the status API all report it.
@@ -42,6 +43,7 @@ func (s StationStatus) Ready() bool { return s.Cause == "" }
 type Station struct {
 	Line, Name string
 	Armed      bool           // a line controller announces its parts
+	Setup      bool           // it is in setup mode
 	Holder     *StationHolder // of an armed station in a cluster; else nil
 	Order      JobOrder
 	Cameras    StationCameras
@@ -52,6 +54,11 @@ type Station struct {
 // Status returns the station's readiness, with the first reason if it is not ready.
 func (s Station) Status() StationStatus {
 	status := StationStatus{Line: s.Line, Station: s.Name}
+	if s.Setup {
+		status.Cause = CauseSetup
+		status.Reason = "the station is in setup mode, and passes no part until an engineer lets it go live"
+		return status
+	}
 	status.Cause, status.Reason = s.checkCameras()
 	switch {
 	case !status.Ready():

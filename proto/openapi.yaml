@@ -2427,6 +2427,186 @@ paths:
         "507":
           $ref: '#/components/responses/DiskFull'
       summary: Remove camera
+  /v1/stations:
+    get:
+      tags:
+        - Stations
+      description: Returns the stations with mode, job order and cameras. One that is named comes with its PLC's handshake.
+      operationId: listStations
+      parameters:
+        - name: line
+          in: query
+          description: 'Empty: all.'
+          schema:
+            type: string
+        - name: station
+          in: query
+          description: 'With line: only this station, in full. NOT_FOUND if there is none.'
+          schema:
+            type: string
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListStationsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List stations
+    post:
+      tags:
+        - Stations
+      description: Adds a station in setup mode. It answers 409 if the plant knows the station.
+      operationId: createStation
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/CreateStationRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CreateStationResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Create station
+  /v1/stations/mode:
+    post:
+      tags:
+        - Stations
+      description: Switches a station. The mode applies to images that are taken after the response. The call may be repeated.
+      operationId: setStationMode
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/SetStationModeRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/SetStationModeResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Set station mode
+  /v1/stations/remove:
+    post:
+      tags:
+        - Stations
+      description: Removes a station that has no camera, no PLC and no result.
+      operationId: removeStation
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RemoveStationRequest'
+        required: true
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RemoveStationResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/DiskFull'
+      summary: Remove station
+  /v1/stations/frames:
+    get:
+      tags:
+        - Stations
+      description: Returns the last frames that a station took in setup mode. Their images are those of any result.
+      operationId: listSetupFrames
+      parameters:
+        - name: line
+          in: query
+          description: Both are required.
+          schema:
+            type: string
+        - name: station
+          in: query
+          schema:
+            type: string
+        - name: limit
+          in: query
+          description: 'How many of the newest frames: 1 to 1000; 0 means 100.'
+          schema:
+            type: integer
+            format: int32
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListSetupFramesResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List setup frames
   /v1/challenges:
     get:
       tags:
@@ -7259,7 +7439,7 @@ components:
           description: The part may pass only if this is true.
         refusal:
           type: string
-          description: 'Why not: NOT_INSPECTED, MASTER, STOPPED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty if it is allowed.'
+          description: 'Why not: SETUP, NOT_INSPECTED, MASTER, STOPPED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty if it is allowed.'
         detail:
           type: string
           description: The reason and the next step, for a person.
@@ -7891,6 +8071,26 @@ components:
         - images
         - notes
         - hiddenShare
+    CreateStationRequest:
+      type: object
+      properties:
+        line:
+          type: string
+          description: Both are required.
+        station:
+          type: string
+        by:
+          type: string
+          description: Who creates it. A credential's name replaces it.
+    CreateStationResponse:
+      type: object
+      properties:
+        station:
+          allOf:
+            - $ref: '#/components/schemas/Station'
+          nullable: true
+      required:
+        - station
     Defect:
       type: object
       properties:
@@ -8870,6 +9070,89 @@ components:
       required:
         - result
         - typical
+    Handshake:
+      type: object
+      properties:
+        holder:
+          type: string
+          description: 'In a cluster: the node that holds the station.'
+        problem:
+          type: string
+          description: Why the rest is missing, with the remedy.
+        modbus:
+          allOf:
+            - $ref: '#/components/schemas/ModbusLink'
+          description: 'Absent: no PLC has written to the station''s Modbus registers.'
+          nullable: true
+        requests:
+          type: array
+          items:
+            $ref: '#/components/schemas/HandshakeRequest'
+          description: The last eight by any interface, the latest first.
+      description: The recent exchange between an armed station and its line controller.
+      required:
+        - holder
+        - problem
+        - modbus
+        - requests
+    HandshakeRequest:
+      type: object
+      properties:
+        runId:
+          type: string
+        serial:
+          type: string
+        number:
+          type: integer
+          description: The PLC's request number. 0 for other interfaces than Modbus.
+          format: int64
+        time:
+          type: string
+          format: date-time
+          nullable: true
+        armedAfter:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: 'From the request until the station was armed. Absent: it was not.'
+          example: 1.5s
+          nullable: true
+        imageAfter:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: 'From the request until its last image. Absent: none has arrived.'
+          example: 1.5s
+          nullable: true
+        decided:
+          type: boolean
+          description: The controller has its answer. It may still change.
+        ok:
+          type: boolean
+          description: The part may pass.
+        verdict:
+          $ref: '#/components/schemas/Verdict'
+        detail:
+          type: string
+          description: Why it may not, for a person.
+        fault:
+          type: boolean
+          description: Images are missing, or may show another part.
+        setup:
+          type: boolean
+          description: It was made in setup mode, and is not recorded.
+      description: One part that a line controller has announced.
+      required:
+        - runId
+        - serial
+        - number
+        - time
+        - armedAfter
+        - imageAfter
+        - decided
+        - ok
+        - verdict
+        - detail
+        - fault
+        - setup
     Heatmap:
       type: object
       properties:
@@ -9793,6 +10076,38 @@ components:
           description: The latest first.
       required:
         - revisions
+    ListSetupFramesResponse:
+      type: object
+      properties:
+        frames:
+          type: array
+          items:
+            $ref: '#/components/schemas/Result'
+          description: The latest first. Each is a simulated result. Its first judgement is the recipe's own.
+        keptFrames:
+          type: integer
+          description: Older frames of a camera are deleted.
+          format: int32
+        keptFor:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: So are all frames after this time.
+          example: 1.5s
+          nullable: true
+      required:
+        - frames
+        - keptFrames
+        - keptFor
+    ListStationsResponse:
+      type: object
+      properties:
+        stations:
+          type: array
+          items:
+            $ref: '#/components/schemas/Station'
+          description: By line and name.
+      required:
+        - stations
     ListTestSetsResponse:
       type: object
       properties:
@@ -9921,6 +10236,47 @@ components:
         - loadAge
         - ready
         - devices
+    ModbusLink:
+      type: object
+      properties:
+        host:
+          type: string
+          description: Its IP address.
+        silentFor:
+          pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
+          type: string
+          description: Since its last write.
+          example: 1.5s
+          nullable: true
+        heartbeatStopped:
+          type: boolean
+          description: It has had a heartbeat, and that has stopped.
+        ready:
+          type: boolean
+          description: The ready register.
+      description: The PLC that writes a station's Modbus registers.
+      required:
+        - host
+        - silentFor
+        - heartbeatStopped
+        - ready
+    ModeChange:
+      type: object
+      properties:
+        time:
+          type: string
+          format: date-time
+          nullable: true
+        by:
+          type: string
+        reason:
+          type: string
+          description: Empty where the station was created.
+      description: The last switch of a station's mode.
+      required:
+        - time
+        - by
+        - reason
     Model:
       type: object
       properties:
@@ -10984,6 +11340,19 @@ components:
     RemoveModelResponse:
       type: object
       properties: {}
+    RemoveStationRequest:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        by:
+          type: string
+          description: Who removes it. A credential's name replaces it.
+    RemoveStationResponse:
+      type: object
+      properties: {}
     RemoveTestItemsRequest:
       type: object
       properties:
@@ -11996,6 +12365,30 @@ components:
           $ref: '#/components/schemas/Part'
       required:
         - part
+    SetStationModeRequest:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        mode:
+          $ref: '#/components/schemas/StationMode'
+        reason:
+          type: string
+          description: For the audit log. Required.
+        by:
+          type: string
+          description: Who decides. A credential's name replaces it.
+    SetStationModeResponse:
+      type: object
+      properties:
+        station:
+          allOf:
+            - $ref: '#/components/schemas/Station'
+          nullable: true
+      required:
+        - station
     SettingsChange:
       type: object
       properties:
@@ -12120,6 +12513,90 @@ components:
           description: By recipe name.
       required:
         - replays
+    Station:
+      type: object
+      properties:
+        line:
+          type: string
+        station:
+          type: string
+        mode:
+          $ref: '#/components/schemas/StationMode'
+        modeChange:
+          allOf:
+            - $ref: '#/components/schemas/ModeChange'
+          description: 'Absent: the station was never switched.'
+          nullable: true
+        job:
+          allOf:
+            - $ref: '#/components/schemas/JobOrder'
+          description: 'Absent: it never had one.'
+          nullable: true
+        cameras:
+          type: array
+          items:
+            $ref: '#/components/schemas/StationCamera'
+          description: Those that are connected to any node, without simulated ones.
+        cause:
+          type: string
+          description: 'What keeps good parts from passing, apart from the mode and from challenges: CAMERA, RECIPE or NODE. Empty: nothing.'
+        reason:
+          type: string
+          description: The same for a person, with the remedy.
+        armed:
+          type: boolean
+          description: A line controller announces its parts.
+        stopped:
+          type: boolean
+          description: A check with master parts has stopped it; see ChallengeService.
+        handshake:
+          allOf:
+            - $ref: '#/components/schemas/Handshake'
+          description: Only for an armed station that the request names.
+          nullable: true
+        warning:
+          type: string
+          description: 'Only for a station in setup mode that the request names: a node that has its cameras may not know the mode.'
+      description: A place of a line where parts are inspected.
+      required:
+        - line
+        - station
+        - mode
+        - modeChange
+        - job
+        - cameras
+        - cause
+        - reason
+        - armed
+        - stopped
+        - handshake
+        - warning
+    StationCamera:
+      type: object
+      properties:
+        name:
+          type: string
+        host:
+          type: string
+          description: The client's IP address. Empty for a Unix socket.
+        views:
+          type: array
+          items:
+            type: string
+          description: The views of its frames.
+        recipe:
+          type: string
+          description: 'Empty: it follows the job order.'
+        fault:
+          type: string
+          description: 'Why it cannot take images now. Empty: it can.'
+      description: A camera's connection to a node.
+      required:
+        - name
+        - host
+        - views
+        - recipe
+        - fault
     StationHolder:
       type: object
       properties:
@@ -12149,6 +12626,16 @@ components:
         - address
         - term
         - confirmed
+    StationMode:
+      description: |-
+        Whether a station's frames are those of products.
+
+        - `STATION_MODE_SETUP`: No part passes. Its frames make no parts, and enter no queue, statistics or delivery.
+      enum:
+        - STATION_MODE_UNSPECIFIED
+        - STATION_MODE_PRODUCTION
+        - STATION_MODE_SETUP
+      type: string
     StationStatus:
       type: object
       properties:
@@ -12161,7 +12648,7 @@ components:
           description: A good part that comes now can pass.
         cause:
           type: string
-          description: 'Why it is not ready: CAMERA, RECIPE or NODE. Empty while it is ready.'
+          description: 'Why it is not ready: SETUP, CAMERA, RECIPE or NODE. Empty while it is ready.'
         reason:
           type: string
           description: The same for a person, with the remedy.
@@ -13172,6 +13659,8 @@ tags:
     name: Containments
   - description: The cameras that agents run. A change is written to the agent's cameras.yaml. Outside setup mode, each call that changes something needs `inProduction` and a reason.
     name: Cameras
+  - description: The plant's stations, and their setup mode.
+    name: Stations
   - description: The stations' checks with master parts.
     name: Challenges
   - description: Statistics and downloads.

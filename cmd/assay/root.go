@@ -23,6 +23,7 @@ import (
 	"github.com/assay-vision/assay/internal/cli/replays"
 	"github.com/assay-vision/assay/internal/cli/results"
 	"github.com/assay-vision/assay/internal/cli/settingscmd"
+	"github.com/assay-vision/assay/internal/cli/stations"
 	"github.com/assay-vision/assay/internal/cli/status"
 	"github.com/assay-vision/assay/internal/cli/stream"
 	"github.com/assay-vision/assay/internal/cli/usage"
@@ -88,6 +89,7 @@ func addCommands(a *cli.App, root *cobra.Command) {
 		settingscmd.Command(a),
 		stream.Command(a),
 		parts.JobCommand(a),
+		stations.Command(a),
 		challenges.Command(a),
 		containments.Command(a),
 		parts.ReleaseCommand(a),

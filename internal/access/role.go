@@ -44,7 +44,8 @@ const (
 	Read                       // results, images, recipes, models
 	Decide                     // record dispositions
 	Repair                     // record repairs
-	Assign                     // set job orders and serials, resend parts to consumers
+	Assign                     // arm stations, set serials, resend parts to consumers
+	Dispatch                   // set job orders
 	Manage                     // upload, activate, measure and remove models
 	Audit                      // read the audit log
 	RunModels                  // the Open Inference Protocol
@@ -59,12 +60,12 @@ var rights = map[Role][]Right{
 	Camera:   {Inspect},
 	Monitor:  {Observe},
 	Viewer:   {Observe, Read},
-	MES:      {Observe, Read, Repair, Assign},
+	MES:      {Observe, Read, Repair, Assign, Dispatch},
 	Reviewer: {Observe, Read, Decide, Repair},
-	Engineer: {Observe, Read, Decide, Repair, Manage, Audit},
+	Engineer: {Observe, Read, Decide, Repair, Dispatch, Manage, Audit},
 	Infer:    {RunModels},
 	Invited:  {Join},
-	Local:    {Maintain, Inspect, Observe, Read, Decide, Repair, Assign, Manage, Audit, RunModels},
+	Local:    {Maintain, Inspect, Observe, Read, Decide, Repair, Assign, Dispatch, Manage, Audit, RunModels},
 	Node:     {Observe, Read, Peer},
 }
 

@@ -103,7 +103,7 @@ func (s *cfxSink) sendRun(ctx context.Context, p inspection.Part) error {
 	refusal := inspection.MayPass(&p, inspection.InterlockConditions{}).Refusal
 	if p.Verdict == inspection.Pass && !p.Replaced &&
 		(refusal == inspection.RefusalRestored || refusal == inspection.RefusalInDoubt ||
-			refusal == inspection.RefusalStopped) {
+			refusal == inspection.RefusalStopped || refusal == inspection.RefusalSetup) {
 		return refusalError{
 			fmt.Errorf(
 				"the node withholds Passed while the interlock says %s: 'assay interlock' gives the remedy",

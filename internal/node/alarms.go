@@ -26,7 +26,7 @@ func (n *Node) openAlarms(ctx context.Context) error {
 		ClearAfter: c.ClearAfter,
 	}
 	n.alarms, err = alarm.New(ctx, cfg, n.store, alarm.Sources{
-		Orders:  n.jobs.current,
+		Orders:  n.productionOrders,
 		Failing: n.failingConsumers,
 		Disk:    n.diskForecaster(),
 		Cameras: n.liveCameras,

@@ -47,6 +47,9 @@ func (n *Node) stationRouter() control.Router {
 	return control.Router{
 		Stations: n.stations,
 		Runs:     n.parts(),
+		Modbus: func(station *arming.Station) *assayv1.ModbusLink {
+			return n.plc.ModbusLink(station)
+		},
 		Connect: func(node string) (grpc.ClientConnInterface, error) {
 			if n.peers == nil {
 				return nil, errors.New("this node has no listen.cluster")

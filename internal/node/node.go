@@ -228,6 +228,7 @@ func (n *Node) openPipeline(context.Context) error {
 	cfg.Now = n.store.WallClock
 	cfg.Recorded = n.liveFrames.Recorded
 	cfg.Challenges = n.store
+	cfg.InSetup = n.store.InSetup
 	coordinator, err := pipeline.New(
 		cfg,
 		n.catalog.WaitForModel(n.inspector()),
@@ -320,6 +321,8 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Containments = n.containments
 	deps.Challenges = n.store
 	deps.Alarms = alarmView{n}
+	deps.Modes = n.store
+	deps.Directory = newStationDirectory(n)
 	deps.Statistics = n.store
 	deps.Calendar = n.calendar
 	deps.Settings = plantSettings{n.settings, n}
@@ -403,6 +406,7 @@ func (n *Node) Run(ctx context.Context) error {
 	work.Go(func() { n.stations.Run(ctx) })
 	work.Go(func() { n.alarms.Run(ctx) })
 	work.Go(func() { n.followChallenges(ctx) })
+	n.startSetupTasks(ctx, &work)
 	n.startAuditTasks(ctx, &work)
 	n.startSettingsTasks(ctx, &work)
 	n.startStatsFlush(ctx, &work)

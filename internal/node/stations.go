@@ -8,7 +8,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// knownStations returns the stations that are armed, or have a job order or a camera, by line and name.
+// knownStations returns the stations that are armed, or have a mode, a job order or a camera, by line and name.
 func (n *Node) knownStations() (all []station) {
 	for _, name := range n.armingConfig(n.settings.Current()).Stations {
 		all = append(all, station{name.Line, name.Station})
@@ -19,6 +19,21 @@ func (n *Node) knownStations() (all []station) {
 	for _, camera := range n.cameras.ListNames() {
 		all = append(all, station{camera.Line, camera.Station})
 	}
+	for _, mode := range n.store.Modes() {
+		all = append(all, station{mode.Line, mode.Station})
+	}
+	return slices.DeleteFunc(sortStations(all), n.isRemoved)
+}
+
+// isRemoved reports whether a station was removed, and has got no camera, PLC or job order since.
+func (n *Node) isRemoved(at station) bool {
+	return n.store.Mode(at.line, at.name).Mode == inspection.ModeRemoved &&
+		n.jobs.Order(at.line, at.name).IsEmpty() && n.stations.Station(at.line, at.name) == nil &&
+		len(n.cameras.ListByStation(at.line, at.name).All()) == 0
+}
+
+// sortStations sorts by line and name, and removes duplicates.
+func sortStations(all []station) []station {
 	slices.SortFunc(all, func(a, b station) int {
 		return cmp.Or(cmp.Compare(a.line, b.line), cmp.Compare(a.name, b.name))
 	})
@@ -27,6 +42,10 @@ func (n *Node) knownStations() (all []station) {
 
 // stationStatus returns a station's ready flag. It reads only memory.
 func (n *Node) stationStatus(at station, cameras inspection.StationCameras) inspection.StationStatus {
+	return n.stationInputs(at, cameras).Status()
+}
+
+func (n *Node) stationInputs(at station, cameras inspection.StationCameras) inspection.Station {
 	var holder *inspection.StationHolder
 	if h, shared := n.stations.Holder(at.line, at.name); shared {
 		holder = &h
@@ -36,11 +55,12 @@ func (n *Node) stationStatus(at station, cameras inspection.StationCameras) insp
 		Line:      at.line,
 		Name:      at.name,
 		Armed:     n.stations.Station(at.line, at.name) != nil,
+		Setup:     n.store.InSetup(at.line, at.name),
 		Order:     n.jobs.Order(at.line, at.name),
 		Cameras:   cameras,
 		Recipes:   n.catalog.Recipes(),
 		Recording: n.recordingStatus(),
-	}.Status()
+	}
 }
 
 // readyForPart reports whether a good part that is requested now can pass.

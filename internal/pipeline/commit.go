@@ -22,12 +22,16 @@ func (c *Coordinator) commit(
 	c.pending.removeUnidentified(f)
 	announced := c.announced.take(frame.Key)
 	master, stopped := c.challengeOf(frame)
-	j.SpotCheck = j.Verdict == inspection.Pass && !frame.Simulated && !master && stopped == "" &&
+	setup := c.touchesSetup(frame)
+	j.SpotCheck = j.Verdict == inspection.Pass && !frame.Simulated && !master && stopped == "" && !setup &&
 		f.job.Recipe.SpotChecks(frame.Key)
 	primary := len(rec.Judgements)
 	rec.Judgements = append(slices.Clone(rec.Judgements), j)
 	if stopped != "" {
 		rec.Judgements = append(rec.Judgements, inspection.StoppedJudgement(j, stopped))
+	}
+	if setup {
+		rec.Judgements = append(rec.Judgements, inspection.SetupJudgement(j, frame.Capture.Taken))
 	}
 	rec.Announced = append(slices.Clone(rec.Announced), announced...)
 	effect := effectForLine(rec)
@@ -44,8 +48,9 @@ func (c *Coordinator) commit(
 		Part:       f.job.Recipe.PartSpec(),
 		SerialRead: serialRead,
 	}}
-	if stopped != "" {
-		entries = append(entries, inspection.Entry{Key: frame.Key, Judgement: new(rec.Judgements[primary+1])})
+	for i := primary + 1; i < len(rec.Judgements); i++ {
+		rule := new(rec.Judgements[i])
+		entries = append(entries, inspection.Entry{Key: frame.Key, Judgement: rule, Simulated: frame.Simulated})
 	}
 	entries = append(entries, announcementEntries(frame.Key, announced, frame.Simulated)...)
 	took, err := c.committer.commit(entries, c.commitBy(f.job))
@@ -85,12 +90,27 @@ func (c *Coordinator) challengeOf(frame *inspection.Frame) (master bool, stopped
 	return c.cfg.Challenges.IsMaster(frame.Serial), c.cfg.Challenges.Stopped(frame)
 }
 
+// touchesSetup reports whether a frame's station is in setup mode, or may have been when the image was taken.
+func (c *Coordinator) touchesSetup(frame *inspection.Frame) bool {
+	return frame.Capture.Taken != inspection.TakenInProduction ||
+		c.cfg.InSetup != nil && c.cfg.InSetup(frame.Key.Line, frame.Key.Station)
+}
+
 // complete finishes a recorded frame. It commits pending announcements first, because recorded=true covers every
 // verdict that was sent to the line.
 func (c *Coordinator) complete(f *inFlightFrame, rec inspection.Result, repeated bool) {
 	key := f.job.Frame.Key
 	recorded := true
 	announced := c.announced.take(key)
+	// The PASS is that of an earlier delivery, or the station was switched during the commit.
+	if c.touchesSetup(&f.job.Frame) && effectForLine(rec).Verdict == inspection.Pass {
+		refusal := inspection.Announcement{
+			Source: inspection.SourceRule,
+			Reason: inspection.ReasonSetup,
+			At:     time.Now(),
+		}
+		announced = append(announced, refusal)
+	}
 	ended := false
 	for !ended {
 		if announced = notYetRecorded(announced, rec.Announced); len(announced) > 0 {

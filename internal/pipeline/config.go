@@ -17,6 +17,8 @@ type Config struct {
 	Recorded func(job *inspection.Job, r inspection.Result, image *inspection.Buffer)
 	// Challenges knows master parts and stopped stations. nil: there are none.
 	Challenges Challenges
+	// InSetup reports whether a station is in setup mode now. Every frame asks it, so it must not wait. nil: none is.
+	InSetup func(line, station string) bool
 	// Node is the name written into judgements that the coordinator itself makes.
 	Node string
 	// InFlight is how many frames may be judged at the same time, late ones included: each holds its image bytes.

@@ -14,12 +14,12 @@ const maxCameras = 4096
 const rateWindow = time.Minute
 
 // imageRetention decides which images are kept: every one that goes to review, and other PASS images as the recipe
-// says, counted per camera.
+// says, counted per camera. Of setup frames it keeps one for each inspection.SetupImageEvery.
 type imageRetention struct {
 	simulated bool
 
-	mu   sync.Mutex
-	pass map[inspection.CameraName]passCounter
+	mu          sync.Mutex
+	pass, setup map[inspection.CameraName]passCounter
 }
 
 // passCounter selects the PASS images of one camera.
@@ -44,7 +44,11 @@ func (c *passCounter) admit(policy inspection.KeepPolicy, size int, now time.Tim
 }
 
 func newImageRetention(simulated bool) *imageRetention {
-	return &imageRetention{simulated: simulated, pass: map[inspection.CameraName]passCounter{}}
+	return &imageRetention{
+		simulated: simulated,
+		pass:      map[inspection.CameraName]passCounter{},
+		setup:     map[inspection.CameraName]passCounter{},
+	}
 }
 
 // imageInfo describes a frame's image as it is recorded, with the decision in its state: pending or shed. The
@@ -75,6 +79,9 @@ func (k *imageRetention) imageInfo(
 func (k *imageRetention) shouldKeep(f *inFlightFrame, v inspection.Verdict, reason inspection.Reason) bool {
 	job := &f.job
 	switch {
+	case job.Frame.IsSetup():
+		oneEach := inspection.KeepPolicy{PassEvery: 1, PassBytesPerSecond: 1 / inspection.SetupImageEvery.Seconds()}
+		return k.admit(k.setup, job.Frame.Key.CameraName(), oneEach, 1)
 	case reason == inspection.ReasonPoison:
 		return true // an image that may have crashed a node is needed for diagnosis
 	case job.Frame.Simulated && !k.simulated:
@@ -86,14 +93,22 @@ func (k *imageRetention) shouldKeep(f *inFlightFrame, v inspection.Verdict, reas
 	if policy.PassEvery <= 0 {
 		return false
 	}
-	key := job.Frame.Key.CameraName()
+	return k.admit(k.pass, job.Frame.Key.CameraName(), policy, f.image.Len())
+}
+
+func (k *imageRetention) admit(
+	counters map[inspection.CameraName]passCounter,
+	camera inspection.CameraName,
+	policy inspection.KeepPolicy,
+	size int,
+) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if _, known := k.pass[key]; !known && len(k.pass) >= maxCameras {
-		clear(k.pass)
+	if _, known := counters[camera]; !known && len(counters) >= maxCameras {
+		clear(counters)
 	}
-	counter := k.pass[key]
-	keep := counter.admit(policy, f.image.Len(), time.Now())
-	k.pass[key] = counter
+	counter := counters[camera]
+	keep := counter.admit(policy, size, time.Now())
+	counters[camera] = counter
 	return keep
 }

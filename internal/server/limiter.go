@@ -17,7 +17,7 @@ import (
 	"github.com/assay-vision/assay/internal/server/transport"
 )
 
-// lineCriticalCalls are the calls that a line waits for, beside those with the right Inspect or Assign.
+// lineCriticalCalls are the calls that a line waits for, beside those with the right Inspect, Assign or Dispatch.
 var lineCriticalCalls = map[string]bool{
 	"/assay.v1.PartService/CheckInterlock": true,
 	"GET /v1/interlock":                    true,
@@ -56,10 +56,11 @@ func (l *limiter) beginCall(ctx context.Context, call string) (_ context.Context
 		return ctx, func() {}, nil
 	}
 	return l.quotas.BeginCall(ctx, quota.Key{
-		Role:         who.Role,
-		Name:         who.Name,
-		Lines:        strings.Join(who.Lines, "\n"),
-		LineCritical: right == access.Inspect || right == access.Assign || lineCriticalCalls[call],
+		Role:  who.Role,
+		Name:  who.Name,
+		Lines: strings.Join(who.Lines, "\n"),
+		LineCritical: right == access.Inspect || right == access.Assign || right == access.Dispatch ||
+			lineCriticalCalls[call],
 	})
 }
 

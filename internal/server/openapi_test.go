@@ -56,6 +56,7 @@ func startDescribedServer(t *testing.T) (*testServer, map[string]describedOperat
 		deps.Queue = struct{ api.Queue }{}
 		deps.Containments = lineContainments{}
 		deps.Challenges = lineChallenges{}
+		deps.Directory = lineStations{}
 		deps.Exporter = struct{ api.Exporter }{}
 		deps.Statistics = clockOnly{}
 	})

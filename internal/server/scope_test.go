@@ -20,7 +20,7 @@ func TestLineCredentialsAreRefusedNodeWideCalls(t *testing.T) {
 			if !role.Grants(right) || right == access.Audit || about("replay") || // a report covers all lines
 				about("checkdraft") || about("drafts/{id}/check") ||
 				right == access.Manage && !about("agents") && !about("containment") && !about("challenge") &&
-					!about("forget") ||
+					!about("forget") && !about("station") ||
 				about("deliver") ||
 				call == "GET /metrics" {
 				want = codes.PermissionDenied

@@ -79,6 +79,14 @@ func (w *wiring) services() []service {
 		},
 		&api.ConveyorService{Waiting: w.waiting, Errors: w.errs},
 	}
+	if w.deps.Directory != nil {
+		all = append(all, &api.SetupService{
+			Stations:  w.deps.Directory,
+			JobOrders: w.deps.JobOrders,
+			Router:    new(w.deps.Stations),
+			Errors:    w.errs,
+		})
+	}
 	if w.deps.PeerEngine != nil {
 		deps := ingest.PeerDeps{
 			Writer: w.deps.PeerWriter,
@@ -106,6 +114,7 @@ func (w *wiring) inspectionService(budget *ingest.Budget) *ingest.InspectionServ
 		Catalog:      w.deps.Catalog,
 		JobOrders:    w.deps.JobOrders,
 		Cluster:      w.deps.Cluster,
+		Modes:        w.deps.Modes,
 		Statistics:   w.deps.Statistics,
 		Recording:    w.deps.Recording,
 		Cameras:      w.deps.Cameras,

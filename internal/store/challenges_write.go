@@ -264,6 +264,10 @@ func (t *tx) noteChangeover(o, previous inspection.JobOrder) error {
 	if job(o) == job(previous) || job(o) == [4]string{} {
 		return nil
 	}
+	return t.recordChangeover(o)
+}
+
+func (t *tx) recordChangeover(o inspection.JobOrder) error {
 	set, err := t.loadChecks(challengeStation{o.Line, o.Station})
 	if err != nil {
 		return err

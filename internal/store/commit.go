@@ -37,12 +37,7 @@ func (s *Store) Commit(ctx context.Context, entries []inspection.Entry) error {
 			if err := t.readGaps(items); err != nil {
 				return err
 			}
-			for i := range items {
-				if err := t.apply(&items[i], now); err != nil {
-					return fmt.Errorf("%w (frame %s)", err, items[i].Key)
-				}
-			}
-			return nil
+			return t.applyAll(items, now)
 		})
 	}
 	if s.m.observeCommit(len(entries), began, err); err != nil {

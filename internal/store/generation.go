@@ -19,7 +19,8 @@ type serverRow struct {
 	since      inspection.Instant
 	dataLoss   inspection.Instant // when a node last found that commits were lost
 	clock      time.Time
-	offset     int64 // of the timeline from clock, in microseconds
+	offset     int64  // of the timeline from clock, in microseconds
+	modes      string // changes with station_modes, so that a commit needs no read of them
 }
 
 func (r serverRow) now() inspection.Instant {
@@ -38,6 +39,7 @@ func (r *serverRow) columns() []column {
 		{"data_loss", &r.dataLoss},
 		{serverMicros, timeColumn{&r.clock}},
 		{"clock_offset", &r.offset},
+		{"modes", &r.modes},
 	}
 }
 

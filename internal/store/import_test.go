@@ -94,6 +94,8 @@ func fillEveryTable(t *testing.T) string {
 	noError(t, s.FlushAnswerTimes(ctx))
 	noError(t, s.ExecForTest(ctx,
 		"INSERT INTO challenge_states VALUES ('L9', 'S1', 'board', '{}')",
+		"INSERT INTO station_modes VALUES ('L9', 'S1', 1, 'setup', 1, 2, 'Li', '')",
+		"INSERT INTO setup_frames VALUES (1000000, 'L9', 'S1', 'top', 2, 0)",
 		"INSERT INTO station_stops VALUES (1, 'L9', 'S1', 'board', 1, 2, 3)",
 		"INSERT INTO challenge_events VALUES (1, 'L9', 'S1', 'board', 'good', '', '', 'detail', 2, NULL, NULL)",
 		"INSERT INTO clock_steps VALUES (1, 2)",

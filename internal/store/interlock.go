@@ -123,17 +123,23 @@ func (s *Store) readRun(
 	var p *partRow
 	var nodes clusterState
 	var held hold
+	setup := s.InSetup(of.line, of.station)
 	reads := readBatch{run.firstInto(&p)}
 	if s.cfg.shared() {
+		reads = append(reads, s.readSetup(of.line, of.station, &setup))
 		reads = append(reads, lastHoldQuery(of.serial).firstInto(&held))
 		reads = append(reads, nodes.reads(s.w.timeline, "WHERE line = $1 AND station = $2", of.line, of.station)...)
 	}
 	if err := reads.run(ctx, q); err != nil {
 		return nil, err
 	}
-	if p == nil {
+	switch {
+	case p == nil && setup:
+		return nil, inspection.ErrSetup
+	case p == nil:
 		return nil, inspection.ErrNotFound
 	}
+	p.Setup = setup
 
 	began, _ := p.Order.StartTimes()
 	// What was lost may be a finding, if the serial had a run here before.

@@ -93,6 +93,7 @@ type journalRecord struct {
 	Entries []inspection.Entry       `json:"entries,omitempty"`
 	Marks   []journalImageState      `json:"marks,omitempty"`
 	Orders  []inspection.JobOrder    `json:"orders,omitempty"`
+	Modes   []inspection.ModeChange  `json:"modes,omitempty"`
 	Terms   []inspection.StationTerm `json:"terms,omitempty"`
 	Receipt *receipt                 `json:"receipt,omitempty"`
 }
@@ -133,6 +134,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 	j.writer.timeline = s.w.timeline
 	j.writer.deadlines = s.w.deadlines
 	j.writer.challenges = s.w.challenges
+	j.writer.modes = s.w.modes
 	j.writer.metrics = s.w.metrics
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	j.stop = stop
@@ -241,7 +243,9 @@ func (j *Journal) checkRegistered(entries []inspection.Entry) error {
 		return false
 	}
 	for _, e := range entries {
-		if e.Key.Seq = 0; !covered(e.Key) && !e.Simulated && !omitted("registration") {
+		// A setup frame may turn out to be a product's: this node cannot know whether its station has gone live.
+		simulated := e.Simulated && (e.Frame == nil || !e.Frame.IsSetup())
+		if e.Key.Seq = 0; !covered(e.Key) && !simulated && !omitted("registration") {
 			return fmt.Errorf(
 				"%w: the shared database is unreachable, and camera %s connected after this node last reached it: "+
 					"its frames are recorded when the database is back",
@@ -282,7 +286,7 @@ func (j *Journal) append(ctx context.Context, r journalRecord) (position int64, 
 		j.caughtUp = time.Now()
 	}
 	j.stations.add(position, r, time.Now())
-	if j.last = position; r.Receipt != nil || r.Orders != nil { // the database has these already
+	if j.last = position; r.Receipt != nil || r.Orders != nil || r.Modes != nil { // the database has these already
 		j.confirmed = position
 	}
 	signal(j.ship)

@@ -359,10 +359,8 @@ func (t *tx) applyShipment(b shipment, items []preparedEntry) error {
 	if err := t.prefetchKnownSerials(items); err != nil {
 		return err
 	}
-	for i := range items {
-		if err := t.apply(&items[i], now); err != nil {
-			return fmt.Errorf("%w (frame %s)", err, items[i].Key)
-		}
+	if err := t.applyAll(items, now); err != nil {
+		return err
 	}
 	errs := []error{t.checkOrders(items), t.insertHolds(b.refused...)}
 	for _, r := range b.records {
@@ -381,7 +379,7 @@ func (t *tx) applyShipment(b shipment, items []preparedEntry) error {
 				XXH128: m.XXH128,
 			}))
 		}
-		errs = append(errs, t.insertJobOrders(r.Orders...), t.checkReceipt(r.Receipt))
+		errs = append(errs, t.insertJobOrders(r.Orders...), t.insertModes(r.Modes...), t.checkReceipt(r.Receipt))
 	}
 	return cmp.Or(errs...)
 }

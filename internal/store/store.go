@@ -107,6 +107,9 @@ func Open(ctx context.Context, cfg Config, log *slog.Logger, reg prometheus.Regi
 	if err := s.RefreshChallenges(ctx); err != nil {
 		return nil, err
 	}
+	if err := s.refreshModes(ctx, staleStamp); err != nil {
+		return nil, err
+	}
 	s.m = newMetrics(reg)
 	s.w.metrics = newLineMetrics(reg)
 	return s, nil

@@ -21,8 +21,9 @@ type tx struct {
 	rules        *PartRules
 	challenges   *challengeRules // as this node knows them; see loadChecks
 	checks       checkTracker
-	bounds       bounds     // only with a shared database
-	group        groupReads // only with a shared database
+	modes        []inspection.ModeChange // that a command has written
+	bounds       bounds                  // only with a shared database
+	group        groupReads              // only with a shared database
 
 	statements   int                 // executed so far
 	gaps         []*inspection.Entry // see readGaps

@@ -26,6 +26,7 @@ type writer struct {
 	ownTestSet  TestSetLimit
 	rules       latestRules
 	challenges  *challengeCache
+	modes       *modeCache
 	wall        func() time.Time
 	timeline    *timeline
 	deadlines   *deadlineFloor
@@ -57,6 +58,7 @@ func newWriter(db *sql.DB, cfg Config) *writer {
 		wall:       cfg.Now,
 		timeline:   &timeline{},
 		challenges: newChallengeCache(),
+		modes:      newModeCache(),
 		deadlines:  &deadlineFloor{},
 		stmts:      map[string]*sql.Stmt{},
 		execs:      map[string]driver.Stmt{},
@@ -183,6 +185,9 @@ func (w *writer) transactFirst(ctx context.Context, prefetch func(t *tx), fn fun
 	committed = true
 	if challenges != nil {
 		w.challenges.adopt(challenges)
+	}
+	if len(t.modes) > 0 { // before the next frame is recorded
+		w.modes.add("", t.modes...)
 	}
 	w.newEpoch = w.newEpoch && !t.hasChanges
 	w.metrics.observeCommit(&t.stats)

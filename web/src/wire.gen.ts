@@ -764,6 +764,90 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/stations": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List stations
+         * @description Returns the stations with mode, job order and cameras. One that is named comes with its PLC's handshake.
+         */
+        get: operations["listStations"];
+        put?: never;
+        /**
+         * Create station
+         * @description Adds a station in setup mode. It answers 409 if the plant knows the station.
+         */
+        post: operations["createStation"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/stations/mode": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Set station mode
+         * @description Switches a station. The mode applies to images that are taken after the response. The call may be repeated.
+         */
+        post: operations["setStationMode"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/stations/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Remove station
+         * @description Removes a station that has no camera, no PLC and no result.
+         */
+        post: operations["removeStation"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/stations/frames": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List setup frames
+         * @description Returns the last frames that a station took in setup mode. Their images are those of any result.
+         */
+        get: operations["listSetupFrames"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/challenges": {
         parameters: {
             query?: never;
@@ -2907,7 +2991,7 @@ export interface components {
         CheckInterlockResponse: {
             /** @description The part may pass only if this is true. */
             allowed: boolean;
-            /** @description Why not: NOT_INSPECTED, MASTER, STOPPED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty if it is allowed. */
+            /** @description Why not: SETUP, NOT_INSPECTED, MASTER, STOPPED, RESTORED, SERIAL, OLD, RECIPE, VERDICT, INCOMPLETE or IN_DOUBT; empty if it is allowed. */
             refusal: string;
             /** @description The reason and the next step, for a person. */
             detail: string;
@@ -3228,6 +3312,16 @@ export interface components {
              * @description The share, 0..1, of the images that the regions to ignore hide, if that needs the field accept_hidden; else 0.
              */
             hiddenShare: number;
+        };
+        CreateStationRequest: {
+            /** @description Both are required. */
+            line?: string;
+            station?: string;
+            /** @description Who creates it. A credential's name replaces it. */
+            by?: string;
+        };
+        CreateStationResponse: {
+            station: components["schemas"]["Station"] | null;
         };
         /** @description A model's candidate after the recipe was applied. */
         Defect: {
@@ -3723,6 +3817,50 @@ export interface components {
             /** @description Otherwise: the model's most typical training image is at /v1/results/{id}/typical/view. */
             typical: boolean;
         };
+        /** @description The recent exchange between an armed station and its line controller. */
+        Handshake: {
+            /** @description In a cluster: the node that holds the station. */
+            holder: string;
+            /** @description Why the rest is missing, with the remedy. */
+            problem: string;
+            /** @description Absent: no PLC has written to the station's Modbus registers. */
+            modbus: components["schemas"]["ModbusLink"] | null;
+            /** @description The last eight by any interface, the latest first. */
+            requests: components["schemas"]["HandshakeRequest"][];
+        };
+        /** @description One part that a line controller has announced. */
+        HandshakeRequest: {
+            runId: string;
+            serial: string;
+            /**
+             * Format: int64
+             * @description The PLC's request number. 0 for other interfaces than Modbus.
+             */
+            number: number;
+            /** Format: date-time */
+            time: string | null;
+            /**
+             * @description From the request until the station was armed. Absent: it was not.
+             * @example 1.5s
+             */
+            armedAfter: string | null;
+            /**
+             * @description From the request until its last image. Absent: none has arrived.
+             * @example 1.5s
+             */
+            imageAfter: string | null;
+            /** @description The controller has its answer. It may still change. */
+            decided: boolean;
+            /** @description The part may pass. */
+            ok: boolean;
+            verdict: components["schemas"]["Verdict"];
+            /** @description Why it may not, for a person. */
+            detail: string;
+            /** @description Images are missing, or may show another part. */
+            fault: boolean;
+            /** @description It was made in setup mode, and is not recorded. */
+            setup: boolean;
+        };
         /** @description Anomaly scores for an area of the frame. Grey value g, 0 to 255, stands for the raw score low + g / 255 * (high - low). */
         Heatmap: {
             /**
@@ -4162,6 +4300,24 @@ export interface components {
             /** @description The latest first. */
             revisions: components["schemas"]["Revision"][];
         };
+        ListSetupFramesResponse: {
+            /** @description The latest first. Each is a simulated result. Its first judgement is the recipe's own. */
+            frames: components["schemas"]["Result"][];
+            /**
+             * Format: int32
+             * @description Older frames of a camera are deleted.
+             */
+            keptFrames: number;
+            /**
+             * @description So are all frames after this time.
+             * @example 1.5s
+             */
+            keptFor: string | null;
+        };
+        ListStationsResponse: {
+            /** @description By line and name. */
+            stations: components["schemas"]["Station"][];
+        };
         ListTestSetsResponse: {
             sets: components["schemas"]["TestSet"][];
         };
@@ -4237,6 +4393,28 @@ export interface components {
             ready: string[];
             /** @description Its devices. Gossip carries only id and state, so the other fields are set only for the node that answers. */
             devices: components["schemas"]["Device"][];
+        };
+        /** @description The PLC that writes a station's Modbus registers. */
+        ModbusLink: {
+            /** @description Its IP address. */
+            host: string;
+            /**
+             * @description Since its last write.
+             * @example 1.5s
+             */
+            silentFor: string | null;
+            /** @description It has had a heartbeat, and that has stopped. */
+            heartbeatStopped: boolean;
+            /** @description The ready register. */
+            ready: boolean;
+        };
+        /** @description The last switch of a station's mode. */
+        ModeChange: {
+            /** Format: date-time */
+            time: string | null;
+            by: string;
+            /** @description Empty where the station was created. */
+            reason: string;
         };
         /** @description One version of a model. */
         Model: {
@@ -4827,6 +5005,13 @@ export interface components {
         };
         RemoveAccountResponse: Record<string, never>;
         RemoveModelResponse: Record<string, never>;
+        RemoveStationRequest: {
+            line?: string;
+            station?: string;
+            /** @description Who removes it. A credential's name replaces it. */
+            by?: string;
+        };
+        RemoveStationResponse: Record<string, never>;
         RemoveTestItemsRequest: {
             /** @description The ids of the items. */
             items: string[];
@@ -5395,6 +5580,18 @@ export interface components {
         SetSerialResponse: {
             part: components["schemas"]["Part"];
         };
+        SetStationModeRequest: {
+            line?: string;
+            station?: string;
+            mode?: components["schemas"]["StationMode"];
+            /** @description For the audit log. Required. */
+            reason?: string;
+            /** @description Who decides. A credential's name replaces it. */
+            by?: string;
+        };
+        SetStationModeResponse: {
+            station: components["schemas"]["Station"] | null;
+        };
         /** @description New values for one section. */
         SettingsChange: {
             /** @description The section under its name, as in a node's file; at most 256 KiB. Keys that are left out get their defaults. */
@@ -5465,6 +5662,42 @@ export interface components {
             /** @description By recipe name. */
             replays: components["schemas"]["Replay"][];
         };
+        /** @description A place of a line where parts are inspected. */
+        Station: {
+            line: string;
+            station: string;
+            mode: components["schemas"]["StationMode"];
+            /** @description Absent: the station was never switched. */
+            modeChange: components["schemas"]["ModeChange"] | null;
+            /** @description Absent: it never had one. */
+            job: components["schemas"]["JobOrder"] | null;
+            /** @description Those that are connected to any node, without simulated ones. */
+            cameras: components["schemas"]["StationCamera"][];
+            /** @description What keeps good parts from passing, apart from the mode and from challenges: CAMERA, RECIPE or NODE. Empty: nothing. */
+            cause: string;
+            /** @description The same for a person, with the remedy. */
+            reason: string;
+            /** @description A line controller announces its parts. */
+            armed: boolean;
+            /** @description A check with master parts has stopped it; see ChallengeService. */
+            stopped: boolean;
+            /** @description Only for an armed station that the request names. */
+            handshake: components["schemas"]["Handshake"] | null;
+            /** @description Only for a station in setup mode that the request names: a node that has its cameras may not know the mode. */
+            warning: string;
+        };
+        /** @description A camera's connection to a node. */
+        StationCamera: {
+            name: string;
+            /** @description The client's IP address. Empty for a Unix socket. */
+            host: string;
+            /** @description The views of its frames. */
+            views: string[];
+            /** @description Empty: it follows the job order. */
+            recipe: string;
+            /** @description Why it cannot take images now. Empty: it can. */
+            fault: string;
+        };
         /** @description The node that matches images to the requests of an armed station, as the answering node knows it. */
         StationHolder: {
             line: string;
@@ -5481,13 +5714,20 @@ export interface components {
             /** @description The answering node is the holder, and its lease proves that no other has taken over. */
             confirmed: boolean;
         };
+        /**
+         * @description Whether a station's frames are those of products.
+         *
+         *     - `STATION_MODE_SETUP`: No part passes. Its frames make no parts, and enter no queue, statistics or delivery.
+         * @enum {string}
+         */
+        StationMode: "STATION_MODE_UNSPECIFIED" | "STATION_MODE_PRODUCTION" | "STATION_MODE_SETUP";
         /** @description A station's ready flag, as the PLC and MQTT get it from this node. */
         StationStatus: {
             line: string;
             station: string;
             /** @description A good part that comes now can pass. */
             ready: boolean;
-            /** @description Why it is not ready: CAMERA, RECIPE or NODE. Empty while it is ready. */
+            /** @description Why it is not ready: SETUP, CAMERA, RECIPE or NODE. Empty while it is ready. */
             cause: string;
             /** @description The same for a person, with the remedy. */
             reason: string;
@@ -6163,6 +6403,8 @@ export type CreateKeyRequest = components['schemas']['CreateKeyRequest'];
 export type CreateKeyResponse = components['schemas']['CreateKeyResponse'];
 export type CreateProductForm = components['schemas']['CreateProductForm'];
 export type CreateProductResponse = components['schemas']['CreateProductResponse'];
+export type CreateStationRequest = components['schemas']['CreateStationRequest'];
+export type CreateStationResponse = components['schemas']['CreateStationResponse'];
 export type Defect = components['schemas']['Defect'];
 export type DefectCounts = components['schemas']['DefectCounts'];
 export type DeleteTestSetRequest = components['schemas']['DeleteTestSetRequest'];
@@ -6204,6 +6446,8 @@ export type GetSettingsResponse = components['schemas']['GetSettingsResponse'];
 export type GetStatusResponse = components['schemas']['GetStatusResponse'];
 export type GetTestSetResponse = components['schemas']['GetTestSetResponse'];
 export type GoodImageResponse = components['schemas']['GoodImageResponse'];
+export type Handshake = components['schemas']['Handshake'];
+export type HandshakeRequest = components['schemas']['HandshakeRequest'];
 export type Heatmap = components['schemas']['Heatmap'];
 export type Identity = components['schemas']['Identity'];
 export type ImageFormat = components['schemas']['ImageFormat'];
@@ -6247,12 +6491,16 @@ export type ListReplayImagesResponse = components['schemas']['ListReplayImagesRe
 export type ListReplaysResponse = components['schemas']['ListReplaysResponse'];
 export type ListResultsResponse = components['schemas']['ListResultsResponse'];
 export type ListSettingsRevisionsResponse = components['schemas']['ListSettingsRevisionsResponse'];
+export type ListSetupFramesResponse = components['schemas']['ListSetupFramesResponse'];
+export type ListStationsResponse = components['schemas']['ListStationsResponse'];
 export type ListTestSetsResponse = components['schemas']['ListTestSetsResponse'];
 export type LiveReplay = components['schemas']['LiveReplay'];
 export type Load = components['schemas']['Load'];
 export type LoginRequest = components['schemas']['LoginRequest'];
 export type Mask = components['schemas']['Mask'];
 export type Member = components['schemas']['Member'];
+export type ModbusLink = components['schemas']['ModbusLink'];
+export type ModeChange = components['schemas']['ModeChange'];
 export type Model = components['schemas']['Model'];
 export type ModelInput = components['schemas']['ModelInput'];
 export type ModelRef = components['schemas']['ModelRef'];
@@ -6296,6 +6544,8 @@ export type ReleaseRule = components['schemas']['ReleaseRule'];
 export type RemoveAccountRequest = components['schemas']['RemoveAccountRequest'];
 export type RemoveAccountResponse = components['schemas']['RemoveAccountResponse'];
 export type RemoveModelResponse = components['schemas']['RemoveModelResponse'];
+export type RemoveStationRequest = components['schemas']['RemoveStationRequest'];
+export type RemoveStationResponse = components['schemas']['RemoveStationResponse'];
 export type RemoveTestItemsRequest = components['schemas']['RemoveTestItemsRequest'];
 export type RemoveTestItemsResponse = components['schemas']['RemoveTestItemsResponse'];
 export type Repair = components['schemas']['Repair'];
@@ -6340,6 +6590,8 @@ export type SetJobRequest = components['schemas']['SetJobRequest'];
 export type SetJobResponse = components['schemas']['SetJobResponse'];
 export type SetSerialRequest = components['schemas']['SetSerialRequest'];
 export type SetSerialResponse = components['schemas']['SetSerialResponse'];
+export type SetStationModeRequest = components['schemas']['SetStationModeRequest'];
+export type SetStationModeResponse = components['schemas']['SetStationModeResponse'];
 export type SettingsChange = components['schemas']['SettingsChange'];
 export type SettingsOutcome = components['schemas']['SettingsOutcome'];
 export type SettingsSection = components['schemas']['SettingsSection'];
@@ -6348,7 +6600,10 @@ export type Source = components['schemas']['Source'];
 export type StandingFinding = components['schemas']['StandingFinding'];
 export type StartReplayRequest = components['schemas']['StartReplayRequest'];
 export type StartReplayResponse = components['schemas']['StartReplayResponse'];
+export type Station = components['schemas']['Station'];
+export type StationCamera = components['schemas']['StationCamera'];
 export type StationHolder = components['schemas']['StationHolder'];
+export type StationMode = components['schemas']['StationMode'];
 export type StationStatus = components['schemas']['StationStatus'];
 export type StatsFigures = components['schemas']['StatsFigures'];
 export type StatsGroup = components['schemas']['StatsGroup'];
@@ -8229,6 +8484,162 @@ export interface operations {
             500: components["responses"]["InternalError"];
             503: components["responses"]["Unavailable"];
             507: components["responses"]["DiskFull"];
+        };
+    };
+    listStations: {
+        parameters: {
+            query?: {
+                /** @description Empty: all. */
+                line?: string;
+                /** @description With line: only this station, in full. NOT_FOUND if there is none. */
+                station?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListStationsResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+        };
+    };
+    createStation: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CreateStationRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CreateStationResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    setStationMode: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SetStationModeRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SetStationModeResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    removeStation: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RemoveStationRequest"];
+            };
+        };
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RemoveStationResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
+            507: components["responses"]["DiskFull"];
+        };
+    };
+    listSetupFrames: {
+        parameters: {
+            query?: {
+                /** @description Both are required. */
+                line?: string;
+                station?: string;
+                /** @description How many of the newest frames: 1 to 1000; 0 means 100. */
+                limit?: number;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description OK */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ListSetupFramesResponse"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            401: components["responses"]["Unauthorized"];
+            403: components["responses"]["Forbidden"];
+            421: components["responses"]["MisdirectedRequest"];
+            500: components["responses"]["InternalError"];
+            503: components["responses"]["Unavailable"];
         };
     };
     listChallenges: {

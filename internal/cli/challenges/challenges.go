@@ -4,7 +4,6 @@ package challenges
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -38,21 +37,9 @@ func Command(a *cli.App) *cobra.Command {
 	return cmd
 }
 
-// parseStation reads the optional argument LINE/STATION.
-func parseStation(args []string) (line, station string, _ error) {
-	if len(args) == 0 {
-		return "", "", nil
-	}
-	line, station, _ = strings.Cut(args[0], "/")
-	if line == "" || station == "" {
-		return "", "", fmt.Errorf("%w: %q is no station: write LINE/STATION", usage.Err, args[0])
-	}
-	return line, station, nil
-}
-
 func list(a *cli.App, cmd *cobra.Command, args []string) (all []*assayv1.Challenge, err error) {
 	req := &assayv1.ListChallengesRequest{}
-	if req.Line, req.Station, err = parseStation(args); err != nil {
+	if req.Line, req.Station, err = cli.ParseStation(args); err != nil {
 		return nil, err
 	}
 	err = cli.Call(
@@ -78,7 +65,7 @@ func historyCommand(a *cli.App) *cobra.Command {
 		Example: "  assay challenges history line-1/aoi --limit 20",
 		Args:    cli.Args(0, 1, "a station as LINE/STATION, or none"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if req.Line, req.Station, err = parseStation(args); err != nil {
+			if req.Line, req.Station, err = cli.ParseStation(args); err != nil {
 				return err
 			}
 			return cli.Call(a, cmd, "list the history", assayv1.NewChallengeServiceClient,
@@ -157,7 +144,7 @@ func resumeCommand(a *cli.App) *cobra.Command {
 		Example: "  assay challenges resume line-1/aoi --reason \"MASTER-NG is broken; checked with a scrap part\"",
 		Args:    cli.Args(1, 1, "a station as LINE/STATION"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if req.Line, req.Station, err = parseStation(args); err != nil {
+			if req.Line, req.Station, err = cli.ParseStation(args); err != nil {
 				return err
 			}
 			if req.GetReason() == "" {

@@ -36,6 +36,9 @@ type Delivery struct {
 // it in the order of receipt, then Prepare before the frame is recorded, and Done in any case. s may be nil.
 func (s *Station) Assign(ctx context.Context, job *inspection.Job) Delivery {
 	f := &job.Frame
+	if s != nil && f.IsSetup() {
+		s.assignSetup(job)
+	}
 	// A line-scan client makes up a run id only to join its segments.
 	if s == nil || f.Simulated || f.RunID != "" && f.Segments == 0 {
 		return Delivery{}
@@ -59,6 +62,9 @@ func (s *Station) Assign(ctx context.Context, job *inspection.Job) Delivery {
 			f.Serial = r.serial
 			f.RunID = r.runID
 			job.ArmDoubt = r.fault
+			if r.setup {
+				job.ArmDoubt = "the part was requested while the station was in setup mode: inspect it again"
+			}
 			s.inFlight[r]++
 		} else {
 			s.warning = noRequestReason

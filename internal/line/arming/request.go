@@ -109,8 +109,10 @@ func (r *Request) state(ctx context.Context, last inspection.ArmState) inspectio
 	switch {
 	case p.phase < inspection.ArmInspecting:
 		return inspection.ArmState{Phase: p.phase}
-	case p.unrecorded:
+	case p.unrecorded, p.setup && p.fault != "":
 		return faultState(p.fault)
+	case p.setup:
+		return inspection.ArmState{Phase: inspection.ArmDecided, Why: inspection.SetupRefusal}
 	}
 	part, err := s.store.NamedRun(ctx, s.name.Line, s.name.Station, p.runID)
 	if fault := r.progress().fault; fault != p.fault { // it happened during the read

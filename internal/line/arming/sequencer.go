@@ -20,7 +20,9 @@ const (
 // request is one part in the sequence.
 type request struct {
 	runID, serial string
+	number        uint16 // of a Modbus request
 	timeout       time.Duration
+	setup         bool // it was made in setup mode: neither it nor its faults are recorded
 
 	created, armed, closed time.Time // zero: not yet; a request that expires is closed and never armed
 	nextRequestAt          time.Time // when the following request was made; zero: not yet

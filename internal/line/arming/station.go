@@ -70,7 +70,9 @@ func (s *Station) Arm(req inspection.ArmRequest) (_ *Request, err error) {
 	if req.Timeout < 0 || req.Timeout > MaxTimeout {
 		return nil, fmt.Errorf("%w: timeout is %v: give at most %v", inspection.ErrInvalid, req.Timeout, MaxTimeout)
 	}
-	r := &request{runID: inspection.ArmedRunPrefix + rand.Text(), serial: req.Serial}
+	r := &request{runID: inspection.ArmedRunPrefix + rand.Text(), serial: req.Serial, number: req.Number}
+	r.setup = s.InSetup()
+	r.recorded = r.setup
 	s.step(func(now time.Time) {
 		if s.term == nil {
 			err = fmt.Errorf("%w: this node does not hold %s: connect its camera, and try again",
@@ -83,11 +85,13 @@ func (s *Station) Arm(req inspection.ArmRequest) (_ *Request, err error) {
 				inspection.ErrOverloaded, len(s.pending), s.name)
 			return
 		}
-		record := s.recordOf(r)
-		record.Number = req.Number
-		at := s.store.CaptureTime(inspection.Capture{Received: now})
-		s.pending = append(s.pending, inspection.Entry{Key: record.Key(), Request: &record, At: at})
-		signal(s.wakeRecorder)
+		if !r.setup {
+			record := s.recordOf(r)
+			record.Number = req.Number
+			at := s.store.CaptureTime(inspection.Capture{Received: now})
+			s.pending = append(s.pending, inspection.Entry{Key: record.Key(), Request: &record, At: at})
+			signal(s.wakeRecorder)
+		}
 		s.requests = append(s.requests[max(0, len(s.requests)+1-maxHistory):], r)
 		s.seq.submit(r, now)
 	})
@@ -177,7 +181,7 @@ func (s *Station) LatestRun(ctx context.Context, serial string) (inspection.Part
 	s.mu.Lock()
 	pending := slices.Clone(s.pending)
 	var newest *request
-	if r := s.find(func(r *request) bool { return r.serial == serial }); r != nil {
+	if r := s.find(func(r *request) bool { return r.serial == serial && !r.setup }); r != nil {
 		newest = new(*r)
 	}
 	s.mu.Unlock()
@@ -211,6 +215,9 @@ func (s *Station) step(transition func(now time.Time)) {
 	defer s.mu.Unlock()
 	transition(time.Now())
 	for _, r := range s.seq.faulted {
+		if r.setup {
+			continue
+		}
 		s.pending = append(s.pending, s.gapEntry(r))
 		s.warning = fmt.Sprintf("part %q: %s", r.serial, r.fault)
 		s.warnedAt = r.faultAt

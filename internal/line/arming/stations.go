@@ -43,6 +43,7 @@ type Store interface {
 	IsLastRequest(ctx context.Context, r inspection.ArmRequest) (bool, error)
 	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	CaptureTime(c inspection.Capture) inspection.CaptureTime
+	InSetup(line, station string) bool
 }
 
 // Recorder is where the node commits frames; see pipeline.Store.

@@ -27,6 +27,8 @@ type Router struct {
 	Runs     Runs             // the same as for the API's interlock, so that a PLC gets the same answer
 	// Connect returns the shared connection to another node. It is required with a shared database.
 	Connect func(node string) (grpc.ClientConnInterface, error)
+	// Modbus describes the PLC that writes a station's registers at this node, or returns nil. It may be nil.
+	Modbus func(*arming.Station) *assayv1.ModbusLink
 }
 
 // Send takes the next state of a request. An error ends the call, which returns it.
@@ -134,7 +136,7 @@ func (r *Router) Ask(ctx context.Context, line, name, serial string) (inspection
 	}
 	latest, err := r.Runs.LatestRun(ctx, line, name, serial)
 	if errors.Is(err, inspection.ErrNotFound) {
-		return inspection.MayPass(nil, inspection.InterlockConditions{}), nil
+		return inspection.RefuseUnknown(err), nil
 	} else if err != nil {
 		return inspection.InterlockResult{}, err
 	}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 const (
@@ -93,6 +95,9 @@ func (u *unit) readInputs() []uint16 {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	in := u.registers.inputs()
+	if u.station.InSetup() { // the slots follow only at their next recheck
+		revokeOK(&in)
+	}
 	in[InputHeartbeat] = uint16(time.Since(u.server.started) / heartbeatInterval)
 	in[InputAlarms] = alarms
 	if ready {
@@ -138,6 +143,21 @@ func (s *Server) unitOf(station *arming.Station) *unit {
 type watchedRequest struct {
 	*arming.Request
 	stop context.CancelFunc
+}
+
+// ModbusLink describes the PLC that has written a station's registers in this term, or returns nil.
+func (s *Server) ModbusLink(station *arming.Station) *assayv1.ModbusLink {
+	u := s.unitOf(station)
+	name := station.Name()
+	link := &assayv1.ModbusLink{HeartbeatStopped: u.heartbeatStopped(), Ready: s.cfg.Ready(name.Line, name.Station)}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.lastWrite.IsZero() {
+		return nil
+	}
+	link.Host = u.writer.String()
+	link.SilentFor = proto.FromDuration(time.Since(u.lastWrite))
+	return link
 }
 
 func (u *unit) subject() string { return "PLC of " + u.station.Name().String() }

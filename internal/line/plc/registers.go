@@ -185,6 +185,16 @@ func (r *registers) inputs() (in [InputCount]uint16) {
 	return in
 }
 
+// revokeOK makes the slots that show OK UNDETERMINED.
+func revokeOK(in *[InputCount]uint16) {
+	for i := range Slots {
+		if slot := in[InputSlots+i*SlotSize:]; slot[2] == FlagOK {
+			slot[1] = uint16(inspection.Undetermined)
+			slot[2] = FlagNG | FlagError
+		}
+	}
+}
+
 func flags(s inspection.ArmState) uint16 {
 	switch {
 	case s.OK:

@@ -254,7 +254,7 @@ func (s *PartService) checkInterlock(
 	latest, err := s.Parts.LatestRun(ctx, q.Line, q.Station, q.Serial)
 	switch {
 	case errors.Is(err, inspection.ErrNotFound):
-		return fromInterlockResult(inspection.MayPass(nil, terms)), nil
+		return fromInterlockResult(inspection.RefuseUnknown(err)), nil
 	case err != nil:
 		return nil, fmt.Errorf("may part %q pass: %w", q.Serial, err)
 	}

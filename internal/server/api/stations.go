@@ -105,6 +105,18 @@ func (s *StationService) ForwardModbus(
 	return resp, nil
 }
 
+// GetHandshake implements assayv1.HolderServiceServer.
+func (s *StationService) GetHandshake(
+	ctx context.Context,
+	r *assayv1.GetHandshakeRequest,
+) (*assayv1.GetHandshakeResponse, error) {
+	h, err := s.Router.HandshakeHere(ctx, r.GetLine(), r.GetStation())
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "GetHandshake", err)
+	}
+	return &assayv1.GetHandshakeResponse{Handshake: h}, nil
+}
+
 // ListHolders implements assayv1.StationServiceServer.
 func (s *StationService) ListHolders(
 	ctx context.Context,

@@ -292,6 +292,7 @@ func (st *stream) buildJob(
 			f.Capture.Conflict = max(f.Capture.Conflict, st.camera.ClaimView(stated))
 		}
 	}
+	st.applyMode(&job) // last: a camera in setup mode is a real one, and may go live with its next frame
 	return job, nil
 }
 

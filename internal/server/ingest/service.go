@@ -86,6 +86,7 @@ type Deps struct {
 	Pipeline     Pipeline
 	Catalog      Catalog
 	JobOrders    JobOrders
+	Modes        Modes // nil: no station is in setup mode
 	Cluster      Cluster
 	Statistics   Statistics                        // may be nil
 	Recording    func() inspection.RecordingStatus // must not wait

@@ -43,6 +43,7 @@ type stream struct {
 	recipe        string              // the default for its frames
 	simulated     bool                // Hello says that all its frames are
 	camera        *cameras.Conn       // set by Hello; owned by the receiving goroutine
+	setup         setupStart          // owned by the receiving goroutine
 	helloReceived atomic.Bool         // Hello was accepted
 
 	outbox      chan outgoing // to the sender
@@ -300,9 +301,10 @@ func (st *stream) receiveAnnounced(m *assayv1.Announced) error {
 			a.Verdict,
 		)
 	}
+	simulated := m.GetSimulated() || st.setupOf(key.Seq) != 0
 	return st.recordReport("announced", &assayv1.Recorded{Announced: []uint64{key.Seq}}, func() error {
 		return st.withSemaphore(st.svc.reportSlots, func(ctx context.Context) error {
-			return st.svc.deps.Pipeline.Announce(ctx, key, a, m.GetSimulated())
+			return st.svc.deps.Pipeline.Announce(ctx, key, a, simulated)
 		})
 	})
 }
@@ -325,6 +327,10 @@ func (st *stream) receiveDropped(m *assayv1.Dropped) error {
 	if recipe, _, _ := st.svc.deps.Catalog.Resolve(d.Recipe); recipe != nil {
 		spec := recipe.PartSpec()
 		d.Part = &spec
+	}
+	if !d.Simulated {
+		d.Setup = st.setupOf(d.First)
+		d.Simulated = d.Setup != 0
 	}
 	armed := st.armedStation().NoteDrop(st.ctx, d)
 	slots := st.svc.reportSlots

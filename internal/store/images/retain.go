@@ -113,6 +113,11 @@ func (im *Store) bytesToFree(ctx context.Context, wanted int64) (int64, string, 
 	return 0, "", nil
 }
 
+// Discard deletes kept images of this node before their time.
+func (im *Store) Discard(ctx context.Context, files []File) error {
+	return im.evict(ctx, files, causeAge)
+}
+
 // evict marks images as shed and then removes their files, so a crash can leave an orphan file but no wrong row. It
 // returns an error if any file cannot be removed, so that the caller stops evicting without gaining space.
 func (im *Store) evict(ctx context.Context, rows []File, cause string) error {

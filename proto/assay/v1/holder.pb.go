@@ -269,11 +269,107 @@ func (x *ForwardModbusResponse) GetPdu() []byte {
 	return nil
 }
 
+type GetHandshakeRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Line          string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
+	Station       string                 `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetHandshakeRequest) Reset() {
+	*x = GetHandshakeRequest{}
+	mi := &file_assay_v1_holder_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetHandshakeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetHandshakeRequest) ProtoMessage() {}
+
+func (x *GetHandshakeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_holder_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetHandshakeRequest.ProtoReflect.Descriptor instead.
+func (*GetHandshakeRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_holder_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *GetHandshakeRequest) GetLine() string {
+	if x != nil {
+		return x.Line
+	}
+	return ""
+}
+
+func (x *GetHandshakeRequest) GetStation() string {
+	if x != nil {
+		return x.Station
+	}
+	return ""
+}
+
+type GetHandshakeResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Handshake     *Handshake             `protobuf:"bytes,1,opt,name=handshake,proto3" json:"handshake,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetHandshakeResponse) Reset() {
+	*x = GetHandshakeResponse{}
+	mi := &file_assay_v1_holder_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetHandshakeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetHandshakeResponse) ProtoMessage() {}
+
+func (x *GetHandshakeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_holder_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetHandshakeResponse.ProtoReflect.Descriptor instead.
+func (*GetHandshakeResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_holder_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *GetHandshakeResponse) GetHandshake() *Handshake {
+	if x != nil {
+		return x.Handshake
+	}
+	return nil
+}
+
 var File_assay_v1_holder_proto protoreflect.FileDescriptor
 
 const file_assay_v1_holder_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/holder.proto\x12\bassay.v1\x1a\x17assay/v1/stations.proto\"\x81\x01\n" +
+	"\x15assay/v1/holder.proto\x12\bassay.v1\x1a\x1cassay/v1/station_modes.proto\x1a\x17assay/v1/stations.proto\"\x81\x01\n" +
 	"\x11ForwardArmRequest\x12.\n" +
 	"\arequest\x18\x01 \x01(\v2\x14.assay.v1.ArmRequestR\arequest\x12\x1a\n" +
 	"\bdetached\x18\x02 \x01(\bR\bdetached\x12 \n" +
@@ -289,11 +385,17 @@ const file_assay_v1_holder_proto_rawDesc = "" +
 	"\ts7_header\x18\x05 \x01(\bR\bs7Header\x12\x10\n" +
 	"\x03pdu\x18\x06 \x01(\fR\x03pdu\")\n" +
 	"\x15ForwardModbusResponse\x12\x10\n" +
-	"\x03pdu\x18\x01 \x01(\fR\x03pdu2\xac\x01\n" +
+	"\x03pdu\x18\x01 \x01(\fR\x03pdu\"C\n" +
+	"\x13GetHandshakeRequest\x12\x12\n" +
+	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
+	"\astation\x18\x02 \x01(\tR\astation\"I\n" +
+	"\x14GetHandshakeResponse\x121\n" +
+	"\thandshake\x18\x01 \x01(\v2\x13.assay.v1.HandshakeR\thandshake2\xfb\x01\n" +
 	"\rHolderService\x12I\n" +
 	"\n" +
 	"ForwardArm\x12\x1b.assay.v1.ForwardArmRequest\x1a\x1c.assay.v1.ForwardArmResponse0\x01\x12P\n" +
-	"\rForwardModbus\x12\x1e.assay.v1.ForwardModbusRequest\x1a\x1f.assay.v1.ForwardModbusResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\rForwardModbus\x12\x1e.assay.v1.ForwardModbusRequest\x1a\x1f.assay.v1.ForwardModbusResponse\x12M\n" +
+	"\fGetHandshake\x12\x1d.assay.v1.GetHandshakeRequest\x1a\x1e.assay.v1.GetHandshakeResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_holder_proto_rawDescOnce sync.Once
@@ -307,27 +409,33 @@ func file_assay_v1_holder_proto_rawDescGZIP() []byte {
 	return file_assay_v1_holder_proto_rawDescData
 }
 
-var file_assay_v1_holder_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_assay_v1_holder_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_assay_v1_holder_proto_goTypes = []any{
 	(*ForwardArmRequest)(nil),     // 0: assay.v1.ForwardArmRequest
 	(*ForwardArmResponse)(nil),    // 1: assay.v1.ForwardArmResponse
 	(*ForwardModbusRequest)(nil),  // 2: assay.v1.ForwardModbusRequest
 	(*ForwardModbusResponse)(nil), // 3: assay.v1.ForwardModbusResponse
-	(*ArmRequest)(nil),            // 4: assay.v1.ArmRequest
-	(*ArmResponse)(nil),           // 5: assay.v1.ArmResponse
+	(*GetHandshakeRequest)(nil),   // 4: assay.v1.GetHandshakeRequest
+	(*GetHandshakeResponse)(nil),  // 5: assay.v1.GetHandshakeResponse
+	(*ArmRequest)(nil),            // 6: assay.v1.ArmRequest
+	(*ArmResponse)(nil),           // 7: assay.v1.ArmResponse
+	(*Handshake)(nil),             // 8: assay.v1.Handshake
 }
 var file_assay_v1_holder_proto_depIdxs = []int32{
-	4, // 0: assay.v1.ForwardArmRequest.request:type_name -> assay.v1.ArmRequest
-	5, // 1: assay.v1.ForwardArmResponse.state:type_name -> assay.v1.ArmResponse
-	0, // 2: assay.v1.HolderService.ForwardArm:input_type -> assay.v1.ForwardArmRequest
-	2, // 3: assay.v1.HolderService.ForwardModbus:input_type -> assay.v1.ForwardModbusRequest
-	1, // 4: assay.v1.HolderService.ForwardArm:output_type -> assay.v1.ForwardArmResponse
-	3, // 5: assay.v1.HolderService.ForwardModbus:output_type -> assay.v1.ForwardModbusResponse
-	4, // [4:6] is the sub-list for method output_type
-	2, // [2:4] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	6, // 0: assay.v1.ForwardArmRequest.request:type_name -> assay.v1.ArmRequest
+	7, // 1: assay.v1.ForwardArmResponse.state:type_name -> assay.v1.ArmResponse
+	8, // 2: assay.v1.GetHandshakeResponse.handshake:type_name -> assay.v1.Handshake
+	0, // 3: assay.v1.HolderService.ForwardArm:input_type -> assay.v1.ForwardArmRequest
+	2, // 4: assay.v1.HolderService.ForwardModbus:input_type -> assay.v1.ForwardModbusRequest
+	4, // 5: assay.v1.HolderService.GetHandshake:input_type -> assay.v1.GetHandshakeRequest
+	1, // 6: assay.v1.HolderService.ForwardArm:output_type -> assay.v1.ForwardArmResponse
+	3, // 7: assay.v1.HolderService.ForwardModbus:output_type -> assay.v1.ForwardModbusResponse
+	5, // 8: assay.v1.HolderService.GetHandshake:output_type -> assay.v1.GetHandshakeResponse
+	6, // [6:9] is the sub-list for method output_type
+	3, // [3:6] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_holder_proto_init() }
@@ -335,6 +443,7 @@ func file_assay_v1_holder_proto_init() {
 	if File_assay_v1_holder_proto != nil {
 		return
 	}
+	file_assay_v1_station_modes_proto_init()
 	file_assay_v1_stations_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -342,7 +451,7 @@ func file_assay_v1_holder_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_holder_proto_rawDesc), len(file_assay_v1_holder_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,6 +21,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	HolderService_ForwardArm_FullMethodName    = "/assay.v1.HolderService/ForwardArm"
 	HolderService_ForwardModbus_FullMethodName = "/assay.v1.HolderService/ForwardModbus"
+	HolderService_GetHandshake_FullMethodName  = "/assay.v1.HolderService/GetHandshake"
 )
 
 // HolderServiceClient is the client API for HolderService service.
@@ -34,6 +35,8 @@ type HolderServiceClient interface {
 	ForwardArm(ctx context.Context, in *ForwardArmRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ForwardArmResponse], error)
 	// One Modbus request. UNAVAILABLE: this node does not hold the station.
 	ForwardModbus(ctx context.Context, in *ForwardModbusRequest, opts ...grpc.CallOption) (*ForwardModbusResponse, error)
+	// A station's last requests, as this node knows them.
+	GetHandshake(ctx context.Context, in *GetHandshakeRequest, opts ...grpc.CallOption) (*GetHandshakeResponse, error)
 }
 
 type holderServiceClient struct {
@@ -73,6 +76,16 @@ func (c *holderServiceClient) ForwardModbus(ctx context.Context, in *ForwardModb
 	return out, nil
 }
 
+func (c *holderServiceClient) GetHandshake(ctx context.Context, in *GetHandshakeRequest, opts ...grpc.CallOption) (*GetHandshakeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetHandshakeResponse)
+	err := c.cc.Invoke(ctx, HolderService_GetHandshake_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // HolderServiceServer is the server API for HolderService service.
 // All implementations must embed UnimplementedHolderServiceServer
 // for forward compatibility.
@@ -84,6 +97,8 @@ type HolderServiceServer interface {
 	ForwardArm(*ForwardArmRequest, grpc.ServerStreamingServer[ForwardArmResponse]) error
 	// One Modbus request. UNAVAILABLE: this node does not hold the station.
 	ForwardModbus(context.Context, *ForwardModbusRequest) (*ForwardModbusResponse, error)
+	// A station's last requests, as this node knows them.
+	GetHandshake(context.Context, *GetHandshakeRequest) (*GetHandshakeResponse, error)
 	mustEmbedUnimplementedHolderServiceServer()
 }
 
@@ -99,6 +114,9 @@ func (UnimplementedHolderServiceServer) ForwardArm(*ForwardArmRequest, grpc.Serv
 }
 func (UnimplementedHolderServiceServer) ForwardModbus(context.Context, *ForwardModbusRequest) (*ForwardModbusResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ForwardModbus not implemented")
+}
+func (UnimplementedHolderServiceServer) GetHandshake(context.Context, *GetHandshakeRequest) (*GetHandshakeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetHandshake not implemented")
 }
 func (UnimplementedHolderServiceServer) mustEmbedUnimplementedHolderServiceServer() {}
 func (UnimplementedHolderServiceServer) testEmbeddedByValue()                       {}
@@ -150,6 +168,24 @@ func _HolderService_ForwardModbus_Handler(srv interface{}, ctx context.Context, 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _HolderService_GetHandshake_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetHandshakeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HolderServiceServer).GetHandshake(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HolderService_GetHandshake_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HolderServiceServer).GetHandshake(ctx, req.(*GetHandshakeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // HolderService_ServiceDesc is the grpc.ServiceDesc for HolderService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -160,6 +196,10 @@ var HolderService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ForwardModbus",
 			Handler:    _HolderService_ForwardModbus_Handler,
+		},
+		{
+			MethodName: "GetHandshake",
+			Handler:    _HolderService_GetHandshake_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

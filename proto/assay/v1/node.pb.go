@@ -426,7 +426,7 @@ type StationStatus struct {
 	Station string                 `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
 	// A good part that comes now can pass.
 	Ready bool `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`
-	// Why it is not ready: CAMERA, RECIPE or NODE. Empty while it is ready.
+	// Why it is not ready: SETUP, CAMERA, RECIPE or NODE. Empty while it is ready.
 	Cause string `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"`
 	// The same for a person, with the remedy.
 	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`

@@ -329,6 +329,30 @@ CREATE TABLE job_orders (
 );
 CREATE INDEX job_orders_since ON job_orders (line, station, since);
 
+-- Append-only; see inspection.ModeChange and ADR 0080.
+CREATE TABLE station_modes (
+    line    TEXT COLLATE "C" NOT NULL,
+    station TEXT COLLATE "C" NOT NULL,
+    since   BIGINT NOT NULL,
+    mode    TEXT COLLATE "C" NOT NULL CHECK (mode IN ('production', 'setup', 'removed')),
+    created BIGINT NOT NULL,
+    at      BIGINT NOT NULL,
+    author  TEXT COLLATE "C" NOT NULL,
+    reason  TEXT COLLATE "C" NOT NULL,
+    PRIMARY KEY (line, station, since)
+);
+
+-- The simulated results that were taken in setup mode. They are deleted soon.
+CREATE TABLE setup_frames (
+    result    BIGINT PRIMARY KEY,
+    line      TEXT COLLATE "C" NOT NULL,
+    station   TEXT COLLATE "C" NOT NULL,
+    camera    TEXT COLLATE "C" NOT NULL,
+    received  BIGINT NOT NULL,
+    has_image BIGINT NOT NULL
+);
+CREATE INDEX setup_frames_station ON setup_frames (line, station, has_image, result);
+
 -- The audit log (ADR 0076); see inspection.AuditEntry.
 CREATE TABLE audit_log (
     seq         BIGINT PRIMARY KEY,
@@ -782,7 +806,8 @@ CREATE TABLE server (
     generation   TEXT COLLATE "C" NOT NULL DEFAULT '',
     since        BIGINT NOT NULL DEFAULT 0,
     data_loss    BIGINT NOT NULL DEFAULT 0,
-    clock_offset BIGINT NOT NULL DEFAULT 0
+    clock_offset BIGINT NOT NULL DEFAULT 0,
+    modes        TEXT COLLATE "C" NOT NULL DEFAULT '' -- differs after each insert into station_modes
 );
 INSERT INTO server (one, oldest_version) VALUES (1, 1);
 

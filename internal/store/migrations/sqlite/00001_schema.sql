@@ -361,6 +361,30 @@ CREATE TABLE job_orders (
 ) WITHOUT ROWID;
 CREATE INDEX job_orders_since ON job_orders (line, station, since);
 
+-- Append-only; see inspection.ModeChange and ADR 0080.
+CREATE TABLE station_modes (
+    line    TEXT    NOT NULL,
+    station TEXT    NOT NULL,
+    since   INTEGER NOT NULL, -- timeline
+    mode    TEXT    NOT NULL CHECK (mode IN ('production', 'setup', 'removed')),
+    created INTEGER NOT NULL,
+    at      INTEGER NOT NULL,
+    author  TEXT    NOT NULL,
+    reason  TEXT    NOT NULL,
+    PRIMARY KEY (line, station, since)
+) WITHOUT ROWID;
+
+-- The simulated results that were taken in setup mode. They are deleted soon.
+CREATE TABLE setup_frames (
+    result    INTEGER PRIMARY KEY,
+    line      TEXT    NOT NULL,
+    station   TEXT    NOT NULL,
+    camera    TEXT    NOT NULL,
+    received  INTEGER NOT NULL,
+    has_image INTEGER NOT NULL -- its image was to be kept
+);
+CREATE INDEX setup_frames_station ON setup_frames (line, station, has_image, result);
+
 -- The audit log (ADR 0076); see inspection.AuditEntry.
 CREATE TABLE audit_log (
     seq         INTEGER PRIMARY KEY,

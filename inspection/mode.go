@@ -1,0 +1,159 @@
+package inspection
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+)
+
+// Mode says whether a station's frames are those of products. The values are stored. See ADR 0080.
+type Mode string
+
+// The modes. A station that was never switched is in production.
+const (
+	ModeProduction Mode = "production"
+	ModeSetup      Mode = "setup"
+	// ModeRemoved hides a station until it is used again. It is then in production, like any unknown station.
+	ModeRemoved Mode = "removed"
+)
+
+// The limits of setup frames.
+const (
+	SetupFramesKept = 600 // of each camera
+	SetupFrameAge   = 2 * time.Hour
+	// SetupImageEvery is the mean time between the images that are kept of a fast camera, after its first 60.
+	SetupImageEvery = time.Second
+)
+
+// SetupRefusal is the reason and remedy for a part that may not pass because its station is in setup mode.
+const SetupRefusal = "the station is in setup mode: let it go live, and measure the part again"
+
+// ErrSetup is the ErrNotFound for a part that has no run at a station in setup mode.
+var ErrSetup = fmt.Errorf("%w: the station is in setup mode", ErrNotFound)
+
+// ModeChange switches a station's mode.
+type ModeChange struct {
+	Line, Station string
+	Mode          Mode
+	Created       bool    // the station did not exist before
+	Since         Instant // when it takes effect
+	At            time.Time
+	By, Reason    string
+}
+
+// Validate returns an error that wraps ErrInvalid and names the first rule that c breaks, or nil.
+func (c ModeChange) Validate() error {
+	switch {
+	case c.Line == "" || c.Station == "":
+		return fmt.Errorf("%w: line is %q and station %q: name both", ErrInvalid, c.Line, c.Station)
+	case c.Mode != ModeProduction && c.Mode != ModeSetup && c.Mode != ModeRemoved:
+		return fmt.Errorf("%w: the mode is unknown: give setup or production", ErrInvalid)
+	case c.Reason == "" && !c.Created && c.Mode != ModeRemoved:
+		return fmt.Errorf("%w: reason is empty: say why the mode changes, for the audit log", ErrInvalid)
+	}
+	return cmp.Or(ValidName("line", c.Line), ValidName("station", c.Station))
+}
+
+// AuditEntry describes the change.
+func (c ModeChange) AuditEntry() AuditEntry {
+	e := AuditEntry{Subject: c.Line + "/" + c.Station, Reason: c.Reason, Actor: Actor{Name: c.By}, At: c.At}
+	switch {
+	case c.Created:
+		e.Action = "station.create"
+		e.Detail = "it starts in setup mode"
+	case c.Mode == ModeRemoved:
+		e.Action = "station.remove"
+	default:
+		e.Action = "station.mode"
+		e.Detail = "the mode is " + string(c.Mode)
+	}
+	return e
+}
+
+// ModeHistory is a station's changes, the latest first.
+type ModeHistory []ModeChange
+
+// Latest returns the last change, which may not be in effect yet. Without one its Mode is ModeProduction.
+func (h ModeHistory) Latest() ModeChange {
+	if len(h) == 0 {
+		return ModeChange{Mode: ModeProduction}
+	}
+	return h[0]
+}
+
+// Taken says in which mode an image was taken. The values are in journals.
+type Taken uint8
+
+// The answers.
+const (
+	TakenInProduction Taken = iota
+	TakenInSetup
+	// TakenAtSwitch means that it may be either. The frame counts as a product's, and cannot pass.
+	TakenAtSwitch
+)
+
+// At returns the mode in which an image was taken, and Since of the last change before it, or 0.
+func (h ModeHistory) At(at CaptureTime) (taken Taken, since Instant) {
+	for _, c := range h {
+		if c.Since > at.Latest {
+			continue
+		}
+		mode := TakenInProduction
+		if c.Mode == ModeSetup {
+			mode = TakenInSetup
+		}
+		if since == 0 {
+			taken = mode
+			since = c.Since
+		}
+		if mode != taken {
+			return TakenAtSwitch, since
+		}
+		if c.Since <= at.Earliest || c.Created {
+			return taken, since
+		}
+	}
+	if taken == TakenInSetup { // before the first change the station was in production
+		return TakenAtSwitch, since
+	}
+	return taken, since
+}
+
+// SetTaken notes what ModeHistory.At says of the frame. A setup frame is recorded as a simulated one, which keeps it
+// out of parts, queue, statistics and delivery. It may be called again.
+func (f *Frame) SetTaken(taken Taken, since Instant) {
+	if f.IsSetup() {
+		f.Simulated = f.Capture.Simulated
+	}
+	f.Capture.Taken = taken
+	f.Capture.Mode = since
+	if f.IsSetup() {
+		f.Capture.Simulated = f.Simulated
+		f.Simulated = true
+	}
+}
+
+// IsSetup reports whether the frame was taken in setup mode. It is false for a frame that was read from the record.
+func (f *Frame) IsSetup() bool { return f.Capture.Taken == TakenInSetup }
+
+// SetupJudgement returns what keeps a frame from passing because of setup mode. It stands beside the primary
+// judgement, which shows what the recipe makes of the image.
+func SetupJudgement(primary Judgement, taken Taken) Judgement {
+	j := StoppedJudgement(primary, "the station was in setup mode around the time of the image: measure the part again")
+	j.Reason = ReasonSetup
+	if taken == TakenInSetup {
+		j.Detail = "the station is in setup mode"
+	}
+	return j
+}
+
+// StationInfo describes a station to an engineer.
+type StationInfo struct {
+	StationStatus // apart from its mode
+	Mode          ModeChange
+	Order         JobOrder
+	Cameras       []CameraConn
+	Armed         bool
+	Stopped       bool   // by a check with master parts
+	Warning       string // a node may not know of the setup mode
+}

@@ -1,0 +1,84 @@
+// Package stations has "assay stations": the plant's stations and their setup mode.
+package stations
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assay-vision/assay/internal/cli"
+	"github.com/assay-vision/assay/internal/cli/usage"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+type client = assayv1.SetupServiceClient
+
+// Command returns "assay stations".
+func Command(a *cli.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "stations [LINE/STATION]",
+		Short: "List the stations with mode, job order and cameras, or show one with its PLC's handshake",
+		Long: "List the stations that have a mode, a job order, a camera or a PLC, or had parts in the last seven days.\n" +
+			"A station that is named is shown with the last requests of its line controller.\n\n" + cli.ExitStatusHelp,
+		Example: "  assay stations\n" +
+			"  assay stations line-1/aoi",
+		Args: cli.Args(0, 1, "a station as LINE/STATION, or none"),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			req := &assayv1.ListStationsRequest{}
+			if req.Line, req.Station, err = cli.ParseStation(args); err != nil {
+				return err
+			}
+			return cli.Call(a, cmd, "list stations", assayv1.NewSetupServiceClient,
+				func(ctx context.Context, c client) error {
+					resp, err := c.ListStations(ctx, req)
+					if err != nil {
+						return err
+					}
+					return printStations(a, resp.GetStations()...)
+				})
+		},
+	}
+	setup := modeCommand(a, assayv1.StationMode_STATION_MODE_SETUP, &cobra.Command{
+		Use:   "setup LINE/STATION",
+		Short: "Switch a station to setup mode, in which no part passes",
+		Long: "Switch a station to setup mode. Camera, PLC and interlock are then told that no part passes. Its frames\n" +
+			"can be viewed and taught from for a short time. They enter no queue, yield or delivery.\n\n" +
+			cli.ExitStatusHelp,
+		Example: "  assay stations setup line-1/aoi --reason \"a new lens\"",
+	})
+	live := modeCommand(a, assayv1.StationMode_STATION_MODE_PRODUCTION, &cobra.Command{
+		Use:   "live LINE/STATION",
+		Short: "End a station's setup mode",
+		Long: "End a station's setup mode. Images that are taken after the command returns are those of products.\n\n" +
+			cli.ExitStatusHelp,
+		Example: "  assay stations live line-1/aoi --reason \"ten good and two bad parts were judged right\"",
+	})
+	cmd.AddCommand(setup, live)
+	return cmd
+}
+
+// modeCommand completes a command that switches a station to a mode.
+func modeCommand(a *cli.App, mode assayv1.StationMode, cmd *cobra.Command) *cobra.Command {
+	req := &assayv1.SetStationModeRequest{Mode: mode}
+	cmd.Args = cli.Args(1, 1, "a station as LINE/STATION")
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if req.Line, req.Station, err = cli.ParseStation(args); err != nil {
+			return err
+		}
+		if req.GetReason() == "" {
+			return fmt.Errorf("%w: say why with --reason", usage.Err)
+		}
+		return cli.Call(a, cmd, "switch the station", assayv1.NewSetupServiceClient,
+			func(ctx context.Context, c client) error {
+				resp, err := c.SetStationMode(ctx, req)
+				if err != nil {
+					return err
+				}
+				return printStations(a, resp.GetStation())
+			})
+	}
+	cmd.Flags().StringVar(&req.Reason, "reason", "", "why, for the audit log (required)")
+	cmd.Flags().StringVar(&req.By, "by", cli.CurrentUser(), "who decides")
+	return cmd
+}

@@ -1,0 +1,61 @@
+package arming
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Exchange is one request with its answer.
+type Exchange struct {
+	inspection.ArmState
+	Serial              string
+	Number              uint16
+	Made, Armed, Imaged time.Time // zero: not yet
+	Setup               bool
+}
+
+// InSetup reports whether the station is in setup mode. It does no I/O.
+func (s *Station) InSetup() bool { return s.store.InSetup(s.name.Line, s.name.Station) }
+
+// Exchanges returns the last n requests of this term, the latest first.
+func (s *Station) Exchanges(ctx context.Context, n int) (all []Exchange) {
+	s.mu.Lock()
+	last := slices.Clone(s.requests[max(0, len(s.requests)-n):])
+	s.mu.Unlock()
+	for _, r := range slices.Backward(last) {
+		handle := &Request{station: s, request: r}
+		p := handle.progress()
+		e := Exchange{
+			ArmState: handle.state(ctx, inspection.ArmState{}),
+			Serial:   p.serial,
+			Number:   p.number,
+			Made:     p.created,
+			Armed:    p.armed,
+			Imaged:   p.lastImage,
+			Setup:    p.setup,
+		}
+		e.RunID = p.runID
+		all = append(all, e)
+	}
+	return all
+}
+
+// assignSetup lets a setup frame answer a request of setup mode, so that the handshake can be tried. Any other setup
+// frame is ignored: a camera that runs free while it is aimed must not fail the parts before and after.
+func (s *Station) assignSetup(job *inspection.Job) {
+	s.step(func(now time.Time) {
+		s.seq.advance(now)
+		im := imageOf(job)
+		r := s.seq.open
+		if r == nil || !r.setup || r.complete() || im.latest.Before(r.armed) {
+			return
+		}
+		job.Frame.Serial = r.serial
+		r.views = append(r.views, im.view)
+		r.frames++
+		s.seq.noteArrival(im.requiredViews, now)
+	})
+}

@@ -1,0 +1,78 @@
+package control
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// shownRequests is how many requests a handshake lists: those for which Modbus has slots.
+const shownRequests = 8
+
+// Handshake returns an armed station's last requests from its holder. Unlike a controller's call, it does not make this
+// node a candidate for the station.
+func (r *Router) Handshake(ctx context.Context, line, station string) *assayv1.Handshake {
+	var h *assayv1.Handshake
+	var err error
+	holder, _ := r.Stations.Holder(line, station)
+	if holder.Here || holder.Node == "" {
+		h, err = r.HandshakeHere(ctx, line, station)
+	} else {
+		ask := func(ctx context.Context, conn grpc.ClientConnInterface) error {
+			ctx, cancel := context.WithTimeout(ctx, callTimeout)
+			defer cancel()
+			req := &assayv1.GetHandshakeRequest{Line: line, Station: station}
+			resp, err := assayv1.NewHolderServiceClient(conn).GetHandshake(ctx, req)
+			h = resp.GetHandshake()
+			return err
+		}
+		err = r.forward(ctx, holder.Node, line, station, ask)
+	}
+	if err != nil {
+		h = &assayv1.Handshake{Problem: err.Error()}
+	}
+	h.Holder = holder.Node
+	return h
+}
+
+// HandshakeHere is Handshake from this node's memory. It returns ErrRefused for a station that is not armed.
+func (r *Router) HandshakeHere(ctx context.Context, line, name string) (*assayv1.Handshake, error) {
+	station, err := r.station(line, name)
+	if err != nil {
+		return nil, err
+	}
+	h := &assayv1.Handshake{}
+	if r.Modbus != nil {
+		h.Modbus = r.Modbus(station)
+	}
+	for _, e := range station.Exchanges(ctx, shownRequests) {
+		after := func(at time.Time) *durationpb.Duration {
+			if at.IsZero() {
+				return nil
+			}
+			return durationpb.New(at.Sub(e.Made))
+		}
+		h.Requests = append(h.Requests, &assayv1.HandshakeRequest{
+			RunId:      e.RunID,
+			Serial:     e.Serial,
+			Number:     uint32(e.Number),
+			Time:       timestamppb.New(e.Made),
+			ArmedAfter: after(e.Armed),
+			ImageAfter: after(e.Imaged),
+			Decided:    e.Phase == inspection.ArmDecided,
+			Ok:         e.OK,
+			Verdict:    proto.FromVerdict(e.Verdict),
+			Detail:     e.Why,
+			Fault:      e.Fault,
+			Setup:      e.Setup,
+		})
+	}
+	return h, nil
+}

@@ -1,0 +1,118 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server/cached"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+const (
+	// listedFor is how long a station stays listed after its last part, if nothing else is known of it.
+	listedFor = 7 * 24 * time.Hour
+	// recentStationsAge is how long all pages share one reading of those stations.
+	recentStationsAge = 30 * time.Second
+	setupSweepEvery   = 30 * time.Second
+)
+
+func (n *Node) startSetupTasks(ctx context.Context, work *sync.WaitGroup) {
+	if n.journal != nil {
+		work.Go(func() { n.store.FollowModes(ctx) })
+	}
+	work.Go(func() {
+		n.runEvery(ctx, setupSweepEvery, "old setup frames cannot be deleted", func(ctx context.Context) error {
+			return n.store.SweepSetupFrames(ctx, n.images.Discard)
+		})
+	})
+}
+
+// productionOrders returns the current job orders, but an empty one for a station in setup mode: it owes no parts.
+func (n *Node) productionOrders() []inspection.JobOrder {
+	orders := n.jobs.current()
+	for i, o := range orders {
+		if n.store.InSetup(o.Line, o.Station) {
+			orders[i] = inspection.JobOrder{Line: o.Line, Station: o.Station}
+		}
+	}
+	return orders
+}
+
+// stationDirectory implements api.StationDirectory.
+type stationDirectory struct {
+	*store.Store
+	node   *Node
+	recent *cached.Value[[]store.StationName]
+}
+
+func newStationDirectory(n *Node) stationDirectory {
+	return stationDirectory{n.store, n, cached.New[[]store.StationName](recentStationsAge)}
+}
+
+func (d stationDirectory) Stations(ctx context.Context) (all []inspection.StationInfo, _ error) {
+	// While the database is away, the stations that the node knows by itself are still of use.
+	recent, _ := d.recent.Get(ctx, func(ctx context.Context) ([]store.StationName, error) {
+		return d.RecentStations(ctx, d.WallClock().Add(-listedFor))
+	})
+	names := d.node.knownStations()
+	for _, name := range recent {
+		names = append(names, station{name.Line, name.Station})
+	}
+	for _, at := range sortStations(names) {
+		all = append(all, d.describe(at))
+	}
+	return all, ctx.Err()
+}
+
+func (d stationDirectory) Station(ctx context.Context, line, name string) (info inspection.StationInfo, _ error) {
+	at := station{line, name}
+	if !slices.Contains(d.node.knownStations(), at) {
+		produced, err := d.HasProduced(ctx, line, name)
+		if err != nil {
+			return info, err
+		}
+		if !produced {
+			return info, fmt.Errorf(
+				"station %s/%s: %w: 'assay stations' lists them",
+				line,
+				name,
+				inspection.ErrNotFound,
+			)
+		}
+	}
+	info = d.describe(at)
+	if info.Mode.Mode != inspection.ModeSetup {
+		return info, nil
+	}
+	if nodes, _ := d.CutOffNodes(ctx, line, name); len(nodes) > 0 { // the status names a database that is away
+		info.Warning = fmt.Sprintf("node %s has a camera of this station and does not reach the database, so it may "+
+			"not know of the setup mode: do not rely on that camera's outputs", strings.Join(nodes, ", "))
+	}
+	return info, nil
+}
+
+// describe gives the same answer at every node, unlike the ready flag.
+func (d stationDirectory) describe(at station) inspection.StationInfo {
+	cameras := d.node.cameras.ListByStation(at.line, at.name).All()
+	s := d.node.stationInputs(at, inspection.StationCameras{Local: cameras})
+	s.Setup = false
+	s.Holder = nil
+	checks := d.KnownChallenges(inspection.ChallengeQuery{Line: at.line, Station: at.name})
+	status := s.Status()
+	if len(cameras) == 0 {
+		status.Reason = "no camera is connected: add one, or start its client and check its network"
+	}
+	return inspection.StationInfo{
+		StationStatus: status,
+		Mode:          d.Mode(at.line, at.name),
+		Order:         s.Order,
+		Cameras:       cameras,
+		Armed:         s.Armed,
+		Stopped:       slices.ContainsFunc(checks, func(c inspection.ChallengeStatus) bool { return c.Stopped }),
+	}
+}

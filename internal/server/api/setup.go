@@ -1,0 +1,280 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/line/control"
+	"github.com/assay-vision/assay/internal/server/apierror"
+	"github.com/assay-vision/assay/internal/server/transport"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// StationDirectory knows the plant's stations, and keeps their modes.
+type StationDirectory interface {
+	// Stations returns them by line and name.
+	Stations(ctx context.Context) ([]inspection.StationInfo, error)
+	// Station returns one in full, or ErrNotFound.
+	Station(ctx context.Context, line, name string) (inspection.StationInfo, error)
+	// ChangeMode returns when the change is in effect.
+	ChangeMode(ctx context.Context, c inspection.ModeChange) error
+	// SetupFrames returns the last ones whose images are kept, the latest first.
+	SetupFrames(ctx context.Context, line, station string, limit int) ([]inspection.Result, error)
+}
+
+// SetupService lists the stations of the caller's lines, and switches their mode.
+type SetupService struct {
+	assayv1.UnsafeSetupServiceServer
+	Stations  StationDirectory
+	JobOrders JobOrders
+	Router    *control.Router
+	Errors    *apierror.Reporter
+}
+
+// Register adds the service and its REST routes.
+func (s *SetupService) Register(server grpc.ServiceRegistrar, mux transport.Router) {
+	assayv1.RegisterSetupServiceServer(server, s)
+	mux.Handle("GET /v1/stations", withoutBody(s.Errors, s.handleList))
+	mux.Handle("GET /v1/stations/frames", withoutBody(s.Errors, s.handleFrames))
+	mux.Handle("POST /v1/stations", withBody(s.Errors, "line, station and by",
+		func(r *http.Request, body *assayv1.CreateStationRequest) (*assayv1.CreateStationResponse, error) {
+			return s.create(r.Context(), body)
+		}))
+	mux.Handle("POST /v1/stations/mode", withBody(s.Errors, "line, station, mode, reason and by",
+		func(r *http.Request, body *assayv1.SetStationModeRequest) (*assayv1.SetStationModeResponse, error) {
+			return s.setMode(r.Context(), body)
+		}))
+	mux.Handle("POST /v1/stations/remove", withBody(s.Errors, "line, station and by",
+		func(r *http.Request, body *assayv1.RemoveStationRequest) (*assayv1.RemoveStationResponse, error) {
+			return s.remove(r.Context(), body)
+		}))
+}
+
+func (s *SetupService) handleList(r *http.Request) (*assayv1.ListStationsResponse, error) {
+	req := &assayv1.ListStationsRequest{}
+	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
+		"line":    textField(&req.Line),
+		"station": textField(&req.Station),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s.list(r.Context(), req)
+}
+
+func (s *SetupService) handleFrames(r *http.Request) (*assayv1.ListSetupFramesResponse, error) {
+	req := &assayv1.ListSetupFramesRequest{}
+	err := readQuery(r.URL.RawQuery, map[string]func(string) error{
+		"line":    textField(&req.Line),
+		"station": textField(&req.Station),
+		"limit":   numberField(&req.Limit),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s.frames(r.Context(), req)
+}
+
+// ListStations implements assayv1.SetupServiceServer.
+func (s *SetupService) ListStations(
+	ctx context.Context,
+	r *assayv1.ListStationsRequest,
+) (*assayv1.ListStationsResponse, error) {
+	return overGRPC(ctx, s.Errors, "ListStations", s.list, r)
+}
+
+// CreateStation implements assayv1.SetupServiceServer.
+func (s *SetupService) CreateStation(
+	ctx context.Context,
+	r *assayv1.CreateStationRequest,
+) (*assayv1.CreateStationResponse, error) {
+	return overGRPC(ctx, s.Errors, "CreateStation", s.create, r)
+}
+
+// SetStationMode implements assayv1.SetupServiceServer.
+func (s *SetupService) SetStationMode(
+	ctx context.Context,
+	r *assayv1.SetStationModeRequest,
+) (*assayv1.SetStationModeResponse, error) {
+	return overGRPC(ctx, s.Errors, "SetStationMode", s.setMode, r)
+}
+
+// RemoveStation implements assayv1.SetupServiceServer.
+func (s *SetupService) RemoveStation(
+	ctx context.Context,
+	r *assayv1.RemoveStationRequest,
+) (*assayv1.RemoveStationResponse, error) {
+	return overGRPC(ctx, s.Errors, "RemoveStation", s.remove, r)
+}
+
+// ListSetupFrames implements assayv1.SetupServiceServer.
+func (s *SetupService) ListSetupFrames(
+	ctx context.Context,
+	r *assayv1.ListSetupFramesRequest,
+) (*assayv1.ListSetupFramesResponse, error) {
+	return overGRPC(ctx, s.Errors, "ListSetupFrames", s.frames, r)
+}
+
+type stationRequest interface {
+	GetLine() string
+	GetStation() string
+}
+
+// namedStation returns the station that a request must name, if it is on one of the caller's lines.
+func namedStation(ctx context.Context, r stationRequest) (line, station string, _ error) {
+	line = inspection.CleanName(r.GetLine())
+	station = inspection.CleanName(r.GetStation())
+	if line == "" || station == "" {
+		return "", "", fmt.Errorf(
+			"%w: line is %.80q and station %.80q: name both",
+			inspection.ErrInvalid,
+			line,
+			station,
+		)
+	}
+	_, forbidden := allowedLines(ctx, []string{line})
+	return line, station, cmp.Or(
+		inspection.ValidName("line", line),
+		inspection.ValidName("station", station),
+		forbidden,
+	)
+}
+
+func (s *SetupService) list(
+	ctx context.Context,
+	r *assayv1.ListStationsRequest,
+) (*assayv1.ListStationsResponse, error) {
+	resp := &assayv1.ListStationsResponse{}
+	if r.GetStation() != "" {
+		one, err := s.describe(ctx, r)
+		resp.Stations = append(resp.Stations, one)
+		return resp, err
+	}
+	line := inspection.CleanName(r.GetLine())
+	all, err := s.Stations.Stations(ctx)
+	for _, info := range all {
+		if access.Caller(ctx).CanAccessLine(info.Line) && (line == "" || line == info.Line) {
+			resp.Stations = append(resp.Stations, proto.FromStationInfo(info))
+		}
+	}
+	return resp, err
+}
+
+func (s *SetupService) describe(ctx context.Context, r stationRequest) (*assayv1.Station, error) {
+	line, station, err := namedStation(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	info, err := s.Stations.Station(ctx, line, station)
+	if err != nil {
+		return nil, err
+	}
+	m := proto.FromStationInfo(info)
+	if info.Armed {
+		m.Handshake = s.Router.Handshake(ctx, line, station)
+	}
+	return m, nil
+}
+
+// prepare completes and checks a change, and returns its station. ErrNotFound comes only with a valid change.
+func (s *SetupService) prepare(
+	ctx context.Context,
+	r stationRequest,
+	c *inspection.ModeChange,
+) (info inspection.StationInfo, err error) {
+	if c.Line, c.Station, err = namedStation(ctx, r); err != nil {
+		return info, err
+	}
+	c.By = authorName(ctx, c.By)
+	c.Reason = strings.TrimSpace(c.Reason)
+	if err := cmp.Or(c.Validate(), validateAuthor(c.By, c.Reason)); err != nil {
+		return info, err
+	}
+	return s.Stations.Station(ctx, c.Line, c.Station)
+}
+
+func (s *SetupService) create(
+	ctx context.Context,
+	r *assayv1.CreateStationRequest,
+) (*assayv1.CreateStationResponse, error) {
+	c := inspection.ModeChange{Mode: inspection.ModeSetup, Created: true, By: r.GetBy()}
+	switch _, err := s.prepare(ctx, r, &c); {
+	case err == nil: // a creation must not stop a station that runs
+		return nil, fmt.Errorf("station %s/%s: %w: choose another name, or switch that station's mode",
+			c.Line, c.Station, inspection.ErrExists)
+	case !errors.Is(err, inspection.ErrNotFound):
+		return nil, err
+	case strings.Contains(c.Line, "/"):
+		return nil, fmt.Errorf("%w: the line's name has a slash, which separates LINE/STATION: leave it out",
+			inspection.ErrInvalid)
+	}
+	if err := s.Stations.ChangeMode(ctx, c); err != nil {
+		return nil, err
+	}
+	station, err := s.describe(ctx, r)
+	return &assayv1.CreateStationResponse{Station: station}, err
+}
+
+func (s *SetupService) setMode(
+	ctx context.Context,
+	r *assayv1.SetStationModeRequest,
+) (*assayv1.SetStationModeResponse, error) {
+	c := inspection.ModeChange{Mode: proto.ToMode(r.GetMode()), Reason: r.GetReason(), By: r.GetBy()}
+	if _, err := s.prepare(ctx, r, &c); err != nil {
+		return nil, err
+	}
+	if err := s.Stations.ChangeMode(ctx, c); err != nil {
+		return nil, err
+	}
+	station, err := s.describe(ctx, r)
+	return &assayv1.SetStationModeResponse{Station: station}, err
+}
+
+func (s *SetupService) remove(
+	ctx context.Context,
+	r *assayv1.RemoveStationRequest,
+) (*assayv1.RemoveStationResponse, error) {
+	c := inspection.ModeChange{Mode: inspection.ModeRemoved, By: r.GetBy()}
+	info, err := s.prepare(ctx, r, &c)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(info.Cameras) > 0 || info.Armed:
+		return nil, fmt.Errorf("%w: station %s/%s has a camera or a PLC: remove those first",
+			inspection.ErrRefused, c.Line, c.Station)
+	}
+	err = s.Stations.ChangeMode(ctx, c)
+	if err == nil && !info.Order.IsEmpty() {
+		end := inspection.JobOrder{Line: c.Line, Station: c.Station, By: c.By, Peer: transport.PeerAddress(ctx)}
+		_, err = s.JobOrders.SetOrder(ctx, end)
+	}
+	return &assayv1.RemoveStationResponse{}, err
+}
+
+func (s *SetupService) frames(
+	ctx context.Context,
+	r *assayv1.ListSetupFramesRequest,
+) (*assayv1.ListSetupFramesResponse, error) {
+	line, station, err := namedStation(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	frames, err := s.Stations.SetupFrames(ctx, line, station, int(r.GetLimit()))
+	resp := &assayv1.ListSetupFramesResponse{
+		KeptFrames: inspection.SetupFramesKept,
+		KeptFor:    proto.FromDuration(inspection.SetupFrameAge),
+	}
+	for _, f := range frames {
+		resp.Frames = append(resp.Frames, proto.FromResult(f))
+	}
+	return resp, err
+}

@@ -1,0 +1,61 @@
+package server_test
+
+import (
+	"context"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// lineStations has the station aoi on each of the lines L1 and L2.
+type lineStations struct{}
+
+func (s lineStations) Stations(ctx context.Context) ([]inspection.StationInfo, error) {
+	first, _ := s.Station(ctx, "L1", "aoi")
+	second, _ := s.Station(ctx, "L2", "aoi")
+	return []inspection.StationInfo{first, second}, nil
+}
+
+func (lineStations) Station(_ context.Context, line, name string) (inspection.StationInfo, error) {
+	return inspection.StationInfo{StationStatus: inspection.StationStatus{Line: line, Station: name}}, nil
+}
+
+func (lineStations) ChangeMode(context.Context, inspection.ModeChange) error { return nil }
+
+func (lineStations) SetupFrames(context.Context, string, string, int) ([]inspection.Result, error) {
+	return nil, nil
+}
+
+func TestStationsAreConfinedToTheCallersLines(t *testing.T) {
+	secure := startSecureServer(t)
+	key := secure.createKey(t, access.Principal{Name: "eva", Role: access.Engineer, Lines: []string{"L1"}})
+	ctx := withKey(testContext(t), key)
+	client := assayv1.NewSetupServiceClient(secure.tlsConn)
+	resp, err := client.ListStations(ctx, &assayv1.ListStationsRequest{})
+	if all := resp.GetStations(); err != nil || len(all) != 1 || all[0].GetLine() != "L1" {
+		t.Errorf("got %v (%v), want only L1", all, err)
+	}
+	for line, refused := range map[string]bool{"L1": false, "L2": true} {
+		errs := map[string]error{}
+		_, errs["get"] = client.ListStations(ctx, &assayv1.ListStationsRequest{Line: line, Station: "aoi"})
+		_, errs["frames"] = client.ListSetupFrames(ctx, &assayv1.ListSetupFramesRequest{Line: line, Station: "aoi"})
+		_, errs["create"] = client.CreateStation(ctx, &assayv1.CreateStationRequest{Line: line, Station: "aoi"})
+		_, errs["remove"] = client.RemoveStation(ctx, &assayv1.RemoveStationRequest{Line: line, Station: "aoi"})
+		_, errs["switch"] = client.SetStationMode(ctx, &assayv1.SetStationModeRequest{
+			Line:    line,
+			Station: "aoi",
+			Mode:    assayv1.StationMode_STATION_MODE_SETUP,
+			Reason:  "a new lens",
+		})
+		for call, err := range errs {
+			if got := status.Code(err) == codes.PermissionDenied; got != refused {
+				t.Errorf("%s on %s: got %v, want refused %v", call, line, err, refused)
+			}
+		}
+	}
+}

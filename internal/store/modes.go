@@ -1,0 +1,300 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/syncutil"
+)
+
+// StationName names a station.
+type StationName struct{ Line, Station string }
+
+// modeView is the modes of all stations that were ever switched. It is never changed.
+type modeView struct {
+	stamp     string // serverRow.modes, when they were last read
+	byStation map[StationName]inspection.ModeHistory
+}
+
+// modeCache is the copy of the modes that frames consult. It only grows, so a database that has lost a switch does not
+// switch a station back while a journal has yet to ship it again.
+type modeCache struct {
+	atomic.Pointer[modeView]
+	adding sync.Mutex
+}
+
+func newModeCache() *modeCache {
+	c := &modeCache{}
+	c.Store(&modeView{})
+	return c
+}
+
+func (c *modeCache) of(line, station string) inspection.ModeHistory {
+	return c.Load().byStation[StationName{line, station}]
+}
+
+// add takes committed changes. stamp is the one that all changes were read under, or else differs from any.
+func (c *modeCache) add(stamp string, changes ...inspection.ModeChange) {
+	c.adding.Lock()
+	defer c.adding.Unlock()
+	next := &modeView{stamp: stamp, byStation: map[StationName]inspection.ModeHistory{}}
+	maps.Copy(next.byStation, c.Load().byStation)
+	for _, change := range changes {
+		at := StationName{change.Line, change.Station}
+		known := next.byStation[at]
+		i, found := slices.BinarySearchFunc(known, change, func(a, b inspection.ModeChange) int {
+			return cmp.Compare(b.Since, a.Since)
+		})
+		if !found {
+			next.byStation[at] = slices.Insert(slices.Clone(known), i, change)
+		}
+	}
+	c.Store(next)
+}
+
+// staleStamp makes the next reader of the shared database read all modes.
+const staleStamp = "stale"
+
+func modeColumns(c *inspection.ModeChange) []column {
+	return []column{
+		{"line", &c.Line},
+		{"station", &c.Station},
+		{"since", &c.Since},
+		{"mode", &c.Mode},
+		{"created", &c.Created},
+		{"at", timeColumn{&c.At}},
+		{"author", &c.By},
+		{"reason", &c.Reason},
+	}
+}
+
+var allModesQuery = selectRows(modeColumns, "station_modes ORDER BY since")
+
+func lastModeQuery(line, station string) query[inspection.ModeChange] {
+	return selectRows(modeColumns, "station_modes WHERE line = $1 AND station = $2 ORDER BY since DESC LIMIT 1",
+		line, station)
+}
+
+// refreshModes reads all modes. They are at least as new as stamp.
+func (s *Store) refreshModes(ctx context.Context, stamp string) error {
+	all, err := readAll(ctx, s, s.nodePool, allModesQuery)
+	if err != nil {
+		return fmt.Errorf("store: read the modes of stations: %w", err)
+	}
+	s.w.modes.add(stamp, all...)
+	return nil
+}
+
+// FollowModes reads the switches that other nodes record, before they take effect, until ctx ends. While the shared
+// database is unreachable, the known modes apply.
+func (s *Store) FollowModes(ctx context.Context) {
+	for {
+		next := s.NextPulse()
+		if p := s.lastPulse.Load(); p != nil && p.server.modes != s.w.modes.Load().stamp {
+			_ = s.refreshModes(ctx, p.server.modes) // the next pulse repeats it
+		}
+		select {
+		case <-next:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// Modes returns the last change of each station that has one, in no order. It does no I/O.
+func (s *Store) Modes() (latest []inspection.ModeChange) {
+	for _, history := range s.w.modes.Load().byStation {
+		latest = append(latest, history.Latest())
+	}
+	return latest
+}
+
+// Mode returns a station's last change; see inspection.ModeHistory.Latest. It does no I/O.
+func (s *Store) Mode(line, station string) inspection.ModeChange {
+	return s.w.modes.of(line, station).Latest()
+}
+
+// ModeAt is inspection.ModeHistory.At for a station. It does no I/O, and is called for every frame.
+func (s *Store) ModeAt(line, station string, c inspection.Capture) (inspection.Taken, inspection.Instant) {
+	history := s.w.modes.of(line, station)
+	if len(history) == 0 {
+		return inspection.TakenInProduction, 0
+	}
+	return history.At(s.CaptureTime(c))
+}
+
+// InSetup reports whether a station is in setup mode now, or may be. It does no I/O.
+func (s *Store) InSetup(line, station string) bool {
+	if len(s.w.modes.of(line, station)) == 0 {
+		return false
+	}
+	taken, _ := s.ModeAt(line, station, inspection.Capture{Received: time.Now()})
+	return taken != inspection.TakenInProduction
+}
+
+// ChangeMode records a change, and returns when it is in effect. A change to the mode that the station has does nothing.
+//
+// Errors: ErrInvalid; ErrExists if a station that is to be created has a mode or a result; ErrRefused if one that is to
+// be removed has a result; ErrStale if a change that was received later is recorded.
+func (s *Store) ChangeMode(ctx context.Context, c inspection.ModeChange) error {
+	if err := c.Validate(); err != nil {
+		return err
+	}
+	err := s.w.transact(ctx, func(t *tx) (err error) {
+		c, err = t.changeMode(c)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("store: station %s/%s: %w", c.Line, c.Station, err)
+	}
+	if c.Since == 0 {
+		return nil
+	}
+	s.w.modes.add(staleStamp, c)
+	s.followOwnChange(ctx)
+	if !s.cfg.shared() {
+		return nil
+	}
+	// The margin is for the nodes' clocks.
+	if wait := min(c.Since.Sub(s.Now()), JobOrderDelay) + JobOrderDelay/10; !syncutil.Sleep(ctx, max(wait, 0)) {
+		return context.Cause(ctx)
+	}
+	return nil
+}
+
+// changeMode returns the change that is the station's last one afterwards.
+func (t *tx) changeMode(c inspection.ModeChange) (inspection.ModeChange, error) {
+	subject := "the mode of " + stationSubject(c.Line, c.Station)
+	if err := t.checkLatestCommand(subject); err != nil {
+		return c, err
+	}
+	last, err := lastModeQuery(c.Line, c.Station).first(t.ctx, t)
+	if err == nil {
+		err = cmp.Or(t.checkUnused(c, last), t.recordCommand(subject))
+	}
+	if err != nil {
+		return c, err
+	}
+	known := t.w.modes.of(c.Line, c.Station).Latest() // later than last, if the database has lost it
+	if cmp.Or(last.Mode, inspection.ModeProduction) == c.Mode && known.Since <= last.Since {
+		return last, nil
+	}
+	c.At = t.w.wall().UTC().Truncate(time.Microsecond)
+	c.Since = t.w.timeline.now()
+	if t.w.shared {
+		c.Since = c.Since.Add(JobOrderDelay)
+	}
+	c.Since = max(c.Since, last.Since+1, known.Since+1)
+	if _, err := t.nextRevision(); err != nil { // the timeline is saved with a revision
+		return c, err
+	}
+	if c.Mode == inspection.ModeProduction { // lens, light and exposure may differ, as after a changeover
+		if err := t.recordChangeover(inspection.JobOrder{Line: c.Line, Station: c.Station}); err != nil {
+			return c, err
+		}
+	}
+	t.modes = append(t.modes, c)
+	return c, cmp.Or(t.insertModes(c), t.audit(c.AuditEntry()))
+}
+
+// checkUnused keeps a creation or removal away from a station that has produced.
+func (t *tx) checkUnused(c, last inspection.ModeChange) error {
+	if !c.Created && c.Mode != inspection.ModeRemoved {
+		return nil
+	}
+	results, err := anyResultQuery(t.dialect(), c.Line, c.Station).all(t.ctx, t)
+	switch {
+	case err != nil:
+		return err
+	case c.Created && (len(results) > 0 || last.Since != 0 && last.Mode != inspection.ModeRemoved):
+		return fmt.Errorf("%w: choose another name, or switch that station's mode", inspection.ErrExists)
+	case len(results) > 0:
+		return fmt.Errorf("%w: it has inspected parts, and stays for their record", inspection.ErrRefused)
+	}
+	return nil
+}
+
+func anyResultQuery(d dialect, line, station string) query[int] {
+	return selectValues[int]("SELECT 1 FROM "+d.indexed("results r", "results_camera")+
+		" WHERE r.line = $1 AND r.station = $2 AND "+rowByRow("r.simulated = 0")+" LIMIT 1", line, station)
+}
+
+// insertModes writes those that are not there yet.
+func (t *tx) insertModes(changes ...inspection.ModeChange) error {
+	for _, c := range changes {
+		err := t.insertIfNew("station_modes", []column{
+			{"line", c.Line},
+			{"station", c.Station},
+			{"since", int64(c.Since)},
+			{"mode", string(c.Mode)},
+			{"created", c.Created},
+			{"at", c.At.UnixMicro()},
+			{"author", c.By},
+			{"reason", c.Reason},
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if !t.w.shared || len(changes) == 0 {
+		return nil
+	}
+	return t.update("server", []column{{"modes", rand.Text()}}, column{"one", 1})
+}
+
+// readSetup is a read that tells the interlock whether a station is in setup mode. On a shared database it is exact,
+// whatever this node knows.
+func (s *Store) readSetup(line, station string, setup *bool) batchedRead {
+	return lastModeQuery(line, station).then(func(last []inspection.ModeChange) {
+		c := firstOrZero(last)
+		*setup = *setup || c.Mode == inspection.ModeSetup || c.Since > s.Now() // it goes live in a moment
+	})
+}
+
+// HasProduced reports whether a station has a result that is not simulated.
+func (s *Store) HasProduced(ctx context.Context, line, station string) (bool, error) {
+	results, err := readAll(ctx, s, s.queryPool, anyResultQuery(s.dialect(), line, station))
+	if err != nil {
+		return false, fmt.Errorf("store: look for results of %s/%s: %w", line, station, err)
+	}
+	return len(results) > 0, nil
+}
+
+// RecentStations returns the stations whose statistics have parts since a time, in no order.
+func (s *Store) RecentStations(ctx context.Context, since time.Time) ([]StationName, error) {
+	all, err := readAll(ctx, s, s.queryPool, selectRows(func(n *StationName) []column {
+		return []column{{"line", &n.Line}, {"station", &n.Station}}
+	}, "stats_parts WHERE step >= $1 GROUP BY line, station", stepOf(since)))
+	if err != nil {
+		return nil, fmt.Errorf("store: list the stations that had parts: %w", err)
+	}
+	return all, nil
+}
+
+// CutOffNodes returns the nodes that have a camera of a station, and have no lease. They may not know its mode.
+func (s *Store) CutOffNodes(ctx context.Context, line, station string) (names []string, err error) {
+	if !s.cfg.shared() {
+		return nil, nil
+	}
+	var nodes clusterState
+	err = s.snapshot(ctx, s.nodePool, func(q querier) error {
+		return nodes.reads(s.w.timeline, "WHERE line = $1 AND station = $2", line, station).run(ctx, q)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("store: read the nodes of %s/%s: %w", line, station, err)
+	}
+	for _, r := range nodes.registrations {
+		if j := nodes.journal(r.journal); r.moved == 0 && !nodes.hasLease(j) && !slices.Contains(names, j.node) {
+			names = append(names, j.node)
+		}
+	}
+	return names, nil
+}

@@ -1,0 +1,195 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/images"
+)
+
+const (
+	// imagelessSetupAge is how long a setup frame without an image stays, for its resends and late judgements.
+	imagelessSetupAge = time.Minute
+	// setupSweepBatch is how many setup frames one transaction deletes. Frames of other stations wait for it.
+	setupSweepBatch = 100
+)
+
+// correctModes sorts frames again whose node had missed a switch of their station. It returns the judgements that they
+// need, to be applied after them. Only a switch that the node did not know counts: the database may have lost others.
+func (t *tx) correctModes(items []preparedEntry) (judgements []inspection.Entry, _ error) {
+	if t.w.shared && t.server.modes != t.w.modes.Load().stamp {
+		all, err := allModesQuery.all(t.ctx, t)
+		if err != nil {
+			return nil, fmt.Errorf("read the modes of stations: %w", err)
+		}
+		t.w.modes.add(t.server.modes, all...) // so the frames' answers see them too
+	}
+	for i, it := range items {
+		key := it.Key
+		if it.Drop != nil {
+			key = it.Drop.Key
+		}
+		history := t.w.modes.of(key.Line, key.Station)
+		if len(history) == 0 {
+			continue
+		}
+		taken, since := history.At(t.w.timeline.Load().entryCaptureTime(it.Entry))
+		switch {
+		case it.Frame != nil && since > it.Frame.Capture.Mode:
+			entry := *it.Entry // do not modify the caller's
+			entry.Frame = new(*it.Frame)
+			entry.Frame.SetTaken(taken, since)
+			items[i].Entry = &entry
+			if taken != inspection.TakenInProduction {
+				j := inspection.SetupJudgement(*it.Judgement, taken)
+				judgements = append(judgements, inspection.Entry{Key: it.Key, Judgement: &j})
+			}
+		case it.Drop != nil && it.Drop.Setup != 0 && since > it.Drop.Setup:
+			entry := *it.Entry
+			entry.Drop = new(*it.Drop)
+			entry.Drop.Simulated = false
+			items[i].Entry = &entry
+		}
+	}
+	return judgements, nil
+}
+
+// applyAll writes entries in their order, by the modes that the database has.
+func (t *tx) applyAll(items []preparedEntry, now time.Time) error {
+	late, err := t.correctModes(items)
+	if err != nil {
+		return err
+	}
+	if len(late) > 0 {
+		judgements, err := prepare(late)
+		if err != nil {
+			return err
+		}
+		items = slices.Concat(items, judgements)
+	}
+	for i := range items {
+		it := &items[i]
+		err := t.apply(it, now)
+		if err == nil && it.Frame != nil && it.Frame.IsSetup() {
+			err = t.listSetupFrame(it.id)
+		}
+		if err != nil {
+			return fmt.Errorf("%w (frame %s)", err, it.Key)
+		}
+	}
+	return nil
+}
+
+// listSetupFrame adds a recorded frame to setup_frames, unless an earlier delivery was recorded as a product's.
+func (t *tx) listSetupFrame(id inspection.ResultID) error {
+	_, err := t.exec(`INSERT INTO setup_frames (result, line, station, camera, received, has_image)
+		SELECT n, line, station, camera, received, CASE WHEN image_state IN ('pending', 'kept') THEN 1 ELSE 0 END
+		FROM results WHERE id = $1 AND simulated = 1 ON CONFLICT DO NOTHING`, id)
+	return err
+}
+
+// SetupFrames returns the last setup frames of a station whose images can be opened, the latest first. ErrInvalid
+// for a limit that is no page size.
+func (s *Store) SetupFrames(ctx context.Context, line, station string, limit int) ([]inspection.Result, error) {
+	limit, err := pageSize(limit)
+	if err != nil {
+		return nil, err
+	}
+	from := "setup_frames s" + s.dialect().lookupJoin("results", "r", "r.n = s.result") + `
+		WHERE s.line = $1 AND s.station = $2 AND s.has_image = 1 AND s.received >= $3
+		AND ` + rowByRow("r.image_state = 'kept'") + " ORDER BY s.result DESC LIMIT $4"
+	oldest := s.cfg.Now().Add(-inspection.SetupFrameAge).UnixMicro()
+	var rows []*resultRow
+	err = s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
+		rows, err = readWithEvidence(ctx, q, selectResults(from, line, station, oldest, limit))
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("store: list the setup frames of %s/%s: %w", line, station, err)
+	}
+	frames := make([]inspection.Result, len(rows))
+	for i, r := range rows {
+		frames[i] = r.Result
+	}
+	return frames, nil
+}
+
+// SweepSetupFrames deletes this node's setup frames that are beyond inspection.SetupFramesKept or SetupFrameAge.
+// discard must delete their image files first. Without a station that was ever switched it does no I/O.
+func (s *Store) SweepSetupFrames(ctx context.Context, discard func(context.Context, []images.File) error) error {
+	const expired = `n IN (SELECT result FROM (
+			SELECT result, received, has_image,
+				row_number() OVER (PARTITION BY line, station, camera, has_image ORDER BY result DESC) AS place
+			FROM setup_frames) s
+		WHERE received < $1 OR has_image = 0 AND received < $2 OR has_image = 1 AND place > $3)`
+	if len(s.w.modes.Load().byStation) == 0 {
+		return nil
+	}
+	now := s.cfg.Now()
+	files, err := s.queryImages(ctx, expired, now.Add(-inspection.SetupFrameAge).UnixMicro(),
+		now.Add(-imagelessSetupAge).UnixMicro(), inspection.SetupFramesKept)
+	files = slices.DeleteFunc(files, func(f images.File) bool {
+		return f.Node != s.cfg.imageNode() || f.State == inspection.ImagePending.String()
+	})
+	for batch := range slices.Chunk(files, setupSweepBatch) {
+		kept := slices.DeleteFunc(slices.Clone(batch), func(f images.File) bool {
+			return f.State != inspection.ImageKept.String()
+		})
+		if len(kept) > 0 {
+			err = discard(ctx, kept)
+		}
+		if err == nil {
+			err = s.w.transact(ctx, func(t *tx) error { return t.deleteSetupFrames(batch) })
+		}
+		if err != nil {
+			break
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("store: delete old setup frames: %w", err)
+	}
+	return nil
+}
+
+// deleteSetupFrames deletes results with their evidence. They belong to no part and no statistics.
+func (t *tx) deleteSetupFrames(files []images.File) error {
+	numbers := make([]int64, len(files))
+	for i, f := range files {
+		numbers[i] = f.Number
+	}
+	from := t.dialect().integerTable("$1", "l") + t.dialect().lookupJoin("results", "r", "r.n = l.value")
+	rows, err := readWithEvidence(t.ctx, t, selectResults(from, jsonList(numbers)))
+	if err != nil {
+		return err
+	}
+	run := func(query string, args ...any) {
+		if err == nil {
+			_, err = t.exec(query, args...)
+		}
+	}
+	for _, r := range rows {
+		for _, j := range r.Judgements {
+			for _, d := range j.Called() {
+				const called = "DELETE FROM called_defects WHERE class = $1 AND received = $2 AND result = $3"
+				run(called, d.Class, r.Received.UnixMicro(), r.n)
+			}
+		}
+		run("DELETE FROM judgements WHERE n >= $1 AND n < $2", r.n<<judgementBits, (r.n+1)<<judgementBits)
+		if len(r.Announced) > 0 {
+			run("DELETE FROM announced WHERE result = $1", r.n)
+		}
+		if len(r.Dispositions) > 0 {
+			run("DELETE FROM dispositions WHERE result = $1", r.n)
+		}
+		if t.w.shared {
+			run("DELETE FROM frame_keys WHERE id = $1", r.ID)
+		}
+		run("DELETE FROM results WHERE n = $1", r.n)
+		run("DELETE FROM setup_frames WHERE result = $1", r.n)
+		t.addToCounts(r.countScope(), r.Effective.Verdict, r.imageState, -1, -r.Image.Size)
+	}
+	return err
+}
