@@ -40,7 +40,7 @@ func (n *Node) openAlarms(ctx context.Context) error {
 
 func (n *Node) liveCameras() alarm.Cameras {
 	connected, ended := n.cameras.Live()
-	return alarm.Cameras{Connected: connected, Ended: ended, InSetup: func(_, _ string) bool { return false }}
+	return alarm.Cameras{Connected: connected, Ended: ended, InSetup: n.store.InSetup}
 }
 
 // failingConsumers returns the plant's consumers that fail at any node. One that was removed fails no longer.

@@ -322,6 +322,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Challenges = n.store
 	deps.Alarms = alarmView{n}
 	deps.Modes = n.store
+	deps.InSetup = n.store.InSetup
 	deps.Directory = newStationDirectory(n)
 	deps.Statistics = n.store
 	deps.Calendar = n.calendar

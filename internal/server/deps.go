@@ -70,8 +70,8 @@ type Deps struct {
 	Modbus     api.ModbusServer  // nil: other nodes forward no Modbus requests
 	JobOrders  JobOrders
 	InSetup    func(line, station string) bool // must not wait; nil: every station is in production
-	Modes      ingest.Modes         // nil: no station is in setup mode
-	Directory  api.StationDirectory // nil: stations are not listed
+	Modes      ingest.Modes                    // nil: no station is in setup mode
+	Directory  api.StationDirectory            // nil: stations are not listed
 
 	// Recipes and models.
 	Catalog      Catalog

@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -88,6 +89,17 @@ func TestIntegrationReplayedTablesComeBack(t *testing.T) {
 	a.eventually("a job order", func() error {
 		_, err := a.store.AddJobOrder(t.Context(), inspection.JobOrder{Line: "L1", Station: "B", Lot: "LOT"})
 		return err
+	})
+	a.eventually("a new station", func() error {
+		c := inspection.ModeChange{Line: "L1", Station: "C", Mode: inspection.ModeSetup, Reason: "a test"}
+		return a.store.ChangeMode(t.Context(), c)
+	})
+	a.eventually("a setup frame", func() error {
+		entries := sortedBy(a.store, entryAt("C", "", good))
+		if !entries[0].Simulated {
+			return errors.New("it was taken at the switch")
+		}
+		return a.journal.Commit(t.Context(), entries)
 	})
 	template := []byte("an image")
 	_, err = plant.Submit(t.Context(), inspection.ConfigChange{

@@ -290,3 +290,32 @@ func TestCyclicWriteAfterARestartIsNoNewRequest(t *testing.T) {
 	say, _ := f.dial()
 	say("ASK A\n", "OK A\r\n")
 }
+
+func TestSlotShowsNoOKOnceTheStationIsInSetup(t *testing.T) {
+	f := start(t, "127.0.0.1", DefaultTemplates())
+	request := make([]uint16, HoldingRequest+1)
+	request[HoldingSerial] = 'A' << 8
+	request[HoldingRequest] = 1
+	must(t, f.modbus.WriteRegisters(0, request))
+	f.await(InputArmed, 1)
+	f.Trigger(inspection.Pass)
+	const slot = InputSlots + SlotSize
+	f.await(slot, 1, uint16(inspection.Pass), FlagOK)
+
+	change := inspection.ModeChange{Line: "l", Station: "s", Mode: inspection.ModeSetup, Reason: "a new lens"}
+	must(t, f.ChangeMode(t.Context(), change))
+	got, err := f.modbus.ReadRegisters(slot, 3, modbus.INPUT_REGISTER)
+	if want := []uint16{
+		1,
+		uint16(inspection.Undetermined),
+		FlagNG | FlagError,
+	}; err != nil ||
+		!slices.Equal(got, want) {
+		t.Errorf("the first scan after the switch: got %v (%v), want %v", got, err, want)
+	}
+	exchange, _ := f.dial()
+	exchange("ASK A\nASK B\n", "NG A SETUP", "NG B SETUP")
+	if link := f.server.ModbusLink(f.Station); link.GetHost() != "127.0.0.1" {
+		t.Errorf("got the link %v, want the PLC's address", link)
+	}
+}

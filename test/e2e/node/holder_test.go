@@ -130,6 +130,13 @@ func TestAnyNodeServesAStationThroughItsHolder(t *testing.T) {
 		t.Errorf("got %v, want the part G1 with its image", got)
 	}
 
+	listed := &assayv1.ListStationsResponse{}
+	b.MustCall("GET", "/v1/stations?line=line-1&station=aoi", "", listed)
+	if h := listed.GetStations()[0].GetHandshake(); h.GetHolder() != "a" || h.GetModbus() == nil ||
+		len(h.GetRequests()) != 3 || h.GetRequests()[0].GetSerial() != "G1" || h.GetRequests()[2].GetNumber() != 1 {
+		t.Errorf("got the handshake %v, want node a's with the PLC and three requests", h)
+	}
+
 	exchange("TRIG OPEN", "ARMED OPEN")
 	a.Stop()
 	exchange("", "RESULT OPEN UNDETERMINED")

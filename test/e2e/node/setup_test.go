@@ -1,0 +1,117 @@
+package node_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assay-vision/assay/clients/go/camera"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/testutil"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+func TestSetupMode(t *testing.T) {
+	t.Parallel()
+	n := testutil.StartNode(t)
+	testSetupMode(t, n, n)
+}
+
+func TestSetupModeAtAnotherNode(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Database(t)
+	a := joinCluster(testutil.NewNode(t), "a", db)
+	a.WriteRecipe(testutil.Boards+".yaml", testutil.BoardRecipe(testutil.Boards))
+	a.Start().WaitReady()
+	testSetupMode(t, a, joinCluster(testutil.NewNode(t), "b", db, a).Start())
+}
+
+// testSetupMode connects the camera to one node, and the engineer and the interlock to another.
+func testSetupMode(t *testing.T, n, console *testutil.Node) {
+	cam := n.ConnectCamera("cam-1")
+	board := func(serial string) inspection.Frame {
+		f := n.GoodBoard(inspection.FormatJPEG)
+		f.Serial = serial
+		return f
+	}
+	wantRefused := func(o camera.Outcome, simulated bool) {
+		t.Helper()
+		r := console.Result(o.Answer.ID)
+		if o.Verdict == inspection.Pass || r.Effective.Reason != inspection.ReasonSetup ||
+			r.Frame.Simulated != simulated {
+			t.Errorf("%s: the camera heard %v, and the record has %+v with simulated %v; want SETUP and %v",
+				r.Frame.Serial, o.Verdict, r.Effective, r.Frame.Simulated, simulated)
+		}
+	}
+	passes := func(serial string) {
+		t.Helper()
+		testutil.Eventually(t, serial+" may pass", func() error {
+			return checkInterlock(console, serial, http.StatusOK, "PASS")
+		})
+	}
+	beforeSetup := time.Now()
+	n.Judge(cam, board("BEFORE"))
+	passes("BEFORE")
+	if code := console.Call(
+		"POST",
+		"/v1/stations",
+		`{"line": "line-1", "station": "aoi", "by": "Li"}`,
+		nil,
+	); code != 409 {
+		t.Errorf("creating a station that runs: got status %d, want 409", code)
+	}
+
+	console.MustAssay("stations", "setup", "line-1/aoi", "--reason", "a new lens")
+	for _, serial := range []string{"BEFORE", "NEVER-SEEN"} {
+		testutil.NoError(t, checkInterlock(console, serial, http.StatusConflict, `"SETUP"`))
+		testutil.NoError(t, checkInterlock(n, serial, http.StatusConflict, `"SETUP"`))
+	}
+	waitStation(n, "setup mode")
+	spooled := board("SPOOLED")
+	spooled.Age = time.Since(beforeSetup) + time.Minute
+	wantRefused(n.Judge(cam, spooled), false)
+	var aimed camera.Outcome
+	testutil.Eventually(t, "an image is surely of setup mode", func() error {
+		aimed = n.Judge(cam, board("AIMED"))
+		if !console.Result(aimed.Answer.ID).Frame.Simulated {
+			return fmt.Errorf("got %+v", aimed.Answer.Effect)
+		}
+		return nil
+	})
+	wantRefused(aimed, true)
+	testutil.Eventually(t, "the setup frame can be viewed", func() error {
+		list := &assayv1.ListSetupFramesResponse{}
+		console.MustCall("GET", "/v1/stations/frames?line=line-1&station=aoi", "", list)
+		code, _ := console.Get("/v1/results/" + string(aimed.Answer.ID) + "/image")
+		if frames := list.GetFrames(); len(frames) != 1 || code != http.StatusOK ||
+			frames[0].GetJudgements()[0].GetVerdict() != assayv1.Verdict_VERDICT_PASS {
+			return fmt.Errorf("got %v and status %d for the image, want one frame with the model's PASS", frames, code)
+		}
+		return nil
+	})
+
+	testutil.CloseCamera(t, cam)
+	n.Restart().WaitReady()
+	cam = n.ConnectCamera("cam-2")
+	wantRefused(n.Judge(cam, board("RESTARTED")), true)
+	if out := n.MustAssay("stations"); !strings.Contains(out, "SETUP") || !strings.Contains(out, "cam-2") {
+		t.Errorf("the list lacks the mode or the camera:\n%s", out)
+	}
+
+	console.MustAssay("stations", "live", "line-1/aoi", "--reason", "it is sharp")
+	testutil.NoError(t, checkInterlock(console, "RESTARTED", http.StatusConflict, "NOT_INSPECTED"))
+	waitStation(n, "")
+	after := 0
+	testutil.Eventually(t, "a good part passes", func() error { // an image that is delayed may be of either mode
+		after++
+		if o := n.Judge(cam, board(fmt.Sprint("AFTER", after))); o.Verdict != inspection.Pass {
+			return fmt.Errorf("got %+v", o.Answer.Effect)
+		}
+		return nil
+	})
+	passes(fmt.Sprint("AFTER", after))
+	passes("BEFORE")
+}
