@@ -98,6 +98,11 @@ generate: ## Generate the Go in proto/, openapi.yaml, the page's wire types and 
 check-generate: ## Fail if a generated file is out of date
 	@scripts/check-generate.sh
 
+.PHONY: docs
+docs: ## Build the documentation site with its search into build/docs; fails on a broken link (SERVE=1 serves it)
+	@scripts/setup.sh docs
+	@scripts/docs.sh $(if $(SERVE),serve)
+
 .PHONY: golden
 golden: setup ## Record the golden set of the model that ships, of rendered boards (MODEL=models/pcb-pair/1)
 	@. scripts/env.sh; go run ./cmd/assayd golden $(or $(MODEL),models/pcb-pair/1) --rendered 2 --write

@@ -118,6 +118,7 @@ static() {
   stage lint scripts/lint.sh
   stage "build without OpenCV" build_untagged
   stage "generated files" scripts/check-generate.sh
+  stage documentation scripts/docs.sh
   stage "build for Windows" env GOOS=windows CGO_ENABLED=0 GOFLAGS=-buildvcs=false \
     go build -o build/assay.exe ./cmd/assay
 }

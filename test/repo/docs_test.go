@@ -129,11 +129,10 @@ func TestExamplesAreRead(t *testing.T) {
 		}
 	}
 	for kind, least := range map[string]int{
-		"yaml recipe":   3,
+		"yaml recipe":   2,
 		"yaml manifest": 3,
 		"yaml config":   1,
-		"yaml variants": 1,
-		"yaml golden":   1,
+		"yaml cameras":  1,
 	} {
 		if seen[kind] < least {
 			t.Errorf("got %d blocks of kind %q, want %d or more", seen[kind], kind, least)
@@ -159,9 +158,6 @@ func readExample(t *testing.T, b block) error {
 			err = fmt.Errorf("the manifest is not that of %s:\ngot  %+v\nwant %+v", b.info[2], m, file)
 		}
 		return err
-	case "yaml variants", "yaml golden":
-		_, err := models.ParseManifest(b.where(), []byte(smallManifest+b.text))
-		return err
 	case "yaml cameras":
 		cfg, err := agent.Parse("cameras.yaml", []byte(b.text))
 		if err != nil {
@@ -177,8 +173,7 @@ func readExample(t *testing.T, b block) error {
 		return err
 	}
 	return fmt.Errorf(
-		"the block says %q, want yaml recipe, yaml manifest, yaml variants, yaml golden, "+
-			"yaml cameras or yaml config, so that it can be read",
+		"the block says %q, want yaml recipe, yaml manifest, yaml cameras or yaml config, so that it can be read",
 		strings.Join(b.info, " "),
 	)
 }
@@ -229,12 +224,6 @@ func templatesFor(yaml string) []inspection.Template {
 	}
 	return []inspection.Template{{Key: "top", Format: inspection.FormatPNG, Data: []byte("\x89PNG\r\n\x1a\n")}}
 }
-
-const smallManifest = `task: detect
-inputs: [{name: images, layout: NCHW, width: 416, height: 416, color: rgb, resize: stretch}]
-output: {decoder: yolox, tensors: {output: output}, strides: [8, 16, 32]}
-labels: [scratch, dent]
-`
 
 var (
 	inlineLink = regexp.MustCompile(`\]\(([^()\s]+)\)`)

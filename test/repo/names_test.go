@@ -31,9 +31,9 @@ func TestNamedTestsExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range regexp.MustCompile("`(Test[A-Z]\\w+)`").FindAllStringSubmatch(read(t, "docs/iec-62443.md"), -1) {
+	for _, m := range regexp.MustCompile("`(Test[A-Z]\\w+)`").FindAllStringSubmatch(read(t, "docs/reference/iec-62443.md"), -1) {
 		if !code[m[1]] {
-			t.Errorf("docs/iec-62443.md names %s, which there is not", m[1])
+			t.Errorf("docs/reference/iec-62443.md names %s, which there is not", m[1])
 		}
 	}
 }

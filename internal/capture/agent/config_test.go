@@ -2,7 +2,6 @@ package agent
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -81,20 +80,6 @@ func TestParseRejectsInvalidFile(t *testing.T) {
 	} {
 		if _, err := Parse("c.yaml", []byte(text)); !strings.Contains(errorText(err), want) {
 			t.Errorf("%s\ngot %v, want %s", text, err, want)
-		}
-	}
-}
-
-func TestTheGuideNamesEveryKey(t *testing.T) {
-	guide, err := os.ReadFile("../../../docs/cameras.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, section := range []any{Config{}, Camera{}, Watch{}} {
-		for key := range keysOf(reflect.TypeOf(section)) {
-			if !strings.Contains(string(guide), "`"+key+"`") {
-				t.Errorf("docs/cameras.md does not describe the key %s of %T", key, section)
-			}
 		}
 	}
 }

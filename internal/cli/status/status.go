@@ -1,6 +1,7 @@
 package status
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/assay-vision/assay/internal/cli"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -15,25 +18,20 @@ import (
 
 // Command returns "assay status".
 func Command(a *cli.App) *cobra.Command {
-	return &cobra.Command{
+	var wait time.Duration
+	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the node's readiness, storage and frame counts",
 		Long: "Show the node's readiness, alarms, warnings, devices, storage and frame counts.\n\n" +
 			"Exit status: 0 ready, 1 an error, 2 wrong usage, 3 not ready.",
 		Example: "  assay status\n" +
+			"  assay status --wait 1m\n" +
 			"  assay --addr 10.0.0.5:7070 status --json",
 		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			conn, err := a.Dial()
+			s, err := awaitReady(cmd, a, wait)
 			if err != nil {
 				return err
-			}
-			defer conn.Close()
-			ctx, cancel := cli.CallContext(cmd.Context())
-			defer cancel()
-			s, err := assayv1.NewNodeServiceClient(conn).GetStatus(ctx, &assayv1.GetStatusRequest{})
-			if err != nil {
-				return a.WrapError("get status", err)
 			}
 			if a.JSON {
 				err = a.PrintProto(s)
@@ -49,6 +47,43 @@ func Command(a *cli.App) *cobra.Command {
 			return nil
 		},
 	}
+	cmd.Flags().DurationVar(&wait, "wait", 0, "wait this long for the node to start and become ready")
+	return cmd
+}
+
+// awaitReady asks until the node is ready or the time is up, and returns the last answer.
+func awaitReady(cmd *cobra.Command, a *cli.App, wait time.Duration) (*assayv1.GetStatusResponse, error) {
+	const pause = 250 * time.Millisecond
+	for end := time.Now().Add(wait); ; {
+		s, err := getStatus(cmd.Context(), a)
+		starting := err == nil && !s.GetReady() || grpcstatus.Code(err) == codes.Unavailable
+		if !starting || !time.Now().Before(end) {
+			if err != nil {
+				return nil, a.WrapError("get status", err)
+			}
+			return s, nil
+		}
+		select {
+		case <-cmd.Context().Done():
+			return nil, cmd.Context().Err()
+		case <-time.After(pause):
+		}
+		// The node may have opened its control socket meanwhile.
+		if err := a.ChooseNode(cmd, cmd.Flag("as").Value.String()); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func getStatus(ctx context.Context, a *cli.App) (*assayv1.GetStatusResponse, error) {
+	conn, err := a.Dial()
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	ctx, cancel := cli.CallContext(ctx)
+	defer cancel()
+	return assayv1.NewNodeServiceClient(conn).GetStatus(ctx, &assayv1.GetStatusRequest{})
 }
 
 // describeDevice leaves out the device's message, which is among the warnings.
