@@ -44,8 +44,8 @@ extra:
   polyfills: [assets/iframe-worker.js]
 
 plugins:
-  # Keys, flags and metrics are found by each of their words.
-  - search: {separator: '[\s\-_.,:;=!?/()\[\]{}"`]+'}
+  # A key such as reject_at is one word, also after its section and a dot.
+  - search: {separator: '[\s\-.,:;=!?/()\[\]{}"`]+'}
   - offline
 
 markdown_extensions:
