@@ -101,7 +101,7 @@ def convert(path, reached):
         return posixpath.relpath(site_path(target), posixpath.dirname(site_path(path)) or ".")
 
     text = as_markdown(path)
-    if not site_path(path).endswith(("/index.md", path.removeprefix("docs/"))):
+    if (ROOT / path).is_file() and not path.endswith(".md"):
         return text  # source code
     parts = FENCED.split(text)
     parts[::2] = [LINK.sub(relink, prose) for prose in parts[::2]]
@@ -137,6 +137,7 @@ def on_page_markdown(markdown, page, config, files):
     name = page.file.src_uri
     if name.startswith("source/") and not (ROOT / name.removeprefix("source/")).is_file():
         page.meta["search"] = {"exclude": True}
+        page.meta["hide"] = ["navigation", "toc"]  # its lines are long
     elif name.startswith(("source/", "adr/")):
         page.meta["search"] = {"boost": 0.05}
     elif name.endswith("-api.md"):

@@ -138,16 +138,6 @@ func TestDemoTeachImprovesTheModel(t *testing.T) {
 	}
 }
 
-func TestDemoShowsVerdictsAndAccuracy(t *testing.T) {
-	t.Parallel()
-	out, errs, status := testutil.AssayWithEnv(t, []string{"DEMO_SECONDS=0"}, "demo", "--boards", "12")
-	if status != 0 {
-		t.Fatalf("exit status %d\n%s%s", status, out, errs)
-	}
-	testutil.WantText(t, out, "DEMO-000000", "DEMO-000011", "FAIL", "PASS", "12 judged by the model", "defects found",
-		"Where to look next")
-}
-
 func TestDemoFailsWithAModelThatFindsNothing(t *testing.T) {
 	t.Parallel()
 

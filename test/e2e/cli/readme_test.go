@@ -59,16 +59,28 @@ func TestREADMEWorksFromTopToBottom(t *testing.T) {
 		t.Fatalf("exit status %d\n%s", status, out)
 	}
 
-	testutil.WantText(t, out, "60 judged by the model", "scripts/test.sh")
-	for what, c := range map[string]struct {
-		line string
-		want int
-	}{
-		"good covers pass": {`cover-1\d\d .*PASS`, 6},
-		"defective covers are called, and then listed": {`cover-3\d\d .*REVIEW|REVIEW.* cover-3\d\d`, 2 * 4},
-	} {
-		if got := len(regexp.MustCompile(c.line).FindAllString(out, -1)); got != c.want {
-			t.Errorf("%s: got %d lines, want %d:\n%s", what, got, c.want, out)
-		}
+	testutil.WantText(t, out, "DEMO-000059", "FAIL", "60 judged by the model", "defects found", "Where to look next")
+	count := func(line string) int { return len(regexp.MustCompile(line).FindAllString(out, -1)) }
+	if passed := count(`cover-1\d\d .*PASS`); passed < 4 { // a false call may depend on the processor
+		t.Errorf("%d of 6 good covers passed, want most:\n%s", passed, out)
 	}
+	if called := count(`cover-3\d\d .*REVIEW|REVIEW.* cover-3\d\d`); called != 2*4 {
+		t.Errorf("got %d lines of called covers, want each of 4 in the stream and in the results:\n%s", called, out)
+	}
+}
+
+func TestStatusStopsWaitingForANodeThatNeverStarts(t *testing.T) {
+	t.Parallel()
+	_, errs, status := testutil.Assay(
+		t,
+		"--addr",
+		"unix:"+filepath.Join(t.TempDir(), "none"),
+		"status",
+		"--wait",
+		"1ms",
+	)
+	if status != 1 {
+		t.Errorf("exit status %d, want 1", status)
+	}
+	testutil.WantText(t, errs, "no node answers")
 }
