@@ -3871,6 +3871,32 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get recipe
+  /v1/recipes/revisions:
+    get:
+      tags:
+        - Recipes
+      description: Returns the revisions of all recipes, also of retired ones, the latest first.
+      operationId: listAllRecipeRevisions
+      responses:
+        "200":
+          description: OK
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ListRecipeRevisionsResponse'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "421":
+          $ref: '#/components/responses/MisdirectedRequest'
+        "500":
+          $ref: '#/components/responses/InternalError'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+      summary: List all recipe revisions
   /v1/recipes/{name}/revisions:
     get:
       tags:

@@ -106,8 +106,9 @@ func TestUploadMergesExternalWeights(t *testing.T) {
 	if code, body := sendModelForm(t, ts, "POST", "import", files[:2]...); code != http.StatusBadRequest {
 		t.Errorf("got %d %s, want a graph without its weights refused", code, body)
 	}
-	t.Log(importModel(t, ts, files...))
-	manifest := importModel(t, ts, files...).GetManifest()
+	const manifest = `{task: classify, labels: [a, b, c], batch_sizes: [1],
+  inputs: [{name: input, layout: NCHW, width: 32, height: 32, color: rgb, resize: stretch}],
+  output: {decoder: classifier, tensors: {scores: linear}, activation: softmax}}`
 	if code, body := sendModelForm(t, ts, "PUT", "versions/1", append(files, "model.yaml", manifest)...); code != 200 {
 		t.Fatalf("got %d %s, want the version added", code, body)
 	}

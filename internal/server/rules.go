@@ -104,7 +104,7 @@ var rules = ruleTable{
 		"GET /v1/models",
 		"GET /v1/activations",
 		"GET /v1/recipes", "GET /v1/templates/{sha256}",
-		"GET /v1/recipes/{name}/revisions",
+		"GET /v1/recipes/revisions", "GET /v1/recipes/{name}/revisions",
 		"GET /v1/recipes/{name}/revisions/{revision}",
 		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}",
 		"GET /v1/recipes/{name}/revisions/{revision}/references/{key}/view",

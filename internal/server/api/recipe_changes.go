@@ -263,10 +263,11 @@ func (s *RecipeService) retire(
 }
 
 func (s *RecipeService) registerChangeRoutes(mux transport.Router) {
-	mux.Handle("GET /v1/recipes/{name}/revisions", withoutBody(s.Errors,
-		func(r *http.Request) (*assayv1.ListRecipeRevisionsResponse, error) {
-			return s.listRevisions(r.PathValue("name"))
-		}))
+	revisions := withoutBody(s.Errors, func(r *http.Request) (*assayv1.ListRecipeRevisionsResponse, error) {
+		return s.listRevisions(r.PathValue("name"))
+	})
+	mux.Handle("GET /v1/recipes/revisions", revisions)
+	mux.Handle("GET /v1/recipes/{name}/revisions", revisions)
 	mux.Handle("POST /v1/recipes", longRunning(s.Errors, withBody(s.Errors, "yaml, by and reason",
 		func(r *http.Request, body *assayv1.ApplyRecipeRequest) (*assayv1.ApplyRecipeResponse, error) {
 			var upload recipeUpload

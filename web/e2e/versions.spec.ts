@@ -1,0 +1,249 @@
+// The Versions page, on a node that requires logins.
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import type { ListRecipesResponse } from '../src/wire.gen.ts'
+import { audit } from './support/audit.ts'
+import { inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
+import { expect, test } from './support/fixtures.ts'
+import { password, type AssayNode } from './support/node.ts'
+import type { ReviewPage } from './support/review-page.ts'
+
+const repositoryPath = (path: string) => resolve(import.meta.dirname, '../..', path)
+
+test.use({
+  operator: '',
+  nodeSetup: {
+    settings: { 'access.require': 'always' },
+    prepare: (node) => renderBoards(node, 4, '--products=1'),
+    async populate(node) {
+      const boards = readBoards(node)
+      for (const { serial, file, defects } of boards) {
+        const folder = node.path('samples', defects.length > 0 ? 'defect' : 'good')
+        mkdirSync(folder, { recursive: true })
+        copyFileSync(file, `${folder}/${serial}.jpg`)
+      }
+      await node.cli(['testsets', 'add', recipe, 'samples', `--reference=${boards[0].reference}`])
+      for (const name of ['ann', 'bob']) await node.addUser(name, '--role=engineer')
+      await node.addUser('vic', '--role=viewer')
+    },
+  },
+})
+
+async function openAs(review: ReviewPage, node: AssayNode, name: string, hash: string) {
+  const data = { name, password }
+  await expect(await review.page.request.post(`${node.url}v1/login`, { data })).toBeOK()
+  await review.page.goto('about:blank')
+  await review.open(node, { hash })
+}
+
+/** Edits the active recipe with the command line, and returns what that prints. */
+async function edit(node: AssayNode, change: (yaml: string) => string, ...flags: string[]) {
+  await node.cli(['recipes', 'export', recipe, '--dir=checkout'])
+  const file = node.path('checkout', `${recipe}.yaml`)
+  writeFileSync(file, change(readFileSync(file, 'utf8')))
+  return node.cli(['recipes', 'apply', file, ...flags])
+}
+
+const draftIn = (output: string) => /Draft (\w{12})/.exec(output)![1]
+
+async function activeRecipe(review: ReviewPage, node: AssayNode) {
+  const response = await review.page.request.get(`${node.url}v1/recipes`)
+  return ((await response.json()) as ListRecipesResponse).recipes[0]
+}
+
+/** Sends the open dialog by this button, with a reason if it takes one. */
+async function confirm(review: ReviewPage, button: string, reason?: string) {
+  if (reason) await review.dialog.getByLabel('Reason').fill(reason)
+  await review.dialog.getByRole('button', { name: button, exact: true }).click()
+  await expect(review.dialog).toBeHidden()
+}
+
+const openTab = (review: ReviewPage, name: string) =>
+  review.page.getByRole('navigation', { name: 'Sections' }).getByRole('link', { name }).click()
+
+test('a blind draft is replayed, overridden, rolled back and contained', async ({
+  node,
+  page,
+  review,
+}) => {
+  const main = page.getByRole('main')
+  const defective = readBoards(node).filter((board) => board.defects.length > 0)
+  const blind = (yaml: string) => yaml.replace(/(review|reject)_at: [\d.]+/g, '$1_at: 1')
+  const draft = draftIn(
+    await edit(node, blind, '--draft', '--reason=Fewer false calls', '--by=ann'),
+  )
+
+  await openAs(review, node, 'ann', 'versions')
+  await main.getByRole('link', { name: `Draft ${draft}` }).click()
+  await expect(review.section('Changes').locator('.removed').first()).toContainText('0.49')
+  await expect(main).toContainText('Not checked yet')
+  await review.button('Run a replay').click()
+  await confirm(review, 'Start')
+  await expect(main).toContainText(
+    `It would pass ${defective.length} images with a confirmed defect`,
+  )
+  const before = main.getByRole('figure', { name: 'Before: Revision 1' })
+  const after = main.getByRole('figure', { name: 'After: Draft' })
+  await expect(before).toContainText('Fail')
+  await expect(after).toContainText('Pass')
+  await expect(before.locator('rect').first()).toBeVisible()
+  await audit(review, 'versions-draft')
+  await before.getByRole('button').first().click()
+  await expect(after.getByRole('img')).toHaveAttribute('src', /box=/)
+  expect((await activeRecipe(review, node)).ref.revision).toBe(1)
+
+  await review.button('Override…').click()
+  await review.dialog.getByLabel('I accept this').check()
+  await review.screenshot('versions-override')
+  await confirm(review, 'Override and release', 'The customer accepts them')
+  await expect(main).toContainText('ann released this draft')
+  await expect(main).toContainText('Revision 2 is active')
+  expect(await node.cli(['audit', '--overrides'])).toContain('ann')
+  await inspectBoards(node, readBoards(node))
+  await node.waitForImages()
+
+  await review.button('Roll back').click()
+  await confirm(review, 'Roll back', 'Defects escaped')
+  await expect(main).toContainText('Revision 3 is active')
+  await openTab(review, 'Containment')
+  await review.button('Find affected parts').click()
+  await confirm(review, 'Find')
+  await review.button('Hold the parts').click()
+  await confirm(review, 'Hold the parts', 'Shorts escaped')
+  const parts = main.getByRole('table', { name: 'Parts' })
+  await expect(parts.getByText('Held', { exact: true })).toHaveCount(defective.length)
+  await audit(review, 'versions-containment')
+  await review.button('Undo the holds').click()
+  await confirm(review, 'Undo the holds', 'Sorted by hand')
+  await expect(parts.getByText('Held', { exact: true })).toHaveCount(0)
+
+  // The product is in use, so the node asks for more than a reason.
+  await review.button('Retire').click()
+  await review.dialog.getByLabel('Reason').fill('End of production')
+  await page.keyboard.press('Enter')
+  await expect(review.dialog.getByRole('alert')).toContainText('would stop')
+  await review.dialog.getByLabel('Even if a station').check()
+  await confirm(review, 'Retire')
+  await expect(main).toContainText('This product is retired')
+  await review.button('Bring back').click()
+  await confirm(review, 'Bring back', 'A new order')
+  await expect(main).toContainText('Revision 5 is active')
+  await openTab(review, 'Revisions')
+  await review.section('Changes').getByLabel('Before').selectOption('Revision 2')
+  await expect(review.section('Changes').locator('.added').first()).toContainText('0.49')
+  await review.screenshot('versions-revisions')
+})
+
+test('a rule needs a replay and a second person, and a viewer only looks', async ({
+  node,
+  page,
+  review,
+}) => {
+  const main = page.getByRole('main')
+  await edit(node, (yaml) => `${yaml}release: {approver: other}\n`, '--reason=A rule')
+  const stricter = (yaml: string) => yaml.replace('0.49', '0.48')
+  const draft = draftIn(await edit(node, stricter, '--draft', '--reason=Stricter'))
+  const hash = `versions/${recipe}?draft=${draft}`
+
+  await openAs(review, node, 'ann', hash)
+  await expect(main).toContainText('The release rule needs a replay')
+  await review.button('Sign as author').click()
+  await review.button('Run a replay').click()
+  await review.screenshot('versions-start')
+  await confirm(review, 'Start')
+  await expect(main).toContainText('A second person must release it')
+  await expect(main).not.toContainText('The release rule needs a replay')
+  await expect(main).toContainText('Only an admin can override')
+  await expect(review.button('Release')).toBeHidden()
+  await review.screenshot('versions-second-person')
+
+  await openAs(review, node, 'vic', hash)
+  const refused: string[] = []
+  page.on('response', (it) => void (it.status() === 403 && refused.push(it.url())))
+  const changes = /^(Run|Release|Override|Discard|Edit|Roll|Retire|Add|Upload|Activate|Remove|Find)/
+  const controls = main.locator('button, a').filter({ hasText: changes })
+  await expect(main).toContainText('Ready to release')
+  await expect(main.getByRole('figure', { name: 'After: Draft' })).toBeVisible()
+  await expect(controls).toHaveCount(0)
+  for (const [tab, text] of [
+    ['Revisions', 'Reference images'],
+    ['Replays', `Draft ${draft}`],
+    ['Test sets', 'All 4'],
+    ['Models', 'Runs on'],
+    ['Containment', 'has no containment'],
+  ]) {
+    await openTab(review, tab)
+    await expect(main).toContainText(text)
+    await expect(controls).toHaveCount(0)
+    await expect(main.getByRole('alert')).toHaveCount(0)
+    if (tab === 'Revisions' || tab === 'Test sets') await audit(review, `versions-viewer-${tab[0]}`)
+  }
+  expect(refused).toEqual([])
+
+  await openAs(review, node, 'bob', hash)
+  await review.button('Release').click()
+  await confirm(review, 'Release', 'Checked')
+  await expect(main).toContainText('bob released this draft')
+  expect((await activeRecipe(review, node)).revision?.author).toBe('bob')
+})
+
+test('test images are added and removed, and models are uploaded', async ({
+  node,
+  page,
+  review,
+}) => {
+  const main = page.getByRole('main')
+  await openAs(review, node, 'ann', `versions/${recipe}/tests`)
+  const [board] = readBoards(node)
+  await review.button('Add images').click()
+  await review.dialog.getByLabel('Defective images').setInputFiles(board.file)
+  await review.dialog.getByLabel('Name of a separate set').fill('golden')
+  await review.screenshot('versions-add')
+  await confirm(review, 'Add')
+  await expect(review.section(`Test set ${recipe}:golden`)).toContainText('Added: 1')
+  await expect(review.button('All 1')).toBeVisible()
+  await main.getByRole('button', { name: board.serial }).click()
+  await review.screenshot('versions-item')
+  await review.button('Remove').click()
+  await confirm(review, 'Remove', 'Wrong label')
+  await expect(review.button('All 4')).toBeVisible()
+
+  // A folder with a version that finds nothing.
+  await openTab(review, 'Models')
+  await main.getByRole('link', { name: 'Upload a model' }).click()
+  await review.dialog
+    .getByLabel('Choose a folder')
+    .setInputFiles(repositoryPath('test/e2e/cli/testdata/blind/pcb-pair/2'))
+  await review.screenshot('versions-files')
+  await review.button('Read the model').click()
+  await confirm(review, 'Upload', 'Trained again')
+  await review.button('Activate: pcb-pair@2').click()
+  await confirm(review, 'Activate', 'New lot')
+  await expect(main).toContainText('The release check refused the change')
+  await expect(review.section('Changes')).toContainText('pcb-pair@1 → pcb-pair@2')
+  await review.button('Override…').click()
+  await review.dialog.getByLabel('I accept this').check()
+  await confirm(review, 'Override and release', 'A test')
+  await openTab(review, 'Models')
+  await review.button('Roll back model: pcb-pair@1').click()
+  await confirm(review, 'Roll back model', 'It is blind')
+  await expect(main).toContainText('active, with pcb-pair@1')
+  await review.screenshot('versions-models')
+
+  // A bare graph, whose class names are unknown.
+  await main.getByRole('link', { name: 'All models' }).click()
+  await main.getByRole('link', { name: 'Upload a model' }).click()
+  await review.dialog
+    .getByLabel('Choose files')
+    .setInputFiles(repositoryPath('internal/modelimport/testdata/yolox-nano.onnx'))
+  await review.button('Read the model').click()
+  await expect(review.dialog).toContainText('labels: UNKNOWN: state it')
+  await expect(review.button('Upload')).toBeDisabled()
+  await audit(review, 'versions-upload')
+  await review.dialog.getByRole('button', { name: /^Line \d+/ }).click()
+  await page.keyboard.insertText(`labels: [${Array.from({ length: 80 }, (_, i) => `c${i}`)}] # `)
+  await confirm(review, 'Upload', 'A trial')
+  await review.button('Remove: yolox-nano@1').click()
+  await confirm(review, 'Remove', 'The trial is over')
+  await expect(review.section('yolox-nano')).toBeHidden()
+})

@@ -1,0 +1,95 @@
+import { useState } from 'react'
+import { fetchJSON } from '../../api/http.ts'
+import type { AddTestFilesResponse, TestSetAddition } from '../../wire.gen.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
+import { path } from '../ui/http.ts'
+import { Field } from '../ui/layout.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { changeTimeout, post, type TabProps } from './api.ts'
+import { FilePicker } from './FilePicker.tsx'
+import { Choices, FramesFields, lastShift, toFilter } from './parts.tsx'
+import { texts } from './texts.ts'
+
+const sources = ['files', 'results'] as const
+
+interface Props extends TabProps {
+  set: string
+  onAdded(addition: TestSetAddition): void
+  onClose(): void
+}
+
+/** Adds labelled files, or results that an operator has decided, to a test set. */
+export function AddImagesDialog({ product, user, set, onAdded, onClose }: Props) {
+  const { tests: text } = useTexts(texts)
+  const { views = [], references = [] } = product.recipe ?? {}
+  const [source, setSource] = useState<(typeof sources)[number]>('files')
+  const [label, setLabel] = useState(set.slice(product.name.length + 1))
+  const [files, setFiles] = useState({ good: [] as File[], defect: [] as File[] })
+  // Where the references are named after the views, the view selects one.
+  const keys = references.filter((it) => !views.includes(it))
+  const [shows, setShows] = useState({ view: views[0] ?? '', reference: keys[0] ?? '' })
+  const [frames, setFrames] = useState(lastShift)
+
+  const send = () => {
+    const name = label.trim() ? `${product.name}:${label.trim()}` : product.name
+    if (source === 'results') {
+      const request = { filter: toFilter(frames), by: user.by }
+      return post<AddTestFilesResponse>(path`/v1/testsets/${name}/results`, request)
+    }
+    const body = new FormData()
+    for (const [field, value] of Object.entries({ ...shows, by: user.by })) body.set(field, value)
+    for (const [field, all] of Object.entries(files)) all.forEach((it) => body.append(field, it))
+    const url = path`/v1/testsets/${name}/files`
+    return fetchJSON<AddTestFilesResponse>(url, { method: 'POST', body }, changeTimeout)
+  }
+  const picker = (truth: keyof typeof files) => (
+    <FilePicker
+      label={text.files[truth]}
+      accept="image/jpeg,image/png"
+      onPick={(picked) => setFiles({ ...files, [truth]: picked })}
+    >
+      {text.files.chosen(files[truth].length)}
+    </FilePicker>
+  )
+  const select = (name: keyof typeof shows, options: string[]) =>
+    options.length > 1 && (
+      <Field label={text.files[name]}>
+        <select
+          value={shows[name]}
+          onChange={(event) => setShows({ ...shows, [name]: event.target.value })}
+        >
+          {options.map((it) => (
+            <option key={it}>{it}</option>
+          ))}
+        </select>
+      </Field>
+    )
+  return (
+    <FormDialog
+      title={text.add}
+      submit={text.addAction}
+      onSubmit={async () => onAdded((await send()).addition!)}
+      onClose={onClose}
+    >
+      <Choices
+        label={text.source}
+        options={sources.map((it) => [it, text.sources[it]])}
+        value={source}
+        onChange={setSource}
+      />
+      {source === 'files' ? (
+        <>
+          {picker('good')}
+          {picker('defect')}
+          {select('view', views)}
+          {select('reference', keys)}
+        </>
+      ) : (
+        <FramesFields value={frames} onChange={setFrames} />
+      )}
+      <Field label={text.label} hint={text.labelHint(product.name)}>
+        <input value={label} onChange={(event) => setLabel(event.target.value)} />
+      </Field>
+    </FormDialog>
+  )
+}

@@ -1,0 +1,208 @@
+// Compares any two revisions or drafts of a product: model versions, YAML and reference images.
+import { memo, useState } from 'react'
+import { useApp } from '../../app/context.ts'
+import type {
+  GetDraftResponse,
+  GetRecipeResponse,
+  ListActivationsResponse,
+  TemplateFile,
+} from '../../wire.gen.ts'
+import { path } from '../ui/http.ts'
+import { Card, ErrorText, Field, Status } from '../ui/layout.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { isOpen, isRetirement, linkTo, modelLabels, selectorsOf } from './api.ts'
+import type { Product, TabProps } from './api.ts'
+import { changedReferences, diffHunks, lastVersion, type ReferenceChange } from './changes.ts'
+import { Button } from './parts.tsx'
+import { texts } from './texts.ts'
+
+/** A revision's number, a draft's id, or "none". */
+type Key = string
+
+const isRevision = (key: Key) => /^\d{1,9}$/.test(key)
+
+interface Content {
+  yaml: string
+  templates: TemplateFile[]
+  /** Absent if they are not known, as of a closed draft. */
+  models?: string
+}
+
+const rarely = 60_000
+
+function useContent(product: Product, key: Key): { content?: Content; error?: string } {
+  const isDraft = key !== 'none' && !isRevision(key)
+  const draft = useResource<GetDraftResponse>(isDraft ? path`/v1/drafts/${key}` : undefined)
+  const proposed = draft.value?.draft.recipes.find((it) => it.name === product.name)
+  // A draft of model versions alone leaves the recipe as it is.
+  let number = isRevision(key) ? Number(key) : undefined
+  if (draft.value && !proposed) number = product.revisions.find((it) => !isRetirement(it))?.number
+  const revision = useResource<GetRecipeResponse>(
+    number ? path`/v1/recipes/${product.name}/revisions/${number}` : undefined,
+    rarely,
+  )
+  const replacedBy = isDraft ? undefined : product.revisions.findLast((it) => it.number > number!)
+  const history = useResource<ListActivationsResponse>(
+    replacedBy && '/v1/activations?page_size=1000',
+    rarely,
+  )
+
+  if (key === 'none') return { content: { yaml: '', templates: [], models: '' } }
+  let models: string[] | undefined = modelLabels(product.recipe?.model)
+  if (draft.value) {
+    const effect = draft.value.effects.find((it) => it.recipe === product.name)
+    models = effect && modelLabels(effect.draftModel)
+  } else if (replacedBy) {
+    const activations = history.value?.activations
+    const selectors = selectorsOf(revision.value?.recipe)
+    models = activations && selectors.map((it) => lastVersion(it, replacedBy, activations))
+  }
+  const source = proposed ?? revision.value
+  return {
+    content: source && { ...source, models: models?.toSorted().join(', ') },
+    error: draft.error ?? revision.error,
+  }
+}
+
+const signs = { same: '', removed: '−', added: '+' }
+
+const YamlDiff = memo(function YamlDiff(props: { before: string; after: string; whole: boolean }) {
+  const hunks = diffHunks(props.before, props.after, props.whole ? Infinity : 3)
+  return hunks.map((hunk, h) => (
+    <div key={h} className="versions-diff" lang="en" translate="no">
+      {hunk.map(({ kind, before, after, words }, i) => (
+        <div key={i} className={kind}>
+          <span>{before}</span>
+          <span>{after}</span>
+          <span>{signs[kind]}</span>
+          <code>
+            {words.map((it, w) => (it.changed ? <mark key={w}>{it.text}</mark> : it.text))}
+          </code>
+        </div>
+      ))}
+    </div>
+  ))
+})
+
+/** How many changed reference images are shown until the user asks for all. */
+const fewReferences = 3
+
+function References({ changes }: { changes: ReferenceChange[] }) {
+  const { compare: text } = useTexts(texts)
+  const [all, setAll] = useState(false)
+  const side = (name: string, title: string, digest?: string) => (
+    <figure>
+      <figcaption>{`${title}: ${name}`}</figcaption>
+      {digest ? (
+        <img loading="lazy" alt="" src={path`/v1/templates/${digest}`} />
+      ) : (
+        <p className="muted">{text.noImage}</p>
+      )}
+    </figure>
+  )
+  return (
+    <>
+      {changes.slice(0, all ? undefined : fewReferences).map(({ name, before, after }) => (
+        <div key={name} className="versions-pair references">
+          {side(name, text.before, before)}
+          {side(name, text.after, after)}
+        </div>
+      ))}
+      {!all && changes.length > fewReferences && (
+        <div className="button-row">
+          <Button onClick={() => setAll(true)}>{text.allImages(changes.length)}</Button>
+        </div>
+      )}
+    </>
+  )
+}
+
+function Differences({ before, after }: { before: Content; after: Content }) {
+  const { compare: text } = useTexts(texts)
+  const [whole, setWhole] = useState(false)
+  const references = changedReferences(before.templates, after.templates)
+  const sameText = before.yaml.trimEnd() === after.yaml.trimEnd()
+  const modelsKnown = before.models !== undefined && after.models !== undefined
+  const sameModels = before.models === after.models
+  const heading = (title: string, same: boolean, detail?: string) => (
+    <>
+      <h3>{title}</h3>
+      <Status tone={same ? 'neutral' : 'warning'}>{same ? text.same : text.changed}</Status>
+      <span className="grow">{detail}</span>
+    </>
+  )
+  const models = sameModels ? after.models : `${before.models || '–'} → ${after.models || '–'}`
+  return (
+    <>
+      {modelsKnown && <div className="heading">{heading(text.model, sameModels, models)}</div>}
+      <div className="heading">
+        {heading(text.recipe, sameText)}
+        {!sameText && before.yaml && (
+          <label className="check">
+            <input type="checkbox" checked={whole} onChange={() => setWhole(!whole)} />
+            {text.wholeFile}
+          </label>
+        )}
+      </div>
+      <YamlDiff before={before.yaml} after={after.yaml} whole={whole} />
+      {before.templates.length + after.templates.length > 0 && (
+        <div className="heading">{heading(text.references, references.length === 0)}</div>
+      )}
+      <References changes={references} />
+    </>
+  )
+}
+
+/** Compares the parameters "from" and "to". Without them, it shows what the draft or the latest revision changes. */
+export function Comparison({ product, params, base }: TabProps & { base?: number }) {
+  const { t } = useApp()
+  const text = useTexts(texts)
+  const numbers = product.revisions.filter((it) => !isRetirement(it)).map((it) => it.number)
+  const to = params.to ?? params.draft ?? `${numbers[0] ?? product.drafts[0]?.id ?? 'none'}`
+  const limit = isRevision(to) ? Number(to) - 1 : (base ?? Infinity)
+  const from = params.from ?? `${numbers.find((it) => it <= limit) ?? 'none'}`
+  const before = useContent(product, from)
+  const after = useContent(product, to)
+
+  const drafts = product.drafts.filter(isOpen).map((it) => it.id)
+  const keys = [...new Set([...drafts, ...numbers.map(String), from, to])]
+  const titleOf = (key: Key) => {
+    if (key === 'none') return text.compare.nothing
+    if (!isRevision(key)) return text.draft(key)
+    const number = Number(key)
+    return number === product.revisions[0]?.number
+      ? text.activeRevision(number)
+      : text.revision(number)
+  }
+  const select = (name: 'from' | 'to', label: string, value: Key) => {
+    const choose = (key: Key) =>
+      location.replace(linkTo(product.name, 'revisions', { ...params, from, to, [name]: key }))
+    return (
+      <Field label={label}>
+        <select value={value} onChange={(event) => choose(event.target.value)}>
+          {keys.map((key) => (
+            <option key={key} value={key}>
+              {titleOf(key)}
+            </option>
+          ))}
+        </select>
+      </Field>
+    )
+  }
+  const error = before.error ?? after.error
+  return (
+    <Card title={text.compare.title}>
+      <div className="versions-pair">
+        {select('from', text.compare.before, from)}
+        {select('to', text.compare.after, to)}
+      </div>
+      <ErrorText error={error} />
+      {before.content && after.content ? (
+        <Differences before={before.content} after={after.content} />
+      ) : (
+        !error && <p className="muted">{t.loading}</p>
+      )}
+    </Card>
+  )
+}

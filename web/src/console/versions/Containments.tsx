@@ -1,0 +1,271 @@
+// Finds the parts that an earlier revision may have passed with a defect, and holds them.
+import { useState } from 'react'
+import { shortName } from '../../api/enums.ts'
+import { useApp } from '../../app/context.ts'
+import { href } from '../../app/route.ts'
+import { hasEngineerRole } from '../../auth/api.ts'
+import { formatDateTime } from '../../i18n/index.ts'
+import type {
+  Containment,
+  ContainmentItem,
+  ContainmentStep,
+  ListContainmentItemsResponse,
+  ListContainmentsResponse,
+  StartReplayResponse,
+} from '../../wire.gen.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
+import { path } from '../ui/http.ts'
+import { Card, Loaded, Note, Status } from '../ui/layout.tsx'
+import { Table } from '../ui/Table.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { go, linkTo, post, type TabProps, type User } from './api.ts'
+import { Button, FramesFields, lastShift, Stamp, toFilter, usePage } from './parts.tsx'
+import { texts } from './texts.ts'
+
+const stateOf = (it: Containment) => shortName(it.state, 'CONTAINMENT_STATE_')
+
+function ContainmentStatus({ of }: { of: Containment }) {
+  const state = stateOf(of)
+  const tones = { applied: 'warning', applying: 'warning', failed: 'bad' } as const
+  const tone = tones[state as keyof typeof tones] ?? 'neutral'
+  return <Status tone={tone}>{useTexts(texts).containment.states[state]}</Status>
+}
+
+function Scope({ of: { scope } }: { of: Containment }) {
+  const { language } = useApp()
+  const { frames } = useTexts(texts)
+  const range = [scope?.from, scope?.to].map((at) => (at ? formatDateTime(at, language) : '…'))
+  const limits = (['lot', 'line', 'station'] as const).flatMap((name) =>
+    scope?.[name] ? [`${frames[name]} ${scope[name]}`] : [],
+  )
+  return [range.join(' – '), ...limits].join(' · ')
+}
+
+function PlanDialog(props: TabProps & { onPlanned(id: string): void; onClose(): void }) {
+  const { product, user } = props
+  const { containment: text } = useTexts(texts)
+  const [frames, setFrames] = useState(lastShift)
+  const submit = async () => {
+    if (!frames.from && !frames.lot) throw new Error(text.needsRange)
+    const request = { recipe: product.name, filter: toFilter(frames), by: user.by }
+    const { replays } = await post<StartReplayResponse>('/v1/replays', request)
+    const replayIds = replays.map((it) => it.id)
+    props.onPlanned((await post<Containment>('/v1/containments', { replayIds, by: user.by })).id)
+  }
+  return (
+    <FormDialog title={text.plan} submit={text.search} onSubmit={submit} onClose={props.onClose}>
+      <p>{text.planEffect}</p>
+      <FramesFields value={frames} onChange={setFrames} />
+    </FormDialog>
+  )
+}
+
+function Items({ of }: { of: Containment }) {
+  const all = useTexts(texts)
+  const text = all.containment
+  const page = usePage<ListContainmentItemsResponse>(
+    path`/v1/containments/${of.id}/items?page_size=20`,
+  )
+  const serial = ({ serial }: ContainmentItem) =>
+    serial ? (
+      <a className="versions-link" href={href('results', { serial })}>
+        {serial}
+      </a>
+    ) : (
+      text.noSerial
+    )
+  const finding = ({ kind, why }: ContainmentItem) => (
+    <span className="versions-stamp">
+      <b>{kind === 'CONTAINMENT_KIND_AFFECTED' ? text.affectedItem : text.unjudgedItem}</b>
+      <span lang="en">{why}</span>
+    </span>
+  )
+  return (
+    <>
+      <Loaded from={page}>
+        {({ items }) => (
+          <Table
+            label={text.parts}
+            rows={items}
+            keyOf={(it) => it.resultId}
+            empty={text.noParts}
+            columns={[
+              { title: text.serial, cell: serial },
+              {
+                title: all.frames.station,
+                cell: (it) => <Stamp by={`${it.line}/${it.station}`} at={it.received} />,
+              },
+              { title: text.finding, cell: finding },
+              {
+                title: all.state,
+                cell: (it) => it.held && <Status tone="warning">{text.held}</Status>,
+              },
+            ]}
+          />
+        )}
+      </Loaded>
+      {page.pager}
+    </>
+  )
+}
+
+function Details({ of, user, reload }: { of: Containment; user: User; reload(): void }) {
+  const { containment: text } = useTexts(texts)
+  const [action, setAction] = useState<'apply' | 'undo'>()
+  const [withUnjudged, setWithUnjudged] = useState(false)
+  const state = stateOf(of)
+  const affected = of.affected?.parts ?? 0
+  const unjudged = of.unjudged?.parts ?? 0
+  const applied = state === 'applying' || state === 'applied'
+  const canApply =
+    (state === 'planned' && affected + unjudged > 0) ||
+    (applied && unjudged > 0 && !of.holdsUnjudged)
+  // Only then is there a choice: otherwise holding them is all that is left to do.
+  const unjudgedOptional = !applied && affected > 0 && unjudged > 0
+  const submit = (reason: string) => {
+    const request = { by: user.by, reason }
+    const holdsUnjudged = unjudgedOptional ? withUnjudged : unjudged > 0
+    const body = action === 'apply' ? { ...request, unjudged: holdsUnjudged } : request
+    return post(path`/v1/containments/${of.id}/${action!}`, body).then(reload)
+  }
+  const step = (title: string, it: ContainmentStep | null) =>
+    it && (
+      <div className="button-row">
+        <b>{title}</b>
+        <span className="grow">{it.reason}</span>
+        <Stamp by={it.by} at={it.time} />
+      </div>
+    )
+  const figure = (title: string, value: number) => (
+    <div>
+      <dt className="muted">{title}</dt>
+      <dd>{value}</dd>
+    </div>
+  )
+  const actions = (
+    <>
+      <ContainmentStatus of={of} />
+      {hasEngineerRole(user.identity) && canApply && (
+        <Button primary onClick={() => setAction('apply')}>
+          {text.apply}
+        </Button>
+      )}
+      {hasEngineerRole(user.identity) && applied && (
+        <Button onClick={() => setAction('undo')}>{text.undo}</Button>
+      )}
+    </>
+  )
+  const anonymous = (of.affected?.partsWithoutSerial ?? 0) + (of.unjudged?.partsWithoutSerial ?? 0)
+  return (
+    <Card title={text.name(of.id)} actions={actions}>
+      <p className="muted">
+        <Scope of={of} />
+      </p>
+      {of.detail && <p lang="en">{of.detail}</p>}
+      <dl>
+        {figure(text.affected, affected)}
+        {figure(text.unjudged, unjudged)}
+        {figure(text.heldImages, (of.affected?.heldFrames ?? 0) + (of.unjudged?.heldFrames ?? 0))}
+      </dl>
+      {unjudged > 0 && <p className="muted">{text.unjudgedHint}</p>}
+      {anonymous > 0 && <Note tone="warning">{text.anonymous(anonymous)}</Note>}
+      {of.awayNodes.length > 0 && <Note tone="warning">{text.away(of.awayNodes.join(', '))}</Note>}
+      {step(text.states.applied, of.applied)}
+      {step(text.states.undone, of.undone)}
+      {state !== 'planning' && <Items key={state} of={of} />}
+      {action && (
+        <FormDialog
+          title={text[action]}
+          submit={text[action]}
+          withReason
+          onSubmit={submit}
+          onClose={() => setAction(undefined)}
+        >
+          {action === 'undo' ? (
+            <p>{text.undoEffect}</p>
+          ) : (
+            <p>{text.applyEffect(applied || affected === 0 ? unjudged : affected)}</p>
+          )}
+          {action === 'apply' && unjudgedOptional && (
+            <label className="check">
+              <input
+                type="checkbox"
+                checked={withUnjudged}
+                onChange={() => setWithUnjudged(!withUnjudged)}
+              />
+              {text.alsoUnjudged(unjudged)}
+            </label>
+          )}
+        </FormDialog>
+      )}
+    </Card>
+  )
+}
+
+export function Containments(props: TabProps) {
+  const { product, user, params } = props
+  const all = useTexts(texts)
+  const text = all.containment
+  const [planning, setPlanning] = useState(false)
+  const list = useResource<ListContainmentsResponse>('/v1/containments?page_size=200')
+  const shown = useResource<Containment>(params.id && path`/v1/containments/${params.id}`, 1500)
+  const linkOf = (id: string) => linkTo(product.name, 'containment', { id })
+  // One without recipes covers every product.
+  const concerns = ({ scope }: Containment) =>
+    !scope?.recipes.length || scope.recipes.includes(product.name)
+  const reload = () => {
+    list.reload()
+    shown.reload()
+  }
+  const name = ({ id }: Containment) => (
+    <a className="versions-link" href={linkOf(id)}>
+      {id}
+    </a>
+  )
+  const plan = user.canChange && product.recipe && (
+    <Button primary={!params.id} onClick={() => setPlanning(true)}>
+      {text.plan}
+    </Button>
+  )
+  return (
+    <>
+      <Card title={all.tabs.containment} actions={plan}>
+        <p className="muted">{text.summary}</p>
+        <Loaded from={list}>
+          {({ containments }) => (
+            <Table
+              label={all.tabs.containment}
+              rows={containments
+                .filter(concerns)
+                .map((it) => (it.id === shown.value?.id ? shown.value : it))}
+              keyOf={(it) => it.id}
+              empty={text.none}
+              columns={[
+                { title: all.tabs.containment, cell: name },
+                { title: all.state, cell: (it) => <ContainmentStatus of={it} /> },
+                { title: text.scope, cell: (it) => <Scope of={it} /> },
+                { title: text.affected, cell: (it) => it.affected?.parts ?? 0, kind: 'number' },
+              ]}
+            />
+          )}
+        </Loaded>
+      </Card>
+      {params.id && (
+        <Loaded from={shown}>
+          {(it) => <Details key={it.id} of={it} user={user} reload={reload} />}
+        </Loaded>
+      )}
+      {planning && (
+        <PlanDialog
+          {...props}
+          onPlanned={(id) => {
+            go(linkOf(id))
+            reload()
+          }}
+          onClose={() => setPlanning(false)}
+        />
+      )}
+    </>
+  )
+}

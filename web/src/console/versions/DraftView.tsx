@@ -1,0 +1,170 @@
+// One draft on its way to the line: what it changes, how it does in a replay, and whether it may be released.
+import { useEffect, useState } from 'react'
+import { useApp } from '../../app/context.ts'
+import { formatDateTime } from '../../i18n/index.ts'
+import { useRequest } from '../../ui/hooks.ts'
+import type { Draft, GetDraftResponse, ListReplaysResponse } from '../../wire.gen.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
+import { path } from '../ui/http.ts'
+import { Card, ErrorText, Loaded, Note, Status } from '../ui/layout.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { isOpen, linkTo, post, saveDraft, type TabProps } from './api.ts'
+import { Comparison } from './Comparison.tsx'
+import { Button } from './parts.tsx'
+import { Release } from './Release.tsx'
+import { ReplayList } from './Replays.tsx'
+import { ReplayView } from './ReplayView.tsx'
+import { StartReplayDialog } from './StartReplayDialog.tsx'
+import { texts } from './texts.ts'
+
+const isStale = (draft: Draft) => draft.recipes.some((it) => it.stale)
+
+export function DraftStatus({ draft }: { draft: Draft }) {
+  const { states } = useTexts(texts).drafts
+  if (draft.state === 'DRAFT_STATE_RELEASED') return <Status tone="good">{states.released}</Status>
+  if (!isOpen(draft)) return <Status tone="neutral">{states.discarded}</Status>
+  if (isStale(draft)) return <Status tone="neutral">{states.stale}</Status>
+  return <Status tone="warning">{states.open}</Status>
+}
+
+/** Saving the same change opens a discarded draft, and makes the caller the author of one that has none. */
+const saveAgain = ({ recipes, models, reason }: Draft, by: string) =>
+  saveDraft({
+    recipes: recipes.map(({ yaml, base, templates }) => ({ yaml, base, templates, reason })),
+    models: models.map(({ name, version }) => `${name}@${version}`),
+    by,
+    reason,
+  })
+
+interface Props extends TabProps {
+  details: GetDraftResponse
+}
+
+function DraftDetails({ details, ...props }: Props) {
+  const { product, user, params, reload } = props
+  const { draft, problem } = details
+  const { language } = useApp()
+  const text = useTexts(texts)
+  const [dialog, setDialog] = useState<'discard' | 'replay'>()
+  const [warnings, setWarnings] = useState<string[]>([])
+  const saving = useRequest()
+  const query = new URLSearchParams({ draft: draft.id, recipe: product.name })
+  const list = useResource<ListReplaysResponse>(
+    user.seesReports ? `/v1/replays?${query}` : undefined,
+    2000,
+  )
+  const replays = list.value?.replays ?? []
+  const shown = params.replay ?? replays[0]?.id
+  const replayLink = (replay: string) => linkTo(product.name, 'revisions', { ...params, replay })
+
+  const open = isOpen(draft)
+  const proposed = draft.recipes.find((it) => it.name === product.name)
+  const others = details.effects.map((it) => it.recipe).filter((it) => it !== product.name)
+  const when = (at: string | null) => (at ? formatDateTime(at, language) : '')
+  const close = () => setDialog(undefined)
+  const save = () => saving.run(() => saveAgain(draft, user.by).then(reload))
+  const discard = (reason: string) =>
+    post(path`/v1/drafts/${draft.id}/discard`, { by: user.by, reason }).then(reload)
+  const actions = user.canChange && (
+    <>
+      {open && proposed && !proposed.stale && (
+        <a className="button-secondary" href={path`#products/${product.name}?draft=${draft.id}`}>
+          {text.drafts.edit}
+        </a>
+      )}
+      {open && <Button onClick={() => setDialog('discard')}>{text.drafts.discard}</Button>}
+      {draft.state === 'DRAFT_STATE_DISCARDED' && (
+        <Button disabled={saving.busy} onClick={save}>
+          {text.drafts.reopen}
+        </Button>
+      )}
+    </>
+  )
+  return (
+    <>
+      <Card title={text.draft(draft.id)} actions={actions}>
+        <div className="button-row">
+          <DraftStatus draft={draft} />
+          <b>{draft.reason}</b>
+          <span className="muted">{text.drafts.saved(draft.author, when(draft.time))}</span>
+        </div>
+        {others.length > 0 && <p>{text.drafts.alsoChanges(others.join(', '))}</p>}
+        {open && params.held && <p role="status">{text.drafts.held}</p>}
+        {draft.state === 'DRAFT_STATE_RELEASED' && (
+          <Note tone="good">{text.drafts.released(draft.closedBy, when(draft.closeTime))}</Note>
+        )}
+        {warnings.length > 0 && (
+          <Note tone="warning">
+            <p lang="en">{warnings.join(' ')}</p>
+          </Note>
+        )}
+        {draft.state === 'DRAFT_STATE_DISCARDED' && (
+          <p>{text.drafts.discarded(draft.closedBy, when(draft.closeTime))}</p>
+        )}
+        {isStale(draft) && <Note tone="warning">{text.drafts.stale}</Note>}
+        {problem && (
+          <Note tone="bad">
+            <b>{text.drafts.cannotJudge}</b>
+            <p lang="en">{problem}</p>
+          </Note>
+        )}
+        <ErrorText error={saving.error} />
+        {open && !isStale(draft) && !problem && (
+          <Release
+            {...props}
+            details={details}
+            evidence={replays.map((it) => it.id + it.state).join()}
+            replayLink={replayLink}
+            onReplay={() => setDialog('replay')}
+            onSign={save}
+            onReleased={setWarnings}
+          />
+        )}
+      </Card>
+      <Comparison {...props} base={proposed?.base} />
+      {shown && <ReplayView key={shown} id={shown} user={user} onEnded={list.reload} />}
+      {replays.length > 1 && (
+        <Card title={text.replays.ofDraft}>
+          <ReplayList replays={replays} linkOf={replayLink} />
+        </Card>
+      )}
+      {dialog === 'replay' && (
+        <StartReplayDialog
+          {...props}
+          draft={draft.id}
+          onStarted={(id) => {
+            location.replace(replayLink(id))
+            list.reload()
+          }}
+          onClose={close}
+        />
+      )}
+      {dialog === 'discard' && (
+        <FormDialog
+          title={text.drafts.discardTitle(draft.id)}
+          submit={text.drafts.discard}
+          withReason
+          onSubmit={discard}
+          onClose={close}
+        >
+          <p>{text.drafts.discardEffect}</p>
+        </FormDialog>
+      )}
+    </>
+  )
+}
+
+export function DraftView({ id, ...props }: TabProps & { id: string }) {
+  const draft = useResource<GetDraftResponse>(path`/v1/drafts/${id}`)
+  useEffect(props.reload, []) // another page may have saved the draft a moment ago
+  const reload = () => {
+    draft.reload()
+    props.reload()
+  }
+  return (
+    <Loaded from={draft}>
+      {(details) => <DraftDetails {...props} details={details} reload={reload} />}
+    </Loaded>
+  )
+}

@@ -1,0 +1,272 @@
+// The versions of a product's models, or of all models.
+import { useState } from 'react'
+import { shortName } from '../../api/enums.ts'
+import { fetchJSON } from '../../api/http.ts'
+import { useApp } from '../../app/context.ts'
+import { Dialog } from '../../ui/Dialog.tsx'
+import { useRequest } from '../../ui/hooks.ts'
+import type {
+  Activation,
+  GetModelResponse,
+  ListActivationsResponse,
+  ListModelsResponse,
+  Model,
+  ModelRef,
+} from '../../wire.gen.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
+import { path } from '../ui/http.ts'
+import { Card, ErrorText, Loaded, Note, Status } from '../ui/layout.tsx'
+import { Table } from '../ui/Table.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { go, linkTo, modelLabels, post, saveDraft, selectorsOf } from './api.ts'
+import type { Product, TabProps } from './api.ts'
+import { Button, Stamp, throughGate } from './parts.tsx'
+import { texts } from './texts.ts'
+import { UploadDialog } from './UploadDialog.tsx'
+
+interface Props extends Omit<TabProps, 'product'> {
+  /** Only its models are shown. */
+  product?: Product
+  /** All products, if all models are shown. */
+  products?: Product[]
+}
+
+const labelOf = ({ name, version }: ModelRef) => `${name}@${version}`
+const modelOf = (selector: string) => selector.split('@')[0]
+const versionURL = ({ name, version }: ModelRef) => path`/v1/models/${name}/versions/${version}`
+
+function ManifestDialog({ model, onClose }: { model: ModelRef; onClose(): void }) {
+  const { t } = useApp()
+  const details = useResource<GetModelResponse>(versionURL(model), 60_000)
+  return (
+    <Dialog title={`${labelOf(model)}: model.yaml`} onClose={onClose}>
+      <Loaded from={details}>
+        {({ manifest }) => (
+          // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- a keyboard must be able to scroll it
+          <pre className="versions-manifest" lang="en" tabIndex={0}>
+            {manifest}
+          </pre>
+        )}
+      </Loaded>
+      <div className="button-row end">
+        <Button onClick={onClose}>{t.close}</Button>
+      </div>
+    </Dialog>
+  )
+}
+
+interface Change {
+  action: 'activate' | 'rollback' | 'remove'
+  model: ModelRef
+  /** The revision of the activation that the user saw. */
+  base?: number
+}
+
+function ChangeDialog(props: Props & { change: Change; onClose(): void }) {
+  const { product, user, reload, onClose } = props
+  const { action, model, base } = props.change
+  const { models: text } = useTexts(texts)
+  const submit = async (reason: string) => {
+    if (action === 'remove') {
+      const query = new URLSearchParams({ by: user.by, reason })
+      await fetchJSON(`${versionURL(model)}?${query}`, { method: 'DELETE' })
+    } else {
+      const version = action === 'activate' ? model.version : undefined
+      const request = { version, base, by: user.by, reason }
+      await throughGate(post(path`/v1/models/${model.name}/${action}`, request), product?.name)
+    }
+    reload()
+  }
+  return (
+    <FormDialog
+      title={text.titles[action](labelOf(model))}
+      submit={text[action]}
+      withReason
+      onSubmit={submit}
+      onClose={onClose}
+    >
+      <p>{text.effects[action]}</p>
+    </FormDialog>
+  )
+}
+
+function VersionState({ model }: { model: Model }) {
+  const text = useTexts(texts)
+  const state = shortName(model.state, 'MODEL_STATE_')
+  return (
+    <div className="button-row">
+      {model.active && <Status tone="good">{text.active}</Status>}
+      {state === 'failed' && <Status tone="bad">{text.models.failed}</Status>}
+      {state === 'loading' && <Status tone="warning">{text.models.loading}</Status>}
+      {state === 'ready' && <span>{text.models.runsOn(model.devices.join(', '))}</span>}
+      {model.message && <span lang="en">{model.message}</span>}
+    </div>
+  )
+}
+
+function ModelCard({ name, versions, ...props }: Props & { name: string; versions: Model[] }) {
+  const { product, products, user } = props
+  const all = useTexts(texts)
+  const text = all.models
+  const [change, setChange] = useState<Change>()
+  const [manifest, setManifest] = useState<ModelRef>()
+  const saving = useRequest()
+  const history = useResource<ListActivationsResponse>(
+    path`/v1/activations?name=${name}&with_versions=true&page_size=1000`,
+  )
+  const entries = history.value?.activations ?? []
+  const is = (it: Activation, ...actions: string[]) =>
+    actions.includes(shortName(it.action, 'ACTIVATION_ACTION_'))
+  const activation = entries.find((it) => !is(it, 'add', 'remove'))
+  const previous = versions.find((it) => it.ref.version === activation?.from)
+  const users = (product ? [product] : (products ?? [])).filter((it) =>
+    selectorsOf(it.recipe).some((selector) => modelOf(selector) === name),
+  )
+  const follower = users.find((it) => selectorsOf(it.recipe).includes(name))
+  const inUse = users.flatMap((it) => modelLabels(it.recipe?.model))
+
+  const ask = (action: Change['action'], { ref }: Model) => (
+    <Button
+      label={labelOf(ref)}
+      onClick={() => setChange({ action, model: ref, base: activation?.revision })}
+    >
+      {text[action]}
+    </Button>
+  )
+  const test = ({ ref }: Model, on: Product) =>
+    saving.run(async () => {
+      const models = [labelOf(ref)]
+      const draft = await saveDraft({ models, by: user.by, reason: text.testReason(models[0]) })
+      go(linkTo(on.name, 'revisions', { draft: draft.id }))
+    })
+  const actions = (it: Model) =>
+    user.canChange && (
+      <>
+        {!it.active && follower && (
+          <Button label={labelOf(it.ref)} onClick={() => test(it, follower)}>
+            {text.test}
+          </Button>
+        )}
+        {!it.active && ask('activate', it)}
+        {(!it.active || versions.length === 1) &&
+          !inUse.includes(labelOf(it.ref)) &&
+          ask('remove', it)}
+      </>
+    )
+  const version = ({ ref }: Model) => (
+    <button className="versions-link" title={text.manifest} onClick={() => setManifest(ref)}>
+      {labelOf(ref)}
+    </button>
+  )
+  const lastOf = ({ ref }: Model) => entries.find((it) => it.to === ref.version)
+  const stamp = (model: Model) => {
+    const last = lastOf(model)
+    return last && <Stamp by={last.by} at={last.time} />
+  }
+  const { task, inputs, labels } = versions.find((it) => it.active) ?? versions[0]
+  const facts = [task, inputs[0] && `${inputs[0].width} × ${inputs[0].height} px`]
+  facts.push(text.classes(labels.length))
+  const userNames = users.map((it) => it.name).join(', ')
+  if (products) facts.push(userNames ? text.usedBy(userNames) : text.unused)
+  const reload = () => {
+    history.reload()
+    props.reload()
+  }
+  return (
+    <Card title={name} actions={user.canChange && previous && ask('rollback', previous)}>
+      <p className="muted">{facts.filter(Boolean).join(' · ')}</p>
+      {product && !follower && <p>{text.pinned}</p>}
+      {activation?.warning && (
+        <Note tone="warning">
+          <p lang="en">{activation.warning}</p>
+        </Note>
+      )}
+      <Table
+        label={name}
+        rows={versions}
+        keyOf={(it) => it.ref.version}
+        empty=""
+        columns={[
+          { title: text.version, cell: version },
+          { title: all.state, cell: (it) => <VersionState model={it} /> },
+          { title: text.lastChange, cell: stamp },
+          { title: all.reason, cell: (it) => lastOf(it)?.reason },
+          { title: all.actions, cell: actions, kind: 'actions' },
+        ]}
+      />
+      <ErrorText error={saving.error} />
+      {change && (
+        <ChangeDialog
+          {...props}
+          change={change}
+          reload={reload}
+          onClose={() => setChange(undefined)}
+        />
+      )}
+      {manifest && <ManifestDialog model={manifest} onClose={() => setManifest(undefined)} />}
+    </Card>
+  )
+}
+
+export function Models(props: Props) {
+  const { product, user, params } = props
+  const { models: text, upload } = useTexts(texts)
+  const list = useResource<ListModelsResponse>('/v1/models')
+  const [uploaded, setUploaded] = useState<ModelRef>()
+  const used = product && selectorsOf(product.recipe).map(modelOf)
+  const link = (open?: string) =>
+    product
+      ? linkTo(product.name, 'models', { upload: open })
+      : `#versions?${open ? 'upload=1' : 'models'}`
+  const reload = () => {
+    list.reload()
+    props.reload()
+  }
+  const cards = ({ models }: ListModelsResponse) => {
+    const names = [...new Set(models.map((it) => it.ref.name))].filter(
+      (name) => !used || used.includes(name) || name === uploaded?.name,
+    )
+    if (names.length === 0) return <p className="muted">{text.none}</p>
+    return names.map((name) => (
+      <ModelCard
+        key={name}
+        {...props}
+        product={used?.includes(name) ? product : undefined}
+        name={name}
+        versions={models
+          .filter((it) => it.ref.name === name)
+          .sort((a, b) => Number(b.ref.version) - Number(a.ref.version))}
+        reload={reload}
+      />
+    ))
+  }
+  return (
+    <>
+      {user.canChange && (
+        <div className="button-row">
+          <a className="button-primary" href={link('1')}>
+            {upload.title}
+          </a>
+        </div>
+      )}
+      {uploaded && (
+        <Note tone="good">
+          <p role="status">{upload.done(labelOf(uploaded))}</p>
+        </Note>
+      )}
+      <Loaded from={list}>{cards}</Loaded>
+      {user.canChange && params.upload && (
+        <UploadDialog
+          by={user.by}
+          name={used?.[0]}
+          onUploaded={(ref) => {
+            setUploaded(ref)
+            reload()
+          }}
+          onClose={() => location.replace(link())}
+        />
+      )}
+    </>
+  )
+}

@@ -1,0 +1,209 @@
+// What the gate says of an open draft, and the release.
+import { useEffect, useState } from 'react'
+import { shortName } from '../../api/enums.ts'
+import { heldOf } from '../../api/http.ts'
+import type {
+  CheckDraftResponse,
+  DraftEffect,
+  GetDraftResponse,
+  Objection,
+  ReleaseDraftRequest,
+  ReleaseDraftResponse,
+} from '../../wire.gen.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
+import { path } from '../ui/http.ts'
+import { ErrorText, Note } from '../ui/layout.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { linkTo, post, type TabProps } from './api.ts'
+import { Button } from './parts.tsx'
+import { texts } from './texts.ts'
+
+type Text = (typeof texts)['en']['release']
+
+function explain(objection: Objection, details: GetDraftResponse, text: Text): string {
+  const { draft, effects } = details
+  const cause = shortName(objection.cause, 'OBJECTION_CAUSE_')
+  let sentence: string
+  if (cause === 'no_second_person') {
+    sentence = draft.authenticated ? text.isAuthor(draft.author) : text.noAuthor
+  } else if (cause === 'not_judged' && objection.count === 0) {
+    sentence = text.replayFailed
+  } else {
+    sentence = text.causes[cause]?.(objection.count, objection.testSet) ?? objection.text
+  }
+  return effects.length > 1 ? `${objection.recipe}: ${sentence}` : sentence
+}
+
+function Rule({ effect: { recipe, rule } }: { effect: DraftEffect }) {
+  const { release: text } = useTexts(texts)
+  if (!rule) return null
+  const demands = [text.maxEscapes(rule.maxEscapes)]
+  if (rule.maxFalseCalls < 1) {
+    demands.push(text.maxFalseCalls(Number((100 * rule.maxFalseCalls).toPrecision(4))))
+  }
+  if (rule.otherApprover) demands.push(text.secondPerson)
+  return <p className="muted">{text.rule(recipe, demands.join(' · '))}</p>
+}
+
+interface Props extends TabProps {
+  details: GetDraftResponse
+  /** Changes whenever a replay of the draft begins or ends. */
+  evidence: string
+  replayLink(id: string): string
+  onReplay(): void
+  onSign(): void
+  onReleased(warnings: string[]): void
+}
+
+function ReleaseDialog(props: Props & { check: CheckDraftResponse; onClose(held: boolean): void }) {
+  const { details, user, reload } = props
+  const { release: text } = useTexts(texts)
+  // An override accepts what was on the screen when the dialog opened, so this must not change under the user's hand.
+  const [{ objections, pendingTestSets }] = useState(props.check)
+  const [waiting, setWaiting] = useState(false)
+  const override = objections.length > 0
+  const submit = async (reason: string) => {
+    const request: ReleaseDraftRequest = { by: user.by, reason, override }
+    setWaiting(true)
+    try {
+      const url = path`/v1/drafts/${details.draft.id}/release`
+      props.onReleased((await post<ReleaseDraftResponse>(url, request)).warnings)
+    } catch (error) {
+      if (!heldOf(error)) throw error
+      props.onClose(true)
+    } finally {
+      setWaiting(false)
+      reload()
+    }
+  }
+  const unreplayed =
+    pendingTestSets.length > 0 || objections.some((it) => it.cause === 'OBJECTION_CAUSE_NO_REPORT')
+  return (
+    <FormDialog
+      title={(override ? text.overrideTitle : text.title)(details.draft.id)}
+      submit={override ? text.overrideAction : text.action}
+      withReason
+      onSubmit={submit}
+      onClose={() => props.onClose(false)}
+    >
+      <p>{text.effect}</p>
+      {override && (
+        <>
+          <Note tone="bad">
+            {objections.map((it, i) => (
+              <p key={i}>{explain(it, details, text)}</p>
+            ))}
+            {unreplayed && <p>{text.overridesUnseen}</p>}
+          </Note>
+          <label className="check">
+            <input type="checkbox" required />
+            {text.accept}
+          </label>
+        </>
+      )}
+      {waiting && <p role="status">{text.waiting}</p>}
+    </FormDialog>
+  )
+}
+
+function Answer({ check, ...props }: Props & { check: CheckDraftResponse }) {
+  const { details, product, replayLink } = props
+  const { release: text } = useTexts(texts)
+  const { objections, pendingTestSets, reports, unchecked } = check
+  const pending = pendingTestSets.length > 0 && <p>{text.pending(pendingTestSets.join(', '))}</p>
+  const gaps = unchecked.length > 0 && (
+    <p>
+      {text.unchecked} <span lang="en">{unchecked.join('; ')}</span>
+    </p>
+  )
+  if (objections.length === 0) {
+    const hasRule = details.effects.some((it) => it.rule)
+    let why = hasRule ? text.meetsRule : text.losesNothing
+    if (reports.length === 0) why = text.nothingToCheck
+    return (
+      <Note tone={pending || reports.length === 0 ? 'neutral' : 'good'}>
+        <b>{pending ? text.notChecked : text.ready}</b>
+        {pending || <p>{why}</p>}
+        {gaps}
+      </Note>
+    )
+  }
+  const linkOf = ({ recipe, report }: Objection) =>
+    recipe === product.name
+      ? replayLink(report)
+      : linkTo(recipe, 'revisions', { draft: details.draft.id, replay: report })
+  return (
+    <Note tone={objections.some((it) => it.report) ? 'bad' : 'warning'}>
+      <b>{text.blocked}</b>
+      <ul className="versions-objections">
+        {objections.map((it, i) => (
+          <li key={i}>
+            <span>{explain(it, details, text)}</span>
+            {it.report && (
+              <a className="versions-link" href={linkOf(it)}>
+                {text.seeReport}
+              </a>
+            )}
+          </li>
+        ))}
+      </ul>
+      {pending}
+      {gaps}
+    </Note>
+  )
+}
+
+export function Release(props: Props) {
+  const { details, user, evidence } = props
+  const { draft, effects } = details
+  const text = useTexts(texts)
+  const [releasing, setReleasing] = useState(false)
+  const [refused, setRefused] = useState(false)
+  const url = user.seesReports ? path`/v1/drafts/${draft.id}/check` : undefined
+  const { value: check, error, reload } = useResource<CheckDraftResponse>(url, 15_000)
+  useEffect(reload, [evidence, draft.authenticated, draft.held])
+
+  const objections = check?.objections ?? []
+  const needsAdmin = objections.some((it) => it.byRule) && user.identity.role !== 'admin'
+  const needsAuthor = !draft.authenticated && effects.some((it) => it.rule?.otherApprover)
+  const needsReplay =
+    Boolean(check?.pendingTestSets.length) ||
+    objections.some((it) => it.cause === 'OBJECTION_CAUSE_NO_REPORT')
+  const close = (held: boolean) => {
+    setReleasing(false)
+    setRefused((was) => was || held)
+  }
+  return (
+    <>
+      {effects.map((effect) => (
+        <Rule key={effect.recipe} effect={effect} />
+      ))}
+      {!user.seesReports && <p className="muted">{text.onlyAllLines}</p>}
+      {refused && objections.length > 0 && <p role="status">{text.drafts.held}</p>}
+      <ErrorText error={error} />
+      {check && <Answer {...props} check={check} />}
+      {check && user.canChange && (
+        <div className="button-row">
+          <Button primary={needsReplay} onClick={props.onReplay}>
+            {text.replays.start}
+          </Button>
+          {needsAuthor && user.identity.name && (
+            <Button onClick={props.onSign}>{text.release.sign}</Button>
+          )}
+          {needsAdmin ? (
+            <span className="muted">{text.release.onlyAdmin}</span>
+          ) : (
+            <Button
+              primary={!needsReplay && objections.length === 0}
+              onClick={() => setReleasing(true)}
+            >
+              {objections.length > 0 ? text.release.override : text.release.action}
+            </Button>
+          )}
+        </div>
+      )}
+      {releasing && check && <ReleaseDialog {...props} check={check} onClose={close} />}
+    </>
+  )
+}

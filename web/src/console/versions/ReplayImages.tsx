@@ -1,0 +1,173 @@
+// The images of a replay, each with its verdicts before and after.
+import { useState } from 'react'
+import { shortName } from '../../api/enums.ts'
+import { useApp } from '../../app/context.ts'
+import { builtInLabel } from '../../i18n/index.ts'
+import { parseVerdict } from '../../state/item.ts'
+import { VerdictBadge } from '../../ui/badges.tsx'
+import { squareAround } from '../../viewer/geometry.ts'
+import type {
+  Box,
+  Judgement,
+  ListReplayImagesResponse,
+  Replay,
+  ReplayImage,
+  ReplayReport,
+} from '../../wire.gen.ts'
+import { path } from '../ui/http.ts'
+import { Loaded, Status } from '../ui/layout.tsx'
+import { Table } from '../ui/Table.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { viewURL } from './api.ts'
+import { MarkedImage } from './MarkedImage.tsx'
+import { Button, Choices, usePage } from './parts.tsx'
+import { texts } from './texts.ts'
+
+const nameOf = (image: ReplayImage) =>
+  [image.serial || image.name, image.view].filter(Boolean).join(' · ')
+
+const Verdict = ({ of }: { of: Judgement | null }) =>
+  of ? <VerdictBadge verdict={parseVerdict(of.verdict)} /> : <span>–</span>
+
+const roundOutwards = ({ x1, y1, x2, y2 }: Box): Box => ({
+  x1: Math.floor(x1),
+  y1: Math.floor(y1),
+  x2: Math.ceil(x2),
+  y2: Math.ceil(y2),
+})
+
+function BeforeAndAfter({ image, replay }: { image: ReplayImage; replay: Replay }) {
+  const { t } = useApp()
+  const all = useTexts(texts)
+  const text = all.report
+  const [crop, setCrop] = useState<Box>()
+  const size = [image.draft, image.baseline].find((it) => it?.imageStats?.width)?.imageStats
+  const side = (title: string, judgement: Judgement | null) => {
+    const called = judgement?.defects.filter((it) => it.called) ?? []
+    const classOf = (verdict: string) => parseVerdict(verdict).toLowerCase()
+    return (
+      <figure aria-label={title}>
+        <figcaption>
+          <span className="grow">{title}</span>
+          <Verdict of={judgement} />
+        </figcaption>
+        <MarkedImage
+          url={viewURL(image.imagePath)}
+          label={nameOf(image)}
+          size={size ?? undefined}
+          crop={crop}
+          marks={called.map((it) => ({ box: it.box, className: classOf(it.verdict) }))}
+        />
+        <div className="button-row">
+          {called.map((it) => (
+            <Button
+              key={it.id}
+              disabled={!size}
+              onClick={() => setCrop(roundOutwards(squareAround(it.box, size!)))}
+            >
+              {`${builtInLabel(it.class, t)} ${it.score.toFixed(2)}`}
+            </Button>
+          ))}
+        </div>
+        {called.length === 0 && judgement?.detail && <p lang="en">{judgement.detail}</p>}
+      </figure>
+    )
+  }
+  const truth = shortName(image.truth, 'TRUTH_')
+  const { baseline } = replay
+  return (
+    <>
+      <div className="heading versions-image-heading">
+        <h3>{nameOf(image)}</h3>
+        <Status tone="neutral">{text.truth[truth]}</Status>
+        {image.lost && <Status tone="bad">{text.newEscape}</Status>}
+        {image.learned && <Status tone="neutral">{text.wasLearned}</Status>}
+        <span className="grow" />
+        {crop && <Button onClick={() => setCrop(undefined)}>{text.wholeImage}</Button>}
+      </div>
+      {image.problem && <p lang="en">{image.problem}</p>}
+      <div className="versions-pair">
+        {baseline && side(text.before(all.revision(baseline.recipe.revision)), image.baseline)}
+        {side(text.after(replay.draftId ? text.draft : text.again), image.draft)}
+      </div>
+    </>
+  )
+}
+
+function Gallery({ images, replay }: { images: ReplayImage[]; replay: Replay }) {
+  const [chosen, setChosen] = useState<string>()
+  const shown = images.find((it) => it.imagePath === chosen) ?? images[0]
+  if (!shown) return null
+  return (
+    <>
+      <div className="versions-strip">
+        {images.map((it) => (
+          <button
+            key={it.imagePath}
+            className="versions-tile"
+            aria-current={it === shown}
+            onClick={() => setChosen(it.imagePath)}
+          >
+            <img loading="lazy" alt="" src={`${viewURL(it.imagePath)}?width=240`} />
+            <span className="name">{it.serial || it.name}</span>
+            <span className="verdicts">
+              {it.baseline && <Verdict of={it.baseline} />}
+              {it.baseline && <span>→</span>}
+              <Verdict of={it.draft} />
+            </span>
+          </button>
+        ))}
+      </div>
+      <BeforeAndAfter key={shown.imagePath} image={shown} replay={replay} />
+    </>
+  )
+}
+
+const states = ['changed', 'same', 'missing', 'unjudged'] as const
+
+export function ReplayImages({ replay, report }: { replay: Replay; report: ReplayReport }) {
+  const all = useTexts(texts)
+  const text = all.report
+  const [chosen, setChosen] = useState<(typeof states)[number]>()
+  const { changed, missing, unjudged } = report
+  const counts = { changed, missing, unjudged, same: report.images - changed - missing - unjudged }
+  const offered = states.filter((it) => counts[it] > 0)
+  const state = chosen ?? offered[0]
+  const page = usePage<ListReplayImagesResponse>(
+    path`/v1/replays/${replay.id}/images?state=${state}&page_size=24`,
+    replay.endedAt ? 60_000 : 10_000,
+  )
+  // A live replay keeps the images of changed verdicts only.
+  const hasImages = state === 'changed' || (state === 'same' && !replay.live)
+  return (
+    <>
+      <Choices
+        label={text.images}
+        options={offered.map((it) => [it, text.states[it](counts[it])])}
+        value={state}
+        onChange={setChosen}
+      />
+      <Loaded from={page}>
+        {({ images }) =>
+          hasImages ? (
+            <Gallery images={images} replay={replay} />
+          ) : (
+            <Table
+              label={text.states[state](counts[state])}
+              rows={images}
+              keyOf={(it) => it.imagePath + it.name}
+              empty=""
+              columns={[
+                { title: text.image, cell: nameOf },
+                state === 'same'
+                  ? { title: text.verdict, cell: (it) => <Verdict of={it.draft} /> }
+                  : { title: all.reason, cell: (it) => <span lang="en">{it.problem}</span> },
+              ]}
+            />
+          )
+        }
+      </Loaded>
+      {page.pager}
+    </>
+  )
+}

@@ -1,0 +1,217 @@
+// One replay: its progress, and then its report.
+import { useEffect, useRef, useState } from 'react'
+import { shortName } from '../../api/enums.ts'
+import { useApp } from '../../app/context.ts'
+import { formatDateTime } from '../../i18n/index.ts'
+import { useRequest } from '../../ui/hooks.ts'
+import type {
+  GetReplayResponse,
+  Rate,
+  Replay,
+  ReplayComparison,
+  ReplayLatency,
+  ReplayReport,
+  ReplayScore,
+} from '../../wire.gen.ts'
+import { path } from '../ui/http.ts'
+import { Card, ErrorText, Loaded, Note, Status } from '../ui/layout.tsx'
+import { Table } from '../ui/Table.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { post, type User } from './api.ts'
+import { Button } from './parts.tsx'
+import { ReplayImages } from './ReplayImages.tsx'
+import { texts } from './texts.ts'
+
+const tones = { running: 'warning', done: 'good', failed: 'bad', cancelled: 'neutral' } as const
+
+export function ReplayStatus({ replay }: { replay: Replay }) {
+  const state = shortName(replay.state, 'REPLAY_STATE_')
+  return <Status tone={tones[state]}>{useTexts(texts).replays.states[state]}</Status>
+}
+
+/** Returns a function that names the images of a replay. */
+export function useSourceOf() {
+  const { language } = useApp()
+  const text = useTexts(texts)
+  return ({ testSet, live, filter }: Replay) => {
+    if (testSet) return text.replays.onSet(testSet)
+    const range = [filter?.from, filter?.to].map((at) => (at ? formatDateTime(at, language) : '…'))
+    const limits = (['lot', 'line', 'station'] as const).flatMap((name) =>
+      filter?.[name] ? [`${text.frames[name]} ${filter[name]}`] : [],
+    )
+    const source = live ? text.replays.sources.live : text.replays.sources.recorded
+    return [source, ...(!live && filter?.from ? [range.join(' – ')] : []), ...limits].join(' · ')
+  }
+}
+
+const percent = (share: number) => (100 * share).toFixed(1)
+const milliseconds = (duration: string | null) => (1000 * parseFloat(duration ?? '0')).toFixed(1)
+
+function RateCell({ rate }: { rate: Rate }) {
+  const { report: text } = useTexts(texts)
+  if (rate.of === 0) return '–'
+  return (
+    <span className="versions-stamp">
+      <b>{text.rate(rate.count, rate.of, percent(rate.value))}</b>
+      <span className="muted">{text.interval(percent(rate.low), percent(rate.high))}</span>
+    </span>
+  )
+}
+
+interface Side {
+  title: string
+  score: ReplayScore
+  latency?: ReplayLatency
+}
+
+function Scores(props: { replay: Replay; of: ReplayComparison; title: string; timed?: boolean }) {
+  const { replay, of, title, timed } = props
+  const { baseline, report } = replay
+  const all = useTexts(texts)
+  const text = all.report
+  if (of.good + of.defective + of.undecided === 0) return null
+  const sides: Side[] = [
+    {
+      title: replay.draftId ? text.draft : text.again,
+      score: of.draft,
+      latency: report?.draftLatency,
+    },
+  ]
+  if (baseline) {
+    const title = all.revision(baseline.recipe.revision)
+    sides.unshift({ title, score: of.baseline, latency: report?.baselineLatency })
+  }
+  const time = ({ latency }: Side) =>
+    latency?.images ? (
+      <span className="versions-stamp">
+        <b>{text.times(milliseconds(latency.p50), milliseconds(latency.p99))}</b>
+        <span className="muted">{text.overBudget(latency.overBudget, latency.images)}</span>
+      </span>
+    ) : (
+      '–'
+    )
+  return (
+    <>
+      <p>
+        <b>{title}</b>{' '}
+        <span className="muted">{text.truths(of.defective, of.good, of.undecided)}</span>
+      </p>
+      <Table
+        label={title}
+        rows={sides}
+        keyOf={(it) => it.title}
+        empty=""
+        columns={[
+          { title: all.replays.judgeWith, cell: (it) => it.title },
+          { title: text.escapes, cell: (it) => <RateCell rate={it.score.escapes} /> },
+          { title: text.falseCalls, cell: (it) => <RateCell rate={it.score.falseCalls} /> },
+          ...(timed ? [{ title: text.time, cell: time }] : []),
+          ...(sides.some((it) => it.score.refused > 0)
+            ? [{ title: text.refused, cell: (it: Side) => it.score.refused }]
+            : []),
+          { title: text.passed, cell: (it) => it.score.passed, kind: 'number' },
+        ]}
+      />
+    </>
+  )
+}
+
+function Report({ replay, report }: { replay: Replay; report: ReplayReport }) {
+  const { report: text } = useTexts(texts)
+  const { images, missing, unjudged, changed, lost, unseen, learned } = report
+  if (images === 0) return <p>{replay.testSet ? text.emptySet : text.noFrames}</p>
+  const hasLearned = learned.good + learned.defective + learned.undecided > 0
+  const hasUnseen = unseen.good + unseen.defective + unseen.undecided > 0
+  const figure = (title: string, value: number | string, className?: string) => (
+    <div>
+      <dt className="muted">{title}</dt>
+      <dd className={className}>{value}</dd>
+    </div>
+  )
+  return (
+    <>
+      <dl>
+        {figure(text.judged, `${images - missing - unjudged} / ${images}`)}
+        {figure(text.changed, changed)}
+        {figure(text.lost, lost, lost > 0 ? 'error' : undefined)}
+        {replay.skipped > 0 && figure(text.skipped, replay.skipped)}
+      </dl>
+      {missing + unjudged > 0 && <Note tone="warning">{text.gaps(missing, unjudged)}</Note>}
+      <Scores replay={replay} of={unseen} title={hasLearned ? text.unseen : text.images} timed />
+      <Scores replay={replay} of={learned} title={text.learned} timed={!hasUnseen} />
+      <ReplayImages replay={replay} report={report} />
+    </>
+  )
+}
+
+function Progress({ replay }: { replay: Replay }) {
+  const { replays: text } = useTexts(texts)
+  const { done, total, listed, live } = replay
+  if (live) return <p>{text.liveProgress(done)}</p>
+  return (
+    <label className="versions-progress">
+      {listed ? text.progress(done, total) : text.listing(total)}
+      <progress max={total || 1} value={listed ? done : undefined} />
+    </label>
+  )
+}
+
+interface Props {
+  id: string
+  user: User
+  onEnded(): void
+}
+
+export function ReplayView({ id, user, onEnded }: Props) {
+  const text = useTexts(texts)
+  const sourceOf = useSourceOf()
+  const [interval, setPollInterval] = useState(1000)
+  const resource = useResource<GetReplayResponse>(path`/v1/replays/${id}`, interval)
+  const stopping = useRequest()
+  const replay = resource.value?.replay
+  const running = replay?.state === 'REPLAY_STATE_RUNNING'
+  useEffect(() => {
+    if (!replay) return
+    if (!running) onEnded()
+    // The node computes the report of a live replay anew for each request.
+    if (!running || replay.live) setPollInterval(running ? 10_000 : 60_000)
+  }, [replay?.state])
+
+  // A link to this replay may be far above it.
+  const anchor = useRef<HTMLDivElement>(null)
+  const linked = location.hash.includes(`replay=${id}`)
+  useEffect(() => {
+    if (linked && replay) anchor.current?.scrollIntoView({ block: 'nearest' })
+  }, [linked, replay?.state])
+
+  const stop = () =>
+    stopping.run(() => post(path`/v1/replays/${id}/cancel`, { by: user.by }).then(resource.reload))
+  const actions = replay && (
+    <>
+      <ReplayStatus replay={replay} />
+      {running && user.canChange && (
+        <Button disabled={stopping.busy} onClick={stop}>
+          {replay.live ? text.replays.stop : text.replays.cancel}
+        </Button>
+      )}
+    </>
+  )
+  return (
+    <div ref={anchor}>
+      <Card title={text.replays.name(id)} actions={actions}>
+        <Loaded from={resource}>
+          {({ replay }) => (
+            <>
+              <p className="muted">{sourceOf(replay)}</p>
+              {running && <Progress replay={replay} />}
+              {replay.detail && <p lang="en">{replay.detail}</p>}
+              {replay.report && <Report replay={replay} report={replay.report} />}
+            </>
+          )}
+        </Loaded>
+        <ErrorText error={stopping.error} />
+      </Card>
+    </div>
+  )
+}

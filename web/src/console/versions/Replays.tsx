@@ -1,0 +1,82 @@
+// The replays of a product.
+import { useState } from 'react'
+import type { ListReplaysResponse, Replay } from '../../wire.gen.ts'
+import { path } from '../ui/http.ts'
+import { Card, Loaded } from '../ui/layout.tsx'
+import { Table } from '../ui/Table.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { go, isOpen, linkTo, type TabProps } from './api.ts'
+import { Button, Stamp, usePage } from './parts.tsx'
+import { ReplayStatus, ReplayView, useSourceOf } from './ReplayView.tsx'
+import { StartReplayDialog } from './StartReplayDialog.tsx'
+import { texts } from './texts.ts'
+
+export function ReplayList({ replays, linkOf }: { replays: Replay[]; linkOf(id: string): string }) {
+  const text = useTexts(texts)
+  const sourceOf = useSourceOf()
+  const source = (it: Replay) => (
+    <a className="versions-link" href={linkOf(it.id)}>
+      {sourceOf(it)}
+    </a>
+  )
+  const judge = (it: Replay) =>
+    it.draftId ? text.draft(it.draftId) : text.revision(it.draft.recipe.revision)
+  return (
+    <Table
+      label={text.tabs.replays}
+      rows={replays}
+      keyOf={(it) => it.id}
+      empty={text.replays.none}
+      columns={[
+        { title: text.replays.images, cell: source },
+        { title: text.replays.judgeWith, cell: judge },
+        { title: text.state, cell: (it) => <ReplayStatus replay={it} /> },
+        { title: text.by, cell: (it) => <Stamp by={it.by} at={it.startedAt} /> },
+        { title: text.report.changed, cell: (it) => it.report?.changed ?? '–', kind: 'number' },
+      ]}
+    />
+  )
+}
+
+function ProductReplays(props: TabProps) {
+  const { product, user, params } = props
+  const text = useTexts(texts)
+  const [starting, setStarting] = useState(false)
+  const page = usePage<ListReplaysResponse>(path`/v1/replays?recipe=${product.name}&page_size=10`)
+  const linkOf = (replay: string) => linkTo(product.name, 'replays', { replay })
+  const canStart = user.canChange && (product.recipe || product.drafts.some(isOpen))
+  const start = canStart && (
+    <Button primary onClick={() => setStarting(true)}>
+      {text.replays.start}
+    </Button>
+  )
+  return (
+    <>
+      <Card title={text.tabs.replays} actions={start}>
+        <Loaded from={page}>
+          {({ replays }) => <ReplayList replays={replays} linkOf={linkOf} />}
+        </Loaded>
+        {page.pager}
+      </Card>
+      {params.replay && (
+        <ReplayView key={params.replay} id={params.replay} user={user} onEnded={page.reload} />
+      )}
+      {starting && (
+        <StartReplayDialog
+          {...props}
+          onStarted={(id) => {
+            go(linkOf(id))
+            page.reload()
+          }}
+          onClose={() => setStarting(false)}
+        />
+      )}
+    </>
+  )
+}
+
+export function Replays(props: TabProps) {
+  const text = useTexts(texts)
+  if (!props.user.seesReports) return <p className="muted">{text.onlyAllLines}</p>
+  return <ProductReplays {...props} />
+}

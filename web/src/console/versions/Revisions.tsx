@@ -1,0 +1,199 @@
+// A product's drafts and revisions, and the changes that need no draft.
+import { useState } from 'react'
+import type { Draft, RetireRecipeRequest, Revision, RollbackRecipeRequest } from '../../wire.gen.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
+import { path } from '../ui/http.ts'
+import { Card, Status } from '../ui/layout.tsx'
+import { Table } from '../ui/Table.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { isOpen, isRetirement, linkTo, post, type Product, type TabProps } from './api.ts'
+import { Comparison } from './Comparison.tsx'
+import { DraftStatus, DraftView } from './DraftView.tsx'
+import { Button, Stamp, throughGate } from './parts.tsx'
+import { texts } from './texts.ts'
+
+/** How many revisions are listed until the user asks for all. */
+const shortList = 5
+
+/** The revision that a rollback brings back without the gate. */
+const previousOf = (product: Product) => product.revisions.slice(1).find((it) => !isRetirement(it))
+
+interface DialogProps extends TabProps {
+  onClose(): void
+}
+
+function RollbackDialog({ product, user, to, reload, onClose }: DialogProps & { to: Revision }) {
+  const { rollback: text } = useTexts(texts)
+  // The node refuses the change if somebody else makes one while the dialog is open.
+  const [{ base, isPrevious }] = useState({
+    base: product.revisions[0],
+    isPrevious: to.number === previousOf(product)?.number,
+  })
+  const submit = async (reason: string) => {
+    const request: RollbackRecipeRequest = { base: base.number, to: to.number, by: user.by, reason }
+    await throughGate(post(path`/v1/recipes/${product.name}/rollback`, request), product.name)
+    reload()
+  }
+  const retired = isRetirement(base)
+  return (
+    <FormDialog
+      title={retired ? text.bringBackTitle(product.name) : text.title(to.number)}
+      submit={retired ? text.bringBack : text.action}
+      withReason
+      onSubmit={submit}
+      onClose={onClose}
+    >
+      <p>{text.effect(to.number)}</p>
+      <p className="muted">{isPrevious ? text.oneStep : text.further}</p>
+    </FormDialog>
+  )
+}
+
+function RetireDialog({ product, user, reload, onClose }: DialogProps) {
+  const { retire: text } = useTexts(texts)
+  const [base] = useState(product.revisions[0].number)
+  const [force, setForce] = useState(false)
+  const submit = (reason: string) => {
+    const request: RetireRecipeRequest = { base, by: user.by, reason, force }
+    return post(path`/v1/recipes/${product.name}/retire`, request).then(reload)
+  }
+  return (
+    <FormDialog
+      title={text.title(product.name)}
+      submit={text.action}
+      withReason
+      onSubmit={submit}
+      onClose={onClose}
+    >
+      <p>{text.effect}</p>
+      <label className="check">
+        <input type="checkbox" checked={force} onChange={() => setForce(!force)} />
+        {text.force}
+      </label>
+    </FormDialog>
+  )
+}
+
+/** The buttons beside a product's name. */
+export function ProductActions(props: TabProps) {
+  const { product, user } = props
+  const text = useTexts(texts)
+  const [dialog, setDialog] = useState<Revision | 'retire'>()
+  const [latest] = product.revisions
+  const previous = previousOf(product)
+  const retired = isRetirement(latest)
+  const close = () => setDialog(undefined)
+  return (
+    <>
+      {product.recipe && (
+        <a className="button-secondary" href={path`#products/${product.name}`}>
+          {text.openProduct}
+        </a>
+      )}
+      {user.canChange && previous && (
+        <Button primary={retired} onClick={() => setDialog(previous)}>
+          {retired ? text.rollback.bringBack : text.rollback.action}
+        </Button>
+      )}
+      {user.canChange && latest && !retired && (
+        <Button onClick={() => setDialog('retire')}>{text.retire.action}</Button>
+      )}
+      {dialog === 'retire' && <RetireDialog {...props} onClose={close} />}
+      {typeof dialog === 'object' && <RollbackDialog {...props} to={dialog} onClose={close} />}
+    </>
+  )
+}
+
+function Drafts({ product }: { product: Product }) {
+  const text = useTexts(texts)
+  const [all, setAll] = useState(false)
+  const closed = product.drafts.filter((it) => !isOpen(it)).length
+  const toggle = closed > 0 && (
+    <Button onClick={() => setAll(!all)}>
+      {all ? text.drafts.onlyOpen : text.drafts.showClosed(closed)}
+    </Button>
+  )
+  const open = ({ id }: Draft) => (
+    <a className="versions-link" href={linkTo(product.name, 'revisions', { draft: id })}>
+      {text.draft(id)}
+    </a>
+  )
+  return (
+    <Card title={text.drafts.title} actions={toggle}>
+      <Table
+        label={text.drafts.title}
+        rows={product.drafts.filter((it) => all || isOpen(it))}
+        keyOf={(it) => it.id}
+        empty={text.drafts.none}
+        columns={[
+          { title: text.drafts.name, cell: open },
+          { title: text.state, cell: (it) => <DraftStatus draft={it} /> },
+          { title: text.by, cell: (it) => <Stamp by={it.author} at={it.time} /> },
+          { title: text.reason, cell: (it) => it.reason },
+        ]}
+      />
+    </Card>
+  )
+}
+
+function History(props: TabProps) {
+  const { product, user } = props
+  const text = useTexts(texts)
+  const [all, setAll] = useState(false)
+  const [target, setTarget] = useState<Revision>()
+  const { revisions } = product
+  const [latest] = revisions
+  const state = (it: Revision) => {
+    if (isRetirement(it)) return <Status tone="neutral">{text.retired}</Status>
+    return it === latest && <Status tone="good">{text.active}</Status>
+  }
+  const name = (it: Revision) =>
+    isRetirement(it) ? (
+      text.revision(it.number)
+    ) : (
+      <a className="versions-link" href={linkTo(product.name, 'revisions', { to: `${it.number}` })}>
+        {text.revision(it.number)}
+      </a>
+    )
+  const restore = (it: Revision) =>
+    user.canChange &&
+    !isRetirement(it) &&
+    it.digest !== latest.digest && (
+      <Button label={text.revision(it.number)} onClick={() => setTarget(it)}>
+        {text.rollback.toThis}
+      </Button>
+    )
+  const more = !all && revisions.length > shortList && (
+    <Button onClick={() => setAll(true)}>{text.history.showAll(revisions.length)}</Button>
+  )
+  return (
+    <Card title={text.history.title} actions={more}>
+      <Table
+        label={text.history.title}
+        rows={all ? revisions : revisions.slice(0, shortList)}
+        keyOf={(it) => it.number}
+        empty={text.summary.notReleased}
+        columns={[
+          { title: text.history.name, cell: name },
+          { title: text.state, cell: state },
+          { title: text.by, cell: (it) => <Stamp by={it.author} at={it.time} /> },
+          { title: text.reason, cell: (it) => it.reason },
+          { title: text.actions, cell: restore, kind: 'actions' },
+        ]}
+      />
+      {target && <RollbackDialog {...props} to={target} onClose={() => setTarget(undefined)} />}
+    </Card>
+  )
+}
+
+export function Revisions(props: TabProps) {
+  const { product, params } = props
+  if (params.draft) return <DraftView key={params.draft} id={params.draft} {...props} />
+  return (
+    <>
+      <Drafts product={product} />
+      <History {...props} />
+      <Comparison {...props} />
+    </>
+  )
+}

@@ -1,0 +1,111 @@
+import { useState } from 'react'
+import type {
+  ListTestSetsResponse,
+  StartReplayRequest,
+  StartReplayResponse,
+  TestCounts,
+} from '../../wire.gen.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
+import { path } from '../ui/http.ts'
+import { Field } from '../ui/layout.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { isOpen, post, type TabProps } from './api.ts'
+import { Choices, FramesFields, lastShift, toFilter } from './parts.tsx'
+import { texts } from './texts.ts'
+
+const sources = ['testSet', 'recorded', 'live'] as const
+const maxLiveHours = 30 * 24
+
+interface Props extends TabProps {
+  /** Absent: the user chooses a draft or the active revision. */
+  draft?: string
+  onStarted(id: string): void
+  onClose(): void
+}
+
+export function StartReplayDialog({ product, user, onStarted, onClose, ...props }: Props) {
+  const all = useTexts(texts)
+  const text = all.replays
+  const drafts = product.drafts.filter(isOpen).map((it) => it.id)
+  const [draft, setDraft] = useState(props.draft ?? drafts[0] ?? '')
+  const [source, setSource] = useState<(typeof sources)[number]>('testSet')
+  const [chosenSet, setChosenSet] = useState<string>()
+  const [frames, setFrames] = useState(lastShift)
+  const [percent, setPercent] = useState('100')
+  const [hours, setHours] = useState('8')
+  const sets = useResource<ListTestSetsResponse>(path`/v1/testsets?recipe=${product.name}`).value
+  const testSet = chosenSet ?? sets?.sets[0]?.name ?? product.name
+
+  const submit = async () => {
+    const request: StartReplayRequest = { draft, recipe: product.name, by: user.by }
+    if (source === 'testSet') request.testSet = testSet
+    if (source === 'recorded') request.filter = toFilter(frames)
+    if (source === 'live') {
+      request.filter = toFilter({ ...frames, from: '', to: '' })
+      const length = `${Math.round(Number(hours) * 3600)}s`
+      request.live = { share: Number(percent) / 100, length }
+    }
+    onStarted((await post<StartReplayResponse>('/v1/replays', request)).replays[0].id)
+  }
+  const sizeOf = (n: TestCounts | null) =>
+    n ? text.setSize(n.escapes + n.defects, n.falseCalls + n.good) : ''
+  const number = (label: string, value: string, max: number, set: (value: string) => void) => (
+    <Field label={label}>
+      <input
+        type="number"
+        required
+        min={0.1}
+        max={max}
+        step="any"
+        value={value}
+        onChange={(event) => set(event.target.value)}
+      />
+    </Field>
+  )
+  return (
+    <FormDialog title={text.start} submit={text.run} onSubmit={submit} onClose={onClose}>
+      <p>{text.effect}</p>
+      {props.draft === undefined && (
+        <Field label={text.judgeWith}>
+          <select value={draft} onChange={(event) => setDraft(event.target.value)}>
+            {drafts.map((id) => (
+              <option key={id} value={id}>
+                {all.draft(id)}
+              </option>
+            ))}
+            {product.recipe && (
+              <option value="">{all.activeRevision(product.recipe.ref.revision)}</option>
+            )}
+          </select>
+        </Field>
+      )}
+      <Choices
+        label={text.images}
+        options={sources.map((it) => [it, text.sources[it]])}
+        value={source}
+        onChange={setSource}
+      />
+      <p className="muted">{text.sourceHints[source]}</p>
+      {source === 'testSet' && sets?.sets.length === 0 && <p>{text.noSets}</p>}
+      {source === 'testSet' && Boolean(sets?.sets.length) && (
+        <Field label={text.sources.testSet}>
+          <select value={testSet} onChange={(event) => setChosenSet(event.target.value)}>
+            {sets?.sets.map(({ name, counts }) => (
+              <option key={name} value={name}>{`${name} (${sizeOf(counts)})`}</option>
+            ))}
+          </select>
+        </Field>
+      )}
+      {source === 'live' && (
+        <div className="versions-row">
+          {number(text.share, percent, 100, setPercent)}
+          {number(text.hours, hours, maxLiveHours, setHours)}
+        </div>
+      )}
+      {source !== 'testSet' && (
+        <FramesFields value={frames} withoutTimes={source === 'live'} onChange={setFrames} />
+      )}
+    </FormDialog>
+  )
+}

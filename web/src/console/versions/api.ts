@@ -1,0 +1,102 @@
+// What the parts of the Versions page share: the product, its links, and requests that change it.
+import { fetchJSON } from '../../api/http.ts'
+import { href, type Params } from '../../app/route.ts'
+import type {
+  Draft,
+  Identity,
+  ModelRef,
+  Recipe,
+  Revision,
+  SaveDraftRequest,
+  SaveDraftResponse,
+} from '../../wire.gen.ts'
+
+/** Who uses the page. */
+export interface User {
+  identity: Identity
+  /** The name that a change is recorded under. */
+  by: string
+  /** May change recipes, models and test sets, and start replays. */
+  canChange: boolean
+  /** A report covers all lines, so a credential that is limited to lines gets none. */
+  seesReports: boolean
+}
+
+export interface Product {
+  name: string
+  /** Absent if it is retired, or only a draft has it. */
+  recipe?: Recipe
+  /** The latest first. */
+  revisions: Revision[]
+  /** The latest first, also closed ones. */
+  drafts: Draft[]
+}
+
+/** What each tab gets. */
+export interface TabProps {
+  product: Product
+  user: User
+  params: Params
+  /** Reads the products and their drafts again. */
+  reload(): void
+}
+
+export const tabs = ['revisions', 'replays', 'tests', 'models', 'containment'] as const
+export type Tab = (typeof tabs)[number]
+
+export const linkTo = (product: string, tab: Tab = 'revisions', params: Params = {}) =>
+  href(`versions/${encodeURIComponent(product)}${tab === 'revisions' ? '' : `/${tab}`}`, params)
+
+export function go(link: string): void {
+  location.hash = link
+}
+
+/** The node waits this long for models to load and for the gate's replays. Milliseconds. */
+export const changeTimeout = 3_600_000
+
+/** Posts a change that may take long. */
+export const post = <T>(url: string, body: object) =>
+  fetchJSON<T>(url, { method: 'POST', body: JSON.stringify(body) }, changeTimeout)
+
+export const saveDraft = async (request: SaveDraftRequest) =>
+  (await post<SaveDraftResponse>('/v1/drafts', request)).draft
+
+export const isRetirement = (revision?: Revision) => revision?.digest === 'retired'
+
+export const isOpen = (draft: Draft) => draft.state === 'DRAFT_STATE_OPEN'
+
+/** Each version as NAME@VERSION. The reference of a recipe with tools joins several. */
+export function modelLabels(ref?: ModelRef | null): string[] {
+  const versions = ref?.version.split('+') ?? []
+  return ref?.name ? ref.name.split('+').map((name, i) => `${name}@${versions[i]}`) : []
+}
+
+/** The models as the recipe writes them: NAME follows the active version, NAME@VERSION does not. */
+export function selectorsOf(recipe?: Recipe): string[] {
+  const all = recipe ? [recipe, ...Object.values(recipe.tools)] : []
+  return [...new Set(all.map((it) => it.modelSelector).filter(Boolean))].sort()
+}
+
+/** The products by name. A draft that activates a model belongs to each product that follows the model. */
+export function productsOf(recipes: Recipe[], revisions: Revision[], drafts: Draft[]): Product[] {
+  const names = new Set([
+    ...recipes.map((recipe) => recipe.ref.name),
+    ...revisions.map((revision) => revision.name),
+    ...drafts.filter(isOpen).flatMap((draft) => draft.recipes.map((recipe) => recipe.name)),
+  ])
+  return [...names].sort().map((name) => {
+    const recipe = recipes.find((it) => it.ref.name === name)
+    const concerns = (draft: Draft) =>
+      draft.recipes.some((it) => it.name === name) ||
+      draft.models.some((model) => selectorsOf(recipe).includes(model.name))
+    return {
+      name,
+      recipe,
+      revisions: revisions.filter((it) => it.name === name).sort((a, b) => b.number - a.number),
+      drafts: drafts.filter(concerns),
+    }
+  })
+}
+
+/** Where the node serves an image as JPEG, whatever its format. The path is that of the original. */
+export const viewURL = (imagePath: string) => `${imagePath.replace(/\/image$/, '')}/view`

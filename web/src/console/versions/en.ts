@@ -1,0 +1,395 @@
+// The English texts of the Versions page. They define the keys that every other language must have.
+
+const count = (n: number, one: string, many = `${one}s`) => `${n} ${n === 1 ? one : many}`
+type Cause = (n: number, testSet: string) => string
+
+export const en = {
+  title: 'Versions',
+  products: 'Products',
+  allModels: 'All models',
+  noProducts: 'There is no product yet. Teach one under Products, or upload a model here.',
+  unknownProduct: 'There is no product of this name.',
+  sections: 'Sections',
+  tabs: {
+    revisions: 'Revisions',
+    replays: 'Replays',
+    tests: 'Test sets',
+    models: 'Models',
+    containment: 'Containment',
+  },
+  revision: (n: number) => `Revision ${n}`,
+  activeRevision: (n: number) => `Revision ${n} (active)`,
+  draft: (id: string) => `Draft ${id}`,
+  openDrafts: (n: number) => count(n, 'draft'),
+  active: 'Active',
+  retired: 'Retired',
+  notReleased: 'Not released',
+  state: 'State',
+  by: 'By',
+  reason: 'Reason',
+  actions: 'Actions',
+  previousPage: 'Previous',
+  nextPage: 'Next',
+  imageGone: 'The image is not available.',
+  openProduct: 'Open product',
+  onlyAllLines: 'Replay reports cover all lines, and your account is limited to some of them.',
+  summary: {
+    active: (n: number) => `Revision ${n} is active.`,
+    activeWith: (n: number, models: string) => `Revision ${n} is active, with ${models}.`,
+    retired: 'This product is retired. No station can inspect it. Its history is kept.',
+    notReleased: 'No revision of this product has been released.',
+  },
+  frames: {
+    from: 'From',
+    to: 'Until (empty: now)',
+    lot: 'Lot',
+    line: 'Line',
+    station: 'Station',
+    all: 'all',
+  },
+  history: {
+    title: 'Revisions',
+    name: 'Revision',
+    showAll: (n: number) => `Show all ${n}`,
+  },
+  rollback: {
+    action: 'Roll back',
+    toThis: 'Roll back to this',
+    title: (n: number) => `Roll back to revision ${n}`,
+    bringBack: 'Bring back',
+    bringBackTitle: (name: string) => `Bring back ${name}`,
+    effect: (n: number) => `All stations will inspect with the content of revision ${n}.`,
+    oneStep:
+      'One step back needs no replay and no second person. It may pass a defect that was confirmed since. ' +
+      'A model version that was released with the present revision goes back too.',
+    further:
+      'This is more than one step back, so it is checked like a new change. ' +
+      'If the check objects, the change is kept as a draft.',
+  },
+  retire: {
+    action: 'Retire',
+    title: (name: string) => `Retire ${name}`,
+    effect:
+      'No station can inspect this product afterwards. Its revisions, results and test sets are kept, ' +
+      'and you can bring it back.',
+    force: 'Even if a station has used it in the last 10 minutes. That station will stop.',
+  },
+  drafts: {
+    title: 'Drafts',
+    name: 'Draft',
+    none: 'No draft is open. A change that you save on the product’s page appears here.',
+    showClosed: (n: number) => `Show ${n} closed`,
+    onlyOpen: 'Hide closed',
+    states: {
+      open: 'Not released',
+      stale: 'Out of date',
+      released: 'Released',
+      discarded: 'Discarded',
+    },
+    saved: (by: string, at: string) => `Saved by ${by}, ${at}`,
+    released: (by: string, at: string) => `${by} released this draft to all stations on ${at}.`,
+    discarded: (by: string, at: string) => `${by} discarded this draft on ${at}.`,
+    alsoChanges: (names: string) => `A release also changes these products: ${names}.`,
+    held: 'The release check refused the change, and kept it as this draft. Nothing has changed on the line.',
+    stale:
+      'The product has changed since this draft was saved, so the draft cannot be released. ' +
+      'Open the product, and make the change again.',
+    cannotJudge: 'This draft cannot inspect an image.',
+    edit: 'Edit',
+    discard: 'Discard',
+    discardTitle: (id: string) => `Discard draft ${id}`,
+    discardEffect: 'Nothing changes on the line. You can open the draft again.',
+    reopen: 'Open again',
+  },
+  compare: {
+    title: 'Changes',
+    before: 'Before',
+    after: 'After',
+    nothing: 'Nothing',
+    model: 'Model version',
+    recipe: 'Recipe',
+    references: 'Reference images',
+    same: 'Unchanged',
+    changed: 'Changed',
+    wholeFile: 'Show the whole file',
+    noImage: 'No such image.',
+    allImages: (n: number) => `Show all ${n}`,
+  },
+  release: {
+    action: 'Release',
+    title: (id: string) => `Release draft ${id}`,
+    effect: 'All stations inspect with this draft from their next part on. You can roll it back.',
+    waiting: 'Checking and loading. Beside a busy line, this can take minutes.',
+    rule: (name: string, demands: string) => `Release rule of ${name}: ${demands}`,
+    maxEscapes: (n: number) => `at most ${count(n, 'escape')}`,
+    maxFalseCalls: (percent: number) => `at most ${percent} % false calls`,
+    secondPerson: 'released by a second person',
+    ready: 'Ready to release',
+    meetsRule: 'The draft meets the release rule, and still finds the confirmed defects.',
+    losesNothing: 'The draft finds every confirmed defect that the active revision finds.',
+    nothingToCheck:
+      'There was nothing to check it against: no release rule and no confirmed defect applies. ' +
+      'A replay shows what it would change.',
+    notChecked: 'Not checked yet',
+    pending: (sets: string) =>
+      `There is no current replay on ${sets}. Run one now, or the release runs it first.`,
+    unchecked: 'Some confirmed defects are not checked, because their images are gone:',
+    blocked: 'This draft cannot be released as it is',
+    seeReport: 'See the replay',
+    causes: {
+      no_report: (() => 'The release rule needs a replay of this draft on a test set.') as Cause,
+      escapes: (n: number, set: string) =>
+        `It does not find ${count(n, 'defective image')} of test set ${set}. The release rule allows fewer.`,
+      false_calls: (n: number, set: string) =>
+        `It calls ${count(n, 'good image')} of test set ${set} defective. The release rule allows fewer.`,
+      no_defects: (() =>
+        'The release rule needs a test set with a defective image. Add one under Test sets.') as Cause,
+      no_good_images: (() =>
+        'The release rule needs good images that the model was not taught from. Add some under Test sets.') as Cause,
+      not_judged: (n: number, set: string) =>
+        `The replay could not judge ${count(n, 'image')} of test set ${set}. Run it again.`,
+      passes_defects: ((n) =>
+        `It would pass ${count(n, 'image')} with a confirmed defect that the active revision finds.`) as Cause,
+      calls_elsewhere: ((n) =>
+        `In ${count(n, 'image')} it misses the confirmed defect, although it calls another.`) as Cause,
+      refuses_images: ((n) =>
+        `It refuses ${count(n, 'image')} with a confirmed defect, for example because of the size.`) as Cause,
+      no_identity: (() =>
+        'The release rule needs two people, each with their own account. You are not logged in.') as Cause,
+    },
+    replayFailed: 'The replay of the confirmed defects failed.',
+    isAuthor: (name: string) =>
+      `A second person must release it, because you (${name}) saved it. Send them the link to this page.`,
+    noAuthor:
+      'The release rule needs two people, and nobody with an account has saved this draft. ' +
+      'One signs as its author, and another releases it.',
+    sign: 'Sign as author',
+    onlyAdmin: 'Only an admin can override the release rule.',
+    override: 'Override…',
+    overrideTitle: (id: string) => `Release draft ${id} despite the check`,
+    overrideAction: 'Override and release',
+    overridesUnseen: 'The override also covers whatever the replays that are still missing find.',
+    accept: 'I accept this. The audit log marks the release as an override, with my name.',
+  },
+  replays: {
+    name: (id: string) => `Replay ${id}`,
+    ofDraft: 'All replays of this draft',
+    none: 'There is no replay yet. A replay shows what a draft would change, before you release it.',
+    start: 'Run a replay',
+    run: 'Start',
+    effect:
+      'A replay judges images again, and compares the verdicts. It changes nothing on the line.',
+    judgeWith: 'Judged by',
+    images: 'Images',
+    sources: { testSet: 'Test set', recorded: 'Recorded images', live: 'Live images' },
+    sourceHints: {
+      testSet:
+        'Images that are known to be good or defective. Only these count for a release rule.',
+      recorded: 'What the line has inspected. By default, few images of passed parts are kept.',
+      live: 'The draft also sees the images that arrive from now on. Its verdicts are only recorded.',
+    },
+    noSets:
+      'This product has no test images yet. Add some under Test sets, or use recorded images.',
+    setSize: (defective: number, good: number) => `${defective} defective, ${good} good`,
+    onSet: (name: string) => `Test set ${name}`,
+    share: 'Share of the parts, %',
+    hours: 'Duration, hours',
+    states: { running: 'Running', done: 'Done', failed: 'Failed', cancelled: 'Cancelled' },
+    progress: (done: number, total: number) => `${done} of ${total} images`,
+    listing: (n: number) => `Collecting the images: ${n} so far`,
+    liveProgress: (n: number) => `Images seen so far: ${n}`,
+    stop: 'Stop',
+    cancel: 'Cancel replay',
+  },
+  report: {
+    judged: 'Images judged',
+    changed: 'Changed verdicts',
+    lost: 'New escapes',
+    skipped: 'Skipped under load',
+    gaps: (missing: number, unjudged: number) =>
+      `The rates leave out images that are not kept (${missing}) or could not be judged (${unjudged}).`,
+    emptySet: 'The test set has no image to replay.',
+    noFrames: 'There is no matching image of this product.',
+    images: 'Images',
+    unseen: 'Images that are new to the model',
+    learned: 'Images that the model was taught from',
+    truths: (defective: number, good: number, unknown: number) =>
+      `${defective} defective, ${good} good, ${unknown} undecided`,
+    draft: 'Draft',
+    again: 'Judged again',
+    escapes: 'Escapes (defective, but passed)',
+    falseCalls: 'False calls (good, but not passed)',
+    refused: 'Defective, not judged',
+    passed: 'Passed',
+    time: 'Time: median / p99',
+    rate: (n: number, of: number, percent: string) => `${n} of ${of} (${percent} %)`,
+    interval: (low: string, high: string) => `95 % interval: ${low} to ${high} %`,
+    times: (median: string, p99: string) => `${median} / ${p99} ms`,
+    overBudget: (n: number, of: number) => `${n} of ${of} over budget`,
+    states: {
+      changed: (n: number) => `Changed ${n}`,
+      same: (n: number) => `Unchanged ${n}`,
+      missing: (n: number) => `Not kept ${n}`,
+      unjudged: (n: number) => `Not judged ${n}`,
+    },
+    image: 'Image',
+    verdict: 'Verdict',
+    before: (side: string) => `Before: ${side}`,
+    after: (side: string) => `After: ${side}`,
+    truth: {
+      good: 'Known good',
+      defective: 'Known defective',
+      other_defect: 'Known defective',
+      undecided: 'Undecided',
+    },
+    newEscape: 'New escape',
+    wasLearned: 'Taught image',
+    wholeImage: 'Whole image',
+  },
+  tests: {
+    own: 'This set grows with the operators’ decisions. Every change of the product is checked on its defects.',
+    other: 'This set holds only the images that people have added.',
+    empty: 'There is no image here yet.',
+    kind: 'Kind',
+    all: (n: number) => `All ${n}`,
+    kinds: {
+      escape: 'Escape',
+      defect: 'Defect',
+      false_call: 'False call',
+      good: 'Good',
+      undecided: 'Undecided',
+    },
+    missing: (n: number) => `Entries whose image is not kept, and cannot be replayed: ${n}.`,
+    dropped: (n: number) => `The set is full, and has dropped ${count(n, 'older image')}.`,
+    add: 'Add images',
+    addAction: 'Add',
+    source: 'Source',
+    sources: { files: 'Files', results: 'Parts that operators decided' },
+    files: {
+      good: 'Good images',
+      defect: 'Defective images',
+      chosen: (n: number) => `${n} chosen. You can also drop JPEG or PNG files here.`,
+      view: 'View',
+      reference: 'Reference image',
+    },
+    label: 'Name of a separate set',
+    labelHint: (name: string) => `For example “golden”. Empty: the images go into the set ${name}.`,
+    added: (added: number, known: number) => `Added: ${added}. Already in the set: ${known}.`,
+    noTruth: (n: number) => `Left out, because no decision says what the image shows: ${n}.`,
+    remove: 'Remove',
+    removeTitle: (name: string) => `Remove ${name} from the set`,
+    delete: 'Delete set',
+    deleteTitle: (name: string) => `Delete test set ${name}`,
+    removeEffect:
+      'Later releases are no longer checked on what you remove. ' +
+      'For a defective image, the audit log marks this as an override.',
+  },
+  models: {
+    summary:
+      'Each model has versions. Products use the active one, unless their recipe names another.',
+    none: 'This product uses no model.',
+    version: 'Version',
+    manifest: 'Show the manifest',
+    lastChange: 'Last added or activated by',
+    classes: (n: number) => count(n, 'class', 'classes'),
+    usedBy: (names: string) => `used by ${names}`,
+    unused: 'used by no product',
+    pinned: 'The recipe names a version of this model. To use another, edit the product.',
+    failed: 'Cannot load',
+    loading: 'Loading',
+    runsOn: (devices: string) => `Runs on ${devices}`,
+    test: 'Test as draft',
+    testReason: (model: string) => `Test of ${model}`,
+    activate: 'Activate',
+    rollback: 'Roll back model',
+    remove: 'Remove',
+    titles: {
+      activate: (model: string) => `Activate ${model}`,
+      rollback: (model: string) => `Roll back to ${model}`,
+      remove: (model: string) => `Remove ${model}`,
+    },
+    effects: {
+      activate:
+        'Every product that follows this model switches to this version, and keeps its thresholds. ' +
+        'The version is loaded and checked first, which can take minutes. If the check objects, it is kept as a draft.',
+      rollback:
+        'Every product that follows this model switches back. ' +
+        'A recipe that was released together with the present version goes back too.',
+      remove: 'Its files are deleted on all nodes. To use it again, you must upload it again.',
+    },
+  },
+  upload: {
+    title: 'Upload a model',
+    intro:
+      'Choose an ONNX file, with its .onnx.data file if it has one. Assay reads it, and proposes a manifest. ' +
+      'If you have a model.yaml already, choose the folder that holds both.',
+    chooseFiles: 'Choose files',
+    chooseFolder: 'Choose a folder',
+    drop: 'Or drop files here.',
+    noGraph: 'There is no .onnx file among these.',
+    several: 'These files are of several models or versions. Choose those of one.',
+    name: 'Model name',
+    nameHint: 'Use a-z, 0-9, - and _. The name of an existing model gives it a new version.',
+    labels: 'Class names (optional)',
+    labelsHint:
+      'In the order of the training, separated by commas. Many files contain them already.',
+    read: 'Read the model',
+    sending: 'Sending…',
+    recognised: (family: string) => `was recognised as: ${family}.`,
+    notRecognised: 'was not recognised.',
+    checkAssumed:
+      'Replace each UNKNOWN, and compare each “assumed” value with your training code. ' +
+      'A wrong colour order or scale passes defective parts.',
+    missing: (files: string) =>
+      `The manifest lists files that you have not chosen: ${files}. Start again, and choose the folder.`,
+    complete: 'The manifest is complete.',
+    action: 'Upload',
+    done: (model: string) => `${model} is uploaded. Test it on known defects before you use it.`,
+  },
+  containment: {
+    summary:
+      'A defect has escaped, and you have released a correction. ' +
+      'A containment finds the earlier parts with that defect, and holds them.',
+    none: 'This product has no containment.',
+    name: (id: string) => `Containment ${id}`,
+    scope: 'Covers',
+    plan: 'Find affected parts',
+    planEffect:
+      'The active revision judges these recorded images again. You get a list, and no part is held yet.',
+    needsRange: 'Enter a start time or a lot.',
+    search: 'Find',
+    states: {
+      planning: 'Searching',
+      planned: 'Nothing held yet',
+      failed: 'Failed',
+      applying: 'Holding…',
+      applied: 'Parts held',
+      undoing: 'Undoing…',
+      undone: 'Undone',
+    },
+    affected: 'Affected parts',
+    unjudged: 'Parts not judged again',
+    heldImages: 'Images held',
+    unjudgedHint:
+      'A part is not judged again if its image was not kept. It may have the defect too.',
+    anonymous: (n: number) => `Parts without a serial, which you must find by their time: ${n}.`,
+    away: (nodes: string) => `These nodes are away, and may have further parts: ${nodes}.`,
+    parts: 'Parts',
+    noParts: 'No part is affected.',
+    serial: 'Serial',
+    noSerial: 'No serial',
+    finding: 'Finding',
+    affectedItem: 'Defect found',
+    unjudgedItem: 'Not judged again',
+    held: 'Held',
+    apply: 'Hold the parts',
+    applyEffect: (n: number) =>
+      `The interlock will refuse ${count(n, 'part')}, and operators get them for review with your reason. ` +
+      'Parts that have passed their last interlock are not stopped: find them by the list.',
+    alsoUnjudged: (n: number) => `Also hold the parts that were not judged again (${n})`,
+    undo: 'Undo the holds',
+    undoEffect:
+      'The parts get their earlier verdicts again. What operators have decided stays. ' +
+      'This containment cannot be applied again.',
+  },
+}

@@ -1,0 +1,161 @@
+// Small components that several tabs use.
+import { useState } from 'react'
+import { fetchJSON, heldOf } from '../../api/http.ts'
+import { useApp } from '../../app/context.ts'
+import { formatDateTime } from '../../i18n/index.ts'
+import type { GetDraftResponse } from '../../wire.gen.ts'
+import { path } from '../ui/http.ts'
+import { Field } from '../ui/layout.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { go, linkTo } from './api.ts'
+import { texts } from './texts.ts'
+
+export function Button(props: {
+  primary?: boolean
+  disabled?: boolean
+  /** The name that is read out, where several buttons have one text. */
+  label?: string
+  children: string
+  onClick(): void
+}) {
+  return (
+    <button
+      type="button"
+      className={props.primary ? 'button-primary' : 'button-secondary'}
+      aria-label={props.label && `${props.children}: ${props.label}`}
+      disabled={props.disabled}
+      onClick={props.onClick}
+    >
+      {props.children}
+    </button>
+  )
+}
+
+/** Who did something, and when. */
+export function Stamp({ by, at }: { by: string; at: string | null }) {
+  const { language } = useApp()
+  return (
+    <span className="versions-stamp">
+      <span>{by}</span>
+      <span className="muted">{at && formatDateTime(at, language)}</span>
+    </span>
+  )
+}
+
+/** A choice of one among a few. */
+export function Choices<T extends string>(props: {
+  label: string
+  options: [value: NoInfer<T>, title: string][]
+  value: T
+  onChange(value: NoInfer<T>): void
+}) {
+  return (
+    <div className="button-row versions-choices" role="group" aria-label={props.label}>
+      {props.options.map(([value, title]) => (
+        <button
+          key={value}
+          type="button"
+          className="button-secondary"
+          aria-pressed={value === props.value}
+          onClick={() => props.onChange(value)}
+        >
+          {title}
+        </button>
+      ))}
+    </div>
+  )
+}
+
+/** One page of a list, and the buttons that turn it. The URL must have a query. */
+export function usePage<T extends { nextPageToken: string }>(url: string, interval?: number) {
+  const text = useTexts(texts)
+  const [turned, setTurned] = useState({ url, tokens: [] as string[] })
+  const tokens = turned.url === url ? turned.tokens : []
+  const token = encodeURIComponent(tokens.at(-1) ?? '')
+  const page = useResource<T>(token ? `${url}&page_token=${token}` : url, interval)
+  const next = page.value?.nextPageToken
+  const pager = (next || token) && (
+    <div className="button-row end">
+      <Button disabled={!token} onClick={() => setTurned({ url, tokens: tokens.slice(0, -1) })}>
+        {text.previousPage}
+      </Button>
+      <Button disabled={!next} onClick={() => setTurned({ url, tokens: [...tokens, next!] })}>
+        {text.nextPage}
+      </Button>
+    </div>
+  )
+  return { ...page, pager }
+}
+
+/** Waits for a change. If the gate keeps it as a draft, this opens the draft, which explains why. */
+export async function throughGate(change: Promise<unknown>, product?: string): Promise<void> {
+  try {
+    await change
+  } catch (error) {
+    const draft = heldOf(error)?.draft
+    if (!draft) throw error
+    const { effects } = await fetchJSON<GetDraftResponse>(path`/v1/drafts/${draft}`)
+    const name = product ?? effects[0]?.recipe
+    if (!name) throw error
+    go(linkTo(name, 'revisions', { draft, held: '1' }))
+  }
+}
+
+/** Selects recorded frames. The times are those of a datetime-local input. */
+export interface Frames {
+  from: string
+  to: string
+  lot: string
+  line: string
+  station: string
+}
+
+const shiftLength = 8 * 3_600_000
+
+export function lastShift(): Frames {
+  const start = new Date(Date.now() - shiftLength)
+  start.setMinutes(start.getMinutes() - start.getTimezoneOffset())
+  return { from: start.toISOString().slice(0, 16), to: '', lot: '', line: '', station: '' }
+}
+
+const toInstant = (local: string) => (local ? new Date(local).toISOString() : null)
+
+export const toFilter = (frames: Frames) => ({
+  ...frames,
+  from: toInstant(frames.from),
+  to: toInstant(frames.to),
+})
+
+export function FramesFields(props: {
+  value: Frames
+  withoutTimes?: boolean
+  onChange(value: Frames): void
+}) {
+  const { frames: text } = useTexts(texts)
+  const field = (name: keyof Frames, type = 'text') => (
+    <Field label={text[name]}>
+      <input
+        type={type}
+        placeholder={text.all}
+        value={props.value[name]}
+        onChange={(event) => props.onChange({ ...props.value, [name]: event.target.value })}
+      />
+    </Field>
+  )
+  return (
+    <>
+      {!props.withoutTimes && (
+        <div className="versions-row">
+          {field('from', 'datetime-local')}
+          {field('to', 'datetime-local')}
+        </div>
+      )}
+      <div className="versions-row">
+        {field('lot')}
+        {field('line')}
+        {field('station')}
+      </div>
+    </>
+  )
+}

@@ -1,0 +1,70 @@
+import { expect, test } from 'vitest'
+import { changedReferences, diffHunks, lastVersion } from '../src/console/versions/changes.ts'
+import { parseProblem, sortModelFiles } from '../src/console/versions/modelFiles.ts'
+import type { Activation, Revision } from '../src/wire.gen.ts'
+
+test('a diff numbers its lines, and marks the words that changed', () => {
+  const [hunk, ...more] = diffHunks('a: 1\r\nb: 2\r\nc: 3', 'a: 1\nb: 5\nc: 3\n', 1)
+  expect(more).toEqual([])
+  expect(hunk.map(({ kind, before, after }) => [kind, before, after])).toEqual([
+    ['same', 1, 1],
+    ['removed', 2, undefined],
+    ['added', undefined, 2],
+    ['same', 3, 3],
+  ])
+  const changed = hunk.flatMap((line) => line.words.filter((it) => it.changed))
+  expect(changed.map((it) => it.text)).toEqual(['2', '5'])
+  expect(diffHunks('a\nb\nc\nd\n', 'a\nb\nc\ne\n', Infinity)[0]).toHaveLength(5)
+  expect(diffHunks('', 'a\n', 3)[0]).toMatchObject([{ kind: 'added', after: 1 }])
+})
+
+test('a reference image is replaced, added or removed', () => {
+  const files = (digests: Record<string, string>) =>
+    Object.entries(digests).map(([name, sha256]) => ({ name, sha256, data: '' }))
+  expect(
+    changedReferences(files({ a: '1', b: '2', c: '3' }), files({ a: '1', b: '4', d: '5' })),
+  ).toEqual([
+    { name: 'b', before: '2', after: '4' },
+    { name: 'c', before: '3' },
+    { name: 'd', after: '5' },
+  ])
+})
+
+test('an old revision had the model version from before the release that replaced it', () => {
+  const at = (hour: number) => `2026-01-01T0${hour}:00:00Z`
+  const activations = [3, 2, 1].map((n) => ({ name: 'net', to: `${n}`, time: at(n) }) as Activation)
+  const replacedBy = { time: at(3) } as Revision
+  expect(lastVersion('net', replacedBy, activations)).toBe('net@2')
+  expect(lastVersion('net@1', replacedBy, activations)).toBe('net@1')
+})
+
+test('chosen files get the names of a model version', () => {
+  const sort = (...paths: string[]) => {
+    const sorted = sortModelFiles(
+      paths.map((it) => ({
+        name: it.split('/').at(-1)!,
+        webkitRelativePath: it.includes('/') ? it : '',
+      })),
+    )
+    if (typeof sorted === 'string') return sorted
+    const names = ['model.onnx', 'model.onnx.data', 'golden/a.png']
+    return [sorted.name, ...names.map((it) => sorted.files.get(it)?.name)]
+  }
+  expect(sort('Best v2.onnx', 'Best v2.onnx.data')).toEqual([
+    'best-v2',
+    'Best v2.onnx',
+    'Best v2.onnx.data',
+    undefined,
+  ])
+  const version = ['model.yaml', 'model.int8.onnx', 'model.onnx', 'golden/a.png']
+  expect(sort(...version.map((it) => `net/2/${it}`))).toEqual([
+    'net',
+    'model.onnx',
+    undefined,
+    'a.png',
+  ])
+  expect(sort('net/1/model.yaml', 'net/2/model.yaml')).toBe('several')
+  expect(sort('a.onnx', 'b.onnx')).toBe('several')
+  expect(sort('best.pt')).toBe('noGraph')
+  expect(parseProblem('model.yaml:12: labels: none')).toEqual({ line: 12, message: 'labels: none' })
+})
