@@ -1,9 +1,11 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/assay-vision/assay/internal/cli/completion"
+	"github.com/assay-vision/assay/internal/cli/usage"
 	"github.com/assay-vision/assay/internal/cli/usage/usagetest"
 )
 
@@ -15,6 +17,36 @@ func TestEveryCommandHasAHelpGroup(t *testing.T) {
 	for _, c := range newRoot(completion.DefaultTimeout).Commands() {
 		if c.GroupID == "" && c.Name() != "version" {
 			t.Errorf("%s has no group: add it to one in addCommands", c.Name())
+		}
+	}
+}
+
+func TestAssaydKnowsTheCommands(t *testing.T) {
+	usagetest.KnownToOtherPrograms(t, newRoot(completion.DefaultTimeout))
+}
+
+func TestRmAndRemoveAreTheSame(t *testing.T) {
+	for typed, want := range map[string]string{
+		"models remove":   "assay models rm",
+		"models delete":   "assay models rm",
+		"users rm":        "assay users remove",
+		"users ls":        "assay users list",
+		"testsets rm":     "assay testsets remove",
+		"testsets delete": "assay testsets delete",
+	} {
+		cmd, _, err := newRoot(completion.DefaultTimeout).Find(strings.Fields(typed))
+		if err != nil || cmd.CommandPath() != want {
+			t.Errorf("%s: got %q, %v; want %q", typed, cmd.CommandPath(), err, want)
+		}
+	}
+}
+
+func TestACommandOfAssaydNamesIt(t *testing.T) {
+	for _, command := range usage.Programs()["assayd"] {
+		root := newRoot(completion.DefaultTimeout)
+		root.SetArgs([]string{command, "--name", "lid", "good"})
+		if err := root.Execute(); err == nil || !strings.Contains(err.Error(), "run 'assayd "+command+"'") {
+			t.Errorf("assay %s: got %v, want it to name assayd", command, err)
 		}
 	}
 }

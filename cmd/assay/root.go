@@ -62,6 +62,7 @@ func newRoot(completionTimeout time.Duration) *cobra.Command {
 	usage.CheckFlags(root)
 	usage.AddDescribe(root)
 	addCommands(a, root)
+	usage.AddAliases(root)
 	completion.Register(a, root, completionTimeout)
 	return root
 }

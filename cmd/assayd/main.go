@@ -95,5 +95,6 @@ func newRoot() *cobra.Command {
 	root.AddCommand(goldenCommand(load), teachCommand(load), initCommand(&path, &set), joinCommand(&path, &set))
 	root.AddCommand(backupCommand(load), restoreCommand(load), recordCommand(load), learnCommand(load), workerCommand())
 	root.AddCommand(devicesCommand(load), runtimeCommand(load))
+	usage.AddAliases(root)
 	return root
 }

@@ -1,4 +1,5 @@
-// Package usage reports command-line usage errors in the same way for all programs. It does not know their commands.
+// Package usage reports command-line usage errors in the same way for all programs.
+// Of their commands it knows only the names.
 package usage
 
 import (
@@ -27,6 +28,9 @@ func CheckFlags(root *cobra.Command) {
 func Mistyped(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 || !cmd.HasAvailableSubCommands() {
 		return nil
+	}
+	if other := otherProgram(cmd, args[0]); other != "" && !cmd.HasParent() {
+		return fmt.Errorf("%w: %q is a command of %s: run '%[3]s %[2]s'", Err, args[0], other)
 	}
 	cmd.SuggestionsMinimumDistance = 2 // letters that differ
 	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {

@@ -2,10 +2,13 @@
 package usagetest
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/assay-vision/assay/internal/cli/usage"
 )
 
 // NoShadowedFlags fails for each flag at or below cmd that has the name or shorthand of an inherited one.
@@ -32,5 +35,19 @@ func NoShadowedFlags(t *testing.T, cmd *cobra.Command) {
 	cmd.PersistentFlags().VisitAll(check)
 	for _, sub := range cmd.Commands() {
 		NoShadowedFlags(t, sub)
+	}
+}
+
+// KnownToOtherPrograms fails unless usage.Programs lists exactly the commands of root.
+func KnownToOtherPrograms(t *testing.T, root *cobra.Command) {
+	t.Helper()
+	var names []string
+	for _, c := range root.Commands() {
+		if !c.Hidden {
+			names = append(names, c.Name())
+		}
+	}
+	if listed := usage.Programs()[root.Name()]; !slices.Equal(names, listed) {
+		t.Errorf("usage.Programs lists %q for %s, want %q", listed, root.Name(), names)
 	}
 }
