@@ -240,6 +240,10 @@ bench-record: build ## Measure the shared PostgreSQL beside SQLite: answer time,
 bench-scale: setup ## Compare query times at 2,000,000 results and at 10,000 (BENCH=postgres); keeps 2 GB in build/scale; 5 minutes
 	@. scripts/env.sh; SCALE_DIR="$$PWD/build/scale" go test -vet=off ./internal/store -run '^$$' -bench '^BenchmarkScale$$/$(or $(BENCH),sqlite)' -benchtime 1x
 
+.PHONY: bench-search
+bench-search: setup ## Time the search for a serial's beginning or end in 2,000,000 results (BENCH=postgres); 3 minutes
+	@. scripts/env.sh; go test -vet=off ./internal/store -run '^$$' -bench '^BenchmarkSerialSearch$$/$(or $(BENCH),sqlite)' -benchtime 1x
+
 .PHONY: bench-line
 bench-line: build ## Measure the time from a part's commit to Hermes, PLC, MQTT and webhook at 20 parts/s; 2 minutes
 	@scripts/setup.sh mqtt

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// lightingQuorum is how many of a camera's last 16 frames must deviate for a warning. A single dark frame is more
-	// likely an empty fixture than a weak lamp.
-	lightingQuorum = 8
+	// lightingWindow is how many of a camera's last frames count. Most of them must deviate for a warning: a few dark
+	// frames are more likely broken parts or empty fixtures than a weak lamp.
+	lightingWindow = 20
 	// lightingExpiry ends the warning about a camera that sends the model no frames any more.
 	lightingExpiry = time.Hour
 	// maxLightingSources bounds memory. Frames of further cameras still carry their note.
@@ -33,7 +33,7 @@ type lightingSource struct {
 }
 
 type lightingHistory struct {
-	deviated uint16 // a bit for each of the last frames
+	deviated uint32 // a bit for each of the last frames
 	latest   string // deviation
 	at       time.Time
 }
@@ -48,7 +48,7 @@ func (m *lightingMonitor) observe(f *inspection.Frame, deviation string, now tim
 	defer m.mu.Unlock()
 	h := m.sources[source]
 	delete(m.sources, source)
-	h.deviated <<= 1
+	h.deviated = h.deviated << 1 & (1<<lightingWindow - 1)
 	if deviation != "" {
 		h = lightingHistory{h.deviated | 1, deviation, now}
 	}
@@ -68,7 +68,7 @@ func (m *lightingMonitor) warnings(now time.Time) (out []string) {
 		return now.Sub(h.at) > lightingExpiry
 	})
 	for s, h := range m.sources {
-		if bits.OnesCount16(h.deviated) < lightingQuorum {
+		if bits.OnesCount32(h.deviated) <= lightingWindow/2 {
 			continue
 		}
 		name := s.camera.String()

@@ -19,11 +19,11 @@ func TestLightingMonitorWarnsAndRecovers(t *testing.T) {
 		warned                  bool
 	}{
 		{"an evaluation", "a", "darker", true, 20, 0, false},
-		{"some empty fixtures", "a", "darker", false, 3, 0, false},
-		{"a weak lamp", "a", "darker", false, 5, 0, true},
+		{"half are broken parts", "a", "darker", false, 10, 0, false},
+		{"a weak lamp", "a", "darker", false, 1, 0, true},
 		{"a healthy camera beside it", "b", "", false, 50, 0, true},
-		{"a new lamp", "a", "", false, 9, 0, false},
-		{"weak again", "a", "darker", false, 8, 0, true},
+		{"a new lamp", "a", "", false, 10, 0, false},
+		{"weak again", "a", "darker", false, 11, 0, true},
 		{"a changeover", "a", "", false, 0, 2 * lightingExpiry, false},
 	} {
 		f := inspection.Frame{

@@ -77,7 +77,7 @@ func (k *FrameKey) CleanNames() {
 func (q *Query) CleanNames() {
 	for _, s := range [...]*string{
 		&q.Serial, &q.RunID, &q.Lot, &q.WorkOrder, &q.Line, &q.Station, &q.Camera, &q.Session, &q.Product, &q.Recipe, &q.Model,
-		&q.ModelVersion, &q.DefectClass,
+		&q.ModelVersion, &q.DefectClass, &q.Search,
 	} {
 		*s = CleanName(*s)
 	}

@@ -8,7 +8,7 @@ type Query struct {
 	Serial, RunID, Lot, WorkOrder  string
 	Line, Station, Camera, Session string
 	Product, Recipe, Model         string
-	ModelVersion, DefectClass      string    // DefectClass: a called defect of this class in any judgement
+	ModelVersion, DefectClass      string    // DefectClass: called in any judgement, or named by an operator
 	Verdicts                       []Verdict // effective verdicts
 	From, To                       time.Time // by time of receipt, From inclusive, To exclusive
 	Simulated                      SimulatedFilter
@@ -19,6 +19,9 @@ type Query struct {
 	Products                       bool `json:",omitempty"` // no results of master parts, see Result.Master
 	// Lines restricts the query to the lines that the caller may see. Empty: all.
 	Lines []string `json:",omitempty"`
+	// Search asks for the newest result of each serial that begins or ends with this text, in either case of A to Z.
+	// Only Lines and Limit may be set with it. The answer is one page, of the serials that changed last.
+	Search string `json:",omitempty"`
 
 	Ascending bool   // oldest first; newest first otherwise
 	Limit     int    // page size, 1..1000; 0 means DefaultLimit

@@ -185,7 +185,7 @@ func FromImageStats(f *inspection.ImageFacts) *assayv1.ImageStats {
 		ShiftX:    f.ShiftX,
 		ShiftY:    f.ShiftY,
 		Repeated:  f.Repeated,
-		Pose:      fromOptional(f.Pose, fromPose),
+		Pose:      fromOptional(f.Pose, FromPose),
 	}
 }
 

@@ -714,6 +714,11 @@ paths:
           description: Oldest first.
           schema:
             type: boolean
+        - name: search
+          in: query
+          description: 'Instead of a filter: the newest result of each serial that begins or ends with this text, in upper or lower case. The answer is one page, of the most recent serials. Never use it to decide whether a part may pass.'
+          schema:
+            type: string
       responses:
         "200":
           description: OK
@@ -1286,12 +1291,12 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
       summary: Get heatmap
-  /v1/results/{id}/good:
+  /v1/results/{id}/taught:
     get:
       tags:
         - Images
-      description: Names a good image to compare a result with.
-      operationId: findGoodImage
+      description: Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
+      operationId: findTaughtImage
       parameters:
         - name: id
           in: path
@@ -1305,7 +1310,7 @@ paths:
           content:
             application/json:
               schema:
-                $ref: '#/components/schemas/GoodImageResponse'
+                $ref: '#/components/schemas/TaughtImageResponse'
         "400":
           $ref: '#/components/responses/BadRequest'
         "401":
@@ -1320,17 +1325,23 @@ paths:
           $ref: '#/components/responses/InternalError'
         "503":
           $ref: '#/components/responses/Unavailable'
-      summary: Find good image
-  /v1/results/{id}/typical/view:
+      summary: Find taught image
+  /v1/results/{id}/taught/{key}/view:
     get:
       tags:
         - Images
-      description: Returns the most typical training image of the taught model that judged a result, at the size of the model's input.
-      operationId: getTypicalImageView
+      description: Returns a good training image of the taught model that judged a result, at the size of the model's input.
+      operationId: getTaughtImageView
       parameters:
         - name: id
           in: path
           description: 'The result id: 32 hexadecimal digits.'
+          required: true
+          schema:
+            type: string
+        - name: key
+          in: path
+          description: From GET /v1/results/{id}/taught.
           required: true
           schema:
             type: string
@@ -1375,7 +1386,7 @@ paths:
           $ref: '#/components/responses/InternalError'
         "503":
           $ref: '#/components/responses/Unavailable'
-      summary: Get typical image view
+      summary: Get taught image view
   /v1/recipes/{name}/revisions/{revision}/references/{key}:
     get:
       tags:
@@ -2740,6 +2751,7 @@ paths:
             type: string
             enum:
               - hour
+              - day
               - lot
               - line
               - station
@@ -2766,7 +2778,7 @@ paths:
             format: date-time
         - name: from
           in: query
-          description: Widened to a whole quarter hour.
+          description: Widened to a whole quarter hour. Without seconds and zone, as in 2026-01-31T08:00, from and to are read on the plant's clock.
           schema:
             type: string
             format: date-time
@@ -4282,6 +4294,7 @@ paths:
             type: string
             enum:
               - hour
+              - day
               - lot
               - line
               - station
@@ -9081,21 +9094,6 @@ components:
         - set
         - items
         - nextPageToken
-    GoodImageResponse:
-      type: object
-      properties:
-        result:
-          allOf:
-            - $ref: '#/components/schemas/Result'
-          description: The last good result of the same camera, recipe and view.
-          nullable: true
-        typical:
-          type: boolean
-          description: 'Otherwise: the model''s most typical training image is at /v1/results/{id}/typical/view.'
-      description: 'The response of GET /v1/results/{id}/good: a good image to compare with. Both fields are empty if there is none.'
-      required:
-        - result
-        - typical
     Handshake:
       type: object
       properties:
@@ -11899,7 +11897,7 @@ components:
           description: Effective verdicts; empty means all.
         defectClass:
           type: string
-          description: A called defect of this class in any judgement.
+          description: A defect of this class, called in any judgement or named so by an operator.
         from:
           type: string
           description: 'By time of receipt: from inclusive, to exclusive.'
@@ -12914,6 +12912,30 @@ components:
       required:
         - from
         - to
+    TaughtImageResponse:
+      type: object
+      properties:
+        key:
+          type: string
+          description: 'The image is at /v1/results/{id}/taught/{key}/view. Empty: no taught model saw the whole part.'
+        width:
+          type: integer
+          description: The size to which the image must be stretched, in px of the frame.
+          format: int32
+        height:
+          type: integer
+          format: int32
+        pose:
+          allOf:
+            - $ref: '#/components/schemas/Pose'
+          description: Lays the stretched image over the part. Absent while the result has no stored image to compare.
+          nullable: true
+      description: 'The response of GET /v1/results/{id}/taught: an image that the model was taught as good, to compare with.'
+      required:
+        - key
+        - width
+        - height
+        - pose
     TeachToolForm:
       type: object
       properties:

@@ -13,6 +13,7 @@ func ToQuery(r *assayv1.ListResultsRequest) (inspection.Query, error) {
 	q.Limit = int(r.GetPageSize())
 	q.Cursor = r.GetPageToken()
 	q.Ascending = r.GetAscending()
+	q.Search = r.GetSearch()
 	return q, err
 }
 

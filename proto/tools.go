@@ -90,7 +90,8 @@ func toCodeReading(m *assayv1.CodeReading) inspection.CodeReading {
 	}
 }
 
-func fromPose(p inspection.Pose) *assayv1.Pose {
+// FromPose converts a pose.
+func FromPose(p inspection.Pose) *assayv1.Pose {
 	return &assayv1.Pose{X: p.X, Y: p.Y, Angle: p.Angle, Score: p.Score}
 }
 

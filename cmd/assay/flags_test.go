@@ -15,7 +15,7 @@ func TestNoFlagHidesAGlobalOne(t *testing.T) {
 
 func TestEveryCommandHasAHelpGroup(t *testing.T) {
 	for _, c := range newRoot(completion.DefaultTimeout).Commands() {
-		if c.GroupID == "" && c.Name() != "version" {
+		if c.GroupID == "" && !c.Hidden && c.Name() != "version" {
 			t.Errorf("%s has no group: add it to one in addCommands", c.Name())
 		}
 	}

@@ -54,6 +54,16 @@ func (c Calendar) firstInstantAt(reading time.Time) time.Time {
 	return c.local(t)
 }
 
+// ParseLocal reads a time without a zone, such as 2026-01-31T08:00, on the plant's clock.
+func (c Calendar) ParseLocal(text string) (t time.Time, ok bool) {
+	reading, err := time.Parse("2006-01-02T15:04", text)
+	if err != nil {
+		return t, false
+	}
+	step := reading.Truncate(Step)
+	return c.firstInstantAt(step).Add(reading.Sub(step)), true
+}
+
 // span returns the interval that contains t, between two consecutive daily start times.
 func (c Calendar) span(t time.Time, starts []time.Duration) (from, to time.Time) {
 	if len(starts) == 0 {

@@ -109,16 +109,15 @@ type Defect struct {
 }
 
 // Defects returns the called and the missed defects of a result. One that several judgements found counts once.
-// Bulk decisions decide no defect.
+// Bulk decisions decide no defect. The class that an operator named replaces the model's.
 func Defects(r *inspection.Result) (all []Defect) {
 	for _, d := range truth.Defects(r) {
+		class, code := d.Named()
 		switch {
-		case d.Decision == inspection.Escape:
-			all = append(all, Defect{d.By.Class, d.By.Code, d.Box, Missed})
 		case d.Called:
-			all = append(all, Defect{d.Class, d.Code, d.Box, outcomeOf[d.Decision]})
-		case d.Decision == inspection.RealDefect:
-			all = append(all, Defect{d.Class, d.Code, d.Box, Missed})
+			all = append(all, Defect{class, code, d.Box, outcomeOf[d.Decision]})
+		case d.Decision == inspection.Escape, d.Decision == inspection.RealDefect:
+			all = append(all, Defect{class, code, d.Box, Missed})
 		}
 	}
 	return all

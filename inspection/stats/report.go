@@ -15,6 +15,7 @@ type Dimension string
 // The dimensions. ByClass and ByLocation count only defects.
 const (
 	ByHour     Dimension = "hour"
+	ByDay      Dimension = "day"
 	ByLot      Dimension = "lot"
 	ByLine     Dimension = "line"
 	ByStation  Dimension = "station"
@@ -34,9 +35,9 @@ type Query struct {
 // Validate returns an error that wraps inspection.ErrInvalid, or nil.
 func (q Query) Validate() error {
 	switch {
-	case !slices.Contains([]Dimension{"", ByHour, ByLot, ByLine, ByStation, ByRecipe, ByClass, ByLocation}, q.By):
+	case !slices.Contains([]Dimension{"", ByHour, ByDay, ByLot, ByLine, ByStation, ByRecipe, ByClass, ByLocation}, q.By):
 		return fmt.Errorf(
-			"%w: by %q: use hour, lot, line, station, recipe, class or location",
+			"%w: by %q: use hour, day, lot, line, station, recipe, class or location",
 			inspection.ErrInvalid,
 			q.By,
 		)
@@ -144,8 +145,8 @@ type Report struct {
 	Groups []*Group  `json:"groups"`
 }
 
-// Report groups the sums that answer q. Hours and lots are in order of time, classes and locations by falling count,
-// and the others by name.
+// Report groups the sums that answer q. Hours, days and lots are in order of time, classes and locations by falling
+// count, and the others by name.
 func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 	from, to := q.Range()
 	r := Report{
@@ -156,9 +157,10 @@ func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 	}
 	type identity struct {
 		Key
-		hour int64
+		start int64
 	}
 	groups := map[identity]*Group{}
+	var day [2]time.Time
 	for i := range sums.Rows {
 		s := &sums.Rows[i]
 		if !s.OnlyGroup {
@@ -170,9 +172,16 @@ func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 		id := identity{Key: s.Key}
 		first := s.First
 		end := s.Last.Add(Step)
-		if q.By == ByHour {
-			first, end = c.hour(s.First)
-			id.hour = first.Unix()
+		if q.By == ByHour || q.By == ByDay {
+			if q.By == ByHour {
+				first, end = c.hour(s.First)
+			} else {
+				if s.First.Before(day[0]) || !s.First.Before(day[1]) { // finding a day's bounds is slow
+					day[0], day[1] = c.span(s.First, nil)
+				}
+				first, end = day[0], day[1]
+			}
+			id.start = first.Unix()
 			first = later(first, from)
 			end = earlier(end, to)
 		}
@@ -211,7 +220,7 @@ func (c Calendar) Report(q Query, sums Sums, now time.Time) Report {
 func (by Dimension) compare(a, b *Group) int {
 	order := 0
 	switch by {
-	case ByHour, ByLot:
+	case ByHour, ByDay, ByLot:
 		order = a.From.Compare(b.From)
 	case ByClass, ByLocation:
 		order = cmp.Compare(b.Called+b.Defects.Missed, a.Called+a.Defects.Missed)

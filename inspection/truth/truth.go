@@ -3,6 +3,7 @@
 package truth
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -20,6 +21,17 @@ type Defect struct {
 	Judgement         int                        // index into the result's judgements; -1 for an escape
 	Decision          inspection.DispositionKind // RealDefect, FalseCall, Escape, or empty
 	By                inspection.Disposition     // the deciding disposition; it may apply to the whole frame
+}
+
+// Named returns the class and code under which the defect counts: an operator's, else the model's.
+func (d Defect) Named() (class, code string) {
+	if d.Decision == inspection.FalseCall || d.By.Class == "" && d.Decision != inspection.Escape {
+		return d.Class, d.Code
+	}
+	if d.By.Class == d.Class {
+		return d.Class, cmp.Or(d.By.Code, d.Code)
+	}
+	return d.By.Class, d.By.Code
 }
 
 // Of applies a result's dispositions in the order of inspection.Effective.

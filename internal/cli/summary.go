@@ -126,7 +126,7 @@ func (s *Summary) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d frames in %.1f s: %s", s.Frames, s.Seconds, strings.Join(verdicts, ", "))
 	fmt.Fprintf(&b, "; %d judged by the model", s.Judged)
-	if s.LightingDiffers > 0 {
+	if s.LightingDiffers > max(s.Frames/2, 10) { // fewer are more likely broken parts
 		fmt.Fprintf(&b, ", %d in other light than it was taught", s.LightingDiffers)
 	}
 	fmt.Fprintf(&b, "; verdict after p50 %.1f, p99 %.1f, max %.1f ms", s.P50, s.P99, s.Max)

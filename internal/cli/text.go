@@ -162,11 +162,10 @@ const ReasonColumn = "DEFECTS OR REASON"
 func VerdictSummary(byModel bool, called []string, reason, detail string) string {
 	names := CountNames(called)
 	if byModel && (reason == string(inspection.ReasonNone) || reason == string(inspection.ReasonDefect)) {
-		if note := inspection.LightingNote(detail); note != "" {
-			return names + " (" + OneLine(note) + ")"
-		}
 		return names
 	}
+	// One part says nothing about the light: see Summary.
+	detail = strings.TrimRight(strings.TrimSuffix(detail, inspection.LightingNote(detail)), "; ")
 	parts := []string{OrDash(reason)}
 	if detail = strings.TrimPrefix(detail, inspection.ErrImage.Error()+": "); detail != "" { // the reason says so
 		parts = append(parts, OneLine(detail))

@@ -83,6 +83,7 @@ func TestARowSaysWhyAFrameWasNotJudged(t *testing.T) {
 		want           string
 	}{
 		{true, nil, "", "", "-"},
+		{true, []string{"open"}, "DEFECT", "lighting differs: darker", "1 open"},
 		{true, []string{"open", "open", "short"}, "DEFECT", "", "2 open, 1 short"},
 		{false, []string{"open"}, "DEFECT", "the image before again", "DEFECT: the image before again: 1 open"},
 		{true, []string{"open", "open"}, "COUNT", "2 open, 1 may be", "COUNT: 2 open, 1 may be: 2 open"},

@@ -208,7 +208,7 @@ type defectRow struct {
 // eachDefect writes a result's defects of one class, or of all if it is empty.
 func eachDefect(r inspection.Result, class string, write func(defectRow) error) error {
 	for _, d := range truth.Of(r).Defects {
-		if class != "" && d.Class != class && (d.Decision != inspection.Escape || d.By.Class != class) {
+		if named, _ := d.Named(); class != "" && d.Class != class && named != class {
 			continue
 		}
 		row := defectRow{

@@ -343,7 +343,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Stations = n.stationRouter()
 	deps.Modbus = n.serveModbus
 	deps.Queue = n.store
-	deps.TypicalImage = (&learn.TypicalImages{Models: n.models.Repository()}).Of
+	deps.Taught = &learn.TaughtImages{Models: n.models.Repository()}
 	n.learner = n.newLearner(deps.Images)
 	deps.Products = n.learner
 	deps.Trials = n.newTrials(deps.Images)

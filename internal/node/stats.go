@@ -25,4 +25,7 @@ func (n *Node) startStatsFlush(ctx context.Context, work *sync.WaitGroup) {
 	work.Go(func() {
 		n.runEvery(ctx, saveAnswersInterval, "answer times are not saved", n.store.FlushAnswerTimes)
 	})
+	work.Go(func() {
+		n.runEvery(ctx, 15*time.Second, "new serials are not indexed, so searches get slower", n.store.IndexSerials)
+	})
 }

@@ -74,16 +74,16 @@ type Deps struct {
 	Directory  api.StationDirectory            // nil: stations are not listed
 
 	// Recipes and models.
-	Catalog      Catalog
-	Versions     api.Versions
-	Drafts       api.Drafts       // nil: no drafts are served
-	Products     api.Products     // nil: the node does not teach
-	Thresholds   api.Thresholds   // nil: no scores are shown
-	Replays      api.Replays      // nil: nothing is replayed
-	Trials       api.Trials       // nil: no recipe is edited
-	TypicalImage api.TypicalImage // nil: no model has one
-	TestSets     api.TestSets     // nil: there are none
-	Served       oip.Models       // nil: no Open Inference Protocol
+	Catalog    Catalog
+	Versions   api.Versions
+	Drafts     api.Drafts       // nil: no drafts are served
+	Products   api.Products     // nil: the node does not teach
+	Thresholds api.Thresholds   // nil: no scores are shown
+	Replays    api.Replays      // nil: nothing is replayed
+	Trials     api.Trials       // nil: no recipe is edited
+	Taught     api.TaughtImages // nil: no model has any
+	TestSets   api.TestSets     // nil: there are none
+	Served     oip.Models       // nil: no Open Inference Protocol
 
 	Settings api.Settings // nil: the plant's settings are not served
 

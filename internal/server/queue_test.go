@@ -122,8 +122,8 @@ func TestQueueCalls(t *testing.T) {
 		{"eva", "POST" + bulk + "2", body(second, "DISPOSITION_KIND_JUDGED_GOOD", "dust", false), 200, `"recorded":1`},
 		{"anna", "DELETE" + bulk, "", 404, ""},
 		{"li", "DELETE" + bulk, "", 200, `"recorded":1`},
-		{"li", "GET /v1/results/" + string(first.ID) + "/good", "", 200, `"result":null`},
-		{"otto", "GET /v1/results/" + string(first.ID) + "/good", "", 404, ""},
+		{"li", "GET /v1/results/" + string(first.ID) + "/taught", "", 200, `"key":""`},
+		{"otto", "GET /v1/results/" + string(first.ID) + "/taught", "", 404, ""},
 		{"li", "GET /v1/results/watch?cursor=x", "", 400, "malformed"},
 		{"li", "GET /v1/results/watch?page_size=1", "", 400, "unknown parameter"},
 	} {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
 )
 
 // systemOperator is the author of the withdrawals that the store makes itself.
@@ -181,6 +182,9 @@ func (t *tx) addDispositions(
 	if err := t.recordCommand(resultSubject(r.ID)); err != nil {
 		return err
 	}
+	if err := t.indexNamedClasses(r); err != nil {
+		return err
+	}
 	was := r.counted
 	if err := t.updateEffective(r); err != nil {
 		return err
@@ -190,6 +194,43 @@ func (t *tx) addDispositions(
 	}
 	// A confirmed FAIL is a new state of the part too: a decision made before it must be stale.
 	return t.changePart(r.part, r.Revision, func(*partRow) {})
+}
+
+// indexNamedClasses lets a filter by class find a result for as long as an operator's name for its defect stands.
+func (t *tx) indexNamedClasses(r *resultRow) error {
+	stands := map[string]bool{}
+	for _, d := range r.Dispositions {
+		if d.Class != "" {
+			stands[d.Class] = false
+		}
+	}
+	if len(stands) == 0 {
+		return nil
+	}
+	for _, d := range truth.Defects(&r.Result) {
+		if class, _ := d.Named(); d.Decision == inspection.RealDefect {
+			stands[class] = true
+		}
+	}
+	for _, j := range r.Judgements {
+		for _, d := range j.Called() {
+			delete(stands, d.Class) // its row stays in any case
+		}
+	}
+	for class, wanted := range stands {
+		var err error
+		row := []column{{"class", class}, {"received", r.Received.UnixMicro()}, {"result", r.n}}
+		if wanted {
+			err = t.insertIfNew("called_defects", row)
+		} else {
+			_, err = t.exec("DELETE FROM called_defects WHERE class = $1 AND received = $2 AND result = $3",
+				columnValues(row)...)
+		}
+		if err != nil {
+			return fmt.Errorf("write named class: %w", err)
+		}
+	}
+	return nil
 }
 
 // checkShowsItsPart refuses "good" for a frame whose image may show another part, which the operator cannot tell.

@@ -98,6 +98,7 @@ func fillEveryTable(t *testing.T) string {
 		"INSERT INTO setup_frames VALUES (1000000, 'L9', 'S1', 'top', 2, 0)",
 		"INSERT INTO station_stops VALUES (1, 'L9', 'S1', 'board', 1, 2, 3)",
 		"INSERT INTO challenge_events VALUES (1, 'L9', 'S1', 'board', 'good', '', '', 'detail', 2, NULL, NULL)",
+		"INSERT INTO serial_segments VALUES (1, 'L1', 0, 'BEFORE')",
 		"INSERT INTO clock_steps VALUES (1, 2)",
 		"INSERT INTO age_checkpoints VALUES ('', 1, 2, 3)",
 		"INSERT INTO bucket_images VALUES ('id', 1, 2, 'object', 1)",

@@ -20,6 +20,9 @@ func (s *Store) List(ctx context.Context, q inspection.Query) (inspection.Page, 
 	if err != nil {
 		return inspection.Page{}, err
 	}
+	if q.Search != "" {
+		return s.search(ctx, q, limit)
+	}
 	sel, err := newResultFilter(s.dialect(), q)
 	if err != nil {
 		return inspection.Page{}, err

@@ -1,10 +1,7 @@
 package store
 
 import (
-	"context"
 	"fmt"
-	"math"
-	"strings"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -88,46 +85,3 @@ func (s *filterSQL) scanFlagIndex(flags, simulated []string) {
 // changed has no disposition.
 const flaggedResult = "(r.effective_verdict <> 'PASS' OR r.open + r.superseded > 0 OR r.revision <> r.n AND " +
 	"(SELECT count(*) FROM dispositions d WHERE d.result = r.n) > 0)"
-
-// lastGoodQuery looks at a camera's 5,000 frames before a time, which bounds its cost where no PASS image is retained.
-// An image that the recipe refused may show anything, and nobody has checked one that passed in bulk.
-func lastGoodQuery(d dialect, like inspection.Result, before int64) query[inspection.ResultID] {
-	var recent, match filterSQL
-	recent.addTerm("line = %s", like.Frame.Key.Line)
-	recent.addTerm("station = %s", like.Frame.Key.Station)
-	recent.addTerm("camera = %s", like.Frame.Key.Camera)
-	recent.addTerm("received < %s", before)
-
-	match.args = recent.args
-	match.addTerm("r.recipe = %s", like.Frame.Recipe)
-	match.addTerm("r.view = %s", like.Frame.View)
-	match.addTerm("r.width = %s", like.Image.Width)
-	match.addTerm("r.height = %s", like.Image.Height)
-	match.addTerm("r.id <> %s", like.ID)
-
-	text := `SELECT r.id FROM (
-			SELECT n, id, received, effective_verdict, image_state, recipe, view, width, height, simulated
-			FROM ` + d.indexed("results", "results_camera") + " WHERE " + strings.Join(recent.terms, " AND ") + `
-			ORDER BY received DESC LIMIT 5000) r
-		WHERE r.effective_verdict = 'PASS' AND r.image_state = 'kept' AND r.simulated = 0
-		AND ` + strings.Join(match.terms, " AND ") + `
-		AND (SELECT count(*) FROM dispositions d WHERE d.result = r.n AND d.bulk <> '') = 0
-		AND (SELECT count(*) FROM judgements j WHERE j.n ` + judgementsOf("r.n") + ` AND j.source <> 'model') = 0
-		ORDER BY r.received DESC LIMIT 1`
-	return selectValues[inspection.ResultID](text, match.args...)
-}
-
-// LastGood returns the last PASS result before r that has an image of the same camera, recipe, view and size. If there
-// is none, it returns the newest such result, or ErrNotFound.
-func (s *Store) LastGood(ctx context.Context, r inspection.Result) (inspection.Result, error) {
-	for _, before := range [...]int64{r.Received.UnixMicro(), math.MaxInt64} {
-		ids, err := readAll(ctx, s, s.queryPool, lastGoodQuery(s.dialect(), r, before))
-		if err != nil {
-			return inspection.Result{}, fmt.Errorf("store: last good result: %w", err)
-		}
-		if len(ids) > 0 {
-			return s.Get(ctx, ids[0])
-		}
-	}
-	return inspection.Result{}, fmt.Errorf("store: last good result: %w", inspection.ErrNotFound)
-}

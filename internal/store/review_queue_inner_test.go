@@ -1,7 +1,6 @@
 package store
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -72,40 +71,6 @@ func (f *reviewFixture) add(
 	r, err := f.Dispose(f.t.Context(), key.ID(), ds...)
 	f.must(err)
 	return r
-}
-
-func TestQueueLastGood(t *testing.T) { reviewOnSQLite(t, testQueueLastGood) }
-
-func TestIntegrationQueueLastGood(t *testing.T) { reviewOnPostgres(t, testQueueLastGood) }
-
-func testQueueLastGood(f *reviewFixture) {
-	first := f.add("first", inspection.Fail)
-	for _, serial := range []string{"older", "wanted", "no image", "other view", "other recipe"} {
-		f.add(serial, inspection.Pass)
-	}
-	bulk := f.add("bulk", inspection.Review)
-	part := f.add("part", inspection.Review)
-	f.add("newest", inspection.Pass)
-	_, err := f.DisposeBulk(
-		f.t.Context(),
-		inspection.Disposition{Bulk: "x", Kind: inspection.JudgedGood, Operator: "Li"},
-		[]inspection.BulkTarget{{ID: bulk.ID, Revision: bulk.Revision}},
-		false,
-	)
-	f.must(err)
-	if _, err := f.LastGood(f.t.Context(), part); !errors.Is(err, inspection.ErrNotFound) {
-		f.t.Errorf("without images: got %v, want ErrNotFound", err)
-	}
-	f.exec(
-		"UPDATE results SET image_state = 'kept', image_ref = 'x', image_sha256 = 'x' WHERE serial <> 'no image'",
-	)
-	f.exec("UPDATE results SET view = 'x' WHERE serial = 'other view'")
-	f.exec("UPDATE results SET recipe = 'x' WHERE serial = 'other recipe'")
-	for want, of := range map[string]inspection.Result{"wanted": part, "newest": first} {
-		if got, err := f.LastGood(f.t.Context(), of); err != nil || got.Frame.Serial != want {
-			f.t.Errorf("got %q, %v; want %q", got.Frame.Serial, err, want)
-		}
-	}
 }
 
 func TestQueueKeepsAllPartsOfASerialInDoubt(t *testing.T) {

@@ -89,7 +89,8 @@ func openScale(b *testing.B, cfg store.Config, days int) scaleStore {
 	return scaleStore{s, days}
 }
 
-func copyFirstDay(b *testing.B, s *store.Store, day int) {
+// copyFirstDay copies the named tables, or all.
+func copyFirstDay(b *testing.B, s *store.Store, day int, only ...string) {
 	n := day * dayResults
 	later := scaleDay(day).Sub(scaleDay(0))
 	changed := map[string]string{"line": "replace(line, 'L0', 'L4')", "judgements.n": fmt.Sprint("n + ", n<<20)}
@@ -116,6 +117,9 @@ func copyFirstDay(b *testing.B, s *store.Store, day int) {
 		{"stats_defects", steps},
 		{"stats_locations", steps},
 	} {
+		if len(only) > 0 && !slices.Contains(only, t[0]) {
+			continue
+		}
 		columns, err := s.ColumnsForTest(b.Context(), t[0])
 		check(b, err)
 		var values []string

@@ -112,7 +112,7 @@ func (m *lineMetrics) observeCommit(s *statsTracker) {
 	for k, d := range s.deltas {
 		if class, _ := k.keys[0].(string); k.table == defectStats {
 			m.ofDefects.add(labelSet{k.line, k.station, k.recipe, class}, maxDefectLabels, m.defectCounters,
-				d[stats.Undecided]+d[stats.FalseCall]+d[stats.Real], d[stats.Real], d[stats.FalseCall], d[stats.Missed])
+				d.called()-s.renamed[k].called(), d[stats.Real], d[stats.FalseCall], d[stats.Missed])
 		}
 	}
 }

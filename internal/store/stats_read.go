@@ -29,7 +29,7 @@ func (table *statsTable) groupColumns(by stats.Dimension) []string {
 		return []string{string(by)}
 	case by == stats.ByStation:
 		return []string{"line", "station"}
-	case by == stats.ByHour && table != answerStats:
+	case (by == stats.ByHour || by == stats.ByDay) && table != answerStats:
 		return []string{"step"}
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 // they count as at its end, so the code that changes a row need not know the statistics.
 type statsTracker struct {
 	deltas  statsDeltas
+	renamed statsDeltas // the share of deltas that only moves called defects between classes and outcomes
 	results map[int64]statsDeltas
 	parts   map[int64]partChange
 	recheck []int64 // parts whose column overruled may be out of date
@@ -116,8 +117,13 @@ func (t *tx) recountResults() error {
 		return err
 	}
 	for _, r := range rs {
-		s.deltas.merge(s.results[r.n], -1)
-		s.deltas.addDefects(r)
+		var change statsDeltas
+		change.merge(s.results[r.n], -1)
+		change.addDefects(r)
+		s.deltas.merge(change, 1)
+		if change.called() == 0 {
+			s.renamed.merge(change, 1)
+		}
 		if r.part != 0 && len(r.Dispositions) > 0 {
 			s.recheck = append(s.recheck, r.part)
 		}
@@ -148,4 +154,16 @@ func (t *tx) updateOverruled(n int64) error {
 	t.stats.trackPart(p)
 	_, err = t.exec("UPDATE parts SET overruled = $2 WHERE n = $1", n, overruled)
 	return err
+}
+
+// called returns how many called defects a row of defectStats gains.
+func (d statsDelta) called() int64 { return d[stats.Undecided] + d[stats.FalseCall] + d[stats.Real] }
+
+func (ds *statsDeltas) called() (sum int64) {
+	for k, d := range *ds {
+		if k.table == defectStats {
+			sum += d.called()
+		}
+	}
+	return sum
 }

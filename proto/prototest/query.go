@@ -14,6 +14,7 @@ func FromQuery(q inspection.Query) *assayv1.ListResultsRequest {
 		PageSize:  int32(q.Limit),
 		PageToken: q.Cursor,
 		Ascending: q.Ascending,
+		Search:    q.Search,
 	}
 }
 

@@ -14,7 +14,7 @@ test('a missed defect is drawn, classified, recorded and undone', async ({
 }) => {
   await review.open(node)
   // The recipe numbers the classes. Its thresholds show that it has arrived.
-  await expect(review.details).toContainText('look from')
+  await expect(review.details).toContainText('reviewed from')
   const serial = await review.currentSerial()
 
   await review.drawMissedDefect()
@@ -53,7 +53,7 @@ function effectiveKinds(result: Result): (string | undefined)[] {
 async function decideDefect(review: ReviewPage, index: number, kind: string): Promise<void> {
   await expect(review.defects.nth(index)).toHaveAttribute('aria-current', 'true')
   await review.press(kind === Kind.real ? 'KeyD' : 'KeyF')
-  await expect(review.footer).not.toContainText('on the way')
+  await expect(review.footer).not.toContainText('Saving')
 }
 
 test.describe('a new operator', () => {
@@ -99,7 +99,7 @@ test.describe('a new operator', () => {
         await decideDefect(review, kinds.length - 1, kinds.at(-1)!)
       }
     }
-    await expect(page.getByRole('heading', { name: 'Nothing to decide' })).toBeVisible()
+    await expect(page.getByRole('heading', { name: 'Nothing to review' })).toBeVisible()
     await expect.poll(() => node.openCount()).toBe(0)
 
     for (const [serial, kinds] of intended) {
@@ -173,4 +173,25 @@ test('a good image clears a failed board only after a repair on the page', async
   expect(await interlockStatus()).toBe(200)
   await expect(failedRun).toBeHidden()
   await expect(review.button(/^Record (a|another) repair$/)).toBeHidden()
+})
+
+test('a digit confirms the defect under the class with that number', async ({
+  node,
+  page,
+  review,
+}) => {
+  await review.open(node)
+  const third = page
+    .getByRole('group', { name: 'Real defect of class' })
+    .getByRole('button', { name: /^3/ })
+  const label = (await third.textContent())!.slice(1)
+  const serial = await review.currentSerial()
+  await review.press('Digit3')
+  await expect
+    .poll(async () => (await node.result(serial)).dispositions)
+    .toMatchObject([{ kind: Kind.real }])
+
+  await review.navigate('line?from=2020-01-01T00:00')
+  const row = review.section('Defects by class').getByRole('row', { name: new RegExp(`^${label}`) })
+  await expect(row.getByRole('cell').nth(1)).toHaveText('1')
 })

@@ -79,7 +79,7 @@ test('the page shows the board that blocks the line, and false calls release it 
   )
   expect(unloader.messages('BoardAvailable')).toEqual([])
   await review.button('Show board').click()
-  await expect(page.getByLabel('Type or scan a serial')).toHaveValue('SN-3')
+  await expect(page.getByLabel('Serial, or its start or end')).toHaveValue('SN-3')
   await expect(review.serial).toHaveText('SN-3')
 
   await review.press(...calledDefects(await node.result('SN-3')).map(() => 'KeyF'))

@@ -28,7 +28,7 @@ test('a board of 128 megapixels is shown in tiles', async ({ node, page, review 
   await expect.poll(() => tiles.some((t) => t.startsWith(`${fullResolutionLevel}/`))).toBe(true)
   await review.expectImageDrawn()
 
-  const viewportOnMap = page.getByRole('button', { name: 'Map of the' }).locator('rect')
+  const viewportOnMap = page.getByRole('button', { name: 'Overview of the' }).locator('rect')
   const viewportX = async () => Number(await viewportOnMap.getAttribute('x'))
   const before = await viewportX()
   const pane = (await review.imagePane.boundingBox())!

@@ -62,7 +62,7 @@ test('a scan decides nothing, presses no button, and opens the board with its se
   await typeInstantly(review, [...serial, 'Enter'])
   await expect(review.serial).toHaveText(serial)
   await expect(page).toHaveURL((url) => url.hash === `#results?serial=${serial}`)
-  await expect(page.getByLabel('Type or scan a serial')).toHaveValue(serial)
+  await expect(page.getByLabel('Serial, or its start or end')).toHaveValue(serial)
   await page.goBack()
   await expectDecided(review, 0)
 })
@@ -117,7 +117,7 @@ test('when the user is known last, keys wait for the answer to the claim', async
   const observer = await page.evaluateHandle(() => ({
     keysReady: new Promise((resolve) => {
       new MutationObserver(() => {
-        if (!document.querySelector('[title="Change who decides"]')) return
+        if (!document.querySelector('[title="Change operator"]')) return
         resolve(document.querySelector('footer[data-since]') !== null)
       }).observe(document.body, { childList: true, subtree: true })
     }),

@@ -2,6 +2,7 @@
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { extname } from 'node:path'
 import type { Page } from '@playwright/test'
+import type { TaughtImageResponse } from '../src/wire.gen.ts'
 import { audit, layoutFaults } from './support/audit.ts'
 import { photoDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
@@ -80,23 +81,67 @@ function hasOpaquePixel(canvas: HTMLCanvasElement): boolean {
   return data.some((value, index) => index % 4 === 3 && value === 255)
 }
 
-test("the second pane shows the model's typical image until a good part has come", async ({
+test('the second pane shows the closest taught image, and never a part that passed', async ({
   node,
   page,
   review,
 }) => {
+  await inspect(node, 3000, [goodImages(node)[7]])
+  const { id } = await node.result('SN-3000')
+  const { key, pose } = await node.get<TaughtImageResponse>(`v1/results/${id}/taught`)
+  expect(key).toBe('0008.png')
+  expect(Math.hypot(pose!.x, pose!.y)).toBeLessThan(2)
+
   await review.open(node)
-  // The model may pass a defective part of a foreign data set.
-  if ((await node.results('verdict=PASS')).length === 0) {
-    await expect(page.getByRole('figure', { name: `Typical good ${noun}` })).toBeVisible()
-  }
+  const pane = page.getByRole('figure', { name: `Closest taught good ${noun}` })
+  await expect(pane).toContainText('aligned to the part')
+  await expect(pane.locator('.image-layer img')).toHaveAttribute('src', /\/taught\//)
+  await review.waitUntilDecidable()
+  await audit(review, 'taught')
   await review.press('KeyH', 'Digit0')
   await expect.poll(() => page.getByTestId('heatmap').evaluate(hasOpaquePixel)).toBe(true)
   await audit(review, 'heatmap')
+})
 
-  await inspect(node, 3000, [goodImages(node)[0]])
-  await review.press('ArrowDown')
-  await expect(page.getByRole('figure', { name: `Last passed ${noun}` })).toBeVisible()
+test('one key names a class, which colleagues, the Pareto chart and the export then have', async ({
+  node,
+  page,
+  review,
+  newReviewPage,
+}) => {
+  const classes = { name: 'Real defect of class' }
+  const named = (name: string) => async () => (await node.results(`defect_class=${name}`)).length
+  await review.open(node)
+  await expect(page.getByRole('group', classes)).toContainText('1Scratch')
+  await review.press('Digit1')
+  await expect.poll(named('scratch')).toBe(1)
+
+  for (const [typed, name] of [
+    ['Burr', 'Burr'],
+    ['凹坑', 'dent'],
+  ]) {
+    await review.press('KeyC')
+    await review.button('New class').click()
+    await page.getByLabel('Name of the class').fill(typed)
+    await page.keyboard.press('Enter')
+    await expect.poll(named(name)).toBe(1)
+  }
+
+  const colleague = await newReviewPage('Anna')
+  await colleague.open(node, { hash: 'queue?lot=B' })
+  await expect(colleague.page.getByRole('group', classes)).toContainText('5Burr')
+  await colleague.press('Digit5')
+  await expect.poll(named('Burr')).toBe(2)
+
+  await review.navigate('line?from=2020-01-01T00:00')
+  const pareto = review.section('Defects by class')
+  await expect(pareto.getByRole('rowheader')).toHaveText(['Anomaly', 'Burr', 'Dent', 'Scratch'])
+  await review.screenshot('pareto')
+  await pareto.getByRole('row', { name: /^Burr/ }).getByRole('link', { name: '2' }).click()
+  await expect(gridCards(review)).toHaveCount(2)
+
+  const csv = await (await fetch(`${node.url}v1/export/defects?defect_class=Burr`)).text()
+  expect(csv.match(/,real,Burr,/g)).toHaveLength(2)
 })
 
 test('nothing overlaps on a tablet, and a phone shows the image first', async ({
@@ -130,7 +175,7 @@ test('a held part is listed with its note until somebody judges it', async ({
   await review.press('KeyN')
   const serial = await review.currentSerial()
   await review.dialog.getByRole('textbox', { name: 'Note' }).fill(note)
-  await review.button('Keep').click()
+  await review.button('Save').click()
   await review.press('KeyS')
 
   await page.getByRole('link', { name: 'Held 1' }).click()
@@ -165,7 +210,7 @@ test('filters and searches are links, and a repaired part leaves the queue', asy
   await inspect(node, Number(serial.replace('SN-', '')), [goodImages(node)[1]], { run: 'second' })
   await expect(review.remaining).toHaveText(`${open.length - 1}`)
 
-  await page.getByLabel('Type or scan a serial').fill(serial)
+  await page.getByLabel('Serial, or its start or end').fill(serial)
   await page.keyboard.press('Enter')
   await expect(review.queueItems).toHaveCount(2)
   await review.navigate(`results?serial=${serial}&id=${repaired.id}`)
@@ -226,10 +271,10 @@ test('after a restart of the node, the images and the event stream come back', a
   await node.stop('SIGKILL')
   await review.queueItems.nth(6).click()
   await expect(review.imagePane).toContainText('It is fetched again automatically.')
-  await expect(page.getByRole('alert')).toContainText('What you say is kept')
+  await expect(page.getByRole('alert')).toContainText('Your decisions are kept')
 
   await node.start()
-  await expect(page.getByRole('figure', { name: `Last passed ${noun}` })).toBeVisible()
+  await expect(page.getByRole('figure', { name: `Closest taught good ${noun}` })).toBeVisible()
   await expect(page.getByText('The image cannot be shown')).toHaveCount(0)
   await expect(review.queueItems.filter({ hasNot: page.locator('img') })).toHaveCount(0)
   await page.waitForFunction(() => [...document.images].every((image) => image.naturalWidth > 0))

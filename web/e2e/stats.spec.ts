@@ -68,7 +68,7 @@ const stationCards = (page: Page) =>
   page.getByRole('list', { name: 'Stations' }).getByRole('listitem')
 const yieldTotal = (page: Page) => page.getByRole('link', { name: /^First-pass yield/ })
 const pareto = (review: ReviewPage) => review.section('Defects by class').getByRole('table')
-const defectMap = (review: ReviewPage) => review.section('Where on the part')
+const defectMap = (review: ReviewPage) => review.section('Where the defects are')
 const controlChart = (review: ReviewPage) => review.section('Share of failed parts (p-chart)')
 /** The counts of real defects: the first column after the bars. */
 const realCounts = (review: ReviewPage) => pareto(review).locator('td:nth-of-type(2) a')
@@ -82,7 +82,7 @@ test('every card is filled and accessible, in both languages and themes', async 
   page,
   review,
 }) => {
-  await expect(stationCards(page).getByRole('img', { name: 'Last frame' })).toHaveCount(2)
+  await expect(stationCards(page).getByRole('img', { name: 'Last image' })).toHaveCount(2)
   await expect(review.section('First-pass yield').getByRole('link')).toHaveCount(lots)
   await expect(controlChart(review).getByRole('link')).toHaveCount(lots)
   await expect(realCounts(review).first()).toBeVisible()
@@ -132,7 +132,7 @@ test('the next shift is empty, and is compared with this one', async ({ node, pa
   const { to } = await node.get<Stats>('v1/stats')
   await review.navigate(`line?at=${to}`)
   await expect(stationCards(page).first()).toContainText('No parts in this period.')
-  await expect(yieldTotal(page)).toHaveText(/–.*last shift \d+\.\d %/)
+  await expect(yieldTotal(page)).toHaveText(/–.*Previous shift: \d+\.\d %/)
 
   await review.button('Earlier').click()
   await expect(pareto(review)).toBeVisible()
@@ -144,4 +144,49 @@ test('figures that could not be refreshed are marked as old', async ({ page, rev
   )
   await review.button('By hour').click()
   await expect(page.getByText('The figures are not up to date: away')).toBeVisible()
+})
+
+test("any time range can be chosen, on the plant's clock", async ({ page, review }) => {
+  const total = (await yieldTotal(page).locator('b').textContent())!
+  await review.button('Range').click()
+  await review.dialog.getByLabel('From').fill('2020-02-03T07:10')
+  await review.dialog.getByLabel('Until').fill('2020-02-03T07:00')
+  await expect(review.button('Apply')).toBeDisabled()
+  await review.dialog.getByLabel('Until').fill('2020-02-04T07:00')
+  await review.screenshot('range')
+  await review.button('Apply').click()
+  const main = page.getByRole('main')
+  await expect(main).toContainText('2020-02-03 07:00 – 2020-02-04 07:00 (UTC+05:30)')
+  await review.button('Later').click()
+  await expect(main).toContainText('2020-02-04 07:00 – 2020-02-05 07:00')
+
+  await review.navigate('line?from=2020-02-03T07:00&by=day')
+  await expect(yieldTotal(page).locator('b')).toHaveText(total)
+  await expect(review.section('First-pass yield').locator('.line-bar').first()).toHaveCSS(
+    'bottom',
+    '0px',
+  )
+})
+
+test('the end of a serial lists the parts to choose from', async ({ node, page, review }) => {
+  const { serial } = (await node.results())[0].frame
+  await review.navigate('results')
+  const search = page.getByRole('search').getByRole('textbox')
+  await search.fill('nothing')
+  await page.keyboard.press('Enter')
+  await expect(review.footer).toContainText('No serial begins or ends with nothing.')
+
+  await search.fill('demo')
+  await page.keyboard.press('Enter')
+  await expect(review.dialog.getByRole('listitem').nth(1)).toBeVisible()
+  await review.screenshot('search')
+  expect(await allFaults(page)).toEqual([])
+  await review.button('Close').click()
+
+  await search.fill(serial.slice(-3))
+  await page.keyboard.press('Enter')
+  await review.dialog.getByRole('button', { name: serial }).click()
+  await expect(page).toHaveURL(new RegExp(`#results\\?serial=${serial}$`))
+  expect(await node.cli(['results', serial])).toContain(serial)
+  expect(await node.cli(['results', serial.slice(-3)])).toContain(serial)
 })

@@ -55,17 +55,17 @@ const views: View[] = [
   {
     name: 'the list of keys',
     act: pressing('?'),
-    texts: [['Undo, as often as you like', '撤销，可多次']],
+    texts: [['Undo (repeat to undo more)', '撤销，可多次']],
   },
   {
     name: 'a note',
     act: pressing('KeyN'),
-    texts: [['Enter keeps it, Esc leaves.', '回车保留，Esc 离开。']],
+    texts: [['Enter saves it. Esc cancels.', '按回车保存，按 Esc 取消。']],
   },
   {
     name: 'the login dialog',
     mock: (page) => mockJson(page, '**/v1/me', { code: 16, message: 'no valid credential' }, 401),
-    texts: [['This node requires a login.', '此节点需要知道您是谁。']],
+    texts: [['This node requires a login.', '此节点需要登录。']],
   },
   {
     name: 'the logout dialog',
@@ -133,8 +133,8 @@ const views: View[] = [
       return mockResults(page, results)
     },
     texts: [
-      ['The same place on the last parts', '最近各件的同一位置'],
-      ['This serial before, and its other views', '此序列号的先前结果和其他视图'],
+      ['Same place on previous parts', '之前工件的同一位置'],
+      ['Other images of this serial', '此序列号的其他图像'],
     ],
   },
   {
@@ -157,8 +157,8 @@ const views: View[] = [
     name: 'an empty queue',
     mock: (page) => mockResults(page, []),
     texts: [
-      ['Nothing to decide', '没有待判定的工件'],
-      ['New ones appear here by themselves.', '新到的工件会自动出现在这里。'],
+      ['Nothing to review', '没有待判定的工件'],
+      ['New ones appear here automatically.', '新到的工件会自动出现在这里。'],
     ],
   },
   {
@@ -169,7 +169,7 @@ const views: View[] = [
     },
     act: pressing('KeyF'),
     texts: [
-      ['No defect is called in this image.', '此图像没有报出缺陷。'],
+      ['No defect was found in this image.', '此图像中未发现缺陷。'],
       ['judge the whole part, or press S to hold it.', '请对此工件作整体判定，或按 S 扣留。'],
     ],
   },
@@ -178,7 +178,7 @@ const views: View[] = [
     mock: mockImages('IMAGE_STATE_PENDING'),
     texts: [
       ['The image is still being written', '图像正在写入'],
-      ['It appears here by itself.', '写完后会自动显示。'],
+      ['It appears here automatically.', '写完后会自动显示。'],
     ],
   },
   {
@@ -194,7 +194,7 @@ const views: View[] = [
     mock: mockImages('IMAGE_STATE_LOST'),
     texts: [
       ['The image is lost', '图像丢失'],
-      ['Look at the board itself, and notify the administrator.', '请查看实物，并通知节点负责人。'],
+      ['Look at the board itself, and notify the administrator.', '请查看实物，并通知管理员。'],
     ],
   },
   {
@@ -234,7 +234,7 @@ const views: View[] = [
     },
     texts: [
       ['What you say is kept and sent when it is back.', '您的判定已保留，节点恢复后会自动发送。'],
-      ['1 on the way', '1 次发送中'],
+      ['Saving 1…', '正在保存 1 条…'],
     ],
   },
   {
@@ -273,7 +273,7 @@ const views: View[] = [
     mock: (page) => mockJson(page, '**/v1/me', { name: 'Wang', role: 'reviewer', lines: [] }),
     async act(review) {
       await review.press('KeyF')
-      await expect(review.footer).toContainText('1 on the way')
+      await expect(review.footer).toContainText('Saving 1…')
       await mockJson(review.page, '**/v1/me', { name: 'anna', role: 'reviewer', lines: [] })
       await review.page.reload()
       await review.press('KeyF')
@@ -310,7 +310,7 @@ for (const view of views) {
     await review.blockDecisions()
     await view.mock?.(page, results)
     await review.open(node)
-    await expect(review.serial.or(page.getByText('Nothing to decide'))).toBeAttached()
+    await expect(review.serial.or(page.getByText('Nothing to review'))).toBeAttached()
     await view.act?.(review, results)
 
     for (const [index, language] of ['en', 'zh'].entries()) {

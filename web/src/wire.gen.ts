@@ -368,7 +368,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/results/{id}/good": {
+    "/v1/results/{id}/taught": {
         parameters: {
             query?: never;
             header?: never;
@@ -376,10 +376,10 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Find good image
-         * @description Names a good image to compare a result with.
+         * Find taught image
+         * @description Names the taught good image that looks most like a result's part, and says how to lay it over the frame.
          */
-        get: operations["findGoodImage"];
+        get: operations["findTaughtImage"];
         put?: never;
         post?: never;
         delete?: never;
@@ -388,7 +388,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/results/{id}/typical/view": {
+    "/v1/results/{id}/taught/{key}/view": {
         parameters: {
             query?: never;
             header?: never;
@@ -396,10 +396,10 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Get typical image view
-         * @description Returns the most typical training image of the taught model that judged a result, at the size of the model's input.
+         * Get taught image view
+         * @description Returns a good training image of the taught model that judged a result, at the size of the model's input.
          */
-        get: operations["getTypicalImageView"];
+        get: operations["getTaughtImageView"];
         put?: never;
         post?: never;
         delete?: never;
@@ -3830,13 +3830,6 @@ export interface components {
             /** @description Empty at the end. */
             nextPageToken: string;
         };
-        /** @description The response of GET /v1/results/{id}/good: a good image to compare with. Both fields are empty if there is none. */
-        GoodImageResponse: {
-            /** @description The last good result of the same camera, recipe and view. */
-            result: components["schemas"]["Result"] | null;
-            /** @description Otherwise: the model's most typical training image is at /v1/results/{id}/typical/view. */
-            typical: boolean;
-        };
         /** @description The recent exchange between an armed station and its line controller. */
         Handshake: {
             /** @description In a cluster: the node that holds the station. */
@@ -5292,7 +5285,7 @@ export interface components {
             modelVersion?: string;
             /** @description Effective verdicts; empty means all. */
             verdicts?: components["schemas"]["Verdict"][];
-            /** @description A called defect of this class in any judgement. */
+            /** @description A defect of this class, called in any judgement or named so by an operator. */
             defectClass?: string;
             /**
              * Format: date-time
@@ -5893,6 +5886,20 @@ export interface components {
              */
             to: string | null;
         };
+        /** @description The response of GET /v1/results/{id}/taught: an image that the model was taught as good, to compare with. */
+        TaughtImageResponse: {
+            /** @description The image is at /v1/results/{id}/taught/{key}/view. Empty: no taught model saw the whole part. */
+            key: string;
+            /**
+             * Format: int32
+             * @description The size to which the image must be stretched, in px of the frame.
+             */
+            width: number;
+            /** Format: int32 */
+            height: number;
+            /** @description Lays the stretched image over the part. Absent while the result has no stored image to compare. */
+            pose: components["schemas"]["Pose"] | null;
+        };
         TeachToolForm: {
             request?: components["schemas"]["TeachToolRequest"];
             /** @description New templates, as files named KEY.png or KEY.jpg. */
@@ -6465,7 +6472,6 @@ export type GetScoresResponse = components['schemas']['GetScoresResponse'];
 export type GetSettingsResponse = components['schemas']['GetSettingsResponse'];
 export type GetStatusResponse = components['schemas']['GetStatusResponse'];
 export type GetTestSetResponse = components['schemas']['GetTestSetResponse'];
-export type GoodImageResponse = components['schemas']['GoodImageResponse'];
 export type Handshake = components['schemas']['Handshake'];
 export type HandshakeRequest = components['schemas']['HandshakeRequest'];
 export type Heatmap = components['schemas']['Heatmap'];
@@ -6631,6 +6637,7 @@ export type StatsReport = components['schemas']['StatsReport'];
 export type StoppedStation = components['schemas']['StoppedStation'];
 export type Storage = components['schemas']['Storage'];
 export type SuspectRange = components['schemas']['SuspectRange'];
+export type TaughtImageResponse = components['schemas']['TaughtImageResponse'];
 export type TeachToolForm = components['schemas']['TeachToolForm'];
 export type TeachToolRequest = components['schemas']['TeachToolRequest'];
 export type TeachToolResponse = components['schemas']['TeachToolResponse'];
@@ -7130,6 +7137,8 @@ export interface operations {
                 page_token?: string;
                 /** @description Oldest first. */
                 ascending?: boolean;
+                /** @description Instead of a filter: the newest result of each serial that begins or ends with this text, in upper or lower case. The answer is one page, of the most recent serials. Never use it to decide whether a part may pass. */
+                search?: string;
             };
             header?: never;
             path?: never;
@@ -7576,7 +7585,7 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
-    findGoodImage: {
+    findTaughtImage: {
         parameters: {
             query?: never;
             header?: never;
@@ -7594,7 +7603,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["GoodImageResponse"];
+                    "application/json": components["schemas"]["TaughtImageResponse"];
                 };
             };
             400: components["responses"]["BadRequest"];
@@ -7606,7 +7615,7 @@ export interface operations {
             503: components["responses"]["Unavailable"];
         };
     };
-    getTypicalImageView: {
+    getTaughtImageView: {
         parameters: {
             query?: {
                 /** @description The greatest width in px, 1 to 4096. The image is never enlarged. */
@@ -7618,6 +7627,8 @@ export interface operations {
             path: {
                 /** @description The result id: 32 hexadecimal digits. */
                 id: string;
+                /** @description From GET /v1/results/{id}/taught. */
+                key: string;
             };
             cookie?: never;
         };
@@ -8761,12 +8772,12 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description How to group. Without it there is only the total. */
-                by?: "hour" | "lot" | "line" | "station" | "recipe" | "class" | "location";
+                by?: "hour" | "day" | "lot" | "line" | "station" | "recipe" | "class" | "location";
                 /** @description Instead of from and to. Default: shift. */
                 period?: "shift" | "day" | "week" | "last_shift" | "last_day" | "last_week";
                 /** @description A time within the period. Default: now. */
                 at?: string;
-                /** @description Widened to a whole quarter hour. */
+                /** @description Widened to a whole quarter hour. Without seconds and zone, as in 2026-01-31T08:00, from and to are read on the plant's clock. */
                 from?: string;
                 /** @description Exclusive. Default: now. */
                 to?: string;
@@ -9993,7 +10004,7 @@ export interface operations {
         parameters: {
             query?: {
                 /** @description The requester's name, for the audit log. */
-                by?: "hour" | "lot" | "line" | "station" | "recipe" | "class" | "location";
+                by?: "hour" | "day" | "lot" | "line" | "station" | "recipe" | "class" | "location";
                 /** @description For the audit log. */
                 reason?: string;
             };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { allowsShortcut, commandFor, type Key } from '../src/keyboard/commands.ts'
+import { allowsShortcut, commandFor, isGuarded, type Key } from '../src/keyboard/commands.ts'
 
 const key = (code: string, more: Partial<Key> = {}): Key => ({
   code,
@@ -65,4 +65,15 @@ test('form fields and focused buttons keep their keys', () => {
   expect(allowsShortcut({ tagName: 'BUTTON' }, 'Space')).toBe(false)
   expect(allowsShortcut({ tagName: 'BUTTON' }, 'KeyF')).toBe(true)
   expect(allowsShortcut({ tagName: 'BODY' }, 'Space')).toBe(true)
+})
+
+test('a digit names a class, which no barcode may do; with Shift it selects a defect', () => {
+  const command = commandFor(key('Digit2', { key: '2' }))!
+  expect(command).toEqual({ type: 'chooseClass', number: 2 })
+  expect(isGuarded(command)).toBe(true)
+  expect(commandFor(key('Digit2', { key: '@', shiftKey: true }))).toEqual({
+    type: 'selectDefect',
+    number: 2,
+  })
+  expect(commandFor(key('Numpad2', { key: 'ArrowDown' }))).toBeUndefined()
 })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { formatAge, pickLabel, textsFor } from '../src/i18n/index.ts'
+import { formatAge, formatDuration, pickLabel, textsFor } from '../src/i18n/index.ts'
 
 /** Every text by its dotted key. A function is called with the same arguments in each language. */
 function render(texts: object, prefix = ''): Record<string, string> {
@@ -59,4 +59,9 @@ test("a class has the recipe's label in the language, else the English one, else
 test('an age is given in its largest unit', () => {
   const ages = [0, 59_000, 61_000, 7_300_000, 2e8].map((ms) => formatAge(ms, textsFor('en')))
   expect(ages).toEqual(['0 s', '59 s', '1 min', '2 h', '2 d'])
+})
+
+test('a duration is rounded to a unit that a person can read', () => {
+  const texts = [12.4, 2512, 59_900, 3_599_993].map((ms) => formatDuration(ms, textsFor('en')))
+  expect(texts).toEqual(['12 ms', '2.5 s', '1 min', '1 h'])
 })

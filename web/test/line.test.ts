@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest'
-import { formatDateAndClock, formatPercent, partsPerMinute } from '../src/line/format.ts'
+import {
+  failsTooOften,
+  formatDateAndClock,
+  formatPercent,
+  partsPerMinute,
+} from '../src/line/format.ts'
 
 test('a share is never rounded to none or to all', () => {
   expect([null, 0, 0.0001, 0.9721, 0.9999, 1].map(formatPercent)).toEqual([
@@ -23,3 +28,11 @@ test('the rate falls while a station stands still', () => {
 
 test("times stay in the plant's zone", () =>
   expect(formatDateAndClock('2026-12-25T00:15:00+05:45')).toBe('2026-12-25 00:15'))
+
+test('only a sample with too many failures is marked', () => {
+  const limits = { lower: 0.02, upper: 0.1, exact: false, beyond: true }
+  expect([0, 0.2].map((failedShare) => failsTooOften({ limits, failedShare }))).toEqual([
+    false,
+    true,
+  ])
+})

@@ -32,17 +32,18 @@ type options struct {
 func Command(a *cli.App) *cobra.Command {
 	var o options
 	cmd := &cobra.Command{
-		Use:   "results [id]",
-		Short: "List results, show one by id, or follow changes (--watch)",
+		Use:   "results [ID | SERIAL]",
+		Short: "List results, find those of a serial, show one by id, or follow changes (--watch)",
 		Long:  resultsHelp,
 		Example: "  assay results --verdict FAIL,REVIEW --since 2h\n" +
+			"  assay results SN3\n" +
 			"  assay results 208f21b5ff2d93c47320dc96cf64a647\n" +
 			"  assay results 208f21b5ff2d93c47320dc96cf64a647 --image seen.png\n" +
 			"  assay results --lot LOT-7 --all --json\n" +
 			"  assay results --watch --json --cursor 0",
 		Args: cli.Args(0, 1, "at most one"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := o.validate(len(args) == 1, cmd.Flags().Changed("limit")); err != nil {
+			if err := o.validate(len(args) == 1 && isResultID(args[0]), cmd.Flags().Changed("limit")); err != nil {
 				return err
 			}
 			return o.run(cmd.Context(), a, args)
@@ -85,18 +86,15 @@ func (o *options) run(ctx context.Context, a *cli.App, args []string) error {
 	defer conn.Close()
 	client := assayv1.NewResultServiceClient(conn)
 
-	if len(args) == 1 {
-		if o.imageFile != "" {
-			if err := Draw(ctx, a, client, args[0], o.imageFile); err != nil {
-				return err
-			}
-		}
-		return showResult(ctx, a, client, args[0], o.heatmapFile)
-	}
-
 	filter, err := o.filter.build()
 	if err != nil {
 		return err
+	}
+	if len(args) == 1 {
+		if done, err := o.find(ctx, a, client, args[0]); done || err != nil {
+			return err
+		}
+		filter.Serial = args[0]
 	}
 	switch {
 	case o.falseCallsDir != "":
@@ -115,6 +113,9 @@ func (o *options) run(ctx context.Context, a *cli.App, args []string) error {
 const resultsHelp = "List the newest results, show one by id, or follow changes with --watch. Simulated frames are\n" +
 	"excluded by default. In a cluster, any node shows the results of all nodes. SCORE is the highest\n" +
 	"recorded score, called or not; \"-\" means that none was recorded.\n\n" +
+	"With a SERIAL it lists the results of that part. If no part has exactly this serial, it lists the\n" +
+	"newest result of each serial that begins or ends with it, in upper or lower case. --serial is\n" +
+	"always exact.\n\n" +
 	"--json prints one result per line. If --limit cuts the list, the last line is {\"next_page_token\":\n" +
 	"\"...\"}: pass it to --page-token with the same filter for the next page. --watch prints {\"result\":\n" +
 	"..., \"cursor\": \"...\"}: pass the last cursor to --cursor to resume, or 0 to start from the first\n" +

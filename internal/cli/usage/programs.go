@@ -13,7 +13,7 @@ func Programs() map[string][]string {
 		"assay": {
 			"alarms", "audit", "bench", "cameras", "certs", "challenges", "cluster", "containments", "deliveries",
 			"demo", "drafts", "eval", "export", "hermes", "interlock", "job", "keys", "models", "parts", "receive",
-			"recipes", "release", "render", "replay", "results", "settings", "status", "stream", "template",
+			"recipes", "release", "render", "replay", "results", "settings", "stations", "status", "stream", "template",
 			"testsets", "thresholds", "users", "version",
 		},
 		"assayd": {

@@ -164,10 +164,11 @@ func frameStep(r inspection.Result) step {
 }
 
 func modelDefect(id inspection.ResultID, d truth.Defect) defect {
+	class, code := d.Named()
 	found := defect{
 		UniqueIdentifier: fmt.Sprintf("%s/%d/%d", id, d.Judgement, d.ID),
-		DefectCode:       cmp.Or(d.Code, d.Class),
-		DefectCategory:   d.Class,
+		DefectCode:       cmp.Or(code, class),
+		DefectCategory:   class,
 		Description: fmt.Sprintf(
 			"score %.3f, pixels (%.0f, %.0f) to (%.0f, %.0f)",
 			d.Score,

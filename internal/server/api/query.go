@@ -24,7 +24,9 @@ const maxQueryBytes = 8 << 10
 // ListResultsRequest. verdict may be repeated, and times are RFC 3339. The error is ErrInvalid and names the parameter.
 func parseQuery(raw string) (*assayv1.ListResultsRequest, error) {
 	req := &assayv1.ListResultsRequest{Filter: &assayv1.ResultFilter{}}
-	return req, readQuery(raw, queryFields(req))
+	fields := queryFields(req)
+	fields["search"] = textField(&req.Search)
+	return req, readQuery(raw, fields)
 }
 
 // readQuery parses a query string with one setter per parameter. The error is ErrInvalid and names the parameter.

@@ -34,7 +34,6 @@ type Queue interface {
 		overruleHolds bool,
 	) (inspection.BulkOutcome, error)
 	WithdrawBulk(ctx context.Context, bulk, operator string, lines []string) (inspection.BulkOutcome, error)
-	LastGood(ctx context.Context, r inspection.Result) (inspection.Result, error)
 	Changed() <-chan struct{}
 	Changes(
 		ctx context.Context,
@@ -51,18 +50,15 @@ type ResultLister interface {
 	List(ctx context.Context, q inspection.Query) (inspection.Page, error)
 }
 
-// QueueService serves the review queue: claims, bulk decisions, the event stream, and good images to compare with. It
-// has no gRPC form.
+// QueueService serves the review queue: claims, bulk decisions and the event stream. It has no gRPC form.
 type QueueService struct {
-	Node         string
-	Queue        Queue        // nil: all routes answer 404
-	Results      ResultLister // see ScopeResults
-	TypicalImage TypicalImage // nil: no model has one
-	Viewer       *Viewer
-	Readiness    *Readiness
-	Drain        *transport.Drain
-	Errors       *apierror.Reporter
-	Log          *slog.Logger
+	Node      string
+	Queue     Queue        // nil: all routes answer 404
+	Results   ResultLister // see ScopeResults
+	Readiness *Readiness
+	Drain     *transport.Drain
+	Errors    *apierror.Reporter
+	Log       *slog.Logger
 }
 
 // Register adds the REST routes.
@@ -73,13 +69,11 @@ func (s *QueueService) Register(_ grpc.ServiceRegistrar, mux transport.Router) {
 // registerRoutes adds the calls of docs/review-api.md.
 func (s *QueueService) registerRoutes(mux transport.Router) {
 	for pattern, handler := range map[string]http.Handler{
-		"GET /v1/results/watch":             http.HandlerFunc(s.handleWatch),
-		"PUT /v1/results/{id}/claim":        withoutBody(s.Errors, s.handleClaim),
-		"DELETE /v1/results/{id}/claim":     withoutBody(s.Errors, s.handleReleaseClaim),
-		"POST /v1/bulk-decisions/{id}":      withBody(s.Errors, "kind and results", s.handleBulk),
-		"DELETE /v1/bulk-decisions/{id}":    withoutBody(s.Errors, s.handleWithdrawBulk),
-		"GET /v1/results/{id}/good":         withoutBody(s.Errors, s.handleGoodImage),
-		"GET /v1/results/{id}/typical/view": s.Viewer.handleView(s.typicalSource, parseBoxCrop),
+		"GET /v1/results/watch":          http.HandlerFunc(s.handleWatch),
+		"PUT /v1/results/{id}/claim":     withoutBody(s.Errors, s.handleClaim),
+		"DELETE /v1/results/{id}/claim":  withoutBody(s.Errors, s.handleReleaseClaim),
+		"POST /v1/bulk-decisions/{id}":   withBody(s.Errors, "kind and results", s.handleBulk),
+		"DELETE /v1/bulk-decisions/{id}": withoutBody(s.Errors, s.handleWithdrawBulk),
 	} {
 		if s.Queue == nil {
 			handler = http.NotFoundHandler()

@@ -51,9 +51,11 @@ type Results interface {
 type ResultService struct {
 	assayv1.UnsafeResultServiceServer
 	Node      string
-	Results   Results // see ScopeResults
-	Images    Images  // see ScopeImages
-	MaxPixels int64   // of an image that a browser is given to decode
+	Results   Results      // see ScopeResults
+	Images    Images       // see ScopeImages
+	MaxPixels int64        // of an image that a browser is given to decode
+	Taught    TaughtImages // nil: no model has any
+	Catalog   RecipeCatalog
 	Viewer    *Viewer
 	Drain     *transport.Drain
 	Errors    *apierror.Reporter
@@ -72,6 +74,8 @@ func (s *ResultService) Register(server grpc.ServiceRegistrar, mux transport.Rou
 		withBody(s.Errors, "operator and dispositions", s.handleRecordDispositions),
 	)
 	s.Viewer.registerRoutes(mux, "GET /v1/results/{id}", s.resultSource)
+	mux.Handle("GET /v1/results/{id}/taught", withoutBody(s.Errors, s.handleTaughtImage))
+	mux.HandleFunc("GET /v1/results/{id}/taught/{key}/view", s.Viewer.handleView(s.taughtSource, parseBoxCrop))
 }
 
 func (s *ResultService) handleListResults(w http.ResponseWriter, r *http.Request) {
@@ -257,6 +261,7 @@ func validateID(id inspection.ResultID) error {
 func validateQuery(q inspection.Query) error {
 	for _, f := range [...]struct{ name, value string }{
 		{"serial", q.Serial},
+		{"search", q.Search},
 		{"run_id", q.RunID},
 		{"lot", q.Lot},
 		{"work_order", q.WorkOrder},

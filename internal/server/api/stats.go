@@ -72,12 +72,21 @@ func (s *StatsService) buildReport(ctx context.Context, rawQuery string) (stats.
 func parseStatsQuery(raw string, calendar stats.Calendar, now time.Time) (q stats.Query, err error) {
 	var period string
 	var at, from, to *timestamppb.Timestamp
+	localTimeField := func(field **timestamppb.Timestamp) func(string) error {
+		return func(v string) error {
+			if t, ok := calendar.ParseLocal(v); ok {
+				*field = timestamppb.New(t)
+				return nil
+			}
+			return timeField(field)(v)
+		}
+	}
 	fields := map[string]func(string) error{
 		"by":     textField((*string)(&q.By)),
 		"period": textField(&period),
 		"at":     timeField(&at),
-		"from":   timeField(&from),
-		"to":     timeField(&to),
+		"from":   localTimeField(&from),
+		"to":     localTimeField(&to),
 	}
 	for name, field := range map[string]*string{
 		"line":    &q.Line,

@@ -187,8 +187,9 @@ type Viewer struct {
 type viewJob struct {
 	ctx   context.Context
 	from  imageSource
-	crop  cropFunc          // nil: the whole image, as PNG
-	reply chan<- viewResult // buffered
+	crop  cropFunc                // nil: the whole image, as PNG
+	then  func(jpeg []byte) error // further work on the viewer's thread; may be nil
+	reply chan<- viewResult       // buffered
 }
 
 type viewResult struct {
@@ -210,19 +211,24 @@ func NewViewer(maxPixels int64, closing <-chan struct{}, errs *apierror.Reporter
 // render returns a part of an image as JPEG, or without crop all of it as PNG. It returns ErrOverloaded if the queue
 // is full.
 func (v *Viewer) render(ctx context.Context, from imageSource, crop cropFunc) ([]byte, error) {
+	return v.submit(viewJob{ctx: ctx, from: from, crop: crop})
+}
+
+func (v *Viewer) submit(j viewJob) ([]byte, error) {
 	// The thread starts on first use, because most nodes never show an image.
 	v.start.Do(func() { v.running.Go(v.run) })
 	reply := make(chan viewResult, 1)
+	j.reply = reply
 	select {
-	case v.jobs <- viewJob{ctx, from, crop, reply}:
+	case v.jobs <- j:
 	default:
 		return nil, fmt.Errorf("%w: %d views are queued: try again", inspection.ErrOverloaded, maxQueuedViews)
 	}
 	select {
 	case got := <-reply:
 		return got.data, got.err
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	case <-j.ctx.Done():
+		return nil, j.ctx.Err()
 	case <-v.closing:
 		return nil, inspection.ErrClosed
 	}
@@ -292,6 +298,9 @@ func (c *imageCache) crop(worker *imaging.Worker, j viewJob) viewResult {
 		return viewResult{err: err}
 	}
 	jpeg, err := worker.EncodeJPEG(p, box, size)
+	if err == nil && j.then != nil {
+		err = j.then(jpeg)
+	}
 	return viewResult{jpeg, err}
 }
 

@@ -1183,7 +1183,7 @@ type ResultFilter struct {
 	ModelVersion string `protobuf:"bytes,12,opt,name=model_version,json=modelVersion,proto3" json:"model_version,omitempty"`
 	// Effective verdicts; empty means all.
 	Verdicts []Verdict `protobuf:"varint,13,rep,packed,name=verdicts,proto3,enum=assay.v1.Verdict" json:"verdicts,omitempty"`
-	// A called defect of this class in any judgement.
+	// A defect of this class, called in any judgement or named so by an operator.
 	DefectClass string `protobuf:"bytes,14,opt,name=defect_class,json=defectClass,proto3" json:"defect_class,omitempty"`
 	// By time of receipt: from inclusive, to exclusive.
 	From      *timestamppb.Timestamp `protobuf:"bytes,15,opt,name=from,proto3" json:"from,omitempty"`
@@ -1406,7 +1406,10 @@ type ListResultsRequest struct {
 	// The previous page's next_page_token. The filter must stay the same.
 	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Oldest first; newest first otherwise.
-	Ascending     bool `protobuf:"varint,4,opt,name=ascending,proto3" json:"ascending,omitempty"`
+	Ascending bool `protobuf:"varint,4,opt,name=ascending,proto3" json:"ascending,omitempty"`
+	// Instead of a filter: the newest result of each serial that begins or ends with this text, in upper or lower case.
+	// The answer is one page, of the most recent serials. Never use it to decide whether a part may pass.
+	Search        string `protobuf:"bytes,5,opt,name=search,proto3" json:"search,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1467,6 +1470,13 @@ func (x *ListResultsRequest) GetAscending() bool {
 		return x.Ascending
 	}
 	return false
+}
+
+func (x *ListResultsRequest) GetSearch() string {
+	if x != nil {
+		return x.Search
+	}
+	return ""
 }
 
 type ListResultsResponse struct {
@@ -1767,13 +1777,14 @@ const file_assay_v1_results_proto_rawDesc = "" +
 	"\x04held\x18\x15 \x01(\bR\x04held\x12\x18\n" +
 	"\adecided\x18\x16 \x01(\bR\adecided\x12\x18\n" +
 	"\aflagged\x18\x17 \x01(\bR\aflagged\x12\x1a\n" +
-	"\bproducts\x18\x18 \x01(\bR\bproducts\"\x9e\x01\n" +
+	"\bproducts\x18\x18 \x01(\bR\bproducts\"\xb6\x01\n" +
 	"\x12ListResultsRequest\x12.\n" +
 	"\x06filter\x18\x01 \x01(\v2\x16.assay.v1.ResultFilterR\x06filter\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\x12\x1c\n" +
-	"\tascending\x18\x04 \x01(\bR\tascending\"\x88\x01\n" +
+	"\tascending\x18\x04 \x01(\bR\tascending\x12\x16\n" +
+	"\x06search\x18\x05 \x01(\tR\x06search\"\x88\x01\n" +
 	"\x13ListResultsResponse\x12*\n" +
 	"\aresults\x18\x01 \x03(\v2\x10.assay.v1.ResultR\aresults\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x1d\n" +

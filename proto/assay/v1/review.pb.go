@@ -416,31 +416,34 @@ func (x *QueueStatus) GetClaims() []*Claim {
 	return nil
 }
 
-// The response of GET /v1/results/{id}/good: a good image to compare with. Both fields are empty if there is none.
-type GoodImageResponse struct {
+// The response of GET /v1/results/{id}/taught: an image that the model was taught as good, to compare with.
+type TaughtImageResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The last good result of the same camera, recipe and view.
-	Result *Result `protobuf:"bytes,1,opt,name=result,proto3" json:"result,omitempty"`
-	// Otherwise: the model's most typical training image is at /v1/results/{id}/typical/view.
-	Typical       bool `protobuf:"varint,2,opt,name=typical,proto3" json:"typical,omitempty"`
+	// The image is at /v1/results/{id}/taught/{key}/view. Empty: no taught model saw the whole part.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// The size to which the image must be stretched, in px of the frame.
+	Width  int32 `protobuf:"varint,2,opt,name=width,proto3" json:"width,omitempty"`
+	Height int32 `protobuf:"varint,3,opt,name=height,proto3" json:"height,omitempty"`
+	// Lays the stretched image over the part. Absent while the result has no stored image to compare.
+	Pose          *Pose `protobuf:"bytes,4,opt,name=pose,proto3" json:"pose,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *GoodImageResponse) Reset() {
-	*x = GoodImageResponse{}
+func (x *TaughtImageResponse) Reset() {
+	*x = TaughtImageResponse{}
 	mi := &file_assay_v1_review_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *GoodImageResponse) String() string {
+func (x *TaughtImageResponse) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*GoodImageResponse) ProtoMessage() {}
+func (*TaughtImageResponse) ProtoMessage() {}
 
-func (x *GoodImageResponse) ProtoReflect() protoreflect.Message {
+func (x *TaughtImageResponse) ProtoReflect() protoreflect.Message {
 	mi := &file_assay_v1_review_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -452,30 +455,44 @@ func (x *GoodImageResponse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use GoodImageResponse.ProtoReflect.Descriptor instead.
-func (*GoodImageResponse) Descriptor() ([]byte, []int) {
+// Deprecated: Use TaughtImageResponse.ProtoReflect.Descriptor instead.
+func (*TaughtImageResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_review_proto_rawDescGZIP(), []int{6}
 }
 
-func (x *GoodImageResponse) GetResult() *Result {
+func (x *TaughtImageResponse) GetKey() string {
 	if x != nil {
-		return x.Result
+		return x.Key
 	}
-	return nil
+	return ""
 }
 
-func (x *GoodImageResponse) GetTypical() bool {
+func (x *TaughtImageResponse) GetWidth() int32 {
 	if x != nil {
-		return x.Typical
+		return x.Width
 	}
-	return false
+	return 0
+}
+
+func (x *TaughtImageResponse) GetHeight() int32 {
+	if x != nil {
+		return x.Height
+	}
+	return 0
+}
+
+func (x *TaughtImageResponse) GetPose() *Pose {
+	if x != nil {
+		return x.Pose
+	}
+	return nil
 }
 
 var File_assay_v1_review_proto protoreflect.FileDescriptor
 
 const file_assay_v1_review_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/review.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x1egoogle/protobuf/duration.proto\"\x92\x01\n" +
+	"\x15assay/v1/review.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\x92\x01\n" +
 	"\x05Claim\x12\x1b\n" +
 	"\tresult_id\x18\x01 \x01(\tR\bresultId\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x16\n" +
@@ -503,10 +520,12 @@ const file_assay_v1_review_proto_rawDesc = "" +
 	"\vQueueStatus\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\x05R\x04open\x12\x12\n" +
 	"\x04held\x18\x02 \x01(\x05R\x04held\x12'\n" +
-	"\x06claims\x18\x03 \x03(\v2\x0f.assay.v1.ClaimR\x06claims\"W\n" +
-	"\x11GoodImageResponse\x12(\n" +
-	"\x06result\x18\x01 \x01(\v2\x10.assay.v1.ResultR\x06result\x12\x18\n" +
-	"\atypical\x18\x02 \x01(\bR\atypicalB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\x06claims\x18\x03 \x03(\v2\x0f.assay.v1.ClaimR\x06claims\"y\n" +
+	"\x13TaughtImageResponse\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05width\x18\x02 \x01(\x05R\x05width\x12\x16\n" +
+	"\x06height\x18\x03 \x01(\x05R\x06height\x12\"\n" +
+	"\x04pose\x18\x04 \x01(\v2\x0e.assay.v1.PoseR\x04poseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_review_proto_rawDescOnce sync.Once
@@ -528,24 +547,25 @@ var file_assay_v1_review_proto_goTypes = []any{
 	(*BulkTarget)(nil),           // 3: assay.v1.BulkTarget
 	(*BulkDecisionResponse)(nil), // 4: assay.v1.BulkDecisionResponse
 	(*QueueStatus)(nil),          // 5: assay.v1.QueueStatus
-	(*GoodImageResponse)(nil),    // 6: assay.v1.GoodImageResponse
+	(*TaughtImageResponse)(nil),  // 6: assay.v1.TaughtImageResponse
 	(*durationpb.Duration)(nil),  // 7: google.protobuf.Duration
 	(*Result)(nil),               // 8: assay.v1.Result
 	(DispositionKind)(0),         // 9: assay.v1.DispositionKind
+	(*Pose)(nil),                 // 10: assay.v1.Pose
 }
 var file_assay_v1_review_proto_depIdxs = []int32{
-	7, // 0: assay.v1.Claim.expires_in:type_name -> google.protobuf.Duration
-	0, // 1: assay.v1.ClaimResponse.claim:type_name -> assay.v1.Claim
-	8, // 2: assay.v1.ClaimResponse.result:type_name -> assay.v1.Result
-	9, // 3: assay.v1.BulkDecisionRequest.kind:type_name -> assay.v1.DispositionKind
-	3, // 4: assay.v1.BulkDecisionRequest.results:type_name -> assay.v1.BulkTarget
-	0, // 5: assay.v1.QueueStatus.claims:type_name -> assay.v1.Claim
-	8, // 6: assay.v1.GoodImageResponse.result:type_name -> assay.v1.Result
-	7, // [7:7] is the sub-list for method output_type
-	7, // [7:7] is the sub-list for method input_type
-	7, // [7:7] is the sub-list for extension type_name
-	7, // [7:7] is the sub-list for extension extendee
-	0, // [0:7] is the sub-list for field type_name
+	7,  // 0: assay.v1.Claim.expires_in:type_name -> google.protobuf.Duration
+	0,  // 1: assay.v1.ClaimResponse.claim:type_name -> assay.v1.Claim
+	8,  // 2: assay.v1.ClaimResponse.result:type_name -> assay.v1.Result
+	9,  // 3: assay.v1.BulkDecisionRequest.kind:type_name -> assay.v1.DispositionKind
+	3,  // 4: assay.v1.BulkDecisionRequest.results:type_name -> assay.v1.BulkTarget
+	0,  // 5: assay.v1.QueueStatus.claims:type_name -> assay.v1.Claim
+	10, // 6: assay.v1.TaughtImageResponse.pose:type_name -> assay.v1.Pose
+	7,  // [7:7] is the sub-list for method output_type
+	7,  // [7:7] is the sub-list for method input_type
+	7,  // [7:7] is the sub-list for extension type_name
+	7,  // [7:7] is the sub-list for extension extendee
+	0,  // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_review_proto_init() }
@@ -554,6 +574,7 @@ func file_assay_v1_review_proto_init() {
 		return
 	}
 	file_assay_v1_results_proto_init()
+	file_assay_v1_types_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

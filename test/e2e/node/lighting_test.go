@@ -67,7 +67,7 @@ func TestLightingDriftWarnsAndRefusesNothing(t *testing.T) {
 	if got := n.Status().GetWarnings(); testutil.AnyContains(got, "lighting") {
 		t.Errorf("got %q after two frames, want no warning yet", got)
 	}
-	for range 6 {
+	for range 9 {
 		show("darker", 0.85, 0.85, 0.85)
 	}
 	if got := n.Status().GetWarnings(); !testutil.AnyContains(got, "lighting differs", "/cam", "darker") {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/encoding/protojson"
+
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/synthetic/assembly"
 	"github.com/assay-vision/assay/internal/testutil"
@@ -46,6 +48,21 @@ func TestPartsAtAnyAngleAreTaughtLocatedAndCalledInTheFrame(t *testing.T) {
 	if b := j.Defects[0].Box; !inspection.BoxArea(b).Contains(want) {
 		t.Errorf("got the box %v, want it around the seal at %v", b, want)
 	}
+
+	// The operator compares a part with the taught image that looks most like it, laid over the part.
+	again := assembly.New(3, assembly.MissingSeal)
+	again.Angle += 100
+	answer := l.send(again.Code, halfSize(again))
+	l.WaitImageKept(answer.ID)
+	var taught assayv1.TaughtImageResponse
+	_, body := l.Get("/v1/results/" + string(answer.ID) + "/taught")
+	check(protojson.Unmarshal([]byte(body), &taught))
+	got, located := taught.GetPose(), answer.Judgement.Facts.Pose
+	if taught.GetKey() != "0004.png" || math.Hypot(got.GetX()-located.X, got.GetY()-located.Y) > 2 ||
+		math.Abs(math.Remainder(got.GetAngle()-located.Angle, 360)) > 0.5 {
+		t.Errorf("got %s, want the fourth image at %+v", body, located)
+	}
+	l.WaitHTTPOK("/v1/results/" + string(answer.ID) + "/taught/0004.png/view")
 
 	// Learning cuts the same upright crops. A whole frame would be an outlier.
 	decide := func(p assembly.Part, kind assayv1.DispositionKind) {

@@ -14,7 +14,7 @@ const keyHoldBack = 200
 function isDecidable(viewingTime: number): boolean {
   const clockSkew = 20 // between performance.now and the timestamp of a key event
   const { image, since } = document.querySelector('footer')?.dataset ?? {}
-  const user = document.querySelector('[title="Change who decides"], [title="更换判定人"]')
+  const user = document.querySelector('[title="Change operator"], [title="更换复判员"]')
   const viewed = performance.now() > Number(since) + viewingTime + clockSkew
   return user !== null && image !== 'loading' && viewed
 }
@@ -50,7 +50,7 @@ export class ReviewPage {
     this.imagePane = page.getByRole('figure').first()
     this.details = page.getByRole('complementary')
     this.footer = page.getByRole('contentinfo')
-    this.userButton = page.getByTitle('Change who decides')
+    this.userButton = page.getByTitle('Change operator')
     this.connectionButton = page.getByTitle('Nodes', { exact: true })
     this.dialog = page.getByRole('dialog')
   }
@@ -138,7 +138,7 @@ export class ReviewPage {
   /** Switches to the other language and the other theme. It also works behind a modal dialog. */
   async toggleLanguageAndTheme(): Promise<void> {
     const banner = this.page.getByRole('banner')
-    for (const name of [/^(Dark or light|深色或浅色)$/, /^(中文|English)$/]) {
+    for (const name of [/^(Dark or light theme|切换深色或浅色主题)$/, /^(中文|English)$/]) {
       await banner.getByRole('button', { name }).dispatchEvent('click')
     }
   }

@@ -135,3 +135,10 @@ export const apiClient = {
 }
 
 export type ApiClient = typeof apiClient
+
+/** The newest result of each serial that begins or ends with a text. */
+export async function searchSerials(text: string, count: number): Promise<Result[]> {
+  const query = new URLSearchParams({ search: text, page_size: `${count}` })
+  const { results } = await fetchJSON<ListResultsResponse>(`/v1/results?${query}`)
+  return results
+}

@@ -1,6 +1,6 @@
 // The URLs of a result's images.
 import { isLost, locatedPose } from '../viewer/pose.ts'
-import type { Box, GoodImageResponse, Result } from '../wire.gen.ts'
+import type { Box, Result, TaughtImageResponse } from '../wire.gen.ts'
 import { fetchJSON, recipeRevisionURL, resultURL } from './http.ts'
 
 /** Where an image comes from: one file, or tiles. */
@@ -42,10 +42,13 @@ export function imageOf(result: Result): ImageSource {
   return toSource(result, baseURL, isNative ? `${baseURL}/image` : `${baseURL}/view`)
 }
 
-/** The most typical image of the model that judged a result. The model keeps it at the size of its input. */
-export function typicalImageOf(result: Result): ImageSource {
-  const url = `${resultURL(result.id)}/typical/view`
-  return { url, thumbnailURL: url, size: imageOf(result).size, stretched: true }
+/** A good image of the model that judged a result. The model keeps it at the size of its input. */
+export function taughtImageOf(
+  result: Result,
+  { key, width, height }: TaughtImageResponse,
+): ImageSource {
+  const url = `${resultURL(result.id)}/taught/${encodeURIComponent(key)}/view`
+  return { url, thumbnailURL: url, size: { width, height }, stretched: true }
 }
 
 /** The template that a result was compared with, given the keys of its recipe's templates. */
@@ -61,5 +64,5 @@ export function templateOf(result: Result, keys: string[]): ImageSource | undefi
   return isLocated ? { ...source, tilesURL: undefined } : source
 }
 
-export const fetchGoodImage = (id: string, signal: AbortSignal) =>
-  fetchJSON<GoodImageResponse>(`${resultURL(id)}/good`, { signal })
+export const fetchTaughtImage = (id: string, signal: AbortSignal) =>
+  fetchJSON<TaughtImageResponse>(`${resultURL(id)}/taught`, { signal })

@@ -31,16 +31,6 @@ export function loadOperator(): string {
 
 export const saveOperator = (name: string) => save('assay.operator', `${Date.now()} ${name}`)
 
-/** The defect classes that were typed for a recipe in this browser. */
-export const loadClassNames = (recipe: string) =>
-  (load(`assay.classes.${recipe}`) ?? '').split('\n').filter(Boolean)
-
-/** Keeps the latest few, so that a typing mistake leaves the list in time. */
-export function saveClassName(recipe: string, name: string): void {
-  const others = loadClassNames(recipe).filter((known) => known !== name)
-  save(`assay.classes.${recipe}`, [...others, name].slice(-8).join('\n'))
-}
-
 const urlParam = (name: string) => new URLSearchParams(location.search).get(name)
 
 function initialLanguage(): Language {

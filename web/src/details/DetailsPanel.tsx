@@ -1,7 +1,7 @@
 import { Link } from 'lucide-react'
 import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
-import { formatDateTime, type Texts } from '../i18n/index.ts'
+import { formatDateTime, formatDuration, type Texts } from '../i18n/index.ts'
 import {
   activeDispositions,
   foundByContainment,
@@ -10,6 +10,7 @@ import {
   parseVerdict,
   readCode,
   type CalledDefect,
+  type Disposition,
   type ReviewItem,
 } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
@@ -19,11 +20,10 @@ import type { ClassRule, ModelRef, Result, WrongCount } from '../wire.gen.ts'
 import { Comparisons } from './Comparisons.tsx'
 import { DispositionList } from './DispositionList.tsx'
 import { explainVerdict } from './explanation.ts'
+import { withoutLightingNote } from './lighting.ts'
+import { LightingWarning } from './LightingWarning.tsx'
 import { RegionList } from './RegionList.tsx'
 import { Repairs } from './Repairs.tsx'
-
-/** Mirrors inspection.LightingNote. */
-const lightingNote = 'lighting differs: '
 
 /** The selected defect against the recipe, the part, the announced verdict, and the dispositions so far. */
 export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIndex: number }) {
@@ -43,9 +43,7 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
         <p className="hint">{t.heldBy(operatorOf(item, whole) ?? '…', whole.comment)}</p>
       )}
       {holds.map((hold) => (
-        <StatusHint key={hold.id}>
-          {`${t.containedBy(hold.bulkId ?? '', operatorOf(item, hold) ?? '…', hold.comment)} ${hold.judgement > 0 ? t.containedDefects : t.containedUnjudged}`}
-        </StatusHint>
+        <StatusHint key={hold.id}>{describeHold(item, hold, t)}</StatusHint>
       ))}
       {defect ? <DefectSummary item={item} defect={defect} /> : <ResultSummary item={item} />}
       {item.frozen && <p className="hint">{t.frozen}</p>}
@@ -58,6 +56,11 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
       <DispositionList item={item} dispositions={activeDispositions(item.dispositions)} />
     </aside>
   )
+}
+
+function describeHold(item: ReviewItem, hold: Disposition, t: Texts): string {
+  const who = t.containedBy(hold.bulkId ?? '', operatorOf(item, hold) ?? '…', hold.comment)
+  return `${who} ${hold.judgement > 0 ? t.containedDefects : t.containedUnjudged}`
 }
 
 function StatusHint({ children }: { children: string }) {
@@ -85,14 +88,15 @@ function DefectSummary({ item, defect }: { item: ReviewItem; defect: CalledDefec
   const { t, store, classLabel } = useApp()
   const rule = foundByContainment(item, defect) ? undefined : store.ruleOf(item, defect)
   const { count } = defect
+  const wrongCount =
+    count &&
+    `${classLabel(item, count.class, defect.tool)}: ${t.counted(count.found, formatExpected(count))}`
   const score = `${t.score} ${defect.score.toFixed(2)}`
   return (
     <div>
       <VerdictBadge verdict={defect.verdict} />
       <h1>{classLabel(item, defect.class, defect.tool)}</h1>
-      {count && (
-        <p className="wrong-count">{`${classLabel(item, count.class, defect.tool)}: ${t.counted(count.found, formatExpected(count))}`}</p>
-      )}
+      {wrongCount && <p className="wrong-count">{wrongCount}</p>}
       {hasScore(defect) && (
         <div className="score-gauge" role="img" aria-label={score}>
           <b>{score}</b>
@@ -164,17 +168,17 @@ function VerdictSection({ item }: { item: ReviewItem }) {
     <section>
       <h2>{t.verdictReason(t[verdict])}</h2>
       <p>{explainVerdict(item, t)}</p>
-      {detail?.includes(lightingNote) && <p className="hint">{t.lightingDiffers}</p>}
+      <LightingWarning key={item.id} result={result} />
       <DefinitionList
         rows={[
-          [t.recipe, recipe && `${recipe.name}, ${recipe.revision}`],
+          [t.recipe, recipe && t.recipeRevision(recipe.name, recipe.revision)],
           [t.model, model?.name && formatModels(model)],
           [t.turnedBy, pose && `${pose.angle.toFixed(1)}°`],
           [t.judgedOn, device && `${node}, ${device}`],
           [t.verdictAfter, formatLatency(result, announced?.at ?? judgement?.at, t)],
         ]}
       />
-      <EngineerDetails messages={[detail]} />
+      <EngineerDetails messages={[withoutLightingNote(detail)]} />
     </section>
   )
 }
@@ -225,10 +229,7 @@ function formatLatency(
   t: Texts,
 ) {
   if (!verdictAt || !received) return
-  const latency = formatDuration(Date.parse(verdictAt) - Date.parse(received))
-  if (!frame?.budget) return latency
-  return `${latency} ${t.outOf} ${formatDuration(1000 * parseFloat(frame.budget))}`
+  const latency = formatDuration(Date.parse(verdictAt) - Date.parse(received), t)
+  const budget = frame?.budget && formatDuration(1000 * parseFloat(frame.budget), t)
+  return budget ? t.withLimit(latency, budget) : latency
 }
-
-const formatDuration = (ms: number) =>
-  ms < 10_000 ? `${Math.round(ms)} ms` : `${Math.round(ms / 1000)} s`

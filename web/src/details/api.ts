@@ -23,9 +23,13 @@ async function listResults(
 export function listPreviousResults(
   { key, frame, received }: Result,
   signal: AbortSignal,
+  count = 30,
 ): Promise<Result[]> {
   const camera = { line: key?.line, station: key?.station, camera: key?.camera }
-  return listResults({ ...camera, recipe: frame?.recipe, to: received, page_size: '30' }, signal)
+  return listResults(
+    { ...camera, recipe: frame?.recipe, to: received, page_size: `${count}` },
+    signal,
+  )
 }
 
 /** Up to six other results of the same serial, newest first: earlier runs and other views. */

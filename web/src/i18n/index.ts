@@ -27,9 +27,10 @@ export function pickLabel(
   return (tag && labels?.[tag]) || fallback
 }
 
-/** The label of a class that the node itself calls, or else the name. */
+/** The label of a class that the node calls or the page offers, or else the name. */
 export const builtInLabel = (name: string, t: Texts) =>
-  Object.entries(t.builtInClasses).find(([key]) => key === name)?.[1] ?? name
+  Object.entries({ ...t.builtInClasses, ...t.commonClasses }).find(([key]) => key === name)?.[1] ??
+  name
 
 /** An RFC 3339 time, in the browser's time zone. */
 export const formatDateTime = (at: string, language: Language) =>
@@ -48,4 +49,13 @@ export function formatAge(milliseconds: number, t: Texts): string {
   if (seconds < 3600) return t.minutes(Math.floor(seconds / 60))
   if (seconds < 86400) return t.hours(Math.floor(seconds / 3600))
   return t.days(Math.floor(seconds / 86400))
+}
+
+/** A measured time or its limit, rounded to what a person can use. */
+export function formatDuration(milliseconds: number, t: Texts): string {
+  if (milliseconds < 999.5) return `${Math.round(milliseconds)} ms`
+  const round = (n: number) => Number(n.toFixed(n < 10 ? 1 : 0))
+  if (milliseconds < 59_500) return t.seconds(round(milliseconds / 1000))
+  const minutes = milliseconds / 60_000
+  return minutes < 59.5 ? t.minutes(round(minutes)) : t.hours(round(minutes / 60))
 }

@@ -27,7 +27,7 @@ export type PlainCommand =
 
 export type Command =
   | { type: PlainCommand }
-  | { type: 'selectDefect'; number: number }
+  | { type: 'selectDefect' | 'chooseClass'; number: number }
   | { type: 'stepDefect' | 'stepItem' | 'zoom'; by: 1 | -1 }
 
 export type Key = Pick<
@@ -90,13 +90,17 @@ function lookUp({ key, code, shiftKey }: Key): Command | undefined {
   if (key === '?') return { type: 'help' }
   if (key === '+' || code === 'Equal' || code === 'NumpadAdd') return { type: 'zoom', by: 1 }
   if (key === '-' || code === 'Minus' || code === 'NumpadSubtract') return { type: 'zoom', by: -1 }
-  if (shiftKey) return shiftedKeys[code]
 
   const digit = /^(?:Digit|Numpad)([1-9])$/.exec(code)
-  return digit ? { type: 'selectDefect', number: Number(digit[1]) } : unshiftedKeys[code]
+  // Without Num Lock, the keys of the number pad are arrows.
+  if (digit && key.length <= 1) {
+    return { type: shiftKey ? 'selectDefect' : 'chooseClass', number: Number(digit[1]) }
+  }
+  return (shiftKey ? shiftedKeys : unshiftedKeys)[code]
 }
 
-export const isGuarded = (command: Command) => guardedCommands.some((type) => type === command.type)
+export const isGuarded = (command: Command) =>
+  command.type === 'chooseClass' || guardedCommands.some((type) => type === command.type)
 
 type Target = { tagName?: string; isContentEditable?: boolean } | null
 

@@ -43,7 +43,7 @@ export function useKeyboard(handlers: Handlers): void {
 
       const run = (chosen: Command) => {
         if (isShortcut && !findOpenDialog()) latest.current.onCommand(chosen, event.timeStamp)
-        else if (chosen.type === 'selectDefect') {
+        else if (chosen.type === 'chooseClass') {
           dialog?.querySelector<HTMLElement>(`[data-number="${chosen.number}"]`)?.click()
         }
       }

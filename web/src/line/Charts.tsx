@@ -3,6 +3,7 @@ import { useApp } from '../app/context.ts'
 import type { Params } from '../app/route.ts'
 import type { LineData } from './api.ts'
 import {
+  failsTooOften,
   formatClock,
   formatDateAndClock,
   formatPercent,
@@ -65,7 +66,9 @@ function Plot({
   if (!samples.length) return <p className="muted">{t.statistics.noParts}</p>
   const name = (group: StatsGroup) => {
     if (byLot) return group.lot ?? t.statistics.noLot
-    return data.period === 'week' ? group.from.slice(5, 10) : formatClock(group.from)
+    if (data.by === 'day') return group.from.slice(5, 10)
+    const isOneDay = Date.parse(data.samples.to) - Date.parse(data.samples.from) <= 25 * 3600_000
+    return isOneDay ? formatClock(group.from) : formatDateAndClock(group.from).slice(5)
   }
   return (
     <div className="line-plot">
@@ -102,29 +105,33 @@ export function YieldChart({ data }: { data: LineData }) {
   const { t } = useApp()
   const overall = data.samples.total.firstPassYield
   const centre = overall ?? 1
-  const samples = data.samples.groups
-    .filter((group) => group.firstPassYield !== null)
-    .slice(-maxSamples)
+  const all = data.samples.groups.filter((group) => group.firstPassYield !== null)
+  const samples = all.slice(-maxSamples)
   const describe = ({ firstPassYield, yieldAfterReview, parts }: StatsGroup) =>
     `${formatPercent(firstPassYield)} (${t.statistics.outOf(parts.firstPass, parts.firstRuns)}), ` +
     `${t.statistics.afterReview} ${formatPercent(yieldAfterReview)}`
-  const scale = shareAxis([centre, 1, ...samples.map((group) => group.firstPassYield!)])
+  const scale = shareAxis([0, 1])
   return (
     <section className="line-card">
       <div className="line-row">
         <h2>{t.statistics.firstPass}</h2>
-        <span>{t.statistics.overall(formatPercent(overall))}</span>
+        <span>
+          {t.statistics.overall(formatPercent(overall)) +
+            (all.length > maxSamples ? ` · ${t.statistics.lastSamples(maxSamples)}` : '')}
+        </span>
       </div>
       <Plot
         {...{ data, samples, scale, centre }}
-        maxLabels={6}
+        maxLabels={data.by === 'hour' ? 4 : 6}
         describe={describe}
-        draw={({ firstPassYield: share }) => (
+        draw={(group) => (
           <i
-            className={`line-bar ${share! < centre ? 'line-real' : 'line-good'}`}
-            style={scale.between(share!, centre)}
+            className={`line-bar ${failsTooOften(group) ? 'line-real' : 'line-good'}`}
+            style={scale.between(0, group.firstPassYield!)}
           >
-            {samples.length <= 10 && <span>{formatPercent(share).replace(' %', '')}</span>}
+            {samples.length <= 10 && (
+              <span>{formatPercent(group.firstPassYield).replace(' %', '')}</span>
+            )}
           </i>
         )}
       />
@@ -145,12 +152,13 @@ export function ControlChart({ data }: { data: LineData }) {
     ...samples.flatMap((group) => [worstCaseShare(group), group.limits!.upper]),
   ])
   const describe = (group: StatsGroup) => {
-    const { lower, upper, beyond } = group.limits!
+    const { lower, upper } = group.limits!
     const failed = t.statistics.outOf(group.parts.fail, partCount(group))
     return [
       `${formatPercent(group.failedShare)} (${failed})`,
       `${undecided(group)} ${t.statistics.undecided}`,
-      `${beyond ? t.statistics.beyond : t.statistics.limits} ${formatPercent(lower)} – ${formatPercent(upper)}`,
+      `${t.statistics.limits} ${formatPercent(lower)} – ${formatPercent(upper)}`,
+      ...(failsTooOften(group) ? [t.statistics.beyond] : []),
     ].join(', ')
   }
   return (
@@ -177,7 +185,7 @@ export function ControlChart({ data }: { data: LineData }) {
               style={scale.between(group.failedShare!, worstCaseShare(group))}
             />
             <i
-              className={`line-point ${group.limits!.beyond ? 'line-beyond' : 'line-good'}`}
+              className={`line-point ${failsTooOften(group) ? 'line-beyond' : 'line-good'}`}
               style={scale.at(group.failedShare!)}
             />
           </>
@@ -198,7 +206,7 @@ export function ControlChart({ data }: { data: LineData }) {
         </li>
         <li>
           <i className="line-beyond" />
-          <span>{`${t.statistics.beyond}: ${samples.filter((group) => group.limits!.beyond).length}`}</span>
+          <span>{`${t.statistics.beyond}: ${samples.filter(failsTooOften).length}`}</span>
         </li>
         <li>
           <i className="line-undecided" />

@@ -123,7 +123,7 @@ export function DefectMap({ data }: { data: LineData }) {
     return {
       title: `${formatCount(defectCount(group))} × ${name(group.class)}`,
       detail:
-        `x ${Math.round(50 * (x1 + x2))} %, y ${Math.round(50 * (y1 + y2))} % · ` +
+        `${t.statistics.position(Math.round(50 * (x1 + x2)), Math.round(50 * (y1 + y2)))} · ` +
         outcomes
           .filter(([outcome]) => group.defects[outcome])
           .map(([outcome]) => `${formatCount(group.defects[outcome])} ${t.statistics[outcome]}`)

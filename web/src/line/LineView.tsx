@@ -1,31 +1,33 @@
-import { ChevronLeft, ChevronRight, Printer } from 'lucide-react'
+import { CalendarRange, ChevronLeft, ChevronRight, Printer } from 'lucide-react'
+import { useState } from 'react'
 import { useApp } from '../app/context.ts'
 import { href, navigate, type Params } from '../app/route.ts'
 import type { ViewProps } from '../app/views.ts'
 import { usePolled } from '../ui/hooks.ts'
-import { loadLine, periods, type LineData } from './api.ts'
+import { groupings, loadLine, moveRange, periods, type LineData } from './api.ts'
 import { ControlChart, YieldChart } from './Charts.tsx'
 import { DefectMap, Pareto } from './Defects.tsx'
 import { formatDateAndClock, isOver } from './format.ts'
+import { RangeDialog } from './RangeDialog.tsx'
 import { Stations } from './Stations.tsx'
 import { Totals } from './Totals.tsx'
 import './style.css'
 
 /** The pause between two refreshes, longer where one costs more. Milliseconds. */
-const pollInterval = (period?: string) => {
-  if (period === 'week') return 60_000
+const pollInterval = ({ period, from }: Params) => {
+  if (period === 'week' || from) return 60_000
   return period === 'day' ? 15_000 : 5000
 }
 
-/** The shift leader's tab. Its parameters are line, station, period, at and by. */
+/** The shift leader's tab. Its parameters are line, station, by, and either period and at, or from and to. */
 export function LineView({ route: { params }, operator }: ViewProps) {
   const { t } = useApp()
   const { value: data, error } = usePolled(
     () => loadLine(params),
-    pollInterval(params.period),
+    pollInterval(params),
     href(operator, params),
   )
-  const placeholder = error ? t.statistics.line : t.loading
+  const placeholder = error ? t.statistics.title : t.loading
   return (
     <main className="line-view">
       {data ? <Heading data={data} /> : <h1>{placeholder}</h1>}
@@ -57,13 +59,22 @@ function Heading({ data }: { data: LineData }) {
   const update = (change: Params) => navigate('line', { ...data.params, line, ...change })
   // Noon of the next week's last day is that day with any daylight saving.
   const next = Date.parse(to) + (data.period === 'week' ? 6.5 * 86400_000 : 0)
+  const step = (direction: 1 | -1) => {
+    const at = new Date(direction > 0 ? next : Date.parse(from) - 1000).toISOString()
+    update(data.period === 'range' ? moveRange({ from, to }, direction) : { at })
+  }
+  const [isChoosingRange, setIsChoosingRange] = useState(false)
   const range = `${formatDateAndClock(from)} – ${formatDateAndClock(to)}`
   const zone = `UTC${to.slice(19).replace('Z', '')}`
   const stationNames = new Set([...data.stations.map(({ name }) => name), station])
   return (
     <div className="line-head">
       <div className="grow">
-        <h1>{[`${t.statistics.line} ${line ?? ''}`, station].filter(Boolean).join(' · ')}</h1>
+        <h1>
+          {line
+            ? t.statistics.titleOf([line, station].filter(Boolean).join(' / '))
+            : t.statistics.title}
+        </h1>
         <p className="muted">{`${range} (${zone}) · ${t.statistics.asOf(formatDateAndClock(now))}`}</p>
       </div>
       {data.lines.length > 1 && (
@@ -97,7 +108,7 @@ function Heading({ data }: { data: LineData }) {
         )}
       </select>
       <span className="line-choice">
-        {(['hour', 'lot'] as const).map((by) => (
+        {groupings.map((by) => (
           <button
             key={by}
             className="tool-button"
@@ -113,7 +124,7 @@ function Heading({ data }: { data: LineData }) {
           className="tool-button"
           aria-label={t.statistics.earlier}
           title={t.statistics.earlier}
-          onClick={() => update({ at: new Date(Date.parse(from) - 1000).toISOString() })}
+          onClick={() => step(-1)}
         >
           <ChevronLeft size={17} />
         </button>
@@ -122,17 +133,25 @@ function Heading({ data }: { data: LineData }) {
             key={period}
             className="tool-button"
             aria-pressed={period === data.period}
-            onClick={() => update({ period, at: '' })}
+            onClick={() => update({ period, at: '', from: '', to: '', by: '' })}
           >
             {t.statistics.period[period]}
           </button>
         ))}
         <button
           className="tool-button"
+          aria-pressed={data.period === 'range'}
+          onClick={() => setIsChoosingRange(true)}
+        >
+          <CalendarRange size={17} />
+          <span>{t.statistics.period.range}</span>
+        </button>
+        <button
+          className="tool-button"
           aria-label={t.statistics.later}
           title={t.statistics.later}
           disabled={!isOver(data.samples)}
-          onClick={() => update({ at: new Date(next).toISOString() })}
+          onClick={() => step(1)}
         >
           <ChevronRight size={17} />
         </button>
@@ -141,6 +160,14 @@ function Heading({ data }: { data: LineData }) {
         <Printer size={17} />
         <span>{t.statistics.print}</span>
       </button>
+      {isChoosingRange && (
+        <RangeDialog
+          from={from}
+          to={to}
+          onApply={(chosen) => update({ ...chosen, period: '', at: '', by: '' })}
+          onClose={() => setIsChoosingRange(false)}
+        />
+      )}
     </div>
   )
 }

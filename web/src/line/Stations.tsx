@@ -1,11 +1,11 @@
 import { previewURL } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
 import { href } from '../app/route.ts'
-import { formatAge, type Texts } from '../i18n/index.ts'
+import { formatAge, formatDuration, type Texts } from '../i18n/index.ts'
 import { parseVerdict } from '../state/item.ts'
 import { VerdictBadge } from '../ui/badges.tsx'
 import type { LineData, StationState } from './api.ts'
-import { formatCount, formatPercent, imagesLink, isOver, partsPerMinute } from './format.ts'
+import { formatPercent, imagesLink, isOver, partsPerMinute } from './format.ts'
 import type { StatsFigures } from '../wire.gen.ts'
 
 /** From this share of the budget on, the answer time is a warning. */
@@ -29,9 +29,8 @@ function meterClass(answers: StatsFigures['answers'], budgetShare: number): stri
 
 function formatAnswerTime(answers: StatsFigures['answers'], t: Texts): string {
   if (!answers) return '–'
-  const p99 = `≤ ${formatCount(Math.ceil(answers.p99Ms))}`
-  if (!answers.budgetMs || !answers.p99Ms) return `${p99} ms`
-  return t.statistics.ofBudget(p99, formatCount(Math.round(answers.budgetMs)))
+  const p99 = formatDuration(answers.p99Ms, t)
+  return answers.budgetMs ? t.withLimit(p99, formatDuration(answers.budgetMs, t)) : p99
 }
 
 function StationCard({

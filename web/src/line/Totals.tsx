@@ -88,12 +88,12 @@ export function Totals({ data }: { data: LineData }) {
               <b>{format(value)}</b>
               {points !== 0 && (
                 <small className={points * better! > 0 ? 'badge pass' : 'badge fail'}>
-                  {(points > 0 ? '+' : '−') + Math.abs(points).toFixed(1)}
+                  {t.statistics.points((points > 0 ? '+' : '−') + Math.abs(points).toFixed(1))}
                 </small>
               )}
             </p>
             <p>{detail}</p>
-            <p>{`${t.statistics.previous[data.period]} ${format(before)}`}</p>
+            <p>{t.statistics.before(t.statistics.previous[data.period], format(before))}</p>
           </a>
         )
       })}

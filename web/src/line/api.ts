@@ -23,11 +23,17 @@ export interface StationState {
 
 export const periods = ['shift', 'day', 'week'] as const
 
+export const groupings = ['hour', 'day', 'lot'] as const
+
+/** A longer time is shown by day, because a chart holds a week's hours. Milliseconds. */
+const maxHourlyRange = 169 * 3600_000
+
 export interface LineData {
   /** The URL's parameters that it answers. */
   params: Params
-  period: (typeof periods)[number]
-  by: 'hour' | 'lot'
+  /** range: the URL has from, and perhaps to. */
+  period: (typeof periods)[number] | 'range'
+  by: (typeof groupings)[number]
   lines: string[]
   /** Selects the results that the figures count. */
   filter: Params
@@ -70,21 +76,33 @@ async function loadStation(
   }
 }
 
-/** Hours, unless the URL says otherwise, or there are too few for a chart and lots give more. */
+/** Hours or days, unless the URL says otherwise, or there are too few for a chart and lots give more. */
 async function loadSamples(filter: Params, by?: string): Promise<Pick<LineData, 'by' | 'samples'>> {
   const load = async (by: LineData['by']) => ({ by, samples: await stats({ ...filter, by }) })
-  if (by === 'hour' || by === 'lot') return load(by)
-  const hours = await load('hour')
+  const chosen = groupings.find((grouping) => grouping === by)
+  if (chosen) return load(chosen)
+  const isLong = Date.parse(filter.to!) - Date.parse(filter.from!) > maxHourlyRange
+  const hours = await load(isLong ? 'day' : 'hour')
   const n = hours.samples.groups.length
   const lots = n < 3 && (await load('lot'))
   return lots && lots.samples.groups.length > n ? lots : hours
 }
 
+/** The range of the same length just before or after another. It begins in 1970 at the earliest, as statistics do. */
+export function moveRange({ from, to }: { from: string; to: string }, direction: 1 | -1) {
+  const by = direction * (Date.parse(to) - Date.parse(from))
+  const moved = (time: string) => new Date(Math.max(0, Date.parse(time) + by)).toISOString()
+  return { from: moved(from), to: moved(to) }
+}
+
 export async function loadLine(params: Params): Promise<LineData> {
-  const period = periods.find((p) => p === params.period) ?? 'shift'
+  const period = params.from ? 'range' : (periods.find((p) => p === params.period) ?? 'shift')
+  const when = params.from ? { from: params.from, to: params.to } : { period, at: params.at }
   // The first answer fixes the period, so that a change of shift cannot fall between two requests.
-  const { from, to, groups } = await stats({ by: 'station', period, at: params.at })
-  const before = { period: `last_${period}`, at: new Date(Date.parse(to) - 1).toISOString() }
+  const { from, to, groups } = await stats({ by: 'station', ...when })
+  const before = params.from
+    ? moveRange({ from, to }, -1)
+    : { period: `last_${period}`, at: new Date(Date.parse(to) - 1).toISOString() }
   // A station that has stopped sending is still listed.
   const earlier = await stats({ ...before, by: 'station' })
   const known = [...groups, ...earlier.groups]

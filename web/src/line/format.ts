@@ -16,6 +16,13 @@ export const undecided = (figures: StatsFigures) =>
 export const partCount = (figures: StatsFigures) =>
   figures.parts.pass + figures.parts.fail + undecided(figures)
 
+/** Whether a sample lies above the upper control limit. Below the lower one it is unusual too, but no bad news. */
+export const failsTooOften = ({
+  limits,
+  failedShare,
+}: Pick<StatsGroup, 'limits' | 'failedShare'>) =>
+  !!limits?.beyond && (failedShare ?? 0) > limits.upper
+
 // The node writes times in the plant's zone, which need not be the browser's.
 export const formatClock = (time: string) => time.slice(11, 16)
 export const formatDateAndClock = (time: string) => `${time.slice(0, 10)} ${formatClock(time)}`

@@ -9,7 +9,9 @@ export function useClassLabel(recipes: Recipe[]) {
   return (name = '') => {
     const withClass = recipes.filter((recipe) => Object.hasOwn(rulesOf(recipe), name))
     const labels = new Set(
-      withClass.map((recipe) => pickLabel(rulesOf(recipe)[name].labels, language, name)),
+      withClass.map((recipe) =>
+        pickLabel(rulesOf(recipe)[name].labels, language, builtInLabel(name, t)),
+      ),
     )
     return labels.size === 1 ? [...labels][0] : builtInLabel(name, t) || t.statistics.otherClass
   }

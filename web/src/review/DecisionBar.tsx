@@ -110,6 +110,7 @@ function noticeText({ notice, note, scanned, bulkProgress }: Snapshot, t: Texts)
     case 'bulkUndone':
       return t[notice](bulkProgress.recorded, bulkProgress.skipped)
     case 'unknownSerial':
+    case 'noSimilarSerial':
     case 'scanFailed':
       return t[notice](scanned)
     default:

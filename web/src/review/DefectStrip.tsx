@@ -34,7 +34,7 @@ function DefectCard({
   const { store, t, classLabel } = useApp()
   const defect = item.defects[index]
   const disposition = store.decisionsOf(item).defects[index]
-  const label = classLabel(item, defect.class, defect.tool)
+  const label = classLabel(item, disposition?.class || defect.class, defect.tool)
   const revealIfSelected = (element: HTMLElement | null) => {
     if (isSelected) element?.scrollIntoView({ block: 'nearest', inline: 'nearest' })
   }

@@ -3,7 +3,7 @@ import { useEffect, useRef } from 'react'
 import { VList, type VListHandle } from 'virtua'
 import { useApp } from '../app/context.ts'
 import { formatAge } from '../i18n/index.ts'
-import { isSpotCheck, Decisions, type ReviewItem } from '../state/item.ts'
+import { isSpotCheck, Decisions, type CalledDefect, type ReviewItem } from '../state/item.ts'
 import { hasLocalFilter } from '../state/lists.ts'
 import { DispositionBadge, VerdictBadge } from '../ui/badges.tsx'
 import { Thumbnail } from '../ui/Thumbnail.tsx'
@@ -97,7 +97,10 @@ function QueueEntry({ item, isCurrent }: { item: ReviewItem; isCurrent: boolean 
   const decisions = store.decisionsOf(item)
   const isDone = list !== 'results' && !store.needsReview(item)
   const firstUndecided = item.defects.at(Math.max(0, decisions.defects.indexOf(undefined)))
-  const shownDefect = item.defects.find((defect) => defect.class === filter.class) ?? firstUndecided
+  const classOf = (defect: CalledDefect) =>
+    decisions.defects[item.defects.indexOf(defect)]?.class || defect.class
+  const shownDefect =
+    item.defects.find((defect) => classOf(defect) === filter.class) ?? firstUndecided
   const serial = item.result.frame?.serial || t.noSerial
   const holdNote =
     decisions.whole?.kind === 'inconclusive'
@@ -120,7 +123,7 @@ function QueueEntry({ item, isCurrent }: { item: ReviewItem; isCurrent: boolean 
         {isSpotCheck(item) && <span className="item-row">{t.spotCheck}</span>}
         {shownDefect && (
           <span className="item-row">
-            <span>{classLabel(item, shownDefect.class, shownDefect.tool)}</span>
+            <span>{classLabel(item, classOf(shownDefect), shownDefect.tool)}</span>
             {item.defects.length > 1 && <b>{`+${item.defects.length - 1}`}</b>}
           </span>
         )}

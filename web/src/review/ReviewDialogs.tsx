@@ -1,12 +1,12 @@
 import { useState } from 'react'
 import { useApp } from '../app/context.ts'
-import { loadClassNames, saveClassName } from '../app/settings.ts'
-import type { Texts } from '../i18n/index.ts'
+import { builtInLabel, textsFor, type Texts } from '../i18n/index.ts'
 import type { ReviewItem } from '../state/item.ts'
-import { rulesOf } from '../state/rules.ts'
 import { Dialog } from '../ui/Dialog.tsx'
 import { maxCommentLength, TextPrompt } from '../ui/TextPrompt.tsx'
 import type { Box } from '../wire.gen.ts'
+import { classKeyCount } from './ClassBar.tsx'
+import type { ClassNames } from './useClassNames.ts'
 
 export function NoteDialog({ onClose }: { onClose(): void }) {
   const { t, snapshot, store } = useApp()
@@ -38,29 +38,35 @@ const maxClassLength = 80
 export function ClassDialog({
   item,
   box,
+  classNames,
+  onChoose,
   onClose,
 }: {
   item: ReviewItem
   box: Box | null
+  classNames: ClassNames
+  onChoose(name: string): void
   onClose(): void
 }) {
-  const { t, store, classLabel } = useApp()
-  const rules = rulesOf(store.recipeOf(item))
-  const recipeClasses = Object.keys(rules).filter(
-    (name) => name !== '*' && !rules[name].ignore && !rules[name].expect,
-  )
-  const recipe = item.result.frame.recipe
-  const calledClasses = item.defects.map((defect) => defect.class)
-  const classes = [...new Set([...recipeClasses, ...calledClasses, ...loadClassNames(recipe)])]
+  const { t, classLabel } = useApp()
+  const classes = classNames.names
   const [isTyping, setIsTyping] = useState(false)
 
   const choose = (name: string) => {
     onClose()
-    const named = { class: name, code: rules[name]?.code ?? '', box }
-    store.decide(box ? 'escape' : 'real', performance.now(), named)
+    onChoose(name)
   }
-  const chooseNew = (name: string) => {
-    if (name) saveClassName(recipe, name)
+  // "Scratch", "scratch" and "划痕" are one bar of the Pareto chart.
+  const spellings = (name: string) => [
+    name,
+    classLabel(item, name),
+    builtInLabel(name, textsFor('en')),
+    builtInLabel(name, textsFor('zh')),
+  ]
+  const chooseNew = (typed: string) => {
+    const isTyped = (spelling: string) => spelling.toLowerCase() === typed.toLowerCase()
+    const name = classes.find((known) => spellings(known).some(isTyped)) ?? typed
+    if (name) classNames.add(name)
     choose(name)
   }
   if (isTyping) {
@@ -91,7 +97,7 @@ export function ClassDialog({
             autoFocus={i === 0}
             onClick={() => choose(name)}
           >
-            {i < 9 && <kbd>{i + 1}</kbd>} {classLabel(item, name)}
+            {i < classKeyCount && <kbd>{i + 1}</kbd>} {classLabel(item, name)}
           </button>
         ))}
         <button
@@ -115,7 +121,8 @@ const shortcutGroups = (t: Texts) => [
     shortcuts: [
       ['F', t.false_call],
       ['D', t.real],
-      ['C', t.helpClass],
+      ['1 – 9', t.helpClass],
+      ['C', t.helpMoreClasses],
       ['S', t.helpHold],
       ['⇧ F', t.judged_good],
       ['⇧ D', t.judged_bad],
@@ -127,7 +134,7 @@ const shortcutGroups = (t: Texts) => [
   {
     title: t.keysMove,
     shortcuts: [
-      ['1 – 9', t.helpNumber],
+      ['⇧ 1 – 9', t.helpNumber],
       ['← →', t.helpDefects],
       ['↑ ↓', t.helpParts],
     ],

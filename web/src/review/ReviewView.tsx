@@ -1,4 +1,5 @@
 import { memo, useEffect, useLayoutEffect, useState } from 'react'
+import { searchSerials } from '../api/client.ts'
 import { imageOf, previewURL } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
 import { navigate } from '../app/route.ts'
@@ -8,18 +9,22 @@ import { isGuarded, type Command } from '../keyboard/commands.ts'
 import { useKeyboard } from '../keyboard/useKeyboard.ts'
 import type { ReviewItem } from '../state/item.ts'
 import { findNext } from '../state/queue.ts'
+import { rulesOf } from '../state/rules.ts'
 import { ImageViewer } from '../viewer/ImageViewer.tsx'
 import { defaultLayers } from '../viewer/layers.ts'
 import { useReference } from '../viewer/useReference.ts'
 import { useViewport } from '../viewer/useViewport.ts'
 import { ViewerToolbar } from '../viewer/ViewerToolbar.tsx'
-import type { Box } from '../wire.gen.ts'
+import type { Box, Result } from '../wire.gen.ts'
+import { ClassBar } from './ClassBar.tsx'
 import { DecisionBar } from './DecisionBar.tsx'
 import { DefectStrip } from './DefectStrip.tsx'
 import { EmptyState } from './EmptyState.tsx'
 import { FilterBar } from './FilterBar.tsx'
 import { QueueList } from './QueueList.tsx'
 import { ClassDialog, HelpDialog, NoteDialog } from './ReviewDialogs.tsx'
+import { maxSerials, SerialDialog } from './SerialDialog.tsx'
+import { useClassNames } from './useClassNames.ts'
 
 // These do not depend on the viewport, which changes with each frame while an image is dragged.
 const MemoQueueList = memo(QueueList)
@@ -39,6 +44,8 @@ export function ReviewView() {
   const [drawn, setDrawn] = useState<{ itemID: string; box: Box | null }>()
   const viewport = useViewport(item, defectIndex)
   const reference = useReference(item)
+  const classNames = useClassNames(canDecide ? item : undefined)
+  const [similar, setSimilar] = useState<{ text: string; results: Result[] }>()
   useAttendance(canDecide && !scope.grid)
   usePrefetch()
   useEffect(() => setIsDrawing(false), [item?.id])
@@ -60,6 +67,15 @@ export function ReviewView() {
     store.showNotice('drawMissedDefect')
   }
 
+  const decideClass = (name: string, box: Box | null, at = performance.now()) => {
+    const code = rulesOf(store.recipeOf(item))[name]?.code ?? ''
+    store.decide(box ? 'escape' : 'real', at, { class: name, code, box })
+  }
+  const askForClass = (box: Box | null) => {
+    classNames.refresh()
+    setDrawn(item && { itemID: item.id, box })
+  }
+
   const runCommand = (command: Command, at = performance.now()) => {
     if (scope.grid && command.type !== 'undo' && command.type !== 'help') return
     if (!canDecide && isGuarded(command) && command.type !== 'help') {
@@ -71,9 +87,11 @@ export function ReviewView() {
       case 'drawMissed':
         return toggleDrawing()
       case 'nameDefect':
-        return item?.defects[defectIndex]
-          ? setDrawn({ itemID: item.id, box: null })
-          : store.showNotice('noCalledDefect')
+        return item?.defects[defectIndex] ? askForClass(null) : store.showNotice('noCalledDefect')
+      case 'chooseClass': {
+        const name = classNames.names.at(command.number - 1)
+        return name ? decideClass(name, null, at) : store.showNotice('noClassOnKey')
+      }
       case 'note':
       case 'help':
         return setPopup(command.type)
@@ -105,7 +123,20 @@ export function ReviewView() {
   }
 
   const searchSerial = async (serial: string) => {
+    setSimilar(undefined)
     if (await store.openSerial(serial)) navigate('results', { serial })
+  }
+  // A reader gives the whole serial, and its next Enter must not choose another part. So only typed text gets here.
+  const searchTyped = async (text: string) => {
+    await searchSerial(text)
+    const { scanned, notice } = store.getSnapshot()
+    if (scanned !== text || notice !== 'unknownSerial') return
+    store.showNotice('searching')
+    const results = await searchSerials(text, maxSerials + 1).catch(() => undefined)
+    if (store.getSnapshot().scanned !== text) return
+    if (!results?.length) return store.showNotice(results ? 'noSimilarSerial' : 'scanFailed')
+    store.clearNotice()
+    setSimilar({ text, results })
   }
   const endFlicker = () => setFlicker(false)
   useKeyboard({
@@ -119,12 +150,12 @@ export function ReviewView() {
   const closePopup = () => setPopup(undefined)
   const onBoxDrawn = (box: Box) => {
     stopDrawing()
-    setDrawn(item && { itemID: item.id, box })
+    askForClass(box)
   }
   return (
     <>
       <main className={scope.grid ? 'review-layout' : 'review-layout single'}>
-        <FilterBar onSearch={searchSerial} />
+        <FilterBar onSearch={searchTyped} />
         {scope.grid ? <PartGrid key={JSON.stringify(scope)} /> : <MemoQueueList />}
         {item && (
           <>
@@ -149,6 +180,9 @@ export function ReviewView() {
                 onBoxDrawn={onBoxDrawn}
               />
               <MemoDefectStrip item={item} defectIndex={defectIndex} />
+              {canDecide && (
+                <ClassBar item={item} names={classNames.names} onCommand={runCommand} />
+              )}
             </div>
             <MemoDetailsPanel item={item} defectIndex={defectIndex} />
           </>
@@ -159,7 +193,16 @@ export function ReviewView() {
       {popup === 'help' && <HelpDialog onClose={closePopup} />}
       {popup === 'note' && <NoteDialog onClose={closePopup} />}
       {drawn && item?.id === drawn.itemID && (
-        <ClassDialog item={item} box={drawn.box} onClose={() => setDrawn(undefined)} />
+        <ClassDialog
+          item={item}
+          box={drawn.box}
+          classNames={classNames}
+          onChoose={(name) => decideClass(name, drawn.box)}
+          onClose={() => setDrawn(undefined)}
+        />
+      )}
+      {similar && (
+        <SerialDialog {...similar} onChoose={searchSerial} onClose={() => setSimilar(undefined)} />
       )}
     </>
   )

@@ -94,7 +94,8 @@ function findingsOf(item: ReviewItem): Finding[] {
 
   const called = item.defects.map((defect, index) => {
     const own = defects[index]
-    return { ...defect, decision: own && counts(own) ? own.kind : impliedDecision(whole) }
+    if (!own || !counts(own)) return { ...defect, decision: impliedDecision(whole) }
+    return { ...defect, class: own.class || defect.class, decision: own.kind }
   })
   return [...called, ...missed.filter(counts).map((d) => ({ ...d, decision: 'escape' }))]
 }

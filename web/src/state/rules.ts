@@ -10,3 +10,24 @@ export function rulesOf(recipe: Pick<Recipe, 'classes' | 'tools'> | undefined, t
   const ofTools = Object.values(recipe.tools).flatMap(({ classes }) => Object.entries(classes))
   return { ...Object.fromEntries(ofTools), ...recipe.classes }
 }
+
+/** The one class of a taught model that has learned no names. */
+const unnamedClass = 'anomaly'
+
+/** Offered for every taught product, so that its defects can be named from the first part on. */
+export const commonClasses = ['scratch', 'dent', 'crack', 'stain'] as const
+
+/** The classes that a rule calls, and no person. */
+const isBuiltIn = (name: string) => /^(missing|surplus|code_.*)$/.test(name)
+
+/** The classes that an operator may choose, in a stable order. used are the names that the recipe's defects have had. */
+export function classChoices(recipe: Pick<Recipe, 'classes' | 'tools'>, used: string[]): string[] {
+  const rules = rulesOf(recipe)
+  const own = Object.keys(rules).filter((name) => name !== '*')
+  const isTaught = [...own, ...used].includes(unnamedClass)
+  const all = new Set([...(isTaught ? commonClasses : []), ...own, ...used])
+  return [...all].filter((name) => {
+    const rule = Object.hasOwn(rules, name) ? rules[name] : undefined
+    return name !== unnamedClass && (rule ? !rule.ignore && !rule.expect : !isBuiltIn(name))
+  })
+}

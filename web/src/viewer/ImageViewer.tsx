@@ -10,7 +10,7 @@ import { ImageLayer } from './ImageLayer.tsx'
 import { toCSSFilter, type Layers } from './layers.ts'
 import { Minimap } from './Minimap.tsx'
 import { DefectOverlay, MissedDefectOverlay, ScaleBar } from './overlays.tsx'
-import { locatedPose, poseOf, type Pose } from './pose.ts'
+import { locatedPose } from './pose.ts'
 import { RegionOverlay } from './RegionOverlay.tsx'
 import { useGestures } from './useGestures.ts'
 import { useImageFailure, usePendingImage } from './useImage.ts'
@@ -70,7 +70,7 @@ function PartPane(props: PaneProps & { draftBox?: Box; children: ReactNode }) {
             key={source.url}
             source={source}
             viewport={viewport}
-            pose={referencePose(item, reference)}
+            pose={reference.pose}
             hidden={!layers.flicker && !layers.difference}
             className={layers.flicker ? 'flicker' : 'difference'}
           />
@@ -99,10 +99,8 @@ function PartPane(props: PaneProps & { draftBox?: Box; children: ReactNode }) {
 function ReferencePane(props: PaneProps & { reference: Reference; children: ReactNode }) {
   const { item, reference, defectIndex, viewport, layers, children } = props
   const { t } = useApp()
-  const { source } = reference
+  const { source, pose } = reference
   const title = t[reference.kind]
-  const pose = referencePose(item, reference)
-  const subtitle = pose ? `${t.aligned}, ${formatAlignment(item, pose)}` : reference.serial
   return (
     <div className="pane" role="figure" aria-label={title}>
       <div className="adjusted" style={{ filter: toCSSFilter(layers.adjustments) }}>
@@ -113,7 +111,7 @@ function ReferencePane(props: PaneProps & { reference: Reference; children: Reac
       <DefectOverlay item={item} defectIndex={defectIndex} viewport={viewport} showAll={false} />
       <span className="pane-label" key={title}>
         {title}
-        <span>{subtitle}</span>
+        <span>{pose && t.aligned}</span>
       </span>
       {children}
     </div>
@@ -123,19 +121,6 @@ function ReferencePane(props: PaneProps & { reference: Reference; children: Reac
 function partPaneTitle(layers: Layers, reference: Reference | undefined, t: Texts): string {
   if (reference?.source && layers.flicker) return t[reference.kind]
   return reference?.source && layers.difference ? t.difference : t.thisPart
-}
-
-/** The pose that aligns the template with the part. Other references are not aligned. */
-const referencePose = (item: ReviewItem, reference?: Reference) =>
-  reference?.kind === 'reference' ? poseOf(item.result) : undefined
-
-const formatAlignment = (item: ReviewItem, { x, y, angle }: Pose) =>
-  locatedPose(item.result) ? `${formatSigned(angle)}°` : `${formatSigned(x)} ${formatSigned(y)} px`
-
-function formatSigned(value: number): string {
-  const digits = Math.abs(value).toFixed(1)
-  if (Math.abs(value) < 0.05) return digits
-  return (value < 0 ? '−' : '+') + digits
 }
 
 /** A reference image that is fetched again after a failure. */

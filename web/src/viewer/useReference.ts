@@ -1,49 +1,36 @@
 import { useEffect, useState } from 'react'
 import { RefusedError } from '../api/http.ts'
-import {
-  fetchGoodImage,
-  imageOf,
-  templateOf,
-  typicalImageOf,
-  type ImageSource,
-} from '../api/images.ts'
+import { fetchTaughtImage, taughtImageOf, templateOf, type ImageSource } from '../api/images.ts'
 import { useApp } from '../app/context.ts'
 import type { ReviewItem } from '../state/item.ts'
-import type { GoodImageResponse } from '../wire.gen.ts'
+import type { TaughtImageResponse } from '../wire.gen.ts'
+import { locatedPose, poseOf, type Pose } from './pose.ts'
 import { useImageFailure } from './useImage.ts'
 
-/** The image that a part is compared with. */
+/** The image that a part is compared with. A part that merely passed never is: it may be an escape. */
 export interface Reference {
-  /** reference is the recipe's template, the only kind that is aligned with the part. */
-  kind: 'reference' | 'lastGood' | 'typical'
+  /** reference is the recipe's template, and taught the model's nearest good training image. */
+  kind: 'reference' | 'taught'
   /** Undefined while it is loading. */
   source?: ImageSource
-  serial?: string
+  /** Lays it over the part. */
+  pose?: Pose
 }
 
-function toReference(
-  item: ReviewItem,
-  { result, typical }: GoodImageResponse,
-): Reference | undefined {
-  if (result) return { kind: 'lastGood', source: imageOf(result), serial: result.frame?.serial }
-  return typical ? { kind: 'typical', source: typicalImageOf(item.result) } : undefined
-}
-
-/** The recipe's template, else the last good part, else the model's most typical image, else nothing. */
+/** The nearest taught image, else the recipe's template, else nothing. */
 export function useReference(item: ReviewItem | undefined): Reference | undefined {
   const recipe = useApp().store.recipeOf(item)
-  const [loaded, setLoaded] = useState<{ itemID: string; reference?: Reference }>({
-    itemID: '',
-    reference: { kind: 'reference' },
-  })
+  const [loaded, setLoaded] = useState<{ itemID: string; taught?: TaughtImageResponse }>()
   const [failed, setFailed] = useImageFailure()
-  const lacksTemplate = recipe?.references.length === 0
+  // A template that does not locate the part is what the model compares it with.
+  const mayBeTaught =
+    !!item && !!recipe && (!recipe.references.length || !!locatedPose(item.result))
 
   useEffect(() => {
-    if (!item || !lacksTemplate || failed) return
+    if (!item || !mayBeTaught || failed) return
     const abort = new AbortController()
-    fetchGoodImage(item.id, abort.signal).then(
-      (good) => setLoaded({ itemID: item.id, reference: toReference(item, good) }),
+    fetchTaughtImage(item.id, abort.signal).then(
+      (taught) => setLoaded({ itemID: item.id, taught }),
       (error: unknown) => {
         if (abort.signal.aborted) return
         setLoaded({ itemID: item.id })
@@ -51,13 +38,18 @@ export function useReference(item: ReviewItem | undefined): Reference | undefine
       },
     )
     return () => abort.abort()
-  }, [item?.id, lacksTemplate, failed])
+  }, [item?.id, item?.result.image?.state, mayBeTaught, failed])
 
-  if (item && recipe && !lacksTemplate) {
-    const source = templateOf(item.result, recipe.references)
-    return source && { kind: 'reference', source }
-  }
-  if (loaded.itemID === item?.id) return loaded.reference
+  const taught = loaded?.taught?.key ? loaded.taught : undefined
+  const isPending = !item || !recipe || (mayBeTaught && loaded?.itemID !== item.id)
   // Until the answer arrives the panes keep their layout, but show no image of another product.
-  return loaded.reference && { kind: loaded.reference.kind }
+  if (isPending && taught) return { kind: 'taught' }
+  if (isPending) return loaded && !recipe?.references.length ? undefined : { kind: 'reference' }
+
+  if (mayBeTaught && taught) {
+    const source = taughtImageOf(item.result, taught)
+    return { kind: 'taught', source, pose: taught.pose ?? locatedPose(item.result) }
+  }
+  const source = templateOf(item.result, recipe.references)
+  return source && { kind: 'reference', source, pose: poseOf(item.result) }
 }

@@ -181,6 +181,14 @@ CREATE TABLE review_claims (
     expires  BIGINT NOT NULL
 );
 
+CREATE TABLE serial_segments (
+    through BIGINT NOT NULL,
+    line    TEXT COLLATE "C" NOT NULL,
+    since   BIGINT NOT NULL,
+    serials TEXT COLLATE "C" NOT NULL,
+    PRIMARY KEY (through, line)
+);
+
 -- == Parts
 
 CREATE TABLE parts (
@@ -1123,6 +1131,9 @@ DECLARE
 BEGIN
     FOR old IN DELETE FROM partitions WHERE cleaned = next RETURNING id LOOP
         EXECUTE (SELECT 'DROP TABLE ' || string_agg(name || '_' || old, ', ') FROM partitioned_tables());
+        DELETE FROM serial_segments s
+            WHERE (SELECT n FROM results WHERE n > s.since AND n <= s.through LIMIT 1) IS NULL
+            AND (SELECT n FROM results WHERE revision > s.since AND revision <= s.through AND revision <> n LIMIT 1) IS NULL;
     END LOOP;
 END $$;
 -- +goose StatementEnd

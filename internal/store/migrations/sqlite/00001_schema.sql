@@ -130,7 +130,8 @@ BEGIN
 END;
 -- +goose StatementEnd
 
--- The classes that any judgement of a result called. received is the result's, so that a page is one scan.
+-- The classes that any judgement of a result called, or that an operator gave a called defect.
+-- received is the result's, so that a page is one scan.
 CREATE TABLE called_defects (
     class    TEXT    NOT NULL,
     received INTEGER NOT NULL,
@@ -202,6 +203,16 @@ CREATE TABLE review_claims (
     operator TEXT    NOT NULL,
     client   TEXT    NOT NULL,
     expires  INTEGER NOT NULL -- timeline
+);
+
+-- The serials of one line's results that changed in the revisions (since, through]; see serial_search.go. No frame's
+-- commit writes here.
+CREATE TABLE serial_segments (
+    through INTEGER NOT NULL,
+    line    TEXT    NOT NULL,
+    since   INTEGER NOT NULL,
+    serials TEXT    NOT NULL, -- the newest first, each between two line feeds
+    PRIMARY KEY (through, line)
 );
 
 -- == Parts

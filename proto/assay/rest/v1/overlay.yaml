@@ -131,7 +131,7 @@ parameters:
   level: { schema: { minimum: 0 } }
   revision: { schema: { minimum: 0 } }
   place: { schema: { pattern: "^[0-9]+_[0-9]+$" } }
-  by: { schema: { enum: [hour, lot, line, station, recipe, class, location] } }
+  by: { schema: { enum: [hour, day, lot, line, station, recipe, class, location] } }
   period: { schema: { enum: [shift, day, week, last_shift, last_day, last_week] } }
   table: { schema: { enum: [parts, results, defects, labels] } }
   format: { schema: { enum: [csv, ndjson, parquet, coco, yolo] } }
@@ -236,7 +236,7 @@ operations:
         multipart/form-data: { schema: { $ref: "#/components/schemas/TestFilesForm" } }
     responses:
       "409": *setFull
-  getTypicalImageView: &crop
+  getTaughtImageView: &crop
     responses:
       "200": *jpeg
       "422": *undecodable

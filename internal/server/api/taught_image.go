@@ -1,0 +1,181 @@
+package api
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"image"
+	"image/jpeg"
+	"math"
+	"net/http"
+
+	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// comparedSide is the longer side, in px, of the copy of a part that is compared with taught images.
+const comparedSide = 384
+
+// TaughtImages are the images that models were taught as good. learn.TaughtImages implements it, and documents it.
+type TaughtImages interface {
+	Nearest(model inspection.ModelRef, part image.Image) (key string, pose inspection.Pose, err error)
+	Image(model inspection.ModelRef, key string) (inspection.Template, error)
+}
+
+// taughtJudgement returns the result of a request, and the judgement of the model that saw its whole part. The models of
+// tools know only crops. ErrNotFound is for the result alone: without such a judgement ok is false.
+func (s *ResultService) taughtJudgement(
+	r *http.Request,
+) (res inspection.Result, j inspection.Judgement, ok bool, err error) {
+	id := inspection.ResultID(r.PathValue("id"))
+	if err := validateID(id); err != nil {
+		return res, j, false, err
+	}
+	if res, err = s.Results.Get(r.Context(), id); err != nil || s.Taught == nil {
+		return res, j, false, err
+	}
+	for _, j := range res.Judgements {
+		if len(j.Regions) == 0 && j.Model.Name != "" && j.Role.Counts() {
+			return res, j, true, nil
+		}
+	}
+	return res, j, false, nil
+}
+
+// handleTaughtImage names the taught image that looks most like a result's part, and aligns it with that.
+func (s *ResultService) handleTaughtImage(r *http.Request) (*assayv1.TaughtImageResponse, error) {
+	res, j, ok, err := s.taughtJudgement(r)
+	if err != nil || !ok {
+		return &assayv1.TaughtImageResponse{}, err
+	}
+	first, _, err := s.Taught.Nearest(j.Model, nil)
+	if errors.Is(err, inspection.ErrNotFound) || j.Reason == inspection.ReasonAlignment {
+		return &assayv1.TaughtImageResponse{}, nil
+	}
+	seen, err := s.seenArea(r.Context(), res, j)
+	if err != nil {
+		return nil, err
+	}
+	resp := &assayv1.TaughtImageResponse{Key: first, Width: int32(seen.size.X), Height: int32(seen.size.Y)}
+	if res.Image.State != inspection.ImageKept || seen.size.X*seen.size.Y == 0 {
+		return resp, nil
+	}
+	source, err := s.resultSource(r)
+	if err != nil {
+		return nil, err
+	}
+	// The comparison takes its turn on the viewer's thread, which gives way to inspection.
+	var key string
+	var pose inspection.Pose
+	_, err = s.Viewer.submit(viewJob{ctx: r.Context(), from: source, crop: seen.crop, then: func(crop []byte) error {
+		part, err := seen.upright(crop)
+		if err == nil {
+			key, pose, err = s.Taught.Nearest(j.Model, part)
+		}
+		return err
+	}})
+	if err != nil {
+		return nil, err
+	}
+	resp.Key = key
+	resp.Pose = proto.FromPose(seen.toFrame(pose))
+	return resp, nil
+}
+
+// seenArea is the area of a frame that a model saw: the whole frame, or the template's place on a located part.
+type seenArea struct {
+	size image.Point // in px of the frame
+	pose inspection.Pose
+	box  image.Rectangle // around it, within the frame; set by crop
+}
+
+func (s *ResultService) seenArea(
+	ctx context.Context,
+	res inspection.Result,
+	j inspection.Judgement,
+) (*seenArea, error) {
+	if j.Facts == nil || j.Facts.Pose == nil {
+		return &seenArea{size: image.Pt(res.Image.Width, res.Image.Height)}, nil
+	}
+	revision, err := s.Catalog.Revision(ctx, j.Recipe.Name, j.Recipe.Revision)
+	if err != nil {
+		return nil, err
+	}
+	key := res.Frame.ReferenceKey()
+	if len(revision.Attachments) == 1 { // one template locates the parts of all views
+		key = revision.Attachments[0].Key
+	}
+	t, err := s.Catalog.Template(ctx, j.Recipe.Name, j.Recipe.Revision, key)
+	if err != nil {
+		return nil, fmt.Errorf("template %q of recipe %s: %w", key, j.Recipe.Name, err)
+	}
+	h, err := imaging.ReadHeader(templateImage(t), imaging.Limits{})
+	return &seenArea{size: image.Pt(h.Width, h.Height), pose: *j.Facts.Pose}, err
+}
+
+// scale is the px of the frame in one px of the compared copy.
+func (a *seenArea) scale() float64 { return max(1, float64(max(a.size.X, a.size.Y))/comparedSide) }
+
+// crop is a cropFunc.
+func (a *seenArea) crop(full image.Point) (image.Rectangle, image.Point, error) {
+	b := a.pose.BoxToFrame(inspection.Box{X2: float64(a.size.X), Y2: float64(a.size.Y)})
+	a.box = image.Rect(int(b.X1), int(b.Y1), int(math.Ceil(b.X2)), int(math.Ceil(b.Y2))).
+		Intersect(image.Rectangle{Max: full})
+	return a.box, fitWithin(a.box.Size(), max(1, int(float64(a.box.Dx())/a.scale()))), nil
+}
+
+// upright cuts the area out of the JPEG of its crop. Beyond the frame the border repeats.
+func (a *seenArea) upright(crop []byte) (image.Image, error) {
+	from, err := jpeg.Decode(bytes.NewReader(crop))
+	if err != nil {
+		return nil, err
+	}
+	scale := a.scale()
+	cells := func(px int) int { return max(1, int(math.Round(float64(px)/scale))) }
+	nearest := func(at float64, start, length, n int) int {
+		return min(max(int((at-float64(start))*float64(n)/float64(length)), 0), n-1)
+	}
+	part := image.NewGray(image.Rect(0, 0, cells(a.size.X), cells(a.size.Y)))
+	for y := range part.Rect.Dy() {
+		for x := range part.Rect.Dx() {
+			p := a.pose.ToFrame(inspection.Point{X: (float64(x) + 0.5) * scale, Y: (float64(y) + 0.5) * scale})
+			part.Set(x, y, from.At(
+				nearest(p.X, a.box.Min.X, a.box.Dx(), from.Bounds().Dx()),
+				nearest(p.Y, a.box.Min.Y, a.box.Dy(), from.Bounds().Dy()),
+			))
+		}
+	}
+	return part, nil
+}
+
+// toFrame turns a pose in the upright copy into one in the frame.
+func (a *seenArea) toFrame(p inspection.Pose) inspection.Pose {
+	origin := a.pose.ToFrame(inspection.Point{X: p.X * a.scale(), Y: p.Y * a.scale()})
+	return inspection.Pose{X: origin.X, Y: origin.Y, Angle: math.Remainder(a.pose.Angle+p.Angle, 360)}
+}
+
+func (s *ResultService) taughtSource(r *http.Request) (imageSource, error) {
+	res, j, ok, err := s.taughtJudgement(r)
+	if err != nil {
+		return imageSource{}, err
+	}
+	if !ok {
+		return imageSource{}, fmt.Errorf("%w: no taught model judged result %s", inspection.ErrNotFound, res.ID)
+	}
+	t, err := s.Taught.Image(j.Model, r.PathValue("key"))
+	return templateSource(t), err
+}
+
+func templateImage(t inspection.Template) inspection.Image {
+	return inspection.Image{Format: t.Format, Data: inspection.NewBuffer(nil, t.Data)}
+}
+
+func templateSource(t inspection.Template) imageSource {
+	return imageSource{
+		key:  t.Digest,
+		open: func(context.Context) (inspection.Image, error) { return templateImage(t), nil },
+	}
+}

@@ -1,0 +1,244 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// An index of reversed serials would send each frame to a page of its own. So the serials of every segmentResults
+// changes are copied into one text, after their commits, and a search scans those texts (ADR 0086). They only name
+// candidates: each is then looked up in results.
+const (
+	segmentResults  = 2048
+	segmentsPerRead = 8
+)
+
+// serialChange is the serial that a result has at its present revision. It is empty for a simulated result.
+type serialChange struct {
+	revision     int64
+	line, serial string
+}
+
+// serialChanges selects the next segmentResults changes after a revision, as filterSQL.changesQuery does.
+func serialChanges(d dialect, after int64) query[serialChange] {
+	scan := func(revision, table, which string) string {
+		return "SELECT " + revision + " AS revision, line, CASE WHEN simulated = 0 THEN serial ELSE '' END AS serial" +
+			" FROM " + table + " WHERE " + revision + " > $1 AND " + which
+	}
+	scans := []string{
+		scan("r.n", d.unindexed("results r"), "r.revision = r.n"),
+		scan("r.revision", d.indexed("results r", "results_changed"), "r.revision <> r.n"),
+	}
+	return newQuery(scanner(func(c *serialChange) []column {
+		return []column{{"revision", &c.revision}, {"line", &c.line}, {"serial", &c.serial}}
+	}), d.mergeScans(scans, "revision", fmt.Sprint(segmentResults)), after)
+}
+
+// lastSegment selects the revision up to which serials are in segments. Without a row, that is 0.
+func lastSegment() query[int64] {
+	return selectValues[int64]("SELECT through FROM serial_segments ORDER BY through DESC LIMIT 1")
+}
+
+// IndexSerials copies the serials of new and changed results into segments, one short transaction each. Any node may
+// call it at any time. A search finds the same without it, only more slowly.
+func (s *Store) IndexSerials(ctx context.Context) error {
+	for {
+		var after int64
+		var changes []serialChange
+		err := s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
+			if after, err = lastSegment().first(ctx, q); err != nil {
+				return err
+			}
+			newest, err := readRevision(ctx, q)
+			if err == nil && int64(newest)-after >= segmentResults {
+				changes, err = serialChanges(q.dialect(), after).all(ctx, q)
+			}
+			return err
+		})
+		if err == nil && len(changes) == segmentResults {
+			err = s.writeSegment(ctx, after, changes)
+		}
+		if err != nil {
+			return fmt.Errorf("store: index serials: %w", err)
+		}
+		if len(changes) < segmentResults {
+			return nil
+		}
+	}
+}
+
+// writeSegment writes one row for each line of the changes that follow a revision.
+func (s *Store) writeSegment(ctx context.Context, after int64, changes []serialChange) error {
+	byLine := map[string][]string{}
+	for _, c := range slices.Backward(changes) {
+		byLine[c.line] = append(byLine[c.line], c.serial)
+	}
+	var rows [][]column
+	for _, line := range slices.Sorted(maps.Keys(byLine)) {
+		rows = append(rows, []column{
+			{"through", changes[len(changes)-1].revision},
+			{"line", line},
+			{"since", after},
+			{"serials", "\n" + strings.Join(slices.Compact(byLine[line]), "\n") + "\n"},
+		})
+	}
+	return s.w.transact(ctx, func(t *tx) error {
+		if last, err := lastSegment().first(t.ctx, t); err != nil || last != after {
+			return err // another node was first
+		}
+		for _, row := range rows {
+			if err := t.insert("serial_segments", row); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// serialSearch collects the newest result of each serial that begins or ends with a text.
+type serialSearch struct {
+	text  string // see foldASCII
+	lines []string
+	limit int
+	seen  map[string]bool
+	found []*resultRow
+}
+
+// search answers a query with inspection.Query.Search.
+func (s *Store) search(ctx context.Context, q inspection.Query, limit int) (page inspection.Page, err error) {
+	if !reflect.DeepEqual(q, inspection.Query{Search: q.Search, Lines: q.Lines, Limit: q.Limit}) {
+		return page, fmt.Errorf("%w: a search takes no filter, order or page token: give only search and page_size",
+			inspection.ErrInvalid)
+	}
+	var f serialSearch
+	err = s.withQueryTimeout(ctx, func(ctx context.Context) error {
+		return s.snapshot(ctx, s.queryPool, func(from querier) error {
+			f = serialSearch{text: foldASCII(q.Search), lines: q.Lines, limit: limit, seen: map[string]bool{}}
+			if err := f.scanRecent(ctx, from); err != nil {
+				return err
+			}
+			if err := f.scanSegments(ctx, from); err != nil {
+				return err
+			}
+			return loadEvidence(ctx, from, f.found, withoutHeatmapPNG)
+		})
+	})
+	if err != nil {
+		return page, fmt.Errorf("store: search serials: %w", err)
+	}
+	slices.SortFunc(f.found, func(a, b *resultRow) int {
+		return cmp.Or(b.Received.Compare(a.Received), cmp.Compare(b.n, a.n))
+	})
+	for _, r := range f.found {
+		page.Results = append(page.Results, r.Result)
+	}
+	return page, nil
+}
+
+// scanRecent searches the changes that are in no segment yet.
+func (f *serialSearch) scanRecent(ctx context.Context, q querier) error {
+	after, err := lastSegment().first(ctx, q)
+	if err != nil {
+		return err
+	}
+	var serials []string
+	for {
+		changes, err := serialChanges(q.dialect(), after).all(ctx, q)
+		if err != nil {
+			return err
+		}
+		for _, c := range changes {
+			after = c.revision
+			if f.matches(c.serial) && (len(f.lines) == 0 || slices.Contains(f.lines, c.line)) {
+				serials = append(serials, c.serial)
+			}
+		}
+		if len(changes) < segmentResults {
+			slices.Reverse(serials)
+			return f.add(ctx, q, serials)
+		}
+	}
+}
+
+type serialSegment struct {
+	through       int64
+	line, serials string
+}
+
+func (s *serialSegment) columns() []column {
+	return []column{{"through", &s.through}, {"line", &s.line}, {"serials", &s.serials}}
+}
+
+// scanSegments searches the segments, the newest first, until enough is found.
+func (f *serialSearch) scanSegments(ctx context.Context, q querier) error {
+	literal := strings.NewReplacer("!", "!!", "%", "!%", "_", "!_").Replace(f.text)
+	for last := (serialSegment{through: math.MaxInt64}); len(f.found) < f.limit; {
+		var where filterSQL
+		where.terms = []string{
+			"(through, line) < (" + where.addArg(last.through) + ", " + where.addArg(last.line) + ")",
+		}
+		where.restrictToLines("line", f.lines)
+		like := func(pattern string) string { return "lower(serials) LIKE " + where.addArg(pattern) + " ESCAPE '!'" }
+		// Most segments lack the text altogether, and are scanned once.
+		where.terms = append(where.terms, "CASE WHEN "+like("%"+literal+"%")+
+			" THEN "+like("%\n"+literal+"%")+" OR "+like("%"+literal+"\n%")+" END")
+		from := fmt.Sprint("serial_segments WHERE ", strings.Join(where.terms, " AND "),
+			" ORDER BY through DESC, line DESC LIMIT ", segmentsPerRead)
+		segments, err := selectRows((*serialSegment).columns, from, where.args...).cancellable(q.dialect()).all(ctx, q)
+		if err != nil {
+			return err
+		}
+		for _, last = range segments {
+			if err := f.add(ctx, q, strings.Split(last.serials, "\n")); err != nil {
+				return err
+			}
+		}
+		if len(segments) < segmentsPerRead {
+			break
+		}
+	}
+	return nil
+}
+
+// add looks up those of the serials that match. Retention may have deleted their results.
+func (f *serialSearch) add(ctx context.Context, q querier, serials []string) error {
+	for _, serial := range serials {
+		if len(f.found) == f.limit || f.seen[serial] || !f.matches(serial) {
+			continue
+		}
+		f.seen[serial] = true
+		sel, err := newResultFilter(q.dialect(), inspection.Query{Serial: serial, Lines: f.lines})
+		if err != nil {
+			return err
+		}
+		newest, err := query[*resultRow]{sel.pageStatement(nil, false, 1), scanResult}.all(ctx, q)
+		if err != nil {
+			return err
+		}
+		f.found = append(f.found, newest...)
+	}
+	return nil
+}
+
+func (f *serialSearch) matches(serial string) bool {
+	serial = foldASCII(serial)
+	return strings.HasPrefix(serial, f.text) || strings.HasSuffix(serial, f.text)
+}
+
+// foldASCII turns A to Z into lower case, as lower() does in both databases.
+func foldASCII(s string) string {
+	return strings.Map(func(r rune) rune {
+		if 'A' <= r && r <= 'Z' {
+			return r - 'A' + 'a'
+		}
+		return r
+	}, s)
+}

@@ -1,0 +1,169 @@
+package learn
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"image"
+	"image/png"
+	"path"
+	"slices"
+	"sync"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/models"
+)
+
+const (
+	// maxCandidates bounds the good images that are decoded and compared, which competes with inspection.
+	maxCandidates = 128
+	// finalists is how many candidates are registered again, at the fine size.
+	finalists = 3
+	// maxCachedModels bounds the memory of candidates to about 20 MB.
+	maxCachedModels = 32
+	maxTaughtPixels = 16 << 20
+)
+
+// TaughtImages finds the good training images of taught models. It is safe for concurrent use.
+type TaughtImages struct {
+	Models *models.Repository
+
+	mu         sync.Mutex
+	candidates map[string]func() []thumbnail // by a model's digest
+}
+
+// thumbnail is a good training image at the coarse size.
+type thumbnail struct {
+	file  string
+	plane plane
+}
+
+// Nearest returns the key of the good training image that looks most like part, which shows what the model saw, in its
+// true proportions. The pose lays that image, stretched to the size of part, over part. If part is nil, Nearest returns
+// the first good image. ErrNotFound if this node lacks the version, or if the version has no readable good image.
+func (t *TaughtImages) Nearest(ref inspection.ModelRef, part image.Image) (string, inspection.Pose, error) {
+	m, files := t.goodFiles(ref)
+	if len(files) == 0 {
+		return "", inspection.Pose{}, errNoTaughtImage(ref)
+	}
+	if part == nil {
+		return path.Base(files[0]), inspection.Pose{}, nil
+	}
+	file, pose := nearest(part, t.candidatesOf(m, files), m.TrainingFile, m.Manifest.Training.Turns > 1)
+	if file == "" {
+		return "", pose, errNoTaughtImage(ref)
+	}
+	return path.Base(file), pose, nil
+}
+
+// Image returns the good training image with a key from Nearest, at the size of the model's input, or ErrNotFound.
+func (t *TaughtImages) Image(ref inspection.ModelRef, key string) (inspection.Template, error) {
+	m, files := t.goodFiles(ref)
+	i := slices.IndexFunc(files, func(file string) bool { return path.Base(file) == key })
+	if i < 0 {
+		return inspection.Template{}, errNoTaughtImage(ref)
+	}
+	data, err := m.TrainingFile(files[i])
+	return inspection.Template{
+		Format: inspection.FormatPNG,
+		Data:   data,
+		Digest: fmt.Sprintf("%x", sha256.Sum256(data)),
+	}, err
+}
+
+func errNoTaughtImage(ref inspection.ModelRef) error {
+	return fmt.Errorf("%w: this node has no such good training image of model %s@%s",
+		inspection.ErrNotFound, ref.Name, ref.Version)
+}
+
+func (t *TaughtImages) goodFiles(ref inspection.ModelRef) (m *models.Model, files []string) {
+	m, err := t.Models.Get(ref.Name, ref.Version)
+	if err != nil || m.Ref != ref {
+		return nil, nil
+	}
+	for _, im := range m.TrainingImages() {
+		if !im.Defective() {
+			files = append(files, im.File)
+		}
+	}
+	return m, files
+}
+
+func (t *TaughtImages) candidatesOf(m *models.Model, files []string) []thumbnail {
+	t.mu.Lock()
+	load := t.candidates[m.Ref.Digest]
+	if load == nil {
+		if t.candidates == nil || len(t.candidates) == maxCachedModels {
+			t.candidates = map[string]func() []thumbnail{}
+		}
+		load = sync.OnceValue(func() []thumbnail { return loadCandidates(files, m.TrainingFile) })
+		t.candidates[m.Ref.Digest] = load
+	}
+	t.mu.Unlock()
+	return load()
+}
+
+func loadCandidates(files []string, read func(file string) ([]byte, error)) (all []thumbnail) {
+	n := min(len(files), maxCandidates)
+	for i := range n {
+		file := files[i*len(files)/n]
+		if im := readPNG(file, read); im != nil {
+			all = append(all, thumbnail{file, newPlane(im, coarseSide)})
+		}
+	}
+	return all
+}
+
+// readPNG returns nil for a file that is missing, damaged or too large.
+func readPNG(file string, read func(file string) ([]byte, error)) image.Image {
+	data, err := read(file)
+	if err != nil {
+		return nil
+	}
+	size, err := png.DecodeConfig(bytes.NewReader(data))
+	if err != nil || size.Width*size.Height > maxTaughtPixels {
+		return nil
+	}
+	im, err := png.Decode(bytes.NewReader(data))
+	if err != nil {
+		return nil
+	}
+	return im
+}
+
+// nearest registers each candidate with part, and returns the file of the one that then differs least, or "". turned
+// says that parts lie at any angle.
+func nearest(
+	part image.Image,
+	candidates []thumbnail,
+	read func(file string) ([]byte, error),
+	turned bool,
+) (file string, pose inspection.Pose) {
+	type match struct {
+		file string
+		fit  fit
+	}
+	byCost := func(a, b match) int { return cmp.Compare(a.fit.cost, b.fit.cost) }
+	size := part.Bounds().Size()
+
+	var coarse, fine []match
+	target := newPlane(part, coarseSide)
+	for _, c := range candidates {
+		coarse = append(coarse, match{c.file, registration{target, c.plane, size}.search(turned)})
+	}
+	slices.SortStableFunc(coarse, byCost)
+
+	target = newPlane(part, fineSide)
+	for _, m := range coarse[:min(len(coarse), finalists)] {
+		if im := readPNG(m.file, read); im != nil {
+			r := registration{target, newPlane(im, fineSide), size}
+			fine = append(fine, match{m.file, r.descend(m.fit.motion, 2, 0.06)})
+		}
+	}
+	if len(fine) == 0 {
+		return "", pose
+	}
+	best := slices.MinFunc(fine, byCost)
+	return best.file, best.fit.pose(size)
+}

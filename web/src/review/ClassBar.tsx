@@ -1,0 +1,40 @@
+import type { MouseEvent } from 'react'
+import { useApp } from '../app/context.ts'
+import type { Command } from '../keyboard/commands.ts'
+import type { ReviewItem } from '../state/item.ts'
+
+/** The digits 1 to 9. */
+export const classKeyCount = 9
+
+interface Props {
+  item: ReviewItem
+  names: string[]
+  onCommand(command: Command, at: number): void
+}
+
+/** Confirms the selected defect under a class, with one key or one tap. */
+export function ClassBar({ item, names, onCommand }: Props) {
+  const { t, classLabel } = useApp()
+  const run = (command: Command) => (event: MouseEvent) => onCommand(command, event.timeStamp)
+  const disabled = item.defects.length === 0
+  return (
+    <div className="class-bar" role="group" aria-label={t.realDefectOfClass}>
+      <span className="muted">{t.realDefectOfClass}</span>
+      {names.slice(0, classKeyCount).map((name, index) => (
+        <button
+          key={name}
+          className="tool-button"
+          disabled={disabled}
+          onClick={run({ type: 'chooseClass', number: index + 1 })}
+        >
+          <kbd>{index + 1}</kbd>
+          <span>{classLabel(item, name)}</span>
+        </button>
+      ))}
+      <button className="tool-button" disabled={disabled} onClick={run({ type: 'nameDefect' })}>
+        <kbd>C</kbd>
+        <span>{t.moreClasses}</span>
+      </button>
+    </div>
+  )
+}
