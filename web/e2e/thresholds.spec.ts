@@ -35,7 +35,7 @@ function forecast(page: Page, figure: string): Promise<string> {
 }
 
 test.beforeEach(async ({ node, page, review }) => {
-  await review.open(node, { hash: `thresholds/${recipe}?class=short` })
+  await review.open(node, { hash: `products/${recipe}/thresholds?class=short` })
   await expect(reviewSlider(page)).toBeVisible()
 })
 

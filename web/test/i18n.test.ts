@@ -18,7 +18,7 @@ const english = render(textsFor('en'))
 const chinese = render(textsFor('zh'))
 
 test('both languages have the same keys, at every depth, and no empty text', () => {
-  expect(Object.keys(english)).toContain('thresholds.figure.missed')
+  expect(Object.keys(english)).toContain('statistics.period.shift')
   expect(Object.keys(chinese).sort()).toEqual(Object.keys(english).sort())
   const empty = [...Object.entries(english), ...Object.entries(chinese)].filter(([, text]) => !text)
   expect(empty).toEqual([])

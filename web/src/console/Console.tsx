@@ -10,8 +10,7 @@ import { useTexts } from './ui/useTexts.ts'
 const pages: Record<ConsoleView, ComponentType<ViewProps>> = {
   start: lazy(() => import('./start/StartPage.tsx')),
   stations: lazy(() => import('./stations/StationsPage.tsx')),
-  products: lazy(() => import('./products/ProductsView.tsx')),
-  thresholds: lazy(() => import('./thresholds/ThresholdsView.tsx')),
+  products: lazy(() => import('./products/ProductsPage.tsx')),
   versions: lazy(() => import('./versions/VersionsPage.tsx')),
   system: lazy(() => import('./system/SystemPage.tsx')),
 }

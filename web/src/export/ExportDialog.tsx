@@ -32,7 +32,7 @@ export function ExportDialog({ route, onClose }: ViewProps & { onClose(): void }
   const { t } = useApp()
   const [table, setTable] = useState('parts')
   const { busy, error, run } = useRequest()
-  const viewFilter = route.view === 'thresholds' ? { recipe: route.path } : route.params
+  const viewFilter = route.view === 'products' ? { recipe: route.path.split('/')[0] } : route.params
   const filter = toApiFilter(viewFilter)
   const ignored = ignoredFilters(viewFilter, table)
   const submit = (event: FormEvent<HTMLFormElement>) => {

@@ -1,12 +1,13 @@
 import { useMemo, useState, type FormEvent } from 'react'
-import { useApp } from '../../app/context.ts'
 import { useRequest } from '../../ui/hooks.ts'
-import { Refusal } from '../../ui/Refusal.tsx'
+import { Refusal, useReleaseTexts } from '../products/Refusal.tsx'
 import { api } from './api.ts'
 import { equalThresholds, neverReject, reaches, simulate, toYAML } from './outcome.ts'
 import { OutcomeTable, risks } from './OutcomeTable.tsx'
 import { ScoreChart } from './ScoreChart.tsx'
 import type { GetScoresResponse, SaveThresholdsResponse, Thresholds } from '../../wire.gen.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './texts.ts'
 
 interface Props {
   report: GetScoresResponse
@@ -18,7 +19,8 @@ interface Props {
 
 /** The draft of one class. It belongs to one revision and model version: key it by both. */
 export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) {
-  const { t } = useApp()
+  const text = useTexts(texts)
+  const release = useReleaseTexts()
   const scores = report.classes[0]
   const { parts, proposal, weakestConfirmed } = scores
   const current = scores.current.thresholds
@@ -31,19 +33,19 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
   const after = useMemo(() => simulate(parts, current, draft), [parts, current, draft])
   const regressions = risks.flatMap((risk) =>
     after[risk].length > before[risk].length
-      ? [`${t.thresholds.figure[risk]} +${after[risk].length - before[risk].length}`]
+      ? [`${text.figure[risk]} +${after[risk].length - before[risk].length}`]
       : [],
   )
   if (after.pass.length < before.pass.length) {
-    regressions.push(`${t.thresholds.figure.pass} −${before.pass.length - after.pass.length}`)
+    regressions.push(`${text.figure.pass} −${before.pass.length - after.pass.length}`)
   }
   const missesConfirmed = !!weakestConfirmed && !reaches(weakestConfirmed.score, draft.reviewAt)
   if (missesConfirmed) {
-    regressions.push(t.thresholds.confirmedPasses(weakestConfirmed.score.toFixed(2)))
+    regressions.push(text.confirmedPasses(weakestConfirmed.score.toFixed(2)))
   }
   // The gate replays the images, so it may object where the recorded scores show nothing.
   const gateObjects = held?.byRule === false && sent === draft
-  if (gateObjects && !missesConfirmed) regressions.push(t.release.risk)
+  if (gateObjects && !missesConfirmed) regressions.push(release.risk)
   const ready =
     !busy &&
     !equalThresholds(draft, current) &&
@@ -72,8 +74,8 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
   return (
     <div className="editor">
       <div>
-        <section aria-label={t.thresholds.scores}>
-          <h2>{t.thresholds.scores}</h2>
+        <section aria-label={text.scores}>
+          <h2>{text.scores}</h2>
           <ScoreChart
             parts={parts}
             current={current}
@@ -82,7 +84,7 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
             onChange={setDraft}
           />
           <p className="muted">
-            {t.thresholds.chartHint} {t.thresholds.floor(reportAt)}
+            {text.chartHint} {text.floor(reportAt)}
           </p>
           <div className="controls">
             <label className="checkbox">
@@ -91,7 +93,7 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
                 checked={draft.rejectAt !== neverReject}
                 onChange={(event) => setAutoReject(event.target.checked)}
               />
-              {t.thresholds.reject}
+              {text.reject}
             </label>
             <span className="grow" />
             <button
@@ -99,29 +101,29 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
               disabled={equalThresholds(draft, current)}
               onClick={() => setDraft(current)}
             >
-              {t.thresholds.reset}
+              {text.reset}
             </button>
             <button
               className="button-secondary"
               disabled={!proposal || equalThresholds(draft, proposal.thresholds)}
               onClick={() => setDraft(proposal!.thresholds)}
             >
-              {t.thresholds.useProposal}
+              {text.useProposal}
             </button>
           </div>
           <p className="muted">
             {proposal ? (
               <>
-                {t.thresholds.proposal} <code>{toYAML(proposal.thresholds)}</code>
+                {text.proposal} <code>{toYAML(proposal.thresholds)}</code>
               </>
             ) : (
-              t.thresholds.noProposal
+              text.noProposal
             )}
           </p>
         </section>
         {report.history.length > 0 && (
-          <section aria-label={t.thresholds.history}>
-            <h2>{t.thresholds.history}</h2>
+          <section aria-label={text.history}>
+            <h2>{text.history}</h2>
             <ul>
               {report.history.slice(0, 10).map((change, i) => (
                 <li key={i} lang="en">
@@ -133,14 +135,14 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
         )}
       </div>
       <div>
-        <section aria-label={t.thresholds.wouldHave(parts.length)}>
-          <h2>{t.thresholds.wouldHave(parts.length)}</h2>
+        <section aria-label={text.wouldHave(parts.length)}>
+          <h2>{text.wouldHave(parts.length)}</h2>
           <OutcomeTable current={before} draft={after} />
         </section>
         {canSave ? (
           <form onSubmit={save}>
             <label>
-              {t.thresholds.reason}
+              {text.reason}
               <input
                 value={reason}
                 maxLength={160}
@@ -154,22 +156,22 @@ export function Editor({ report, reportAt, operator, canSave, onSaved }: Props) 
                   checked={accepted === draft}
                   onChange={(event) => setAccepted(event.target.checked ? draft : undefined)}
                 />
-                {t.thresholds.accept(regressions)}
+                {text.accept(regressions)}
               </label>
             )}
-            {held && <Refusal held={held} message={error} />}
+            {held && <Refusal recipe={report.recipe.name} held={held} message={error} />}
             {error && !held && (
               <p className="worse" role="alert">
                 {error}
               </p>
             )}
             <button className="button-primary" disabled={!ready}>
-              {busy ? t.thresholds.saving : t.thresholds.save}
+              {busy ? text.saving : text.save}
             </button>
           </form>
         ) : (
           <section>
-            <p>{t.thresholds.cannotSave(scores.class)}</p>
+            <p>{text.cannotSave(scores.class)}</p>
             <pre>{toYAML(draft)}</pre>
           </section>
         )}

@@ -1,6 +1,7 @@
-import { useApp } from '../../app/context.ts'
 import { href } from '../../app/route.ts'
 import { plottedScore, type Outcome } from './outcome.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './texts.ts'
 
 /** The figures that must not grow unnoticed. */
 export const risks = ['missed', 'onlyByOthers', 'falseRejects', 'undecidedReleased'] as const
@@ -11,7 +12,7 @@ const optionalRows = ['unknown', 'onlyByOthers']
 const maxListed = 8
 
 export function OutcomeTable({ current, draft }: { current: Outcome; draft: Outcome }) {
-  const { t } = useApp()
+  const text = useTexts(texts)
   const trend = (name: keyof Outcome) => {
     const more = (draft[name].length - current[name].length) * (name === 'saved' ? -1 : 1)
     if (more === 0 || ['pass', 'review', 'fail'].includes(name)) return undefined
@@ -22,9 +23,9 @@ export function OutcomeTable({ current, draft }: { current: Outcome; draft: Outc
       <table>
         <thead>
           <tr>
-            <th scope="col">{t.thresholds.parts}</th>
-            <th scope="col">{t.thresholds.current}</th>
-            <th scope="col">{t.thresholds.draft}</th>
+            <th scope="col">{text.parts}</th>
+            <th scope="col">{text.current}</th>
+            <th scope="col">{text.draft}</th>
           </tr>
         </thead>
         <tbody>
@@ -32,7 +33,7 @@ export function OutcomeTable({ current, draft }: { current: Outcome; draft: Outc
             (name) =>
               (!optionalRows.includes(name) || current[name].length + draft[name].length > 0) && (
                 <tr key={name} data-figure={name}>
-                  <th scope="row">{t.thresholds.figure[name]}</th>
+                  <th scope="row">{text.figure[name]}</th>
                   <td>{current[name].length}</td>
                   <td className={trend(name)}>{draft[name].length}</td>
                 </tr>
@@ -40,13 +41,13 @@ export function OutcomeTable({ current, draft }: { current: Outcome; draft: Outc
           )}
         </tbody>
       </table>
-      <p className="muted">{t.thresholds.onlyKnown}</p>
+      <p className="muted">{text.onlyKnown}</p>
       {risks.map(
         (name) =>
           draft[name].length > 0 && (
             <details key={name}>
               <summary>
-                {t.thresholds.figure[name]} ({draft[name].length})
+                {text.figure[name]} ({draft[name].length})
               </summary>
               {draft[name].slice(0, maxListed).map((part) => (
                 <a
@@ -59,7 +60,7 @@ export function OutcomeTable({ current, draft }: { current: Outcome; draft: Outc
                 </a>
               ))}
               {draft[name].length > maxListed && (
-                <p className="muted">{t.thresholds.more(draft[name].length - maxListed)}</p>
+                <p className="muted">{text.more(draft[name].length - maxListed)}</p>
               )}
             </details>
           ),

@@ -1,8 +1,9 @@
 import { memo, useRef, type KeyboardEvent, type PointerEvent } from 'react'
 import { shortName } from '../../api/enums.ts'
-import { useApp } from '../../app/context.ts'
 import { allowedRange, moveThreshold, neverReject, plottedScore, truths } from './outcome.ts'
 import type { ScoredPart, Thresholds } from '../../wire.gen.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './texts.ts'
 
 const bins = 100
 const percent = (score: number) => `${Math.min(score, 1) * 100}%`
@@ -20,7 +21,7 @@ export function ScoreChart({
   ...props
 }: Props & { parts: ScoredPart[]; current: Thresholds }) {
   const { draft } = props
-  const { t } = useApp()
+  const text = useTexts(texts)
   return (
     <div className="score-chart">
       <Histograms parts={parts} />
@@ -42,9 +43,9 @@ export function ScoreChart({
             {at}
           </span>
         ))}
-        <ThresholdSlider threshold="reviewAt" label={t.thresholds.reviewAt} {...props} />
+        <ThresholdSlider threshold="reviewAt" label={text.reviewAt} {...props} />
         {draft.rejectAt !== neverReject && (
-          <ThresholdSlider threshold="rejectAt" label={t.thresholds.rejectAt} {...props} />
+          <ThresholdSlider threshold="rejectAt" label={text.rejectAt} {...props} />
         )}
       </div>
     </div>
@@ -52,7 +53,7 @@ export function ScoreChart({
 }
 
 const Histograms = memo(({ parts }: { parts: ScoredPart[] }) => {
-  const { t } = useApp()
+  const text = useTexts(texts)
   return truths.map((truth) => {
     const all = parts.filter((part) => shortName(part.truth, 'TRUTH_') === truth)
     const scores = all.map(plottedScore).filter((score) => score >= 0)
@@ -67,12 +68,10 @@ const Histograms = memo(({ parts }: { parts: ScoredPart[] }) => {
         <div key={truth} className="score-lane" data-truth={truth}>
           <p>
             <b>
-              {t.thresholds.truth[truth]} · {all.length}
+              {text.truth[truth]} · {all.length}
             </b>
             <span>{range}</span>
-            {all.length > scores.length && (
-              <span>{t.thresholds.noScore(all.length - scores.length)}</span>
-            )}
+            {all.length > scores.length && <span>{text.noScore(all.length - scores.length)}</span>}
           </p>
           <svg viewBox={`0 0 ${bins} 100`} preserveAspectRatio="none" aria-hidden>
             {counts.map((n, i) => {

@@ -1,66 +1,68 @@
 import { useEffect, useState } from 'react'
 import { useApp } from '../../app/context.ts'
-import { navigate } from '../../app/route.ts'
-import type { ViewProps } from '../../app/views.ts'
-import { canChangeRecipes } from '../../auth/api.ts'
-import { languageTag, type Texts } from '../../i18n/index.ts'
-import { usePolled } from '../../ui/hooks.ts'
+import type { Params } from '../../app/route.ts'
+import { languageTag } from '../../i18n/index.ts'
 import { api } from './api.ts'
 import { Editor } from './Editor.tsx'
 import type { GetScoresResponse, Recipe, SaveThresholdsResponse } from '../../wire.gen.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { texts } from './texts.ts'
 import './style.css'
 
-/** The view at "#thresholds/RECIPE?class=NAME&last=N". */
-export default function ThresholdsView({ route, identity, operator }: ViewProps) {
-  const { t, language } = useApp()
+interface ViewProps {
+  recipe: Recipe
+  /** class: NAME or TOOL/NAME. last: how many parts. */
+  params: Params
+  onParams(params: Params): void
+  canSave: boolean
+  onSaved(): void
+}
+
+/** A product's tab "Thresholds". */
+export function ThresholdsView({ recipe, params, onParams, canSave, onSaved }: ViewProps) {
+  const { language, operator } = useApp()
+  const text = useTexts(texts)
   const [reloadCount, setReloadCount] = useState(0)
-  const reload = () => setReloadCount((n) => n + 1)
-  const { value: recipes, error } = usePolled(api.recipes, 30_000, `${reloadCount} ${operator}`)
-  const recipe = recipes?.find((listed) => !route.path || listed.ref.name === route.path)
-  const classes = Object.entries(recipe?.classes ?? {})
-    .filter(([, rule]) => !rule.ignore)
-    .map(([key]) => key)
+  const reload = () => {
+    setReloadCount((n) => n + 1)
+    onSaved()
+  }
+  const tools = [['', recipe] as const, ...Object.entries(recipe.tools)]
+  const classes = tools
+    .flatMap(([tool, { classes: rules }]) =>
+      Object.entries(rules)
+        .filter(([, rule]) => !rule.ignore)
+        .map(([key, { labels }]) => {
+          const label = key === '*' ? text.wildcard : (labels[languageTag(language)] ?? key)
+          return tool ? [`${tool}/${key}`, `${tool}: ${label}`] : [key, label]
+        }),
+    )
     .sort()
-  const name = route.params.class ?? classes[0]
-  const last = route.params.last ?? '1000'
-  const open = (to = '', params = {}) =>
-    navigate(`thresholds/${encodeURIComponent(to)}`, { last: route.params.last, ...params })
-  const title = (key: string) =>
-    key === '*'
-      ? t.thresholds.wildcard
-      : (recipe?.classes[key].labels[languageTag(language)] ?? key)
+  const name = params.class ?? classes.at(0)?.[0]
+  const last = params.last ?? '1000'
+  if (!name) return <p className="muted">{text.noClass}</p>
   return (
-    <main className="thresholds">
+    <div className="thresholds">
       <div className="controls">
-        <h1 className="grow">{t.thresholds.title}</h1>
         <label>
-          {t.thresholds.recipe}
-          <select value={recipe?.ref.name ?? ''} onChange={(event) => open(event.target.value)}>
-            {!recipe && <option />}
-            {recipes?.map((listed) => (
-              <option key={listed.ref.name}>{listed.ref.name}</option>
-            ))}
-          </select>
-        </label>
-        <label>
-          {t.thresholds.class}
+          {text.class}
           <select
             value={name}
-            onChange={(event) => open(recipe?.ref.name, { class: event.target.value })}
+            onChange={({ target }) => onParams({ ...params, class: target.value })}
           >
-            {!classes.includes(name) && <option>{name}</option>}
-            {classes.map((key) => (
+            {!classes.some(([key]) => key === name) && <option>{name}</option>}
+            {classes.map(([key, title]) => (
               <option key={key} value={key}>
-                {title(key)}
+                {title}
               </option>
             ))}
           </select>
         </label>
         <label>
-          {t.thresholds.last}
+          {text.last}
           <select
             value={last}
-            onChange={(event) => open(recipe?.ref.name, { class: name, last: event.target.value })}
+            onChange={({ target }) => onParams({ ...params, last: target.value })}
           >
             {[...new Set(['100', '1000', '10000', last])].map((n) => (
               <option key={n}>{n}</option>
@@ -68,24 +70,11 @@ export default function ThresholdsView({ route, identity, operator }: ViewProps)
           </select>
         </label>
         <button className="button-secondary" onClick={reload}>
-          {t.thresholds.reload}
+          {text.reload}
         </button>
       </div>
-      {error && (
-        <p className="worse" role="alert">
-          {error}
-        </p>
-      )}
-      {recipe && name ? (
-        <Scores
-          key={`${recipe.ref.name}/${name}`}
-          {...{ recipe, name, last, reloadCount, reload, operator }}
-          canSave={canChangeRecipes(identity)}
-        />
-      ) : (
-        <p className="muted">{recipes ? t.thresholds.noRecipe : t.loading}</p>
-      )}
-    </main>
+      <Scores key={name} {...{ recipe, name, last, reloadCount, reload, operator, canSave }} />
+    </div>
   )
 }
 
@@ -102,6 +91,7 @@ interface Props {
 /** Loads on request only: figures must not change while somebody weighs them. */
 function Scores({ recipe, name, last, reloadCount, reload, operator, canSave }: Props) {
   const { t } = useApp()
+  const text = useTexts(texts)
   const [{ report, error }, setState] = useState<{ report?: GetScoresResponse; error?: string }>({})
   const [saved, setSaved] = useState<SaveThresholdsResponse>()
   useEffect(() => {
@@ -118,7 +108,7 @@ function Scores({ recipe, name, last, reloadCount, reload, operator, canSave }: 
     }
   }, [recipe.ref.name, name, last, reloadCount, operator])
   const leftOut = (['otherModel', 'otherSettings', 'notJudged'] as const).flatMap((reason) =>
-    report?.[reason] ? [t.thresholds[reason](report[reason])] : [],
+    report?.[reason] ? [text[reason](report[reason])] : [],
   )
   return (
     <>
@@ -129,8 +119,8 @@ function Scores({ recipe, name, last, reloadCount, reload, operator, canSave }: 
       )}
       {!error && (
         <p className="muted">
-          {report ? describeBasis(report, t) : t.loading}
-          {leftOut.length > 0 && <b> {t.thresholds.leftOut(leftOut)}</b>}
+          {report ? describeBasis(report, text) : t.loading}
+          {leftOut.length > 0 && <b> {text.leftOut(leftOut)}</b>}
         </p>
       )}
       {saved && <SaveResult saved={saved} />}
@@ -151,18 +141,18 @@ function Scores({ recipe, name, last, reloadCount, reload, operator, canSave }: 
   )
 }
 
-function describeBasis({ recipe, model, parts }: GetScoresResponse, t: Texts): string {
-  return t.thresholds.basis(recipe.revision, `${model.name}@${model.version}`, parts)
+function describeBasis({ recipe, model, parts }: GetScoresResponse, text: typeof texts.en): string {
+  return text.basis(recipe.revision, `${model.name}@${model.version}`, parts)
 }
 
 function SaveResult({ saved }: { saved: SaveThresholdsResponse }) {
-  const { t } = useApp()
+  const text = useTexts(texts)
   useEffect(() => {
-    document.querySelector('.thresholds')?.scrollTo(0, 0)
+    document.querySelector('.thresholds')?.closest('.sheet')?.scrollTo(0, 0)
   }, [saved])
   return (
     <p className="better" role="alert">
-      {t.thresholds.saved(saved.revision)}
+      {text.saved(saved.revision)}
     </p>
   )
 }

@@ -2,7 +2,6 @@
 import { fetchJSON, heldOf } from '../../api/http.ts'
 import type {
   GetScoresResponse,
-  ListRecipesResponse,
   SaveThresholdsRequest,
   SaveThresholdsResponse,
   Thresholds,
@@ -14,7 +13,6 @@ const timeout = 300_000
 const url = (recipe: string) => `/v1/recipes/${encodeURIComponent(recipe)}`
 
 export const api = {
-  recipes: async () => (await fetchJSON<ListRecipesResponse>('/v1/recipes')).recipes,
   scores: (recipe: string, name: string, last: string) =>
     fetchJSON<GetScoresResponse>(
       `${url(recipe)}/scores?${new URLSearchParams({ class: name, last })}`,

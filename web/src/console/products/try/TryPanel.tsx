@@ -18,7 +18,7 @@ export function useTrial(subject?: Subject, facts?: FrameFacts, delay = 0) {
       image,
       response: await tryImage(subject, image, signal, facts),
     })
-  }, [subject, image, JSON.stringify(facts)])
+  }, [subject, image, facts?.view, facts?.reference])
   const { value, ...answer } = useAnswer(ask, delay)
   return {
     ...answer,

@@ -49,8 +49,8 @@ export function postForm<T>(
   return fetchJSON<T>(url, { method: 'POST', body, signal }, timeout)
 }
 
-/** What a frame may state besides its image. */
-export type FrameFacts = Pick<TryImageRequest, 'view' | 'reference' | 'serial' | 'lot'>
+/** What the frame of a file would state. A recorded frame has its own. */
+export type FrameFacts = Pick<TryImageRequest, 'view' | 'reference'>
 
 export function tryImage(
   subject: Subject,
@@ -59,7 +59,7 @@ export function tryImage(
   facts?: FrameFacts,
 ): Promise<TryImageResponse> {
   const request = {
-    ...facts,
+    ...('file' in image && facts),
     ...('recipe' in subject ? subject : { edited: toEdited(subject) }),
     result: 'result' in image ? image.result : '',
   } satisfies TryImageRequest

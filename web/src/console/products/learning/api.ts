@@ -1,5 +1,5 @@
 // The node's API for taught products. Names and meaning: proto/assay/v1/products.proto.
-import { fetchJSON } from '../../api/http.ts'
+import { fetchJSON } from '../../../api/http.ts'
 import type {
   ActivateProposalRequest,
   LearnRequest,
@@ -7,7 +7,7 @@ import type {
   ListProductsResponse,
   ListResultsResponse,
   Result,
-} from '../../wire.gen.ts'
+} from '../../../wire.gen.ts'
 
 /** Training has the lowest priority, so it may take long on a busy node. Milliseconds. */
 const trainingTimeout = 3600_000
@@ -16,7 +16,6 @@ const post = <T>(url: string, body: BodyInit) =>
   fetchJSON<T>(url, { method: 'POST', body }, trainingTimeout)
 
 export const api = {
-  list: () => fetchJSON<ListProductsResponse>('/v1/products'),
   lineRates: async (name: string) => {
     const { products } = await fetchJSON<ListProductsResponse>(`/v1/products?rates_of=${name}`)
     return products.flatMap((product) => product.lineRates)

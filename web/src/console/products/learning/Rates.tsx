@@ -1,8 +1,9 @@
 import { Fragment } from 'react'
-import { useApp } from '../../app/context.ts'
-import { usePolled } from '../../ui/hooks.ts'
-import type { ErrorRates, ModelRef, Rate } from '../../wire.gen.ts'
+import { usePolled } from '../../../ui/hooks.ts'
+import type { ErrorRates, ModelRef, Rate } from '../../../wire.gen.ts'
 import { api } from './api.ts'
+import { useTexts } from '../../ui/useTexts.ts'
+import { texts } from './texts.ts'
 
 /** The node reads thousands of frames for the rates. Milliseconds. */
 const pollInterval = 30_000
@@ -19,26 +20,26 @@ export function RateTable({
   rates: ErrorRates
   seen(rate: Rate): string
 }) {
-  const { t } = useApp()
+  const text = useTexts(texts)
   const rows: [string, Rate][] = [
-    [t.products.falseCallRate, rates.falseCalls],
-    [t.products.escapeRate, rates.escapes],
+    [text.falseCallRate, rates.falseCalls],
+    [text.escapeRate, rates.escapes],
   ]
   return (
     <table>
       <thead>
         <tr>
           <th>{title}</th>
-          <th>{t.products.rate}</th>
-          <th>{t.products.interval}</th>
-          <th>{t.products.seen}</th>
+          <th>{text.rate}</th>
+          <th>{text.interval}</th>
+          <th>{text.seen}</th>
         </tr>
       </thead>
       <tbody>
         {rows.map(([name, rate]) => (
           <tr key={name}>
             <th scope="row">{name}</th>
-            <td>{rate.of ? `${percent(rate.value)} %` : t.products.unknown}</td>
+            <td>{rate.of ? `${percent(rate.value)} %` : text.unknown}</td>
             <td>{rate.of ? `${percent(rate.low)} – ${percent(rate.high)} %` : '–'}</td>
             <td>{rate.of ? seen(rate) : '–'}</td>
           </tr>
@@ -50,28 +51,28 @@ export function RateTable({
 
 /** What operators found in the calls and spot checks of the active version. */
 export function LineRates({ model }: { model: ModelRef }) {
-  const { t } = useApp()
+  const text = useTexts(texts)
   const { value, error } = usePolled(() => api.lineRates(model.name), pollInterval, model.digest)
   return (
     <section className="card learning">
-      <h2>{t.products.onTheLine}</h2>
+      <h2>{text.onTheLine}</h2>
       {value?.map(({ recipe, rates, called, passed, spotCheckEvery }) => (
         <Fragment key={recipe}>
           <RateTable
-            title={`${t.products.recipes} ${recipe}`}
+            title={`${text.recipes} ${recipe}`}
             rates={rates}
             seen={(rate) => String(rate.count)}
           />
           <p className="muted">
-            {t.products.lineBasis(
+            {text.lineBasis(
               called.frames,
               called.good + called.defective,
               passed.frames,
               passed.good + passed.defective,
             )}{' '}
-            {passed.waiting > 0 && t.products.checksWait(passed.waiting)}
+            {passed.waiting > 0 && text.checksWait(passed.waiting)}
           </p>
-          {spotCheckEvery === 0 && <p className="hint">{t.products.noSpotChecks}</p>}
+          {spotCheckEvery === 0 && <p className="hint">{text.noSpotChecks}</p>}
         </Fragment>
       ))}
       {error && <p className="error">{error}</p>}

@@ -1,21 +1,22 @@
 import { useState } from 'react'
-import { shortName } from '../../api/enums.ts'
-import { previewURL } from '../../api/images.ts'
-import { useApp } from '../../app/context.ts'
-import { href } from '../../app/route.ts'
-import type { Verdict } from '../../state/item.ts'
-import { VerdictBadge } from '../../ui/badges.tsx'
-import { useRequest } from '../../ui/hooks.ts'
-import { Refusal } from '../../ui/Refusal.tsx'
+import { shortName } from '../../../api/enums.ts'
+import { previewURL } from '../../../api/images.ts'
+import { href } from '../../../app/route.ts'
+import type { Verdict } from '../../../state/item.ts'
+import { VerdictBadge } from '../../../ui/badges.tsx'
+import { useRequest } from '../../../ui/hooks.ts'
 import type {
   ImageLabel,
   LearningReport,
   Product,
   Thresholds,
   VersionScore,
-} from '../../wire.gen.ts'
+} from '../../../wire.gen.ts'
+import { Refusal, useReleaseTexts } from '../Refusal.tsx'
 import { api } from './api.ts'
 import { RateTable } from './Rates.tsx'
+import { useTexts } from '../../ui/useTexts.ts'
+import { texts } from './texts.ts'
 
 export function Learning({
   product,
@@ -26,7 +27,8 @@ export function Learning({
   operator: string
   onChanged(): void
 }) {
-  const { t } = useApp()
+  const text = useTexts(texts)
+  const release = useReleaseTexts()
   const request = useRequest()
   const { name, version } = product.model
   const [ownReport, setOwnReport] = useState<LearningReport>()
@@ -47,23 +49,21 @@ export function Learning({
     })
   return (
     <section className="card learning">
-      <h2>{t.products.learning}</h2>
+      <h2>{text.learning}</h2>
       <div className="choices">
-        <p>{t.products.decisions(product.newDecisions.good, product.newDecisions.defective)}</p>
+        <p>{text.decisions(product.newDecisions.good, product.newDecisions.defective)}</p>
         <button
           className={report?.version ? 'button-secondary' : 'button-primary'}
           disabled={request.busy}
           onClick={learn}
         >
-          {t.products.learn}
+          {text.learn}
         </button>
       </div>
-      {product.retracted > 0 && (
-        <p className="hint">{t.products.retractedNow(product.retracted)}</p>
-      )}
+      {product.retracted > 0 && <p className="hint">{text.retractedNow(product.retracted)}</p>}
       <p role="status">
         {request.busy ? (
-          t.products.working
+          text.working
         ) : (
           <LearningStatus report={report} activated={activated === version ? version : undefined} />
         )}
@@ -74,9 +74,9 @@ export function Learning({
           {report.expected && (
             <>
               <RateTable
-                title={t.products.expected}
+                title={text.expected}
                 rates={report.expected}
-                seen={(rate) => t.products.outOf(rate.count, rate.of)}
+                seen={(rate) => text.outOf(rate.count, rate.of)}
               />
               <Comparison report={report} />
               <Candidate report={report} />
@@ -84,25 +84,23 @@ export function Learning({
           )}
           {report.disputed + report.unusable + report.retracted > 0 && (
             <p className="muted">
-              {t.products.unused(report.disputed, report.unusable, report.retracted)}
+              {text.unused(report.disputed, report.unusable, report.retracted)}
             </p>
           )}
-          {report.version && !report.candidate.found && (
-            <p className="hint">{t.products.noDefects}</p>
-          )}
+          {report.version && !report.candidate.found && <p className="hint">{text.noDefects}</p>}
           {report.version && (
             <button
               className="button-primary"
               disabled={request.busy || activated === report.version}
               onClick={() => activate(report.version)}
             >
-              {t.products.activate(report.version)}
+              {text.activate(report.version)}
             </button>
           )}
         </>
       )}
       {request.held ? (
-        <Refusal held={request.held} message={request.error} />
+        <Refusal recipe={product.recipes[0]} held={request.held} message={request.error} />
       ) : (
         <p className="error" role="alert">
           {request.error}
@@ -111,7 +109,7 @@ export function Learning({
       {report && request.held?.byRule === false && (
         <div className="choices">
           <label>
-            {t.release.reason}
+            {release.reason}
             <input
               value={reason}
               maxLength={160}
@@ -123,7 +121,7 @@ export function Learning({
             disabled={reason.trim() === ''}
             onClick={() => activate(report.version, reason)}
           >
-            {t.release.activateAnyway}
+            {release.activateAnyway}
           </button>
         </div>
       )}
@@ -138,22 +136,22 @@ function LearningStatus({
   report?: LearningReport | null
   activated?: string
 }) {
-  const { t } = useApp()
+  const text = useTexts(texts)
   if (activated !== undefined) {
-    return <VerdictBadge verdict="PASS">{t.products.activated(activated)}</VerdictBadge>
+    return <VerdictBadge verdict="PASS">{text.activated(activated)}</VerdictBadge>
   }
   return (
     report && (
       <VerdictBadge verdict={verdictOf(report)}>
-        {t.products.outcome[shortName(report.outcome, 'LEARNING_OUTCOME_')]}
+        {text.outcome[shortName(report.outcome, 'LEARNING_OUTCOME_')]}
       </VerdictBadge>
     )
   )
 }
 
 function NextStep({ report }: { report: LearningReport }) {
-  const { t } = useApp()
-  return <p>{t.products.next[shortName(report.outcome, 'LEARNING_OUTCOME_')]}</p>
+  const text = useTexts(texts)
+  return <p>{text.next[shortName(report.outcome, 'LEARNING_OUTCOME_')]}</p>
 }
 
 function verdictOf(report: LearningReport): Verdict {
@@ -168,8 +166,8 @@ function trendClass(gain: number): string {
 }
 
 function Comparison({ report }: { report: LearningReport }) {
-  const { t } = useApp()
-  const outOf = (all: number) => (n: number) => (all ? t.products.outOf(n, all) : '–')
+  const text = useTexts(texts)
+  const outOf = (all: number) => (n: number) => (all ? text.outOf(n, all) : '–')
   const rows: [keyof VersionScore, (n: number) => string][] = [
     ['falseCalls', outOf(report.heldOut.good)],
     ['missed', outOf(report.heldOut.defective)],
@@ -182,9 +180,9 @@ function Comparison({ report }: { report: LearningReport }) {
       <table>
         <thead>
           <tr>
-            <th>{t.products.measure}</th>
-            <th>{t.products.active(report.base)}</th>
-            <th>{report.version ? t.products.version(report.version) : t.products.candidate}</th>
+            <th>{text.measure}</th>
+            <th>{text.active(report.base)}</th>
+            <th>{report.version ? text.version(report.version) : text.candidate}</th>
           </tr>
         </thead>
         <tbody>
@@ -192,7 +190,7 @@ function Comparison({ report }: { report: LearningReport }) {
             const gain = (report.active[key] - report.candidate[key]) * (key === 'found' ? -1 : 1)
             return (
               <tr key={key}>
-                <th scope="row">{t.products[key]}</th>
+                <th scope="row">{text[key]}</th>
                 <td>{show(report.active[key])}</td>
                 <td className={trendClass(gain)}>{show(report.candidate[key])}</td>
               </tr>
@@ -200,17 +198,17 @@ function Comparison({ report }: { report: LearningReport }) {
           })}
         </tbody>
       </table>
-      {report.lost.length > 0 && <Frames labels={report.lost.slice(0, 8)} alt={t.products.lost} />}
+      {report.lost.length > 0 && <Frames labels={report.lost.slice(0, 8)} alt={text.lost} />}
       {report.outliers.length > 0 && (
         <>
-          <p className="hint">{t.products.outliers(report.outliers.length)}</p>
-          <Frames labels={report.outliers} alt={t.products.outlier} />
+          <p className="hint">{text.outliers(report.outliers.length)}</p>
+          <Frames labels={report.outliers} alt={text.outlier} />
         </>
       )}
       {report.doubtful.length > 0 && (
         <>
-          <p className="hint">{t.products.doubtful}</p>
-          <Frames labels={report.doubtful} alt={t.products.doubtfulImage} />
+          <p className="hint">{text.doubtful}</p>
+          <Frames labels={report.doubtful} alt={text.doubtfulImage} />
         </>
       )}
     </>
@@ -223,27 +221,22 @@ const thresholdsText = ({ reviewAt, rejectAt }: Thresholds) =>
 
 /** What the candidate has learned, and what its activation changes. */
 function Candidate({ report }: { report: LearningReport }) {
-  const { t } = useApp()
+  const text = useTexts(texts)
   const facts = [
-    t.products.added(report.added.good, report.added.defective, report.operators.join(', ')),
-    report.classifier && t.products.hasClassifier,
-    report.classes.length > 0 && t.products.namesClasses(report.classes.join(', ')),
-    t.products.threshold(report.threshold.toFixed(2)),
+    text.added(report.added.good, report.added.defective, report.operators.join(', ')),
+    report.classifier && text.hasClassifier,
+    report.classes.length > 0 && text.namesClasses(report.classes.join(', ')),
+    text.threshold(report.threshold.toFixed(2)),
   ]
   const changes = report.changes.map(({ recipe, class: name, widen, from, to }) =>
-    t.products.change(
-      recipe,
-      widen ? `${name} → *` : name,
-      thresholdsText(to),
-      thresholdsText(from),
-    ),
+    text.change(recipe, widen ? `${name} → *` : name, thresholdsText(to), thresholdsText(from)),
   )
   return (
     <>
       <p className="muted">{facts.filter(Boolean).join(' ')}</p>
-      {[...report.notes, ...(report.version ? changes : [])].map((text) => (
-        <p key={text} className="hint">
-          {text}
+      {[...report.notes, ...(report.version ? changes : [])].map((note) => (
+        <p key={note} className="hint">
+          {note}
         </p>
       ))}
     </>
@@ -252,7 +245,7 @@ function Candidate({ report }: { report: LearningReport }) {
 
 /** Each image of a result links to it, so that its decision can be changed. */
 function Frames({ labels, alt }: { labels: ImageLabel[]; alt: string }) {
-  const { t } = useApp()
+  const text = useTexts(texts)
   return (
     <ul className="tiles">
       {labels.map(({ result, name, defective, score }, i) => (
@@ -265,7 +258,7 @@ function Frames({ labels, alt }: { labels: ImageLabel[]; alt: string }) {
             <span className="file-name">{name}</span>
           )}
           <span className="caption">
-            <span>{defective ? t.products.defective : t.products.good}</span>
+            <span>{defective ? text.defective : text.good}</span>
             <b>{score.toFixed(2)}</b>
           </span>
         </li>

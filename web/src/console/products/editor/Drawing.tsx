@@ -1,0 +1,214 @@
+// The reference image with the recipe's shapes, which are drawn and changed by mouse, touch and keyboard.
+import { useMemo, useRef, useState, type KeyboardEvent, type PointerEvent } from 'react'
+import { paneToImage, type Point, type Size } from '../../../viewer/geometry.ts'
+import { useTexts } from '../../ui/useTexts.ts'
+import { arrows, Stage, toPane, toPoints, useImageViewport } from '../try/Stage.tsx'
+import { boundsOf, boxOutline, type Outline, type Shape } from './recipe.ts'
+import { texts } from './texts.ts'
+
+/** A pointer that moves less has tapped. CSS pixels. */
+const tapTolerance = 5
+/** Smaller than this, a drawn box is a slip. CSS pixels. */
+const minDrawnSide = 6
+/** CSS pixels. */
+const minEdgeForNewCorner = 48
+/** Image pixels for an arrow key with Shift. */
+const largeStep = 10
+
+export interface ShownShape extends Shape {
+  label: string
+  /** Colours it. */
+  className: string
+}
+
+interface Props {
+  bitmap: ImageBitmap
+  shapes: ShownShape[]
+  selected?: ShownShape
+  onSelect(id?: string): void
+  /** With it, dragging or Enter draws a box. */
+  onDrawn?(outline: Outline): void
+  /** Without these, shapes can only be selected. source is as in Editing.change. */
+  onChanged?(outline: Outline, source?: string): void
+  onRemove?(): void
+}
+
+/** Moves an outline by whole pixels, as far as the image allows. */
+export function moved(outline: Outline, by: Point, image: Size): Outline {
+  const [left, top, right, bottom] = boundsOf(outline)
+  const dx = Math.round(Math.max(-left, Math.min(by.x, image.width - right)))
+  const dy = Math.round(Math.max(-top, Math.min(by.y, image.height - bottom)))
+  const corners = outline.corners.map(({ x, y }) => ({ x: x + dx, y: y + dy }))
+  return { isBox: outline.isBox, corners }
+}
+
+/** A box keeps the opposite corner, and at least one pixel a side. */
+function withCorner(outline: Outline, index: number, to: Point): Outline {
+  const corner = { x: Math.round(to.x), y: Math.round(to.y) }
+  if (!outline.isBox) return { isBox: false, corners: outline.corners.with(index, corner) }
+  const opposite = outline.corners[(index + 2) % 4]
+  const [x1, y1, x2, y2] = boundsOf({ isBox: true, corners: [corner, opposite] })
+  return boxOutline([x1, y1, Math.max(x2, x1 + 1), Math.max(y2, y1 + 1)])
+}
+
+function area(shape: Shape): number {
+  const [left, top, right, bottom] = boundsOf(shape)
+  return (right - left) * (bottom - top)
+}
+
+export function Drawing({
+  bitmap,
+  shapes,
+  selected,
+  onSelect,
+  onDrawn,
+  onChanged,
+  onRemove,
+}: Props) {
+  const text = useTexts(texts)
+  const viewport = useImageViewport(bitmap)
+  const { transform, paneSize } = viewport
+  const layers = useMemo(() => [{ picture: bitmap }], [bitmap])
+  const [dragged, setDragged] = useState<Outline>()
+  const drag = useRef<(to: Point) => Outline>(null)
+  const pressed = useRef<Point & { id?: string }>(null)
+  const editable = onChanged && !onDrawn && selected
+
+  const imagePoint = (event: PointerEvent) => {
+    const pane = viewport.paneRef.current!.getBoundingClientRect()
+    const at = { x: event.clientX - pane.left, y: event.clientY - pane.top }
+    return paneToImage(transform, at, bitmap, paneSize)
+  }
+  const hasMoved = ({ clientX, clientY }: PointerEvent) =>
+    !pressed.current ||
+    Math.hypot(clientX - pressed.current.x, clientY - pressed.current.y) > tapTolerance
+
+  /** The handlers of something that reshapes the selection while it is dragged. */
+  const draggable = (reshape: (to: Point, from: Point) => Outline) => ({
+    onPointerDown(event: PointerEvent) {
+      event.stopPropagation() // the image must not pan
+      event.currentTarget.setPointerCapture(event.pointerId)
+      const from = imagePoint(event)
+      drag.current = (to) => reshape(to, from)
+    },
+    onPointerMove(event: PointerEvent) {
+      if (drag.current && (dragged || hasMoved(event))) setDragged(drag.current(imagePoint(event)))
+    },
+    onPointerUp() {
+      if (dragged) onChanged!(dragged)
+    },
+    onLostPointerCapture() {
+      drag.current = null
+      setDragged(undefined)
+    },
+  })
+
+  const draw = (box: number[]) => {
+    const [left, top, right, bottom] = box
+    const isSlip = Math.min(right - left, bottom - top) * transform.zoom < minDrawnSide
+    if (!isSlip) onDrawn!(boxOutline(box.map(Math.round)))
+  }
+  const onKeyDown = (event: KeyboardEvent) => {
+    const arrow = arrows[event.key]
+    if (event.key === 'Escape') onSelect()
+    else if (event.key === 'Enter' && onDrawn) {
+      const inView = (share: number) => {
+        const at = { x: paneSize.width * share, y: paneSize.height * share }
+        return Object.values(paneToImage(transform, at, bitmap, paneSize))
+      }
+      draw([...inView(0.4), ...inView(0.6)])
+    } else if (editable && ['Delete', 'Backspace'].includes(event.key)) onRemove?.()
+    else if (editable && arrow) {
+      const step = event.shiftKey ? largeStep : 1
+      const by = { x: arrow.x * step, y: arrow.y * step }
+      const { x, y } = selected.corners[2] ?? by
+      const corner = { x: Math.min(x + by.x, bitmap.width), y: Math.min(y + by.y, bitmap.height) }
+      const resizes = event.ctrlKey && selected.isBox
+      onChanged(
+        resizes ? withCorner(selected, 2, corner) : moved(selected, by, bitmap),
+        selected.id,
+      )
+    } else return
+    event.preventDefault()
+  }
+
+  // The smallest is on top, so that a shape within another can be reached.
+  const stacked = shapes.filter((s) => s.corners.length > 2).toSorted((a, b) => area(b) - area(a))
+  return (
+    <Stage
+      label={text.reference}
+      viewport={viewport}
+      layers={layers}
+      onBoxDrawn={onDrawn && (({ x1, y1, x2, y2 }) => draw([x1, y1, x2, y2]))}
+      onKeyDown={onKeyDown}
+      onPointerDownCapture={({ target, clientX, clientY }) => {
+        const hit = (target as Element).closest<SVGElement>('[data-shape], .pane')
+        pressed.current = hit && { x: clientX, y: clientY, id: hit.dataset.shape }
+      }}
+      onPointerUpCapture={(event) => {
+        if (!onDrawn && !dragged && !hasMoved(event)) onSelect(pressed.current!.id)
+      }}
+    >
+      {stacked.map((shape) => {
+        const isSelected = shape.id === selected?.id
+        const outline = (isSelected && dragged) || shape
+        const points = toPoints(viewport, outline.corners)
+        const [left, top] = boundsOf(outline)
+        const label = toPane(viewport, { x: left, y: top })
+        const move = (to: Point, from: Point) =>
+          moved(shape, { x: to.x - from.x, y: to.y - from.y }, bitmap)
+        return (
+          <g
+            key={shape.id}
+            data-shape={shape.id}
+            className={`shape ${shape.className} ${isSelected ? 'selected' : ''}`}
+            {...(editable && isSelected ? draggable(move) : {})}
+          >
+            <polygon className="halo" points={points} />
+            <polygon className="body" points={points} />
+            {(isSelected || shape.kind === 'region') && (
+              <text x={label.x + 2} y={label.y < 20 ? label.y + 15 : label.y - 6}>
+                {shape.label}
+              </text>
+            )}
+          </g>
+        )
+      })}
+      {editable &&
+        handlesOf(selected, transform.zoom).map(({ outline, index, isNew }) => {
+          const key = `${index} ${isNew}`
+          const shown =
+            (!isNew && dragged?.corners.length === outline.corners.length && dragged) || outline
+          const { x, y } = toPane(viewport, shown.corners[index])
+          const removable = !isNew && !outline.isBox && outline.corners.length > 3
+          const without = { isBox: false, corners: outline.corners.toSpliced(index, 1) }
+          return (
+            <g
+              key={key}
+              data-shape={selected.id}
+              className={`handle ${isNew ? 'new' : ''}`}
+              opacity={dragged && isNew ? 0 : 1}
+              onDoubleClick={removable ? () => onChanged(without) : undefined}
+              {...draggable((to) => withCorner(outline, index, to))}
+            >
+              <circle className="reach" cx={x} cy={y} />
+              <circle cx={x} cy={y} r={isNew ? 3.5 : 5} />
+            </g>
+          )
+        })}
+    </Stage>
+  )
+}
+
+/** A handle for each corner. On each long edge of a polygon, another one makes a new corner. */
+function handlesOf(outline: Outline, zoom: number) {
+  const { corners, isBox } = outline
+  const onEdges = corners.flatMap((from, i) => {
+    const to = corners[(i + 1) % corners.length]
+    if (isBox || Math.hypot(to.x - from.x, to.y - from.y) * zoom < minEdgeForNewCorner) return []
+    const middle = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 }
+    const split: Outline = { isBox, corners: corners.toSpliced(i + 1, 0, middle) }
+    return [{ outline: split, index: i + 1, isNew: true }]
+  })
+  return [...onEdges, ...corners.map((_, index) => ({ outline, index, isNew: false }))]
+}

@@ -1,0 +1,96 @@
+import type { Judgement } from '../../../wire.gen.ts'
+import { Card } from '../../ui/layout.tsx'
+import { useTexts } from '../../ui/useTexts.ts'
+import { computeTime } from '../try/TryResult.tsx'
+import { useEditing } from './context.ts'
+import { ChoiceSetting, FlagSetting, NumberSetting } from './controls.tsx'
+import { keysAt, listAt, millisecondsOf } from './recipe.ts'
+import { texts } from './texts.ts'
+
+const inMilliseconds = { read: millisecondsOf, write: (number: number) => `${number}ms` }
+
+/** The budget and the limits. Beside each stands what the test image measures. */
+export function LimitsTab({ judgement }: { judgement?: Judgement }) {
+  const text = useTexts(texts)
+  const { recipe, readOnly } = useEditing()
+  const stats = judgement?.imageStats
+  const measured = (value?: number) =>
+    value === undefined ? undefined : text.measured(Math.round(value))
+  const limit = (key: string, value?: number) => ({
+    path: ['image', key],
+    placeholder: text.noLimit,
+    hint: measured(value),
+  })
+  return (
+    <fieldset disabled={readOnly}>
+      <Card title={text.time}>
+        <p className="muted">{text.timeHint}</p>
+        <div className="pair">
+          <NumberSetting
+            label={text.budget}
+            path={['budget']}
+            unit={inMilliseconds}
+            hint={measured(judgement && computeTime(judgement))}
+            required
+          />
+          <ChoiceSetting
+            label={text.fallback}
+            path={['fallback']}
+            fallback="UNDETERMINED"
+            options={Object.entries(text.fallbacks)}
+          />
+        </div>
+      </Card>
+      <Card title={text.imageLimits}>
+        <p className="muted">{text.imageLimitsHint}</p>
+        <div className="pair">
+          <NumberSetting label={text.minMean} {...limit('min_mean', stats?.mean)} />
+          <NumberSetting label={text.maxMean} {...limit('max_mean', stats?.mean)} />
+          <NumberSetting label={text.minContrast} {...limit('min_contrast', stats?.contrast)} />
+          <NumberSetting label={text.minSharpness} {...limit('min_sharpness', stats?.sharpness)} />
+          {listAt(recipe, ['image', 'size']).length === 2 && (
+            <>
+              <NumberSetting
+                label={text.width}
+                path={['image', 'size', 0]}
+                hint={measured(stats?.width)}
+                required
+              />
+              <NumberSetting
+                label={text.height}
+                path={['image', 'size', 1]}
+                hint={measured(stats?.height)}
+                required
+              />
+            </>
+          )}
+        </div>
+        <FlagSetting label={text.refuseRepeated} path={['image', 'refuse_repeated']} />
+      </Card>
+      <Card title={text.defectsAndImages}>
+        <div className="pair">
+          <NumberSetting
+            label={text.maxDefects}
+            path={['max_defects']}
+            placeholder={text.noLimit}
+          />
+          {keysAt(recipe, ['px_per_mm']).length === 0 && (
+            <NumberSetting label={text.scale} path={['px_per_mm']} step={0.1} />
+          )}
+          <ChoiceSetting
+            label={text.spotCheck}
+            path={['spot_check']}
+            fallback="none"
+            options={Object.entries(text.shares)}
+          />
+          <ChoiceSetting
+            label={text.keep}
+            path={['keep', 'pass']}
+            fallback="none"
+            options={[...Object.entries(text.shares), ['1MB/s', text.keepRate]]}
+          />
+        </div>
+      </Card>
+    </fieldset>
+  )
+}

@@ -1,0 +1,243 @@
+import { Crosshair, ImageUp, MousePointer2, Pentagon, SquareDashed } from 'lucide-react'
+import { useState, type ReactNode } from 'react'
+import { useApp } from '../../../app/context.ts'
+import { parseVerdict } from '../../../state/item.ts'
+import { VerdictBadge } from '../../../ui/badges.tsx'
+import { Dialog } from '../../../ui/Dialog.tsx'
+import type { Judgement } from '../../../wire.gen.ts'
+import { Card, ErrorText, Status } from '../../ui/layout.tsx'
+import { useTexts } from '../../ui/useTexts.ts'
+import { useBitmap } from '../try/Stage.tsx'
+import { useEditing } from './context.ts'
+import { Drawing, type ShownShape } from './Drawing.tsx'
+import { addShape, fieldOf, keyOf, listAt, modelOf, removeShape, setOutline } from './recipe.ts'
+import { shapeLists, shapesOf, templateOf, textAt, type Outline, type ShapeKind } from './recipe.ts'
+import { ReferenceChooser } from './ReferenceChooser.tsx'
+import { LocatorSettings, ShapeSettings } from './ShapeSettings.tsx'
+import { texts } from './texts.ts'
+import { ToolSettings } from './ToolSettings.tsx'
+
+const modes = [
+  ['select', MousePointer2],
+  ['region', SquareDashed],
+  ['pattern', Crosshair],
+  ['mask', Pentagon],
+] as const
+
+/** The id of what is listed beside the shapes. */
+const locator = 'reference'
+
+interface Props {
+  /** The keys of the reference images, and the views that lack one. */
+  keys: string[]
+  shownKey: string
+  onKey(key: string): void
+  /** Of the test image, by the recipe as it is now. */
+  judgement?: Judgement
+  /** The test image. */
+  children: ReactNode
+}
+
+export function RegionsTab({ keys, shownKey, onKey, judgement, children }: Props) {
+  const { t } = useApp()
+  const text = useTexts(texts)
+  const { edit, recipe, readOnly, changeText } = useEditing()
+  const [mode, setMode] = useState<ShapeKind | 'select'>('select')
+  const [selectedID, setSelectedID] = useState<string>()
+  const [replacing, setReplacing] = useState(false)
+  const template = edit.templates.find((candidate) => keyOf(candidate) === shownKey)
+  const image = useBitmap(template && (template.file ?? `/v1/templates/${template.sha256}`))
+  const bitmap = image.value
+
+  const verdictOf = (name: string) => judgement?.regions.find((g) => g.name === name)?.verdict
+  const shapes = shapesOf(recipe)
+    .filter((shape) => ['', shownKey].includes(templateOf(recipe, shape, keys)))
+    .map((shape): ShownShape => {
+      const { kind, index, path } = shape
+      if (kind !== 'region') {
+        return { ...shape, label: text.numbered[kind](index + 1), className: kind }
+      }
+      const label = textAt(recipe, [...path, 'name'])
+      const verdict = verdictOf(label)
+      const excludes = textAt(recipe, [...path, 'kind']) === 'exclude'
+      const className = verdict ? `verdict-${parseVerdict(verdict)}` : 'checked'
+      return { ...shape, label, className: excludes ? 'excluded' : className }
+    })
+  const selected = shapes.find(({ id }) => id === selectedID)
+  const select = (id?: string) => {
+    setSelectedID(id)
+    setMode('select')
+  }
+  const add = (kind: ShapeKind, outline: Outline, settings: Record<string, unknown>) => {
+    changeText((yaml) => addShape(yaml, kind, outline, settings))
+    select(fieldOf([...shapeLists[kind], listAt(recipe, shapeLists[kind]).length]))
+  }
+  const draw = (kind: ShapeKind) => (outline: Outline) => {
+    const isView = listAt(recipe, ['views']).map(String).includes(shownKey)
+    const place = kind === 'region' ? isView && { view: shownKey } : { template: shownKey }
+    add(kind, outline, (keys.length > 1 && place) || {})
+  }
+  const remove = () => {
+    if (selected) changeText((yaml) => removeShape(yaml, selected))
+    select()
+  }
+  const reshape = (outline: Outline, source?: string) =>
+    changeText((yaml) => setOutline(yaml, selected!.path, outline), source)
+
+  const tool = selected ? textAt(recipe, [...selected.path, 'tool']) : ''
+  const showsWhole = recipe.model !== undefined && !selected && selectedID !== locator
+  const hint = mode === 'select' ? text.selectHint[selected ? 'one' : 'none'] : text.drawHint[mode]
+  return (
+    <div className="columns">
+      <div className="main">
+        <section className="card drawing" aria-label={text.referenceAndRegions}>
+          <div className="button-row">
+            {keys.length > 1 && (
+              <select
+                aria-label={text.whichReference}
+                value={shownKey}
+                onChange={(e) => onKey(e.target.value)}
+              >
+                {keys.map((key) => (
+                  <option key={key}>{key}</option>
+                ))}
+              </select>
+            )}
+            {bitmap && !readOnly && (
+              <>
+                {modes.map(([name, Icon]) => (
+                  <button
+                    key={name}
+                    className="tool-button"
+                    aria-pressed={mode === name}
+                    onClick={({ currentTarget }) => {
+                      setMode(name)
+                      currentTarget.closest('section')!.querySelector<HTMLElement>('.pane')!.focus()
+                    }}
+                  >
+                    <Icon size={17} />
+                    {text.mode[name]}
+                  </button>
+                ))}
+                <span className="grow" />
+                <button
+                  className="tool-button"
+                  title={text.replace}
+                  aria-label={text.replace}
+                  onClick={() => setReplacing(true)}
+                >
+                  <ImageUp size={18} />
+                </button>
+              </>
+            )}
+          </div>
+          {bitmap && (
+            <Drawing
+              key={shownKey}
+              {...{ bitmap, shapes, selected }}
+              onSelect={select}
+              onDrawn={mode === 'select' ? undefined : draw(mode)}
+              onChanged={readOnly ? undefined : reshape}
+              onRemove={remove}
+            />
+          )}
+          {bitmap && !readOnly && <p className="muted">{hint}</p>}
+          {image.pending && <p className="muted">{t.loading}</p>}
+          <ErrorText error={image.error} />
+          {(!template || image.error) && (
+            <>
+              <h2>{text.noReference}</h2>
+              {!readOnly && <ReferenceChooser templateKey={shownKey} />}
+            </>
+          )}
+        </section>
+        {children}
+      </div>
+      <div className="side">
+        <Card title={text.checks}>
+          <div className="shape-list">
+            {template && (
+              <Row
+                current={selectedID === locator}
+                title={text.locator}
+                onClick={() => select(locator)}
+              >
+                <span className="muted">
+                  {text.alignShort[textAt(recipe, ['reference', 'align']) || 'none']}
+                </span>
+              </Row>
+            )}
+            {recipe.model !== undefined && (
+              <Row current={showsWhole} title={text.wholeImage} onClick={() => select()}>
+                <State tool="" verdict={judgement?.verdict} />
+              </Row>
+            )}
+            {shapes.map(({ id, kind, label, path }) => (
+              <Row key={id} current={id === selected?.id} title={label} onClick={() => select(id)}>
+                {kind === 'region' && <Purpose path={path} verdict={verdictOf(label)} />}
+              </Row>
+            ))}
+          </div>
+        </Card>
+        <fieldset disabled={readOnly}>
+          {selected && (
+            <ShapeSettings
+              key={selected.id}
+              shape={selected}
+              image={bitmap}
+              onChanged={reshape}
+              onCopy={(outline, settings) => add(selected.kind, outline, settings)}
+              onRemove={remove}
+            />
+          )}
+          {(tool || showsWhole) && <ToolSettings tool={tool} shownKey={shownKey} />}
+          {(selected ? selected.kind !== 'region' : selectedID === locator) && <LocatorSettings />}
+        </fieldset>
+      </div>
+      {replacing && (
+        <Dialog title={text.replace} className="form-dialog" onClose={() => setReplacing(false)}>
+          <p>{text.replaceHint}</p>
+          <ReferenceChooser templateKey={shownKey} onDone={() => setReplacing(false)} />
+          <div className="button-row end">
+            <button className="button-secondary" onClick={() => setReplacing(false)}>
+              {t.cancel}
+            </button>
+          </div>
+        </Dialog>
+      )}
+    </div>
+  )
+}
+
+function Row(props: { title: string; current: boolean; onClick(): void; children: ReactNode }) {
+  return (
+    <button aria-current={props.current} onClick={props.onClick}>
+      <b>{props.title}</b>
+      {props.children}
+    </button>
+  )
+}
+
+function Purpose({ path, verdict }: { path: (string | number)[]; verdict?: string }) {
+  const text = useTexts(texts)
+  const { recipe } = useEditing()
+  const tool = textAt(recipe, [...path, 'tool'])
+  const kind = textAt(recipe, [...path, 'kind'])
+  if (!tool && !kind) return <Status tone="warning">{text.noTool}</Status>
+  return (
+    <>
+      <span className="muted">{tool || text.kindShort[kind]}</span>
+      {tool && <State tool={tool} verdict={verdict} />}
+    </>
+  )
+}
+
+/** What a tool still needs, or else what it has said of the test image. */
+function State({ tool, verdict }: { tool: string; verdict?: string }) {
+  const text = useTexts(texts)
+  const { recipe, missing, outdated } = useEditing()
+  const model = modelOf(recipe, tool)
+  if (missing.includes(model)) return <Status tone="warning">{text.notTaught}</Status>
+  if (verdict) return <VerdictBadge verdict={parseVerdict(verdict)} />
+  return outdated.includes(model) && <Status tone="warning">{text.teachAgain}</Status>
+}

@@ -1,0 +1,29 @@
+import { createContext, useContext } from 'react'
+import type { Model, RecipeProblem } from '../../../wire.gen.ts'
+import type { Edit } from './edits.ts'
+import type { Recipe } from './recipe.ts'
+
+/** What the forms of the editor share. The text is the only truth: they read its parsed copy, and change the text. */
+export interface Editing {
+  name: string
+  edit: Edit
+  recipe: Recipe
+  readOnly: boolean
+  problems: RecipeProblem[]
+  /** The models of the recipe that have no version to judge with. */
+  missing: string[]
+  /** Those that were taught from other crops than they would now see. */
+  outdated: string[]
+  /** All versions of the plant. */
+  models: Model[]
+  /** Changes with the same source, one after another, are undone together. */
+  change(to: (edit: Edit) => Partial<Edit>, source?: string): void
+  changeText(to: (yaml: string) => string, source?: string): void
+}
+
+export const EditingContext = createContext<Editing | null>(null)
+
+export const useEditing = () => useContext(EditingContext)!
+
+export const describeProblem = ({ field, problem, remedy }: RecipeProblem, withField = true) =>
+  [withField && field, problem, remedy].filter(Boolean).join(': ')
