@@ -1,5 +1,94 @@
-import { Page } from '../ui/layout.tsx'
+import { Plus } from 'lucide-react'
+import { useState } from 'react'
+import { useApp } from '../../app/context.ts'
+import type { ViewProps } from '../../app/views.ts'
+import { canChangeRecipes } from '../../auth/api.ts'
+import type { ListStationsResponse, Station } from '../../wire.gen.ts'
+import { Card, Loaded, Page, SideList } from '../ui/layout.tsx'
+import { Table } from '../ui/Table.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { linkTo, productOf, titleOf } from './api.ts'
+import { NewStation } from './dialogs.tsx'
+import { StationPage } from './StationPage.tsx'
+import { StationState } from './StationState.tsx'
+import './style.css'
+import { texts } from './texts.ts'
 
-export default function StationsPage() {
-  return <Page title="Stations">{null}</Page>
+/** All stations at "#stations", and one at "#stations/LINE/STATION". */
+export default function StationsPage({ route, identity }: ViewProps) {
+  const { isEngineer } = useApp()
+  const text = useTexts(texts)
+  const list = useResource<ListStationsResponse>('/v1/stations', 3000)
+  const [creating, setCreating] = useState(false)
+  const stations = list.value?.stations ?? []
+
+  const isShown = ({ line, station }: Station) => `${line}/${station}` === route.path
+  const [line, ...rest] = route.path.split('/')
+  const shown = stations.find(isShown) ?? { line, station: rest.join('/') }
+  if (shown.station) {
+    const links = stations.map((station) => ({
+      href: linkTo(station),
+      title: titleOf(station),
+      current: isShown(station),
+      detail: <StationState station={station} />,
+    }))
+    const all = { href: '#stations', title: text.all, current: false }
+    return (
+      <StationPage
+        key={route.path}
+        name={shown}
+        canTeach={canChangeRecipes(identity)}
+        side={<SideList label={text.title} links={[all, ...links]} />}
+        onChanged={list.reload}
+      />
+    )
+  }
+
+  const create = isEngineer && (
+    <button className="button-primary" onClick={() => setCreating(true)}>
+      <Plus size={17} aria-hidden /> {text.create.title}
+    </button>
+  )
+  return (
+    <Page title={text.title} summary={text.summary} actions={create}>
+      <Loaded from={list}>
+        {() => (
+          <Card title={text.all}>
+            <Overview stations={stations} />
+          </Card>
+        )}
+      </Loaded>
+      {creating && <NewStation {...{ stations }} onCreated={list.reload} onClose={() => setCreating(false)} />}
+    </Page>
+  )
+}
+
+function Overview({ stations }: { stations: Station[] }) {
+  const { isEngineer } = useApp()
+  const text = useTexts(texts)
+  const camerasOf = ({ cameras }: Station) => [...new Set(cameras.map(({ name }) => name))]
+  return (
+    <Table
+      label={text.title}
+      rows={stations}
+      keyOf={linkTo}
+      empty={isEngineer ? text.noneForEngineer : text.none}
+      columns={[
+        {
+          title: text.station,
+          cell: (station) => (
+            <a className="station-link" href={linkTo(station)}>
+              {titleOf(station)}
+            </a>
+          ),
+        },
+        { title: text.state, cell: (station) => <StationState station={station} /> },
+        { title: text.job.product, cell: (station) => productOf(station) || '–' },
+        { title: text.job.lot, cell: ({ job }) => job?.lot || '–' },
+        { title: text.cameras.title, cell: (station) => camerasOf(station).join(', ') || '–' },
+        { title: text.plc.column, cell: ({ armed }) => (armed ? text.plc.announces : '–') },
+      ]}
+    />
+  )
 }

@@ -1,0 +1,118 @@
+// The Stations page: from a new station to production, the PLC's handshake, and a stop by a master part.
+import { once } from 'node:events'
+import { appendFileSync } from 'node:fs'
+import { connect, createServer, type AddressInfo } from 'node:net'
+import type { Page } from '@playwright/test'
+import { audit } from './support/audit.ts'
+import { inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
+import { expect, test } from './support/fixtures.ts'
+import { AssayNode } from './support/node.ts'
+
+const card = (page: Page, name: string) => page.getByRole('region', { name, exact: true })
+
+/** Confirms the open dialog with a reason. */
+async function confirm(page: Page, verb: string): Promise<void> {
+  const dialog = page.getByRole('dialog')
+  await dialog.getByLabel('Reason').fill('the test says so')
+  await dialog.getByRole('button', { name: verb, exact: true }).click()
+  await expect(dialog).toBeHidden()
+}
+
+test.describe('on a node with a product', () => {
+  test.use({ nodeSetup: { prepare: (node) => renderBoards(node, 3) } })
+
+  test('an engineer sets a station up, and only then do its parts count', async ({ node, page, review }) => {
+    await node.waitUntilReady()
+    await review.open(node, { hash: 'stations' })
+    await review.button('New station').click()
+    await review.dialog.getByLabel('Line').fill('demo')
+    await review.dialog.getByLabel('Station').fill('aoi')
+    await review.button('Create station').click()
+    await expect(page.getByText('No part passes this station.')).toBeVisible()
+
+    await review.button('Set product and lot').click()
+    await review.dialog.getByLabel('Product').selectOption(recipe)
+    await review.dialog.getByLabel('Lot').fill('L-0427')
+    await review.button('Save').click()
+    await expect(card(page, 'Product and lot')).toContainText('L-0427')
+
+    const boards = readBoards(node)
+    await inspectBoards(node, boards)
+    await expect(card(page, 'Setup frames').locator('img')).toHaveCount(boards.length)
+    expect(await node.results()).toEqual([])
+    await audit(review, 'stations-setup')
+
+    await review.button('Go live').click()
+    await expect(review.dialog).toContainText('No camera is connected.')
+    await confirm(page, 'Go live')
+    await expect(review.button('Switch to setup')).toBeVisible()
+    await inspectBoards(node, boards)
+    expect((await node.results()).map(({ frame }) => frame?.lot)).toEqual(boards.map(() => 'L-0427'))
+  })
+})
+
+/** A port on an address that no other test uses, so that it stays free. */
+async function privateAddress(): Promise<{ host: string; port: number }> {
+  const host = `127.77.${(process.pid >> 8) & 255}.${process.pid & 255}`
+  const server = createServer().listen(0, host)
+  await once(server, 'listening')
+  const { port } = server.address() as AddressInfo
+  await once(server.close(), 'close')
+  return { host, port }
+}
+
+test.describe('at a station that a master part has stopped', () => {
+  test.use({ operator: '' })
+
+  test('a viewer sees it, and an engineer resumes it', async ({ page, review, newReviewPage }) => {
+    const { host, port } = await privateAddress()
+    const node = new AssayNode({
+      'access.require': 'always',
+      'plc.allow': '127.0.0.0/8',
+      'plc.text.stations': `[{listen: "${host}:${port}", line: demo, station: aoi}]`,
+      'arming.timeout': '1h',
+    })
+    try {
+      await renderBoards(node, 8)
+      const board = readBoards(node).find(({ defects }) => defects.length > 0)!
+      const masters = `{${board.serial}: {verdict: PASS}, MASTER-NG: {verdict: FAIL}}`
+      appendFileSync(node.path('recipes', `${recipe}.yaml`), `\nchallenge: {every: 8h, parts: ${masters}}\n`)
+      await node.start()
+      await node.waitUntilReady()
+      await node.addUser('vera', '--role=viewer')
+      await node.addUser('eva', '--role=engineer')
+
+      await review.open(node, { hash: 'stations' })
+      await review.logIn('vera')
+      await expect(page.getByRole('table')).toContainText('Announces parts')
+      await expect(review.button('New station')).toBeHidden()
+      await audit(review, 'stations')
+      await page.getByRole('table').getByRole('link', { name: 'demo / aoi' }).click()
+
+      const plc = connect(port, host).on('error', () => {})
+      plc.write(`TRIG ${board.serial}\n`)
+      const handshake = card(page, 'PLC handshake')
+      await expect(handshake).toContainText('Waits for the image')
+      await inspectBoards(node, [board])
+      await expect(handshake.getByRole('row', { name: board.serial })).toContainText('NG')
+      const stop = 'A check with master parts has stopped this station.'
+      await expect(card(page, 'Checks with master parts')).toContainText(stop)
+      await expect(page.getByRole('main').getByRole('button')).toHaveCount(0)
+      await expect(page.getByRole('main').getByRole('alert')).toHaveCount(0)
+      await audit(review, 'stations-stopped')
+
+      const engineer = await newReviewPage('')
+      await engineer.open(node, { hash: 'stations/demo/aoi' })
+      await engineer.logIn('eva')
+      await engineer.button('Resume without a check').click()
+      await confirm(engineer.page, 'Resume')
+      await expect(card(page, 'Checks with master parts')).not.toContainText(stop)
+
+      await engineer.button('Switch to setup').click()
+      await confirm(engineer.page, 'Switch to setup')
+      await expect(page.getByText('No part passes this station.')).toBeVisible()
+    } finally {
+      await node.dispose()
+    }
+  })
+})

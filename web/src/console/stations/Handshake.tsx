@@ -1,0 +1,84 @@
+// What a station's PLC has asked, and what it was told.
+import { useApp } from '../../app/context.ts'
+import { formatAge, formatTime } from '../../i18n/index.ts'
+import type { HandshakeRequest, Station } from '../../wire.gen.ts'
+import { Card, Note, Status } from '../ui/layout.tsx'
+import { Table } from '../ui/Table.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { inSetup } from './api.ts'
+import { texts } from './texts.ts'
+
+const milliseconds = (duration: string) => 1000 * parseFloat(duration)
+
+export function Handshake({ station }: { station: Station }) {
+  const { t, language } = useApp()
+  const text = useTexts(texts).plc
+  if (!station.handshake) {
+    return (
+      <Card title={text.title}>
+        <p className="muted">{text.none}</p>
+      </Card>
+    )
+  }
+
+  const { modbus, holder, problem, requests } = station.handshake
+  const after = (took: string | null) => (took ? `${Math.round(milliseconds(took))} ms` : '–')
+  const facts = [
+    [text.address, modbus?.host],
+    [text.lastWrite, modbus && text.ago(formatAge(milliseconds(modbus.silentFor ?? '0'), t))],
+    [text.ready, modbus && (modbus.ready ? text.on : text.off)],
+    [text.holder, holder],
+  ].filter(([, value]) => value)
+  return (
+    <Card title={text.title}>
+      <p className="muted">{inSetup(station) ? text.stepsInSetup : text.steps}</p>
+      {modbus?.heartbeatStopped && <Note tone="bad">{text.heartbeatStopped}</Note>}
+      {facts.length > 0 && (
+        <dl>
+          {facts.map(([term, value]) => (
+            <div key={term}>
+              <dt>{term}</dt>
+              <dd>{value}</dd>
+            </div>
+          ))}
+        </dl>
+      )}
+      {problem ? (
+        <Note tone="bad">
+          <span lang="en">{problem}</span>
+        </Note>
+      ) : (
+        <Table
+          label={text.requests}
+          rows={requests}
+          keyOf={({ runId }) => runId}
+          empty={text.noRequest}
+          columns={[
+            { title: text.requested, cell: ({ time }) => time && formatTime(time, language) },
+            ...(modbus ? [{ title: text.number, cell: (r: HandshakeRequest) => r.number || '–' }] : []),
+            { title: text.serial, cell: ({ serial }) => serial || '–' },
+            { title: text.armed, kind: 'number', cell: ({ armedAfter }) => after(armedAfter) },
+            { title: text.image, kind: 'number', cell: ({ imageAfter }) => after(imageAfter) },
+            { title: text.answer, cell: (request) => <Answer request={request} /> },
+          ]}
+        />
+      )}
+    </Card>
+  )
+}
+
+function Answer({ request }: { request: HandshakeRequest }) {
+  const text = useTexts(texts).plc
+  if (request.ok) return <Status tone="good">OK</Status>
+  if (!request.decided) {
+    const step = request.imageAfter ? text.judging : request.armedAfter ? text.noImageYet : text.notArmedYet
+    return <Status tone="neutral">{step}</Status>
+  }
+  const worked = request.setup && !request.fault
+  return (
+    <div className="station-answer">
+      <Status tone={worked ? 'warning' : 'bad'}>NG</Status>
+      {worked ? text.workedInSetup : <span lang="en">{request.detail}</span>}
+    </div>
+  )
+}

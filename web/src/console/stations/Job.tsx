@@ -1,0 +1,115 @@
+// A station's job order: its product and lot.
+import { useState, type ChangeEvent } from 'react'
+import { useApp } from '../../app/context.ts'
+import { formatDateTime } from '../../i18n/index.ts'
+import type { ListRecipesResponse, SetJobRequest, Station } from '../../wire.gen.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
+import { send } from '../ui/http.ts'
+import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { inSetup, productOf, urlOf } from './api.ts'
+import { texts } from './texts.ts'
+
+interface Props {
+  station: Station
+  onChanged(): void
+}
+
+export function Job({ station, onChanged }: Props) {
+  const { isEngineer, language } = useApp()
+  const text = useTexts(texts).job
+  const [editing, setEditing] = useState(false)
+  const { job } = station
+  const facts = [
+    [text.product, productOf(station) || text.noProduct],
+    [text.lot, job?.lot || '–'],
+    [text.workOrder, job?.workOrder],
+    [text.expected, job?.expected],
+    [text.setBy, job?.time && `${job.by}, ${formatDateTime(job.time, language)}`],
+  ].filter(([, value]) => value)
+  return (
+    <Card title={text.title}>
+      <div className="station-job">
+        <dl>
+          {facts.map(([term, value]) => (
+            <div key={term}>
+              <dt>{term}</dt>
+              <dd>{value}</dd>
+            </div>
+          ))}
+        </dl>
+        {isEngineer && (
+          <button className="button-secondary" onClick={() => setEditing(true)}>
+            {text.change}
+          </button>
+        )}
+      </div>
+      {editing && <JobDialog {...{ station, onChanged }} onClose={() => setEditing(false)} />}
+    </Card>
+  )
+}
+
+function JobDialog({ station, onChanged, onClose }: Props & { onClose(): void }) {
+  const { operator } = useApp()
+  const text = useTexts(texts).job
+  const recipes = useResource<ListRecipesResponse>('/v1/recipes', 30_000)
+  const [job] = useState(station.job)
+  const [form, setForm] = useState({
+    recipe: job?.recipe ?? '',
+    lot: job?.lot ?? '',
+    workOrder: job?.workOrder ?? '',
+    expected: job?.expected ? `${job.expected}` : '',
+  })
+  const control = (key: keyof typeof form) => ({
+    value: form[key],
+    onChange: (event: ChangeEvent<HTMLInputElement | HTMLSelectElement>) =>
+      setForm({ ...form, [key]: event.target.value }),
+  })
+  const known = recipes.value?.recipes.map(({ ref }) => ref?.name) ?? []
+  const names = new Set([...known, job?.recipe].filter(Boolean))
+  // The node would keep the product of an order that names none, so "none" ends the whole order.
+  const ends = Boolean(job?.recipe) && !form.recipe
+
+  const save = async () => {
+    const sameProduct = form.recipe === (job?.recipe ?? '')
+    const order: Partial<SetJobRequest> = {
+      ...form,
+      // An inherited product binds no camera. A new lot must not change that.
+      recipe: sameProduct && job?.recipeKept && form.lot ? '' : form.recipe,
+      product: sameProduct ? job?.product : '',
+      expected: Number(form.expected),
+    }
+    await send('PUT', urlOf('/v1/job', station), { ...(ends ? {} : order), by: operator })
+    onChanged()
+  }
+  return (
+    <FormDialog title={text.title} submit={text.save} onSubmit={save} onClose={onClose}>
+      <ErrorText error={recipes.error} />
+      <Field label={text.product} hint={recipes.value && names.size === 0 ? text.teachFirst : undefined}>
+        <select {...control('recipe')}>
+          <option value="">{job?.recipe ? text.end : text.noProduct}</option>
+          {[...names].map((name) => (
+            <option key={name}>{name}</option>
+          ))}
+        </select>
+      </Field>
+      {!ends && (
+        <>
+          <Field label={text.lot}>
+            <input {...control('lot')} />
+          </Field>
+          <div className="fields">
+            <Field label={text.workOrder}>
+              <input {...control('workOrder')} />
+            </Field>
+            <Field label={text.expected}>
+              <input type="number" min={0} max={2 ** 31 - 1} {...control('expected')} />
+            </Field>
+          </div>
+        </>
+      )}
+      {!inSetup(station) && <Note tone="warning">{text.inProduction}</Note>}
+    </FormDialog>
+  )
+}

@@ -1,0 +1,90 @@
+// The last frames of a station in setup mode, with what its product would make of them.
+import { GraduationCap } from 'lucide-react'
+import { useState } from 'react'
+import { previewURL } from '../../api/images.ts'
+import { useApp } from '../../app/context.ts'
+import { href } from '../../app/route.ts'
+import { formatTime } from '../../i18n/index.ts'
+import { parseVerdict } from '../../state/item.ts'
+import { VerdictBadge } from '../../ui/badges.tsx'
+import { Dialog } from '../../ui/Dialog.tsx'
+import type { ListSetupFramesResponse, Result, Station } from '../../wire.gen.ts'
+import { Card, Loaded } from '../ui/layout.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { nameOf, urlOf } from './api.ts'
+import { texts } from './texts.ts'
+
+const shownFrames = 12
+/** Pixels. */
+const widths = { thumbnail: 300, large: 1600 }
+
+export function SetupFrames({ station, canTeach }: { station: Station; canTeach: boolean }) {
+  const { t, language } = useApp()
+  const text = useTexts(texts).frames
+  const list = useResource<ListSetupFramesResponse>(urlOf('/v1/stations/frames', station, shownFrames), 2000)
+  // The frames hold still under the pointer or the focus, so that a click opens the one that was meant.
+  const [held, setHeld] = useState<Result[]>()
+  const [opened, setOpened] = useState<Result>()
+  const labelOf = ({ key, received }: Result) => `${key.camera}, ${formatTime(received!, language)}`
+
+  const teach = canTeach && Boolean(list.value?.frames.length) && (
+    <a className="button-secondary" href={href('products', { new: 'true', ...nameOf(station) })}>
+      <GraduationCap size={17} aria-hidden /> {text.teach}
+    </a>
+  )
+  return (
+    <Card title={text.title} actions={teach}>
+      <Loaded from={list}>
+        {({ frames, keptFrames, keptFor }) => (
+          <>
+            <p className="muted">
+              {frames.length === 0 && `${text.none} `}
+              {text.kept(keptFrames, parseFloat(keptFor ?? '0') / 3600)}
+              {frames.some(isJudged) && ` ${text.verdicts}`}
+            </p>
+            <div
+              className="station-frames"
+              onPointerEnter={() => setHeld(frames)}
+              onPointerLeave={() => setHeld(undefined)}
+            >
+              {(held ?? frames).map((frame) => (
+                <button
+                  key={frame.id}
+                  onClick={() => setOpened(frame)}
+                  onFocus={(e) => e.target.matches(':focus-visible') && setHeld(held ?? frames)}
+                  onBlur={() => setHeld(undefined)}
+                >
+                  <img src={previewURL(frame.id, widths.thumbnail)} alt="" />
+                  <span>{labelOf(frame)}</span>
+                  {isJudged(frame) && <WouldBe frame={frame} />}
+                </button>
+              ))}
+            </div>
+          </>
+        )}
+      </Loaded>
+      {opened && (
+        <Dialog title={labelOf(opened)} className="station-frame" onClose={() => setOpened(undefined)}>
+          <img src={previewURL(opened.id, widths.large)} alt={text.image} />
+          <div className="button-row">
+            {isJudged(opened) && <WouldBe frame={opened} />}
+            <span className="grow" lang="en">
+              {isJudged(opened) && opened.judgements[0].detail}
+            </span>
+            <button className="button-secondary" onClick={() => setOpened(undefined)}>
+              {t.close}
+            </button>
+          </div>
+        </Dialog>
+      )}
+    </Card>
+  )
+}
+
+/** False while the station has no product. */
+const isJudged = ({ judgements }: Result) => judgements[0].reason !== 'UNKNOWN_RECIPE'
+
+const WouldBe = ({ frame }: { frame: Result }) => (
+  <VerdictBadge verdict={parseVerdict(frame.judgements[0].verdict)} />
+)

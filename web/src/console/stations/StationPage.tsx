@@ -1,0 +1,150 @@
+import { Play, Trash2, Wrench } from 'lucide-react'
+import { useState, type ReactNode } from 'react'
+import { useApp } from '../../app/context.ts'
+import { formatDateTime } from '../../i18n/index.ts'
+import type { ListStationsResponse, Station } from '../../wire.gen.ts'
+import { CameraPanel, useCameras } from '../cameras/index.ts'
+import { Card, Loaded, Note, Page, Status } from '../ui/layout.tsx'
+import { Table } from '../ui/Table.tsx'
+import { useResource } from '../ui/useResource.ts'
+import { useTexts } from '../ui/useTexts.ts'
+import { inSetup, nameOf, titleOf, urlOf, type StationName } from './api.ts'
+import { Checks } from './Checks.tsx'
+import { RemoveStation, SwitchMode } from './dialogs.tsx'
+import { Handshake } from './Handshake.tsx'
+import { Job } from './Job.tsx'
+import { SetupFrames } from './SetupFrames.tsx'
+import { StationState } from './StationState.tsx'
+import { texts } from './texts.ts'
+
+interface Props {
+  name: StationName
+  side: ReactNode
+  canTeach: boolean
+  onChanged(): void
+}
+
+/** One station: its mode, product and lot, cameras, setup frames and PLC. */
+export function StationPage({ name, side, canTeach, onChanged }: Props) {
+  const { isEngineer } = useApp()
+  const text = useTexts(texts)
+  const details = useResource<ListStationsResponse>(urlOf('/v1/stations', name), 1500)
+  // A dialog keeps the station as it was opened, so that another person's switch does not reverse its button.
+  const [switching, setSwitching] = useState<Station>()
+  const [removing, setRemoving] = useState(false)
+  const station = details.value?.stations[0]
+  const changed = () => {
+    details.reload()
+    onChanged()
+  }
+
+  const actions = station && isEngineer && (
+    <>
+      {station.cameras.length === 0 && !station.armed && (
+        <button className="tool-button" onClick={() => setRemoving(true)}>
+          <Trash2 size={16} aria-hidden /> {text.remove.verb}
+        </button>
+      )}
+      {inSetup(station) ? (
+        <button className="button-primary" onClick={() => setSwitching(station)}>
+          <Play size={16} aria-hidden /> {text.live.verb}
+        </button>
+      ) : (
+        <button className="button-secondary" onClick={() => setSwitching(station)}>
+          <Wrench size={16} aria-hidden /> {text.setup.verb}
+        </button>
+      )}
+    </>
+  )
+  const summary = station && <Summary station={station} />
+  return (
+    <Page className="station-page" title={titleOf(name)} {...{ summary, actions, side }}>
+      <Loaded from={details}>
+        {({ stations: [station] }) => (
+          <>
+            <Notes station={station} />
+            <Checks station={station} onChanged={changed} />
+            <Job station={station} onChanged={changed} />
+            <Card title={text.cameras.title}>
+              <OtherCameras station={station} />
+              <CameraPanel {...nameOf(station)} />
+            </Card>
+            {inSetup(station) && <SetupFrames {...{ station, canTeach }} />}
+            <Handshake station={station} />
+          </>
+        )}
+      </Loaded>
+      {switching && (
+        <SwitchMode station={switching} onChanged={changed} onClose={() => setSwitching(undefined)} />
+      )}
+      {removing && <RemoveStation station={name} onChanged={onChanged} onClose={() => setRemoving(false)} />}
+    </Page>
+  )
+}
+
+function Summary({ station }: { station: Station }) {
+  const { language } = useApp()
+  const text = useTexts(texts)
+  const change = station.modeChange
+  const since = inSetup(station) ? text.setup.since : text.live.since
+  return (
+    <>
+      <StationState station={station} />{' '}
+      {change?.time && since(formatDateTime(change.time, language), change.by, change.reason)}
+    </>
+  )
+}
+
+function Notes({ station }: { station: Station }) {
+  const text = useTexts(texts)
+  // A station that is being set up has no camera or product yet, and its cards say so.
+  const problem = inSetup(station) ? station.warning : station.reason
+  return (
+    <>
+      {inSetup(station) && (
+        <Note tone="warning">
+          <b>{text.setup.noPartPasses}</b> {text.setup.frames}
+        </Note>
+      )}
+      {problem && (
+        <Note tone="bad">
+          {!inSetup(station) && <b>{text.causes[station.cause]} </b>}
+          <span lang="en">{problem}</span>
+        </Note>
+      )}
+    </>
+  )
+}
+
+/** The cameras of other programs than the camera agent. */
+function OtherCameras({ station }: { station: Station }) {
+  const text = useTexts(texts).cameras
+  const { cameras, loaded } = useCameras(station.line, station.station)
+  const others = station.cameras.filter(({ name }) => !cameras.some((c) => c.name === name))
+  if (!loaded || others.length === 0) return null
+  return (
+    <>
+      <p className="muted">{text.others}</p>
+      <Table
+        label={text.othersLabel}
+        rows={others.map((camera, key) => ({ ...camera, key }))}
+        keyOf={({ key }) => key}
+        empty=""
+        columns={[
+          { title: text.name, cell: ({ name }) => <b>{name}</b> },
+          {
+            title: text.state,
+            cell: ({ fault }) => (
+              <>
+                <Status tone={fault ? 'bad' : 'good'}>{fault ? text.fault : text.connected}</Status>{' '}
+                <span lang="en">{fault}</span>
+              </>
+            ),
+          },
+          { title: text.view, cell: ({ views }) => views.join(', ') || '–' },
+          { title: text.computer, cell: ({ host }) => host || '–' },
+        ]}
+      />
+    </>
+  )
+}

@@ -1,0 +1,15 @@
+import type { Station } from '../../wire.gen.ts'
+import { Status } from '../ui/layout.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { inSetup } from './api.ts'
+import { texts } from './texts.ts'
+
+/** Whether good parts pass, in a word or two. */
+export function StationState({ station }: { station: Station }) {
+  const { states } = useTexts(texts)
+  if (inSetup(station)) return <Status tone="warning">{states.setup}</Status>
+  if (station.stopped) return <Status tone="bad">{states.stopped}</Status>
+  if (station.cameras.length === 0) return <Status tone="neutral">{states.noCamera}</Status>
+  if (station.cause) return <Status tone="bad">{states.notReady}</Status>
+  return <Status tone="good">{states.production}</Status>
+}

@@ -1,0 +1,97 @@
+// The dialogs that create, switch and remove a station.
+import { useId, useState } from 'react'
+import { useApp } from '../../app/context.ts'
+import type {
+  CreateStationRequest,
+  CreateStationResponse,
+  RemoveStationRequest,
+  SetStationModeRequest,
+  Station,
+} from '../../wire.gen.ts'
+import { FormDialog } from '../ui/FormDialog.tsx'
+import { send } from '../ui/http.ts'
+import { Field, Note } from '../ui/layout.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { inSetup, linkTo, nameOf, productOf, titleOf, type StationName } from './api.ts'
+import { texts } from './texts.ts'
+
+export function NewStation(props: { stations: Station[]; onCreated(): void; onClose(): void }) {
+  const { operator } = useApp()
+  const text = useTexts(texts)
+  const listID = useId()
+  const lines = [...new Set(props.stations.map(({ line }) => line))]
+  const [line, setLine] = useState(lines.length === 1 ? lines[0] : '')
+  const [station, setStation] = useState('')
+  const create = async () => {
+    const request: CreateStationRequest = { line, station, by: operator }
+    const created = await send<CreateStationResponse>('POST', '/v1/stations', request)
+    props.onCreated()
+    location.hash = linkTo(created.station!)
+  }
+  return (
+    <FormDialog title={text.create.title} submit={text.create.verb} onSubmit={create} onClose={props.onClose}>
+      <Field label={text.line} hint={text.create.lineHint}>
+        <input required list={listID} value={line} onChange={(e) => setLine(e.target.value)} />
+      </Field>
+      <datalist id={listID}>
+        {lines.map((name) => (
+          <option key={name}>{name}</option>
+        ))}
+      </datalist>
+      <Field label={text.station} hint={text.create.stationHint}>
+        <input required value={station} onChange={(e) => setStation(e.target.value)} />
+      </Field>
+      <p>{text.create.startsInSetup}</p>
+    </FormDialog>
+  )
+}
+
+interface Props<S> {
+  station: S
+  onChanged(): void
+  onClose(): void
+}
+
+export function SwitchMode({ station, onChanged, onClose }: Props<Station>) {
+  const { operator } = useApp()
+  const text = useTexts(texts)
+  const goesLive = inSetup(station)
+  const { title, verb, effect } = goesLive ? text.live : text.setup
+  const change = async (reason: string) => {
+    const mode = goesLive ? 'STATION_MODE_PRODUCTION' : 'STATION_MODE_SETUP'
+    const request: SetStationModeRequest = { ...nameOf(station), mode, reason, by: operator }
+    await send('POST', '/v1/stations/mode', request)
+    onChanged()
+  }
+  const obstacle =
+    (station.cameras.length === 0 && text.live.noCamera) ||
+    (!productOf(station) && text.live.noProduct) ||
+    (station.stopped && text.checks.stopped) ||
+    (station.reason && <span lang="en">{station.reason}</span>)
+  return (
+    <FormDialog title={title(titleOf(station))} submit={verb} withReason onSubmit={change} onClose={onClose}>
+      {goesLive ? <p>{effect}</p> : <Note tone="warning">{effect}</Note>}
+      {goesLive && obstacle && (
+        <Note tone="warning">
+          <b>{text.live.notYet}</b> {obstacle}
+        </Note>
+      )}
+    </FormDialog>
+  )
+}
+
+export function RemoveStation({ station, onChanged, onClose }: Props<StationName>) {
+  const { operator } = useApp()
+  const { title, verb, effect } = useTexts(texts).remove
+  const remove = async () => {
+    const request: RemoveStationRequest = { ...nameOf(station), by: operator }
+    await send('POST', '/v1/stations/remove', request)
+    onChanged()
+    location.hash = 'stations'
+  }
+  return (
+    <FormDialog title={title(titleOf(station))} submit={verb} onSubmit={remove} onClose={onClose}>
+      <p>{effect}</p>
+    </FormDialog>
+  )
+}
