@@ -21,7 +21,11 @@ async function confirm(page: Page, verb: string): Promise<void> {
 test.describe('on a node with a product', () => {
   test.use({ nodeSetup: { prepare: (node) => renderBoards(node, 3) } })
 
-  test('an engineer sets a station up, and only then do its parts count', async ({ node, page, review }) => {
+  test('an engineer sets a station up, and only then do its parts count', async ({
+    node,
+    page,
+    review,
+  }) => {
     await node.waitUntilReady()
     await review.open(node, { hash: 'stations' })
     await review.button('New station').click()
@@ -47,7 +51,9 @@ test.describe('on a node with a product', () => {
     await confirm(page, 'Go live')
     await expect(review.button('Switch to setup')).toBeVisible()
     await inspectBoards(node, boards)
-    expect((await node.results()).map(({ frame }) => frame?.lot)).toEqual(boards.map(() => 'L-0427'))
+    expect((await node.results()).map(({ frame }) => frame?.lot)).toEqual(
+      boards.map(() => 'L-0427'),
+    )
   })
 })
 
@@ -76,7 +82,10 @@ test.describe('at a station that a master part has stopped', () => {
       await renderBoards(node, 8)
       const board = readBoards(node).find(({ defects }) => defects.length > 0)!
       const masters = `{${board.serial}: {verdict: PASS}, MASTER-NG: {verdict: FAIL}}`
-      appendFileSync(node.path('recipes', `${recipe}.yaml`), `\nchallenge: {every: 8h, parts: ${masters}}\n`)
+      appendFileSync(
+        node.path('recipes', `${recipe}.yaml`),
+        `\nchallenge: {every: 8h, parts: ${masters}}\n`,
+      )
       await node.start()
       await node.waitUntilReady()
       await node.addUser('vera', '--role=viewer')

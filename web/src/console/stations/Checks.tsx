@@ -2,7 +2,12 @@
 import { useState } from 'react'
 import { useApp } from '../../app/context.ts'
 import { formatDateTime } from '../../i18n/index.ts'
-import type { Challenge, ListChallengesResponse, ResumeStationRequest, Station } from '../../wire.gen.ts'
+import type {
+  Challenge,
+  ListChallengesResponse,
+  ResumeStationRequest,
+  Station,
+} from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { send } from '../ui/http.ts'
 import { Card, Note, Status, type Tone } from '../ui/layout.tsx'
@@ -31,7 +36,9 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
     list.reload()
     onChanged()
   }
-  const phaseOf = ({ phase }: Challenge) => <Status tone={tones[phase]}>{text.phases[phase]}</Status>
+  const phaseOf = ({ phase }: Challenge) => (
+    <Status tone={tones[phase]}>{text.phases[phase]}</Status>
+  )
   const button = canResume && (
     <button className="button-secondary" onClick={() => setResuming(true)}>
       {text.resume}
@@ -60,11 +67,20 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
           { title: job.product, cell: ({ recipe }) => recipe },
           { title: text.check, cell: phaseOf },
           { title: text.lastGood, cell: ({ lastGood }) => time(lastGood) },
-          { title: text.awaited, cell: ({ phase, awaited }) => (phase === 'good' ? '–' : awaited.join(', ')) },
+          {
+            title: text.awaited,
+            cell: ({ phase, awaited }) => (phase === 'good' ? '–' : awaited.join(', ')),
+          },
         ]}
       />
       {resuming && (
-        <FormDialog title={text.resume} submit={text.resumeVerb} withReason onSubmit={resume} onClose={() => setResuming(false)}>
+        <FormDialog
+          title={text.resume}
+          submit={text.resumeVerb}
+          withReason
+          onSubmit={resume}
+          onClose={() => setResuming(false)}
+        >
           <Note tone="warning">{text.override}</Note>
         </FormDialog>
       )}

@@ -55,7 +55,9 @@ export function Handshake({ station }: { station: Station }) {
           empty={text.noRequest}
           columns={[
             { title: text.requested, cell: ({ time }) => time && formatTime(time, language) },
-            ...(modbus ? [{ title: text.number, cell: (r: HandshakeRequest) => r.number || '–' }] : []),
+            ...(modbus
+              ? [{ title: text.number, cell: (r: HandshakeRequest) => r.number || '–' }]
+              : []),
             { title: text.serial, cell: ({ serial }) => serial || '–' },
             { title: text.armed, kind: 'number', cell: ({ armedAfter }) => after(armedAfter) },
             { title: text.image, kind: 'number', cell: ({ imageAfter }) => after(imageAfter) },
@@ -71,8 +73,8 @@ function Answer({ request }: { request: HandshakeRequest }) {
   const text = useTexts(texts).plc
   if (request.ok) return <Status tone="good">OK</Status>
   if (!request.decided) {
-    const step = request.imageAfter ? text.judging : request.armedAfter ? text.noImageYet : text.notArmedYet
-    return <Status tone="neutral">{step}</Status>
+    const awaited = request.armedAfter ? text.noImageYet : text.notArmedYet
+    return <Status tone="neutral">{request.imageAfter ? text.judging : awaited}</Status>
   }
   const worked = request.setup && !request.fault
   return (

@@ -86,7 +86,10 @@ function JobDialog({ station, onChanged, onClose }: Props & { onClose(): void })
   return (
     <FormDialog title={text.title} submit={text.save} onSubmit={save} onClose={onClose}>
       <ErrorText error={recipes.error} />
-      <Field label={text.product} hint={recipes.value && names.size === 0 ? text.teachFirst : undefined}>
+      <Field
+        label={text.product}
+        hint={recipes.value && names.size === 0 ? text.teachFirst : undefined}
+      >
         <select {...control('recipe')}>
           <option value="">{job?.recipe ? text.end : text.noProduct}</option>
           {[...names].map((name) => (

@@ -22,7 +22,10 @@ const widths = { thumbnail: 300, large: 1600 }
 export function SetupFrames({ station, canTeach }: { station: Station; canTeach: boolean }) {
   const { t, language } = useApp()
   const text = useTexts(texts).frames
-  const list = useResource<ListSetupFramesResponse>(urlOf('/v1/stations/frames', station, shownFrames), 2000)
+  const list = useResource<ListSetupFramesResponse>(
+    urlOf('/v1/stations/frames', station, shownFrames),
+    2000,
+  )
   // The frames hold still under the pointer or the focus, so that a click opens the one that was meant.
   const [held, setHeld] = useState<Result[]>()
   const [opened, setOpened] = useState<Result>()
@@ -65,7 +68,11 @@ export function SetupFrames({ station, canTeach }: { station: Station; canTeach:
         )}
       </Loaded>
       {opened && (
-        <Dialog title={labelOf(opened)} className="station-frame" onClose={() => setOpened(undefined)}>
+        <Dialog
+          title={labelOf(opened)}
+          className="station-frame"
+          onClose={() => setOpened(undefined)}
+        >
           <img src={previewURL(opened.id, widths.large)} alt={text.image} />
           <div className="button-row">
             {isJudged(opened) && <WouldBe frame={opened} />}

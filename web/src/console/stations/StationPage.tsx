@@ -75,9 +75,15 @@ export function StationPage({ name, side, canTeach, onChanged }: Props) {
         )}
       </Loaded>
       {switching && (
-        <SwitchMode station={switching} onChanged={changed} onClose={() => setSwitching(undefined)} />
+        <SwitchMode
+          station={switching}
+          onChanged={changed}
+          onClose={() => setSwitching(undefined)}
+        />
       )}
-      {removing && <RemoveStation station={name} onChanged={onChanged} onClose={() => setRemoving(false)} />}
+      {removing && (
+        <RemoveStation station={name} onChanged={onChanged} onClose={() => setRemoving(false)} />
+      )}
     </Page>
   )
 }

@@ -59,7 +59,9 @@ export default function StationsPage({ route, identity }: ViewProps) {
           </Card>
         )}
       </Loaded>
-      {creating && <NewStation {...{ stations }} onCreated={list.reload} onClose={() => setCreating(false)} />}
+      {creating && (
+        <NewStation {...{ stations }} onCreated={list.reload} onClose={() => setCreating(false)} />
+      )}
     </Page>
   )
 }
@@ -69,7 +71,7 @@ function Overview({ stations }: { stations: Station[] }) {
   const text = useTexts(texts)
   const camerasOf = ({ cameras }: Station) => [...new Set(cameras.map(({ name }) => name))]
   return (
-    <Table
+    <Table<Station>
       label={text.title}
       rows={stations}
       keyOf={linkTo}

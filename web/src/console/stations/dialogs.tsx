@@ -29,7 +29,12 @@ export function NewStation(props: { stations: Station[]; onCreated(): void; onCl
     location.hash = linkTo(created.station!)
   }
   return (
-    <FormDialog title={text.create.title} submit={text.create.verb} onSubmit={create} onClose={props.onClose}>
+    <FormDialog
+      title={text.create.title}
+      submit={text.create.verb}
+      onSubmit={create}
+      onClose={props.onClose}
+    >
       <Field label={text.line} hint={text.create.lineHint}>
         <input required list={listID} value={line} onChange={(e) => setLine(e.target.value)} />
       </Field>
@@ -69,7 +74,13 @@ export function SwitchMode({ station, onChanged, onClose }: Props<Station>) {
     (station.stopped && text.checks.stopped) ||
     (station.reason && <span lang="en">{station.reason}</span>)
   return (
-    <FormDialog title={title(titleOf(station))} submit={verb} withReason onSubmit={change} onClose={onClose}>
+    <FormDialog
+      title={title(titleOf(station))}
+      submit={verb}
+      withReason
+      onSubmit={change}
+      onClose={onClose}
+    >
       {goesLive ? <p>{effect}</p> : <Note tone="warning">{effect}</Note>}
       {goesLive && obstacle && (
         <Note tone="warning">

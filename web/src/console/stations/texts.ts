@@ -25,7 +25,8 @@ const en = {
     verb: 'Create station',
     lineHint: 'For example line-1.',
     stationHint: 'For example final-check. The PLC and the MES use both names.',
-    startsInSetup: 'It starts in setup mode. You can aim its cameras and teach a product before any part counts.',
+    startsInSetup:
+      'It starts in setup mode. You can aim its cameras and teach a product before any part counts.',
   },
   remove: {
     title: (name: string) => `Remove ${name}?`,
@@ -40,7 +41,8 @@ const en = {
     effect:
       'No part will pass this station. The PLC is told NG, and the interlock also refuses the parts that have passed before. ' +
       'Stop the line first.',
-    since: (time: string, by: string, reason: string) => `since ${time}, by ${by}${reason && `: ${reason}`}`,
+    since: (time: string, by: string, reason: string) =>
+      `since ${time}, by ${by}${reason && `: ${reason}`}`,
     noPartPasses: 'No part passes this station.',
     frames: 'Its frames do not count: they enter no review queue, yield or delivery.',
   },
@@ -65,11 +67,13 @@ const en = {
     workOrder: 'Work order',
     expected: 'Planned parts',
     setBy: 'Set by',
-    inProduction: 'The station is in production. This applies from its next image, until you or the MES change it.',
+    inProduction:
+      'The station is in production. This applies from its next image, until you or the MES change it.',
   },
   cameras: {
     title: 'Cameras',
-    others: 'These cameras send frames through a program of their own, so they have no live image here.',
+    others:
+      'These cameras send frames through a program of their own, so they have no live image here.',
     othersLabel: 'Cameras without an agent',
     name: 'Camera',
     state: 'State',
@@ -81,7 +85,8 @@ const en = {
   frames: {
     title: 'Setup frames',
     none: 'No frame has arrived yet.',
-    kept: (count: number, hours: number) => `The last ${count} frames of each camera are kept for ${hours} hours.`,
+    kept: (count: number, hours: number) =>
+      `The last ${count} frames of each camera are kept for ${hours} hours.`,
     verdicts: 'Each shows the verdict that it would get in production.',
     teach: 'Teach a product',
     image: 'The setup frame',
@@ -90,9 +95,13 @@ const en = {
     title: 'Checks with master parts',
     stopped: 'A check with master parts has stopped this station.',
     remedy: 'Check lens, light and product. Then run all master parts again, which ends the stop.',
-    suspect: (from: string, to: string) => `The parts from ${from} to ${to} may have been judged wrongly.`,
+    suspect: (from: string, to: string) =>
+      `The parts from ${from} to ${to} may have been judged wrongly.`,
     check: 'Check',
-    phases: { good: 'Good', due: 'Due', overdue: 'Overdue', failed: 'Failed' } as Record<string, string>,
+    phases: { good: 'Good', due: 'Due', overdue: 'Overdue', failed: 'Failed' } as Record<
+      string,
+      string
+    >,
     lastGood: 'Last good check',
     awaited: 'Master parts to run',
     resume: 'Resume without a check',
@@ -106,8 +115,10 @@ const en = {
     column: 'PLC',
     announces: 'Announces parts',
     none: "No PLC announces this station's parts. To connect one, name the station under plc in the node's configuration.",
-    steps: 'The PLC announces a part, the station is armed, the image arrives, and the PLC gets its answer.',
-    stepsInSetup: 'You can try the handshake in setup mode. The answer is always NG, and nothing is recorded.',
+    steps:
+      'The PLC announces a part, the station is armed, the image arrives, and the PLC gets its answer.',
+    stepsInSetup:
+      'You can try the handshake in setup mode. The answer is always NG, and nothing is recorded.',
     address: 'PLC (Modbus)',
     lastWrite: 'Last write',
     ago: (age: string) => `${age} ago`,
@@ -162,7 +173,8 @@ const zh: typeof en = {
   remove: {
     title: (name) => `删除 ${name}？`,
     verb: '删除工位',
-    effect: '只能删除从未检测过工件的工位。如果仍有相机使用该名称，工位会重新出现，并处于生产模式。',
+    effect:
+      '只能删除从未检测过工件的工位。如果仍有相机使用该名称，工位会重新出现，并处于生产模式。',
   },
   setup: {
     title: (name) => `将 ${name} 切换到调试模式？`,
@@ -225,7 +237,8 @@ const zh: typeof en = {
     awaited: '待检测的样件',
     resume: '跳过点检并恢复',
     resumeVerb: '恢复',
-    override: '仅在样件丢失或损坏时使用。审计日志会将其记为强制放行。停止期间检测的工件仍会被拒绝。',
+    override:
+      '仅在样件丢失或损坏时使用。审计日志会将其记为强制放行。停止期间检测的工件仍会被拒绝。',
   },
   plc: {
     title: 'PLC 握手',
