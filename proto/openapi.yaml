@@ -9113,12 +9113,18 @@ components:
           items:
             $ref: '#/components/schemas/HandshakeRequest'
           description: The last eight by any interface, the latest first.
+        selection:
+          allOf:
+            - $ref: '#/components/schemas/ProductSelection'
+          description: 'The controller''s last choice of a product. Absent: none since the holder started.'
+          nullable: true
       description: The recent exchange between an armed station and its line controller.
       required:
         - holder
         - problem
         - modbus
         - requests
+        - selection
     HandshakeRequest:
       type: object
       properties:
@@ -9128,7 +9134,7 @@ components:
           type: string
         number:
           type: integer
-          description: The PLC's request number. 0 for other interfaces than Modbus.
+          description: The PLC's request number. 0 for the text interface and for StationService.Arm.
           format: int64
         time:
           type: string
@@ -9163,6 +9169,11 @@ components:
         setup:
           type: boolean
           description: It was made in setup mode, and is not recorded.
+        findings:
+          allOf:
+            - $ref: '#/components/schemas/PartFindings'
+          description: Absent until it is decided.
+          nullable: true
       description: One part that a line controller has announced.
       required:
         - runId
@@ -9177,6 +9188,7 @@ components:
         - detail
         - fault
         - setup
+        - findings
     Heatmap:
       type: object
       properties:
@@ -10732,6 +10744,33 @@ components:
         - firstGood
         - escaped
         - retested
+    PartFindings:
+      type: object
+      properties:
+        defectClass:
+          type: string
+          description: 'The class of the worst called defect: highest severity, then highest score. Empty: there is none.'
+        defectCode:
+          type: string
+          description: That defect's code in the catalog.
+        defectNumber:
+          type: integer
+          description: 'The code as a register value, 1 to 65534. 0: no defect. 65535: the code has no number.'
+          format: int64
+        failedTools:
+          type: integer
+          description: Bit i is set if tool i of the recipe did not pass.
+          format: int64
+        readSerial:
+          type: string
+          description: The serial that a tool read from an image.
+      description: What a part's images showed, in the terms of a PLC.
+      required:
+        - defectClass
+        - defectCode
+        - defectNumber
+        - failedTools
+        - readSerial
     PartView:
       type: object
       properties:
@@ -10853,6 +10892,33 @@ components:
         - retracted
         - proposal
         - lineRates
+    ProductSelection:
+      type: object
+      properties:
+        number:
+          type: integer
+          description: SelectProductRequest.number.
+          format: int64
+        status:
+          $ref: '#/components/schemas/SelectionStatus'
+        detail:
+          type: string
+          description: Why it is not ready, for a person.
+        recipe:
+          type: string
+        recipeNumber:
+          type: integer
+          format: int64
+        lot:
+          type: string
+      description: A PLC's choice of recipe and lot.
+      required:
+        - number
+        - status
+        - detail
+        - recipe
+        - recipeNumber
+        - lot
     PushModelResponse:
       type: object
       properties:
@@ -12312,6 +12378,29 @@ components:
         - detail
         - heatmap
         - heatmapWidth
+    SelectionStatus:
+      description: |-
+        The progress of a selection. The values are those of the Modbus register. From 10 on they are refusals.
+
+        - `SELECTION_STATUS_BUSY`: The job order is being stored, or the models are loading.
+        - `SELECTION_STATUS_READY`: The models are warm. The next request is judged by this recipe.
+        - `SELECTION_STATUS_UNKNOWN_RECIPE`: No active recipe has this number or name.
+        - `SELECTION_STATUS_INVALID`: Name or lot is not valid, or the selection number was used for another product.
+        - `SELECTION_STATUS_REFUSED`: The job order was refused, as when a connected camera names another recipe.
+        - `SELECTION_STATUS_UNAVAILABLE`: The job order may not be stored. Select again.
+        - `SELECTION_STATUS_MODEL_FAILED`: The job order is stored, but a model cannot be loaded.
+        - `SELECTION_STATUS_REPLACED`: A later job order has another recipe or lot.
+      enum:
+        - SELECTION_STATUS_UNSPECIFIED
+        - SELECTION_STATUS_BUSY
+        - SELECTION_STATUS_READY
+        - SELECTION_STATUS_UNKNOWN_RECIPE
+        - SELECTION_STATUS_INVALID
+        - SELECTION_STATUS_REFUSED
+        - SELECTION_STATUS_UNAVAILABLE
+        - SELECTION_STATUS_MODEL_FAILED
+        - SELECTION_STATUS_REPLACED
+      type: string
     SetAlarmRulesRequest:
       type: object
       properties:

@@ -3840,6 +3840,8 @@ export interface components {
             modbus: components["schemas"]["ModbusLink"] | null;
             /** @description The last eight by any interface, the latest first. */
             requests: components["schemas"]["HandshakeRequest"][];
+            /** @description The controller's last choice of a product. Absent: none since the holder started. */
+            selection: components["schemas"]["ProductSelection"] | null;
         };
         /** @description One part that a line controller has announced. */
         HandshakeRequest: {
@@ -3847,7 +3849,7 @@ export interface components {
             serial: string;
             /**
              * Format: int64
-             * @description The PLC's request number. 0 for other interfaces than Modbus.
+             * @description The PLC's request number. 0 for the text interface and for StationService.Arm.
              */
             number: number;
             /** Format: date-time */
@@ -3873,6 +3875,8 @@ export interface components {
             fault: boolean;
             /** @description It was made in setup mode, and is not recorded. */
             setup: boolean;
+            /** @description Absent until it is decided. */
+            findings: components["schemas"]["PartFindings"] | null;
         };
         /** @description Anomaly scores for an area of the frame. Grey value g, 0 to 255, stands for the raw score low + g / 255 * (high - low). */
         Heatmap: {
@@ -4666,6 +4670,25 @@ export interface components {
              */
             retested: number;
         };
+        /** @description What a part's images showed, in the terms of a PLC. */
+        PartFindings: {
+            /** @description The class of the worst called defect: highest severity, then highest score. Empty: there is none. */
+            defectClass: string;
+            /** @description That defect's code in the catalog. */
+            defectCode: string;
+            /**
+             * Format: int64
+             * @description The code as a register value, 1 to 65534. 0: no defect. 65535: the code has no number.
+             */
+            defectNumber: number;
+            /**
+             * Format: int64
+             * @description Bit i is set if tool i of the recipe did not pass.
+             */
+            failedTools: number;
+            /** @description The serial that a tool read from an image. */
+            readSerial: string;
+        };
         PartView: {
             /** @description Empty where the frames state none. */
             view: string;
@@ -4731,6 +4754,21 @@ export interface components {
             proposal: components["schemas"]["LearningReport"] | null;
             /** @description One for each recipe, if rates_of names this product. */
             lineRates: components["schemas"]["LineRates"][];
+        };
+        /** @description A PLC's choice of recipe and lot. */
+        ProductSelection: {
+            /**
+             * Format: int64
+             * @description SelectProductRequest.number.
+             */
+            number: number;
+            status: components["schemas"]["SelectionStatus"];
+            /** @description Why it is not ready, for a person. */
+            detail: string;
+            recipe: string;
+            /** Format: int64 */
+            recipeNumber: number;
+            lot: string;
         };
         PushModelResponse: {
             /** @description The version with its digest, as results will name it. */
@@ -5539,6 +5577,20 @@ export interface components {
             /** Format: int32 */
             heatmapWidth: number;
         };
+        /**
+         * @description The progress of a selection. The values are those of the Modbus register. From 10 on they are refusals.
+         *
+         *     - `SELECTION_STATUS_BUSY`: The job order is being stored, or the models are loading.
+         *     - `SELECTION_STATUS_READY`: The models are warm. The next request is judged by this recipe.
+         *     - `SELECTION_STATUS_UNKNOWN_RECIPE`: No active recipe has this number or name.
+         *     - `SELECTION_STATUS_INVALID`: Name or lot is not valid, or the selection number was used for another product.
+         *     - `SELECTION_STATUS_REFUSED`: The job order was refused, as when a connected camera names another recipe.
+         *     - `SELECTION_STATUS_UNAVAILABLE`: The job order may not be stored. Select again.
+         *     - `SELECTION_STATUS_MODEL_FAILED`: The job order is stored, but a model cannot be loaded.
+         *     - `SELECTION_STATUS_REPLACED`: A later job order has another recipe or lot.
+         * @enum {string}
+         */
+        SelectionStatus: "SELECTION_STATUS_UNSPECIFIED" | "SELECTION_STATUS_BUSY" | "SELECTION_STATUS_READY" | "SELECTION_STATUS_UNKNOWN_RECIPE" | "SELECTION_STATUS_INVALID" | "SELECTION_STATUS_REFUSED" | "SELECTION_STATUS_UNAVAILABLE" | "SELECTION_STATUS_MODEL_FAILED" | "SELECTION_STATUS_REPLACED";
         SetAlarmRulesRequest: {
             /** @description All rules. */
             rules?: components["schemas"]["AlarmRule"][];
@@ -6538,11 +6590,13 @@ export type Objection = components['schemas']['Objection'];
 export type ObjectionCause = components['schemas']['ObjectionCause'];
 export type Part = components['schemas']['Part'];
 export type PartCounts = components['schemas']['PartCounts'];
+export type PartFindings = components['schemas']['PartFindings'];
 export type PartView = components['schemas']['PartView'];
 export type PixelRect = components['schemas']['PixelRect'];
 export type Point = components['schemas']['Point'];
 export type Pose = components['schemas']['Pose'];
 export type Product = components['schemas']['Product'];
+export type ProductSelection = components['schemas']['ProductSelection'];
 export type PushModelResponse = components['schemas']['PushModelResponse'];
 export type QueueStatus = components['schemas']['QueueStatus'];
 export type Rate = components['schemas']['Rate'];
@@ -6610,6 +6664,7 @@ export type SaveThresholdsRequest = components['schemas']['SaveThresholdsRequest
 export type SaveThresholdsResponse = components['schemas']['SaveThresholdsResponse'];
 export type ScoredPart = components['schemas']['ScoredPart'];
 export type ScreenedImage = components['schemas']['ScreenedImage'];
+export type SelectionStatus = components['schemas']['SelectionStatus'];
 export type SetAlarmRulesRequest = components['schemas']['SetAlarmRulesRequest'];
 export type SetAlarmRulesResponse = components['schemas']['SetAlarmRulesResponse'];
 export type SetJobRequest = components['schemas']['SetJobRequest'];

@@ -28,7 +28,9 @@ type ForwardArmRequest struct {
 	// A new request outlives the call.
 	Detached bool `protobuf:"varint,2,opt,name=detached,proto3" json:"detached,omitempty"`
 	// It is the first request of a connection, so the controller may have been at another node before.
-	Reconnected   bool `protobuf:"varint,3,opt,name=reconnected,proto3" json:"reconnected,omitempty"`
+	Reconnected bool `protobuf:"varint,3,opt,name=reconnected,proto3" json:"reconnected,omitempty"`
+	// As PartRequest.trigger.
+	Trigger       bool `protobuf:"varint,4,opt,name=trigger,proto3" json:"trigger,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -80,6 +82,13 @@ func (x *ForwardArmRequest) GetDetached() bool {
 func (x *ForwardArmRequest) GetReconnected() bool {
 	if x != nil {
 		return x.Reconnected
+	}
+	return false
+}
+
+func (x *ForwardArmRequest) GetTrigger() bool {
+	if x != nil {
+		return x.Trigger
 	}
 	return false
 }
@@ -365,15 +374,290 @@ func (x *GetHandshakeResponse) GetHandshake() *Handshake {
 	return nil
 }
 
+type ForwardWatchRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Request       *WatchHandshakeRequest `protobuf:"bytes,1,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForwardWatchRequest) Reset() {
+	*x = ForwardWatchRequest{}
+	mi := &file_assay_v1_holder_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForwardWatchRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForwardWatchRequest) ProtoMessage() {}
+
+func (x *ForwardWatchRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_holder_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForwardWatchRequest.ProtoReflect.Descriptor instead.
+func (*ForwardWatchRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_holder_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ForwardWatchRequest) GetRequest() *WatchHandshakeRequest {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+type ForwardWatchResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	State         *HandshakeState        `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForwardWatchResponse) Reset() {
+	*x = ForwardWatchResponse{}
+	mi := &file_assay_v1_holder_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForwardWatchResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForwardWatchResponse) ProtoMessage() {}
+
+func (x *ForwardWatchResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_holder_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForwardWatchResponse.ProtoReflect.Descriptor instead.
+func (*ForwardWatchResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_holder_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ForwardWatchResponse) GetState() *HandshakeState {
+	if x != nil {
+		return x.State
+	}
+	return nil
+}
+
+type ForwardWriteRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Request       *WriteHandshakeRequest `protobuf:"bytes,1,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForwardWriteRequest) Reset() {
+	*x = ForwardWriteRequest{}
+	mi := &file_assay_v1_holder_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForwardWriteRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForwardWriteRequest) ProtoMessage() {}
+
+func (x *ForwardWriteRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_holder_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForwardWriteRequest.ProtoReflect.Descriptor instead.
+func (*ForwardWriteRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_holder_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *ForwardWriteRequest) GetRequest() *WriteHandshakeRequest {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+type ForwardWriteResponse struct {
+	state         protoimpl.MessageState  `protogen:"open.v1"`
+	Response      *WriteHandshakeResponse `protobuf:"bytes,1,opt,name=response,proto3" json:"response,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForwardWriteResponse) Reset() {
+	*x = ForwardWriteResponse{}
+	mi := &file_assay_v1_holder_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForwardWriteResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForwardWriteResponse) ProtoMessage() {}
+
+func (x *ForwardWriteResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_holder_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForwardWriteResponse.ProtoReflect.Descriptor instead.
+func (*ForwardWriteResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_holder_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ForwardWriteResponse) GetResponse() *WriteHandshakeResponse {
+	if x != nil {
+		return x.Response
+	}
+	return nil
+}
+
+type ForwardSelectRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its `by` is the complete name for the job order.
+	Request *SelectProductRequest `protobuf:"bytes,1,opt,name=request,proto3" json:"request,omitempty"`
+	// The requester's network address.
+	Peer          string `protobuf:"bytes,2,opt,name=peer,proto3" json:"peer,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForwardSelectRequest) Reset() {
+	*x = ForwardSelectRequest{}
+	mi := &file_assay_v1_holder_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForwardSelectRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForwardSelectRequest) ProtoMessage() {}
+
+func (x *ForwardSelectRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_holder_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForwardSelectRequest.ProtoReflect.Descriptor instead.
+func (*ForwardSelectRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_holder_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ForwardSelectRequest) GetRequest() *SelectProductRequest {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *ForwardSelectRequest) GetPeer() string {
+	if x != nil {
+		return x.Peer
+	}
+	return ""
+}
+
+type ForwardSelectResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Selection     *ProductSelection      `protobuf:"bytes,1,opt,name=selection,proto3" json:"selection,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForwardSelectResponse) Reset() {
+	*x = ForwardSelectResponse{}
+	mi := &file_assay_v1_holder_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForwardSelectResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForwardSelectResponse) ProtoMessage() {}
+
+func (x *ForwardSelectResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_holder_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForwardSelectResponse.ProtoReflect.Descriptor instead.
+func (*ForwardSelectResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_holder_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ForwardSelectResponse) GetSelection() *ProductSelection {
+	if x != nil {
+		return x.Selection
+	}
+	return nil
+}
+
 var File_assay_v1_holder_proto protoreflect.FileDescriptor
 
 const file_assay_v1_holder_proto_rawDesc = "" +
 	"\n" +
-	"\x15assay/v1/holder.proto\x12\bassay.v1\x1a\x1cassay/v1/station_modes.proto\x1a\x17assay/v1/stations.proto\"\x81\x01\n" +
+	"\x15assay/v1/holder.proto\x12\bassay.v1\x1a\x18assay/v1/handshake.proto\x1a\x1cassay/v1/station_modes.proto\x1a\x17assay/v1/stations.proto\"\x9b\x01\n" +
 	"\x11ForwardArmRequest\x12.\n" +
 	"\arequest\x18\x01 \x01(\v2\x14.assay.v1.ArmRequestR\arequest\x12\x1a\n" +
 	"\bdetached\x18\x02 \x01(\bR\bdetached\x12 \n" +
-	"\vreconnected\x18\x03 \x01(\bR\vreconnected\"W\n" +
+	"\vreconnected\x18\x03 \x01(\bR\vreconnected\x12\x18\n" +
+	"\atrigger\x18\x04 \x01(\bR\atrigger\"W\n" +
 	"\x12ForwardArmResponse\x12+\n" +
 	"\x05state\x18\x01 \x01(\v2\x15.assay.v1.ArmResponseR\x05state\x12\x14\n" +
 	"\x05armed\x18\x02 \x01(\bR\x05armed\"\xad\x01\n" +
@@ -390,12 +674,29 @@ const file_assay_v1_holder_proto_rawDesc = "" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\"I\n" +
 	"\x14GetHandshakeResponse\x121\n" +
-	"\thandshake\x18\x01 \x01(\v2\x13.assay.v1.HandshakeR\thandshake2\xfb\x01\n" +
+	"\thandshake\x18\x01 \x01(\v2\x13.assay.v1.HandshakeR\thandshake\"P\n" +
+	"\x13ForwardWatchRequest\x129\n" +
+	"\arequest\x18\x01 \x01(\v2\x1f.assay.v1.WatchHandshakeRequestR\arequest\"F\n" +
+	"\x14ForwardWatchResponse\x12.\n" +
+	"\x05state\x18\x01 \x01(\v2\x18.assay.v1.HandshakeStateR\x05state\"P\n" +
+	"\x13ForwardWriteRequest\x129\n" +
+	"\arequest\x18\x01 \x01(\v2\x1f.assay.v1.WriteHandshakeRequestR\arequest\"T\n" +
+	"\x14ForwardWriteResponse\x12<\n" +
+	"\bresponse\x18\x01 \x01(\v2 .assay.v1.WriteHandshakeResponseR\bresponse\"d\n" +
+	"\x14ForwardSelectRequest\x128\n" +
+	"\arequest\x18\x01 \x01(\v2\x1e.assay.v1.SelectProductRequestR\arequest\x12\x12\n" +
+	"\x04peer\x18\x02 \x01(\tR\x04peer\"Q\n" +
+	"\x15ForwardSelectResponse\x128\n" +
+	"\tselection\x18\x01 \x01(\v2\x1a.assay.v1.ProductSelectionR\tselection2\xfb\x01\n" +
 	"\rHolderService\x12I\n" +
 	"\n" +
 	"ForwardArm\x12\x1b.assay.v1.ForwardArmRequest\x1a\x1c.assay.v1.ForwardArmResponse0\x01\x12P\n" +
 	"\rForwardModbus\x12\x1e.assay.v1.ForwardModbusRequest\x1a\x1f.assay.v1.ForwardModbusResponse\x12M\n" +
-	"\fGetHandshake\x12\x1d.assay.v1.GetHandshakeRequest\x1a\x1e.assay.v1.GetHandshakeResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\fGetHandshake\x12\x1d.assay.v1.GetHandshakeRequest\x1a\x1e.assay.v1.GetHandshakeResponse2\x8a\x02\n" +
+	"\x16HandshakeHolderService\x12O\n" +
+	"\fForwardWatch\x12\x1d.assay.v1.ForwardWatchRequest\x1a\x1e.assay.v1.ForwardWatchResponse0\x01\x12M\n" +
+	"\fForwardWrite\x12\x1d.assay.v1.ForwardWriteRequest\x1a\x1e.assay.v1.ForwardWriteResponse\x12P\n" +
+	"\rForwardSelect\x12\x1e.assay.v1.ForwardSelectRequest\x1a\x1f.assay.v1.ForwardSelectResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_holder_proto_rawDescOnce sync.Once
@@ -409,33 +710,57 @@ func file_assay_v1_holder_proto_rawDescGZIP() []byte {
 	return file_assay_v1_holder_proto_rawDescData
 }
 
-var file_assay_v1_holder_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_assay_v1_holder_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_assay_v1_holder_proto_goTypes = []any{
-	(*ForwardArmRequest)(nil),     // 0: assay.v1.ForwardArmRequest
-	(*ForwardArmResponse)(nil),    // 1: assay.v1.ForwardArmResponse
-	(*ForwardModbusRequest)(nil),  // 2: assay.v1.ForwardModbusRequest
-	(*ForwardModbusResponse)(nil), // 3: assay.v1.ForwardModbusResponse
-	(*GetHandshakeRequest)(nil),   // 4: assay.v1.GetHandshakeRequest
-	(*GetHandshakeResponse)(nil),  // 5: assay.v1.GetHandshakeResponse
-	(*ArmRequest)(nil),            // 6: assay.v1.ArmRequest
-	(*ArmResponse)(nil),           // 7: assay.v1.ArmResponse
-	(*Handshake)(nil),             // 8: assay.v1.Handshake
+	(*ForwardArmRequest)(nil),      // 0: assay.v1.ForwardArmRequest
+	(*ForwardArmResponse)(nil),     // 1: assay.v1.ForwardArmResponse
+	(*ForwardModbusRequest)(nil),   // 2: assay.v1.ForwardModbusRequest
+	(*ForwardModbusResponse)(nil),  // 3: assay.v1.ForwardModbusResponse
+	(*GetHandshakeRequest)(nil),    // 4: assay.v1.GetHandshakeRequest
+	(*GetHandshakeResponse)(nil),   // 5: assay.v1.GetHandshakeResponse
+	(*ForwardWatchRequest)(nil),    // 6: assay.v1.ForwardWatchRequest
+	(*ForwardWatchResponse)(nil),   // 7: assay.v1.ForwardWatchResponse
+	(*ForwardWriteRequest)(nil),    // 8: assay.v1.ForwardWriteRequest
+	(*ForwardWriteResponse)(nil),   // 9: assay.v1.ForwardWriteResponse
+	(*ForwardSelectRequest)(nil),   // 10: assay.v1.ForwardSelectRequest
+	(*ForwardSelectResponse)(nil),  // 11: assay.v1.ForwardSelectResponse
+	(*ArmRequest)(nil),             // 12: assay.v1.ArmRequest
+	(*ArmResponse)(nil),            // 13: assay.v1.ArmResponse
+	(*Handshake)(nil),              // 14: assay.v1.Handshake
+	(*WatchHandshakeRequest)(nil),  // 15: assay.v1.WatchHandshakeRequest
+	(*HandshakeState)(nil),         // 16: assay.v1.HandshakeState
+	(*WriteHandshakeRequest)(nil),  // 17: assay.v1.WriteHandshakeRequest
+	(*WriteHandshakeResponse)(nil), // 18: assay.v1.WriteHandshakeResponse
+	(*SelectProductRequest)(nil),   // 19: assay.v1.SelectProductRequest
+	(*ProductSelection)(nil),       // 20: assay.v1.ProductSelection
 }
 var file_assay_v1_holder_proto_depIdxs = []int32{
-	6, // 0: assay.v1.ForwardArmRequest.request:type_name -> assay.v1.ArmRequest
-	7, // 1: assay.v1.ForwardArmResponse.state:type_name -> assay.v1.ArmResponse
-	8, // 2: assay.v1.GetHandshakeResponse.handshake:type_name -> assay.v1.Handshake
-	0, // 3: assay.v1.HolderService.ForwardArm:input_type -> assay.v1.ForwardArmRequest
-	2, // 4: assay.v1.HolderService.ForwardModbus:input_type -> assay.v1.ForwardModbusRequest
-	4, // 5: assay.v1.HolderService.GetHandshake:input_type -> assay.v1.GetHandshakeRequest
-	1, // 6: assay.v1.HolderService.ForwardArm:output_type -> assay.v1.ForwardArmResponse
-	3, // 7: assay.v1.HolderService.ForwardModbus:output_type -> assay.v1.ForwardModbusResponse
-	5, // 8: assay.v1.HolderService.GetHandshake:output_type -> assay.v1.GetHandshakeResponse
-	6, // [6:9] is the sub-list for method output_type
-	3, // [3:6] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	12, // 0: assay.v1.ForwardArmRequest.request:type_name -> assay.v1.ArmRequest
+	13, // 1: assay.v1.ForwardArmResponse.state:type_name -> assay.v1.ArmResponse
+	14, // 2: assay.v1.GetHandshakeResponse.handshake:type_name -> assay.v1.Handshake
+	15, // 3: assay.v1.ForwardWatchRequest.request:type_name -> assay.v1.WatchHandshakeRequest
+	16, // 4: assay.v1.ForwardWatchResponse.state:type_name -> assay.v1.HandshakeState
+	17, // 5: assay.v1.ForwardWriteRequest.request:type_name -> assay.v1.WriteHandshakeRequest
+	18, // 6: assay.v1.ForwardWriteResponse.response:type_name -> assay.v1.WriteHandshakeResponse
+	19, // 7: assay.v1.ForwardSelectRequest.request:type_name -> assay.v1.SelectProductRequest
+	20, // 8: assay.v1.ForwardSelectResponse.selection:type_name -> assay.v1.ProductSelection
+	0,  // 9: assay.v1.HolderService.ForwardArm:input_type -> assay.v1.ForwardArmRequest
+	2,  // 10: assay.v1.HolderService.ForwardModbus:input_type -> assay.v1.ForwardModbusRequest
+	4,  // 11: assay.v1.HolderService.GetHandshake:input_type -> assay.v1.GetHandshakeRequest
+	6,  // 12: assay.v1.HandshakeHolderService.ForwardWatch:input_type -> assay.v1.ForwardWatchRequest
+	8,  // 13: assay.v1.HandshakeHolderService.ForwardWrite:input_type -> assay.v1.ForwardWriteRequest
+	10, // 14: assay.v1.HandshakeHolderService.ForwardSelect:input_type -> assay.v1.ForwardSelectRequest
+	1,  // 15: assay.v1.HolderService.ForwardArm:output_type -> assay.v1.ForwardArmResponse
+	3,  // 16: assay.v1.HolderService.ForwardModbus:output_type -> assay.v1.ForwardModbusResponse
+	5,  // 17: assay.v1.HolderService.GetHandshake:output_type -> assay.v1.GetHandshakeResponse
+	7,  // 18: assay.v1.HandshakeHolderService.ForwardWatch:output_type -> assay.v1.ForwardWatchResponse
+	9,  // 19: assay.v1.HandshakeHolderService.ForwardWrite:output_type -> assay.v1.ForwardWriteResponse
+	11, // 20: assay.v1.HandshakeHolderService.ForwardSelect:output_type -> assay.v1.ForwardSelectResponse
+	15, // [15:21] is the sub-list for method output_type
+	9,  // [9:15] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_holder_proto_init() }
@@ -443,6 +768,7 @@ func file_assay_v1_holder_proto_init() {
 	if File_assay_v1_holder_proto != nil {
 		return
 	}
+	file_assay_v1_handshake_proto_init()
 	file_assay_v1_station_modes_proto_init()
 	file_assay_v1_stations_proto_init()
 	type x struct{}
@@ -451,9 +777,9 @@ func file_assay_v1_holder_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_holder_proto_rawDesc), len(file_assay_v1_holder_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   12,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_assay_v1_holder_proto_goTypes,
 		DependencyIndexes: file_assay_v1_holder_proto_depIdxs,

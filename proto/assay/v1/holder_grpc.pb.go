@@ -211,3 +211,196 @@ var HolderService_ServiceDesc = grpc.ServiceDesc{
 	},
 	Metadata: "assay/v1/holder.proto",
 }
+
+const (
+	HandshakeHolderService_ForwardWatch_FullMethodName  = "/assay.v1.HandshakeHolderService/ForwardWatch"
+	HandshakeHolderService_ForwardWrite_FullMethodName  = "/assay.v1.HandshakeHolderService/ForwardWrite"
+	HandshakeHolderService_ForwardSelect_FullMethodName = "/assay.v1.HandshakeHolderService/ForwardSelect"
+)
+
+// HandshakeHolderServiceClient is the client API for HandshakeHolderService service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// The same for HandshakeService. UNAVAILABLE: this node does not hold the station.
+type HandshakeHolderServiceClient interface {
+	// HandshakeService.WatchHandshake.
+	ForwardWatch(ctx context.Context, in *ForwardWatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ForwardWatchResponse], error)
+	// HandshakeService.WriteHandshake.
+	ForwardWrite(ctx context.Context, in *ForwardWriteRequest, opts ...grpc.CallOption) (*ForwardWriteResponse, error)
+	// HandshakeService.SelectProduct.
+	ForwardSelect(ctx context.Context, in *ForwardSelectRequest, opts ...grpc.CallOption) (*ForwardSelectResponse, error)
+}
+
+type handshakeHolderServiceClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewHandshakeHolderServiceClient(cc grpc.ClientConnInterface) HandshakeHolderServiceClient {
+	return &handshakeHolderServiceClient{cc}
+}
+
+func (c *handshakeHolderServiceClient) ForwardWatch(ctx context.Context, in *ForwardWatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ForwardWatchResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &HandshakeHolderService_ServiceDesc.Streams[0], HandshakeHolderService_ForwardWatch_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[ForwardWatchRequest, ForwardWatchResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type HandshakeHolderService_ForwardWatchClient = grpc.ServerStreamingClient[ForwardWatchResponse]
+
+func (c *handshakeHolderServiceClient) ForwardWrite(ctx context.Context, in *ForwardWriteRequest, opts ...grpc.CallOption) (*ForwardWriteResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ForwardWriteResponse)
+	err := c.cc.Invoke(ctx, HandshakeHolderService_ForwardWrite_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *handshakeHolderServiceClient) ForwardSelect(ctx context.Context, in *ForwardSelectRequest, opts ...grpc.CallOption) (*ForwardSelectResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ForwardSelectResponse)
+	err := c.cc.Invoke(ctx, HandshakeHolderService_ForwardSelect_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// HandshakeHolderServiceServer is the server API for HandshakeHolderService service.
+// All implementations must embed UnimplementedHandshakeHolderServiceServer
+// for forward compatibility.
+//
+// The same for HandshakeService. UNAVAILABLE: this node does not hold the station.
+type HandshakeHolderServiceServer interface {
+	// HandshakeService.WatchHandshake.
+	ForwardWatch(*ForwardWatchRequest, grpc.ServerStreamingServer[ForwardWatchResponse]) error
+	// HandshakeService.WriteHandshake.
+	ForwardWrite(context.Context, *ForwardWriteRequest) (*ForwardWriteResponse, error)
+	// HandshakeService.SelectProduct.
+	ForwardSelect(context.Context, *ForwardSelectRequest) (*ForwardSelectResponse, error)
+	mustEmbedUnimplementedHandshakeHolderServiceServer()
+}
+
+// UnimplementedHandshakeHolderServiceServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedHandshakeHolderServiceServer struct{}
+
+func (UnimplementedHandshakeHolderServiceServer) ForwardWatch(*ForwardWatchRequest, grpc.ServerStreamingServer[ForwardWatchResponse]) error {
+	return status.Error(codes.Unimplemented, "method ForwardWatch not implemented")
+}
+func (UnimplementedHandshakeHolderServiceServer) ForwardWrite(context.Context, *ForwardWriteRequest) (*ForwardWriteResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ForwardWrite not implemented")
+}
+func (UnimplementedHandshakeHolderServiceServer) ForwardSelect(context.Context, *ForwardSelectRequest) (*ForwardSelectResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ForwardSelect not implemented")
+}
+func (UnimplementedHandshakeHolderServiceServer) mustEmbedUnimplementedHandshakeHolderServiceServer() {
+}
+func (UnimplementedHandshakeHolderServiceServer) testEmbeddedByValue() {}
+
+// UnsafeHandshakeHolderServiceServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to HandshakeHolderServiceServer will
+// result in compilation errors.
+type UnsafeHandshakeHolderServiceServer interface {
+	mustEmbedUnimplementedHandshakeHolderServiceServer()
+}
+
+func RegisterHandshakeHolderServiceServer(s grpc.ServiceRegistrar, srv HandshakeHolderServiceServer) {
+	// If the following call panics, it indicates UnimplementedHandshakeHolderServiceServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&HandshakeHolderService_ServiceDesc, srv)
+}
+
+func _HandshakeHolderService_ForwardWatch_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(ForwardWatchRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(HandshakeHolderServiceServer).ForwardWatch(m, &grpc.GenericServerStream[ForwardWatchRequest, ForwardWatchResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type HandshakeHolderService_ForwardWatchServer = grpc.ServerStreamingServer[ForwardWatchResponse]
+
+func _HandshakeHolderService_ForwardWrite_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ForwardWriteRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HandshakeHolderServiceServer).ForwardWrite(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HandshakeHolderService_ForwardWrite_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HandshakeHolderServiceServer).ForwardWrite(ctx, req.(*ForwardWriteRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _HandshakeHolderService_ForwardSelect_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ForwardSelectRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HandshakeHolderServiceServer).ForwardSelect(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HandshakeHolderService_ForwardSelect_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HandshakeHolderServiceServer).ForwardSelect(ctx, req.(*ForwardSelectRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// HandshakeHolderService_ServiceDesc is the grpc.ServiceDesc for HandshakeHolderService service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var HandshakeHolderService_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "assay.v1.HandshakeHolderService",
+	HandlerType: (*HandshakeHolderServiceServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "ForwardWrite",
+			Handler:    _HandshakeHolderService_ForwardWrite_Handler,
+		},
+		{
+			MethodName: "ForwardSelect",
+			Handler:    _HandshakeHolderService_ForwardSelect_Handler,
+		},
+	},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "ForwardWatch",
+			Handler:       _HandshakeHolderService_ForwardWatch_Handler,
+			ServerStreams: true,
+		},
+	},
+	Metadata: "assay/v1/holder.proto",
+}

@@ -369,7 +369,9 @@ type Handshake struct {
 	// Absent: no PLC has written to the station's Modbus registers.
 	Modbus *ModbusLink `protobuf:"bytes,3,opt,name=modbus,proto3" json:"modbus,omitempty"`
 	// The last eight by any interface, the latest first.
-	Requests      []*HandshakeRequest `protobuf:"bytes,4,rep,name=requests,proto3" json:"requests,omitempty"`
+	Requests []*HandshakeRequest `protobuf:"bytes,4,rep,name=requests,proto3" json:"requests,omitempty"`
+	// The controller's last choice of a product. Absent: none since the holder started.
+	Selection     *ProductSelection `protobuf:"bytes,5,opt,name=selection,proto3" json:"selection,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -428,6 +430,13 @@ func (x *Handshake) GetModbus() *ModbusLink {
 func (x *Handshake) GetRequests() []*HandshakeRequest {
 	if x != nil {
 		return x.Requests
+	}
+	return nil
+}
+
+func (x *Handshake) GetSelection() *ProductSelection {
+	if x != nil {
+		return x.Selection
 	}
 	return nil
 }
@@ -510,7 +519,7 @@ type HandshakeRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	RunId  string                 `protobuf:"bytes,1,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
 	Serial string                 `protobuf:"bytes,2,opt,name=serial,proto3" json:"serial,omitempty"`
-	// The PLC's request number. 0 for other interfaces than Modbus.
+	// The PLC's request number. 0 for the text interface and for StationService.Arm.
 	Number uint32                 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`
 	Time   *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=time,proto3" json:"time,omitempty"`
 	// From the request until the station was armed. Absent: it was not.
@@ -527,7 +536,9 @@ type HandshakeRequest struct {
 	// Images are missing, or may show another part.
 	Fault bool `protobuf:"varint,11,opt,name=fault,proto3" json:"fault,omitempty"`
 	// It was made in setup mode, and is not recorded.
-	Setup         bool `protobuf:"varint,12,opt,name=setup,proto3" json:"setup,omitempty"`
+	Setup bool `protobuf:"varint,12,opt,name=setup,proto3" json:"setup,omitempty"`
+	// Absent until it is decided.
+	Findings      *PartFindings `protobuf:"bytes,13,opt,name=findings,proto3" json:"findings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -644,6 +655,13 @@ func (x *HandshakeRequest) GetSetup() bool {
 		return x.Setup
 	}
 	return false
+}
+
+func (x *HandshakeRequest) GetFindings() *PartFindings {
+	if x != nil {
+		return x.Findings
+	}
+	return nil
 }
 
 type ListStationsRequest struct {
@@ -1199,7 +1217,7 @@ var File_assay_v1_station_modes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_station_modes_proto_rawDesc = "" +
 	"\n" +
-	"\x1cassay/v1/station_modes.proto\x12\bassay.v1\x1a\x13assay/v1/jobs.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9d\x03\n" +
+	"\x1cassay/v1/station_modes.proto\x12\bassay.v1\x1a\x18assay/v1/handshake.proto\x1a\x13assay/v1/jobs.proto\x1a\x16assay/v1/results.proto\x1a\x17assay/v1/stations.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9d\x03\n" +
 	"\aStation\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12)\n" +
@@ -1225,19 +1243,20 @@ const file_assay_v1_station_modes_proto_rawDesc = "" +
 	"\x04host\x18\x02 \x01(\tR\x04host\x12\x14\n" +
 	"\x05views\x18\x03 \x03(\tR\x05views\x12\x16\n" +
 	"\x06recipe\x18\x04 \x01(\tR\x06recipe\x12\x14\n" +
-	"\x05fault\x18\x05 \x01(\tR\x05fault\"\xa3\x01\n" +
+	"\x05fault\x18\x05 \x01(\tR\x05fault\"\xdd\x01\n" +
 	"\tHandshake\x12\x16\n" +
 	"\x06holder\x18\x01 \x01(\tR\x06holder\x12\x18\n" +
 	"\aproblem\x18\x02 \x01(\tR\aproblem\x12,\n" +
 	"\x06modbus\x18\x03 \x01(\v2\x14.assay.v1.ModbusLinkR\x06modbus\x126\n" +
-	"\brequests\x18\x04 \x03(\v2\x1a.assay.v1.HandshakeRequestR\brequests\"\x9d\x01\n" +
+	"\brequests\x18\x04 \x03(\v2\x1a.assay.v1.HandshakeRequestR\brequests\x128\n" +
+	"\tselection\x18\x05 \x01(\v2\x1a.assay.v1.ProductSelectionR\tselection\"\x9d\x01\n" +
 	"\n" +
 	"ModbusLink\x12\x12\n" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x128\n" +
 	"\n" +
 	"silent_for\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\tsilentFor\x12+\n" +
 	"\x11heartbeat_stopped\x18\x03 \x01(\bR\x10heartbeatStopped\x12\x14\n" +
-	"\x05ready\x18\x04 \x01(\bR\x05ready\"\x9c\x03\n" +
+	"\x05ready\x18\x04 \x01(\bR\x05ready\"\xd0\x03\n" +
 	"\x10HandshakeRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\tR\x06serial\x12\x16\n" +
@@ -1253,7 +1272,8 @@ const file_assay_v1_station_modes_proto_rawDesc = "" +
 	"\x06detail\x18\n" +
 	" \x01(\tR\x06detail\x12\x14\n" +
 	"\x05fault\x18\v \x01(\bR\x05fault\x12\x14\n" +
-	"\x05setup\x18\f \x01(\bR\x05setup\"C\n" +
+	"\x05setup\x18\f \x01(\bR\x05setup\x122\n" +
+	"\bfindings\x18\r \x01(\v2\x16.assay.v1.PartFindingsR\bfindings\"C\n" +
 	"\x13ListStationsRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\"E\n" +
@@ -1332,9 +1352,11 @@ var file_assay_v1_station_modes_proto_goTypes = []any{
 	(*ListSetupFramesResponse)(nil), // 16: assay.v1.ListSetupFramesResponse
 	(*JobOrder)(nil),                // 17: assay.v1.JobOrder
 	(*timestamppb.Timestamp)(nil),   // 18: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 19: google.protobuf.Duration
-	(Verdict)(0),                    // 20: assay.v1.Verdict
-	(*Result)(nil),                  // 21: assay.v1.Result
+	(*ProductSelection)(nil),        // 19: assay.v1.ProductSelection
+	(*durationpb.Duration)(nil),     // 20: google.protobuf.Duration
+	(Verdict)(0),                    // 21: assay.v1.Verdict
+	(*PartFindings)(nil),            // 22: assay.v1.PartFindings
+	(*Result)(nil),                  // 23: assay.v1.Result
 }
 var file_assay_v1_station_modes_proto_depIdxs = []int32{
 	0,  // 0: assay.v1.Station.mode:type_name -> assay.v1.StationMode
@@ -1345,32 +1367,34 @@ var file_assay_v1_station_modes_proto_depIdxs = []int32{
 	18, // 5: assay.v1.ModeChange.time:type_name -> google.protobuf.Timestamp
 	5,  // 6: assay.v1.Handshake.modbus:type_name -> assay.v1.ModbusLink
 	6,  // 7: assay.v1.Handshake.requests:type_name -> assay.v1.HandshakeRequest
-	19, // 8: assay.v1.ModbusLink.silent_for:type_name -> google.protobuf.Duration
-	18, // 9: assay.v1.HandshakeRequest.time:type_name -> google.protobuf.Timestamp
-	19, // 10: assay.v1.HandshakeRequest.armed_after:type_name -> google.protobuf.Duration
-	19, // 11: assay.v1.HandshakeRequest.image_after:type_name -> google.protobuf.Duration
-	20, // 12: assay.v1.HandshakeRequest.verdict:type_name -> assay.v1.Verdict
-	1,  // 13: assay.v1.ListStationsResponse.stations:type_name -> assay.v1.Station
-	1,  // 14: assay.v1.CreateStationResponse.station:type_name -> assay.v1.Station
-	0,  // 15: assay.v1.SetStationModeRequest.mode:type_name -> assay.v1.StationMode
-	1,  // 16: assay.v1.SetStationModeResponse.station:type_name -> assay.v1.Station
-	21, // 17: assay.v1.ListSetupFramesResponse.frames:type_name -> assay.v1.Result
-	19, // 18: assay.v1.ListSetupFramesResponse.kept_for:type_name -> google.protobuf.Duration
-	7,  // 19: assay.v1.SetupService.ListStations:input_type -> assay.v1.ListStationsRequest
-	9,  // 20: assay.v1.SetupService.CreateStation:input_type -> assay.v1.CreateStationRequest
-	11, // 21: assay.v1.SetupService.SetStationMode:input_type -> assay.v1.SetStationModeRequest
-	13, // 22: assay.v1.SetupService.RemoveStation:input_type -> assay.v1.RemoveStationRequest
-	15, // 23: assay.v1.SetupService.ListSetupFrames:input_type -> assay.v1.ListSetupFramesRequest
-	8,  // 24: assay.v1.SetupService.ListStations:output_type -> assay.v1.ListStationsResponse
-	10, // 25: assay.v1.SetupService.CreateStation:output_type -> assay.v1.CreateStationResponse
-	12, // 26: assay.v1.SetupService.SetStationMode:output_type -> assay.v1.SetStationModeResponse
-	14, // 27: assay.v1.SetupService.RemoveStation:output_type -> assay.v1.RemoveStationResponse
-	16, // 28: assay.v1.SetupService.ListSetupFrames:output_type -> assay.v1.ListSetupFramesResponse
-	24, // [24:29] is the sub-list for method output_type
-	19, // [19:24] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	19, // 8: assay.v1.Handshake.selection:type_name -> assay.v1.ProductSelection
+	20, // 9: assay.v1.ModbusLink.silent_for:type_name -> google.protobuf.Duration
+	18, // 10: assay.v1.HandshakeRequest.time:type_name -> google.protobuf.Timestamp
+	20, // 11: assay.v1.HandshakeRequest.armed_after:type_name -> google.protobuf.Duration
+	20, // 12: assay.v1.HandshakeRequest.image_after:type_name -> google.protobuf.Duration
+	21, // 13: assay.v1.HandshakeRequest.verdict:type_name -> assay.v1.Verdict
+	22, // 14: assay.v1.HandshakeRequest.findings:type_name -> assay.v1.PartFindings
+	1,  // 15: assay.v1.ListStationsResponse.stations:type_name -> assay.v1.Station
+	1,  // 16: assay.v1.CreateStationResponse.station:type_name -> assay.v1.Station
+	0,  // 17: assay.v1.SetStationModeRequest.mode:type_name -> assay.v1.StationMode
+	1,  // 18: assay.v1.SetStationModeResponse.station:type_name -> assay.v1.Station
+	23, // 19: assay.v1.ListSetupFramesResponse.frames:type_name -> assay.v1.Result
+	20, // 20: assay.v1.ListSetupFramesResponse.kept_for:type_name -> google.protobuf.Duration
+	7,  // 21: assay.v1.SetupService.ListStations:input_type -> assay.v1.ListStationsRequest
+	9,  // 22: assay.v1.SetupService.CreateStation:input_type -> assay.v1.CreateStationRequest
+	11, // 23: assay.v1.SetupService.SetStationMode:input_type -> assay.v1.SetStationModeRequest
+	13, // 24: assay.v1.SetupService.RemoveStation:input_type -> assay.v1.RemoveStationRequest
+	15, // 25: assay.v1.SetupService.ListSetupFrames:input_type -> assay.v1.ListSetupFramesRequest
+	8,  // 26: assay.v1.SetupService.ListStations:output_type -> assay.v1.ListStationsResponse
+	10, // 27: assay.v1.SetupService.CreateStation:output_type -> assay.v1.CreateStationResponse
+	12, // 28: assay.v1.SetupService.SetStationMode:output_type -> assay.v1.SetStationModeResponse
+	14, // 29: assay.v1.SetupService.RemoveStation:output_type -> assay.v1.RemoveStationResponse
+	16, // 30: assay.v1.SetupService.ListSetupFrames:output_type -> assay.v1.ListSetupFramesResponse
+	26, // [26:31] is the sub-list for method output_type
+	21, // [21:26] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_station_modes_proto_init() }
@@ -1378,8 +1402,10 @@ func file_assay_v1_station_modes_proto_init() {
 	if File_assay_v1_station_modes_proto != nil {
 		return
 	}
+	file_assay_v1_handshake_proto_init()
 	file_assay_v1_jobs_proto_init()
 	file_assay_v1_results_proto_init()
+	file_assay_v1_stations_proto_init()
 	file_assay_v1_types_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
