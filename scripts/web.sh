@@ -47,7 +47,7 @@ screenshots() {
   fi
   E2E_SCREENSHOTS=build/screenshots browser_tests screenshots cameras plant stats teach.spec thresholds
   local file
-  for file in docs/{cameras,learn,review}/*.png; do
+  for file in docs/{learn,review}/*.png; do
     cp "build/screenshots/$(basename "$file")" "$file"
   done
 }

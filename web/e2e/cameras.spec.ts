@@ -1,166 +1,140 @@
-// The live page of `assay cameras run`, at the width of a phone.
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import type { Locator } from '@playwright/test'
-import { axeViolations } from './support/audit.ts'
-import { recipe, renderBoards } from './support/boards.ts'
-import { expect, test as base } from './support/fixtures.ts'
-import type { AssayNode } from './support/node.ts'
-import type { Program } from './support/program.ts'
-import type { ReviewPage } from './support/review-page.ts'
+// The camera panel of the Stations page, with an agent and a simulated GigE Vision camera.
+import { readFileSync, writeFileSync } from 'node:fs'
+import type { Locator, Page } from '@playwright/test'
+import { audit } from './support/audit.ts'
+import { startAgent, startCamera } from './support/cameras.ts'
+import { expect, test } from './support/fixtures.ts'
 
-const phoneWidth = 390
-const reference = 'demo-p00'
+const station = { line: 'line-3', station: 'aoi-1' }
+const hash = 'stations/line-3/aoi-1'
 
-/** Runs in the page. Returns a blurred copy of a PNG as a JPEG, both in base64. */
-async function blurImage({ png, radius }: { png: string; radius: number }): Promise<string> {
-  const image = new Image()
-  image.src = `data:image/png;base64,${png}`
-  await image.decode()
+const figure = (page: Page, term: string) =>
+  page.locator('.camera-panel dt').getByText(term, { exact: true }).locator('+ dd')
+const valueOf = (figure: Locator) => async () => parseFloat(await figure.innerText())
 
-  const canvas = document.createElement('canvas')
-  canvas.width = image.width
-  canvas.height = image.height
-  const context = canvas.getContext('2d')!
-  context.drawImage(image, 0, 0) // fills the border, which the blur leaves transparent
-  context.filter = `blur(${radius}px)`
-  context.drawImage(image, 0, 0)
-  return canvas.toDataURL('image/jpeg', 0.95).split(',')[1]
-}
+test.describe('an engineer', () => {
+  test.use({ nodeSetup: {} })
 
-class LivePage {
-  readonly viewer: Locator
-  readonly focus: Locator
-  readonly peak: Locator
-  private readonly recorded: Locator
-  private frames = 0
-
-  constructor(
-    readonly agent: Program,
-    private readonly node: AssayNode,
-    private readonly review: ReviewPage,
-  ) {
-    const { page } = review
-    this.viewer = page.getByRole('application')
-    this.focus = review.section('Focus').locator('b').first()
-    this.peak = page.getByText('Peak', { exact: true }).locator('+ b')
-    this.recorded = page.getByRole('term').filter({ hasText: 'Recorded' }).locator('+ dd')
-  }
-
-  /** Has the camera deliver an image with this blur radius, and returns its focus value. */
-  async capture(radius: number): Promise<number> {
-    const before = await this.focus.innerText()
-    const png = readFileSync(this.node.path('recipes', recipe, `${reference}.png`), 'base64')
-    const jpeg = await this.review.page.evaluate(blurImage, { png, radius })
-    this.frames++
-    writeFileSync(this.node.path('top', `SN-${1000 + this.frames}.jpg`), jpeg, 'base64')
-
-    await expect(this.focus).not.toHaveText(before)
-    await expect(this.recorded).toHaveText(`${this.frames}`)
-    return Number(await this.focus.innerText())
-  }
-}
-
-const test = base.extend<{ live: LivePage }>({
-  live: async ({ node, page, review }, provide) => {
-    await node.waitUntilReady()
-    mkdirSync(node.path('top'))
-    const config = {
-      nodes: [node.grpcAddress],
-      line: 'line-3',
-      station: 'aoi-1',
-      listen: '127.0.0.1:0',
-      cameras: {
-        top: { recipe, reference, budget: '10m', watch: { dir: 'top', poll: '20ms' } },
-        side: { watch: { dir: '<b>' } }, // a missing folder, with a name that looks like markup
-      },
+  test('adds a camera, focuses it, sets it, and removes it', async ({ node, page, review }) => {
+    const camera = await startCamera(node)
+    const file = () => readFileSync(node.path('cameras.yaml'), 'utf8')
+    const image = page.getByRole('application', { name: 'Live image' })
+    const number = (name: string) => page.getByRole('spinbutton', { name })
+    const apply = async () => {
+      await review.button('Apply').click()
+      await expect(review.button('Discard')).toBeHidden()
     }
+
+    await node.post('v1/stations', { ...station, by: 'test' })
+    await review.open(node, { hash })
+    await expect(page.getByText('Waiting for an agent')).toBeVisible()
+    await review.screenshot('cameras-no-agent')
+    startAgent(node)
+    await page.getByRole('radio', { name: camera.serial }).check()
+    await audit(review, 'cameras-add')
+    await review.button('Add camera').click()
+    await expect(image).toContainText('480 × 480 px')
+
+    await test.step('the focus follows the lens, and a new box resets its peak', async () => {
+      const sharp = await valueOf(figure(page, 'Peak'))()
+      await camera.show('blur')
+      await expect.poll(valueOf(figure(page, 'Share of peak'))).toBeLessThan(30)
+      expect(await valueOf(figure(page, 'Peak'))()).toBeGreaterThanOrEqual(sharp)
+
+      await image.scrollIntoViewIfNeeded()
+      const { x, y, width } = (await image.locator('canvas').boundingBox())!
+      const at = (share: number) => ({ x: x + share * width, y: y + share * width })
+      await review.drag(at(0.2), at(0.7))
+      await expect.poll(valueOf(figure(page, 'Peak'))).toBeLessThan(sharp / 2)
+      await camera.show('sharp')
+      await expect.poll(valueOf(figure(page, 'Peak'))).toBeGreaterThan(sharp / 2)
+      await audit(review, 'cameras')
+    })
+
+    await test.step('a click shows true pixels', async () => {
+      await image.locator('canvas').click()
+      await expect(review.button('True pixels')).toHaveAttribute('aria-pressed', 'true')
+      await expect(image.locator('canvas')).toHaveJSProperty('clientWidth', 480)
+      await review.button('True pixels').click()
+    })
+
+    await test.step('settings reach the camera and the file', async () => {
+      await expect(page.getByText('20 to 1,000,000')).toBeVisible()
+      await number('Exposure time').fill('400')
+      await review.button('Crop to the box').click()
+      const size = `${await number('width').inputValue()} × ${await number('height').inputValue()}`
+      await apply()
+      await expect(image).toContainText(size)
+      await expect.poll(valueOf(figure(page, 'Clipped white'))).toBeGreaterThan(10)
+      expect(file()).toContain('ExposureTime: 400')
+    })
+
+    await test.step('in production a change says what it costs, and needs a reason', async () => {
+      const mode = 'STATION_MODE_PRODUCTION'
+      await node.post('v1/stations/mode', { ...station, mode, reason: 'ready', by: 'test' })
+      const risk = 'Parts that pass while the camera restarts are not inspected.'
+      await expect(page.getByText(risk)).toBeVisible()
+      await page.getByRole('combobox', { name: 'Trigger' }).selectOption('software')
+      await review.button('Apply').click()
+      await expect(review.dialog).toContainText(risk)
+      await review.screenshot('cameras-confirm')
+      const confirm = async (reason: string) => {
+        await review.dialog.getByLabel('Reason').fill(reason)
+        await page.keyboard.press('Enter')
+        await expect(review.dialog).toBeHidden()
+      }
+      await confirm('ECO-7')
+
+      await review.button('Take an image').click()
+      await confirm('test shot')
+      await expect(figure(page, 'Frames')).toHaveText('1')
+      await review.button('Remove camera').click()
+      await confirm('moved')
+      await expect(page.getByRole('radio', { name: camera.serial })).toBeVisible()
+      expect(file()).not.toContain(camera.serial)
+      const log = await node.cli(['audit'])
+      for (const entry of [/camera\.add/, /camera\.change.*Li Na|Li Na.*camera\.change/]) {
+        expect(log).toMatch(entry)
+      }
+    })
+  })
+})
+
+test.describe('a viewer', () => {
+  test.use({
+    operator: '',
+    viewport: { width: 820, height: 1180 },
+    nodeSetup: { settings: { 'access.require': 'always' } },
+  })
+
+  test('sees image, settings and faults, and no password', async ({ node, page, review }) => {
+    const camera = await startCamera(node)
+    await node.addUser('vera', '--role=viewer')
+    await node.cli(['keys', 'create', 'pc', '--role=camera', '--line=line-3'])
+    const cameras = {
+      top: { genicam: { device: camera.address } },
+      door: { rtsp: { url: 'rtsp://admin:s3cret@127.0.0.1:1/stream' } },
+    }
+    const config = { ...station, credential: 'pc.assay', nodes: [node.grpcAddress], cameras }
     writeFileSync(node.path('cameras.yaml'), JSON.stringify(config))
-    const agent = node.startClient(['cameras', 'run', '--config', node.path('cameras.yaml')])
+    const agent = startAgent(node)
+    await review.open(node, { hash })
+    await review.logIn('vera')
 
-    await page.goto(`${(await agent.waitForRecord('page')).page}#top`)
-    await expect(page.getByText('No image yet.')).toBeVisible()
-    await provide(new LivePage(agent, node, review))
-  },
-})
+    const panel = page.locator('.camera-panel')
+    const image = panel.getByRole('application')
+    await expect(image).toContainText('480 × 480 px')
+    await expect(panel.getByRole('spinbutton', { name: 'Exposure time' })).toBeDisabled()
+    await expect(panel.getByRole('button', { name: /Apply|Add|Remove/ })).toHaveCount(0)
+    await audit(review, 'cameras-viewer')
 
-test.use({
-  nodeSetup: { prepare: (node) => renderBoards(node, 1, '--products=1') },
-  viewport: { width: phoneWidth, height: 900 },
-  colorScheme: 'dark',
-  hasTouch: true,
-})
+    await panel.getByRole('button', { name: 'door' }).click()
+    await expect(panel).toContainText('connection refused')
+    await expect(image.locator('canvas')).toBeHidden()
+    await review.screenshot('cameras-away')
+    expect((await page.content()) + node.log).not.toContain('s3cret')
 
-test('the focus value follows the lens, and its peak is held', async ({ live, review }) => {
-  const nearlySharp = await live.capture(1.5)
-  const sharp = await live.capture(0)
-  await review.screenshot('sharp')
-  const blurred = await live.capture(4)
-  await review.screenshot('blurred')
-
-  expect(blurred).toBeLessThan(nearlySharp)
-  expect(nearlySharp).toBeLessThan(sharp)
-  expect(Number(await live.peak.innerText())).toBe(sharp)
-})
-
-test('a drag sets the region and resets the peak; a tap shows true pixels', async ({
-  live,
-  review,
-}) => {
-  const oldPeak = await live.capture(0)
-  await live.capture(4)
-  await review.drag({ x: 60, y: 100 }, { x: 160, y: 180 })
-  await expect.poll(async () => Number(await live.peak.innerText())).toBeLessThan(oldPeak)
-
-  const canvas = live.viewer.locator('canvas')
-  const { x, y, width, height } = (await canvas.locator('+ div').boundingBox())!
-  const roundedRegion = [x, y, width, height].map((n) => 10 * Math.round(n / 10))
-  expect(roundedRegion).toEqual([60, 100, 100, 80])
-
-  await live.viewer.tap()
-  await expect(review.button('1:1')).toHaveAttribute('aria-pressed', 'true')
-  await expect(canvas).toHaveJSProperty('width', phoneWidth)
-  await expect(canvas).toHaveJSProperty('clientWidth', phoneWidth)
-})
-
-test('the next image is saved for teaching, and is inspected too', async ({
-  live,
-  node,
-  page,
-  review,
-}) => {
-  await page.getByLabel('Images').fill('1')
-  await review.button('Save next').click()
-  await expect(page.getByRole('status')).toContainText('0 of 1 saved')
-  await live.capture(1)
-
-  await expect(page.getByText(`assayd teach --name ${recipe}`)).toBeVisible()
-  expect(readdirSync(node.path('good-images', recipe, 'top'))).toHaveLength(1)
-})
-
-test('the live page is accessible and fits a phone', async ({ live, page, review }) => {
-  // The page then has all its parts: an image, a verdict and the command to teach.
-  await page.getByLabel('Images').fill('1')
-  await review.button('Save next').click()
-  await expect(page.getByRole('status')).toContainText('0 of 1 saved')
-  await live.capture(0)
-  await expect(page.getByText('assayd teach')).toBeVisible()
-
-  for (const colorScheme of ['light', 'dark'] as const) {
-    await page.emulateMedia({ colorScheme })
-    expect(await axeViolations(page), colorScheme).toEqual([])
-  }
-  await expect(page.locator('html')).toHaveJSProperty('scrollWidth', phoneWidth)
-})
-
-test("a camera never shows another's image, and a dead agent is reported", async ({
-  live,
-  page,
-}) => {
-  await live.capture(0)
-  await page.getByRole('link', { name: 'side' }).click()
-  await expect(page.getByRole('alert')).toContainText('<b>')
-  await expect(live.viewer.locator('canvas')).toBeHidden()
-
-  await live.agent.stop('SIGKILL')
-  await expect(page.getByRole('alert')).toContainText('The agent does not answer')
+    await agent.stop('SIGKILL')
+    await expect(panel).toContainText('No camera agent reports a camera')
+  })
 })

@@ -75,6 +75,8 @@ func largestPreview() *assayv1.AgentCommand {
 
 func TestConsoleAddsChangesAndRemovesACameraWithoutAFile(t *testing.T) {
 	slow(t)
+	device := gvtest.Start(t, gvtest.Config{})
+	device.Set("GainAuto", 1)
 	s := newAgentFixture(t)
 	file := filepath.Join(s.dir, "cameras.yaml")
 	cfg, err := LoadOrEmpty(file)
@@ -83,8 +85,6 @@ func TestConsoleAddsChangesAndRemovesACameraWithoutAFile(t *testing.T) {
 	}
 	s.run(cfg)
 	c := s.console()
-	device := gvtest.Start(t, gvtest.Config{})
-	device.Set("GainAuto", 1)
 	expect := func(command *assayv1.AgentCommand, refusal string, inFile ...string) *assayv1.AgentReply {
 		t.Helper()
 		reply := c.do(command)
