@@ -52,6 +52,14 @@ func attachAgent(
 	return stream
 }
 
+func nextCommand(stream assayv1.AgentService_AttachClient) *assayv1.AgentCommand {
+	for {
+		if m, err := stream.Recv(); err != nil || m.GetCommand() != nil {
+			return m.GetCommand()
+		}
+	}
+}
+
 // awaitAgent returns the one agent of a list.
 func awaitAgent(t *testing.T, list func() string) *assayv1.Agent {
 	t.Helper()
@@ -92,7 +100,7 @@ func TestAgentsAndCallersStayWithinTheirLines(t *testing.T) {
 
 	a := listAs(all)
 	if len(a.Cameras) != 2 || a.Cameras[1].Name != "L2aoi" || a.Id == "chosen" || !a.CanAdd {
-		t.Errorf("got %v, want the two cameras that its credential covers", a)
+		t.Fatalf("got %v, want the two cameras that its credential covers", a)
 	}
 	if got := listAs(one); len(got.Cameras) != 1 || got.CanAdd || got.Problem != "" {
 		t.Errorf("an engineer of L1 got %v", got)
@@ -134,7 +142,7 @@ func TestGreedyViewersAreBoundedAndLockNobodyOut(t *testing.T) {
 	}
 	for range agents.MaxPending {
 		waiting.Go(func() { expect("GET", "/preview", "", http.StatusServiceUnavailable) }) // when the agent has left
-		stream.Recv()
+		nextCommand(stream)
 	}
 	expect("GET", "/preview", "", http.StatusServiceUnavailable)
 
@@ -143,11 +151,11 @@ func TestGreedyViewersAreBoundedAndLockNobodyOut(t *testing.T) {
 		defer close(triggered)
 		expect("POST", "/trigger", `{"inProduction": true, "reason": "r"}`, http.StatusOK)
 	}()
-	m, err := stream.Recv()
-	if !m.GetCommand().GetTrigger() {
-		t.Errorf("got %v, %v, want the trigger", m, err)
+	command := nextCommand(stream)
+	if !command.GetTrigger() {
+		t.Errorf("got %v, want the trigger", command)
 	}
-	reply := &assayv1.AgentReply{Id: m.GetCommand().GetId()}
+	reply := &assayv1.AgentReply{Id: command.GetId()}
 	stream.Send(&assayv1.AttachRequest{Message: &assayv1.AttachRequest_Reply{Reply: reply}})
 	<-triggered
 }

@@ -137,6 +137,10 @@ func (l *link) attach(ctx context.Context, addr string, options []grpc.DialOptio
 		if err != nil {
 			return err
 		}
+		if m.GetCommand() == nil {
+			l.peers = m.GetPeers()
+			continue
+		}
 		select {
 		case slots <- struct{}{}:
 		case <-ctx.Done():

@@ -22,8 +22,12 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// peerListTimeout bounds the wait for another node's agents.
-const peerListTimeout = 3 * time.Second
+const (
+	// peerListTimeout bounds the wait for another node's agents.
+	peerListTimeout = 3 * time.Second
+	// peersInterval is how often an agent is told where else it can attach.
+	peersInterval = time.Second
+)
 
 // AgentService takes the links of camera agents, and lets the console reach an agent at any node.
 type AgentService struct {
@@ -50,18 +54,18 @@ func (s *AgentService) Attach(stream assayv1.AgentService_AttachServer) error {
 	ctx := stream.Context()
 	session := s.hub.Attach(s.Node, access.Caller(ctx))
 	defer s.hub.Detach(session)
-	first := &assayv1.AttachResponse{}
-	for _, m := range s.peers() {
-		first.Peers = append(first.Peers, m.GRPC)
-	}
 
 	// Send and Recv cannot be interrupted, but they return when this call does.
 	ended := make(chan error, 1)
 	s.Drain.Go(func() {
-		for m := first; stream.Send(m) == nil; {
+		refresh := time.NewTicker(peersInterval)
+		defer refresh.Stop()
+		for m := s.peersMessage(); stream.Send(m) == nil; {
 			select {
 			case command := <-session.Commands():
 				m = &assayv1.AttachResponse{Command: command}
+			case <-refresh.C:
+				m = s.peersMessage()
 			case <-ctx.Done():
 				return
 			}
@@ -117,6 +121,14 @@ func (s *AgentService) peers() []inspection.MemberStatus {
 	return slices.DeleteFunc(slices.Clone(s.Cluster.Members()[1:]), func(m inspection.MemberStatus) bool {
 		return !m.Verified || m.Draining
 	})
+}
+
+func (s *AgentService) peersMessage() *assayv1.AttachResponse {
+	m := &assayv1.AttachResponse{}
+	for _, peer := range s.peers() {
+		m.Peers = append(m.Peers, peer.GRPC)
+	}
+	return m
 }
 
 func (s *AgentService) peer(node string) (assayv1.AgentServiceClient, error) {

@@ -107,7 +107,7 @@ func (*AttachRequest_Reply) isAttachRequest_Message() {}
 type AttachResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Command *AgentCommand          `protobuf:"bytes,1,opt,name=command,proto3" json:"command,omitempty"`
-	// In the first response: the other nodes that are alive, as host:port.
+	// In a response without a command: the other nodes that are alive, as host:port.
 	Peers         []string `protobuf:"bytes,2,rep,name=peers,proto3" json:"peers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
