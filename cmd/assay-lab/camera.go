@@ -67,6 +67,7 @@ func (b *belt) run(ctx context.Context, serial string, in io.Reader, out io.Writ
 	}
 	camera, err := gvtest.Open(gvtest.Config{
 		Serial:       serial,
+		Model:        "simulated camera",
 		Width:        parts.Side,
 		Height:       parts.Side,
 		Rate:         2,

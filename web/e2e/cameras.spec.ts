@@ -110,7 +110,7 @@ test.describe('a viewer', () => {
   test('sees image, settings and faults, and no password', async ({ node, page, review }) => {
     const camera = await startCamera(node)
     await node.addUser('vera', '--role=viewer')
-    await node.cli(['keys', 'create', 'pc', '--role=camera', '--line=line-3'])
+    await node.cli(['keys', 'create', 'pc', '--role=camera', '--line=line-3', '--out=pc.assay'])
     const cameras = {
       top: { genicam: { device: camera.address } },
       door: { rtsp: { url: 'rtsp://admin:s3cret@127.0.0.1:1/stream' } },

@@ -19,6 +19,7 @@ const controlPort = 3956
 // Config describes a camera. The zero value sends 64x48 pixels at 25 frames/s; every byte of frame n is byte(n).
 type Config struct {
 	Serial, Name  string
+	Model         string  // empty means gvtest
 	Width, Height int     // of the sensor
 	Rate          float64 // frames/s when free-running
 	// Frames returns frame n, counted from 0 across outages. With ok false nothing is sent, and n is asked for again.

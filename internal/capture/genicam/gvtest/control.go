@@ -60,7 +60,7 @@ func (c *Camera) boot() {
 		0x24:  ip,
 		0x34:  "\xff",
 		0x48:  "Assay",
-		0x68:  "gvtest",
+		0x68:  cmp.Or(c.cfg.Model, "gvtest"),
 		0xd8:  c.cfg.Serial,
 		0xe8:  c.cfg.Name,
 		0x200: fmt.Sprintf("Local:gvtest.xml;%x;%x", atXML, len(xml)),
