@@ -368,6 +368,28 @@ func TestRevisionPreparedAfterShutdownIsReleased(t *testing.T) {
 	}
 }
 
+// The page is calm on a fresh node, so a plant that has lost its recipes must not count as one.
+func TestOnlyAPlantWithoutAnyRecipeIsFresh(t *testing.T) {
+	s := newFixture(t, time.Hour)
+	s.start()
+	s.waitFor("an empty plant is fresh", s.Fresh)
+
+	s.write("no duration")
+	s.waitFor("the faulty file is reported", func() bool { return len(s.warnings()) > 0 })
+	if s.Fresh() {
+		t.Error("a plant with a faulty recipe file is fresh")
+	}
+	if err := os.Remove(filepath.Join(s.dir, "x.yaml")); err != nil {
+		t.Fatal(err)
+	}
+	s.waitFor("it is fresh without the file", s.Fresh)
+
+	s.commit("y", "1s")
+	if s.Fresh() {
+		t.Error("a plant with a revision is fresh")
+	}
+}
+
 func TestUnreadableDirectoryIsReported(t *testing.T) {
 	s := newFixture(t, time.Hour)
 	if err := os.Remove(s.dir); err != nil {

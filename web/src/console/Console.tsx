@@ -1,8 +1,9 @@
-import { Boxes, Camera, GitCompareArrows, Server } from 'lucide-react'
+import { Boxes, Camera, Flag, GitCompareArrows, Server } from 'lucide-react'
 import { Activity, lazy, Suspense, useState, type ComponentType } from 'react'
 import { useApp } from '../app/context.ts'
 import type { Route } from '../app/route.ts'
 import type { ConsoleView, ViewProps } from '../app/views.ts'
+import { canChangeRecipes } from '../auth/api.ts'
 import { texts } from './texts.ts'
 import './ui/style.css'
 import { useTexts } from './ui/useTexts.ts'
@@ -39,6 +40,12 @@ export default function Console({ route, ...props }: ViewProps) {
             {text.pages[name]}
           </a>
         ))}
+        {canChangeRecipes(props.identity) && (
+          <a className="tab last" href="#start" aria-current={route.view === 'start'}>
+            <Flag size={16} />
+            {t.firstStart.getStarted}
+          </a>
+        )}
       </nav>
       {Object.entries(lastRoutes).map(([name, lastRoute]) => {
         const Page = pages[name as ConsoleView]

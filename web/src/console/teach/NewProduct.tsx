@@ -5,7 +5,7 @@ import { useRequest } from '../../ui/hooks.ts'
 import type { Box, ScreenedImage } from '../../wire.gen.ts'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { createProduct, fetchRenderedPart, type StationKey } from './api.ts'
+import { createProduct, fetchRenderedPart, sampleProduct, type StationKey } from './api.ts'
 import { Capture } from './Capture.tsx'
 import { IgnoreRegions } from './IgnoreRegions.tsx'
 import { sampleFromFile, type Sample } from './samples.ts'
@@ -17,9 +17,6 @@ import { useCameras } from './useCameras.ts'
 const validName = /^[a-z0-9][a-z0-9_-]*$/
 const minImages = 3
 const advisedImages = 20
-
-/** The product that is taught from the node's rendered parts. */
-export const sampleProduct = 'sample-cover'
 
 interface Props {
   /** The station that gets the product, and whose camera is chosen. Without it, the form offers all cameras. */

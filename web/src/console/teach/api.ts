@@ -56,6 +56,9 @@ export async function fetchFile(url: string, name: string): Promise<File> {
   return new File([blob], name, { type: blob.type })
 }
 
+/** The product that is taught from the node's rendered parts. */
+export const sampleProduct = 'sample-cover'
+
 /** A pump cover that the node draws. */
 export const fetchRenderedPart = (kind: 'good' | 'bad', number: number) =>
   fetchFile(`/v1/sample/${kind}/${number}`, `${kind}-${number}.jpg`)

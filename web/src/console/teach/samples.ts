@@ -30,22 +30,23 @@ export async function sampleFromFile(file: File): Promise<Sample> {
   return { id: ++count, name: file.name, source: file, preview, width, height, good: true }
 }
 
+const nameOf = ({ frame, key }: Result) => frame?.serial || `${key.camera} #${key.seq}`
+
 /** A frame with every pixel as a model gets it. */
-export function frameAsFile(result: Result, name: string): Promise<File> {
+export function frameAsFile(result: Result): Promise<File> {
   const isRaw = result.image?.format === 'IMAGE_FORMAT_RAW'
-  return fetchFile(`${resultURL(result.id)}/${isRaw ? 'png' : 'image'}`, name)
+  return fetchFile(`${resultURL(result.id)}/${isRaw ? 'png' : 'image'}`, nameOf(result))
 }
 
 export async function sampleFromFrame(result: Result): Promise<Sample> {
-  const name = result.frame?.serial || `${result.key.camera} #${result.key.seq}`
   // A running camera replaces its setup frames within seconds, so the browser keeps a copy.
-  if (result.simulated) return sampleFromFile(await frameAsFile(result, name))
+  if (result.simulated) return sampleFromFile(await frameAsFile(result))
 
   // The record of a frame that no model has seen may lack its size.
   const { width, height } = result.image ?? {}
   const file = width
-    ? fetchFile(previewURL(result.id, previewWidth), name)
-    : frameAsFile(result, name)
+    ? fetchFile(previewURL(result.id, previewWidth), nameOf(result))
+    : frameAsFile(result)
   const sample = await sampleFromFile(await file)
   return {
     ...sample,

@@ -1,0 +1,153 @@
+import { useMemo, useRef, useState, type FormEvent } from 'react'
+import { fetchJSON } from '../../api/http.ts'
+import { useApp } from '../../app/context.ts'
+import { useRequest } from '../../ui/hooks.ts'
+import type { Judgement, Recipe, SaveThresholdsRequest } from '../../wire.gen.ts'
+import { TrialView, useTrial } from '../products/try/TryPanel.tsx'
+import { fetchRenderedPart, listFrames, type StationKey } from '../teach/api.ts'
+import { frameAsFile } from '../teach/samples.ts'
+import { path } from '../ui/http.ts'
+import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
+import { useTexts } from '../ui/useTexts.ts'
+import { proposeLimit, rejectLimit, type StepProps } from './progress.ts'
+import { texts } from './texts.ts'
+
+/** The sample was taught from lower numbers. */
+const firstUnseenPart = 100
+/** A release replays the confirmed defects, and waits until the revision is active. Milliseconds. */
+const releaseTimeout = 300_000
+
+/** Judges single images, and sets the score from which a part is rejected. */
+export function TryStep({ progress, onChanged }: StepProps) {
+  const text = useTexts(texts)
+  const { recipe, station, isSample } = progress
+  const name = recipe?.ref.name
+  // A new revision judges the image again.
+  const subject = useMemo(() => (name ? { recipe: name } : undefined), [name, recipe?.ref.digest])
+  const trial = useTrial(subject)
+  const request = useRequest()
+  const nextPart = useRef(firstUnseenPart)
+  if (!recipe) return <Note tone="neutral">{text.teachFirst}</Note>
+
+  const button = (label: string, load: () => Promise<File>) => (
+    <button
+      className="button-secondary"
+      disabled={request.busy}
+      onClick={() => request.run(async () => trial.setImage({ file: await load() }))}
+    >
+      {label}
+    </button>
+  )
+  const latestFrame = async ({ line, station }: StationKey) => {
+    const frames = await listFrames({ line, station, page_size: '10' })
+    const frame = frames.find(({ image }) => image?.state === 'IMAGE_STATE_KEPT')
+    if (!frame) throw new Error(text.noFrame)
+    return frameAsFile(frame)
+  }
+  const sources = (
+    <>
+      {isSample && button(text.tryGood, () => fetchRenderedPart('good', nextPart.current++))}
+      {isSample && button(text.tryBad, () => fetchRenderedPart('bad', nextPart.current++))}
+      {station && button(text.tryFrame, () => latestFrame(station))}
+    </>
+  )
+  const judgement = trial.pending ? undefined : trial.response?.judgement
+  return (
+    <div className="start-try">
+      <Card title={text.tryProduct(recipe.ref.name)} actions={sources}>
+        {!trial.image && <p className="muted">{text.tryHint}</p>}
+        <ErrorText error={request.error} />
+        <TrialView recipe={recipe.ref.name} trial={trial} />
+      </Card>
+      <Card title={text.limit}>
+        <RejectLimit recipe={recipe} judgement={judgement} onChanged={onChanged} />
+        <a
+          className={progress.done.try ? 'button-primary' : 'button-secondary'}
+          href={progress.link('live')}
+        >
+          {progress.done.try ? text.next : text.skip}
+        </a>
+      </Card>
+    </div>
+  )
+}
+
+interface LimitProps {
+  recipe: Recipe
+  /** Of the image that was tried last. */
+  judgement?: Judgement
+  onChanged(): void
+}
+
+function RejectLimit({ recipe, judgement, onChanged }: LimitProps) {
+  const text = useTexts(texts)
+  const rule = recipe.classes['*']
+  if (!rule) return <p>{text.limitsElsewhere}</p>
+
+  const limit = rejectLimit(recipe)
+  const score = Math.max(0, ...(judgement?.defects.map((defect) => defect.score) ?? []))
+  const isCalled = judgement?.verdict === 'VERDICT_REVIEW' && score >= rule.reviewAt
+  return (
+    <>
+      <p role="status">
+        {limit === undefined
+          ? text.noLimit(rule.reviewAt.toFixed(2))
+          : text.hasLimit(rule.reviewAt.toFixed(2), limit.toFixed(2))}
+      </p>
+      {isCalled ? (
+        <LimitForm key={score} {...{ recipe, score, onChanged }} />
+      ) : (
+        <p className="muted">{limit === undefined ? text.tryBadPart : text.limitCaution}</p>
+      )}
+    </>
+  )
+}
+
+function LimitForm({
+  recipe,
+  score,
+  onChanged,
+}: Omit<LimitProps, 'judgement'> & { score: number }) {
+  const { operator } = useApp()
+  const text = useTexts(texts)
+  const request = useRequest()
+  const { reviewAt } = recipe.classes['*']
+  const [limit, setLimit] = useState(proposeLimit(reviewAt, score).toFixed(2))
+
+  const submit = (event: FormEvent) => {
+    event.preventDefault()
+    const body = JSON.stringify({
+      digest: recipe.ref.digest,
+      modelDigest: recipe.model.digest,
+      class: '*',
+      thresholds: { reviewAt, rejectAt: Number(limit) },
+      by: operator,
+      reason: `a bad part scored ${score.toFixed(2)} in the guide`,
+    } satisfies SaveThresholdsRequest)
+    request.run(async () => {
+      const url = path`/v1/recipes/${recipe.ref.name}/thresholds`
+      await fetchJSON(url, { method: 'POST', body }, releaseTimeout)
+      onChanged()
+    })
+  }
+  return (
+    <form className="callout warning" onSubmit={submit}>
+      <b>{text.isItBad(score.toFixed(2))}</b>
+      <Field label={text.rejectFrom}>
+        <input
+          type="number"
+          required
+          min={reviewAt}
+          max={1}
+          step={0.01}
+          value={limit}
+          onChange={(event) => setLimit(event.target.value)}
+        />
+      </Field>
+      <ErrorText error={request.error} />
+      <button className="button-primary" disabled={request.busy}>
+        {text.release}
+      </button>
+    </form>
+  )
+}
