@@ -78,7 +78,7 @@ test.describe('a node without configuration', () => {
       await review.button('Add camera').click()
       await expect(page.getByText('Streaming')).toBeVisible()
       await page.reload()
-      await expect(page.getByRole('meter').first()).toBeVisible()
+      await expect(page.getByRole('application')).toContainText('480 × 480 px')
       await auditStep(review, 'camera')
       await link(page, 'Continue').click()
     })
@@ -162,6 +162,7 @@ test.describe('a node that requires logins, as the Debian package installs it', 
     await test.step('only the link creates the admin', async () => {
       await review.open(node)
       await expect(review.dialog).toContainText('This node has no account yet.')
+      await expect(page.getByRole('banner')).toContainText('Not set up')
       await review.navigate('start?token=guessed')
       await create()
       await expect(review.dialog).toContainText('the link is not this node')

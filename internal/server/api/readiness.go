@@ -98,13 +98,17 @@ type readyzBody struct {
 }
 
 func (r *Readiness) readyzReport(ctx context.Context) readyzBody {
-	var st inspection.NodeStatus
 	if access.Caller(ctx).Role.Grants(access.Observe) {
-		st = r.Status(ctx)
-	} else {
-		st.Ready = r.isReady(ctx)
+		return r.newReadyzBody(ctx, r.Status(ctx))
 	}
-	return r.newReadyzBody(ctx, st)
+	st := r.cachedStatus(ctx)
+	body := r.newReadyzBody(ctx, inspection.NodeStatus{Ready: st.Ready})
+	body.Fresh = r.isFresh(st) // or the first login would have a red banner behind it
+	return body
+}
+
+func (r *Readiness) isFresh(st inspection.NodeStatus) bool {
+	return len(st.Reasons) == 1 && r.Fresh != nil && r.Fresh()
 }
 
 func (r *Readiness) newReadyzBody(ctx context.Context, st inspection.NodeStatus) readyzBody {
@@ -112,7 +116,7 @@ func (r *Readiness) newReadyzBody(ctx context.Context, st inspection.NodeStatus)
 		Ready:    st.Ready,
 		Reasons:  orEmpty(st.Reasons),
 		Warnings: orEmpty(st.Warnings),
-		Fresh:    len(st.Reasons) == 1 && r.Fresh != nil && r.Fresh(),
+		Fresh:    r.isFresh(st),
 		Waiting:  r.waiting.list(access.Caller(ctx)),
 		Stations: r.stoppedStations(ctx),
 	}

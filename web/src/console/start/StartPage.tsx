@@ -90,7 +90,7 @@ function Steps(props: { progress: Progress; current: Step; operator: string }) {
         <li>
           <span>
             {mark(operator !== '', 1)}
-            <b>{displayName(operator) || text.account}</b>
+            <b>{operator ? text.signedIn(displayName(operator)) : text.account}</b>
           </span>
         </li>
         {steps.map((step, i) => (
