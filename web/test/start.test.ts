@@ -11,7 +11,7 @@ const station = (mode: string, cameras: number, product = '') =>
     line: 'L',
     station: 'S',
     mode: `STATION_MODE_${mode}`,
-    cameras: Array.from({ length: cameras }),
+    cameras: Array.from({ length: cameras }, () => ({ recipe: '' })),
     job: { recipe: product },
   }) as Station
 

@@ -265,6 +265,9 @@ func (st *stream) buildJob(
 		f.Capture.Order = max(order.Since, inspection.BeforeOrders)
 	}
 	order.Fill(f)
+	if f.Recipe == "" && st.takenInSetup(f) {
+		f.Recipe = noRecipe
+	}
 	if err := f.Validate(); err != nil && !errors.Is(err, inspection.ErrImage) {
 		return job, err
 	}

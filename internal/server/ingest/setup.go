@@ -16,6 +16,18 @@ type setupStart struct {
 	seq   uint64
 }
 
+// noRecipe stands for the recipe of a setup frame at a station that has no product yet. The frame is kept all the same,
+// since the first product is taught from it. No recipe can have this name.
+const noRecipe = "(none)"
+
+func (st *stream) takenInSetup(f *inspection.Frame) bool {
+	if st.svc.deps.Modes == nil {
+		return false
+	}
+	taken, _ := st.svc.deps.Modes.ModeAt(st.key.Line, st.key.Station, f.Capture)
+	return taken == inspection.TakenInSetup
+}
+
 // applyMode makes a job that of a setup frame if its image was taken in setup mode.
 func (st *stream) applyMode(job *inspection.Job) {
 	f := &job.Frame

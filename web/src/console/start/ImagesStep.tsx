@@ -5,10 +5,11 @@ import { href } from '../../app/route.ts'
 import { useRequest } from '../../ui/hooks.ts'
 import type { Station } from '../../wire.gen.ts'
 import { CameraPanel } from '../cameras/index.ts'
+import { inSetup, nameOf, titleOf } from '../stations/api.ts'
 import { send } from '../ui/http.ts'
 import { Card, ErrorText, Field, Note } from '../ui/layout.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { inSetup, type Progress, type StepProps } from './progress.ts'
+import { type Progress, type StepProps } from './progress.ts'
 import { texts } from './texts.ts'
 
 interface Props extends StepProps {
@@ -94,7 +95,7 @@ function OtherSources({ progress }: { progress: Progress }) {
 
 function StationCamera({ progress, station, makesKeys }: Props & { station: Station }) {
   const text = useTexts(texts)
-  const place = { line: station.line, station: station.station }
+  const place = nameOf(station)
   const hasCamera = station.cameras.length > 0
   const next = hasCamera && (
     <a className="button-primary" href={progress.link(progress.recipe ? 'try' : 'teach')}>
@@ -102,12 +103,9 @@ function StationCamera({ progress, station, makesKeys }: Props & { station: Stat
     </a>
   )
   return (
-    <Card title={`${place.line} / ${place.station}`} actions={next}>
-      {inSetup(station) ? (
-        <p className="muted">{hasCamera ? text.aim : text.inSetup}</p>
-      ) : (
-        <Note tone="warning">{text.inProduction}</Note>
-      )}
+    <Card title={titleOf(station)} actions={next}>
+      {!inSetup(station) && <Note tone="warning">{text.inProduction}</Note>}
+      {inSetup(station) && hasCamera && <p className="muted">{text.aim}</p>}
       <CameraPanel {...place} />
       {makesKeys && !hasCamera && (
         <div className="button-row">

@@ -6,14 +6,13 @@ import { parseVerdict } from '../../state/item.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
 import { useRequest } from '../../ui/hooks.ts'
 import type { ListResultsResponse, Recipe, Station } from '../../wire.gen.ts'
+import { inSetup, linkTo, nameOf, titleOf, urlOf } from '../stations/api.ts'
 import { path, send } from '../ui/http.ts'
 import { Card, ErrorText, Note } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { inSetup, rejectLimit, type StepProps } from './progress.ts'
+import { rejectLimit, type StepProps } from './progress.ts'
 import { texts } from './texts.ts'
-
-const stationLink = ({ line, station }: Station) => path`#stations/${line}/${station}`
 
 /** Puts the product on the station, and ends its setup mode. */
 export function LiveStep({ progress, onChanged }: StepProps) {
@@ -31,7 +30,7 @@ export function LiveStep({ progress, onChanged }: StepProps) {
   if (!recipe) return <Note tone="neutral">{text.teachFirst}</Note>
   if (!station) return detour(text.needsStation, text.camera, progress.link('images'))
   if (progress.done.live) return <Live station={station} recipe={recipe} />
-  if (!inSetup(station)) return detour(text.changeover, text.openStation, stationLink(station))
+  if (!inSetup(station)) return detour(text.changeover, text.openStation, linkTo(station))
   return <GoLive station={station} recipe={recipe} onChanged={onChanged} />
 }
 
@@ -47,14 +46,14 @@ function GoLive(props: { station: Station; recipe: Recipe; onChanged(): void }) 
     request.run(async () => {
       if (job?.recipe !== recipe) {
         const order = { recipe, lot: job?.lot, workOrder: job?.workOrder, by }
-        await send('PUT', `/v1/job?${new URLSearchParams({ line, station })}`, order)
+        await send('PUT', urlOf('/v1/job', props.station), order)
       }
       const change = { mode: 'STATION_MODE_PRODUCTION', reason: 'set up with the guide', by }
       await send('POST', '/v1/stations/mode', { line, station, ...change })
       props.onChanged()
     })
   const facts = [
-    [text.station, `${line} / ${station}`],
+    [text.station, titleOf(props.station)],
     [text.cameras, cameras.map(({ name }) => name).join(', ') || '–'],
     [text.product, recipe],
     [text.limit, limit?.toFixed(2) ?? text.none],
@@ -88,21 +87,20 @@ function Live({ station, recipe }: { station: Station; recipe: Recipe }) {
   const { language } = useApp()
   const text = useTexts(texts)
   const query = new URLSearchParams({
-    line: station.line,
-    station: station.station,
+    ...nameOf(station),
     page_size: '6',
   })
   const results = useResource<ListResultsResponse>(`/v1/results?${query}`, 1000).value?.results
   const links = [
     [text.openReview, '#queue'],
     [text.openLine, '#line'],
-    [text.openStation, stationLink(station)],
+    [text.openStation, linkTo(station)],
     [text.openProduct, path`#products/${recipe.ref.name}`],
   ]
   return (
     <>
       <Note tone="good">
-        <b role="status">{text.isLive(`${station.line} / ${station.station}`, recipe.ref.name)}</b>
+        <b role="status">{text.isLive(titleOf(station), recipe.ref.name)}</b>
       </Note>
       <Card title={text.latest}>
         {results?.length === 0 && <p className="muted">{text.noPart}</p>}

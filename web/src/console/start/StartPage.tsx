@@ -3,6 +3,7 @@ import { Activity, useEffect, useState } from 'react'
 import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes, displayName } from '../../auth/api.ts'
 import type { ListRecipesResponse, ListStationsResponse } from '../../wire.gen.ts'
+import { nameOf } from '../stations/api.ts'
 import { NewProduct } from '../teach/NewProduct.tsx'
 import { Loaded, Note, Page } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
@@ -110,7 +111,7 @@ function TeachStep({ progress, onChanged }: StepProps) {
   const text = useTexts(texts)
   const [created, setCreated] = useState(0)
   const { station, recipe, isSample } = progress
-  const place = station && { line: station.line, station: station.station }
+  const place = station && nameOf(station)
   return (
     <>
       {recipe && (

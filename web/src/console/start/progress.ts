@@ -1,6 +1,7 @@
 // How far the setup is. All of it follows from the node's state and the URL, so a reload loses nothing.
 import { href, type Params } from '../../app/route.ts'
 import type { Recipe, Station } from '../../wire.gen.ts'
+import { inSetup, productOf } from '../stations/api.ts'
 import { sampleProduct } from '../teach/api.ts'
 
 export const steps = ['images', 'teach', 'try', 'live'] as const
@@ -30,8 +31,6 @@ export interface StepProps {
   onChanged(): void
 }
 
-export const inSetup = (station: Station) => station.mode === 'STATION_MODE_SETUP'
-
 /** The URL may name the station, the product and the source of images. Otherwise an unfinished setup is resumed. */
 export function progressOf(params: Params, stations: Station[], recipes: Recipe[]): Progress {
   const named = (name?: string) => recipes.find((recipe) => recipe.ref.name === name)
@@ -44,11 +43,11 @@ export function progressOf(params: Params, stations: Station[], recipes: Recipe[
   const unplaced = resumes ? recipes.find(({ ref }) => ref.name !== sampleProduct) : undefined
   const recipe = isSample
     ? named(sampleProduct)
-    : (named(params.product) ?? named(station?.job?.recipe) ?? unplaced)
+    : (named(params.product) ?? named(station && productOf(station)) ?? unplaced)
 
   const hasCamera = Boolean(station?.cameras.length)
   const isLive = Boolean(
-    station && recipe && !inSetup(station) && station.job?.recipe === recipe.ref.name,
+    station && recipe && !inSetup(station) && productOf(station) === recipe.ref.name,
   )
   const done = {
     images: hasCamera || Boolean(recipe) || Boolean(params.source),

@@ -40,7 +40,8 @@ export function Capture({ camera, onSample, onProblem }: Props) {
         for (const result of await listFrames(filter)) {
           if (seen.has(result.id)) continue
           if (left === 0 || result.image?.state === 'IMAGE_STATE_PENDING') break
-          const sample = await sampleFromFrame(result).catch(() => undefined)
+          const isKept = result.image?.state === 'IMAGE_STATE_KEPT'
+          const sample = isKept && (await sampleFromFrame(result).catch(() => undefined))
           if (cancelled) return
           seen.add(result.id)
           if (sample) {
@@ -49,7 +50,10 @@ export function Capture({ camera, onSample, onProblem }: Props) {
           } else {
             // Frames are recorded in any order, so the list starts early. Only such frames could fill it.
             from = result.received
-            if (!result.simulated) onProblem(text.notKept(++notKept))
+            const [first] = result.judgements
+            if (first?.reason === 'SOURCE_GAP') onProblem(text.lost(first.detail))
+            // Of a fast camera in setup mode, the node keeps only some images on purpose.
+            else if (!result.simulated) onProblem(text.notKept(++notKept))
           }
         }
       }

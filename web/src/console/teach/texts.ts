@@ -4,6 +4,7 @@ const en = {
   checkedHint: 'The least typical images come first. Red shows where an image differs.',
   takeSeries: (n: number) => `Take the next ${n} frames`,
   takeOne: 'Take one frame',
+  lost: (why: string) => `A frame of the camera was lost: ${why}`,
   created: (name: string) => `“${name}” is created`,
   next: 'Continue',
   intro:
@@ -66,6 +67,7 @@ const zh: typeof en = {
   checkedHint: '差异最大的图像排在最前。红色表示存在差异的位置。',
   takeSeries: (n) => `采集接下来的 ${n} 帧`,
   takeOne: '采集一帧',
+  lost: (why) => `相机丢失了一帧图像：${why}`,
   created: (name) => `已创建“${name}”`,
   next: '继续',
   intro: '请提供至少 20 个良品的图像，每件一张，使用产线的相机和光源拍摄。',
