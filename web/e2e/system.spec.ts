@@ -22,8 +22,8 @@ test.use({
       'delivery.webhooks': '[{name: mes, url: "http://127.0.0.1:9/parts", secret_file: secret}]',
     },
     async prepare(node) {
-      writeFileSync(node.path('secret'), Buffer.alloc(32, 'assay').toString('base64'))
       await renderBoards(node, 2)
+      writeFileSync(node.path('secret'), Buffer.alloc(32, 'assay').toString('base64'))
     },
     async populate(node) {
       await inspectBoards(node, readBoards(node), { line: 'line-1' })

@@ -29,11 +29,18 @@ function Bar({ notices, identity }: { notices: Notice[]; identity: Identity }) {
   const [first] = notices
   const { alarm } = first
   const Icon = icons[first.level]
-  const detail = ({ detail }: Notice) =>
+  const extra = ({ detail, link }: Notice) =>
     isEngineer && (
-      <p className="muted" lang="en">
-        {detail}
-      </p>
+      <>
+        <p className="muted" lang="en">
+          {detail}
+        </p>
+        {link && (
+          <a className="notice-link" href={link} onClick={() => setListed(false)}>
+            {t.alarms.openStation}
+          </a>
+        )}
+      </>
     )
   return (
     <div className={`alarm-bar level-${first.level}`}>
@@ -66,7 +73,7 @@ function Bar({ notices, identity }: { notices: Notice[]; identity: Identity }) {
       {listed &&
         createPortal(
           <Dialog title={t.alarms.title} className="alarm-dialog" onClose={() => setListed(false)}>
-            <NoticeList notices={notices} identity={identity} extra={detail} />
+            <NoticeList notices={notices} identity={identity} extra={extra} />
             <button
               ref={takeFirstFocus}
               className="button-primary"

@@ -16,6 +16,8 @@ export interface Notice {
   /** The node's own words, in English. */
   detail: string
   alarm?: Alarm
+  /** To the station in the console. */
+  link?: string
 }
 
 type KindTexts = Record<string, { title(subject: string): string; hint: string } | undefined>
@@ -51,6 +53,7 @@ function stationNotice(station: StoppedStation, t: Texts): Notice {
     title: inSetup ? t.alarms.inSetup : t.alarms.stopped,
     hint: hints[station.cause] ?? station.reason,
     detail: inSetup ? '' : station.reason,
+    link: `#stations/${encodeURIComponent(station.line)}/${encodeURIComponent(station.station)}`,
   }
 }
 

@@ -562,6 +562,7 @@ export const en = (part: string) => ({
     },
     stopped: 'The station is stopped.',
     inSetup: 'The station is in setup.',
+    openStation: 'Open the station',
     causes: {
       CAMERA: 'A camera gives no images. Check its power and its cable, or notify an engineer.',
       RECIPE: 'Its recipe cannot be used. Notify an engineer.',

@@ -531,6 +531,7 @@ export const zh = (part: string): Texts => ({
     },
     stopped: '工位已停止。',
     inSetup: '工位处于调试模式。',
+    openStation: '打开工位',
     causes: {
       CAMERA: '有相机无法提供图像。请检查其电源和线缆，或通知工程师。',
       RECIPE: '其配方无法使用。请通知工程师。',

@@ -7,6 +7,7 @@ import type {
   GetAlarmRulesResponse,
   Identity,
   SetAlarmRulesRequest,
+  SetAlarmRulesResponse,
 } from '../../wire.gen.ts'
 import { FormDialog } from '../ui/FormDialog.tsx'
 import { send } from '../ui/http.ts'
@@ -22,7 +23,7 @@ import { texts } from './texts.ts'
 interface Editing {
   base: GetAlarmRulesResponse
   action: 'edit' | 'add' | 'remove' | 'delay'
-  rule: AlarmRule
+  rule?: AlarmRule
 }
 
 interface DialogProps extends Editing {
@@ -41,10 +42,13 @@ export function AlarmRules({ identity }: { identity: Identity }) {
   const { text, kinds, nameOf } = useRuleTexts()
   const resource = useResource<GetAlarmRulesResponse>('/v1/alarms/rules')
   const [editing, setEditing] = useState<Editing>()
+  const [replaced, setReplaced] = useState<number>()
   const base = resource.value
+  // After a change the list is out of date for a moment, and the node would refuse the next one.
+  const outdated = replaced !== undefined && base?.revision === replaced
   const canEdit = base !== undefined && canChangeRecipes(identity)
   const open = (action: Editing['action'], rule?: AlarmRule) =>
-    base && setEditing({ base, action, rule: rule ?? rowsOf(base)[0] })
+    base && setEditing({ base, action, rule })
 
   const placeOf = ({ line, station }: AlarmRule) =>
     station ? `${line}/${station}` : line || text.wholePlant
@@ -69,6 +73,7 @@ export function AlarmRules({ identity }: { identity: Identity }) {
   const button = (action: 'edit' | 'remove', rule: AlarmRule) => (
     <button
       className="button-secondary"
+      disabled={outdated}
       aria-label={`${text[action]}: ${nameOf(rule.kind)}, ${placeOf(rule)}`}
       onClick={() => open(action, rule)}
     >
@@ -98,14 +103,17 @@ export function AlarmRules({ identity }: { identity: Identity }) {
       by: operator,
       ...change,
     }
-    await send('POST', '/v1/alarms/rules', request).finally(resource.reload)
+    const saved = await send<SetAlarmRulesResponse>('POST', '/v1/alarms/rules', request).finally(
+      resource.reload,
+    )
+    if (saved.revision !== revision) setReplaced(revision)
   }
   return (
     <Card
       title={text.title}
       actions={
         canEdit && (
-          <button className="button-secondary" onClick={() => open('add')}>
+          <button className="button-secondary" disabled={outdated} onClick={() => open('add')}>
             <Plus size={16} />
             {text.add}
           </button>
@@ -119,7 +127,11 @@ export function AlarmRules({ identity }: { identity: Identity }) {
             <div className="button-row">
               <p className="muted grow">{text.delay(secondsOf(now.clearAfter))}</p>
               {canEdit && (
-                <button className="button-secondary" onClick={() => open('delay')}>
+                <button
+                  className="button-secondary"
+                  disabled={outdated}
+                  onClick={() => open('delay')}
+                >
                   {text.changeDelay}
                 </button>
               )}
@@ -160,9 +172,9 @@ function NumberField(props: {
 function RuleDialog({ base, action, rule: opened, save, onClose }: DialogProps) {
   const { text, kinds, nameOf } = useRuleTexts()
   const adds = action === 'add'
-  const [rule, setRule] = useState(adds ? { ...opened, disabled: false } : opened)
-  const limits = limitsOf(rule, base.defaults)
   const choices = rowsOf(base).filter(({ kind, line }) => !line && concernsStations(kind))
+  const [rule, setRule] = useState(opened ?? { ...choices[0], disabled: false })
+  const limits = limitsOf(rule, base.defaults)
   const chooseKind = (kind: string) => {
     const { line, station, disabled } = rule
     setRule({ ...choices.find((choice) => choice.kind === kind)!, line, station, disabled })
@@ -233,6 +245,7 @@ function RuleDialog({ base, action, rule: opened, save, onClose }: DialogProps) 
 
 function RemoveDialog({ base, rule, save, onClose }: DialogProps) {
   const { text, nameOf } = useRuleTexts()
+  if (!rule) return null
   return (
     <FormDialog
       title={nameOf(rule.kind)}

@@ -28,7 +28,7 @@ export function Alarms({ identity, operator }: ViewProps) {
         {detail}
       </p>
       {alarm?.kind === 'camera_away' && hasEngineerRole(identity) && (
-        <button className="system-link" onClick={() => setRemoved(alarm)}>
+        <button className="notice-link" onClick={() => setRemoved(alarm)}>
           {text.removed}
         </button>
       )}

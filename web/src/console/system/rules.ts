@@ -29,10 +29,12 @@ export const withLimits = (rule: AlarmRule, { seconds, ...limits }: Limits): Ala
   duration: seconds ? `${seconds}s` : null,
 })
 
+const rank = ({ kind, disabled }: AlarmRule) => (disabled ? 2 : Number(!concernsStations(kind)))
+
 /** For each kind what applies to the whole plant, then its exceptions. The kinds that are on by default come first. */
 export const rowsOf = ({ rules, defaults }: GetAlarmRulesResponse): AlarmRule[] =>
   defaults
-    .toSorted((a, b) => Number(a.disabled) - Number(b.disabled))
+    .toSorted((a, b) => rank(a) - rank(b))
     .flatMap((standard) => {
       const own = rules.filter(({ kind }) => kind === standard.kind)
       const exceptions = own.filter(({ line }) => line)
