@@ -108,6 +108,7 @@ func (v alarmView) Acknowledge(ctx context.Context, ids []string, by string) ([]
 func (v alarmView) ForgetCamera(ctx context.Context, name inspection.CameraName, by string) error {
 	err := v.n.store.ForgetCamera(ctx, name, by)
 	if err == nil {
+		v.n.cameras.Forget(name)
 		v.n.alarms.Refresh(ctx)
 	}
 	return err

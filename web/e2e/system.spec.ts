@@ -95,6 +95,7 @@ test('an engineer tunes a rule, and deals with a camera that vanishes', async ({
   await review.button('This camera was removed').click()
   await submit(review, 'Forget camera', 'dismantled')
   await expect(active).not.toContainText('Camera top')
+  await expect(barOf(page)).not.toContainText('stopped')
   await expect(page.getByRole('row', { name: /Cleared.*Camera top is away.*erik/ })).toBeVisible()
 
   await review.navigate('system/audit')

@@ -97,6 +97,7 @@ func (c *Conn) End() {
 	r := c.registry
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	c.ended = true
 	if conn := c.describe(); conn.Live {
 		r.ended = append(r.ended[max(0, len(r.ended)+1-maxClosed):], closedConn{conn, time.Now()})
 	}

@@ -41,11 +41,11 @@ type Registry struct {
 }
 
 type camera struct {
-	clock          clockEstimator
-	savedOffset    *time.Duration // the persisted offset
-	lastDelay      time.Duration  // of its last image
-	conns          []*Conn
-	disconnectedAt time.Time // when its last connection that reported a state was closed
+	clock       clockEstimator
+	savedOffset *time.Duration // the persisted offset
+	lastDelay   time.Duration  // of its last image
+	conns       []*Conn
+	missedUntil time.Time // its station stays in use that long, after a connection that reported a state was closed
 }
 
 type viewKey struct{ line, station, view string }
@@ -88,6 +88,7 @@ type Conn struct {
 	views         map[string]*view
 	transit       minDelayFilter
 	sentSimulated bool
+	ended         bool // on purpose
 	report        inspection.CameraReport
 	lastMessageAt time.Time // its last message; zero: it does not report its state
 }
@@ -151,7 +152,11 @@ func (c *Conn) Close() {
 		r.closed = append(r.closed[max(0, len(r.closed)+1-maxClosed):], closedConn{c.describe(), time.Now()})
 	}
 	if !c.lastMessageAt.IsZero() && !c.report.Simulated {
-		c.camera.disconnectedAt = time.Now()
+		ttl := disconnectedTTL
+		if c.ended {
+			ttl = stoppedTTL
+		}
+		c.camera.missedUntil = time.Now().Add(ttl)
 	}
 	isSelf := func(other *Conn) bool { return other == c }
 	c.camera.conns = slices.DeleteFunc(c.camera.conns, isSelf)

@@ -14,6 +14,8 @@ const (
 	reportTimeout = 3 * time.Second
 	// disconnectedTTL is how long a station counts as in use after a camera that reported its state has left.
 	disconnectedTTL = time.Hour
+	// stoppedTTL replaces it if the camera has left on purpose. It covers a restart of the camera's computer.
+	stoppedTTL = 5 * time.Minute
 )
 
 // SetReport stores the report in a camera's first message. reportsState means that the camera sends its state
@@ -88,7 +90,16 @@ func (r *Registry) ListByStation(line, station string) (cameras inspection.Stati
 }
 
 func (c *camera) recentlyDisconnected() bool {
-	return !c.disconnectedAt.IsZero() && time.Since(c.disconnectedAt) < disconnectedTTL
+	return time.Now().Before(c.missedUntil)
+}
+
+// Forget stops counting a station as in use for a camera that has left.
+func (r *Registry) Forget(name inspection.CameraName) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if c := r.cameras[name]; c != nil {
+		c.missedUntil = time.Time{}
+	}
 }
 
 // ListNames returns the cameras that ListByStation reports, in no order and perhaps more than once.

@@ -1,6 +1,7 @@
 package cameras
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -37,6 +38,25 @@ func TestSilentCameraHasAFault(t *testing.T) {
 		<-time.After(disconnectedTTL)
 		if len(r.ListNames()) != 0 {
 			t.Errorf("got %v, want a camera that was taken away forgotten", r.ListNames())
+		}
+	})
+}
+
+func TestCameraThatEndsItsStreamIsSoonForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := NewRegistry(nil, time.Now)
+		for _, live := range []bool{true, false} {
+			c := r.Connect(inspection.FrameKey{Line: "l", Station: "s", Camera: fmt.Sprint(live)}, "", nil)
+			c.SetReport(inspection.CameraReport{}, live)
+			if connected, _ := r.Live(); (len(connected) == 1) != live {
+				t.Errorf("got the live cameras %v, want only one that reports its state", connected)
+			}
+			c.End()
+			c.Close()
+		}
+		<-time.After(stoppedTTL)
+		if _, ended := r.Live(); len(ended) != 1 || r.ListByStation("l", "s").Left {
+			t.Errorf("got the ends %v, want one, and a station that is no longer in use", ended)
 		}
 	})
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/assay-vision/assay/clients/go/camera"
 	"github.com/assay-vision/assay/inspection"
-	"github.com/assay-vision/assay/internal/config"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	"github.com/assay-vision/assay/internal/testutil"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -16,14 +15,11 @@ import (
 func TestIntegrationEveryNodeShowsTheWholeCluster(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Database(t)
-	start := func(name string, join ...string) *testutil.Node {
-		n := testutil.NewNode(t, func(c *config.Config) { c.Node.Name = name })
-		n.UseDatabase(db)
-		n.ListenCluster(join...)
-		return n.Start().WaitReady()
+	start := func(name string, seeds ...*testutil.Node) *testutil.Node {
+		return joinCluster(testutil.NewNode(t).UseTinyModel(testutil.Boards), name, db, seeds...).Start().WaitReady()
 	}
 	a := start("a")
-	b := start("b", a.ClusterAddr())
+	b := start("b", a)
 	var rules assayv1.GetAlarmRulesResponse
 	a.MustCall("GET", "/v1/alarms/rules", "", &rules)
 	a.MustCall("POST", "/v1/alarms/rules", fmt.Sprintf(`{"by": "anna", "reason": "test", "base": %d,

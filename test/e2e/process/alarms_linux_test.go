@@ -60,9 +60,11 @@ func waitAlarms(n *testutil.Node, kinds ...inspection.AlarmKind) {
 	})
 }
 
-// ruleKinds returns the kinds that alarm rules turn on.
+// ruleKinds returns the kinds that alarm rules turn on, except that of live cameras.
 func ruleKinds() []inspection.AlarmKind {
-	return slices.DeleteFunc(inspection.AlarmKinds(), inspection.AlarmKind.OfChallenge)
+	return slices.DeleteFunc(inspection.AlarmKinds(), func(k inspection.AlarmKind) bool {
+		return k.OfChallenge() || k == inspection.AlarmCameraAway
+	})
 }
 
 // alarmHistory returns all events in order. Each condition must have been raised once and cleared once.

@@ -13,18 +13,24 @@ const pollInterval = 3000 // milliseconds
 
 export function Nodes() {
   const cluster = useResource<ListNodesResponse>('/v1/nodes', pollInterval)
+  return <Loaded from={cluster}>{(value) => <Cluster {...value} />}</Loaded>
+}
+
+function Cluster({ nodes, warnings }: ListNodesResponse) {
+  const text = useTexts(texts).nodes
+  // What all nodes of a cluster say concerns none of them in particular.
+  const [first, ...others] = nodes.flatMap(({ status }) => (status ? [status.warnings] : []))
+  const common = others.length ? first.filter((w) => others.every((own) => own.includes(w))) : []
+  const shown = [...warnings, ...common]
   return (
-    <Loaded from={cluster}>
-      {({ nodes, warnings }) => (
-        <>
-          <Messages tone="warning" messages={warnings} />
-          {nodes.map((node) => (
-            <NodeCard key={node.name} node={node} shown={cluster.value?.warnings ?? []} />
-          ))}
-          <JudgedBy nodes={nodes} />
-        </>
-      )}
-    </Loaded>
+    <>
+      <Messages tone="warning" messages={shown} />
+      {nodes.length > 1 && <JudgedBy nodes={nodes} />}
+      {nodes.map((node) => (
+        <NodeCard key={node.name} node={node} shown={shown} />
+      ))}
+      {nodes.length === 1 && <p className="muted">{text.alone}</p>}
+    </>
   )
 }
 
@@ -159,8 +165,6 @@ function Disk({ status: { storage } }: { status: GetStatusResponse }) {
 function JudgedBy({ nodes }: { nodes: NodeReport[] }) {
   const text = useTexts(texts).nodes
   const { count } = useFormats()
-  if (nodes.length === 1) return <p className="muted">{text.alone}</p>
-
   const rows = nodes.flatMap(({ name, status }) => (status ? [{ name, by: status.judgedBy }] : []))
   const judges = new Set(rows.flatMap(({ name, by }) => [name, ...Object.keys(by)]))
   const share = (by: Record<string, string>, judge: string) =>
