@@ -14,7 +14,7 @@ test.use({
   operator: '',
   nodeSetup: {
     settings: { 'access.require': 'always' },
-    prepare: (node) => renderBoards(node, 4, '--products=1'),
+    prepare: (node) => renderBoards(node, 5, '--products=1'),
     async populate(node) {
       const boards = readBoards(node)
       for (const { serial, file, defects } of boards) {
@@ -51,6 +51,14 @@ async function activeRecipe(review: ReviewPage, node: AssayNode) {
   return ((await response.json()) as ListRecipesResponse).recipes[0]
 }
 
+/** Checks the active threshold, and that the page names its revision. Numbers jump on a copied node. */
+async function expectActive(review: ReviewPage, node: AssayNode, rejectAt: number) {
+  const { classes, ref } = await activeRecipe(review, node)
+  expect(classes.short.rejectAt).toBe(rejectAt)
+  await expect(review.page.getByRole('main')).toContainText(`Revision ${ref.revision} is active`)
+  return ref.revision
+}
+
 /** Sends the open dialog by this button, with a reason if it takes one. */
 async function confirm(review: ReviewPage, button: string, reason?: string) {
   if (reason) await review.dialog.getByLabel('Reason').fill(reason)
@@ -69,9 +77,7 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   const main = page.getByRole('main')
   const defective = readBoards(node).filter((board) => board.defects.length > 0)
   const blind = (yaml: string) => yaml.replace(/(review|reject)_at: [\d.]+/g, '$1_at: 1')
-  const draft = draftIn(
-    await edit(node, blind, '--draft', '--reason=Fewer false calls', '--by=ann'),
-  )
+  const draft = draftIn(await edit(node, blind, '--draft', '--reason=Fewer false calls'))
 
   await openAs(review, node, 'ann', 'versions')
   await main.getByRole('link', { name: `Draft ${draft}` }).click()
@@ -90,21 +96,21 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   await audit(review, 'versions-draft')
   await before.getByRole('button').first().click()
   await expect(after.getByRole('img')).toHaveAttribute('src', /box=/)
-  expect((await activeRecipe(review, node)).ref.revision).toBe(1)
+  await expectActive(review, node, 0.49)
 
   await review.button('Override…').click()
   await review.dialog.getByLabel('I accept this').check()
   await review.screenshot('versions-override')
   await confirm(review, 'Override and release', 'The customer accepts them')
   await expect(main).toContainText('ann released this draft')
-  await expect(main).toContainText('Revision 2 is active')
+  const blindRevision = await expectActive(review, node, 1)
   expect(await node.cli(['audit', '--overrides'])).toContain('ann')
   await inspectBoards(node, readBoards(node))
   await node.waitForImages()
 
   await review.button('Roll back').click()
   await confirm(review, 'Roll back', 'Defects escaped')
-  await expect(main).toContainText('Revision 3 is active')
+  await expectActive(review, node, 0.49)
   await openTab(review, 'Containment')
   await review.button('Find affected parts').click()
   await confirm(review, 'Find')
@@ -127,9 +133,9 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   await expect(main).toContainText('This product is retired')
   await review.button('Bring back').click()
   await confirm(review, 'Bring back', 'A new order')
-  await expect(main).toContainText('Revision 5 is active')
+  await expectActive(review, node, 0.49)
   await openTab(review, 'Revisions')
-  await review.section('Changes').getByLabel('Before').selectOption('Revision 2')
+  await review.section('Changes').getByLabel('Before').selectOption(`${blindRevision}`)
   await expect(review.section('Changes').locator('.added').first()).toContainText('0.49')
   await review.screenshot('versions-revisions')
 })
@@ -141,11 +147,14 @@ test('a rule needs a replay and a second person, and a viewer only looks', async
 }) => {
   const main = page.getByRole('main')
   await edit(node, (yaml) => `${yaml}release: {approver: other}\n`, '--reason=A rule')
-  const stricter = (yaml: string) => yaml.replace('0.49', '0.48')
-  const draft = draftIn(await edit(node, stricter, '--draft', '--reason=Stricter'))
-  const hash = `versions/${recipe}?draft=${draft}`
+  // Under a rule, an edited file becomes a draft that has no author.
+  await node.cli(['recipes', 'export', recipe, '--dir=checkout'])
+  const exported = readFileSync(node.path('checkout', `${recipe}.yaml`), 'utf8')
+  writeFileSync(node.path('recipes', `${recipe}.yaml`), exported.replace('0.49', '0.48'))
 
-  await openAs(review, node, 'ann', hash)
+  await openAs(review, node, 'ann', 'versions')
+  await main.getByRole('link', { name: /^Draft / }).click()
+  const hash = new URL(page.url()).hash.slice(1)
   await expect(main).toContainText('The release rule needs a replay')
   await review.button('Sign as author').click()
   await review.button('Run a replay').click()
@@ -167,8 +176,8 @@ test('a rule needs a replay and a second person, and a viewer only looks', async
   await expect(controls).toHaveCount(0)
   for (const [tab, text] of [
     ['Revisions', 'Reference images'],
-    ['Replays', `Draft ${draft}`],
-    ['Test sets', 'All 4'],
+    ['Replays', 'Done'],
+    ['Test sets', 'All 5'],
     ['Models', 'Runs on'],
     ['Containment', 'has no containment'],
   ]) {
@@ -206,7 +215,7 @@ test('test images are added and removed, and models are uploaded', async ({
   await review.screenshot('versions-item')
   await review.button('Remove').click()
   await confirm(review, 'Remove', 'Wrong label')
-  await expect(review.button('All 4')).toBeVisible()
+  await expect(review.button('All 5')).toBeVisible()
 
   // A folder with a version that finds nothing.
   await openTab(review, 'Models')

@@ -70,7 +70,12 @@ export function YamlEditor({ label, value, onChange, problems = [] }: Props) {
         theme,
         EditorView.lineWrapping,
         EditorState.readOnly.of(readOnly),
-        EditorView.contentAttributes.of({ 'aria-label': label, lang: 'en', translate: 'no' }),
+        EditorView.contentAttributes.of({
+          'aria-label': label,
+          lang: 'en',
+          translate: 'no',
+          tabindex: '0',
+        }),
         EditorView.updateListener.of(({ docChanged, state, transactions }) => {
           const typed = docChanged && !transactions.some((t) => t.annotation(Transaction.remote))
           if (typed) latest.current.onChange?.(state.doc.toString())

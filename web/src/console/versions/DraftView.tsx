@@ -56,7 +56,8 @@ function DraftDetails({ details, ...props }: Props) {
   )
   const replays = list.value?.replays ?? []
   const shown = params.replay ?? replays[0]?.id
-  const replayLink = (replay: string) => linkTo(product.name, 'revisions', { ...params, replay })
+  // Without a replay, the link shows the latest.
+  const replayLink = (replay?: string) => linkTo(product.name, 'revisions', { ...params, replay })
 
   const open = isOpen(draft)
   const proposed = draft.recipes.find((it) => it.name === product.name)
@@ -115,6 +116,7 @@ function DraftDetails({ details, ...props }: Props) {
             {...props}
             details={details}
             evidence={replays.map((it) => it.id + it.state).join()}
+            shownReplay={shown}
             replayLink={replayLink}
             onReplay={() => setDialog('replay')}
             onSign={save}
@@ -122,8 +124,17 @@ function DraftDetails({ details, ...props }: Props) {
           />
         )}
       </Card>
+      {shown && (
+        <ReplayView
+          key={shown}
+          id={shown}
+          user={user}
+          recipe={product.recipe}
+          reveal={Boolean(params.replay)}
+          onEnded={list.reload}
+        />
+      )}
       <Comparison {...props} base={proposed?.base} />
-      {shown && <ReplayView key={shown} id={shown} user={user} onEnded={list.reload} />}
       {replays.length > 1 && (
         <Card title={text.replays.ofDraft}>
           <ReplayList replays={replays} linkOf={replayLink} />
@@ -133,8 +144,8 @@ function DraftDetails({ details, ...props }: Props) {
         <StartReplayDialog
           {...props}
           draft={draft.id}
-          onStarted={(id) => {
-            location.replace(replayLink(id))
+          onStarted={() => {
+            location.replace(replayLink())
             list.reload()
           }}
           onClose={close}

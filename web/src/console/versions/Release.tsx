@@ -50,6 +50,7 @@ interface Props extends TabProps {
   details: GetDraftResponse
   /** Changes whenever a replay of the draft begins or ends. */
   evidence: string
+  shownReplay?: string
   replayLink(id: string): string
   onReplay(): void
   onSign(): void
@@ -140,7 +141,7 @@ function Answer({ check, ...props }: Props & { check: CheckDraftResponse }) {
         {objections.map((it, i) => (
           <li key={i}>
             <span>{explain(it, details, text)}</span>
-            {it.report && (
+            {it.report && it.report !== props.shownReplay && (
               <a className="versions-link" href={linkOf(it)}>
                 {text.seeReport}
               </a>

@@ -2,14 +2,17 @@
 import { useState } from 'react'
 import { shortName } from '../../api/enums.ts'
 import { useApp } from '../../app/context.ts'
-import { builtInLabel } from '../../i18n/index.ts'
+import { builtInLabel, pickLabel } from '../../i18n/index.ts'
 import { parseVerdict } from '../../state/item.ts'
+import { rulesOf } from '../../state/rules.ts'
 import { VerdictBadge } from '../../ui/badges.tsx'
 import { squareAround } from '../../viewer/geometry.ts'
 import type {
   Box,
+  Defect,
   Judgement,
   ListReplayImagesResponse,
+  Recipe,
   Replay,
   ReplayImage,
   ReplayReport,
@@ -18,7 +21,7 @@ import { path } from '../ui/http.ts'
 import { Loaded, Status } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useTexts } from '../ui/useTexts.ts'
-import { viewURL } from './api.ts'
+import { baseName, viewURL } from './api.ts'
 import { MarkedImage } from './MarkedImage.tsx'
 import { Button, Choices, usePage } from './parts.tsx'
 import { texts } from './texts.ts'
@@ -36,8 +39,15 @@ const roundOutwards = ({ x1, y1, x2, y2 }: Box): Box => ({
   y2: Math.ceil(y2),
 })
 
-function BeforeAndAfter({ image, replay }: { image: ReplayImage; replay: Replay }) {
-  const { t } = useApp()
+interface Props {
+  replay: Replay
+  recipe?: Recipe
+}
+
+function BeforeAndAfter({ image, replay, recipe }: Props & { image: ReplayImage }) {
+  const { t, language } = useApp()
+  const labelOf = (it: Defect) =>
+    pickLabel(rulesOf(recipe, it.tool)[it.class]?.labels, language, builtInLabel(it.class, t))
   const all = useTexts(texts)
   const text = all.report
   const [crop, setCrop] = useState<Box>()
@@ -48,7 +58,7 @@ function BeforeAndAfter({ image, replay }: { image: ReplayImage; replay: Replay 
     return (
       <figure aria-label={title}>
         <figcaption>
-          <span className="grow">{title}</span>
+          <span>{title}</span>
           <Verdict of={judgement} />
         </figcaption>
         <MarkedImage
@@ -65,7 +75,7 @@ function BeforeAndAfter({ image, replay }: { image: ReplayImage; replay: Replay 
               disabled={!size}
               onClick={() => setCrop(roundOutwards(squareAround(it.box, size!)))}
             >
-              {`${builtInLabel(it.class, t)} ${it.score.toFixed(2)}`}
+              {`${labelOf(it)} ${it.score.toFixed(2)}`}
             </Button>
           ))}
         </div>
@@ -94,7 +104,7 @@ function BeforeAndAfter({ image, replay }: { image: ReplayImage; replay: Replay 
   )
 }
 
-function Gallery({ images, replay }: { images: ReplayImage[]; replay: Replay }) {
+function Gallery({ images, ...props }: Props & { images: ReplayImage[] }) {
   const [chosen, setChosen] = useState<string>()
   const shown = images.find((it) => it.imagePath === chosen) ?? images[0]
   if (!shown) return null
@@ -109,7 +119,7 @@ function Gallery({ images, replay }: { images: ReplayImage[]; replay: Replay }) 
             onClick={() => setChosen(it.imagePath)}
           >
             <img loading="lazy" alt="" src={`${viewURL(it.imagePath)}?width=240`} />
-            <span className="name">{it.serial || it.name}</span>
+            <span className="name">{it.serial || baseName(it.name)}</span>
             <span className="verdicts">
               {it.baseline && <Verdict of={it.baseline} />}
               {it.baseline && <span>→</span>}
@@ -118,14 +128,14 @@ function Gallery({ images, replay }: { images: ReplayImage[]; replay: Replay }) 
           </button>
         ))}
       </div>
-      <BeforeAndAfter key={shown.imagePath} image={shown} replay={replay} />
+      <BeforeAndAfter key={shown.imagePath} image={shown} {...props} />
     </>
   )
 }
 
 const states = ['changed', 'same', 'missing', 'unjudged'] as const
 
-export function ReplayImages({ replay, report }: { replay: Replay; report: ReplayReport }) {
+export function ReplayImages({ replay, recipe, report }: Props & { report: ReplayReport }) {
   const all = useTexts(texts)
   const text = all.report
   const [chosen, setChosen] = useState<(typeof states)[number]>()
@@ -141,16 +151,20 @@ export function ReplayImages({ replay, report }: { replay: Replay; report: Repla
   const hasImages = state === 'changed' || (state === 'same' && !replay.live)
   return (
     <>
-      <Choices
-        label={text.images}
-        options={offered.map((it) => [it, text.states[it](counts[it])])}
-        value={state}
-        onChange={setChosen}
-      />
+      {offered.length > 1 ? (
+        <Choices
+          label={text.images}
+          options={offered.map((it) => [it, text.states[it](counts[it])])}
+          value={state}
+          onChange={setChosen}
+        />
+      ) : (
+        <h3>{text.states[state](counts[state])}</h3>
+      )}
       <Loaded from={page}>
         {({ images }) =>
           hasImages ? (
-            <Gallery images={images} replay={replay} />
+            <Gallery images={images} replay={replay} recipe={recipe} />
           ) : (
             <Table
               label={text.states[state](counts[state])}

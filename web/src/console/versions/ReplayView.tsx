@@ -7,6 +7,7 @@ import { useRequest } from '../../ui/hooks.ts'
 import type {
   GetReplayResponse,
   Rate,
+  Recipe,
   Replay,
   ReplayComparison,
   ReplayLatency,
@@ -140,7 +141,6 @@ function Report({ replay, report }: { replay: Replay; report: ReplayReport }) {
       {missing + unjudged > 0 && <Note tone="warning">{text.gaps(missing, unjudged)}</Note>}
       <Scores replay={replay} of={unseen} title={hasLearned ? text.unseen : text.images} timed />
       <Scores replay={replay} of={learned} title={text.learned} timed={!hasUnseen} />
-      <ReplayImages replay={replay} report={report} />
     </>
   )
 }
@@ -160,10 +160,14 @@ function Progress({ replay }: { replay: Replay }) {
 interface Props {
   id: string
   user: User
+  /** It names the classes. */
+  recipe?: Recipe
+  /** Scrolls to it. */
+  reveal: boolean
   onEnded(): void
 }
 
-export function ReplayView({ id, user, onEnded }: Props) {
+export function ReplayView({ id, user, recipe, reveal, onEnded }: Props) {
   const text = useTexts(texts)
   const sourceOf = useSourceOf()
   const [interval, setPollInterval] = useState(1000)
@@ -178,12 +182,10 @@ export function ReplayView({ id, user, onEnded }: Props) {
     if (!running || replay.live) setPollInterval(running ? 10_000 : 60_000)
   }, [replay?.state])
 
-  // A link to this replay may be far above it.
   const anchor = useRef<HTMLDivElement>(null)
-  const linked = location.hash.includes(`replay=${id}`)
   useEffect(() => {
-    if (linked && replay) anchor.current?.scrollIntoView({ block: 'nearest' })
-  }, [linked, replay?.state])
+    if (reveal && replay) anchor.current?.scrollIntoView({ block: 'nearest' })
+  }, [reveal, Boolean(replay)])
 
   const stop = () =>
     stopping.run(() => post(path`/v1/replays/${id}/cancel`, { by: user.by }).then(resource.reload))
@@ -207,6 +209,9 @@ export function ReplayView({ id, user, onEnded }: Props) {
               {running && <Progress replay={replay} />}
               {replay.detail && <p lang="en">{replay.detail}</p>}
               {replay.report && <Report replay={replay} report={replay.report} />}
+              {replay.report && replay.report.images > 0 && (
+                <ReplayImages replay={replay} report={replay.report} recipe={recipe} />
+              )}
             </>
           )}
         </Loaded>

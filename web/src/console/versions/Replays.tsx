@@ -59,7 +59,14 @@ function ProductReplays(props: TabProps) {
         {page.pager}
       </Card>
       {params.replay && (
-        <ReplayView key={params.replay} id={params.replay} user={user} onEnded={page.reload} />
+        <ReplayView
+          key={params.replay}
+          id={params.replay}
+          user={user}
+          recipe={product.recipe}
+          reveal
+          onEnded={page.reload}
+        />
       )}
       {starting && (
         <StartReplayDialog

@@ -16,7 +16,7 @@ import { Card, Loaded, Note, Status } from '../ui/layout.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
 import { AddImagesDialog } from './AddImagesDialog.tsx'
-import { go, linkTo, post, type TabProps } from './api.ts'
+import { baseName, go, linkTo, post, type TabProps } from './api.ts'
 import { MarkedImage } from './MarkedImage.tsx'
 import { Button, Choices, Stamp, usePage } from './parts.tsx'
 import { texts } from './texts.ts'
@@ -30,7 +30,7 @@ const kinds = {
 } as const
 type Kind = keyof typeof kinds
 
-const nameOf = (item: TestItem) => item.serial || item.file || item.id
+const nameOf = (item: TestItem) => item.serial || baseName(item.file) || item.id
 const kindOf = (item: TestItem): Kind => shortName(item.kind, 'TEST_KIND_')
 const hasImage = (item: TestItem) => item.image?.state === 'IMAGE_STATE_KEPT'
 const itemURL = (set: string, item: TestItem) => path`/v1/testsets/${set}/items/${item.id}/view`

@@ -100,3 +100,5 @@ export function productsOf(recipes: Recipe[], revisions: Revision[], drafts: Dra
 
 /** Where the node serves an image as JPEG, whatever its format. The path is that of the original. */
 export const viewURL = (imagePath: string) => `${imagePath.replace(/\/image$/, '')}/view`
+
+export const baseName = (file: string) => file.slice(file.lastIndexOf('/') + 1)
