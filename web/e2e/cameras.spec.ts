@@ -35,6 +35,10 @@ test.describe('an engineer', () => {
     await review.button('Add camera').click()
     await expect(image).toContainText('480 × 480 px')
 
+    const setupFrames = () =>
+      node.get<{ frames: unknown[] }>(`v1/stations/frames?${new URLSearchParams(station)}`)
+    await expect.poll(async () => (await setupFrames()).frames.length).toBeGreaterThan(0)
+
     await test.step('the focus follows the lens, and a new box resets its peak', async () => {
       const sharp = await valueOf(figure(page, 'Peak'))()
       await camera.show('blur')
@@ -48,6 +52,7 @@ test.describe('an engineer', () => {
       await expect.poll(valueOf(figure(page, 'Peak'))).toBeLessThan(sharp / 2)
       await camera.show('sharp')
       await expect.poll(valueOf(figure(page, 'Peak'))).toBeGreaterThan(sharp / 2)
+      await page.locator('.camera-panel').evaluate((panel) => panel.scrollIntoView())
       await audit(review, 'cameras')
     })
 
