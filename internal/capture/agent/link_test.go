@@ -190,11 +190,12 @@ func TestFramesDoNotWaitForPreviews(t *testing.T) {
 	s.await("a full link", replyIsStalled)
 	inspect("the node reads no preview")
 
-	// The answers that waited are all there, and the link works on.
 	var answered atomic.Int32
 	go func() {
-		for len(c.nextReply().GetPreview().GetData()) > 320*320 {
-			answered.Add(1)
+		for reply := c.nextReply(); reply != nil; reply = c.nextReply() {
+			if len(reply.GetPreview().GetData()) > 320*320 {
+				answered.Add(1)
+			}
 			c.send(largestPreview())
 		}
 	}()

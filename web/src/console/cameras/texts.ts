@@ -91,7 +91,8 @@ const en = {
   another: 'Add another camera',
   engineersAdd: 'An engineer can add a camera.',
   startAgent: 'Run the camera agent on the computer that the camera is connected to:',
-  otherComputer: 'If that is not this node’s computer, or this page has a login, give it a key with the role camera:',
+  otherComputer:
+    'If that is not this node’s computer, or this page has a login, give it a key with the role camera:',
   noHardware: 'No camera at hand? Simulate one:',
   waitingForAgent: 'Waiting for an agent…',
   searching: (host: string) => `Searching for cameras on ${host}…`,
