@@ -244,7 +244,7 @@ func (j *Journal) checkRegistered(entries []inspection.Entry) error {
 	}
 	for _, e := range entries {
 		// A setup frame may turn out to be a product's: this node cannot know whether its station has gone live.
-		simulated := e.Simulated && (e.Frame == nil || !e.Frame.IsSetup())
+		simulated := e.Simulated && (e.Frame == nil || !e.Frame.IsSetup()) && (e.Drop == nil || e.Drop.Setup == 0)
 		if e.Key.Seq = 0; !covered(e.Key) && !simulated && !omitted("registration") {
 			return fmt.Errorf(
 				"%w: the shared database is unreachable, and camera %s connected after this node last reached it: "+

@@ -32,7 +32,7 @@ test.describe('on a node with a product', () => {
     await review.dialog.getByLabel('Line').fill('demo')
     await review.dialog.getByLabel('Station').fill('aoi')
     await review.button('Create station').click()
-    await expect(page.getByText('No part passes this station.')).toBeVisible()
+    await expect(card(page, 'Setup frames')).toBeVisible()
 
     await review.button('Set product and lot').click()
     await review.dialog.getByLabel('Product').selectOption(recipe)
@@ -119,7 +119,7 @@ test.describe('at a station that a master part has stopped', () => {
 
       await engineer.button('Switch to setup').click()
       await confirm(engineer.page, 'Switch to setup')
-      await expect(page.getByText('No part passes this station.')).toBeVisible()
+      await expect(card(page, 'Setup frames')).toBeVisible()
     } finally {
       await node.dispose()
     }

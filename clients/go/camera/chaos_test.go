@@ -199,7 +199,7 @@ func chaos(t *testing.T, seed uint64) Stats {
 func TestReportQueue(t *testing.T) {
 	ns := newReportQueue()
 	drop := func(first, last uint64, reason string) *pendingReport {
-		return ns.drop(inspection.Drop{First: first, Last: last, Reason: reason})
+		return ns.drop(inspection.Drop{First: first, Last: last, Reason: reason}, time.Time{})
 	}
 	told := func(seq uint64) *pendingReport {
 		ticket := &Ticket{}

@@ -169,7 +169,7 @@ func (s *Stream) nextMessage(l *link) (msg *assayv1.InspectRequest, image *inspe
 		}
 		if !l.retiring {
 			if n := s.reports.next(); n != nil {
-				return n.request(), nil, true
+				return n.request(s.startedAt), nil, true
 			}
 		}
 		var pause time.Duration

@@ -131,7 +131,7 @@ func (s *Stream) recordDrop(t *Ticket, reason string, err error) {
 		RunID:     o.Frame.RunID,
 		Recipe:    o.Frame.Recipe,
 		Detail:    inspection.TruncateDetail(err.Error()),
-	}))
+	}, t.takenAt))
 	v := s.limitsFor(o.Frame.Recipe).fallback
 	if isFrameFault(err) && !isLostFrame(err) {
 		v = inspection.Undetermined

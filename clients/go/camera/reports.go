@@ -4,6 +4,7 @@ import (
 	"time"
 
 	pb "google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
@@ -24,18 +25,25 @@ const (
 type pendingReport struct {
 	announced *assayv1.Announced
 	drop      *inspection.Drop
-	ticket    *Ticket // of announced
+	ticket    *Ticket   // of announced
+	takenAt   time.Time // of its first frame, at the earliest
 	sent      time.Time
 }
 
 // request makes the message for a node. The caller holds the stream's mu.
-func (report *pendingReport) request() *assayv1.InspectRequest {
+func (report *pendingReport) request(startedAt time.Time) *assayv1.InspectRequest {
+	now := time.Now()
+	age := durationpb.New(max(now.Sub(report.takenAt), time.Nanosecond))
 	if report.announced != nil {
-		return &assayv1.InspectRequest{
-			Message: &assayv1.InspectRequest_Announced{Announced: pb.CloneOf(report.announced)},
-		}
+		m := pb.CloneOf(report.announced)
+		m.Age = age
+		m.Sent = sendTime(startedAt, now)
+		return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Announced{Announced: m}}
 	}
-	return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: proto.FromDrop(*report.drop)}}
+	m := proto.FromDrop(*report.drop)
+	m.Age = age
+	m.Sent = sendTime(startedAt, now)
+	return &assayv1.InspectRequest{Message: &assayv1.InspectRequest_Dropped{Dropped: m}}
 }
 
 // reportQueue keeps reports in order until each is acknowledged. The caller holds the stream's mu.
@@ -63,19 +71,23 @@ func (q *reportQueue) len() int {
 // that was evicted to make room, or nil.
 func (q *reportQueue) announce(t *Ticket, a inspection.Announcement) *pendingReport {
 	seq := t.outcome.Frame.Key.Seq
-	report := &pendingReport{announced: proto.FromAnnounced(seq, a, t.outcome.Frame.Simulated), ticket: t}
+	report := &pendingReport{
+		announced: proto.FromAnnounced(seq, a, t.outcome.Frame.Simulated),
+		ticket:    t,
+		takenAt:   t.takenAt,
+	}
 	q.open[seq] = report
 	q.waiting = append(q.waiting, report)
 	return q.evictOldest()
 }
 
-func (q *reportQueue) drop(d inspection.Drop) *pendingReport {
+func (q *reportQueue) drop(d inspection.Drop, takenAt time.Time) *pendingReport {
 	// Only an unsent drop may be extended, because an acknowledgement identifies a drop by its first frame.
 	if last := q.lastDrop; last != nil && last.sent.IsZero() && canMergeDrops(d, *last.drop) {
 		last.drop.Last = d.Last
 		return nil
 	}
-	q.lastDrop = &pendingReport{drop: &d}
+	q.lastDrop = &pendingReport{drop: &d, takenAt: takenAt}
 	q.waiting = append(q.waiting, q.lastDrop)
 	return q.evictOldest()
 }

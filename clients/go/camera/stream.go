@@ -23,6 +23,7 @@ type Stream struct {
 	cfg           StreamConfig
 	log           *slog.Logger
 	key           inspection.FrameKey // of every frame, without Seq
+	lastTaken     time.Time           // of the last frame that says when it was taken; guarded by mu
 	startedAt     time.Time           // origin of the monotonic times that are sent to nodes
 	ctx           context.Context     // cancels the connection loop
 	cancel        context.CancelFunc
@@ -101,6 +102,7 @@ func NewStream(cfg StreamConfig, log *slog.Logger) (*Stream, error) {
 	s := &Stream{
 		cfg:       cfg,
 		startedAt: time.Now(),
+		lastTaken: time.Now(),
 		log:       log.With("line", cfg.Line, "station", cfg.Station, "camera", cfg.Camera),
 		key: inspection.FrameKey{
 			Line:    cfg.Line,
@@ -184,6 +186,7 @@ func (s *Stream) send(
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {
+		s.lastTaken = capturedAt
 		full := len(s.frames) >= s.cfg.MaxFrames || s.bytes+size > s.cfg.MaxBytes
 		switch {
 		case s.closed:
@@ -224,6 +227,9 @@ func (s *Stream) Skip(frame inspection.Frame, reason string, err error) Outcome 
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if at := frame.CapturedAt; !at.IsZero() { // else the loss is noticed late, and may be as old as the previous frame
+		s.lastTaken = time.Now().Add(-max(frame.Age, time.Since(at)))
+	}
 	return s.reject(frame, time.Time{}, reason, err).outcome
 }
 
@@ -257,6 +263,7 @@ func (s *Stream) newTicket(frame *inspection.Frame, since time.Time) *Ticket {
 	t := &Ticket{
 		s:       s,
 		since:   since,
+		takenAt: s.lastTaken,
 		decided: make(chan struct{}),
 		settled: make(chan struct{}),
 	}

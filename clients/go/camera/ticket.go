@@ -38,6 +38,7 @@ type Outcome struct {
 type Ticket struct {
 	s       *Stream
 	since   time.Time
+	takenAt time.Time     // at the earliest
 	decided chan struct{} // closed when there is a verdict
 	settled chan struct{} // closed when the stream has nothing more to do for the frame
 	outcome Outcome       // guarded by s.mu

@@ -139,7 +139,7 @@ class Camera:
         self._seq = itertools.count(1)
         self._kept: dict[int, _Frame] = {}  # by seq, the oldest first
         # By "announced" or "dropped" and seq, until recorded.
-        self._notes: dict[tuple[str, int], pb.InspectRequest] = {}
+        self._notes: dict[tuple[str, int], tuple[pb.InspectRequest, float]] = {}  # each with its frame's taken
         self._link: _Link | None = None
         self._unreached = ""  # the last address that was chosen and gave no welcome
         self._error = "no node has answered yet"
@@ -262,7 +262,7 @@ class Camera:
         fallback = terms.fallback if terms and terms.fallback != types.VERDICT_PASS else types.VERDICT_UNDETERMINED
         said = pb.Announced(seq=header.seq, verdict=fallback, reason=reason, simulated=header.simulated)
         said.at.GetCurrentTime()
-        self._notes["announced", header.seq] = pb.InspectRequest(announced=said)
+        self._notes["announced", header.seq] = pb.InspectRequest(announced=said), frame.taken
         return self._decide(frame, Verdict(NAMES.get(fallback, "UNDETERMINED"), "camera", header.seq, reason, detail))
 
     def _decide(self, frame: _Frame, verdict: Verdict) -> Verdict:
@@ -288,7 +288,7 @@ class Camera:
             recipe=header.recipe or self._hello.recipe,
         )
         gap.at.GetCurrentTime()
-        self._notes["dropped", header.seq] = pb.InspectRequest(dropped=gap)
+        self._notes["dropped", header.seq] = pb.InspectRequest(dropped=gap), frame.taken
         if frame.verdict is None:
             self._fall_back(frame, reason, why)
 
@@ -298,9 +298,12 @@ class Camera:
         now = time.monotonic()
         if link.welcome is None or link.over or self._closed:
             return None
-        for key, note in self._notes.items():
+        for key, (note, taken) in self._notes.items():
             if now - link.notes_sent.get(key, -NOTE_RESEND_INTERVAL) >= NOTE_RESEND_INTERVAL:
                 link.notes_sent[key] = now
+                report = getattr(note, key[0])
+                report.age.FromNanoseconds(max(1, int((now - taken) * 1e9)))
+                _stamp(report.sent, now)
                 return note
         if link.left_for or not (link.searched or self._judges(link.welcome)):  # another node may take the frames
             return None

@@ -1,6 +1,14 @@
 package ingest
 
-import "github.com/assay-vision/assay/inspection"
+import (
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
 
 // Modes knows which stations are in setup mode. Every frame asks it, so it must not wait.
 type Modes interface {
@@ -44,15 +52,33 @@ func (st *stream) applyMode(job *inspection.Job) {
 	}
 }
 
-// setupOf returns Since of the setup mode in which a frame that has not arrived was surely taken, or 0. Its time is not
-// known, so it must follow a setup frame, unless the station has never been in production.
-func (st *stream) setupOf(seq uint64) inspection.Instant {
-	if st.svc.deps.Modes == nil {
+// frameReport is an Announced or a Dropped.
+type frameReport interface {
+	GetAge() *durationpb.Duration
+	GetSent() *assayv1.SendTime
+	GetSimulated() bool
+}
+
+// setupOf returns Since of the setup mode in which the frames of a report were surely taken, or 0. seq is the first of
+// them. Without an age they must follow a setup frame, unless the station has never been in production.
+func (st *stream) setupOf(m frameReport, seq uint64) inspection.Instant {
+	modes := st.svc.deps.Modes
+	if modes == nil || m.GetSimulated() {
 		return 0
 	}
-	c := st.svc.deps.Modes.Mode(st.key.Line, st.key.Station)
-	if c.Mode == inspection.ModeSetup && (c.Created || st.setup.since == c.Since && st.setup.seq <= seq) {
-		return c.Since
+	c := modes.Mode(st.key.Line, st.key.Station)
+	if c.Mode != inspection.ModeSetup {
+		return 0
 	}
-	return 0
+	sure := c.Created || st.setup.since == c.Since && st.setup.seq <= seq
+	if !sure && m.GetAge() != nil {
+		first := &inspection.Frame{Age: proto.ToDuration(m.GetAge())}
+		at := st.camera.EstimateCapture(first, proto.ToSendTime(m.GetSent()), time.Now())
+		taken, since := modes.ModeAt(st.key.Line, st.key.Station, at)
+		sure = taken == inspection.TakenInSetup && since == c.Since
+	}
+	if !sure {
+		return 0
+	}
+	return c.Since
 }

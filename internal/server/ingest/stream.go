@@ -301,7 +301,7 @@ func (st *stream) receiveAnnounced(m *assayv1.Announced) error {
 			a.Verdict,
 		)
 	}
-	simulated := m.GetSimulated() || st.setupOf(key.Seq) != 0
+	simulated := m.GetSimulated() || st.setupOf(m, key.Seq) != 0
 	return st.recordReport("announced", &assayv1.Recorded{Announced: []uint64{key.Seq}}, func() error {
 		return st.withSemaphore(st.svc.reportSlots, func(ctx context.Context) error {
 			return st.svc.deps.Pipeline.Announce(ctx, key, a, simulated)
@@ -328,10 +328,8 @@ func (st *stream) receiveDropped(m *assayv1.Dropped) error {
 		spec := recipe.PartSpec()
 		d.Part = &spec
 	}
-	if !d.Simulated {
-		d.Setup = st.setupOf(d.First)
-		d.Simulated = d.Setup != 0
-	}
+	d.Setup = st.setupOf(m, d.First)
+	d.Simulated = d.Simulated || d.Setup != 0
 	armed := st.armedStation().NoteDrop(st.ctx, d)
 	slots := st.svc.reportSlots
 	if d.First != d.Last { // its commit may read thousands of results, so no group commit gets two of them

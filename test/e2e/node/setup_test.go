@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -46,6 +47,17 @@ func testSetupMode(t *testing.T, n, console *testutil.Node) {
 				r.Frame.Serial, o.Verdict, r.Effective, r.Frame.Simulated, simulated)
 		}
 	}
+	wantLost := func(o camera.Outcome, simulated bool) {
+		t.Helper()
+		r := &assayv1.GetResultResponse{}
+		testutil.Eventually(t, "the lost frame is recorded", func() (err error) {
+			r, err = console.Results().GetResult(n.Context(), &assayv1.GetResultRequest{Id: string(o.Frame.Key.ID())})
+			return err
+		})
+		if got := r.GetResult().GetSimulated(); got != simulated {
+			t.Errorf("%v: got simulated %v, want %v", o.Err, got, simulated)
+		}
+	}
 	passes := func(serial string) {
 		t.Helper()
 		testutil.Eventually(t, serial+" may pass", func() error {
@@ -70,6 +82,7 @@ func testSetupMode(t *testing.T, n, console *testutil.Node) {
 		testutil.NoError(t, checkInterlock(n, serial, http.StatusConflict, `"SETUP"`))
 	}
 	waitStation(n, "setup mode")
+	wantLost(cam.Skip(inspection.Frame{}, "MISSING", errors.New("it may be from before the switch")), false)
 	spooled := board("SPOOLED")
 	spooled.Age = time.Since(beforeSetup) + time.Minute
 	wantRefused(n.Judge(cam, spooled), false)
@@ -96,6 +109,8 @@ func testSetupMode(t *testing.T, n, console *testutil.Node) {
 	testutil.CloseCamera(t, cam)
 	n.Restart().WaitReady()
 	cam = n.ConnectCamera("cam-2")
+	lost := cam.Skip(inspection.Frame{}, "INCOMPLETE", errors.New("packets were lost")) // before any image
+	wantLost(lost, true)
 	wantRefused(n.Judge(cam, board("RESTARTED")), true)
 	if out := n.MustAssay("stations"); !strings.Contains(out, "SETUP") || !strings.Contains(out, "cam-2") {
 		t.Errorf("the list lacks the mode or the camera:\n%s", out)

@@ -14,7 +14,7 @@ import { Card, Note, Status, type Tone } from '../ui/layout.tsx'
 import { Table } from '../ui/Table.tsx'
 import { useResource } from '../ui/useResource.ts'
 import { useTexts } from '../ui/useTexts.ts'
-import { nameOf, urlOf } from './api.ts'
+import { inSetup, nameOf, urlOf } from './api.ts'
 import { texts } from './texts.ts'
 
 const tones: Record<string, Tone> = { good: 'good', due: 'warning', overdue: 'bad', failed: 'bad' }
@@ -58,6 +58,7 @@ export function Checks({ station, onChanged }: { station: Station; onChanged(): 
           ))}
         </Note>
       )}
+      {inSetup(station) && <p className="muted">{text.notInSetup}</p>}
       <Table
         label={text.title}
         rows={checks}

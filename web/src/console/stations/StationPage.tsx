@@ -40,7 +40,7 @@ export function StationPage({ name, side, canTeach, onChanged }: Props) {
 
   const actions = station && isEngineer && (
     <>
-      {station.cameras.length === 0 && !station.armed && (
+      {inSetup(station) && station.cameras.length === 0 && !station.armed && (
         <button className="tool-button" onClick={() => setRemoving(true)}>
           <Trash2 size={16} aria-hidden /> {text.remove.verb}
         </button>
@@ -103,23 +103,16 @@ function Summary({ station }: { station: Station }) {
 
 function Notes({ station }: { station: Station }) {
   const text = useTexts(texts)
-  // A station that is being set up has no camera or product yet, and its cards say so.
-  const problem = inSetup(station) ? station.warning : station.reason
-  return (
-    <>
-      {inSetup(station) && (
-        <Note tone="warning">
-          <b>{text.setup.noPartPasses}</b> {text.setup.frames}
-        </Note>
-      )}
-      {problem && (
-        <Note tone="bad">
-          {!inSetup(station) && <b>{text.causes[station.cause]} </b>}
-          <span lang="en">{problem}</span>
-        </Note>
-      )}
-    </>
+  const note = (message: string, heading?: string) => (
+    <Note tone="bad">
+      {heading && <b>{heading} </b>}
+      <span lang="en">{message}</span>
+    </Note>
   )
+  // The bar above each view explains setup mode. In it, a camera or product that is missing is no fault.
+  if (inSetup(station)) return station.warning && note(station.warning)
+  if (station.cameras.length === 0) return <Note tone="warning">{text.noCamera}</Note>
+  return station.reason && note(station.reason, text.causes[station.cause])
 }
 
 /** The cameras of other programs than the camera agent. */

@@ -15,6 +15,7 @@ const en = {
     noCamera: 'No camera',
     notReady: 'Not ready',
   },
+  noCamera: 'No camera is connected, so no part passes.',
   causes: {
     CAMERA: 'No part passes until the cameras work.',
     RECIPE: 'No part passes until the product is ready.',
@@ -43,8 +44,6 @@ const en = {
       'Stop the line first.',
     since: (time: string, by: string, reason: string) =>
       `since ${time}, by ${by}${reason && `: ${reason}`}`,
-    noPartPasses: 'No part passes this station.',
-    frames: 'Its frames do not count: they enter no review queue, yield or delivery.',
   },
   live: {
     title: (name: string) => `Go live at ${name}?`,
@@ -86,7 +85,7 @@ const en = {
     title: 'Setup frames',
     none: 'No frame has arrived yet.',
     kept: (count: number, hours: number) =>
-      `The last ${count} frames of each camera are kept for ${hours} hours.`,
+      `They enter no review queue, yield or delivery. The last ${count} frames of each camera are kept for ${hours} hours.`,
     verdicts: 'Each shows the verdict that it would get in production.',
     teach: 'Teach a product',
     image: 'The setup frame',
@@ -97,6 +96,7 @@ const en = {
     remedy: 'Check lens, light and product. Then run all master parts again, which ends the stop.',
     suspect: (from: string, to: string) =>
       `The parts from ${from} to ${to} may have been judged wrongly.`,
+    notInSetup: 'Master parts prove nothing in setup mode. Run them after going live.',
     check: 'Check',
     phases: { good: 'Good', due: 'Due', overdue: 'Overdue', failed: 'Failed' } as Record<
       string,
@@ -158,6 +158,7 @@ const zh: typeof en = {
     noCamera: '无相机',
     notReady: '未就绪',
   },
+  noCamera: '没有相机连接，因此不放行任何工件。',
   causes: {
     CAMERA: '相机恢复正常前，不放行任何工件。',
     RECIPE: '产品就绪前，不放行任何工件。',
@@ -181,8 +182,6 @@ const zh: typeof en = {
     verb: '切换到调试',
     effect: '此工位将不放行任何工件。PLC 会收到 NG，此前已合格的工件也会被联锁拒绝。请先停线。',
     since: (time, by, reason) => `${time} 由 ${by} 设置${reason && `：${reason}`}`,
-    noPartPasses: '此工位不放行任何工件。',
-    frames: '其图像不计数：不进入复判队列和良率，也不向外推送。',
   },
   live: {
     title: (name) => `将 ${name} 投入生产？`,
@@ -210,7 +209,7 @@ const zh: typeof en = {
   cameras: {
     title: '相机',
     others: '这些相机通过自己的程序发送图像，因此这里没有实时画面。',
-    othersLabel: '未使用相机代理的相机',
+    othersLabel: '未使用采集程序的相机',
     name: '相机',
     state: '状态',
     connected: '已连接',
@@ -221,7 +220,8 @@ const zh: typeof en = {
   frames: {
     title: '调试图像',
     none: '还没有收到图像。',
-    kept: (count, hours) => `每台相机最近的 ${count} 张图像保留 ${hours} 小时。`,
+    kept: (count, hours) =>
+      `这些图像不进入复判队列和良率，也不向外推送。每台相机最近的 ${count} 张图像保留 ${hours} 小时。`,
     verdicts: '每张图像标有它在生产中会得到的判定。',
     teach: '示教产品',
     image: '调试图像',
@@ -231,6 +231,7 @@ const zh: typeof en = {
     stopped: '样件点检已使此工位停止放行。',
     remedy: '请检查镜头、光源和产品设置，然后重新检测全部样件，即可恢复。',
     suspect: (from, to) => `${from} 至 ${to} 的工件可能被误判。`,
+    notInSetup: '调试模式下的样件检测不计为点检。请在投入生产后再检测样件。',
     check: '点检',
     phases: { good: '合格', due: '待点检', overdue: '已超期', failed: '失败' },
     lastGood: '上次合格点检',
