@@ -173,6 +173,7 @@ func TestRoundTrips(t *testing.T) {
 		roundTrip(t, func(d *inspection.Drop) {
 			d.Key.Seq = 0
 			d.Part = nil
+			d.Setup = 0
 			key = d.Key
 		},
 			func(d inspection.Drop) inspection.Drop { return proto.ToDrop(key, wire(proto.FromDrop(d))) })
