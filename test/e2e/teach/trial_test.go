@@ -1,0 +1,138 @@
+package teach_test
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"mime/multipart"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	pb "google.golang.org/protobuf/proto"
+
+	"github.com/assay-vision/assay/internal/synthetic/assembly"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// formFile is a file in a field of a form.
+type formFile struct {
+	field, name string
+	data        []byte
+}
+
+// postForm sends a request with files. An error has the node's message.
+func (l line) postForm(path string, request, response pb.Message, files ...formFile) error {
+	var body bytes.Buffer
+	form := multipart.NewWriter(&body)
+	check(form.WriteField("request", protojson.Format(request)))
+	for _, f := range files {
+		must(must(form.CreateFormFile(f.field, f.name)).Write(f.data))
+	}
+	check(form.Close())
+	req := must(http.NewRequestWithContext(l.Context(), http.MethodPost, "http://"+l.HTTPAddr()+path, &body))
+	req.Header.Set("Content-Type", form.FormDataContentType())
+	resp := must(http.DefaultClient.Do(req))
+	defer resp.Body.Close()
+	text := must(io.ReadAll(resp.Body))
+	if resp.StatusCode != http.StatusOK {
+		return errors.New(string(text))
+	}
+	return protojson.Unmarshal(text, response)
+}
+
+func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	template := formFile{"template", "housing.jpg", halfSize(assembly.Template())}
+	part := func(number uint64, fault assembly.Fault) formFile {
+		return formFile{"image", fmt.Sprint(number, ".jpg"), halfSize(assembly.New(number, fault))}
+	}
+	edited := &assayv1.EditedRecipe{Yaml: housingRecipe}
+	checkWith := func(old, replacement string) *assayv1.CheckRecipeResponse {
+		changed := pb.CloneOf(edited)
+		changed.Yaml = strings.Replace(changed.Yaml, old, replacement, 1)
+		resp := &assayv1.CheckRecipeResponse{}
+		check(l.postForm("/v1/recipes/check", &assayv1.CheckRecipeRequest{Edited: changed}, resp, template))
+		return resp
+	}
+	try := func(req *assayv1.TryImageRequest, files ...formFile) *assayv1.Judgement {
+		resp := &assayv1.TryImageResponse{}
+		check(l.postForm("/v1/try", req, resp, files...))
+		return resp.GetJudgement()
+	}
+
+	if got := checkWith("2s", "soon").GetProblems(); len(got) != 1 || got[0].Line != 10 || got[0].Field != "budget" {
+		t.Errorf("got %v, want the fault of budget in line 10", got)
+	}
+	if got := checkWith("", ""); len(got.Problems) > 0 || !slices.Equal(got.MissingModels, []string{"cover"}) {
+		t.Errorf("got %v, want only the model to be missing", got)
+	}
+	unsaved := &assayv1.TryImageRequest{Edited: edited}
+	wantError(t, l.postForm("/v1/try", unsaved, nil, template, part(9, assembly.Good)), "cover has no active version")
+
+	files := []formFile{template, part(6, assembly.Absent)}
+	for i := range uint64(6) {
+		files = append(files, part(i, assembly.Good))
+	}
+	foreign := &assayv1.EditedRecipe{Yaml: strings.Replace(housingRecipe, "model: cover", "model: pcb-pair", 1)}
+	err := l.postForm("/v1/recipes/teach", &assayv1.TeachToolRequest{Edited: foreign, Tool: "screws", By: "a"}, nil, files...)
+	wantError(t, err, "was not made by teaching")
+	taught := &assayv1.TeachToolResponse{}
+	check(l.postForm("/v1/recipes/teach", &assayv1.TeachToolRequest{Edited: edited, Tool: "screws", By: "a"}, taught, files...))
+	if crops := taught.GetCrops(); len(crops) != 14 || crops[0].Learned || !strings.Contains(crops[0].Detail, "located") {
+		t.Fatalf("got %v, want two crops of each image, and those of the empty belt left out", crops)
+	}
+	if got := checkWith("", "").GetMissingModels(); len(got) != 1 {
+		t.Errorf("got the missing models %v: teaching must activate nothing", got)
+	}
+
+	edited.Models = []string{"cover@" + taught.GetModel().GetVersion()}
+	if got := checkWith("expect: 1", "expect: 2").GetProblems(); len(got) != 1 || got[0].Line != 0 {
+		t.Errorf("got %v, want that this model cannot count", got)
+	}
+	j := try(unsaved, template, part(20, assembly.MissingScrew))
+	var verdicts []string
+	for _, g := range j.GetRegions() {
+		verdicts = append(verdicts, g.GetVerdict().String())
+	}
+	if got := strings.Join(verdicts, " "); got != "VERDICT_PASS VERDICT_FAIL VERDICT_PASS" || j.GetCodes()[0].Text == "" {
+		t.Errorf("got %s and %v, want only screw-2 to fail, and the code", got, j.GetCodes())
+	}
+	if j := try(unsaved, template, formFile{"image", "a.txt", []byte("no image")}); j.GetReason() != "IMAGE" {
+		t.Errorf("got %v, want UNDETERMINED for an unreadable image", j)
+	}
+	if results := must(l.Results().ListResults(l.Context(), &assayv1.ListResultsRequest{
+		Filter: &assayv1.ResultFilter{Simulated: assayv1.Simulated_SIMULATED_INCLUDE},
+	})).GetResults(); len(results) > 0 {
+		t.Errorf("got %d results, want nothing recorded", len(results))
+	}
+
+	saved := &assayv1.SaveDraftResponse{}
+	draft := &assayv1.SaveDraftRequest{
+		Recipes: []*assayv1.ApplyRecipeRequest{{Yaml: housingRecipe}},
+		Models:  edited.Models,
+		By:      "a",
+	}
+	check(l.postForm("/v1/drafts", draft, saved, template))
+	must(assayv1.NewDraftServiceClient(l.Conn()).ReleaseDraft(l.Context(),
+		&assayv1.ReleaseDraftRequest{Id: saved.GetDraft().GetId(), By: "a", Reason: "tried"}))
+	onLine := l.send("", part(20, assembly.MissingScrew).data)
+	again := try(&assayv1.TryImageRequest{Recipe: "cover", Result: string(onLine.ID)})
+	for i, g := range onLine.Judgement.Regions {
+		if a, b := j.Regions[i].Score, again.Regions[i].Score; max(a, b, g.Score)-min(a, b, g.Score) > 0.02 {
+			t.Errorf("%s: got %g unsaved and %g from the record, want the line's %g", g.Name, a, b, g.Score)
+		}
+	}
+
+	url := fmt.Sprintf("http://%s/v1/templates/%x", l.HTTPAddr(), sha256.Sum256(template.data))
+	resp := must(http.DefaultClient.Do(must(http.NewRequestWithContext(l.Context(), http.MethodGet, url, nil))))
+	defer resp.Body.Close()
+	if !bytes.Equal(must(io.ReadAll(resp.Body)), template.data) {
+		t.Errorf("got %s, want the template", resp.Status)
+	}
+}

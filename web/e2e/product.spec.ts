@@ -1,0 +1,248 @@
+// An engineer edits a product on its page, and a viewer reads it.
+import { appendFileSync, cpSync, writeFileSync } from 'node:fs'
+import type { Page } from '@playwright/test'
+import { audit } from './support/audit.ts'
+import { expect, test } from './support/fixtures.ts'
+import type { AssayNode } from './support/node.ts'
+import { Program } from './support/program.ts'
+import type { ReviewPage } from './support/review-page.ts'
+import { filesIn } from './support/teaching.ts'
+
+/** Of a rendered cover, in pixels. */
+const side = 480
+
+const lid = `name: lid
+model: cover
+reference: {folder: lid-template}
+regions:
+  - {name: plate, kind: exclude, box: [200, 300, 280, 340]}   # its print differs
+classes:
+  "*": {review_at: 0.5}
+budget: 2s
+fallback: REVIEW
+`
+
+test.use({
+  operator: '',
+  viewport: { width: 1280, height: 900 },
+  nodeSetup: {
+    settings: { 'access.require': 'always', 'models.dir': 'my-models' },
+    async prepare(node) {
+      await node.cli(['render', '--covers', 'covers'])
+      for (const file of goodCovers(node)) cpSync(file, node.path('few', file.slice(-7)))
+      const teach = [
+        'teach',
+        '--name=cover',
+        '--size=128',
+        '--align=none',
+        '--recipes=recipes',
+        'few',
+      ]
+      await new Program('assayd', teach, node.dir).output()
+      cpSync(goodCovers(node)[0], node.path('recipes/lid-template/part.jpg'))
+      writeFileSync(node.path('recipes/lid.yaml'), lid)
+    },
+    async populate(node) {
+      await node.addUser('eva', '--role=engineer')
+      await node.addUser('vera', '--role=viewer')
+      await node.stream([blockedBore(node)], { line: 'L1', station: 'covers', recipe: 'cover' })
+    },
+  },
+})
+
+const goodCovers = (node: AssayNode) => filesIn(node.path('covers/good')).slice(0, 8)
+const blockedBore = (node: AssayNode) => node.path('covers/defective/cover-303.jpg')
+const reference = (page: Page) => page.getByRole('application', { name: /^Reference image/ })
+const tab = (page: Page, name: string) =>
+  page.getByRole('navigation', { name: 'Sections' }).getByRole('link', { name })
+const verdict = (page: Page) => page.getByTestId('try-verdict')
+
+async function open(review: ReviewPage, node: AssayNode, user: string, hash: string) {
+  await review.open(node, { hash })
+  await review.logIn(user)
+  await expect(tab(review.page, 'YAML')).toBeVisible()
+}
+
+/** Where a pixel of the reference image is on the screen, while all of it is shown. */
+async function onScreen(page: Page, x: number, y: number) {
+  await reference(page).scrollIntoViewIfNeeded()
+  const pane = (await reference(page).boundingBox())!
+  const zoom = (0.96 * Math.min(pane.width, pane.height)) / side
+  return {
+    x: pane.x + pane.width / 2 + (x - side / 2) * zoom,
+    y: pane.y + pane.height / 2 + (y - side / 2) * zoom,
+  }
+}
+
+/** The box of the selected shape must be within two pixels of this one. */
+async function expectBox(page: Page, box: number[]): Promise<void> {
+  await expect(async () => {
+    for (const [i, name] of ['Left', 'Top', 'Right', 'Bottom'].entries()) {
+      const value = Number(await page.getByLabel(name, { exact: true }).inputValue())
+      expect(Math.abs(value - box[i]), `${name} is ${value}`).toBeLessThanOrEqual(2)
+    }
+  }).toPass()
+}
+
+test('a product gets a reference image and a taught tool, is tried after each edit, and becomes a draft', async ({
+  node,
+  page,
+  review,
+}) => {
+  const save = review.button('Save as draft')
+  await open(review, node, 'eva', 'products/cover')
+
+  await test.step('draw and teach', async () => {
+    await page.getByLabel('Reference image file').setInputFiles(goodCovers(node)[0])
+    await review.button('Region').click()
+    await review.drag(await onScreen(page, 176, 176), await onScreen(page, 304, 304))
+    await expectBox(page, [176, 176, 304, 304])
+    await page.getByLabel('Region name').fill('bore')
+    await page.getByRole('combobox', { name: 'Tool', exact: true }).selectOption('new:presence')
+    await expect(page.getByText('Still to teach: presence')).toBeVisible()
+    await expect(save).toBeDisabled()
+
+    await review.button('Teach').click()
+    await page.getByLabel('Images of good parts').setInputFiles(goodCovers(node))
+    await review.dialog.getByRole('button', { name: 'Teach' }).click()
+    await expect(review.dialog).toContainText(/Taught from [678] crops/)
+    await review.button('Done').click()
+    await expect(save).toBeEnabled()
+    await expect(page.getByText('Teach again: ')).toHaveCount(0)
+  })
+
+  await test.step('try', async () => {
+    await review.button('From a camera').click()
+    await review.dialog.getByRole('button', { name: 'cover-303' }).click()
+    await expect(verdict(page)).toHaveAttribute('data-verdict', 'FAIL')
+    await expect(page.getByRole('row', { name: /^bore presence/ })).toContainText('Missing')
+    await expect(page.getByRole('row', { name: /^whole surface/ })).toContainText('Review')
+    await audit(review, 'product')
+
+    await page.getByLabel('Test image', { exact: true }).setInputFiles(goodCovers(node)[0])
+    await expect(verdict(page)).toHaveAttribute('data-verdict', 'PASS')
+    await tab(page, 'Budget and limits').click()
+    await page.getByLabel('Highest brightness').fill('255')
+    await page.getByLabel('Lowest brightness').fill('250')
+    await expect(verdict(page)).toHaveAttribute('data-verdict', 'UNDETERMINED')
+    await audit(review, 'product-limits')
+    await review.button('Undo').click()
+    await expect(verdict(page)).toHaveAttribute('data-verdict', 'PASS')
+    await page.getByLabel('Budget, ms').fill('900')
+  })
+
+  await test.step('edit the text', async () => {
+    await tab(page, 'YAML').click()
+    const text = page.getByRole('textbox', { name: 'Recipe as YAML' })
+    await expect(text).toContainText('budget: 900ms')
+    await text.press('Control+Home')
+    await page.keyboard.insertText('\nmax_defect: 3\n')
+    const problem = page.getByRole('listitem').filter({ has: review.button('Line 2') })
+    await expect(problem).toContainText('max_defects')
+    await expect(save).toBeDisabled()
+    await audit(review, 'product-yaml')
+    await review.button('Line 2').click()
+    await page.keyboard.press('Shift+End')
+    await page.keyboard.insertText('max_defects: 3')
+    await expect(verdict(page)).toHaveAttribute('data-verdict', 'PASS')
+  })
+
+  await test.step('save', async () => {
+    expect(await node.resultsFromCli(), 'trying records nothing').toHaveLength(1)
+    await save.click()
+    await review.dialog.getByLabel('Reason').fill('check the bore')
+    await review.button('Save and review').click()
+    await expect(page).toHaveURL(/#versions\/cover\?draft=[0-9a-f]{12}$/)
+    expect(await node.cli(['recipes', 'cover'])).not.toContain('bore')
+
+    await node.cli(['recipes', 'release', page.url().slice(-12), '--reason=tried'])
+    expect(await node.cli(['recipes', 'cover'])).toMatch(/max_defects: 3.*# an operator decides/s)
+    await node.stream([blockedBore(node)], { line: 'L2', station: 'covers', recipe: 'cover' })
+    expect((await node.resultsFromCli('--line=L2'))[0].effective?.verdict).toBe('VERDICT_FAIL')
+  })
+})
+
+test('shapes follow mouse, keyboard and fingers, and no edit is lost', async ({
+  node,
+  page,
+  review,
+}) => {
+  await open(review, node, 'eva', 'products/lid')
+  const plate = await onScreen(page, 240, 320)
+  await page.mouse.click(plate.x, plate.y)
+  await review.drag(plate, await onScreen(page, 260, 330))
+  await expectBox(page, [220, 310, 300, 350])
+  await review.drag(await onScreen(page, 300, 350), await onScreen(page, 320, 380))
+  await expectBox(page, [220, 310, 320, 380])
+  for (const key of ['Shift+ArrowLeft', 'Control+Shift+ArrowUp']) await reference(page).press(key)
+  await expectBox(page, [210, 310, 310, 370])
+
+  await test.step('zoom', async () => {
+    const width = async () => (await page.locator('.shape .body').boundingBox())!.width
+    const whole = await width()
+    await reference(page).press('+')
+    await expect.poll(width).toBeGreaterThan(1.4 * whole)
+    await reference(page).press('0')
+    await expect.poll(width).toBeLessThan(1.1 * whole)
+
+    const { x, y } = await onScreen(page, 240, 120)
+    const browser = await page.context().newCDPSession(page)
+    const fingers = (gap: number) => [x - gap, x + gap].map((at, id) => ({ x: at, y, id }))
+    await browser.send('Input.dispatchTouchEvent', { type: 'touchStart', touchPoints: fingers(30) })
+    await browser.send('Input.dispatchTouchEvent', { type: 'touchMove', touchPoints: fingers(90) })
+    await browser.send('Input.dispatchTouchEvent', { type: 'touchEnd', touchPoints: [] })
+    await expect.poll(width).toBeGreaterThan(2 * whole)
+    await review.button('Show the whole image (0)').click()
+  })
+
+  await test.step('locate', async () => {
+    await review.button('Locator pattern').click()
+    await page.keyboard.press('Enter')
+    await expect(page.getByLabel('Position of the part')).toHaveValue('rigid')
+    // The pattern shows only the round bore. The node notices when it loads the recipe.
+    await expect(page.locator('.save-bar')).toContainText('symmetry')
+    await page.setViewportSize({ width: 820, height: 1100 })
+    await audit(review, 'product-tablet')
+    await review.button('Undo').click()
+  })
+
+  await test.step('reload, and merge a revision by somebody else', async () => {
+    const asked = page.waitForEvent('dialog').then((question) => question.accept())
+    await page.reload()
+    await asked
+    await expect(page.getByText('Unsaved edits')).toBeVisible()
+    appendFileSync(node.path('recipes/lid.yaml'), 'max_defects: 7\n')
+    await review.button(/^Apply my edits to revision/).click()
+    await tab(page, 'YAML').click()
+    await expect(page.getByRole('textbox', { name: 'Recipe as YAML' })).toContainText(
+      /box: \[2\d\d, 3\d\d, 3\d\d, 3[67]\d\]\} +# its print differs.*max_defects: 7/,
+    )
+  })
+})
+
+test('a viewer reads every tab, and is offered nothing that would be refused', async ({
+  node,
+  page,
+  review,
+}) => {
+  await open(review, node, 'vera', 'products/lid')
+  const refused: string[] = []
+  page.on('response', (response) => response.status() === 403 && refused.push(response.url()))
+  await review.button(/^plate/).click()
+  await expect(reference(page)).toBeVisible()
+  await expect(page.getByLabel('Region name')).toBeDisabled()
+  await expect(page.getByRole('button', { name: /Save|Teach|Delete|^Region$/ })).toHaveCount(0)
+  await expect(page.getByRole('link', { name: 'New product' })).toHaveCount(0)
+  await audit(review, 'product-viewer')
+
+  await tab(page, 'Budget and limits').click()
+  await expect(page.getByLabel('Budget, ms')).toHaveValue('2000')
+  await tab(page, 'YAML').click()
+  await expect(page.getByRole('textbox')).toHaveAttribute('aria-readonly', 'true')
+  await tab(page, 'Thresholds').click()
+  await expect(page.getByText('Only an engineer for all lines may save.')).toBeVisible()
+  await tab(page, 'Learning').click()
+  await expect(review.section('Latest verdicts')).toContainText('No frame has arrived')
+  await expect(page.getByRole('main').getByRole('alert')).toHaveCount(0)
+  expect(refused).toEqual([])
+})

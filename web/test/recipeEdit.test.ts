@@ -1,0 +1,123 @@
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import * as recipes from '../src/console/products/editor/recipe.ts'
+import { parse, removeValue, setValue, valueAt } from '../src/console/products/editor/yamlEdit.ts'
+
+const taught = `# The recipe of a taught product.
+name: lid
+model: lid
+classes:
+  "*": {review_at: 0.5}        # an operator decides
+budget: 2s                     # from receipt
+keep: {pass: 1MB/s}
+`
+
+const withTools = `name: pump
+reference:
+  folder: templates
+  align: rigid   # at any angle
+  patterns:
+    - box: [1, 2, 30, 40]   # the notch
+      template: top
+regions:
+- name: 7
+  tool: 1
+  polygon: [[0, 0], [9, 0],
+            [9, 9]]
+- {name: mark, tool: serial, box: [5, 5, 20, 20]}
+tools:
+  1: {model: seat, classes: {"*": {reject_at: 0.5}}}
+  serial:
+    code: {format: qr}
+image:
+budget: 1s`
+
+const size = { width: 640, height: 480 }
+
+test('an edit changes only its own characters', () => {
+  const rule = ['classes', '*']
+  expect(setValue(taught, ['budget'], '150ms')).toBe(taught.replace('2s ', '150ms '))
+  const rejecting = setValue(taught, [...rule, 'reject_at'], 0.8)
+  expect(rejecting).toBe(taught.replace('0.5}', '0.5, reject_at: 0.8}'))
+  expect(removeValue(rejecting, [...rule, 'reject_at'])).toBe(taught)
+  const limited = setValue(taught, ['image', 'min_mean'], 40)
+  expect(limited).toBe(`${taught}image:\n  min_mean: 40\n`)
+  expect(removeValue(limited, ['image', 'min_mean'])).toBe(taught)
+  expect(removeValue(withTools, ['reference', 'patterns', 0, 'template'])).toBe(
+    withTools.replace('      template: top\n', ''),
+  )
+})
+
+test('any sequence of edits gives the intended values, and keeps the other comments', () => {
+  const paths = [
+    ['budget'],
+    ['image', 'min_mean'],
+    ['regions', 0, 'name'],
+    ['regions', 0, 'polygon'],
+    ['regions', 1, 'view'],
+    ['tools', '1', 'classes', 'a: b', 'ignore'],
+    ['tools', 'serial', 'code', 'pattern'],
+    ['reference', 'patterns', 0, 'template'],
+  ]
+  const tricky = fc.constantFrom('1', 'true', 'null', '^P[0-9]{8}$', 'a, b', '#', '划痕', 'a\nb')
+  const value = fc.oneof(tricky, fc.string(), fc.integer(), fc.constant([[1, 2]]))
+  const edit = fc.tuple(fc.constantFrom(...paths), fc.option(value, { nil: undefined }))
+  fc.assert(
+    fc.property(fc.array(edit, { maxLength: 6 }), (edits) => {
+      let text = withTools
+      const wanted = new Map(paths.map((path) => [path, valueAt(parse(text), path)]))
+      for (const [path, to] of edits) {
+        text = to === undefined ? removeValue(text, path) : setValue(text, path, to)
+        wanted.set(path, to)
+      }
+      for (const [path, to] of wanted) expect(valueAt(parse(text), path)).toEqual(to)
+      expect(text).toMatch(/# at any angle.*# the notch/s)
+    }),
+  )
+})
+
+test('the first tool leaves the whole image checked as before', () => {
+  const drawn = recipes.addShape(taught, 'region', recipes.boxOutline([10, 10, 90, 90]), {})
+  const text = recipes.addTool(recipes.toTools(drawn, size), ['regions', 0], 'presence', [
+    'lid-presence',
+  ])
+  expect(parse(text)).toMatchObject({
+    regions: [
+      { name: 'region-1', tool: 'presence' },
+      { name: 'whole', tool: 'surface', box: [0, 0, 640, 480] },
+    ],
+    tools: {
+      surface: { model: 'lid', classes: { '*': { review_at: 0.5 } } },
+      presence: { model: 'lid-presence-2' },
+    },
+  })
+  expect(parse(text)).not.toHaveProperty('model')
+  expect(text).toContain('"*": {review_at: 0.5}        # an operator decides')
+})
+
+test('a tool goes with its last region, and a new name reaches its regions', () => {
+  const [, mark] = recipes.shapesOf(recipes.parseRecipe(withTools)!)
+  const text = recipes.renameTool(recipes.removeShape(withTools, mark), '1', 'screws')
+  expect(recipes.toolsOf(recipes.parseRecipe(text)!)).toEqual(['screws'])
+  expect(valueAt(parse(text), ['regions'])).toMatchObject([{ tool: 'screws' }])
+})
+
+test('a model must be taught again only when its crops change', () => {
+  const cropsOf = (yaml: string, sha256 = 'a') =>
+    recipes.cropsOf({ yaml, templates: [{ name: 'top.png', sha256 }] }).seat
+  const moved = (region: number) =>
+    recipes.setOutline(withTools, ['regions', region], recipes.boxOutline([1, 1, 8, 8]))
+  expect(cropsOf(moved(1))).toBe(cropsOf(withTools))
+  expect(cropsOf(moved(0))).not.toBe(cropsOf(withTools))
+  expect(cropsOf(withTools, 'b')).not.toBe(cropsOf(withTools))
+})
+
+test('a text of any shape can be shown', () => {
+  const keys = fc.constantFrom('regions', 'reference', 'tools', 'model', 'box', 'polygon', 'mask')
+  fc.assert(
+    fc.property(fc.object({ key: keys }), (data) => {
+      recipes.cropsOf({ yaml: JSON.stringify(data), templates: [] })
+    }),
+  )
+  expect(recipes.parseRecipe('a: &x [1]\nb: *x')).toBeUndefined()
+})
