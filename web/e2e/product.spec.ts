@@ -117,6 +117,7 @@ test('a product gets a reference image and a taught tool, is tried after each ed
     await expect(verdict(page)).toHaveAttribute('data-verdict', 'FAIL')
     await expect(page.getByRole('row', { name: /^bore presence/ })).toContainText('Missing')
     await expect(page.getByRole('row', { name: /^whole surface/ })).toContainText('Review')
+    await tab(page, 'YAML').scrollIntoViewIfNeeded()
     await audit(review, 'product')
 
     await page.getByLabel('Test image', { exact: true }).setInputFiles(goodCovers(node)[0])
@@ -127,6 +128,7 @@ test('a product gets a reference image and a taught tool, is tried after each ed
     await expect(verdict(page)).toHaveAttribute('data-verdict', 'UNDETERMINED')
     await audit(review, 'product-limits')
     await review.button('Undo').click()
+    await expect(page.getByLabel('Lowest brightness')).not.toHaveValue('250')
     await expect(verdict(page)).toHaveAttribute('data-verdict', 'PASS')
     await page.getByLabel('Budget, ms').fill('900')
   })

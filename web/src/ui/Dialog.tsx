@@ -25,7 +25,7 @@ export function Dialog({ title, className, persistent, children, onClose }: Prop
       ref={ref}
       className={className}
       aria-label={title}
-      onClose={onClose}
+      onClose={({ target }) => target === ref.current && onClose()} // React passes on that of a dialog within
       onClick={closeOnBackdrop}
     >
       <div className="dialog-body">

@@ -123,7 +123,7 @@ export function Drawing({
       const by = { x: arrow.x * step, y: arrow.y * step }
       const { x, y } = selected.corners[2] ?? by
       const corner = { x: Math.min(x + by.x, bitmap.width), y: Math.min(y + by.y, bitmap.height) }
-      const resizes = event.ctrlKey && selected.isBox
+      const resizes = (event.ctrlKey || event.metaKey) && selected.isBox
       onChanged(
         resizes ? withCorner(selected, 2, corner) : moved(selected, by, bitmap),
         selected.id,
@@ -132,6 +132,8 @@ export function Drawing({
     event.preventDefault()
   }
 
+  // Dragging a shape that fills the image pans.
+  const canMove = (shape: Shape) => area(shape) < bitmap.width * bitmap.height
   // The smallest is on top, so that a shape within another can be reached.
   const stacked = shapes.filter((s) => s.corners.length > 2).toSorted((a, b) => area(b) - area(a))
   return (
@@ -162,7 +164,7 @@ export function Drawing({
             key={shape.id}
             data-shape={shape.id}
             className={`shape ${shape.className} ${isSelected ? 'selected' : ''}`}
-            {...(editable && isSelected ? draggable(move) : {})}
+            {...(editable && isSelected && canMove(shape) ? draggable(move) : {})}
           >
             <polygon className="halo" points={points} />
             <polygon className="body" points={points} />

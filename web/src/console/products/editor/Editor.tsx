@@ -5,6 +5,8 @@ import { lazy, Suspense, useMemo, useState } from 'react'
 import { recipeRevisionURL } from '../../../api/http.ts'
 import { useApp } from '../../../app/context.ts'
 import { navigate } from '../../../app/route.ts'
+import { parseVerdict } from '../../../state/item.ts'
+import { VerdictBadge } from '../../../ui/badges.tsx'
 import type { CheckRecipeResponse, ListModelsResponse } from '../../../wire.gen.ts'
 import type { GetRecipeResponse, SaveDraftResponse } from '../../../wire.gen.ts'
 import { FormDialog } from '../../ui/FormDialog.tsx'
@@ -172,6 +174,7 @@ export function Editor({ name, editKey, saved, active, readOnly, tab }: Props) {
           canUndo={!!history?.past.length}
           canSave={isDirty && !isBlocked && !check.pending}
           checkError={check.error}
+          verdict={judgement?.verdict}
         />
       )}
     </EditingContext>
@@ -206,9 +209,11 @@ interface SaveProps {
   canUndo: boolean
   canSave: boolean
   checkError?: string
+  /** Of the test image, which may be out of view. */
+  verdict?: string
 }
 
-function SaveBar({ editKey, isDirty, canUndo, canSave, checkError }: SaveProps) {
+function SaveBar({ editKey, isDirty, canUndo, canSave, checkError, verdict }: SaveProps) {
   const { operator } = useApp()
   const text = useTexts(texts)
   const { name, edit, recipe, problems, missing, outdated } = useEditing()
@@ -228,9 +233,9 @@ function SaveBar({ editKey, isDirty, canUndo, canSave, checkError }: SaveProps) 
   const [first] = problems
   return (
     <div className="save-bar">
-      <div className="grow" role="status">
+      <div role="status">
         {first && (
-          <p className="error" lang="en" title={describeProblem(first)}>
+          <p className="error" lang="en">
             {first.line > 0 && `${text.line(first.line)}: `}
             {describeProblem(first)}
           </p>
@@ -242,10 +247,18 @@ function SaveBar({ editKey, isDirty, canUndo, canSave, checkError }: SaveProps) 
           <p className="warning">{text.toTeachAgain(toolsWith(outdated))}</p>
         )}
         <ErrorText error={checkError} />
+      </div>
+      <div className="grow">
         {isDirty ? (
           <Status tone="warning">{text.unsaved}</Status>
         ) : (
           <span className="muted">{text.unchanged}</span>
+        )}
+        {verdict && (
+          <span className="button-row">
+            {text.testVerdict}
+            <VerdictBadge verdict={parseVerdict(verdict)} />
+          </span>
         )}
       </div>
       <button className="tool-button" disabled={!canUndo} onClick={() => undo(editKey)}>

@@ -88,71 +88,68 @@ export function RegionsTab({ keys, shownKey, onKey, judgement, children }: Props
   const showsWhole = recipe.model !== undefined && !selected && selectedID !== locator
   const hint = mode === 'select' ? text.selectHint[selected ? 'one' : 'none'] : text.drawHint[mode]
   return (
-    <div className="columns">
-      <div className="main">
-        <section className="card drawing" aria-label={text.referenceAndRegions}>
-          <div className="button-row">
-            {keys.length > 1 && (
-              <select
-                aria-label={text.whichReference}
-                value={shownKey}
-                onChange={(e) => onKey(e.target.value)}
-              >
-                {keys.map((key) => (
-                  <option key={key}>{key}</option>
-                ))}
-              </select>
-            )}
-            {bitmap && !readOnly && (
-              <>
-                {modes.map(([name, Icon]) => (
-                  <button
-                    key={name}
-                    className="tool-button"
-                    aria-pressed={mode === name}
-                    onClick={({ currentTarget }) => {
-                      setMode(name)
-                      currentTarget.closest('section')!.querySelector<HTMLElement>('.pane')!.focus()
-                    }}
-                  >
-                    <Icon size={17} />
-                    {text.mode[name]}
-                  </button>
-                ))}
-                <span className="grow" />
-                <button
-                  className="tool-button"
-                  title={text.replace}
-                  aria-label={text.replace}
-                  onClick={() => setReplacing(true)}
-                >
-                  <ImageUp size={18} />
-                </button>
-              </>
-            )}
-          </div>
-          {bitmap && (
-            <Drawing
-              key={shownKey}
-              {...{ bitmap, shapes, selected }}
-              onSelect={select}
-              onDrawn={mode === 'select' ? undefined : draw(mode)}
-              onChanged={readOnly ? undefined : reshape}
-              onRemove={remove}
-            />
+    <div className="regions-tab">
+      <section className="card drawing" aria-label={text.referenceAndRegions}>
+        <div className="button-row">
+          {keys.length > 1 && (
+            <select
+              aria-label={text.whichReference}
+              value={shownKey}
+              onChange={(e) => onKey(e.target.value)}
+            >
+              {keys.map((key) => (
+                <option key={key}>{key}</option>
+              ))}
+            </select>
           )}
-          {bitmap && !readOnly && <p className="muted">{hint}</p>}
-          {image.pending && <p className="muted">{t.loading}</p>}
-          <ErrorText error={image.error} />
-          {(!template || image.error) && (
+          {bitmap && !readOnly && (
             <>
-              <h2>{text.noReference}</h2>
-              {!readOnly && <ReferenceChooser templateKey={shownKey} />}
+              {modes.map(([name, Icon]) => (
+                <button
+                  key={name}
+                  className="tool-button"
+                  aria-pressed={mode === name}
+                  onClick={({ currentTarget }) => {
+                    setMode(name)
+                    currentTarget.closest('section')!.querySelector<HTMLElement>('.pane')!.focus()
+                  }}
+                >
+                  <Icon size={17} />
+                  {text.mode[name]}
+                </button>
+              ))}
+              <span className="grow" />
+              <button
+                className="tool-button"
+                title={text.replace}
+                aria-label={text.replace}
+                onClick={() => setReplacing(true)}
+              >
+                <ImageUp size={18} />
+              </button>
             </>
           )}
-        </section>
-        {children}
-      </div>
+        </div>
+        {bitmap && (
+          <Drawing
+            key={shownKey}
+            {...{ bitmap, shapes, selected }}
+            onSelect={select}
+            onDrawn={mode === 'select' ? undefined : draw(mode)}
+            onChanged={readOnly ? undefined : reshape}
+            onRemove={remove}
+          />
+        )}
+        {bitmap && !readOnly && <p className="muted">{hint}</p>}
+        {image.pending && <p className="muted">{t.loading}</p>}
+        <ErrorText error={image.error} />
+        {(!template || image.error) && (
+          <>
+            <h2>{text.noReference}</h2>
+            {!readOnly && <ReferenceChooser templateKey={shownKey} />}
+          </>
+        )}
+      </section>
       <div className="side">
         <Card title={text.checks}>
           <div className="shape-list">
@@ -194,6 +191,7 @@ export function RegionsTab({ keys, shownKey, onKey, judgement, children }: Props
           {(selected ? selected.kind !== 'region' : selectedID === locator) && <LocatorSettings />}
         </fieldset>
       </div>
+      {children}
       {replacing && (
         <Dialog title={text.replace} className="form-dialog" onClose={() => setReplacing(false)}>
           <p>{text.replaceHint}</p>

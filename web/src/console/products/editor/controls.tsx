@@ -1,5 +1,5 @@
 // Controls that each show and change one key of the recipe, with the node's objection to it.
-import { useState, type InputHTMLAttributes, type ReactNode } from 'react'
+import { useLayoutEffect, useRef, useState, type InputHTMLAttributes, type ReactNode } from 'react'
 import { Field } from '../../ui/layout.tsx'
 import { describeProblem, useEditing } from './context.ts'
 import { fieldOf, textAt } from './recipe.ts'
@@ -51,6 +51,12 @@ type InputProps = Omit<InputHTMLAttributes<HTMLInputElement>, 'value' | 'onChang
 export function Input(props: InputProps & { value: string; onText(text: string): void }) {
   const { value, onText, ...rest } = props
   const [typed, setTyped] = useState<string>()
+  // Undo changes the value without taking the focus.
+  const madeOfTyped = useRef(value)
+  useLayoutEffect(() => void (madeOfTyped.current = value), [typed])
+  useLayoutEffect(() => {
+    if (value !== madeOfTyped.current) setTyped(undefined)
+  }, [value])
   return (
     <input
       {...rest}

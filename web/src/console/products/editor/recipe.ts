@@ -189,7 +189,7 @@ export type NewTool = (typeof newTools)[number]
 
 function settingsOf(kind: NewTool, model: string): Recipe {
   const review = { '*': { review_at: 0.5 } }
-  const present = { present: { expect: 1, present_at: 0.5 }, '*': { ignore: true } }
+  const present = { item: { expect: 1, present_at: 0.5 }, '*': { ignore: true } }
   return {
     surface: { model, classes: review },
     presence: { model, classes: present },

@@ -5,7 +5,7 @@ import { formatTime } from '../../../i18n/index.ts'
 import { parseVerdict } from '../../../state/item.ts'
 import { VerdictBadge } from '../../../ui/badges.tsx'
 import { Dialog } from '../../../ui/Dialog.tsx'
-import type { Result } from '../../../wire.gen.ts'
+import type { ListStationsResponse, Result } from '../../../wire.gen.ts'
 import { Field, Loaded } from '../../ui/layout.tsx'
 import { useResource } from '../../ui/useResource.ts'
 import { useTexts } from '../../ui/useTexts.ts'
@@ -68,14 +68,13 @@ export function ImageChooser({ label, prompt, ...props }: Props) {
   )
 }
 
-type Stations = { stations: { line: string; station: string; mode: string }[] }
 type Frames = { results?: Result[]; frames?: Result[] }
 
 function FramePicker(props: Omit<Props, 'label' | 'prompt'> & { onClose(): void }) {
   const { recipe, multiple, onChosen, onClose } = props
   const { t, language } = useApp()
   const text = useTexts(texts)
-  const stations = useResource<Stations>('/v1/stations', rarely)
+  const stations = useResource<ListStationsResponse>('/v1/stations', rarely)
   const urlOf = (path: string, params: object) =>
     `${path}?${new URLSearchParams({ ...params, page_size: pageSize })}`
   const sources = [
