@@ -85,4 +85,6 @@ type ArmState struct {
 	Part    *Part   // nil: nothing is recorded
 	Defects int     // called defects in the frames that are not PASS
 	Fault   bool    // images are missing or may show another part
+
+	Findings PartFindings
 }

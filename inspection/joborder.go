@@ -14,6 +14,7 @@ type JobOrder struct {
 	Recipe                  string // default for frames whose camera names no recipe
 	RecipeKept              bool   // Recipe was inherited from the previous order; cameras may name another one
 	Expected                int    // planned number of parts in the lot; 0: not stated
+	Selection               int    // the number of the PLC's selection that made it; 0: none
 
 	Count    int // sequence number of this order at the station, from 1; 0: no order was ever set
 	At       time.Time

@@ -12,6 +12,7 @@ type Recipe struct {
 	Name     string
 	Revision int
 	Digest   string // SHA-256 over YAML and template images, hexadecimal
+	Number   uint16 // by which a PLC selects it; 0: none
 
 	Noun map[string]string // what the review page calls a part, by language tag; absent: "part"
 

@@ -15,6 +15,7 @@ type Tool struct {
 	Model   ModelSelector        // zero for a code tool
 	Classes map[string]ClassRule // as Recipe.Classes
 	Code    *CodeSpec            // set for a code tool
+	Bit     int                  // in PartFindings.FailedTools, 0 to LastToolBit
 }
 
 // NoMaximum is a Count.Max that does not limit.

@@ -9106,7 +9106,7 @@ components:
         modbus:
           allOf:
             - $ref: '#/components/schemas/ModbusLink'
-          description: 'Absent: no PLC has written to the station''s Modbus registers.'
+          description: 'Absent: no controller has written to the station by Modbus or HandshakeService.'
           nullable: true
         requests:
           type: array
@@ -10277,7 +10277,7 @@ components:
       properties:
         host:
           type: string
-          description: Its IP address.
+          description: The IP address of a Modbus client, or the name of another controller.
         silentFor:
           pattern: ^-?(?:0|[1-9][0-9]{0,11})(?:\.[0-9]{1,9})?s$
           type: string
@@ -10290,7 +10290,7 @@ components:
         ready:
           type: boolean
           description: The ready register.
-      description: The PLC that writes a station's Modbus registers.
+      description: The controller that makes a station's numbered requests.
       required:
         - host
         - silentFor
@@ -11084,6 +11084,10 @@ components:
           additionalProperties:
             type: string
           description: 'What the review page calls a part, by language tag: en, zh-CN.'
+        number:
+          type: integer
+          description: 'By which a PLC selects it. 0: none.'
+          format: int64
       description: One recipe at its current revision.
       required:
         - ref
@@ -11103,6 +11107,7 @@ components:
         - regions
         - tools
         - noun
+        - number
     RecipeProblem:
       type: object
       properties:
@@ -13455,12 +13460,17 @@ components:
         codeFormat:
           type: string
           description: datamatrix, qr or code128. Empty for a tool with a model.
+        bit:
+          type: integer
+          description: Its bit in PartFindings.failed_tools, 0 to 31.
+          format: int64
       description: 'How the regions that name it are checked: by a model, or by reading a code.'
       required:
         - modelSelector
         - model
         - classes
         - codeFormat
+        - bit
     Truth:
       description: |-
         What operators found on a part: the ground truth for one class.

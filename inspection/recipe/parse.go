@@ -2,6 +2,7 @@ package recipe
 
 import (
 	"fmt"
+	"math"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -114,6 +115,9 @@ func read(source string, data []byte) *recipeParser {
 }
 
 func (d *recipeParser) names() {
+	d.recipe.Number = uint16(
+		d.root.integer("number", 1, math.MaxUint16, 0, "write a number that fits a PLC's register"),
+	)
 	if d.root.require("name", "name the recipe as the frames will, as in name: board-top") {
 		d.recipe.Name = d.root.text("name")
 		if strings.ContainsAny(d.recipe.Name, `/\`) {

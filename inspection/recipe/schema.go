@@ -18,6 +18,9 @@ func keysOf[T any]() (keys []string) {
 type Schema struct {
 	// The name by which frames and job orders select the recipe. Without slashes and colons. Required.
 	Name string `yaml:"name"`
+	// The number by which a PLC selects the recipe. No two active recipes may share one. Values: 1 to 65535. Default:
+	// none.
+	Number int `yaml:"number"`
 	// `name`: the active version of the model. `name@version`: that one. Required unless there are `tools`.
 	Model string `yaml:"model"`
 	// The recipe's template images, and how a frame is aligned with them. Default: the model takes no template.
@@ -188,6 +191,9 @@ type countKeys struct {
 }
 
 type toolKeys struct {
+	// The tool's bit in a PLC's result. Tools may share one. Values: 0 to 31. Default: the lowest free bit, in the order
+	// of the file.
+	Bit int `yaml:"bit"`
 	// `name` or `name@version`, as at the top level. Required without `code`.
 	Model string `yaml:"model"`
 	// The rules for the model's labels, with the keys of `classes`. Required without `code`.

@@ -37,6 +37,29 @@ func (d *recipeParser) tools() {
 		}
 		d.recipe.Tools[name] = d.tool(o.at(name), o.name(name))
 	}
+	d.assignBits(o.keys)
+}
+
+// noBit marks a tool that states no bit.
+const noBit = -1
+
+// assignBits gives each tool that states no bit the lowest free one. So a tool that is appended moves no other.
+func (d *recipeParser) assignBits(inFileOrder []string) {
+	taken := map[int]bool{}
+	for _, t := range d.recipe.Tools {
+		taken[t.Bit] = true
+	}
+	free := 0
+	for _, name := range inFileOrder {
+		if t := d.recipe.Tools[name]; t.Bit == noBit {
+			for taken[free] && free < inspection.LastToolBit {
+				free++
+			}
+			taken[free] = true
+			t.Bit = free
+			d.recipe.Tools[name] = t
+		}
+	}
 }
 
 func (d *recipeParser) tool(n *yaml.Node, path string) inspection.Tool {
@@ -48,12 +71,13 @@ func (d *recipeParser) tool(n *yaml.Node, path string) inspection.Tool {
 			}
 		}
 	}
+	bit := o.integer("bit", 0, inspection.LastToolBit, noBit, "write one of the 32 bits of a PLC's double word")
 	if o.has("code") {
 		refuse("a tool that reads a code has no model", "model", "classes")
-		return inspection.Tool{Code: d.codeTool(o)}
+		return inspection.Tool{Code: d.codeTool(o), Bit: bit}
 	}
 	refuse("the tool reads no code", "sets", "matches")
-	return inspection.Tool{Model: d.model(o), Classes: d.classes(o)}
+	return inspection.Tool{Model: d.model(o), Classes: d.classes(o), Bit: bit}
 }
 
 // model reads the model of a recipe or of a tool.

@@ -27,6 +27,23 @@ func (c *Catalog) Recipes() []inspection.RecipeStatus {
 	return list
 }
 
+// StatusForFrames says what a frame that names a recipe would meet now. It is the zero value for an unknown recipe, and
+// has no Revision.
+func (c *Catalog) StatusForFrames(name string) (s inspection.RecipeStatus) {
+	if name == "" {
+		return s
+	}
+	r, model, err := c.Resolve(name)
+	if r == nil {
+		return s
+	}
+	s = inspection.RecipeStatus{Recipe: r, Model: model, Ready: err == nil, Loading: errors.Is(err, errLoading)}
+	if err != nil {
+		s.Message = err.Error()
+	}
+	return s
+}
+
 // status describes a binding. mu must be held.
 func (c *Catalog) status(b *binding, steps loadSteps) inspection.RecipeStatus {
 	var messages []string

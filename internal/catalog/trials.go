@@ -11,7 +11,8 @@ import (
 )
 
 // Trials returns each recipe that a draft concerns, with and without it, by name: the draft's own, and those that
-// follow one of its models. The draft need not be stored. Errors wrap inspection.ErrUnknownModel or ErrInvalid.
+// follow one of its models. The draft need not be stored. Errors wrap inspection.ErrUnknownModel, ErrInvalid,
+// or ErrRefused for a recipe's number that is taken.
 func (c *Catalog) Trials(ctx context.Context, d inspection.Draft) ([]inspection.Trial, error) {
 	if err := c.sync(ctx); err != nil {
 		return nil, err
@@ -75,6 +76,9 @@ func (c *Catalog) plan(d inspection.Draft) (trials []inspection.Trial, _ error) 
 			return nil, err
 		}
 		recipes[r.Name] = r
+	}
+	if err := c.checkNumbers(d, recipes); err != nil {
+		return nil, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(recipes)) {
 		r := recipes[name]

@@ -88,6 +88,8 @@ func defaultPLC() PLC {
 			Result:   t.Result,
 			OK:       t.OK,
 			NG:       t.NG,
+			Selected: t.Selected,
+			Refused:  t.Refused,
 			Error:    t.Error,
 			LineEnd:  t.LineEnd,
 		},

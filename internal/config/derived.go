@@ -131,12 +131,14 @@ const (
 // Templates returns the text interface's messages.
 func (c Text) Templates() plc.Templates {
 	return plc.Templates{
-		Armed:   c.Armed,
-		Result:  c.Result,
-		OK:      c.OK,
-		NG:      c.NG,
-		Error:   c.Error,
-		LineEnd: c.LineEnd,
+		Armed:    c.Armed,
+		Result:   c.Result,
+		OK:       c.OK,
+		NG:       c.NG,
+		Selected: c.Selected,
+		Refused:  c.Refused,
+		Error:    c.Error,
+		LineEnd:  c.LineEnd,
 	}
 }
 

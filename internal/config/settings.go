@@ -298,12 +298,17 @@ type Text struct {
 	Stations List[TextStation] `koanf:"stations"`
 	// First answer to TRIG: trigger the camera now.
 	Armed string `koanf:"armed"`
-	// Second answer to TRIG. Further placeholders: {code} (the verdict's number), {ok} (OK or NG), {defects}.
+	// Second answer to TRIG. Further placeholders: {code} (the verdict's number), {ok} (OK or NG), {defects},
+	// {defect_code}, {defect_number}, {tools} (the bits, as a decimal number), {read_serial}.
 	Result string `koanf:"result"`
 	// Answer to ASK if the part may pass.
 	OK string `koanf:"ok"`
 	// Answer to ASK if it may not.
 	NG string `koanf:"ng"`
+	// Answer to PRODUCT once the models are warm. Placeholders: {recipe}, {number}, {lot}.
+	Selected string `koanf:"selected"`
+	// Answer to PRODUCT otherwise. Placeholders: {code} (the status of the selection), {reason}.
+	Refused string `koanf:"refused"`
 	// Answer to an invalid command.
 	Error string `koanf:"error"`
 	// Appended to each answer.

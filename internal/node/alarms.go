@@ -83,11 +83,6 @@ func (n *Node) diskForecaster() func(context.Context) (images.DiskForecast, erro
 	}
 }
 
-// alarmBits returns a station's active alarms for the PLC's alarm register.
-func (n *Node) alarmBits(line, station string) uint16 {
-	return n.alarms.Bits(line, station)
-}
-
 // alarmView implements api.Alarms. A change shows at this node when its call returns.
 type alarmView struct{ n *Node }
 

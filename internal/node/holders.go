@@ -45,10 +45,11 @@ func (n *Node) peerAddress(name string) string {
 
 func (n *Node) stationRouter() control.Router {
 	return control.Router{
-		Stations: n.stations,
-		Runs:     n.parts(),
-		Modbus: func(station *arming.Station) *assayv1.ModbusLink {
-			return n.plc.ModbusLink(station)
+		Stations:   n.stations,
+		Runs:       n.parts(),
+		Handshakes: func() control.Handshakes { return n.plc },
+		Trigger: func(ctx context.Context, line, station string) error {
+			return n.server.Agents().TriggerStation(ctx, line, station, n.cameras.ListByStation(line, station).All())
 		},
 		Connect: func(node string) (grpc.ClientConnInterface, error) {
 			if n.peers == nil {

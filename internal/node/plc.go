@@ -17,6 +17,7 @@ func (n *Node) armingConfig(v *settings.Values) arming.Config {
 		Stations: append(v.Arming.Names(), n.cfg.PLC.Stations()...),
 		Timeout:  v.Arming.Timeout,
 		Settle:   v.Arming.Settle,
+		Recipes:  n.recipeRevision,
 	}
 }
 
@@ -42,14 +43,50 @@ func (p armedParts) LatestRun(ctx context.Context, line, station, serial string)
 	return p.stations.LatestRun(ctx, line, station, serial)
 }
 
+// recipeRevision implements arming.Recipes. The active revision costs no I/O.
+func (n *Node) recipeRevision(ctx context.Context, name string, revision int) *inspection.Recipe {
+	if name == "" || revision == 0 {
+		return nil
+	}
+	if r, _, _ := n.catalog.Resolve(name); r != nil && r.Revision == revision {
+		return r
+	}
+	status, _, _ := n.catalog.Recipe(ctx, name, revision)
+	return status.Recipe
+}
+
+// plcPlant implements plc.Plant.
+type plcPlant struct {
+	*jobOrders
+	n *Node
+}
+
+func (p plcPlant) Status(line, name string) inspection.StationStatus {
+	return p.n.stationStatus(station{line, name}, p.n.cameras.ListByStation(line, name))
+}
+
+func (p plcPlant) Alarms(line, station string) uint16 { return p.n.alarms.Bits(line, station) }
+
+func (p plcPlant) Recipe(name string) inspection.RecipeStatus {
+	return p.n.catalog.StatusForFrames(name)
+}
+
+func (p plcPlant) NameOfNumber(number uint16) (string, error) {
+	return p.n.catalog.NameOfNumber(number)
+}
+
+func (p plcPlant) Submit(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error) {
+	jobs := api.JobService{JobOrders: p.jobOrders, Catalog: p.n.catalog, Cameras: p.n.cameras}
+	return jobs.Submit(ctx, o)
+}
+
 func (n *Node) openPLC(context.Context) (err error) {
 	c := n.cfg.PLC
 	cfg := plc.Config{
 		Router:    new(n.stationRouter()),
 		Modbus:    c.Modbus.Listen,
 		Units:     map[uint8]plc.Unit{},
-		Ready:     n.readyForPart,
-		Alarms:    n.alarmBits,
+		Plant:     plcPlant{n.jobs, n},
 		Text:      map[string]*arming.Station{},
 		Templates: c.Text.Templates(),
 	}

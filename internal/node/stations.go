@@ -63,11 +63,6 @@ func (n *Node) stationInputs(at station, cameras inspection.StationCameras) insp
 	}
 }
 
-// readyForPart reports whether a good part that is requested now can pass.
-func (n *Node) readyForPart(line, name string) bool {
-	return n.stationStatus(station{line, name}, n.cameras.ListByStation(line, name)).Ready()
-}
-
 // stationsInUse returns the ready flags to show to users. It omits stations that only have an old job order, or that
 // run at another node: they would always appear as not ready.
 func (n *Node) stationsInUse() (all []inspection.StationStatus) {

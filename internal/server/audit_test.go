@@ -179,7 +179,7 @@ var auditedRoutes = map[string][]string{
 		"ApplySettings", "POST /v1/settings", "RollbackSettings", "POST /v1/settings/rollback",
 		"SetAlarmRules", "POST /v1/alarms/rules",
 	},
-	"job.set":                {"SetJob", "PUT /v1/job"},
+	"job.set":                {"SetJob", "PUT /v1/job", "SelectProduct", "ForwardSelect"},
 	"part.repair":            {"RecordRepair", "POST /v1/repairs"},
 	"part.release":           {"ReleaseParts", "POST /v1/releases"},
 	"part.bind":              {"SetSerial", "POST /v1/parts/{id}/serial"},
@@ -228,7 +228,7 @@ var auditedRoutes = map[string][]string{
 // unauditedRoutes lists the other routes that may write, by the reason for which they record no entry.
 var unauditedRoutes = map[string][]string{
 	"it comes with every part, and is in the record of results": {
-		"Inspect", "Arm", "ForwardArm", "ForwardModbus", "Write",
+		"Inspect", "Arm", "ForwardArm", "ForwardModbus", "Write", "WriteHandshake", "ForwardWrite",
 	},
 	"a disposition is append-only, and names its operator": {
 		"RecordDispositions", "POST /v1/results/{id}/dispositions", "RecordPartDispositions",
@@ -241,6 +241,7 @@ var unauditedRoutes = map[string][]string{
 	"it changes nothing": {
 		"POST /v1/recipes/check", "POST /v1/try",
 		"POST /v1/models/{name}/import",
+		"ForwardWatch",
 		"Judge", "FetchModelFile", "WarmModel", "ProfileModel", "VerifyAudit", "ServerReflectionInfo",
 	},
 }

@@ -30,6 +30,7 @@ type Server struct {
 	drain     *transport.Drain
 	viewer    *api.Viewer
 	endpoints api.Endpoints
+	agents    *api.AgentService
 }
 
 // New validates cfg, listens on both addresses and returns a server that is ready to Serve. Close must be called, also
@@ -106,6 +107,7 @@ func assemble(cfg Config, deps Deps, lis *listeners) *Server {
 		drain:     drain,
 		viewer:    w.viewer,
 		endpoints: w.endpoints,
+		agents:    w.agents,
 	}
 }
 
@@ -234,3 +236,6 @@ func (s *Server) Close(ctx context.Context) error {
 	s.viewer.Wait()
 	return errors.Join(err, s.listeners.close()) // one that never served does not own its listeners yet
 }
+
+// Agents returns the service to which this node's camera agents are attached.
+func (s *Server) Agents() *api.AgentService { return s.agents }

@@ -36,6 +36,7 @@ type wiring struct {
 	viewer    *api.Viewer
 	waiting   *api.WaitingBoards
 	readiness *api.Readiness
+	agents    *api.AgentService // set by services
 }
 
 // services returns all services but the Open Inference Protocol.
@@ -56,6 +57,15 @@ func (w *wiring) services() []service {
 		Cameras:   w.deps.Cameras,
 		Errors:    w.errs,
 	}
+	w.agents = &api.AgentService{
+		Node:    w.cfg.Node,
+		Cluster: w.deps.Cluster,
+		Connect: w.deps.Stations.Connect,
+		InSetup: w.deps.InSetup,
+		Audit:   w.deps.Audit,
+		Drain:   w.drain,
+		Errors:  w.errs,
+	}
 
 	all := []service{
 		frames,
@@ -68,15 +78,7 @@ func (w *wiring) services() []service {
 			Drain:   w.drain,
 			Errors:  w.errs,
 		},
-		&api.AgentService{
-			Node:    w.cfg.Node,
-			Cluster: w.deps.Cluster,
-			Connect: w.deps.Stations.Connect,
-			InSetup: w.deps.InSetup,
-			Audit:   w.deps.Audit,
-			Drain:   w.drain,
-			Errors:  w.errs,
-		},
+		w.agents,
 		&api.ConveyorService{Waiting: w.waiting, Errors: w.errs},
 	}
 	if w.deps.Directory != nil {

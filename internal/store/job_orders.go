@@ -81,6 +81,7 @@ func (t *tx) insertJobOrders(orders ...inspection.JobOrder) error {
 			{"recipe", o.Recipe},
 			{"recipe_kept", o.RecipeKept},
 			{"expected", o.Expected},
+			{"selection", o.Selection},
 			{"since", int64(o.Since)},
 		})
 		if err != nil {
@@ -133,6 +134,7 @@ func selectJobOrders(terms string, args ...any) query[inspection.JobOrder] {
 			{"recipe", &o.Recipe},
 			{"recipe_kept", &o.RecipeKept},
 			{"expected", &o.Expected},
+			{"selection", &o.Selection},
 			{"since", &o.Since},
 		}
 	}, "job_orders o "+terms, args...)

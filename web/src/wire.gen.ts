@@ -3836,7 +3836,7 @@ export interface components {
             holder: string;
             /** @description Why the rest is missing, with the remedy. */
             problem: string;
-            /** @description Absent: no PLC has written to the station's Modbus registers. */
+            /** @description Absent: no controller has written to the station by Modbus or HandshakeService. */
             modbus: components["schemas"]["ModbusLink"] | null;
             /** @description The last eight by any interface, the latest first. */
             requests: components["schemas"]["HandshakeRequest"][];
@@ -4411,9 +4411,9 @@ export interface components {
             /** @description Its devices. Gossip carries only id and state, so the other fields are set only for the node that answers. */
             devices: components["schemas"]["Device"][];
         };
-        /** @description The PLC that writes a station's Modbus registers. */
+        /** @description The controller that makes a station's numbered requests. */
         ModbusLink: {
-            /** @description Its IP address. */
+            /** @description The IP address of a Modbus client, or the name of another controller. */
             host: string;
             /**
              * @description Since its last write.
@@ -4864,6 +4864,11 @@ export interface components {
             noun: {
                 [key: string]: string;
             };
+            /**
+             * Format: int64
+             * @description By which a PLC selects it. 0: none.
+             */
+            number: number;
         };
         /** @description A reason why a recipe cannot judge. */
         RecipeProblem: {
@@ -6183,6 +6188,11 @@ export interface components {
             };
             /** @description datamatrix, qr or code128. Empty for a tool with a model. */
             codeFormat: string;
+            /**
+             * Format: int64
+             * @description Its bit in PartFindings.failed_tools, 0 to 31.
+             */
+            bit: number;
         };
         /**
          * @description What operators found on a part: the ground truth for one class.

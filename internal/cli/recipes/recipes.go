@@ -3,11 +3,13 @@ package recipes
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/cli"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -40,6 +42,9 @@ func Command(a *cli.App) *cobra.Command {
 					return a.PrintProto(resp)
 				}
 				if err := printRecipeTable(a, []*assayv1.Recipe{resp.GetRecipe()}); err != nil {
+					return err
+				}
+				if err := printPLCValues(a, resp.GetRecipe()); err != nil {
 					return err
 				}
 				fmt.Fprintf(a.Out, "\n%s", resp.GetYaml())
@@ -94,6 +99,7 @@ func printRecipes(a *cli.App, resp *assayv1.ListRecipesResponse) error {
 func printRecipeTable(a *cli.App, recipes []*assayv1.Recipe) error {
 	var rows [][]string
 	var notes cli.Notes
+	numbered := slices.ContainsFunc(recipes, func(r *assayv1.Recipe) bool { return r.GetNumber() != 0 })
 	for _, r := range recipes {
 		ready := "no"
 		if r.GetReady() {
@@ -110,9 +116,16 @@ func printRecipeTable(a *cli.App, recipes []*assayv1.Recipe) error {
 			fmt.Sprintf("%.12s", r.GetRef().GetDigest()),
 			modelsOf(r),
 		})
+		if numbered {
+			number := "-"
+			if r.GetNumber() != 0 {
+				number = fmt.Sprint(r.GetNumber())
+			}
+			rows[len(rows)-1] = slices.Insert(rows[len(rows)-1], 1, number)
+		}
 		notes.Add(name, r.GetMessage())
 	}
-	err := a.PrintGrid([]cli.Column{
+	columns := []cli.Column{
 		{Name: "RECIPE", Width: 32},
 		{Name: "REVISION", DropPriority: 1},
 		{Name: "READY"},
@@ -121,8 +134,43 @@ func printRecipeTable(a *cli.App, recipes []*assayv1.Recipe) error {
 		{Name: "REFERENCES", DropPriority: 2},
 		{Name: "DIGEST", DropPriority: 3},
 		{Name: "MODEL"},
-	}, rows)
+	}
+	if numbered {
+		columns = slices.Insert(columns, 1, cli.Column{Name: "NUMBER"})
+	}
+	err := a.PrintGrid(columns, rows)
 	return errors.Join(err, a.PrintNotes(notes))
+}
+
+// printPLCValues prints the bit of each tool and the number of each defect code, if the recipe has either.
+func printPLCValues(a *cli.App, r *assayv1.Recipe) error {
+	tools := r.GetTools()
+	if len(tools) == 0 {
+		tools = map[string]*assayv1.Tool{"": {Classes: r.GetClasses()}}
+	}
+	var rows [][]string
+	for _, name := range slices.Sorted(maps.Keys(tools)) {
+		classes := tools[name].GetClasses()
+		bit := fmt.Sprint(tools[name].GetBit())
+		before := len(rows)
+		for _, class := range slices.Sorted(maps.Keys(classes)) {
+			if code := classes[class].GetCode(); code != "" {
+				number := fmt.Sprint(inspection.DefectNumber(code))
+				rows = append(rows, []string{cli.OrDash(name), bit, class, code, number})
+			}
+		}
+		if name != "" && len(rows) == before {
+			rows = append(rows, []string{name, bit, "-", "-", "-"})
+		}
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	fmt.Fprintln(a.Out)
+	return a.PrintGrid(
+		[]cli.Column{{Name: "TOOL"}, {Name: "PLC BIT"}, {Name: "CLASS"}, {Name: "CODE"}, {Name: "PLC DEFECT"}},
+		rows,
+	)
 }
 
 // modelsOf lists a recipe's models as written, each with the version that judges.

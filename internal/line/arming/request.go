@@ -18,6 +18,9 @@ type Request struct {
 	request *request
 }
 
+// RunID identifies the request, its frames and its part.
+func (r *Request) RunID() string { return r.request.runID }
+
 // Armed reports whether the station is or was armed for the request. An expired request is decided but never armed.
 func (r *Request) Armed() bool {
 	r.station.mu.Lock()
@@ -165,6 +168,7 @@ func (s *Station) decide(
 		state.Part = last.Part
 		state.Defects = last.Defects
 		state.Fault = last.Fault
+		state.Findings = last.Findings
 	} else if err := s.readEvidence(ctx, &state); err != nil {
 		return inspection.ArmState{Phase: inspection.ArmDecided, Why: err.Error()}
 	}
@@ -177,10 +181,11 @@ func (s *Station) decide(
 	return state
 }
 
-// readEvidence sets Defects and Fault from the frames that are not PASS.
+// readEvidence sets Defects, Fault and Findings. Frames that are PASS are read only for their codes.
 func (s *Station) readEvidence(ctx context.Context, state *inspection.ArmState) error {
+	recipe := s.recipes(ctx, state.Part.Recipe, state.Part.RecipeRevision)
 	for _, view := range state.Part.Views {
-		if view.Verdict() == inspection.Pass {
+		if view.Verdict() == inspection.Pass && recipe != nil && !recipe.ReadsCodes() {
 			continue
 		}
 		for _, id := range view.Results {
@@ -188,13 +193,24 @@ func (s *Station) readEvidence(ctx context.Context, state *inspection.ArmState) 
 			if err != nil {
 				return err
 			}
-			if result.Effective.Verdict != inspection.Pass {
-				state.Defects += countCalledDefects(result.Judgements)
-				state.Fault = state.Fault || result.Frame.Key.Camera == inspection.ArmingCamera
-			}
+			s.addEvidence(ctx, state, &result)
 		}
 	}
 	return nil
+}
+
+func (s *Station) addEvidence(ctx context.Context, state *inspection.ArmState, result *inspection.Result) {
+	passed := result.Effective.Verdict == inspection.Pass
+	for _, j := range result.Judgements {
+		state.Findings.AddSerial(&j)
+		if !passed {
+			state.Findings.AddDefects(&j, s.recipes(ctx, j.Recipe.Name, j.Recipe.Revision))
+		}
+	}
+	if !passed {
+		state.Defects += countCalledDefects(result.Judgements)
+		state.Fault = state.Fault || result.Frame.Key.Camera == inspection.ArmingCamera
+	}
 }
 
 // countCalledDefects returns the largest count of one judgement: several judgements of a frame find the same defects.

@@ -20,7 +20,7 @@ const (
 // request is one part in the sequence.
 type request struct {
 	runID, serial string
-	number        uint16 // of a Modbus request
+	number        uint16 // of a request that has a slot
 	timeout       time.Duration
 	setup         bool // it was made in setup mode: neither it nor its faults are recorded
 

@@ -30,6 +30,7 @@ const (
 type Station struct {
 	name     Name
 	store    Store
+	recipes  Recipes
 	recorder Recorder
 	hasLease func() bool
 	log      *slog.Logger
@@ -51,6 +52,7 @@ type Station struct {
 	recipe          string   // of the last frame
 	views           []string // of that recipe
 	lastFailedRunID string   // the run id that failStoredPart failed last
+	changeovers     int      // under way; see BeginChangeover
 	warning         string
 	warnedAt        time.Time
 }
@@ -94,6 +96,9 @@ func (s *Station) Arm(req inspection.ArmRequest) (_ *Request, err error) {
 		}
 		s.requests = append(s.requests[max(0, len(s.requests)+1-maxHistory):], r)
 		s.seq.submit(r, now)
+		if s.changeovers > 0 {
+			s.seq.fail(r, changeoverReason, now)
+		}
 	})
 	if err != nil {
 		return nil, err

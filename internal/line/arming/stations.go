@@ -32,7 +32,11 @@ type Config struct {
 	Stations []Name
 	Timeout  time.Duration // from arming to the last view, unless the request states its own
 	Settle   time.Duration // without images after a fault, before the next request is armed
+	Recipes  Recipes       // only New reads it; nil: none is known
 }
+
+// Recipes returns a revision of a recipe, or nil if it cannot be read.
+type Recipes func(ctx context.Context, name string, revision int) *inspection.Recipe
 
 // Store reads parts and results; see package store.
 type Store interface {
@@ -55,6 +59,7 @@ type Recorder interface {
 // Stations holds the armed stations of a node. It is safe for concurrent use.
 type Stations struct {
 	store    Store
+	recipes  Recipes
 	recorder Recorder
 	log      *slog.Logger
 	faults   *prometheus.CounterVec
@@ -78,6 +83,7 @@ func New(
 ) *Stations {
 	s := &Stations{
 		store:    store,
+		recipes:  cfg.Recipes,
 		recorder: recorder,
 		log:      log,
 		added:    make(chan struct{}, 1),
@@ -85,6 +91,9 @@ func New(
 			Name: "assay_arming_faults_total",
 			Help: "Requests at an armed station whose images were missing or may show another part.",
 		}, []string{"line", "station"}),
+	}
+	if s.recipes == nil {
+		s.recipes = func(context.Context, string, int) *inspection.Recipe { return nil }
 	}
 	if cluster != nil {
 		s.keeper = newKeeper(*cluster, s)
@@ -144,6 +153,7 @@ func (s *Stations) findOrAdd(name Name) *Station {
 	st := &Station{
 		name:         name,
 		store:        s.store,
+		recipes:      s.recipes,
 		recorder:     s.recorder,
 		hasLease:     s.hasLease,
 		log:          s.log.With("line", name.Line, "station", name.Station),
@@ -179,8 +189,11 @@ func (s *Stations) Station(line, station string) *Station {
 	return s.armed[Name{line, station}]
 }
 
-// Names returns the armed stations in no order.
+// Names returns the armed stations in no order. s may be nil.
 func (s *Stations) Names() []Name {
+	if s == nil {
+		return nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Collect(maps.Keys(s.armed))

@@ -27,8 +27,10 @@ type Router struct {
 	Runs     Runs             // the same as for the API's interlock, so that a PLC gets the same answer
 	// Connect returns the shared connection to another node. It is required with a shared database.
 	Connect func(node string) (grpc.ClientConnInterface, error)
-	// Modbus describes the PLC that writes a station's registers at this node, or returns nil. It may be nil.
-	Modbus func(*arming.Station) *assayv1.ModbusLink
+	// Handshakes returns what keeps the slots of this node's stations. It is a function, because that needs the router.
+	Handshakes func() Handshakes
+	// Trigger fires the software-triggered cameras of a station once. Both are required with Stations.
+	Trigger func(ctx context.Context, line, station string) error
 }
 
 // Send takes the next state of a request. An error ends the call, which returns it.
@@ -70,8 +72,13 @@ func (r *Router) ArmHere(ctx context.Context, call *assayv1.ForwardArmRequest, s
 	if err != nil {
 		return err
 	}
-	if req := call.GetRequest(); req.GetRunId() == "" && !req.GetWithdraw() && !call.GetDetached() {
-		defer request.Cancel()
+	if req := call.GetRequest(); req.GetRunId() == "" && !req.GetWithdraw() {
+		if !call.GetDetached() {
+			defer request.Cancel()
+		}
+		if call.GetTrigger() {
+			request.Trigger(ctx, r.Trigger)
+		}
 	}
 	for state := range request.States(ctx) {
 		if err := send(&assayv1.ForwardArmResponse{State: fromState(state), Armed: request.Armed()}); err != nil {
@@ -111,13 +118,14 @@ func (r *Router) station(line, name string) (*arming.Station, error) {
 
 func fromState(state inspection.ArmState) *assayv1.ArmResponse {
 	m := &assayv1.ArmResponse{
-		RunId:   state.RunID,
-		Phase:   assayv1.ArmPhase(state.Phase),
-		Ok:      state.OK,
-		Verdict: proto.FromVerdict(state.Verdict),
-		Detail:  state.Why,
-		Defects: uint32(state.Defects),
-		Fault:   state.Fault,
+		RunId:    state.RunID,
+		Phase:    assayv1.ArmPhase(state.Phase),
+		Ok:       state.OK,
+		Verdict:  proto.FromVerdict(state.Verdict),
+		Detail:   state.Why,
+		Defects:  uint32(state.Defects),
+		Fault:    state.Fault,
+		Findings: proto.FromFindings(state),
 	}
 	if state.Part != nil {
 		m.Part = proto.FromPart(*state.Part)

@@ -49,8 +49,8 @@ func (r *Router) HandshakeHere(ctx context.Context, line, name string) (*assayv1
 		return nil, err
 	}
 	h := &assayv1.Handshake{}
-	if r.Modbus != nil {
-		h.Modbus = r.Modbus(station)
+	if r.Handshakes != nil {
+		h = r.Handshakes().Describe(station)
 	}
 	for _, e := range station.Exchanges(ctx, shownRequests) {
 		after := func(at time.Time) *durationpb.Duration {
@@ -72,6 +72,7 @@ func (r *Router) HandshakeHere(ctx context.Context, line, name string) (*assayv1
 			Detail:     e.Why,
 			Fault:      e.Fault,
 			Setup:      e.Setup,
+			Findings:   proto.FromFindings(e.ArmState),
 		})
 	}
 	return h, nil

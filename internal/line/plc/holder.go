@@ -4,21 +4,10 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
-
-// staleWindow is how far behind the last request number that of a delayed write may be.
-const staleWindow = 1024
-
-// origin says who sent a Modbus request, and how its serial is read.
-type origin struct {
-	host   netip.Addr
-	via    string // the node that forwarded it; empty: none
-	format StringFormat
-}
 
 // respond returns the response PDU to a request at this node's port. The registers are in the station's holder.
 func (s *Server) respond(ctx context.Context, host netip.Addr, unitID uint8, pdu []byte) []byte {
@@ -63,23 +52,6 @@ func (s *Server) ServeForwarded(via string, req *assayv1.ForwardModbusRequest) (
 		return nil, fmt.Errorf("%w: this node does not hold the station: see assay status", inspection.ErrNotReady)
 	}
 	format := StringFormat{LowByteFirst: req.GetLowByteFirst(), S7Header: req.GetS7Header()}
-	values, err := s.unitOf(station).execute(origin{host, via, format}, pdu)
+	values, err := s.unitOf(station).execute(origin{host: host, via: via, format: format}, pdu)
 	return responsePDU(pdu, values, err), nil
-}
-
-// isStale reports whether a write was overtaken by the PLC's later ones: it takes another way than the last, and has an
-// earlier request number. A node that was frozen or cut off delivers such writes. It is called under mu.
-func (u *unit) isStale(from origin, address int, values []uint16) bool {
-	last := u.registers.last
-	if from.via == u.via || last == nil || time.Since(u.lastWrite) > idleTimeout ||
-		!writesNumber(address, values) {
-		return false
-	}
-	number := values[HoldingRequest-address]
-	behind := last.number - number // wraps around
-	return number != 0 && behind > 0 && behind <= staleWindow
-}
-
-func writesNumber(address int, values []uint16) bool {
-	return address <= HoldingRequest && address+len(values) > HoldingRequest
 }

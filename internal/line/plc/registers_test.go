@@ -20,7 +20,7 @@ func block(serial string, number uint16) []uint16 {
 }
 
 func (r *registers) slot(n uint16) [SlotSize]uint16 {
-	in := r.inputs()
+	in := r.inputs(StringFormat{}, false)
 	return [SlotSize]uint16(in[InputSlots+n%Slots*SlotSize:])
 }
 
@@ -77,11 +77,11 @@ func TestNumbersWrapAndCountersCarry(t *testing.T) {
 	for i := range 70_000 {
 		n := uint16(i%65535 + 1)
 		r.update(r.write(0, block("", n)), passed, true)
-		if got := r.slot(n); got != [SlotSize]uint16{n, 1, FlagOK} || r.inputs()[InputArmed] != n {
+		if got := r.slot(n); got != [SlotSize]uint16{n, 1, FlagOK} || r.armed.number != n {
 			t.Fatalf("part %d has the slot %v", i, got)
 		}
 	}
-	if in := r.inputs(); [4]uint16(in[InputParts:]) != [4]uint16{1, 70_000 - 65536} {
+	if in := r.inputs(StringFormat{}, false); [4]uint16(in[InputParts:]) != [4]uint16{1, 70_000 - 65536} {
 		t.Errorf("counters are %v, want 70000 and 0", in[InputParts:InputEcho])
 	}
 }

@@ -37,9 +37,9 @@ func (f StringFormat) unpack(registers []uint16) []byte {
 	return raw
 }
 
-// decode returns the serial in the unpacked serial registers. It ignores the bytes after the end, where PLCs leave the
+// decode returns the string in unpacked registers. It ignores the bytes after the end, where PLCs leave the
 // remains of a longer string.
-func (f StringFormat) decode(raw []byte) (string, error) {
+func (f StringFormat) decode(what string, raw []byte) (string, error) {
 	text, _, _ := bytes.Cut(raw, []byte{0})
 	if f.S7Header {
 		capacity := int(raw[0])
@@ -51,12 +51,35 @@ func (f StringFormat) decode(raw []byte) (string, error) {
 		}
 		text = text[:length]
 	}
-	serial := inspection.CleanName(string(text))
-	if inspection.ValidName("serial", serial) != nil {
-		return serial, fmt.Errorf("the serial %q is not text: "+
-			"write ASCII or UTF-8, and check s7_header and byte_order in plc.modbus.stations", serial)
+	name := inspection.CleanName(string(text))
+	if inspection.ValidName(what, name) != nil {
+		return name, fmt.Errorf("the %s %q is not text: "+
+			"write ASCII or UTF-8, and check s7_header and byte_order in plc.modbus.stations", what, name)
 	}
-	return serial, nil
+	return name, nil
+}
+
+// encode writes a string into registers that are zero. One that does not fit is left out: cut short, it might equal
+// another.
+func (f StringFormat) encode(registers []uint16, text string) {
+	capacity := 2 * len(registers)
+	var raw []byte
+	if f.S7Header {
+		capacity -= s7HeaderSize
+	}
+	if len(text) > capacity {
+		text = ""
+	}
+	if f.S7Header {
+		raw = []byte{byte(capacity), byte(len(text))}
+	}
+	for i, b := range append(raw, text...) {
+		if (i%2 == 0) == f.LowByteFirst {
+			registers[i/2] |= uint16(b)
+		} else {
+			registers[i/2] |= uint16(b) << 8
+		}
+	}
 }
 
 // formatCheck uses heuristics to detect that a PLC's string format differs from the configured one. They can be wrong,

@@ -21,16 +21,30 @@ import (
 // maxConnections bounds the connections of one port. A PLC that restarts leaves dead ones behind.
 const maxConnections = 256
 
-// Config says where PLCs connect. All fields of an interface in use are required. Ready and Alarms are also used for
-// the Modbus requests that other nodes forward.
+// Plant is what the handshake needs to know of its node. Only the methods with a context may wait.
+type Plant interface {
+	Status(line, station string) inspection.StationStatus
+	// Alarms returns the bits of the active alarms that concern a station.
+	Alarms(line, station string) uint16
+	// Recipe returns the active revision, or the zero value. Ready means that frames at this node are judged by it.
+	Recipe(name string) inspection.RecipeStatus
+	// NameOfNumber returns the active recipe with a number, or ErrUnknownRecipe.
+	NameOfNumber(number uint16) (string, error)
+	// Order returns a station's job order, and OrdersOf those in the database, the latest first.
+	Order(line, station string) inspection.JobOrder
+	OrdersOf(ctx context.Context, line, station string, limit int) ([]inspection.JobOrder, error)
+	// Submit checks and records a job order as the API does, and returns when it is in effect.
+	Submit(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error)
+}
+
+// Config says where PLCs connect. All fields of an interface in use are required.
 type Config struct {
 	Router *control.Router // always required
+	Plant  Plant           // always required
 	Allow  []netip.Prefix  // the clients' addresses; empty: nobody
 
-	Modbus string                            // host:port; empty: off
-	Units  map[uint8]Unit                    // by unit id
-	Ready  func(line, station string) bool   // must not block
-	Alarms func(line, station string) uint16 // must not block
+	Modbus string         // host:port; empty: off
+	Units  map[uint8]Unit // by unit id
 
 	Text      map[string]*arming.Station // by host:port
 	Templates Templates

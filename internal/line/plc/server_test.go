@@ -40,6 +40,8 @@ type fixture struct {
 	server *Server
 	modbus *modbus.ModbusClient
 	text   string
+	plant  *armingtest.Plant
+	fired  chan chan error // each software trigger, which waits for its outcome
 }
 
 func start(t *testing.T, allow string, templates Templates) *fixture {
@@ -49,16 +51,24 @@ func start(t *testing.T, allow string, templates Templates) *fixture {
 
 func serve(t *testing.T, line *armingtest.Line, allow string, templates Templates) *fixture {
 	t.Helper()
-	f := &fixture{Line: line, t: t}
+	f := &fixture{Line: line, t: t, fired: make(chan chan error)}
+	f.plant = &armingtest.Plant{
+		Store:  line.Store,
+		Active: []inspection.AlarmKind{inspection.AlarmConsecutiveDefects, inspection.AlarmLateAnswers},
+	}
 	allowed, err := ParseAllow([]string{allow})
 	must(t, err)
 	f.server, err = Listen(Config{
-		Router:    &control.Router{Stations: line.Stations, Runs: line.Stations},
+		Router: &control.Router{
+			Stations:   line.Stations,
+			Runs:       line.Stations,
+			Handshakes: func() control.Handshakes { return f.server },
+			Trigger:    f.fire,
+		},
 		Allow:     allowed,
 		Modbus:    "127.0.0.1:0",
 		Units:     map[uint8]Unit{1: {Station: f.Station}},
-		Ready:     func(_, _ string) bool { return true },
-		Alarms:    func(_, _ string) uint16 { return 5 },
+		Plant:     f.plant,
 		Text:      map[string]*arming.Station{"127.0.0.1:0": f.Station},
 		Templates: templates,
 	}, slog.New(slog.DiscardHandler))
@@ -126,8 +136,8 @@ func TestRegisterMap(t *testing.T) {
 	f.await(16, make([]uint16, 32)...)
 
 	_, coil := f.modbus.ReadCoil(0)
-	_, input := f.modbus.ReadRegisters(47, 2, modbus.INPUT_REGISTER)
-	holding := f.modbus.WriteRegister(35, 1)
+	_, input := f.modbus.ReadRegisters(343, 2, modbus.INPUT_REGISTER)
+	holding := f.modbus.WriteRegister(98, 1)
 	must(t, f.modbus.SetUnitId(2))
 	got := []error{coil, input, holding, f.modbus.WriteRegister(0, 1)}
 	want := []error{
@@ -315,7 +325,7 @@ func TestSlotShowsNoOKOnceTheStationIsInSetup(t *testing.T) {
 	}
 	exchange, _ := f.dial()
 	exchange("ASK A\nASK B\n", "NG A SETUP", "NG B SETUP")
-	if link := f.server.ModbusLink(f.Station); link.GetHost() != "127.0.0.1" {
+	if link := f.server.Describe(f.Station).GetModbus(); link.GetHost() != "127.0.0.1" {
 		t.Errorf("got the link %v, want the PLC's address", link)
 	}
 }

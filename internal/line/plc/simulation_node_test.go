@@ -14,6 +14,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/arming/armingtest"
 	"github.com/assay-vision/assay/internal/store"
 )
 
@@ -63,10 +64,7 @@ func (n *simulatedNode) start() {
 	must(n.t, err)
 	stations := arming.New(n.cfg, nil, n.store, n, log, nil)
 	n.station = stations.Station(simulatedLine, simulatedStation)
-	server, err := Listen(Config{
-		Ready:  func(_, _ string) bool { return true },
-		Alarms: func(_, _ string) uint16 { return 0 },
-	}, log)
+	server, err := Listen(Config{Plant: &armingtest.Plant{}}, log)
 	must(n.t, err)
 	n.unit = server.unitOf(n.station)
 	ctx, cancel := context.WithCancel(n.t.Context())
@@ -112,14 +110,14 @@ func (n *simulatedNode) write(holding [HoldingCount]uint16) {
 }
 
 func (n *simulatedNode) armed(number uint16) bool {
-	return n.up() && number != 0 && n.unit.readInputs()[InputArmed] == number
+	return n.up() && number != 0 && n.unit.readInputs(StringFormat{})[InputArmed] == number
 }
 
 func (n *simulatedNode) slotIsOK(number uint16) bool {
 	if !n.up() || number == 0 {
 		return false
 	}
-	slot := n.unit.readInputs()[InputSlots+number%Slots*SlotSize:]
+	slot := n.unit.readInputs(StringFormat{})[InputSlots+number%Slots*SlotSize:]
 	return slot[0] == number && slot[2] == FlagOK
 }
 

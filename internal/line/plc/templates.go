@@ -9,23 +9,28 @@ import (
 
 // Templates are the answers of the text interface. {name} is a placeholder.
 type Templates struct {
-	Armed, Result string // to TRIG
-	OK, NG        string // to ASK
-	Error         string // to anything else
-	LineEnd       string
+	Armed, Result     string // to TRIG and SNAP
+	Selected, Refused string // to PRODUCT
+	OK, NG            string // to ASK
+	Error             string // to anything else
+	LineEnd           string
 }
 
-// DefaultTemplates returns the answers that docs/mes.md describes.
+// DefaultTemplates returns the answers that docs/reference/plc.md describes.
 func DefaultTemplates() Templates {
 	return Templates{
-		Armed:   "ARMED {serial}",
-		Result:  "RESULT {serial} {verdict}",
-		OK:      "OK {serial}",
-		NG:      "NG {serial} {reason}",
-		Error:   "ERROR {reason}",
-		LineEnd: "\r\n",
+		Armed:    "ARMED {serial}",
+		Result:   "RESULT {serial} {verdict}",
+		OK:       "OK {serial}",
+		NG:       "NG {serial} {reason}",
+		Selected: "READY {recipe}",
+		Refused:  "REFUSED {code} {reason}",
+		Error:    "ERROR {reason}",
+		LineEnd:  "\r\n",
 	}
 }
+
+var lineBreaks = strings.NewReplacer("\r", " ", "\n", " ")
 
 var placeholder = regexp.MustCompile(`\{\w+\}`)
 
@@ -33,7 +38,9 @@ var placeholder = regexp.MustCompile(`\{\w+\}`)
 func (t Templates) Validate() error {
 	for _, f := range [...]struct{ name, text, known string }{
 		{"armed", t.Armed, "{serial}"},
-		{"result", t.Result, "{serial} {verdict} {code} {ok} {defects}"},
+		{"result", t.Result, "{serial} {verdict} {code} {ok} {defects} {defect_code} {defect_number} {tools} {read_serial}"},
+		{"selected", t.Selected, "{recipe} {number} {lot}"},
+		{"refused", t.Refused, "{code} {reason}"},
 		{"ok", t.OK, "{serial}"},
 		{"ng", t.NG, "{serial} {reason}"},
 		{"error", t.Error, "{reason}"},
@@ -53,10 +60,17 @@ func (t Templates) Validate() error {
 	if t.OK == t.NG || t.OK == t.Error {
 		return fmt.Errorf("ok %q is also the answer for a part that may not pass: change it", t.OK)
 	}
+	if t.Selected == t.Refused || t.Selected == t.Error {
+		return fmt.Errorf("selected %q is also the answer for a product that is not ready: change it", t.Selected)
+	}
 	return nil
 }
 
-// fill substitutes the placeholders in one pass, so that a serial cannot inject a placeholder.
+// fill substitutes the placeholders in one pass, so that a serial cannot inject a placeholder. No value begins a
+// new line.
 func fill(template string, pairs ...string) string {
+	for i := range pairs {
+		pairs[i] = lineBreaks.Replace(pairs[i])
+	}
 	return strings.NewReplacer(pairs...).Replace(template)
 }

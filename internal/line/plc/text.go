@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,13 +21,14 @@ import (
 )
 
 const (
-	maxLine      = 1024 // bytes
-	writeTimeout = 10 * time.Second
+	maxLine       = 1024 // bytes
+	writeTimeout  = 10 * time.Second
+	selectTimeout = 5 * time.Minute // for the job order and the models
 )
 
 func (s *Server) listenText(address string, station *arming.Station) error {
-	bound, err := s.listen(address, func(ctx context.Context, conn net.Conn, _ netip.Addr) {
-		c := &session{server: s, station: station.Name(), conn: conn}
+	bound, err := s.listen(address, func(ctx context.Context, conn net.Conn, host netip.Addr) {
+		c := &session{server: s, host: host, station: station.Name(), conn: conn}
 		c.serve(ctx)
 	})
 	s.textAddrs[station] = bound
@@ -41,6 +43,7 @@ type session struct {
 	server    *Server
 	station   arming.Name
 	conn      net.Conn
+	host      netip.Addr
 	answered  chan struct{} // closed when all requests so far have their result
 	triggered bool          // it has made a request
 }
@@ -60,8 +63,10 @@ func (c *session) serve(ctx context.Context) {
 		}
 		verb, serial, err := parseCommand(lines.Text())
 		switch verb {
-		case "TRIG":
-			err = c.handleTrigger(ctx, serial)
+		case "TRIG", "SNAP":
+			err = c.handleTrigger(ctx, serial, verb == "SNAP")
+		case "PRODUCT":
+			err = c.handleProduct(ctx, serial)
 		case "WITHDRAW": // the request's RESULT is its answer
 			err = c.handleWithdraw(ctx, serial)
 		case "ASK":
@@ -90,13 +95,15 @@ func splitLines(data []byte, _ bool) (advance int, line []byte, _ error) {
 	return 0, nil, nil
 }
 
-// parseCommand splits a line into verb and serial. The verb is empty for an empty line, and after an error.
+// parseCommand splits a line into verb and argument. The verb is empty for an empty line, and after an error.
 func parseCommand(line string) (verb, serial string, _ error) {
 	verb, serial, _ = strings.Cut(strings.Trim(line, " \x00"), " ") // PLCs pad fixed-size buffers
 	verb = strings.ToUpper(verb)
 	serial = inspection.CleanName(serial)
-	if verb != "" && verb != "TRIG" && verb != "WITHDRAW" && (verb != "ASK" || serial == "") {
-		return "", "", errors.New("unknown command: send TRIG <serial>, WITHDRAW <serial> or ASK <serial>")
+	if !slices.Contains([]string{"", "TRIG", "SNAP", "WITHDRAW"}, verb) &&
+		(verb != "ASK" && verb != "PRODUCT" || serial == "") {
+		return "", "", errors.New("unknown command: send TRIG, SNAP, WITHDRAW or ASK with a serial, " +
+			"or PRODUCT <recipe>;<lot>")
 	}
 	if err := inspection.ValidName("serial", serial); err != nil {
 		return "", "", err
@@ -142,8 +149,9 @@ func (c *session) await(
 }
 
 // handleTrigger arms the station. It sends exactly one result per request that the holder has accepted, in their order.
-func (c *session) handleTrigger(ctx context.Context, serial string) error {
+func (c *session) handleTrigger(ctx context.Context, serial string, fire bool) error {
 	call := &assayv1.ForwardArmRequest{
+		Trigger:     fire,
 		Request:     &assayv1.ArmRequest{Serial: serial},
 		Detached:    true,
 		Reconnected: !c.triggered,
@@ -191,8 +199,37 @@ func (c *session) sendResult(ctx context.Context, serial, runID string) {
 	if state.GetOk() {
 		ok = "OK"
 	}
+	found := state.GetFindings()
 	c.send(c.server.cfg.Templates.Result, "{serial}", serial, "{verdict}", verdict.String(), "{ok}", ok,
-		"{code}", strconv.Itoa(int(verdict)), "{defects}", strconv.Itoa(int(state.GetDefects())))
+		"{code}", strconv.Itoa(int(verdict)), "{defects}", strconv.Itoa(int(state.GetDefects())),
+		"{defect_code}", found.GetDefectCode(), "{defect_number}", fmt.Sprint(found.GetDefectNumber()),
+		"{tools}", fmt.Sprint(found.GetFailedTools()), "{read_serial}", found.GetReadSerial())
+}
+
+// handleProduct selects RECIPE or RECIPE;LOT, where digits are a recipe's number. The connection's next command waits
+// for the answer, so a request that follows is judged by the new recipe.
+func (c *session) handleProduct(ctx context.Context, argument string) error {
+	ctx, cancel := context.WithTimeout(ctx, selectTimeout)
+	defer cancel()
+	who := plcActor(c.host)
+	req := &assayv1.SelectProductRequest{Line: c.station.Line, Station: c.station.Station, By: who.Name, Wait: true}
+	req.Recipe, req.Lot, _ = strings.Cut(argument, ";")
+	if number, err := strconv.ParseUint(strings.TrimSpace(req.GetRecipe()), 10, 16); err == nil {
+		req.Recipe = ""
+		req.RecipeNumber = uint32(number)
+	}
+	call := &assayv1.ForwardSelectRequest{Request: req, Peer: who.From, Role: who.Role}
+	s, err := c.server.cfg.Router.Select(ctx, call)
+	switch templates := c.server.cfg.Templates; {
+	case err != nil:
+		return err
+	case s.GetStatus() == selectionReady:
+		c.send(templates.Selected,
+			"{recipe}", s.GetRecipe(), "{number}", fmt.Sprint(s.GetRecipeNumber()), "{lot}", s.GetLot())
+	default:
+		c.send(templates.Refused, "{code}", strconv.Itoa(int(s.GetStatus())), "{reason}", s.GetDetail())
+	}
+	return nil
 }
 
 func (c *session) handleWithdraw(ctx context.Context, serial string) error {

@@ -120,19 +120,27 @@ func (s *JobService) setJob(
 	if err != nil {
 		return nil, err
 	}
+	if o, err = s.Submit(ctx, o); err != nil {
+		return nil, err
+	}
+	return &assayv1.SetJobResponse{Job: proto.FromJobOrder(o)}, nil
+}
+
+// Submit records a valid job order, unless its recipe is unknown or a camera contradicts it. It checks no rights.
+func (s *JobService) Submit(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error) {
 	if o.Recipe != "" {
 		if recipe, _, err := s.Catalog.Resolve(o.Recipe); recipe == nil {
-			return nil, fmt.Errorf("job order of %s/%s: recipe %q: %w", o.Line, o.Station, o.Recipe, err)
+			return o, fmt.Errorf("job order of %s/%s: recipe %q: %w", o.Line, o.Station, o.Recipe, err)
 		}
 	}
 	if err := s.checkCameras(o); err != nil {
-		return nil, fmt.Errorf("job order of %s/%s: %w", o.Line, o.Station, err)
+		return o, fmt.Errorf("job order of %s/%s: %w", o.Line, o.Station, err)
 	}
-	o, err = s.JobOrders.SetOrder(ctx, o)
+	set, err := s.JobOrders.SetOrder(ctx, o)
 	if err != nil {
-		return nil, fmt.Errorf("job order of %s/%s: %w", o.Line, o.Station, err)
+		return o, fmt.Errorf("job order of %s/%s: %w", o.Line, o.Station, err)
 	}
-	return &assayv1.SetJobResponse{Job: proto.FromJobOrder(o)}, nil
+	return set, nil
 }
 
 // checkCameras refuses an order under which all frames of a connected camera would be UNDETERMINED.

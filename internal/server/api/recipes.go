@@ -109,6 +109,7 @@ func fromRecipe(st inspection.RecipeStatus) *assayv1.Recipe {
 	r := st.Recipe
 	out := &assayv1.Recipe{
 		Ref:           proto.FromRecipeRef(r.Ref()),
+		Number:        uint32(r.Number),
 		ModelSelector: r.Model.String(),
 		Model:         proto.FromModelRef(st.Model),
 		Fallback:      proto.FromVerdict(r.Fallback),
@@ -147,13 +148,14 @@ func fromTools(st inspection.RecipeStatus) map[string]*assayv1.Tool {
 	tools := map[string]*assayv1.Tool{}
 	for name, t := range st.Recipe.Tools {
 		if t.Code != nil {
-			tools[name] = &assayv1.Tool{CodeFormat: t.Code.Format.String()}
+			tools[name] = &assayv1.Tool{CodeFormat: t.Code.Format.String(), Bit: uint32(t.Bit)}
 			continue
 		}
 		tools[name] = &assayv1.Tool{
 			ModelSelector: t.Model.String(),
 			Model:         proto.FromModelRef(st.Recipe.ModelOf(name, st.Model)),
 			Classes:       fromClasses(t.Classes),
+			Bit:           uint32(t.Bit),
 		}
 	}
 	return tools

@@ -24,6 +24,8 @@ type ModbusServer func(via string, req *assayv1.ForwardModbusRequest) (pdu []byt
 type StationService struct {
 	assayv1.UnsafeStationServiceServer
 	assayv1.UnsafeHolderServiceServer
+	assayv1.UnsafeHandshakeServiceServer
+	assayv1.UnsafeHandshakeHolderServiceServer
 	Router  *control.Router
 	Modbus  ModbusServer // nil: there is none
 	Cluster Cluster
@@ -35,16 +37,13 @@ type StationService struct {
 func (s *StationService) Register(server grpc.ServiceRegistrar, _ transport.Router) {
 	assayv1.RegisterStationServiceServer(server, s)
 	assayv1.RegisterHolderServiceServer(server, s)
+	assayv1.RegisterHandshakeServiceServer(server, s)
+	assayv1.RegisterHandshakeHolderServiceServer(server, s)
 }
 
 // Arm sends the states of one request until the caller leaves or the node shuts down.
 func (s *StationService) Arm(r *assayv1.ArmRequest, stream grpc.ServerStreamingServer[assayv1.ArmResponse]) error {
-	r.Line = inspection.CleanName(r.GetLine())
-	r.Station = inspection.CleanName(r.GetStation())
-	return s.serve(stream.Context(), "Arm", func(ctx context.Context) error {
-		if _, err := allowedLines(ctx, []string{r.GetLine()}); err != nil {
-			return err
-		}
+	return s.serveStation(stream.Context(), "Arm", &r.Line, &r.Station, func(ctx context.Context) error {
 		if r.GetWithdraw() && r.GetRunId() == "" {
 			return fmt.Errorf("%w: withdraw needs a run_id: give that of the request", inspection.ErrInvalid)
 		}
@@ -74,11 +73,14 @@ func leftOnError(err error) error {
 	return nil
 }
 
-// serve runs a stream that only an error or the node's shutdown ends, and returns its status.
+// serve runs a call that the node's shutdown ends, and returns its status.
 func (s *StationService) serve(ctx context.Context, method string, run func(context.Context) error) error {
 	ctx, cancel := s.Drain.Context(ctx)
 	defer cancel()
 	err := run(ctx)
+	if err == nil {
+		return nil
+	}
 	if errors.Is(context.Cause(ctx), transport.ErrDraining) {
 		return transport.ErrDraining
 	}

@@ -28,8 +28,7 @@ func serveModbus(t *testing.T, line *armingtest.Line) string {
 		Allow:  []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")},
 		Modbus: "127.0.0.1:0",
 		Units:  map[uint8]plc.Unit{1: {Station: line.Station}},
-		Ready:  func(_, _ string) bool { return true },
-		Alarms: func(_, _ string) uint16 { return 0 },
+		Plant:  &armingtest.Plant{},
 	}, slog.New(slog.DiscardHandler))
 	must(t, err)
 	t.Cleanup(func() { must(t, server.Close()) })

@@ -53,6 +53,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.ChallengeService/ResumeStation", "POST /v1/challenges/resume",
 	"/assay.v1.DraftService/DiscardDraft", "POST /v1/drafts/{id}/discard",
 	"/assay.v1.JobService/SetJob", "PUT /v1/job",
+	"/assay.v1.HandshakeService/SelectProduct", "/assay.v1.HandshakeService/WriteHandshake",
 	"/assay.v1.SetupService/CreateStation", "POST /v1/stations",
 	"/assay.v1.SetupService/SetStationMode", "POST /v1/stations/mode",
 	"/assay.v1.SetupService/RemoveStation", "POST /v1/stations/remove",
@@ -82,6 +83,8 @@ var fixedSizeRoutes = []string{
 	// Only other nodes may call these.
 	"/assay.v1.AgentService/ForwardCommand",
 	"/assay.v1.HolderService/ForwardArm", "/assay.v1.HolderService/ForwardModbus",
+	"/assay.v1.HandshakeHolderService/ForwardWatch", "/assay.v1.HandshakeHolderService/ForwardWrite",
+	"/assay.v1.HandshakeHolderService/ForwardSelect",
 	"/assay.v1.PeerService/Write",
 	"/assay.v1.PeerService/Judge", "/assay.v1.PeerService/FetchModelFile", "/assay.v1.PeerService/WarmModel",
 }
@@ -165,6 +168,7 @@ func largestCalls() []routeCall {
 		{route: "/assay.v1.PartService/WatchParts", body: `{"cursor": "0", "pageSize": 1000}`},
 		{route: "/assay.v1.StationService/Arm", body: arm},
 		{route: "/assay.v1.StationService/ListHolders"},
+		{route: "/assay.v1.HandshakeService/WatchHandshake", body: `{"line": "L1", "station": "armed"}`},
 	}
 	audit := []routeCall{ // last, when the log is longest
 		{route: "/assay.v1.AuditService/VerifyAudit", body: "{}"},

@@ -793,7 +793,8 @@ type WriteHandshakeRequest_WithdrawSerial struct {
 }
 
 type WriteHandshakeRequest_ResetSlots struct {
-	// Cancels all requests and empties the slots, as request number 0 does on Modbus.
+	// Cancels all requests and empties the slots, as request number 0 does on Modbus. The next selection number
+	// then counts as new.
 	ResetSlots bool `protobuf:"varint,7,opt,name=reset_slots,json=resetSlots,proto3,oneof"`
 }
 
@@ -808,8 +809,8 @@ func (*WriteHandshakeRequest_ResetSlots) isWriteHandshakeRequest_Command() {}
 // A request of the handshake.
 type PartRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 to 65535. Repeating the last number with its serial is harmless. 0: the holder takes the next number, so each call
-	// announces another part.
+	// 1 to 65535. Repeating the last number with its serial is harmless. 0: the holder takes a number, so each call
+	// announces another part. Its numbers count up from a random one.
 	Number uint32 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
 	// Empty: the part has none.
 	Serial string `protobuf:"bytes,2,opt,name=serial,proto3" json:"serial,omitempty"`

@@ -555,7 +555,9 @@ type ForwardSelectRequest struct {
 	// Its `by` is the complete name for the job order.
 	Request *SelectProductRequest `protobuf:"bytes,1,opt,name=request,proto3" json:"request,omitempty"`
 	// The requester's network address.
-	Peer          string `protobuf:"bytes,2,opt,name=peer,proto3" json:"peer,omitempty"`
+	Peer string `protobuf:"bytes,2,opt,name=peer,proto3" json:"peer,omitempty"`
+	// The requester's role, for the audit log.
+	Role          string `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -600,6 +602,13 @@ func (x *ForwardSelectRequest) GetRequest() *SelectProductRequest {
 func (x *ForwardSelectRequest) GetPeer() string {
 	if x != nil {
 		return x.Peer
+	}
+	return ""
+}
+
+func (x *ForwardSelectRequest) GetRole() string {
+	if x != nil {
+		return x.Role
 	}
 	return ""
 }
@@ -682,10 +691,11 @@ const file_assay_v1_holder_proto_rawDesc = "" +
 	"\x13ForwardWriteRequest\x129\n" +
 	"\arequest\x18\x01 \x01(\v2\x1f.assay.v1.WriteHandshakeRequestR\arequest\"T\n" +
 	"\x14ForwardWriteResponse\x12<\n" +
-	"\bresponse\x18\x01 \x01(\v2 .assay.v1.WriteHandshakeResponseR\bresponse\"d\n" +
+	"\bresponse\x18\x01 \x01(\v2 .assay.v1.WriteHandshakeResponseR\bresponse\"x\n" +
 	"\x14ForwardSelectRequest\x128\n" +
 	"\arequest\x18\x01 \x01(\v2\x1e.assay.v1.SelectProductRequestR\arequest\x12\x12\n" +
-	"\x04peer\x18\x02 \x01(\tR\x04peer\"Q\n" +
+	"\x04peer\x18\x02 \x01(\tR\x04peer\x12\x12\n" +
+	"\x04role\x18\x03 \x01(\tR\x04role\"Q\n" +
 	"\x15ForwardSelectResponse\x128\n" +
 	"\tselection\x18\x01 \x01(\v2\x1a.assay.v1.ProductSelectionR\tselection2\xfb\x01\n" +
 	"\rHolderService\x12I\n" +

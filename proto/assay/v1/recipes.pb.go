@@ -54,7 +54,9 @@ type Recipe struct {
 	// By name. A recipe with tools has no model_selector and no classes of its own.
 	Tools map[string]*Tool `protobuf:"bytes,16,rep,name=tools,proto3" json:"tools,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// What the review page calls a part, by language tag: en, zh-CN.
-	Noun          map[string]string `protobuf:"bytes,20,rep,name=noun,proto3" json:"noun,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Noun map[string]string `protobuf:"bytes,20,rep,name=noun,proto3" json:"noun,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// By which a PLC selects it. 0: none.
+	Number        uint32 `protobuf:"varint,21,opt,name=number,proto3" json:"number,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -208,6 +210,13 @@ func (x *Recipe) GetNoun() map[string]string {
 	return nil
 }
 
+func (x *Recipe) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
 // How the regions that name it are checked: by a model, or by reading a code.
 type Tool struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -218,7 +227,9 @@ type Tool struct {
 	// As in Recipe.
 	Classes map[string]*ClassRule `protobuf:"bytes,3,rep,name=classes,proto3" json:"classes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// datamatrix, qr or code128. Empty for a tool with a model.
-	CodeFormat    string `protobuf:"bytes,4,opt,name=code_format,json=codeFormat,proto3" json:"code_format,omitempty"`
+	CodeFormat string `protobuf:"bytes,4,opt,name=code_format,json=codeFormat,proto3" json:"code_format,omitempty"`
+	// Its bit in PartFindings.failed_tools, 0 to 31.
+	Bit           uint32 `protobuf:"varint,5,opt,name=bit,proto3" json:"bit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -279,6 +290,13 @@ func (x *Tool) GetCodeFormat() string {
 		return x.CodeFormat
 	}
 	return ""
+}
+
+func (x *Tool) GetBit() uint32 {
+	if x != nil {
+		return x.Bit
+	}
+	return 0
 }
 
 // Thresholds and severity for one class of a model.
@@ -1455,7 +1473,7 @@ var File_assay_v1_recipes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\n" +
-	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\xc2\a\n" +
+	"\x16assay/v1/recipes.proto\x12\bassay.v1\x1a\x18assay/v1/revisions.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\"\xda\a\n" +
 	"\x06Recipe\x12%\n" +
 	"\x03ref\x18\x01 \x01(\v2\x13.assay.v1.RecipeRefR\x03ref\x12%\n" +
 	"\x0emodel_selector\x18\x02 \x01(\tR\rmodelSelector\x12(\n" +
@@ -1476,7 +1494,8 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\tpx_per_mm\x18\x0e \x03(\v2\x1d.assay.v1.Recipe.PxPerMmEntryR\apxPerMm\x12*\n" +
 	"\aregions\x18\x0f \x03(\v2\x10.assay.v1.RegionR\aregions\x121\n" +
 	"\x05tools\x18\x10 \x03(\v2\x1b.assay.v1.Recipe.ToolsEntryR\x05tools\x12.\n" +
-	"\x04noun\x18\x14 \x03(\v2\x1a.assay.v1.Recipe.NounEntryR\x04noun\x1aO\n" +
+	"\x04noun\x18\x14 \x03(\v2\x1a.assay.v1.Recipe.NounEntryR\x04noun\x12\x16\n" +
+	"\x06number\x18\x15 \x01(\rR\x06number\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\x1a:\n" +
@@ -1489,13 +1508,14 @@ const file_assay_v1_recipes_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\v2\x0e.assay.v1.ToolR\x05value:\x028\x01\x1a7\n" +
 	"\tNounEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x80\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x92\x02\n" +
 	"\x04Tool\x12%\n" +
 	"\x0emodel_selector\x18\x01 \x01(\tR\rmodelSelector\x12(\n" +
 	"\x05model\x18\x02 \x01(\v2\x12.assay.v1.ModelRefR\x05model\x125\n" +
 	"\aclasses\x18\x03 \x03(\v2\x1b.assay.v1.Tool.ClassesEntryR\aclasses\x12\x1f\n" +
 	"\vcode_format\x18\x04 \x01(\tR\n" +
-	"codeFormat\x1aO\n" +
+	"codeFormat\x12\x10\n" +
+	"\x03bit\x18\x05 \x01(\rR\x03bit\x1aO\n" +
 	"\fClassesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12)\n" +
 	"\x05value\x18\x02 \x01(\v2\x13.assay.v1.ClassRuleR\x05value:\x028\x01\"\xab\x03\n" +

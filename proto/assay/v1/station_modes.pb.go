@@ -366,7 +366,7 @@ type Handshake struct {
 	Holder string `protobuf:"bytes,1,opt,name=holder,proto3" json:"holder,omitempty"`
 	// Why the rest is missing, with the remedy.
 	Problem string `protobuf:"bytes,2,opt,name=problem,proto3" json:"problem,omitempty"`
-	// Absent: no PLC has written to the station's Modbus registers.
+	// Absent: no controller has written to the station by Modbus or HandshakeService.
 	Modbus *ModbusLink `protobuf:"bytes,3,opt,name=modbus,proto3" json:"modbus,omitempty"`
 	// The last eight by any interface, the latest first.
 	Requests []*HandshakeRequest `protobuf:"bytes,4,rep,name=requests,proto3" json:"requests,omitempty"`
@@ -441,10 +441,10 @@ func (x *Handshake) GetSelection() *ProductSelection {
 	return nil
 }
 
-// The PLC that writes a station's Modbus registers.
+// The controller that makes a station's numbered requests.
 type ModbusLink struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its IP address.
+	// The IP address of a Modbus client, or the name of another controller.
 	Host string `protobuf:"bytes,1,opt,name=host,proto3" json:"host,omitempty"`
 	// Since its last write.
 	SilentFor *durationpb.Duration `protobuf:"bytes,2,opt,name=silent_for,json=silentFor,proto3" json:"silent_for,omitempty"`

@@ -332,6 +332,7 @@ CREATE TABLE job_orders (
     recipe      TEXT COLLATE "C" NOT NULL,
     recipe_kept BIGINT NOT NULL DEFAULT 0,
     expected    BIGINT NOT NULL,
+    selection   BIGINT NOT NULL DEFAULT 0,
     since       BIGINT NOT NULL DEFAULT 0,
     PRIMARY KEY (line, station, count, at, by, peer)
 );

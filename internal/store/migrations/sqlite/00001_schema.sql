@@ -367,6 +367,7 @@ CREATE TABLE job_orders (
     recipe      TEXT    NOT NULL,
     recipe_kept INTEGER NOT NULL DEFAULT 0, -- it named no recipe, and has that of the order before it
     expected    INTEGER NOT NULL,
+    selection   INTEGER NOT NULL DEFAULT 0, -- a PLC's number, so that it is not carried out again after a restart
     since       INTEGER NOT NULL DEFAULT 0, -- timeline: it is active from then on
     PRIMARY KEY (line, station, count, at, by, peer)
 ) WITHOUT ROWID;

@@ -1,0 +1,60 @@
+package catalog
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+// checkNumbers returns ErrRefused if a recipe of a draft would share its number with another one. proposed are the
+// draft's recipes by name. It is part of plan, so a commit repeats it under the configuration's stamp.
+func (c *Catalog) checkNumbers(d inspection.Draft, proposed map[string]*inspection.Recipe) error {
+	owners := map[uint16]string{}
+	for _, p := range d.Recipes {
+		number := cmp.Or(proposed[p.Name], &inspection.Recipe{}).Number
+		if other := owners[number]; other != "" {
+			return numberTaken(number, p.Name, other)
+		}
+		if number != 0 {
+			owners[number] = p.Name
+		}
+	}
+	if len(owners) == 0 {
+		return nil
+	}
+	for _, rev := range c.plant.AllActive(inspection.RevisionRecipe) {
+		if slices.ContainsFunc(d.Recipes, func(p inspection.DraftRecipe) bool { return p.Name == rev.Name }) {
+			continue
+		}
+		if r, err := recipe.FromRevision(rev); err == nil && owners[r.Number] != "" {
+			return numberTaken(r.Number, owners[r.Number], r.Name)
+		}
+	}
+	return nil
+}
+
+func numberTaken(number uint16, name, owner string) error {
+	return fmt.Errorf("%w: recipe %q states number %d, which recipe %q has: give one of them another number",
+		inspection.ErrRefused, name, number, owner)
+}
+
+// NameOfNumber returns the active recipe with a number, from memory. The error is ErrUnknownRecipe.
+func (c *Catalog) NameOfNumber(number uint16) (string, error) {
+	var names []string
+	for _, rev := range c.plant.AllActive(inspection.RevisionRecipe) {
+		if r, _, _ := c.Resolve(rev.Name); r != nil && r.Number == number {
+			names = append(names, r.Name)
+		}
+	}
+	switch len(names) {
+	case 0:
+		return "", fmt.Errorf("%w: none has number %d: see 'assay recipes'", inspection.ErrUnknownRecipe, number)
+	case 1:
+		return names[0], nil
+	}
+	// A restored database may be given revisions that never saw each other.
+	return "", fmt.Errorf("%w: %q all have number %d: give each its own", inspection.ErrUnknownRecipe, names, number)
+}

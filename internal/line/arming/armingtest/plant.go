@@ -1,0 +1,72 @@
+package armingtest
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+)
+
+// Plant implements plc.Plant with the job orders of a real store. Its recipes are "one" and "two", numbered so.
+type Plant struct {
+	Store           *store.Store
+	Active          []inspection.AlarmKind
+	Loading, Broken atomic.Bool // the models of all recipes
+	Hold            sync.Mutex  // while it is locked, Submit waits
+}
+
+var recipeNumbers = map[string]uint16{"one": 1, "two": 2}
+
+// Status says that every station is ready.
+func (*Plant) Status(_, _ string) inspection.StationStatus { return inspection.StationStatus{} }
+
+// Alarms returns the bits of Active.
+func (p *Plant) Alarms(_, _ string) (bits uint16) {
+	for _, kind := range p.Active {
+		bits |= kind.Bit()
+	}
+	return bits
+}
+
+// Order returns the latest job order.
+func (p *Plant) Order(line, station string) inspection.JobOrder {
+	orders, _ := p.OrdersOf(context.Background(), line, station, 1)
+	return append(orders, inspection.JobOrder{})[0]
+}
+
+// OrdersOf returns the job orders, the latest first.
+func (p *Plant) OrdersOf(ctx context.Context, line, station string, limit int) ([]inspection.JobOrder, error) {
+	if p.Store == nil {
+		return nil, nil
+	}
+	return p.Store.JobOrdersOf(ctx, line, station, limit)
+}
+
+// Submit records a job order.
+func (p *Plant) Submit(ctx context.Context, o inspection.JobOrder) (inspection.JobOrder, error) {
+	p.Hold.Lock()
+	defer p.Hold.Unlock()
+	return p.Store.AddJobOrder(ctx, o)
+}
+
+// Recipe returns the zero value for an unknown name.
+func (p *Plant) Recipe(name string) (s inspection.RecipeStatus) {
+	if number, ok := recipeNumbers[name]; ok {
+		s.Recipe = &inspection.Recipe{Name: name, Number: number}
+		s.Loading = p.Loading.Load()
+		s.Ready = !s.Loading && !p.Broken.Load()
+	}
+	return s
+}
+
+// NameOfNumber returns ErrUnknownRecipe for a number that no recipe has.
+func (*Plant) NameOfNumber(number uint16) (string, error) {
+	for name, n := range recipeNumbers {
+		if n == number {
+			return name, nil
+		}
+	}
+	return "", inspection.ErrUnknownRecipe
+}

@@ -1,0 +1,47 @@
+package arming
+
+import (
+	"context"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const changeoverReason = "the part was requested while the product was being changed: " +
+	"wait until the selection is ready, and inspect it again"
+
+// BeginChangeover makes every new request UNDETERMINED until end is called: its image might still be judged by the
+// previous recipe. Changeovers may overlap.
+func (s *Station) BeginChangeover() (end func()) {
+	s.step(func(time.Time) { s.changeovers++ })
+	return func() { s.step(func(time.Time) { s.changeovers-- }) }
+}
+
+// Trigger waits until the station is armed for the request, and then calls fire, once. Unless that succeeds within the
+// request's timeout, the part is UNDETERMINED: any image that it gets was not taken for it.
+func (r *Request) Trigger(ctx context.Context, fire func(ctx context.Context, line, station string) error) {
+	why := "the request was closed, or got its images, before the software trigger: inspect the part again"
+	if r.awaitArmed(ctx) {
+		ctx, cancel := context.WithTimeout(ctx, r.request.timeout)
+		defer cancel()
+		err := fire(ctx, r.station.name.Line, r.station.name.Station)
+		if err == nil {
+			return
+		}
+		why = "the software trigger failed: " + err.Error()
+	}
+	r.station.step(func(now time.Time) {
+		r.station.seq.cancel(r.request, why, now)
+		r.station.seq.fail(r.request, why, now)
+	})
+}
+
+// awaitArmed reports whether the request has got the station, and still lacks images.
+func (r *Request) awaitArmed(ctx context.Context) bool {
+	for state := range r.States(ctx) {
+		if state.Phase != inspection.ArmWaiting {
+			return state.Phase == inspection.ArmArmed
+		}
+	}
+	return false
+}

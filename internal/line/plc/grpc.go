@@ -1,0 +1,296 @@
+package plc
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/line/arming"
+	"github.com/assay-vision/assay/internal/line/control"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+var _ control.Handshakes = (*Server)(nil)
+
+// heldUnit returns ErrNotReady unless this node holds the station.
+func (s *Server) heldUnit(station *arming.Station) (*unit, error) {
+	if u := s.unitOf(station); u.term != nil && s.ctx.Err() == nil {
+		return u, nil
+	}
+	return nil, notHeld(station)
+}
+
+func notHeld(station *arming.Station) error {
+	return fmt.Errorf("%w: this node does not hold %s: try again, or see assay status",
+		inspection.ErrNotReady, station.Name())
+}
+
+// follow calls visit at once, after each change and with each heartbeat, until that returns false or the term ends.
+func (u *unit) follow(ctx context.Context, visit func() (more bool, _ error)) error {
+	held, stop := u.term.Bind(u.server.ctx)
+	defer stop()
+	beat := time.NewTicker(heartbeatInterval)
+	defer beat.Stop()
+	for u.station.Term() == u.term && held.Err() == nil { //nolint:contextcheck // it stands for the term
+		changed := u.changed.Next()
+		if more, err := visit(); !more || err != nil {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-beat.C:
+		case <-held.Done():
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return notHeld(u.station)
+}
+
+// Watch implements control.Handshakes.
+func (s *Server) Watch(ctx context.Context, station *arming.Station, send control.SendState) error {
+	u, err := s.heldUnit(station)
+	if err != nil {
+		return err
+	}
+	return u.follow(ctx, func() (bool, error) { return true, send(u.state()) })
+}
+
+func (u *unit) state() *assayv1.HandshakeState {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	v := u.view()
+	table := &u.registers.slotTable
+	m := &assayv1.HandshakeState{
+		Term:         u.id,
+		Heartbeat:    uint32(u.heartbeat()),
+		Ready:        v.ready,
+		Reason:       v.reason,
+		Setup:        v.setup,
+		Recipe:       v.order.Recipe,
+		RecipeNumber: uint32(v.recipeNumber),
+		Lot:          v.order.Lot,
+		Parts:        table.parts,
+		Ng:           table.ng,
+		AlarmBits:    uint32(v.alarms),
+		Armed:        uint32(numberOf(table.armed)),
+		LastRequest:  uint32(numberOf(table.last)),
+		Selection:    u.describe(u.selections.latest),
+	}
+	for _, kind := range inspection.AlarmKinds() {
+		if v.alarms&kind.Bit() != 0 {
+			m.Alarms = append(m.Alarms, string(kind))
+		}
+	}
+	for _, p := range table.slots {
+		m.Slots = append(m.Slots, fromSlot(p, v.setup))
+	}
+	return m
+}
+
+// fromSlot returns an empty slot for nil.
+func fromSlot(p *partRequest, setup bool) *assayv1.HandshakeSlot {
+	if p == nil {
+		return &assayv1.HandshakeSlot{}
+	}
+	s := p.shown(setup)
+	m := &assayv1.HandshakeSlot{
+		Number:   uint32(p.number),
+		RunId:    s.RunID,
+		Time:     timestamppb.New(p.made),
+		Phase:    assayv1.ArmPhase(s.Phase),
+		Armed:    p.armed,
+		Ok:       s.OK,
+		Verdict:  proto.FromVerdict(s.Verdict),
+		Flags:    uint32(flags(s)),
+		Detail:   s.Why,
+		Defects:  uint32(s.Defects),
+		Findings: proto.FromFindings(s),
+	}
+	if inspection.ValidName("serial", p.serial) == nil { // Modbus registers may hold anything
+		m.Serial = p.serial
+	}
+	if s.Part != nil {
+		m.PartId = string(s.Part.ID)
+	}
+	return m
+}
+
+// toRegister returns ErrInvalid unless the numbers fit into a register.
+func toRegister(numbers ...uint32) error {
+	for _, n := range numbers {
+		if n > math.MaxUint16 {
+			return fmt.Errorf("%w: %d is no number of the handshake: give at most 65535", inspection.ErrInvalid, n)
+		}
+	}
+	return nil
+}
+
+// Write implements control.Handshakes.
+func (s *Server) Write(
+	station *arming.Station,
+	via string,
+	req *assayv1.WriteHandshakeRequest,
+) (*assayv1.WriteHandshakeResponse, error) {
+	if err := toRegister(req.GetRequest().GetNumber(), req.GetWithdraw()); err != nil {
+		return nil, err
+	}
+	u, err := s.heldUnit(station)
+	if err != nil {
+		return nil, err
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	from := origin{controller: req.GetController(), via: via}
+	var p *partRequest
+	switch command := req.GetCommand().(type) {
+	case *assayv1.WriteHandshakeRequest_Request:
+		p, err = u.request(from, command.Request)
+	case *assayv1.WriteHandshakeRequest_Withdraw:
+		p, err = u.withdrawFound(u.registers.byNumber(uint16(command.Withdraw)))
+	case *assayv1.WriteHandshakeRequest_WithdrawSerial:
+		p, err = u.withdrawFound(u.registers.bySerial(inspection.CleanName(command.WithdrawSerial)))
+	default:
+		err = u.reset(from, req.GetResetSlots())
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &assayv1.WriteHandshakeResponse{Slot: fromSlot(p, station.InSetup()), Term: u.id}, nil
+}
+
+// admitCall is admit with the error of a gRPC call.
+func (u *unit) admitCall(from origin, request uint16) error {
+	if err := u.admit(from, request, 0); err != nil {
+		u.warn(err.Error())
+		return fmt.Errorf("%w: %w", inspection.ErrOverloaded, err)
+	}
+	return nil
+}
+
+// request is called under mu.
+func (u *unit) request(from origin, m *assayv1.PartRequest) (*partRequest, error) {
+	p := &partRequest{
+		number:     uint16(m.GetNumber()),
+		serial:     inspection.CleanName(m.GetSerial()),
+		controller: from.controller,
+		assigned:   m.GetNumber() == 0,
+		trigger:    m.GetTrigger(),
+	}
+	if err := inspection.ValidName("serial", p.serial); err != nil {
+		return nil, err
+	}
+	if err := u.admitCall(from, p.number); err != nil {
+		return nil, err
+	}
+	table := &u.registers.slotTable
+	if table.repeats(p) {
+		return table.lastNumbered, nil
+	}
+	if p.assigned {
+		p.number = table.nextNumber()
+	}
+	previous := table.last
+	table.add(p)
+	u.dropReplaced()
+	u.start(from, p, previous)
+	u.numberWritten = u.numberWritten || !p.assigned
+	return p, nil
+}
+
+// withdrawFound needs no control of the station, because it can only reject a part. It is called under mu.
+func (u *unit) withdrawFound(p *partRequest) (*partRequest, error) {
+	if p == nil {
+		return nil, fmt.Errorf("request: %w: no slot has it, so reject the part", inspection.ErrNotFound)
+	}
+	u.withdraw(p)
+	return p, nil
+}
+
+// reset is called under mu.
+func (u *unit) reset(from origin, asked bool) error {
+	if !asked {
+		return fmt.Errorf("%w: the call has no command: give request, withdraw, withdraw_serial or reset_slots",
+			inspection.ErrInvalid)
+	}
+	if err := u.admitCall(from, 0); err != nil {
+		return err
+	}
+	u.registers.reset()
+	u.dropReplaced()
+	u.numberWritten = true
+	u.selections.reset()
+	u.changed.Notify()
+	return nil
+}
+
+// Select implements control.Handshakes.
+func (s *Server) Select(
+	ctx context.Context,
+	station *arming.Station,
+	via string,
+	call *assayv1.ForwardSelectRequest,
+) (answer *assayv1.ProductSelection, err error) {
+	req := call.GetRequest()
+	if err := toRegister(req.GetNumber(), req.GetRecipeNumber()); err != nil {
+		return nil, err
+	}
+	u, err := s.heldUnit(station)
+	if err != nil {
+		return nil, err
+	}
+	c := choice{
+		number:       uint16(req.GetNumber()),
+		recipe:       req.GetRecipe(),
+		recipeNumber: uint16(req.GetRecipeNumber()),
+		lot:          req.GetLot(),
+	}
+	who := inspection.Actor{Name: req.GetBy(), Role: call.GetRole(), From: call.GetPeer()}
+	chosen, err := u.chooseInOrder(c, who, via) //nolint:contextcheck // a selection outlives its call
+	if err != nil {
+		return nil, err
+	}
+	err = u.follow(ctx, func() (bool, error) {
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		answer = u.describe(chosen)
+		return answer.GetStatus() == selectionBusy && (req.GetWait() || !chosen.finished()), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return answer, nil
+}
+
+// chooseInOrder needs no control of the station: an HMI or an MES may select while a PLC requests.
+func (u *unit) chooseInOrder(c choice, who inspection.Actor, via string) (*selection, error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if err := u.selections.checkOrder(via, c.number); err != nil {
+		return nil, fmt.Errorf("%w: %w", inspection.ErrOverloaded, err)
+	}
+	return u.choose(c, who, via), nil
+}
+
+// Describe implements control.Handshakes.
+func (s *Server) Describe(station *arming.Station) *assayv1.Handshake {
+	u := s.unitOf(station)
+	stopped := u.heartbeatStopped()
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	h := &assayv1.Handshake{Selection: u.describe(u.selections.latest)}
+	if !u.lastWrite.IsZero() {
+		h.Modbus = &assayv1.ModbusLink{
+			Host:             u.writer,
+			SilentFor:        proto.FromDuration(time.Since(u.lastWrite)),
+			HeartbeatStopped: stopped,
+			Ready:            u.view().ready,
+		}
+	}
+	return h
+}

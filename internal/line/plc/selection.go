@@ -1,0 +1,282 @@
+package plc
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+const (
+	maxPendingSelections = 16
+	// orderTimeout bounds the wait for the database.
+	orderTimeout = time.Minute
+	// orderLookback is how many job orders back a PLC's last selection is looked for.
+	orderLookback = 1000
+)
+
+const (
+	selectionBusy        = assayv1.SelectionStatus_SELECTION_STATUS_BUSY
+	selectionReady       = assayv1.SelectionStatus_SELECTION_STATUS_READY
+	selectionUnknown     = assayv1.SelectionStatus_SELECTION_STATUS_UNKNOWN_RECIPE
+	selectionInvalid     = assayv1.SelectionStatus_SELECTION_STATUS_INVALID
+	selectionRefused     = assayv1.SelectionStatus_SELECTION_STATUS_REFUSED
+	selectionUnavailable = assayv1.SelectionStatus_SELECTION_STATUS_UNAVAILABLE
+	selectionModelFailed = assayv1.SelectionStatus_SELECTION_STATUS_MODEL_FAILED
+	selectionReplaced    = assayv1.SelectionStatus_SELECTION_STATUS_REPLACED
+)
+
+var (
+	errNumberReused = fmt.Errorf("%w: the selection number was used for another recipe or lot: use the next number",
+		inspection.ErrInvalid)
+	errPredates = errors.New("it may be older than the station's job order, and was first seen after a restart: " +
+		"select again with the next number")
+)
+
+// choice is a product as a PLC states it.
+type choice struct {
+	number       uint16 // of the selection; 0: it has none
+	recipe       string
+	recipeNumber uint16
+	lot          string
+	invalid      string // why the PLC's strings cannot be read
+}
+
+// selection is a choice on its way to a job order. The unit's mu guards it.
+type selection struct {
+	choice
+	order  inspection.JobOrder
+	done   chan struct{} // closed when the order is in effect, or err is set
+	err    error
+	reused bool // its number now comes with another choice
+}
+
+// selections is the part of a unit that selects products.
+type selections struct {
+	latest        *selection
+	numbered      *selection    // the last one with a number, since the PLC wrote 0
+	via           string        // the node that forwarded that one
+	numberWritten bool          // a PLC has stated a selection number in this term
+	queue         chan struct{} // done of the last one that needs the database
+	pending       int           // those that wait for the database
+	changeovers   int           // of those, the ones that may change the recipe
+}
+
+// reset makes the next selection a new one, whatever its number: the PLC has started.
+func (s *selections) reset() {
+	s.numbered = nil
+	s.numberWritten = true
+}
+
+// checkOrder refuses a selection number that later ones have overtaken.
+func (s *selections) checkOrder(via string, number uint16) error {
+	if s.numbered != nil && via != s.via && isBehind(number, s.numbered.number) {
+		return overtaken("selection", number, s.numbered.number)
+	}
+	return nil
+}
+
+// choose begins a selection, unless it repeats the last one with a number. It is called under mu.
+func (u *unit) choose(c choice, who inspection.Actor, via string) *selection {
+	all := &u.selections
+	if s := all.numbered; s != nil && s.number == c.number {
+		s.reused = s.choice != c
+		return s
+	}
+	s := &selection{choice: c, done: make(chan struct{})}
+	mayRepeat := c.number != 0 && !all.numberWritten
+	all.latest = s
+	if c.number != 0 {
+		all.numbered = s
+		all.via = via
+		all.numberWritten = true
+	}
+	defer u.changed.Notify()
+	s.order, s.err = u.orderOf(c, who)
+	if s.err == nil && all.pending >= maxPendingSelections {
+		s.err = fmt.Errorf("%w: %d selections wait for the database", inspection.ErrOverloaded, all.pending)
+	}
+	if s.err == nil {
+		u.enqueue(s, who, mayRepeat)
+	} else {
+		u.finish(s, s.err)
+	}
+	return s
+}
+
+// orderOf returns the job order that a choice stands for.
+func (u *unit) orderOf(c choice, who inspection.Actor) (o inspection.JobOrder, err error) {
+	name := u.station.Name()
+	o = inspection.JobOrder{
+		Line:      name.Line,
+		Station:   name.Station,
+		Recipe:    c.recipe,
+		Lot:       c.lot,
+		Selection: int(c.number),
+		By:        who.Name,
+		Peer:      who.From,
+	}
+	o.CleanNames()
+	if c.invalid != "" {
+		return o, fmt.Errorf("%w: %s", inspection.ErrInvalid, c.invalid)
+	}
+	if c.recipeNumber != 0 {
+		numbered, err := u.server.cfg.Plant.NameOfNumber(c.recipeNumber)
+		if err != nil {
+			return o, err
+		}
+		if o.Recipe = cmp.Or(o.Recipe, numbered); o.Recipe != numbered {
+			return o, fmt.Errorf("%w: number %d is recipe %q, and not %q: state only one of the two",
+				inspection.ErrInvalid, c.recipeNumber, numbered, o.Recipe)
+		}
+	}
+	if o.Recipe == "" { // keeping the recipe would call a forgotten register ready
+		return o, fmt.Errorf("%w: the selection names no recipe: state its number or its name", inspection.ErrInvalid)
+	}
+	if err := o.Validate(); err != nil {
+		return o, err
+	}
+	if u.server.cfg.Plant.Recipe(o.Recipe).Recipe == nil {
+		return o, fmt.Errorf("%w %q: see 'assay recipes'", inspection.ErrUnknownRecipe, o.Recipe)
+	}
+	return o, nil
+}
+
+// enqueue stores a selection's order after those before it. It is called under mu.
+func (u *unit) enqueue(s *selection, who inspection.Actor, mayRepeat bool) {
+	all := &u.selections
+	before := all.queue
+	all.queue = s.done
+	all.pending++
+	var endChangeover func()
+	if all.changeovers > 0 || s.order.Recipe != u.server.cfg.Plant.Order(s.order.Line, s.order.Station).Recipe {
+		all.changeovers++
+		endChangeover = u.station.BeginChangeover()
+	}
+	end := func(err error) {
+		all.pending--
+		if endChangeover != nil {
+			all.changeovers--
+			endChangeover()
+		}
+		u.finish(s, err)
+	}
+	started := u.server.spawn(func() {
+		if before != nil {
+			<-before
+		}
+		ctx, stop := u.term.Bind(inspection.WithActor(u.server.ctx, who))
+		defer stop()
+		err := u.server.catchPanic(func() error { return u.store(ctx, s.order, mayRepeat) })
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		end(err)
+	})
+	if !started {
+		end(inspection.ErrClosed)
+	}
+}
+
+// store submits an order. mayRepeat says that it has the first selection number of this term, which a PLC may have been
+// writing for days.
+func (u *unit) store(ctx context.Context, o inspection.JobOrder, mayRepeat bool) error {
+	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
+	defer cancel()
+	plant := u.server.cfg.Plant
+	if mayRepeat {
+		orders, err := plant.OrdersOf(ctx, o.Line, o.Station, orderLookback)
+		if err != nil {
+			return err
+		}
+		switch i := slices.IndexFunc(orders, func(o inspection.JobOrder) bool { return o.Selection != 0 }); {
+		case i >= 0 && orders[i].Selection == o.Selection && !sameProduct(orders[i], o):
+			return errNumberReused
+		case i >= 0 && orders[i].Selection == o.Selection:
+			return nil
+		case i > 0, i < 0 && len(orders) == orderLookback:
+			return errPredates // it may have been refused before the restart, and somebody has ordered since
+		}
+	}
+	_, err := plant.Submit(ctx, o)
+	return err
+}
+
+func sameProduct(a, b inspection.JobOrder) bool { return a.Recipe == b.Recipe && a.Lot == b.Lot }
+
+// finish is called under mu.
+func (u *unit) finish(s *selection, err error) {
+	s.err = err
+	close(s.done)
+	if err != nil {
+		u.warn("a product was not selected: " + err.Error())
+	}
+	u.changed.Notify()
+}
+
+func (s *selection) finished() bool {
+	select {
+	case <-s.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// describe returns the present status of a selection, or nil for nil. It is called under mu.
+func (u *unit) describe(s *selection) *assayv1.ProductSelection {
+	if s == nil {
+		return nil
+	}
+	m := &assayv1.ProductSelection{
+		Number:       uint32(s.number),
+		Recipe:       s.order.Recipe,
+		RecipeNumber: uint32(s.recipeNumber),
+		Lot:          s.order.Lot,
+	}
+	recipe := u.server.cfg.Plant.Recipe(s.order.Recipe)
+	if recipe.Recipe != nil {
+		m.RecipeNumber = uint32(recipe.Recipe.Number)
+	}
+	m.Status, m.Detail = u.statusOf(s, recipe)
+	return m
+}
+
+// statusOf follows the plant, so that a selection is ready only for as long as it is true.
+func (u *unit) statusOf(s *selection, recipe inspection.RecipeStatus) (assayv1.SelectionStatus, string) {
+	switch now := u.server.cfg.Plant.Order(s.order.Line, s.order.Station); {
+	case s.reused:
+		return selectionInvalid, errNumberReused.Error()
+	case s.err != nil:
+		return refusalOf(s.err), s.err.Error()
+	case !s.finished():
+		return selectionBusy, "the job order is being stored"
+	case !sameProduct(now, s.order):
+		return selectionReplaced, fmt.Sprintf("%s has since ordered recipe %q and lot %q", now.By, now.Recipe, now.Lot)
+	case recipe.Recipe == nil:
+		return selectionUnknown, "the recipe was retired: see 'assay recipes history'"
+	case recipe.Ready:
+		return selectionReady, ""
+	case recipe.Loading:
+		return selectionBusy, recipe.Message
+	}
+	return selectionModelFailed, recipe.Message
+}
+
+func refusalOf(err error) assayv1.SelectionStatus {
+	switch {
+	case errors.Is(err, errPredates):
+		return selectionReplaced
+	case errors.Is(err, inspection.ErrUnknownRecipe):
+		return selectionUnknown
+	case errors.Is(err, inspection.ErrInvalid):
+		return selectionInvalid
+	case errors.Is(err, inspection.ErrRefused):
+		return selectionRefused
+	}
+	return selectionUnavailable
+}

@@ -1,0 +1,177 @@
+package plc
+
+import (
+	"math"
+	"math/rand/v2"
+	"time"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// Slots is the number of result slots. Request n is answered in slot n mod Slots.
+const Slots = 8
+
+// The flags of a slot.
+const (
+	FlagOK = 1 << iota
+	FlagNG
+	FlagError
+)
+
+// partRequest is one request of the PLC. Requests are compared by pointer, because numbers are reused.
+type partRequest struct {
+	number     uint16
+	serial     string
+	controller string // of a gRPC call; empty on Modbus, where a PLC may repeat itself from a second address
+	assigned   bool   // the holder has chosen the number
+	trigger    bool   // the camera is fired once the station is armed
+
+	order         uint64
+	made          time.Time
+	protocolError string // the PLC's mistake; if set, the slot never shows OK
+	armed         bool
+	state         inspection.ArmState
+
+	warning string // about the serial's format; it does not reject the part
+}
+
+// slotTable holds the last requests of one station. It is a pure state machine, and knows no interface.
+type slotTable struct {
+	slots        [Slots]*partRequest
+	last, armed  *partRequest
+	lastNumbered *partRequest // the last one whose number the PLC has chosen
+	lastAssigned uint16
+	requests     uint64
+	parts, ng    uint32
+}
+
+// reset empties the slots.
+func (t *slotTable) reset() {
+	for i := range t.slots {
+		t.replace(i, nil)
+	}
+	t.last = nil
+	t.lastNumbered = nil
+	t.armed = nil
+}
+
+// repeats reports whether p is a retry or a cyclic write of lastNumbered.
+func (t *slotTable) repeats(p *partRequest) bool {
+	last := t.lastNumbered
+	return last != nil && last.number == p.number && last.serial == p.serial && last.controller == p.controller
+}
+
+// nextNumber returns a number that no slot has. The first of a term is random, so that a client which still waits for
+// a number of the term before does not soon find it on another part.
+func (t *slotTable) nextNumber() uint16 {
+	if t.lastAssigned == 0 {
+		t.lastAssigned = rand.N[uint16](math.MaxUint16)
+	}
+	t.lastAssigned = successor(t.lastAssigned)
+	for t.byNumber(t.lastAssigned) != nil {
+		t.lastAssigned = successor(t.lastAssigned)
+	}
+	return t.lastAssigned
+}
+
+func successor(number uint16) uint16 { return number%math.MaxUint16 + 1 }
+
+// add gives a new request its slot.
+func (t *slotTable) add(p *partRequest) {
+	if t.byNumber(p.number) != nil { // either part may be the one at the gate
+		p.protocolError = "the number was used for two parts: change serial and number together, " +
+			"and write 0 after a restart"
+	}
+	if t.armed != nil && t.armed.number == p.number {
+		t.armed = nil
+	}
+	t.replace(int(p.number%Slots), p)
+	p.order = t.requests
+	t.requests++
+	t.last = p
+	if !p.assigned {
+		t.lastNumbered = p
+	}
+}
+
+func (t *slotTable) replace(slot int, p *partRequest) {
+	if old := t.slots[slot]; old != nil { // if it has no verdict, it counts as NG
+		t.update(old, inspection.ArmState{Phase: inspection.ArmDecided}, false)
+	}
+	t.slots[slot] = p
+}
+
+// byNumber returns the request with a number, or nil if no slot has it.
+func (t *slotTable) byNumber(number uint16) *partRequest {
+	if p := t.slots[number%Slots]; p != nil && p.number == number {
+		return p
+	}
+	return nil
+}
+
+// bySerial returns the newest request with a serial, or nil if no slot has it.
+func (t *slotTable) bySerial(serial string) (newest *partRequest) {
+	for _, p := range t.slots {
+		if p != nil && p.serial == serial && (newest == nil || newest.order < p.order) {
+			newest = p
+		}
+	}
+	return newest
+}
+
+// holds reports whether a request still has its slot.
+func (t *slotTable) holds(p *partRequest) bool { return t.slots[p.number%Slots] == p }
+
+// update takes the new state of a request. armed says whether the station is or was armed for it.
+func (t *slotTable) update(p *partRequest, state inspection.ArmState, armed bool) {
+	if !t.holds(p) {
+		return
+	}
+	p.armed = p.armed || armed
+	if armed && (t.armed == nil || t.armed.order < p.order) {
+		t.armed = p
+	}
+	if p.protocolError != "" {
+		state = inspection.ArmState{Phase: state.Phase, Why: p.protocolError}
+	}
+	state.RunID = p.state.RunID
+	if state.Phase == inspection.ArmDecided && p.state.Phase != inspection.ArmDecided {
+		t.parts++
+		if !state.OK {
+			t.ng++
+		}
+	}
+	p.state = state
+}
+
+// numberOf returns 0 for nil.
+func numberOf(p *partRequest) uint16 {
+	if p == nil {
+		return 0
+	}
+	return p.number
+}
+
+// shown returns a request's state as every interface shows it. Setup mode revokes an OK at once, whereas the request
+// follows only at its next recheck.
+func (p *partRequest) shown(setup bool) inspection.ArmState {
+	s := p.state
+	if setup && s.OK {
+		s.OK = false
+		s.Verdict = inspection.Undetermined
+		s.Why = inspection.SetupRefusal
+	}
+	return s
+}
+
+func flags(s inspection.ArmState) uint16 {
+	switch {
+	case s.Phase != inspection.ArmDecided:
+		return 0
+	case s.OK:
+		return FlagOK
+	case s.Fault || s.Verdict == inspection.Undetermined:
+		return FlagNG | FlagError
+	}
+	return FlagNG
+}

@@ -1,0 +1,76 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// hostedCamera is a camera with the agent that runs it.
+type hostedCamera struct {
+	agent  *assayv1.Agent
+	camera *assayv1.AgentCamera
+}
+
+// TriggerStation fires each software-triggered camera of a station once, at whichever node its agent is attached.
+// connected are the cameras that send the station's frames. After an error some cameras may have fired.
+func (s *AgentService) TriggerStation(
+	ctx context.Context,
+	line, station string,
+	connected []inspection.CameraConn,
+) error {
+	cameras := camerasAt(s.hub.List(), line, station)
+	// Other nodes are asked only if they must be, because that delays the image.
+	if len(cameras) == 0 || slices.ContainsFunc(connected, func(c inspection.CameraConn) bool {
+		return cameras[c.Key.Camera].agent == nil
+	}) {
+		all, _ := s.attachedAnywhere(ctx)
+		cameras = camerasAt(all, line, station)
+	}
+	maps.DeleteFunc(cameras, func(_ string, c hostedCamera) bool { return !c.camera.GetTriggers() })
+	if len(cameras) == 0 {
+		return errors.New(
+			"no camera of the station waits for one: run it by 'assay cameras run', with trigger: software",
+		)
+	}
+	errs := make([]error, len(cameras))
+	var calls sync.WaitGroup
+	for i, name := range slices.Sorted(maps.Keys(cameras)) {
+		calls.Go(func() {
+			_, err := s.call(ctx, cameras[name].agent.GetId(), &assayv1.AgentCommand{
+				Line:    line,
+				Station: station,
+				Camera:  name,
+				Action:  &assayv1.AgentCommand_Trigger{Trigger: true},
+			})
+			if err != nil {
+				errs[i] = fmt.Errorf("camera %s: %w", name, err)
+			}
+		})
+	}
+	calls.Wait()
+	return errors.Join(errs...)
+}
+
+// camerasAt returns the production cameras of a station by name. An agent that has reconnected is listed twice for a
+// while, so the link that spoke last counts.
+func camerasAt(attached []*assayv1.AttachedAgent, line, station string) map[string]hostedCamera {
+	cameras := map[string]hostedCamera{}
+	for _, a := range attached {
+		agent := a.GetAgent()
+		for _, c := range agent.GetCameras() {
+			other := cameras[c.GetName()].agent
+			if c.GetLine() == line && c.GetStation() == station && !c.GetSimulated() &&
+				(other == nil || agent.GetSilent().AsDuration() < other.GetSilent().AsDuration()) {
+				cameras[c.GetName()] = hostedCamera{agent, c}
+			}
+		}
+	}
+	return cameras
+}

@@ -1,0 +1,142 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"google.golang.org/grpc"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/server/transport"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// ListArmedStations implements assayv1.HandshakeServiceServer.
+func (s *StationService) ListArmedStations(
+	ctx context.Context,
+	_ *assayv1.ListArmedStationsRequest,
+) (*assayv1.ListArmedStationsResponse, error) {
+	resp := &assayv1.ListArmedStationsResponse{}
+	for _, name := range s.Router.Stations.Names() {
+		if access.Caller(ctx).CanAccessLine(name.Line) {
+			resp.Stations = append(resp.Stations, &assayv1.ArmedStation{Line: name.Line, Station: name.Station})
+		}
+	}
+	slices.SortFunc(resp.Stations, func(a, b *assayv1.ArmedStation) int {
+		return cmp.Or(cmp.Compare(a.GetLine(), b.GetLine()), cmp.Compare(a.GetStation(), b.GetStation()))
+	})
+	return resp, nil
+}
+
+// serveStation is serve for a call that names a station. It cleans the names, and checks the caller's lines.
+func (s *StationService) serveStation(
+	ctx context.Context,
+	method string,
+	line, station *string,
+	run func(context.Context) error,
+) error {
+	*line = inspection.CleanName(*line)
+	*station = inspection.CleanName(*station)
+	return s.serve(ctx, method, func(ctx context.Context) error {
+		if _, err := allowedLines(ctx, []string{*line}); err != nil {
+			return err
+		}
+		return run(ctx)
+	})
+}
+
+// actingFor returns the credential's name, with the one for which a gateway says that it acts.
+func actingFor(ctx context.Context, stated string) (string, error) {
+	stated = inspection.CleanName(stated)
+	name := cmp.Or(authorName(ctx, stated), "a local client")
+	if stated != "" && stated != name {
+		name += " for " + stated
+	}
+	return name, inspection.ValidName("the controller's name", stated)
+}
+
+// WatchHandshake implements assayv1.HandshakeServiceServer.
+func (s *StationService) WatchHandshake(
+	r *assayv1.WatchHandshakeRequest,
+	stream grpc.ServerStreamingServer[assayv1.WatchHandshakeResponse],
+) error {
+	return s.serveStation(stream.Context(), "WatchHandshake", &r.Line, &r.Station, func(ctx context.Context) error {
+		return s.Router.Watch(ctx, r, func(state *assayv1.HandshakeState) error {
+			return leftOnError(stream.Send(&assayv1.WatchHandshakeResponse{State: state}))
+		})
+	})
+}
+
+// WriteHandshake implements assayv1.HandshakeServiceServer.
+func (s *StationService) WriteHandshake(
+	ctx context.Context,
+	r *assayv1.WriteHandshakeRequest,
+) (resp *assayv1.WriteHandshakeResponse, err error) {
+	err = s.serveStation(ctx, "WriteHandshake", &r.Line, &r.Station, func(ctx context.Context) (err error) {
+		if r.Controller, err = actingFor(ctx, r.GetController()); err == nil {
+			resp, err = s.Router.Write(ctx, r)
+		}
+		return err
+	})
+	return resp, err
+}
+
+// SelectProduct implements assayv1.HandshakeServiceServer.
+func (s *StationService) SelectProduct(
+	ctx context.Context,
+	r *assayv1.SelectProductRequest,
+) (*assayv1.SelectProductResponse, error) {
+	resp := &assayv1.SelectProductResponse{}
+	call := &assayv1.ForwardSelectRequest{
+		Request: r,
+		Peer:    transport.PeerAddress(ctx),
+		Role:    inspection.ActorOf(ctx).Role,
+	}
+	err := s.serveStation(ctx, "SelectProduct", &r.Line, &r.Station, func(ctx context.Context) (err error) {
+		if r.By, err = actingFor(ctx, r.GetBy()); err == nil {
+			resp.Selection, err = s.Router.Select(ctx, call)
+		}
+		return err
+	})
+	return resp, err
+}
+
+// ForwardWatch implements assayv1.HandshakeHolderServiceServer.
+func (s *StationService) ForwardWatch(
+	r *assayv1.ForwardWatchRequest,
+	stream grpc.ServerStreamingServer[assayv1.ForwardWatchResponse],
+) error {
+	return s.serve(stream.Context(), "ForwardWatch", func(ctx context.Context) error {
+		return s.Router.WatchHere(ctx, r.GetRequest(), func(state *assayv1.HandshakeState) error {
+			return leftOnError(stream.Send(&assayv1.ForwardWatchResponse{State: state}))
+		})
+	})
+}
+
+// ForwardWrite implements assayv1.HandshakeHolderServiceServer.
+func (s *StationService) ForwardWrite(
+	ctx context.Context,
+	r *assayv1.ForwardWriteRequest,
+) (*assayv1.ForwardWriteResponse, error) {
+	resp := &assayv1.ForwardWriteResponse{}
+	err := s.serve(ctx, "ForwardWrite", func(ctx context.Context) (err error) {
+		resp.Response, err = s.Router.WriteHere(ctx, access.Caller(ctx).Name, r.GetRequest())
+		return err
+	})
+	return resp, err
+}
+
+// ForwardSelect implements assayv1.HandshakeHolderServiceServer.
+func (s *StationService) ForwardSelect(
+	ctx context.Context,
+	r *assayv1.ForwardSelectRequest,
+) (*assayv1.ForwardSelectResponse, error) {
+	resp := &assayv1.ForwardSelectResponse{}
+	err := s.serve(ctx, "ForwardSelect", func(ctx context.Context) (err error) {
+		resp.Selection, err = s.Router.SelectHere(ctx, access.Caller(ctx).Name, r)
+		return err
+	})
+	return resp, err
+}

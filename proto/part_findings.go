@@ -1,0 +1,20 @@
+package proto
+
+import (
+	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// FromFindings returns the findings of a request, or nil until it is decided.
+func FromFindings(s inspection.ArmState) *assayv1.PartFindings {
+	if s.Phase != inspection.ArmDecided {
+		return nil
+	}
+	return &assayv1.PartFindings{
+		DefectClass:  s.Findings.Class,
+		DefectCode:   s.Findings.Code,
+		DefectNumber: uint32(s.Findings.DefectNumber()),
+		FailedTools:  s.Findings.FailedTools,
+		ReadSerial:   s.Findings.ReadSerial,
+	}
+}
