@@ -232,4 +232,6 @@ test('fifty alarms take one row', async ({ node, page, review }) => {
   const sent = page.waitForRequest('**/v1/alarms/acknowledge')
   await review.button('Acknowledge all 47').click()
   expect((await sent).postDataJSON().ids).toHaveLength(47)
+  await review.button('Open the station').last().click()
+  await expect(page).toHaveURL(/#stations\/line-2\/new$/)
 })

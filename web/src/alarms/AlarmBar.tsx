@@ -29,6 +29,10 @@ function Bar({ notices, identity }: { notices: Notice[]; identity: Identity }) {
   const [first] = notices
   const { alarm } = first
   const Icon = icons[first.level]
+  const open = (link: string) => {
+    setListed(false)
+    location.hash = link
+  }
   const extra = ({ detail, link }: Notice) =>
     isEngineer && (
       <>
@@ -36,9 +40,9 @@ function Bar({ notices, identity }: { notices: Notice[]; identity: Identity }) {
           {detail}
         </p>
         {link && (
-          <a className="notice-link" href={link} onClick={() => setListed(false)}>
+          <button className="notice-link" onClick={() => open(link)}>
             {t.alarms.openStation}
-          </a>
+          </button>
         )}
       </>
     )
