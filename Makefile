@@ -30,6 +30,11 @@ fine: ## Download DINOv2-small and write the backbone for `assayd teach --grade 
 codes: ## Build zxing-cpp, which a recipe with a code tool needs, and lay it beside the programs; 1 minute
 	@scripts/setup.sh codes
 
+.PHONY: opcua
+opcua: ## Build bin/assay-opcua, the OPC UA server, with open62541 beside it
+	@scripts/setup.sh opcua
+	@scripts/opcua.sh
+
 .PHONY: clean
 clean: ## Remove what was built; .tools with its downloads stays
 	rm -rf bin build web/dist

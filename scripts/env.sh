@@ -37,3 +37,6 @@ export ASSAY_LAVAPIPE="$ASSAY_ROOT/.tools/lavapipe"
 # the four that are called; Debian's g++ does that by itself, others do not. "-O2 -g" is Go's default, which setting the
 # variable would otherwise drop.
 export CGO_LDFLAGS="-O2 -g -Wl,--as-needed"
+
+# Debian 13's open62541, which `scripts/setup.sh opcua` unpacks. Only assay-opcua links it: see scripts/opcua.sh.
+export ASSAY_OPEN62541="$ASSAY_ROOT/.tools/open62541"

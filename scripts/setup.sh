@@ -149,6 +149,9 @@ if [ "${1:-}" = tests ]; then unpack_server nginx; fi
 if [[ "${1:-}" =~ ^(tests|chaos)$ ]]; then unpack_server pgbouncer; fi
 if [[ "${1:-}" =~ ^(tests|mqtt|brokers)$ ]]; then unpack_server mosquitto; fi
 if [[ "${1:-}" =~ ^(tests|gpu)$ ]]; then scripts/lavapipe.sh; fi
+if [[ "${1:-}" =~ ^(tests|lint|opcua|package)$ ]]; then
+  scripts/debian13-files.sh "$ASSAY_OPEN62541" libopen62541-1.4{,-dev,-tools} libmbedcrypto16 libmbedx509-7
+fi
 # Debian 12 has RabbitMQ 3, where AMQP 1.0 is a plugin with other addresses.
 if [ "${1:-}" = brokers ]; then install_from_conda_forge "$ASSAY_RABBITMQ/bin/rabbitmq-server" rabbitmq-server=4.1; fi
 if [ "${1:-}" = containers ]; then
