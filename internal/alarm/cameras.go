@@ -34,18 +34,20 @@ func (e *evaluator) knowsOfEnd(ended []inspection.FrameKey) bool {
 	})
 }
 
-// checkCameras raises an alarm for each camera that reports a fault, or has vanished without ending its stream.
-func (e *evaluator) checkCameras(now Cameras, elapsed time.Duration) {
-	watched := func(k inspection.FrameKey) (Rule, bool) {
-		r, ok := e.rules.find(awayKey(k))
-		return r, ok && !now.InSetup(k.Line, k.Station)
-	}
+// cameraRule returns the rule for a camera, or false if it is not watched.
+func (e *evaluator) cameraRule(now Cameras, k inspection.FrameKey) (Rule, bool) {
+	r, ok := e.rules.find(awayKey(k))
+	return r, ok && !now.InSetup(k.Line, k.Station)
+}
+
+// expectCameras adds the connected cameras to the state, and returns the connection that counts for each.
+func (e *evaluator) expectCameras(now Cameras) map[string]inspection.CameraConn {
 	connected := map[string]inspection.CameraConn{}
 	for _, conn := range now.Connected {
 		name := conn.Key.CameraName().String()
 		// After a reconnect, the old connection remains listed for a while.
 		if other, found := connected[name]; !found || other.Fault != "" {
-			if _, ok := watched(conn.Key); ok && !slices.Contains(now.Ended, conn.Key) {
+			if _, ok := e.cameraRule(now, conn.Key); ok && !slices.Contains(now.Ended, conn.Key) {
 				connected[name] = conn
 			}
 		}
@@ -59,10 +61,16 @@ func (e *evaluator) checkCameras(now Cameras, elapsed time.Duration) {
 			e.urgent = true
 		}
 	}
+	return connected
+}
+
+// checkCameras raises an alarm for each camera that reports a fault, or has vanished without ending its stream.
+func (e *evaluator) checkCameras(now Cameras, elapsed time.Duration) {
+	connected := e.expectCameras(now)
 	for name, c := range e.state.Cameras {
 		key := awayKey(c.Key)
 		conn, isConnected := connected[name]
-		rule, ok := watched(c.Key)
+		rule, ok := e.cameraRule(now, c.Key)
 		active := e.index(key) >= 0
 		switch {
 		// An alarm that has gone while its camera is away was cleared by Store.ForgetCamera.

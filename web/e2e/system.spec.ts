@@ -212,11 +212,13 @@ test('fifty alarms take one row', async ({ node, page, review }) => {
     { line: 'line-2', station: 'new', cause: 'SETUP', reason: '' },
   ]
   const health = JSON.stringify({ ready: true, reasons: [], stoppedStations })
+  // Without this event, the page takes the end of the mocked stream for a lost node.
+  const status = `id: 1\nevent: status\ndata: {"open": 2, "held": 0, "claims": []}\n\n`
   await mockJson(page, '**/v1/alarms', { alarms })
   await page.route('**/v1/results/watch?*', (route) =>
     route.fulfill({
       contentType: 'text/event-stream',
-      body: `id: 1\nevent: health\ndata: ${health}\n\n`,
+      body: `${status}id: 1\nevent: health\ndata: ${health}\n\n`,
     }),
   )
   await mockJson(page, '**/readyz', JSON.parse(health))

@@ -12,8 +12,8 @@ import (
 // controlSocket is inspection.Actor.From of a caller who is an admin without any credential.
 const controlSocket = "control.sock"
 
-// locksOut reports whether the caller would remove the only one of admins, which is their own. Whoever removes another's
-// credential is an admin and stays one.
+// locksOut reports whether the caller would remove the only one of admins, which is their own. Whoever removes
+// another's credential is an admin and stays one.
 func locksOut(ctx context.Context, name string, admins []string) bool {
 	return access.Caller(ctx).Name == name && inspection.ActorOf(ctx).From != controlSocket &&
 		slices.Equal(admins, []string{name})

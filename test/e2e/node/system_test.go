@@ -22,8 +22,9 @@ func TestIntegrationEveryNodeShowsTheWholeCluster(t *testing.T) {
 	b := start("b", a)
 	var rules assayv1.GetAlarmRulesResponse
 	a.MustCall("GET", "/v1/alarms/rules", "", &rules)
-	a.MustCall("POST", "/v1/alarms/rules", fmt.Sprintf(`{"by": "anna", "reason": "test", "base": %d,
-		"rules": [{"kind": "camera_away", "duration": "0.001s"}]}`, rules.GetRevision()), &assayv1.SetAlarmRulesResponse{})
+	change := fmt.Sprintf(`{"by": "anna", "reason": "test", "base": %d,
+		"rules": [{"kind": "camera_away", "duration": "0.001s"}]}`, rules.GetRevision())
+	a.MustCall("POST", "/v1/alarms/rules", change, &assayv1.SetAlarmRulesResponse{})
 
 	b.Judge(b.ConnectCamera("files"), b.GoodBoard(inspection.FormatPNG))
 	unplugged := b.ConnectCamera("top", func(c *camera.StreamConfig) {

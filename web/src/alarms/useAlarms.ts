@@ -22,6 +22,12 @@ const changedEvent = 'assay:alarms'
 /** Has every list of alarms on the page read them again. */
 export const reloadAlarms = () => void dispatchEvent(new Event(changedEvent))
 
+/** A tab that nobody sees must not keep its session alive. */
+async function untilVisible(): Promise<void> {
+  if (!document.hidden) return
+  await new Promise((resolve) => addEventListener('visibilitychange', resolve, { once: true }))
+}
+
 /** The active alarms. They are polled, because the event stream needs the database and this route does not. */
 export function useAlarms(): Alarm[] | undefined {
   const [changes, setChanges] = useState(0)
@@ -30,7 +36,7 @@ export function useAlarms(): Alarm[] | undefined {
     addEventListener(changedEvent, count)
     return () => removeEventListener(changedEvent, count)
   }, [])
-  const load = () => fetchJSON<ListAlarmsResponse>('/v1/alarms')
+  const load = () => untilVisible().then(() => fetchJSON<ListAlarmsResponse>('/v1/alarms'))
   return usePolled(load, pollInterval, changes).value?.alarms
 }
 
