@@ -31,7 +31,7 @@ function Bar({ notices, identity }: { notices: Notice[]; identity: Identity }) {
   const Icon = icons[first.level]
   const open = (link: string) => {
     setListed(false)
-    location.hash = link
+    location.assign(link)
   }
   const extra = ({ detail, link }: Notice) =>
     isEngineer && (
