@@ -64,3 +64,41 @@ Done := Phase = 4;
 Slot := 16 + 4 * (GateNumber MOD 8);
 Pass := Alive AND Phase > 0 AND GateNumber <> 0 AND Inputs[Slot] = GateNumber AND Inputs[Slot + 2] = 1;
 END_FUNCTION_BLOCK
+
+(* Selects recipe and lot. The Modbus client cyclically writes Holding, from register 36 on.
+
+   Give AssayStation a part only while Ready is TRUE. *)
+FUNCTION_BLOCK AssayProduct
+VAR_INPUT
+    Inputs : ARRAY[0..47] OF UINT;
+    LinkUp : BOOL;
+    Execute : BOOL;      (* a rising edge selects *)
+    Recipe : UINT;       (* the recipe's number *)
+    Lot : ARRAY[0..29] OF UINT;
+END_VAR
+VAR_OUTPUT
+    Holding : ARRAY[36..97] OF UINT;
+    Ready : BOOL;
+    Refusal : UINT;      (* 0, or a status from 10 on *)
+END_VAR
+VAR
+    Edge : R_TRIG;
+    Started, Wanted, Answered : BOOL;
+    i : UINT;
+END_VAR
+
+(* After a start the number is 0. The node must have seen that, or it would take selection 1 for an old one. *)
+Started := Started OR LinkUp AND Inputs[10] = 0;
+Edge(CLK := Execute);
+Wanted := Wanted OR Edge.Q;
+IF Wanted AND Started THEN
+    FOR i := 0 TO 29 DO Holding[66 + i] := Lot[i]; END_FOR;
+    Holding[96] := Recipe;
+    Holding[97] := Holding[97] MOD 65535 + 1;
+    Wanted := FALSE;
+END_IF;
+
+Answered := LinkUp AND NOT Wanted AND Holding[97] <> 0 AND Inputs[10] = Holding[97];
+Ready := Answered AND Inputs[11] = 2 AND Inputs[9] = Recipe;
+Refusal := SEL(Answered AND Inputs[11] >= 10, 0, Inputs[11]);
+END_FUNCTION_BLOCK

@@ -38,6 +38,17 @@ func TestParseTools(t *testing.T) {
 	}
 }
 
+func TestToolsGetTheFreeBitsInTheOrderOfTheFile(t *testing.T) {
+	r, err := Parse("", []byte(strings.Replace(withTools, "sets: serial", "sets: serial, bit: 1", 1)), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := []int{r.Tools["screws"].Bit, r.Tools["surface"].Bit, r.Tools["serial"].Bit}
+	if want := []int{0, 2, 1}; !slices.Equal(got, want) {
+		t.Errorf("got the bits %v, want %v", got, want)
+	}
+}
+
 func TestParseRefusesToolsThatCheckNothing(t *testing.T) {
 	const mark = "  - {name: mark, tool: serial, box: [40, 700, 300, 960]}\n"
 	for _, c := range []struct{ from, to, want string }{

@@ -59,3 +59,24 @@ func TestStationsAreConfinedToTheCallersLines(t *testing.T) {
 		}
 	}
 }
+
+func TestHandshakeIsConfinedToTheCallersLines(t *testing.T) {
+	secure := startSecureServer(t)
+	key := secure.createKey(t, access.Principal{Name: "gateway", Role: access.MES, Lines: []string{"L1"}})
+	ctx := withKey(testContext(t), key)
+	client := assayv1.NewHandshakeServiceClient(secure.tlsConn)
+	for line, want := range map[string]codes.Code{"L1": codes.FailedPrecondition, "L2": codes.PermissionDenied} {
+		errs := map[string]error{}
+		_, errs["write"] = client.WriteHandshake(ctx, &assayv1.WriteHandshakeRequest{Line: line, Station: "aoi"})
+		_, errs["select"] = client.SelectProduct(ctx, &assayv1.SelectProductRequest{Line: line, Station: "aoi"})
+		states, err := client.WatchHandshake(ctx, &assayv1.WatchHandshakeRequest{Line: line, Station: "aoi"})
+		if errs["watch"] = err; err == nil {
+			_, errs["watch"] = states.Recv()
+		}
+		for call, err := range errs {
+			if status.Code(err) != want {
+				t.Errorf("%s at %s: got %v, want %v", call, line, err, want)
+			}
+		}
+	}
+}

@@ -21,12 +21,23 @@ export function Handshake({ station }: { station: Station }) {
     )
   }
 
-  const { modbus, holder, problem, requests } = station.handshake
+  const { modbus, holder, problem, requests, selection } = station.handshake
   const after = (took: string | null) => (took ? `${Math.round(milliseconds(took))} ms` : '–')
   const facts = [
     [text.address, modbus?.host],
     [text.lastWrite, modbus && text.ago(formatAge(milliseconds(modbus.silentFor ?? '0'), t))],
     [text.ready, modbus && (modbus.ready ? text.on : text.off)],
+    [
+      text.selection,
+      selection &&
+        [
+          selection.recipe || selection.recipeNumber,
+          selection.lot,
+          selection.status === 'SELECTION_STATUS_READY' ? text.selectionReady : selection.detail,
+        ]
+          .filter(Boolean)
+          .join(' · '),
+    ],
     [text.holder, holder],
   ].filter(([, value]) => value)
   return (
@@ -61,11 +72,33 @@ export function Handshake({ station }: { station: Station }) {
             { title: text.serial, cell: ({ serial }) => serial || '–' },
             { title: text.armed, kind: 'number', cell: ({ armedAfter }) => after(armedAfter) },
             { title: text.image, kind: 'number', cell: ({ imageAfter }) => after(imageAfter) },
-            { title: text.answer, cell: (request) => <Answer request={request} /> },
+            {
+              title: text.answer,
+              cell: (request) => (
+                <>
+                  <Answer request={request} />
+                  <Findings request={request} />
+                </>
+              ),
+            },
           ]}
         />
       )}
     </Card>
+  )
+}
+
+function Findings({ request: { findings } }: { request: HandshakeRequest }) {
+  const text = useTexts(texts).plc
+  if (!findings) return null
+  const { defectClass, defectCode, defectNumber, failedTools, readSerial } = findings
+  const bits = [...Array(32).keys()].filter((bit) => (failedTools >>> bit) & 1)
+  return (
+    <div className="muted">
+      {defectClass && <div>{text.defect(defectCode || defectClass, defectNumber)}</div>}
+      {bits.length > 0 && <div>{text.tools(bits.join(', '))}</div>}
+      {readSerial && <div>{text.readSerial(readSerial)}</div>}
+    </div>
   )
 }
 

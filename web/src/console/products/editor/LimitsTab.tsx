@@ -91,6 +91,11 @@ export function LimitsTab({ judgement }: { judgement?: Judgement }) {
           />
         </div>
       </Card>
+      <Card title={text.plc}>
+        <div className="pair">
+          <NumberSetting label={text.plcNumber} path={['number']} hint={text.plcNumberHint} />
+        </div>
+      </Card>
     </fieldset>
   )
 }
