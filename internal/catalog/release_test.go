@@ -119,6 +119,20 @@ func (s gated) must(errs ...error) {
 	}
 }
 
+// The gate alone would find nothing against a draft that Release refuses.
+func TestDryRunRefusesAStaleDraft(t *testing.T) {
+	s := newGated(t)
+	change := s.change(recipeText("x", "3s"+withRule))
+	d, err := s.SaveDraft(t.Context(), inspection.DraftRequest{Recipes: []inspection.RecipeChange{change}, By: "ann"})
+	s.must(err)
+	_, err = s.CheckDraft(t.Context(), d)
+	s.must(err)
+	s.must(s.apply(recipeText("x", "4s"+withRule), true))
+	if _, err := s.CheckDraft(t.Context(), d); !errors.Is(err, inspection.ErrStale) {
+		t.Errorf("got %v, want the draft stale", err)
+	}
+}
+
 func TestNoWayLeadsRoundTheGate(t *testing.T) {
 	loose := recipeText("x", "3s")
 	pinned := strings.Replace(recipeText("x", "2s"+withRule), "model: m", "model: m@1", 1)

@@ -178,7 +178,7 @@ test('a rule needs a replay and a second person, and a viewer only looks', async
     ['Revisions', 'Reference images'],
     ['Replays', 'Done'],
     ['Test sets', 'All 5'],
-    ['Models', 'Runs on'],
+    ['Models', 'Loaded on'],
     ['Containment', 'has no containment'],
   ]) {
     await openTab(review, tab)

@@ -130,13 +130,15 @@ function Answer({ check, ...props }: Props & { check: CheckDraftResponse }) {
       </Note>
     )
   }
+  const onlyApproval =
+    !pending && objections.every((it) => it.cause === 'OBJECTION_CAUSE_NO_SECOND_PERSON')
   const linkOf = ({ recipe, report }: Objection) =>
     recipe === product.name
       ? replayLink(report)
       : linkTo(recipe, 'revisions', { draft: details.draft.id, replay: report })
   return (
     <Note tone={objections.some((it) => it.report) ? 'bad' : 'warning'}>
-      <b>{text.blocked}</b>
+      <b>{onlyApproval ? text.needsApproval : text.blocked}</b>
       <ul className="versions-objections">
         {objections.map((it, i) => (
           <li key={i}>

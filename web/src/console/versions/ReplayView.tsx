@@ -135,7 +135,7 @@ function Report({ replay, report }: { replay: Replay; report: ReplayReport }) {
       <dl>
         {figure(text.judged, `${images - missing - unjudged} / ${images}`)}
         {figure(text.changed, changed)}
-        {figure(text.lost, lost, lost > 0 ? 'error' : undefined)}
+        {figure(text.lost, report.all.defective > 0 ? lost : '–', lost > 0 ? 'error' : undefined)}
         {replay.skipped > 0 && figure(text.skipped, replay.skipped)}
       </dl>
       {missing + unjudged > 0 && <Note tone="warning">{text.gaps(missing, unjudged)}</Note>}

@@ -20,7 +20,16 @@ export function ReplayList({ replays, linkOf }: { replays: Replay[]; linkOf(id: 
     </a>
   )
   const judge = (it: Replay) =>
-    it.draftId ? text.draft(it.draftId) : text.revision(it.draft.recipe.revision)
+    it.draftId ? (
+      <a
+        className="versions-link"
+        href={linkTo(it.draft.recipe.name, 'revisions', { draft: it.draftId, replay: it.id })}
+      >
+        {text.draft(it.draftId)}
+      </a>
+    ) : (
+      text.revision(it.draft.recipe.revision)
+    )
   return (
     <Table
       label={text.tabs.replays}

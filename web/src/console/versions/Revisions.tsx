@@ -90,7 +90,7 @@ export function ProductActions(props: TabProps) {
           {text.openProduct}
         </a>
       )}
-      {user.canChange && previous && (
+      {user.canChange && previous && previous.digest !== latest.digest && (
         <Button primary={retired} onClick={() => setDialog(previous)}>
           {retired ? text.rollback.bringBack : text.rollback.action}
         </Button>

@@ -38,7 +38,11 @@ export function Stamp({ by, at }: { by: string; at: string | null }) {
   return (
     <span className="versions-stamp">
       <span>{by}</span>
-      <span className="muted">{at && formatDateTime(at, language)}</span>
+      {at && (
+        <time className="muted" dateTime={at}>
+          {formatDateTime(at, language)}
+        </time>
+      )}
     </span>
   )
 }
@@ -58,7 +62,10 @@ export function Choices<T extends string>(props: {
           type="button"
           className="button-secondary"
           aria-pressed={value === props.value}
-          onClick={() => props.onChange(value)}
+          onClick={(event) => {
+            event.currentTarget.focus() // a focus ring on another would look like the choice
+            props.onChange(value)
+          }}
         >
           {title}
         </button>
@@ -133,13 +140,20 @@ export function FramesFields(props: {
   onChange(value: Frames): void
 }) {
   const { frames: text } = useTexts(texts)
+  const [proposedFrom] = useState(props.value.from)
+  const change = (name: keyof Frames, value: string) => {
+    const next = { ...props.value, [name]: value }
+    // A lot means all of it, and not only what falls into the proposed time.
+    if (name === 'lot' && next.from === proposedFrom) next.from = ''
+    props.onChange(next)
+  }
   const field = (name: keyof Frames, type = 'text') => (
     <Field label={text[name]}>
       <input
         type={type}
         placeholder={text.all}
         value={props.value[name]}
-        onChange={(event) => props.onChange({ ...props.value, [name]: event.target.value })}
+        onChange={(event) => change(name, event.target.value)}
       />
     </Field>
   )

@@ -116,9 +116,10 @@ export const zh: typeof en = {
     nothingToCheck:
       '没有可供检查的依据：既无发布规则，也无已确认的缺陷。回放可以显示它带来的变化。',
     notChecked: '尚未检查',
-    pending: (sets) => `${sets} 还没有最新的回放。可以现在运行，否则发布时会先运行。`,
+    pending: (sets) => `测试集 ${sets} 还没有最新的回放。可以现在运行，否则发布时会先运行。`,
     unchecked: '部分已确认缺陷的图像已丢失，未作检查：',
     blocked: '此草稿目前不能发布',
+    needsApproval: '检查已通过，等待第二人发布',
     seeReport: '查看回放',
     causes: {
       no_report: () => '发布规则要求先在测试集上回放此草稿。',
@@ -262,7 +263,7 @@ export const zh: typeof en = {
     pinned: '配方指定了此模型的版本。如需使用其他版本，请编辑产品。',
     failed: '无法加载',
     loading: '加载中',
-    runsOn: (devices) => `运行于 ${devices}`,
+    runsOn: (devices) => `已加载到 ${devices}`,
     test: '作为草稿测试',
     testReason: (model) => `测试 ${model}`,
     activate: '启用',
