@@ -122,6 +122,7 @@ func (s gated) must(errs ...error) {
 // The gate alone would find nothing against a draft that Release refuses.
 func TestDryRunRefusesAStaleDraft(t *testing.T) {
 	s := newGated(t)
+	s.start()
 	change := s.change(recipeText("x", "3s"+withRule))
 	d, err := s.SaveDraft(t.Context(), inspection.DraftRequest{Recipes: []inspection.RecipeChange{change}, By: "ann"})
 	s.must(err)

@@ -4,6 +4,7 @@ package server_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"image"
 	"image/color"
@@ -14,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/server"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -282,5 +284,31 @@ func TestImageSizeIsReadFromHeader(t *testing.T) {
 	}
 	if want := []image.Point{{X: 30, Y: 20}, {}}; !slices.Equal(got, want) {
 		t.Errorf("got sizes %v, want %v", got, want)
+	}
+}
+
+// rawLiveImage is a live replay whose every image is raw, as a GigE camera sends it.
+type rawLiveImage struct{ noReplays }
+
+func (rawLiveImage) LiveImage(
+	context.Context,
+	string,
+	inspection.ResultID,
+) (inspection.ImageInfo, inspection.Image, error) {
+	return inspection.ImageInfo{}, inspection.Image{
+		Format:      inspection.FormatRaw,
+		PixelFormat: inspection.Mono8,
+		Width:       64,
+		Height:      32,
+		Stride:      64,
+		Data:        inspection.NewBuffer(nil, make([]byte, 64*32)),
+	}, nil
+}
+
+func TestRawImageOfALiveReplayIsShown(t *testing.T) {
+	ts := startServerWith(t, nil, func(deps *server.Deps) { deps.Replays = rawLiveImage{} })
+	im := ts.getJPEG(t, fmt.Sprintf("/v1/replays/r-1/images/%032d/view?width=32", 1))
+	if got := im.Bounds().Size(); got != image.Pt(32, 16) {
+		t.Errorf("got %v, want 32 x 16 px", got)
 	}
 }
