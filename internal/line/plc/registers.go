@@ -48,7 +48,7 @@ const (
 const (
 	// SlotSize is the number of registers of a slot: number, verdict, flags and defect count.
 	SlotSize = 4
-	// FindingsSize is that of its findings: number, defect, two for the tools, the read serial's length, and that serial.
+	// FindingsSize is that of its findings: number, defect, two for the tools, and the read serial after its length.
 	FindingsSize   = findingsSerial + serialRegisters
 	findingsSerial = 5
 )

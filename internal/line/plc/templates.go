@@ -38,7 +38,8 @@ var placeholder = regexp.MustCompile(`\{\w+\}`)
 func (t Templates) Validate() error {
 	for _, f := range [...]struct{ name, text, known string }{
 		{"armed", t.Armed, "{serial}"},
-		{"result", t.Result, "{serial} {verdict} {code} {ok} {defects} {defect_code} {defect_number} {tools} {read_serial}"},
+		{"result", t.Result, "{serial} {verdict} {code} {ok} {defects} " +
+			"{defect_code} {defect_number} {tools} {read_serial}"},
 		{"selected", t.Selected, "{recipe} {number} {lot}"},
 		{"refused", t.Refused, "{code} {reason}"},
 		{"ok", t.OK, "{serial}"},

@@ -23,7 +23,7 @@ import (
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
-// The input registers of docs/plc.md: results are in a ring of slots. A slot is number, verdict, flags and defects.
+// The input registers of docs/reference/plc.md: results are in a ring of slots. A slot is number, verdict, flags and defects.
 const (
 	firstSlot = 16
 	slotSize  = 4
@@ -153,6 +153,19 @@ func (l *armedLine) inspect(what string, number int, board, want inspection.Verd
 	l.expect(what, number, want)
 }
 
+// selectBoards writes selection 1, and expects a status.
+func (l *armedLine) selectBoards(want int) {
+	l.T.Helper()
+	var in []int
+	testutil.WaitFor(l.T, "the selection is answered", func() bool {
+		in = l.plc("select", 1, testutil.Boards, "L1")
+		return in[10] == 1 && in[11] > 1
+	})
+	if in[11] != want {
+		l.T.Fatalf("the selection has the status %d, want %d", in[11], want)
+	}
+}
+
 func TestPLCWithPymodbus(t *testing.T) {
 	t.Parallel()
 	const pass, fail, undetermined = inspection.Pass, inspection.Fail, inspection.Undetermined
@@ -168,6 +181,8 @@ func TestPLCWithPymodbus(t *testing.T) {
 	n.Start().WaitReady()
 	l := newArmedLine(n)
 	l.startPLC(address)
+	l.selectBoards(2)
+	n.MustCall("PUT", "/v1/job?line=line-1&station=aoi", `{"lot": "by hand", "by": "Li"}`, &assayv1.SetJobResponse{})
 	l.inspect("good part", 1, pass, pass)
 
 	l.request(2)
@@ -207,6 +222,7 @@ func TestPLCWithPymodbus(t *testing.T) {
 	if code, body := n.Get("/v1/interlock?line=line-1&station=aoi&serial=SN1"); code != http.StatusConflict {
 		t.Errorf("a part that was armed again before the kill gets %d %s, want 409", code, body)
 	}
+	l.selectBoards(15) // a cyclic write after the kill does not undo Li's order
 	l.request(8)
 	testutil.WaitSettled(t, spooled...)
 	t.Logf("node killed between request 7 and its result: slot %v", l.slot(7))

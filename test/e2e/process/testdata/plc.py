@@ -37,6 +37,9 @@ for line in sys.stdin:
         serial = client.convert_to_registers(args[1].ljust(64, "\0"), client.DATATYPE.STRING)
         checked(client.write_registers(0, serial, device_id=7))
         checked(client.write_register(32, int(args[0]), device_id=7))
+    if command == "select":
+        texts = client.convert_to_registers(args[1].ljust(60, "\0") + args[2].ljust(60, "\0"), client.DATATYPE.STRING)
+        checked(client.write_registers(36, [*texts, 0, int(args[0])], device_id=7))
     if command == "withdraw":
         checked(client.write_register(34, int(args[0]), device_id=7))
     print(json.dumps(checked(next(readers)()).registers), flush=True)
