@@ -198,7 +198,7 @@ func TestParseFaults(t *testing.T) {
 		{"broken YAML", "name: [\n", "fix the YAML"},
 		{"two documents", with("---\nname: b"), "a second YAML document begins: give every recipe a file of its own"},
 		{"a broken second document", with("---\nname: [\n"), "fix the YAML"},
-		{"unknown key", with("colour: red"), "x.yaml:6:1: colour: unknown key: use one of name, model,"},
+		{"unknown key", with("colour: red"), "x.yaml:6:1: colour: unknown key: use one of name, number, model,"},
 		{"near miss", with("fallbak: FAIL"), "6:1: fallbak: unknown key: did you mean fallback?"},
 		{"near miss by case", with("Views: [a]"), "did you mean views?"},
 		{

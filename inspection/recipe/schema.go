@@ -191,8 +191,8 @@ type countKeys struct {
 }
 
 type toolKeys struct {
-	// The tool's bit in a PLC's result. Tools may share one. Values: 0 to 31. Default: the lowest free bit, in the order
-	// of the file.
+	// The tool's bit in a PLC's result. Tools may share one. Values: 0 to 31. Default: the lowest free bit, in the
+	// order of the file.
 	Bit int `yaml:"bit"`
 	// `name` or `name@version`, as at the top level. Required without `code`.
 	Model string `yaml:"model"`
