@@ -10,7 +10,7 @@ import { password, type AssayNode } from './support/node.ts'
 import type { ReviewPage } from './support/review-page.ts'
 import { submit } from './support/teaching.ts'
 
-/** As README.md and docs/tutorial.md state it. */
+/** As docs/tutorial.md states it. */
 const clicksToRejectedPart = 13
 
 const plain = { 'recipes.dir': '' }
@@ -32,6 +32,12 @@ async function hasBlockedBore(node: AssayNode, { id, image }: Result): Promise<b
 }
 
 const isKept = (result: Result) => result.image.state === 'IMAGE_STATE_KEPT'
+
+async function verdictsOnBadParts(node: AssayNode): Promise<string[]> {
+  const results = (await node.results()).filter(isKept)
+  const isBad = await Promise.all(results.map((result) => hasBlockedBore(node, result)))
+  return results.filter((_, i) => isBad[i]).map(({ effective }) => effective.verdict)
+}
 
 /** Audits a step. For screenshots it does so on a tablet too. */
 async function auditStep(review: ReviewPage, step: string): Promise<void> {
@@ -90,7 +96,7 @@ test.describe('a node without configuration', () => {
       await expect(page.getByText('20 of 20 chosen')).toBeVisible()
       await submit(review, 'Check images')
       await expect(page.getByText('Nothing is saved yet.')).toBeVisible()
-      await review.screenshot('start-teach-en')
+      if (screenshotDir) await auditStep(review, 'teach') // teach.spec.ts audits the form
       await submit(review, /^Create (product|despite warnings)$/)
       await expect(currentStep(page)).toContainText('Try it')
     })
@@ -118,17 +124,13 @@ test.describe('a node without configuration', () => {
       const latest = review.section('Latest parts')
       await expect(latest).toContainText('Pass')
       await camera.show('bad')
+      await expect.poll(() => verdictsOnBadParts(node)).toContain('VERDICT_FAIL')
       await expect(latest).toContainText('Fail')
       await camera.show('good')
       await auditStep(review, 'live')
     })
 
-    const judged = (await node.results()).filter(isKept)
-    const bad = await Promise.all(judged.map((result) => hasBlockedBore(node, result)))
-    const verdicts = (isBad: boolean) =>
-      judged.filter((_, i) => bad[i] === isBad).map(({ effective }) => effective.verdict)
-    expect(verdicts(true)).not.toContain('VERDICT_PASS')
-    expect(verdicts(false)).not.toContain('VERDICT_FAIL')
+    expect(await verdictsOnBadParts(node)).not.toContain('VERDICT_PASS')
     expect((await parts()).map(({ verdict }) => verdict)).toContain('VERDICT_FAIL')
     expect(clicks()).toBe(clicksToRejectedPart)
 
