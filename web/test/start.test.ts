@@ -24,6 +24,7 @@ test.each<[string, string, Station[], Recipe[], string]>([
   ['the sample is not its product', '', [station('SETUP', 1)], [recipe('sample-cover')], 'teach'],
   ['a taught product', '', [station('SETUP', 1, 'lid')], lid, 'try'],
   ['a product from files', '', [], lid, 'try'],
+  ['its station lacks a camera', '', [station('SETUP', 0)], [recipe('lid', 0.6)], 'images'],
   ['a product that rejects', '', [station('SETUP', 1, 'lid')], [recipe('lid', 0.6)], 'live'],
   ['a running plant begins anew', '', [station('PRODUCTION', 1, 'lid')], lid, 'images'],
   ['a station that went live', 'line=L&station=S', [station('PRODUCTION', 1, 'lid')], lid, 'live'],

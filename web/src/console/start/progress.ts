@@ -45,12 +45,11 @@ export function progressOf(params: Params, stations: Station[], recipes: Recipe[
     ? named(sampleProduct)
     : (named(params.product) ?? named(station && productOf(station)) ?? unplaced)
 
-  const hasCamera = Boolean(station?.cameras.length)
   const isLive = Boolean(
     station && recipe && !inSetup(station) && productOf(station) === recipe.ref.name,
   )
   const done = {
-    images: hasCamera || Boolean(recipe) || Boolean(params.source),
+    images: station ? station.cameras.length > 0 : Boolean(recipe ?? params.source),
     teach: Boolean(recipe),
     try: rejectLimit(recipe) !== undefined || isLive,
     live: isLive,

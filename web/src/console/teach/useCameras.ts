@@ -9,11 +9,12 @@ export function useCameras(only?: StationKey): Map<string, Camera> {
   const poll = async () => {
     // Unjudged frames are asked for apart, or a running line would crowd a new camera out of the list.
     const filters = [place, { ...place, verdict: 'UNDETERMINED' }]
-    for (const { key } of (await Promise.all(filters.map(listFrames))).flat()) {
-      const { line, station, camera } = key
+    for (const frame of (await Promise.all(filters.map(listFrames))).flat()) {
+      const { line, station, camera } = frame.key
       known.set(`${line} / ${station} / ${camera}`, { line, station, camera })
     }
   }
   usePolled(poll, 2000, JSON.stringify(only))
-  return known
+  const isOwn = ({ line, station }: Camera) => line === only?.line && station === only.station
+  return new Map([...known].filter(([, camera]) => !only || isOwn(camera)))
 }
