@@ -15,7 +15,8 @@ const en = {
   station: 'Station',
   createStation: 'Create station',
   files: 'Use image files',
-  filesHint: 'You need one JPEG or PNG image each of 20 good parts. A camera can follow later.',
+  filesHint:
+    'You need a JPEG or PNG image each of 20 good parts, taken with the camera and the light of the line.',
   useFiles: 'Teach from files',
   sample: 'No images yet?',
   sampleHint:
@@ -87,7 +88,7 @@ const zh: typeof en = {
   station: '工位',
   createStation: '创建工位',
   files: '使用图像文件',
-  filesHint: '需要 20 个良品的 JPEG 或 PNG 图像，每件一张。相机可以稍后添加。',
+  filesHint: '需要 20 个良品的 JPEG 或 PNG 图像，每件一张，使用产线的相机和光源拍摄。',
   useFiles: '用文件示教',
   sample: '还没有图像？',
   sampleHint: '节点会绘制泵盖图像，供您示教和试检。它们不会计入生产数据。',
