@@ -140,7 +140,7 @@ func (s *Store) InSetup(line, station string) bool {
 	return taken != inspection.TakenInProduction
 }
 
-// ChangeMode records a change, and returns when it is in effect. A change to the mode that the station has does nothing.
+// ChangeMode records a change, and returns when it is in effect. A change to the present mode does nothing.
 //
 // Errors: ErrInvalid; ErrExists if a station that is to be created has a mode or a result; ErrRefused if one that is to
 // be removed has a result; ErrStale if a change that was received later is recorded.
