@@ -172,7 +172,7 @@ test-package: package ## Install, run, upgrade and remove the packages in fresh 
 	@scripts/test-package.sh
 
 .PHONY: test-cluster-guide
-test-cluster-guide: build ## Type docs/cluster.md on three hosts in network namespaces, and count the steps; needs root
+test-cluster-guide: build ## Type docs/how-to/cluster.md on three hosts in network namespaces, and count the steps; needs root
 	@scripts/setup.sh chaos
 	@scripts/test-cluster-guide.sh
 

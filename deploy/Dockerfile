@@ -14,7 +14,7 @@ RUN groupadd --gid 10001 assay \
     && apt-get install -y --no-install-recommends /packages/assayd_*.deb /packages/assay_*.deb $GPU_PACKAGES \
     && rm -rf /var/lib/apt/lists/*
 
-# yes adds 2.3 GB under NVIDIA's licences: see docs/gpu.md.
+# yes adds 2.3 GB under NVIDIA's licences: see docs/how-to/gpu.md.
 ARG CUDA=no
 ARG PIP_INDEX_URL
 RUN if [ "$CUDA" = yes ]; then assayd runtime install cuda; fi

@@ -77,7 +77,8 @@ type Auditor interface {
 	Record(ctx context.Context, e AuditEntry)
 }
 
-// AuditEntry is one change, or the denials of one caller in one minute. It must hold no secret. See docs/audit.md.
+// AuditEntry is one change, or the denials of one caller in one minute. It must hold no secret. See
+// docs/how-to/audit.md.
 type AuditEntry struct {
 	Action   string // "noun.verb", such as "recipe.change"
 	Subject  string // the name or id of what was changed

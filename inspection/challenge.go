@@ -8,7 +8,7 @@ import (
 )
 
 // Challenge says how a station proves that it still tells good parts from bad ones: by inspecting master parts, whose
-// truth is known. See docs/challenge-parts.md.
+// truth is known. See docs/how-to/challenge-parts.md.
 type Challenge struct {
 	Every           time.Duration // from a good check until the next one is due; 0: never by time
 	AfterChangeover bool          // a job order for another lot, work order, product or recipe makes a check due

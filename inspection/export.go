@@ -1,6 +1,6 @@
 package inspection
 
-// ExportRequest selects the content and format of an export. See docs/export.md.
+// ExportRequest selects the content and format of an export. See docs/how-to/export.md.
 type ExportRequest struct {
 	Table  string // parts, results, defects or labels
 	Format string // csv, ndjson or parquet; for labels coco or yolo

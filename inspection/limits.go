@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// The margins of LimitsFor, as factors on the most extreme good image. docs/recipes.md, "Generated limits", has the
+// The margins of LimitsFor, as factors on the most extreme good image. benchmarks/tools.md has the
 // measurements behind them.
 const (
 	minMeanFactor      = 0.5

@@ -2741,7 +2741,7 @@ paths:
     get:
       tags:
         - Reports
-      description: Returns yield, defect counts and control limits. docs/statistics.md defines the figures.
+      description: Returns yield, defect counts and control limits. docs/reference/statistics.md defines the figures.
       operationId: getStats
       parameters:
         - name: by
@@ -7004,7 +7004,7 @@ components:
           type: string
         reason:
           type: string
-          description: A code such as REVIEW or NO_IMAGE; see docs/hermes.md.
+          description: A code such as REVIEW or NO_IMAGE; see docs/how-to/hermes.md.
         detail:
           type: string
           description: The reason and its remedy, in English.
@@ -11898,7 +11898,7 @@ components:
           description: It would await review, but a later run of its serial has replaced its run.
         master:
           type: boolean
-          description: It shows a master part, and no product; see docs/challenge-parts.md.
+          description: It shows a master part, and no product; see docs/how-to/challenge-parts.md.
       description: One frame's result.
       required:
         - id
@@ -13673,7 +13673,7 @@ components:
           type: string
         reason:
           type: string
-          description: NO_IMAGE, REVIEW, INTERLOCK, NO_ANSWER, WRONG_SIDE, GOOD_ONLY, FAILED_ONLY or TRANSPORT; see docs/hermes.md.
+          description: NO_IMAGE, REVIEW, INTERLOCK, NO_ANSWER, WRONG_SIDE, GOOD_ONLY, FAILED_ONLY or TRANSPORT; see docs/how-to/hermes.md.
         detail:
           type: string
           description: The reason and its remedy, in English.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds every program of cmd/ into bin/, with the version that git gives in main.version, and lays ONNX Runtime beside
-# them: a copy of bin/ runs on any machine that has the libraries named in docs/install.md.
+# them: a copy of bin/ runs on any machine that has the libraries named in docs/how-to/install.md.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/env.sh

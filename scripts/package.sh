@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the Debian packages and the client's archives into build/package, with SBOMs and checksums. See
-# docs/install.md.
+# docs/how-to/install.md.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 unset ASSAY_ONNXRUNTIME_LIB ASSAY_ZXING_LIB # the pinned ones ship

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Everything that must hold before a change goes in. See docs/testing.md.
+# Everything that must hold before a change goes in. See test/README.md.
 #
 #     test.sh                         static checks, then the three tiers of tests, one after the other
 #     test.sh static|unit|e2e|browser one of these

@@ -218,7 +218,7 @@ func (l *smtLine) runBoards(ctx context.Context) error {
 	fmt.Fprintf(
 		l.Out,
 		"\nGood magazine:   %s\nReject magazine: %s\nNone of the %d offers announced a bad board as good. "+
-			"Your own line: docs/hermes.md.\n",
+			"Your own line: docs/how-to/hermes.md.\n",
 		strings.Join(magazines[hermes.Good], ", "),
 		strings.Join(magazines[hermes.Failed], ", "),
 		len(l.unloader.Offers()),

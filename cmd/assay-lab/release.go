@@ -71,7 +71,7 @@ func runRelease(ctx context.Context, a *cli.App, o demo.Options) error {
 			return p.err
 		}
 	}
-	p.say("Every check of this demo has passed. docs/release.md and docs/containment.md explain the commands.")
+	p.say("Every check of this demo has passed. The commands are explained in docs/how-to/release.md.")
 	if o.Stay != 0 {
 		p.say("The held boards wait for an operator at http://%s/", node.HTTP)
 		demo.Wait(ctx, o.Stay)

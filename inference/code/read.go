@@ -16,7 +16,7 @@ const minSide = 8
 
 // Read returns the distinct codes of the spec's format in an image, at any angle and of either polarity. It returns
 // none for an image without a readable code. It neither changes nor keeps im, and is safe for concurrent use. The time
-// grows with the image, and the call cannot be aborted: see docs/codes.md.
+// grows with the image, and the call cannot be aborted: see docs/how-to/recipes.md#read-a-code.
 //
 // The error wraps inspection.ErrNotReady if the library is missing, and inspection.ErrInvalid for an invalid spec.
 func Read(im *image.Gray, spec *inspection.CodeSpec) ([]inspection.Code, error) {

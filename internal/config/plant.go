@@ -104,7 +104,7 @@ type Delivery struct {
 	// MQTT 5 brokers that get each part and the node's retained status: [{name: plant, url: "mqtts://broker:8883",
 	// user: assay, password_file: mqtt.password}]. Further keys: ca_file, allow_plaintext_password, topic
 	// (assay/{line}/{station}/part), alarm_topic (assay/{line}/{station}/alarm), status_topic (assay/nodes/{node}, or
-	// none). See docs/brokers.md.
+	// none). See docs/how-to/messages.md.
 	MQTT List[MQTT] `koanf:"mqtt"`
 	// AMQP 1.0 brokers that get IPC-CFX UnitsInspected for each part: [{name: factory, url: "amqps://broker:5671",
 	// address: /exchanges/cfx, user: assay, password_file: cfx.password}]. Further keys: ca_file,

@@ -246,7 +246,7 @@ func (c Config) validateRecord(p *problems) {
 			"is set without record.url: set both, or neither",
 		)
 		p.require(c.GossipAddress() == "", "record.url", "is empty, and the nodes of a cluster share one PostgreSQL: "+
-			"use 'assayd init' and 'assayd join' (docs/cluster.md), or remove cluster.join and listen.cluster")
+			"use 'assayd init' and 'assayd join' (docs/how-to/cluster.md), or remove cluster.join and listen.cluster")
 		return
 	}
 	p.require(

@@ -1,5 +1,5 @@
 // Package export writes recorded parts, results and defects as tables, and operator decisions as training data. See
-// docs/export.md. It knows nothing of transports or callers.
+// docs/how-to/export.md. It knows nothing of transports or callers.
 package export
 
 import (

@@ -9,7 +9,7 @@ import (
 )
 
 // The row types define the tables. An empty string, a zero time and a nil pointer are null. Readers depend on the
-// columns: add new ones at the end, and to docs/export.md.
+// columns: add new ones at the end, and to docs/how-to/export.md.
 
 // origin holds the columns that all tables share.
 type origin struct {

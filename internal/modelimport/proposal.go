@@ -202,7 +202,7 @@ func suggestDecoders(all []hypothesis) string {
 	}
 	if len(ds) == 0 {
 		return "no decoder is known to read such outputs: export the model in another way, " +
-			"or write its manifest by hand if a decoder of docs/models.md fits"
+			"or write its manifest by hand if a decoder of docs/how-to/models.md fits"
 	}
 	return "what reads them is " + strings.Join(ds, ", ")
 }

@@ -124,7 +124,7 @@ func (a *authenticator) verifyProxy(r *http.Request, header string) error {
 	if !a.proxy.trusts(r.RemoteAddr) {
 		return fmt.Errorf(
 			"%w: the header %s is accepted only from a trusted proxy, and %s is none: "+
-				"leave the header out, or list the proxy in listen.proxies (docs/single-sign-on.md)",
+				"leave the header out, or list the proxy in listen.proxies (docs/how-to/single-sign-on.md)",
 			inspection.ErrForbidden, header, stripPort(r.RemoteAddr))
 	}
 	known, err := a.proxy.Secrets.Contains(r.Header.Get(proxySecretHeader))

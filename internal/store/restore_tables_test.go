@@ -54,7 +54,7 @@ func TestEveryTableSaysHowItSurvivesARestore(t *testing.T) {
 	slices.Sort(tables)
 	documented := slices.Sorted(maps.Keys(survival(t)))
 	if diff := cmp.Diff(slices.Compact(tables), documented); diff != "" || len(tables) == 0 {
-		t.Errorf("docs/restore.md must say for each table what a restore does to it (-schema +guide):\n%s", diff)
+		t.Errorf("RESTORE.md must say for each table what a restore does to it (-schema +guide):\n%s", diff)
 	}
 }
 

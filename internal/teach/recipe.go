@@ -10,7 +10,7 @@ import (
 	"github.com/assay-vision/assay/inspection/recipe"
 )
 
-const recipeText = `# The recipe of a taught product. docs/recipes.md explains each line.
+const recipeText = `# The recipe of a taught product. docs/how-to/recipes.md explains each line.
 name: %[1]s
 model: %[1]s
 %[2]sclasses:

@@ -214,7 +214,7 @@ func TestProposal(t *testing.T) {
 		good, bad, undecided []float64
 	}{
 		{"too few", "", nil, few[1:], nil},
-		{"the example of docs/teach.md", "{0.5 0.58}", []float64{0.51, 0.56}, few, nil},
+		{"the example of docs/how-to/teach.md", "{0.5 0.58}", []float64{0.51, 0.56}, few, nil},
 		{"a good part scores highest", "{0.5 2}", []float64{0.8}, few, nil},
 		{"an escape", "{0.41 0.5}", nil, append([]float64{0.43}, few...), nil},
 		{"too few to raise", "{0.5 0.68}", []float64{0.55}, many[1:], nil},

@@ -2,7 +2,7 @@
 """Measure taught models on parts at any angle, through a node (`make eval-locate`).
 
 Each draw teaches from 20 random good images, with the default flags. Any verdict but PASS counts as a call.
-The exit status is 1 if a bar is missed. docs/locate.md explains the tables. Needs numpy and Pillow.
+The exit status is 1 if a bar is missed. benchmarks/tools.md explains the tables. Needs numpy and Pillow.
 """
 
 import argparse

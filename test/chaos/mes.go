@@ -20,7 +20,7 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 )
 
-// mes follows the changes of parts as docs/mes.md says.
+// mes follows the changes of parts as docs/how-to/mes.md says.
 type mes struct {
 	mu    sync.Mutex
 	parts map[string]*assayv1.Part // by id, the highest revision

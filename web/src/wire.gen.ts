@@ -917,7 +917,7 @@ export interface paths {
         };
         /**
          * Get stats
-         * @description Returns yield, defect counts and control limits. docs/statistics.md defines the figures.
+         * @description Returns yield, defect counts and control limits. docs/reference/statistics.md defines the figures.
          */
         get: operations["getStats"];
         put?: never;
@@ -2749,7 +2749,7 @@ export interface components {
             line: string;
             station: string;
             serial?: string;
-            /** @description A code such as REVIEW or NO_IMAGE; see docs/hermes.md. */
+            /** @description A code such as REVIEW or NO_IMAGE; see docs/how-to/hermes.md. */
             reason: string;
             /** @description The reason and its remedy, in English. */
             detail?: string;
@@ -5299,7 +5299,7 @@ export interface components {
             number: string;
             /** @description It would await review, but a later run of its serial has replaced its run. */
             superseded: boolean;
-            /** @description It shows a master part, and no product; see docs/challenge-parts.md. */
+            /** @description It shows a master part, and no product; see docs/how-to/challenge-parts.md. */
             master: boolean;
         };
         /** @description The data of each server-sent event, by its name. */
@@ -6317,7 +6317,7 @@ export interface components {
             line: string;
             station: string;
             serial: string;
-            /** @description NO_IMAGE, REVIEW, INTERLOCK, NO_ANSWER, WRONG_SIDE, GOOD_ONLY, FAILED_ONLY or TRANSPORT; see docs/hermes.md. */
+            /** @description NO_IMAGE, REVIEW, INTERLOCK, NO_ANSWER, WRONG_SIDE, GOOD_ONLY, FAILED_ONLY or TRANSPORT; see docs/how-to/hermes.md. */
             reason: string;
             /** @description The reason and its remedy, in English. */
             detail: string;

@@ -1,3 +1,4 @@
+import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { formatAge, formatDuration, pickLabel, textsFor } from '../src/i18n/index.ts'
 
@@ -64,4 +65,20 @@ test('an age is given in its largest unit', () => {
 test('a duration is rounded to a unit that a person can read', () => {
   const texts = [12.4, 2512, 59_900, 3_599_993].map((ms) => formatDuration(ms, textsFor('en')))
   expect(texts).toEqual(['12 ms', '2.5 s', '1 min', '1 h'])
+})
+
+const consoleTexts = readdirSync('src/console', { recursive: true, encoding: 'utf8' }).filter(
+  (file) => file.endsWith('texts.ts'),
+)
+
+test.each(consoleTexts)('the console is translated: %s', async (file) => {
+  const { texts } = await import(`${process.cwd()}/src/console/${file}`)
+  const leaves = (value: unknown): string[] =>
+    typeof value === 'object' ? Object.values(value!).flatMap(leaves) : [String(value)]
+  // Names and units may stay as they are. A text of three English words has been forgotten.
+  const untranslated = leaves(texts.zh).filter(
+    (text) => !text.includes('=>') && /^[A-Z][a-z]+ [a-z]+ [a-z]+/.test(text),
+  )
+  expect(leaves(texts.zh)).toHaveLength(leaves(texts.en).length)
+  expect(untranslated).toEqual([])
 })

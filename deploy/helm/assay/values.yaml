@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains these values.
+# docs/how-to/kubernetes.md explains these values.
 
 # Nodes. More than one need a database.
 replicas: 1

@@ -37,7 +37,7 @@ func printChallenges(a *cli.App, all []*assayv1.Challenge) error {
 		return printJSON(a, all)
 	}
 	if len(all) == 0 {
-		fmt.Fprintln(a.Out, "No station has run a recipe with a challenge. See docs/challenge-parts.md.")
+		fmt.Fprintln(a.Out, "No station has run a recipe with a challenge. See docs/how-to/challenge-parts.md.")
 		return nil
 	}
 	err := a.PrintTable("STATION\tRECIPE\tCHECK\tLAST GOOD\tNEXT", func(w io.Writer) {

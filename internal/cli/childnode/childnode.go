@@ -30,7 +30,7 @@ const (
 	// readyTimeout is how long a node may take until it judges. Loading and measuring the model takes seconds on a
 	// quiet machine.
 	readyTimeout = 15 * time.Minute
-	// drainTimeout is what docs/operations.md gives a node after SIGTERM.
+	// drainTimeout is what docs/how-to/operations.md gives a node after SIGTERM.
 	drainTimeout = time.Minute
 	// reportInterval is how often the same reason for waiting is reported.
 	reportInterval = 15 * time.Second

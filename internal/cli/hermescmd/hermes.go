@@ -30,7 +30,7 @@ func Command(a *cli.App) *cobra.Command {
 		Use:   "hermes",
 		Short: "Hand boards on with their verdict in an SMT line (IPC-HERMES-9852)",
 		Long: "Hand boards on with their verdict in an SMT line (IPC-HERMES-9852). The station must be listed\n" +
-			"in arming.stations. See docs/hermes.md.\n\n" + cli.ExitStatusHelp,
+			"in arming.stations. See docs/how-to/hermes.md.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay hermes hop --line smt-1 --station aoi --upstream 10.0.0.11:50101 --allow 10.0.0.13",
 		Args:    usage.Mistyped,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },

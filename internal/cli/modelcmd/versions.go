@@ -191,7 +191,7 @@ func activateCommand(a *cli.App) *cobra.Command {
 			"it, warm it up and check it against its golden set. The previous version stays active until then,\n" +
 			"and on any error. The change is recorded: see 'assay models history'.\n\n" +
 			"A version that would pass a confirmed defect, or lacks the report that a recipe demands, is kept as a\n" +
-			"draft: see docs/release.md.\n\n" + cli.ExitStatusHelp,
+			"draft: see docs/how-to/release.md.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay models activate scratch-net@2 --reason \"trained on the new lot\"",
 		Args:    cli.Args(1, 1, "name@version"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -62,7 +62,7 @@ func applyCommand(a *cli.App) *cobra.Command {
 			"A change is refused unless it is based on the active revision. The file's first line names its base, as\n" +
 			"'export' wrote it, and is updated afterwards. A file without that line can only create a recipe.\n\n" +
 			"A change that would pass a confirmed defect, or lacks the report that the recipe demands, is kept as a\n" +
-			"draft. With --draft, the files are only saved, as one draft. See docs/release.md.\n\n" +
+			"draft. With --draft, the files are only saved, as one draft. See docs/how-to/release.md.\n\n" +
 			cli.ExitStatusHelp,
 		Example: "  assay recipes apply my-recipes/*.yaml --reason \"tighter limits for lot 7\"",
 		Args:    cli.Args(1, math.MaxInt, "at least one file"),
@@ -192,7 +192,7 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 			"A second rollback undoes the first, unless that would pass a confirmed defect. A rollback also\n" +
 			"brings a retired recipe back.\n\n" +
 			"The way back to the previous revision needs no report, and also undoes what was released with the\n" +
-			"active one. Any other passes the gate: see docs/release.md.\n\n" + cli.ExitStatusHelp,
+			"active one. Any other passes the gate: see docs/how-to/release.md.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay recipes rollback board-top --to 7 --reason \"too many false calls\"",
 		Args:    cli.Args(1, 1, "the name of a recipe"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -22,7 +22,7 @@ func DraftsCommand(a *cli.App) *cobra.Command {
 		Short: "List, show and discard changes that are not live yet",
 		Long: "List the open drafts, the latest first. A draft is a change of recipes or model versions that is live\n" +
 			"nowhere. 'assay recipes apply --draft' saves one, and so does each change that the gate refuses.\n" +
-			"See docs/release.md.\n\n" + cli.ExitStatusHelp,
+			"See docs/how-to/release.md.\n\n" + cli.ExitStatusHelp,
 		Args: cli.Args(0, 0, "none"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return cli.Call(a, cmd, "list drafts", assayv1.NewDraftServiceClient,

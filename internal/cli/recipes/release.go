@@ -53,7 +53,7 @@ func releaseCommand(a *cli.App) *cobra.Command {
 		Long: "Make a draft live on all nodes: all its recipes and model versions, or nothing. DRAFT is an id from\n" +
 			"'assay drafts', a recipe file, or MODEL@VERSION.\n\n" +
 			"It is refused if it would pass a confirmed defect, or if the active revision has a release rule and\n" +
-			"no report of 'assay replay' meets it. See docs/release.md.\n\n" + cli.ExitStatusHelp,
+			"no report of 'assay replay' meets it. See docs/how-to/release.md.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay recipes release 3f9a1c07be42 --reason \"fewer false calls on the new lot\"",
 		Args:    cli.Args(1, 1, "one draft"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -25,7 +25,7 @@ func ThresholdsCommand(a *cli.App) *cobra.Command {
 			"current and the proposed thresholds would have done to them. It changes nothing.\n\n" +
 			"MISSED: defective, and no defect is called. FALSE CALLS: good, and REVIEW or FAIL. FALSE REJECTS:\n" +
 			"good, and FAIL. SAVED: false calls that would pass. UNKNOWN: depends on scores that were not\n" +
-			"recorded. See docs/thresholds.md.\n\n" + cli.ExitStatusHelp,
+			"recorded. See docs/how-to/learn.md#thresholds.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay thresholds bottle\n" +
 			"  assay thresholds board-top --class short --last 5000",
 		Args: cli.Args(1, 1, "the name of a recipe"),

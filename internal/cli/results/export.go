@@ -32,7 +32,7 @@ func ExportCommand(a *cli.App) *cobra.Command {
 		Long: "Write one row per part, result or defect, the newest first. Times are UTC.\n\n" +
 			"--labels writes a ZIP archive of the images that operators decided completely, with their defects.\n\n" +
 			"The file gets its name only when it is complete. With --out - check the exit status instead.\n" +
-			"docs/export.md describes the columns.\n\n" + cli.ExitStatusHelp,
+			"docs/how-to/export.md describes the columns.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay export parts --lot LOT-7 --format parquet\n" +
 			"  assay export defects --since 8h --out shift.csv\n" +
 			"  assay export --labels coco --recipe bottle",

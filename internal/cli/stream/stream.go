@@ -103,7 +103,7 @@ const streamHelp = "Send images to a node as a camera does. The source is a fold
 	"serial, view, lot, ...), single files, a watched folder (--watch), a video (--video) or rendered\n" +
 	"boards (--boards). Each frame is buffered and retried on any node until it is recorded.\n\n" +
 	"--genicam acquires from a GigE Vision or USB3 Vision camera, under the recipe's budget. A lost or\n" +
-	"incomplete frame is recorded as a gap. See docs/cameras.md.\n\n" +
+	"incomplete frame is recorded as a gap. See docs/how-to/cameras.md.\n\n" +
 	"JPEG, PNG, BMP, TIFF, PGM and PPM are detected by content. Images of more than 8 bits need --levels.\n\n" +
 	"Stored images wait for their verdict as long as it takes. With --watch and --rate the recipe's\n" +
 	"budget applies, as on a line. --budget overrides both.\n\n" +

@@ -66,7 +66,7 @@ func (s *QueueService) Register(_ grpc.ServiceRegistrar, mux transport.Router) {
 	s.registerRoutes(mux)
 }
 
-// registerRoutes adds the calls of docs/review-api.md.
+// registerRoutes adds the calls of docs/reference/review-api.md.
 func (s *QueueService) registerRoutes(mux transport.Router) {
 	for pattern, handler := range map[string]http.Handler{
 		"GET /v1/results/watch":          http.HandlerFunc(s.handleWatch),

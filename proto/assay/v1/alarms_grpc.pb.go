@@ -31,7 +31,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Alarms report trouble at a station, a disk or a consumer. See docs/alarms.md.
+// Alarms report trouble at a station, a disk or a consumer. See docs/how-to/alarms.md.
 type AlarmServiceClient interface {
 	// The active alarms, the oldest first. It is answered from memory, so also while the database is unreachable.
 	ListAlarms(ctx context.Context, in *ListAlarmsRequest, opts ...grpc.CallOption) (*ListAlarmsResponse, error)
@@ -120,7 +120,7 @@ func (c *alarmServiceClient) SetAlarmRules(ctx context.Context, in *SetAlarmRule
 // All implementations must embed UnimplementedAlarmServiceServer
 // for forward compatibility.
 //
-// Alarms report trouble at a station, a disk or a consumer. See docs/alarms.md.
+// Alarms report trouble at a station, a disk or a consumer. See docs/how-to/alarms.md.
 type AlarmServiceServer interface {
 	// The active alarms, the oldest first. It is answered from memory, so also while the database is unreachable.
 	ListAlarms(context.Context, *ListAlarmsRequest) (*ListAlarmsResponse, error)

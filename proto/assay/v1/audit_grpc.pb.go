@@ -30,7 +30,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // The append-only record of every change and every denied access. It is for admins, and for engineers of all lines.
-// See docs/audit.md.
+// See docs/how-to/audit.md.
 type AuditServiceClient interface {
 	// A page of entries, the latest first.
 	ListAuditEntries(ctx context.Context, in *ListAuditEntriesRequest, opts ...grpc.CallOption) (*ListAuditEntriesResponse, error)
@@ -104,7 +104,7 @@ type AuditService_ExportAuditClient = grpc.ServerStreamingClient[ExportAuditResp
 // for forward compatibility.
 //
 // The append-only record of every change and every denied access. It is for admins, and for engineers of all lines.
-// See docs/audit.md.
+// See docs/how-to/audit.md.
 type AuditServiceServer interface {
 	// A page of entries, the latest first.
 	ListAuditEntries(context.Context, *ListAuditEntriesRequest) (*ListAuditEntriesResponse, error)

@@ -28,7 +28,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Stations prove with master parts that they still tell good parts from bad ones. See docs/challenge-parts.md.
+// Stations prove with master parts that they still tell good parts from bad ones. See docs/how-to/challenge-parts.md.
 type ChallengeServiceClient interface {
 	// The state of each station with each recipe that has a challenge and has run there.
 	ListChallenges(ctx context.Context, in *ListChallengesRequest, opts ...grpc.CallOption) (*ListChallengesResponse, error)
@@ -80,7 +80,7 @@ func (c *challengeServiceClient) ResumeStation(ctx context.Context, in *ResumeSt
 // All implementations must embed UnimplementedChallengeServiceServer
 // for forward compatibility.
 //
-// Stations prove with master parts that they still tell good parts from bad ones. See docs/challenge-parts.md.
+// Stations prove with master parts that they still tell good parts from bad ones. See docs/how-to/challenge-parts.md.
 type ChallengeServiceServer interface {
 	// The state of each station with each recipe that has a challenge and has run there.
 	ListChallenges(context.Context, *ListChallengesRequest) (*ListChallengesResponse, error)

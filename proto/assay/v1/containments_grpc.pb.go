@@ -31,8 +31,8 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Holds the parts that a fault of the inspection may have let pass; see docs/containment.md. The calls return at once,
-// and the nodes do the work. Call GetContainment until the state is none of PLANNING, APPLYING and UNDOING.
+// Holds the parts that a fault of the inspection may have let pass; see docs/how-to/containment.md. The calls return at
+// once, and the nodes do the work. Call GetContainment until the state is none of PLANNING, APPLYING and UNDOING.
 type ContainmentServiceClient interface {
 	// Begins a dry run, which lists frames and holds nothing. It expires after a day.
 	CreateContainment(ctx context.Context, in *CreateContainmentRequest, opts ...grpc.CallOption) (*CreateContainmentResponse, error)
@@ -121,8 +121,8 @@ func (c *containmentServiceClient) UndoContainment(ctx context.Context, in *Undo
 // All implementations must embed UnimplementedContainmentServiceServer
 // for forward compatibility.
 //
-// Holds the parts that a fault of the inspection may have let pass; see docs/containment.md. The calls return at once,
-// and the nodes do the work. Call GetContainment until the state is none of PLANNING, APPLYING and UNDOING.
+// Holds the parts that a fault of the inspection may have let pass; see docs/how-to/containment.md. The calls return at
+// once, and the nodes do the work. Call GetContainment until the state is none of PLANNING, APPLYING and UNDOING.
 type ContainmentServiceServer interface {
 	// Begins a dry run, which lists frames and holds nothing. It expires after a day.
 	CreateContainment(context.Context, *CreateContainmentRequest) (*CreateContainmentResponse, error)

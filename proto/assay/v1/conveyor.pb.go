@@ -109,7 +109,7 @@ type WaitingBoard struct {
 	Line    string                 `protobuf:"bytes,1,opt,name=line,proto3" json:"line,omitempty"`
 	Station string                 `protobuf:"bytes,2,opt,name=station,proto3" json:"station,omitempty"`
 	Serial  string                 `protobuf:"bytes,3,opt,name=serial,proto3" json:"serial,omitempty"`
-	// NO_IMAGE, REVIEW, INTERLOCK, NO_ANSWER, WRONG_SIDE, GOOD_ONLY, FAILED_ONLY or TRANSPORT; see docs/hermes.md.
+	// NO_IMAGE, REVIEW, INTERLOCK, NO_ANSWER, WRONG_SIDE, GOOD_ONLY, FAILED_ONLY or TRANSPORT; see docs/how-to/hermes.md.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The reason and its remedy, in English.
 	Detail        string               `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"`

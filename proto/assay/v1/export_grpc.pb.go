@@ -26,7 +26,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Tables and training data as files. See docs/export.md.
+// Tables and training data as files. See docs/how-to/export.md.
 type ExportServiceClient interface {
 	// Streams one file. It is complete only if a summary follows it. RESOURCE_EXHAUSTED while too many exports run.
 	Export(ctx context.Context, in *ExportRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ExportResponse], error)
@@ -63,7 +63,7 @@ type ExportService_ExportClient = grpc.ServerStreamingClient[ExportResponse]
 // All implementations must embed UnimplementedExportServiceServer
 // for forward compatibility.
 //
-// Tables and training data as files. See docs/export.md.
+// Tables and training data as files. See docs/how-to/export.md.
 type ExportServiceServer interface {
 	// Streams one file. It is complete only if a summary follows it. RESOURCE_EXHAUSTED while too many exports run.
 	Export(*ExportRequest, grpc.ServerStreamingServer[ExportResponse]) error

@@ -29,7 +29,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Improves taught models with operator decisions: see docs/learn.md. A product has the name of its model.
+// Improves taught models with operator decisions: see docs/how-to/learn.md. A product has the name of its model.
 type ProductServiceClient interface {
 	// Lists the taught models that judge on this node. HTTP: GET /v1/products.
 	ListProducts(ctx context.Context, in *ListProductsRequest, opts ...grpc.CallOption) (*ListProductsResponse, error)
@@ -99,7 +99,7 @@ func (c *productServiceClient) ActivateProposal(ctx context.Context, in *Activat
 // All implementations must embed UnimplementedProductServiceServer
 // for forward compatibility.
 //
-// Improves taught models with operator decisions: see docs/learn.md. A product has the name of its model.
+// Improves taught models with operator decisions: see docs/how-to/learn.md. A product has the name of its model.
 type ProductServiceServer interface {
 	// Lists the taught models that judge on this node. HTTP: GET /v1/products.
 	ListProducts(context.Context, *ListProductsRequest) (*ListProductsResponse, error)

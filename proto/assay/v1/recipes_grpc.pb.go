@@ -32,7 +32,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// The plant's recipes. See docs/recipes.md.
+// The plant's recipes. See docs/how-to/recipes.md.
 //
 // A change makes a new revision, which is active on all nodes. It returns when that judges on the called node. ABORTED:
 // it is not based on the active revision. FAILED_PRECONDITION: the recipe cannot judge, for example without its model.
@@ -147,7 +147,7 @@ func (c *recipeServiceClient) RetireRecipe(ctx context.Context, in *RetireRecipe
 // All implementations must embed UnimplementedRecipeServiceServer
 // for forward compatibility.
 //
-// The plant's recipes. See docs/recipes.md.
+// The plant's recipes. See docs/how-to/recipes.md.
 //
 // A change makes a new revision, which is active on all nodes. It returns when that judges on the called node. ABORTED:
 // it is not based on the active revision. FAILED_PRECONDITION: the recipe cannot judge, for example without its model.

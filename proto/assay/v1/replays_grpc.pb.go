@@ -30,7 +30,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Tries a draft on kept images, and compares it with the active revision. See docs/replay.md.
+// Tries a draft on kept images, and compares it with the active revision. See docs/how-to/release.md#the-report.
 type ReplayServiceClient interface {
 	// Starts one replay for each recipe that the draft changes, and returns at once.
 	StartReplay(ctx context.Context, in *StartReplayRequest, opts ...grpc.CallOption) (*StartReplayResponse, error)
@@ -106,7 +106,7 @@ func (c *replayServiceClient) ListReplayImages(ctx context.Context, in *ListRepl
 // All implementations must embed UnimplementedReplayServiceServer
 // for forward compatibility.
 //
-// Tries a draft on kept images, and compares it with the active revision. See docs/replay.md.
+// Tries a draft on kept images, and compares it with the active revision. See docs/how-to/release.md#the-report.
 type ReplayServiceServer interface {
 	// Starts one replay for each recipe that the draft changes, and returns at once.
 	StartReplay(context.Context, *StartReplayRequest) (*StartReplayResponse, error)

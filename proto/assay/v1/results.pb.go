@@ -174,7 +174,7 @@ type Result struct {
 	Number int64 `protobuf:"varint,15,opt,name=number,proto3" json:"number,omitempty"`
 	// It would await review, but a later run of its serial has replaced its run.
 	Superseded bool `protobuf:"varint,16,opt,name=superseded,proto3" json:"superseded,omitempty"`
-	// It shows a master part, and no product; see docs/challenge-parts.md.
+	// It shows a master part, and no product; see docs/how-to/challenge-parts.md.
 	Master        bool `protobuf:"varint,17,opt,name=master,proto3" json:"master,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

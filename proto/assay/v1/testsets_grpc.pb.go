@@ -31,8 +31,8 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Keeps images with their truth, on which drafts are replayed: see docs/test-sets.md. A recipe's own set has the
-// recipe's name, and grows with the operators' decisions. Any other set is named RECIPE:LABEL.
+// Keeps images with their truth, on which drafts are replayed: see docs/how-to/release.md#test-sets. A recipe's own set
+// has the recipe's name, and grows with the operators' decisions. Any other set is named RECIPE:LABEL.
 type TestSetServiceClient interface {
 	// Lists the sets that have an item. HTTP: GET /v1/testsets.
 	ListTestSets(ctx context.Context, in *ListTestSetsRequest, opts ...grpc.CallOption) (*ListTestSetsResponse, error)
@@ -124,8 +124,8 @@ func (c *testSetServiceClient) DeleteTestSet(ctx context.Context, in *DeleteTest
 // All implementations must embed UnimplementedTestSetServiceServer
 // for forward compatibility.
 //
-// Keeps images with their truth, on which drafts are replayed: see docs/test-sets.md. A recipe's own set has the
-// recipe's name, and grows with the operators' decisions. Any other set is named RECIPE:LABEL.
+// Keeps images with their truth, on which drafts are replayed: see docs/how-to/release.md#test-sets. A recipe's own set
+// has the recipe's name, and grows with the operators' decisions. Any other set is named RECIPE:LABEL.
 type TestSetServiceServer interface {
 	// Lists the sets that have an item. HTTP: GET /v1/testsets.
 	ListTestSets(context.Context, *ListTestSetsRequest) (*ListTestSetsResponse, error)

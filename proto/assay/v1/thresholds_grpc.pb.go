@@ -27,7 +27,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// How parts scored, and the thresholds that follow from it. See docs/thresholds.md.
+// How parts scored, and the thresholds that follow from it. See docs/how-to/learn.md#thresholds.
 type ThresholdServiceClient interface {
 	// NOT_FOUND for an unknown recipe or class, UNAVAILABLE while the recipe's model is not ready.
 	GetScores(ctx context.Context, in *GetScoresRequest, opts ...grpc.CallOption) (*GetScoresResponse, error)
@@ -67,7 +67,7 @@ func (c *thresholdServiceClient) SaveThresholds(ctx context.Context, in *SaveThr
 // All implementations must embed UnimplementedThresholdServiceServer
 // for forward compatibility.
 //
-// How parts scored, and the thresholds that follow from it. See docs/thresholds.md.
+// How parts scored, and the thresholds that follow from it. See docs/how-to/learn.md#thresholds.
 type ThresholdServiceServer interface {
 	// NOT_FOUND for an unknown recipe or class, UNAVAILABLE while the recipe's model is not ready.
 	GetScores(context.Context, *GetScoresRequest) (*GetScoresResponse, error)

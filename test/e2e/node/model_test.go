@@ -266,7 +266,7 @@ func TestThirdPartyModelsMatchTheirReferenceOutput(t *testing.T) {
 	}
 }
 
-// startWithExampleModel starts a node with an example model and its recipe, laid out as docs/models.md says.
+// startWithExampleModel starts a node with an example model and its recipe, laid out as docs/how-to/models.md says.
 func startWithExampleModel(t *testing.T, model string, ref reference) *testutil.Node {
 	t.Helper()
 	root := os.Getenv("INSPECTION_DATA")

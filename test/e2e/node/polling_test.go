@@ -34,7 +34,7 @@ func startWithParts(t *testing.T, parts uint64) *testutil.Node {
 	return n
 }
 
-// The loop of docs/mes.md, beside a client that hangs up at every moment of a request.
+// The loop of docs/how-to/mes.md, beside a client that hangs up at every moment of a request.
 func TestPollingGetsAllPartsWhileClientsDisconnect(t *testing.T) {
 	t.Parallel()
 	const parts, pageSize = 400, 10

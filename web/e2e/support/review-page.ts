@@ -4,7 +4,7 @@ import { expect, type Locator, type Page, type Route } from '@playwright/test'
 import { screenshotDir } from './environment.ts'
 import { password, type AssayNode } from './node.ts'
 
-// Two rules of the page, in milliseconds. docs/review.md explains them.
+// Two rules of the page, in milliseconds. docs/how-to/review.md explains them.
 /** An image must have been on the screen for this long before a key decides. */
 export const minViewingTime = 300
 /** The page holds a key back for this long, because it may be the start of a scanned code. */

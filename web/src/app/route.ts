@@ -24,7 +24,7 @@ export const filterNames = [
   'reference',
   'area',
 ] as const
-/** Selects the results of a list. See "Links" in docs/review.md. */
+/** Selects the results of a list. See "Links" in docs/how-to/review.md. */
 export type Filter = Partial<Record<(typeof filterNames)[number], string>>
 
 export function parseRoute(fragment: string): Route {

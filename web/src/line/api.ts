@@ -1,4 +1,4 @@
-// What the line view reads from the node. Names and meaning: docs/statistics.md.
+// What the line view reads from the node. Names and meaning: docs/reference/statistics.md.
 import { fetchJSON, toQuery } from '../api/http.ts'
 import type { Params } from '../app/route.ts'
 import type {
