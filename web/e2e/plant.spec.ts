@@ -40,11 +40,11 @@ async function inspect(node: AssayNode, first: number, images: string[], flags =
 
 async function teachProduct(node: AssayNode): Promise<void> {
   if (!photoDir) await node.cli(['render', '--covers', '.'])
-  mkdirSync(node.path('taught'))
+  mkdirSync(node.path('taught/good'), { recursive: true })
   for (const [index, image] of goodImages(node).entries()) {
-    copyFileSync(image, node.path('taught', index + extname(image)))
+    copyFileSync(image, node.path('taught/good', 100 + index + extname(image)))
   }
-  await new Program('assayd', ['teach', '--name=product', 'taught'], node.dir).output()
+  await new Program('assayd', ['teach', '--name=product', 'taught/good'], node.dir).output()
 
   const file = node.path('my-recipes/product.yaml')
   // Random spot checks would change the length of the queue.

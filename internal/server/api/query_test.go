@@ -33,6 +33,7 @@ func formatQuery(req *assayv1.ListResultsRequest) string {
 		"defect_class":  f.DefectClass,
 		"page_token":    req.PageToken,
 		"page_size":     strconv.Itoa(int(req.PageSize)),
+		"search":        req.Search,
 		"ascending":     strconv.FormatBool(req.Ascending),
 		"open":          strconv.FormatBool(f.Open),
 		"simulated":     []string{"exclude", "only", "include"}[f.Simulated],

@@ -160,6 +160,7 @@ function VerdictSection({ item }: { item: ReviewItem }) {
   const { result } = item
   const judgement = result.judgements.find((j) => j.model?.name) ?? result.judgements.at(0)
   const { recipe, model, detail, node, device } = judgement ?? {}
+  const budget = result.frame?.budget
   const pose = locatedPose(result)
   const announced = result.announced.at(0)
   const contained = result.effective?.reason === 'CONTAINED'
@@ -176,6 +177,7 @@ function VerdictSection({ item }: { item: ReviewItem }) {
           [t.turnedBy, pose && `${pose.angle.toFixed(1)}°`],
           [t.judgedOn, device && `${node}, ${device}`],
           [t.verdictAfter, formatLatency(result, announced?.at ?? judgement?.at, t)],
+          [t.timeLimit, budget && formatDuration(1000 * parseFloat(budget), t)],
         ]}
       />
       <EngineerDetails messages={[withoutLightingNote(detail)]} />
@@ -222,14 +224,7 @@ function formatSize({ box: inFrame, templateBox, boxMm }: CalledDefect): string 
   return `${Math.round(box.x2 - box.x1)} × ${Math.round(box.y2 - box.y1)} px`
 }
 
-/** The time from the frame's arrival to its verdict, and the frame's budget. */
-function formatLatency(
-  { received, frame }: Result,
-  verdictAt: string | null | undefined,
-  t: Texts,
-) {
-  if (!verdictAt || !received) return
-  const latency = formatDuration(Date.parse(verdictAt) - Date.parse(received), t)
-  const budget = frame?.budget && formatDuration(1000 * parseFloat(frame.budget), t)
-  return budget ? t.withLimit(latency, budget) : latency
+/** The time from the frame's arrival to its verdict. */
+function formatLatency({ received }: Result, verdictAt: string | null | undefined, t: Texts) {
+  return verdictAt && received && formatDuration(Date.parse(verdictAt) - Date.parse(received), t)
 }

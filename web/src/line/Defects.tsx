@@ -122,12 +122,11 @@ export function DefectMap({ data }: { data: LineData }) {
     const area = [x1, y1, x2, y2].join()
     return {
       title: `${formatCount(defectCount(group))} × ${name(group.class)}`,
-      detail:
-        `${t.statistics.position(Math.round(50 * (x1 + x2)), Math.round(50 * (y1 + y2)))} · ` +
-        outcomes
-          .filter(([outcome]) => group.defects[outcome])
-          .map(([outcome]) => `${formatCount(group.defects[outcome])} ${t.statistics[outcome]}`)
-          .join(', '),
+      position: t.statistics.position(Math.round(50 * (x1 + x2)), Math.round(50 * (y1 + y2))),
+      detail: outcomes
+        .filter(([outcome]) => group.defects[outcome])
+        .map(([outcome]) => `${formatCount(group.defects[outcome])} ${t.statistics[outcome]}`)
+        .join(', '),
       link: imagesLink(data, {
         station,
         recipe,
@@ -172,16 +171,16 @@ export function DefectMap({ data }: { data: LineData }) {
               className={`line-${spot.outcome}`}
               style={spot.style}
               href={spot.link}
-              title={`${spot.title}: ${spot.detail}`}
+              title={`${spot.title}, ${spot.position}: ${spot.detail}`}
             />
           ))}
         </div>
         <ul>
           {spots.slice(0, 5).map((spot) => (
             <li key={spot.link}>
-              <a href={spot.link}>
+              <a href={spot.link} title={spot.detail}>
                 <b>{spot.title}</b>
-                <small className="muted">{spot.detail}</small>
+                <small className="muted">{spot.position}</small>
               </a>
             </li>
           ))}

@@ -27,8 +27,7 @@ function meterClass(answers: StatsFigures['answers'], budgetShare: number): stri
   return budgetShare > budgetWarningShare ? 'line-undecided' : 'line-good'
 }
 
-function formatAnswerTime(answers: StatsFigures['answers'], t: Texts): string {
-  if (!answers) return '–'
+function formatAnswerTime(answers: NonNullable<StatsFigures['answers']>, t: Texts): string {
   const p99 = formatDuration(answers.p99Ms, t)
   return answers.budgetMs ? t.withLimit(p99, formatDuration(answers.budgetMs, t)) : p99
 }
@@ -84,8 +83,7 @@ function StationCard({
           />
         </div>
         <div className="line-row">
-          <span>{t.statistics.p99}</span>
-          <span>{formatAnswerTime(answers, t)}</span>
+          <span>{answers ? t.statistics.p99(formatAnswerTime(answers, t)) : '–'}</span>
         </div>
       </a>
     </li>

@@ -19,10 +19,11 @@ export function ClassBar({ item, names, onCommand }: Props) {
   const disabled = item.defects.length === 0
   return (
     <div className="class-bar" role="group" aria-label={t.realDefectOfClass}>
-      <span className="muted">{t.realDefectOfClass}</span>
+      <span className="muted">{t.class}</span>
       {names.slice(0, classKeyCount).map((name, index) => (
         <button
           key={name}
+          title={`${t.real}: ${classLabel(item, name)}`}
           className="tool-button"
           disabled={disabled}
           onClick={run({ type: 'chooseClass', number: index + 1 })}

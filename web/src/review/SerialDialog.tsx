@@ -1,7 +1,5 @@
 import { useApp } from '../app/context.ts'
 import { formatDateTime } from '../i18n/index.ts'
-import { parseVerdict } from '../state/item.ts'
-import { VerdictBadge } from '../ui/badges.tsx'
 import { Dialog } from '../ui/Dialog.tsx'
 import type { Result } from '../wire.gen.ts'
 
@@ -15,14 +13,17 @@ interface Props {
   onClose(): void
 }
 
-/** The serials that begin or end with a text. A person chooses, even among one: it may be another part. */
+/**
+ * The serials that begin or end with a text. A person chooses, even among one: it may be another part.
+ * It shows no verdict, because that of a serial's newest image is not the part's.
+ */
 export function SerialDialog({ text, results, onChoose, onClose }: Props) {
   const { t, language } = useApp()
   return (
     <Dialog title={t.similarSerials(text)} onClose={onClose} className="small">
       <p className="muted">{results.length > maxSerials ? t.moreSerials : t.chooseSerial}</p>
       <ul className="serial-choices">
-        {results.slice(0, maxSerials).map(({ id, frame, key, received, effective }) => (
+        {results.slice(0, maxSerials).map(({ id, frame, key, received }) => (
           <li key={id}>
             <button className="tool-button" onClick={() => onChoose(frame.serial)}>
               <span className="grow">
@@ -31,7 +32,6 @@ export function SerialDialog({ text, results, onChoose, onClose }: Props) {
                   {`${key?.line} / ${key?.station} · ${formatDateTime(received ?? '', language)}`}
                 </small>
               </span>
-              <VerdictBadge verdict={parseVerdict(effective?.verdict ?? '')} />
             </button>
           </li>
         ))}
