@@ -163,7 +163,7 @@ test('the page downloads what the command writes, and training data', async ({
 
   await review.button('Export').click()
   await review.dialog.getByLabel('From (local time)').fill('2026-01-01T08:00')
-  await review.dialog.getByLabel('Before (local time)').fill('2026-01-01T08:00')
+  await review.dialog.getByLabel('Until (local time)').fill('2026-01-01T08:00')
   await review.button('Download').click()
   await expect(review.dialog.getByRole('alert')).toContainText('is not before')
 })

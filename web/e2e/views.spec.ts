@@ -138,6 +138,15 @@ const views: View[] = [
     ],
   },
   {
+    name: 'a light that has changed',
+    async mock(page, results) {
+      for (const { judgements } of results) judgements[0].detail = 'lighting differs: 15 % darker'
+      const previous = Array.from({ length: 12 }, () => results[0])
+      await mockJson(page, '**/v1/results?*page_size=160*', { results: previous })
+    },
+    texts: [['in 13 of the last 20 images', '最近 20 幅图像中有 13 幅']],
+  },
+  {
     name: 'masks and a heatmap',
     mock(page, results) {
       for (const { image, judgements } of results) {
@@ -233,7 +242,10 @@ const views: View[] = [
       await review.press('KeyF')
     },
     texts: [
-      ['What you say is kept and sent when it is back.', '您的判定已保留，节点恢复后会自动发送。'],
+      [
+        'Your decisions are kept, and sent when it is back.',
+        '您的判定已保留，节点恢复后会自动发送。',
+      ],
       ['Saving 1…', '正在保存 1 条…'],
     ],
   },

@@ -73,7 +73,7 @@ function Tile({
   defect?: CalledDefect
   onSeen(): void
 }) {
-  const { t, classLabel } = useApp()
+  const { store, t, classLabel } = useApp()
   const element = useRef<HTMLSpanElement>(null)
   const [loaded, setLoaded] = useState(false)
   useEffect(() => {
@@ -100,11 +100,12 @@ function Tile({
       clearTimeout(timer)
     }
   }, [loaded])
+  const named = defect && store.decisionsOf(item).defects[item.defects.indexOf(defect)]?.class
   return (
     <span ref={element}>
       <Thumbnail item={item} box={defect?.box} width={256} onLoad={() => setLoaded(true)} />
       <span className="item-row">
-        <span>{defect ? classLabel(item, defect.class, defect.tool) : t.wholeImage}</span>
+        <span>{defect ? classLabel(item, named || defect.class, defect.tool) : t.wholeImage}</span>
         <span className="end">{defect?.score.toFixed(2)}</span>
       </span>
     </span>

@@ -17,7 +17,8 @@ export const zh = (part: string): Texts => ({
   heatmap: '热图',
   flicker: '对比',
   light: '调整',
-  wholeImage: '全图',
+  wholeImage: '整幅图像',
+  fit: '全图',
   actualSize: '1:1',
   zoomIn: '放大',
   zoomOut: '缩小',
@@ -282,7 +283,7 @@ export const zh = (part: string): Texts => ({
   master: '样件',
   masterHint: '这是用于工位点检的样件，无需判定。',
   stopped: `样件点检失败或已超期，工位当时已停止放行。请在点检合格后重新检测此${part}。`,
-  supersededHint: `此${part}已重新检测。以后一次为准，本次无需判定。`,
+  supersededHint: `此${part}已重新检测。以最新一次检测为准，本次无需判定。`,
   frozen: `相机画面冻结，不能凭此图像判为合格。请检查相机，然后重新检测此${part}。`,
 
   goodImage: '图像合格',
@@ -318,7 +319,7 @@ export const zh = (part: string): Texts => ({
     judged_bad: '不良品',
     inconclusive: '扣留',
   },
-  bulkTitle: (kind, n) => `${kind}：${n} 件`,
+  bulkTitle: (kind, n) => `批量判定 ${n} 件：${kind}`,
   inBulk: '批量判定',
   containedBy: (id: string, name: string, reason: string) =>
     `${name} 扣留了此工件（围堵 ${id}）：“${reason}”。`,

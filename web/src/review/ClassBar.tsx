@@ -16,7 +16,6 @@ interface Props {
 export function ClassBar({ item, names, onCommand }: Props) {
   const { t, classLabel } = useApp()
   const run = (command: Command) => (event: MouseEvent) => onCommand(command, event.timeStamp)
-  const disabled = item.defects.length === 0
   return (
     <div className="class-bar" role="group" aria-label={t.realDefectOfClass}>
       <span className="muted">{t.class}</span>
@@ -25,14 +24,13 @@ export function ClassBar({ item, names, onCommand }: Props) {
           key={name}
           title={`${t.real}: ${classLabel(item, name)}`}
           className="tool-button"
-          disabled={disabled}
           onClick={run({ type: 'chooseClass', number: index + 1 })}
         >
           <kbd>{index + 1}</kbd>
           <span>{classLabel(item, name)}</span>
         </button>
       ))}
-      <button className="tool-button" disabled={disabled} onClick={run({ type: 'nameDefect' })}>
+      <button className="tool-button" onClick={run({ type: 'nameDefect' })}>
         <kbd>C</kbd>
         <span>{t.moreClasses}</span>
       </button>

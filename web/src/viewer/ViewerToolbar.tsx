@@ -102,7 +102,7 @@ export function ViewerToolbar(props: Props) {
         >
           +
         </button>
-        <ToolButton label={t.wholeImage} shortcut="0" onClick={run('fit')} />
+        <ToolButton label={t.fit} shortcut="0" onClick={run('fit')} />
         <ToolButton label={t.actualSize} shortcut="Z" onClick={run('actualSize')} />
         <span className="muted zoom-percent">{`${zoomPercent} %`}</span>
       </span>
