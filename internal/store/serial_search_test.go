@@ -108,6 +108,26 @@ func testSerialSearch(t *testing.T, cfg store.Config) {
 	if _, err := s.List(ctx, inspection.Query{Search: "4711", Lot: "x"}); !errors.Is(err, inspection.ErrInvalid) {
 		t.Errorf("with a filter: got %v, want ErrInvalid", err)
 	}
+	if cfg.Node == "" {
+		return
+	}
+
+	// Retention drops a segment with the last of its results.
+	for _, step := range []struct {
+		keep string
+		rows int64
+	}{{"{1}", 2}, {"{}", 0}} {
+		noError(t, s.ExecForTest(ctx,
+			"SELECT add_partition((SELECT max(next) FROM partitions), 1, 1)",
+			"SELECT detach_partitions((SELECT max(first) FROM partitions), '"+step.keep+"')",
+			"UPDATE partitions SET cleaned = next WHERE cleaned IS NOT NULL",
+			"SELECT drop_partitions()",
+		))
+		if rows, err := s.NumberForTest(ctx, "SELECT count(*) FROM serial_segments"); rows != step.rows {
+			t.Errorf("with the results %s left: got %d rows, %v; want %d", step.keep, rows, err, step.rows)
+		}
+		check("after retention", map[string]string{"cd-": ""})
+	}
 }
 
 // BenchmarkSerialSearch searches 2,000,000 results with 1,000,000 serials. It also times the indexing of their serials.

@@ -98,6 +98,9 @@ test('the second pane shows the closest taught image, and never a part that pass
   await expect(pane.locator('.image-layer img')).toHaveAttribute('src', /\/taught\//)
   await review.waitUntilDecidable()
   await audit(review, 'taught')
+  expect((await review.footer.boundingBox())!.height, 'the decisions fit in one row').toBeLessThan(
+    90,
+  )
   await review.press('KeyH', 'Digit0')
   await expect.poll(() => page.getByTestId('heatmap').evaluate(hasOpaquePixel)).toBe(true)
   await audit(review, 'heatmap')

@@ -141,6 +141,7 @@ const views: View[] = [
     name: 'a light that has changed',
     async mock(page, results) {
       for (const { judgements } of results) judgements[0].detail = 'lighting differs: 15 % darker'
+      await mockResults(page, results)
       const previous = Array.from({ length: 12 }, () => results[0])
       await mockJson(page, '**/v1/results?*page_size=160*', { results: previous })
     },

@@ -47,7 +47,8 @@ function DefectCard({
       aria-label={`${t.defect(index + 1)}: ${label}`}
       onClick={() => store.dispatch({ type: 'defectSelected', index })}
     >
-      <span className="defect-number">{index + 1}</span>
+      {/* It shows the whole key, because the digit alone decides. */}
+      <span className="defect-number">{`${index < 9 ? '⇧' : ''}${index + 1}`}</span>
       <Thumbnail item={item} box={defect.box} />
       <span>
         <span className="defect-class">{label}</span>
