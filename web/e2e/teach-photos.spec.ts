@@ -58,6 +58,8 @@ test("an engineer teaches from photos, and a reviewer's false calls are learned"
   await submit(engineer, 'Check images')
   await submit(engineer, /^Create (product|despite warnings)$/)
   await expect(engineer.section('Least like the others')).toBeVisible()
+  await engineer.button('Continue').click()
+  await page.getByRole('link', { name: 'Learning' }).click()
   await setSpotChecks(node, 'cell', 'none')
 
   const defective = await calledAmong(cells('test/defect', 0, 25))

@@ -74,6 +74,8 @@ test('a product is taught from dropped images, learns a false call, and passes t
 
     await submit(review, 'Create despite warnings')
     await expect(review.section('Least like the others')).toBeVisible()
+    await review.button('Continue').click()
+    await page.getByRole('link', { name: 'Learning' }).click()
     expect(await node.cli(['recipes', 'pump-cover'])).toMatch(
       /kind: exclude.*\[\[\d, \d\], \[1(19|20|21), \d\]/,
     )
@@ -116,6 +118,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
   await test.step('learn', async () => {
     await page.getByRole('link', { name: 'Console' }).click()
     await page.getByRole('link', { name: 'Products' }).click()
+    await page.getByRole('link', { name: 'Learning' }).click()
     await submit(review, 'Learn from today’s decisions')
     await expect(page.getByText('The new version is better')).toBeVisible()
     // The stamp is new to the model.

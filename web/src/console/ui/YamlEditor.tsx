@@ -31,6 +31,9 @@ const theme = EditorView.theme({
   '.cm-content': { caretColor: 'var(--text)' },
   '.cm-gutters': { background: 'var(--panel)', color: 'var(--dim)', borderColor: 'var(--line)' },
   '.cm-tooltip': { background: 'var(--panel)', borderColor: 'var(--line-strong)' },
+  // CodeMirror's own marks are data URLs, which the page's policy forbids.
+  '.cm-lintRange-error': { backgroundImage: 'none', textDecoration: 'underline wavy var(--fail)' },
+  '.cm-lint-marker-error': { content: 'normal', background: 'var(--fail)', borderRadius: '50%' },
   '&.cm-focused': { outline: '2px solid var(--accent)' },
 })
 

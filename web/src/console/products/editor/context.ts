@@ -26,4 +26,6 @@ export const EditingContext = createContext<Editing | null>(null)
 export const useEditing = () => useContext(EditingContext)!
 
 export const describeProblem = ({ field, problem, remedy }: RecipeProblem, withField = true) =>
-  [withField && field, problem, remedy].filter(Boolean).join(': ')
+  [withField && field, problem.replace(/^prepare recipe .*?: (invalid: )?/, ''), remedy]
+    .filter(Boolean)
+    .join(': ')
