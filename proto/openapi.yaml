@@ -13067,7 +13067,7 @@ components:
           type: string
         grade:
           type: string
-          description: 'standard or fine. Empty: standard.'
+          description: 'standard or fine. Empty: that of the active version, or else standard.'
         by:
           type: string
           description: The name of the caller's credential takes its place.

@@ -57,8 +57,6 @@ test("an engineer teaches from photos, and a reviewer's false calls are learned"
   await dropImages(engineer, cells('train/good', 0, 2).slice(0, 20))
   await submit(engineer, 'Check images')
   await submit(engineer, /^Create (product|despite warnings)$/)
-  await expect(engineer.section('Least like the others')).toBeVisible()
-  await engineer.button('Continue').click()
   await page.getByRole('link', { name: 'Learning' }).click()
   await setSpotChecks(node, 'cell', 'none')
 

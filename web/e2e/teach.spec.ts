@@ -57,7 +57,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
 
   await test.step('teach', async () => {
     await sendUnjudged(node, covers(node, 'empty'))
-    await review.open(node)
+    await review.open(node, { hash: 'queue' })
     await review.press('KeyS')
     await page.getByRole('link', { name: 'Console' }).click()
     await page.getByRole('link', { name: 'Products' }).click()
@@ -73,8 +73,6 @@ test('a product is taught from dropped images, learns a false call, and passes t
     await audit(review, 'new-product', axeViolations)
 
     await submit(review, 'Create despite warnings')
-    await expect(review.section('Least like the others')).toBeVisible()
-    await review.button('Continue').click()
     await page.getByRole('link', { name: 'Learning' }).click()
     expect(await node.cli(['recipes', 'pump-cover'])).toMatch(
       /kind: exclude.*\[\[\d, \d\], \[1(19|20|21), \d\]/,
@@ -153,9 +151,9 @@ test('a product is taught from dropped images, learns a false call, and passes t
 
 test('a product is taught from the next 20 frames of a camera', async ({ node, page, review }) => {
   const good = covers(node, 'good')
-  const captureButton = review.button('Take the camera’s next 20 frames')
+  const captureButton = review.button('Take the next 20 frames')
   await sendUnjudged(node, covers(node, 'empty'))
-  await review.open(node, { hash: 'products+' })
+  await review.open(node, { hash: 'products?new' })
   await fillProductForm(review, 'lid')
   await captureButton.click()
   await expect(review.button('Stop (0 of 20)')).toBeVisible()

@@ -5973,7 +5973,7 @@ export interface components {
             /** @description Of the form's images, as in a frame. */
             view?: string;
             reference?: string;
-            /** @description standard or fine. Empty: standard. */
+            /** @description standard or fine. Empty: that of the active version, or else standard. */
             grade?: string;
             /** @description The name of the caller's credential takes its place. */
             by?: string;

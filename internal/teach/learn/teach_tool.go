@@ -3,6 +3,7 @@ package learn
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inspection"
@@ -90,6 +91,23 @@ func (s *Service) toolTask(r *inspection.Recipe, req inspection.NewProduct) (t w
 	t.For = r
 	t.Recipes = map[string]*inspection.Recipe{r.Name: r}
 	t.Parts = map[string]string{}
+	if t.Backbone, err = s.backbone(t.Grade); err != nil {
+		return t, err
+	}
+	if active, err := s.deps.Models.Get(
+		req.Name,
+		"",
+	); err == nil &&
+		t.Grade == "" { // as accurate and as fast as before
+		files, err := active.Contents()
+		if err != nil {
+			return t, err
+		}
+		t.Backbone = files[models.GraphFile]
+		t.Grade = taught.GradeOf(t.Backbone)
+		in := active.Manifest.Inputs[0]
+		t.Side = min(max(int(math.Sqrt(float64(in.Width*in.Height))), taught.MinSide), taught.MaxSide)
+	}
 	if len(r.Tools) > 0 {
 		t.Side = teach.ToolSide(r, req.Name, t.Grade)
 	}
@@ -101,8 +119,7 @@ func (s *Service) toolTask(r *inspection.Recipe, req inspection.NewProduct) (t w
 			}
 		}
 	}
-	t.Backbone, err = s.backbone(t.Grade)
-	return t, err
+	return t, nil
 }
 
 // regionsOf names the regions of a view that a model checks. A recipe without tools has one, without a name.

@@ -432,7 +432,7 @@ type TeachToolRequest struct {
 	// Of the form's images, as in a frame.
 	View      string `protobuf:"bytes,4,opt,name=view,proto3" json:"view,omitempty"`
 	Reference string `protobuf:"bytes,5,opt,name=reference,proto3" json:"reference,omitempty"`
-	// standard or fine. Empty: standard.
+	// standard or fine. Empty: that of the active version, or else standard.
 	Grade string `protobuf:"bytes,6,opt,name=grade,proto3" json:"grade,omitempty"`
 	// The name of the caller's credential takes its place.
 	By            string `protobuf:"bytes,7,opt,name=by,proto3" json:"by,omitempty"`

@@ -80,11 +80,22 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 		files = append(files, part(i, assembly.Good))
 	}
 	foreign := &assayv1.EditedRecipe{Yaml: strings.Replace(housingRecipe, "model: cover", "model: pcb-pair", 1)}
-	err := l.postForm("/v1/recipes/teach", &assayv1.TeachToolRequest{Edited: foreign, Tool: "screws", By: "a"}, nil, files...)
+	err := l.postForm(
+		"/v1/recipes/teach",
+		&assayv1.TeachToolRequest{Edited: foreign, Tool: "screws", By: "a"},
+		nil,
+		files...)
 	wantError(t, err, "was not made by teaching")
 	taught := &assayv1.TeachToolResponse{}
-	check(l.postForm("/v1/recipes/teach", &assayv1.TeachToolRequest{Edited: edited, Tool: "screws", By: "a"}, taught, files...))
-	if crops := taught.GetCrops(); len(crops) != 14 || crops[0].Learned || !strings.Contains(crops[0].Detail, "located") {
+	check(
+		l.postForm(
+			"/v1/recipes/teach",
+			&assayv1.TeachToolRequest{Edited: edited, Tool: "screws", By: "a"},
+			taught,
+			files...),
+	)
+	if crops := taught.GetCrops(); len(crops) != 14 || crops[0].Learned ||
+		!strings.Contains(crops[0].Detail, "located") {
 		t.Fatalf("got %v, want two crops of each image, and those of the empty belt left out", crops)
 	}
 	if got := checkWith("", "").GetMissingModels(); len(got) != 1 {
@@ -100,7 +111,11 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 	for _, g := range j.GetRegions() {
 		verdicts = append(verdicts, g.GetVerdict().String())
 	}
-	if got := strings.Join(verdicts, " "); got != "VERDICT_PASS VERDICT_FAIL VERDICT_PASS" || j.GetCodes()[0].Text == "" {
+	if got := strings.Join(
+		verdicts,
+		" ",
+	); got != "VERDICT_PASS VERDICT_FAIL VERDICT_PASS" ||
+		j.GetCodes()[0].Text == "" {
 		t.Errorf("got %s and %v, want only screw-2 to fail, and the code", got, j.GetCodes())
 	}
 	if j := try(unsaved, template, formFile{"image", "a.txt", []byte("no image")}); j.GetReason() != "IMAGE" {
@@ -127,6 +142,16 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 		if a, b := j.Regions[i].Score, again.Regions[i].Score; max(a, b, g.Score)-min(a, b, g.Score) > 0.02 {
 			t.Errorf("%s: got %g unsaved and %g from the record, want the line's %g", g.Name, a, b, g.Score)
 		}
+	}
+
+	// Without tools, the model is taught again on the whole part, at the size of its input so far.
+	plain := &assayv1.TeachToolRequest{By: "a", Edited: &assayv1.EditedRecipe{
+		Yaml: housingRecipe[:strings.Index(housingRecipe, "regions:")] +
+			"model: cover\nclasses: {\"*\": {review_at: 0.5}}\nbudget: 2s\n",
+	}}
+	check(l.postForm("/v1/recipes/teach", plain, taught, files[:5]...))
+	if taught.GetModel().GetVersion() != "2" || len(taught.GetCrops()) != 4 {
+		t.Errorf("got %v, want version 2, and one crop of each image", taught)
 	}
 
 	url := fmt.Sprintf("http://%s/v1/templates/%x", l.HTTPAddr(), sha256.Sum256(template.data))

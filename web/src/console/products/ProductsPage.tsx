@@ -1,5 +1,5 @@
 import { GitCompareArrows, Plus } from 'lucide-react'
-import { Activity, lazy, Suspense, useMemo, useState } from 'react'
+import { Activity, lazy, Suspense, useEffect, useMemo, useState } from 'react'
 import { href, navigate, type Params } from '../../app/route.ts'
 import type { ViewProps } from '../../app/views.ts'
 import { canChangeRecipes } from '../../auth/api.ts'
@@ -40,8 +40,11 @@ export default function ProductsPage({ route, identity }: ViewProps) {
 
   const [named, tab] = route.path.split('/')
   const { line, station, draft } = route.params
-  const isNew =
-    canChange && (route.params.new !== undefined || (!named && list.value?.recipes.length === 0))
+  const isNew = canChange && route.params.new !== undefined
+  const startsFirst = canChange && !isNew && !named && list.value?.recipes.length === 0
+  useEffect(() => {
+    if (startsFirst) location.replace('#products?new')
+  }, [startsFirst])
   const name = isNew ? undefined : named || recipes.at(0)?.ref.name
   const recipe = recipes.find(({ ref }) => ref.name === name)
   // The form keeps its images while the engineer looks at another product.

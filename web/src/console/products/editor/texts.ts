@@ -83,7 +83,7 @@ const en = {
   codePattern: 'Regular expression',
   anyText: 'any text',
   sets: 'The code gives',
-  matches: 'It must equal the stated',
+  matches: 'Check it against',
   codeValues: { '': 'Nothing', serial: 'Serial', lot: 'Lot', 'serial,lot': 'Serial and lot' },
   dotted: 'Separate dots, as from a laser or a needle',
   modulePx: 'From dot to dot, px',

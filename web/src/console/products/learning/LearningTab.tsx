@@ -29,9 +29,18 @@ export function LearningTab({ recipe, taught }: Props) {
             {({ products }) => {
               const own = products.filter(({ recipes }) => recipes.includes(recipe))
               if (own.length === 0) return <p className="muted">{text.nothingTaught}</p>
-              return own.map((product) => (
-                <TaughtModel key={product.model.name} product={product} onChanged={taught.reload} />
-              ))
+              return (
+                <>
+                  {own.map((product) => (
+                    <TaughtModel
+                      key={product.model.name}
+                      product={product}
+                      onChanged={taught.reload}
+                    />
+                  ))}
+                  <LineRates model={own[0].model} />
+                </>
+              )
             }}
           </Loaded>
         ) : (
@@ -64,7 +73,6 @@ function TaughtModel({ product, onChanged }: { product: Product; onChanged(): vo
         </dl>
       </Card>
       <Learning product={product} operator={operator} onChanged={onChanged} />
-      <LineRates model={product.model} />
     </>
   )
 }
