@@ -250,6 +250,11 @@ paths:
           schema:
             type: string
             format: date-time
+        - name: details
+          in: query
+          description: Set each part's details, as in the messages of consumers. A response then has at most 100 parts.
+          schema:
+            type: boolean
       responses:
         "200":
           description: OK
@@ -283,6 +288,11 @@ paths:
           required: true
           schema:
             type: string
+        - name: details
+          in: query
+          description: Set Part.details.
+          schema:
+            type: boolean
       responses:
         "200":
           description: OK
@@ -10669,6 +10679,11 @@ components:
         master:
           type: boolean
           description: It is a master part, and no product. It never passes the interlock, whatever its verdict.
+        details:
+          allOf:
+            - $ref: '#/components/schemas/PartDetails'
+          description: Set in the messages of webhooks, MQTT and files, and where a request asks for `details`.
+          nullable: true
       required:
         - id
         - line
@@ -10699,6 +10714,56 @@ components:
         - retested
         - carrier
         - master
+        - details
+    PartCause:
+      type: object
+      properties:
+        resultId:
+          type: string
+          description: The frame's result id.
+        run:
+          type: integer
+          description: The run of the frame.
+          format: int32
+        view:
+          type: string
+          description: Empty where the frame states none.
+        effective:
+          allOf:
+            - $ref: '#/components/schemas/EffectiveVerdict'
+          description: Its verdict, who gave it, and why.
+          nullable: true
+        detail:
+          type: string
+          description: The reason in words, for a person; may be empty.
+      description: A frame that is not PASS.
+      required:
+        - resultId
+        - run
+        - view
+        - effective
+        - detail
+    PartCode:
+      type: object
+      properties:
+        view:
+          type: string
+          description: Empty where the frame states none.
+        region:
+          type: string
+          description: The recipe's region.
+        text:
+          type: string
+          description: Empty unless exactly one code was read. Beyond 512 bytes it is cut, and ends with an ellipsis.
+        fault:
+          type: string
+          description: 'As in CodeReading. Empty: the code is right.'
+      description: What a code tool read in one region.
+      required:
+        - view
+        - region
+        - text
+        - fault
     PartCounts:
       type: object
       properties:
@@ -10744,6 +10809,103 @@ components:
         - firstGood
         - escaped
         - retested
+    PartDefect:
+      type: object
+      properties:
+        resultId:
+          type: string
+          description: The frame that shows it.
+        run:
+          type: integer
+          description: The run of that frame. If it is not the part's, the defect stands from another run.
+          format: int32
+        view:
+          type: string
+          description: Empty where the frame states none.
+        class:
+          type: string
+          description: The operator's class, or else the model's.
+        code:
+          type: string
+          description: The plant's code for the class; may be empty.
+        severity:
+          type: integer
+          description: The recipe's severity of the model's class; 0 for a missed defect.
+          format: int32
+        score:
+          type: number
+          description: The model's raw score; 0 for a missed defect.
+          format: double
+        region:
+          type: string
+          description: The recipe's region that contains it; may be empty.
+        box:
+          allOf:
+            - $ref: '#/components/schemas/Box'
+          description: In pixels of the frame. Absent for a missed defect that was not drawn.
+          nullable: true
+        decision:
+          description: REAL, FALSE_CALL, or ESCAPE for a missed defect. UNSPECIFIED without a decision, and after a bulk decision.
+          allOf:
+            - $ref: '#/components/schemas/DispositionKind'
+      description: A defect of a part.
+      required:
+        - resultId
+        - run
+        - view
+        - class
+        - code
+        - severity
+        - score
+        - region
+        - box
+        - decision
+    PartDetails:
+      type: object
+      properties:
+        defects:
+          type: array
+          items:
+            $ref: '#/components/schemas/PartDefect'
+          description: The called and the missed defects of the run, and those that stand from other runs. Missed defects come first, and those that an operator dismissed last. The others are sorted by severity, then score, the highest first.
+        defectCount:
+          type: integer
+          description: The length of `defects` before any cut.
+          format: int32
+        causes:
+          type: array
+          items:
+            $ref: '#/components/schemas/PartCause'
+          description: The frames that are not PASS, also those that stand from other runs; the strictest first. They explain a verdict that has no defect, such as a fallback or an operator's rejection.
+        causeCount:
+          type: integer
+          description: The length of `causes` before any cut.
+          format: int32
+        codes:
+          type: array
+          items:
+            $ref: '#/components/schemas/PartCode'
+          description: The codes of the run's frames, and the regions in which none could be read; those with a fault first.
+        codeCount:
+          type: integer
+          description: The length of `codes` before any cut.
+          format: int32
+        truncated:
+          type: boolean
+          description: 'A list or a text is cut, or frames could not be read: they are deleted, or the part has more than 1000. ResultService.GetResult has each frame in full.'
+        link:
+          type: string
+          description: Opens the part on the page, at its worst frame. See the setting delivery.page_url.
+      description: 'What was found on a part. It is read after the part, so it may be newer. As JSON it has at most 32 KiB: a list is cut at its end if needed, and keeps its first entry.'
+      required:
+        - defects
+        - defectCount
+        - causes
+        - causeCount
+        - codes
+        - codeCount
+        - truncated
+        - link
     PartFindings:
       type: object
       properties:

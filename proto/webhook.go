@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/assay-vision/assay/inspection"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 // The headers of Standard Webhooks, https://www.standardwebhooks.com.
@@ -25,9 +26,9 @@ const (
 // maxWebhookAge bounds the age and clock skew of a signed message, to limit replay attacks.
 const maxWebhookAge = 5 * time.Minute
 
-// PartJSON writes a part as GET /v1/parts does.
-func PartJSON(p inspection.Part) ([]byte, error) {
-	return protojson.MarshalOptions{EmitUnpopulated: true}.Marshal(FromPart(p))
+// PartJSON writes a part as the HTTP API does.
+func PartJSON(p *assayv1.Part) ([]byte, error) {
+	return protojson.MarshalOptions{EmitUnpopulated: true}.Marshal(p)
 }
 
 // ParseSecrets reads the secrets of a webhook, one a line: base64 of 24 to 64 bytes, with or without the prefix

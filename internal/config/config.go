@@ -70,7 +70,7 @@ func DefaultPlant() Plant {
 			Settle:   time.Second,
 		},
 		Alarms:    Alarms{Rules: List[AlarmRule]{}, ClearAfter: 30 * time.Second},
-		Delivery:  Delivery{List[Webhook]{}, List[MQTT]{}, List[CFX]{}, List[Files]{}},
+		Delivery:  Delivery{Webhooks: List[Webhook]{}, MQTT: List[MQTT]{}, CFX: List[CFX]{}, Files: List[Files]{}},
 		Stats:     Stats{Shifts: []string{"06:00", "14:00", "22:00"}},
 		Retention: Retention{PassImageDays: 7, ImageDays: 90},
 		SSO:       SSO{Groups: List[SSOGroup]{}},

@@ -6,9 +6,11 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/delivery"
@@ -62,6 +64,15 @@ func (c Delivery) validate(p *problems) {
 	}
 	err := delivery.Validate(all)
 	p.require(err == nil, "delivery", "has a fault: %v", err)
+	p.require(c.PageURL == "" || isPageURL(c.PageURL), "delivery.page_url",
+		"is not an http:// or https:// address of at most %d bytes, without user, ? and #: write it like %s",
+		inspection.MaxName, "https://aoi.plant")
+}
+
+func isPageURL(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && u.User == nil &&
+		len(text) <= inspection.MaxName && utf8.ValidString(text) && !strings.ContainsAny(text, "?#&<> ")
 }
 
 // Destinations reads the files that valid settings name. A consumer whose files this node lacks or cannot use is a

@@ -114,6 +114,10 @@ type Delivery struct {
 	// csv or ndjson, per is lot or hour. quiet is the time from a lot's last event (10m), or from the end of the hour
 	// (1m), until the file is written.
 	Files List[Files] `koanf:"files"`
+	// Address at which browsers open the page, for the link in each part's message: https://aoi.plant. Set it behind a
+	// proxy or load balancer. Empty: the HTTP port of the node that sends, at its listen.public_host, or else its
+	// address. On 0.0.0.0 that is its host name if listen.hosts has it, or else the address of its default route.
+	PageURL string `koanf:"page_url"`
 }
 
 // Consumer is what all consumers have in common. The fields after Alarms are filters; empty ones match all.

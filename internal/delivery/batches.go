@@ -151,13 +151,19 @@ func (f *batchFeed) writeRows(ctx context.Context, w io.Writer, events []uint64)
 		if next < events[0] {
 			return 0, errors.New("the database went back in time") // the lease ends, and the next one reads again
 		}
-		for _, p := range parts {
-			if _, found := slices.BinarySearch(events, p.Event); found {
-				if err := writePart(w, f.files.Format, p, rows == 0); err != nil {
-					return 0, err
-				}
-				rows++
+		parts = slices.DeleteFunc(parts, func(p inspection.Part) bool {
+			_, found := slices.BinarySearch(events, p.Event)
+			return !found
+		})
+		messages, err := f.files.details.Messages(ctx, parts...)
+		if err != nil {
+			return 0, err
+		}
+		for i, p := range parts {
+			if err := writePart(w, f.files.Format, p, messages[i], rows == 0); err != nil {
+				return 0, err
 			}
+			rows++
 		}
 		done, _ := slices.BinarySearch(events, next+1)
 		events = events[done:]

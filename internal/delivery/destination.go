@@ -3,10 +3,13 @@ package delivery
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/partdetails"
+	"github.com/assay-vision/assay/proto"
 )
 
 const (
@@ -53,6 +56,19 @@ func (s Subscription) pageQuery() inspection.PartQuery {
 	q := s.Filter
 	q.Limit = pageSize
 	return q
+}
+
+// partJSON returns the body of a part's message.
+func partJSON(ctx context.Context, details partdetails.Reader, p inspection.Part) ([]byte, error) {
+	messages, err := details.Messages(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	body, err := proto.PartJSON(messages[0])
+	if err != nil {
+		return nil, refusalError{fmt.Errorf("write part %s: %w", p.ID, err)}
+	}
+	return body, nil
 }
 
 // receiver is an opened Destination.

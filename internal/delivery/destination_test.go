@@ -39,6 +39,7 @@ func runAs(t *testing.T, name string, s delivery.Store, d delivery.Destination) 
 	node := delivery.Node{
 		Name:      name,
 		Version:   "1.2",
+		Site:      site,
 		Readiness: func(context.Context) delivery.Readiness { return delivery.Readiness{Ready: true} },
 	}
 	o, err := delivery.New(

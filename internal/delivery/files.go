@@ -13,6 +13,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/partdetails"
 )
 
 const (
@@ -33,7 +34,7 @@ type Files struct {
 	Quiet time.Duration
 }
 
-func (f Files) open(Node, Store) (receiver, error) {
+func (f Files) open(node Node, st Store) (receiver, error) {
 	f.Format = cmp.Or(f.Format, formatCSV)
 	f.Per = cmp.Or(f.Per, perLot)
 	if f.Per == perHour {
@@ -59,7 +60,7 @@ func (f Files) open(Node, Store) (receiver, error) {
 		Subscription: f.Subscription,
 		kind:         "folder",
 		address:      "file:" + path,
-		sink:         &fileSink{Files: f, dir: dir},
+		sink:         &fileSink{Files: f, dir: dir, details: node.details(st)},
 		obstacle: func(ctx context.Context) error {
 			return dir.withWatchdog(ctx, func(context.Context) error { return nil })
 		},
@@ -68,7 +69,8 @@ func (f Files) open(Node, Store) (receiver, error) {
 
 type fileSink struct {
 	Files
-	dir *folder
+	dir     *folder
+	details partdetails.Reader
 }
 
 // run checks the folder, so that a wrong path is reported before the first lot ends.

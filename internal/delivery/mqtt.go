@@ -15,6 +15,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
+	"github.com/assay-vision/assay/internal/partdetails"
 	"github.com/assay-vision/assay/proto"
 )
 
@@ -35,11 +36,16 @@ type MQTT struct {
 	StatusTopic string // empty means assay/nodes/{node}; "none": no status and no will
 }
 
-// Node describes this node to brokers.
+// Node describes this node to receivers.
 type Node struct {
 	Name, Version string
 	// Readiness is called about once a second for each MQTT broker. It is required if there is one.
 	Readiness func(context.Context) Readiness
+	Site      partdetails.Site
+}
+
+func (n Node) details(st Store) partdetails.Reader {
+	return partdetails.Reader{Site: n.Site, Store: st}
 }
 
 // Readiness is the changing part of a node's retained MQTT status.
@@ -58,7 +64,7 @@ type Station struct {
 	Reason  string `json:"reason"` // why it is not ready
 }
 
-func (m MQTT) open(node Node, _ Store) (receiver, error) {
+func (m MQTT) open(node Node, st Store) (receiver, error) {
 	m.Topic = cmp.Or(m.Topic, "assay/{line}/{station}/part")
 	m.AlarmTopic = cmp.Or(m.AlarmTopic, "assay/{line}/{station}/alarm")
 	m.StatusTopic = cmp.Or(m.StatusTopic, "assay/nodes/{node}")
@@ -73,9 +79,10 @@ func (m MQTT) open(node Node, _ Store) (receiver, error) {
 	}
 	m.StatusTopic = nodeFields.expand(m.StatusTopic, topicReserved)
 	s := &mqttSink{
-		MQTT:   m,
-		node:   node,
-		client: &mqttClient{endpoint: at, down: errConnecting},
+		MQTT:    m,
+		node:    node,
+		details: node.details(st),
+		client:  &mqttClient{endpoint: at, down: errConnecting},
 	}
 	return receiver{
 		Subscription: m.Subscription,
@@ -88,16 +95,17 @@ func (m MQTT) open(node Node, _ Store) (receiver, error) {
 
 type mqttSink struct {
 	MQTT
-	node   Node
-	client *mqttClient
+	node    Node
+	details partdetails.Reader
+	client  *mqttClient
 }
 
 func (*mqttSink) newFeed(c *consumer) feed { return &sequenceFeed{consumer: c} }
 
 func (s *mqttSink) sendPart(ctx context.Context, p inspection.Part, l chainLink) error {
-	part, err := proto.PartJSON(p)
+	part, err := partJSON(ctx, s.details, p)
 	if err != nil {
-		return refusalError{fmt.Errorf("write part %s: %w", p.ID, err)}
+		return err
 	}
 	chain, err := json.Marshal(l)
 	if err != nil {

@@ -13,18 +13,19 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/partdetails"
 	"github.com/assay-vision/assay/internal/store"
 )
 
 // Store provides part events and persists the consumers' cursors.
 type Store interface {
+	partdetails.Store
 	Events(
 		ctx context.Context,
 		cursor uint64,
 		wait time.Duration,
 		q inspection.PartQuery,
 	) ([]inspection.Part, uint64, error)
-	Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error)
 	ListParts(ctx context.Context, q inspection.PartQuery) (inspection.PartPage, error)
 	Consumer(ctx context.Context, name string) (store.Consumer, error)
 	SaveConsumer(ctx context.Context, c store.Consumer) error
@@ -47,7 +48,6 @@ type Store interface {
 	ChangeCursor(ctx context.Context, revision uint64) (string, error)
 	ReserveFile(ctx context.Context, consumer, stem, digest string, atLeast int) (int, error)
 	AlarmEvents(ctx context.Context, cursor uint64, wait time.Duration, limit int) ([]inspection.Alarm, uint64, error)
-	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
 	LatestRun(ctx context.Context, line, station, serial string) (inspection.Part, error)
 }
 

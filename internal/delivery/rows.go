@@ -11,6 +11,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
 const (
@@ -24,11 +25,11 @@ type cell struct {
 	value  any
 }
 
-func writePart(w io.Writer, format string, p inspection.Part, header bool) error {
+func writePart(w io.Writer, format string, p inspection.Part, m *assayv1.Part, header bool) error {
 	if format == formatNDJSON {
-		return writeJSONLine(w, proto.PartJSON, p)
+		return writeJSONLine(w, proto.PartJSON, m)
 	}
-	return writeCSV(w, header, []cell{
+	return writeCSV(w, header, append([]cell{
 		{"id", p.ID},
 		{"revision", p.Revision},
 		{"line", p.Line},
@@ -49,27 +50,61 @@ func writePart(w io.Writer, format string, p inspection.Part, header bool) error
 		{"run_id", p.RunID},
 		{"first", timeCell(p.First)},
 		{"last", timeCell(p.Last)},
-		{"repaired_at", repairsCell(p, func(r inspection.Repair) string {
+		{"repaired_at", listCell(p.Repairs, func(r inspection.Repair) string {
 			return timeCell(r.At)
 		})},
-		{"repaired_by", repairsCell(p, func(r inspection.Repair) string {
+		{"repaired_by", listCell(p.Repairs, func(r inspection.Repair) string {
 			return r.By
 		})},
-		{"repair_code", repairsCell(p, func(r inspection.Repair) string {
+		{"repair_code", listCell(p.Repairs, func(r inspection.Repair) string {
 			return r.Code
 		})},
-		{"repair_note", repairsCell(p, func(r inspection.Repair) string {
+		{"repair_note", listCell(p.Repairs, func(r inspection.Repair) string {
 			return r.Note
 		})},
 		{"master", p.Master},
-	})
+	}, detailCells(m.GetDetails())...))
 }
 
-// repairsCell joins one field of each of a part's repairs.
-func repairsCell(p inspection.Part, field func(inspection.Repair) string) string {
-	values := make([]string, len(p.Repairs))
-	for i, r := range p.Repairs {
-		values[i] = strings.ReplaceAll(field(r), "|", "/")
+func detailCells(d *assayv1.PartDetails) []cell {
+	defects := d.GetDefects()
+	causes := d.GetCauses()
+	codes := d.GetCodes()
+	return []cell{
+		{"defect_count", d.GetDefectCount()},
+		{"defect_class", listCell(defects, (*assayv1.PartDefect).GetClass)},
+		{"defect_code", listCell(defects, (*assayv1.PartDefect).GetCode)},
+		{"defect_score", listCell(defects, (*assayv1.PartDefect).GetScore)},
+		{"defect_region", listCell(defects, (*assayv1.PartDefect).GetRegion)},
+		{"defect_view", listCell(defects, (*assayv1.PartDefect).GetView)},
+		{"defect_run", listCell(defects, (*assayv1.PartDefect).GetRun)},
+		{"defect_decision", listCell(defects, func(m *assayv1.PartDefect) inspection.DispositionKind {
+			return proto.ToDispositionKind(m.GetDecision())
+		})},
+		{"cause_count", d.GetCauseCount()},
+		{"cause_view", listCell(causes, (*assayv1.PartCause).GetView)},
+		{"cause_run", listCell(causes, (*assayv1.PartCause).GetRun)},
+		{"cause_source", listCell(causes, func(m *assayv1.PartCause) inspection.Source {
+			return proto.ToSource(m.GetEffective().GetSource())
+		})},
+		{"cause_reason", listCell(causes, func(m *assayv1.PartCause) string {
+			return m.GetEffective().GetReason()
+		})},
+		{"code_count", d.GetCodeCount()},
+		{"code_text", listCell(codes, (*assayv1.PartCode).GetText)},
+		{"code_region", listCell(codes, (*assayv1.PartCode).GetRegion)},
+		{"code_view", listCell(codes, (*assayv1.PartCode).GetView)},
+		{"code_fault", listCell(codes, (*assayv1.PartCode).GetFault)},
+		{"truncated", d.GetTruncated()},
+		{"link", d.GetLink()},
+	}
+}
+
+// listCell joins one field of each entry of a list.
+func listCell[E, F any](list []E, field func(E) F) string {
+	values := make([]string, len(list))
+	for i, e := range list {
+		values[i] = strings.ReplaceAll(fmt.Sprint(field(e)), "|", "/")
 	}
 	return strings.Join(values, "|")
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/partdetails"
 	"github.com/assay-vision/assay/proto"
 )
 
@@ -68,8 +69,8 @@ func (w Webhook) redactedURL() string {
 	return u.Scheme + "://" + u.Host
 }
 
-func (w Webhook) open(Node, Store) (receiver, error) {
-	s := &webhookSink{Webhook: w, transport: w.newTransport()}
+func (w Webhook) open(node Node, st Store) (receiver, error) {
+	s := &webhookSink{Webhook: w, transport: w.newTransport(), details: node.details(st)}
 	return receiver{
 		Subscription: w.Subscription,
 		kind:         "webhook",
@@ -95,6 +96,7 @@ func (w Webhook) newTransport() *http.Transport {
 type webhookSink struct {
 	Webhook
 	transport *http.Transport
+	details   partdetails.Reader
 }
 
 func (*webhookSink) newFeed(c *consumer) feed { return newWindowFeed(c) }
@@ -105,9 +107,9 @@ func (s *webhookSink) run(ctx context.Context, _ func(error)) {
 }
 
 func (s *webhookSink) sendPart(ctx context.Context, p inspection.Part, _ chainLink) error {
-	body, err := proto.PartJSON(p)
+	body, err := partJSON(ctx, s.details, p)
 	if err != nil {
-		return fmt.Errorf("write part %s: %w", p.ID, err)
+		return err
 	}
 	return s.post(ctx, "part", fmt.Sprintf("%s.%d", p.ID, p.Revision), body)
 }

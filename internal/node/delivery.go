@@ -1,9 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"sync"
 
+	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/delivery"
+	"github.com/assay-vision/assay/internal/partdetails"
 )
 
 func (n *Node) openDelivery(ctx context.Context) (err error) {
@@ -11,7 +15,24 @@ func (n *Node) openDelivery(ctx context.Context) (err error) {
 		Name:      n.cfg.Name(),
 		Version:   n.version,
 		Readiness: n.brokerReadiness,
+		Site:      n.site(),
 	}
 	n.outbox, err = delivery.New(ctx, self, n.settings.Current().Delivery.Destinations(), n.store, n.log, n.reg)
 	return err
+}
+
+// site may be called before the catalog and the server are open. Its functions may not.
+func (n *Node) site() partdetails.Site {
+	own := sync.OnceValue(n.pageURL)
+	return partdetails.Site{
+		PageURL: func() string { return cmp.Or(n.settings.Current().Delivery.PageURL, own()) },
+		Recipe: func(name string) *inspection.Recipe {
+			recipe, _, _ := n.catalog.Resolve(name) // its model need not be ready
+			return recipe
+		},
+	}
+}
+
+func (n *Node) partDetails() partdetails.Reader {
+	return partdetails.Reader{Site: n.site(), Store: n.store}
 }

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/assay-vision/assay/internal/access"
@@ -67,12 +69,35 @@ func (n *Node) withdrawFirstAdmin(ctx context.Context) {
 func (n *Node) pageURL() string {
 	host, port, _ := net.SplitHostPort(n.HTTPAddr()) // a listener's address has both
 	if net.ParseIP(host).IsUnspecified() {
-		name, _ := os.Hostname()
-		host = cmp.Or(name, "localhost")
+		host = ownHost(n.cfg.Listen.Hosts)
 	}
 	scheme := "http"
 	if n.cfg.RequiresAuth(n.cfg.Listen.HTTP) {
 		scheme = "https"
 	}
 	return scheme + "://" + net.JoinHostPort(cmp.Or(n.cfg.Listen.PublicHost, host), port) + "/"
+}
+
+// ownHost returns a host for a node that listens on all addresses. The node refuses a name that is not in listen.hosts,
+// so without its own name there, it is the address of the default route, or else of the first network.
+func ownHost(allowed []string) string {
+	name, _ := os.Hostname()
+	for _, host := range allowed {
+		if short, _, _ := strings.Cut(host, "."); strings.EqualFold(host, name) || strings.EqualFold(short, name) {
+			return host
+		}
+	}
+	elsewhere := net.UDPAddrFromAddrPort(netip.MustParseAddrPort("192.0.2.1:9"))
+	if conn, err := net.DialUDP("udp4", nil, elsewhere); err == nil { // sends nothing
+		host, _, _ := net.SplitHostPort(conn.LocalAddr().String())
+		_ = conn.Close()
+		return host
+	}
+	networks, _ := net.InterfaceAddrs()
+	for _, network := range networks {
+		if p, err := netip.ParsePrefix(network.String()); err == nil && p.Addr().IsGlobalUnicast() {
+			return p.Addr().String()
+		}
+	}
+	return "localhost"
 }

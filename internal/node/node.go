@@ -335,6 +335,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	}
 	deps.Results = n.store
 	deps.Parts = n.parts()
+	deps.Details = n.partDetails()
 	deps.Images = n.imageSource()
 	n.testSets = testset.New(n.store, deps.Images)
 	n.replays = n.newReplays(deps.Images)

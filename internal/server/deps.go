@@ -91,6 +91,7 @@ type Deps struct {
 	Results    api.Results
 	Images     api.Images
 	Parts      api.Parts
+	Details    api.PartDetails // nil: parts have no details
 	Deliveries api.Deliveries
 	Queue      api.Queue             // nil: no claims, bulk decisions or event stream
 	Releases   api.Releases          // nil: no part is ever held

@@ -211,6 +211,7 @@ func (w *wiring) recordServices() []service {
 		},
 		&api.PartService{
 			Parts:      w.deps.Parts,
+			Details:    w.deps.Details,
 			Results:    w.deps.Results,
 			Catalog:    w.deps.Catalog,
 			Deliveries: w.deps.Deliveries,

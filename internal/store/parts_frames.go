@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"fmt"
+	"math/bits"
 	"slices"
 	"strings"
 
@@ -76,4 +77,32 @@ func (s *Store) readFrameBatch(ctx context.Context, parts []inspection.Part) (fr
 		}
 	}
 	return frames, nil
+}
+
+// WithCodesOrDispositions returns those of the results that have a code reading or a disposition. It is much cheaper
+// than reading them. Without ids it does not touch the database.
+func (s *Store) WithCodesOrDispositions(
+	ctx context.Context,
+	ids []inspection.ResultID,
+) (map[inspection.ResultID]bool, error) {
+	found := map[inspection.ResultID]bool{}
+	for batch := range slices.Chunk(ids, framesBatch) {
+		var sel filterSQL
+		places := make([]string, 1<<bits.Len(uint(len(batch)-1))) // padded, so that there are few statements to prepare
+		for i := range places {
+			places[i] = sel.addArg(batch[i%len(batch)])
+		}
+		// Subqueries with LIMIT stay lookups by index. PostgreSQL may turn an EXISTS into a scan of the whole table.
+		text := "SELECT r.id FROM results r WHERE r.id IN (" + strings.Join(places, ", ") + `) AND COALESCE(
+			(SELECT 1 FROM judgements j WHERE j.n ` + judgementsOf("r.n") + ` AND j.codes IS NOT NULL LIMIT 1),
+			(SELECT 1 FROM dispositions d WHERE d.result = r.n LIMIT 1), 0) = 1`
+		matches, err := readAll(ctx, s, s.queryPool, selectValues[inspection.ResultID](text, sel.args...))
+		if err != nil {
+			return nil, fmt.Errorf("store: find results with codes or dispositions: %w", err)
+		}
+		for _, id := range matches {
+			found[id] = true
+		}
+	}
+	return found, nil
 }

@@ -4636,6 +4636,35 @@ export interface components {
             carrier: boolean;
             /** @description It is a master part, and no product. It never passes the interlock, whatever its verdict. */
             master: boolean;
+            /** @description Set in the messages of webhooks, MQTT and files, and where a request asks for `details`. */
+            details: components["schemas"]["PartDetails"] | null;
+        };
+        /** @description A frame that is not PASS. */
+        PartCause: {
+            /** @description The frame's result id. */
+            resultId: string;
+            /**
+             * Format: int32
+             * @description The run of the frame.
+             */
+            run: number;
+            /** @description Empty where the frame states none. */
+            view: string;
+            /** @description Its verdict, who gave it, and why. */
+            effective: components["schemas"]["EffectiveVerdict"] | null;
+            /** @description The reason in words, for a person; may be empty. */
+            detail: string;
+        };
+        /** @description What a code tool read in one region. */
+        PartCode: {
+            /** @description Empty where the frame states none. */
+            view: string;
+            /** @description The recipe's region. */
+            region: string;
+            /** @description Empty unless exactly one code was read. Beyond 512 bytes it is cut, and ends with an ellipsis. */
+            text: string;
+            /** @description As in CodeReading. Empty: the code is right. */
+            fault: string;
         };
         /** @description Runs that are complete or timed out. */
         PartCounts: {
@@ -4669,6 +4698,66 @@ export interface components {
              * @description Runs that cleared a called defect without a repair.
              */
             retested: number;
+        };
+        /** @description A defect of a part. */
+        PartDefect: {
+            /** @description The frame that shows it. */
+            resultId: string;
+            /**
+             * Format: int32
+             * @description The run of that frame. If it is not the part's, the defect stands from another run.
+             */
+            run: number;
+            /** @description Empty where the frame states none. */
+            view: string;
+            /** @description The operator's class, or else the model's. */
+            class: string;
+            /** @description The plant's code for the class; may be empty. */
+            code: string;
+            /**
+             * Format: int32
+             * @description The recipe's severity of the model's class; 0 for a missed defect.
+             */
+            severity: number;
+            /**
+             * Format: double
+             * @description The model's raw score; 0 for a missed defect.
+             */
+            score: number;
+            /** @description The recipe's region that contains it; may be empty. */
+            region: string;
+            /** @description In pixels of the frame. Absent for a missed defect that was not drawn. */
+            box: components["schemas"]["Box"] | null;
+            /** @description REAL, FALSE_CALL, or ESCAPE for a missed defect. UNSPECIFIED without a decision, and after a bulk decision. */
+            decision: components["schemas"]["DispositionKind"];
+        };
+        /** @description What was found on a part. It is read after the part, so it may be newer. As JSON it has at most 32 KiB: a list is cut at its end if needed, and keeps its first entry. */
+        PartDetails: {
+            /** @description The called and the missed defects of the run, and those that stand from other runs. Missed defects come first, and those that an operator dismissed last. The others are sorted by severity, then score, the highest first. */
+            defects: components["schemas"]["PartDefect"][];
+            /**
+             * Format: int32
+             * @description The length of `defects` before any cut.
+             */
+            defectCount: number;
+            /** @description The frames that are not PASS, also those that stand from other runs; the strictest first. They explain a verdict that has no defect, such as a fallback or an operator's rejection. */
+            causes: components["schemas"]["PartCause"][];
+            /**
+             * Format: int32
+             * @description The length of `causes` before any cut.
+             */
+            causeCount: number;
+            /** @description The codes of the run's frames, and the regions in which none could be read; those with a fault first. */
+            codes: components["schemas"]["PartCode"][];
+            /**
+             * Format: int32
+             * @description The length of `codes` before any cut.
+             */
+            codeCount: number;
+            /** @description A list or a text is cut, or frames could not be read: they are deleted, or the part has more than 1000. ResultService.GetResult has each frame in full. */
+            truncated: boolean;
+            /** @description Opens the part on the page, at its worst frame. See the setting delivery.page_url. */
+            link: string;
         };
         /** @description What a part's images showed, in the terms of a PLC. */
         PartFindings: {
@@ -6599,7 +6688,11 @@ export type NodeReport = components['schemas']['NodeReport'];
 export type Objection = components['schemas']['Objection'];
 export type ObjectionCause = components['schemas']['ObjectionCause'];
 export type Part = components['schemas']['Part'];
+export type PartCause = components['schemas']['PartCause'];
+export type PartCode = components['schemas']['PartCode'];
 export type PartCounts = components['schemas']['PartCounts'];
+export type PartDefect = components['schemas']['PartDefect'];
+export type PartDetails = components['schemas']['PartDetails'];
 export type PartFindings = components['schemas']['PartFindings'];
 export type PartView = components['schemas']['PartView'];
 export type PixelRect = components['schemas']['PixelRect'];
@@ -6854,6 +6947,8 @@ export interface operations {
                 from?: string;
                 /** @description Runs whose first frame was received before this time. */
                 to?: string;
+                /** @description Set each part's details, as in the messages of consumers. A response then has at most 100 parts. */
+                details?: boolean;
             };
             header?: never;
             path?: never;
@@ -6880,7 +6975,10 @@ export interface operations {
     };
     getPart: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Set Part.details. */
+                details?: boolean;
+            };
             header?: never;
             path: {
                 /** @description The result id of any frame of the part. */

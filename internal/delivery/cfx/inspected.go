@@ -9,6 +9,7 @@ import (
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/truth"
+	"github.com/assay-vision/assay/internal/partdetails"
 )
 
 // Values of TestResult and VerificationResult. A TestResult is never left out: the official classes then read Passed.
@@ -146,9 +147,8 @@ func frameStep(r inspection.Result) step {
 	if s.Result == errored {
 		s.Error = string(r.Effective.Reason)
 	}
-	for _, d := range truth.Of(r).Defects { // as statistics and exports count them
-		switch {
-		case d.Decision == inspection.Escape:
+	for _, d := range partdetails.Reported(&r) {
+		if d.Decision == inspection.Escape {
 			s.DefectsFound = append(s.DefectsFound, defect{
 				UniqueIdentifier: string(r.ID) + "/" + d.By.ID,
 				DefectCode:       cmp.Or(d.By.Code, d.By.Class, "escape"),
@@ -156,7 +156,7 @@ func frameStep(r inspection.Result) step {
 				Description:      "found by an operator",
 				Verification:     confirmed,
 			})
-		case d.Called, d.Decision == inspection.RealDefect:
+		} else {
 			s.DefectsFound = append(s.DefectsFound, modelDefect(r.ID, d))
 		}
 	}

@@ -48,6 +48,15 @@ type Parts interface {
 	Repair(ctx context.Context, r inspection.Repair, lines ...string) ([]inspection.Part, error)
 }
 
+// maxDetailedParts bounds a page of parts with details, so that these fit into gRPC's default limit of 4 MiB.
+const maxDetailedParts = 100
+
+// PartDetails makes the messages that consumers get.
+type PartDetails interface {
+	// Messages returns the parts with their details, in the same order.
+	Messages(ctx context.Context, parts ...inspection.Part) ([]*assayv1.Part, error)
+}
+
 // RecipeRevisions finds the recipe that judged a part.
 type RecipeRevisions interface {
 	RecipeResolver
@@ -60,6 +69,7 @@ type RecipeRevisions interface {
 type PartService struct {
 	assayv1.UnsafePartServiceServer
 	Parts      Parts        // see ScopeParts
+	Details    PartDetails  // nil: parts have no details
 	Results    ResultGetter // see ScopeResults
 	Catalog    RecipeRevisions
 	Deliveries Deliveries
@@ -141,7 +151,23 @@ func (s *PartService) getPart(ctx context.Context, r *assayv1.GetPartRequest) (*
 	if err != nil {
 		return nil, fmt.Errorf("part of result %s: %w", id, err)
 	}
-	return &assayv1.GetPartResponse{Part: proto.FromPart(p)}, nil
+	messages, err := s.messages(ctx, r.GetDetails(), p)
+	if err != nil {
+		return nil, err
+	}
+	return &assayv1.GetPartResponse{Part: messages[0]}, nil
+}
+
+// messages converts parts that the caller may see. Details come from the same line, so they need no further check.
+func (s *PartService) messages(ctx context.Context, details bool, parts ...inspection.Part) ([]*assayv1.Part, error) {
+	if details && s.Details != nil {
+		return s.Details.Messages(ctx, parts...)
+	}
+	messages := make([]*assayv1.Part, len(parts))
+	for i, p := range parts {
+		messages[i] = proto.FromPart(p)
+	}
+	return messages, nil
 }
 
 func (s *PartService) listParts(ctx context.Context, r *assayv1.ListPartsRequest) (*assayv1.ListPartsResponse, error) {
@@ -172,15 +198,18 @@ func (s *PartService) listPartChanges(
 		return nil, err
 	}
 	q.Cursor = ""
+	if r.GetDetails() {
+		q.Limit = min(q.Limit, maxDetailedParts)
+	}
 	page, err := s.Parts.PartsAfter(ctx, inspection.PartChanges{After: after, Wait: wait}, q)
 	if err != nil {
 		return nil, fmt.Errorf("changes of parts: %w", err)
 	}
-	resp := &assayv1.WatchPartsResponse{Cursor: page.Next}
-	for _, p := range page.Parts {
-		resp.Parts = append(resp.Parts, proto.FromPart(p))
+	messages, err := s.messages(ctx, r.GetDetails(), page.Parts...)
+	if err != nil {
+		return nil, err
 	}
-	return resp, nil
+	return &assayv1.WatchPartsResponse{Parts: messages, Cursor: page.Next}, nil
 }
 
 // parsePartQuery parses and validates a filter.
@@ -313,14 +342,7 @@ func (s *PartService) registerRoutes(mux transport.Router) {
 	)
 	mux.HandleFunc("GET /v1/parts", s.handleListParts)
 	mux.HandleFunc("GET /v1/parts/changes", s.handlePartChanges)
-	mux.HandleFunc("GET /v1/parts/{id}", func(w http.ResponseWriter, r *http.Request) {
-		resp, err := s.getPart(r.Context(), &assayv1.GetPartRequest{Id: r.PathValue("id")})
-		if err != nil {
-			s.Errors.WriteHTTP(w, r, err)
-			return
-		}
-		writeMessage(s.Errors, w, r, resp)
-	})
+	mux.HandleFunc("GET /v1/parts/{id}", s.handleGetPart)
 	mux.HandleFunc("GET /v1/interlock", s.handleInterlock)
 }
 
@@ -339,6 +361,20 @@ func partFilterFields(f *assayv1.PartFilter) map[string]func(string) error {
 		"from":       timeField(&f.From),
 		"to":         timeField(&f.To),
 	}
+}
+
+func (s *PartService) handleGetPart(w http.ResponseWriter, r *http.Request) {
+	req := &assayv1.GetPartRequest{Id: r.PathValue("id")}
+	err := readQuery(r.URL.RawQuery, map[string]func(string) error{"details": boolField(&req.Details)})
+	var resp *assayv1.GetPartResponse
+	if err == nil {
+		resp, err = s.getPart(r.Context(), req)
+	}
+	if err != nil {
+		s.Errors.WriteHTTP(w, r, err)
+		return
+	}
+	writeMessage(s.Errors, w, r, resp)
 }
 
 // handleListParts returns a page of parts.
@@ -367,6 +403,7 @@ func (s *PartService) handlePartChanges(w http.ResponseWriter, r *http.Request) 
 	fields := partFilterFields(req.Filter)
 	fields["page_size"] = numberField(&req.PageSize)
 	fields["cursor"] = textField(&req.Cursor)
+	fields["details"] = boolField(&req.Details)
 	fields["wait"] = func(v string) (err error) {
 		if wait, err = time.ParseDuration(v); err != nil || wait < 0 || wait > maxLongPoll {
 			return fmt.Errorf("%w: %q: give a time such as 30s, at most %s", inspection.ErrInvalid, v, maxLongPoll)

@@ -135,7 +135,9 @@ type Part struct {
 	// The serial is that of a reusable carrier, so each of its runs is another part; see parts.carrier_stations.
 	Carrier bool `protobuf:"varint,29,opt,name=carrier,proto3" json:"carrier,omitempty"`
 	// It is a master part, and no product. It never passes the interlock, whatever its verdict.
-	Master        bool `protobuf:"varint,30,opt,name=master,proto3" json:"master,omitempty"`
+	Master bool `protobuf:"varint,30,opt,name=master,proto3" json:"master,omitempty"`
+	// Set in the messages of webhooks, MQTT and files, and where a request asks for `details`.
+	Details       *PartDetails `protobuf:"bytes,31,opt,name=details,proto3" json:"details,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -373,6 +375,408 @@ func (x *Part) GetMaster() bool {
 	return false
 }
 
+func (x *Part) GetDetails() *PartDetails {
+	if x != nil {
+		return x.Details
+	}
+	return nil
+}
+
+// What was found on a part. It is read after the part, so it may be newer. As JSON it has at most 32 KiB: a list is cut
+// at its end if needed, and keeps its first entry.
+type PartDetails struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The called and the missed defects of the run, and those that stand from other runs. Missed defects come first, and
+	// those that an operator dismissed last. The others are sorted by severity, then score, the highest first.
+	Defects []*PartDefect `protobuf:"bytes,1,rep,name=defects,proto3" json:"defects,omitempty"`
+	// The length of `defects` before any cut.
+	DefectCount int32 `protobuf:"varint,2,opt,name=defect_count,json=defectCount,proto3" json:"defect_count,omitempty"`
+	// The frames that are not PASS, also those that stand from other runs; the strictest first. They explain a verdict
+	// that has no defect, such as a fallback or an operator's rejection.
+	Causes []*PartCause `protobuf:"bytes,3,rep,name=causes,proto3" json:"causes,omitempty"`
+	// The length of `causes` before any cut.
+	CauseCount int32 `protobuf:"varint,4,opt,name=cause_count,json=causeCount,proto3" json:"cause_count,omitempty"`
+	// The codes of the run's frames, and the regions in which none could be read; those with a fault first.
+	Codes []*PartCode `protobuf:"bytes,5,rep,name=codes,proto3" json:"codes,omitempty"`
+	// The length of `codes` before any cut.
+	CodeCount int32 `protobuf:"varint,6,opt,name=code_count,json=codeCount,proto3" json:"code_count,omitempty"`
+	// A list or a text is cut, or frames could not be read: they are deleted, or the part has more than 1000.
+	// ResultService.GetResult has each frame in full.
+	Truncated bool `protobuf:"varint,7,opt,name=truncated,proto3" json:"truncated,omitempty"`
+	// Opens the part on the page, at its worst frame. See the setting delivery.page_url.
+	Link          string `protobuf:"bytes,8,opt,name=link,proto3" json:"link,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PartDetails) Reset() {
+	*x = PartDetails{}
+	mi := &file_assay_v1_parts_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PartDetails) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PartDetails) ProtoMessage() {}
+
+func (x *PartDetails) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_parts_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PartDetails.ProtoReflect.Descriptor instead.
+func (*PartDetails) Descriptor() ([]byte, []int) {
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *PartDetails) GetDefects() []*PartDefect {
+	if x != nil {
+		return x.Defects
+	}
+	return nil
+}
+
+func (x *PartDetails) GetDefectCount() int32 {
+	if x != nil {
+		return x.DefectCount
+	}
+	return 0
+}
+
+func (x *PartDetails) GetCauses() []*PartCause {
+	if x != nil {
+		return x.Causes
+	}
+	return nil
+}
+
+func (x *PartDetails) GetCauseCount() int32 {
+	if x != nil {
+		return x.CauseCount
+	}
+	return 0
+}
+
+func (x *PartDetails) GetCodes() []*PartCode {
+	if x != nil {
+		return x.Codes
+	}
+	return nil
+}
+
+func (x *PartDetails) GetCodeCount() int32 {
+	if x != nil {
+		return x.CodeCount
+	}
+	return 0
+}
+
+func (x *PartDetails) GetTruncated() bool {
+	if x != nil {
+		return x.Truncated
+	}
+	return false
+}
+
+func (x *PartDetails) GetLink() string {
+	if x != nil {
+		return x.Link
+	}
+	return ""
+}
+
+// A defect of a part.
+type PartDefect struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The frame that shows it.
+	ResultId string `protobuf:"bytes,1,opt,name=result_id,json=resultId,proto3" json:"result_id,omitempty"`
+	// The run of that frame. If it is not the part's, the defect stands from another run.
+	Run int32 `protobuf:"varint,2,opt,name=run,proto3" json:"run,omitempty"`
+	// Empty where the frame states none.
+	View string `protobuf:"bytes,3,opt,name=view,proto3" json:"view,omitempty"`
+	// The operator's class, or else the model's.
+	Class string `protobuf:"bytes,4,opt,name=class,proto3" json:"class,omitempty"`
+	// The plant's code for the class; may be empty.
+	Code string `protobuf:"bytes,5,opt,name=code,proto3" json:"code,omitempty"`
+	// The recipe's severity of the model's class; 0 for a missed defect.
+	Severity int32 `protobuf:"varint,6,opt,name=severity,proto3" json:"severity,omitempty"`
+	// The model's raw score; 0 for a missed defect.
+	Score float64 `protobuf:"fixed64,7,opt,name=score,proto3" json:"score,omitempty"`
+	// The recipe's region that contains it; may be empty.
+	Region string `protobuf:"bytes,8,opt,name=region,proto3" json:"region,omitempty"`
+	// In pixels of the frame. Absent for a missed defect that was not drawn.
+	Box *Box `protobuf:"bytes,9,opt,name=box,proto3" json:"box,omitempty"`
+	// REAL, FALSE_CALL, or ESCAPE for a missed defect. UNSPECIFIED without a decision, and after a bulk decision.
+	Decision      DispositionKind `protobuf:"varint,10,opt,name=decision,proto3,enum=assay.v1.DispositionKind" json:"decision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PartDefect) Reset() {
+	*x = PartDefect{}
+	mi := &file_assay_v1_parts_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PartDefect) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PartDefect) ProtoMessage() {}
+
+func (x *PartDefect) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_parts_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PartDefect.ProtoReflect.Descriptor instead.
+func (*PartDefect) Descriptor() ([]byte, []int) {
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *PartDefect) GetResultId() string {
+	if x != nil {
+		return x.ResultId
+	}
+	return ""
+}
+
+func (x *PartDefect) GetRun() int32 {
+	if x != nil {
+		return x.Run
+	}
+	return 0
+}
+
+func (x *PartDefect) GetView() string {
+	if x != nil {
+		return x.View
+	}
+	return ""
+}
+
+func (x *PartDefect) GetClass() string {
+	if x != nil {
+		return x.Class
+	}
+	return ""
+}
+
+func (x *PartDefect) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *PartDefect) GetSeverity() int32 {
+	if x != nil {
+		return x.Severity
+	}
+	return 0
+}
+
+func (x *PartDefect) GetScore() float64 {
+	if x != nil {
+		return x.Score
+	}
+	return 0
+}
+
+func (x *PartDefect) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *PartDefect) GetBox() *Box {
+	if x != nil {
+		return x.Box
+	}
+	return nil
+}
+
+func (x *PartDefect) GetDecision() DispositionKind {
+	if x != nil {
+		return x.Decision
+	}
+	return DispositionKind_DISPOSITION_KIND_UNSPECIFIED
+}
+
+// A frame that is not PASS.
+type PartCause struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The frame's result id.
+	ResultId string `protobuf:"bytes,1,opt,name=result_id,json=resultId,proto3" json:"result_id,omitempty"`
+	// The run of the frame.
+	Run int32 `protobuf:"varint,2,opt,name=run,proto3" json:"run,omitempty"`
+	// Empty where the frame states none.
+	View string `protobuf:"bytes,3,opt,name=view,proto3" json:"view,omitempty"`
+	// Its verdict, who gave it, and why.
+	Effective *EffectiveVerdict `protobuf:"bytes,4,opt,name=effective,proto3" json:"effective,omitempty"`
+	// The reason in words, for a person; may be empty.
+	Detail        string `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PartCause) Reset() {
+	*x = PartCause{}
+	mi := &file_assay_v1_parts_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PartCause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PartCause) ProtoMessage() {}
+
+func (x *PartCause) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_parts_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PartCause.ProtoReflect.Descriptor instead.
+func (*PartCause) Descriptor() ([]byte, []int) {
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *PartCause) GetResultId() string {
+	if x != nil {
+		return x.ResultId
+	}
+	return ""
+}
+
+func (x *PartCause) GetRun() int32 {
+	if x != nil {
+		return x.Run
+	}
+	return 0
+}
+
+func (x *PartCause) GetView() string {
+	if x != nil {
+		return x.View
+	}
+	return ""
+}
+
+func (x *PartCause) GetEffective() *EffectiveVerdict {
+	if x != nil {
+		return x.Effective
+	}
+	return nil
+}
+
+func (x *PartCause) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+// What a code tool read in one region.
+type PartCode struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty where the frame states none.
+	View string `protobuf:"bytes,1,opt,name=view,proto3" json:"view,omitempty"`
+	// The recipe's region.
+	Region string `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
+	// Empty unless exactly one code was read. Beyond 512 bytes it is cut, and ends with an ellipsis.
+	Text string `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	// As in CodeReading. Empty: the code is right.
+	Fault         string `protobuf:"bytes,4,opt,name=fault,proto3" json:"fault,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PartCode) Reset() {
+	*x = PartCode{}
+	mi := &file_assay_v1_parts_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PartCode) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PartCode) ProtoMessage() {}
+
+func (x *PartCode) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_parts_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PartCode.ProtoReflect.Descriptor instead.
+func (*PartCode) Descriptor() ([]byte, []int) {
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *PartCode) GetView() string {
+	if x != nil {
+		return x.View
+	}
+	return ""
+}
+
+func (x *PartCode) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *PartCode) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *PartCode) GetFault() string {
+	if x != nil {
+		return x.Fault
+	}
+	return ""
+}
+
 type StandingFinding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The id of the run that has it. An operator's decision must name that run, or its frame.
@@ -391,7 +795,7 @@ type StandingFinding struct {
 
 func (x *StandingFinding) Reset() {
 	*x = StandingFinding{}
-	mi := &file_assay_v1_parts_proto_msgTypes[1]
+	mi := &file_assay_v1_parts_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -403,7 +807,7 @@ func (x *StandingFinding) String() string {
 func (*StandingFinding) ProtoMessage() {}
 
 func (x *StandingFinding) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[1]
+	mi := &file_assay_v1_parts_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -416,7 +820,7 @@ func (x *StandingFinding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StandingFinding.ProtoReflect.Descriptor instead.
 func (*StandingFinding) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{1}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *StandingFinding) GetPartId() string {
@@ -478,7 +882,7 @@ type Repair struct {
 
 func (x *Repair) Reset() {
 	*x = Repair{}
-	mi := &file_assay_v1_parts_proto_msgTypes[2]
+	mi := &file_assay_v1_parts_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -490,7 +894,7 @@ func (x *Repair) String() string {
 func (*Repair) ProtoMessage() {}
 
 func (x *Repair) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[2]
+	mi := &file_assay_v1_parts_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -503,7 +907,7 @@ func (x *Repair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repair.ProtoReflect.Descriptor instead.
 func (*Repair) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Repair) GetId() string {
@@ -570,7 +974,7 @@ type RecordRepairRequest struct {
 
 func (x *RecordRepairRequest) Reset() {
 	*x = RecordRepairRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[3]
+	mi := &file_assay_v1_parts_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -582,7 +986,7 @@ func (x *RecordRepairRequest) String() string {
 func (*RecordRepairRequest) ProtoMessage() {}
 
 func (x *RecordRepairRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[3]
+	mi := &file_assay_v1_parts_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -595,7 +999,7 @@ func (x *RecordRepairRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRepairRequest.ProtoReflect.Descriptor instead.
 func (*RecordRepairRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RecordRepairRequest) GetSerial() string {
@@ -657,7 +1061,7 @@ type RecordRepairResponse struct {
 
 func (x *RecordRepairResponse) Reset() {
 	*x = RecordRepairResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[4]
+	mi := &file_assay_v1_parts_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -669,7 +1073,7 @@ func (x *RecordRepairResponse) String() string {
 func (*RecordRepairResponse) ProtoMessage() {}
 
 func (x *RecordRepairResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[4]
+	mi := &file_assay_v1_parts_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -682,7 +1086,7 @@ func (x *RecordRepairResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRepairResponse.ProtoReflect.Descriptor instead.
 func (*RecordRepairResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RecordRepairResponse) GetParts() []*Part {
@@ -708,7 +1112,7 @@ type PartView struct {
 
 func (x *PartView) Reset() {
 	*x = PartView{}
-	mi := &file_assay_v1_parts_proto_msgTypes[5]
+	mi := &file_assay_v1_parts_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -720,7 +1124,7 @@ func (x *PartView) String() string {
 func (*PartView) ProtoMessage() {}
 
 func (x *PartView) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[5]
+	mi := &file_assay_v1_parts_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -733,7 +1137,7 @@ func (x *PartView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartView.ProtoReflect.Descriptor instead.
 func (*PartView) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PartView) GetView() string {
@@ -788,7 +1192,7 @@ type PartFilter struct {
 
 func (x *PartFilter) Reset() {
 	*x = PartFilter{}
-	mi := &file_assay_v1_parts_proto_msgTypes[6]
+	mi := &file_assay_v1_parts_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -800,7 +1204,7 @@ func (x *PartFilter) String() string {
 func (*PartFilter) ProtoMessage() {}
 
 func (x *PartFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[6]
+	mi := &file_assay_v1_parts_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -813,7 +1217,7 @@ func (x *PartFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartFilter.ProtoReflect.Descriptor instead.
 func (*PartFilter) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PartFilter) GetSerial() string {
@@ -903,14 +1307,16 @@ func (x *PartFilter) GetLines() []string {
 type GetPartRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The result id of any frame of the part.
-	Id            string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Set Part.details.
+	Details       bool `protobuf:"varint,2,opt,name=details,proto3" json:"details,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetPartRequest) Reset() {
 	*x = GetPartRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[7]
+	mi := &file_assay_v1_parts_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -922,7 +1328,7 @@ func (x *GetPartRequest) String() string {
 func (*GetPartRequest) ProtoMessage() {}
 
 func (x *GetPartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[7]
+	mi := &file_assay_v1_parts_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -935,7 +1341,7 @@ func (x *GetPartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPartRequest.ProtoReflect.Descriptor instead.
 func (*GetPartRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetPartRequest) GetId() string {
@@ -943,6 +1349,13 @@ func (x *GetPartRequest) GetId() string {
 		return x.Id
 	}
 	return ""
+}
+
+func (x *GetPartRequest) GetDetails() bool {
+	if x != nil {
+		return x.Details
+	}
+	return false
 }
 
 type GetPartResponse struct {
@@ -954,7 +1367,7 @@ type GetPartResponse struct {
 
 func (x *GetPartResponse) Reset() {
 	*x = GetPartResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[8]
+	mi := &file_assay_v1_parts_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -966,7 +1379,7 @@ func (x *GetPartResponse) String() string {
 func (*GetPartResponse) ProtoMessage() {}
 
 func (x *GetPartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[8]
+	mi := &file_assay_v1_parts_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -979,7 +1392,7 @@ func (x *GetPartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPartResponse.ProtoReflect.Descriptor instead.
 func (*GetPartResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetPartResponse) GetPart() *Part {
@@ -1002,7 +1415,7 @@ type ListPartsRequest struct {
 
 func (x *ListPartsRequest) Reset() {
 	*x = ListPartsRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[9]
+	mi := &file_assay_v1_parts_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1014,7 +1427,7 @@ func (x *ListPartsRequest) String() string {
 func (*ListPartsRequest) ProtoMessage() {}
 
 func (x *ListPartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[9]
+	mi := &file_assay_v1_parts_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1027,7 +1440,7 @@ func (x *ListPartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPartsRequest.ProtoReflect.Descriptor instead.
 func (*ListPartsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListPartsRequest) GetFilter() *PartFilter {
@@ -1062,7 +1475,7 @@ type ListPartsResponse struct {
 
 func (x *ListPartsResponse) Reset() {
 	*x = ListPartsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[10]
+	mi := &file_assay_v1_parts_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1074,7 +1487,7 @@ func (x *ListPartsResponse) String() string {
 func (*ListPartsResponse) ProtoMessage() {}
 
 func (x *ListPartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[10]
+	mi := &file_assay_v1_parts_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1087,7 +1500,7 @@ func (x *ListPartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPartsResponse.ProtoReflect.Descriptor instead.
 func (*ListPartsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListPartsResponse) GetParts() []*Part {
@@ -1110,14 +1523,16 @@ type WatchPartsRequest struct {
 	// Resume after this cursor. Empty: from now on; "0": from the beginning.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// Parts in one response, 1 to 1000; 0 means 100.
-	PageSize      int32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	PageSize int32 `protobuf:"varint,4,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// Set Part.details, as in the messages of consumers. A response then has at most 100 parts.
+	Details       bool `protobuf:"varint,5,opt,name=details,proto3" json:"details,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WatchPartsRequest) Reset() {
 	*x = WatchPartsRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[11]
+	mi := &file_assay_v1_parts_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1129,7 +1544,7 @@ func (x *WatchPartsRequest) String() string {
 func (*WatchPartsRequest) ProtoMessage() {}
 
 func (x *WatchPartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[11]
+	mi := &file_assay_v1_parts_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1142,7 +1557,7 @@ func (x *WatchPartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPartsRequest.ProtoReflect.Descriptor instead.
 func (*WatchPartsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *WatchPartsRequest) GetFilter() *PartFilter {
@@ -1166,6 +1581,13 @@ func (x *WatchPartsRequest) GetPageSize() int32 {
 	return 0
 }
 
+func (x *WatchPartsRequest) GetDetails() bool {
+	if x != nil {
+		return x.Details
+	}
+	return false
+}
+
 type WatchPartsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In the order of their changes.
@@ -1178,7 +1600,7 @@ type WatchPartsResponse struct {
 
 func (x *WatchPartsResponse) Reset() {
 	*x = WatchPartsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[12]
+	mi := &file_assay_v1_parts_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1190,7 +1612,7 @@ func (x *WatchPartsResponse) String() string {
 func (*WatchPartsResponse) ProtoMessage() {}
 
 func (x *WatchPartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[12]
+	mi := &file_assay_v1_parts_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1203,7 +1625,7 @@ func (x *WatchPartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPartsResponse.ProtoReflect.Descriptor instead.
 func (*WatchPartsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *WatchPartsResponse) GetParts() []*Part {
@@ -1231,7 +1653,7 @@ type SetSerialRequest struct {
 
 func (x *SetSerialRequest) Reset() {
 	*x = SetSerialRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[13]
+	mi := &file_assay_v1_parts_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1243,7 +1665,7 @@ func (x *SetSerialRequest) String() string {
 func (*SetSerialRequest) ProtoMessage() {}
 
 func (x *SetSerialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[13]
+	mi := &file_assay_v1_parts_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1256,7 +1678,7 @@ func (x *SetSerialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSerialRequest.ProtoReflect.Descriptor instead.
 func (*SetSerialRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SetSerialRequest) GetId() string {
@@ -1282,7 +1704,7 @@ type SetSerialResponse struct {
 
 func (x *SetSerialResponse) Reset() {
 	*x = SetSerialResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[14]
+	mi := &file_assay_v1_parts_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1294,7 +1716,7 @@ func (x *SetSerialResponse) String() string {
 func (*SetSerialResponse) ProtoMessage() {}
 
 func (x *SetSerialResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[14]
+	mi := &file_assay_v1_parts_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1307,7 +1729,7 @@ func (x *SetSerialResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSerialResponse.ProtoReflect.Descriptor instead.
 func (*SetSerialResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SetSerialResponse) GetPart() *Part {
@@ -1331,7 +1753,7 @@ type RecordPartDispositionsRequest struct {
 
 func (x *RecordPartDispositionsRequest) Reset() {
 	*x = RecordPartDispositionsRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[15]
+	mi := &file_assay_v1_parts_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1343,7 +1765,7 @@ func (x *RecordPartDispositionsRequest) String() string {
 func (*RecordPartDispositionsRequest) ProtoMessage() {}
 
 func (x *RecordPartDispositionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[15]
+	mi := &file_assay_v1_parts_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1356,7 +1778,7 @@ func (x *RecordPartDispositionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordPartDispositionsRequest.ProtoReflect.Descriptor instead.
 func (*RecordPartDispositionsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RecordPartDispositionsRequest) GetId() string {
@@ -1390,7 +1812,7 @@ type RecordPartDispositionsResponse struct {
 
 func (x *RecordPartDispositionsResponse) Reset() {
 	*x = RecordPartDispositionsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	mi := &file_assay_v1_parts_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1402,7 +1824,7 @@ func (x *RecordPartDispositionsResponse) String() string {
 func (*RecordPartDispositionsResponse) ProtoMessage() {}
 
 func (x *RecordPartDispositionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[16]
+	mi := &file_assay_v1_parts_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1415,7 +1837,7 @@ func (x *RecordPartDispositionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordPartDispositionsResponse.ProtoReflect.Descriptor instead.
 func (*RecordPartDispositionsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RecordPartDispositionsResponse) GetPart() *Part {
@@ -1443,7 +1865,7 @@ type CheckInterlockRequest struct {
 
 func (x *CheckInterlockRequest) Reset() {
 	*x = CheckInterlockRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[17]
+	mi := &file_assay_v1_parts_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1455,7 +1877,7 @@ func (x *CheckInterlockRequest) String() string {
 func (*CheckInterlockRequest) ProtoMessage() {}
 
 func (x *CheckInterlockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[17]
+	mi := &file_assay_v1_parts_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1468,7 +1890,7 @@ func (x *CheckInterlockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckInterlockRequest.ProtoReflect.Descriptor instead.
 func (*CheckInterlockRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CheckInterlockRequest) GetSerial() string {
@@ -1534,7 +1956,7 @@ type CheckInterlockResponse struct {
 
 func (x *CheckInterlockResponse) Reset() {
 	*x = CheckInterlockResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[18]
+	mi := &file_assay_v1_parts_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1546,7 +1968,7 @@ func (x *CheckInterlockResponse) String() string {
 func (*CheckInterlockResponse) ProtoMessage() {}
 
 func (x *CheckInterlockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[18]
+	mi := &file_assay_v1_parts_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1559,7 +1981,7 @@ func (x *CheckInterlockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckInterlockResponse.ProtoReflect.Descriptor instead.
 func (*CheckInterlockResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CheckInterlockResponse) GetAllowed() bool {
@@ -1618,7 +2040,7 @@ type UnitResult struct {
 
 func (x *UnitResult) Reset() {
 	*x = UnitResult{}
-	mi := &file_assay_v1_parts_proto_msgTypes[19]
+	mi := &file_assay_v1_parts_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1630,7 +2052,7 @@ func (x *UnitResult) String() string {
 func (*UnitResult) ProtoMessage() {}
 
 func (x *UnitResult) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[19]
+	mi := &file_assay_v1_parts_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1643,7 +2065,7 @@ func (x *UnitResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnitResult.ProtoReflect.Descriptor instead.
 func (*UnitResult) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *UnitResult) GetUnit() string {
@@ -1680,7 +2102,7 @@ type ReleasePartsRequest struct {
 
 func (x *ReleasePartsRequest) Reset() {
 	*x = ReleasePartsRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[20]
+	mi := &file_assay_v1_parts_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1692,7 +2114,7 @@ func (x *ReleasePartsRequest) String() string {
 func (*ReleasePartsRequest) ProtoMessage() {}
 
 func (x *ReleasePartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[20]
+	mi := &file_assay_v1_parts_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1705,7 +2127,7 @@ func (x *ReleasePartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleasePartsRequest.ProtoReflect.Descriptor instead.
 func (*ReleasePartsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{20}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ReleasePartsRequest) GetSerials() []string {
@@ -1737,7 +2159,7 @@ type ReleasePartsResponse struct {
 
 func (x *ReleasePartsResponse) Reset() {
 	*x = ReleasePartsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[21]
+	mi := &file_assay_v1_parts_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1749,7 +2171,7 @@ func (x *ReleasePartsResponse) String() string {
 func (*ReleasePartsResponse) ProtoMessage() {}
 
 func (x *ReleasePartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[21]
+	mi := &file_assay_v1_parts_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1762,7 +2184,7 @@ func (x *ReleasePartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleasePartsResponse.ProtoReflect.Descriptor instead.
 func (*ReleasePartsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{21}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{25}
 }
 
 type ListDeliveriesRequest struct {
@@ -1773,7 +2195,7 @@ type ListDeliveriesRequest struct {
 
 func (x *ListDeliveriesRequest) Reset() {
 	*x = ListDeliveriesRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[22]
+	mi := &file_assay_v1_parts_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1785,7 +2207,7 @@ func (x *ListDeliveriesRequest) String() string {
 func (*ListDeliveriesRequest) ProtoMessage() {}
 
 func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[22]
+	mi := &file_assay_v1_parts_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1798,7 +2220,7 @@ func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{22}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{26}
 }
 
 type ListDeliveriesResponse struct {
@@ -1810,7 +2232,7 @@ type ListDeliveriesResponse struct {
 
 func (x *ListDeliveriesResponse) Reset() {
 	*x = ListDeliveriesResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[23]
+	mi := &file_assay_v1_parts_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1822,7 +2244,7 @@ func (x *ListDeliveriesResponse) String() string {
 func (*ListDeliveriesResponse) ProtoMessage() {}
 
 func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[23]
+	mi := &file_assay_v1_parts_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1835,7 +2257,7 @@ func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{23}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListDeliveriesResponse) GetDeliveries() []*Delivery {
@@ -1865,7 +2287,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_assay_v1_parts_proto_msgTypes[24]
+	mi := &file_assay_v1_parts_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1877,7 +2299,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[24]
+	mi := &file_assay_v1_parts_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1890,7 +2312,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{24}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Delivery) GetName() string {
@@ -1954,7 +2376,7 @@ type RefusedPart struct {
 
 func (x *RefusedPart) Reset() {
 	*x = RefusedPart{}
-	mi := &file_assay_v1_parts_proto_msgTypes[25]
+	mi := &file_assay_v1_parts_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1966,7 +2388,7 @@ func (x *RefusedPart) String() string {
 func (*RefusedPart) ProtoMessage() {}
 
 func (x *RefusedPart) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[25]
+	mi := &file_assay_v1_parts_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1979,7 +2401,7 @@ func (x *RefusedPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedPart.ProtoReflect.Descriptor instead.
 func (*RefusedPart) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{25}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RefusedPart) GetId() string {
@@ -2021,7 +2443,7 @@ type RedeliverRequest struct {
 
 func (x *RedeliverRequest) Reset() {
 	*x = RedeliverRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[26]
+	mi := &file_assay_v1_parts_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2033,7 +2455,7 @@ func (x *RedeliverRequest) String() string {
 func (*RedeliverRequest) ProtoMessage() {}
 
 func (x *RedeliverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[26]
+	mi := &file_assay_v1_parts_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2046,7 +2468,7 @@ func (x *RedeliverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedeliverRequest.ProtoReflect.Descriptor instead.
 func (*RedeliverRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{26}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RedeliverRequest) GetName() string {
@@ -2071,7 +2493,7 @@ type RedeliverResponse struct {
 
 func (x *RedeliverResponse) Reset() {
 	*x = RedeliverResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[27]
+	mi := &file_assay_v1_parts_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2083,7 +2505,7 @@ func (x *RedeliverResponse) String() string {
 func (*RedeliverResponse) ProtoMessage() {}
 
 func (x *RedeliverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[27]
+	mi := &file_assay_v1_parts_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2096,14 +2518,14 @@ func (x *RedeliverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedeliverResponse.ProtoReflect.Descriptor instead.
 func (*RedeliverResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{27}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{31}
 }
 
 var File_assay_v1_parts_proto protoreflect.FileDescriptor
 
 const file_assay_v1_parts_proto_rawDesc = "" +
 	"\n" +
-	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xca\a\n" +
+	"\x14assay/v1/parts.proto\x12\bassay.v1\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xfb\a\n" +
 	"\x04Part\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
@@ -2136,7 +2558,43 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\arepairs\x18\x1b \x03(\v2\x10.assay.v1.RepairR\arepairs\x12\x1a\n" +
 	"\bretested\x18\x1c \x01(\bR\bretested\x12\x18\n" +
 	"\acarrier\x18\x1d \x01(\bR\acarrier\x12\x16\n" +
-	"\x06master\x18\x1e \x01(\bR\x06master\"\xc4\x01\n" +
+	"\x06master\x18\x1e \x01(\bR\x06master\x12/\n" +
+	"\adetails\x18\x1f \x01(\v2\x15.assay.v1.PartDetailsR\adetails\"\xa9\x02\n" +
+	"\vPartDetails\x12.\n" +
+	"\adefects\x18\x01 \x03(\v2\x14.assay.v1.PartDefectR\adefects\x12!\n" +
+	"\fdefect_count\x18\x02 \x01(\x05R\vdefectCount\x12+\n" +
+	"\x06causes\x18\x03 \x03(\v2\x13.assay.v1.PartCauseR\x06causes\x12\x1f\n" +
+	"\vcause_count\x18\x04 \x01(\x05R\n" +
+	"causeCount\x12(\n" +
+	"\x05codes\x18\x05 \x03(\v2\x12.assay.v1.PartCodeR\x05codes\x12\x1d\n" +
+	"\n" +
+	"code_count\x18\x06 \x01(\x05R\tcodeCount\x12\x1c\n" +
+	"\ttruncated\x18\a \x01(\bR\ttruncated\x12\x12\n" +
+	"\x04link\x18\b \x01(\tR\x04link\"\x9b\x02\n" +
+	"\n" +
+	"PartDefect\x12\x1b\n" +
+	"\tresult_id\x18\x01 \x01(\tR\bresultId\x12\x10\n" +
+	"\x03run\x18\x02 \x01(\x05R\x03run\x12\x12\n" +
+	"\x04view\x18\x03 \x01(\tR\x04view\x12\x14\n" +
+	"\x05class\x18\x04 \x01(\tR\x05class\x12\x12\n" +
+	"\x04code\x18\x05 \x01(\tR\x04code\x12\x1a\n" +
+	"\bseverity\x18\x06 \x01(\x05R\bseverity\x12\x14\n" +
+	"\x05score\x18\a \x01(\x01R\x05score\x12\x16\n" +
+	"\x06region\x18\b \x01(\tR\x06region\x12\x1f\n" +
+	"\x03box\x18\t \x01(\v2\r.assay.v1.BoxR\x03box\x125\n" +
+	"\bdecision\x18\n" +
+	" \x01(\x0e2\x19.assay.v1.DispositionKindR\bdecision\"\xa0\x01\n" +
+	"\tPartCause\x12\x1b\n" +
+	"\tresult_id\x18\x01 \x01(\tR\bresultId\x12\x10\n" +
+	"\x03run\x18\x02 \x01(\x05R\x03run\x12\x12\n" +
+	"\x04view\x18\x03 \x01(\tR\x04view\x128\n" +
+	"\teffective\x18\x04 \x01(\v2\x1a.assay.v1.EffectiveVerdictR\teffective\x12\x16\n" +
+	"\x06detail\x18\x05 \x01(\tR\x06detail\"`\n" +
+	"\bPartCode\x12\x12\n" +
+	"\x04view\x18\x01 \x01(\tR\x04view\x12\x16\n" +
+	"\x06region\x18\x02 \x01(\tR\x06region\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\x12\x14\n" +
+	"\x05fault\x18\x04 \x01(\tR\x05fault\"\xc4\x01\n" +
 	"\x0fStandingFinding\x12\x17\n" +
 	"\apart_id\x18\x01 \x01(\tR\x06partId\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x05R\x03run\x12\x12\n" +
@@ -2183,9 +2641,10 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x04from\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
 	"\x02to\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12\x14\n" +
-	"\x05lines\x18\x14 \x03(\tR\x05lines\" \n" +
+	"\x05lines\x18\x14 \x03(\tR\x05lines\":\n" +
 	"\x0eGetPartRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"5\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
+	"\adetails\x18\x02 \x01(\bR\adetails\"5\n" +
 	"\x0fGetPartResponse\x12\"\n" +
 	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"|\n" +
 	"\x10ListPartsRequest\x12,\n" +
@@ -2195,11 +2654,12 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\"a\n" +
 	"\x11ListPartsResponse\x12$\n" +
 	"\x05parts\x18\x01 \x03(\v2\x0e.assay.v1.PartR\x05parts\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"v\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x90\x01\n" +
 	"\x11WatchPartsRequest\x12,\n" +
 	"\x06filter\x18\x01 \x01(\v2\x14.assay.v1.PartFilterR\x06filter\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1b\n" +
-	"\tpage_size\x18\x04 \x01(\x05R\bpageSize\"R\n" +
+	"\tpage_size\x18\x04 \x01(\x05R\bpageSize\x12\x18\n" +
+	"\adetails\x18\x05 \x01(\bR\adetails\"R\n" +
 	"\x12WatchPartsResponse\x12$\n" +
 	"\x05parts\x18\x01 \x03(\v2\x0e.assay.v1.PartR\x05parts\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\":\n" +
@@ -2294,99 +2754,113 @@ func file_assay_v1_parts_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_parts_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_assay_v1_parts_proto_goTypes = []any{
 	(FindingKind)(0),                       // 0: assay.v1.FindingKind
 	(*Part)(nil),                           // 1: assay.v1.Part
-	(*StandingFinding)(nil),                // 2: assay.v1.StandingFinding
-	(*Repair)(nil),                         // 3: assay.v1.Repair
-	(*RecordRepairRequest)(nil),            // 4: assay.v1.RecordRepairRequest
-	(*RecordRepairResponse)(nil),           // 5: assay.v1.RecordRepairResponse
-	(*PartView)(nil),                       // 6: assay.v1.PartView
-	(*PartFilter)(nil),                     // 7: assay.v1.PartFilter
-	(*GetPartRequest)(nil),                 // 8: assay.v1.GetPartRequest
-	(*GetPartResponse)(nil),                // 9: assay.v1.GetPartResponse
-	(*ListPartsRequest)(nil),               // 10: assay.v1.ListPartsRequest
-	(*ListPartsResponse)(nil),              // 11: assay.v1.ListPartsResponse
-	(*WatchPartsRequest)(nil),              // 12: assay.v1.WatchPartsRequest
-	(*WatchPartsResponse)(nil),             // 13: assay.v1.WatchPartsResponse
-	(*SetSerialRequest)(nil),               // 14: assay.v1.SetSerialRequest
-	(*SetSerialResponse)(nil),              // 15: assay.v1.SetSerialResponse
-	(*RecordPartDispositionsRequest)(nil),  // 16: assay.v1.RecordPartDispositionsRequest
-	(*RecordPartDispositionsResponse)(nil), // 17: assay.v1.RecordPartDispositionsResponse
-	(*CheckInterlockRequest)(nil),          // 18: assay.v1.CheckInterlockRequest
-	(*CheckInterlockResponse)(nil),         // 19: assay.v1.CheckInterlockResponse
-	(*UnitResult)(nil),                     // 20: assay.v1.UnitResult
-	(*ReleasePartsRequest)(nil),            // 21: assay.v1.ReleasePartsRequest
-	(*ReleasePartsResponse)(nil),           // 22: assay.v1.ReleasePartsResponse
-	(*ListDeliveriesRequest)(nil),          // 23: assay.v1.ListDeliveriesRequest
-	(*ListDeliveriesResponse)(nil),         // 24: assay.v1.ListDeliveriesResponse
-	(*Delivery)(nil),                       // 25: assay.v1.Delivery
-	(*RefusedPart)(nil),                    // 26: assay.v1.RefusedPart
-	(*RedeliverRequest)(nil),               // 27: assay.v1.RedeliverRequest
-	(*RedeliverResponse)(nil),              // 28: assay.v1.RedeliverResponse
-	(Verdict)(0),                           // 29: assay.v1.Verdict
-	(*timestamppb.Timestamp)(nil),          // 30: google.protobuf.Timestamp
-	(*NewDisposition)(nil),                 // 31: assay.v1.NewDisposition
+	(*PartDetails)(nil),                    // 2: assay.v1.PartDetails
+	(*PartDefect)(nil),                     // 3: assay.v1.PartDefect
+	(*PartCause)(nil),                      // 4: assay.v1.PartCause
+	(*PartCode)(nil),                       // 5: assay.v1.PartCode
+	(*StandingFinding)(nil),                // 6: assay.v1.StandingFinding
+	(*Repair)(nil),                         // 7: assay.v1.Repair
+	(*RecordRepairRequest)(nil),            // 8: assay.v1.RecordRepairRequest
+	(*RecordRepairResponse)(nil),           // 9: assay.v1.RecordRepairResponse
+	(*PartView)(nil),                       // 10: assay.v1.PartView
+	(*PartFilter)(nil),                     // 11: assay.v1.PartFilter
+	(*GetPartRequest)(nil),                 // 12: assay.v1.GetPartRequest
+	(*GetPartResponse)(nil),                // 13: assay.v1.GetPartResponse
+	(*ListPartsRequest)(nil),               // 14: assay.v1.ListPartsRequest
+	(*ListPartsResponse)(nil),              // 15: assay.v1.ListPartsResponse
+	(*WatchPartsRequest)(nil),              // 16: assay.v1.WatchPartsRequest
+	(*WatchPartsResponse)(nil),             // 17: assay.v1.WatchPartsResponse
+	(*SetSerialRequest)(nil),               // 18: assay.v1.SetSerialRequest
+	(*SetSerialResponse)(nil),              // 19: assay.v1.SetSerialResponse
+	(*RecordPartDispositionsRequest)(nil),  // 20: assay.v1.RecordPartDispositionsRequest
+	(*RecordPartDispositionsResponse)(nil), // 21: assay.v1.RecordPartDispositionsResponse
+	(*CheckInterlockRequest)(nil),          // 22: assay.v1.CheckInterlockRequest
+	(*CheckInterlockResponse)(nil),         // 23: assay.v1.CheckInterlockResponse
+	(*UnitResult)(nil),                     // 24: assay.v1.UnitResult
+	(*ReleasePartsRequest)(nil),            // 25: assay.v1.ReleasePartsRequest
+	(*ReleasePartsResponse)(nil),           // 26: assay.v1.ReleasePartsResponse
+	(*ListDeliveriesRequest)(nil),          // 27: assay.v1.ListDeliveriesRequest
+	(*ListDeliveriesResponse)(nil),         // 28: assay.v1.ListDeliveriesResponse
+	(*Delivery)(nil),                       // 29: assay.v1.Delivery
+	(*RefusedPart)(nil),                    // 30: assay.v1.RefusedPart
+	(*RedeliverRequest)(nil),               // 31: assay.v1.RedeliverRequest
+	(*RedeliverResponse)(nil),              // 32: assay.v1.RedeliverResponse
+	(Verdict)(0),                           // 33: assay.v1.Verdict
+	(*timestamppb.Timestamp)(nil),          // 34: google.protobuf.Timestamp
+	(*Box)(nil),                            // 35: assay.v1.Box
+	(DispositionKind)(0),                   // 36: assay.v1.DispositionKind
+	(*EffectiveVerdict)(nil),               // 37: assay.v1.EffectiveVerdict
+	(*NewDisposition)(nil),                 // 38: assay.v1.NewDisposition
 }
 var file_assay_v1_parts_proto_depIdxs = []int32{
-	29, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
-	6,  // 1: assay.v1.Part.views:type_name -> assay.v1.PartView
-	30, // 2: assay.v1.Part.first_frame_at:type_name -> google.protobuf.Timestamp
-	30, // 3: assay.v1.Part.last_frame_at:type_name -> google.protobuf.Timestamp
-	30, // 4: assay.v1.Part.open_until:type_name -> google.protobuf.Timestamp
-	2,  // 5: assay.v1.Part.standing:type_name -> assay.v1.StandingFinding
-	3,  // 6: assay.v1.Part.repairs:type_name -> assay.v1.Repair
-	0,  // 7: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
-	29, // 8: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
-	30, // 9: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
-	1,  // 10: assay.v1.RecordRepairResponse.parts:type_name -> assay.v1.Part
-	29, // 11: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
-	29, // 12: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
-	30, // 13: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
-	30, // 14: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
-	1,  // 15: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
-	7,  // 16: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
-	1,  // 17: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
-	7,  // 18: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
-	1,  // 19: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
-	1,  // 20: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
-	31, // 21: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
-	1,  // 22: assay.v1.RecordPartDispositionsResponse.part:type_name -> assay.v1.Part
-	30, // 23: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
-	1,  // 24: assay.v1.CheckInterlockResponse.part:type_name -> assay.v1.Part
-	30, // 25: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
-	20, // 26: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
-	25, // 27: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
-	30, // 28: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
-	26, // 29: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
-	30, // 30: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
-	30, // 31: assay.v1.RedeliverRequest.from:type_name -> google.protobuf.Timestamp
-	8,  // 32: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
-	10, // 33: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
-	12, // 34: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
-	18, // 35: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
-	14, // 36: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
-	16, // 37: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
-	4,  // 38: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
-	21, // 39: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
-	23, // 40: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
-	27, // 41: assay.v1.PartService.Redeliver:input_type -> assay.v1.RedeliverRequest
-	9,  // 42: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
-	11, // 43: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
-	13, // 44: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
-	19, // 45: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
-	15, // 46: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
-	17, // 47: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
-	5,  // 48: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
-	22, // 49: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
-	24, // 50: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
-	28, // 51: assay.v1.PartService.Redeliver:output_type -> assay.v1.RedeliverResponse
-	42, // [42:52] is the sub-list for method output_type
-	32, // [32:42] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	33, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
+	10, // 1: assay.v1.Part.views:type_name -> assay.v1.PartView
+	34, // 2: assay.v1.Part.first_frame_at:type_name -> google.protobuf.Timestamp
+	34, // 3: assay.v1.Part.last_frame_at:type_name -> google.protobuf.Timestamp
+	34, // 4: assay.v1.Part.open_until:type_name -> google.protobuf.Timestamp
+	6,  // 5: assay.v1.Part.standing:type_name -> assay.v1.StandingFinding
+	7,  // 6: assay.v1.Part.repairs:type_name -> assay.v1.Repair
+	2,  // 7: assay.v1.Part.details:type_name -> assay.v1.PartDetails
+	3,  // 8: assay.v1.PartDetails.defects:type_name -> assay.v1.PartDefect
+	4,  // 9: assay.v1.PartDetails.causes:type_name -> assay.v1.PartCause
+	5,  // 10: assay.v1.PartDetails.codes:type_name -> assay.v1.PartCode
+	35, // 11: assay.v1.PartDefect.box:type_name -> assay.v1.Box
+	36, // 12: assay.v1.PartDefect.decision:type_name -> assay.v1.DispositionKind
+	37, // 13: assay.v1.PartCause.effective:type_name -> assay.v1.EffectiveVerdict
+	0,  // 14: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
+	33, // 15: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
+	34, // 16: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
+	1,  // 17: assay.v1.RecordRepairResponse.parts:type_name -> assay.v1.Part
+	33, // 18: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
+	33, // 19: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
+	34, // 20: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
+	34, // 21: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
+	1,  // 22: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
+	11, // 23: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
+	1,  // 24: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
+	11, // 25: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
+	1,  // 26: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
+	1,  // 27: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
+	38, // 28: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
+	1,  // 29: assay.v1.RecordPartDispositionsResponse.part:type_name -> assay.v1.Part
+	34, // 30: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
+	1,  // 31: assay.v1.CheckInterlockResponse.part:type_name -> assay.v1.Part
+	34, // 32: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
+	24, // 33: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
+	29, // 34: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
+	34, // 35: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
+	30, // 36: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
+	34, // 37: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
+	34, // 38: assay.v1.RedeliverRequest.from:type_name -> google.protobuf.Timestamp
+	12, // 39: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
+	14, // 40: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
+	16, // 41: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
+	22, // 42: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
+	18, // 43: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
+	20, // 44: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
+	8,  // 45: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
+	25, // 46: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
+	27, // 47: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
+	31, // 48: assay.v1.PartService.Redeliver:input_type -> assay.v1.RedeliverRequest
+	13, // 49: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
+	15, // 50: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
+	17, // 51: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
+	23, // 52: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
+	19, // 53: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
+	21, // 54: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
+	9,  // 55: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
+	26, // 56: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
+	28, // 57: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
+	32, // 58: assay.v1.PartService.Redeliver:output_type -> assay.v1.RedeliverResponse
+	49, // [49:59] is the sub-list for method output_type
+	39, // [39:49] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_parts_proto_init() }
@@ -2402,7 +2876,7 @@ func file_assay_v1_parts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_parts_proto_rawDesc), len(file_assay_v1_parts_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   28,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -3,6 +3,7 @@ package node_test
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/assay-vision/assay/clients/go/camera"
@@ -62,6 +63,14 @@ func TestCodesNameTheirParts(t *testing.T) {
 			called[0].Class != class || called[0].Region != "mark" {
 			t.Errorf("%s: got %s with serial %q and %+v", class, r.Effective.Verdict, r.Frame.Serial, called)
 		}
+		_, body := n.Get("/v1/parts/" + string(r.ID) + "?details=true")
+		link := "http://" + n.HTTPAddr() + "/#results?id=" + string(r.ID)
+		if !strings.Contains(body, link) || !strings.Contains(body, class) {
+			t.Errorf("%s: got %s, want the class and the link %s", class, body, link)
+		}
+	}
+	if _, body := n.Get("/v1/parts/changes?cursor=0&details=true&verdict=PASS"); !strings.Contains(body, `"L7-PC`) {
+		t.Errorf("got %s, want the codes of the parts that passed", body)
 	}
 
 	armed := n.NewCamera("cam-2", func(c *camera.StreamConfig) { c.Station = "armed" })

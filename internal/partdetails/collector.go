@@ -1,0 +1,223 @@
+package partdetails
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/truth"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// The lists' limits in bytes of JSON. With the link they stay below 32 KiB. Each has room for one entry whose texts
+// have their greatest length, and are all escaped to six bytes for one.
+const (
+	defectBytes = 16 << 10
+	causeBytes  = 6 << 10
+	codeBytes   = 7 << 10
+
+	// maxEntries is more than fit into any of the limits. It bounds the memory while frames are read.
+	maxEntries = 256
+)
+
+// Reported returns the defects of a frame that other systems are told of: the called ones, those that an operator
+// found real, and escapes. They are counted as in statistics and exports.
+func Reported(r *inspection.Result) []truth.Defect {
+	return slices.DeleteFunc(truth.Defects(r), func(d truth.Defect) bool {
+		return !d.Called && d.Decision != inspection.RealDefect && d.Decision != inspection.Escape
+	})
+}
+
+// Ranks of entries. A lower one comes first.
+const (
+	rankFirst = iota
+	rankUsual
+	rankLast
+)
+
+// entry is a message with the keys that sort it.
+type entry[M any] struct {
+	message  M
+	rank     int
+	severity int
+	score    float64
+}
+
+// list keeps the first entries of a sorted list, and counts all.
+type list[M protoreflect.ProtoMessage] struct {
+	entries []entry[M]
+	count   int32
+}
+
+// add sorts e in after its equals. Within a rank, the order is that of inspection.PartFindings.
+func (l *list[M]) add(e entry[M]) {
+	l.count++
+	at, _ := slices.BinarySearchFunc(l.entries, e, func(known, e entry[M]) int {
+		return cmp.Or(
+			cmp.Compare(known.rank, e.rank),
+			cmp.Compare(e.severity, known.severity),
+			cmp.Compare(e.score, known.score),
+			-1,
+		)
+	})
+	l.entries = slices.Insert(l.entries, at, e)
+	l.entries = l.entries[:min(len(l.entries), maxEntries)]
+}
+
+// within returns the first messages that fit into limit bytes of JSON.
+func (l *list[M]) within(limit int) (messages []M) {
+	for _, e := range l.entries {
+		if limit -= jsonSize(e.message); limit < 0 {
+			break
+		}
+		messages = append(messages, e.message)
+	}
+	return messages
+}
+
+// jsonSize returns the most bytes that m takes in a JSON list. It is the same in all builds, although protojson puts a
+// space after commas in some.
+func jsonSize(m protoreflect.ProtoMessage) int {
+	// Neither can fail: collector.text has made the texts valid.
+	text, _ := protojson.MarshalOptions{EmitUnpopulated: true}.Marshal(m)
+	text, _ = json.Marshal(json.RawMessage(text)) // it removes the spaces, and escapes <, > and & as NDJSON does
+	return len(text) + bytes.Count(text, []byte(",")) + len(", ")
+}
+
+// collector gathers the details of one part from frames.
+type collector struct {
+	defects   list[*assayv1.PartDefect]
+	causes    list[*assayv1.PartCause]
+	codes     list[*assayv1.PartCode]
+	truncated bool
+}
+
+// addOwn adds a frame of the part's own run.
+func (c *collector) addOwn(r *inspection.Result, run int) {
+	for _, d := range Reported(r) {
+		c.addDefect(r, run, d)
+	}
+	if r.Effective.Verdict != inspection.Pass {
+		c.addCause(r, run)
+	}
+	c.addCodes(r)
+}
+
+// addStanding adds what still counts against the part in a frame of another run.
+func (c *collector) addStanding(r *inspection.Result, run int) {
+	if r.Effective.Verdict == inspection.Pass {
+		return
+	}
+	for _, d := range Reported(r) {
+		if d.Decision != inspection.FalseCall {
+			c.addDefect(r, run, d)
+		}
+	}
+	c.addCause(r, run)
+}
+
+func (c *collector) addDefect(r *inspection.Result, run int, d truth.Defect) {
+	class, code := d.Named()
+	m := &assayv1.PartDefect{
+		ResultId: string(r.ID),
+		Run:      int32(run),
+		View:     c.name(r.Frame.View),
+		Class:    c.name(class),
+		Code:     c.name(code),
+		Severity: int32(d.Severity),
+		Score:    d.Score,
+		Region:   c.name(d.Region),
+		Decision: proto.FromDispositionKind(d.Decision),
+	}
+	if d.Box != (inspection.Box{}) {
+		m.Box = proto.FromBox(d.Box)
+	}
+	rank := rankUsual
+	switch {
+	case d.Decision == inspection.FalseCall, r.Effective.Verdict == inspection.Pass: // also by a bulk decision
+		rank = rankLast
+	case d.Decision == inspection.Escape: // it has no severity and no score, and must not be cut for that
+		rank = rankFirst
+	}
+	c.defects.add(entry[*assayv1.PartDefect]{message: m, rank: rank, severity: d.Severity, score: d.Score})
+}
+
+func (c *collector) addCause(r *inspection.Result, run int) {
+	e := r.Effective
+	m := &assayv1.PartCause{
+		ResultId:  string(r.ID),
+		Run:       int32(run),
+		View:      c.name(r.Frame.View),
+		Effective: proto.FromEffectiveVerdict(e),
+	}
+	if i := slices.IndexFunc(r.Judgements, func(j inspection.Judgement) bool {
+		return j.Role.Counts() && j.Verdict == e.Verdict && j.Source == e.Source && j.Reason == e.Reason
+	}); i >= 0 {
+		m.Detail = c.text(r.Judgements[i].Detail, inspection.MaxDetail)
+	}
+	rank := 0 // how many verdicts are stricter
+	for _, v := range [...]inspection.Verdict{inspection.Fail, inspection.Review, inspection.Undetermined} {
+		if v.StricterThan(e.Verdict) {
+			rank++
+		}
+	}
+	c.causes.add(entry[*assayv1.PartCause]{message: m, rank: rank})
+}
+
+// addCodes adds a frame's readings, each once. A repeated image has those of an earlier part.
+func (c *collector) addCodes(r *inspection.Result) {
+	var seen []inspection.CodeReading
+	for _, j := range r.Judgements {
+		if !j.Role.Counts() || j.Frozen() {
+			continue
+		}
+		for _, code := range j.Codes {
+			if slices.Contains(seen, code) {
+				continue
+			}
+			seen = append(seen, code)
+			rank := rankUsual
+			if code.Fault != "" {
+				rank = rankFirst
+			}
+			c.codes.add(entry[*assayv1.PartCode]{rank: rank, message: &assayv1.PartCode{
+				View:   c.name(r.Frame.View),
+				Region: c.name(code.Region),
+				Text:   c.text(code.Text, inspection.MaxDetail),
+				Fault:  code.Fault,
+			}})
+		}
+	}
+}
+
+func (c *collector) name(s string) string { return c.text(s, inspection.MaxName) }
+
+// text returns s as valid UTF-8. Beyond limit bytes it is cut, and ends with an ellipsis.
+func (c *collector) text(s string, limit int) string {
+	if s = strings.ToValidUTF8(s, "\uFFFD"); len(s) <= limit {
+		return s
+	}
+	c.truncated = true
+	return strings.ToValidUTF8(s[:limit], "") + "…"
+}
+
+func (c *collector) details() *assayv1.PartDetails {
+	d := &assayv1.PartDetails{
+		Defects:     c.defects.within(defectBytes),
+		DefectCount: c.defects.count,
+		Causes:      c.causes.within(causeBytes),
+		CauseCount:  c.causes.count,
+		Codes:       c.codes.within(codeBytes),
+		CodeCount:   c.codes.count,
+	}
+	d.Truncated = c.truncated ||
+		len(d.GetDefects())+len(d.GetCauses())+len(d.GetCodes()) < int(c.defects.count+c.causes.count+c.codes.count)
+	return d
+}

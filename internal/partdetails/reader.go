@@ -1,0 +1,176 @@
+// Package partdetails adds to a part's message what was found on the part: defects, causes, codes, and a link to the
+// page. Consumers and the API share it, so both give the same content. It does not know how a message is sent.
+package partdetails
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// Store reads frames and runs. Get and Part return ErrNotFound for what retention has deleted.
+type Store interface {
+	Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error)
+	Part(ctx context.Context, id inspection.ResultID) (inspection.Part, error)
+	// WithCodesOrDispositions returns those of the results that have a code reading or a disposition.
+	WithCodesOrDispositions(ctx context.Context, ids []inspection.ResultID) (map[inspection.ResultID]bool, error)
+}
+
+// Site is what a node knows without its store.
+type Site struct {
+	// PageURL returns the address of the page. nil: there are no links.
+	PageURL func() string
+	// Recipe returns a recipe's current revision from memory, or nil. It only saves reads, and may be nil itself.
+	Recipe func(name string) *inspection.Recipe
+}
+
+// Reader makes the messages of parts. It is safe for concurrent use.
+type Reader struct {
+	Site
+	Store Store
+}
+
+// Messages returns the parts with their details, in the same order. It reads no frame that passed without a code and
+// without a decision. One query finds those for all parts, and a plain part needs none; see isPlain.
+func (r Reader) Messages(ctx context.Context, parts ...inspection.Part) ([]*assayv1.Part, error) {
+	var passed []inspection.ResultID
+	for _, p := range parts {
+		for _, view := range p.Views {
+			if view.Verdict() == inspection.Pass && !r.isPlain(&p) {
+				passed = append(passed, view.Results...)
+			}
+		}
+	}
+	notable, err := r.Store.WithCodesOrDispositions(ctx, passed)
+	if err != nil {
+		return nil, fmt.Errorf("details of parts: %w", err)
+	}
+	messages := make([]*assayv1.Part, len(parts))
+	for i, p := range parts {
+		messages[i] = proto.FromPart(p)
+		if messages[i].Details, err = r.details(ctx, &p, notable); err != nil {
+			return nil, fmt.Errorf("details of part %s: %w", p.ID, err)
+		}
+	}
+	return messages, nil
+}
+
+// isPlain reports whether a part is one frame, unchanged since it was recorded, of a recipe that reads no codes.
+func (r Reader) isPlain(p *inspection.Part) bool {
+	if r.Recipe == nil || p.Frames() != 1 || p.Revision != uint64(p.Number) {
+		return false
+	}
+	recipe := r.Recipe(p.Recipe)
+	return recipe != nil && recipe.Revision == p.RecipeRevision && !recipe.ReadsCodes()
+}
+
+func (r Reader) details(
+	ctx context.Context,
+	p *inspection.Part,
+	notable map[inspection.ResultID]bool,
+) (*assayv1.PartDetails, error) {
+	var c collector
+	for _, view := range p.Views {
+		if view.Verdict() == inspection.Pass {
+			view.Results = slices.DeleteFunc(slices.Clone(view.Results), func(id inspection.ResultID) bool {
+				return !notable[id]
+			})
+		}
+		if err := r.eachFrame(ctx, &c, view, func(f *inspection.Result) { c.addOwn(f, p.Run) }); err != nil {
+			return nil, err
+		}
+	}
+	c.truncated = c.truncated || lacksResults(p)
+	if err := r.addStanding(ctx, &c, p.Inherited); err != nil {
+		return nil, err
+	}
+	d := c.details()
+	if r.PageURL != nil {
+		d.Link = link(r.PageURL(), p, d)
+	}
+	return d, nil
+}
+
+// addStanding adds the views of other runs that have a standing finding.
+func (r Reader) addStanding(ctx context.Context, c *collector, findings []inspection.StandingFinding) error {
+	views := map[inspection.ResultID][]string{}
+	var runs []inspection.ResultID // in the order of the findings, so that equal defects always have the same order
+	for _, f := range findings {
+		if views[f.Part] == nil {
+			runs = append(runs, f.Part)
+		}
+		views[f.Part] = append(views[f.Part], f.View)
+	}
+	for _, id := range runs {
+		run, err := r.Store.Part(ctx, id)
+		if errors.Is(err, inspection.ErrNotFound) {
+			c.truncated = true
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		c.truncated = c.truncated || lacksResults(&run)
+		for _, view := range run.Views {
+			if !slices.Contains(views[id], view.View) {
+				continue
+			}
+			if err := r.eachFrame(ctx, c, view, func(f *inspection.Result) { c.addStanding(f, run.Run) }); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// eachFrame reads one frame at a time, because a part may have a thousand.
+func (r Reader) eachFrame(
+	ctx context.Context,
+	c *collector,
+	view inspection.ViewTally,
+	visit func(*inspection.Result),
+) error {
+	for _, id := range view.Results {
+		switch frame, err := r.Store.Get(ctx, id); {
+		case errors.Is(err, inspection.ErrNotFound):
+			c.truncated = true
+		case err != nil:
+			return err
+		default:
+			visit(&frame)
+		}
+	}
+	return nil
+}
+
+// lacksResults reports whether the store has left out some of the part's result ids.
+func lacksResults(p *inspection.Part) bool {
+	listed := 0
+	for _, view := range p.Views {
+		listed += len(view.Results)
+	}
+	return listed < p.Frames()
+}
+
+// link opens the part's worst frame, in the list of its serial if it has one.
+func link(page string, p *inspection.Part, d *assayv1.PartDetails) string {
+	id := string(p.ID)
+	if len(d.GetDefects()) > 0 {
+		id = d.GetDefects()[0].GetResultId()
+	} else if len(d.GetCauses()) > 0 {
+		id = d.GetCauses()[0].GetResultId()
+	}
+	query := url.Values{"id": {id}}
+	if p.Serial != "" {
+		query.Set("serial", p.Serial)
+	}
+	// The page does not read a plus sign as a space.
+	return strings.TrimSuffix(page, "/") + "/#results?" + strings.ReplaceAll(query.Encode(), "+", "%20")
+}
