@@ -117,6 +117,7 @@ func fromSlot(p *partRequest, setup bool) *assayv1.HandshakeSlot {
 	}
 	if s.Part != nil {
 		m.PartId = string(s.Part.ID)
+		m.Recipe = s.Part.Recipe
 	}
 	return m
 }

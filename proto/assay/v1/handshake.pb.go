@@ -534,8 +534,10 @@ type HandshakeSlot struct {
 	// Why the part may not pass, for a person.
 	Detail string `protobuf:"bytes,11,opt,name=detail,proto3" json:"detail,omitempty"`
 	// Called defects.
-	Defects       uint32        `protobuf:"varint,12,opt,name=defects,proto3" json:"defects,omitempty"`
-	Findings      *PartFindings `protobuf:"bytes,13,opt,name=findings,proto3" json:"findings,omitempty"`
+	Defects  uint32        `protobuf:"varint,12,opt,name=defects,proto3" json:"defects,omitempty"`
+	Findings *PartFindings `protobuf:"bytes,13,opt,name=findings,proto3" json:"findings,omitempty"`
+	// The recipe that judged its part. Empty while no part is recorded.
+	Recipe        string `protobuf:"bytes,14,opt,name=recipe,proto3" json:"recipe,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -659,6 +661,13 @@ func (x *HandshakeSlot) GetFindings() *PartFindings {
 		return x.Findings
 	}
 	return nil
+}
+
+func (x *HandshakeSlot) GetRecipe() string {
+	if x != nil {
+		return x.Recipe
+	}
+	return ""
 }
 
 type WriteHandshakeRequest struct {
@@ -1197,7 +1206,7 @@ const file_assay_v1_handshake_proto_rawDesc = "" +
 	"\x05armed\x18\r \x01(\rR\x05armed\x12!\n" +
 	"\flast_request\x18\x0e \x01(\rR\vlastRequest\x128\n" +
 	"\tselection\x18\x0f \x01(\v2\x1a.assay.v1.ProductSelectionR\tselection\x12-\n" +
-	"\x05slots\x18\x10 \x03(\v2\x17.assay.v1.HandshakeSlotR\x05slots\"\x98\x03\n" +
+	"\x05slots\x18\x10 \x03(\v2\x17.assay.v1.HandshakeSlotR\x05slots\"\xb0\x03\n" +
 	"\rHandshakeSlot\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\rR\x06number\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\tR\x06serial\x12\x15\n" +
@@ -1212,7 +1221,8 @@ const file_assay_v1_handshake_proto_rawDesc = "" +
 	" \x01(\rR\x05flags\x12\x16\n" +
 	"\x06detail\x18\v \x01(\tR\x06detail\x12\x18\n" +
 	"\adefects\x18\f \x01(\rR\adefects\x122\n" +
-	"\bfindings\x18\r \x01(\v2\x16.assay.v1.PartFindingsR\bfindings\"\x8f\x02\n" +
+	"\bfindings\x18\r \x01(\v2\x16.assay.v1.PartFindingsR\bfindings\x12\x16\n" +
+	"\x06recipe\x18\x0e \x01(\tR\x06recipe\"\x8f\x02\n" +
 	"\x15WriteHandshakeRequest\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12\x1e\n" +
