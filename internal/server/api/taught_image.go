@@ -25,8 +25,8 @@ type TaughtImages interface {
 	Image(model inspection.ModelRef, key string) (inspection.Template, error)
 }
 
-// taughtJudgement returns the result of a request, and the judgement of the model that saw its whole part. The models of
-// tools know only crops. ErrNotFound is for the result alone: without such a judgement ok is false.
+// taughtJudgement returns the result of a request, and the judgement of the model that saw its whole part.
+// The models of tools know only crops. ErrNotFound is for the result alone: without such a judgement ok is false.
 func (s *ResultService) taughtJudgement(
 	r *http.Request,
 ) (res inspection.Result, j inspection.Judgement, ok bool, err error) {
