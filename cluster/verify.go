@@ -97,7 +97,7 @@ func (m *Membership) RejectionWarnings() (warnings []string) {
 		}
 		if peer.handshakeErr != nil {
 			warnings = append(warnings, fmt.Sprintf("member %q at %q does not prove that it is a node: %v: "+
-				"if it is yours, give it a certificate for its node.name (docs/how-to/security.md, Nodes); "+
+				"if it is yours, give it a certificate for its node.name (docs/how-to/security.md); "+
 				"if not, stop it and set a new cluster.key_file",
 				peer.Name, peer.GRPC, peer.handshakeErr))
 		}

@@ -9,8 +9,8 @@ import (
 )
 
 // proxyRemedy ends the error for a request that a reverse proxy brought to a port where every caller counts as local.
-const proxyRemedy = "this port trusts every caller as local: set access.require to always (docs/how-to/security.md, " +
-	"Behind a reverse proxy)"
+const proxyRemedy = "this port trusts every caller as local: set access.require to always " +
+	"(docs/how-to/security.md#behind-a-reverse-proxy)"
 
 // checkNotProxied returns ErrForbidden if HTTP headers or gRPC metadata show that a proxy forwarded the call.
 func checkNotProxied(header map[string][]string) error {

@@ -57,7 +57,7 @@ func outcome(parts []inspection.ScoredPart, current, to inspection.Thresholds) i
 	return o
 }
 
-// propose follows "The proposal" in docs/how-to/learn.md#thresholds. lowest is the recipe's report_at.
+// propose follows the table in docs/how-to/learn.md#thresholds. lowest is the recipe's report_at.
 func propose(samples []sample, current inspection.Thresholds, lowest float64) (to inspection.Thresholds, ok bool) {
 	var good, defects []float64
 	weakest, lowestUndecided := 1.0, 1.0 // the lowest scores of a defect, and of a called part without a decision

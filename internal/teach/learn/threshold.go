@@ -21,7 +21,7 @@ const (
 )
 
 // threshold is the worker.Chooser of a candidate. It starts from what training proposes, and goes down as far as
-// needed to keep the defects that the active version finds. See "The threshold" in docs/how-to/learn.md.
+// needed to keep the defects that the active version finds. See docs/explanation/taught-models.md.
 func (c *comparison) threshold(d worker.Draft) float64 {
 	v := d.Validation
 	start := teach.ProposedScore

@@ -1,4 +1,4 @@
-// What stands against a serial at a station. The rules are the node's: see "What stops a part" in docs/how-to/mes.md.
+// What stands against a serial at a station. The rules are the node's: see docs/explanation/interlock.md.
 import type { Part, Repair, StandingFinding } from '../wire.gen.ts'
 
 /** A part as the interlock sees it now, whichever of its frames is open. */
