@@ -103,6 +103,12 @@ func testSetupFramesAreDeleted(t *testing.T, cfg store.Config) {
 			SHA256: "digest",
 		})
 	}
+	lostKey := entryAt("A", "", bad).Key
+	lostKey.Session = "lost"
+	lost := inspection.Drop{Key: lostKey, First: 1, Last: 5, Reason: "MISSING", At: time.Now(), Simulated: true}
+	lost.Key.Seq = 0
+	lost.Setup = s.Mode("L1", "A").Since
+	entries = append(entries, inspection.Entry{Key: lost.KeyOf(1), Drop: &lost, Simulated: true})
 	noError(t, s.Commit(ctx, entries))
 	noError(t, s.ImageIndex().ChangeStates(ctx, written))
 
@@ -127,6 +133,7 @@ func testSetupFramesAreDeleted(t *testing.T, cfg store.Config) {
 		"count(*) FROM results":                           1,
 		"count(*) FROM judgements":                        1,
 		"count(DISTINCT result) FROM called_defects":      1,
+		"count(*) FROM gaps":                              0,
 		"count(*) FROM setup_frames":                      0,
 		"CAST(sum(results) AS BIGINT) FROM result_counts": 1,
 		"count(*) FROM stats_parts WHERE station <> 'B'":  0,
@@ -134,6 +141,37 @@ func testSetupFramesAreDeleted(t *testing.T, cfg store.Config) {
 		if got, err := s.NumberForTest(ctx, "SELECT "+query); err != nil || got != want {
 			t.Errorf("%s: got %d (%v), want %d", query, got, err, want)
 		}
+	}
+}
+
+func TestSweepLeavesTheFramesOfParts(t *testing.T) {
+	ctx := t.Context()
+	var ahead atomic.Int64
+	now := func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	s, err := store.Open(ctx, store.Config{Dir: t.TempDir(), Now: now}, slog.New(slog.DiscardHandler), nil)
+	noError(t, err)
+	defer s.Close()
+	created := inspection.ModeChange{Line: "L1", Station: "A", Mode: inspection.ModeSetup, Created: true}
+	noError(t, s.ChangeMode(ctx, created))
+	reportLost := func(e inspection.Entry, setup inspection.Instant) {
+		d := inspection.Drop{Key: e.Key, First: e.Key.Seq, Last: e.Key.Seq, Reason: "MISSING", At: time.Now()}
+		d.Key.Seq = 0
+		d.Serial = e.Frame.Serial
+		d.Setup = setup
+		d.Simulated = setup != 0
+		noError(t, s.Commit(ctx, []inspection.Entry{{Key: e.Key, Drop: &d, Simulated: d.Simulated}}))
+	}
+	since := s.Mode("L1", "A").Since
+	aimed, product := entryAt("A", "AIMED", bad), entryAt("A", "PRODUCT", bad)
+	reportLost(aimed, 0) // its time was not known, so it has made a part
+	reportLost(product, since)
+	product.Frame.SetTaken(inspection.TakenAtSwitch, since)
+	noError(t, s.Commit(ctx, append(sortedBy(s, aimed), product)))
+
+	ahead.Store(int64(inspection.SetupFrameAge + time.Hour))
+	noError(t, s.SweepSetupFrames(ctx, func(context.Context, []images.File) error { return nil }))
+	if n, err := s.NumberForTest(ctx, "SELECT count(*) FROM results WHERE part <> 0"); err != nil || n != 2 {
+		t.Errorf("got %d frames of parts (%v), want 2", n, err)
 	}
 }
 

@@ -73,8 +73,12 @@ func (t *tx) applyAll(items []preparedEntry, now time.Time) error {
 	for i := range items {
 		it := &items[i]
 		err := t.apply(it, now)
-		if err == nil && it.Frame != nil && it.Frame.IsSetup() {
-			err = t.listSetupFrame(it.id)
+		switch d := it.Drop; {
+		case err != nil:
+		case it.Frame != nil && it.Frame.IsSetup():
+			err = t.listSetupFrames(it.id, it.id)
+		case d != nil && d.Setup != 0:
+			err = t.listSetupFrames(d.KeyOf(d.First).ID(), d.KeyOf(d.Last).ID())
 		}
 		if err != nil {
 			return fmt.Errorf("%w (frame %s)", err, it.Key)
@@ -83,11 +87,13 @@ func (t *tx) applyAll(items []preparedEntry, now time.Time) error {
 	return nil
 }
 
-// listSetupFrame adds a recorded frame to setup_frames, unless an earlier delivery was recorded as a product's.
-func (t *tx) listSetupFrame(id inspection.ResultID) error {
+// listSetupFrames adds recorded frames to setup_frames. It leaves out one that an earlier delivery, or the report of
+// its loss, has made a product's: a part needs all its results.
+func (t *tx) listSetupFrames(first, last inspection.ResultID) error {
 	_, err := t.exec(`INSERT INTO setup_frames (result, line, station, camera, received, has_image)
 		SELECT n, line, station, camera, received, CASE WHEN image_state IN ('pending', 'kept') THEN 1 ELSE 0 END
-		FROM results WHERE id = $1 AND simulated = 1 ON CONFLICT DO NOTHING`, id)
+		FROM results WHERE id BETWEEN $1 AND $2 AND `+rowByRow("simulated = 1 AND part = 0")+`
+		ON CONFLICT DO NOTHING`, first, last)
 	return err
 }
 
@@ -120,7 +126,8 @@ func (s *Store) SetupFrames(ctx context.Context, line, station string, limit int
 // SweepSetupFrames deletes this node's setup frames that are beyond inspection.SetupFramesKept or SetupFrameAge.
 // discard must delete their image files first. Without a station that was ever switched it does no I/O.
 func (s *Store) SweepSetupFrames(ctx context.Context, discard func(context.Context, []images.File) error) error {
-	const expired = `n IN (SELECT result FROM (
+	// A frame that was reported lost may have arrived since, as a product's.
+	expired := rowByRow("simulated = 1") + ` AND n IN (SELECT result FROM (
 			SELECT result, received, has_image,
 				row_number() OVER (PARTITION BY line, station, camera, has_image ORDER BY result DESC) AS place
 			FROM setup_frames) s
@@ -171,6 +178,12 @@ func (t *tx) deleteSetupFrames(files []images.File) error {
 		}
 	}
 	for _, r := range rows {
+		if !r.Frame.Simulated { // it has become a product's since it was selected
+			continue
+		}
+		if r.stub {
+			run("DELETE FROM gaps WHERE last_id = $1 AND simulated = 1", r.ID)
+		}
 		for _, j := range r.Judgements {
 			for _, d := range j.Called() {
 				const called = "DELETE FROM called_defects WHERE class = $1 AND received = $2 AND result = $3"
