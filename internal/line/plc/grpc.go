@@ -225,7 +225,7 @@ func (u *unit) reset(from origin, asked bool) error {
 	u.registers.reset()
 	u.dropReplaced()
 	u.numberWritten = true
-	u.selections.reset()
+	u.selections.grpc.reset()
 	u.changed.Notify()
 	return nil
 }
@@ -272,10 +272,10 @@ func (s *Server) Select(
 func (u *unit) chooseInOrder(c choice, who inspection.Actor, via string) (*selection, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if err := u.selections.checkOrder(via, c.number); err != nil {
+	if err := u.selections.grpc.checkOrder(via, c.number); err != nil {
 		return nil, fmt.Errorf("%w: %w", inspection.ErrOverloaded, err)
 	}
-	return u.choose(c, who, via), nil
+	return u.choose(&u.selections.grpc, c, who, via), nil
 }
 
 // Describe implements control.Handshakes.

@@ -140,12 +140,40 @@ func TestCyclicSelectionIsNeverRepeated(t *testing.T) {
 	f.await(9, 2, 3, 2)
 }
 
+func TestRefusedFirstSelectionReplacesNoOrderAfterARestart(t *testing.T) {
+	f := start(t, "127.0.0.1", DefaultTemplates())
+	f.orderByHand("two") // the selection was refused before, which left no record
+	f.choose(1, 1, "", "")
+	f.await(9, 2, 1, 15)
+	f.choose(2, 1, "", "")
+	f.await(9, 1, 2, 2)
+}
+
+func TestCyclicSelectionDoesNotUndoThatOfAGateway(t *testing.T) {
+	f := start(t, "127.0.0.1", DefaultTemplates())
+	f.choose(1, 1, "", "")
+	f.await(9, 1, 1, 2)
+	for i, want := range []assayv1.SelectionStatus{selectionReplaced, selectionReady} {
+		req := &assayv1.SelectProductRequest{Number: uint32(i + 1), Recipe: "two", By: "gateway"}
+		got, err := f.server.Select(t.Context(), f.Station, "b", &assayv1.ForwardSelectRequest{Request: req})
+		if got.GetStatus() != want {
+			t.Fatalf("got %v (%v), want %v", got, err, want)
+		}
+	}
+	for range 2 {
+		f.choose(1, 1, "", "")
+		f.await(9, 2, 1, 15)
+		f = f.restart()
+	}
+}
+
 func TestPartRequestedDuringAChangeoverIsRejected(t *testing.T) {
 	f := start(t, "127.0.0.1", DefaultTemplates())
 	f.orderByHand("one")
 	f.plant.Hold.Lock()
 	release := sync.OnceFunc(f.plant.Hold.Unlock)
 	defer release()
+	f.choose(0, 0, "", "")
 	f.choose(1, 1, "", "a new lot") // this stops no part
 	must(t, f.writeRequest(1, "A"))
 	f.await(InputReady, 1, 5, 1)

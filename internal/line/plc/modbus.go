@@ -87,7 +87,7 @@ func (u *unit) readInputs(format StringFormat) []uint16 {
 		in[InputReady] = 1
 	}
 	in[InputRecipe] = v.recipeNumber
-	selection := u.describe(u.selections.numbered)
+	selection := u.describe(u.selections.modbus.last)
 	in[InputSelection] = uint16(selection.GetNumber())
 	in[InputSelectionStatus] = uint16(selection.GetStatus())
 	return in[:]
@@ -117,9 +117,9 @@ func (u *unit) write(from origin, address int, values []uint16) error {
 	// The selection goes first: a request in the same write is for the new product.
 	switch {
 	case selection != 0:
-		u.choose(r.choice(), plcActor(from.host), from.via)
+		u.choose(&u.selections.modbus, r.choice(), plcActor(from.host), from.via)
 	case selects:
-		u.selections.reset()
+		u.selections.modbus.reset()
 	}
 	u.dropReplaced()
 	if p != nil {
@@ -135,7 +135,9 @@ func (u *unit) write(from origin, address int, values []uint16) error {
 	return nil
 }
 
+const plcPrefix = "PLC "
+
 // plcActor names a client of the PLC ports, which have no login.
 func plcActor(host netip.Addr) inspection.Actor {
-	return inspection.Actor{Name: "PLC " + host.String(), Role: inspection.RoleAnonymous, From: host.String()}
+	return inspection.Actor{Name: plcPrefix + host.String(), Role: inspection.RoleAnonymous, From: host.String()}
 }

@@ -58,43 +58,44 @@ type selection struct {
 
 // selections is the part of a unit that selects products.
 type selections struct {
-	latest        *selection
-	numbered      *selection    // the last one with a number, since the PLC wrote 0
-	via           string        // the node that forwarded that one
-	numberWritten bool          // a PLC has stated a selection number in this term
-	queue         chan struct{} // done of the last one that needs the database
-	pending       int           // those that wait for the database
-	changeovers   int           // of those, the ones that may change the recipe
+	latest *selection
+	// Each interface counts for itself. Otherwise a cyclic write would look new after a selection over the other one.
+	modbus, grpc numbering
+	queue        chan struct{} // done of the last one that needs the database
+	pending      int           // those that wait for the database
+	changeovers  int           // of those, the ones that may change the recipe
+}
+
+// numbering follows the selection numbers of one interface.
+type numbering struct {
+	last    *selection // the last one with a number, since the PLC wrote 0
+	via     string     // the node that forwarded that one
+	written bool       // a PLC has stated a selection number in this term
 }
 
 // reset makes the next selection a new one, whatever its number: the PLC has started.
-func (s *selections) reset() {
-	s.numbered = nil
-	s.numberWritten = true
-}
+func (n *numbering) reset() { *n = numbering{written: true} }
 
 // checkOrder refuses a selection number that later ones have overtaken.
-func (s *selections) checkOrder(via string, number uint16) error {
-	if s.numbered != nil && via != s.via && isBehind(number, s.numbered.number) {
-		return overtaken("selection", number, s.numbered.number)
+func (n *numbering) checkOrder(via string, number uint16) error {
+	if n.last != nil && via != n.via && isBehind(number, n.last.number) {
+		return overtaken("selection", number, n.last.number)
 	}
 	return nil
 }
 
-// choose begins a selection, unless it repeats the last one with a number. It is called under mu.
-func (u *unit) choose(c choice, who inspection.Actor, via string) *selection {
+// choose begins a selection, unless it repeats the last one of its numbering. It is called under mu.
+func (u *unit) choose(n *numbering, c choice, who inspection.Actor, via string) *selection {
 	all := &u.selections
-	if s := all.numbered; s != nil && s.number == c.number {
+	if s := n.last; s != nil && s.number == c.number {
 		s.reused = s.choice != c
 		return s
 	}
 	s := &selection{choice: c, done: make(chan struct{})}
-	mayRepeat := c.number != 0 && !all.numberWritten
+	mayRepeat := c.number != 0 && !n.written
 	all.latest = s
 	if c.number != 0 {
-		all.numbered = s
-		all.via = via
-		all.numberWritten = true
+		*n = numbering{last: s, via: via, written: true}
 	}
 	defer u.changed.Notify()
 	s.order, s.err = u.orderOf(c, who)
@@ -193,18 +194,23 @@ func (u *unit) store(ctx context.Context, o inspection.JobOrder, mayRepeat bool)
 		if err != nil {
 			return err
 		}
-		switch i := slices.IndexFunc(orders, func(o inspection.JobOrder) bool { return o.Selection != 0 }); {
+		i := slices.IndexFunc(orders, func(earlier inspection.JobOrder) bool {
+			return earlier.Selection != 0 && cameOverPLCPort(earlier) == cameOverPLCPort(o)
+		})
+		switch {
 		case i >= 0 && orders[i].Selection == o.Selection && !sameProduct(orders[i], o):
 			return errNumberReused
 		case i >= 0 && orders[i].Selection == o.Selection:
 			return nil
-		case i > 0, i < 0 && len(orders) == orderLookback:
+		case i != 0 && len(orders) > 0:
 			return errPredates // it may have been refused before the restart, and somebody has ordered since
 		}
 	}
 	_, err := plant.Submit(ctx, o)
 	return err
 }
+
+func cameOverPLCPort(o inspection.JobOrder) bool { return o.By == plcPrefix+o.Peer }
 
 func sameProduct(a, b inspection.JobOrder) bool { return a.Recipe == b.Recipe && a.Lot == b.Lot }
 

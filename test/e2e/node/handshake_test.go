@@ -83,5 +83,4 @@ func TestGatewaySelectsAndTriggersThroughAnyNode(t *testing.T) {
 	if _, body := b.Get("/v1/audit?action=job.set"); !strings.Contains(body, "anna") {
 		t.Errorf("the audit log does not name who selected: %s", body)
 	}
-	t.Log(state, b.MustAssay("recipes", "steel"), b.MustAssay("audit")) // DEBUG
 }
