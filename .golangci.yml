@@ -237,7 +237,7 @@ formatters:
 
 run:
   # Those of scripts/env.sh, which this list replaces, and the tests of `make test-cameras`.
-  build-tags: [gocv_specific_modules, acceptance]
+  build-tags: [gocv_specific_modules, acceptance, opcua]
   # Several checkouts on one machine may be tested at once.
   allow-parallel-runners: true
 

@@ -7506,6 +7506,14 @@ components:
           items:
             $ref: '#/components/schemas/UnitResult'
           description: On request, sorted by name. Empty if the recipe names no units.
+        findings:
+          allOf:
+            - $ref: '#/components/schemas/PartFindings'
+          description: 'On request, if there is a part: what its frames show, and the number of their called defects.'
+          nullable: true
+        defects:
+          type: integer
+          format: int64
       required:
         - allowed
         - refusal
@@ -7513,6 +7521,8 @@ components:
         - part
         - checkedAt
         - units
+        - findings
+        - defects
     CheckRecipeForm:
       type: object
       properties:

@@ -17,7 +17,7 @@ check "shellcheck" shellcheck scripts/*.sh scripts/testdata/* findings/*.sh depl
 check "actionlint" scripts/go-tool.sh github.com/rhysd/actionlint/cmd/actionlint 1.7.12 .github/workflows/*.yaml
 check "buf format" scripts/buf.sh format --diff --exit-code --exclude-path third_party/google
 check "buf lint" scripts/buf.sh lint
-check "golangci-lint" scripts/golangci-lint.sh run ./...
+check "golangci-lint" scripts/opcua.sh env scripts/golangci-lint.sh run ./...
 
 if [ ${#failed[@]} -gt 0 ]; then
   printf 'lint: %s failed\n' "${failed[@]}" >&2

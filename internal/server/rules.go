@@ -94,6 +94,7 @@ var rules = ruleTable{
 		"/assay.v1.DraftService/CheckDraft", "GET /v1/drafts/{id}/check", // it reads reports
 	},
 	{access.Read, scopeShared}: {
+		"/assay.v1.AccessService/CheckUser", // it tells no more than a login does
 		"/assay.v1.RecipeService/ListRecipes",
 		"/assay.v1.RecipeService/GetRecipe",
 		"/assay.v1.RecipeService/ListRecipeRevisions",

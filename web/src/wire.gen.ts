@@ -3024,6 +3024,10 @@ export interface components {
             checkedAt: string;
             /** @description On request, sorted by name. Empty if the recipe names no units. */
             units: components["schemas"]["UnitResult"][];
+            /** @description On request, if there is a part: what its frames show, and the number of their called defects. */
+            findings: components["schemas"]["PartFindings"] | null;
+            /** Format: int64 */
+            defects: number;
         };
         CheckRecipeForm: {
             request?: components["schemas"]["CheckRecipeRequest"];

@@ -32,6 +32,9 @@ type Credentials interface {
 	RemoveAccount(ctx context.Context, by, name string) error
 	// ChangePassword ends the account's sessions. ErrUnauthenticated if the old password is wrong, ErrInvalid.
 	ChangePassword(ctx context.Context, from, name, oldPassword, newPassword string) error
+	// CheckUser and CheckTicket identify the user of a gateway. ErrUnauthenticated.
+	CheckUser(ctx context.Context, from, name, password string) (who access.Principal, ticket string, err error)
+	CheckTicket(name, ticket string) (access.Principal, error)
 	// Accounts returns all accounts by name, without their secrets.
 	Accounts() []access.Account
 	// Invite returns a single-use join key and its expiry.
@@ -303,6 +306,25 @@ func (s *AccessService) ChangePassword(
 		return nil, s.Errors.Status(ctx, "ChangePassword", err)
 	}
 	return &assayv1.ChangePasswordResponse{}, nil
+}
+
+// CheckUser implements assayv1.AccessServiceServer.
+func (s *AccessService) CheckUser(
+	ctx context.Context,
+	r *assayv1.CheckUserRequest,
+) (*assayv1.CheckUserResponse, error) {
+	var who access.Principal
+	var err error
+	ticket := r.GetTicket()
+	if ticket != "" {
+		who, err = s.Credentials.CheckTicket(r.GetName(), ticket)
+	} else {
+		who, ticket, err = s.Credentials.CheckUser(ctx, inspection.ActorOf(ctx).From, r.GetName(), r.GetPassword())
+	}
+	if err != nil {
+		return nil, s.Errors.Status(ctx, "CheckUser", err)
+	}
+	return &assayv1.CheckUserResponse{Name: who.Name, Role: string(who.Role), Lines: who.Lines, Ticket: ticket}, nil
 }
 
 // trustedCAs returns the CA certificates that verify this node, as PEM. It is empty for a node without TLS.

@@ -289,6 +289,11 @@ func (s *PartService) checkInterlock(
 	}
 	resp := fromInterlockResult(inspection.MayPass(&latest, terms))
 	resp.Part = proto.FromPart(latest)
+	if r.GetFindings() {
+		if resp.Findings, resp.Defects, err = s.sumUp(ctx, &latest); err != nil {
+			return nil, err
+		}
+	}
 	if r.GetUnits() {
 		if resp.Units, err = s.checkUnits(ctx, &latest, terms); err != nil {
 			return nil, err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/proto"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
 
@@ -14,16 +15,9 @@ func (s *PartService) checkUnits(
 	p *inspection.Part,
 	terms inspection.InterlockConditions,
 ) ([]*assayv1.UnitResult, error) {
-	if p.RecipeRevision == 0 { // no recipe judged it
-		return nil, nil
-	}
-	recipe, _, _ := s.Catalog.Resolve(p.Recipe) // from memory; its model need not be ready
-	if recipe == nil || recipe.Revision != p.RecipeRevision {
-		st, _, err := s.Catalog.Recipe(ctx, p.Recipe, p.RecipeRevision)
-		if err != nil {
-			return nil, fmt.Errorf("units of recipe %q: %w", p.Recipe, err)
-		}
-		recipe = st.Recipe
+	recipe, err := s.recipeRevision(ctx, p.Recipe, p.RecipeRevision)
+	if recipe == nil {
+		return nil, err
 	}
 	var frames []inspection.Result
 	if len(recipe.Units()) > 0 && !inspection.MayPass(p, terms).Yes {
@@ -46,4 +40,48 @@ func (s *PartService) checkUnits(
 		})
 	}
 	return units, nil
+}
+
+// recipeRevision returns nil for revision 0, which no recipe has judged.
+func (s *PartService) recipeRevision(ctx context.Context, name string, revision int) (*inspection.Recipe, error) {
+	if revision == 0 {
+		return nil, nil
+	}
+	recipe, _, _ := s.Catalog.Resolve(name) // from memory; its model need not be ready
+	if recipe != nil && recipe.Revision == revision {
+		return recipe, nil
+	}
+	st, _, err := s.Catalog.Recipe(ctx, name, revision)
+	if err != nil {
+		return nil, fmt.Errorf("recipe %q: %w", name, err)
+	}
+	return st.Recipe, nil
+}
+
+// sumUp returns a part's findings and the number of its called defects, as a slot of the PLC handshake has them.
+func (s *PartService) sumUp(ctx context.Context, p *inspection.Part) (*assayv1.PartFindings, uint32, error) {
+	sum := inspection.ArmState{Phase: inspection.ArmDecided}
+	for _, view := range p.Views {
+		for _, id := range view.Results {
+			frame, err := s.Results.Get(ctx, id)
+			if err != nil {
+				return nil, 0, fmt.Errorf("findings of part %q: %w", p.Serial, err)
+			}
+			called := 0 // several judgements of a frame find the same defects
+			for _, j := range frame.Judgements {
+				sum.Findings.AddSerial(&j)
+				if frame.Effective.Verdict == inspection.Pass || !j.Role.Counts() {
+					continue
+				}
+				recipe, err := s.recipeRevision(ctx, j.Recipe.Name, j.Recipe.Revision)
+				if err != nil {
+					return nil, 0, err
+				}
+				sum.Findings.AddDefects(&j, recipe)
+				called = max(called, len(j.Called()))
+			}
+			sum.Defects += called
+		}
+	}
+	return proto.FromFindings(sum), uint32(sum.Defects), nil
 }

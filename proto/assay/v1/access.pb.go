@@ -754,6 +754,169 @@ func (*ChangePasswordResponse) Descriptor() ([]byte, []int) {
 	return file_assay_v1_access_proto_rawDescGZIP(), []int{12}
 }
 
+type CheckUserRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Of an account or a key.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Types that are valid to be assigned to Proof:
+	//
+	//	*CheckUserRequest_Password
+	//	*CheckUserRequest_Ticket
+	Proof         isCheckUserRequest_Proof `protobuf_oneof:"proof"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckUserRequest) Reset() {
+	*x = CheckUserRequest{}
+	mi := &file_assay_v1_access_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckUserRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckUserRequest) ProtoMessage() {}
+
+func (x *CheckUserRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_access_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckUserRequest.ProtoReflect.Descriptor instead.
+func (*CheckUserRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *CheckUserRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CheckUserRequest) GetProof() isCheckUserRequest_Proof {
+	if x != nil {
+		return x.Proof
+	}
+	return nil
+}
+
+func (x *CheckUserRequest) GetPassword() string {
+	if x != nil {
+		if x, ok := x.Proof.(*CheckUserRequest_Password); ok {
+			return x.Password
+		}
+	}
+	return ""
+}
+
+func (x *CheckUserRequest) GetTicket() string {
+	if x != nil {
+		if x, ok := x.Proof.(*CheckUserRequest_Ticket); ok {
+			return x.Ticket
+		}
+	}
+	return ""
+}
+
+type isCheckUserRequest_Proof interface {
+	isCheckUserRequest_Proof()
+}
+
+type CheckUserRequest_Password struct {
+	// The account's password, or the key.
+	Password string `protobuf:"bytes,2,opt,name=password,proto3,oneof"`
+}
+
+type CheckUserRequest_Ticket struct {
+	// Of an earlier response. It holds until the account changes, or the key ends.
+	Ticket string `protobuf:"bytes,3,opt,name=ticket,proto3,oneof"`
+}
+
+func (*CheckUserRequest_Password) isCheckUserRequest_Proof() {}
+
+func (*CheckUserRequest_Ticket) isCheckUserRequest_Proof() {}
+
+type CheckUserResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Role  string                 `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
+	// The lines that the user is limited to. Empty: all.
+	Lines []string `protobuf:"bytes,3,rep,name=lines,proto3" json:"lines,omitempty"`
+	// For asking cheaply whether the user is still valid. It grants nothing.
+	Ticket        string `protobuf:"bytes,4,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckUserResponse) Reset() {
+	*x = CheckUserResponse{}
+	mi := &file_assay_v1_access_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckUserResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckUserResponse) ProtoMessage() {}
+
+func (x *CheckUserResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_access_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckUserResponse.ProtoReflect.Descriptor instead.
+func (*CheckUserResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *CheckUserResponse) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CheckUserResponse) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *CheckUserResponse) GetLines() []string {
+	if x != nil {
+		return x.Lines
+	}
+	return nil
+}
+
+func (x *CheckUserResponse) GetTicket() string {
+	if x != nil {
+		return x.Ticket
+	}
+	return ""
+}
+
 // Key describes the holder and scope of an API key.
 type Key struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -778,7 +941,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_assay_v1_access_proto_msgTypes[13]
+	mi := &file_assay_v1_access_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -790,7 +953,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_access_proto_msgTypes[13]
+	mi := &file_assay_v1_access_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -803,7 +966,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_assay_v1_access_proto_rawDescGZIP(), []int{13}
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Key) GetName() string {
@@ -888,7 +1051,7 @@ type CreateKeyRequest struct {
 
 func (x *CreateKeyRequest) Reset() {
 	*x = CreateKeyRequest{}
-	mi := &file_assay_v1_access_proto_msgTypes[14]
+	mi := &file_assay_v1_access_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -900,7 +1063,7 @@ func (x *CreateKeyRequest) String() string {
 func (*CreateKeyRequest) ProtoMessage() {}
 
 func (x *CreateKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_access_proto_msgTypes[14]
+	mi := &file_assay_v1_access_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -913,7 +1076,7 @@ func (x *CreateKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyRequest.ProtoReflect.Descriptor instead.
 func (*CreateKeyRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_access_proto_rawDescGZIP(), []int{14}
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CreateKeyRequest) GetKey() *Key {
@@ -950,7 +1113,7 @@ type CreateKeyResponse struct {
 
 func (x *CreateKeyResponse) Reset() {
 	*x = CreateKeyResponse{}
-	mi := &file_assay_v1_access_proto_msgTypes[15]
+	mi := &file_assay_v1_access_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -962,7 +1125,7 @@ func (x *CreateKeyResponse) String() string {
 func (*CreateKeyResponse) ProtoMessage() {}
 
 func (x *CreateKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_access_proto_msgTypes[15]
+	mi := &file_assay_v1_access_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -975,7 +1138,7 @@ func (x *CreateKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyResponse.ProtoReflect.Descriptor instead.
 func (*CreateKeyResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_access_proto_rawDescGZIP(), []int{15}
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CreateKeyResponse) GetKey() string {
@@ -1028,7 +1191,7 @@ type ListKeysRequest struct {
 
 func (x *ListKeysRequest) Reset() {
 	*x = ListKeysRequest{}
-	mi := &file_assay_v1_access_proto_msgTypes[16]
+	mi := &file_assay_v1_access_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1040,7 +1203,7 @@ func (x *ListKeysRequest) String() string {
 func (*ListKeysRequest) ProtoMessage() {}
 
 func (x *ListKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_access_proto_msgTypes[16]
+	mi := &file_assay_v1_access_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1053,7 +1216,7 @@ func (x *ListKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKeysRequest.ProtoReflect.Descriptor instead.
 func (*ListKeysRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_access_proto_rawDescGZIP(), []int{16}
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{18}
 }
 
 type ListKeysResponse struct {
@@ -1065,7 +1228,7 @@ type ListKeysResponse struct {
 
 func (x *ListKeysResponse) Reset() {
 	*x = ListKeysResponse{}
-	mi := &file_assay_v1_access_proto_msgTypes[17]
+	mi := &file_assay_v1_access_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1077,7 +1240,7 @@ func (x *ListKeysResponse) String() string {
 func (*ListKeysResponse) ProtoMessage() {}
 
 func (x *ListKeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_access_proto_msgTypes[17]
+	mi := &file_assay_v1_access_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1090,7 +1253,7 @@ func (x *ListKeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListKeysResponse.ProtoReflect.Descriptor instead.
 func (*ListKeysResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_access_proto_rawDescGZIP(), []int{17}
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListKeysResponse) GetKeys() []*Key {
@@ -1111,7 +1274,7 @@ type RevokeKeyRequest struct {
 
 func (x *RevokeKeyRequest) Reset() {
 	*x = RevokeKeyRequest{}
-	mi := &file_assay_v1_access_proto_msgTypes[18]
+	mi := &file_assay_v1_access_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1123,7 +1286,7 @@ func (x *RevokeKeyRequest) String() string {
 func (*RevokeKeyRequest) ProtoMessage() {}
 
 func (x *RevokeKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_access_proto_msgTypes[18]
+	mi := &file_assay_v1_access_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1136,7 +1299,7 @@ func (x *RevokeKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeKeyRequest.ProtoReflect.Descriptor instead.
 func (*RevokeKeyRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_access_proto_rawDescGZIP(), []int{18}
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RevokeKeyRequest) GetName() string {
@@ -1161,7 +1324,7 @@ type RevokeKeyResponse struct {
 
 func (x *RevokeKeyResponse) Reset() {
 	*x = RevokeKeyResponse{}
-	mi := &file_assay_v1_access_proto_msgTypes[19]
+	mi := &file_assay_v1_access_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1173,7 +1336,7 @@ func (x *RevokeKeyResponse) String() string {
 func (*RevokeKeyResponse) ProtoMessage() {}
 
 func (x *RevokeKeyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_access_proto_msgTypes[19]
+	mi := &file_assay_v1_access_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1186,7 +1349,7 @@ func (x *RevokeKeyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeKeyResponse.ProtoReflect.Descriptor instead.
 func (*RevokeKeyResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_access_proto_rawDescGZIP(), []int{19}
+	return file_assay_v1_access_proto_rawDescGZIP(), []int{21}
 }
 
 var File_assay_v1_access_proto protoreflect.FileDescriptor
@@ -1237,7 +1400,17 @@ const file_assay_v1_access_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\fold_password\x18\x02 \x01(\tR\voldPassword\x12!\n" +
 	"\fnew_password\x18\x03 \x01(\tR\vnewPassword\"\x18\n" +
-	"\x16ChangePasswordResponse\"\xb7\x02\n" +
+	"\x16ChangePasswordResponse\"g\n" +
+	"\x10CheckUserRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
+	"\bpassword\x18\x02 \x01(\tH\x00R\bpassword\x12\x18\n" +
+	"\x06ticket\x18\x03 \x01(\tH\x00R\x06ticketB\a\n" +
+	"\x05proof\"i\n" +
+	"\x11CheckUserResponse\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04role\x18\x02 \x01(\tR\x04role\x12\x14\n" +
+	"\x05lines\x18\x03 \x03(\tR\x05lines\x12\x16\n" +
+	"\x06ticket\x18\x04 \x01(\tR\x06ticket\"\xb7\x02\n" +
 	"\x03Key\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x14\n" +
@@ -1266,7 +1439,7 @@ const file_assay_v1_access_proto_rawDesc = "" +
 	"\x10RevokeKeyRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x13\n" +
-	"\x11RevokeKeyResponse2\xaf\x05\n" +
+	"\x11RevokeKeyResponse2\xf5\x05\n" +
 	"\rAccessService\x12D\n" +
 	"\tCreateKey\x12\x1a.assay.v1.CreateKeyRequest\x1a\x1b.assay.v1.CreateKeyResponse\x12A\n" +
 	"\bListKeys\x12\x19.assay.v1.ListKeysRequest\x1a\x1a.assay.v1.ListKeysResponse\x12D\n" +
@@ -1274,7 +1447,8 @@ const file_assay_v1_access_proto_rawDesc = "" +
 	"\rCreateAccount\x12\x1e.assay.v1.CreateAccountRequest\x1a\x1f.assay.v1.CreateAccountResponse\x12M\n" +
 	"\fListAccounts\x12\x1d.assay.v1.ListAccountsRequest\x1a\x1e.assay.v1.ListAccountsResponse\x12P\n" +
 	"\rRemoveAccount\x12\x1e.assay.v1.RemoveAccountRequest\x1a\x1f.assay.v1.RemoveAccountResponse\x12S\n" +
-	"\x0eChangePassword\x12\x1f.assay.v1.ChangePasswordRequest\x1a .assay.v1.ChangePasswordResponse\x12;\n" +
+	"\x0eChangePassword\x12\x1f.assay.v1.ChangePasswordRequest\x1a .assay.v1.ChangePasswordResponse\x12D\n" +
+	"\tCheckUser\x12\x1a.assay.v1.CheckUserRequest\x1a\x1b.assay.v1.CheckUserResponse\x12;\n" +
 	"\x06Invite\x12\x17.assay.v1.InviteRequest\x1a\x18.assay.v1.InviteResponse\x12J\n" +
 	"\vJoinCluster\x12\x1c.assay.v1.JoinClusterRequest\x1a\x1d.assay.v1.JoinClusterResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
@@ -1290,7 +1464,7 @@ func file_assay_v1_access_proto_rawDescGZIP() []byte {
 	return file_assay_v1_access_proto_rawDescData
 }
 
-var file_assay_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_assay_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_assay_v1_access_proto_goTypes = []any{
 	(*InviteRequest)(nil),          // 0: assay.v1.InviteRequest
 	(*InviteResponse)(nil),         // 1: assay.v1.InviteResponse
@@ -1305,46 +1479,50 @@ var file_assay_v1_access_proto_goTypes = []any{
 	(*RemoveAccountResponse)(nil),  // 10: assay.v1.RemoveAccountResponse
 	(*ChangePasswordRequest)(nil),  // 11: assay.v1.ChangePasswordRequest
 	(*ChangePasswordResponse)(nil), // 12: assay.v1.ChangePasswordResponse
-	(*Key)(nil),                    // 13: assay.v1.Key
-	(*CreateKeyRequest)(nil),       // 14: assay.v1.CreateKeyRequest
-	(*CreateKeyResponse)(nil),      // 15: assay.v1.CreateKeyResponse
-	(*ListKeysRequest)(nil),        // 16: assay.v1.ListKeysRequest
-	(*ListKeysResponse)(nil),       // 17: assay.v1.ListKeysResponse
-	(*RevokeKeyRequest)(nil),       // 18: assay.v1.RevokeKeyRequest
-	(*RevokeKeyResponse)(nil),      // 19: assay.v1.RevokeKeyResponse
-	(*timestamppb.Timestamp)(nil),  // 20: google.protobuf.Timestamp
+	(*CheckUserRequest)(nil),       // 13: assay.v1.CheckUserRequest
+	(*CheckUserResponse)(nil),      // 14: assay.v1.CheckUserResponse
+	(*Key)(nil),                    // 15: assay.v1.Key
+	(*CreateKeyRequest)(nil),       // 16: assay.v1.CreateKeyRequest
+	(*CreateKeyResponse)(nil),      // 17: assay.v1.CreateKeyResponse
+	(*ListKeysRequest)(nil),        // 18: assay.v1.ListKeysRequest
+	(*ListKeysResponse)(nil),       // 19: assay.v1.ListKeysResponse
+	(*RevokeKeyRequest)(nil),       // 20: assay.v1.RevokeKeyRequest
+	(*RevokeKeyResponse)(nil),      // 21: assay.v1.RevokeKeyResponse
+	(*timestamppb.Timestamp)(nil),  // 22: google.protobuf.Timestamp
 }
 var file_assay_v1_access_proto_depIdxs = []int32{
-	20, // 0: assay.v1.InviteResponse.expires:type_name -> google.protobuf.Timestamp
-	20, // 1: assay.v1.JoinClusterResponse.time:type_name -> google.protobuf.Timestamp
-	20, // 2: assay.v1.Account.created:type_name -> google.protobuf.Timestamp
+	22, // 0: assay.v1.InviteResponse.expires:type_name -> google.protobuf.Timestamp
+	22, // 1: assay.v1.JoinClusterResponse.time:type_name -> google.protobuf.Timestamp
+	22, // 2: assay.v1.Account.created:type_name -> google.protobuf.Timestamp
 	4,  // 3: assay.v1.CreateAccountRequest.account:type_name -> assay.v1.Account
 	4,  // 4: assay.v1.ListAccountsResponse.accounts:type_name -> assay.v1.Account
-	20, // 5: assay.v1.Key.created:type_name -> google.protobuf.Timestamp
-	20, // 6: assay.v1.Key.expires:type_name -> google.protobuf.Timestamp
-	20, // 7: assay.v1.Key.at:type_name -> google.protobuf.Timestamp
-	13, // 8: assay.v1.CreateKeyRequest.key:type_name -> assay.v1.Key
-	13, // 9: assay.v1.ListKeysResponse.keys:type_name -> assay.v1.Key
-	14, // 10: assay.v1.AccessService.CreateKey:input_type -> assay.v1.CreateKeyRequest
-	16, // 11: assay.v1.AccessService.ListKeys:input_type -> assay.v1.ListKeysRequest
-	18, // 12: assay.v1.AccessService.RevokeKey:input_type -> assay.v1.RevokeKeyRequest
+	22, // 5: assay.v1.Key.created:type_name -> google.protobuf.Timestamp
+	22, // 6: assay.v1.Key.expires:type_name -> google.protobuf.Timestamp
+	22, // 7: assay.v1.Key.at:type_name -> google.protobuf.Timestamp
+	15, // 8: assay.v1.CreateKeyRequest.key:type_name -> assay.v1.Key
+	15, // 9: assay.v1.ListKeysResponse.keys:type_name -> assay.v1.Key
+	16, // 10: assay.v1.AccessService.CreateKey:input_type -> assay.v1.CreateKeyRequest
+	18, // 11: assay.v1.AccessService.ListKeys:input_type -> assay.v1.ListKeysRequest
+	20, // 12: assay.v1.AccessService.RevokeKey:input_type -> assay.v1.RevokeKeyRequest
 	5,  // 13: assay.v1.AccessService.CreateAccount:input_type -> assay.v1.CreateAccountRequest
 	7,  // 14: assay.v1.AccessService.ListAccounts:input_type -> assay.v1.ListAccountsRequest
 	9,  // 15: assay.v1.AccessService.RemoveAccount:input_type -> assay.v1.RemoveAccountRequest
 	11, // 16: assay.v1.AccessService.ChangePassword:input_type -> assay.v1.ChangePasswordRequest
-	0,  // 17: assay.v1.AccessService.Invite:input_type -> assay.v1.InviteRequest
-	2,  // 18: assay.v1.AccessService.JoinCluster:input_type -> assay.v1.JoinClusterRequest
-	15, // 19: assay.v1.AccessService.CreateKey:output_type -> assay.v1.CreateKeyResponse
-	17, // 20: assay.v1.AccessService.ListKeys:output_type -> assay.v1.ListKeysResponse
-	19, // 21: assay.v1.AccessService.RevokeKey:output_type -> assay.v1.RevokeKeyResponse
-	6,  // 22: assay.v1.AccessService.CreateAccount:output_type -> assay.v1.CreateAccountResponse
-	8,  // 23: assay.v1.AccessService.ListAccounts:output_type -> assay.v1.ListAccountsResponse
-	10, // 24: assay.v1.AccessService.RemoveAccount:output_type -> assay.v1.RemoveAccountResponse
-	12, // 25: assay.v1.AccessService.ChangePassword:output_type -> assay.v1.ChangePasswordResponse
-	1,  // 26: assay.v1.AccessService.Invite:output_type -> assay.v1.InviteResponse
-	3,  // 27: assay.v1.AccessService.JoinCluster:output_type -> assay.v1.JoinClusterResponse
-	19, // [19:28] is the sub-list for method output_type
-	10, // [10:19] is the sub-list for method input_type
+	13, // 17: assay.v1.AccessService.CheckUser:input_type -> assay.v1.CheckUserRequest
+	0,  // 18: assay.v1.AccessService.Invite:input_type -> assay.v1.InviteRequest
+	2,  // 19: assay.v1.AccessService.JoinCluster:input_type -> assay.v1.JoinClusterRequest
+	17, // 20: assay.v1.AccessService.CreateKey:output_type -> assay.v1.CreateKeyResponse
+	19, // 21: assay.v1.AccessService.ListKeys:output_type -> assay.v1.ListKeysResponse
+	21, // 22: assay.v1.AccessService.RevokeKey:output_type -> assay.v1.RevokeKeyResponse
+	6,  // 23: assay.v1.AccessService.CreateAccount:output_type -> assay.v1.CreateAccountResponse
+	8,  // 24: assay.v1.AccessService.ListAccounts:output_type -> assay.v1.ListAccountsResponse
+	10, // 25: assay.v1.AccessService.RemoveAccount:output_type -> assay.v1.RemoveAccountResponse
+	12, // 26: assay.v1.AccessService.ChangePassword:output_type -> assay.v1.ChangePasswordResponse
+	14, // 27: assay.v1.AccessService.CheckUser:output_type -> assay.v1.CheckUserResponse
+	1,  // 28: assay.v1.AccessService.Invite:output_type -> assay.v1.InviteResponse
+	3,  // 29: assay.v1.AccessService.JoinCluster:output_type -> assay.v1.JoinClusterResponse
+	20, // [20:30] is the sub-list for method output_type
+	10, // [10:20] is the sub-list for method input_type
 	10, // [10:10] is the sub-list for extension type_name
 	10, // [10:10] is the sub-list for extension extendee
 	0,  // [0:10] is the sub-list for field type_name
@@ -1355,13 +1533,17 @@ func file_assay_v1_access_proto_init() {
 	if File_assay_v1_access_proto != nil {
 		return
 	}
+	file_assay_v1_access_proto_msgTypes[13].OneofWrappers = []any{
+		(*CheckUserRequest_Password)(nil),
+		(*CheckUserRequest_Ticket)(nil),
+	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_access_proto_rawDesc), len(file_assay_v1_access_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -26,6 +26,7 @@ const (
 	AccessService_ListAccounts_FullMethodName   = "/assay.v1.AccessService/ListAccounts"
 	AccessService_RemoveAccount_FullMethodName  = "/assay.v1.AccessService/RemoveAccount"
 	AccessService_ChangePassword_FullMethodName = "/assay.v1.AccessService/ChangePassword"
+	AccessService_CheckUser_FullMethodName      = "/assay.v1.AccessService/CheckUser"
 	AccessService_Invite_FullMethodName         = "/assay.v1.AccessService/Invite"
 	AccessService_JoinCluster_FullMethodName    = "/assay.v1.AccessService/JoinCluster"
 )
@@ -54,6 +55,9 @@ type AccessServiceClient interface {
 	// ChangePassword replaces an account's password, and ends its sessions. It needs no role: the old password is the
 	// credential. UNAUTHENTICATED if that or the name is wrong; each such attempt delays the next.
 	ChangePassword(ctx context.Context, in *ChangePasswordRequest, opts ...grpc.CallOption) (*ChangePasswordResponse, error)
+	// CheckUser tells a gateway who its user is. It is for every credential that may read results, and starts no session.
+	// UNAUTHENTICATED if the name, password or ticket is wrong; each wrong password of an account delays the next.
+	CheckUser(ctx context.Context, in *CheckUserRequest, opts ...grpc.CallOption) (*CheckUserResponse, error)
 	// Invite creates a single-use key that lets a new node join the cluster within an hour.
 	Invite(ctx context.Context, in *InviteRequest, opts ...grpc.CallOption) (*InviteResponse, error)
 	// JoinCluster exchanges an invitation for the cluster's secrets and settings. FAILED_PRECONDITION on a standalone
@@ -139,6 +143,16 @@ func (c *accessServiceClient) ChangePassword(ctx context.Context, in *ChangePass
 	return out, nil
 }
 
+func (c *accessServiceClient) CheckUser(ctx context.Context, in *CheckUserRequest, opts ...grpc.CallOption) (*CheckUserResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CheckUserResponse)
+	err := c.cc.Invoke(ctx, AccessService_CheckUser_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *accessServiceClient) Invite(ctx context.Context, in *InviteRequest, opts ...grpc.CallOption) (*InviteResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(InviteResponse)
@@ -183,6 +197,9 @@ type AccessServiceServer interface {
 	// ChangePassword replaces an account's password, and ends its sessions. It needs no role: the old password is the
 	// credential. UNAUTHENTICATED if that or the name is wrong; each such attempt delays the next.
 	ChangePassword(context.Context, *ChangePasswordRequest) (*ChangePasswordResponse, error)
+	// CheckUser tells a gateway who its user is. It is for every credential that may read results, and starts no session.
+	// UNAUTHENTICATED if the name, password or ticket is wrong; each wrong password of an account delays the next.
+	CheckUser(context.Context, *CheckUserRequest) (*CheckUserResponse, error)
 	// Invite creates a single-use key that lets a new node join the cluster within an hour.
 	Invite(context.Context, *InviteRequest) (*InviteResponse, error)
 	// JoinCluster exchanges an invitation for the cluster's secrets and settings. FAILED_PRECONDITION on a standalone
@@ -218,6 +235,9 @@ func (UnimplementedAccessServiceServer) RemoveAccount(context.Context, *RemoveAc
 }
 func (UnimplementedAccessServiceServer) ChangePassword(context.Context, *ChangePasswordRequest) (*ChangePasswordResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ChangePassword not implemented")
+}
+func (UnimplementedAccessServiceServer) CheckUser(context.Context, *CheckUserRequest) (*CheckUserResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CheckUser not implemented")
 }
 func (UnimplementedAccessServiceServer) Invite(context.Context, *InviteRequest) (*InviteResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Invite not implemented")
@@ -372,6 +392,24 @@ func _AccessService_ChangePassword_Handler(srv interface{}, ctx context.Context,
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AccessService_CheckUser_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CheckUserRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServiceServer).CheckUser(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccessService_CheckUser_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServiceServer).CheckUser(ctx, req.(*CheckUserRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AccessService_Invite_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(InviteRequest)
 	if err := dec(in); err != nil {
@@ -442,6 +480,10 @@ var AccessService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ChangePassword",
 			Handler:    _AccessService_ChangePassword_Handler,
+		},
+		{
+			MethodName: "CheckUser",
+			Handler:    _AccessService_CheckUser_Handler,
 		},
 		{
 			MethodName: "Invite",

@@ -1176,7 +1176,7 @@ var File_assay_v1_handshake_proto protoreflect.FileDescriptor
 
 const file_assay_v1_handshake_proto_rawDesc = "" +
 	"\n" +
-	"\x18assay/v1/handshake.proto\x12\bassay.v1\x1a\x17assay/v1/stations.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x1a\n" +
+	"\x18assay/v1/handshake.proto\x12\bassay.v1\x1a\x14assay/v1/parts.proto\x1a\x17assay/v1/stations.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x1a\n" +
 	"\x18ListArmedStationsRequest\"O\n" +
 	"\x19ListArmedStationsResponse\x122\n" +
 	"\bstations\x18\x01 \x03(\v2\x16.assay.v1.ArmedStationR\bstations\"<\n" +
@@ -1344,6 +1344,7 @@ func file_assay_v1_handshake_proto_init() {
 	if File_assay_v1_handshake_proto != nil {
 		return
 	}
+	file_assay_v1_parts_proto_init()
 	file_assay_v1_stations_proto_init()
 	file_assay_v1_types_proto_init()
 	file_assay_v1_handshake_proto_msgTypes[7].OneofWrappers = []any{

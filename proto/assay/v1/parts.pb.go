@@ -1858,7 +1858,9 @@ type CheckInterlockRequest struct {
 	// Only when the run began after this time: the part was reworked and measured again.
 	Since *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
 	// Also answer for each unit that the recipe names.
-	Units         bool `protobuf:"varint,20,opt,name=units,proto3" json:"units,omitempty"`
+	Units bool `protobuf:"varint,20,opt,name=units,proto3" json:"units,omitempty"`
+	// Also sum up the part's defects, as a slot of the PLC handshake does.
+	Findings      bool `protobuf:"varint,21,opt,name=findings,proto3" json:"findings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1935,6 +1937,13 @@ func (x *CheckInterlockRequest) GetUnits() bool {
 	return false
 }
 
+func (x *CheckInterlockRequest) GetFindings() bool {
+	if x != nil {
+		return x.Findings
+	}
+	return false
+}
+
 type CheckInterlockResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The part may pass only if this is true.
@@ -1949,7 +1958,10 @@ type CheckInterlockResponse struct {
 	// The node's clock.
 	CheckedAt *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=checked_at,json=checkedAt,proto3" json:"checked_at,omitempty"`
 	// On request, sorted by name. Empty if the recipe names no units.
-	Units         []*UnitResult `protobuf:"bytes,20,rep,name=units,proto3" json:"units,omitempty"`
+	Units []*UnitResult `protobuf:"bytes,20,rep,name=units,proto3" json:"units,omitempty"`
+	// On request, if there is a part: what its frames show, and the number of their called defects.
+	Findings      *PartFindings `protobuf:"bytes,21,opt,name=findings,proto3" json:"findings,omitempty"`
+	Defects       uint32        `protobuf:"varint,22,opt,name=defects,proto3" json:"defects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2026,6 +2038,102 @@ func (x *CheckInterlockResponse) GetUnits() []*UnitResult {
 	return nil
 }
 
+func (x *CheckInterlockResponse) GetFindings() *PartFindings {
+	if x != nil {
+		return x.Findings
+	}
+	return nil
+}
+
+func (x *CheckInterlockResponse) GetDefects() uint32 {
+	if x != nil {
+		return x.Defects
+	}
+	return 0
+}
+
+// What a part's images showed, in the terms of a PLC.
+type PartFindings struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The class of the worst called defect: highest severity, then highest score. Empty: there is none.
+	DefectClass string `protobuf:"bytes,1,opt,name=defect_class,json=defectClass,proto3" json:"defect_class,omitempty"`
+	// That defect's code in the catalog.
+	DefectCode string `protobuf:"bytes,2,opt,name=defect_code,json=defectCode,proto3" json:"defect_code,omitempty"`
+	// The code as a register value, 1 to 65534. 0: no defect. 65535: the code has no number.
+	DefectNumber uint32 `protobuf:"varint,3,opt,name=defect_number,json=defectNumber,proto3" json:"defect_number,omitempty"`
+	// Bit i is set if tool i of the recipe did not pass.
+	FailedTools uint32 `protobuf:"varint,4,opt,name=failed_tools,json=failedTools,proto3" json:"failed_tools,omitempty"`
+	// The serial that a tool read from an image.
+	ReadSerial    string `protobuf:"bytes,5,opt,name=read_serial,json=readSerial,proto3" json:"read_serial,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PartFindings) Reset() {
+	*x = PartFindings{}
+	mi := &file_assay_v1_parts_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PartFindings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PartFindings) ProtoMessage() {}
+
+func (x *PartFindings) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_parts_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PartFindings.ProtoReflect.Descriptor instead.
+func (*PartFindings) Descriptor() ([]byte, []int) {
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *PartFindings) GetDefectClass() string {
+	if x != nil {
+		return x.DefectClass
+	}
+	return ""
+}
+
+func (x *PartFindings) GetDefectCode() string {
+	if x != nil {
+		return x.DefectCode
+	}
+	return ""
+}
+
+func (x *PartFindings) GetDefectNumber() uint32 {
+	if x != nil {
+		return x.DefectNumber
+	}
+	return 0
+}
+
+func (x *PartFindings) GetFailedTools() uint32 {
+	if x != nil {
+		return x.FailedTools
+	}
+	return 0
+}
+
+func (x *PartFindings) GetReadSerial() string {
+	if x != nil {
+		return x.ReadSerial
+	}
+	return ""
+}
+
 // One unit of a multi-unit part, such as one board of a panel.
 type UnitResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2040,7 +2148,7 @@ type UnitResult struct {
 
 func (x *UnitResult) Reset() {
 	*x = UnitResult{}
-	mi := &file_assay_v1_parts_proto_msgTypes[23]
+	mi := &file_assay_v1_parts_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2052,7 +2160,7 @@ func (x *UnitResult) String() string {
 func (*UnitResult) ProtoMessage() {}
 
 func (x *UnitResult) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[23]
+	mi := &file_assay_v1_parts_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2065,7 +2173,7 @@ func (x *UnitResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnitResult.ProtoReflect.Descriptor instead.
 func (*UnitResult) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{23}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *UnitResult) GetUnit() string {
@@ -2102,7 +2210,7 @@ type ReleasePartsRequest struct {
 
 func (x *ReleasePartsRequest) Reset() {
 	*x = ReleasePartsRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[24]
+	mi := &file_assay_v1_parts_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2114,7 +2222,7 @@ func (x *ReleasePartsRequest) String() string {
 func (*ReleasePartsRequest) ProtoMessage() {}
 
 func (x *ReleasePartsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[24]
+	mi := &file_assay_v1_parts_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2127,7 +2235,7 @@ func (x *ReleasePartsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleasePartsRequest.ProtoReflect.Descriptor instead.
 func (*ReleasePartsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{24}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ReleasePartsRequest) GetSerials() []string {
@@ -2159,7 +2267,7 @@ type ReleasePartsResponse struct {
 
 func (x *ReleasePartsResponse) Reset() {
 	*x = ReleasePartsResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[25]
+	mi := &file_assay_v1_parts_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2171,7 +2279,7 @@ func (x *ReleasePartsResponse) String() string {
 func (*ReleasePartsResponse) ProtoMessage() {}
 
 func (x *ReleasePartsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[25]
+	mi := &file_assay_v1_parts_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2184,7 +2292,7 @@ func (x *ReleasePartsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleasePartsResponse.ProtoReflect.Descriptor instead.
 func (*ReleasePartsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{25}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{26}
 }
 
 type ListDeliveriesRequest struct {
@@ -2195,7 +2303,7 @@ type ListDeliveriesRequest struct {
 
 func (x *ListDeliveriesRequest) Reset() {
 	*x = ListDeliveriesRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[26]
+	mi := &file_assay_v1_parts_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2207,7 +2315,7 @@ func (x *ListDeliveriesRequest) String() string {
 func (*ListDeliveriesRequest) ProtoMessage() {}
 
 func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[26]
+	mi := &file_assay_v1_parts_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2220,7 +2328,7 @@ func (x *ListDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{26}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{27}
 }
 
 type ListDeliveriesResponse struct {
@@ -2232,7 +2340,7 @@ type ListDeliveriesResponse struct {
 
 func (x *ListDeliveriesResponse) Reset() {
 	*x = ListDeliveriesResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[27]
+	mi := &file_assay_v1_parts_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2244,7 +2352,7 @@ func (x *ListDeliveriesResponse) String() string {
 func (*ListDeliveriesResponse) ProtoMessage() {}
 
 func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[27]
+	mi := &file_assay_v1_parts_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2257,7 +2365,7 @@ func (x *ListDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*ListDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{27}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListDeliveriesResponse) GetDeliveries() []*Delivery {
@@ -2287,7 +2395,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_assay_v1_parts_proto_msgTypes[28]
+	mi := &file_assay_v1_parts_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2299,7 +2407,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[28]
+	mi := &file_assay_v1_parts_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2312,7 +2420,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{28}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Delivery) GetName() string {
@@ -2376,7 +2484,7 @@ type RefusedPart struct {
 
 func (x *RefusedPart) Reset() {
 	*x = RefusedPart{}
-	mi := &file_assay_v1_parts_proto_msgTypes[29]
+	mi := &file_assay_v1_parts_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2388,7 +2496,7 @@ func (x *RefusedPart) String() string {
 func (*RefusedPart) ProtoMessage() {}
 
 func (x *RefusedPart) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[29]
+	mi := &file_assay_v1_parts_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2401,7 +2509,7 @@ func (x *RefusedPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedPart.ProtoReflect.Descriptor instead.
 func (*RefusedPart) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{29}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RefusedPart) GetId() string {
@@ -2443,7 +2551,7 @@ type RedeliverRequest struct {
 
 func (x *RedeliverRequest) Reset() {
 	*x = RedeliverRequest{}
-	mi := &file_assay_v1_parts_proto_msgTypes[30]
+	mi := &file_assay_v1_parts_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2455,7 +2563,7 @@ func (x *RedeliverRequest) String() string {
 func (*RedeliverRequest) ProtoMessage() {}
 
 func (x *RedeliverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[30]
+	mi := &file_assay_v1_parts_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2468,7 +2576,7 @@ func (x *RedeliverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedeliverRequest.ProtoReflect.Descriptor instead.
 func (*RedeliverRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{30}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RedeliverRequest) GetName() string {
@@ -2493,7 +2601,7 @@ type RedeliverResponse struct {
 
 func (x *RedeliverResponse) Reset() {
 	*x = RedeliverResponse{}
-	mi := &file_assay_v1_parts_proto_msgTypes[31]
+	mi := &file_assay_v1_parts_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2505,7 +2613,7 @@ func (x *RedeliverResponse) String() string {
 func (*RedeliverResponse) ProtoMessage() {}
 
 func (x *RedeliverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_parts_proto_msgTypes[31]
+	mi := &file_assay_v1_parts_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2518,7 +2626,7 @@ func (x *RedeliverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedeliverResponse.ProtoReflect.Descriptor instead.
 func (*RedeliverResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_parts_proto_rawDescGZIP(), []int{31}
+	return file_assay_v1_parts_proto_rawDescGZIP(), []int{32}
 }
 
 var File_assay_v1_parts_proto protoreflect.FileDescriptor
@@ -2673,14 +2781,15 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12<\n" +
 	"\fdispositions\x18\x03 \x03(\v2\x18.assay.v1.NewDispositionR\fdispositions\"D\n" +
 	"\x1eRecordPartDispositionsResponse\x12\"\n" +
-	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"\xbd\x01\n" +
+	"\x04part\x18\x01 \x01(\v2\x0e.assay.v1.PartR\x04part\"\xd9\x01\n" +
 	"\x15CheckInterlockRequest\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\tR\x06serial\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x03 \x01(\tR\astation\x12\x16\n" +
 	"\x06recipe\x18\x04 \x01(\tR\x06recipe\x120\n" +
 	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x14\n" +
-	"\x05units\x18\x14 \x01(\bR\x05units\"\xef\x01\n" +
+	"\x05units\x18\x14 \x01(\bR\x05units\x12\x1a\n" +
+	"\bfindings\x18\x15 \x01(\bR\bfindings\"\xbd\x02\n" +
 	"\x16CheckInterlockResponse\x12\x18\n" +
 	"\aallowed\x18\x01 \x01(\bR\aallowed\x12\x18\n" +
 	"\arefusal\x18\x02 \x01(\tR\arefusal\x12\x16\n" +
@@ -2688,7 +2797,17 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x04part\x18\x04 \x01(\v2\x0e.assay.v1.PartR\x04part\x129\n" +
 	"\n" +
 	"checked_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tcheckedAt\x12*\n" +
-	"\x05units\x18\x14 \x03(\v2\x14.assay.v1.UnitResultR\x05units\"N\n" +
+	"\x05units\x18\x14 \x03(\v2\x14.assay.v1.UnitResultR\x05units\x122\n" +
+	"\bfindings\x18\x15 \x01(\v2\x16.assay.v1.PartFindingsR\bfindings\x12\x18\n" +
+	"\adefects\x18\x16 \x01(\rR\adefects\"\xbb\x01\n" +
+	"\fPartFindings\x12!\n" +
+	"\fdefect_class\x18\x01 \x01(\tR\vdefectClass\x12\x1f\n" +
+	"\vdefect_code\x18\x02 \x01(\tR\n" +
+	"defectCode\x12#\n" +
+	"\rdefect_number\x18\x03 \x01(\rR\fdefectNumber\x12!\n" +
+	"\ffailed_tools\x18\x04 \x01(\rR\vfailedTools\x12\x1f\n" +
+	"\vread_serial\x18\x05 \x01(\tR\n" +
+	"readSerial\"N\n" +
 	"\n" +
 	"UnitResult\x12\x12\n" +
 	"\x04unit\x18\x01 \x01(\tR\x04unit\x12\x12\n" +
@@ -2754,7 +2873,7 @@ func file_assay_v1_parts_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_parts_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_assay_v1_parts_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_assay_v1_parts_proto_goTypes = []any{
 	(FindingKind)(0),                       // 0: assay.v1.FindingKind
 	(*Part)(nil),                           // 1: assay.v1.Part
@@ -2780,87 +2899,89 @@ var file_assay_v1_parts_proto_goTypes = []any{
 	(*RecordPartDispositionsResponse)(nil), // 21: assay.v1.RecordPartDispositionsResponse
 	(*CheckInterlockRequest)(nil),          // 22: assay.v1.CheckInterlockRequest
 	(*CheckInterlockResponse)(nil),         // 23: assay.v1.CheckInterlockResponse
-	(*UnitResult)(nil),                     // 24: assay.v1.UnitResult
-	(*ReleasePartsRequest)(nil),            // 25: assay.v1.ReleasePartsRequest
-	(*ReleasePartsResponse)(nil),           // 26: assay.v1.ReleasePartsResponse
-	(*ListDeliveriesRequest)(nil),          // 27: assay.v1.ListDeliveriesRequest
-	(*ListDeliveriesResponse)(nil),         // 28: assay.v1.ListDeliveriesResponse
-	(*Delivery)(nil),                       // 29: assay.v1.Delivery
-	(*RefusedPart)(nil),                    // 30: assay.v1.RefusedPart
-	(*RedeliverRequest)(nil),               // 31: assay.v1.RedeliverRequest
-	(*RedeliverResponse)(nil),              // 32: assay.v1.RedeliverResponse
-	(Verdict)(0),                           // 33: assay.v1.Verdict
-	(*timestamppb.Timestamp)(nil),          // 34: google.protobuf.Timestamp
-	(*Box)(nil),                            // 35: assay.v1.Box
-	(DispositionKind)(0),                   // 36: assay.v1.DispositionKind
-	(*EffectiveVerdict)(nil),               // 37: assay.v1.EffectiveVerdict
-	(*NewDisposition)(nil),                 // 38: assay.v1.NewDisposition
+	(*PartFindings)(nil),                   // 24: assay.v1.PartFindings
+	(*UnitResult)(nil),                     // 25: assay.v1.UnitResult
+	(*ReleasePartsRequest)(nil),            // 26: assay.v1.ReleasePartsRequest
+	(*ReleasePartsResponse)(nil),           // 27: assay.v1.ReleasePartsResponse
+	(*ListDeliveriesRequest)(nil),          // 28: assay.v1.ListDeliveriesRequest
+	(*ListDeliveriesResponse)(nil),         // 29: assay.v1.ListDeliveriesResponse
+	(*Delivery)(nil),                       // 30: assay.v1.Delivery
+	(*RefusedPart)(nil),                    // 31: assay.v1.RefusedPart
+	(*RedeliverRequest)(nil),               // 32: assay.v1.RedeliverRequest
+	(*RedeliverResponse)(nil),              // 33: assay.v1.RedeliverResponse
+	(Verdict)(0),                           // 34: assay.v1.Verdict
+	(*timestamppb.Timestamp)(nil),          // 35: google.protobuf.Timestamp
+	(*Box)(nil),                            // 36: assay.v1.Box
+	(DispositionKind)(0),                   // 37: assay.v1.DispositionKind
+	(*EffectiveVerdict)(nil),               // 38: assay.v1.EffectiveVerdict
+	(*NewDisposition)(nil),                 // 39: assay.v1.NewDisposition
 }
 var file_assay_v1_parts_proto_depIdxs = []int32{
-	33, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
+	34, // 0: assay.v1.Part.verdict:type_name -> assay.v1.Verdict
 	10, // 1: assay.v1.Part.views:type_name -> assay.v1.PartView
-	34, // 2: assay.v1.Part.first_frame_at:type_name -> google.protobuf.Timestamp
-	34, // 3: assay.v1.Part.last_frame_at:type_name -> google.protobuf.Timestamp
-	34, // 4: assay.v1.Part.open_until:type_name -> google.protobuf.Timestamp
+	35, // 2: assay.v1.Part.first_frame_at:type_name -> google.protobuf.Timestamp
+	35, // 3: assay.v1.Part.last_frame_at:type_name -> google.protobuf.Timestamp
+	35, // 4: assay.v1.Part.open_until:type_name -> google.protobuf.Timestamp
 	6,  // 5: assay.v1.Part.standing:type_name -> assay.v1.StandingFinding
 	7,  // 6: assay.v1.Part.repairs:type_name -> assay.v1.Repair
 	2,  // 7: assay.v1.Part.details:type_name -> assay.v1.PartDetails
 	3,  // 8: assay.v1.PartDetails.defects:type_name -> assay.v1.PartDefect
 	4,  // 9: assay.v1.PartDetails.causes:type_name -> assay.v1.PartCause
 	5,  // 10: assay.v1.PartDetails.codes:type_name -> assay.v1.PartCode
-	35, // 11: assay.v1.PartDefect.box:type_name -> assay.v1.Box
-	36, // 12: assay.v1.PartDefect.decision:type_name -> assay.v1.DispositionKind
-	37, // 13: assay.v1.PartCause.effective:type_name -> assay.v1.EffectiveVerdict
+	36, // 11: assay.v1.PartDefect.box:type_name -> assay.v1.Box
+	37, // 12: assay.v1.PartDefect.decision:type_name -> assay.v1.DispositionKind
+	38, // 13: assay.v1.PartCause.effective:type_name -> assay.v1.EffectiveVerdict
 	0,  // 14: assay.v1.StandingFinding.kind:type_name -> assay.v1.FindingKind
-	33, // 15: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
-	34, // 16: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
+	34, // 15: assay.v1.StandingFinding.verdict:type_name -> assay.v1.Verdict
+	35, // 16: assay.v1.Repair.at:type_name -> google.protobuf.Timestamp
 	1,  // 17: assay.v1.RecordRepairResponse.parts:type_name -> assay.v1.Part
-	33, // 18: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
-	33, // 19: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
-	34, // 20: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
-	34, // 21: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
+	34, // 18: assay.v1.PartView.verdict:type_name -> assay.v1.Verdict
+	34, // 19: assay.v1.PartFilter.verdicts:type_name -> assay.v1.Verdict
+	35, // 20: assay.v1.PartFilter.from:type_name -> google.protobuf.Timestamp
+	35, // 21: assay.v1.PartFilter.to:type_name -> google.protobuf.Timestamp
 	1,  // 22: assay.v1.GetPartResponse.part:type_name -> assay.v1.Part
 	11, // 23: assay.v1.ListPartsRequest.filter:type_name -> assay.v1.PartFilter
 	1,  // 24: assay.v1.ListPartsResponse.parts:type_name -> assay.v1.Part
 	11, // 25: assay.v1.WatchPartsRequest.filter:type_name -> assay.v1.PartFilter
 	1,  // 26: assay.v1.WatchPartsResponse.parts:type_name -> assay.v1.Part
 	1,  // 27: assay.v1.SetSerialResponse.part:type_name -> assay.v1.Part
-	38, // 28: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
+	39, // 28: assay.v1.RecordPartDispositionsRequest.dispositions:type_name -> assay.v1.NewDisposition
 	1,  // 29: assay.v1.RecordPartDispositionsResponse.part:type_name -> assay.v1.Part
-	34, // 30: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
+	35, // 30: assay.v1.CheckInterlockRequest.since:type_name -> google.protobuf.Timestamp
 	1,  // 31: assay.v1.CheckInterlockResponse.part:type_name -> assay.v1.Part
-	34, // 32: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
-	24, // 33: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
-	29, // 34: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
-	34, // 35: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
-	30, // 36: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
-	34, // 37: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
-	34, // 38: assay.v1.RedeliverRequest.from:type_name -> google.protobuf.Timestamp
-	12, // 39: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
-	14, // 40: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
-	16, // 41: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
-	22, // 42: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
-	18, // 43: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
-	20, // 44: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
-	8,  // 45: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
-	25, // 46: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
-	27, // 47: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
-	31, // 48: assay.v1.PartService.Redeliver:input_type -> assay.v1.RedeliverRequest
-	13, // 49: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
-	15, // 50: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
-	17, // 51: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
-	23, // 52: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
-	19, // 53: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
-	21, // 54: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
-	9,  // 55: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
-	26, // 56: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
-	28, // 57: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
-	32, // 58: assay.v1.PartService.Redeliver:output_type -> assay.v1.RedeliverResponse
-	49, // [49:59] is the sub-list for method output_type
-	39, // [39:49] is the sub-list for method input_type
-	39, // [39:39] is the sub-list for extension type_name
-	39, // [39:39] is the sub-list for extension extendee
-	0,  // [0:39] is the sub-list for field type_name
+	35, // 32: assay.v1.CheckInterlockResponse.checked_at:type_name -> google.protobuf.Timestamp
+	25, // 33: assay.v1.CheckInterlockResponse.units:type_name -> assay.v1.UnitResult
+	24, // 34: assay.v1.CheckInterlockResponse.findings:type_name -> assay.v1.PartFindings
+	30, // 35: assay.v1.ListDeliveriesResponse.deliveries:type_name -> assay.v1.Delivery
+	35, // 36: assay.v1.Delivery.failing_since:type_name -> google.protobuf.Timestamp
+	31, // 37: assay.v1.Delivery.latest_refused:type_name -> assay.v1.RefusedPart
+	35, // 38: assay.v1.RefusedPart.at:type_name -> google.protobuf.Timestamp
+	35, // 39: assay.v1.RedeliverRequest.from:type_name -> google.protobuf.Timestamp
+	12, // 40: assay.v1.PartService.GetPart:input_type -> assay.v1.GetPartRequest
+	14, // 41: assay.v1.PartService.ListParts:input_type -> assay.v1.ListPartsRequest
+	16, // 42: assay.v1.PartService.WatchParts:input_type -> assay.v1.WatchPartsRequest
+	22, // 43: assay.v1.PartService.CheckInterlock:input_type -> assay.v1.CheckInterlockRequest
+	18, // 44: assay.v1.PartService.SetSerial:input_type -> assay.v1.SetSerialRequest
+	20, // 45: assay.v1.PartService.RecordPartDispositions:input_type -> assay.v1.RecordPartDispositionsRequest
+	8,  // 46: assay.v1.PartService.RecordRepair:input_type -> assay.v1.RecordRepairRequest
+	26, // 47: assay.v1.PartService.ReleaseParts:input_type -> assay.v1.ReleasePartsRequest
+	28, // 48: assay.v1.PartService.ListDeliveries:input_type -> assay.v1.ListDeliveriesRequest
+	32, // 49: assay.v1.PartService.Redeliver:input_type -> assay.v1.RedeliverRequest
+	13, // 50: assay.v1.PartService.GetPart:output_type -> assay.v1.GetPartResponse
+	15, // 51: assay.v1.PartService.ListParts:output_type -> assay.v1.ListPartsResponse
+	17, // 52: assay.v1.PartService.WatchParts:output_type -> assay.v1.WatchPartsResponse
+	23, // 53: assay.v1.PartService.CheckInterlock:output_type -> assay.v1.CheckInterlockResponse
+	19, // 54: assay.v1.PartService.SetSerial:output_type -> assay.v1.SetSerialResponse
+	21, // 55: assay.v1.PartService.RecordPartDispositions:output_type -> assay.v1.RecordPartDispositionsResponse
+	9,  // 56: assay.v1.PartService.RecordRepair:output_type -> assay.v1.RecordRepairResponse
+	27, // 57: assay.v1.PartService.ReleaseParts:output_type -> assay.v1.ReleasePartsResponse
+	29, // 58: assay.v1.PartService.ListDeliveries:output_type -> assay.v1.ListDeliveriesResponse
+	33, // 59: assay.v1.PartService.Redeliver:output_type -> assay.v1.RedeliverResponse
+	50, // [50:60] is the sub-list for method output_type
+	40, // [40:50] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_parts_proto_init() }
@@ -2876,7 +2997,7 @@ func file_assay_v1_parts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_parts_proto_rawDesc), len(file_assay_v1_parts_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   32,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

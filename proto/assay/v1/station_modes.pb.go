@@ -1217,7 +1217,7 @@ var File_assay_v1_station_modes_proto protoreflect.FileDescriptor
 
 const file_assay_v1_station_modes_proto_rawDesc = "" +
 	"\n" +
-	"\x1cassay/v1/station_modes.proto\x12\bassay.v1\x1a\x18assay/v1/handshake.proto\x1a\x13assay/v1/jobs.proto\x1a\x16assay/v1/results.proto\x1a\x17assay/v1/stations.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9d\x03\n" +
+	"\x1cassay/v1/station_modes.proto\x12\bassay.v1\x1a\x18assay/v1/handshake.proto\x1a\x13assay/v1/jobs.proto\x1a\x14assay/v1/parts.proto\x1a\x16assay/v1/results.proto\x1a\x14assay/v1/types.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9d\x03\n" +
 	"\aStation\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\x12\x18\n" +
 	"\astation\x18\x02 \x01(\tR\astation\x12)\n" +
@@ -1404,8 +1404,8 @@ func file_assay_v1_station_modes_proto_init() {
 	}
 	file_assay_v1_handshake_proto_init()
 	file_assay_v1_jobs_proto_init()
+	file_assay_v1_parts_proto_init()
 	file_assay_v1_results_proto_init()
-	file_assay_v1_stations_proto_init()
 	file_assay_v1_types_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -374,88 +374,6 @@ func (x *ArmResponse) GetFindings() *PartFindings {
 	return nil
 }
 
-// What a part's images showed, in the terms of a PLC.
-type PartFindings struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The class of the worst called defect: highest severity, then highest score. Empty: there is none.
-	DefectClass string `protobuf:"bytes,1,opt,name=defect_class,json=defectClass,proto3" json:"defect_class,omitempty"`
-	// That defect's code in the catalog.
-	DefectCode string `protobuf:"bytes,2,opt,name=defect_code,json=defectCode,proto3" json:"defect_code,omitempty"`
-	// The code as a register value, 1 to 65534. 0: no defect. 65535: the code has no number.
-	DefectNumber uint32 `protobuf:"varint,3,opt,name=defect_number,json=defectNumber,proto3" json:"defect_number,omitempty"`
-	// Bit i is set if tool i of the recipe did not pass.
-	FailedTools uint32 `protobuf:"varint,4,opt,name=failed_tools,json=failedTools,proto3" json:"failed_tools,omitempty"`
-	// The serial that a tool read from an image.
-	ReadSerial    string `protobuf:"bytes,5,opt,name=read_serial,json=readSerial,proto3" json:"read_serial,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *PartFindings) Reset() {
-	*x = PartFindings{}
-	mi := &file_assay_v1_stations_proto_msgTypes[4]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *PartFindings) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*PartFindings) ProtoMessage() {}
-
-func (x *PartFindings) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_stations_proto_msgTypes[4]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use PartFindings.ProtoReflect.Descriptor instead.
-func (*PartFindings) Descriptor() ([]byte, []int) {
-	return file_assay_v1_stations_proto_rawDescGZIP(), []int{4}
-}
-
-func (x *PartFindings) GetDefectClass() string {
-	if x != nil {
-		return x.DefectClass
-	}
-	return ""
-}
-
-func (x *PartFindings) GetDefectCode() string {
-	if x != nil {
-		return x.DefectCode
-	}
-	return ""
-}
-
-func (x *PartFindings) GetDefectNumber() uint32 {
-	if x != nil {
-		return x.DefectNumber
-	}
-	return 0
-}
-
-func (x *PartFindings) GetFailedTools() uint32 {
-	if x != nil {
-		return x.FailedTools
-	}
-	return 0
-}
-
-func (x *PartFindings) GetReadSerial() string {
-	if x != nil {
-		return x.ReadSerial
-	}
-	return ""
-}
-
 var File_assay_v1_stations_proto protoreflect.FileDescriptor
 
 const file_assay_v1_stations_proto_rawDesc = "" +
@@ -482,15 +400,7 @@ const file_assay_v1_stations_proto_rawDesc = "" +
 	"\x04part\x18\x06 \x01(\v2\x0e.assay.v1.PartR\x04part\x12\x18\n" +
 	"\adefects\x18\a \x01(\rR\adefects\x12\x14\n" +
 	"\x05fault\x18\b \x01(\bR\x05fault\x122\n" +
-	"\bfindings\x18\t \x01(\v2\x16.assay.v1.PartFindingsR\bfindings\"\xbb\x01\n" +
-	"\fPartFindings\x12!\n" +
-	"\fdefect_class\x18\x01 \x01(\tR\vdefectClass\x12\x1f\n" +
-	"\vdefect_code\x18\x02 \x01(\tR\n" +
-	"defectCode\x12#\n" +
-	"\rdefect_number\x18\x03 \x01(\rR\fdefectNumber\x12!\n" +
-	"\ffailed_tools\x18\x04 \x01(\rR\vfailedTools\x12\x1f\n" +
-	"\vread_serial\x18\x05 \x01(\tR\n" +
-	"readSerial*g\n" +
+	"\bfindings\x18\t \x01(\v2\x16.assay.v1.PartFindingsR\bfindings*g\n" +
 	"\bArmPhase\x12\x15\n" +
 	"\x11ARM_PHASE_WAITING\x10\x00\x12\x13\n" +
 	"\x0fARM_PHASE_ARMED\x10\x01\x12\x18\n" +
@@ -513,26 +423,26 @@ func file_assay_v1_stations_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_stations_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_stations_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_assay_v1_stations_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_assay_v1_stations_proto_goTypes = []any{
 	(ArmPhase)(0),               // 0: assay.v1.ArmPhase
 	(*ListHoldersRequest)(nil),  // 1: assay.v1.ListHoldersRequest
 	(*ListHoldersResponse)(nil), // 2: assay.v1.ListHoldersResponse
 	(*ArmRequest)(nil),          // 3: assay.v1.ArmRequest
 	(*ArmResponse)(nil),         // 4: assay.v1.ArmResponse
-	(*PartFindings)(nil),        // 5: assay.v1.PartFindings
-	(*StationHolder)(nil),       // 6: assay.v1.StationHolder
-	(*durationpb.Duration)(nil), // 7: google.protobuf.Duration
-	(Verdict)(0),                // 8: assay.v1.Verdict
-	(*Part)(nil),                // 9: assay.v1.Part
+	(*StationHolder)(nil),       // 5: assay.v1.StationHolder
+	(*durationpb.Duration)(nil), // 6: google.protobuf.Duration
+	(Verdict)(0),                // 7: assay.v1.Verdict
+	(*Part)(nil),                // 8: assay.v1.Part
+	(*PartFindings)(nil),        // 9: assay.v1.PartFindings
 }
 var file_assay_v1_stations_proto_depIdxs = []int32{
-	6, // 0: assay.v1.ListHoldersResponse.holders:type_name -> assay.v1.StationHolder
-	7, // 1: assay.v1.ArmRequest.timeout:type_name -> google.protobuf.Duration
+	5, // 0: assay.v1.ListHoldersResponse.holders:type_name -> assay.v1.StationHolder
+	6, // 1: assay.v1.ArmRequest.timeout:type_name -> google.protobuf.Duration
 	0, // 2: assay.v1.ArmResponse.phase:type_name -> assay.v1.ArmPhase
-	8, // 3: assay.v1.ArmResponse.verdict:type_name -> assay.v1.Verdict
-	9, // 4: assay.v1.ArmResponse.part:type_name -> assay.v1.Part
-	5, // 5: assay.v1.ArmResponse.findings:type_name -> assay.v1.PartFindings
+	7, // 3: assay.v1.ArmResponse.verdict:type_name -> assay.v1.Verdict
+	8, // 4: assay.v1.ArmResponse.part:type_name -> assay.v1.Part
+	9, // 5: assay.v1.ArmResponse.findings:type_name -> assay.v1.PartFindings
 	3, // 6: assay.v1.StationService.Arm:input_type -> assay.v1.ArmRequest
 	1, // 7: assay.v1.StationService.ListHolders:input_type -> assay.v1.ListHoldersRequest
 	4, // 8: assay.v1.StationService.Arm:output_type -> assay.v1.ArmResponse
@@ -557,7 +467,7 @@ func file_assay_v1_stations_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_stations_proto_rawDesc), len(file_assay_v1_stations_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   5,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

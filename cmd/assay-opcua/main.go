@@ -1,0 +1,78 @@
+// Some PLCs make certificates with a negative serial number.
+//go:debug x509negativeserial=1
+
+// Command assay-opcua serves the armed stations of Assay's nodes over OPC UA.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/assay-vision/assay/internal/cli/usage"
+	"github.com/assay-vision/assay/internal/opcua/pki"
+)
+
+// version is set by the linker.
+var version = "dev"
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := newRoot().ExecuteContext(ctx)
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "assay-opcua:", err)
+		os.Exit(1)
+	}
+}
+
+func newRoot() *cobra.Command {
+	root := &cobra.Command{
+		Use:   "assay-opcua",
+		Short: "Serve the armed stations over OPC UA",
+		Long: "Serve the armed stations over OPC UA.\n\n" +
+			"Each flag can also be set in the environment: --node-timeout is ASSAY_OPCUA_NODE_TIMEOUT.",
+		Version:           version,
+		SilenceUsage:      true,
+		SilenceErrors:     true,
+		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return readEnvironment(cmd.Flags()) },
+	}
+	folder := new(pki.Folder)
+	root.PersistentFlags().StringVar((*string)(folder), "pki", "",
+		"the `folder` of the certificates (default "+packageFolder+" if it exists, else "+localFolder+")")
+	root.AddCommand(newServe(folder), newCerts(folder), newTrust(folder), newDistrust(folder))
+	usage.AddDescribe(root)
+	return root
+}
+
+const (
+	packageFolder = "/var/lib/assay-opcua"
+	localFolder   = "assay-opcua-pki"
+)
+
+// readEnvironment sets the flags that the command line has not.
+func readEnvironment(flags *pflag.FlagSet) (err error) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		name := "ASSAY_OPCUA_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
+		if value := os.Getenv(name); value != "" && !f.Changed {
+			if errSet := flags.Set(f.Name, value); errSet != nil {
+				err = errors.Join(err, fmt.Errorf("%s: %w", name, errSet))
+			}
+		}
+	})
+	if err != nil || flags.Changed("pki") {
+		return err
+	}
+	if _, err := os.Stat(packageFolder); err == nil || errors.Is(err, os.ErrPermission) {
+		return flags.Set("pki", packageFolder)
+	}
+	return flags.Set("pki", localFolder)
+}

@@ -1,0 +1,152 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+
+	"github.com/assay-vision/assay/internal/opcua"
+	"github.com/assay-vision/assay/internal/opcua/pki"
+	"github.com/assay-vision/assay/internal/opcua/ua"
+	"github.com/assay-vision/assay/proto"
+)
+
+// minNodeTimeout leaves room for a few of a node's heartbeats.
+const minNodeTimeout = 300 * time.Millisecond
+
+// options are the flags of serve.
+type options struct {
+	folder      pki.Folder
+	credential  string
+	nodes       []string
+	listen      string
+	hosts       []string
+	insecure    bool
+	nodeTimeout time.Duration
+}
+
+func newServe(folder *pki.Folder) *cobra.Command {
+	var o options
+	cmd := &cobra.Command{
+		Use:     "serve",
+		Short:   "Run the OPC UA server",
+		Example: "  assay-opcua serve --as opcua.json --listen 10.0.0.5:4840",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			o.folder = *folder
+			return serve(cmd.Context(), o, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(
+		&o.credential,
+		"as",
+		"",
+		"the credential `file` of a key with the role mes, from 'assay keys create'",
+	)
+	flags.StringSliceVar(&o.nodes, "node", nil,
+		"the gRPC `addresses` of the nodes (default those of the credential, else 127.0.0.1:7070)")
+	flags.StringVar(&o.listen, "listen", "127.0.0.1:4840", "the `address` for OPC UA clients")
+	flags.StringSliceVar(&o.hosts, "hostname", nil,
+		"further `names` or addresses for the certificate that the first start makes")
+	flags.BoolVar(&o.insecure, "insecure-loopback", false,
+		"also allow SecurityPolicy None, and anonymous users with this program's rights; only on loopback")
+	flags.DurationVar(&o.nodeTimeout, "node-timeout", 2*time.Second,
+		"how long a node may be silent before all values are bad")
+	return cmd
+}
+
+func serve(ctx context.Context, o options, log *slog.Logger) error {
+	if o.nodeTimeout < minNodeTimeout {
+		return fmt.Errorf("--node-timeout is %v: give %v or more", o.nodeTimeout, minNodeTimeout)
+	}
+	addresses, dialOptions, err := o.target()
+	if err != nil {
+		return err
+	}
+	cfg := opcua.Config{
+		NodeTimeout:      o.nodeTimeout,
+		Anonymous:        o.insecure,
+		CheckCertificate: func(chain []byte) ua.Status { return o.folder.Check(chain, log) },
+		Log:              log,
+	}
+	var conns []*grpc.ClientConn
+	defer func() {
+		for _, conn := range conns {
+			_ = conn.Close()
+		}
+	}()
+	for _, address := range addresses {
+		conn, err := proto.Connect(address, dialOptions...)
+		if err != nil {
+			return err
+		}
+		conns = append(conns, conn)
+		cfg.Nodes = append(cfg.Nodes, conn)
+	}
+	return runServer(ctx, o, cfg)
+}
+
+// target returns the addresses of the nodes, and how to dial them.
+func (o options) target() ([]string, []grpc.DialOption, error) {
+	// By default gRPC would wait up to two minutes for a node that is back.
+	retry := backoff.DefaultConfig
+	retry.BaseDelay = 100 * time.Millisecond
+	retry.MaxDelay = time.Second
+	dial := []grpc.DialOption{
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: retry, MinConnectTimeout: 5 * time.Second}),
+	}
+	addresses := []string{"127.0.0.1:7070"}
+	if o.credential != "" {
+		credential, err := proto.ReadCredential(o.credential)
+		if errors.Is(err, os.ErrNotExist) {
+			return nil, nil, fmt.Errorf("%w: make one with 'assay keys create opcua --role mes'", err)
+		} else if err != nil {
+			return nil, nil, err
+		}
+		own, err := credential.DialOptions()
+		if err != nil {
+			return nil, nil, err
+		}
+		addresses = credential.Addresses
+		dial = append(dial, own...)
+	}
+	if len(o.nodes) > 0 {
+		addresses = o.nodes
+	}
+	return addresses, dial, nil
+}
+
+// identity returns the server's certificate. A new one names this machine in every way that a client may know it.
+func (o options) identity() (pki.Identity, error) {
+	if err := o.folder.Create(); err != nil {
+		return pki.Identity{}, err
+	}
+	hosts := slices.Clone(o.hosts)
+	add := func(host string) {
+		if host != "" && !slices.Contains(hosts, host) && !net.ParseIP(host).IsUnspecified() {
+			hosts = append(hosts, host)
+		}
+	}
+	name, _ := os.Hostname() // without one, the addresses remain
+	add(name)
+	add("localhost")
+	host, _, _ := net.SplitHostPort(o.listen)
+	add(host)
+	addresses, _ := net.InterfaceAddrs()
+	for _, address := range addresses {
+		if network, ok := address.(*net.IPNet); ok && !network.IP.IsLinkLocalUnicast() {
+			add(network.IP.String())
+		}
+	}
+	return o.folder.Identity(hosts)
+}
