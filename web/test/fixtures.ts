@@ -156,5 +156,6 @@ export const part = (overrides: Partial<Part>): Part => ({
   retested: false,
   carrier: false,
   master: false,
-  ...overrides,
+  master: false,
+  details: null,
 })
