@@ -156,6 +156,6 @@ export const part = (overrides: Partial<Part>): Part => ({
   retested: false,
   carrier: false,
   master: false,
-  master: false,
   details: null,
+  ...overrides,
 })
