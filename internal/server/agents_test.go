@@ -140,24 +140,34 @@ func TestGreedyViewersAreBoundedAndLockNobodyOut(t *testing.T) {
 			t.Errorf("%s: got %d %s, want %d", path, got, text, want)
 		}
 	}
-	for range agents.MaxPending {
-		waiting.Go(func() { expect("GET", "/preview", "", http.StatusServiceUnavailable) }) // when the agent has left
+	waiting.Go(func() { expect("GET", "/preview", "", http.StatusServiceUnavailable) }) // when the agent has left
+	nextCommand(stream)
+	for range agents.MaxPending - 1 { // the agent still has to render for a viewer who has left
+		viewer, err := net.Dial("tcp", ts.HTTPAddr())
+		if err != nil {
+			t.Fatal(err)
+		}
+		fmt.Fprintf(viewer, "GET %s/preview HTTP/1.1\r\nHost: localhost\r\n\r\n", camera)
 		nextCommand(stream)
+		viewer.Close()
 	}
 	expect("GET", "/preview", "", http.StatusServiceUnavailable)
 
-	triggered := make(chan struct{})
-	go func() {
-		defer close(triggered)
-		expect("POST", "/trigger", `{"inProduction": true, "reason": "r"}`, http.StatusOK)
-	}()
-	command := nextCommand(stream)
-	if !command.GetTrigger() {
-		t.Errorf("got %v, want the trigger", command)
+	// A station may have more cameras than the console may have commands.
+	var triggered sync.WaitGroup
+	var replies []*assayv1.AgentReply
+	for range agents.MaxPending + 1 {
+		triggered.Go(func() { expect("POST", "/trigger", `{"inProduction": true, "reason": "r"}`, http.StatusOK) })
+		command := nextCommand(stream)
+		if !command.GetTrigger() {
+			t.Errorf("got %v, want the trigger", command)
+		}
+		replies = append(replies, &assayv1.AgentReply{Id: command.GetId()})
 	}
-	reply := &assayv1.AgentReply{Id: command.GetId()}
-	stream.Send(&assayv1.AttachRequest{Message: &assayv1.AttachRequest_Reply{Reply: reply}})
-	<-triggered
+	for _, reply := range replies {
+		stream.Send(&assayv1.AttachRequest{Message: &assayv1.AttachRequest_Reply{Reply: reply}})
+	}
+	triggered.Wait()
 }
 
 func (ts *testServer) listAgents(t *testing.T) func() string {

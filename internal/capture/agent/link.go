@@ -25,7 +25,7 @@ const (
 	announceInterval = time.Second
 	attachTimeout    = 10 * time.Second
 	// maxCommands bounds the commands of a link that are being carried out or answered. A node sends fewer.
-	maxCommands = 32
+	maxCommands = 64
 )
 
 // link shows cameras to the console, and carries out its commands. It has a connection of its own, so that a preview
@@ -35,7 +35,7 @@ type link struct {
 	target Camera // only its nodes and credential count
 	key    string
 	stop   context.CancelFunc
-	peers  []string // as the last node has named them
+	peers  []string // as a node has last named them
 }
 
 // linkKey identifies the link of a camera, also of one whose entry is faulty.
@@ -123,7 +123,7 @@ func (l *link) attach(ctx context.Context, addr string, options []grpc.DialOptio
 		return err
 	}
 	giveUp.Stop()
-	l.peers = first.GetPeers()
+	l.notePeers(first)
 	attached()
 
 	out := &sender{link: l, stream: stream}
@@ -138,7 +138,7 @@ func (l *link) attach(ctx context.Context, addr string, options []grpc.DialOptio
 			return err
 		}
 		if m.GetCommand() == nil {
-			l.peers = m.GetPeers()
+			l.notePeers(m)
 			continue
 		}
 		select {
@@ -158,6 +158,13 @@ func (l *link) attach(ctx context.Context, addr string, options []grpc.DialOptio
 				cancel()
 			}
 		})
+	}
+}
+
+// notePeers ignores an empty list: a node that is cut off loses its peers, just when the agent needs them.
+func (l *link) notePeers(m *assayv1.AttachResponse) {
+	if peers := m.GetPeers(); len(peers) > 0 {
+		l.peers = peers
 	}
 }
 

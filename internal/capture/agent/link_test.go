@@ -144,6 +144,15 @@ func TestConsoleLeavesAHandEditAndAReadOnlyFileAlone(t *testing.T) {
 	}
 }
 
+func TestLinkRemembersThePeersOfANodeThatIsCutOff(t *testing.T) {
+	var l link
+	l.notePeers(&assayv1.AttachResponse{Peers: []string{"b:7070"}})
+	l.notePeers(&assayv1.AttachResponse{})
+	if len(l.peers) != 1 {
+		t.Errorf("got the peers %q, want b", l.peers)
+	}
+}
+
 func noise(side int) []byte {
 	im := image.NewGray(image.Rect(0, 0, side, side))
 	rand.NewChaCha8([32]byte{}).Read(im.Pix)

@@ -20,9 +20,11 @@ import (
 )
 
 const (
-	// MaxPending bounds an agent's unanswered commands. Those that only read have one such bound and all others
+	// MaxPending bounds an agent's unanswered commands. Those of viewers have one such bound and those of engineers
 	// another, so that viewers cannot lock an engineer out.
 	MaxPending = 8
+	// maxTriggers is the bound of triggers. A PLC fires all cameras of a station at once, whatever the console does.
+	maxTriggers = 32
 	// maxAnnouncement is in bytes. A camera takes about 300.
 	maxAnnouncement = 256 << 10
 )
@@ -39,6 +41,7 @@ type Session struct {
 	who            access.Principal
 	commands       chan *assayv1.AgentCommand
 	reads, changes chan struct{} // semaphores
+	triggers       chan struct{} // semaphore
 	detached       chan struct{}
 
 	mu        sync.Mutex
@@ -63,6 +66,7 @@ func (h *Hub) Attach(node string, who access.Principal) *Session {
 		commands: make(chan *assayv1.AgentCommand),
 		reads:    make(chan struct{}, MaxPending),
 		changes:  make(chan struct{}, MaxPending),
+		triggers: make(chan struct{}, maxTriggers),
 		detached: make(chan struct{}),
 		pending:  map[uint64]chan *assayv1.AgentReply{},
 	}
@@ -146,18 +150,18 @@ func (h *Hub) Call(ctx context.Context, id string, c *assayv1.AgentCommand) (*as
 		return nil, NotFound(id)
 	}
 	slots := s.changes
-	if c.GetPreview() != nil || c.GetGetSettings() {
+	switch {
+	case c.GetTrigger():
+		slots = s.triggers
+	case c.GetPreview() != nil, c.GetGetSettings():
 		slots = s.reads
 	}
 	select {
 	case slots <- struct{}{}:
 		defer func() { <-slots }()
 	default:
-		return nil, fmt.Errorf(
-			"%w: %d requests wait for the agent: ask again later",
-			inspection.ErrOverloaded,
-			MaxPending,
-		)
+		return nil, fmt.Errorf("%w: %d requests wait for the agent: ask again later",
+			inspection.ErrOverloaded, cap(slots))
 	}
 
 	answer := make(chan *assayv1.AgentReply, 1)

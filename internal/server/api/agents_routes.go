@@ -162,9 +162,10 @@ func (s *AgentService) address(r *http.Request, c *assayv1.AgentCommand) error {
 	return fmt.Errorf("camera %q: %w", r.PathValue("name"), inspection.ErrNotFound)
 }
 
-// read sends a command that changes nothing.
+// read sends a command that changes nothing. The agent carries it out even if the caller leaves, so it stays pending.
+// Otherwise callers who leave could fill the agent's link, and a PLC's trigger would wait behind their previews.
 func (s *AgentService) read(r *http.Request, c *assayv1.AgentCommand) (*assayv1.AgentReply, error) {
-	ctx, cancel := context.WithTimeout(r.Context(), agentReadTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), agentReadTimeout)
 	defer cancel()
 	return abortOnDrain(ctx, s.Drain, func(ctx context.Context) (*assayv1.AgentReply, error) {
 		return s.call(ctx, r.PathValue("id"), c)
