@@ -255,7 +255,7 @@ func (s *Station) Write(
 	return assayv1.NewHandshakeServiceClient(s.nodes).WriteHandshake(ctx, command)
 }
 
-// Request announces a part, and returns its slot once the station is armed for it or it has a verdict. After an error
+// Request announces a part, and returns its slot once the station is armed for it. After an error
 // the request may or may not have been made.
 func (s *Station) Request(
 	ctx context.Context,
@@ -276,8 +276,12 @@ func (s *Station) Request(
 			return nil, errVoid
 		}
 		slot := state.GetSlots()[made.GetSlot().GetNumber()%slotCount]
-		if sameRequest(slot, made.GetSlot()) && (slot.GetArmed() || decided(slot)) {
+		switch {
+		case !sameRequest(slot, made.GetSlot()):
+		case slot.GetArmed():
 			return slot, nil
+		case decided(slot): // a trigger now would give a stray image
+			return nil, fmt.Errorf("the station was not armed: %s (%w)", slot.GetDetail(), ua.BadInvalidState)
 		}
 		select {
 		case <-changed:

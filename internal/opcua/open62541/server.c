@@ -93,7 +93,9 @@ static void limit(UA_ServerConfig *config) {
     config->tcpMaxMsgSize = 4 << 20;
     config->tcpMaxChunks = 512;
     config->maxAsyncOperationQueueSize = 4096;
-    config->asyncOperationTimeout = 0; // Go bounds each call, and holds its operation until then
+    // Go bounds each call, and holds its operation until then. So none may expire, even if the clock is set. With 0
+    // for "never", the library would send no result at all.
+    config->asyncOperationTimeout = 1000 * 365 * 24 * 3600e3;
     config->verifyRequestTimestamp = UA_RULEHANDLING_ACCEPT; // the clocks of PLCs are often not set
     config->allowEmptyVariables = UA_RULEHANDLING_ACCEPT;
     config->modellingRulesOnInstances = false;
