@@ -5,7 +5,10 @@ test.use({ shareNode: true })
 test("the operator's views load no console code", async ({ node, page, review }) => {
   const loaded: Promise<string>[] = []
   page.on('response', (response) => {
-    if (/\.(js|css)$/.test(response.url())) loaded.push(response.text())
+    if (!/\.(js|css)$/.test(response.url())) return
+    const text = response.text()
+    text.catch(() => {}) // the test may end while a file is still loading
+    loaded.push(text)
   })
   // A class of the console's frame, and a text of its first page.
   const marks = ['console-tabs', 'Setup frames']

@@ -64,7 +64,8 @@ test.describe('a node without configuration', () => {
     const camera = await startCamera(node)
     startAgent(node)
     const clicks = await countClicks(page)
-    const parts = async () => (await node.get<ListPartsResponse>('v1/parts')).parts
+    const parts = async (query = '') =>
+      (await node.get<ListPartsResponse>(`v1/parts?${query}`)).parts
     // From here on, the test only uses the page, puts parts before the camera, and reads.
 
     await test.step('the page opens on the guide', async () => {
@@ -131,7 +132,8 @@ test.describe('a node without configuration', () => {
     })
 
     expect(await verdictsOnBadParts(node)).not.toContain('VERDICT_PASS')
-    expect((await parts()).map(({ verdict }) => verdict)).toContain('VERDICT_FAIL')
+    // The camera runs on, so the first page of all parts may have only good ones by now.
+    expect(await parts('verdict=FAIL')).not.toEqual([])
     expect(clicks()).toBe(clicksToRejectedPart)
 
     await test.step('the running plant opens on the review', async () => {
