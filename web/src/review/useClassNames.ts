@@ -46,8 +46,9 @@ export function useClassNames(item: ReviewItem | undefined): ClassNames {
 
   const recipe = store.recipeOf(item)
   const known = used.get(recipeName)
+  const hasHeatmap = !!item?.result.judgements.some((j) => j.heatmap)
   return {
-    names: recipe && known ? classChoices(recipe, known) : [],
+    names: recipe && known ? classChoices(recipe, known, hasHeatmap) : [],
     add: (name) => append([name]),
     refresh: () => setRefreshCount((count) => count + 1),
   }

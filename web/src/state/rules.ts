@@ -20,11 +20,18 @@ export const commonClasses = ['scratch', 'dent', 'crack', 'stain'] as const
 /** The classes that a rule calls, and no person. */
 const isBuiltIn = (name: string) => /^(missing|surplus|code_.*)$/.test(name)
 
-/** The classes that an operator may choose, in a stable order. used are the names that the recipe's defects have had. */
-export function classChoices(recipe: Pick<Recipe, 'classes' | 'tools'>, used: string[]): string[] {
+/**
+ * The classes that an operator may choose, in a stable order. used are the names that the recipe's defects have had.
+ * They lack the unnamed class while operators have named every defect, but each taught model gives a heatmap.
+ */
+export function classChoices(
+  recipe: Pick<Recipe, 'classes' | 'tools'>,
+  used: string[],
+  hasHeatmap: boolean,
+): string[] {
   const rules = rulesOf(recipe)
   const own = Object.keys(rules).filter((name) => name !== '*')
-  const isTaught = [...own, ...used].includes(unnamedClass)
+  const isTaught = hasHeatmap || [...own, ...used].includes(unnamedClass)
   const all = new Set([...(isTaught ? commonClasses : []), ...own, ...used])
   return [...all].filter((name) => {
     const rule = Object.hasOwn(rules, name) ? rules[name] : undefined
