@@ -70,6 +70,23 @@ func TestConsumersAreCheckedWithoutTheirFiles(t *testing.T) {
 	}
 }
 
+func TestPageURL(t *testing.T) {
+	for _, good := range []string{"https://aoi.plant", "http://[::1]:8080/assay/"} {
+		if _, err := Load("", nil, []string{"delivery.page_url=" + good}); err != nil {
+			t.Errorf("%s: %v", good, err)
+		}
+	}
+	for _, bad := range []string{
+		"aoi.plant", "ftp://aoi", "https://", "https://u:hush@aoi", "https://aoi/?key=hush", "https://aoi/#line",
+		"https://aoi/" + strings.Repeat("a", 256),
+	} {
+		_, err := Load("", nil, []string{"delivery.page_url=" + bad})
+		if err == nil || !strings.Contains(err.Error(), "delivery.page_url") || strings.Contains(err.Error(), "hush") {
+			t.Errorf("%s: got %v, want a refusal without the secret", bad, err)
+		}
+	}
+}
+
 func TestVersionOfAConsumerFollowsItsSettingsAndFiles(t *testing.T) {
 	dir := t.TempDir()
 	hook := Webhook{

@@ -4,15 +4,22 @@ import (
 	"bytes"
 	"context"
 	"encoding/csv"
+	"errors"
 	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/delivery"
 	"github.com/assay-vision/assay/internal/partdetails"
+	"github.com/assay-vision/assay/internal/sim/mosquitto"
 	"github.com/assay-vision/assay/internal/store"
 	"github.com/assay-vision/assay/internal/store/pgtest"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
@@ -172,6 +179,67 @@ func TestCSVHasTheDetails(t *testing.T) {
 			t.Errorf("%s is %q, want %q", column, got, want)
 		}
 	}
+}
+
+// faultyStore fails its first read of a frame, and has lost the frames of the serial GONE.
+type faultyStore struct {
+	*store.Store
+	hasFailed atomic.Bool
+}
+
+func (s *faultyStore) Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error) {
+	if !s.hasFailed.Swap(true) {
+		return inspection.Result{}, errors.New("the database is away")
+	}
+	r, err := s.Store.Get(ctx, id)
+	if r.Frame.Serial == "GONE" {
+		return inspection.Result{}, inspection.ErrNotFound
+	}
+	return r, err
+}
+
+// testMessagesHaveDetails checks the bodies that a destination gets. Neither fault of a faultyStore may hold them up.
+func testMessagesHaveDetails(t *testing.T, d delivery.Destination, bodies <-chan []byte) {
+	s := &faultyStore{Store: open(t, t.TempDir())}
+	run(t, s, d)
+	receive := func(serial string) *assayv1.PartDetails {
+		commit(t, s.Store, failEntry(serial, defect("dust", 1, 0.9)))
+		var p assayv1.Part
+		for p.GetSerial() != serial { // a message may come twice
+			must(t, protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(next(t, bodies), &p))
+		}
+		return p.GetDetails()
+	}
+	got := receive("A")
+	expectDefects(t, got, "dust 1 UNSPECIFIED")
+	if len(got.GetCauses()) != 1 || !strings.HasPrefix(got.GetLink(), "https://aoi.plant/#results?") {
+		t.Errorf("got %v, want the cause and the link", got)
+	}
+	if got = receive("GONE"); !got.GetTruncated() {
+		t.Errorf("got %v for a deleted frame, want a marked cut", got)
+	}
+}
+
+func TestWebhookHasTheDetails(t *testing.T) {
+	bodies := make(chan []byte, 100)
+	srv := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if body, err := io.ReadAll(r.Body); err == nil {
+			bodies <- body
+		}
+	}))
+	t.Cleanup(srv.Close)
+	testMessagesHaveDetails(t, delivery.Webhook{Subscription: subscription(), URL: srv.URL, Secrets: secrets}, bodies)
+}
+
+func TestIntegrationMQTTHasTheDetails(t *testing.T) {
+	b, d := startMosquitto(t)
+	bodies := make(chan []byte, 100)
+	stop, err := mosquitto.Subscribe(t.Context(), b.URL(), "assay/+/+/part", func(_ string, payload []byte) {
+		bodies <- bytes.Clone(payload)
+	})
+	must(t, err)
+	t.Cleanup(stop)
+	testMessagesHaveDetails(t, d, bodies)
 }
 
 // countingStore counts the frames that are read, and those that are asked about.

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"github.com/assay-vision/assay/inspection"
@@ -60,11 +61,23 @@ func (f Files) open(node Node, st Store) (receiver, error) {
 		Subscription: f.Subscription,
 		kind:         "folder",
 		address:      "file:" + path,
-		sink:         &fileSink{Files: f, dir: dir, details: node.details(st)},
+		sink:         &fileSink{Files: f, dir: dir, details: node.details(countingReads{st, &dir.writes})},
 		obstacle: func(ctx context.Context) error {
 			return dir.withWatchdog(ctx, func(context.Context) error { return nil })
 		},
 	}, nil
+}
+
+// countingReads tells the folder's watchdog of each frame that is read. A page of parts can have 64,000 frames, and
+// no row is written until all are read.
+type countingReads struct {
+	Store
+	progress *atomic.Int64
+}
+
+func (c countingReads) Get(ctx context.Context, id inspection.ResultID) (inspection.Result, error) {
+	c.progress.Add(1)
+	return c.Store.Get(ctx, id)
 }
 
 type fileSink struct {

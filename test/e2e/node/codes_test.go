@@ -139,3 +139,16 @@ tools: {serial: {code: {format: datamatrix}, sets: serial}}
 		return nil
 	})
 }
+
+func TestLinksFollowThePageURL(t *testing.T) {
+	t.Parallel()
+	n := testutil.NewNode(t, func(c *config.Config) { c.Delivery.PageURL = "https://aoi.plant/assay" })
+	n.WriteRecipe("marked.yaml", markedRecipe)
+	n.Start().WaitReady()
+	blank := inspection.Frame{Recipe: "marked", View: "top", Image: codetest.Raw(codetest.Draw(t, 240, 120))}
+	id := string(n.Judge(n.NewCamera("cam-1"), blank).Answer.ID)
+	_, body := n.Get("/v1/parts/" + id + "?details=true")
+	if link := "https://aoi.plant/assay/#results?id=" + id; !strings.Contains(body, link) {
+		t.Errorf("got %s, want the link %s", body, link)
+	}
+}
