@@ -74,6 +74,10 @@ demo-mes: build ## One line with Hermes, a PLC, MQTT, IPC-CFX, files, a webhook 
 	@scripts/setup.sh brokers || echo "The demo goes on without IPC-CFX."
 	@. scripts/env.sh; bin/assay-lab mes
 
+.PHONY: demo-opcua
+demo-opcua: build opcua ## An OPC UA client selects a product, and requests good, bad and unseen boards
+	@scripts/opcua-clients.sh demo
+
 ##@ Develop
 
 .PHONY: test
@@ -150,6 +154,10 @@ test-cameras: ## Run simulated cameras with packet loss and outages (CAMERAS=Sta
 test-plc: setup ## Run the PLC handshake against pymodbus, with a cut connection and a killed node, and 300 simulated lines
 	@. scripts/env.sh; go test -vet=off -count=1 -v -run PLCWithPymodbus ./test/e2e/process
 	@. scripts/env.sh; go test -vet=off -count=1 -v -timeout=60m -run StationSimulation ./internal/line/plc -rapid.checks=300
+
+.PHONY: test-opcua
+test-opcua: build opcua ## asyncua and node-opcua make 3,000 requests, while gateway and node are each killed five times
+	@scripts/opcua-clients.sh test
 
 .PHONY: test-gpu
 test-gpu: ## Run real models, a device loss and a hang through nodes on lavapipe, a software GPU (INSPECTION_DATA=DIR)
@@ -250,7 +258,7 @@ bench-search: setup ## Time the search for a serial's beginning or end in 2,000,
 	@. scripts/env.sh; go test -vet=off ./internal/store -run '^$$' -bench '^BenchmarkSerialSearch$$/$(or $(BENCH),sqlite)' -benchtime 1x
 
 .PHONY: bench-line
-bench-line: build ## Measure the time from a part's commit to Hermes, PLC, MQTT and webhook at 20 parts/s; 2 minutes
+bench-line: build opcua ## Measure the time from a part's commit to Hermes, PLC, OPC UA, MQTT and webhook at 20 parts/s; 2 minutes
 	@scripts/setup.sh mqtt
 	@scripts/setup.sh postgres
 	@. scripts/env.sh; go test -vet=off ./benchmarks -run '^$$' -bench '^BenchmarkLine$$' -benchtime 1x

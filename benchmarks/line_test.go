@@ -35,6 +35,7 @@ var lineParts = flag.Int("parts", 1000, "the parts that BenchmarkLine measures a
 const (
 	lineCycle  = 50 * time.Millisecond // 20 parts/s
 	lineWarmUp = 20                    // parts that are not measured
+	opcuaBar   = 2                     // the subscriber's median, in medians of the Modbus slot
 	lineRecipe = "name: tiny\nmodel: tiny\nviews: [top, bottom]\nreport_at: 0.1\nbudget: 60s\nfallback: REVIEW\n" +
 		"keep: {pass: none}\n" +
 		"classes:\n  \"*\": {ignore: true}\n"
@@ -101,8 +102,9 @@ func (a *arrivals) delays(b *testing.B, commits map[string]time.Time, prefix str
 }
 
 func measureLine(b *testing.B, settings ...string) {
-	var answers, equipment, mqtt, webhook arrivals
+	var answers, equipment, mqtt, webhook, opcua arrivals
 	n, modbus := startLine(b, &mqtt, &webhook, settings)
+	subscribeOPCUA(b, n, "line/plc", &opcua)
 	conn, err := proto.Connect(n.grpc)
 	must(b, err)
 	defer conn.Close()
@@ -135,15 +137,27 @@ func measureLine(b *testing.B, settings ...string) {
 		b.Name(),
 		rate,
 	)
+	medians := map[string]float64{}
 	for _, row := range []struct {
 		name, prefix string
 		of           *arrivals
 	}{
-		{"camera's answer", "", &answers}, {"Hermes", "hermes-", &equipment}, {"PLC slot", "plc-", &equipment}, {"MQTT", "", &mqtt}, {"webhook", "", &webhook},
+		{"camera's answer", "", &answers},
+		{"Hermes", "hermes-", &equipment},
+		{"PLC slot", "plc-", &equipment},
+		{"OPC UA subscriber", "plc-", &opcua},
+		{"MQTT", "", &mqtt},
+		{"webhook", "", &webhook},
 	} {
 		ms := row.of.delays(b, commits, row.prefix)
 		rank := func(share float64) float64 { return ms[int(math.Ceil(share*float64(len(ms))))-1] }
 		fmt.Printf("| %s | %d | %.1f | %.1f | %.1f |\n", row.name, len(ms), rank(0.5), rank(0.99), rank(1))
+		medians[row.name] = rank(0.5)
+	}
+	ratio := medians["OPC UA subscriber"] / medians["PLC slot"]
+	fmt.Printf("\nOPC UA subscriber / PLC slot, medians: %.2f (at most %d)\n", ratio, opcuaBar)
+	if ratio > opcuaBar {
+		b.Errorf("the OPC UA subscriber takes %.2f times as long as the PLC slot", ratio)
 	}
 	if rate < 0.98/lineCycle.Seconds() {
 		b.Errorf("the line reached only %.1f parts/s: measure on an idle machine", rate)

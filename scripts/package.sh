@@ -58,13 +58,17 @@ build_video_for_debian13() {
 scripts/setup.sh package
 scripts/web.sh
 scripts/build.sh
+scripts/opcua.sh
 rm -rf "$out" "$stage"
 mkdir -p "$out" "$stage"
 cat NOTICE LICENSE >"$stage/copyright"
+cp "$ASSAY_OPEN62541/usr/share/doc/libopen62541-1.4/copyright" "$stage/copyright.open62541"
+cp "$ASSAY_OPEN62541/usr/share/doc/libmbedcrypto16/copyright" "$stage/copyright.mbedtls"
 for shell in bash zsh fish; do bin/assay completion $shell >"$stage/completion.$shell"; done
 
 deb assayd bin/assayd
 deb assay bin/assay
+deb assay-opcua bin/assay-opcua
 deb assay-video bin/assay-video +deb12
 build_video_for_debian13
 deb assay-video "$stage/assay-video-debian13" +deb13

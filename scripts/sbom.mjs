@@ -1,9 +1,10 @@
 // Prints the SPDX 2.3 bill of materials of a program: node scripts/sbom.mjs NAME VERSION FILE
 // Scanners see only its Go modules. This adds what else is inside: static OpenCV, the page, ONNX Runtime,
-// zxing-cpp and models.
+// zxing-cpp, models, and the libraries of assay-opcua.
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
+import { gunzipSync } from 'node:zlib'
 
 const [name, version, file] = process.argv.slice(2)
 const run = (program, ...args) => execFileSync(program, args, { encoding: 'utf8' })
@@ -37,6 +38,20 @@ if (build.Deps.some((module) => module.Path === 'gocv.io/x/gocv')) {
     run('dpkg-query', '-W', '-f=${source:Version}', 'libopencv-core-dev'),
     { licenseDeclared: 'Apache-2.0', comment: 'core and imgproc, linked statically' },
   )
+}
+if (name === 'assay-opcua') {
+  for (const [library, debian, licenseDeclared] of [
+    ['libopen62541.so.1.4', 'libopen62541-1.4', 'MPL-2.0'],
+    ['libmbedcrypto.so.16', 'libmbedcrypto16', 'Apache-2.0 OR GPL-2.0-or-later'],
+    ['libmbedx509.so.7', 'libmbedx509-7', 'Apache-2.0 OR GPL-2.0-or-later'],
+  ]) {
+    const changelog = `${process.env.ASSAY_OPEN62541}/usr/share/doc/${debian}/changelog.Debian.gz`
+    const [, debianVersion] = /\((.*?)\)/.exec(gunzipSync(readFileSync(changelog)))
+    add('deb/debian', debian, debianVersion, {
+      licenseDeclared,
+      checksums: checksums(`bin/${library}`),
+    })
+  }
 }
 if (name === 'assayd') {
   add('github/microsoft', 'onnxruntime', `v${process.env.ASSAY_ONNXRUNTIME_VERSION}`, {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs build/package into fresh Debian roots, boots them under systemd, and runs deploy/debian/lifecycle-test.sh.
+# Installs build/package into fresh Debian roots, boots them under systemd, and runs deploy/debian/*-test.sh.
 # DEBIAN=12 tests one release only.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -31,7 +31,7 @@ fresh_root() { # SUITE
   cp /etc/hosts /etc/resolv.conf "$root/etc/"
   echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/throw-away"
   mkdir "$root/packages"
-  cp build/package/*.deb deploy/debian/{lifecycle-test.sh,testdata/code.png} "$root/packages/"
+  cp build/package/*.deb deploy/debian/{*-test.sh,testdata/code.png} "$root/packages/"
 }
 
 # Without its build arguments, so without GPU drivers. Those are only resolved.
@@ -70,6 +70,7 @@ for release in ${DEBIAN:-12 13}; do
   ffmpeg -v error -f lavfi -i testsrc=size=640x640:rate=5:duration=1 -pix_fmt yuv420p "$root/packages/clip.mp4"
   boot
   "${clean_env[@]}" nsenter --all --target "$init" bash /packages/lifecycle-test.sh "$release"
+  "${clean_env[@]}" nsenter --all --target "$init" bash /packages/opcua-test.sh
   power_off
 done
 echo "test-package: passed in $SECONDS s"

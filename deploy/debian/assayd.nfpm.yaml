@@ -32,7 +32,7 @@ contents:
   - {src: docs/how-to/*.md, dst: /usr/share/doc/assayd/how-to/, file_info: {mode: 0644}}
   - {src: docs/reference/*.md, dst: /usr/share/doc/assayd/reference/, file_info: {mode: 0644}}
   - {src: docs/explanation/*.md, dst: /usr/share/doc/assayd/explanation/, file_info: {mode: 0644}}
-  - {src: deploy/debian/*.service, dst: /lib/systemd/system/, file_info: {mode: 0644}}
+  - {src: deploy/debian/assayd*.service, dst: /lib/systemd/system/, file_info: {mode: 0644}}
   - {src: deploy/debian/assay.yaml, dst: /etc/assay/assay.yaml, type: config, file_info: {mode: 0644}}
 scripts:
   postinstall: deploy/debian/postinst

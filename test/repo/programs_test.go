@@ -20,6 +20,7 @@ func TestIntegrationPackagedProgramsImportNoSimulators(t *testing.T) {
 
 	for program, forbidden := range map[string][]string{
 		"assay":       slices.Concat(labOnly, nodeOnly),
+		"assay-opcua": slices.Concat(labOnly, nodeOnly),
 		"assayd":      labOnly,
 		"assay-video": labOnly,
 	} {
