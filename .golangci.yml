@@ -221,6 +221,10 @@ linters:
         linters: [funlen]
       - path: _test\.go
         linters: [funlen, gocyclo, errcheck, contextcheck, exhaustive]
+      # These names are cgo's own.
+      - path: ^internal/opcua/open62541/
+        linters: [staticcheck]
+        text: 'ST1003.* _+cgo'
       # A plant carries its context, as a test does.
       - path: ^test/chaos/
         linters: [contextcheck]

@@ -73,6 +73,13 @@ func MayPass(latest *Part, conditions InterlockConditions) InterlockResult {
 		)
 	case latest.Replaced:
 		return refuse(RefusalOld, "run %d of the part was replaced by a later one: ask by its serial", latest.Run)
+	}
+	return resultByConditions(latest, conditions)
+}
+
+// resultByConditions refuses a run that is too old for the caller, or of another recipe.
+func resultByConditions(latest *Part, conditions InterlockConditions) InterlockResult {
+	switch {
 	case !conditions.Since.IsZero() && !latest.First.After(conditions.Since):
 		return refuse(
 			RefusalOld,

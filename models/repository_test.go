@@ -80,7 +80,7 @@ func TestRepositoryBrokenVersionHidesNone(t *testing.T) {
 		"half/1/model.onnx": {Data: []byte("g")},
 		"void/1/model.yaml": {Data: []byte(minimal)},
 		"void/1/model.onnx": {},
-		"notes/readme.md":    {Data: []byte("no model")},
+		"notes/readme.md":   {Data: []byte("no model")},
 		".git/1/model.yaml": {Data: []byte("not looked at")},
 		"README.md":         {},
 	}

@@ -65,6 +65,7 @@ func (b *belt) run(ctx context.Context, serial string, in io.Reader, out io.Writ
 	if serial == "" || len(serial) > 15 {
 		return fmt.Errorf("the serial number has %d characters: give 1 to 15", len(serial))
 	}
+	//nolint:contextcheck // binding a socket does not wait
 	camera, err := gvtest.Open(gvtest.Config{
 		Serial:       serial,
 		Model:        "simulated camera",

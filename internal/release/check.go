@@ -217,9 +217,14 @@ func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []i
 		defective += all.Defective - all.Draft.Refused
 		good += calls.Of
 	}
-	if !complete {
-		return nil
+	if complete {
+		c.requireImages(rule, defective, good)
 	}
+	return nil
+}
+
+// requireImages objects if the replayed sets lack the images on which a rule's limits could be broken.
+func (c *check) requireImages(rule *inspection.ReleaseRule, defective, good int) {
 	if defective == 0 {
 		c.object(failsRule, inspection.ObjectionNoDefects, evidence{},
 			"needs a report with defects, and no replayed test set has one")
@@ -228,7 +233,6 @@ func (c *check) rule(ctx context.Context, rule *inspection.ReleaseRule, sets []i
 		c.object(failsRule, inspection.ObjectionNoGoodImages, evidence{},
 			"limits false calls, and no replayed test set has a good image that is new to the model")
 	}
-	return nil
 }
 
 // newlyRefused counts the defective images that the change refuses, but not those that are refused now too: a line has

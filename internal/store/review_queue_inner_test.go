@@ -34,13 +34,6 @@ func (f *reviewFixture) must(err error) {
 	}
 }
 
-func (f *reviewFixture) exec(statement string) {
-	f.must(f.w.transact(f.t.Context(), func(t *tx) error {
-		_, err := t.exec(statement)
-		return err
-	}))
-}
-
 func (f *reviewFixture) add(
 	serial string,
 	v inspection.Verdict,

@@ -36,7 +36,7 @@ func (u *unit) follow(ctx context.Context, visit func() (more bool, _ error)) er
 	defer stop()
 	beat := time.NewTicker(heartbeatInterval)
 	defer beat.Stop()
-	for u.station.Term() == u.term && held.Err() == nil { //nolint:contextcheck // it stands for the term
+	for u.station.Term() == u.term && held.Err() == nil {
 		changed := u.changed.Next()
 		if more, err := visit(); !more || err != nil {
 			return err

@@ -232,7 +232,7 @@ func checkManifest(text []byte, graph *onnx.Model) (models.Manifest, error) {
 
 // separateErrors returns the texts of joined errors, without that of inspection.ErrInvalid.
 func separateErrors(err error) (texts []string) {
-	joined, ok := err.(interface{ Unwrap() []error }) //nolint:errorlint // it walks the tree itself
+	joined, ok := err.(interface{ Unwrap() []error })
 	if !ok {
 		return []string{strings.ToValidUTF8(err.Error(), "?")}
 	}

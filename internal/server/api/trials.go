@@ -186,9 +186,8 @@ func (s *TrialService) handleTemplate(w http.ResponseWriter, r *http.Request) {
 			inspection.ErrInvalid, digest))
 		return
 	}
-	im, err := inspection.ImageFile{Read: func() ([]byte, error) {
-		return s.Trials.Template(r.Context(), digest)
-	}}.Image()
+	data, readErr := s.Trials.Template(r.Context(), digest)
+	im, err := inspection.ImageFile{Read: func() ([]byte, error) { return data, readErr }}.Image()
 	if err != nil {
 		s.Errors.WriteHTTP(w, r, fmt.Errorf("template %s: %w", digest, err))
 		return

@@ -36,7 +36,8 @@ func (l line) postForm(path string, request, response pb.Message, files ...formF
 	check(form.Close())
 	req := must(http.NewRequestWithContext(l.Context(), http.MethodPost, "http://"+l.HTTPAddr()+path, &body))
 	req.Header.Set("Content-Type", form.FormDataContentType())
-	resp := must(http.DefaultClient.Do(req))
+	resp, err := http.DefaultClient.Do(req)
+	check(err)
 	defer resp.Body.Close()
 	text := must(io.ReadAll(resp.Body))
 	if resp.StatusCode != http.StatusOK {
@@ -155,7 +156,8 @@ func TestRecipeIsCheckedTaughtAndTriedBeforeItIsSaved(t *testing.T) {
 	}
 
 	url := fmt.Sprintf("http://%s/v1/templates/%x", l.HTTPAddr(), sha256.Sum256(template.data))
-	resp := must(http.DefaultClient.Do(must(http.NewRequestWithContext(l.Context(), http.MethodGet, url, nil))))
+	resp, failure := http.DefaultClient.Do(must(http.NewRequestWithContext(l.Context(), http.MethodGet, url, nil)))
+	check(failure)
 	defer resp.Body.Close()
 	if !bytes.Equal(must(io.ReadAll(resp.Body)), template.data) {
 		t.Errorf("got %s, want the template", resp.Status)

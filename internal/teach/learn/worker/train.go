@@ -191,9 +191,7 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 	if err != nil {
 		return out, err
 	}
-	for _, s := range m.Skipped {
-		set.skipped[s.Name] = s.Err.Error()
-	}
+	set.noteSkipped(m)
 	training := models.Training{Ignore: t.Base.Ignore, FrameSize: t.Base.FrameSize}
 	if t.BaseFiles == nil {
 		out.Screened = screen(m, set.good, set.sizes)
@@ -213,11 +211,7 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 			}
 		}
 		out.Draft = draftOf(m, set)
-		for _, p := range m.Images {
-			if p.KeptOutlier {
-				out.Outliers = append(out.Outliers, p.Name)
-			}
-		}
+		out.Outliers = keptOutliers(m)
 	}
 	if !t.ScreenOnly {
 		if out.Files, out.Training, err = m.Version(ctx, cfg, training, set.origins); err != nil {
@@ -225,6 +219,21 @@ func (t *TrainTask) run(ctx context.Context, cfg teach.Config, images Source, ch
 		}
 	}
 	return out, nil
+}
+
+func (s trainingSet) noteSkipped(m *teach.Model) {
+	for _, skipped := range m.Skipped {
+		s.skipped[skipped.Name] = skipped.Err.Error()
+	}
+}
+
+func keptOutliers(m *teach.Model) (names []string) {
+	for _, p := range m.Images {
+		if p.KeptOutlier {
+			names = append(names, p.Name)
+		}
+	}
+	return names
 }
 
 func draftOf(m *teach.Model, set trainingSet) Draft {
