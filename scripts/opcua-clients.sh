@@ -2,6 +2,7 @@
 # Runs a program of test/opcua against bin/, with pinned OPC UA clients. They are installed into .tools, once.
 #
 #     opcua-clients.sh demo
+#     opcua-clients.sh vision
 #     opcua-clients.sh test [REQUESTS [KILLS]]
 #     opcua-clients.sh subscriber NODE_DATA_DIR LINE/STATION
 set -euo pipefail

@@ -13,8 +13,9 @@ if [ ! -d "$libraries" ]; then
   echo "opcua: open62541 is not in $ASSAY_OPEN62541. Run scripts/setup.sh opcua." >&2
   exit 1
 fi
+scripts/opcua-nodeset.sh >&2
 # gcc reads these itself. CGO_CFLAGS would make Go compile every package with C in it again.
-export C_INCLUDE_PATH=$ASSAY_OPEN62541/usr/include LIBRARY_PATH=$libraries LD_LIBRARY_PATH=$libraries
+export C_INCLUDE_PATH=$ASSAY_OPEN62541/usr/include LIBRARY_PATH=$libraries:$ASSAY_OPEN62541/vision LD_LIBRARY_PATH=$libraries
 export GOFLAGS=$GOFLAGS,opcua
 
 case "${1:-}" in go | env) exec "$@" ;; esac

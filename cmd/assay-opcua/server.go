@@ -4,10 +4,12 @@ package main
 
 import (
 	"context"
+	"unsafe"
 
 	"github.com/assay-vision/assay/internal/opcua"
 	"github.com/assay-vision/assay/internal/opcua/open62541"
 	"github.com/assay-vision/assay/internal/opcua/pki"
+	"github.com/assay-vision/assay/internal/opcua/vision"
 )
 
 func runServer(ctx context.Context, o options, cfg opcua.Config) error {
@@ -23,12 +25,14 @@ func runServer(ctx context.Context, o options, cfg opcua.Config) error {
 		Version:        version,
 		Namespace:      opcua.NamespaceURI,
 		Insecure:       o.insecure,
+		Models:         []func(unsafe.Pointer) error{vision.Load},
 		Log:            cfg.Log,
 	})
 	if err != nil {
 		return err
 	}
 	defer server.Close()
+	cfg.Faces = []opcua.Face{vision.Face(cfg.Log)}
 	gateway, err := opcua.New(ctx, cfg, server)
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"time"
 
 	"github.com/assay-vision/assay/internal/opcua/ua"
@@ -291,7 +292,11 @@ func (s *Server) Emit(event ua.Event) error {
 	maps.Copy(fields, event.Fields)
 	var errs []error
 	for name, value := range fields {
-		if field, err := s.Child(id, name); err == nil {
+		var path []ua.Name
+		for text := range strings.SplitSeq(name.Text, "/") {
+			path = append(path, ua.Name{Namespace: name.Namespace, Text: text})
+		}
+		if field, err := s.Child(id, path...); err == nil {
 			errs = append(errs, s.Set(field, value, ua.Good))
 		} else {
 			errs = append(errs, addOptionalField(id, name, value))

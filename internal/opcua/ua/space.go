@@ -78,6 +78,7 @@ type Event struct {
 	// Severity is 1 to 1000.
 	Severity uint16
 	// Fields are values by browse name. Only the mandatory fields of the type exist, and those named here.
+	// "ToState/Id" names a property of a field.
 	Fields map[Name]any
 }
 

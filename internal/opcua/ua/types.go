@@ -66,6 +66,7 @@ const (
 	BadTypeMismatch              Status = 0x80740000
 	BadInvalidArgument           Status = 0x80AB0000
 	BadInvalidState              Status = 0x80AF0000
+	BadStateNotActive            Status = 0x80BF0000
 	BadCertificatePolicyMismatch Status = 0x81140000
 )
 

@@ -1,0 +1,97 @@
+package vision
+
+import (
+	"slices"
+
+	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
+)
+
+// state is a state of the nodeset's two state machines. The zero value is none.
+type state struct {
+	name string
+	node uint32
+}
+
+// The states of VisionStateMachineType, and those of VisionAutomaticModeStateMachineType within Operational. A station
+// is never Halted or in ContinuousExecution.
+var (
+	preoperational = state{"Preoperational", 5028}
+	failed         = state{"Error", 5030}
+	operational    = state{"Operational", 5031}
+
+	initialized = state{"Initialized", 5056}
+	ready       = state{"Ready", 5057}
+	executing   = state{"SingleExecution", 5058}
+)
+
+// transition is one of the nodeset's automatic transitions. The handshake does not say which of its faces caused a
+// change, so the transitions that a method causes are not used.
+type transition struct {
+	from, to state
+	node     uint32
+	// effect is the type of a further TransitionEvent, or 0.
+	effect uint32
+}
+
+func (t transition) name() string { return t.from.name + "To" + t.to.name + "Auto" }
+
+var transitions = []transition{
+	{preoperational, operational, 5254, 0},
+	{preoperational, failed, 5034, errorEvent},
+	{operational, preoperational, 5048, 0},
+	{operational, failed, 5051, errorEvent},
+	{failed, preoperational, 5040, 0},
+	{failed, operational, 5255, errorResolvedEvent},
+	{initialized, ready, 5061, 0},
+	{ready, initialized, 5063, 0},
+	{ready, executing, 5065, 0},
+	{executing, ready, 5070, 0},
+}
+
+// outer returns the state of VisionStateMachineType that s is, or is within.
+func (s state) outer() state {
+	if s == initialized || s == ready || s == executing {
+		return operational
+	}
+	return s
+}
+
+// route returns the transitions between two innermost states. Operational is entered at Initialized.
+func route(from, to state) []transition {
+	var steps []transition
+	step := func(from, to state) {
+		if i := slices.IndexFunc(transitions, func(t transition) bool { return t.from == from && t.to == to }); i >= 0 {
+			steps = append(steps, transitions[i])
+		}
+	}
+	if from.outer() != to.outer() {
+		step(from.outer(), to.outer())
+		from = initialized
+	}
+	if to.outer() == operational && from != to {
+		step(from, ready)
+		step(ready, to)
+	}
+	return steps
+}
+
+// stateOf returns the innermost state of a station.
+func stateOf(s *assayv1.HandshakeState) state {
+	changing := s.GetSelection().GetStatus() == assayv1.SelectionStatus_SELECTION_STATUS_BUSY
+	switch {
+	case s.GetSetup():
+		return preoperational
+	case !s.GetReady() && (changing || s.GetRecipe() == ""):
+		return initialized
+	case !s.GetReady():
+		return failed
+	case slices.ContainsFunc(s.GetSlots(), acquiring):
+		return executing
+	}
+	return ready
+}
+
+// acquiring reports whether a request still waits for images. The next job may start while these are judged.
+func acquiring(slot *assayv1.HandshakeSlot) bool {
+	return slot.GetRunId() != "" && slot.GetPhase() < assayv1.ArmPhase_ARM_PHASE_INSPECTING
+}
