@@ -182,10 +182,6 @@ func (s *Station) writeRequest(w write) error {
 		if err != nil {
 			return err
 		}
-		// A PLC that writes in cycles changes the serial while its last number stands. That is no request.
-		if w.sent[w.path] != nil && w.values[w.path] == w.value {
-			return nil
-		}
 		command = requestCommand(number, serial, as[bool](w.values["Part/Trigger"]))
 	}
 	return s.enqueueWrite(w, command)
@@ -215,7 +211,7 @@ func (s *Station) writeSelection(w write) error {
 		RecipeNumber: uint32(as[uint16](w.values["Selection/RecipeNumber"])),
 		Lot:          as[string](w.values["Selection/Lot"]),
 	}
-	if choice.GetNumber() == 0 || w.sent[w.path] != nil && w.values[w.path] == w.value {
+	if choice.GetNumber() == 0 {
 		return nil
 	}
 	return s.enqueue(w, choice, func(ctx context.Context, who access.Principal) error {

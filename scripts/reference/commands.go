@@ -12,9 +12,10 @@ import (
 
 func writeCommands(p *page, programs string) {
 	p.paragraph("# Commands")
-	p.paragraph("%s is the command line, and %s is the node. Each command prints its section of this page "+
-		"with `--help`.", link("`assay`", "", "assay"), link("`assayd`", "", "assayd"))
-	for _, name := range []string{"assay", "assayd"} {
+	p.paragraph("%s is the command line, %s is the node, and %s is the OPC UA server. Each command prints its "+
+		"section of this page with `--help`.",
+		link("`assay`", "", "assay"), link("`assayd`", "", "assayd"), link("`assay-opcua`", "", "assay-opcua"))
+	for _, name := range []string{"assay", "assayd", "assay-opcua"} {
 		var root usage.Command
 		out, err := exec.Command(filepath.Join(programs, name), usage.DescribeCommand).Output()
 		if err == nil {

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"runtime/cgo"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 	"unsafe"
@@ -23,11 +24,14 @@ const (
 	maxQueued = 16
 	// refusedFor is how long a refused session stays, so that its client can close it in order.
 	refusedFor = 5 * time.Second
+
+	maxLogsPerMinute = 30
 )
 
 type session struct {
-	id    ua.Session
-	calls int
+	id       ua.Session
+	calls    int
+	expelled bool
 }
 
 // login is an ActivateSession whose response is held back: see network.c.
@@ -49,10 +53,23 @@ func nodeID(encoded C.Bytes) ua.NodeID {
 
 //export goLog
 func goLog(handle C.uintptr_t, text *C.char) {
-	if s := serverOf(handle); s.guard != nil {
-		s.log.Warn("open62541 reports", "text", C.GoString(text))
-	} else { // while it starts, it warns of defaults that are then replaced
-		s.log.Debug("open62541 reports", "text", C.GoString(text))
+	s := serverOf(handle)
+	message := C.GoString(text)
+	// While it starts, it warns of defaults that are then replaced. And it adds a subscription's diagnostics with the
+	// rights of its client, who may add no node.
+	if s.guard == nil || strings.Contains(message, "subscription diagnostics object") {
+		return
+	}
+	// Anybody who reaches the port can cause these.
+	if time.Since(s.logSince) > time.Minute {
+		s.logSince = time.Now()
+		s.logged = 0
+	}
+	s.logged++
+	if s.logged <= maxLogsPerMinute {
+		s.log.Warn("open62541 reports", "text", message)
+	} else if s.logged == maxLogsPerMinute+1 {
+		s.log.Warn("further reports of open62541 in this minute are left out")
 	}
 }
 
@@ -157,9 +174,10 @@ func goLogOut(handle C.uintptr_t, encodedID C.Bytes) {
 //export goExpel
 func goExpel(handle C.uintptr_t, encodedID C.Bytes) {
 	s := serverOf(handle)
-	if expelled := s.sessions[string(own(encodedID))]; expelled != nil {
+	if open := s.sessions[string(own(encodedID))]; open != nil && !open.expelled {
+		open.expelled = true
 		s.log.Warn("a session is closed: it subscribed to a node that its user may not read")
-		s.Do(func() { s.CloseSession(expelled.id) })
+		s.Do(func() { s.CloseSession(open.id) })
 	}
 }
 
@@ -176,7 +194,7 @@ func (s *Server) CloseSession(id ua.Session) {
 func goMaySee(handle C.uintptr_t, encodedID, node C.Bytes) C.bool {
 	s := serverOf(handle)
 	asking := s.sessions[string(own(encodedID))]
-	if asking == nil {
+	if asking == nil || asking.expelled {
 		return false
 	}
 	if s.emitting != (ua.NodeID{}) { // the fields of an event belong to its source

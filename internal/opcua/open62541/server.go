@@ -60,6 +60,8 @@ type Server struct {
 	optional  []string                    // of the object that is being added
 	emitting  ua.NodeID                   // the source of the event that is being sent
 	found     ua.NodeID
+	logSince  time.Time
+	logged    int
 }
 
 var _ ua.Server = (*Server)(nil)
