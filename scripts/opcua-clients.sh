@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs a program of test/opcua against bin/, with pinned OPC UA clients. They are installed into .tools, once.
 #
+#     opcua-clients.sh smoke
 #     opcua-clients.sh demo
 #     opcua-clients.sh vision
 #     opcua-clients.sh test [REQUESTS [KILLS]]

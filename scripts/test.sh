@@ -107,6 +107,13 @@ build_test_programs() {
   go build -ldflags='-s -w' -tags gocv_specific_modules,assay_failpoint -o build/test-programs-assay_failpoint/ ./cmd/assayd
 }
 
+# The programs have a folder of their own, because build_into makes an assay-opcua without open62541.
+opcua() {
+  scripts/opcua.sh build/test-opcua
+  ln -sf ../test-programs/assay{,d} build/test-opcua/
+  ASSAY_PROGRAMS=$PWD/build/test-opcua scripts/opcua-clients.sh smoke
+}
+
 # On a fresh machine apt leaves a core idle for minutes, so the linter is built meanwhile. If that fails, lint says why.
 setup() { # TIER
   if [[ $1 =~ ^(all|static)$ ]]; then scripts/golangci-lint.sh version >/dev/null & fi
@@ -147,6 +154,7 @@ e2e() {
   mapfile -t packages < <(integration_packages)
   stage "integration tests" go_test integration -parallel 8 -run '^TestIntegration' "${packages[@]}"
   stage "end-to-end tests" go_test e2e -parallel $(($(nproc) + 1)) ./test/e2e/...
+  stage "OPC UA" opcua
 }
 
 browser() {

@@ -56,14 +56,15 @@ async def inspect(plc, camera, serial, image, want):
         result, text = await plc.read(f"{slot}/Result", f"{slot}/Text")
         return result[0] == number and (result, text)
 
-    (_, verdict, flags, defects, *_), (_, slot_serial, word, _, worst, *_) = await until(f"{slot} is filled", decided)
+    shown, (_, slot_serial, word, _, worst, *_) = await until(f"{slot} is filled", decided)
+    _, verdict, flags, defects, *_ = shown
     found = f", defects: {defects}, the worst: {worst}" if defects else ""
     show(f"read {slot}", f"number {number}, {slot_serial}: {VERDICTS[verdict]}, {word}{found}")
     check(slot_serial == serial and verdict == want, f"{serial} should be {VERDICTS[want]}")
     check(bool(flags & OK) == (want == PASS), f"{serial} has the flags {flags}")
     await ask_at_gate(plc, serial, want == PASS)
     result, _ = await plc.call("GetResult", serial)
-    check(result[1] == want, f"GetResult says {VERDICTS[result[1]]} for {serial}")
+    check(result[1:] == shown[1:], f"GetResult says {result} for {serial}, and its slot {shown}")
 
 
 async def ask_without_node(plant, plc):

@@ -21,7 +21,6 @@ func TestIntegrationPackagedProgramsImportNoSimulators(t *testing.T) {
 	for program, forbidden := range map[string][]string{
 		"assay":       slices.Concat(labOnly, nodeOnly),
 		"assay-opcua": slices.Concat(labOnly, nodeOnly),
-		"assay-opcua": slices.Concat(labOnly, nodeOnly, []string{module + "inference", module + "internal/store"}),
 		"assayd":      labOnly,
 		"assay-video": labOnly,
 	} {

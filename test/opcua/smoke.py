@@ -1,0 +1,138 @@
+"""Checks what only the real library can show of assay-opcua: logins, rights, methods, events and bad values."""
+
+import asyncio
+import os
+import signal
+import types
+
+import asyncua
+from asyncua.crypto import security_policies
+from plant import CLIENT_URI, PATIENCE, Failure, Plant, check, until
+
+from clients import Asyncua, Bad, as_bad
+
+STATION = "station-1"
+PASSWORD = "correct horse"
+
+
+async def refused(status, attempt):
+    try:
+        await attempt
+    except Bad as error:
+        check(status in str(error), f"got {error}, want {status}")
+    else:
+        raise Failure(f"got no error, want {status}")
+
+
+async def fails(attempt):
+    try:
+        await attempt
+    except Bad:
+        return True
+
+
+async def check_logins(plant, login):
+    await refused("BadUserAccessDenied", Asyncua(plant, STATION, (login[0], "wrong")).connect())
+    for policy in (
+        security_policies.SecurityPolicyAes128Sha256RsaOaep,
+        security_policies.SecurityPolicyAes256Sha256RsaPss,
+    ):
+        known = Asyncua(plant, STATION, login)
+        client = asyncua.Client(plant.url, timeout=PATIENCE)
+        client.application_uri = CLIENT_URI
+        client.set_user(login[0])
+        client.set_password("wrong")
+        await client.set_security(policy, known.certificate, known.key)
+        await refused("BadUserAccessDenied", connect(client))
+    await refused("", connect(asyncua.Client(plant.url, timeout=PATIENCE)))  # without security
+
+    plant.create_certificate("stranger")
+    stranger = Asyncua(plant, STATION, login, "stranger")
+    await refused("", stranger.connect())
+    (rejected,) = (plant.folder / "pki/rejected").iterdir()
+    plant.run("assay-opcua", "trust", "--pki", plant.folder / "pki", rejected.name[:8])
+    await stranger.connect_when_served()
+    await stranger.close()
+
+
+async def connect(client):
+    with as_bad():
+        await client.connect()
+
+
+async def check_rights(plant, plc):
+    await refused("BadUserAccessDenied", plc.delete("Ready"))
+    await refused("Bad", plc.write({"Lot": "mine"}))
+    for name, line in (("anna", "line-1"), ("ben", "line-2")):
+        plant.assay("users", "add", name, "--role", "viewer", "--line", line, stdin=PASSWORD + "\n")
+    anna = Asyncua(plant, STATION, ("anna", PASSWORD))
+    await anna.connect_when_served()
+    await refused("BadUserAccessDenied", anna.call("Request", "SN0"))
+    await refused("BadUserAccessDenied", anna.write({"Part/Serial": "SN0"}))
+    plant.assay("users", "remove", "anna")
+    await until("a removed user has lost the session", lambda: fails(anna.read("Term")))
+    await anna.close()
+
+    ben = Asyncua(plant, STATION, ("ben", PASSWORD))
+    await ben.connect()
+    await refused("BadUserAccessDenied", ben.read("Term"))
+    await refused("BadUserAccessDenied", ben.call("MayPass", "SN1"))
+    await ben.close()
+
+
+async def check_handshake(plc):
+    seen = types.SimpleNamespace(texts=asyncio.Queue(), events=asyncio.Queue())
+    await plc.subscribe(lambda text: text[0] and seen.texts.put_nowait(text), seen.events.put_nowait)
+    await refused("BadInvalidArgument", plc.call("Request", 7))
+    (number,) = await plc.call("Request", "SN1")
+    await plc.call("Withdraw", "SN1")
+    text = await asyncio.wait_for(seen.texts.get(), PATIENCE)
+    check(text[:3] == [str(number), "SN1", "NG"], f"the slot of request {number} is {text}")
+    event = await asyncio.wait_for(seen.events.get(), PATIENCE)
+    check(event[:4] == [number, "SN1", 0, False], f"the event of request {number} is {event}")
+    check((await plc.call("MayPass", "SN1"))[0] is False, "a withdrawn part may pass")
+
+    await plc.write({"Query/Serial": "SN1", "Query/Number": 5})
+
+    async def answered():
+        (answer,) = await plc.read("Query/Text")
+        return answer[:3] == ["5", "SN1", "NG"]
+
+    await until("the question is answered", answered, Bad)
+
+
+async def check_frozen_node(plant, plc, login):
+    """A method and a login wait for the node. Neither holds up a read."""
+    plant.node.process.send_signal(signal.SIGSTOP)
+    late = Asyncua(plant, STATION, login)
+    waiting = asyncio.gather(plc.call("MayPass", "SN1"), late.connect(), return_exceptions=True)
+    for _ in range(100):
+        await plc.session.get_node("i=2258").read_value()  # the server's time
+    plant.node.kill()
+    await until("the values are bad", lambda: fails(plc.read("Slot0/Result")))
+    await refused("BadNoCommunication", plc.read("Ready"))
+    answers = [str(answer) for answer in await waiting]
+    check("BadNoCommunication" in answers[0] and "BadServerNotConnected" in answers[1], f"without a node: {answers}")
+
+
+async def main():
+    os.environ["ASSAY_OPCUA_NODE_TIMEOUT"] = f"{PATIENCE}s"  # a busy machine must not look like a frozen node
+    with Plant() as plant:
+        (plant.folder / "recipes").mkdir(exist_ok=True)
+        await plant.start_node([STATION], "arming.timeout=1m")
+        await plant.start_gateway()
+        login = plant.create_key("plc")
+        plc = Asyncua(plant, STATION, login)
+        await plc.connect_when_served()
+        await check_handshake(plc)
+        await check_logins(plant, login)
+        await check_rights(plant, plc)
+        await check_frozen_node(plant, plc, login)
+        await plc.close()
+        plant.gateway.process.terminate()
+        check(plant.gateway.process.wait(PATIENCE) == 0, "assay-opcua does not end in order")
+    print("ok: assay-opcua with asyncua")
+
+
+if __name__ == "__main__":
+    asyncio.run(main())
