@@ -17,7 +17,7 @@ serves() { answers_hello && logged 'station is served'; }
 
 printf '\narming:\n  stations: [line-1/aoi]\n' >>/etc/assay/assay.yaml
 systemctl restart assayd
-await assay status
+await assay users list
 
 install_package
 grep -q 'assay keys create opcua' /root/apt.log

@@ -119,7 +119,7 @@ class Plant:
         return self.run("assay", f"--addr=unix://{self.data}/control.sock", *arguments, stdin=stdin)
 
     async def start_node(self, stations, *settings):
-        """The recipes are those in the plant's folder `recipes`."""
+        """The node's one recipe is in the plant's folder `recipes`."""
         settings = [
             f"node.data_dir={self.data}",
             f"recipes.dir={self.folder}/recipes",
@@ -133,6 +133,11 @@ class Plant:
         ]
         self.node = Program(self.folder, "assayd", 'msg="node is up"', [f"--set={s}" for s in settings])
         await self.node.start()
+
+        async def active():  # a new recipe cannot be selected before
+            return 'msg="recipe is active"' in self.node.log.read_text()
+
+        await until("the recipe is active", active)
         self.camera_credential = self.folder / "camera.assay"
         self.assay("keys", "create", "camera", "--role", "camera", "--out", self.camera_credential)
 

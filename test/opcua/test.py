@@ -7,7 +7,11 @@ turn, at whatever step the stations are.
 import asyncio
 import collections
 import json
+import logging
+import os
+import re
 import secrets
+import signal
 import sys
 import time
 
@@ -40,23 +44,25 @@ async def refused(what, attempt, *statuses):
 async def check_refusals(plant, login):
     viewer = ("vera", secrets.token_urlsafe(18))
     plant.assay("users", "add", viewer[0], "--role", "viewer", stdin=viewer[1] + "\n")
-    plant.create_certificate("unknown")
     denied = "BadUserAccessDenied"
     for kind in (Asyncua, NodeOpcua):
+        plant.create_certificate(kind.name)
         guesser = kind(plant, FIRST, (viewer[0], "not her password"))
-        stranger = kind(plant, FIRST, login, certificate="unknown")
+        stranger = kind(plant, FIRST, login, certificate=kind.name)
         reader = kind(plant, FIRST, viewer)
         plc = kind(plant, FIRST, login)
         await asyncio.gather(reader.connect_when_served(), plc.connect_when_served())
         for what, attempt, *statuses in [
             ("a wrong password", guesser.connect(), denied),
-            ("an unknown certificate", stranger.connect(), "BadSecurityChecksFailed", "BadCertificateUntrusted"),
+            ("an unknown certificate", stranger.connect(), "BadSecurityChecksFailed", "rejected by server"),
             ("a viewer's Request", reader.call("Request", "SN-1"), denied),
             ("a viewer's SelectProduct", reader.call("SelectProduct", "tiny", 0, "L"), denied),
             ("a viewer's write", reader.write({"Part/Number": 1}), denied, "BadNotWritable"),
             ("DeleteNodes", plc.delete("Ready"), denied),
         ]:
             print(f"{kind.name:<11} {what:<25} {await refused(what, attempt, *statuses)}")
+        listed = plant.run("assay-opcua", "certs", "--pki", plant.folder / "pki")
+        check(re.search(f"^rejected .*CN={kind.name}", listed, re.M), f"the gateway lists the certificates {listed}")
         after = await reader.read("LastRequest", "Recipe", "Ready")
         check(not any(after[:2]), f"the refused calls have left {after}")
         await asyncio.gather(*(client.close() for client in (guesser, stranger, reader, plc)))
@@ -77,33 +83,33 @@ async def check_result_ready(lane):
     print(f"node-opcua decodes ResultReady: {serial} is FAIL, defects: {defects}")
 
 
+async def passing_serial(lane, client):
+    for answer in reversed(lane.answers):
+        if answer.ok and (await client.call("MayPass", answer.serial))[0]:
+            return answer.serial
+
+
+async def is_bad(client, path):
+    try:
+        await client.read(path)
+    except Bad as error:
+        return "BadNoCommunication" in str(error)
+
+
 async def check_without_node(observer, serial):
     await refused("MayPass without a node", observer.call("MayPass", serial), "BadNoCommunication")
     await refused("GetResult without a node", observer.call("GetResult", serial), "BadNoCommunication")
-
-    async def is_bad(path):
-        try:
-            await observer.read(path)
-        except Bad as error:
-            return "BadNoCommunication" in str(error)
-
-    await until("the values are bad", lambda: is_bad("Ready"))
+    await until("the values are bad", lambda: is_bad(observer, "Ready"))
     for path in ["Heartbeat", "Armed", "Recipe", "Parts", "Slot0/Result", *SLOT_TEXTS]:
-        check(await is_bad(path), f"{path} is not bad without a node")
+        check(await is_bad(observer, path), f"{path} is not bad without a node")
 
 
 async def kill_in_turn(plant, lanes, login, requests, kills):
     observer = Asyncua(plant, FIRST, login)
-
-    async def passing_serial():
-        for answer in reversed(lanes[0].answers):
-            if answer.ok and (await observer.call("MayPass", answer.serial))[0]:
-                return answer.serial
-
     for turn in range(1, 2 * kills + 1):
         if turn % 2 == 0:
             await observer.connect_when_served()
-            serial = await until("a part may pass", passing_serial, Bad)
+            serial = await until("a part may pass", lambda: passing_serial(lanes[0], observer), Bad)
         # Each lane has its own timeout.
         while sum(lane.armed for lane in lanes) < requests * turn // (2 * kills + 1):
             await asyncio.sleep(0.01)
@@ -115,6 +121,21 @@ async def kill_in_turn(plant, lanes, login, requests, kills):
             await check_without_node(observer, serial)
         await program.start()
     await observer.close()
+
+
+async def check_frozen_node(plant, lane, login):
+    """The sockets of a frozen node stay open, so a call to it waits."""
+    asker, other = Asyncua(plant, FIRST, login), Asyncua(plant, FIRST, login)
+    await asyncio.gather(asker.connect_when_served(), other.connect_when_served())
+    serial = await until("a part may pass", lambda: passing_serial(lane, asker), Bad)
+    plant.node.process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, plant.node.process.pid, os.WSTOPPED)
+    question = asyncio.create_task(asker.call("MayPass", serial))
+    await until("the values are bad", lambda: is_bad(other, "Ready"))
+    check(not question.done(), "the other client was not served while MayPass waited")
+    status = await refused("MayPass at a frozen node", question, "BadNoCommunication")
+    print(f"With a frozen node, another client is served while MayPass waits. It ends with {status}.")
+    await asyncio.gather(asker.close(), other.close())
 
 
 def read_record(plant):
@@ -157,10 +178,12 @@ async def main(plant, requests=3000, kills=5):
     running = [lane.run(requests // len(lanes)) for lane in lanes]
     await asyncio.gather(kill_in_turn(plant, lanes, login, requests, kills), *running)
     await check_lanes(plant, lanes, kills)
+    await check_frozen_node(plant, lanes[0], login)
     await asyncio.gather(*(lane.client.close() for lane in lanes))
 
 
 if __name__ == "__main__":
+    logging.getLogger("assay_camera").setLevel(logging.ERROR)  # it reports each killed node
     began = time.monotonic()
     try:
         with Plant() as test_plant:

@@ -110,7 +110,8 @@ class Camera:
     addresses: host:port of each node; empty: those in the credential. credential: the file that an admin made for this
     camera with `assay keys create`; None: the nodes run on this machine. line, station, camera: who is calling; no two
     cameras may share all three.
-    recipe: of frames that name none. max_kept: how many frames are kept in memory until a node has recorded them.
+    recipe: of frames that name none; empty: that of the station's job order, which a PLC can select.
+    max_kept: how many frames are kept in memory until a node has recorded them.
     """
 
     def __init__(
@@ -249,8 +250,8 @@ class Camera:
                     f"no node takes frames at {', '.join(self._addresses)}: start one, or give another address (its "
                     f"gRPC port, not that of its page): {self._error}"
                 )
-            if recipe not in self._terms:
-                has = ", ".join(self._terms) or "none"
+            if recipe and recipe not in self._terms:
+                has = ", ".join(filter(None, self._terms)) or "none"
                 raise UnknownRecipe(f"the node has no recipe {recipe!r}; it has: {has}")
 
     # What follows is called with _changed held.
@@ -376,6 +377,8 @@ class Camera:
             if message.welcome.peers or not _in_doubt(message.welcome):  # a holder that is cut off loses its peers
                 self._addresses = self._configured + [a for a in message.welcome.peers if a not in self._configured]
             self._terms = {terms.name: terms for terms in message.welcome.recipes}
+            if message.welcome.assigned.HasField("recipe"):
+                self._terms[""] = message.welcome.assigned.recipe
         elif kind == "assigned" and link.welcome:
             link.welcome.assigned.CopyFrom(message.assigned)
         elif kind == "answer":
