@@ -41,13 +41,21 @@ func numberTaken(number uint16, name, owner string) error {
 		inspection.ErrRefused, name, number, owner)
 }
 
-// NameOfNumber returns the active recipe with a number, from memory. The error is ErrUnknownRecipe.
+// NameOfNumber returns the active recipe with a number, else the one that a file is about to add. It answers from
+// memory. The error is ErrUnknownRecipe.
 func (c *Catalog) NameOfNumber(number uint16) (string, error) {
 	var names []string
 	for _, rev := range c.plant.AllActive(inspection.RevisionRecipe) {
-		if r, _, _ := c.Resolve(rev.Name); r != nil && r.Number == number {
+		r, _, _ := c.Resolve(rev.Name)
+		if r == nil || r.Revision != rev.Number { // its model is loading, or cannot be loaded
+			r, _ = recipe.FromRevision(rev)
+		}
+		if r != nil && r.Number == number {
 			names = append(names, r.Name)
 		}
+	}
+	if len(names) == 0 {
+		names = c.pendingWithNumber(number)
 	}
 	switch len(names) {
 	case 0:
@@ -57,4 +65,15 @@ func (c *Catalog) NameOfNumber(number uint16) (string, error) {
 	}
 	// A restored database may be given revisions that never saw each other.
 	return "", fmt.Errorf("%w: %q all have number %d: give each its own", inspection.ErrUnknownRecipe, names, number)
+}
+
+func (c *Catalog) pendingWithNumber(number uint16) (names []string) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for name, b := range c.pending {
+		if b.recipe.Number == number {
+			names = append(names, name)
+		}
+	}
+	return names
 }
