@@ -46,6 +46,12 @@ func (cfg *Config) linkKey(s Shared) string {
 	return strings.Join(s.Nodes, " ") + "\n" + cfg.resolvePath(cmp.Or(s.Credential, cfg.Credential))
 }
 
+// usesTopNodes is false if only the cameras name nodes. Whoever has the default address is then a stranger.
+func (cfg *Config) usesTopNodes() bool {
+	return len(cfg.Nodes) > 0 || cfg.Credential != "" || len(cfg.Cameras) == 0 ||
+		slices.ContainsFunc(cfg.Cameras, func(c Camera) bool { return len(c.Nodes) == 0 && c.Credential == "" })
+}
+
 // updateLinks starts and stops links without waiting for any. Only Run's goroutine calls it.
 func (a *Agent) updateLinks(ctx context.Context, cfg *Config, runners []*runner) {
 	wanted := map[string]Camera{}
@@ -57,7 +63,7 @@ func (a *Agent) updateLinks(ctx context.Context, cfg *Config, runners []*runner)
 	top := Camera{Shared: cfg.Shared}
 	if err := top.readCredential(cfg); err != nil {
 		a.log.Error("the console cannot add cameras here", "error", err)
-	} else {
+	} else if cfg.usesTopNodes() {
 		wanted[cfg.linkKey(cfg.Shared)] = top
 	}
 	for key, l := range a.links {
@@ -83,7 +89,7 @@ func (l *link) run(ctx context.Context) {
 	for logged := false; ctx.Err() == nil; {
 		var err error
 		for _, addr := range slices.Concat(cfg.Addrs, l.peers) {
-			err = l.attach(ctx, addr, cfg.DialOptions, func() {
+			err = l.serve(ctx, addr, cfg.DialOptions, func() {
 				log.Info("the console shows this agent", "addr", addr)
 				logged = false
 			})
@@ -100,8 +106,43 @@ func (l *link) run(ctx context.Context) {
 	}
 }
 
-// attach serves one node until the stream breaks.
-func (l *link) attach(ctx context.Context, addr string, options []grpc.DialOption, attached func()) error {
+// serve stays attached to one node until the stream breaks. While that node has lost its peers, the link is attached to
+// one of them as well: the agent cannot tell which side is cut off, and the station's holder must reach it.
+func (l *link) serve(ctx context.Context, addr string, options []grpc.DialOption, attached func()) error {
+	var work sync.WaitGroup
+	defer work.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	attached = sync.OnceFunc(attached)
+	var leavePeer context.CancelFunc // nil: it is attached to this node alone
+	return l.attach(ctx, addr, options, func(peers []string) {
+		attached()
+		switch {
+		case len(peers) > 0:
+			l.peers = peers
+			if leavePeer != nil {
+				leavePeer()
+				leavePeer = nil
+			}
+		case leavePeer == nil:
+			lost := slices.DeleteFunc(slices.Clone(l.peers), func(peer string) bool { return peer == addr })
+			apart, leave := context.WithCancel(ctx)
+			leavePeer = leave
+			work.Go(func() { l.attachToAny(apart, lost, options) })
+		}
+	})
+}
+
+func (l *link) attachToAny(ctx context.Context, addrs []string, options []grpc.DialOption) {
+	for ok := len(addrs) > 0; ok; ok = syncutil.Sleep(ctx, retryOffline) {
+		for _, addr := range addrs {
+			_ = l.attach(ctx, addr, options, func([]string) {}) // a lost node is often down, and nodes report that
+		}
+	}
+}
+
+// attach serves one node until the stream breaks. onPeers gets each list of the node's peers, the first at once.
+func (l *link) attach(ctx context.Context, addr string, options []grpc.DialOption, onPeers func([]string)) error {
 	alive := grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 10 * time.Second})
 	conn, err := proto.Connect(addr, append(slices.Clip(options), alive)...)
 	if err != nil {
@@ -123,8 +164,7 @@ func (l *link) attach(ctx context.Context, addr string, options []grpc.DialOptio
 		return err
 	}
 	giveUp.Stop()
-	l.notePeers(first)
-	attached()
+	onPeers(first.GetPeers())
 
 	out := &sender{link: l, stream: stream}
 	work.Go(func() {
@@ -138,7 +178,7 @@ func (l *link) attach(ctx context.Context, addr string, options []grpc.DialOptio
 			return err
 		}
 		if m.GetCommand() == nil {
-			l.notePeers(m)
+			onPeers(m.GetPeers())
 			continue
 		}
 		select {
@@ -158,13 +198,6 @@ func (l *link) attach(ctx context.Context, addr string, options []grpc.DialOptio
 				cancel()
 			}
 		})
-	}
-}
-
-// notePeers ignores an empty list: a node that is cut off loses its peers, just when the agent needs them.
-func (l *link) notePeers(m *assayv1.AttachResponse) {
-	if peers := m.GetPeers(); len(peers) > 0 {
-		l.peers = peers
 	}
 }
 

@@ -144,12 +144,40 @@ func TestConsoleLeavesAHandEditAndAReadOnlyFileAlone(t *testing.T) {
 	}
 }
 
-func TestLinkRemembersThePeersOfANodeThatIsCutOff(t *testing.T) {
-	var l link
-	l.notePeers(&assayv1.AttachResponse{Peers: []string{"b:7070"}})
-	l.notePeers(&assayv1.AttachResponse{})
-	if len(l.peers) != 1 {
-		t.Errorf("got the peers %q, want b", l.peers)
+func TestLinkAlsoServesAPeerWhileItsNodeIsCutOff(t *testing.T) {
+	s := newAgentFixture(t)
+	peer := newAgentFixture(t)
+	s.start("")
+	first := s.console()
+	together := &assayv1.AttachResponse{Peers: []string{peer.addr}}
+	first.Send(together)
+	first.Send(&assayv1.AttachResponse{})
+	second := peer.console()
+	if first.do(largestPreview()) == nil || second.do(largestPreview()) == nil {
+		t.Fatal("one side of the cut gets no reply")
+	}
+	first.Send(together)
+	<-second.Context().Done()
+}
+
+func TestDefaultAddressIsLeftAloneIfOnlyCamerasNameNodes(t *testing.T) {
+	const own = "a: {nodes: ['127.0.0.1:1'], watch: {dir: a}}"
+	for text, want := range map[string]int{
+		"cameras: {}":            1,
+		"cameras: {" + own + "}": 1,
+		"cameras: {" + own + ", b: {watch: {dir: b}}}":   2,
+		"nodes: ['127.0.0.1:2']\ncameras: {" + own + "}": 2,
+	} {
+		s := newAgentFixture(t)
+		cfg, err := Load(s.write("cameras.yaml", []byte("line: l\nstation: s\n"+text)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.run(cfg)
+		s.stop()
+		if len(s.links) != want {
+			t.Errorf("%s: got %d links, want %d", text, len(s.links), want)
+		}
 	}
 }
 
