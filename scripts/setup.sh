@@ -11,9 +11,9 @@ debian_packages=(libopencv-dev libjpeg-dev libpng-dev libtbb-dev pkg-config g++ 
 debian_packages+=(libavcodec-dev libavformat-dev libswscale-dev)
 if [[ "${1:-}" =~ ^(tests|cameras)$ ]]; then debian_packages+=(ffmpeg libjpeg-turbo-progs); fi
 if [ "${1:-}" = tests ]; then debian_packages+=(libaravis-0.8-0); fi # for internal/capture/genicam
-# For `make fmt`, `make lint` and `make docs`; ruff and MkDocs come from PyPI.
+# For `make fmt`, `make lint` and `make docs`; ruff and MkDocs come from PyPI. Python also compiles the OPC UA nodeset.
 if [[ "${1:-}" =~ ^(tests|lint)$ ]] && ! command -v shellcheck >/dev/null; then debian_packages+=(shellcheck); fi
-if [[ "${1:-}" =~ ^(tests|lint|docs)$ ]] && ! command -v python3 >/dev/null; then debian_packages+=(python3-venv); fi
+if [[ "${1:-}" =~ ^(tests|lint|docs|opcua|package)$ ]] && ! command -v python3 >/dev/null; then debian_packages+=(python3-venv); fi
 # The operator's page is tested in a browser. Debian's headless shell is the quickest; elsewhere any Chromium will do.
 if [ "${1:-}" = tests ] && [ -z "${CHROMIUM:-}" ]; then
   if grep -qsx ID=debian /etc/os-release; then

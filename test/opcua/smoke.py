@@ -6,10 +6,11 @@ import signal
 import types
 
 import asyncua
+from asyncua import ua
 from asyncua.crypto import security_policies
 from plant import CLIENT_URI, PATIENCE, Failure, Plant, check, until
 
-from clients import Asyncua, Bad, as_bad
+from clients import Asyncua, Bad, as_bad, variant
 
 STATION = "station-1"
 PASSWORD = "correct horse"
@@ -101,6 +102,30 @@ async def check_handshake(plc):
     await until("the question is answered", answered, Bad)
 
 
+async def check_cancelled_calls(plant, plc):
+    """The node's late answer to a call that was cancelled is not that of a later call."""
+    send = plc.session.uaclient.protocol.send_request
+    server_time = plc.session.get_node("i=2258")
+    method = ua.CallMethodRequest(ua.NodeId.from_string(plc.object), plc.node("GetResult").nodeid, [variant("old")])
+    plant.node.process.send_signal(signal.SIGSTOP)
+    later = []
+    for _ in range(10):
+        call, cancel = ua.CallRequest(), ua.CancelRequest()
+        call.Parameters.MethodsToCall = [method]
+        cancelled = asyncio.gather(send(call, PATIENCE), return_exceptions=True)
+        for _ in range(2):  # by the second answer the call has started
+            await server_time.read_value()
+        cancel.Parameters.RequestHandle = call.RequestHeader.RequestHandle
+        await send(cancel, PATIENCE)
+        await cancelled
+        later.append(asyncio.create_task(plc.call("GetResult", "new")))
+    await server_time.read_value()
+    plant.node.process.send_signal(signal.SIGCONT)
+    for answer in await asyncio.gather(*later, return_exceptions=True):
+        timed_out = isinstance(answer, Bad) and "BadNoCommunication" in str(answer)  # on a slow machine
+        check(timed_out or answer[1][1] == "new", f"GetResult(new) says {answer}")
+
+
 async def check_frozen_node(plant, plc, login):
     """A method and a login wait for the node. Neither holds up a read."""
     plant.node.process.send_signal(signal.SIGSTOP)
@@ -127,6 +152,7 @@ async def main():
         await check_handshake(plc)
         await check_logins(plant, login)
         await check_rights(plant, plc)
+        await check_cancelled_calls(plant, plc)
         await check_frozen_node(plant, plc, login)
         await plc.close()
         plant.gateway.process.terminate()

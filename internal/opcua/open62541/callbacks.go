@@ -257,12 +257,19 @@ func goCall(handle C.uintptr_t, operation unsafe.Pointer, encodedID, request C.B
 		return C.uint32_t(ua.BadTooManyOperations)
 	}
 	caller.calls++
+	// The service Cancel frees an operation without telling, and the next one may get its address.
+	s.lastCall++
+	call := s.lastCall
+	s.calls[operation] = call
 	handler(caller.id, in, func(out []any, status ua.Status) {
 		var result ua.Encoder
 		result.Put(uint32(status), none, none, out)
 		s.Do(func() {
 			caller.calls--
-			C.serverAnswer(operation, lend(result.Bytes))
+			if s.calls[operation] == call {
+				delete(s.calls, operation)
+				C.serverAnswer(operation, lend(result.Bytes))
+			}
 		})
 	})
 	return 0

@@ -53,8 +53,10 @@ type Server struct {
 	guard     ua.Guard
 	sessions  map[string]*session // by encoded id
 	last      ua.Session
-	loggingIn *login                 // whose response is about to be sent
-	held      map[C.uintptr_t]*login // by connection
+	loggingIn *login                    // whose response is about to be sent
+	held      map[C.uintptr_t]*login    // by connection
+	calls     map[unsafe.Pointer]uint64 // the newest unanswered call at each address of an operation
+	lastCall  uint64
 	variables map[ua.NodeID]ua.Variable
 	handlers  map[[2]ua.NodeID]ua.Handler // by object and method
 	optional  []string                    // of the object that is being added
@@ -77,6 +79,7 @@ func Open(cfg Config) (*Server, error) {
 		wake:      make(chan struct{}, 1),
 		sessions:  map[string]*session{},
 		held:      map[C.uintptr_t]*login{},
+		calls:     map[unsafe.Pointer]uint64{},
 		variables: map[ua.NodeID]ua.Variable{},
 		handlers:  map[[2]ua.NodeID]ua.Handler{},
 	}
