@@ -137,7 +137,8 @@ class Plant:
         async def active():  # a new recipe cannot be selected before
             return 'msg="recipe is active"' in self.node.log.read_text()
 
-        await until("the recipe is active", active)
+        if any(self.folder.glob("recipes/*.yaml")):
+            await until("the recipe is active", active)
         self.camera_credential = self.folder / "camera.assay"
         self.assay("keys", "create", "camera", "--role", "camera", "--out", self.camera_credential)
 
