@@ -23,6 +23,7 @@ const nodeTimeout = 2 * time.Second
 type fakeNode struct {
 	mu       sync.Mutex
 	frozen   bool
+	refusal  error // of each command
 	state    *assayv1.HandshakeState
 	good     map[string]bool // by serial
 	alarms   []*assayv1.Alarm
@@ -55,10 +56,14 @@ func (n *fakeNode) answer(request any) proto.Message {
 func (n *fakeNode) Invoke(ctx context.Context, _ string, request, response any, _ ...grpc.CallOption) error {
 	n.mu.Lock()
 	frozen := n.frozen
+	refusal := n.refusal
 	if !frozen {
 		proto.Merge(response.(proto.Message), n.answer(request))
 	}
 	n.mu.Unlock()
+	if _, ok := request.(*assayv1.WriteHandshakeRequest); ok && refusal != nil {
+		return refusal
+	}
 	if frozen {
 		<-ctx.Done()
 	}

@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/assay-vision/assay/internal/opcua/ua"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
@@ -83,6 +86,27 @@ func TestWrittenNumberTakesItsOwnSessionsSerialOnce(t *testing.T) {
 		}
 		if want := []string{"1A", "2B"}; !slices.Equal(got, want) {
 			t.Errorf("got the requests %q, want %q", got, want)
+		}
+	})
+}
+
+func TestCyclicWriteRepeatsAFailedCommandOnlyForItsOwnPart(t *testing.T) {
+	withGateway(t, func(t *testing.T, s *fakeServer) {
+		n := s.nodes[0]
+		cycle := func(path string, refusal codes.Code, want ua.Status) {
+			n.change(func() { n.refusal = status.Error(refusal, "") })
+			s.write(plc, path, uint16(1), want)
+			s.pass(time.Second)
+		}
+		s.write(plc, "Part/Serial", "A", ua.Good)
+		cycle("Part/Number", codes.Unavailable, ua.Good)
+		cycle("Part/Number", codes.Unavailable, ua.Good)
+		s.write(plc, "Part/Serial", "B", ua.Good)
+		cycle("Part/Number", codes.OK, ua.BadInvalidState)
+		cycle("Part/Withdraw", codes.NotFound, ua.Good)
+		cycle("Part/Withdraw", codes.OK, ua.Good)
+		if len(n.commands) != 3 {
+			t.Errorf("got %v, want A twice and one withdrawal", n.commands)
 		}
 	})
 }

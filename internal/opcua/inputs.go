@@ -28,6 +28,7 @@ const (
 type inputs struct {
 	values    map[string]any           // by path
 	sent      map[string]proto.Message // the last command of each path, unless it has failed
+	request   *assayv1.PartRequest     // the last that was written, also if it has failed
 	question  *question                // nil: none
 	lastError string
 }
@@ -182,8 +183,16 @@ func (s *Station) writeRequest(w write) error {
 		if err != nil {
 			return err
 		}
+		if w.request.GetNumber() == uint32(number) && w.request.GetSerial() != serial {
+			return fmt.Errorf(
+				"number %d has failed with another serial: write a new one (%w)",
+				number,
+				ua.BadInvalidState,
+			)
+		}
 		command = requestCommand(number, serial, as[bool](w.values["Part/Trigger"]))
 	}
+	w.request = command.GetRequest()
 	return s.enqueueWrite(w, command)
 }
 
@@ -237,7 +246,8 @@ func (s *Station) enqueue(w write, command proto.Message, send func(context.Cont
 		if err := send(ctx, who); err != nil {
 			g.server.Do(func() {
 				s.noteError(w.session, fmt.Sprintf("%s %v", w.path, w.value), err)
-				if w.sent[w.path] == command {
+				// A withdrawal that found nothing is not repeated: it would hit the next part with its number.
+				if w.sent[w.path] == command && statusOf(err) != ua.BadNotFound {
 					delete(w.sent, w.path)
 				}
 			})

@@ -113,7 +113,7 @@ async def check_cancelled_calls(plant, plc):
         call, cancel = ua.CallRequest(), ua.CancelRequest()
         call.Parameters.MethodsToCall = [method]
         cancelled = asyncio.gather(send(call, PATIENCE), return_exceptions=True)
-        for _ in range(2):  # by the second answer the call has started
+        for _ in range(3):  # by then the call has started
             await server_time.read_value()
         cancel.Parameters.RequestHandle = call.RequestHeader.RequestHandle
         await send(cancel, PATIENCE)
