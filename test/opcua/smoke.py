@@ -102,12 +102,28 @@ async def check_handshake(plc):
     await until("the question is answered", answered, Bad)
 
 
+def freeze(process):
+    process.send_signal(signal.SIGSTOP)
+    os.waitpid(process.pid, os.WUNTRACED)  # until then, a thread may still answer
+
+
+async def check_call_across_logins(plant, plc):
+    """A session logs in again when it moves to a new connection. No earlier call may say yes there."""
+    freeze(plant.node.process)
+    earlier = asyncio.create_task(plc.call("MayPass", "SN1"))
+    for _ in range(3):  # by then the call has started
+        await plc.session.get_node("i=2258").read_value()
+    await plc.session.activate_session(plc.user, plc.password)
+    plant.node.process.send_signal(signal.SIGCONT)
+    await refused("BadNoCommunication", earlier)
+
+
 async def check_cancelled_calls(plant, plc):
     """The node's late answer to a call that was cancelled is not that of a later call."""
     send = plc.session.uaclient.protocol.send_request
     server_time = plc.session.get_node("i=2258")
     method = ua.CallMethodRequest(ua.NodeId.from_string(plc.object), plc.node("GetResult").nodeid, [variant("old")])
-    plant.node.process.send_signal(signal.SIGSTOP)
+    freeze(plant.node.process)
     later = []
     for _ in range(10):
         call, cancel = ua.CallRequest(), ua.CancelRequest()
@@ -128,7 +144,7 @@ async def check_cancelled_calls(plant, plc):
 
 async def check_frozen_node(plant, plc, login):
     """A method and a login wait for the node. Neither holds up a read."""
-    plant.node.process.send_signal(signal.SIGSTOP)
+    freeze(plant.node.process)
     late = Asyncua(plant, STATION, login)
     waiting = asyncio.gather(plc.call("MayPass", "SN1"), late.connect(), return_exceptions=True)
     for _ in range(100):
@@ -153,6 +169,7 @@ async def main():
         await check_logins(plant, login)
         await check_rights(plant, plc)
         await check_cancelled_calls(plant, plc)
+        await check_call_across_logins(plant, plc)
         await check_frozen_node(plant, plc, login)
         await plc.close()
         plant.gateway.process.terminate()

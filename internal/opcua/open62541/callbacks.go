@@ -31,6 +31,7 @@ const (
 type session struct {
 	id       ua.Session
 	calls    int
+	logins   int
 	expelled bool
 }
 
@@ -86,6 +87,7 @@ func goLogIn(handle C.uintptr_t, encodedID, name, password C.Bytes) C.uint32_t {
 		s.last++
 		s.sessions[key] = &session{id: s.last}
 	}
+	s.sessions[key].logins++
 	id := s.sessions[key].id
 	l := &login{}
 	var outcome atomic.Uint32
@@ -261,11 +263,17 @@ func goCall(handle C.uintptr_t, operation unsafe.Pointer, encodedID, request C.B
 	s.lastCall++
 	call := s.lastCall
 	s.calls[operation] = call
+	logins := caller.logins
 	handler(caller.id, in, func(out []any, status ua.Status) {
-		var result ua.Encoder
-		result.Put(uint32(status), none, none, out)
 		s.Do(func() {
 			caller.calls--
+			// If the session has moved, the answer goes to its new channel, where the request's id may be another's.
+			if caller.logins != logins {
+				out = nil
+				status = ua.BadNoCommunication
+			}
+			var result ua.Encoder
+			result.Put(uint32(status), none, none, out)
 			if s.calls[operation] == call {
 				delete(s.calls, operation)
 				C.serverAnswer(operation, lend(result.Bytes))
