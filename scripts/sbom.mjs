@@ -52,6 +52,10 @@ if (name === 'assay-opcua') {
       checksums: checksums(`bin/${library}`),
     })
   }
+  add('generic', 'Opc.Ua.MachineVision.NodeSet2', '1.0.0', {
+    licenseDeclared: 'MIT',
+    checksums: checksums(`${process.env.ASSAY_OPEN62541}/vision/nodeset.xml`),
+  })
 }
 if (name === 'assayd') {
   add('github/microsoft', 'onnxruntime', `v${process.env.ASSAY_ONNXRUNTIME_VERSION}`, {
