@@ -189,5 +189,6 @@ if __name__ == "__main__":
         with Plant() as test_plant:
             asyncio.run(main(test_plant, *map(int, sys.argv[1:])))
     except Failure as failure:
-        sys.exit(f"test-opcua: {failure}")
+        print(f"test-opcua: {failure}", file=sys.stderr)
+        os._exit(1)  # the clients that are still open would bury this line under their own errors
     print(f"test-opcua: passed in {time.monotonic() - began:.0f} s")
