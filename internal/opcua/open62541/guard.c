@@ -51,9 +51,10 @@ static UA_Byte accessLevel(SESSION, const UA_NodeId *node, void *nodeContext) {
 
 static UA_Boolean visible(SESSION, const UA_NodeId *node, void *nodeContext) { return maySee(session, node); }
 
-// Asynchronous methods do not come here.
+// Go checks each call of a method that spaceBind has marked. Release 1.4.18 asks here first, and 1.4.11 does not.
 static UA_Boolean mayCall(SESSION, const UA_NodeId *method, void *methodContext, const UA_NodeId *object,
                           void *objectContext) {
+    if (methodContext == &owner) return true;
     UA_NodeId items = UA_NODEID_NUMERIC(0, UA_NS0ID_SERVER_GETMONITOREDITEMS);
     UA_NodeId resend = UA_NODEID_NUMERIC(0, UA_NS0ID_SERVER_RESENDDATA);
     return (UA_NodeId_equal(method, &items) || UA_NodeId_equal(method, &resend)) && maySee(session, object);

@@ -94,6 +94,7 @@ uint32_t spaceBind(Bytes encoded) {
     UA_StatusCode status = decode(encoded, &method, UA_TYPES_NODEID);
     if (!status) status = UA_Server_setMethodNodeCallback(server, method, startCall);
     if (!status) status = UA_Server_setMethodNodeAsync(server, method, true);
+    if (!status) status = UA_Server_setNodeContext(server, method, &owner);
     UA_NodeId_clear(&method);
     return status;
 }
