@@ -157,7 +157,9 @@ test-plc: setup ## Run the PLC handshake against pymodbus, with a cut connection
 
 .PHONY: test-opcua
 test-opcua: build opcua ## asyncua and node-opcua make 3,000 requests, while gateway and node are each killed five times
+	@scripts/setup.sh postgres
 	@scripts/opcua-clients.sh vision
+	@scripts/opcua-clients.sh cluster
 	@scripts/opcua-clients.sh test
 
 .PHONY: test-gpu

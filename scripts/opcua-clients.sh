@@ -4,6 +4,7 @@
 #     opcua-clients.sh smoke
 #     opcua-clients.sh demo
 #     opcua-clients.sh vision
+#     opcua-clients.sh cluster
 #     opcua-clients.sh test [REQUESTS [KILLS]]
 #     opcua-clients.sh subscriber NODE_DATA_DIR LINE/STATION
 set -euo pipefail

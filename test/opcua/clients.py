@@ -125,6 +125,12 @@ class Asyncua(Client):
                 kind = self.session.get_node("ns=2;s=ResultEventType")
                 await subscription.subscribe_events(self.session.get_node(self.object), kind, queuesize=100)
 
+    async def subscribe_alarms(self, on_alarm):
+        handler = types.SimpleNamespace(event_notification=on_alarm, status_change_notification=lambda _: None)
+        subscription = await self.session.create_subscription(5, handler)
+        kind = self.session.get_node("ns=2;s=AlarmEventType")
+        await subscription.subscribe_events(self.session.get_node(self.object), kind, queuesize=100)
+
 
 class NodeOpcua(Client):
     name = "node-opcua"

@@ -64,18 +64,21 @@ def free_address():
 
 
 class Program:
-    """One of our servers, which can be killed and started again."""
+    """A server, which can be killed and started again."""
 
-    def __init__(self, folder, name, up, arguments):
-        self.log = folder / f"{name}.log"
-        self.command = [PROGRAMS / name, *arguments]
+    def __init__(self, log, command, up, **options):
+        self.log = log
+        self.command = command
+        self.options = options  # of subprocess.Popen
         self.up = up  # what it logs once it listens
         self.starts = 0
         self.process = None
 
     async def start(self):
         with self.log.open("a") as log:
-            self.process = subprocess.Popen(self.command, stdout=log, stderr=log, preexec_fn=end_with_parent)
+            self.process = subprocess.Popen(
+                self.command, stdout=log, stderr=log, preexec_fn=end_with_parent, **self.options
+            )
         self.starts += 1
 
         async def listens():
@@ -99,12 +102,13 @@ class Plant:
         self.url = "opc.tcp://" + free_address()
         self.node = None
         self.gateway = None
+        self.programs = []
 
     def __enter__(self):
         return self
 
     def __exit__(self, kind, error, trace):
-        for program in filter(None, (self.gateway, self.node)):
+        for program in reversed(self.programs):
             program.kill()
             if error:
                 print(f"--- {program.log.name}", *program.log.read_text().splitlines()[-25:], sep="\n", file=sys.stderr)
@@ -118,10 +122,15 @@ class Plant:
     def assay(self, *arguments, stdin=""):
         return self.run("assay", f"--addr=unix://{self.data}/control.sock", *arguments, stdin=stdin)
 
-    async def start_node(self, stations, *settings):
+    async def start(self, name, command, up, **options):
+        self.programs.append(program := Program(self.folder / f"{name}.log", command, up, **options))
+        await program.start()
+        return program
+
+    async def add_node(self, name, data, stations, *settings):
         """The node's one recipe is in the plant's folder `recipes`."""
         settings = [
-            f"node.data_dir={self.data}",
+            f"node.data_dir={data}",
             f"recipes.dir={self.folder}/recipes",
             f"listen.grpc={free_address()}",
             "listen.http=127.0.0.1:0",
@@ -131,14 +140,18 @@ class Plant:
             "arming.stations=" + ",".join(f"{LINE}/{station}" for station in stations),
             *settings,
         ]
-        self.node = Program(self.folder, "assayd", 'msg="node is up"', [f"--set={s}" for s in settings])
-        await self.node.start()
+        node = await self.start(name, [PROGRAMS / "assayd", *(f"--set={s}" for s in settings)], 'msg="node is up"')
 
         async def active():  # a new recipe cannot be selected before
-            return 'msg="recipe is active"' in self.node.log.read_text()
+            return 'msg="recipe is active"' in node.log.read_text()
 
         if any(self.folder.glob("recipes/*.yaml")):
             await until("the recipe is active", active)
+        return node
+
+    async def start_node(self, stations, *settings):
+        """Starts the node that `assay` talks to."""
+        self.node = await self.add_node("assayd", self.data, stations, *settings)
         self.camera_credential = self.folder / "camera.assay"
         self.assay("keys", "create", "camera", "--role", "camera", "--out", self.camera_credential)
 
@@ -148,8 +161,7 @@ class Plant:
         pki = ["--pki", self.folder / "pki"]
         listen = ["--listen", self.url.removeprefix("opc.tcp://")]
         arguments = ["serve", "--as", self.folder / "opcua.assay", *listen, *pki]
-        self.gateway = Program(self.folder, "assay-opcua", 'msg="serving OPC UA"', arguments)
-        await self.gateway.start()
+        self.gateway = await self.start("assay-opcua", [PROGRAMS / "assay-opcua", *arguments], 'msg="serving OPC UA"')
         self.run("assay-opcua", "trust", *pki, self.create_certificate("trusted"))
 
     def create_key(self, name):
