@@ -68,6 +68,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.SettingsService/ApplySettings", "POST /v1/settings", // at most one for each section
 	"/assay.v1.SettingsService/RollbackSettings", "POST /v1/settings/rollback",
 	"/assay.v1.AccessService/ChangePassword", "POST /v1/password",
+	"/assay.v1.AccessService/CheckUser",
 	"POST /v1/first-admin",
 	"POST /v1/login", "POST /v1/logout", "POST /v2/",
 	// These compute for long, but outside any transaction. They have tests of their own.
