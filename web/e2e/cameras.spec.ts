@@ -1,7 +1,7 @@
 // The camera panel of the Stations page, with an agent and a simulated GigE Vision camera.
 import { readFileSync, writeFileSync } from 'node:fs'
 import type { Locator, Page } from '@playwright/test'
-import { audit } from './support/audit.ts'
+import { auditConsole } from './support/audit.ts'
 import { startAgent, startCamera } from './support/cameras.ts'
 import { expect, test } from './support/fixtures.ts'
 
@@ -31,7 +31,7 @@ test.describe('an engineer', () => {
     await review.screenshot('cameras-no-agent')
     startAgent(node)
     await page.getByRole('radio', { name: camera.serial }).check()
-    await audit(review, 'cameras-add')
+    await auditConsole(review, 'cameras-add')
     await review.button('Add camera').click()
     await expect(image).toContainText('480 × 480 px')
 
@@ -53,7 +53,7 @@ test.describe('an engineer', () => {
       await camera.show('sharp')
       await expect.poll(valueOf(figure(page, 'Peak'))).toBeGreaterThan(sharp / 2)
       await page.locator('.camera-panel').evaluate((panel) => panel.scrollIntoView())
-      await audit(review, 'cameras')
+      await auditConsole(review, 'cameras')
     })
 
     await test.step('a click shows true pixels', async () => {
@@ -77,7 +77,7 @@ test.describe('an engineer', () => {
     await test.step('in production a change says what it costs, and needs a reason', async () => {
       const mode = 'STATION_MODE_PRODUCTION'
       await node.post('v1/stations/mode', { ...station, mode, reason: 'ready', by: 'test' })
-      const risk = 'Parts that pass while the camera restarts are not inspected.'
+      const risk = 'Parts that go by while the camera restarts are not inspected.'
       await expect(page.getByText(risk)).toBeVisible()
       await page.getByRole('combobox', { name: 'Trigger' }).selectOption('software')
       await review.button('Apply').click()
@@ -131,7 +131,7 @@ test.describe('a viewer', () => {
     await expect(image).toContainText('480 × 480 px')
     await expect(panel.getByRole('spinbutton', { name: 'Exposure time' })).toBeDisabled()
     await expect(panel.getByRole('button', { name: /Apply|Add|Remove/ })).toHaveCount(0)
-    await audit(review, 'cameras-viewer')
+    await auditConsole(review, 'cameras-viewer')
 
     await panel.getByRole('button', { name: 'door' }).click()
     await expect(panel).toContainText('connection refused')

@@ -1,7 +1,7 @@
 // An engineer edits a product on its page, and a viewer reads it.
 import { appendFileSync, cpSync, writeFileSync } from 'node:fs'
 import type { Page } from '@playwright/test'
-import { audit } from './support/audit.ts'
+import { auditConsole } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
 import type { AssayNode } from './support/node.ts'
 import { Program } from './support/program.ts'
@@ -118,7 +118,7 @@ test('a product gets a reference image and a taught tool, is tried after each ed
     await expect(page.getByRole('row', { name: /^bore presence/ })).toContainText('Missing')
     await expect(page.getByRole('row', { name: /^whole surface/ })).toContainText('Review')
     await tab(page, 'YAML').scrollIntoViewIfNeeded()
-    await audit(review, 'product')
+    await auditConsole(review, 'product')
 
     await page.getByLabel('Test image', { exact: true }).setInputFiles(goodCovers(node)[0])
     await expect(verdict(page)).toHaveAttribute('data-verdict', 'PASS')
@@ -126,7 +126,7 @@ test('a product gets a reference image and a taught tool, is tried after each ed
     await page.getByLabel('Highest brightness').fill('255')
     await page.getByLabel('Lowest brightness').fill('250')
     await expect(verdict(page)).toHaveAttribute('data-verdict', 'UNDETERMINED')
-    await audit(review, 'product-limits')
+    await auditConsole(review, 'product-limits')
     await review.button('Undo').click()
     await expect(page.getByLabel('Lowest brightness')).not.toHaveValue('250')
     await expect(verdict(page)).toHaveAttribute('data-verdict', 'PASS')
@@ -142,7 +142,7 @@ test('a product gets a reference image and a taught tool, is tried after each ed
     const problem = page.getByRole('listitem').filter({ has: review.button('Line 2') })
     await expect(problem).toContainText('max_defects')
     await expect(save).toBeDisabled()
-    await audit(review, 'product-yaml')
+    await auditConsole(review, 'product-yaml')
     await review.button('Line 2').click()
     await page.keyboard.press('Shift+End')
     await page.keyboard.insertText('max_defects: 3')
@@ -204,7 +204,7 @@ test('shapes follow mouse, keyboard and fingers, and no edit is lost', async ({
     // The pattern shows only the round bore. The node notices when it loads the recipe.
     await expect(page.locator('.save-bar')).toContainText('symmetry')
     await page.setViewportSize({ width: 820, height: 1100 })
-    await audit(review, 'product-tablet')
+    await auditConsole(review, 'product-locator')
     await review.button('Undo').click()
   })
 
@@ -235,14 +235,14 @@ test('a viewer reads every tab, and is offered nothing that would be refused', a
   await expect(page.getByLabel('Region name')).toBeDisabled()
   await expect(page.getByRole('button', { name: /Save|Teach|Delete|^Region$/ })).toHaveCount(0)
   await expect(page.getByRole('link', { name: 'New product' })).toHaveCount(0)
-  await audit(review, 'product-viewer')
+  await auditConsole(review, 'product-viewer')
 
   await tab(page, 'Budget and limits').click()
   await expect(page.getByLabel('Budget, ms')).toHaveValue('2000')
   await tab(page, 'YAML').click()
   await expect(page.getByRole('textbox')).toHaveAttribute('aria-readonly', 'true')
   await tab(page, 'Thresholds').click()
-  await expect(page.getByText('Only an engineer for all lines may save.')).toBeVisible()
+  await expect(page.getByText('Only an engineer with access to all lines may save.')).toBeVisible()
   await tab(page, 'Learning').click()
   await expect(review.section('Latest verdicts')).toContainText('No frame has arrived')
   await expect(page.getByRole('main').getByRole('alert')).toHaveCount(0)

@@ -2,12 +2,11 @@
 import { existsSync, readFileSync } from 'node:fs'
 import type { Page } from '@playwright/test'
 import type { ListPartsResponse, Result } from '../src/wire.gen.ts'
-import { audit } from './support/audit.ts'
+import { auditConsole } from './support/audit.ts'
 import { startAgent, startCamera } from './support/cameras.ts'
 import { screenshotDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
 import { password, type AssayNode } from './support/node.ts'
-import type { ReviewPage } from './support/review-page.ts'
 import { submit } from './support/teaching.ts'
 
 /** As docs/tutorial.md states it. */
@@ -39,16 +38,6 @@ async function verdictsOnBadParts(node: AssayNode): Promise<string[]> {
   return results.filter((_, i) => isBad[i]).map(({ effective }) => effective.verdict)
 }
 
-/** Audits a step. For screenshots it does so on a tablet too. */
-async function auditStep(review: ReviewPage, step: string): Promise<void> {
-  await audit(review, `start-${step}`)
-  if (!screenshotDir) return
-  const size = review.page.viewportSize()!
-  await review.page.setViewportSize({ width: 820, height: 1100 })
-  await audit(review, `start-${step}-tablet`)
-  await review.page.setViewportSize(size)
-}
-
 const tryVerdict = (page: Page) => page.getByTestId('try-verdict')
 const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true })
 const currentStep = (page: Page) => page.locator('[aria-current=step]')
@@ -76,7 +65,7 @@ test.describe('a node without configuration', () => {
       await expect(currentStep(page)).toContainText('Get images')
       await expect(page.getByRole('banner')).toContainText('Not set up')
       await expect(page.getByRole('alert')).toHaveText([''])
-      await auditStep(review, 'welcome')
+      await auditConsole(review, 'start-welcome')
     })
 
     await test.step('add the camera', async () => {
@@ -86,7 +75,7 @@ test.describe('a node without configuration', () => {
       await expect(page.getByText('Streaming')).toBeVisible()
       await page.reload()
       await expect(page.getByRole('application')).toContainText('480 × 480 px')
-      await auditStep(review, 'camera')
+      await auditConsole(review, 'start-camera')
       await link(page, 'Continue').click()
     })
 
@@ -97,7 +86,7 @@ test.describe('a node without configuration', () => {
       await expect(page.getByText('20 of 20 chosen')).toBeVisible()
       await submit(review, 'Check images')
       await expect(page.getByText('Nothing is saved yet.')).toBeVisible()
-      if (screenshotDir) await auditStep(review, 'teach') // teach.spec.ts audits the form
+      if (screenshotDir) await auditConsole(review, 'start-teach') // teach.spec.ts audits the form
       await submit(review, /^Create (product|despite warnings)$/)
       await expect(currentStep(page)).toContainText('Try it')
     })
@@ -112,7 +101,7 @@ test.describe('a node without configuration', () => {
       await review.button('Try the camera’s latest frame').click()
       await expect(tryVerdict(page)).toHaveAttribute('data-verdict', 'REVIEW')
       await camera.show('good')
-      await auditStep(review, 'try')
+      await auditConsole(review, 'start-try')
       await review.button('Release this limit').click()
       await expect(tryVerdict(page)).toHaveAttribute('data-verdict', 'FAIL')
       await link(page, 'Continue').click()
@@ -128,7 +117,7 @@ test.describe('a node without configuration', () => {
       await expect.poll(() => verdictsOnBadParts(node)).toContain('VERDICT_FAIL')
       await expect(latest).toContainText('Fail')
       await camera.show('good')
-      await auditStep(review, 'live')
+      await auditConsole(review, 'start-live')
     })
 
     expect(await verdictsOnBadParts(node)).not.toContain('VERDICT_PASS')
@@ -170,7 +159,7 @@ test.describe('a node that requires logins, as the Debian package installs it', 
       await review.navigate('start?token=guessed')
       await create()
       await expect(review.dialog).toContainText('the link is not this node')
-      await auditStep(review, 'admin')
+      await auditConsole(review, 'start-admin')
 
       await review.navigate(new URL(url).hash)
       await create()
@@ -183,7 +172,7 @@ test.describe('a node that requires logins, as the Debian package installs it', 
     await test.step('the sample is taught and tried, and counts for nothing', async () => {
       await link(page, 'Try the sample').click()
       await expect(page.getByText('20 of 20 chosen')).toBeVisible()
-      await page.getByLabel('Grade').selectOption('fast')
+      await page.getByLabel('Model grade').selectOption('fast')
       await submit(review, 'Check images')
       await submit(review, 'Create product')
       await review.button('Try a good part').click()
@@ -204,9 +193,9 @@ test.describe('a node that requires logins, as the Debian package installs it', 
       await page.goto(url)
       await expect(review.dialog).toContainText('This node requires a login.')
       await review.logIn('vera')
-      await expect(page.getByText('An engineer for all lines can set up')).toBeVisible()
+      await expect(page.getByText('An engineer with access to all lines can set up')).toBeVisible()
       await expect(link(page, 'Get started')).toHaveCount(0)
-      await auditStep(review, 'viewer')
+      await auditConsole(review, 'start-viewer')
     })
   })
 })

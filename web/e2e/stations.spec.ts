@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { appendFileSync } from 'node:fs'
 import { connect, createServer, type AddressInfo } from 'node:net'
 import type { Page } from '@playwright/test'
-import { audit } from './support/audit.ts'
+import { auditConsole } from './support/audit.ts'
 import { inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
 import { expect, test } from './support/fixtures.ts'
 import { AssayNode } from './support/node.ts'
@@ -44,7 +44,7 @@ test.describe('on a node with a product', () => {
     await inspectBoards(node, boards)
     await expect(card(page, 'Setup frames').locator('img')).toHaveCount(boards.length)
     expect(await node.results()).toEqual([])
-    await audit(review, 'stations-setup')
+    await auditConsole(review, 'stations-setup')
 
     await review.button('Go live').click()
     await expect(review.dialog).toContainText('No camera is connected.')
@@ -95,7 +95,7 @@ test.describe('at a station that a master part has stopped', () => {
       await review.logIn('vera')
       await expect(page.getByRole('table')).toContainText('Announces parts')
       await expect(review.button('New station')).toBeHidden()
-      await audit(review, 'stations')
+      await auditConsole(review, 'stations')
       await page.getByRole('table').getByRole('link', { name: 'demo / aoi' }).click()
 
       const plc = connect(port, host).on('error', () => {})
@@ -108,7 +108,7 @@ test.describe('at a station that a master part has stopped', () => {
       await expect(card(page, 'Checks with master parts')).toContainText(stop)
       await expect(page.getByRole('main').getByRole('button')).toHaveCount(0)
       await expect(page.getByRole('main').getByRole('alert')).toHaveCount(0)
-      await audit(review, 'stations-stopped')
+      await auditConsole(review, 'stations-stopped')
 
       const engineer = await newReviewPage('')
       await engineer.open(node, { hash: 'stations/demo/aoi' })

@@ -2,9 +2,8 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import type { Page } from '@playwright/test'
 import type { ListNodesResponse } from '../src/wire.gen.ts'
-import { allFaults, audit, layoutFaults } from './support/audit.ts'
+import { auditConsole } from './support/audit.ts'
 import { inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
-import { screenshotDir } from './support/environment.ts'
 import { expect, test } from './support/fixtures.ts'
 import { mockJson } from './support/mocks.ts'
 import { password, type AssayNode } from './support/node.ts'
@@ -41,15 +40,6 @@ async function openAs(name: string, review: ReviewPage, node: AssayNode, hash: s
 
 const barOf = (page: Page) => page.locator('.alarm-bar')
 
-/** Checks a view in one language. For screenshots it checks both, also on a tablet. */
-async function check(review: ReviewPage, view: string) {
-  if (!screenshotDir) return expect.soft(await allFaults(review.page), view).toEqual([])
-  await audit(review, `system-${view}`)
-  await review.page.setViewportSize({ width: 820, height: 1100 })
-  await audit(review, `system-${view}-tablet`, layoutFaults)
-  await review.page.setViewportSize({ width: 1280, height: 900 })
-}
-
 async function submit(review: ReviewPage, button: string, reason?: string) {
   if (reason) await review.dialog.getByLabel('Reason').fill(reason)
   await review.dialog.getByRole('button', { name: button, exact: true }).click()
@@ -64,7 +54,7 @@ test('an engineer tunes a rule, and deals with a camera that vanishes', async ({
   await openAs('erik', review, node, 'system/alarms')
   await review.button('Edit: Camera away, Whole plant').click()
   await review.dialog.getByLabel('Time in seconds').fill('0.5')
-  await check(review, 'rule')
+  await auditConsole(review, 'system-rule', { quick: true })
   await submit(review, 'Save', 'a fast line')
   await review.button('Add an exception').click()
   await review.dialog.getByLabel('Line').fill('lab')
@@ -91,8 +81,8 @@ test('an engineer tunes a rule, and deals with a camera that vanishes', async ({
   await review.navigate('system/alarms')
   const active = review.section('Active alarms')
   await expect(active).toContainText('Acknowledged by erik')
-  await check(review, 'alarms')
-  await review.button('This camera was removed').click()
+  await auditConsole(review, 'system-alarms', { quick: true })
+  await review.button('Mark camera as removed').click()
   await submit(review, 'Forget camera', 'dismantled')
   await expect(active).not.toContainText('Camera top')
   await expect(barOf(page)).not.toContainText('stopped')
@@ -105,11 +95,11 @@ test('an engineer tunes a rule, and deals with a camera that vanishes', async ({
   await expect(page.getByRole('row')).toHaveCount(3)
   await page.getByRole('row', { name: 'a fast line' }).getByRole('button').click()
   await expect(review.dialog.locator('.added').last()).toContainText('500ms')
-  await check(review, 'entry')
+  await auditConsole(review, 'system-entry', { quick: true })
   await review.button('Close').click()
   await review.navigate('system/audit')
   await expect(page.getByRole('row', { name: /erik alarm.acknowledge/ })).toBeVisible()
-  await check(review, 'audit')
+  await auditConsole(review, 'system-audit', { quick: true })
   const exported = page.waitForEvent('download')
   await page.getByRole('link', { name: 'Export all' }).click()
   expect(readFileSync(await (await exported).path(), 'utf8')).toContain('dismantled')
@@ -121,7 +111,7 @@ test('an engineer tunes a rule, and deals with a camera that vanishes', async ({
 test('an admin manages users and keys, and sends parts again', async ({ node, page, review }) => {
   await openAs('root', review, node, 'system/access?new=camera&line=line-1&station=aoi')
   await review.dialog.getByLabel('Name').fill('top')
-  await check(review, 'new-key')
+  await auditConsole(review, 'system-new-key', { quick: true })
   await review.button('Add').click()
   const saved = page.waitForEvent('download')
   await review.button('Download top.assay').click()
@@ -131,7 +121,7 @@ test('an admin manages users and keys, and sends parts again', async ({ node, pa
   const headers = { authorization: `Bearer ${file.key}` }
   const status = async () => (await page.request.get(`${node.url}v1/me`, { headers })).status()
   expect(await status()).toBe(200)
-  await check(review, 'file')
+  await auditConsole(review, 'system-file', { quick: true })
   await review.button('Close').click()
   await expect(page.locator('body')).not.toContainText(file.key)
 
@@ -140,7 +130,7 @@ test('an admin manages users and keys, and sends parts again', async ({ node, pa
   await review.dialog.getByLabel('Password').fill(password)
   await submit(review, 'Add')
   await expect(page.getByRole('row', { name: /root.*The only admin/ })).toBeVisible()
-  await check(review, 'access')
+  await auditConsole(review, 'system-access', { quick: true })
   await review.button('Remove: li').click()
   await submit(review, 'Remove', 'left')
   await expect(review.button('Remove: li')).toBeHidden()
@@ -153,7 +143,7 @@ test('an admin manages users and keys, and sends parts again', async ({ node, pa
   await review.button('Send again').click()
   await review.dialog.getByLabel('Parts inspected since').fill('2020-01-01T00:00')
   await submit(review, 'Send again')
-  await check(review, 'deliveries')
+  await auditConsole(review, 'system-deliveries', { quick: true })
   expect(await node.cli(['audit'])).toMatch(/key\.revoke.*lost|lost.*key\.revoke/)
 })
 
@@ -193,7 +183,7 @@ test('a viewer sees the state, and no control that would be refused', async ({
   await mockJson(page, '**/v1/nodes', { nodes: cluster, warnings: [] })
   await expect(page.getByRole('row', { name: 'a 750 (75 %) 250 (25 %)' })).toBeVisible()
   await expect(review.section('c')).toContainText('Not running')
-  await check(review, 'nodes')
+  await auditConsole(review, 'system-nodes', { quick: true })
 })
 
 test('fifty alarms take one row', async ({ node, page, review }) => {
@@ -225,12 +215,12 @@ test('fifty alarms take one row', async ({ node, page, review }) => {
   await openAs('erik', review, node, '')
   await expect(barOf(page)).toContainText('47 new alarms1 stopped3 acknowledged1 in setup')
   expect((await barOf(page).boundingBox())!.height).toBeLessThan(52)
-  await check(review, 'bar')
+  await auditConsole(review, 'system-bar', { quick: true })
 
   await barOf(page).getByTitle('Alarms and stations').click()
   await expect(review.dialog.getByRole('listitem')).toHaveCount(52)
   await expect(review.button('Close')).toBeFocused()
-  await check(review, 'list')
+  await auditConsole(review, 'system-list', { quick: true })
   const sent = page.waitForRequest('**/v1/alarms/acknowledge')
   await review.button('Acknowledge all 47').click()
   expect((await sent).postDataJSON().ids).toHaveLength(47)

@@ -52,7 +52,7 @@ test("an engineer teaches from photos, and a reviewer's false calls are learned"
   await page.getByRole('link', { name: 'Console' }).click()
   await page.getByRole('link', { name: 'Products' }).click()
   await page.getByLabel('Product name').fill('cell')
-  await page.getByLabel('Grade').selectOption(fineModelsDir ? 'fine' : 'standard')
+  await page.getByLabel('Model grade').selectOption(fineModelsDir ? 'fine' : 'standard')
   // Only cells of the first modules are taught, so later modules give false calls.
   await dropImages(engineer, cells('train/good', 0, 2).slice(0, 20))
   await submit(engineer, 'Check images')

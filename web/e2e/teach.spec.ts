@@ -34,7 +34,7 @@ async function inspect(node: AssayNode, files: string[]): Promise<string[]> {
 
 async function fillProductForm({ page }: ReviewPage, name: string): Promise<void> {
   await page.getByLabel('Product name').fill(name)
-  await page.getByLabel('Grade').selectOption('fast')
+  await page.getByLabel('Model grade').selectOption('fast')
   await page.getByLabel('Station and camera').selectOption('L1 / covers / top')
 }
 

@@ -2,7 +2,7 @@
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { ListRecipesResponse } from '../src/wire.gen.ts'
-import { audit } from './support/audit.ts'
+import { auditConsole } from './support/audit.ts'
 import { inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
 import { expect, test } from './support/fixtures.ts'
 import { password, type AssayNode } from './support/node.ts'
@@ -93,7 +93,7 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   await expect(before).toContainText('Fail')
   await expect(after).toContainText('Pass')
   await expect(before.locator('rect').first()).toBeVisible()
-  await audit(review, 'versions-draft')
+  await auditConsole(review, 'versions-draft')
   await before.getByRole('button').first().click()
   await expect(after.getByRole('img')).toHaveAttribute('src', /box=/)
   await expectActive(review, node, 0.49)
@@ -118,7 +118,7 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   await confirm(review, 'Hold the parts', 'Shorts escaped')
   const parts = main.getByRole('table', { name: 'Parts' })
   await expect(parts.getByText('Held', { exact: true })).toHaveCount(defective.length)
-  await audit(review, 'versions-containment')
+  await auditConsole(review, 'versions-containment')
   await review.button('Undo the holds').click()
   await confirm(review, 'Undo the holds', 'Sorted by hand')
   await expect(parts.getByText('Held', { exact: true })).toHaveCount(0)
@@ -185,7 +185,9 @@ test('a rule needs a replay and a second person, and a viewer only looks', async
     await expect(main).toContainText(text)
     await expect(controls).toHaveCount(0)
     await expect(main.getByRole('alert')).toHaveCount(0)
-    if (tab === 'Revisions' || tab === 'Test sets') await audit(review, `versions-viewer-${tab[0]}`)
+    if (tab === 'Revisions' || tab === 'Test sets') {
+      await auditConsole(review, `versions-viewer-${tab[0]}`)
+    }
   }
   expect(refused).toEqual([])
 
@@ -248,7 +250,7 @@ test('test images are added and removed, and models are uploaded', async ({
   await review.button('Read the model').click()
   await expect(review.dialog).toContainText('labels: UNKNOWN: state it')
   await expect(review.button('Upload')).toBeDisabled()
-  await audit(review, 'versions-upload')
+  await auditConsole(review, 'versions-upload')
   await review.dialog.getByRole('button', { name: /^Line \d+/ }).click()
   await page.keyboard.insertText(`labels: [${Array.from({ length: 80 }, (_, i) => `c${i}`)}] # `)
   await confirm(review, 'Upload', 'A trial')

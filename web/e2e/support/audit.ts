@@ -1,6 +1,7 @@
 // The accessibility and layout checks that every view must pass.
 import { AxeBuilder } from '@axe-core/playwright'
 import { expect, type Page } from '@playwright/test'
+import { screenshotDir } from './environment.ts'
 import type { ReviewPage } from './review-page.ts'
 
 export async function axeViolations(page: Page): Promise<string[]> {
@@ -79,4 +80,21 @@ export async function audit(review: ReviewPage, view: string, findFaults = allFa
     expect.soft(await findFaults(review.page), `${view}, ${language}`).toEqual([])
     await review.toggleLanguageAndTheme()
   }
+}
+
+const tablet = { width: 820, height: 1100 }
+
+/**
+ * Audits a view of the console. A run for screenshots also shows and audits it on a tablet.
+ * In any other run, `quick` leaves out the second language.
+ */
+export async function auditConsole(review: ReviewPage, view: string, { quick = false } = {}) {
+  const { page } = review
+  if (quick && !screenshotDir) return expect.soft(await allFaults(page), view).toEqual([])
+  await audit(review, view)
+  const size = page.viewportSize()!
+  if (!screenshotDir || size.width <= tablet.width) return
+  await page.setViewportSize(tablet)
+  await audit(review, `${view}-tablet`)
+  await page.setViewportSize(size)
 }

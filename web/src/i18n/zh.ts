@@ -493,7 +493,7 @@ export const zh = (part: string): Texts => ({
     kinds: {
       camera_away: {
         title: (camera) => `相机 ${camera} 已离线。`,
-        hint: '请检查其电源、线缆和所连的电脑。',
+        hint: '请检查其电源、线缆和所连的计算机。',
       },
       consecutive_defects: {
         title: (defect) => `连续多次出现“${defect}”。`,
@@ -505,7 +505,7 @@ export const zh = (part: string): Texts => ({
       },
       late_answers: {
         title: () => '判定结果超时。',
-        hint: '良品可能被剔除。请通知工程师。',
+        hint: '良品可能被拒收。请通知工程师。',
       },
       no_frames: {
         title: () => '没有收到图像。',
@@ -539,7 +539,7 @@ export const zh = (part: string): Texts => ({
       CAMERA: '有相机无法提供图像。请检查其电源和线缆，或通知工程师。',
       RECIPE: '其配方无法使用。请通知工程师。',
       NODE: '无法记录结果。请通知工程师。',
-      SETUP: '其图像不计入统计，上线之前不会放行。',
+      SETUP: '其图像不计入统计，投入生产之前不会放行。',
     },
   },
 

@@ -58,7 +58,7 @@ const zh: typeof en = {
   unsaved: '未保存',
   loading: '加载中',
   notReady: '未就绪',
-  proposalWaits: '有待启用版本',
+  proposalWaits: '新版待启用',
   versions: '版本',
   toActive: '打开已启用的修订版',
   draftWaits: (author, reason) => `${author} 的草稿尚未发布：${reason}`,

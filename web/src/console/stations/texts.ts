@@ -85,7 +85,7 @@ const en = {
     title: 'Setup frames',
     none: 'No frame has arrived yet.',
     kept: (count: number, hours: number) =>
-      `They enter no review queue, yield or delivery. The last ${count} frames of each camera are kept for ${hours} hours.`,
+      `Setup frames are not reviewed, counted or delivered. The last ${count} frames of each camera are kept for ${hours} hours.`,
     verdicts: 'Each shows the verdict that it would get in production.',
     teach: 'Teach a product',
     image: 'The setup frame',
@@ -114,7 +114,7 @@ const en = {
     title: 'PLC handshake',
     column: 'PLC',
     announces: 'Announces parts',
-    none: "No PLC announces this station's parts. To connect one, name the station under plc in the node's configuration.",
+    none: 'No PLC announces this station’s parts. To connect one, add the station to the section “plc” of the node’s configuration.',
     steps:
       'The PLC announces a part, the station is armed, the image arrives, and the PLC gets its answer.',
     stepsInSetup:
@@ -130,7 +130,7 @@ const en = {
     selection: 'Selected by the PLC',
     selectionReady: 'Ready',
     defect: (code: string, value: number) => `Worst defect: ${code} (register value ${value})`,
-    tools: (bits: string) => `Failed tools: bits ${bits}`,
+    tools: (bits: string) => `Failed tools: bit no. ${bits}`,
     readSerial: (serial: string) => `Read from the image: ${serial}`,
     requests: 'The last requests',
     noRequest: 'No part has been announced yet.',
@@ -219,14 +219,14 @@ const zh: typeof en = {
     state: '状态',
     connected: '已连接',
     fault: '故障',
-    view: '视角',
+    view: '视图',
     computer: '计算机',
   },
   frames: {
     title: '调试图像',
     none: '还没有收到图像。',
     kept: (count, hours) =>
-      `这些图像不进入复判队列和良率，也不向外推送。每台相机最近的 ${count} 张图像保留 ${hours} 小时。`,
+      `调试图像不进入复判队列和良率，也不向外推送。每台相机最近的 ${count} 张图像保留 ${hours} 小时。`,
     verdicts: '每张图像标有它在生产中会得到的判定。',
     teach: '示教产品',
     image: '调试图像',
@@ -264,7 +264,7 @@ const zh: typeof en = {
     selection: 'PLC 选择的产品',
     selectionReady: '已就绪',
     defect: (code, value) => `最严重的缺陷：${code}（寄存器值 ${value}）`,
-    tools: (bits) => `未通过的工具：位 ${bits}`,
+    tools: (bits) => `未通过的工具：第 ${bits} 位`,
     readSerial: (serial) => `从图像读取：${serial}`,
     requests: '最近的请求',
     noRequest: '还没有通报过工件。',

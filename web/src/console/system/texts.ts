@@ -50,7 +50,7 @@ const en = {
     title: 'Alarms',
     active: 'Active alarms',
     noneActive: 'No alarm is active.',
-    removed: 'This camera was removed',
+    removed: 'Mark camera as removed',
     forgetTitle: (camera: string) => `Forget camera ${camera}`,
     forgetHint: 'This clears its alarm. The camera is watched again as soon as it connects.',
     forget: 'Forget camera',
@@ -142,7 +142,7 @@ const en = {
     failingSince: (time: string) => `Failing since ${time}`,
     failingHint: 'Nothing is lost: the parts wait, and the node keeps trying. The last error:',
     backlog: 'Parts waiting',
-    refused: 'Parts refused',
+    refused: 'Refused by the receiver',
     address: 'Address',
     refusedAt: 'Refused at',
     part: 'Part',
@@ -195,7 +195,7 @@ const en = {
     fileOnce: 'Save it now: it is shown only once. Whoever has this file has the key’s rights.',
     fileLoopback:
       'This node accepts cameras only from its own computer. For others, set listen.grpc, and add a new key.',
-    fileUse: 'Copy it to the computer that needs it, and name it there:',
+    fileUse: 'Copy it to the computer that needs it, and use it like this:',
     download: (file: string) => `Download ${file}`,
     roles: {
       camera: { name: 'Camera', hint: 'Sends images.' },
@@ -299,7 +299,7 @@ const zh: typeof en = {
     title: '报警',
     active: '当前报警',
     noneActive: '当前没有报警。',
-    removed: '此相机已拆除',
+    removed: '标记相机已拆除',
     forgetTitle: (camera) => `不再监视相机 ${camera}`,
     forgetHint: '这将解除其报警。相机再次连接后会重新受到监视。',
     forget: '不再监视',
@@ -346,7 +346,7 @@ const zh: typeof en = {
     kinds: {
       camera_away: {
         name: '相机离线',
-        when: (l) => `相机断开或其电脑无响应达 ${zhTime(l.seconds)}。`,
+        when: (l) => `相机断开或其计算机无响应达 ${zhTime(l.seconds)}。`,
       },
       disk_space: { name: '磁盘将满', when: (l) => `节点的磁盘将在 ${l.days} 天内写满。` },
       consumer_failing: {
@@ -383,7 +383,7 @@ const zh: typeof en = {
     failingSince: (time) => `自 ${time} 起失败`,
     failingHint: '数据不会丢失：工件在排队，节点会持续重试。最近的错误：',
     backlog: '待发送的工件',
-    refused: '被拒收的工件',
+    refused: '被接收方拒绝',
     address: '地址',
     refusedAt: '拒收时间',
     part: '工件',
@@ -401,7 +401,7 @@ const zh: typeof en = {
     users: '用户',
     noUsers: '还没有用户。',
     keys: '相机和程序的密钥',
-    noKeys: '还没有密钥。其他电脑上的相机或 MES 需要密钥。',
+    noKeys: '还没有密钥。其他计算机上的相机或 MES 需要密钥。',
     name: '名称',
     role: '角色',
     lines: '产线',
@@ -433,8 +433,8 @@ const zh: typeof en = {
     revokeHint: '其连接将立即断开。使用此密钥的相机会导致停线。',
     fileTitle: (name) => `${name} 的凭据文件`,
     fileOnce: '请立即保存：它只显示这一次。持有此文件即拥有该密钥的权限。',
-    fileLoopback: '此节点只接受本机的相机。如需连接其他电脑，请设置 listen.grpc 后重新添加密钥。',
-    fileUse: '请将文件复制到需要它的电脑，并在那里指定：',
+    fileLoopback: '此节点只接受本机的相机。如需连接其他计算机，请设置 listen.grpc 后重新添加密钥。',
+    fileUse: '请将文件复制到需要它的计算机，并在那里指定：',
     download: (file) => `下载 ${file}`,
     roles: {
       camera: { name: '相机', hint: '发送图像。' },

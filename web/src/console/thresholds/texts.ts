@@ -53,7 +53,7 @@ const en = {
   saving: 'Saving…',
   confirmedPasses: (score: string) => `a confirmed defect that scored ${score} is no longer called`,
   cannotSave: (name: string) =>
-    `Only an engineer for all lines may save. In the recipe, class ${name} needs:`,
+    `Only an engineer with access to all lines may save. In the recipe, class ${name} needs:`,
   saved: (revision: number) => `Saved. Revision ${revision} is active for all nodes.`,
   history: 'Changes',
 }

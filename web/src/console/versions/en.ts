@@ -135,7 +135,7 @@ export const en = {
       `There is no current replay on test set ${sets}. Run one now, or the release runs it first.`,
     unchecked: 'Some confirmed defects are not checked, because their images are gone:',
     blocked: 'This draft cannot be released as it is',
-    needsApproval: 'The checks are passed. It needs a second person',
+    needsApproval: 'This draft passed its checks, and needs a second person',
     seeReport: 'See the replay',
     causes: {
       no_report: (() => 'The release rule needs a replay of this draft on a test set.') as Cause,
@@ -349,7 +349,7 @@ export const en = {
   },
   containment: {
     summary:
-      'A defect has escaped, and you have released a correction. ' +
+      'Use this when a defect has escaped and you have released a correction. ' +
       'A containment finds the earlier parts with that defect, and holds them.',
     none: 'This product has no containment.',
     name: (id: string) => `Containment ${id}`,

@@ -71,7 +71,7 @@ export const zh: typeof en = {
     title: '草稿',
     name: '草稿',
     none: '没有待处理的草稿。在产品页保存的更改会显示在这里。',
-    showClosed: (n) => `显示 ${n} 个已关闭的`,
+    showClosed: (n) => `显示 ${n} 个已关闭的草稿`,
     onlyOpen: '隐藏已关闭的',
     states: { open: '未发布', stale: '已过时', released: '已发布', discarded: '已放弃' },
     saved: (by, at) => `${by} 保存于 ${at}`,

@@ -22,7 +22,7 @@ const en = {
   },
   selectHint: {
     none: 'Select a shape to change it. Drag to pan. Zoom with the wheel, two fingers, or + and −.',
-    one: 'Drag the shape or a corner. Arrow keys move it; Ctrl resizes, Shift takes 10 px.',
+    one: 'Drag the shape or a corner. Arrow keys move it; Ctrl resizes, Shift makes steps of 10 px.',
   },
   drawHint: {
     region: 'Drag a box around what one tool should check, or press Enter.',
@@ -141,7 +141,7 @@ const en = {
   measured: (value: number) => `Test image: ${value}`,
   imageLimits: 'Image limits',
   imageLimitsHint:
-    'An image beyond a limit cannot pass. So a dead light or a blurred lens is noticed.',
+    'An image beyond a limit cannot pass. This catches a dead light or a blurred lens.',
   minMean: 'Lowest brightness, 0 to 255',
   maxMean: 'Highest brightness, 0 to 255',
   minContrast: 'Lowest contrast',
@@ -169,7 +169,8 @@ const en = {
   testImage: 'Try an image',
   testVerdict: 'Test image:',
   imageShows: 'The image belongs to',
-  onlyEngineers: 'An engineer for all lines can change this product, and try images with it.',
+  onlyEngineers:
+    'An engineer with access to all lines can change this product, and try images with it.',
   cannotTry: 'The image is tried again as soon as the recipe is complete.',
   overtaken: (active: number, base: number) =>
     `Revision ${active} is active now, and your edits are based on revision ${base}.`,

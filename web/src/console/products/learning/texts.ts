@@ -49,7 +49,7 @@ const en = {
   noSpotChecks:
     'Nobody sees the parts that pass. To measure the rates, add spot_check: 1/50 to the recipe.',
   threshold: (score: string) =>
-    `The threshold is ${score} on the scale of training. It is built in: the version calls from 0.5.`,
+    `Its threshold, ${score} in training, is built in: on the line this version calls a defect from a score of 0.5.`,
   hasClassifier: 'It has a classifier.',
   namesClasses: (names: string) => `It names these classes: ${names}.`,
   change: (recipe: string, rule: string, to: string, from: string) =>
@@ -81,7 +81,7 @@ const en = {
   activate: (v: string) => `Activate version ${v}`,
   activated: (v: string) => `Version ${v} is active.`,
   nothingTaught: 'No model of this product was taught, so none can learn from decisions.',
-  onlyEngineers: 'An engineer for all lines can let this product learn from decisions.',
+  onlyEngineers: 'An engineer with access to all lines can let this product learn from decisions.',
 }
 
 const zh: typeof en = {
