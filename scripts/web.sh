@@ -45,9 +45,9 @@ screenshots() {
     echo "web: no font with Chinese characters. Install fonts-noto-cjk, then run this again." >&2
     exit 1
   fi
-  E2E_SCREENSHOTS=build/screenshots browser_tests screenshots cameras plant start stats teach.spec thresholds
+  E2E_SCREENSHOTS=build/screenshots browser_tests screenshots start stats teach.spec thresholds
   local file
-  for file in docs/images/{,tutorial/}*-en.png; do
+  for file in docs/images/board.png docs/images/{,tutorial/}*-en.png; do
     cp "build/screenshots/$(basename "$file")" "$file"
   done
 }
