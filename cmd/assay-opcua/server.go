@@ -32,7 +32,7 @@ func runServer(ctx context.Context, o options, cfg opcua.Config) error {
 		return err
 	}
 	defer server.Close()
-	cfg.Faces = []opcua.Face{vision.Face(cfg.Log)}
+	cfg.Faces = []opcua.Face{vision.Face(cfg.Log)} //nolint:contextcheck // each call has its own
 	gateway, err := opcua.New(ctx, cfg, server)
 	if err != nil {
 		return err

@@ -19,6 +19,7 @@ echo "installed and running; lines of ldd: $libraries (at most 25)"
 [ "$libraries" -le 25 ]
 # Benchmarks run as root. The service must get the same tuning in its sandbox (ADR 0012).
 slowed=$(for thread in "/proc/$(property MainPID)"/task/*; do cat "/proc/${thread##*/}/timerslack_ns" || true; done | grep -cx 2000000)
+echo "threads with a timer slack of 2 ms: $slowed (want 1)"
 [ "$slowed" = 1 ]
 echo "Go's sysmon thread is slowed without a privilege"
 systemd-analyze security --offline=true --threshold=20 /lib/systemd/system/assayd.service | tail -n 1
