@@ -141,7 +141,7 @@ function Findings({ response, stale }: { response: TryImageResponse; stale?: boo
           <span className={took > budget ? 'error' : 'muted'}>{text.took(took, budget)}</span>
         )}
       </p>
-      {judgement.detail && (verdict === 'UNDETERMINED' || regions.length === 0) && (
+      {judgement.detail && (verdict === 'UNDETERMINED' || rows.length === 0) && (
         <p lang="en">{judgement.detail}</p>
       )}
       {imageStats?.pose && (
