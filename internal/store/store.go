@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -24,7 +25,7 @@ type Store struct {
 	cfg  Config
 	log  *slog.Logger
 	m    *metrics
-	lock *os.File
+	lock io.Closer
 
 	w         *writer
 	queryPool *readPool // for client queries, which may be slow and numerous

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -41,8 +42,16 @@ const (
 // currentFormat is the content of formatFile.
 const currentFormat = "assay-data 1"
 
-// Lock creates or checks the data directory and locks it. Closing the returned file releases the lock.
-func Lock(dir string) (lock *os.File, err error) {
+type heldLock struct{ file *os.File }
+
+// Close unlocks first. A child process that is being started shares the open file until its exec, and would keep the
+// lock for that long.
+func (l heldLock) Close() error {
+	return errors.Join(unlock(l.file), l.file.Close())
+}
+
+// Lock creates or checks the data directory and locks it. Closing the result releases the lock.
+func Lock(dir string) (io.Closer, error) {
 	if err := os.MkdirAll(filepath.Join(dir, ImagesDir), 0o750); err != nil {
 		return nil, fmt.Errorf(
 			"make data directory %s: %w: name a directory on a local disk that this user may write to in node.data_dir",
@@ -50,7 +59,7 @@ func Lock(dir string) (lock *os.File, err error) {
 			err,
 		)
 	}
-	lock, err = os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o640)
+	lock, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o640)
 	if err != nil {
 		return nil, fmt.Errorf("open lock of data directory %s: %w", dir, err)
 	}
@@ -63,10 +72,10 @@ func Lock(dir string) (lock *os.File, err error) {
 		)
 	}
 	if err := checkFormat(dir); err != nil {
-		_ = lock.Close()
+		_ = heldLock{lock}.Close()
 		return nil, err
 	}
-	return lock, nil
+	return heldLock{lock}, nil
 }
 
 // checkFormat reads FORMAT and writes it into a directory that has no data yet.

@@ -12,6 +12,10 @@ func lockExclusive(f *os.File) error {
 	return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 }
 
+func unlock(f *os.File) error {
+	return unix.Flock(int(f.Fd()), unix.LOCK_UN)
+}
+
 // FreeBytes returns the bytes that an ordinary user may still write on path's file system.
 func FreeBytes(path string) (int64, error) {
 	var st unix.Statfs_t

@@ -15,6 +15,8 @@ func lockExclusive(*os.File) error {
 	return fmt.Errorf("%w: the store runs on Linux only", inspection.ErrUnavailable)
 }
 
+func unlock(*os.File) error { return nil }
+
 // FreeBytes is not available here.
 func FreeBytes(string) (int64, error) {
 	return 0, fmt.Errorf("%w: free disk space is read on Linux only", inspection.ErrUnavailable)
