@@ -58,8 +58,10 @@ finish() {
 trap finish EXIT
 
 name_failed_tests() {
-  sed -nE 's/.*"Action":"fail","Package":"([^"]*)"(,"Test":"([^"]*)")?.*/FAIL \1 \3/p' "$results"/go-*.json 2>/dev/null |
-    sed -n '1s/^/\n== failed tests\n/; 1,12p' || true
+  {
+    sed -nE 's/.*"Action":"fail","Package":"([^"]*)"(,"Test":"([^"]*)")?.*/FAIL \1 \3/p' "$results"/go-*.json || true
+    cat "$results/browser.txt"
+  } 2>/dev/null | sed -n '1s/^/\n== failed tests\n/; 1,12p' || true
 }
 
 # gotestsum shows one line a package, the output of what failed, and every skipped test with its reason.

@@ -1,7 +1,9 @@
 import { existsSync } from 'node:fs'
-import { delimiter, join } from 'node:path'
+import { delimiter, join, resolve } from 'node:path'
 import { defineConfig } from '@playwright/test'
 import { fullSize, screenshotDir, waitTimeout } from './support/environment.ts'
+
+const failuresFile = resolve(import.meta.dirname, '../../build/test-results/browser.txt')
 
 function findChromium(): string {
   // The headless shell comes first: it has no browser windows to draw for each new context.
@@ -21,7 +23,7 @@ export default defineConfig({
     ...(screenshotDir ? [] : ['screenshots.spec.ts']),
   ],
   outputDir: '../../build/browser-tests',
-  reporter: 'list',
+  reporter: [['list'], ['./support/failure-reporter.ts', { outputFile: failuresFile }]],
   forbidOnly: true,
   retries: 0,
   workers: 2,
