@@ -20,7 +20,10 @@ export default class FailureReporter implements Reporter {
 
   onTestEnd(test: TestCase, { status, errors }: TestResult): void {
     if (status === test.expectedStatus) return
-    this.lines.push(`FAIL ${where(test.location)} ${test.title}`, ...errors.slice(0, 2).map(describe))
+    this.lines.push(
+      `FAIL ${where(test.location)} ${test.title}`,
+      ...errors.slice(0, 2).map(describe),
+    )
   }
 
   /** An error outside of a test, such as one of a worker's fixture. */
