@@ -30,6 +30,9 @@ func NewBaseline(store Store) *Baseline {
 
 // Observe reports whether the camera has sent nothing but its last recorded image since the start, this frame
 // included. After an error of the store the answer is unknown, so the frame must not pass.
+//
+// Frames that are in flight together count in the order of the calls. So a copy of the last recorded image may be
+// refused although another frame was sent just before it.
 func (b *Baseline) Observe(ctx context.Context, key inspection.FrameKey, xxh128 string) (repeated bool, err error) {
 	camera := key.CameraName()
 	b.mu.Lock()

@@ -19,7 +19,7 @@ async function confirm(page: Page, verb: string): Promise<void> {
 }
 
 test.describe('on a node with a product', () => {
-  test.use({ nodeSetup: { prepare: (node) => renderBoards(node, 3) } })
+  test.use({ nodeSetup: { prepare: (node) => renderBoards(node, 6) } })
 
   test('an engineer sets a station up, and only then do its parts count', async ({
     node,
@@ -40,9 +40,11 @@ test.describe('on a node with a product', () => {
     await review.button('Save').click()
     await expect(card(page, 'Product and lot')).toContainText('L-0427')
 
+    // Each image is sent once. The node may take a repeated one for a frozen camera.
     const boards = readBoards(node)
-    await inspectBoards(node, boards)
-    await expect(card(page, 'Setup frames').locator('img')).toHaveCount(boards.length)
+    const samples = boards.splice(0, 3)
+    await inspectBoards(node, samples)
+    await expect(card(page, 'Setup frames').locator('img')).toHaveCount(samples.length)
     expect(await node.results()).toEqual([])
     await auditConsole(review, 'stations-setup')
 
