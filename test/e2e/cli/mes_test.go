@@ -19,7 +19,7 @@ import (
 
 // startWithWebhook starts a node that delivers parts to `assay receive`. The function returns the verdicts that have
 // arrived for a serial.
-func startWithWebhook(t *testing.T) (n *testutil.Node, delivered func(serial string) []string) {
+func startWithWebhook(t *testing.T, settings ...string) (n *testutil.Node, delivered func(serial string) []string) {
 	t.Helper()
 	secret := testutil.TempFile(t, "secret", strings.Repeat("c2Vj", 11))
 	addr := testutil.PrivateAddr(t)
@@ -27,7 +27,7 @@ func startWithWebhook(t *testing.T) (n *testutil.Node, delivered func(serial str
 		testutil.Command(t, "assay", "--json", "receive", "--secret-file", secret, "--listen", addr))
 	webhook := fmt.Sprintf("delivery.webhooks=[{name: mes, url: %q, secret_file: %q}]", "http://"+addr, secret)
 
-	return testutil.StartDemoNode(t, webhook), func(serial string) (verdicts []string) {
+	return testutil.StartDemoNode(t, append(settings, webhook)...), func(serial string) (verdicts []string) {
 		for line := range strings.Lines(receiver.Stdout.String()) {
 			var part assayv1.Part
 			if protojson.Unmarshal([]byte(line), &part) == nil && part.GetSerial() == serial {

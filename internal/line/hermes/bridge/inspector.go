@@ -187,7 +187,15 @@ func (in *inspector) needsNewImages(s *assayv1.ArmResponse) bool {
 	passed := proto.ToVerdict(s.GetPart().GetVerdict()) == inspection.Pass
 	void := s.GetFault() || passed && !s.GetOk() && in.term != in.b.term.Load()
 	return s.GetPhase() == assayv1.ArmPhase_ARM_PHASE_DECIDED && void && !isFail(s.GetVerdict()) &&
-		!isFail(s.GetPart().GetVerdict()) && (in.mayTrigger() || !in.b.cfg.Reject)
+		!isFail(s.GetPart().GetVerdict()) && in.mayInspectAgain()
+}
+
+func (in *inspector) mayInspectAgain() bool { return in.mayTrigger() || !in.b.cfg.Reject }
+
+// wentLive reports whether the request was made in setup mode, which has ended since. It has no part and never passes.
+func wentLive(s *assayv1.ArmResponse, interlock *assayv1.CheckInterlockResponse) bool {
+	return s.GetPart() == nil && s.GetDetail() == inspection.SetupRefusal &&
+		interlock.GetRefusal() != string(inspection.RefusalSetup)
 }
 
 func isFail(v assayv1.Verdict) bool { return proto.ToVerdict(v) == inspection.Fail }
@@ -237,6 +245,10 @@ func (in *inspector) decide(ctx context.Context, s *assayv1.ArmResponse) (hermes
 	})
 	if err != nil {
 		return hermes.Decision{}, err
+	}
+	if wentLive(s, interlock) && in.mayInspectAgain() {
+		in.b.log.Warn("inspecting the board again", "serial", in.job.Serial, "why", "the station has left setup mode")
+		return hermes.Decision{}, errArmingFault
 	}
 	for _, u := range interlock.GetUnits() {
 		if hermes.Position(u.GetUnit()) == 0 && !in.warned {
