@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { ListResultsResponse } from '../src/wire.gen.ts'
-import { audit, axeViolations } from './support/audit.ts'
+import { auditConsole, axeViolations } from './support/audit.ts'
 import { expect, test } from './support/fixtures.ts'
 import { notJudged, type AssayNode } from './support/node.ts'
 import type { ReviewPage } from './support/review-page.ts'
@@ -70,7 +70,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
     const warned = page.getByRole('listitem').filter({ hasText: 'empty fixture' })
     await expect(warned).toContainText('cover-400.jpg')
     expect(await node.cli(['recipes', 'history'])).toContain('There is no revision yet.')
-    await audit(review, 'new-product', axeViolations)
+    await auditConsole(review, 'new-product', { findFaults: axeViolations })
 
     await submit(review, 'Create despite warnings')
     await page.getByRole('link', { name: 'Learning' }).click()
@@ -129,7 +129,7 @@ test('a product is taught from dropped images, learns a false call, and passes t
 
     expect(await inspect(node, [stamped[4]]), 'a proposal does not judge').toEqual(['REVIEW'])
     await expect(latestVerdicts.filter({ hasText: 'cover-204' }).locator('img')).toBeVisible()
-    await audit(review, 'proposal', axeViolations)
+    await auditConsole(review, 'proposal', { findFaults: axeViolations })
     await review.section('Measured on the line').scrollIntoViewIfNeeded()
     await review.screenshot('line-rates')
   })
@@ -181,7 +181,7 @@ test('a product is taught from the next 20 frames of a camera', async ({ node, p
   await submit(review, 'Check images')
   await expect(page.getByText('The regions hide most of the part.')).toBeVisible()
   await expect(review.button('Create product')).toBeDisabled()
-  await audit(review, 'hidden-part', axeViolations)
+  await auditConsole(review, 'hidden-part', { findFaults: axeViolations })
   await page.getByLabel('I accept that no defect is found there').check()
   await submit(review, 'Create product')
 

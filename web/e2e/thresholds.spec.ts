@@ -1,7 +1,7 @@
 // An engineer changes thresholds and exports records.
 import { appendFileSync, readFileSync } from 'node:fs'
 import type { Locator, Page } from '@playwright/test'
-import { allFaults, audit } from './support/audit.ts'
+import { allFaults, auditConsole } from './support/audit.ts'
 import { decideByTruth, inspectBoards, readBoards, recipe, renderBoards } from './support/boards.ts'
 import { expect, test } from './support/fixtures.ts'
 import type { AssayNode } from './support/node.ts'
@@ -92,11 +92,11 @@ test('the editor and the export dialog are accessible in both languages and them
   await page.getByLabel('Reject automatically').uncheck()
   await review.button('Use the proposal').click()
   await expect(rejectSlider(page)).toBeVisible()
-  await audit(review, 'thresholds')
+  await auditConsole(review, 'thresholds')
 
   await review.button('Export').click()
   await expect(review.dialog).toBeVisible()
-  await audit(review, 'export')
+  await auditConsole(review, 'export')
 })
 
 test('missing defects needs consent, and a change by somebody else is not overwritten', async ({

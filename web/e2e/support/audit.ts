@@ -85,16 +85,30 @@ export async function audit(review: ReviewPage, view: string, findFaults = allFa
 const tablet = { width: 820, height: 1100 }
 
 /**
- * Audits a view of the console. A run for screenshots also shows and audits it on a tablet.
- * In any other run, `quick` leaves out the second language.
+ * Audits a view of the console. A run for screenshots takes all four combinations of language and
+ * theme, also on a tablet. In any other run, `quick` leaves out the second language.
  */
-export async function auditConsole(review: ReviewPage, view: string, { quick = false } = {}) {
+export async function auditConsole(
+  review: ReviewPage,
+  view: string,
+  { quick = false, findFaults = allFaults } = {},
+) {
   const { page } = review
-  if (quick && !screenshotDir) return expect.soft(await allFaults(page), view).toEqual([])
-  await audit(review, view)
+  if (!screenshotDir) {
+    if (!quick) return audit(review, view, findFaults)
+    return expect.soft(await findFaults(page), view).toEqual([])
+  }
+
+  const auditBothThemes = async (name: string) => {
+    for (const suffix of ['', '-inverse']) {
+      await audit(review, name + suffix, findFaults)
+      await review.toggleTheme()
+    }
+  }
+  await auditBothThemes(view)
   const size = page.viewportSize()!
-  if (!screenshotDir || size.width <= tablet.width) return
+  if (size.width <= tablet.width) return
   await page.setViewportSize(tablet)
-  await audit(review, `${view}-tablet`)
+  await auditBothThemes(`${view}-tablet`)
   await page.setViewportSize(size)
 }

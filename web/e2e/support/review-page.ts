@@ -135,12 +135,18 @@ export class ReviewPage {
     await this.page.mouse.up()
   }
 
-  /** Switches to the other language and the other theme. It also works behind a modal dialog. */
+  /** Presses a button of the header. It also works behind a modal dialog. */
+  private async pressInHeader(name: RegExp): Promise<void> {
+    await this.page.getByRole('banner').getByRole('button', { name }).dispatchEvent('click')
+  }
+
+  toggleTheme(): Promise<void> {
+    return this.pressInHeader(/^(Dark or light theme|切换深色或浅色主题)$/)
+  }
+
   async toggleLanguageAndTheme(): Promise<void> {
-    const banner = this.page.getByRole('banner')
-    for (const name of [/^(Dark or light theme|切换深色或浅色主题)$/, /^(中文|English)$/]) {
-      await banner.getByRole('button', { name }).dispatchEvent('click')
-    }
+    await this.toggleTheme()
+    await this.pressInHeader(/^(中文|English)$/)
   }
 
   /** Holds back the next request that matches. The returned function waits for it. */

@@ -32,7 +32,8 @@ const en = {
     not_better:
       'Next: decide more parts and learn again. A kind of false call needs several examples.',
     loses_defects:
-      'Next: check the decisions below, and those on good parts that look like them. If all are right, confirm more such defects.',
+      'Next: check the decisions below, and those on good parts that look like them. ' +
+      'If all are right, confirm more such defects.',
     too_few: 'Next: decide parts in the review queue.',
   },
   expected: 'Expected, from all held-out images',
