@@ -116,10 +116,11 @@ test('the line view fits a tablet, and prints on one sheet, black on white', asy
   const main = page.getByRole('main')
   const totals = yieldTotal(page).locator('..')
   const boxes = main.or(main.locator('section')).or(stationCards(page)).or(totals)
-  const overflowing = await boxes.evaluateAll((all) =>
-    all.filter((box) => box.scrollWidth > box.clientWidth).map((box) => box.textContent),
-  )
-  expect(overflowing).toEqual([])
+  const overflowing = () =>
+    boxes.evaluateAll((all) =>
+      all.filter((box) => box.scrollWidth > box.clientWidth).map((box) => box.textContent),
+    )
+  await expect.poll(overflowing).toEqual([])
 
   await page.emulateMedia({ media: 'print' })
   await expect(page.getByRole('heading', { level: 1 })).toHaveCSS('color', 'rgb(0, 0, 0)')

@@ -156,7 +156,8 @@ test('a product is taught from the next 20 frames of a camera', async ({ node, p
   await review.open(node, { hash: 'products?new' })
   await fillProductForm(review, 'lid')
   await captureButton.click()
-  await expect(review.button('Stop (0 of 20)')).toBeVisible()
+  // The button is disabled until the page knows which frames are old.
+  await expect(review.button('Stop (0 of 20)')).toBeEnabled()
 
   // One frame is recorded later than those that follow it.
   let lateSerial = 'cover-003'

@@ -154,8 +154,8 @@ test('a rule needs a replay and a second person, and a viewer only looks', async
 
   await openAs(review, node, 'ann', 'versions')
   await main.getByRole('link', { name: /^Draft / }).click()
-  const hash = new URL(page.url()).hash.slice(1)
   await expect(main).toContainText('The release rule needs a replay')
+  const hash = new URL(page.url()).hash.slice(1)
   await review.button('Sign as author').click()
   await review.button('Run a replay').click()
   await review.screenshot('versions-start')
