@@ -44,6 +44,8 @@ func (n *fakeNode) answer(request any) proto.Message {
 		return &assayv1.CheckUserResponse{Name: r.GetName(), Role: r.GetName()}
 	case *assayv1.CheckInterlockRequest:
 		return &assayv1.CheckInterlockResponse{Allowed: n.good[r.GetSerial()]}
+	case *assayv1.SelectProductRequest:
+		return &assayv1.SelectProductResponse{}
 	case *assayv1.ListAlarmsRequest:
 		return &assayv1.ListAlarmsResponse{Alarms: n.alarms}
 	case *assayv1.WriteHandshakeRequest:

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -57,10 +58,14 @@ type Gateway struct {
 	stop   context.CancelFunc
 	tasks  sync.WaitGroup
 
+	evicted atomic.Pointer[assayv1.ReportEvictionRequest] // the latest
+
 	// Only the server's goroutine uses these.
 	stations map[ua.NodeID]*Station
 	lines    map[string]bool
 	users    map[ua.Session]*user
+
+	evictionLogged time.Time
 }
 
 var _ ua.Guard = (*Gateway)(nil)
@@ -89,6 +94,9 @@ func New(ctx context.Context, cfg Config, server ua.Server) (*Gateway, error) {
 	}
 	g.ctx, g.stop = context.WithCancel(ctx)
 	g.tasks.Go(g.findStations)
+	for _, node := range cfg.Nodes {
+		g.tasks.Go(func() { g.reportEvictions(assayv1.NewHandshakeServiceClient(node)) })
+	}
 	return g, nil
 }
 

@@ -90,6 +90,17 @@ func TestWrittenNumberTakesItsOwnSessionsSerialOnce(t *testing.T) {
 	})
 }
 
+func TestSelectionNeedsItsOwnSessionsLot(t *testing.T) {
+	withGateway(t, func(_ *testing.T, s *fakeServer) {
+		s.write(otherPLC, "Selection/Lot", "LOT7", ua.Good)
+		s.write(plc, "Selection/Number", uint16(0), ua.Good)
+		s.write(plc, "Selection/Number", uint16(1), ua.BadInvalidState)
+		s.write(plc, "Selection/Lot", "", ua.Good)
+		s.write(plc, "Selection/Number", uint16(1), ua.Good)
+		s.write(plc, "Selection/Number", uint16(2), ua.Good)
+	})
+}
+
 func TestCyclicWriteRepeatsAFailedCommandOnlyForItsOwnPart(t *testing.T) {
 	withGateway(t, func(t *testing.T, s *fakeServer) {
 		n := s.nodes[0]

@@ -79,27 +79,32 @@ type input struct {
 	act   func(write) error
 }
 
+// inputVariables has the order in which the values of one Write are applied. As on Modbus, the data precede the numbers,
+// and a request beside a selection is for the new product.
 func (s *Station) inputVariables() []input {
 	zero := uint16(0)
 	return []input{
-		{variable{"Part/Serial", "", "Of the next request"}, access.Assign, nil},
-		{variable{"Part/Trigger", false, "The next request fires the software trigger"}, access.Assign, nil},
-		{variable{"Part/Number", zero, "A new number makes a request. 0 cancels all"}, access.Assign, s.writeRequest},
-		{variable{"Part/Withdraw", zero, "A new number withdraws that request"}, access.Assign, s.writeWithdraw},
 		{variable{"Selection/Recipe", "", "The name of the recipe to select"}, access.Dispatch, nil},
 		{variable{"Selection/RecipeNumber", zero, "Or its number"}, access.Dispatch, nil},
-		{variable{"Selection/Lot", "", "The lot to select"}, access.Dispatch, nil},
-		{variable{"Selection/Number", zero, "A new number selects the product"}, access.Dispatch, s.writeSelection},
+		{variable{"Selection/Lot", "", "The lot to select. Write it also if it is empty"}, access.Dispatch, nil},
+		{variable{"Part/Serial", "", "Of the next request"}, access.Assign, nil},
+		{variable{"Part/Trigger", false, "The next request fires the software trigger"}, access.Assign, nil},
 		{variable{"Query/Serial", "", "Of the part at the gate"}, access.Read, writeQuerySerial},
+		{variable{"Selection/Number", zero, "A new number selects the product"}, access.Dispatch, s.writeSelection},
+		{variable{"Part/Number", zero, "A new number makes a request. 0 cancels all"}, access.Assign, s.writeRequest},
+		{variable{"Part/Withdraw", zero, "A new number withdraws that request"}, access.Assign, s.writeWithdraw},
 		{variable{"Query/Number", zero, "A new number asks the interlock. 0 stops asking"}, access.Read, s.writeQuery},
 	}
 }
 
 func addInputs(space ua.Space, s *Station) (View, error) {
 	var errs []error
+	order := 0
 	add := func(v variable, read func(*inputs) (any, ua.Status), write func(ua.Session, any) ua.Status) {
 		node := s.declare(v)
 		node.Write = write
+		node.Order = order
+		order++
 		node.Read = func(session ua.Session) (any, ua.Status) {
 			if s.shown == nil {
 				return nil, ua.BadNoCommunication
@@ -142,17 +147,20 @@ func addInputs(space ua.Space, s *Station) (View, error) {
 }
 
 func (s *Station) writeInput(session ua.Session, v input, value any) error {
-	u, err := s.gateway.authorize(session, s.Line, v.right)
+	u, err := s.authorize(session, v.right)
 	if err != nil {
 		return err
 	}
 	in := s.inputsOf(session)
-	if text := as[string](value); len(text) > maxInputBytes || !utf8.ValidString(text) {
-		delete(in.values, v.path) // the next number must not take the text before
+	if text := as[string](value); value == nil || len(text) > maxInputBytes || !utf8.ValidString(text) {
+		if v.path != "Query/Number" { // which would look new when it is written again
+			delete(in.values, v.path) // the next number must not take the value before
+		}
 		if v.path == "Query/Serial" {
 			in.stopAsking()
 		}
-		return fmt.Errorf("the text is too long, or is not UTF-8 (%w)", ua.BadInvalidArgument)
+		return fmt.Errorf("the value is not valid: write one value of the variable's type, "+
+			"and a text in at most %d bytes of UTF-8 (%w)", maxInputBytes, ua.BadInvalidArgument)
 	}
 	if v.act != nil {
 		if err := v.act(write{in, session, u, v.path, value}); err != nil {
@@ -168,7 +176,7 @@ func (w write) written(path string) (string, error) {
 	text, ok := w.values[path].(string)
 	if !ok {
 		return "", fmt.Errorf(
-			"this session has not written %s: write it before the number (%w)",
+			"this session has not written %s: write it, even if it is empty, and then the number again (%w)",
 			path,
 			ua.BadInvalidState,
 		)
@@ -218,11 +226,15 @@ func (s *Station) writeSelection(w write) error {
 		Number:       uint32(as[uint16](w.value)),
 		Recipe:       as[string](w.values["Selection/Recipe"]),
 		RecipeNumber: uint32(as[uint16](w.values["Selection/RecipeNumber"])),
-		Lot:          as[string](w.values["Selection/Lot"]),
 	}
 	if choice.GetNumber() == 0 {
 		return nil
 	}
+	lot, err := w.written("Selection/Lot")
+	if err != nil {
+		return err
+	}
+	choice.Lot = lot
 	return s.enqueue(w, choice, func(ctx context.Context, who access.Principal) error {
 		_, err := s.Select(ctx, who, proto.CloneOf(choice))
 		return err

@@ -49,6 +49,8 @@ type Station struct {
 	shownAt time.Time
 	known   *assayv1.HandshakeState // the last that was not void
 	inputs  map[ua.Session]*inputs
+
+	controller *user // of the last session that used the right to make requests
 }
 
 func newStation(g *Gateway, line, name string) *Station {
@@ -213,7 +215,7 @@ func (s *Station) Bind(
 			s.noteError(session, method.String(), err)
 			reply(nil, statusOf(err))
 		}
-		u, err := g.authorize(session, s.Line, right)
+		u, err := s.authorize(session, right)
 		if err != nil {
 			fail(err)
 			return

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -12,9 +13,12 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/access"
+	"github.com/assay-vision/assay/internal/line/eviction"
 	"github.com/assay-vision/assay/internal/opcua/ua"
 	assayv1 "github.com/assay-vision/assay/proto/assay/v1"
 )
+
+const anonymous = "anonymous"
 
 // user is who has logged in to a session.
 type user struct {
@@ -43,7 +47,7 @@ func (g *Gateway) LogIn(session ua.Session, name, password string, done func(ua.
 	u.ctx, u.end = context.WithCancel(g.ctx)
 	g.users[session] = u
 	if g.cfg.Anonymous && name == "" && password == "" {
-		u.Principal = access.Principal{Name: "anonymous", Role: access.Local}
+		u.Principal = access.Principal{Name: anonymous, Role: access.Local}
 		done(ua.Good)
 		return
 	}
@@ -129,14 +133,55 @@ func (g *Gateway) MaySee(session ua.Session, node ua.NodeID) bool {
 	return !ofLine || !g.lines[line] || u.CanAccessLine(line)
 }
 
-// authorize returns a session's user if that has a right on a line.
-func (g *Gateway) authorize(session ua.Session, line string, right access.Right) (*user, error) {
-	u := g.users[session]
+// authorize returns a session's user if that has a right at the station.
+func (s *Station) authorize(session ua.Session, right access.Right) (*user, error) {
+	u := s.gateway.users[session]
 	if u == nil {
 		return nil, ua.BadUserAccessDenied
 	}
-	if !u.CanAccessLine(line) {
-		return nil, fmt.Errorf("%w: %s has no access to line %s", inspection.ErrForbidden, u.Name, line)
+	if !u.CanAccessLine(s.Line) {
+		return nil, fmt.Errorf("%w: %s has no access to line %s", inspection.ErrForbidden, u.Name, s.Line)
 	}
-	return u, u.Check(right)
+	err := u.Check(right)
+	if err == nil && right == access.Assign {
+		s.controller = u
+	}
+	return u, err
+}
+
+// Describe implements ua.Guard. A session is anonymous until a node has checked its user.
+func (g *Gateway) Describe(session ua.Session) (name string, controls bool) {
+	u := g.users[session]
+	if u == nil || u.Name == "" {
+		return anonymous, false
+	}
+	for _, s := range g.stations {
+		controls = controls || s.controller == u
+	}
+	return u.Name, controls
+}
+
+// Evicted implements ua.Guard.
+func (g *Gateway) Evicted(caller string, held int) {
+	g.evicted.Store(&assayv1.ReportEvictionRequest{Caller: caller, Sessions: uint32(held)})
+	if time.Since(g.evictionLogged) > time.Minute {
+		g.evictionLogged = time.Now()
+		g.cfg.Log.Warn("a session is evicted", "problem", eviction.Warning(caller, held))
+	}
+}
+
+// reportEvictions tells one node of the latest eviction, for its status.
+func (g *Gateway) reportEvictions(node assayv1.HandshakeServiceClient) {
+	var reported *assayv1.ReportEvictionRequest
+	for syncutil.Sleep(g.ctx, pollEvery) {
+		latest := g.evicted.Load()
+		if latest == reported {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(g.ctx, callTimeout)
+		if _, err := node.ReportEviction(ctx, latest); statusOf(err) != ua.BadNoCommunication {
+			reported = latest
+		}
+		cancel()
+	}
 }

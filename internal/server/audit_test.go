@@ -234,8 +234,8 @@ var unauditedRoutes = map[string][]string{
 		"RecordDispositions", "POST /v1/results/{id}/dispositions", "RecordPartDispositions",
 		"POST /v1/parts/{id}/dispositions", "POST /v1/bulk-decisions/{id}", "DELETE /v1/bulk-decisions/{id}",
 	},
-	"it holds for seconds, and decides nothing": {
-		"PUT /v1/results/{id}/claim", "DELETE /v1/results/{id}/claim", "ReportWaiting",
+	"it holds for minutes at most, and decides nothing": {
+		"PUT /v1/results/{id}/claim", "DELETE /v1/results/{id}/claim", "ReportWaiting", "ReportEviction",
 	},
 	"the node that takes the request records it": {"Attach", "ForwardCommand"},
 	"it changes nothing": {

@@ -144,7 +144,8 @@ var rules = ruleTable{
 		"/assay.v1.StationService/Arm",
 		"/assay.v1.HandshakeService/WriteHandshake",
 	},
-	{access.Assign, scopeNode}: {"/assay.v1.PartService/Redeliver", "POST /v1/deliveries/redeliver"},
+	{access.Assign, scopeShared}: {"/assay.v1.HandshakeService/ReportEviction"},
+	{access.Assign, scopeNode}:   {"/assay.v1.PartService/Redeliver", "POST /v1/deliveries/redeliver"},
 	{access.Manage, scopeNode}: {
 		"/assay.v1.ThresholdService/SaveThresholds",
 		"POST /v1/recipes/{name}/thresholds",
@@ -255,7 +256,7 @@ type scope uint8
 const (
 	scopeNode   scope = iota // it affects or shows all lines, and is refused
 	scopeLine                // its handler confines it to the caller's lines, see api/scope.go
-	scopeShared              // node-wide, but only reads what every line needs, such as recipes
+	scopeShared              // node-wide, but only reads what every line needs, such as recipes, or warns
 )
 
 type rule struct {

@@ -115,7 +115,7 @@ class Lane:
             (part.number,) = await self.client.call("Request", part.serial)
         else:
             part.number = next(self.numbers)
-            await self.client.write({"Part/Serial": part.serial, "Part/Number": part.number})
+            await self.client.write({"Part/Number": part.number, "Part/Serial": part.serial})
         if await self.follow(part, term, "armed", "decided") != "armed":
             return
         self.armed += 1

@@ -114,13 +114,13 @@ class Plant:
                 print(f"--- {program.log.name}", *program.log.read_text().splitlines()[-25:], sep="\n", file=sys.stderr)
         self.temporary.cleanup()
 
-    def run(self, name, *arguments, stdin=""):
+    def run(self, name, *arguments, stdin="", may_fail=False):
         done = subprocess.run([PROGRAMS / name, *arguments], input=stdin, capture_output=True, text=True)
-        check(done.returncode == 0, f"{name} {arguments}: {done.stderr}")
+        check(may_fail or done.returncode == 0, f"{name} {arguments}: {done.stderr}")
         return done.stdout
 
-    def assay(self, *arguments, stdin=""):
-        return self.run("assay", f"--addr=unix://{self.data}/control.sock", *arguments, stdin=stdin)
+    def assay(self, *arguments, **options):
+        return self.run("assay", f"--addr=unix://{self.data}/control.sock", *arguments, **options)
 
     async def start(self, name, command, up, **options):
         self.programs.append(program := Program(self.folder / f"{name}.log", command, up, **options))

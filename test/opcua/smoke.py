@@ -1,4 +1,4 @@
-"""Checks what only the real library can show of assay-opcua: logins, rights, methods, events and bad values."""
+"""Checks what only the real library can show of assay-opcua: logins, rights, writes, methods, events and limits."""
 
 import asyncio
 import os
@@ -13,6 +13,7 @@ from plant import CLIENT_URI, PATIENCE, Failure, Plant, check, until
 from clients import Asyncua, Bad, as_bad, variant
 
 STATION = "station-1"
+MAX_SESSIONS = 100
 PASSWORD = "correct horse"
 
 
@@ -93,13 +94,86 @@ async def check_handshake(plc):
     check(event[:4] == [number, "SN1", 0, False], f"the event of request {number} is {event}")
     check((await plc.call("MayPass", "SN1"))[0] is False, "a withdrawn part may pass")
 
-    await plc.write({"Query/Serial": "SN1", "Query/Number": 5})
+    await plc.write({"Query/Number": 5, "Query/Serial": "SN1"})
 
     async def answered():
         (answer,) = await plc.read("Query/Text")
         return answer[:3] == ["5", "SN1", "NG"]
 
     await until("the question is answered", answered, Bad)
+
+
+async def check_writes(plant, login):
+    """A number takes the data of its own Write, wherever it stands, and each value gets its own status."""
+    plc = Asyncua(plant, STATION, login)
+    await plc.connect()
+
+    async def write(*items):
+        paths, values, want = zip(*items, strict=True)
+        got = await plc.session.write_values(
+            [plc.node(p) for p in paths], [variant(v) for v in values], raise_on_partial_error=False
+        )
+        check(tuple(status.name for status in got) == want, f"{items}: got {[status.name for status in got]}")
+
+    async def request(number, serial, *data):
+        async def decided():
+            (text,) = await plc.read(f"Slot{number}/Text")
+            return text[0] == str(number) and text
+
+        await write(("Part/Withdraw", number, "Good"), ("Part/Number", number, "Good"), *data)
+        text = await until(f"request {number} is withdrawn", decided)
+        check(text[1] == serial, f"the slot of {serial} is {text}")
+
+    await write(("Part/Number", 0, "Good"))
+    await write(("Missing", 1, "BadNodeIdUnknown"), ("Part/Number", 1, "BadInvalidState"))
+    await request(1, "A", ("Part/Serial", "A", "Good"))
+    await request(2, "B", ("Missing", 1, "BadNodeIdUnknown"), ("Part/Serial", "B", "Good"))
+    check(await plc.read("Part/Serial") == ["B"], "the serial is not kept")
+    await request(3, "B")
+    await write(("Part/Number", 4, "BadInvalidState"), ("Part/Serial", 7, "BadTypeMismatch"))
+    twice = [("Part/Serial", serial, "BadInvalidArgument") for serial in "CD"]
+    await write(twice[0], ("Part/Number", 4, "BadInvalidState"), twice[1])
+    await write(("Selection/RecipeNumber", 1, "Good"), ("Selection/Number", 1, "BadInvalidState"))
+    await write(("Selection/Number", 1, "Good"), ("Selection/Lot", "", "Good"))
+    await plc.close()
+
+
+async def check_session_limit(plant):
+    """A dashboard leaves its sessions behind. It has the PLC's user and address."""
+
+    async def poll(log_in=True):
+        client = asyncua.Client(plant.url, timeout=PATIENCE, watchdog_intervall=10 * PATIENCE)
+        await client.connect_socket()
+        await client.send_hello()
+        await client.open_secure_channel()
+        await client.create_session()
+        if log_in:
+            await client.activate_session()
+        return client
+
+    async def opened():
+        client = Asyncua(plant, STATION, ("", ""))
+        client.session = await poll()
+        await until("the station is served", lambda: client.read("Term"), Bad)
+        return client
+
+    async def named():
+        status = plant.assay("status", may_fail=True)  # without a recipe, the node is not ready
+        return f"{MAX_SESSIONS} sessions of anonymous at 127.0.0.1" in status
+
+    plc = await opened()
+    await plc.write({"Part/Serial": "kept"})
+    reader = await opened()
+    for _ in range(MAX_SESSIONS):
+        (await poll()).disconnect_socket()
+    await reader.read("Term")  # sessions without a connection go first
+    leaked = [await poll(log_in=False) for _ in range(2 * MAX_SESSIONS)]
+    await refused("", reader.read("Term"))
+    await (await opened()).close()
+    check(await plc.read("Part/Serial") == ["kept"], "the PLC has lost its inputs")
+    await until("the status names the caller", named)
+    for client in (*leaked, plc.session):
+        client.disconnect_socket()
 
 
 def freeze(process):
@@ -166,6 +240,7 @@ async def main():
         plc = Asyncua(plant, STATION, login)
         await plc.connect_when_served()
         await check_handshake(plc)
+        await check_writes(plant, login)
         await check_logins(plant, login)
         await check_rights(plant, plc)
         await check_cancelled_calls(plant, plc)
@@ -174,6 +249,11 @@ async def main():
         await plc.close()
         plant.gateway.process.terminate()
         check(plant.gateway.process.wait(PATIENCE) == 0, "assay-opcua does not end in order")
+
+        plant.gateway.command.append("--insecure-loopback")
+        await plant.node.start()
+        await plant.gateway.start()
+        await check_session_limit(plant)
     print("ok: assay-opcua with asyncua")
 
 

@@ -3,7 +3,6 @@ package plc
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"time"
@@ -17,7 +16,7 @@ func (s *Server) listenModbus() error {
 	if s.cfg.Modbus == "" {
 		return nil
 	}
-	bound, err := s.listen(s.cfg.Modbus, s.serveModbus)
+	bound, err := s.listen("Modbus", s.cfg.Modbus, s.serveModbus)
 	if err != nil {
 		return fmt.Errorf("serve Modbus: %w: change plc.modbus.listen; port 502 needs CAP_NET_BIND_SERVICE", err)
 	}
@@ -26,15 +25,22 @@ func (s *Server) listenModbus() error {
 }
 
 // serveModbus answers the requests of one connection in their order.
-func (s *Server) serveModbus(ctx context.Context, conn net.Conn, host netip.Addr) {
+func (s *Server) serveModbus(ctx context.Context, conn *connection) {
 	for conn.SetDeadline(time.Now().Add(idleTimeout)) == nil {
 		h, request, err := readMessage(conn)
 		if err != nil {
 			return
 		}
-		if writeMessage(conn, h, s.respond(ctx, host, h.Unit, request)) != nil {
+		conn.addCalls(1)
+		response := s.respond(ctx, conn.host, h.Unit, request)
+		accepted := response[0] == request[0] // an exception has another function code
+		if c, _ := parseCall(request); accepted && c.write.quantity > 0 {
+			conn.markController(h.Unit)
+		}
+		if writeMessage(conn, h, response) != nil {
 			return
 		}
+		conn.addCalls(-1)
 	}
 }
 

@@ -16,10 +16,8 @@ import (
 	"github.com/assay-vision/assay/inspection/syncutil"
 	"github.com/assay-vision/assay/internal/line/arming"
 	"github.com/assay-vision/assay/internal/line/control"
+	"github.com/assay-vision/assay/internal/line/eviction"
 )
-
-// maxConnections bounds the connections of one port. A PLC that restarts leaves dead ones behind.
-const maxConnections = 256
 
 // Plant is what the handshake needs to know of its node. Only the methods with a context may wait.
 type Plant interface {
@@ -138,26 +136,28 @@ func (s *Server) Close() (err error) {
 }
 
 // listen calls serve for each connection from an allowed host. The connection and its context end when serve returns,
-// or with Close. It returns the bound address.
-func (s *Server) listen(address string, serve func(context.Context, net.Conn, netip.Addr)) (net.Addr, error) {
+// when it is evicted, or with Close. It returns the bound address.
+func (s *Server) listen(protocol, address string, serve func(context.Context, *connection)) (net.Addr, error) {
 	listener, err := new(net.ListenConfig).Listen(s.ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
 	s.closers = append(s.closers, listener.Close)
-	open := make(chan struct{}, maxConnections)
+	p := &port{controllers: map[uint8]*connection{}}
 	start := func(conn net.Conn) bool {
 		host, allowed := s.admit(conn.RemoteAddr().String())
-		if !allowed || len(open) == cap(open) {
+		if !allowed {
 			return false
 		}
-		open <- struct{}{}
+		ctx, cancel := context.WithCancel(s.ctx)
+		c := &connection{Conn: conn, port: p, host: host, cancel: cancel, lastUsed: time.Now()}
+		if evicted, held := p.add(c); held > 0 {
+			s.WarnOfEviction(fmt.Sprintf("%s port %s", protocol, listener.Addr()), evicted, held)
+		}
 		return s.spawn(func() {
-			defer func() { <-open }()
-			ctx, cancel := context.WithCancel(s.ctx)
-			defer cancel()
+			defer p.remove(c)
 			context.AfterFunc(ctx, func() { _ = conn.Close() })
-			serve(ctx, conn, host)
+			serve(ctx, c)
 		})
 	}
 	s.spawn(func() {
@@ -209,6 +209,11 @@ func (s *Server) admit(client string) (netip.Addr, bool) {
 		s.warn("PLC port", fmt.Sprintf("%s was refused: add it to plc.allow if it is a PLC", host))
 	}
 	return host, allowed
+}
+
+// WarnOfEviction implements control.Handshakes.
+func (s *Server) WarnOfEviction(server, caller string, held int) {
+	s.warn(server, eviction.Warning(caller, held))
 }
 
 // warn keeps a problem for Warnings, and logs at most one per subject and second.

@@ -187,6 +187,49 @@ func TestOnlyListedAddressesAreServed(t *testing.T) {
 	}
 }
 
+// leak opens more connections than a port takes, from the PLC's address. Each polls once. The first is never used, and
+// must be closed.
+func (f *fixture) leak(address, request string) {
+	var conns []net.Conn
+	for i := range maxConnections + 10 {
+		conn, err := net.Dial("tcp", address)
+		must(f.t, err)
+		f.t.Cleanup(func() { _ = conn.Close() })
+		must(f.t, conn.SetDeadline(time.Now().Add(waitTimeout)))
+		conns = append(conns, conn)
+		if i > 0 {
+			_, _ = io.WriteString(conn, request) // the read reports it
+			_, err = conn.Read(make([]byte, 1))
+			must(f.t, err)
+		}
+	}
+	_, err := io.ReadAll(conns[0])
+	must(f.t, err)
+	warnings := strings.Join(f.server.Warnings(), "\n")
+	if !strings.Contains(warnings, address) || !strings.Contains(warnings, "256 sessions of 127.0.0.1") {
+		f.t.Errorf("the warnings do not name port and caller: %q", warnings)
+	}
+}
+
+func TestFullModbusPortAdmitsANewcomerAndKeepsThePLC(t *testing.T) {
+	const readHeartbeat = "\x00\x01\x00\x00\x00\x06\x01\x04\x00\x00\x00\x01"
+	f := start(t, "127.0.0.1", DefaultTemplates())
+	must(t, f.modbus.WriteRegister(HoldingRequest, 0))
+	f.leak(f.server.ModbusAddr().String(), readHeartbeat)
+	must(t, f.modbus.WriteRegisters(0, block("A", 1)))
+	f.await(3, 1)
+}
+
+func TestFullTextPortAdmitsANewcomerAndKeepsThePLC(t *testing.T) {
+	f := start(t, "127.0.0.1", DefaultTemplates())
+	plc, _ := f.dial()
+	plc("TRIG A\n", "ARMED A")
+	f.Trigger(inspection.Pass)
+	plc("", "RESULT A PASS")
+	f.leak(f.text, "ASK A\n")
+	plc("TRIG B\n", "ARMED B")
+}
+
 func TestTextCommands(t *testing.T) {
 	f := start(t, "127.0.0.1", DefaultTemplates())
 	say, conn := f.dial()

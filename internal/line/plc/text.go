@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,8 +25,8 @@ const (
 )
 
 func (s *Server) listenText(address string, station *arming.Station) error {
-	bound, err := s.listen(address, func(ctx context.Context, conn net.Conn, host netip.Addr) {
-		c := &session{server: s, host: host, station: station.Name(), conn: conn}
+	bound, err := s.listen("Text", address, func(ctx context.Context, conn *connection) {
+		c := &session{server: s, station: station.Name(), conn: conn}
 		c.serve(ctx)
 	})
 	s.textAddrs[station] = bound
@@ -42,8 +40,7 @@ func (s *Server) listenText(address string, station *arming.Station) error {
 type session struct {
 	server    *Server
 	station   arming.Name
-	conn      net.Conn
-	host      netip.Addr
+	conn      *connection
 	answered  chan struct{} // closed when all requests so far have their result
 	triggered bool          // it has made a request
 }
@@ -61,6 +58,7 @@ func (c *session) serve(ctx context.Context) {
 		if strings.HasPrefix(lines.Text(), "POST /") {
 			return
 		}
+		c.conn.addCalls(1)
 		verb, serial, err := parseCommand(lines.Text())
 		switch verb {
 		case "TRIG", "SNAP":
@@ -75,6 +73,7 @@ func (c *session) serve(ctx context.Context) {
 		if err != nil {
 			c.send(c.server.cfg.Templates.Error, "{reason}", err.Error())
 		}
+		c.conn.addCalls(-1)
 	}
 	switch err := lines.Err(); {
 	case errors.Is(err, bufio.ErrTooLong):
@@ -161,7 +160,10 @@ func (c *session) handleTrigger(ctx context.Context, serial string, fire bool) e
 	accepted := make(chan error, 1)
 	c.server.spawn(func() {
 		defer close(done)
+		c.conn.addCalls(1)
+		defer c.conn.addCalls(-1)
 		last, err := c.await(ctx, call, assayv1.ArmPhase_ARM_PHASE_ARMED, func() {
+			c.conn.markController(0)
 			accepted <- nil
 		})
 		if last == nil {
@@ -211,7 +213,7 @@ func (c *session) sendResult(ctx context.Context, serial, runID string) {
 func (c *session) handleProduct(ctx context.Context, argument string) error {
 	ctx, cancel := context.WithTimeout(ctx, selectTimeout)
 	defer cancel()
-	who := plcActor(c.host)
+	who := plcActor(c.conn.host)
 	req := &assayv1.SelectProductRequest{Line: c.station.Line, Station: c.station.Station, By: who.Name, Wait: true}
 	req.Recipe, req.Lot, _ = strings.Cut(argument, ";")
 	if number, err := strconv.ParseUint(strings.TrimSpace(req.GetRecipe()), 10, 16); err == nil {

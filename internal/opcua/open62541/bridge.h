@@ -15,6 +15,9 @@ typedef struct {
 // What goLogIn returns if the answer comes later: GoodCompletesAsynchronously.
 #define LOGIN_PENDING 0x002E0000
 
+// A further session evicts another: see sessions.go.
+#define MAX_SESSIONS 100
+
 // server.c. settings: a Variant with the ByteStrings of enum Setting.
 uint32_t serverOpen(uintptr_t owner, Bytes settings, bool insecure);
 void *serverPointer(void);

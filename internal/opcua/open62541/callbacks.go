@@ -6,7 +6,6 @@ package open62541
 import "C"
 
 import (
-	"reflect"
 	"runtime/cgo"
 	"slices"
 	"strings"
@@ -27,13 +26,6 @@ const (
 
 	maxLogsPerMinute = 30
 )
-
-type session struct {
-	id       ua.Session
-	calls    int
-	logins   int
-	expelled bool
-}
 
 // login is an ActivateSession whose response is held back: see network.c.
 type login struct {
@@ -83,10 +75,7 @@ func goCheckCertificate(handle C.uintptr_t, chain C.Bytes) C.uint32_t {
 func goLogIn(handle C.uintptr_t, encodedID, name, password C.Bytes) C.uint32_t {
 	s := serverOf(handle)
 	key := string(own(encodedID))
-	if s.sessions[key] == nil {
-		s.last++
-		s.sessions[key] = &session{id: s.last}
-	}
+	goAttach(handle, encodedID)
 	s.sessions[key].logins++
 	id := s.sessions[key].id
 	l := &login{}
@@ -158,11 +147,6 @@ func goQueue(handle, connection C.uintptr_t, chunk C.Bytes) C.bool {
 	return true
 }
 
-//export goClosed
-func goClosed(handle, connection C.uintptr_t) {
-	delete(serverOf(handle).held, connection)
-}
-
 //export goLogOut
 func goLogOut(handle C.uintptr_t, encodedID C.Bytes) {
 	s := serverOf(handle)
@@ -202,7 +186,9 @@ func goMaySee(handle C.uintptr_t, encodedID, node C.Bytes) C.bool {
 	if s.emitting != (ua.NodeID{}) { // the fields of an event belong to its source
 		return C.bool(s.guard.MaySee(asking.id, s.emitting))
 	}
-	return C.bool(s.guard.MaySee(asking.id, nodeID(node)))
+	id := nodeID(node)
+	s.noteAccess(asking.id, id)
+	return C.bool(s.guard.MaySee(asking.id, id))
 }
 
 // goRead returns a DataValue, which the caller frees.
@@ -218,22 +204,6 @@ func goRead(handle C.uintptr_t, encodedID, node C.Bytes) C.Bytes {
 	var e ua.Encoder
 	putDataValue(&e, value, status)
 	return C.Bytes{data: C.CBytes(e.Bytes), length: C.size_t(len(e.Bytes))}
-}
-
-//export goWrite
-func goWrite(handle C.uintptr_t, encodedID, node, variant C.Bytes) C.uint32_t {
-	s := serverOf(handle)
-	writing := s.sessions[string(own(encodedID))]
-	v := s.variables[nodeID(node)]
-	if writing == nil || v.Write == nil {
-		return C.uint32_t(ua.BadUserAccessDenied)
-	}
-	d := ua.Decoder{Bytes: own(variant)}
-	value := d.Variant()
-	if d.Err != nil || reflect.TypeOf(value) != reflect.TypeOf(v.Like) {
-		return C.uint32_t(ua.BadTypeMismatch)
-	}
-	return C.uint32_t(v.Write(writing.id, value))
 }
 
 // goCall starts a CallMethodRequest. If it returns Good, the operation is answered later.

@@ -60,6 +60,17 @@ static UA_Boolean mayCall(SESSION, const UA_NodeId *method, void *methodContext,
     return (UA_NodeId_equal(method, &items) || UA_NodeId_equal(method, &resend)) && maySee(session, object);
 }
 
+// A session that never logs in counts too. The only sign of it is its diagnostics object, which has the session's id.
+// No other node has a Guid.
+static UA_StatusCode noteSession(UA_Server *s, const UA_NodeId *admin, void *context, const UA_NodeId *node,
+                                 void **nodeContext) {
+    if (node->identifierType != UA_NODEIDTYPE_GUID) return UA_STATUSCODE_GOOD;
+    UA_ByteString id = encode(node, UA_TYPES_NODEID);
+    goAttach(owner, borrow(id));
+    UA_ByteString_clear(&id);
+    return UA_STATUSCODE_GOOD;
+}
+
 static UA_Boolean noAddNode(SESSION, const UA_AddNodesItem *item) { return false; }
 static UA_Boolean noAddReference(SESSION, const UA_AddReferencesItem *item) { return false; }
 static UA_Boolean noDeleteNode(SESSION, const UA_DeleteNodesItem *item) { return false; }
@@ -89,6 +100,7 @@ void guardConfigure(UA_ServerConfig *config, bool anonymous) {
     config->secureChannelPKI.verifyCertificate = verifyCertificate;
     config->sessionPKI.verifyCertificate = verifyCertificate;
     config->monitoredItemRegisterCallback = monitor;
+    config->nodeLifecycle.constructor = noteSession;
 
     UA_AccessControl *ac = &config->accessControl;
     const UA_DataType *policy = &UA_TYPES[UA_TYPES_USERTOKENPOLICY];

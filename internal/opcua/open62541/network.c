@@ -41,15 +41,19 @@ static bool refuse(UA_ByteString response, int i) {
     return true;
 }
 
+static UA_StatusCode signAgain(const UA_SecurityPolicyCryptoModule *cipher, void *channel, UA_ByteString chunk) {
+    size_t size = cipher->signatureAlgorithm.getLocalSignatureSize(channel);
+    UA_ByteString message = {chunk.length - size, chunk.data};
+    UA_ByteString signature = {size, chunk.data + message.length};
+    return cipher->signatureAlgorithm.sign(channel, &message, &signature);
+}
+
 static UA_StatusCode encryptChunk(const UA_SecurityPolicyCryptoModule *cipher, void *channel, UA_ByteString *data) {
     UA_ByteString chunk = {data->length + ENCRYPTED_FROM, data->data - ENCRYPTED_FROM};
+    if (goRespond(owner, borrow(chunk)) && signAgain(cipher, channel, chunk)) return UA_STATUSCODE_BADINTERNALERROR;
     for (int i = 0; holding && i < REFUSALS && refuse(chunk, i); i++) {
-        size_t size = cipher->signatureAlgorithm.getLocalSignatureSize(channel);
-        UA_ByteString message = {chunk.length - size, refusals[i].data};
-        UA_ByteString signature = {size, refusals[i].data + message.length};
         UA_ByteString secret = {data->length, refusals[i].data + ENCRYPTED_FROM};
-        if (cipher->signatureAlgorithm.sign(channel, &message, &signature) ||
-            cipher->encryptionAlgorithm.encrypt(channel, &secret)) {
+        if (signAgain(cipher, channel, refusals[i]) || cipher->encryptionAlgorithm.encrypt(channel, &secret)) {
             return UA_STATUSCODE_BADINTERNALERROR;
         }
     }
@@ -87,6 +91,7 @@ void networkSend(uintptr_t connection, Bytes chunk) {
 
 static UA_StatusCode sendOrHold(UA_ConnectionManager *cm, uintptr_t connection, const UA_KeyValueMap *parameters,
                                 UA_ByteString *chunk) {
+    goRespond(owner, borrow(*chunk)); // SecurityPolicy None
     if (holding) {
         for (int i = 0; i < REFUSALS; i++) {
             if (!refusals[i].length) refuse(*chunk, i); // SecurityPolicy None
@@ -102,13 +107,16 @@ static UA_StatusCode sendOrHold(UA_ConnectionManager *cm, uintptr_t connection, 
 
 static void onConnection(UA_ConnectionManager *cm, uintptr_t connection, void *application, void **context,
                          UA_ConnectionState state, const UA_KeyValueMap *parameters, UA_ByteString message) {
-    if (state == UA_CONNECTIONSTATE_CLOSING) goClosed(owner, connection);
+    const UA_String *host =
+        UA_KeyValueMap_getScalar(parameters, UA_QUALIFIEDNAME(0, "remote-address"), &UA_TYPES[UA_TYPES_STRING]);
+    goReceiving(owner, connection, borrow(host ? *host : UA_STRING_NULL));
     if (state == UA_CONNECTIONSTATE_ESTABLISHED && !message.length) {
         int size = SEND_BUFFER; // so that a socket that takes anything takes a whole chunk
         setsockopt((int)connection, SOL_SOCKET, SO_SNDBUF, &size, sizeof size);
     }
     receive(cm, connection, application, context, state, parameters, message);
     stopHolding();
+    goReceived(owner, connection, state == UA_CONNECTIONSTATE_CLOSING);
 }
 
 static UA_StatusCode openConnection(UA_ConnectionManager *cm, const UA_KeyValueMap *parameters, void *application,

@@ -89,6 +89,10 @@ static void limit(UA_ServerConfig *config) {
     config->maxSubscriptionsPerSession = 50;
     config->maxMonitoredItems = 100000;
     config->maxSessionTimeout = 10 * 60 * 1000; // a PLC that loses power leaves its session behind
+    // The library refuses newcomers at its own limit. At that of channels it closes the oldest without a session.
+    config->maxSessions = 2 * MAX_SESSIONS;
+    config->maxSecureChannels = 2 * MAX_SESSIONS;
+    config->maxNodesPerWrite = 1000; // write.go needs the response in one chunk, and the smallest has 8 KiB
     config->maxNodesPerMethodCall = 64;
     config->tcpMaxMsgSize = 4 << 20;
     config->tcpMaxChunks = 512;

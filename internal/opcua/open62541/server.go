@@ -64,6 +64,10 @@ type Server struct {
 	found     ua.NodeID
 	logSince  time.Time
 	logged    int
+
+	conns      map[C.uintptr_t]*conn
+	receiving  *conn       // whose request the library is working on
+	operations []operation // of that request
 }
 
 var _ ua.Server = (*Server)(nil)
@@ -78,6 +82,7 @@ func Open(cfg Config) (*Server, error) {
 		log:       cfg.Log,
 		wake:      make(chan struct{}, 1),
 		sessions:  map[string]*session{},
+		conns:     map[C.uintptr_t]*conn{},
 		held:      map[C.uintptr_t]*login{},
 		calls:     map[unsafe.Pointer]uint64{},
 		variables: map[ua.NodeID]ua.Variable{},

@@ -28,11 +28,9 @@ static UA_StatusCode readValue(UA_Server *s, const UA_NodeId *session, void *ses
 static UA_StatusCode writeValue(UA_Server *s, const UA_NodeId *session, void *sessionContext, const UA_NodeId *node,
                                 void *nodeContext, const UA_NumericRange *range, const UA_DataValue *value) {
     if (range || (value->hasStatus && value->status)) return UA_STATUSCODE_BADWRITENOTSUPPORTED;
-    UA_ByteString id = encode(session, UA_TYPES_NODEID);
     UA_ByteString n = encode(node, UA_TYPES_NODEID);
     UA_ByteString v = encode(&value->value, UA_TYPES_VARIANT);
-    UA_StatusCode status = goWrite(owner, borrow(id), borrow(n), borrow(v));
-    UA_ByteString_clear(&id);
+    UA_StatusCode status = goWrite(owner, borrow(n), borrow(v));
     UA_ByteString_clear(&n);
     UA_ByteString_clear(&v);
     return status;

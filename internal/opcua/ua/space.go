@@ -59,8 +59,11 @@ type Variable struct {
 	Field
 	// Read, if not nil, gives each session a value of its own, and Set does not apply.
 	Read func(Session) (any, Status)
-	// Write, if not nil, makes it writable. It needs Read. The value has the declared type.
+	// Write, if not nil, makes it writable. It needs Read. The value has the declared type. It is nil if the
+	// server has refused it, or if one Write request has different values for the variable.
 	Write func(Session, any) Status
+	// Order sorts the values of one Write request: the lowest is written first.
+	Order int
 }
 
 // Method describes a method node. Its browse name is in the namespace of its id.
@@ -93,6 +96,10 @@ type Guard interface {
 	LogOut(Session)
 	// MaySee reports whether a session may browse and read a node, and get its events.
 	MaySee(Session, NodeID) bool
+	// Describe returns the name of a session's user, and whether the session gave a station its last command.
+	Describe(Session) (user string, controls bool)
+	// Evicted says that a caller has lost one of the sessions that it held, to make room for a new one.
+	Evicted(caller string, held int)
 }
 
 // Server is a running server.

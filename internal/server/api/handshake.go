@@ -103,6 +103,24 @@ func (s *StationService) SelectProduct(
 	return resp, err
 }
 
+// ReportEviction implements assayv1.HandshakeServiceServer.
+func (s *StationService) ReportEviction(
+	ctx context.Context,
+	r *assayv1.ReportEvictionRequest,
+) (*assayv1.ReportEvictionResponse, error) {
+	return &assayv1.ReportEvictionResponse{}, s.serve(ctx, "ReportEviction", func(context.Context) error {
+		if err := inspection.ValidName("caller", r.GetCaller()); err != nil {
+			return err
+		}
+		server := "OPC UA server"
+		if key := authorName(ctx, ""); key != "" {
+			server += " with the key " + key
+		}
+		s.Router.Handshakes().WarnOfEviction(server, r.GetCaller(), int(r.GetSessions()))
+		return nil
+	})
+}
+
 // ForwardWatch implements assayv1.HandshakeHolderServiceServer.
 func (s *StationService) ForwardWatch(
 	r *assayv1.ForwardWatchRequest,

@@ -54,6 +54,7 @@ var fixedSizeRoutes = []string{
 	"/assay.v1.DraftService/DiscardDraft", "POST /v1/drafts/{id}/discard",
 	"/assay.v1.JobService/SetJob", "PUT /v1/job",
 	"/assay.v1.HandshakeService/SelectProduct", "/assay.v1.HandshakeService/WriteHandshake",
+	"/assay.v1.HandshakeService/ReportEviction",
 	"/assay.v1.SetupService/CreateStation", "POST /v1/stations",
 	"/assay.v1.SetupService/SetStationMode", "POST /v1/stations/mode",
 	"/assay.v1.SetupService/RemoveStation", "POST /v1/stations/remove",

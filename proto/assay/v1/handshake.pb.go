@@ -98,6 +98,96 @@ func (SelectionStatus) EnumDescriptor() ([]byte, []int) {
 	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{0}
 }
 
+type ReportEvictionRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// User and address of the client that has lost the session.
+	Caller string `protobuf:"bytes,1,opt,name=caller,proto3" json:"caller,omitempty"`
+	// How many it held.
+	Sessions      uint32 `protobuf:"varint,2,opt,name=sessions,proto3" json:"sessions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportEvictionRequest) Reset() {
+	*x = ReportEvictionRequest{}
+	mi := &file_assay_v1_handshake_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportEvictionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportEvictionRequest) ProtoMessage() {}
+
+func (x *ReportEvictionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_handshake_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportEvictionRequest.ProtoReflect.Descriptor instead.
+func (*ReportEvictionRequest) Descriptor() ([]byte, []int) {
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *ReportEvictionRequest) GetCaller() string {
+	if x != nil {
+		return x.Caller
+	}
+	return ""
+}
+
+func (x *ReportEvictionRequest) GetSessions() uint32 {
+	if x != nil {
+		return x.Sessions
+	}
+	return 0
+}
+
+type ReportEvictionResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportEvictionResponse) Reset() {
+	*x = ReportEvictionResponse{}
+	mi := &file_assay_v1_handshake_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportEvictionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportEvictionResponse) ProtoMessage() {}
+
+func (x *ReportEvictionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assay_v1_handshake_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportEvictionResponse.ProtoReflect.Descriptor instead.
+func (*ReportEvictionResponse) Descriptor() ([]byte, []int) {
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{1}
+}
+
 type ListArmedStationsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -106,7 +196,7 @@ type ListArmedStationsRequest struct {
 
 func (x *ListArmedStationsRequest) Reset() {
 	*x = ListArmedStationsRequest{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[0]
+	mi := &file_assay_v1_handshake_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -118,7 +208,7 @@ func (x *ListArmedStationsRequest) String() string {
 func (*ListArmedStationsRequest) ProtoMessage() {}
 
 func (x *ListArmedStationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[0]
+	mi := &file_assay_v1_handshake_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -131,7 +221,7 @@ func (x *ListArmedStationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArmedStationsRequest.ProtoReflect.Descriptor instead.
 func (*ListArmedStationsRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{0}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{2}
 }
 
 type ListArmedStationsResponse struct {
@@ -144,7 +234,7 @@ type ListArmedStationsResponse struct {
 
 func (x *ListArmedStationsResponse) Reset() {
 	*x = ListArmedStationsResponse{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[1]
+	mi := &file_assay_v1_handshake_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -156,7 +246,7 @@ func (x *ListArmedStationsResponse) String() string {
 func (*ListArmedStationsResponse) ProtoMessage() {}
 
 func (x *ListArmedStationsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[1]
+	mi := &file_assay_v1_handshake_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -169,7 +259,7 @@ func (x *ListArmedStationsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArmedStationsResponse.ProtoReflect.Descriptor instead.
 func (*ListArmedStationsResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{1}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ListArmedStationsResponse) GetStations() []*ArmedStation {
@@ -190,7 +280,7 @@ type ArmedStation struct {
 
 func (x *ArmedStation) Reset() {
 	*x = ArmedStation{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[2]
+	mi := &file_assay_v1_handshake_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -202,7 +292,7 @@ func (x *ArmedStation) String() string {
 func (*ArmedStation) ProtoMessage() {}
 
 func (x *ArmedStation) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[2]
+	mi := &file_assay_v1_handshake_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -215,7 +305,7 @@ func (x *ArmedStation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArmedStation.ProtoReflect.Descriptor instead.
 func (*ArmedStation) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{2}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ArmedStation) GetLine() string {
@@ -243,7 +333,7 @@ type WatchHandshakeRequest struct {
 
 func (x *WatchHandshakeRequest) Reset() {
 	*x = WatchHandshakeRequest{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[3]
+	mi := &file_assay_v1_handshake_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -255,7 +345,7 @@ func (x *WatchHandshakeRequest) String() string {
 func (*WatchHandshakeRequest) ProtoMessage() {}
 
 func (x *WatchHandshakeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[3]
+	mi := &file_assay_v1_handshake_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -268,7 +358,7 @@ func (x *WatchHandshakeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchHandshakeRequest.ProtoReflect.Descriptor instead.
 func (*WatchHandshakeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{3}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *WatchHandshakeRequest) GetLine() string {
@@ -294,7 +384,7 @@ type WatchHandshakeResponse struct {
 
 func (x *WatchHandshakeResponse) Reset() {
 	*x = WatchHandshakeResponse{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[4]
+	mi := &file_assay_v1_handshake_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -306,7 +396,7 @@ func (x *WatchHandshakeResponse) String() string {
 func (*WatchHandshakeResponse) ProtoMessage() {}
 
 func (x *WatchHandshakeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[4]
+	mi := &file_assay_v1_handshake_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -319,7 +409,7 @@ func (x *WatchHandshakeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchHandshakeResponse.ProtoReflect.Descriptor instead.
 func (*WatchHandshakeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{4}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *WatchHandshakeResponse) GetState() *HandshakeState {
@@ -370,7 +460,7 @@ type HandshakeState struct {
 
 func (x *HandshakeState) Reset() {
 	*x = HandshakeState{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[5]
+	mi := &file_assay_v1_handshake_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -382,7 +472,7 @@ func (x *HandshakeState) String() string {
 func (*HandshakeState) ProtoMessage() {}
 
 func (x *HandshakeState) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[5]
+	mi := &file_assay_v1_handshake_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -395,7 +485,7 @@ func (x *HandshakeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandshakeState.ProtoReflect.Descriptor instead.
 func (*HandshakeState) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{5}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *HandshakeState) GetTerm() string {
@@ -544,7 +634,7 @@ type HandshakeSlot struct {
 
 func (x *HandshakeSlot) Reset() {
 	*x = HandshakeSlot{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[6]
+	mi := &file_assay_v1_handshake_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -556,7 +646,7 @@ func (x *HandshakeSlot) String() string {
 func (*HandshakeSlot) ProtoMessage() {}
 
 func (x *HandshakeSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[6]
+	mi := &file_assay_v1_handshake_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -569,7 +659,7 @@ func (x *HandshakeSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandshakeSlot.ProtoReflect.Descriptor instead.
 func (*HandshakeSlot) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{6}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *HandshakeSlot) GetNumber() uint32 {
@@ -690,7 +780,7 @@ type WriteHandshakeRequest struct {
 
 func (x *WriteHandshakeRequest) Reset() {
 	*x = WriteHandshakeRequest{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[7]
+	mi := &file_assay_v1_handshake_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -702,7 +792,7 @@ func (x *WriteHandshakeRequest) String() string {
 func (*WriteHandshakeRequest) ProtoMessage() {}
 
 func (x *WriteHandshakeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[7]
+	mi := &file_assay_v1_handshake_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -715,7 +805,7 @@ func (x *WriteHandshakeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHandshakeRequest.ProtoReflect.Descriptor instead.
 func (*WriteHandshakeRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{7}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *WriteHandshakeRequest) GetLine() string {
@@ -831,7 +921,7 @@ type PartRequest struct {
 
 func (x *PartRequest) Reset() {
 	*x = PartRequest{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[8]
+	mi := &file_assay_v1_handshake_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -843,7 +933,7 @@ func (x *PartRequest) String() string {
 func (*PartRequest) ProtoMessage() {}
 
 func (x *PartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[8]
+	mi := &file_assay_v1_handshake_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -856,7 +946,7 @@ func (x *PartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartRequest.ProtoReflect.Descriptor instead.
 func (*PartRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{8}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PartRequest) GetNumber() uint32 {
@@ -892,7 +982,7 @@ type WriteHandshakeResponse struct {
 
 func (x *WriteHandshakeResponse) Reset() {
 	*x = WriteHandshakeResponse{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[9]
+	mi := &file_assay_v1_handshake_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -904,7 +994,7 @@ func (x *WriteHandshakeResponse) String() string {
 func (*WriteHandshakeResponse) ProtoMessage() {}
 
 func (x *WriteHandshakeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[9]
+	mi := &file_assay_v1_handshake_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -917,7 +1007,7 @@ func (x *WriteHandshakeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHandshakeResponse.ProtoReflect.Descriptor instead.
 func (*WriteHandshakeResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{9}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WriteHandshakeResponse) GetSlot() *HandshakeSlot {
@@ -957,7 +1047,7 @@ type SelectProductRequest struct {
 
 func (x *SelectProductRequest) Reset() {
 	*x = SelectProductRequest{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[10]
+	mi := &file_assay_v1_handshake_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -969,7 +1059,7 @@ func (x *SelectProductRequest) String() string {
 func (*SelectProductRequest) ProtoMessage() {}
 
 func (x *SelectProductRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[10]
+	mi := &file_assay_v1_handshake_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -982,7 +1072,7 @@ func (x *SelectProductRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SelectProductRequest.ProtoReflect.Descriptor instead.
 func (*SelectProductRequest) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{10}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SelectProductRequest) GetLine() string {
@@ -1050,7 +1140,7 @@ type SelectProductResponse struct {
 
 func (x *SelectProductResponse) Reset() {
 	*x = SelectProductResponse{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[11]
+	mi := &file_assay_v1_handshake_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1062,7 +1152,7 @@ func (x *SelectProductResponse) String() string {
 func (*SelectProductResponse) ProtoMessage() {}
 
 func (x *SelectProductResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[11]
+	mi := &file_assay_v1_handshake_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1075,7 +1165,7 @@ func (x *SelectProductResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SelectProductResponse.ProtoReflect.Descriptor instead.
 func (*SelectProductResponse) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{11}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SelectProductResponse) GetSelection() *ProductSelection {
@@ -1102,7 +1192,7 @@ type ProductSelection struct {
 
 func (x *ProductSelection) Reset() {
 	*x = ProductSelection{}
-	mi := &file_assay_v1_handshake_proto_msgTypes[12]
+	mi := &file_assay_v1_handshake_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1114,7 +1204,7 @@ func (x *ProductSelection) String() string {
 func (*ProductSelection) ProtoMessage() {}
 
 func (x *ProductSelection) ProtoReflect() protoreflect.Message {
-	mi := &file_assay_v1_handshake_proto_msgTypes[12]
+	mi := &file_assay_v1_handshake_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1127,7 +1217,7 @@ func (x *ProductSelection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProductSelection.ProtoReflect.Descriptor instead.
 func (*ProductSelection) Descriptor() ([]byte, []int) {
-	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{12}
+	return file_assay_v1_handshake_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ProductSelection) GetNumber() uint32 {
@@ -1176,7 +1266,11 @@ var File_assay_v1_handshake_proto protoreflect.FileDescriptor
 
 const file_assay_v1_handshake_proto_rawDesc = "" +
 	"\n" +
-	"\x18assay/v1/handshake.proto\x12\bassay.v1\x1a\x14assay/v1/parts.proto\x1a\x17assay/v1/stations.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x1a\n" +
+	"\x18assay/v1/handshake.proto\x12\bassay.v1\x1a\x14assay/v1/parts.proto\x1a\x17assay/v1/stations.proto\x1a\x14assay/v1/types.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"K\n" +
+	"\x15ReportEvictionRequest\x12\x16\n" +
+	"\x06caller\x18\x01 \x01(\tR\x06caller\x12\x1a\n" +
+	"\bsessions\x18\x02 \x01(\rR\bsessions\"\x18\n" +
+	"\x16ReportEvictionResponse\"\x1a\n" +
 	"\x18ListArmedStationsRequest\"O\n" +
 	"\x19ListArmedStationsResponse\x122\n" +
 	"\bstations\x18\x01 \x03(\v2\x16.assay.v1.ArmedStationR\bstations\"<\n" +
@@ -1270,12 +1364,13 @@ const file_assay_v1_handshake_proto_rawDesc = "" +
 	"\x18SELECTION_STATUS_REFUSED\x10\f\x12 \n" +
 	"\x1cSELECTION_STATUS_UNAVAILABLE\x10\r\x12!\n" +
 	"\x1dSELECTION_STATUS_MODEL_FAILED\x10\x0e\x12\x1d\n" +
-	"\x19SELECTION_STATUS_REPLACED\x10\x0f2\xee\x02\n" +
+	"\x19SELECTION_STATUS_REPLACED\x10\x0f2\xc3\x03\n" +
 	"\x10HandshakeService\x12\\\n" +
 	"\x11ListArmedStations\x12\".assay.v1.ListArmedStationsRequest\x1a#.assay.v1.ListArmedStationsResponse\x12U\n" +
 	"\x0eWatchHandshake\x12\x1f.assay.v1.WatchHandshakeRequest\x1a .assay.v1.WatchHandshakeResponse0\x01\x12S\n" +
 	"\x0eWriteHandshake\x12\x1f.assay.v1.WriteHandshakeRequest\x1a .assay.v1.WriteHandshakeResponse\x12P\n" +
-	"\rSelectProduct\x12\x1e.assay.v1.SelectProductRequest\x1a\x1f.assay.v1.SelectProductResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
+	"\rSelectProduct\x12\x1e.assay.v1.SelectProductRequest\x1a\x1f.assay.v1.SelectProductResponse\x12S\n" +
+	"\x0eReportEviction\x12\x1f.assay.v1.ReportEvictionRequest\x1a .assay.v1.ReportEvictionResponseB6Z4github.com/assay-vision/assay/proto/assay/v1;assayv1b\x06proto3"
 
 var (
 	file_assay_v1_handshake_proto_rawDescOnce sync.Once
@@ -1290,50 +1385,54 @@ func file_assay_v1_handshake_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_handshake_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_assay_v1_handshake_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_assay_v1_handshake_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_assay_v1_handshake_proto_goTypes = []any{
 	(SelectionStatus)(0),              // 0: assay.v1.SelectionStatus
-	(*ListArmedStationsRequest)(nil),  // 1: assay.v1.ListArmedStationsRequest
-	(*ListArmedStationsResponse)(nil), // 2: assay.v1.ListArmedStationsResponse
-	(*ArmedStation)(nil),              // 3: assay.v1.ArmedStation
-	(*WatchHandshakeRequest)(nil),     // 4: assay.v1.WatchHandshakeRequest
-	(*WatchHandshakeResponse)(nil),    // 5: assay.v1.WatchHandshakeResponse
-	(*HandshakeState)(nil),            // 6: assay.v1.HandshakeState
-	(*HandshakeSlot)(nil),             // 7: assay.v1.HandshakeSlot
-	(*WriteHandshakeRequest)(nil),     // 8: assay.v1.WriteHandshakeRequest
-	(*PartRequest)(nil),               // 9: assay.v1.PartRequest
-	(*WriteHandshakeResponse)(nil),    // 10: assay.v1.WriteHandshakeResponse
-	(*SelectProductRequest)(nil),      // 11: assay.v1.SelectProductRequest
-	(*SelectProductResponse)(nil),     // 12: assay.v1.SelectProductResponse
-	(*ProductSelection)(nil),          // 13: assay.v1.ProductSelection
-	(*timestamppb.Timestamp)(nil),     // 14: google.protobuf.Timestamp
-	(ArmPhase)(0),                     // 15: assay.v1.ArmPhase
-	(Verdict)(0),                      // 16: assay.v1.Verdict
-	(*PartFindings)(nil),              // 17: assay.v1.PartFindings
+	(*ReportEvictionRequest)(nil),     // 1: assay.v1.ReportEvictionRequest
+	(*ReportEvictionResponse)(nil),    // 2: assay.v1.ReportEvictionResponse
+	(*ListArmedStationsRequest)(nil),  // 3: assay.v1.ListArmedStationsRequest
+	(*ListArmedStationsResponse)(nil), // 4: assay.v1.ListArmedStationsResponse
+	(*ArmedStation)(nil),              // 5: assay.v1.ArmedStation
+	(*WatchHandshakeRequest)(nil),     // 6: assay.v1.WatchHandshakeRequest
+	(*WatchHandshakeResponse)(nil),    // 7: assay.v1.WatchHandshakeResponse
+	(*HandshakeState)(nil),            // 8: assay.v1.HandshakeState
+	(*HandshakeSlot)(nil),             // 9: assay.v1.HandshakeSlot
+	(*WriteHandshakeRequest)(nil),     // 10: assay.v1.WriteHandshakeRequest
+	(*PartRequest)(nil),               // 11: assay.v1.PartRequest
+	(*WriteHandshakeResponse)(nil),    // 12: assay.v1.WriteHandshakeResponse
+	(*SelectProductRequest)(nil),      // 13: assay.v1.SelectProductRequest
+	(*SelectProductResponse)(nil),     // 14: assay.v1.SelectProductResponse
+	(*ProductSelection)(nil),          // 15: assay.v1.ProductSelection
+	(*timestamppb.Timestamp)(nil),     // 16: google.protobuf.Timestamp
+	(ArmPhase)(0),                     // 17: assay.v1.ArmPhase
+	(Verdict)(0),                      // 18: assay.v1.Verdict
+	(*PartFindings)(nil),              // 19: assay.v1.PartFindings
 }
 var file_assay_v1_handshake_proto_depIdxs = []int32{
-	3,  // 0: assay.v1.ListArmedStationsResponse.stations:type_name -> assay.v1.ArmedStation
-	6,  // 1: assay.v1.WatchHandshakeResponse.state:type_name -> assay.v1.HandshakeState
-	13, // 2: assay.v1.HandshakeState.selection:type_name -> assay.v1.ProductSelection
-	7,  // 3: assay.v1.HandshakeState.slots:type_name -> assay.v1.HandshakeSlot
-	14, // 4: assay.v1.HandshakeSlot.time:type_name -> google.protobuf.Timestamp
-	15, // 5: assay.v1.HandshakeSlot.phase:type_name -> assay.v1.ArmPhase
-	16, // 6: assay.v1.HandshakeSlot.verdict:type_name -> assay.v1.Verdict
-	17, // 7: assay.v1.HandshakeSlot.findings:type_name -> assay.v1.PartFindings
-	9,  // 8: assay.v1.WriteHandshakeRequest.request:type_name -> assay.v1.PartRequest
-	7,  // 9: assay.v1.WriteHandshakeResponse.slot:type_name -> assay.v1.HandshakeSlot
-	13, // 10: assay.v1.SelectProductResponse.selection:type_name -> assay.v1.ProductSelection
+	5,  // 0: assay.v1.ListArmedStationsResponse.stations:type_name -> assay.v1.ArmedStation
+	8,  // 1: assay.v1.WatchHandshakeResponse.state:type_name -> assay.v1.HandshakeState
+	15, // 2: assay.v1.HandshakeState.selection:type_name -> assay.v1.ProductSelection
+	9,  // 3: assay.v1.HandshakeState.slots:type_name -> assay.v1.HandshakeSlot
+	16, // 4: assay.v1.HandshakeSlot.time:type_name -> google.protobuf.Timestamp
+	17, // 5: assay.v1.HandshakeSlot.phase:type_name -> assay.v1.ArmPhase
+	18, // 6: assay.v1.HandshakeSlot.verdict:type_name -> assay.v1.Verdict
+	19, // 7: assay.v1.HandshakeSlot.findings:type_name -> assay.v1.PartFindings
+	11, // 8: assay.v1.WriteHandshakeRequest.request:type_name -> assay.v1.PartRequest
+	9,  // 9: assay.v1.WriteHandshakeResponse.slot:type_name -> assay.v1.HandshakeSlot
+	15, // 10: assay.v1.SelectProductResponse.selection:type_name -> assay.v1.ProductSelection
 	0,  // 11: assay.v1.ProductSelection.status:type_name -> assay.v1.SelectionStatus
-	1,  // 12: assay.v1.HandshakeService.ListArmedStations:input_type -> assay.v1.ListArmedStationsRequest
-	4,  // 13: assay.v1.HandshakeService.WatchHandshake:input_type -> assay.v1.WatchHandshakeRequest
-	8,  // 14: assay.v1.HandshakeService.WriteHandshake:input_type -> assay.v1.WriteHandshakeRequest
-	11, // 15: assay.v1.HandshakeService.SelectProduct:input_type -> assay.v1.SelectProductRequest
-	2,  // 16: assay.v1.HandshakeService.ListArmedStations:output_type -> assay.v1.ListArmedStationsResponse
-	5,  // 17: assay.v1.HandshakeService.WatchHandshake:output_type -> assay.v1.WatchHandshakeResponse
-	10, // 18: assay.v1.HandshakeService.WriteHandshake:output_type -> assay.v1.WriteHandshakeResponse
-	12, // 19: assay.v1.HandshakeService.SelectProduct:output_type -> assay.v1.SelectProductResponse
-	16, // [16:20] is the sub-list for method output_type
-	12, // [12:16] is the sub-list for method input_type
+	3,  // 12: assay.v1.HandshakeService.ListArmedStations:input_type -> assay.v1.ListArmedStationsRequest
+	6,  // 13: assay.v1.HandshakeService.WatchHandshake:input_type -> assay.v1.WatchHandshakeRequest
+	10, // 14: assay.v1.HandshakeService.WriteHandshake:input_type -> assay.v1.WriteHandshakeRequest
+	13, // 15: assay.v1.HandshakeService.SelectProduct:input_type -> assay.v1.SelectProductRequest
+	1,  // 16: assay.v1.HandshakeService.ReportEviction:input_type -> assay.v1.ReportEvictionRequest
+	4,  // 17: assay.v1.HandshakeService.ListArmedStations:output_type -> assay.v1.ListArmedStationsResponse
+	7,  // 18: assay.v1.HandshakeService.WatchHandshake:output_type -> assay.v1.WatchHandshakeResponse
+	12, // 19: assay.v1.HandshakeService.WriteHandshake:output_type -> assay.v1.WriteHandshakeResponse
+	14, // 20: assay.v1.HandshakeService.SelectProduct:output_type -> assay.v1.SelectProductResponse
+	2,  // 21: assay.v1.HandshakeService.ReportEviction:output_type -> assay.v1.ReportEvictionResponse
+	17, // [17:22] is the sub-list for method output_type
+	12, // [12:17] is the sub-list for method input_type
 	12, // [12:12] is the sub-list for extension type_name
 	12, // [12:12] is the sub-list for extension extendee
 	0,  // [0:12] is the sub-list for field type_name
@@ -1347,7 +1446,7 @@ func file_assay_v1_handshake_proto_init() {
 	file_assay_v1_parts_proto_init()
 	file_assay_v1_stations_proto_init()
 	file_assay_v1_types_proto_init()
-	file_assay_v1_handshake_proto_msgTypes[7].OneofWrappers = []any{
+	file_assay_v1_handshake_proto_msgTypes[9].OneofWrappers = []any{
 		(*WriteHandshakeRequest_Request)(nil),
 		(*WriteHandshakeRequest_Withdraw)(nil),
 		(*WriteHandshakeRequest_WithdrawSerial)(nil),
@@ -1359,7 +1458,7 @@ func file_assay_v1_handshake_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_handshake_proto_rawDesc), len(file_assay_v1_handshake_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   13,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

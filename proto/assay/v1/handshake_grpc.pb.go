@@ -23,6 +23,7 @@ const (
 	HandshakeService_WatchHandshake_FullMethodName    = "/assay.v1.HandshakeService/WatchHandshake"
 	HandshakeService_WriteHandshake_FullMethodName    = "/assay.v1.HandshakeService/WriteHandshake"
 	HandshakeService_SelectProduct_FullMethodName     = "/assay.v1.HandshakeService/SelectProduct"
+	HandshakeService_ReportEviction_FullMethodName    = "/assay.v1.HandshakeService/ReportEviction"
 )
 
 // HandshakeServiceClient is the client API for HandshakeService service.
@@ -44,6 +45,8 @@ type HandshakeServiceClient interface {
 	WriteHandshake(ctx context.Context, in *WriteHandshakeRequest, opts ...grpc.CallOption) (*WriteHandshakeResponse, error)
 	// Selects a product by a job order. A refusal is a status of the selection, and no error.
 	SelectProduct(ctx context.Context, in *SelectProductRequest, opts ...grpc.CallOption) (*SelectProductResponse, error)
+	// Says that an OPC UA server has closed a session at its limit. This node's status warns of it for ten minutes.
+	ReportEviction(ctx context.Context, in *ReportEvictionRequest, opts ...grpc.CallOption) (*ReportEvictionResponse, error)
 }
 
 type handshakeServiceClient struct {
@@ -103,6 +106,16 @@ func (c *handshakeServiceClient) SelectProduct(ctx context.Context, in *SelectPr
 	return out, nil
 }
 
+func (c *handshakeServiceClient) ReportEviction(ctx context.Context, in *ReportEvictionRequest, opts ...grpc.CallOption) (*ReportEvictionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReportEvictionResponse)
+	err := c.cc.Invoke(ctx, HandshakeService_ReportEviction_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // HandshakeServiceServer is the server API for HandshakeService service.
 // All implementations must embed UnimplementedHandshakeServiceServer
 // for forward compatibility.
@@ -122,6 +135,8 @@ type HandshakeServiceServer interface {
 	WriteHandshake(context.Context, *WriteHandshakeRequest) (*WriteHandshakeResponse, error)
 	// Selects a product by a job order. A refusal is a status of the selection, and no error.
 	SelectProduct(context.Context, *SelectProductRequest) (*SelectProductResponse, error)
+	// Says that an OPC UA server has closed a session at its limit. This node's status warns of it for ten minutes.
+	ReportEviction(context.Context, *ReportEvictionRequest) (*ReportEvictionResponse, error)
 	mustEmbedUnimplementedHandshakeServiceServer()
 }
 
@@ -143,6 +158,9 @@ func (UnimplementedHandshakeServiceServer) WriteHandshake(context.Context, *Writ
 }
 func (UnimplementedHandshakeServiceServer) SelectProduct(context.Context, *SelectProductRequest) (*SelectProductResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SelectProduct not implemented")
+}
+func (UnimplementedHandshakeServiceServer) ReportEviction(context.Context, *ReportEvictionRequest) (*ReportEvictionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReportEviction not implemented")
 }
 func (UnimplementedHandshakeServiceServer) mustEmbedUnimplementedHandshakeServiceServer() {}
 func (UnimplementedHandshakeServiceServer) testEmbeddedByValue()                          {}
@@ -230,6 +248,24 @@ func _HandshakeService_SelectProduct_Handler(srv interface{}, ctx context.Contex
 	return interceptor(ctx, in, info, handler)
 }
 
+func _HandshakeService_ReportEviction_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReportEvictionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HandshakeServiceServer).ReportEviction(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HandshakeService_ReportEviction_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HandshakeServiceServer).ReportEviction(ctx, req.(*ReportEvictionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // HandshakeService_ServiceDesc is the grpc.ServiceDesc for HandshakeService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -248,6 +284,10 @@ var HandshakeService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SelectProduct",
 			Handler:    _HandshakeService_SelectProduct_Handler,
+		},
+		{
+			MethodName: "ReportEviction",
+			Handler:    _HandshakeService_ReportEviction_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{
