@@ -26,6 +26,8 @@ type Activation struct {
 	Peer       string         `json:"peer"`        // the requester's network address
 	// Warning names the running nodes that were not ready for the version when it became active.
 	Warning string `json:"warning,omitempty"`
+	// Recipes names those that were changed with it. All others kept their thresholds.
+	Recipes []string `json:"recipes,omitempty"`
 
 	// Base is, in a request, the revision that the requester knows as the active one. 0 means the one that is active
 	// when the request arrives.

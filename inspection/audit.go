@@ -25,6 +25,9 @@ const (
 	RoleAnonymous = "anonymous" // a caller who proved no identity
 )
 
+// RoleAdmin is the role that may override a release rule.
+const RoleAdmin = "admin"
+
 // The actions that the store records when it may have gone back in time.
 const (
 	ActionRestore       = "database.restore"

@@ -82,6 +82,11 @@ const (
 	ClassCodeMismatch  = "code_mismatch"  // its serial or lot is not that of the frame
 )
 
+// IsCodeFault reports whether a class is one that a code tool calls.
+func IsCodeFault(class string) bool {
+	return slices.Contains([]string{ClassCodeUnread, ClassCodeAmbiguous, ClassCodeWrong, ClassCodeMismatch}, class)
+}
+
 // CodeReading is what a code tool found in one region.
 type CodeReading struct {
 	Tool   string `json:"tool"`

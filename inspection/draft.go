@@ -116,9 +116,14 @@ func (s Setup) Same(other Setup) bool {
 
 // Trial is one recipe with and without a draft.
 type Trial struct {
-	Draft  Setup
-	Active Setup        // zero if the recipe is new or retired, or lacks a model
+	Draft Setup
+	// Active is zero if the recipe is new or retired, or lacks a model. If it replaces a recipe that judges, it is then
+	// that one's.
+	Active Setup
 	Rule   *ReleaseRule // the one in force, never the draft's; nil: none
+	// Replaces names the recipes whose test sets it inherits, now or with the draft. Drops are those of them that it
+	// would no longer inherit from.
+	Replaces, Drops []string
 }
 
 // ReleaseRule is a recipe's "release" key: what a report must show before anything that judges the recipe may change.
@@ -196,6 +201,8 @@ const (
 	ObjectionRefusesImages  ObjectionCause = "refuses_images"
 	ObjectionNoIdentity     ObjectionCause = "no_identity"
 	ObjectionNoSecondPerson ObjectionCause = "no_second_person"
+	ObjectionTooSlow        ObjectionCause = "too_slow"
+	ObjectionDropsTestSets  ObjectionCause = "drops_test_sets"
 )
 
 // Objection is one reason why the gate refuses a draft.

@@ -45,7 +45,8 @@ type Recipe struct {
 
 	Challenge *Challenge // nil: its stations are not checked with master parts
 
-	Release *ReleaseRule // what the next change must show; nil: only that it passes no confirmed defect
+	Release  *ReleaseRule // what the next change must show; nil: only that it passes no confirmed defect
+	Replaces string       // the recipe whose release rule and test sets it inherits; empty: none
 }
 
 // Ref returns the reference that a judgement carries.

@@ -27,6 +27,8 @@ type ReplayImage struct {
 	File   string    `json:"file,omitempty"`
 	Image  ImageInfo `json:"image"`
 	Truth  Truth     `json:"truth"`
+	Class  string    `json:"class,omitempty"` // see TestItem
+	Boxes  []Box     `json:"boxes,omitempty"` // see TestItem
 
 	Line      string        `json:"line,omitempty"`
 	Station   string        `json:"station,omitempty"`

@@ -51,7 +51,7 @@ type TestItem struct {
 	// ImageLost: it was gone before it could be copied.
 	Image   ImageInfo
 	Missing string // why the image is not kept; empty if it is, or if nobody has tried to copy it yet
-	Class   string // of the defect, if a person named exactly one
+	Class   string // of the defect, if a person named exactly one; a code fault if only codes are at fault
 	Boxes   []Box  // around confirmed and missed defects, px of the frame; may be empty
 	Pinned  bool   // a person added it: no limit of the recipe's own set drops it
 	By      string // who added it, or made the last decision on it
@@ -109,6 +109,9 @@ func NewTestSet(name string, items []TestItem) TestSet {
 		}
 		// A file may be removed, and added again with another view.
 		line := fmt.Sprintf("%s %s %t %q %q", it.ID, it.Kind.Truth(), kept, it.Frame.View, it.Frame.Reference)
+		if IsCodeFault(it.Class) { // it decides which calls count
+			line += fmt.Sprint(" code ", it.Boxes)
+		}
 		all = append(all, line)
 		if it.Kind.Truth() == TruthDefective {
 			defective = append(defective, line)

@@ -6499,6 +6499,11 @@ components:
         warning:
           type: string
           description: Names the running nodes that were not ready for the version. They answer by the fallback until they are.
+        recipes:
+          type: array
+          items:
+            type: string
+          description: The recipes that were changed with it, as to the thresholds of a learned version. All others kept theirs.
       description: One entry of a model's history.
       required:
         - name
@@ -6512,6 +6517,7 @@ components:
         - reason
         - revision
         - warning
+        - recipes
     ActivationAction:
       description: |-
         What changed a model's active version, or the set of its versions.
@@ -10573,6 +10579,8 @@ components:
         - `OBJECTION_CAUSE_REFUSES_IMAGES`: Images with a confirmed defect would be UNDETERMINED.
         - `OBJECTION_CAUSE_NO_IDENTITY`: The rule needs two persons, and the caller has used no key or account.
         - `OBJECTION_CAUSE_NO_SECOND_PERSON`: The rule needs two persons, and the caller is the author, or no credential proves an author.
+        - `OBJECTION_CAUSE_TOO_SLOW`: The median time of an image exceeds the recipe's budget, and a busy node does not explain that.
+        - `OBJECTION_CAUSE_DROPS_TEST_SETS`: The recipe would no longer inherit the rule and the test sets of one that it replaces.
       enum:
         - OBJECTION_CAUSE_UNSPECIFIED
         - OBJECTION_CAUSE_NO_REPORT
@@ -10586,6 +10594,8 @@ components:
         - OBJECTION_CAUSE_REFUSES_IMAGES
         - OBJECTION_CAUSE_NO_IDENTITY
         - OBJECTION_CAUSE_NO_SECOND_PERSON
+        - OBJECTION_CAUSE_TOO_SLOW
+        - OBJECTION_CAUSE_DROPS_TEST_SETS
       type: string
     Part:
       type: object

@@ -154,8 +154,5 @@ func (l learnFlags) finish(
 		return withoutCode(err)
 	}
 	fmt.Fprintf(out, "Version %s is active. 'assay models rollback %s' goes back.\n", version, req.GetName())
-	if len(r.GetChanges()) > 0 {
-		fmt.Fprintln(out, "After a rollback, set the recipe's earlier thresholds again.")
-	}
 	return nil
 }

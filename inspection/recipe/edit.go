@@ -220,3 +220,14 @@ func classesOf(owner *yaml.Node, tool string) *yaml.Node {
 	_, classes := child(owner, "classes")
 	return classes
 }
+
+// ChangeRule applies SetThresholds and WidenRule as a change asks for them, and has their errors.
+func ChangeRule(text []byte, c inspection.RuleChange) (_ []byte, err error) {
+	if c.From != c.To {
+		text, err = SetThresholds(text, c.Class, c.To)
+	}
+	if err == nil && c.Widen {
+		text, err = WidenRule(text, c.Class)
+	}
+	return text, err
+}

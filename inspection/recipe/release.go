@@ -7,8 +7,14 @@ import (
 	"github.com/assay-vision/assay/inspection"
 )
 
-// release reads the release rule. An absent limit allows no escape, and any number of false calls.
+// release reads the predecessor and the rule. An absent limit allows no escape, and any number of false calls.
 func (d *recipeParser) release() {
+	if d.root.has("replaces") {
+		d.recipe.Replaces = d.root.text("replaces")
+		if d.recipe.Replaces == d.recipe.Name {
+			d.fail(d.root.at("replaces"), "replaces", "name the earlier recipe", "a recipe cannot replace itself")
+		}
+	}
 	n := d.root.fields["release"]
 	if n == nil {
 		return

@@ -68,6 +68,8 @@ type Schema struct {
 	Noun map[string]string `yaml:"noun"`
 	// What a report must show before the next change goes live. Default: no rule.
 	Release releaseKeys `yaml:"release"`
+	// The name of an earlier recipe. This one inherits its release rule and its test sets. Default: none.
+	Replaces string `yaml:"replaces"`
 	// Master parts with which each station proves itself, and when.
 	Challenge challengeKeys `yaml:"challenge"`
 }

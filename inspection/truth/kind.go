@@ -107,6 +107,29 @@ func Item(r inspection.Result, part []inspection.Result) inspection.TestItem {
 		if classes := Classes(inspection.IndividualDispositions(r.Dispositions)); len(classes) == 1 {
 			it.Class = classes[0]
 		}
+		if class, boxes := Of(r).codeFaults(); class != "" {
+			it.Class = class
+			it.Boxes = boxes
+		}
 	}
 	return it
+}
+
+// codeFaults returns a class and the boxes of the confirmed defects if all of them are faults of codes.
+func (f Frame) codeFaults() (class string, boxes []inspection.Box) {
+	for _, d := range f.Defects {
+		if !SaysDefective(d.By) {
+			continue
+		}
+		// A class on the whole frame may name a defect that nothing has called.
+		class = d.Class
+		if d.By.AppliesToWholeFrame() {
+			class, _ = d.Named()
+		}
+		if !inspection.IsCodeFault(class) {
+			return "", nil
+		}
+		boxes = append(boxes, d.Box)
+	}
+	return class, boxes
 }

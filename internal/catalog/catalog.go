@@ -59,6 +59,8 @@ type Catalog struct {
 	log         *slog.Logger
 	versions    *Versions // set by NewVersions; nil: models do not change
 	gate        Gate      // see SetGate; nil: every change passes
+	learner     Learner   // see SetLearner; nil: no version brings thresholds
+	terms       sync.Map  // *releaseTerms by the digest of a revision
 
 	wg        sync.WaitGroup // background goroutines, such as those of retire
 	firstScan chan struct{}  // closed when the recipes are known

@@ -16,6 +16,9 @@ import (
 // then be replayed, but not released. Errors wrap inspection.ErrInvalid or ErrUnknownModel.
 func (c *Catalog) SaveDraft(ctx context.Context, req inspection.DraftRequest) (inspection.Draft, error) {
 	d, err := c.newDraft(ctx, req)
+	if err == nil {
+		d, err = c.withThresholds(ctx, d)
+	}
 	if err != nil {
 		return d, err
 	}
@@ -60,7 +63,7 @@ func (c *Catalog) CheckDraft(ctx context.Context, d inspection.Draft) (none insp
 			err = cmp.Or(err, change.CheckBase(active))
 		}
 	}
-	if err != nil || c.gate == nil {
+	if err = cmp.Or(err, c.checkThresholds(ctx, d)); err != nil || c.gate == nil {
 		return none, err
 	}
 	return c.gate.Assess(ctx, d, c.toCheck(&release{draft: d}, trials))

@@ -81,6 +81,9 @@ func (c *Catalog) Release(
 	if err := c.sync(ctx); err != nil {
 		return nil, err
 	}
+	if err := c.checkThresholds(ctx, d); err != nil {
+		return nil, err
+	}
 	return c.release(ctx, release{draft: d, Approval: a, peer: inspection.ActorOf(ctx).From})
 }
 
@@ -165,6 +168,8 @@ func (c *Catalog) changes(r *release) (all []inspection.ConfigChange, _ error) {
 		}
 		if r.undoes != nil {
 			change.Reason = cmp.Or(r.Reason, "rolled back with its model")
+		} else if len(r.draft.Models) > 0 {
+			change.Reason = cmp.Or(r.Reason, "changed with its model")
 		}
 		if err := change.Validate(); err != nil {
 			return nil, err
@@ -188,6 +193,11 @@ func (c *Catalog) changes(r *release) (all []inspection.ConfigChange, _ error) {
 			Peer:    r.peer,
 			Reason:  r.Reason,
 			Warning: r.warnings[ref.Name],
+		}
+		for _, change := range all {
+			if change.Kind == inspection.RevisionRecipe {
+				by.Recipes = append(by.Recipes, change.Name)
+			}
 		}
 		changes, err := c.versions.registry.ActivationChanges(r.bases[ref.Name], ref, by)
 		if err != nil {
@@ -248,6 +258,7 @@ func (c *Catalog) toCheck(r *release, trials []inspection.Trial) (checked []insp
 		returns := r.undoes != nil && c.restores(t, *r.undoes)
 		if returns {
 			t.Rule = nil
+			t.Drops = nil
 		}
 		if !t.Draft.Same(t.Active) && (!returns || r.redoes) {
 			checked = append(checked, t)

@@ -56,6 +56,9 @@ func (c *Catalog) restores(t inspection.Trial, before inspection.Instant) bool {
 		}
 		return inspection.Revision{}
 	}
+	if t.Active.Recipe.Ref().Name != t.Draft.Recipe.Name { // that of a predecessor
+		t.Active = inspection.Setup{}
+	}
 	digests := []string{t.Active.Recipe.Ref().Digest}
 	for _, m := range t.Active.Model.Members() {
 		digests = append(digests, m.Digest)

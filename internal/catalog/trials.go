@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -82,18 +83,24 @@ func (c *Catalog) plan(d inspection.Draft) (trials []inspection.Trial, _ error) 
 	}
 	for _, name := range slices.Sorted(maps.Keys(recipes)) {
 		r := recipes[name]
-		t := inspection.Trial{
-			Draft: inspection.Setup{Recipe: r, Model: r.ResolveModels(c.resolveWith(d))},
-			Rule:  c.ruleInForce(name),
+		t := inspection.Trial{Draft: inspection.Setup{Recipe: r, Model: r.ResolveModels(c.resolveWith(d))}}
+		if err := c.inherit(&t); err != nil {
+			return nil, err
 		}
-		if now, err := recipe.FromRevision(c.plant.Active(inspection.RevisionRecipe, name)); err == nil {
-			if model := now.ResolveModels(c.resolve); model != (inspection.ModelRef{}) {
-				t.Active = inspection.Setup{Recipe: now, Model: model}
-			}
-		}
+		t.Active = cmp.Or(c.judging(name), c.judging(r.Replaces))
 		trials = append(trials, t)
 	}
 	return trials, nil
+}
+
+// judging returns the active setup of a recipe, or the zero value.
+func (c *Catalog) judging(name string) inspection.Setup {
+	if r, err := recipe.FromRevision(c.plant.Active(inspection.RevisionRecipe, name)); err == nil {
+		if model := r.ResolveModels(c.resolve); model != (inspection.ModelRef{}) {
+			return inspection.Setup{Recipe: r, Model: model}
+		}
+	}
+	return inspection.Setup{}
 }
 
 // resolveWith returns what resolve would be after a draft's release.
@@ -106,21 +113,6 @@ func (c *Catalog) resolveWith(d inspection.Draft) func(inspection.ModelSelector)
 		}
 		return c.resolve(s)
 	}
-}
-
-// ruleInForce returns the rule of a recipe's active revision. A rollback and a retirement do not pass the gate, so
-// they cannot end a rule: it stays in force until the next release.
-func (c *Catalog) ruleInForce(name string) (rule *inspection.ReleaseRule) {
-	for _, rev := range slices.Backward(c.plant.History(inspection.RevisionRecipe, name)) {
-		r, err := recipe.FromRevision(rev)
-		if err != nil {
-			continue
-		}
-		if rule = rule.Stricter(r.Release); !rev.Rollback {
-			break
-		}
-	}
-	return rule
 }
 
 // Load makes a setup ready to judge on this node, until unload is called, once. The recipe is that with the name and

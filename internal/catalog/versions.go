@@ -206,9 +206,12 @@ func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []
 		bases:    map[string]inspection.Activation{by.Model: base},
 	}
 	if by.Act == inspection.ActivationRollback {
-		if err := c.undo(&r, c.plant.Active(inspection.RevisionActivation, by.Model)); err != nil {
-			return nil, err
-		}
+		err = c.undo(&r, c.plant.Active(inspection.RevisionActivation, by.Model))
+	} else {
+		r.draft, err = c.withThresholds(ctx, r.draft)
+	}
+	if err != nil {
+		return nil, err
 	}
 	return c.release(ctx, r)
 }

@@ -120,3 +120,6 @@ func (a *App) PrintRevisions(what string, all []*assayv1.Revision) error {
 		{Name: "REASON"},
 	}, rows)
 }
+
+// KeptThresholds is said of a model version that became active without a change of a recipe.
+const KeptThresholds = "The recipes keep their thresholds. Check that they suit this version: assay thresholds RECIPE"

@@ -213,6 +213,7 @@ func (n *Node) openEngine(context.Context) (err error) {
 	n.served = catalog.NewServedModels(n.engine, repo, n.cfg.Models.Serve, n.log)
 	files := catalog.Config{Node: n.cfg.Name(), Dir: n.cfg.Recipes.Dir}
 	n.catalog = catalog.New(files, n.engine, repo, n.store, n.plant, n.log)
+	n.store.SetReleaseRules(n.catalog)
 	n.versions = catalog.NewVersions(n.catalog, n.models, modelPeers{n})
 	return nil
 }
@@ -346,6 +347,7 @@ func (n *Node) openServer(ctx context.Context) (err error) {
 	deps.Queue = n.store
 	deps.Taught = &learn.TaughtImages{Models: n.models.Repository()}
 	n.learner = n.newLearner(deps.Images)
+	n.catalog.SetLearner(n.learner)
 	deps.Products = n.learner
 	deps.Trials = n.newTrials(deps.Images)
 	deps.TestSets = n.testSets

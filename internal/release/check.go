@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
@@ -14,6 +15,9 @@ import (
 
 // maxReports is how many of a recipe's latest reports are read.
 const maxReports = 1000
+
+// maxSlowdown is how many times as long as the active revision a draft may take where both exceed the budget.
+const maxSlowdown = 1.2
 
 // check collects what speaks against one release.
 type check struct {
@@ -30,6 +34,7 @@ type check struct {
 
 	// Of the trial that is being checked:
 	request inspection.ReplayRequest // without a source
+	budget  time.Duration            // of the draft's recipe
 	ownRead inspection.Replay        // the report on the own set that the rule has read; may be zero
 	done    []inspection.Replay      // of its recipe, the latest first
 }
@@ -73,7 +78,16 @@ func (c *check) trial(ctx context.Context, t inspection.Trial) (err error) {
 	c.request = replay.RequestFor(c.draft.ID, t)
 	c.request.Purpose = inspection.ReplayForRelease
 	c.request.By = c.approval.By
+	c.budget = t.Draft.Recipe.Budget
 	c.ownRead = inspection.Replay{}
+	if len(t.Drops) > 0 {
+		k := passesDefects
+		if t.Rule != nil {
+			k = failsRule
+		}
+		c.object(k, inspection.ObjectionDropsTestSets, evidence{},
+			"would no longer replace %s, and so lose the inherited test sets", strings.Join(t.Drops, ", "))
+	}
 	if t.Rule != nil && c.approval.Unattended {
 		c.object(needsReport, inspection.ObjectionNoReport, evidence{},
 			"has a release rule, so a person must release the change")
@@ -87,7 +101,7 @@ func (c *check) trial(ctx context.Context, t inspection.Trial) (err error) {
 	if err != nil {
 		return err
 	}
-	own, items, err := c.sets.Items(ctx, c.request.Recipe())
+	own, items, err := c.sets.Items(ctx, c.request.Recipe(), t.Replaces...)
 	if err != nil {
 		return err
 	}
@@ -149,7 +163,7 @@ func (c *check) replayedSets(ctx context.Context, own inspection.TestSet) (sets 
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		set, _, err := c.sets.Items(ctx, name)
+		set, _, err := c.sets.Items(ctx, name, c.request.Replaces...)
 		if errors.Is(err, inspection.ErrNotFound) { // the audit log has its deletion
 			continue
 		}
@@ -297,6 +311,19 @@ func (c *check) report(
 	}
 	if !slices.Contains(c.reports, r.ID) {
 		c.reports = append(c.reports, r.ID)
+		c.requireSpeed(r)
 	}
 	return r, nil
+}
+
+// requireSpeed objects if most frames would get the fallback. A busy node slows both sides alike, and is no objection.
+func (c *check) requireSpeed(r inspection.Replay) {
+	draft := r.Report.DraftLatency.P50
+	active := r.Report.BaselineLatency.P50
+	busy := active > c.budget && float64(draft) <= maxSlowdown*float64(active)
+	if draft > c.budget && !busy {
+		c.object(tooSlow, inspection.ObjectionTooSlow, evidence{r, r.Report.DraftLatency.Images},
+			"has a budget of %v, and its median time in report %s is %v",
+			c.budget, r.ID, draft.Round(100*time.Microsecond))
+	}
 }

@@ -25,7 +25,11 @@ type losses struct {
 // add takes a defective image, and the boxes of its confirmed defects.
 func (l *losses) add(im inspection.ReplayImage, confirmed []inspection.Box) {
 	name := cmp.Or(im.Serial, im.Name())
-	dropped := func(b inspection.Box) bool { return callsAt(im.Baseline, b) && !callsAt(im.Draft, b) }
+	dropped := func(b inspection.Box) bool {
+		// Where a model finds the defect today, the fault of a code in the same place does not stand in for it.
+		codes := inspection.IsCodeFault(im.Class) || !callsAt(im.Baseline, b, false)
+		return callsAt(im.Baseline, b, codes) && !callsAt(im.Draft, b, codes)
+	}
 	switch {
 	case im.State == inspection.ReplayMissing:
 		l.missing = append(l.missing, name)
@@ -44,8 +48,11 @@ func (l *losses) add(im inspection.ReplayImage, confirmed []inspection.Box) {
 func refuses(j *inspection.Judgement) bool { return j != nil && j.Verdict == inspection.Undetermined }
 
 // callsAt reports whether a called defect touches a box. More is not asked: another version draws other boxes.
-func callsAt(j *inspection.Judgement, b inspection.Box) bool {
-	return slices.ContainsFunc(j.Called(), func(d inspection.Defect) bool { return d.Box.Overlap(b) > 0 })
+// codes says whether the faults of codes count.
+func callsAt(j *inspection.Judgement, b inspection.Box, codes bool) bool {
+	return slices.ContainsFunc(j.Called(), func(d inspection.Defect) bool {
+		return d.Box.Overlap(b) > 0 && (codes || !inspection.IsCodeFault(d.Class))
+	})
 }
 
 // confirmedDefects objects if the change no longer calls a defect of the own set that the active revision calls. rule

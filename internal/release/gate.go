@@ -13,7 +13,7 @@ import (
 
 // TestSets reads test sets. testset.Service implements it, and documents the errors.
 type TestSets interface {
-	Items(ctx context.Context, name string) (inspection.TestSet, []inspection.TestItem, error)
+	Items(ctx context.Context, name string, replaces ...string) (inspection.TestSet, []inspection.TestItem, error)
 }
 
 // Replays runs replays and keeps their reports. replay.Service implements it, and documents the errors.
@@ -43,7 +43,8 @@ func (g *Gate) Applies(ctx context.Context, trials []inspection.Trial) (bool, er
 		if t.Rule != nil {
 			return true, nil
 		}
-		if own, _, err := g.sets.Items(ctx, t.Draft.Recipe.Name); err != nil || own.Defective() > 0 {
+		own, _, err := g.sets.Items(ctx, t.Draft.Recipe.Name, t.Replaces...)
+		if err != nil || own.Defective() > 0 {
 			return err == nil, err
 		}
 	}
@@ -121,6 +122,7 @@ type kind uint8
 
 const (
 	failsRule kind = iota
+	tooSlow
 	needsReport
 	passesDefects // the only one that is not the rule's
 	needsApprover
@@ -139,6 +141,9 @@ func (c *check) remedy() string {
 	switch first.kind {
 	case failsRule:
 		return "correct the change or the test set, or let an admin run " + release + " --override'"
+	case tooSlow:
+		return fmt.Sprintf("make the change faster, raise the budget, time it again with 'assay replay %s', "+
+			"or let an admin run %s --override'", c.draft.ID, release)
 	case needsReport:
 		return fmt.Sprintf("run 'assay replay %s', and then %s'", c.draft.ID, release)
 	case passesDefects:

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/internal/access"
@@ -19,6 +20,8 @@ type outcome struct {
 	good, falseCalls                          int
 	refused, blurred                          int // UNDETERMINED by the draft, and by both sides
 	dropped                                   int // called only at another place
+	masked                                    int // called only by a code in the same place
+	draftMs, activeMs                         int // median times
 }
 
 var (
@@ -42,7 +45,7 @@ type plant struct {
 	fails   bool
 }
 
-func (p *plant) Items(_ context.Context, name string) (inspection.TestSet, []inspection.TestItem, error) {
+func (p *plant) Items(_ context.Context, name string, _ ...string) (inspection.TestSet, []inspection.TestItem, error) {
 	o, ok := p.sets[name]
 	if !ok && name != "cups" {
 		return inspection.TestSet{}, nil, inspection.ErrNotFound
@@ -79,6 +82,8 @@ func (p *plant) Run(ctx context.Context, req inspection.ReplayRequest) (inspecti
 	all.Draft.FalseCalls = inspection.Rate{Count: o.falseCalls, Of: o.good}
 	r.State = inspection.ReplayDone
 	r.Report = &inspection.ReplayReport{Lost: o.lost, Unjudged: o.unjudged, All: all, Unseen: all}
+	r.Report.DraftLatency.P50 = time.Duration(o.draftMs) * time.Millisecond
+	r.Report.BaselineLatency.P50 = time.Duration(o.activeMs) * time.Millisecond
 	p.replays = append(p.replays, r)
 	return r, nil
 }
@@ -105,6 +110,9 @@ func (p *plant) Images(
 		add(o.refused, inspection.ReplayImage{Baseline: calling(confirmed), Draft: refusal})
 		add(o.blurred, inspection.ReplayImage{Baseline: refusal, Draft: refusal})
 		add(o.dropped, inspection.ReplayImage{Baseline: calling(elsewhere, confirmed), Draft: calling(elsewhere)})
+		unread := calling(confirmed, elsewhere)
+		unread.Defects[0].Class = inspection.ClassCodeUnread
+		add(o.masked, inspection.ReplayImage{Baseline: calling(confirmed), Draft: unread})
 		add(1, inspection.ReplayImage{Baseline: calling(elsewhere, confirmed), Draft: calling(confirmed)})
 		for _, im := range all {
 			if im.Truth = inspection.TruthDefective; !yield(im, nil) {
@@ -121,7 +129,7 @@ func (p *plant) Keep(_ context.Context, id string) error {
 
 func trialWith(rule *inspection.ReleaseRule) inspection.Trial {
 	return inspection.Trial{
-		Draft:  inspection.Setup{Recipe: &inspection.Recipe{Name: "cups", Digest: "new"}},
+		Draft:  inspection.Setup{Recipe: &inspection.Recipe{Name: "cups", Digest: "new", Budget: time.Second}},
 		Active: inspection.Setup{Recipe: &inspection.Recipe{Name: "cups", Digest: "old"}},
 		Rule:   rule,
 	}
@@ -166,6 +174,7 @@ func TestGateObjects(t *testing.T) {
 		"no rule, a defect unjudged": {nil, sets{"cups": {defects: 3, unjudged: 1}}, "", "could not judge 1"},
 		"no rule, a refused image":   {nil, sets{"cups": {defects: 3, refused: 1}}, "", "no longer find 1"},
 		"no rule, another place":     {nil, sets{"cups": {defects: 3, dropped: 1}}, "", "(S-0) on a part without"},
+		"no rule, a code in place":   {nil, sets{"cups": {defects: 3, masked: 1}}, "", "(S-0) on a part without"},
 		"a refused image":            {strict, sets{"cups": {defects: 3, good: 9, refused: 1}}, "cups", "allows 0 escapes"},
 		"a blurred frame":            {strict, sets{"cups": {defects: 3, good: 9, blurred: 1}}, "cups", ""},
 		"only blurred frames":        {strict, sets{"cups": {defects: 3, good: 9, blurred: 3}}, "cups", "with defects"},
@@ -329,6 +338,35 @@ func TestDryRunAnswersAsTheGateDoes(t *testing.T) {
 		_, err = p.check(t, c.rule, ann, inspection.Approval{})
 		if (err != nil) != (len(a.Objections) > 0) {
 			t.Errorf("%s: the gate answers %v, and its dry run %+v", name, err, a)
+		}
+	}
+}
+
+func TestSlowDraftNeedsAnAdminUnlessTheNodeIsBusy(t *testing.T) {
+	for _, c := range []struct{ draftMs, activeMs, objections int }{
+		{1000, 10, 0}, {1001, 1000, 1}, {3000, 10, 1}, {3000, 0, 1}, {2400, 2000, 0}, {2401, 2000, 1},
+	} {
+		for _, rule := range []*inspection.ReleaseRule{nil, strict} {
+			p := &plant{
+				sets: map[string]outcome{"cups": {defects: 3, good: 9, draftMs: c.draftMs, activeMs: c.activeMs}},
+			}
+			p.replay(t, "cups")
+			override := inspection.Approval{Override: true}
+			if _, err := p.check(
+				t,
+				rule,
+				bob,
+				override,
+			); errors.Is(
+				err,
+				inspection.ErrForbidden,
+			) != (c.objections > 0) {
+				t.Errorf("%+v: an engineer's override: got %v", c, err)
+			}
+			consent, err := p.check(t, rule, access.Principal{Role: access.Admin}, override)
+			if err != nil || len(consent.Overridden) != c.objections {
+				t.Errorf("%+v: an admin's override: got %q, %v", c, consent, err)
+			}
 		}
 	}
 }

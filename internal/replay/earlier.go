@@ -2,6 +2,7 @@ package replay
 
 import (
 	"context"
+	"slices"
 
 	"github.com/assay-vision/assay/inspection"
 )
@@ -36,7 +37,7 @@ func (s *Service) earlierOutcomes(ctx context.Context, r inspection.Replay) (out
 			if err != nil {
 				return nil, err
 			}
-			if im.Problem == "" && im.Image.SHA256 != "" {
+			if _, newer := known[im.Item]; !newer && im.Problem == "" && im.Image.SHA256 != "" {
 				known[im.Item] = im
 			}
 		}
@@ -49,6 +50,11 @@ func (known outcomes) apply(im inspection.ReplayImage) inspection.ReplayImage {
 	was, found := known[im.Item]
 	if !found || im.State != inspection.ReplayOpen || was.Image.SHA256 != im.Image.SHA256 ||
 		was.View != im.View || was.Reference != im.Reference || was.Stated != im.Stated {
+		return im
+	}
+	relabelled := was.Truth != im.Truth || was.Class != im.Class || !slices.Equal(was.Boxes, im.Boxes)
+	readsCodes := func(j *inspection.Judgement) bool { return j != nil && len(j.Codes) > 0 }
+	if relabelled && (readsCodes(was.Draft) || readsCodes(was.Baseline)) { // see discountCodeFaults
 		return im
 	}
 	im.State = was.State

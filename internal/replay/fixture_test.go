@@ -139,6 +139,7 @@ func (n node) Inspect(ctx context.Context, job inspection.Job) (j inspection.Jud
 	}
 	n.mu.Lock()
 	n.judged[job.Recipe.Digest+" "+text]++
+	stalls := strings.HasPrefix(text, "stalled") && n.judged[job.Recipe.Digest+" "+text] == 1
 	n.mu.Unlock()
 	verdict := strings.Fields(text)[1]
 	if job.Recipe.Digest == activeSide.Recipe.Digest {
@@ -146,6 +147,9 @@ func (n node) Inspect(ctx context.Context, job inspection.Job) (j inspection.Jud
 	}
 	j.Source = inspection.SourceModel
 	j.Timings = inspection.Timings{Queue: time.Hour, Decode: time.Millisecond, ComputeInfer: 2 * time.Millisecond}
+	if stalls {
+		j.Timings.Decode = time.Minute
+	}
 	j.Verdict, err = inspection.ParseVerdict(verdict)
 	return j, err
 }

@@ -320,7 +320,11 @@ type fixedSet struct {
 	items []inspection.TestItem
 }
 
-func (f *fixedSet) Items(_ context.Context, name string) (inspection.TestSet, []inspection.TestItem, error) {
+func (f *fixedSet) Items(
+	_ context.Context,
+	name string,
+	_ ...string,
+) (inspection.TestSet, []inspection.TestItem, error) {
 	return inspection.NewTestSet(name, f.items), f.items, nil
 }
 
@@ -406,5 +410,16 @@ func TestLearnedImagesAreKnownByResultPartOrBytes(t *testing.T) {
 	}
 	if r := sum.report(); r.Learned.Good != 3 || r.Unseen.Good != 1 || r.All.Good != 4 {
 		t.Errorf("got %+v, want 3 counted apart", r)
+	}
+}
+
+func TestOneStallDoesNotMakeADraftSlow(t *testing.T) {
+	p := onSQLite(t)
+	s := p.service("a")
+	p.work(s)
+	r, err := s.Run(t.Context(), request(item(inspection.TestDefect, "stalled FAIL FAIL")))
+	must(t, err)
+	if got := r.Report; got.DraftLatency.OverBudget+got.BaselineLatency.OverBudget > 0 {
+		t.Errorf("got %+v and %+v, want the times of the second run", got.DraftLatency, got.BaselineLatency)
 	}
 }

@@ -132,12 +132,17 @@ type latencies struct {
 	bins map[int]int // by the exponent of the upper bound, in ns
 }
 
-// add counts the work of a judgement in which the model ran. Time in the bulk class's queue says nothing about a line.
+// workOf returns the time of a judgement without that in the bulk class's queue, which says nothing about a line.
+func workOf(j *inspection.Judgement) time.Duration {
+	return j.Timings.Decode + j.Timings.ComputeInput + j.Timings.ComputeInfer + j.Timings.ComputeOutput
+}
+
+// add counts the work of a judgement in which the model ran.
 func (l *latencies) add(j *inspection.Judgement, budget time.Duration) {
 	if j == nil || j.Timings.ComputeInfer == 0 {
 		return
 	}
-	took := j.Timings.Decode + j.Timings.ComputeInput + j.Timings.ComputeInfer + j.Timings.ComputeOutput
+	took := workOf(j)
 	if l.bins == nil {
 		l.bins = map[int]int{}
 		l.Budget = budget

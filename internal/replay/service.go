@@ -32,7 +32,7 @@ type Catalog interface {
 
 // TestSets has the test sets and their copies of images. testset.Service implements it.
 type TestSets interface {
-	Items(ctx context.Context, name string) (inspection.TestSet, []inspection.TestItem, error)
+	Items(ctx context.Context, name string, replaces ...string) (inspection.TestSet, []inspection.TestItem, error)
 	Image(ctx context.Context, info inspection.ImageInfo) (inspection.Image, error)
 }
 
@@ -100,6 +100,7 @@ func RequestFor(draftID string, t inspection.Trial) inspection.ReplayRequest {
 		DraftID:  draftID,
 		Draft:    inspection.ReplaySide{Recipe: t.Draft.Recipe.Ref(), Model: t.Draft.Model},
 		Baseline: inspection.ReplaySide{Recipe: t.Active.Recipe.Ref(), Model: t.Active.Model},
+		Replaces: t.Replaces,
 	}
 }
 
@@ -200,7 +201,7 @@ func (s *Service) newReplay(
 		return r, nil, fmt.Errorf("%w: test set %.80q is not one of recipe %q: see 'assay testsets'",
 			inspection.ErrInvalid, req.TestSet, r.Recipe())
 	}
-	set, items, err := s.deps.TestSets.Items(ctx, req.TestSet)
+	set, items, err := s.deps.TestSets.Items(ctx, req.TestSet, req.Replaces...)
 	r.SetDigest = set.Digest
 	r.DefectDigest = set.DefectDigest
 	items = slices.DeleteFunc(slices.Clone(items), func(it inspection.TestItem) bool {

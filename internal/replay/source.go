@@ -136,6 +136,8 @@ func imageOfItem(it inspection.TestItem) inspection.ReplayImage {
 	im.Item = it.ID
 	im.File = it.File
 	im.Truth = it.Kind.Truth()
+	im.Class = it.Class
+	im.Boxes = it.Boxes
 	if it.Image.State == inspection.ImageLost {
 		im.State = inspection.ReplayMissing
 		im.Problem = cmp.Or(it.Missing, "the image is lost")

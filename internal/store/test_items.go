@@ -86,11 +86,13 @@ func (s *Store) TestSetNames(ctx context.Context) ([]string, error) {
 }
 
 // TestSet returns a set and its items: by kind, the most important first, and then the newest first. If lines is not
-// empty, both are limited to the files and to the results of these lines. An unknown set is empty.
+// empty, both are limited to the files and to the results of these lines. An unknown set is empty. It includes the
+// sets with its label of the recipe's predecessors, and of the recipes in replaces.
 func (s *Store) TestSet(
 	ctx context.Context,
 	name string,
 	lines []string,
+	replaces ...string,
 ) (set inspection.TestSet, items []inspection.TestItem, err error) {
 	type drop struct {
 		kind  inspection.TestKind
@@ -98,8 +100,10 @@ func (s *Store) TestSet(
 	}
 	var rows []testItemRow
 	var drops []drop
+	sets := s.withInherited(name, replaces...)
+	ofSets := selectTestItems(s.w.dialect.inStrings("test_set", "$1"), jsonList(sets))
 	err = s.snapshot(ctx, s.queryPool, func(q querier) (err error) {
-		if rows, err = selectTestItems("test_set = $1", name).all(ctx, q); err != nil || len(rows) == 0 {
+		if rows, err = ofSets.all(ctx, q); err != nil || len(rows) == 0 {
 			return err
 		}
 		drops, err = selectRows(func(d *drop) []column {
@@ -110,9 +114,9 @@ func (s *Store) TestSet(
 	if err != nil {
 		return set, nil, fmt.Errorf("store: read test set %s: %w", name, err)
 	}
-	for _, r := range rows {
-		if r.VisibleTo(lines) {
-			items = append(items, r.TestItem)
+	for _, it := range distinctItems(rows, sets) {
+		if it.VisibleTo(lines) {
+			items = append(items, it)
 		}
 	}
 	kinds := inspection.TestKinds()
@@ -132,9 +136,11 @@ func (s *Store) TestSet(
 	return set, items, nil
 }
 
-// TestItem returns one item, or ErrNotFound.
+// TestItem returns one item, or ErrNotFound. Failing the set, any other will do: an id names one image, and a draft
+// may inherit it.
 func (s *Store) TestItem(ctx context.Context, set, id string) (inspection.TestItem, error) {
-	r, err := readFirst(ctx, s, s.queryPool, selectTestItems("test_set = $1 AND id = $2", set, id))
+	const terms = "id = $2 ORDER BY test_set <> $1, test_set LIMIT 1"
+	r, err := readFirst(ctx, s, s.queryPool, selectTestItems(terms, set, id))
 	if err == nil && r.ID == "" {
 		err = inspection.ErrNotFound
 	}
@@ -298,9 +304,17 @@ func labelColumns(it inspection.TestItem) ([]column, error) {
 
 // RemoveTestItems removes items from a set, all or none, and audits that. With nil ids it removes the whole set. It
 // returns how many it removed. Errors: ErrNotFound for an unknown set or item, ErrInvalid if an item is defective and
-// the change has no reason.
+// the change has no reason, ErrForbidden if a release rule rests on the set and the actor is no admin.
 func (s *Store) RemoveTestItems(ctx context.Context, c inspection.TestSetChange, ids []string) (n int, err error) {
+	notFound := inspection.ErrNotFound
+	if from := s.withInherited(c.Set)[1:]; len(from) > 0 {
+		notFound = fmt.Errorf("%w: remove inherited images from %s", notFound, strings.Join(from, " or "))
+	}
 	err = s.w.transact(ctx, func(t *tx) error {
+		if !t.mayWeaken(c.Set) {
+			return fmt.Errorf("%w: a release rule rests on test set %s, so only an admin can remove its images: "+
+				"ask one", inspection.ErrForbidden, c.Set)
+		}
 		action := "testset.delete"
 		terms := statement{"test_set = $1", []any{c.Set}}
 		if ids != nil {
@@ -318,7 +332,7 @@ func (s *Store) RemoveTestItems(ctx context.Context, c inspection.TestSetChange,
 			found[r.ID] = true
 		}
 		if at := slices.IndexFunc(ids, func(id string) bool { return !found[id] }); at >= 0 {
-			return fmt.Errorf("item %.40s of test set %s: %w", ids[at], c.Set, inspection.ErrNotFound)
+			return fmt.Errorf("item %.40s of test set %s: %w", ids[at], c.Set, notFound)
 		}
 		e := testSetEntry(action, c, items)
 		e.Before = listTestItems(items)
@@ -326,7 +340,7 @@ func (s *Store) RemoveTestItems(ctx context.Context, c inspection.TestSetChange,
 		e.Override = defects > 0 // it weakens the check of every later release
 		switch n = len(items); {
 		case n == 0:
-			return fmt.Errorf("test set %s: %w", c.Set, inspection.ErrNotFound)
+			return fmt.Errorf("test set %s: %w", c.Set, notFound)
 		case defects > 0 && strings.TrimSpace(c.Reason) == "":
 			return fmt.Errorf("%w: this removes defective images (%d), on which no release would be checked again: "+
 				"give a reason", inspection.ErrInvalid, defects)

@@ -30,7 +30,7 @@ func (t *tx) updateTestSets() error {
 	}
 	t.decided = nil
 	ids := slices.Sorted(maps.Keys(decided))
-	rows, err := selectTestSummaries(t.dialect().inStrings("id", "$1"), jsonList(ids)).all(t.ctx, t)
+	rows, err := selectTestItems(t.dialect().inStrings("id", "$1"), jsonList(ids)).all(t.ctx, t)
 	if err != nil {
 		return err
 	}
@@ -117,6 +117,20 @@ func (t *tx) framesJudgedWith(r *resultRow) (frames []inspection.Result, _ error
 
 // relabelTestItem writes an item's new truth. Without one, only an item that a person added stays.
 func (t *tx) relabelTestItem(old testItemRow, now inspection.TestItem) error {
+	// The decision itself stands: the line must not wait for an admin.
+	if kept, added := keepEvidence(old.TestItem, now); added && !t.mayWeaken(old.set) {
+		err := t.audit(inspection.AuditEntry{
+			Action:  "testset.keep",
+			Subject: old.set,
+			Actor:   inspection.Actor{Name: now.By},
+			Detail: fmt.Sprintf("the decision on result %s has changed, but a release rule rests on its label %s: "+
+				"an admin can remove the item", old.ID, old.Kind),
+		})
+		if err != nil {
+			return err
+		}
+		now = kept
+	}
 	if old.Kind.Truth() == inspection.TruthDefective && now.Kind.Truth() != inspection.TruthDefective {
 		err := t.audit(inspection.AuditEntry{
 			Action:  "testset.relabel",

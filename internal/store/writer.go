@@ -24,6 +24,7 @@ type writer struct {
 	name    string // of the node
 
 	ownTestSet  TestSetLimit
+	releases    atomic.Pointer[ReleaseRules] // nil: no recipe has a rule or a predecessor
 	rules       latestRules
 	challenges  *challengeCache
 	modes       *modeCache

@@ -26,9 +26,13 @@ func New(st *store.Store, images Images) *Service {
 	return &Service{store: st, images: images}
 }
 
-// Items is Get for all lines.
-func (s *Service) Items(ctx context.Context, name string) (inspection.TestSet, []inspection.TestItem, error) {
-	return s.Get(ctx, name, nil)
+// Items is Get for all lines. replaces names further recipes to inherit from, as a draft would.
+func (s *Service) Items(
+	ctx context.Context,
+	name string,
+	replaces ...string,
+) (inspection.TestSet, []inspection.TestItem, error) {
+	return s.get(ctx, name, nil, replaces)
 }
 
 // Get returns a set with its items, after it has copied the images that they wait for. If lines is not empty, it leaves
@@ -38,7 +42,15 @@ func (s *Service) Get(
 	name string,
 	lines []string,
 ) (inspection.TestSet, []inspection.TestItem, error) {
-	set, items, err := s.store.TestSet(ctx, name, lines)
+	return s.get(ctx, name, lines, nil)
+}
+
+func (s *Service) get(
+	ctx context.Context,
+	name string,
+	lines, replaces []string,
+) (inspection.TestSet, []inspection.TestItem, error) {
+	set, items, err := s.store.TestSet(ctx, name, lines, replaces...)
 	var waiting []inspection.ResultID
 	for _, it := range items {
 		if it.Image.State == inspection.ImagePending {
@@ -47,7 +59,7 @@ func (s *Service) Get(
 	}
 	if len(waiting) > 0 {
 		if err = s.CopyImagesOf(ctx, waiting); err == nil {
-			set, items, err = s.store.TestSet(ctx, name, lines)
+			set, items, err = s.store.TestSet(ctx, name, lines, replaces...)
 		}
 	}
 	if err == nil && len(items) == 0 && !set.Own() {
@@ -65,7 +77,14 @@ func (s *Service) List(ctx context.Context, recipe string, lines []string) (sets
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range names {
+	predecessors := s.store.Predecessors(recipe)
+	for i, name := range names {
+		if owner := inspection.TestSetRecipe(name); slices.Contains(predecessors, owner) {
+			names[i] = recipe + strings.TrimPrefix(name, owner)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
 		if recipe != "" && inspection.TestSetRecipe(name) != recipe {
 			continue
 		}

@@ -281,3 +281,50 @@ func TestDefectLeavesASetOnlyWithAReason(t *testing.T) {
 		}
 	})
 }
+
+// successor plays a plant with release rules, in which the recipe next replaces own.
+type successor struct{}
+
+func (successor) Protects(string) bool { return true }
+
+func (successor) Predecessors(recipe string) []string {
+	return map[string][]string{"next": {own}}[recipe]
+}
+
+func TestOnlyAnAdminTakesEvidenceFromARule(t *testing.T) {
+	onBothDatabases(t, func(p *plant) {
+		ctx := p.t.Context()
+		p.store.SetReleaseRules(successor{})
+		for seq := range uint64(3) {
+			p.inspect(seq+1, inspection.Fail, 100, nil)
+		}
+		p.withdraw(1, p.decide(1, inspection.JudgedBad))
+		p.decide(1, inspection.JudgedGood)
+		p.withdraw(2, p.decide(2, inspection.JudgedGood))
+		p.withdraw(3, p.decide(3, inspection.JudgedGood))
+		bad := p.decide(3, inspection.JudgedBad)
+		c := inspection.TestSetChange{Set: own, By: "eve", Reason: "tidy up"}
+		_, errRemove := p.Remove(ctx, c, []string{string(id(2))})
+		_, errDelete := p.Delete(ctx, c)
+		if !errors.Is(errRemove, inspection.ErrForbidden) || !errors.Is(errDelete, inspection.ErrForbidden) {
+			p.t.Errorf("got %v and %v, want both forbidden", errRemove, errDelete)
+		}
+		p.want(own, "defect:3 defect:1 false_call:2")
+		if got := p.audited("testset.keep"); len(got) != 4 {
+			p.t.Errorf("got %+v, want an entry for each decision that the set did not follow", got)
+		}
+
+		admin := inspection.WithActor(ctx, inspection.Actor{Name: "anna", Role: inspection.RoleAdmin})
+		undo := inspection.Disposition{ID: "undo", Kind: inspection.Withdrawn, Of: bad, Operator: "anna"}
+		_, err := p.store.Dispose(admin, id(3), undo)
+		p.check(err)
+		_, err = p.Remove(admin, c, []string{string(id(2))})
+		p.check(err)
+		p.want("next", "defect:1")
+		_, err = p.Item(ctx, "next", string(id(1)))
+		p.check(err)
+		if sets, err := p.List(ctx, "next", nil); err != nil || len(sets) != 1 || sets[0].Name != "next" {
+			p.t.Errorf("got %+v, %v; want the inherited set", sets, err)
+		}
+	})
+}

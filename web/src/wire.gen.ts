@@ -2460,6 +2460,8 @@ export interface components {
             revision: number;
             /** @description Names the running nodes that were not ready for the version. They answer by the fallback until they are. */
             warning: string;
+            /** @description The recipes that were changed with it, as to the thresholds of a learned version. All others kept theirs. */
+            recipes: string[];
         };
         /**
          * @description What changed a model's active version, or the set of its versions.
@@ -4568,9 +4570,11 @@ export interface components {
          *     - `OBJECTION_CAUSE_REFUSES_IMAGES`: Images with a confirmed defect would be UNDETERMINED.
          *     - `OBJECTION_CAUSE_NO_IDENTITY`: The rule needs two persons, and the caller has used no key or account.
          *     - `OBJECTION_CAUSE_NO_SECOND_PERSON`: The rule needs two persons, and the caller is the author, or no credential proves an author.
+         *     - `OBJECTION_CAUSE_TOO_SLOW`: The median time of an image exceeds the recipe's budget, and a busy node does not explain that.
+         *     - `OBJECTION_CAUSE_DROPS_TEST_SETS`: The recipe would no longer inherit the rule and the test sets of one that it replaces.
          * @enum {string}
          */
-        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON";
+        ObjectionCause: "OBJECTION_CAUSE_UNSPECIFIED" | "OBJECTION_CAUSE_NO_REPORT" | "OBJECTION_CAUSE_ESCAPES" | "OBJECTION_CAUSE_FALSE_CALLS" | "OBJECTION_CAUSE_NO_DEFECTS" | "OBJECTION_CAUSE_NO_GOOD_IMAGES" | "OBJECTION_CAUSE_NOT_JUDGED" | "OBJECTION_CAUSE_PASSES_DEFECTS" | "OBJECTION_CAUSE_CALLS_ELSEWHERE" | "OBJECTION_CAUSE_REFUSES_IMAGES" | "OBJECTION_CAUSE_NO_IDENTITY" | "OBJECTION_CAUSE_NO_SECOND_PERSON" | "OBJECTION_CAUSE_TOO_SLOW" | "OBJECTION_CAUSE_DROPS_TEST_SETS";
         Part: {
             /** @description The result id of the run's first frame. */
             id: string;

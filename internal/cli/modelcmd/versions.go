@@ -190,6 +190,7 @@ func activateCommand(a *cli.App) *cobra.Command {
 		Long: "Activate a model version for all recipes that name the model without a version. The nodes first load\n" +
 			"it, warm it up and check it against its golden set. The previous version stays active until then,\n" +
 			"and on any error. The change is recorded: see 'assay models history'.\n\n" +
+			"A learned version brings its proposed thresholds. With any other, the recipes keep theirs.\n\n" +
 			"A version that would pass a confirmed defect, or lacks the report that a recipe demands, is kept as a\n" +
 			"draft: see docs/how-to/release.md.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay models activate scratch-net@2 --reason \"trained on the new lot\"",
@@ -402,6 +403,12 @@ func printActivation(a *cli.App, x *assayv1.Activation) error {
 		x.GetTo(),
 		cli.OrDash(x.GetFrom()),
 	)
+	for _, name := range x.GetRecipes() {
+		fmt.Fprintf(a.Out, "Recipe %s now has the thresholds of this version.\n", cli.Sanitize(name))
+	}
+	if len(x.GetRecipes()) == 0 && x.GetFrom() != "" {
+		fmt.Fprintln(a.Out, cli.KeptThresholds)
+	}
 	if err == nil && x.GetWarning() != "" {
 		_, err = fmt.Fprintf(a.Out, "Warning: %s\n", cli.Sanitize(x.GetWarning()))
 	}

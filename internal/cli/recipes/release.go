@@ -100,6 +100,9 @@ func printRelease(a *cli.App, id string, resp *assayv1.ReleaseDraftResponse) err
 	for _, m := range resp.GetModels() {
 		fmt.Fprintf(a.Out, "%s@%s is active\n", cli.Sanitize(m.GetName()), cli.Sanitize(m.GetVersion()))
 	}
+	if len(resp.GetRecipes()) == 0 {
+		fmt.Fprintln(a.Out, cli.KeptThresholds)
+	}
 	for _, warning := range resp.GetWarnings() {
 		fmt.Fprintf(a.Out, "Warning: %s\n", cli.OneLine(warning))
 	}

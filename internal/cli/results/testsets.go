@@ -194,7 +194,7 @@ func removeTestItemsCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "remove SET ITEM...",
 		Short: "Remove images from a test set",
-		Long: "Remove images from a test set. Their results and decisions stay.\n" +
+		Long: "Remove images from a test set. Their results and decisions stay. Under a release rule it needs an admin.\n" +
 			"A result returns to its recipe's own set with the next decision on it.\n\n" + cli.ExitStatusHelp,
 		Example: "  assay testsets remove cups 208f21b5ff2d93c47320dc96cf64a647 --reason \"the crack is on the far side\"",
 		Args:    cli.Args(2, 10_000, "a test set and the ids of its items"),
@@ -220,7 +220,8 @@ func deleteTestSetCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete SET",
 		Short: "Remove all images of a test set",
-		Long: "Remove all images of a test set. A recipe's own set then grows again from the next decisions.\n\n" +
+		Long: "Remove all images of a test set. A recipe's own set then grows again from the next decisions.\n" +
+			"Under a release rule it needs an admin.\n\n" +
 			cli.ExitStatusHelp,
 		Example: "  assay testsets delete cups:lot-7 --reason \"old fixture\"",
 		Args:    cli.Args(1, 1, "a test set"),

@@ -272,6 +272,7 @@ func fromActivation(a inspection.Activation) *assayv1.Activation {
 		Reason:   a.Reason,
 		Revision: int32(a.Revision),
 		Warning:  a.Warning,
+		Recipes:  a.Recipes,
 	}
 }
 

@@ -97,7 +97,7 @@ func (s *Service) replayOwnSet(
 	done map[string]bool,
 ) error {
 	req.TestSet = recipe.Name
-	if recipe.Release == nil {
+	if recipe.Release == nil && len(req.Replaces) == 0 {
 		req.Only = inspection.TruthDefective
 	}
 	set, _, err := s.deps.TestSets.Items(ctx, recipe.Name)

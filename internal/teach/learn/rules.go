@@ -9,6 +9,7 @@ import (
 	"github.com/assay-vision/assay/inspection"
 	"github.com/assay-vision/assay/inspection/recipe"
 	"github.com/assay-vision/assay/internal/teach"
+	"github.com/assay-vision/assay/models"
 )
 
 // unnamedClass is the label of a defect that a taught model has no name for.
@@ -83,7 +84,7 @@ func (s *Service) draftOf(
 		}
 		edit := &req.Recipes[len(req.Recipes)-1]
 		var err error
-		if edit.YAML, err = editRule(edit.YAML, c); err != nil {
+		if edit.YAML, err = recipe.ChangeRule(edit.YAML, c); err != nil {
 			return none, refusal(
 				`recipe %s: %v: give it the one rule "*": {review_at: 0.5}, and learn again`, r.Name, err)
 		}
@@ -91,18 +92,22 @@ func (s *Service) draftOf(
 	return s.deps.Catalog.SaveDraft(ctx, req)
 }
 
-func editRule(text []byte, c inspection.RuleChange) (_ []byte, err error) {
-	if c.From != c.To {
-		text, err = recipe.SetThresholds(text, c.Class, c.To)
+// Proposed returns what a recipe needs to follow a version: nothing, unless that was learned in this plant.
+func (s *Service) Proposed(
+	ctx context.Context,
+	m inspection.ModelRef,
+	r *inspection.Recipe,
+) ([]inspection.RuleChange, error) {
+	report, err := s.deps.Results.LearningReport(ctx, m)
+	if err != nil || report == nil || !slices.Contains(r.Models(), inspection.ModelSelector{Name: m.Name}) {
+		return nil, err
 	}
-	if err == nil && c.Widen {
-		text, err = recipe.WidenRule(text, c.Class)
-	}
-	return text, err
+	p := product{model: &models.Model{Ref: m}, recipes: map[string]*inspection.Recipe{r.Name: r}}
+	return p.ruleChanges(report.RejectAt, len(report.Classes) > 0), nil
 }
 
 // staleThresholds warns of recipes with thresholds that were chosen before their model's active version came, which
-// happens when a version is released or rolled back alone. Refusing that would block the way back from a bad version.
+// happens when a version is pushed, or rolled back alone. Refusing that would block the way back from a bad version.
 func (s *Service) staleThresholds() (warnings []string) {
 	statuses := s.deps.Catalog.Recipes()
 	for _, p := range s.products() {

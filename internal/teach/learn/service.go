@@ -38,7 +38,7 @@ type Replays interface {
 
 // TestSets has the images that all nodes can read. testset.Service implements it.
 type TestSets interface {
-	Items(ctx context.Context, name string) (inspection.TestSet, []inspection.TestItem, error)
+	Items(ctx context.Context, name string, replaces ...string) (inspection.TestSet, []inspection.TestItem, error)
 	Keep(ctx context.Context, im inspection.Image) (inspection.ImageInfo, error)
 }
 

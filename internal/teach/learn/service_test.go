@@ -214,7 +214,11 @@ func (*serviceFixture) Open(context.Context, inspection.ResultID) (io.ReadSeekCl
 	return nil, inspection.ImageInfo{}, inspection.ErrNotFound
 }
 
-func (p *serviceFixture) Items(_ context.Context, name string) (inspection.TestSet, []inspection.TestItem, error) {
+func (p *serviceFixture) Items(
+	_ context.Context,
+	name string,
+	_ ...string,
+) (inspection.TestSet, []inspection.TestItem, error) {
 	return inspection.NewTestSet(name, p.ownSet), p.ownSet, nil
 }
 

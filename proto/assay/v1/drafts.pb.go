@@ -100,6 +100,10 @@ const (
 	ObjectionCause_OBJECTION_CAUSE_NO_IDENTITY ObjectionCause = 10
 	// The rule needs two persons, and the caller is the author, or no credential proves an author.
 	ObjectionCause_OBJECTION_CAUSE_NO_SECOND_PERSON ObjectionCause = 11
+	// The median time of an image exceeds the recipe's budget, and a busy node does not explain that.
+	ObjectionCause_OBJECTION_CAUSE_TOO_SLOW ObjectionCause = 12
+	// The recipe would no longer inherit the rule and the test sets of one that it replaces.
+	ObjectionCause_OBJECTION_CAUSE_DROPS_TEST_SETS ObjectionCause = 13
 )
 
 // Enum value maps for ObjectionCause.
@@ -117,6 +121,8 @@ var (
 		9:  "OBJECTION_CAUSE_REFUSES_IMAGES",
 		10: "OBJECTION_CAUSE_NO_IDENTITY",
 		11: "OBJECTION_CAUSE_NO_SECOND_PERSON",
+		12: "OBJECTION_CAUSE_TOO_SLOW",
+		13: "OBJECTION_CAUSE_DROPS_TEST_SETS",
 	}
 	ObjectionCause_value = map[string]int32{
 		"OBJECTION_CAUSE_UNSPECIFIED":      0,
@@ -131,6 +137,8 @@ var (
 		"OBJECTION_CAUSE_REFUSES_IMAGES":   9,
 		"OBJECTION_CAUSE_NO_IDENTITY":      10,
 		"OBJECTION_CAUSE_NO_SECOND_PERSON": 11,
+		"OBJECTION_CAUSE_TOO_SLOW":         12,
+		"OBJECTION_CAUSE_DROPS_TEST_SETS":  13,
 	}
 )
 
@@ -1429,7 +1437,7 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x17DRAFT_STATE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10DRAFT_STATE_OPEN\x10\x01\x12\x18\n" +
 	"\x14DRAFT_STATE_RELEASED\x10\x02\x12\x19\n" +
-	"\x15DRAFT_STATE_DISCARDED\x10\x03*\xa6\x03\n" +
+	"\x15DRAFT_STATE_DISCARDED\x10\x03*\xe9\x03\n" +
 	"\x0eObjectionCause\x12\x1f\n" +
 	"\x1bOBJECTION_CAUSE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19OBJECTION_CAUSE_NO_REPORT\x10\x01\x12\x1b\n" +
@@ -1443,7 +1451,9 @@ const file_assay_v1_drafts_proto_rawDesc = "" +
 	"\x1eOBJECTION_CAUSE_REFUSES_IMAGES\x10\t\x12\x1f\n" +
 	"\x1bOBJECTION_CAUSE_NO_IDENTITY\x10\n" +
 	"\x12$\n" +
-	" OBJECTION_CAUSE_NO_SECOND_PERSON\x10\v2\xc9\x03\n" +
+	" OBJECTION_CAUSE_NO_SECOND_PERSON\x10\v\x12\x1c\n" +
+	"\x18OBJECTION_CAUSE_TOO_SLOW\x10\f\x12#\n" +
+	"\x1fOBJECTION_CAUSE_DROPS_TEST_SETS\x10\r2\xc9\x03\n" +
 	"\fDraftService\x12F\n" +
 	"\tSaveDraft\x12\x1a.assay.v1.SaveDraftRequest\x1a\x1b.assay.v1.SaveDraftResponse(\x01\x12G\n" +
 	"\n" +

@@ -1852,7 +1852,9 @@ type Activation struct {
 	// Its number among the model's activations, or among the revisions of the added or removed version.
 	Revision int32 `protobuf:"varint,10,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Names the running nodes that were not ready for the version. They answer by the fallback until they are.
-	Warning       string `protobuf:"bytes,11,opt,name=warning,proto3" json:"warning,omitempty"`
+	Warning string `protobuf:"bytes,11,opt,name=warning,proto3" json:"warning,omitempty"`
+	// The recipes that were changed with it, as to the thresholds of a learned version. All others kept theirs.
+	Recipes       []string `protobuf:"bytes,12,rep,name=recipes,proto3" json:"recipes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1962,6 +1964,13 @@ func (x *Activation) GetWarning() string {
 		return x.Warning
 	}
 	return ""
+}
+
+func (x *Activation) GetRecipes() []string {
+	if x != nil {
+		return x.Recipes
+	}
+	return nil
 }
 
 var File_assay_v1_models_proto protoreflect.FileDescriptor
@@ -2099,7 +2108,7 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\rwith_versions\x18\x04 \x01(\bR\fwithVersions\"y\n" +
 	"\x17ListActivationsResponse\x126\n" +
 	"\vactivations\x18\x01 \x03(\v2\x14.assay.v1.ActivationR\vactivations\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xb2\x02\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xcc\x02\n" +
 	"\n" +
 	"Activation\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x122\n" +
@@ -2113,7 +2122,8 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\x06reason\x18\t \x01(\tR\x06reason\x12\x1a\n" +
 	"\brevision\x18\n" +
 	" \x01(\x05R\brevision\x12\x18\n" +
-	"\awarning\x18\v \x01(\tR\awarning*\x8b\x01\n" +
+	"\awarning\x18\v \x01(\tR\awarning\x12\x18\n" +
+	"\arecipes\x18\f \x03(\tR\arecipes*\x8b\x01\n" +
 	"\n" +
 	"ModelState\x12\x1b\n" +
 	"\x17MODEL_STATE_UNSPECIFIED\x10\x00\x12\x18\n" +

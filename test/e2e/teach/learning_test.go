@@ -318,3 +318,28 @@ func TestSpotChecksMeasureEscapesAndHoldNoPart(t *testing.T) {
 		t.Errorf("got %v, want one escape, and one spot check that waits", got)
 	}
 }
+
+func TestLearnedVersionBringsItsThresholdsOnEveryWay(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	l.teach()
+	for i := range 3 {
+		l.decide(100+i, parts.Stamped, "judged_good")
+	}
+	l.decide(103, parts.MissingPlate, "judged_bad")
+	l.learn("better")
+	for _, step := range []struct {
+		command, says string
+		reviewAt      float64
+	}{
+		{"models activate cover@2", "Recipe cover now has the thresholds", 0.5},
+		{"models rollback cover", "version 1 is active", 0.62},
+		{"recipes release cover@2 --reason again", "revision 5 is active", 0.5},
+		{"models activate cover@1", "keep their thresholds", 0.5},
+	} {
+		testutil.WantText(t, l.MustAssay(strings.Fields(step.command)...), step.says)
+		if got := l.Recipe("cover").GetClasses()["*"].GetReviewAt(); got != step.reviewAt {
+			t.Errorf("%s: got review_at %g, want %g", step.command, got, step.reviewAt)
+		}
+	}
+}

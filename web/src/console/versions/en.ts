@@ -155,6 +155,10 @@ export const en = {
         `In ${count(n, 'image')} it misses the confirmed defect, although it calls another.`) as Cause,
       refuses_images: ((n) =>
         `It refuses ${count(n, 'image')} with a confirmed defect, for example because of the size.`) as Cause,
+      too_slow: (() =>
+        'It takes longer than the budget allows, so good parts would not pass. Make it faster, or raise the budget.') as Cause,
+      drops_test_sets: (() =>
+        'It would lose the test sets of the product that it replaces. Keep the line “replaces” in the recipe.') as Cause,
       no_identity: (() =>
         'The release rule needs two people, each with their own account. You are not logged in.') as Cause,
     },
@@ -311,7 +315,8 @@ export const en = {
     },
     effects: {
       activate:
-        'Every product that follows this model switches to this version, and keeps its thresholds. ' +
+        'Every product that follows this model switches to this version. ' +
+        'A learned version brings its proposed thresholds. With any other, the product keeps its own. ' +
         'The version is loaded and checked first, which can take minutes. If the check objects, it is kept as a draft.',
       rollback:
         'Every product that follows this model switches back. ' +

@@ -1,0 +1,96 @@
+package catalog
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+// Learner knows the thresholds of learned versions. learn.Service implements it, and documents the method.
+type Learner interface {
+	Proposed(ctx context.Context, m inspection.ModelRef, r *inspection.Recipe) ([]inspection.RuleChange, error)
+}
+
+// SetLearner makes each learned version bring its thresholds. l itself needs the catalog. Call it before Run.
+func (c *Catalog) SetLearner(l Learner) { c.learner = l }
+
+// withThresholds gives the recipes that follow a draft's learned versions the proposed thresholds, in place of those
+// that were tuned for the active version. A threshold that the draft itself changes is its author's choice.
+func (c *Catalog) withThresholds(ctx context.Context, d inspection.Draft) (inspection.Draft, error) {
+	if c.learner == nil || len(d.Models) == 0 {
+		return d, nil
+	}
+	trials, err := c.plan(d)
+	if err != nil {
+		return d, err
+	}
+	recipes := slices.Clone(d.Recipes)
+	for _, t := range trials {
+		r := t.Draft.Recipe
+		isThis := func(p inspection.DraftRecipe) bool { return p.Name == r.Name }
+		from := draftRecipe(c.plant.Active(inspection.RevisionRecipe, r.Name), r.Revision)
+		if i := slices.IndexFunc(recipes, isThis); i >= 0 {
+			from = recipes[i]
+		}
+		text := from.Body
+		for _, m := range d.Models {
+			if text, err = c.setProposed(ctx, text, t, m); err != nil {
+				return d, err
+			}
+		}
+		if bytes.Equal(text, from.Body) {
+			continue
+		}
+		change := inspection.RecipeChange{YAML: text, Templates: recipe.Templates(r), Base: from.Base}
+		edited, err := c.parseChange(ctx, change)
+		if err != nil {
+			return d, err
+		}
+		recipes = append(slices.DeleteFunc(recipes, isThis), edited)
+	}
+	return inspection.NewDraft(recipes, d.Models), nil
+}
+
+// setProposed edits the text of a trial's recipe for one version.
+func (c *Catalog) setProposed(
+	ctx context.Context,
+	text []byte,
+	t inspection.Trial,
+	m inspection.ModelRef,
+) ([]byte, error) {
+	if t.Active.Recipe == nil || c.resolve(inspection.ModelSelector{Name: m.Name}) == m {
+		return text, nil
+	}
+	ofActive, err := c.learner.Proposed(ctx, m, t.Active.Recipe)
+	if err != nil {
+		return nil, err
+	}
+	ofDraft, err := c.learner.Proposed(ctx, m, t.Draft.Recipe)
+	if err != nil {
+		return nil, err
+	}
+	for _, change := range ofDraft {
+		if !slices.Contains(ofActive, change) {
+			continue
+		}
+		if text, err = recipe.ChangeRule(text, change); err != nil {
+			return nil, fmt.Errorf("%w: recipe %s cannot take the thresholds of %s: %w: write them into a draft",
+				inspection.ErrRefused, change.Recipe, m.Label(), err)
+		}
+	}
+	return text, nil
+}
+
+// checkThresholds returns inspection.ErrStale if a recipe was tuned since a draft with a learned version was saved.
+func (c *Catalog) checkThresholds(ctx context.Context, d inspection.Draft) error {
+	complete, err := c.withThresholds(ctx, d)
+	if err == nil && complete.ID != d.ID {
+		err = fmt.Errorf("%w: thresholds have changed since draft %s was saved, and its learned version needs its "+
+			"own: save the draft again", inspection.ErrStale, d.ID)
+	}
+	return err
+}

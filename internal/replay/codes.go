@@ -1,0 +1,48 @@
+package replay
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// matchingOnlyStated returns a recipe that compares a code only with the values that a frame states. A file has no
+// announced serial, so each would fail, whatever the model sees.
+func matchingOnlyStated(r inspection.Recipe) *inspection.Recipe {
+	r.Tools = maps.Clone(r.Tools)
+	for name, tool := range r.Tools {
+		if tool.Code == nil {
+			continue
+		}
+		tool.Code = new(*tool.Code)
+		for _, use := range []*inspection.CodeUse{&tool.Code.Serial, &tool.Code.Lot} {
+			if *use == inspection.CodeMatches {
+				*use = inspection.CodeSets
+			}
+		}
+		r.Tools[name] = tool
+	}
+	return &r
+}
+
+// discountCodeFaults changes the verdict on a defective test item that fails only for codes which are not its confirmed
+// defect. The next part with that defect has a sound code.
+func discountCodeFaults(j *inspection.Judgement, im *inspection.ReplayImage) {
+	proves := func(d inspection.Defect) bool {
+		marks := func(b inspection.Box) bool { return d.Box.Overlap(b) > 0 }
+		atConfirmed := len(im.Boxes) == 0 || slices.ContainsFunc(im.Boxes, marks)
+		return !inspection.IsCodeFault(d.Class) || inspection.IsCodeFault(im.Class) && atConfirmed
+	}
+	called := j.Called()
+	if im.Truth != inspection.TruthDefective || len(called) == 0 || slices.ContainsFunc(called, proves) {
+		return
+	}
+	j.Defects = j.Defects[len(called):]
+	j.Detail = "only a code fails, and it is not the confirmed defect: " + j.Detail
+	j.Reason = inspection.ReasonNone
+	j.Verdict = inspection.Pass
+	if j.Source != inspection.SourceModel { // a rule has refused the image too
+		j.Verdict = inspection.Undetermined
+	}
+}

@@ -1,0 +1,81 @@
+package store
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// ReleaseRules says what the recipes demand of test sets. catalog.Catalog implements it. It is asked within
+// transactions, so it must answer from memory.
+type ReleaseRules interface {
+	// Protects reports whether a release rule rests on a recipe's test sets.
+	Protects(recipe string) bool
+	// Predecessors returns the recipes whose test sets a recipe inherits, the nearest first.
+	Predecessors(recipe string) []string
+}
+
+// SetReleaseRules makes the test sets follow r, which itself needs the store.
+func (s *Store) SetReleaseRules(r ReleaseRules) { s.w.releases.Store(&r) }
+
+// Predecessors is that of ReleaseRules.
+func (s *Store) Predecessors(recipe string) []string {
+	if r := s.w.releases.Load(); r != nil {
+		return (*r).Predecessors(recipe)
+	}
+	return nil
+}
+
+// withInherited returns the name of a set, and those with its label of the recipe's predecessors and of replaces.
+func (s *Store) withInherited(set string, replaces ...string) []string {
+	recipe := inspection.TestSetRecipe(set)
+	names := []string{set}
+	for _, earlier := range slices.Concat(s.Predecessors(recipe), replaces) {
+		names = append(names, earlier+strings.TrimPrefix(set, recipe))
+	}
+	return names
+}
+
+// distinctItems returns each image of some sets once. The label in the last of the sets counts, unless only another
+// says that it is defective. So adding an image again hides no inherited defect.
+func distinctItems(rows []testItemRow, sets []string) map[string]inspection.TestItem {
+	slices.SortFunc(rows, func(a, b testItemRow) int { return slices.Index(sets, a.set) - slices.Index(sets, b.set) })
+	items := map[string]inspection.TestItem{}
+	for _, r := range rows {
+		if r.Kind.Truth() == inspection.TruthDefective || items[r.ID].Kind.Truth() != inspection.TruthDefective {
+			items[r.ID] = r.TestItem
+		}
+	}
+	return items
+}
+
+// mayWeaken reports whether the transaction's actor may take evidence out of a set. That gets a change past a release
+// rule as an override does, so it needs the same role.
+func (t *tx) mayWeaken(set string) bool {
+	r := t.w.releases.Load()
+	isAdmin := inspection.ActorOf(t.ctx).Role == inspection.RoleAdmin
+	return r == nil || isAdmin || !(*r).Protects(inspection.TestSetRecipe(set))
+}
+
+// keepEvidence returns an item's new label with all that the old one demands of a release, and whether it had to add
+// anything. A good image may always turn out defective.
+func keepEvidence(old, now inspection.TestItem) (_ inspection.TestItem, added bool) {
+	switch was := old.Kind.Truth(); {
+	case was == inspection.TruthUndecided:
+	case now.Kind.Truth() != was && now.Kind.Truth() != inspection.TruthDefective:
+		return old, true
+	case was == inspection.TruthDefective:
+		for _, b := range old.Boxes {
+			if !slices.Contains(now.Boxes, b) {
+				now.Boxes = append(slices.Clip(now.Boxes), b)
+				added = true
+			}
+		}
+		if inspection.IsCodeFault(now.Class) && !inspection.IsCodeFault(old.Class) {
+			now.Class = old.Class
+			added = true
+		}
+	}
+	return now, added
+}
