@@ -97,6 +97,9 @@ type CodeReading struct {
 	Lot    string `json:"lot,omitempty"`
 	Fault  string `json:"fault,omitempty"`  // one of the ClassCode constants; empty: the code is right
 	Detail string `json:"detail,omitempty"` // explains Fault to a person
+
+	Product ProductID `json:"product,omitempty"` // that the code gives with Serial
+	Serials []string  `json:"serials,omitempty"` // those of the codes, if there are several
 }
 
 // Identity is the serial and the lot of a part. An empty string is unknown.
@@ -120,7 +123,11 @@ func (s *CodeSpec) Judge(found []Code, stated Identity, earlier []CodeReading) C
 	text := found[0].Text()
 	for _, other := range found[1:] {
 		if other.Text() != text {
-			return CodeReading{}.fail(ClassCodeAmbiguous, "there are two codes, %.64q and %.64q", text, other.Text())
+			return s.judgeSeveral(
+				found,
+				stated,
+				fmt.Sprintf("there are two codes, %.64q and %.64q", text, other.Text()),
+			)
 		}
 	}
 	r := CodeReading{Text: CleanName(text)}
@@ -130,6 +137,9 @@ func (s *CodeSpec) Judge(found []Code, stated Identity, earlier []CodeReading) C
 	}
 	r.Serial = id.Serial
 	r.Lot = id.Lot
+	if s.Serial != CodeUnused {
+		r.Product = found[0].product()
+	}
 
 	if why := s.Serial.contradiction("serial", id.Serial, stated.Serial); why != "" {
 		return r.fail(ClassCodeMismatch, "%s", why)
@@ -144,6 +154,19 @@ func (s *CodeSpec) Judge(found []Code, stated Identity, earlier []CodeReading) C
 	return r
 }
 
+// judgeSeveral judges a region with different codes. If none has the stated serial, that is a mismatch.
+func (s *CodeSpec) judgeSeveral(found []Code, stated Identity, detail string) (r CodeReading) {
+	for _, c := range found {
+		if id, err := s.identity(c); err == nil && id.Serial != "" {
+			r.Serials = append(r.Serials, id.Serial)
+		}
+	}
+	if stated.Serial != "" && len(r.Serials) > 0 && !slices.Contains(r.Serials, stated.Serial) {
+		return r.fail(ClassCodeMismatch, "%s, and %q was announced", detail, stated.Serial)
+	}
+	return r.fail(ClassCodeAmbiguous, "%s", detail)
+}
+
 func (r CodeReading) fail(class, format string, args ...any) CodeReading {
 	r.Fault = class
 	r.Detail = fmt.Sprintf(format, args...)
@@ -152,7 +175,7 @@ func (r CodeReading) fail(class, format string, args ...any) CodeReading {
 
 func (r CodeReading) contradicts(other CodeReading) bool {
 	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
-	return differ(r.Serial, other.Serial) || differ(r.Lot, other.Lot)
+	return differ(r.Serial, other.Serial) || differ(r.Lot, other.Lot) || r.Product.Contradicts(other.Product)
 }
 
 // contradiction says why a value that was read does not agree with the stated one, or returns "".

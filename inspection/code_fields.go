@@ -6,7 +6,11 @@ import (
 	"strings"
 )
 
-const groupSeparator = "\x1d"
+const (
+	groupSeparator = "\x1d"
+	format06Header = "[)>\x1e06" + groupSeparator
+	gtinAI         = "01"
+)
 
 // codeField says where a value of an Identity stands in each kind of structured code.
 type codeField struct {
@@ -43,7 +47,7 @@ func (s *CodeSpec) identity(c Code) (id Identity, err error) {
 // value returns the pattern's group of that name, else the field of a structured code, else the whole text.
 func (s *CodeSpec) value(c Code, f codeField) (value string, err error) {
 	text := c.Text()
-	records, isFormat06 := strings.CutPrefix(text, "[)>\x1e06"+groupSeparator)
+	records, isFormat06 := strings.CutPrefix(text, format06Header)
 	switch {
 	case s.Pattern != nil && s.Pattern.SubexpIndex(f.name) >= 0:
 		value = s.Pattern.FindStringSubmatch(text)[s.Pattern.SubexpIndex(f.name)]
@@ -64,6 +68,25 @@ func (s *CodeSpec) value(c Code, f codeField) (value string, err error) {
 		return "", fmt.Errorf("cannot be a %s: %w", f.name, err)
 	}
 	return value, nil
+}
+
+// product returns the code's ProductID. A malformed field is left out.
+func (c Code) product() (id ProductID) {
+	add := func(field, value string) {
+		if value != "" {
+			id = id.with(ProductID{field: TruncateDetail(CleanName(value))})
+		}
+	}
+	if c.GS1 {
+		gtin, _ := gs1Field(c.Text(), gtinAI)
+		add("GTIN", gtin)
+	} else if records, ok := strings.CutPrefix(c.Text(), format06Header); ok {
+		for _, identifier := range [...]string{"17V", "1P", "P"} {
+			value, _ := format06Field(records, []string{identifier})
+			add(identifier, value)
+		}
+	}
+	return id
 }
 
 // gs1Length returns the length of an element with its application identifier, if the first two digits predefine it.

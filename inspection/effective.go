@@ -30,6 +30,7 @@ import (
 //	frame       contained      at least REVIEW, until a later disposition decides it; see StandingHolds
 //	earlier one withdrawn      cancels that disposition
 //
+// No disposition clears a mismatch; see Defect.IsMismatch.
 // A false call on a defect that is not in js has no effect. Unknown kinds are ignored.
 func Effective(js []Judgement, announced []Announcement, ds []Disposition) Effect {
 	e := effectWithoutHolds(js, announced, ds)
@@ -47,6 +48,9 @@ func effectWithoutHolds(js []Judgement, announced []Announcement, ds []Dispositi
 			Source:  SourceOperator,
 			Reason:  ReasonDefect,
 		}
+	}
+	if i := slices.IndexFunc(js, Judgement.Mismatched); i >= 0 {
+		return Effect{Verdict: Fail, Source: js[i].Source, Reason: js[i].Reason}
 	}
 	if review.frame == JudgedGood {
 		return Effect{Verdict: Pass, Source: SourceOperator}

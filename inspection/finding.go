@@ -1,11 +1,12 @@
 package inspection
 
 import (
+	"cmp"
 	"slices"
 )
 
 // Finding is evidence against a frame that a later passing run does not clear automatically. A frame that was merely
-// not inspected has none. Higher values are harder to clear; see RetestPolicy.Apply.
+// not inspected has none. Higher values are harder to clear; see FindingPolicy.Apply.
 type Finding uint8
 
 // The findings.
@@ -40,11 +41,16 @@ func (r *Result) State() FrameState {
 	if r.Effective.Reason == ReasonContained {
 		return state // everything else about the frame was cleared
 	}
-	review := applyDispositions(r.Dispositions)
+	// A mismatch says nothing against any part, whatever an operator makes of it.
+	dispositions := slices.DeleteFunc(ActiveDispositions(r.Dispositions), r.ConcernsMismatch)
+	review := applyDispositions(dispositions)
+	for _, mismatch := range mismatches(r.Judgements) {
+		review.falseCalls[mismatch] = struct{}{}
+	}
 	if callsDefect(r.Judgements, review) {
 		state.Findings[FindingCalled] = 1
 	}
-	for _, d := range ActiveDispositions(r.Dispositions) {
+	for _, d := range dispositions {
 		if review.bad && (d.Kind == JudgedBad || d.Kind == RealDefect || d.Kind == Escape) {
 			state.Findings[FindingBad]++
 		}
@@ -110,6 +116,8 @@ func (r *Result) Unjudged() bool {
 
 // ViewFinding aggregates a run's findings of one kind, view and recipe, with the later repairs and retests.
 type ViewFinding struct {
+	// Serial is set on the copy that counts against one of Rework.OtherSerials. That part needs its own repair.
+	Serial string  `json:"serial,omitempty"`
 	View   string  `json:"view,omitempty"`
 	Recipe string  `json:"recipe,omitempty"`
 	Kind   Finding `json:"kind"`
@@ -117,7 +125,7 @@ type ViewFinding struct {
 	Since  Instant `json:"since"` // when the node learned of the last one
 
 	Repaired  Instant  `json:"repaired,omitempty"` // the first repair since then; 0: none
-	Retests   []Retest `json:"retests,omitempty"`  // the later runs that count towards RetestPolicy.MaxRetests
+	Retests   []Retest `json:"retests,omitempty"`  // the later runs that count towards FindingPolicy.MaxRetests
 	ClearedBy int64    `json:"cleared,omitempty"`  // Part.Number of the run that cleared it; 0: still standing
 }
 
@@ -128,7 +136,7 @@ type Retest struct {
 }
 
 func (f ViewFinding) sameSide(o ViewFinding) bool {
-	return f.View == o.View && f.Recipe == o.Recipe
+	return f.Serial == o.Serial && f.View == o.View && f.Recipe == o.Recipe
 }
 
 // CountFindings updates the finding counts after a frame's state changed from before to after, at the given instant.
@@ -146,9 +154,20 @@ func (p *Part) CountFindings(f *Frame, before, after FrameState, at Instant) {
 	}
 }
 
-// addFindings adds delta.Count findings, or removes them if it is negative. Beyond maxPartViews entries, new ones are
-// counted together under the empty view.
+// addFindings is changeFindings for each serial that the run may show.
 func (p *Part) addFindings(delta ViewFinding) {
+	p.changeFindings(delta)
+	for _, serial := range p.OtherSerials {
+		if serial != p.Serial {
+			delta.Serial = serial
+			p.changeFindings(delta)
+		}
+	}
+}
+
+// changeFindings adds delta.Count findings, or removes them if it is negative. Beyond maxPartViews entries, new ones
+// are counted together under the empty view.
+func (p *Part) changeFindings(delta ViewFinding) {
 	if delta.Count == 0 {
 		return
 	}
@@ -163,6 +182,7 @@ func (p *Part) addFindings(delta ViewFinding) {
 	}
 	if index() < 0 {
 		p.Findings = append(slices.Clip(p.Findings), ViewFinding{
+			Serial: delta.Serial,
 			View:   delta.View,
 			Recipe: delta.Recipe,
 			Kind:   delta.Kind,
@@ -172,6 +192,7 @@ func (p *Part) addFindings(delta ViewFinding) {
 	f.Count += delta.Count
 	if delta.Count > 0 { // a new finding resets the earlier repair, retests and clearance
 		*f = ViewFinding{
+			Serial: f.Serial,
 			View:   f.View,
 			Recipe: f.Recipe,
 			Kind:   f.Kind,
@@ -191,7 +212,10 @@ func (p *Part) HasStandingFindings() bool {
 	})
 }
 
-// StandingFinding is an uncleared finding. It keeps a serial from passing at a station.
+// serialOf returns the serial that a finding of the run counts against.
+func (p *Part) serialOf(f ViewFinding) string { return cmp.Or(f.Serial, p.Serial) }
+
+// StandingFinding is an uncleared finding. FindingPolicy says where it keeps a serial from passing.
 type StandingFinding struct {
 	Part     ResultID `json:"part"` // the run that has it
 	Run      int      `json:"run"`
@@ -200,15 +224,23 @@ type StandingFinding struct {
 	Kind     Finding  `json:"kind"`
 	Verdict  Verdict  `json:"verdict"`            // FAIL or REVIEW
 	Repaired bool     `json:"repaired,omitempty"` // a passing run of its view will clear it, unless it is a hold
+	// AwaitsViews means that the run that inherits it will clear it, if its missing views pass.
+	AwaitsViews bool `json:"awaits_views,omitempty"`
+
+	// Line and Station are those of the run. They are set if it has another station or serial than the run that
+	// inherits the finding. Serial is the run's, and is set with them.
+	Line    string `json:"line,omitempty"`
+	Station string `json:"station,omitempty"`
+	Serial  string `json:"serial,omitempty"`
 }
 
-// ownStandingFindings returns the standing findings of the run's own frames, the strongest of each view.
-func (p *Part) ownStandingFindings() (standing []StandingFinding) {
+// FindingsAgainst returns the standing findings of the run's own frames against a serial, the strongest of each view.
+func (p *Part) FindingsAgainst(serial string) (standing []StandingFinding) {
 	for _, f := range p.Findings {
 		outranked := slices.ContainsFunc(p.Findings, func(other ViewFinding) bool {
 			return other.sameSide(f) && other.Kind > f.Kind && other.ClearedBy == 0
 		})
-		if f.ClearedBy != 0 || outranked {
+		if f.ClearedBy != 0 || outranked || p.serialOf(f) != serial {
 			continue
 		}
 		verdict := Review
@@ -232,5 +264,5 @@ func (p *Part) ownStandingFindings() (standing []StandingFinding) {
 
 // StandingFindings returns the findings that keep the run from passing: its own, then those of the serial's other runs.
 func (p *Part) StandingFindings() []StandingFinding {
-	return append(p.ownStandingFindings(), p.Inherited...)
+	return append(p.FindingsAgainst(p.Serial), p.Inherited...)
 }

@@ -64,6 +64,8 @@ func MayPass(latest *Part, conditions InterlockConditions) InterlockResult {
 		)
 	case latest.SerialInDoubt:
 		return refuse(RefusalSerial, "%s", SerialDoubt(latest.Serial))
+	case latest.Order.SecondProduct != nil:
+		return refuse(RefusalSerial, "%s", latest.describeSecondProduct())
 	case latest.MixesParts():
 		return refuse(
 			RefusalSerial,
@@ -75,6 +77,34 @@ func MayPass(latest *Part, conditions InterlockConditions) InterlockResult {
 		return refuse(RefusalOld, "run %d of the part was replaced by a later one: ask by its serial", latest.Run)
 	}
 	return resultByConditions(latest, conditions)
+}
+
+// Veto is the reason why a camera is not told PASS for a good image. The zero value is none.
+type Veto struct {
+	Verdict Verdict
+	Reason  Reason
+	Detail  string // the reason and the remedy, for a person
+}
+
+// Veto returns what MayPass holds against the physical part, which no good image outweighs. p is its deciding run. A
+// camera answers before the run is complete, so a finding that only awaits the other views does not count.
+func (p *Part) Veto() Veto {
+	if p.Serial == "" || p.Carrier || p.Master {
+		return Veto{}
+	}
+	if p.Order.SecondProduct != nil {
+		return Veto{Verdict: Undetermined, Reason: ReasonSerialConflict, Detail: p.describeSecondProduct()}
+	}
+	verdict := Pass
+	for _, f := range p.StandingFindings() {
+		if !f.AwaitsViews {
+			verdict = Strictest(verdict, f.Verdict)
+		}
+	}
+	if verdict == Pass {
+		return Veto{}
+	}
+	return Veto{Verdict: verdict, Reason: ReasonFinding, Detail: "this image is good, but " + resultByVerdict(p).Why}
 }
 
 // resultByConditions refuses a run that is too old for the caller, or of another recipe.
@@ -154,9 +184,11 @@ func resultByVerdict(latest *Part) InterlockResult {
 			return cmp.Compare(a.clearingEffort(), b.clearingEffort())
 		})
 		if next.Part != latest.ID || next.Kind != FindingCalled {
-			bad = append(bad, next.describe())
+			bad = append(bad, next.describe(latest.Serial))
 		}
 		return refuse(RefusalVerdict, "the part is %s: %s: %s", latest.Verdict, strings.Join(bad, ", "), next.remedy())
+	case latest.Withdrawn():
+		return refuse(RefusalOld, "the part had a defect in setup mode after its last run: measure it again")
 	case len(bad) > 0:
 		return refuse(RefusalVerdict, "the part is %s: %s: measure it again", latest.Verdict, strings.Join(bad, ", "))
 	case !latest.Complete && len(latest.Missing()) > 0:
@@ -183,10 +215,16 @@ func (f StandingFinding) clearingEffort() int {
 	return int(f.Kind)
 }
 
-func (f StandingFinding) describe() string {
+func (f StandingFinding) describe(serial string) string {
 	where := fmt.Sprintf("run %d", f.Run)
 	if f.View != "" {
 		where = fmt.Sprintf("view %s of run %d", f.View, f.Run)
+	}
+	if f.Station != "" {
+		where += fmt.Sprintf(" at %s/%s", f.Line, f.Station)
+		if f.Serial != serial {
+			where = fmt.Sprintf("an image with its code (result %s at %s/%s)", f.Part, f.Line, f.Station)
+		}
 	}
 	switch f.Kind {
 	case FindingHeld:
@@ -201,13 +239,18 @@ func (f StandingFinding) describe() string {
 }
 
 func (f StandingFinding) remedy() string {
+	const ifGone = ", or with the station's present recipe if that is gone"
 	switch {
 	case f.Kind.isHold():
 		return "decide it on the review page"
 	case f.Repaired && f.View != "":
-		return fmt.Sprintf("a repair is recorded, so take a new image of view %s with recipe %q", f.View, f.Recipe)
+		return fmt.Sprintf(
+			"a repair is recorded, so take a new image of view %s with recipe %q",
+			f.View,
+			f.Recipe,
+		) + ifGone
 	case f.Repaired:
-		return fmt.Sprintf("a repair is recorded, so take a new image with recipe %q", f.Recipe)
+		return fmt.Sprintf("a repair is recorded, so take a new image with recipe %q", f.Recipe) + ifGone
 	case f.Kind == FindingBad:
 		return "record its repair with 'assay parts repair', then measure it again"
 	default:

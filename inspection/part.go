@@ -153,16 +153,19 @@ func (p *Part) recompute() {
 	p.Complete = len(p.Views) > 0 && len(p.Missing()) == 0
 	p.Closed = p.Closed && !p.Complete
 	p.Verdict = p.OwnVerdict()
+	if p.Withdrawn() {
+		p.Verdict = Strictest(p.Verdict, Undetermined)
+	}
 	for _, f := range p.Inherited {
 		p.Verdict = Strictest(p.Verdict, f.Verdict)
 	}
 }
 
 // OwnVerdict returns the strictest verdict of the run's own frames. A missing view counts as UNDETERMINED, and so
-// does a doubt about which frames are its own.
+// does a doubt about which frames are its own, or a serial that is another product's.
 func (p *Part) OwnVerdict() Verdict {
 	verdict := Pass
-	if !p.Complete || len(p.Views) == 0 || p.MixesParts() {
+	if !p.Complete || len(p.Views) == 0 || p.MixesParts() || p.Order.SecondProduct != nil {
 		verdict = Undetermined
 	}
 	for _, t := range p.Views {
@@ -233,8 +236,15 @@ func (p *Part) Merge(r Part) {
 		}
 		t.Results = append(slices.Clip(t.Results), v.Results...)
 	}
+	p.noteProduct(r.Order.Product)
+	p.noteProduct(r.Order.SecondProduct)
+	for _, serial := range r.OtherSerials {
+		p.addOtherSerial(serial)
+	}
 	for _, f := range r.Findings {
-		p.addFindings(f)
+		if f.Serial == "" {
+			p.addFindings(f)
+		}
 	}
 	p.recompute()
 }
@@ -242,7 +252,7 @@ func (p *Part) Merge(r Part) {
 // Clear removes all frames, after they were merged into another part.
 func (p *Part) Clear() {
 	p.Views = nil
-	p.Rework = Rework{}
+	p.Rework = Rework{OtherSerials: p.OtherSerials}
 	p.recompute()
 }
 

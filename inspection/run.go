@@ -19,6 +19,11 @@ type RunOrder struct {
 	Sources []RunSource `json:"sources,omitempty"`
 	Recent  []Instant   `json:"recent,omitempty"` // Start of the serial's runs within RepeatWindow before this one
 	IDUse   RunIDUse    `json:"id,omitempty"`
+
+	Product       ProductID `json:"product,omitempty"` // the first that was read with the serial
+	SecondProduct ProductID `json:"second,omitempty"`  // another one, which this run shows
+	// FailedInSetup is when the serial last had a defect in setup mode at this station; see Part.Withdrawn.
+	FailedInSetup Instant `json:"setup,omitempty"`
 }
 
 // RunSource describes the newest image of one view and one camera session in a run.
@@ -131,6 +136,26 @@ func (o *RunOrder) StartTimes() (taken, received Instant) {
 	return taken, received
 }
 
+// CloseWindow makes each image from an instant on start a new run.
+func (p *Part) CloseWindow(at Instant) {
+	if at < p.Order.Until {
+		p.Until = p.Until.Add(at.Sub(p.Order.Until))
+		p.Order.Until = at
+	}
+}
+
+// Withdraw records that the part had a defect in setup mode, in an image that was taken no later than at.
+func (p *Part) Withdraw(at Instant) {
+	if taken, _ := p.Order.StartTimes(); at != 0 && taken <= at {
+		p.Order.FailedInSetup = max(p.Order.FailedInSetup, at)
+		p.CloseWindow(at)
+		p.recompute()
+	}
+}
+
+// Withdrawn reports whether the part failed in setup mode after the run. That is no finding: any later run ends it.
+func (p *Part) Withdrawn() bool { return p.Order.FailedInSetup != 0 }
+
 // delay returns how long before its receipt the run may have been taken.
 func (o *RunOrder) delay() time.Duration {
 	taken, received := o.StartTimes()
@@ -138,7 +163,7 @@ func (o *RunOrder) delay() time.Duration {
 }
 
 // Supersedes reports whether p is certainly a later measurement of the same part than old. If the order is uncertain,
-// both runs count. The findings of a superseded run remain standing; see RetestPolicy.Apply.
+// both runs count. The findings of a superseded run remain standing; see FindingPolicy.Apply.
 func (p *Part) Supersedes(old *Part) bool {
 	taken, received := p.Order.StartTimes()
 	switch {

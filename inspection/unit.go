@@ -31,7 +31,7 @@ func (r *Recipe) Units() []string {
 func (r *Recipe) UnitsMayPass(p *Part, conditions InterlockConditions, frames []Result) []UnitResult {
 	whole := MayPass(p, conditions)
 	separable := (whole.Refusal == RefusalVerdict || whole.Refusal == RefusalIncomplete) &&
-		p.InDoubt == "" && len(p.Inherited) == 0 &&
+		p.InDoubt == "" && len(p.Inherited) == 0 && !p.Withdrawn() &&
 		len(frames) == p.Frames() && !slices.ContainsFunc(frames, r.judgedByOtherRevision)
 	var all []UnitResult
 	for _, unit := range r.Units() {

@@ -7709,6 +7709,16 @@ components:
         detail:
           type: string
           description: Explains the fault to a person.
+        product:
+          type: object
+          additionalProperties:
+            type: string
+          description: 'The fields within which the serial is unique: GTIN for a GS1 code; 17V, 1P and P for ISO/IEC 15434.'
+        serials:
+          type: array
+          items:
+            type: string
+          description: The serials of the codes, if the region has several.
       description: What a code tool found in one of its regions.
       required:
         - tool
@@ -7718,6 +7728,8 @@ components:
         - lot
         - fault
         - detail
+        - product
+        - serials
     ConfirmedDefect:
       type: object
       properties:
@@ -10684,7 +10696,7 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/StandingFinding'
-          description: 'The findings that keep it from passing: its own, then those of the serial''s other runs at this station. A replaced run keeps those of other runs as they were when it was replaced.'
+          description: 'The findings that keep it from passing: its own, then those of the part''s other runs, at any station. A replaced run keeps those of other runs as they were when it was replaced.'
         repairs:
           type: array
           items:
@@ -12775,6 +12787,13 @@ components:
         repaired:
           type: boolean
           description: A repair is recorded, and no passing run of the view has followed yet.
+        line:
+          type: string
+          description: These three are those of that run. They are set if it has another station or serial than the run that it stops.
+        station:
+          type: string
+        serial:
+          type: string
       required:
         - partId
         - run
@@ -12782,6 +12801,9 @@ components:
         - kind
         - verdict
         - repaired
+        - line
+        - station
+        - serial
     StartReplayRequest:
       type: object
       properties:

@@ -59,6 +59,9 @@ func fromStanding(f inspection.StandingFinding) *assayv1.StandingFinding {
 		Kind:     findingKinds[f.Kind],
 		Verdict:  FromVerdict(f.Verdict),
 		Repaired: f.Repaired,
+		Line:     f.Line,
+		Station:  f.Station,
+		Serial:   f.Serial,
 	}
 }
 

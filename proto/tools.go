@@ -68,25 +68,29 @@ func toRegionResult(m *assayv1.RegionResult) inspection.RegionResult {
 
 func fromCodeReading(r inspection.CodeReading) *assayv1.CodeReading {
 	return &assayv1.CodeReading{
-		Tool:   r.Tool,
-		Region: r.Region,
-		Text:   r.Text,
-		Serial: r.Serial,
-		Lot:    r.Lot,
-		Fault:  r.Fault,
-		Detail: r.Detail,
+		Tool:    r.Tool,
+		Region:  r.Region,
+		Text:    r.Text,
+		Serial:  r.Serial,
+		Lot:     r.Lot,
+		Fault:   r.Fault,
+		Detail:  r.Detail,
+		Product: r.Product,
+		Serials: r.Serials,
 	}
 }
 
 func toCodeReading(m *assayv1.CodeReading) inspection.CodeReading {
 	return inspection.CodeReading{
-		Tool:   m.GetTool(),
-		Region: m.GetRegion(),
-		Text:   m.GetText(),
-		Serial: m.GetSerial(),
-		Lot:    m.GetLot(),
-		Fault:  m.GetFault(),
-		Detail: m.GetDetail(),
+		Tool:    m.GetTool(),
+		Region:  m.GetRegion(),
+		Text:    m.GetText(),
+		Serial:  m.GetSerial(),
+		Lot:     m.GetLot(),
+		Fault:   m.GetFault(),
+		Detail:  m.GetDetail(),
+		Product: m.GetProduct(),
+		Serials: m.GetSerials(),
 	}
 }
 

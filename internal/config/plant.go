@@ -51,6 +51,10 @@ type Parts struct {
 	// run before it. A retest never clears an operator's rejection or a hold. 0: every defect needs a repair or a
 	// false call.
 	MaxRetests int `koanf:"max_retests"`
+	// Each product counts its own serials, so two products may have the same one. A part is then its serial with the
+	// GTIN or part number in its code, or else with its recipe. A station answers for its newest run of the serial.
+	// Without such codes, a hold or rejection does not reach other recipes.
+	SerialsPerProduct bool `koanf:"serials_per_product"`
 	// Stations, each as LINE/STATION, whose serials are the ids of reusable carriers. There each run is a new part, so
 	// a bad part passes if it is measured again until an image is good.
 	CarrierStations []string `koanf:"carrier_stations"`

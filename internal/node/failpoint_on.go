@@ -52,6 +52,10 @@ func (unrecorded) LastImage(context.Context, inspection.FrameKey) (string, error
 	return "", nil
 }
 
+func (unrecorded) Veto(context.Context, inspection.FrameKey, bool) (inspection.Veto, error) {
+	return inspection.Veto{}, nil
+}
+
 func (unrecorded) Resend(context.Context, *inspection.Frame, string) inspection.Resend {
 	return inspection.NotResent
 }

@@ -117,7 +117,7 @@ func partRules(c config.Parts, revision int) store.PartRules {
 		Revision: revision,
 		NoRead:   c.NoRead,
 		MaxRuns:  c.MaxRuns,
-		Retests:  inspection.RetestPolicy{MaxRetests: c.MaxRetests},
+		Findings: inspection.FindingPolicy{MaxRetests: c.MaxRetests, SerialsPerProduct: c.SerialsPerProduct},
 		Carriers: c.CarrierStations,
 	}
 }

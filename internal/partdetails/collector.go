@@ -173,16 +173,18 @@ func (c *collector) addCause(r *inspection.Result, run int) {
 
 // addCodes adds a frame's readings, each once. A repeated image has those of an earlier part.
 func (c *collector) addCodes(r *inspection.Result) {
-	var seen []inspection.CodeReading
+	type reading struct{ region, text, fault string }
+	seen := map[reading]bool{}
 	for _, j := range r.Judgements {
 		if !j.Role.Counts() || j.Frozen() {
 			continue
 		}
 		for _, code := range j.Codes {
-			if slices.Contains(seen, code) {
+			key := reading{code.Region, code.Text, code.Fault}
+			if seen[key] {
 				continue
 			}
-			seen = append(seen, code)
+			seen[key] = true
 			rank := rankUsual
 			if code.Fault != "" {
 				rank = rankFirst

@@ -111,6 +111,13 @@ func (c *Coordinator) complete(f *inFlightFrame, rec inspection.Result, repeated
 		}
 		announced = append(announced, refusal)
 	}
+	// Before the last announcements are taken, so that the reply does not wait for this beyond its deadline.
+	veto, err := c.vetoOf(f, rec, repeated)
+	if err != nil {
+		c.cacheAnnouncements(key, announced...)
+		c.abandon(f, err)
+		return
+	}
 	ended := false
 	for !ended {
 		if announced = notYetRecorded(announced, rec.Announced); len(announced) > 0 {
@@ -124,16 +131,33 @@ func (c *Coordinator) complete(f *inFlightFrame, rec inspection.Result, repeated
 		announced, ended = f.takeAnnouncements()
 	}
 	effect := effectForLine(rec)
+	judgement := decidingJudgement(rec.Judgements, effect)
+	if veto.Reason != "" && effect.Verdict == inspection.Pass {
+		effect = inspection.Effect{Verdict: veto.Verdict, Source: inspection.SourceRule, Reason: veto.Reason}
+		judgement.Verdict = effect.Verdict
+		judgement.Source = effect.Source
+		judgement.Reason = effect.Reason
+		judgement.Detail = veto.Detail
+	}
 	f.answer = inspection.Answer{
 		ID:        key.ID(),
 		Key:       key,
 		Verdict:   effect.Verdict,
 		Effect:    effect,
-		Judgement: decidingJudgement(rec.Judgements, effect),
+		Judgement: judgement,
 		Recorded:  recorded,
 		Repeated:  repeated,
 	}
 	c.finish(f)
+}
+
+// vetoOf returns what keeps a good image's part from passing. It is not recorded with the frame, which stays good when
+// the finding ends.
+func (c *Coordinator) vetoOf(f *inFlightFrame, rec inspection.Result, repeated bool) (inspection.Veto, error) {
+	if f.job.Frame.Simulated || effectForLine(rec).Verdict != inspection.Pass {
+		return inspection.Veto{}, nil
+	}
+	return c.store.Veto(c.storeCtx, f.job.Frame.Key, !repeated)
 }
 
 // notYetRecorded returns the announcements that the record lacks, without duplicates. Redeliveries often get the same

@@ -24,6 +24,8 @@ type Store interface {
 	Lookup(ctx context.Context, key inspection.FrameKey) (inspection.Result, error)
 	// Resend reports whether the record has this image for the frame's part and view.
 	Resend(ctx context.Context, f *inspection.Frame, xxh128 string) inspection.Resend
+	// Veto returns what stands against the part of a recorded frame. committed: the caller has just committed it.
+	Veto(ctx context.Context, key inspection.FrameKey, committed bool) (inspection.Veto, error)
 	frozen.Store
 }
 

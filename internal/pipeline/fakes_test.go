@@ -127,6 +127,10 @@ func (s *memStore) LastImage(context.Context, inspection.FrameKey) (string, erro
 	return s.last()
 }
 
+func (*memStore) Veto(context.Context, inspection.FrameKey, bool) (inspection.Veto, error) {
+	return inspection.Veto{}, nil
+}
+
 func (*memStore) Resend(context.Context, *inspection.Frame, string) inspection.Resend {
 	return inspection.NotResent
 }

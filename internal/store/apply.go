@@ -29,6 +29,9 @@ func (t *tx) apply(it *preparedEntry, now time.Time) error {
 		if err := t.appendJudgement(r, it.judgement); err != nil {
 			return err
 		}
+		if r.Frame.Simulated && slices.ContainsFunc(r.Judgements, isSetupJudgement) {
+			return t.recordSetupFailure(&r.Frame, it.Entry)
+		}
 		return t.bindLateSerial(r, it.Judgement)
 	case it.Announcement != nil:
 		return t.recordAnnouncement(it, now)
@@ -54,6 +57,7 @@ func (t *tx) loadForUpdate(id inspection.ResultID) (*resultRow, error) {
 
 // recordFrame records a new result, fills in a stub, or appends to what is there.
 func (t *tx) recordFrame(it *preparedEntry, now time.Time) error {
+	t.w.vetoes.take(it.Key) // that of an earlier delivery is out of date
 	f, err := t.withBoundSerial(t.describeFrame(it, it.Frame, now))
 	if err != nil {
 		return err
@@ -196,7 +200,11 @@ func (t *tx) insertResult(
 	if it.Judgement != nil {
 		result.Judgements = []inspection.Judgement{*it.Judgement}
 	}
-	return n, t.addToPart(to, m, n, revision, result.State())
+	err = t.addToPart(to, m, n, revision, result.State())
+	if err == nil && e.Verdict == inspection.Pass && !to.part.Replaced {
+		t.w.vetoes.put(it.Key, to.part.Veto())
+	}
+	return n, err
 }
 
 // insertResultOnce adds a row to results unless the frame has one.

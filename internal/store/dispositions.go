@@ -244,6 +244,10 @@ func checkShowsItsPart(r *resultRow, d inspection.Disposition) error {
 	case r.Master && d.Kind != inspection.Withdrawn:
 		return fmt.Errorf("%w: the part is a master, whose runs only a model judges: see 'assay challenges history'",
 			inspection.ErrRefused)
+	case d.Kind == inspection.FalseCall && r.ConcernsMismatch(d),
+		d.Kind == inspection.JudgedGood && slices.ContainsFunc(r.Judgements, inspection.Judgement.Mismatched):
+		return fmt.Errorf("%w: the code is not the announced one, so this image may show another part: "+
+			"inspect the part again; it needs no repair for that", inspection.ErrRefused)
 	case d.Kind != inspection.JudgedGood:
 	case r.Stopped():
 		return fmt.Errorf("%w: the station was stopped, so this image proves nothing: "+

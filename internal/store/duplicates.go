@@ -60,8 +60,8 @@ func (t *tx) originalOf(m frameInfo, p *partRow) (original, error) {
 }
 
 // placeCopy places a frame whose image its serial has already. If this is the image's first judgement by a model, the
-// frame takes the place of the one that counts so far, in that one's run. others are the runs that none supersedes.
-func (t *tx) placeCopy(m frameInfo, of original, others []*partRow) (placement, error) {
+// frame takes the place of the one that counts so far, in that one's run.
+func (t *tx) placeCopy(m frameInfo, of original, others serialRuns) (placement, error) {
 	asCopy := placement{copyOf: of.part}
 	if of.modelJudgements > 0 || m.judged.Source != inspection.SourceModel || t.challenges.masters[m.frame.Serial] {
 		return asCopy, nil

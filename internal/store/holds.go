@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"crypto/rand"
 	"database/sql"
 	"encoding/json"
@@ -50,6 +51,18 @@ func lastHoldQuery(serial string) query[hold] {
 	return selectRows(func(h *hold) []column {
 		return []column{{"since", &h.since}, {"reason", &h.reason}}
 	}, "holds WHERE serial = $1 ORDER BY since DESC LIMIT 1", serial)
+}
+
+// stops reports whether the hold, which may be the zero value, keeps a run from passing. What was lost may be a finding
+// if the serial had a run before, at any station. It then takes a repair.
+func (h hold) stops(ctx context.Context, q querier, p *partRow) (bool, error) {
+	if began, _ := p.Order.StartTimes(); h.since == 0 || began <= h.since {
+		return h.since != 0, nil
+	}
+	runs, err := selectParts(currentRuns(q.dialect(), "$1"), p.Serial).all(ctx, q)
+	ranBefore := slices.ContainsFunc(runs, func(r *partRow) bool { return r.Run > 1 || r.Order.Start <= h.since })
+	repaired := slices.ContainsFunc(runs, func(r *partRow) bool { return r.RepairedSince(h.since) })
+	return ranBefore && !repaired && !p.Carrier, err
 }
 
 // holdWarningsQuery describes the last holds of the past week.

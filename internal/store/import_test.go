@@ -47,6 +47,7 @@ func fillEveryTable(t *testing.T) string {
 	noError(t, s.ReleaseParts(ctx, inspection.Release{All: true, By: "root", Reason: "checked"}))
 
 	fail := storetest.RunEntry(2, "odd\x00\xff", "1", bad)
+	showing("OTHER")(&fail)
 	unread := storetest.RunEntry(3, "", "2", good)
 	gap := inspection.Drop{Key: storetest.Key(0), First: 10, Last: 19, Reason: "buffer_full"}
 	announcement := inspection.Announcement{Verdict: bad, Source: inspection.SourceModel}
@@ -83,6 +84,7 @@ func fillEveryTable(t *testing.T) string {
 	succeeds(s.PutTestImage(ctx, []byte("image"), time.Hour))
 	noError(t, s.SaveLearningReport(ctx, inspection.ModelRef{Digest: "digest"}, inspection.LearningReport{}))
 	noError(t, s.ExecForTest(ctx, "INSERT INTO test_drops VALUES ('board', 'good', 1)"))
+	noError(t, s.ExecForTest(ctx, "INSERT INTO setup_failures VALUES ('A', 'L1', 'S1', 1 << 60)"))
 	succeeds(s.ReserveFile(ctx, "mes", "lot", "digest", 1))
 	alarm := inspection.Alarm{ID: "alarm", RaisedAt: time.Now()}
 	succeeds(s.SaveAlarmState(ctx, store.AlarmCheckpoint{Scope: "lines"}, []inspection.Alarm{alarm}))

@@ -142,8 +142,11 @@ func (s *Store) readRun(
 	p.Setup = setup
 
 	began, _ := p.Order.StartTimes()
-	// What was lost may be a finding, if the serial had a run here before.
-	if held.since != 0 && (began <= held.since || p.Run > 1 && !p.RepairedSince(held.since)) {
+	stopped, err := held.stops(ctx, q, p)
+	if err != nil {
+		return nil, err
+	}
+	if stopped {
 		p.InDoubt = held.reason + ": check the part, record that with 'assay parts repair', and measure it again"
 	} else if s.cfg.shared() {
 		if doubts := nodes.listDoubts(began, stationName(of.line, of.station)); len(doubts) > 0 {

@@ -135,6 +135,7 @@ func OpenJournal(ctx context.Context, cfg JournalConfig, s *Store, reg prometheu
 	j.writer.deadlines = s.w.deadlines
 	j.writer.challenges = s.w.challenges
 	j.writer.modes = s.w.modes
+	j.writer.vetoes = s.w.vetoes
 	j.writer.metrics = s.w.metrics
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	j.stop = stop

@@ -24,7 +24,8 @@ func (p *partRow) continuesMaster(m frameInfo) bool {
 // saveMasterRun is saveRun for a master. Its runs inherit nothing, need no repair and have no limit. The one that was
 // recorded last decides, although the interlock refuses them all.
 func (t *tx) saveMasterRun(p *partRow, others []*partRow, c runChange) error {
-	p.Findings = nil
+	// What its images show of other parts still counts against these.
+	p.Findings = slices.DeleteFunc(p.Findings, func(f inspection.ViewFinding) bool { return f.Serial == "" })
 	others = slices.DeleteFunc(others, func(r *partRow) bool { return r.n == p.n || !c.joins })
 	for _, r := range others {
 		p.Run = max(p.Run, r.Run+1)
@@ -44,12 +45,12 @@ func (t *tx) saveMasterRun(p *partRow, others []*partRow, c runChange) error {
 			return err
 		}
 	}
-	return nil
+	return t.updateOtherSerials(p)
 }
 
 // bindMaster is bindSerial for a master's serial. It takes the part's frames out of the statistics, the review queue
-// and the training data. runs are those of the serial that none supersedes.
-func (t *tx) bindMaster(p *partRow, runs []*partRow, serial string) error {
+// and the training data.
+func (t *tx) bindMaster(p *partRow, runs serialRuns, serial string) error {
 	from, args := p.framesClause(t.dialect())
 	frames, err := readWithEvidence(t.ctx, t, selectResults(from, args...))
 	if err != nil {
@@ -68,7 +69,7 @@ func (t *tx) bindMaster(p *partRow, runs []*partRow, serial string) error {
 			return fmt.Errorf("mark the frame of a master: %w", err)
 		}
 	}
-	for _, r := range runs {
+	for _, r := range runs.here {
 		overlaps := slices.ContainsFunc(p.Views, func(v inspection.ViewTally) bool { return r.Order.HasView(v.View) })
 		sameRun := r.RunID == p.RunID && r.Order.Continues(p.Order.Start, p.Until.Sub(p.First))
 		if r.Master && sameRun && !overlaps {

@@ -201,6 +201,12 @@ func (t *tx) changeMode(c inspection.ModeChange) (inspection.ModeChange, error) 
 			return c, err
 		}
 	}
+	if _, err := t.exec(
+		"DELETE FROM setup_failures WHERE taken < $1",
+		int64(c.Since.Add(-setupFailureAge)),
+	); err != nil {
+		return c, err
+	}
 	t.modes = append(t.modes, c)
 	return c, cmp.Or(t.insertModes(c), t.audit(c.AuditEntry()))
 }

@@ -201,8 +201,7 @@ func latestRunQuery(d dialect, of stationSerial) query[*partRow] {
 	return selectParts(from+" LIMIT 1", of.serial, of.line, of.station)
 }
 
-// supersededRunsQuery selects the runs that the run by supersedes, or with 0 those that none does, the last recorded
-// first.
+// supersededRunsQuery selects the runs that the run by supersedes, the last recorded first.
 func supersededRunsQuery(d dialect, of stationSerial, by int64) query[*partRow] {
 	from := d.indexed("parts p", "parts_current") + hasStationSerial + " AND p.superseded_by = $4 ORDER BY p.n DESC"
 	return selectParts(from, of.serial, of.line, of.station, by)

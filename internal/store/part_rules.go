@@ -15,8 +15,8 @@ type PartRules struct {
 	NoRead []string
 	// MaxRuns is how many runs a serial may have within inspection.RepeatWindow before it is in doubt. 0: no limit.
 	MaxRuns int
-	// Retests says how often a called defect may be cleared without a repair. The zero value: never.
-	Retests inspection.RetestPolicy
+	// Findings says where a finding counts, and what clears it.
+	Findings inspection.FindingPolicy
 	// Carriers lists the stations, each as LINE/STATION, whose serials are those of reusable carriers.
 	Carriers []string
 }

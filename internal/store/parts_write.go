@@ -51,6 +51,7 @@ func (t *tx) addToPart(to placement, m frameInfo, n int64, revision uint64, stat
 	}
 	p.extendTimeRange(at)
 	p.Add(m.spec, f.View, state.Verdict)
+	p.NoteCodes(m.judged)
 	p.CountFindings(f, inspection.FrameState{}, state, m.at.Received)
 	if to.replaces == nil { // an image that was sent again is as old as it was
 		p.observe(m, state.Verdict)
@@ -80,7 +81,7 @@ func (t *tx) changePart(part int64, revision uint64, change func(p *partRow)) er
 
 // resaveRun writes a run that was among those of its serial before.
 func (t *tx) resaveRun(p *partRow, before inspection.Part, revision uint64) error {
-	others, err := t.runsOf(&p.Part, 0)
+	others, err := t.runsOf(stationSerialOf(&p.Part))
 	if err != nil {
 		return err
 	}
@@ -100,18 +101,27 @@ func (t *tx) updatePartOfFrame(r *resultRow, was inspection.FrameState, revision
 			return err
 		}
 		return t.changePart(r.part, revision, func(p *partRow) {
+			p.noteCodesOf(r)
 			p.extendTimeRange(r.Received)
 			p.Add(inspection.PartSpec{}, view, is.Verdict)
 			p.CountFindings(&r.Frame, inspection.FrameState{}, is, t.w.timeline.now())
 		})
 	}
-	if r.part == 0 || r.duplicate || was == is {
+	hasLateCodes := len(r.Judgements) > 1 && len(r.Judgements[len(r.Judgements)-1].Codes) > 0
+	if r.part == 0 || r.duplicate || was == is && !hasLateCodes {
 		return nil
 	}
 	return t.changePart(r.part, revision, func(p *partRow) {
+		p.noteCodesOf(r)
 		p.Change(view, was.Verdict, view, is.Verdict)
 		p.CountFindings(&r.Frame, was, is, t.w.timeline.now())
 	})
+}
+
+func (p *partRow) noteCodesOf(r *resultRow) {
+	for i := range r.Judgements {
+		p.NoteCodes(&r.Judgements[i])
+	}
 }
 
 // extendTimeRange widens the time in which the part's frames were received.
@@ -185,6 +195,9 @@ func (t *tx) writePart(p *partRow, before inspection.Part, revision uint64, isNe
 	}
 	if err != nil {
 		return fmt.Errorf("write a part: %w", err)
+	}
+	if err := t.indexOtherSerials(p); err != nil {
+		return fmt.Errorf("write the other serials of a part: %w", err)
 	}
 	return t.syncQueue(p)
 }

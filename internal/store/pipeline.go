@@ -210,7 +210,10 @@ type partScope string
 // invalidatePart drops what was prefetched of a part that is being written.
 func (t *tx) invalidatePart(p *partRow) {
 	if t.w.shared {
-		delete(t.group.runs, stationSerial{p.Line, p.Station, p.Serial})
+		delete(t.group.runs, p.Serial)
+		for _, serial := range p.OtherSerials {
+			delete(t.group.runs, serial)
+		}
 		t.pipeline().invalidate(partScope(cmp.Or(p.Serial, p.RunID)))
 	}
 }

@@ -305,7 +305,7 @@ func checkPlans(t *testing.T, s *Store) {
 		{"results_serial", selectResults(frames+" ORDER BY r.received, r.n", frameArgs...).statement},
 		{"results_id", resultByID("").statement},
 		{"results_pkey", statement{"SELECT * FROM results WHERE n = $1", oneArg}},
-		{"parts_current", runsOfSerialsQuery(d, "", "", nil).statement},
+		{"parts_current", runsOfSerialsQuery(d, nil).statement},
 		{"frame_keys_pkey", frameKeysQuery(d, nil).statement},
 		{"parts_pkey", partByNumber(0).statement},
 		{"results_pending", statement{ownImages + "'pending' ORDER BY n LIMIT 5", oneArg}},

@@ -129,7 +129,8 @@ func TestListsScanAnIndex(t *testing.T) {
 		}
 	}
 	for terms, run := range map[string]query[*partRow]{
-		"parts_current (serial=? AND line=? AND station=? AND superseded_by=?)": latestRunQuery(s.dialect(), stationSerial{}),
+		"parts_current (serial=? AND superseded_by=? AND line=? AND station=?)": latestRunQuery(s.dialect(), stationSerial{}),
+		"parts_current (serial=? AND superseded_by=?)":                          newQuery(scanPart, s.w.runsOfSerial, ""),
 		"parts_run (run_id=? AND serial=? AND line=? AND station=?)":            namedRunQuery(s.dialect(), stationSerial{}, "a"),
 	} {
 		plan := explain(t, s, run.statement)

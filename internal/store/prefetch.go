@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -13,7 +12,7 @@ import (
 // and a statement costs the server more than a search. Each answer is used once. After that the database is asked.
 type groupReads struct {
 	frames map[inspection.ResultID]*listRead[inspection.ResultID]
-	runs   map[stationSerial]*listRead[*partRow]
+	runs   map[string]*listRead[*partRow] // by serial
 }
 
 // listRead is a query for a list of keys, whose rows are read once.
@@ -37,10 +36,10 @@ func frameKeysQuery(d dialect, ids []string) query[inspection.ResultID] {
 	return selectValues[inspection.ResultID]("SELECT id FROM frame_keys WHERE "+d.inStrings("id", "$1"), jsonList(ids))
 }
 
-// runsOfSerialsQuery selects the runs of some serials at a station that no run supersedes.
-func runsOfSerialsQuery(d dialect, line, station string, serials []string) query[*partRow] {
-	const on = "p.serial = s.value AND p.line = $1 AND p.station = $2 AND p.serial <> '' AND p.superseded_by = 0"
-	return selectParts(d.stringTable("$3", "s")+d.lookupJoin("parts", "p", on), line, station, jsonList(serials))
+// runsOfSerialsQuery selects the serialRuns of some serials in the shared database.
+func runsOfSerialsQuery(d dialect, serials []string) query[*partRow] {
+	from := d.stringTable("$1", "s") + " CROSS JOIN LATERAL (" + runsOfSerialSQL(d, "s.value") + " OFFSET 0) runs"
+	return newQuery(scanPart, "SELECT runs.* FROM "+from, jsonList(serials))
 }
 
 // prefetchFrames prefetches what recording new frames will read.
@@ -78,35 +77,25 @@ func (t *tx) prefetchFrames(items []preparedEntry) {
 }
 
 func (t *tx) prefetchRuns(items []preparedEntry) {
-	type station struct{ line, name string }
-	stations := map[station]*listRead[*partRow]{}
-	t.group.runs = make(map[stationSerial]*listRead[*partRow], len(items))
-
+	runs := &listRead[*partRow]{}
+	t.group.runs = make(map[string]*listRead[*partRow], len(items))
 	for i := range items {
-		f := items[i].Frame
-		if f == nil || f.Simulated {
-			continue
-		}
-		k := stationSerial{f.Key.Line, f.Key.Station, f.Serial}
-		switch at := (station{k.line, k.station}); {
+		switch f := items[i].Frame; {
+		case f == nil || f.Simulated:
 		case t.rules.isNoRead(f.Serial):
 			if f.RunID != "" {
-				k.serial = ""
-				t.prefetch(partScope(f.RunID), namedRunQuery(t.dialect(), k, f.RunID).statement)
+				unnamed := stationSerial{f.Key.Line, f.Key.Station, ""}
+				t.prefetch(partScope(f.RunID), namedRunQuery(t.dialect(), unnamed, f.RunID).statement)
 			}
 		case mayBeEscaped(f.Serial): // it would not match inside a JSON list
-		case t.group.runs[k] == nil:
-			if stations[at] == nil {
-				stations[at] = &listRead[*partRow]{}
-			}
-			stations[at].keys = append(stations[at].keys, f.Serial)
-			t.group.runs[k] = stations[at]
+		case t.group.runs[f.Serial] == nil:
+			runs.keys = append(runs.keys, f.Serial)
+			t.group.runs[f.Serial] = runs
 		}
 	}
-
-	for at, l := range stations {
-		l.query = runsOfSerialsQuery(t.dialect(), at.line, at.name, l.keys)
-		t.prefetch(transactionScope{}, l.query.statement)
+	if len(runs.keys) > 0 {
+		runs.query = runsOfSerialsQuery(t.dialect(), runs.keys)
+		t.prefetch(transactionScope{}, runs.query.statement)
 	}
 }
 
@@ -128,7 +117,7 @@ func (t *tx) prefetchKnownSerials(items []preparedEntry) error {
 			continue
 		}
 		seen[f.Serial] = true
-		l := t.group.runs[stationSerial{f.Key.Line, f.Key.Station, f.Serial}]
+		l := t.group.runs[f.Serial]
 		if l == nil {
 			continue
 		}
@@ -137,7 +126,7 @@ func (t *tx) prefetchKnownSerials(items []preparedEntry) error {
 			return err
 		}
 		if !slices.ContainsFunc(runs, func(r *partRow) bool {
-			return r.Serial == f.Serial
+			return stationSerialOf(&r.Part) == stationSerial{f.Key.Line, f.Key.Station, f.Serial}
 		}) {
 			continue
 		}
@@ -160,7 +149,7 @@ func (t *tx) prefetchKnownSerial(it preparedEntry, runs []*partRow) {
 	if f.RunID != "" {
 		t.prefetch(scope, namedRunQuery(t.dialect(), of, f.RunID).statement)
 	}
-	isOwn := func(r *partRow) bool { return r.Serial == f.Serial && r.RunID == f.RunID }
+	isOwn := func(r *partRow) bool { return stationSerialOf(&r.Part) == of && r.RunID == f.RunID }
 	if i := slices.IndexFunc(runs, isOwn); i >= 0 {
 		p.n = runs[i].n
 		t.prefetch(scope, supersededRunsQuery(t.dialect(), of, p.n).statement)
@@ -188,20 +177,18 @@ func (t *tx) hasFrame(id inspection.ResultID) (bool, error) {
 	return slices.Contains(known, id), err
 }
 
-// prefetchedRuns answers supersededRunsQuery for 0 where it was prefetched and no run of the serial was written since.
-func (t *tx) prefetchedRuns(p *inspection.Part) (runs []*partRow, ok bool, err error) {
-	k := stationSerialOf(p)
-	l := t.group.runs[k]
+// prefetchedRuns answers runsOfSerialSQL where it was prefetched and no run of the serial was written since.
+func (t *tx) prefetchedRuns(serial string) (runs []*partRow, ok bool, err error) {
+	l := t.group.runs[serial]
 	if l == nil {
 		return nil, false, nil
 	}
-	delete(t.group.runs, k)
+	delete(t.group.runs, serial)
 	all, err := l.read(t)
 	for _, r := range all {
-		if r.Serial == p.Serial {
+		if r.Serial == serial && r.supersededBy == 0 || r.Serial != serial && slices.Contains(r.OtherSerials, serial) {
 			runs = append(runs, r)
 		}
 	}
-	slices.SortFunc(runs, func(a, b *partRow) int { return cmp.Compare(b.n, a.n) })
 	return runs, true, err
 }

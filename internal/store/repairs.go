@@ -33,8 +33,13 @@ func (s *Store) Repair(ctx context.Context, r inspection.Repair, lines ...string
 		if runs, err = t.runsToRepair(r, lines); err != nil {
 			return err
 		}
-		for _, p := range runs {
-			if err := t.addRepair(p, r); err != nil {
+		for i, p := range runs {
+			if runs[i], err = partByNumber(
+				p.n,
+			).one(t.ctx, t); err != nil { // another station's repair may have changed it
+				return err
+			}
+			if err := t.addRepair(runs[i], r); err != nil {
 				return err
 			}
 		}
@@ -53,9 +58,7 @@ func (s *Store) Repair(ctx context.Context, r inspection.Repair, lines ...string
 
 // runsToRepair returns the deciding run of each station that a repair concerns.
 func (t *tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, error) {
-	from := t.dialect().indexed("parts p", "parts_current") +
-		" WHERE p.serial = $1 AND p.serial <> '' AND p.superseded_by = 0 AND p.replaced = 0"
-	runs, err := selectParts(from, r.Serial).all(t.ctx, t)
+	runs, err := selectParts(currentRuns(t.dialect(), "$1")+" AND p.replaced = 0", r.Serial).all(t.ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +72,16 @@ func (t *tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, erro
 			return known.ID == r.ID
 		})
 	}
-	hasFinding := func(p *partRow) bool { return len(p.StandingFindings()) > 0 }
+	// A finding is repaired at its own station, if that is among them.
+	all := slices.Clone(runs)
+	hasFinding := func(p *partRow) bool {
+		return slices.ContainsFunc(p.StandingFindings(), func(f inspection.StandingFinding) bool {
+			return !slices.ContainsFunc(all, func(origin *partRow) bool {
+				sameStation := origin.Line == f.Line && origin.Station == f.Station
+				return origin != p && sameStation && t.rules.Findings.SamePart(&p.Part, &origin.Part)
+			})
+		})
+	}
 	// A retry must not reach a station at which the part has failed since.
 	for _, concerned := range [...]func(*partRow) bool{hasRepair, hasFinding} {
 		if slices.ContainsFunc(runs, concerned) {
@@ -85,6 +97,8 @@ func (t *tx) runsToRepair(r inspection.Repair, lines []string) ([]*partRow, erro
 			"%w: it has no run as a product: check serial, line and station with 'assay parts'",
 			inspection.ErrNotFound,
 		)
+	case slices.ContainsFunc(runs, func(p *partRow) bool { return !t.rules.Findings.SamePart(&p.Part, &runs[0].Part) }):
+		return nil, fmt.Errorf("%w: several products have this serial: name line and station", inspection.ErrInvalid)
 	case len(runs) > maxRepairStations:
 		return nil, fmt.Errorf("%w: %d stations have seen it: name line and station", inspection.ErrInvalid, len(runs))
 	}
@@ -98,7 +112,7 @@ func (t *tx) addRepair(p *partRow, r inspection.Repair) error {
 	if added, err := p.AddRepair(r); !added {
 		return err
 	}
-	others, err := t.runsOf(&p.Part, 0)
+	others, err := t.runsOf(stationSerialOf(&p.Part))
 	if err != nil {
 		return err
 	}
@@ -118,70 +132,4 @@ func (t *tx) addRepair(p *partRow, r inspection.Repair) error {
 		Reason:  r.Note,
 		Actor:   inspection.Actor{Name: r.By},
 	})
-}
-
-// runsWithFindings reads the further runs that inspection.RetestPolicy.Apply needs besides p and others. unread stands
-// for those beyond inspection.MaxStandingFindings, or is nil. A serial that never had a finding costs no query.
-func (t *tx) runsWithFindings(p *partRow, others []*partRow) (runs []*partRow, unread *partRow, err error) {
-	if p.Carrier {
-		return nil, nil, nil
-	}
-	known := append(slices.Clip(others), p)
-	isKnown := func(n int64) bool {
-		return slices.ContainsFunc(slices.Concat(known, runs), func(r *partRow) bool {
-			return r.n == n
-		})
-	}
-	if slices.ContainsFunc(known, func(r *partRow) bool {
-		return len(r.Inherited) > 0
-	}) {
-		from := t.dialect().indexed("parts p", "parts_standing") + hasStationSerial +
-			" AND p.standing = 1 ORDER BY p.n DESC LIMIT $4"
-		standing, err := selectParts(from, p.Serial, p.Line, p.Station, inspection.MaxStandingFindings+1).all(t.ctx, t)
-		if err != nil {
-			return nil, nil, err
-		}
-		if len(standing) > inspection.MaxStandingFindings {
-			unread = standing[inspection.MaxStandingFindings]
-			standing = standing[:inspection.MaxStandingFindings]
-		}
-		runs = slices.DeleteFunc(standing, func(r *partRow) bool {
-			return isKnown(r.n)
-		})
-	}
-	for _, cleared := range p.Cleared {
-		if isKnown(cleared.Run) {
-			continue
-		}
-		r, err := partByNumber(cleared.Run).first(t.ctx, t)
-		if err != nil {
-			return nil, nil, err
-		}
-		if r != nil { // retention may have deleted it
-			runs = append(runs, r)
-		}
-	}
-	return runs, unread, nil
-}
-
-// applyRepairAndRetests applies a repair, which may be nil, and the retest policy to the runs of a serial. It returns
-// the runs whose findings count for the others.
-func (t *tx) applyRepairAndRetests(
-	runs []*partRow,
-	unread *partRow,
-	repair *inspection.Repair,
-) (parts []*inspection.Part) {
-	for _, r := range runs {
-		if repair != nil {
-			r.MarkRepaired(*repair)
-		}
-		if !r.Carrier {
-			parts = append(parts, &r.Part)
-		}
-	}
-	t.rules.Retests.Apply(parts)
-	if unread != nil {
-		parts = append(parts, &unread.Part)
-	}
-	return parts
 }

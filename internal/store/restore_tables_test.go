@@ -82,6 +82,7 @@ func TestIntegrationReplayedTablesComeBack(t *testing.T) {
 	before := count()
 
 	failed := entryAt("A", "BAD", bad)
+	showing("OTHER")(&failed)
 	sent := inspection.Announcement{Verdict: bad, Source: inspection.SourceCamera, Reason: inspection.ReasonDeadline}
 	gap := inspection.Drop{Key: cameraOf("A"), First: 1 << 40, Last: 1<<40 + 5, Reason: "NO_IMAGE"}
 	a.commit(failed, inspection.Entry{Key: failed.Key, Announcement: &sent}, inspection.Entry{Drop: &gap})
@@ -95,7 +96,7 @@ func TestIntegrationReplayedTablesComeBack(t *testing.T) {
 		return a.store.ChangeMode(t.Context(), c)
 	})
 	a.eventually("a setup frame", func() error {
-		entries := sortedBy(a.store, entryAt("C", "", good))
+		entries := sortedBy(a.store, entryAt("C", "TRIED", bad))
 		if !entries[0].Simulated {
 			return errors.New("it was taken at the switch")
 		}

@@ -39,22 +39,9 @@ func (t *tx) describeFrame(it *preparedEntry, f *inspection.Frame, now time.Time
 // placement is where a frame belongs.
 type placement struct {
 	part     *partRow   // nil: to no part
-	others   []*partRow // the serial's other runs that are not superseded
+	others   serialRuns // the serial's runs so far
 	copyOf   int64      // the part that has the same image already; then part is nil
 	replaces *resultRow // the frame of part that had the same image, which nobody judged
-}
-
-// runsOf reads the runs of a serial that a run supersedes, or with 0 those that none does, the last recorded first.
-func (t *tx) runsOf(p *inspection.Part, supersededBy int64) ([]*partRow, error) {
-	if p.Serial == "" {
-		return nil, nil
-	}
-	if supersededBy == 0 {
-		if runs, ok, err := t.prefetchedRuns(p); ok {
-			return runs, err
-		}
-	}
-	return supersededRunsQuery(t.dialect(), stationSerialOf(p), supersededBy).all(t.ctx, t)
 }
 
 // runOf finds the run that a frame belongs to, or makes it. There is none for a simulated frame, which would make a
@@ -65,24 +52,24 @@ func (t *tx) runOf(m frameInfo) (to placement, err error) {
 	if f.Simulated || m.judged == nil && fresh.Serial == "" && f.RunID == "" {
 		return to, nil
 	}
-	if to.others, err = t.runsOf(&fresh.Part, 0); err != nil {
+	if to.others, err = t.runsOf(stationSerialOf(&fresh.Part)); err != nil {
 		return to, err
 	}
-	if fresh.Serial != "" && len(to.others) == 0 { // the usual case: a part that was never here
-		return placement{part: fresh}, nil
+	if fresh.Serial != "" && len(to.others.here) == 0 { // the usual case: a part that was never here
+		return placement{part: fresh, others: to.others}, nil
 	}
 	if f.RunID != "" {
 		to.part, err = namedRunQuery(t.dialect(), stationSerialOf(&fresh.Part), f.RunID).first(t.ctx, t)
 		if err != nil {
 			return to, err
 		}
-		if to.part != nil && !m.inferred && !to.part.accepts(m, fresh.Master) {
+		if to.part != nil && !m.inferred && (!to.part.accepts(m, fresh.Master) || t.showsOtherProduct(fresh, to.part)) {
 			to.part = nil
 		}
-	} else if i := slices.IndexFunc(to.others, func(r *partRow) bool {
-		return r.acceptsByTime(m, fresh.Master)
+	} else if i := slices.IndexFunc(to.others.here, func(r *partRow) bool {
+		return r.acceptsByTime(m, fresh.Master) && !t.showsOtherProduct(fresh, r)
 	}); i >= 0 {
-		to.part = to.others[i]
+		to.part = to.others.here[i]
 	}
 	to.part = cmp.Or(to.part, fresh)
 	original, err := t.originalOf(m, to.part)
@@ -90,6 +77,20 @@ func (t *tx) runOf(m frameInfo) (to placement, err error) {
 		return to, err
 	}
 	return t.placeCopy(m, original, to.others)
+}
+
+// showsOtherProduct reports whether the frames of next must not join a run of their serial, as they otherwise would.
+func (t *tx) showsOtherProduct(next, run *partRow) bool {
+	named := next.RunID != "" && next.RunID == run.RunID
+	switch {
+	case named && isArmed(run.RunID), run.Serial == "", run.Carrier, run.Master:
+		return false
+	case run.ShownProduct().Contradicts(next.ShownProduct()):
+		return true
+	case named && run.Order.Includes(next.Order.Start): // the sides of one part may have different recipes
+		return false
+	}
+	return !t.rules.Findings.SamePart(&next.Part, &run.Part)
 }
 
 // acceptsByTime reports whether a frame of the run's serial that has no run id belongs to it.
@@ -108,7 +109,12 @@ func (p *partRow) accepts(m frameInfo, ofMaster bool) bool {
 	if p.Serial == "" { // the id is all that identifies the part
 		return p.Order.Continues(m.at.Taken, m.timeout())
 	}
-	return !p.RepairedBefore(m.at.Taken) && (p.supersededBy == 0 || !p.Order.HasView(m.frame.View))
+	return !p.endedBefore(m.at.Taken) && (p.supersededBy == 0 || !p.Order.HasView(m.frame.View))
+}
+
+// endedBefore reports whether a repair, or a defect in setup mode, lies between the run and an image.
+func (p *partRow) endedBefore(taken inspection.Instant) bool {
+	return p.RepairedBefore(taken) || p.Withdrawn() && p.Order.FailedInSetup < taken
 }
 
 // timeout is how long the frames of m's part are waited for.
@@ -124,7 +130,7 @@ func (t *tx) newRun(m frameInfo) *partRow {
 	if t.rules.isNoRead(serial) {
 		serial = "" // or all parts that could not be read would be one
 	}
-	return &partRow{
+	p := &partRow{
 		earliest: at,
 		deadline: m.at.Received.Add(wait),
 		Part: inspection.Part{
@@ -133,6 +139,7 @@ func (t *tx) newRun(m frameInfo) *partRow {
 			Serial:  serial,
 			RunID:   f.RunID,
 			Run:     1,
+			Recipe:  f.Recipe,
 			First:   at,
 			Until:   at.Add(wait),
 			Order:   inspection.RunOrder{Start: m.at.Taken, Until: m.at.Taken.Add(wait)},
@@ -140,6 +147,8 @@ func (t *tx) newRun(m frameInfo) *partRow {
 			Master:  t.challenges.masters[serial],
 		},
 	}
+	p.NoteCodes(m.judged)
+	return p
 }
 
 // observe notes when a frame of a run was taken.
@@ -161,71 +170,83 @@ type runChange struct {
 	repair   *inspection.Repair // that was added to it
 }
 
-// saveRun writes a run that changed, and brings the other runs of its serial in line with it. Of the runs that none
-// supersedes, one decides: all others are marked as replaced. That one inherits the findings that still stand.
-func (t *tx) saveRun(p *partRow, others []*partRow, c runChange) error {
+// saveRun writes a run that changed, and brings the other runs of its serial in line with it. Of a station's runs that
+// none supersedes, one decides: all others are marked as replaced. That one inherits the findings that still stand.
+func (t *tx) saveRun(p *partRow, runs serialRuns, c runChange) error {
+	others := runs.here
 	if p.Master {
 		return t.saveMasterRun(p, others, c)
 	}
-	if !c.joins { // a late view may show that the run is older than it seemed
-		older, err := t.runsOf(&p.Part, p.n)
+	if !c.joins && p.Serial != "" { // a late view may show that the run is older than it seemed
+		older, err := supersededRunsQuery(t.dialect(), stationSerialOf(&p.Part), p.n).all(t.ctx, t)
 		if err != nil {
 			return err
 		}
 		others = append(others, older...)
 	}
 	others = slices.DeleteFunc(others, func(r *partRow) bool { return r.n == p.n })
-	withFindings, unread, err := t.runsWithFindings(p, others)
+	h, err := t.readHistory(p.Serial, slices.Concat(others, []*partRow{p}, runs.elsewhere), p.Cleared)
 	if err != nil {
 		return err
 	}
-	related := slices.Concat(others, withFindings)
-	was := make([]partRow, len(related))
-	for i, r := range related {
-		was[i] = *r
+	if err := t.applySetupFailure(p); err != nil {
+		return err
 	}
-	deciding := t.reconcileRuns(p, others, withFindings, unread, c)
+	t.compareProducts(p, h.runs)
+	deciding := t.reconcileRuns(p, others, c)
+	if err := t.applyFindings(h, p, c); err != nil {
+		return err
+	}
 	if err := t.writePart(p, c.before, c.revision, c.insert); err != nil {
 		return err
 	}
-	for i, r := range related {
-		before := was[i].Part
-		if r == deciding && p.Event == c.revision {
-			before.Event = 0 // an MES that goes by the last message of a serial must end with the run that decides
-		} else if !r.changedSince(&was[i]) {
-			continue
-		}
-		if err := t.rewritePart(r, before); err != nil {
-			return err
-		}
+	// An MES that goes by the last message of a serial must end with the run that decides.
+	var announce *partRow
+	if p.Event == c.revision {
+		announce = deciding
 	}
-	return nil
+	if err := t.writeHistory(h, p, announce); err != nil {
+		return err
+	}
+	return t.updateOtherSerials(p)
 }
 
-// reconcileRuns orders and numbers the runs of p's serial, applies the repair rule, and returns the run that decides.
-// withFindings and unread are those of runsWithFindings.
-func (t *tx) reconcileRuns(
-	p *partRow,
-	others, withFindings []*partRow,
-	unread *partRow,
-	c runChange,
-) (deciding *partRow) {
-	all := slices.Concat(others, withFindings, []*partRow{p})
+// compareProducts refuses a run if its serial is another product's. Where each product has its own serials, it makes
+// sure instead that the newer of two parts is not taken for a double trigger.
+func (t *tx) compareProducts(p *partRow, runs []*partRow) {
+	for _, r := range runs {
+		switch {
+		case r == p, r.Serial != p.Serial, r.Carrier, p.Carrier:
+		case !t.rules.Findings.SerialsPerProduct:
+			p.InheritProduct(&r.Part)
+		case r.SameStation(&p.Part) && !r.SameProduct(&p.Part):
+			closeWindowBefore(r, p)
+			closeWindowBefore(p, r)
+		}
+	}
+}
+
+// closeWindowBefore ends a run's time window where another run begins, if that is surely later.
+func closeWindowBefore(run, next *partRow) {
+	if taken, _ := next.Order.StartTimes(); taken > run.Order.Latest {
+		run.CloseWindow(taken)
+	}
+}
+
+// reconcileRuns orders and numbers the runs of p's serial at its station, and returns the one that decides.
+func (t *tx) reconcileRuns(p *partRow, others []*partRow, c runChange) (deciding *partRow) {
+	samePart := t.rules.Findings.SamePart
+	all := append(slices.Clip(others), p)
 	decided := slices.IndexFunc(all, func(r *partRow) bool { return !r.Replaced })
 	deciding = orderRuns(p, others)
-	if c.joins && len(others) > 0 && !p.Carrier {
-		numberRun(p, others)
-		p.SerialInDoubt = t.rules.MaxRuns > 0 && p.Order.TrackRepeats(others[0].Order, t.rules.MaxRuns)
+	earlier := slices.DeleteFunc(slices.Clone(others), func(r *partRow) bool { return !samePart(&p.Part, &r.Part) })
+	if c.joins && len(earlier) > 0 && !p.Carrier {
+		numberRun(p, earlier)
+		p.SerialInDoubt = t.rules.MaxRuns > 0 && p.Order.TrackRepeats(earlier[0].Order, t.rules.MaxRuns)
 	}
-	if decided >= 0 && deciding != nil && all[decided] != deciding && !deciding.Carrier {
+	replaces := decided >= 0 && deciding != nil && all[decided] != deciding
+	if replaces && !deciding.Carrier && samePart(&deciding.Part, &all[decided].Part) {
 		deciding.InheritRepairs(&all[decided].Part)
-	}
-	settled := t.applyRepairAndRetests(all, unread, c.repair)
-	for _, r := range all {
-		// A new run that does not decide is announced too, and must not say PASS.
-		if (r == deciding || r == p && c.joins && r.supersededBy == 0) && !r.Carrier {
-			r.Inherit(settled)
-		}
 	}
 	return deciding
 }
@@ -233,7 +254,7 @@ func (t *tx) reconcileRuns(
 // changedSince reports whether saveRun has changed a run other than the one that it was given.
 func (p *partRow) changedSince(was *partRow) bool {
 	return p.supersededBy != was.supersededBy || p.Replaced != was.Replaced || p.Run != was.Run ||
-		p.reworkJSON() != was.storedRework
+		p.Order.Until != was.Order.Until || p.reworkJSON() != was.storedRework
 }
 
 // orderRuns works out which runs are superseded now that p changed, and returns the one that decides.

@@ -47,11 +47,11 @@ func (s *Store) SetSerial(ctx context.Context, id inspection.ResultID, serial st
 // auditBinding records a binding that may change what the interlock says of a serial that the station has judged. A
 // serial's first binding is production data, and comes with every part.
 func (t *tx) auditBinding(p *partRow, serial string) error {
-	runs, err := t.runsOf(&inspection.Part{Serial: serial, Line: p.Line, Station: p.Station}, 0)
+	runs, err := t.runsOf(stationSerial{p.Line, p.Station, serial})
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(runs, func(r *partRow) bool { return p.RunID == "" || r.RunID != p.RunID }) {
+	if !slices.ContainsFunc(runs.here, func(r *partRow) bool { return p.RunID == "" || r.RunID != p.RunID }) {
 		return nil
 	}
 	return t.audit(inspection.AuditEntry{
@@ -93,11 +93,7 @@ func (t *tx) bindSerial(p *partRow, serial string) error {
 		}
 	}
 	t.invalidatePart(p) // under its run id, by which it will no longer be found
-	runs, err := t.runsOf(&inspection.Part{
-		Serial:  serial,
-		Line:    p.Line,
-		Station: p.Station,
-	}, 0)
+	runs, err := t.runsOf(stationSerial{p.Line, p.Station, serial})
 	if err != nil {
 		return err
 	}
@@ -107,21 +103,24 @@ func (t *tx) bindSerial(p *partRow, serial string) error {
 	if t.challenges.masters[serial] {
 		return t.bindMaster(p, runs, serial)
 	}
-	at := slices.IndexFunc(runs, func(r *partRow) bool {
-		inTime := r.Order.Continues(p.Order.Start, p.Until.Sub(p.First)) && !r.RepairedBefore(p.Order.Start)
-		return p.RunID != "" && r.RunID == p.RunID && inTime && !r.Master
+	joinable := slices.DeleteFunc(slices.Clone(runs.here), func(r *partRow) bool {
+		return r.Master || t.showsOtherProduct(p, r)
+	})
+	at := slices.IndexFunc(joinable, func(r *partRow) bool {
+		inTime := r.Order.Continues(p.Order.Start, p.Until.Sub(p.First)) && !r.endedBefore(p.Order.Start)
+		return p.RunID != "" && r.RunID == p.RunID && inTime
 	})
 	if at < 0 {
-		at = slices.IndexFunc(runs, func(r *partRow) bool {
+		at = slices.IndexFunc(joinable, func(r *partRow) bool {
 			first, second := r, p
 			if p.Order.Start < r.Order.Start {
 				first, second = p, r
 			}
-			return second.RunID == "" && first.Order.Includes(second.Order.Start) && !r.Master
+			return second.RunID == "" && first.Order.Includes(second.Order.Start)
 		})
 	}
 	if at >= 0 {
-		return t.joinRun(p, runs[at], runs)
+		return t.joinRun(p, joinable[at], runs)
 	}
 	return t.addAsNewRun(p, runs, serial)
 }
@@ -170,7 +169,7 @@ func (t *tx) moveFrames(p *partRow, part int64, serial string) error {
 }
 
 // joinRun counts the frames of a part in another one, which is the same run of the serial.
-func (t *tx) joinRun(p, into *partRow, runs []*partRow) error {
+func (t *tx) joinRun(p, into *partRow, runs serialRuns) error {
 	if err := t.moveFrames(p, into.n, into.Serial); err != nil {
 		return err
 	}
@@ -188,28 +187,29 @@ func (t *tx) joinRun(p, into *partRow, runs []*partRow) error {
 	if p.earliest.Before(into.earliest) {
 		into.earliest = p.earliest
 	}
-	if err := t.writeBoundPart(into, runs, runChange{before: was}); err != nil {
-		return err
-	}
 	p.Clear()
 	if _, err := t.exec("UPDATE parts SET run_id = '' WHERE n = $1", p.n); err != nil { // no frame must find it
 		return fmt.Errorf("write a part that joined another: %w", err)
 	}
-	return t.rewritePart(p, before)
+	if err := t.rewritePart(p, before); err != nil {
+		return err
+	}
+	runs.elsewhere = append([]*partRow{p}, runs.elsewhere...) // before any copy of it that still has its findings
+	return t.writeBoundPart(into, runs, runChange{before: was})
 }
 
 // addAsNewRun makes a part a run of its own among those of its serial.
-func (t *tx) addAsNewRun(p *partRow, runs []*partRow, serial string) error {
+func (t *tx) addAsNewRun(p *partRow, runs serialRuns, serial string) error {
 	if err := t.moveFrames(p, p.n, serial); err != nil {
 		return err
 	}
 	before := p.Part
-	p.Serial = serial
+	p.BindSerial(serial)
 	return t.writeBoundPart(p, runs, runChange{before: before, joins: true})
 }
 
 // writeBoundPart writes a part with its serial and its run id.
-func (t *tx) writeBoundPart(p *partRow, runs []*partRow, c runChange) (err error) {
+func (t *tx) writeBoundPart(p *partRow, runs serialRuns, c runChange) (err error) {
 	t.noteMasterRun(p)
 	bound := []column{{"serial", p.Serial}, {"run_id", p.RunID}, {"master", p.Master}}
 	if err := t.update("parts", bound, column{"n", p.n}); err != nil {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,6 +14,8 @@ import (
 const (
 	// imagelessSetupAge is how long a setup frame without an image stays, for its resends and late judgements.
 	imagelessSetupAge = time.Minute
+	// setupFailureAge is how long a defect in setup mode waits for earlier runs that arrive late.
+	setupFailureAge = 90 * 24 * time.Hour
 	// setupSweepBatch is how many setup frames one transaction deletes. Frames of other stations wait for it.
 	setupSweepBatch = 100
 )
@@ -76,7 +79,7 @@ func (t *tx) applyAll(items []preparedEntry, now time.Time) error {
 		switch d := it.Drop; {
 		case err != nil:
 		case it.Frame != nil && it.Frame.IsSetup():
-			err = t.listSetupFrames(it.id, it.id)
+			err = cmp.Or(t.listSetupFrames(it.id, it.id), t.recordSetupFailure(it.Frame, it.Entry))
 		case d != nil && d.Setup != 0:
 			err = t.listSetupFrames(d.KeyOf(d.First).ID(), d.KeyOf(d.Last).ID())
 		}
@@ -85,6 +88,52 @@ func (t *tx) applyAll(items []preparedEntry, now time.Time) error {
 		}
 	}
 	return nil
+}
+
+func isSetupJudgement(j inspection.Judgement) bool { return j.Reason == inspection.ReasonSetup }
+
+// recordSetupFailure withdraws the station's earlier runs of each serial that a setup frame may show, if the judgement
+// of its entry calls a defect.
+func (t *tx) recordSetupFailure(f *inspection.Frame, e *inspection.Entry) error {
+	if f.Capture.Simulated || t.rules.hasCarriers(f.Key) || !e.Judgement.CallsDefect() {
+		return nil
+	}
+	const upsert = `INSERT INTO setup_failures (serial, line, station, taken) VALUES ($1, $2, $3, $4)
+		ON CONFLICT (serial, line, station) DO UPDATE SET taken = $4 WHERE setup_failures.taken < $4`
+	taken := t.w.timeline.Load().entryCaptureTime(e).Latest
+	for _, serial := range slices.Compact(append(e.Judgement.ReadSerials(), f.Serial)) {
+		if t.rules.isNoRead(serial) {
+			continue
+		}
+		if _, err := t.exec(upsert, serial, f.Key.Line, f.Key.Station, int64(taken)); err != nil {
+			return err
+		}
+		runs, err := t.runsOf(stationSerial{f.Key.Line, f.Key.Station, serial})
+		if err != nil {
+			return err
+		}
+		for _, p := range runs.here {
+			before := p.Part
+			if p.Withdraw(taken); p.Master || p.Withdrawn() == before.Withdrawn() {
+				continue
+			}
+			if err := t.rewritePart(p, before); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// applySetupFailure withdraws a run that is recorded after a later setup frame, as from another node's journal.
+func (t *tx) applySetupFailure(p *partRow) error {
+	if p.Serial == "" || t.w.modes.of(p.Line, p.Station).Latest().Since <= p.Order.Start {
+		return nil
+	}
+	const query = "SELECT taken FROM setup_failures WHERE serial = $1 AND line = $2 AND station = $3"
+	taken, err := selectValues[inspection.Instant](query, p.Serial, p.Line, p.Station).first(t.ctx, t)
+	p.Withdraw(taken)
+	return err
 }
 
 // listSetupFrames adds recorded frames to setup_frames. It leaves out one that an earlier delivery, or the report of

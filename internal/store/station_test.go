@@ -75,7 +75,7 @@ func (s *station) start() {
 	wall := func() time.Time { return time.Now().Add(s.nodeSkew) }
 	var err error
 	cfg := store.Config{Dir: s.dir, Now: wall, Parts: store.PartRules{MaxRuns: s.maxRuns, Carriers: s.carriers}}
-	cfg.Parts.Retests.MaxRetests = s.maxRetests
+	cfg.Parts.Findings.MaxRetests = s.maxRetests
 	s.store, err = store.Open(background, cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
 	s.must(err)
 	offsets, err := s.store.ClockOffsets(background)

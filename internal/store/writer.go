@@ -23,11 +23,14 @@ type writer struct {
 	node    string // see tx.imageNode
 	name    string // of the node
 
+	runsOfSerial string // runsOfSerialSQL, which every frame needs
+
 	ownTestSet  TestSetLimit
 	releases    atomic.Pointer[ReleaseRules] // nil: no recipe has a rule or a predecessor
 	rules       latestRules
 	challenges  *challengeCache
 	modes       *modeCache
+	vetoes      *vetoCache
 	wall        func() time.Time
 	timeline    *timeline
 	deadlines   *deadlineFloor
@@ -60,11 +63,13 @@ func newWriter(db *sql.DB, cfg Config) *writer {
 		timeline:   &timeline{},
 		challenges: newChallengeCache(),
 		modes:      newModeCache(),
+		vetoes:     &vetoCache{},
 		deadlines:  &deadlineFloor{},
 		stmts:      map[string]*sql.Stmt{},
 		execs:      map[string]driver.Stmt{},
 		inserts:    map[insertKind]*insertStatement{},
 	}
+	w.runsOfSerial = runsOfSerialSQL(w.dialect, "$1")
 	w.ownTestSet = cfg.OwnTestSet
 	w.rules.parse = cfg.ParsePartRules
 	w.rules.Store(&cfg.Parts)

@@ -3131,6 +3131,12 @@ export interface components {
             fault: string;
             /** @description Explains the fault to a person. */
             detail: string;
+            /** @description The fields within which the serial is unique: GTIN for a GS1 code; 17V, 1P and P for ISO/IEC 15434. */
+            product: {
+                [key: string]: string;
+            };
+            /** @description The serials of the codes, if the region has several. */
+            serials: string[];
         };
         ConfirmedDefect: {
             /** @description The id of its result. */
@@ -4634,7 +4640,7 @@ export interface components {
             number: string;
             /** @description Many parts had this serial within minutes. The interlock refuses it. */
             serialInDoubt: boolean;
-            /** @description The findings that keep it from passing: its own, then those of the serial's other runs at this station. A replaced run keeps those of other runs as they were when it was replaced. */
+            /** @description The findings that keep it from passing: its own, then those of the part's other runs, at any station. A replaced run keeps those of other runs as they were when it was replaced. */
             standing: components["schemas"]["StandingFinding"][];
             /** @description The serial's last repairs at this station, up to the next run; the oldest first. */
             repairs: components["schemas"]["Repair"][];
@@ -5811,6 +5817,10 @@ export interface components {
             verdict: components["schemas"]["Verdict"];
             /** @description A repair is recorded, and no passing run of the view has followed yet. */
             repaired: boolean;
+            /** @description These three are those of that run. They are set if it has another station or serial than the run that it stops. */
+            line: string;
+            station: string;
+            serial: string;
         };
         StartReplayRequest: {
             /** @description The id of a draft. Empty: the active revision of recipe. */

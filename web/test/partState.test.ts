@@ -18,6 +18,9 @@ const run = (number: number, more: Partial<Part> = {}): Part =>
   })
 
 const called: StandingFinding = {
+  line: '',
+  station: '',
+  serial: '',
   partId: 'top 1',
   run: 1,
   view: 'bottom',

@@ -57,13 +57,31 @@ func nextStepAfterRepair(p *assayv1.Part) string {
 	for _, f := range p.GetStanding() {
 		if f.GetKind() == assayv1.FindingKind_FINDING_KIND_HELD ||
 			f.GetKind() == assayv1.FindingKind_FINDING_KIND_CONTAINED {
-			return fmt.Sprintf("Run %d is still on hold: decide it on the review page.", f.GetRun())
+			return fmt.Sprintf("Run %s is still on hold: decide it on the review page.", runOf(f, p))
 		}
 	}
 	if len(p.GetStanding()) == 0 {
 		return "No defect stood against it there."
 	}
+	if f := p.GetStanding()[0]; f.GetStation() != "" {
+		return fmt.Sprintf(
+			"Now measure it again at %s/%s, or at a station with that recipe.",
+			f.GetLine(),
+			f.GetStation(),
+		)
+	}
 	return "Now measure it there again."
+}
+
+// runOf names the run that has a finding against p: "1", or "1 at line-2/aoi".
+func runOf(f *assayv1.StandingFinding, p *assayv1.Part) string {
+	switch {
+	case f.GetStation() == "":
+		return fmt.Sprint(f.GetRun())
+	case f.GetSerial() != p.GetSerial():
+		return fmt.Sprintf("%d of serial %q at %s/%s", f.GetRun(), f.GetSerial(), f.GetLine(), f.GetStation())
+	}
+	return fmt.Sprintf("%d at %s/%s", f.GetRun(), f.GetLine(), f.GetStation())
 }
 
 var findingNames = map[assayv1.FindingKind]string{
@@ -77,7 +95,7 @@ var findingNames = map[assayv1.FindingKind]string{
 func describeRework(p *assayv1.Part) (text string) {
 	for _, f := range p.GetStanding() {
 		if f.GetPartId() != p.GetId() {
-			text = fmt.Sprintf("; inherits the %s of run %d", findingNames[f.GetKind()], f.GetRun())
+			text = fmt.Sprintf("; inherits the %s of run %s", findingNames[f.GetKind()], runOf(f, p))
 			break
 		}
 	}

@@ -89,6 +89,9 @@ func UnitsInspected(source string, p inspection.Part, results []inspection.Resul
 	}
 	for _, f := range p.Inherited {
 		name := strings.TrimSpace(fmt.Sprintf("run %d %s", f.Run, f.View))
+		if f.Station != "" {
+			name += fmt.Sprintf(" of %q at %s/%s", f.Serial, f.Line, f.Station)
+		}
 		addStep(name, failed, "a defect, rejection or hold of that run still stands")
 	}
 	u.OverallResult = testResult(verdict)

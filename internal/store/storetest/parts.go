@@ -47,38 +47,19 @@ func latest(t *testing.T, s Store, station, serial string) inspection.Part {
 	return p
 }
 
-// partsOfStations: a part that failed at one station and passed the next one has not passed the first.
+// partsOfStations: a part that failed at one station and passed the next one's recipe has not passed the first.
 func partsOfStations(t *testing.T, s Store) {
-	commit(t, s, inPart(shot{
-		station: "S1",
-		serial:  "A",
-		run:     "r1",
-		verdict: inspection.Fail,
-	}))
-	commit(t, s, inPart(shot{
-		station: "S2",
-		serial:  "A",
-		run:     "r2",
-		second:  60,
-		verdict: inspection.Pass,
-	}))
-	if p := latest(
-		t,
-		s,
-		"S1",
-		"A",
-	); p.Verdict != inspection.Fail ||
-		inspection.MayPass(&p, inspection.InterlockConditions{}).Yes {
-		t.Errorf("station 1: got %s, want FAIL, and no way on", p.Verdict)
-	}
-	if p := latest(
-		t,
-		s,
-		"S2",
-		"A",
-	); p.Verdict != inspection.Pass ||
-		!inspection.MayPass(&p, inspection.InterlockConditions{}).Yes {
-		t.Errorf("station 2: got %s, want PASS", p.Verdict)
+	commit(t, s, inPart(shot{station: "S1", serial: "A", run: "r1", verdict: inspection.Fail}))
+	next := inPart(shot{station: "S2", serial: "A", run: "r2", second: 60, verdict: inspection.Pass})
+	next.Frame.Recipe = "final"
+	next.Judgement.Recipe.Name = "final"
+	commit(t, s, next)
+	for station, want := range map[string]inspection.Verdict{"S1": inspection.Fail, "S2": inspection.Pass} {
+		p := latest(t, s, station, "A")
+		yes := inspection.MayPass(&p, inspection.InterlockConditions{}).Yes
+		if p.Verdict != want || yes != (want == inspection.Pass) {
+			t.Errorf("%s: got %s and yes: %v, want %s", station, p.Verdict, yes, want)
+		}
 	}
 	if _, err := s.LatestRun(t.Context(), "L1", "S3", "A"); !errors.Is(err, inspection.ErrNotFound) {
 		t.Errorf("station 3: got %v, want ErrNotFound", err)

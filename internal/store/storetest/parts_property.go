@@ -129,7 +129,7 @@ func checkDefectsStand(rt *rapid.T, parts []inspection.Part) {
 		want := p.OwnVerdict()
 		for _, other := range parts {
 			for _, v := range other.Views {
-				if other.Serial == p.Serial && other.Station == p.Station {
+				if other.Serial == p.Serial { // all stations have one recipe
 					want = inspection.Strictest(want, v.Verdict())
 				}
 			}

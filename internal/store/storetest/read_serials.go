@@ -107,10 +107,8 @@ func readSerials(t *testing.T, s Store) {
 			for _, sh := range c.shots {
 				e := inPart(shot{station, sh.serial, c.run, sh.view, sh.second, sh.verdict, c.views})
 				e.SerialRead = sh.serial != ""
-				if sh.recipe != "" {
-					e.Frame.Recipe = sh.recipe
-					e.Judgement.Recipe.Name = sh.recipe
-				}
+				e.Frame.Recipe = station + sh.recipe // so that no case inherits another's defects
+				e.Judgement.Recipe.Name = e.Frame.Recipe
 				if entries = append(entries, e); how == "apart" {
 					commit(t, s, e)
 				}

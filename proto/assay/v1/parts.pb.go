@@ -125,7 +125,7 @@ type Part struct {
 	Number int64 `protobuf:"varint,24,opt,name=number,proto3" json:"number,omitempty"`
 	// Many parts had this serial within minutes. The interlock refuses it.
 	SerialInDoubt bool `protobuf:"varint,25,opt,name=serial_in_doubt,json=serialInDoubt,proto3" json:"serial_in_doubt,omitempty"`
-	// The findings that keep it from passing: its own, then those of the serial's other runs at this station. A replaced
+	// The findings that keep it from passing: its own, then those of the part's other runs, at any station. A replaced
 	// run keeps those of other runs as they were when it was replaced.
 	Standing []*StandingFinding `protobuf:"bytes,26,rep,name=standing,proto3" json:"standing,omitempty"`
 	// The serial's last repairs at this station, up to the next run; the oldest first.
@@ -788,7 +788,11 @@ type StandingFinding struct {
 	// FAIL or REVIEW.
 	Verdict Verdict `protobuf:"varint,5,opt,name=verdict,proto3,enum=assay.v1.Verdict" json:"verdict,omitempty"`
 	// A repair is recorded, and no passing run of the view has followed yet.
-	Repaired      bool `protobuf:"varint,6,opt,name=repaired,proto3" json:"repaired,omitempty"`
+	Repaired bool `protobuf:"varint,6,opt,name=repaired,proto3" json:"repaired,omitempty"`
+	// These three are those of that run. They are set if it has another station or serial than the run that it stops.
+	Line          string `protobuf:"bytes,7,opt,name=line,proto3" json:"line,omitempty"`
+	Station       string `protobuf:"bytes,8,opt,name=station,proto3" json:"station,omitempty"`
+	Serial        string `protobuf:"bytes,9,opt,name=serial,proto3" json:"serial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -863,6 +867,27 @@ func (x *StandingFinding) GetRepaired() bool {
 		return x.Repaired
 	}
 	return false
+}
+
+func (x *StandingFinding) GetLine() string {
+	if x != nil {
+		return x.Line
+	}
+	return ""
+}
+
+func (x *StandingFinding) GetStation() string {
+	if x != nil {
+		return x.Station
+	}
+	return ""
+}
+
+func (x *StandingFinding) GetSerial() string {
+	if x != nil {
+		return x.Serial
+	}
+	return ""
 }
 
 type Repair struct {
@@ -2702,14 +2727,17 @@ const file_assay_v1_parts_proto_rawDesc = "" +
 	"\x04view\x18\x01 \x01(\tR\x04view\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x12\n" +
 	"\x04text\x18\x03 \x01(\tR\x04text\x12\x14\n" +
-	"\x05fault\x18\x04 \x01(\tR\x05fault\"\xc4\x01\n" +
+	"\x05fault\x18\x04 \x01(\tR\x05fault\"\x8a\x02\n" +
 	"\x0fStandingFinding\x12\x17\n" +
 	"\apart_id\x18\x01 \x01(\tR\x06partId\x12\x10\n" +
 	"\x03run\x18\x02 \x01(\x05R\x03run\x12\x12\n" +
 	"\x04view\x18\x03 \x01(\tR\x04view\x12)\n" +
 	"\x04kind\x18\x04 \x01(\x0e2\x15.assay.v1.FindingKindR\x04kind\x12+\n" +
 	"\averdict\x18\x05 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\x1a\n" +
-	"\brepaired\x18\x06 \x01(\bR\brepaired\"\x9d\x01\n" +
+	"\brepaired\x18\x06 \x01(\bR\brepaired\x12\x12\n" +
+	"\x04line\x18\a \x01(\tR\x04line\x12\x18\n" +
+	"\astation\x18\b \x01(\tR\astation\x12\x16\n" +
+	"\x06serial\x18\t \x01(\tR\x06serial\"\x9d\x01\n" +
 	"\x06Repair\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x1f\n" +

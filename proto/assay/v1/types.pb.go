@@ -847,7 +847,11 @@ type CodeReading struct {
 	// code_unread, code_ambiguous, code_wrong or code_mismatch. Empty: the code is right.
 	Fault string `protobuf:"bytes,6,opt,name=fault,proto3" json:"fault,omitempty"`
 	// Explains the fault to a person.
-	Detail        string `protobuf:"bytes,7,opt,name=detail,proto3" json:"detail,omitempty"`
+	Detail string `protobuf:"bytes,7,opt,name=detail,proto3" json:"detail,omitempty"`
+	// The fields within which the serial is unique: GTIN for a GS1 code; 17V, 1P and P for ISO/IEC 15434.
+	Product map[string]string `protobuf:"bytes,8,rep,name=product,proto3" json:"product,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The serials of the codes, if the region has several.
+	Serials       []string `protobuf:"bytes,9,rep,name=serials,proto3" json:"serials,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -929,6 +933,20 @@ func (x *CodeReading) GetDetail() string {
 		return x.Detail
 	}
 	return ""
+}
+
+func (x *CodeReading) GetProduct() map[string]string {
+	if x != nil {
+		return x.Product
+	}
+	return nil
+}
+
+func (x *CodeReading) GetSerials() []string {
+	if x != nil {
+		return x.Serials
+	}
+	return nil
 }
 
 // Where a part lies in a frame: a point p of its template is at rotate(angle) * p + (x, y), in pixels.
@@ -1867,7 +1885,7 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x03box\x18\x04 \x01(\v2\r.assay.v1.BoxR\x03box\x12!\n" +
 	"\x04crop\x18\x05 \x01(\v2\r.assay.v1.BoxR\x04crop\x12+\n" +
 	"\averdict\x18\x06 \x01(\x0e2\x11.assay.v1.VerdictR\averdict\x12\x14\n" +
-	"\x05score\x18\a \x01(\x01R\x05score\"\xa5\x01\n" +
+	"\x05score\x18\a \x01(\x01R\x05score\"\xb9\x02\n" +
 	"\vCodeReading\x12\x12\n" +
 	"\x04tool\x18\x01 \x01(\tR\x04tool\x12\x16\n" +
 	"\x06region\x18\x02 \x01(\tR\x06region\x12\x12\n" +
@@ -1875,7 +1893,12 @@ const file_assay_v1_types_proto_rawDesc = "" +
 	"\x06serial\x18\x04 \x01(\tR\x06serial\x12\x10\n" +
 	"\x03lot\x18\x05 \x01(\tR\x03lot\x12\x14\n" +
 	"\x05fault\x18\x06 \x01(\tR\x05fault\x12\x16\n" +
-	"\x06detail\x18\a \x01(\tR\x06detail\"N\n" +
+	"\x06detail\x18\a \x01(\tR\x06detail\x12<\n" +
+	"\aproduct\x18\b \x03(\v2\".assay.v1.CodeReading.ProductEntryR\aproduct\x12\x18\n" +
+	"\aserials\x18\t \x03(\tR\aserials\x1a:\n" +
+	"\fProductEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"N\n" +
 	"\x04Pose\x12\f\n" +
 	"\x01x\x18\x01 \x01(\x01R\x01x\x12\f\n" +
 	"\x01y\x18\x02 \x01(\x01R\x01y\x12\x14\n" +
@@ -1993,7 +2016,7 @@ func file_assay_v1_types_proto_rawDescGZIP() []byte {
 }
 
 var file_assay_v1_types_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_assay_v1_types_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_assay_v1_types_proto_goTypes = []any{
 	(Verdict)(0),                  // 0: assay.v1.Verdict
 	(Source)(0),                   // 1: assay.v1.Source
@@ -2017,8 +2040,9 @@ var file_assay_v1_types_proto_goTypes = []any{
 	(*Judgement)(nil),             // 19: assay.v1.Judgement
 	(*EffectiveVerdict)(nil),      // 20: assay.v1.EffectiveVerdict
 	(*StationHolder)(nil),         // 21: assay.v1.StationHolder
-	(*durationpb.Duration)(nil),   // 22: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 23: google.protobuf.Timestamp
+	nil,                           // 22: assay.v1.CodeReading.ProductEntry
+	(*durationpb.Duration)(nil),   // 23: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 24: google.protobuf.Timestamp
 }
 var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 0: assay.v1.Defect.box:type_name -> assay.v1.Box
@@ -2032,35 +2056,36 @@ var file_assay_v1_types_proto_depIdxs = []int32{
 	6,  // 8: assay.v1.RegionResult.box:type_name -> assay.v1.Box
 	6,  // 9: assay.v1.RegionResult.crop:type_name -> assay.v1.Box
 	0,  // 10: assay.v1.RegionResult.verdict:type_name -> assay.v1.Verdict
-	6,  // 11: assay.v1.Heatmap.area:type_name -> assay.v1.Box
-	12, // 12: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
-	22, // 13: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
-	22, // 14: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
-	22, // 15: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
-	22, // 16: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
-	22, // 17: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
-	22, // 18: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
-	22, // 19: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
-	22, // 20: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
-	2,  // 21: assay.v1.Judgement.role:type_name -> assay.v1.Role
-	0,  // 22: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
-	1,  // 23: assay.v1.Judgement.source:type_name -> assay.v1.Source
-	7,  // 24: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
-	15, // 25: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
-	17, // 26: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
-	18, // 27: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
-	16, // 28: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
-	23, // 29: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
-	14, // 30: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
-	10, // 31: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
-	11, // 32: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
-	0,  // 33: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
-	1,  // 34: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
-	35, // [35:35] is the sub-list for method output_type
-	35, // [35:35] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	22, // 11: assay.v1.CodeReading.product:type_name -> assay.v1.CodeReading.ProductEntry
+	6,  // 12: assay.v1.Heatmap.area:type_name -> assay.v1.Box
+	12, // 13: assay.v1.ImageStats.pose:type_name -> assay.v1.Pose
+	23, // 14: assay.v1.Timings.receive:type_name -> google.protobuf.Duration
+	23, // 15: assay.v1.Timings.queue:type_name -> google.protobuf.Duration
+	23, // 16: assay.v1.Timings.decode:type_name -> google.protobuf.Duration
+	23, // 17: assay.v1.Timings.compute_input:type_name -> google.protobuf.Duration
+	23, // 18: assay.v1.Timings.compute_infer:type_name -> google.protobuf.Duration
+	23, // 19: assay.v1.Timings.compute_output:type_name -> google.protobuf.Duration
+	23, // 20: assay.v1.Timings.forward:type_name -> google.protobuf.Duration
+	23, // 21: assay.v1.Timings.commit:type_name -> google.protobuf.Duration
+	2,  // 22: assay.v1.Judgement.role:type_name -> assay.v1.Role
+	0,  // 23: assay.v1.Judgement.verdict:type_name -> assay.v1.Verdict
+	1,  // 24: assay.v1.Judgement.source:type_name -> assay.v1.Source
+	7,  // 25: assay.v1.Judgement.defects:type_name -> assay.v1.Defect
+	15, // 26: assay.v1.Judgement.image_stats:type_name -> assay.v1.ImageStats
+	17, // 27: assay.v1.Judgement.model:type_name -> assay.v1.ModelRef
+	18, // 28: assay.v1.Judgement.recipe:type_name -> assay.v1.RecipeRef
+	16, // 29: assay.v1.Judgement.timings:type_name -> assay.v1.Timings
+	24, // 30: assay.v1.Judgement.at:type_name -> google.protobuf.Timestamp
+	14, // 31: assay.v1.Judgement.heatmap:type_name -> assay.v1.Heatmap
+	10, // 32: assay.v1.Judgement.regions:type_name -> assay.v1.RegionResult
+	11, // 33: assay.v1.Judgement.codes:type_name -> assay.v1.CodeReading
+	0,  // 34: assay.v1.EffectiveVerdict.verdict:type_name -> assay.v1.Verdict
+	1,  // 35: assay.v1.EffectiveVerdict.source:type_name -> assay.v1.Source
+	36, // [36:36] is the sub-list for method output_type
+	36, // [36:36] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_assay_v1_types_proto_init() }
@@ -2074,7 +2099,7 @@ func file_assay_v1_types_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assay_v1_types_proto_rawDesc), len(file_assay_v1_types_proto_rawDesc)),
 			NumEnums:      5,
-			NumMessages:   17,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -47,6 +47,7 @@ export function DetailsPanel({ item, defectIndex }: { item: ReviewItem; defectIn
       ))}
       {defect ? <DefectSummary item={item} defect={defect} /> : <ResultSummary item={item} />}
       {item.frozen && <p className="hint">{t.frozen}</p>}
+      {item.mismatched && <p className="hint">{t.mismatched}</p>}
       <Repairs key={item.id} item={item} />
       {needsWholeDecision && <StatusHint>{t.stillOpen}</StatusHint>}
       <PartSection result={item.result} />

@@ -60,7 +60,12 @@ export function Repairs({ item }: { item: ReviewItem }) {
       {otherFinding && (
         <a
           className="hint standing"
-          href={href('results', { serial: item.result.frame?.serial, id: otherFinding.resultId })}
+          href={href('results', {
+            serial: otherFinding.finding.station
+              ? otherFinding.finding.serial
+              : item.result.frame?.serial,
+            id: otherFinding.resultId,
+          })}
         >
           <span>{t.standingFinding(otherFinding.finding)}</span>{' '}
           <u>{t.openRun(otherFinding.finding.run)}</u>

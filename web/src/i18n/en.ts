@@ -306,16 +306,20 @@ export const en = (part: string) => ({
   frozen:
     `The camera was frozen, so this image cannot pass the ${part}. ` +
     `Check the camera, and measure the ${part} again.`,
+  mismatched:
+    `The code is not the announced one, so this image may show another ${part}. ` +
+    `Measure the ${part} again. It needs no repair for that.`,
 
   goodImage: 'Good image',
-  standingFinding: ({ kind, run, view }: StandingFinding) => {
+  standingFinding: ({ kind, run, view, line, station, serial }: StandingFinding) => {
     const texts: Partial<Record<typeof kind, string>> = {
       FINDING_KIND_HELD: 'is on hold',
       FINDING_KIND_CONTAINED: 'is held by a containment',
       FINDING_KIND_BAD: 'was rejected',
     }
     const what = texts[kind] ?? 'has a defect'
-    return `This ${part} does not pass: run ${run}${view && ` (${view})`} ${what}.`
+    const where = station && `${serial && ` of ${serial}`} at ${line}/${station}`
+    return `This ${part} does not pass: run ${run}${view && ` (${view})`}${where} ${what}.`
   },
   openRun: (run: number) => `Open run ${run}`,
   partUnknown: `The other runs of this ${part} could not be loaded. One of them may stop it.`,

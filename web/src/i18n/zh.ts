@@ -285,16 +285,18 @@ export const zh = (part: string): Texts => ({
   stopped: `样件点检失败或已超期，工位当时已停止放行。请在点检合格后重新检测此${part}。`,
   supersededHint: `此${part}已重新检测。以最新一次检测为准，本次无需判定。`,
   frozen: `相机画面冻结，不能凭此图像判为合格。请检查相机，然后重新检测此${part}。`,
+  mismatched: `读到的码与预告的不符，图像中可能是另一个${part}。请重新检测此${part}，无需为此维修。`,
 
   goodImage: '图像合格',
-  standingFinding: ({ kind, run, view }) => {
+  standingFinding: ({ kind, run, view, line, station, serial }) => {
     const texts: Partial<Record<typeof kind, string>> = {
       FINDING_KIND_HELD: '已被扣留',
       FINDING_KIND_CONTAINED: '因围堵被扣留',
       FINDING_KIND_BAD: '被判为不良',
     }
     const what = texts[kind] ?? '有缺陷'
-    return `此${part}不能放行：第 ${run} 次检测${view && `（${view}）`}${what}。`
+    const where = station && `${serial} 在 ${line}/${station} 的`
+    return `此${part}不能放行：${where}第 ${run} 次检测${view && `（${view}）`}${what}。`
   },
   openRun: (run) => `查看第 ${run} 次检测`,
   partUnknown: `无法加载此${part}的其他检测记录，其中可能有不能放行的原因。`,

@@ -10,6 +10,7 @@ import {
   findOverruled,
   fingerprint,
   indexOfDefect,
+  isMismatch,
   type Disposition,
   type DispositionKind,
   type ReviewItem,
@@ -78,7 +79,10 @@ function checkDecision(
 ): Notice | undefined {
   if (kind === 'judged_good' && item.frozen) return 'frozen'
   if (kind === 'judged_good' && item.stopped) return 'stopped'
-  if (appliesToDefect(kind) && !item.defects[state.selection.defectIndex]) return 'noCalledDefect'
+  const defect = item.defects.at(state.selection.defectIndex)
+  const clearsCode = kind === 'judged_good' || (kind === 'false_call' && isMismatch(defect))
+  if (item.mismatched && clearsCode) return 'mismatched'
+  if (appliesToDefect(kind) && !defect) return 'noCalledDefect'
   // Drawing a missed defect proves that the image was seen.
   return named?.box ? undefined : checkImageSeen(state.snapshot.display, kind, at)
 }

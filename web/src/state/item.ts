@@ -60,6 +60,8 @@ export interface ReviewItem {
   frozen: boolean
   /** Its station was stopped by a check with master parts, so the image cannot pass the part. */
   stopped: boolean
+  /** Its code is not the announced one, which no decision clears. Mirrors inspection.Judgement.Mismatched. */
+  mismatched: boolean
   /** Milliseconds since 1970. */
   received: number
   result: wire.Result
@@ -103,6 +105,7 @@ export function toReviewItem(result: wire.Result): ReviewItem {
     explainedByDefects: isExplainedByDefects(result),
     frozen: result.judgements.some((j) => j.reason === 'REPEATED_IMAGE' || j.imageStats?.repeated),
     stopped: !result.master && result.judgements.some((j) => j.reason === 'STATION_STOPPED'),
+    mismatched: result.judgements.some((j) => counts(j) && j.defects.some(isMismatch)),
     received: Date.parse(result.received ?? ''),
     result,
   }
@@ -321,3 +324,5 @@ export function fingerprint(result: wire.Result, pending: Disposition[] = []): s
   const { frame, judgements, announced } = result
   return JSON.stringify([frame?.serial, judgements.length, announced.length, ...dispositionIDs])
 }
+
+export const isMismatch = (defect?: { class: string }) => defect?.class === 'code_mismatch'

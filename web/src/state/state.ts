@@ -160,6 +160,7 @@ export type Notice =
   | 'drawMissedDefect'
   | 'frozen'
   | 'stopped'
+  | 'mismatched'
   | 'tooSoon'
   | 'tooFast'
   | 'imageMissing'

@@ -231,8 +231,8 @@ CREATE INDEX parts_changed ON parts (revision) WHERE revision <> n;
 CREATE INDEX parts_event ON parts (event) WHERE event > n;
 CREATE INDEX parts_verdict ON parts (verdict, began, n);
 CREATE INDEX parts_serial ON parts (serial, line, station, began, n) WHERE serial <> '';
-CREATE INDEX parts_current ON parts (serial, line, station, superseded_by, n) WHERE serial <> '';
-CREATE INDEX parts_standing ON parts (serial, line, station, n) WHERE standing = 1 AND serial <> '';
+CREATE INDEX parts_current ON parts (serial, superseded_by, line, station, n) WHERE serial <> '';
+CREATE INDEX parts_standing ON parts (serial, n) WHERE standing = 1 AND carrier = 0 AND serial <> '';
 CREATE INDEX parts_run ON parts (run_id, serial, line, station, n) WHERE run_id <> '';
 CREATE INDEX parts_lot ON parts (lot, began, n) WHERE lot <> '';
 CREATE INDEX parts_work_order ON parts (work_order, began, n) WHERE work_order <> '';
@@ -240,6 +240,21 @@ CREATE INDEX parts_recipe ON parts (recipe, product, began, n) WHERE run > 0;
 CREATE INDEX parts_station ON parts (line, station, began, n) WHERE run > 0;
 CREATE INDEX parts_waiting ON parts (deadline, n) WHERE complete = 0 AND closed = 0;
 CREATE INDEX parts_in_doubt ON parts (deadline) WHERE serial_in_doubt = 1;
+
+CREATE TABLE other_serials (
+    serial TEXT COLLATE "C" NOT NULL,
+    part   BIGINT NOT NULL,
+    PRIMARY KEY (serial, part)
+);
+CREATE INDEX other_serials_part ON other_serials (part);
+
+CREATE TABLE setup_failures (
+    serial  TEXT COLLATE "C" NOT NULL,
+    line    TEXT COLLATE "C" NOT NULL,
+    station TEXT COLLATE "C" NOT NULL,
+    taken   BIGINT NOT NULL,
+    PRIMARY KEY (serial, line, station)
+);
 
 CREATE TABLE run_serials (
     run_id  TEXT COLLATE "C" NOT NULL,
@@ -1043,10 +1058,12 @@ CREATE FUNCTION held_results(bound BIGINT, lo BIGINT, hi BIGINT) RETURNS SETOF B
     ), held AS MATERIALIZED (
         SELECT * FROM touched
         UNION SELECT p.* FROM touched t, LATERAL (SELECT n, serial, run_id, line, station, first, last FROM parts
-            WHERE serial = t.serial AND serial <> '' AND line = t.line AND station = t.station AND superseded_by = 0 OFFSET 0) p
+            WHERE serial = t.serial AND serial <> '' AND superseded_by = 0
+                AND (line = t.line AND station = t.station OR rework IS NOT NULL) OFFSET 0) p
         UNION SELECT p.* FROM touched t, LATERAL (SELECT n, serial, run_id, line, station, first, last FROM parts
-            WHERE serial = t.serial AND serial <> '' AND line = t.line AND station = t.station AND standing = 1
-                AND carrier = 0 OFFSET 0) p
+            WHERE serial = t.serial AND serial <> '' AND standing = 1 AND carrier = 0 OFFSET 0) p
+        UNION SELECT p.* FROM touched t, LATERAL (SELECT part FROM other_serials WHERE serial = t.serial OFFSET 0) o,
+            LATERAL (SELECT n, serial, run_id, line, station, first, last FROM parts WHERE n = o.part OFFSET 0) p
     )
     SELECT n FROM changed WHERE n < bound
     UNION SELECT n FROM held WHERE n < bound
@@ -1105,6 +1122,7 @@ BEGIN
         WITH batch AS MATERIALIZED (SELECT * FROM results_%s WHERE n > $1 ORDER BY n LIMIT 100),
         gone AS MATERIALIZED (SELECT * FROM batch b WHERE (SELECT n FROM results WHERE n = b.n) IS NULL),
         keys AS (DELETE FROM frame_keys WHERE id = ANY (ARRAY(SELECT id FROM gone))),
+        serials AS (DELETE FROM other_serials WHERE part = ANY (ARRAY(SELECT n FROM gone))),
         letters AS (DELETE FROM dead_letters WHERE part = ANY (ARRAY(SELECT id FROM gone))),
         objects AS (UPDATE bucket_images SET result = 0, received = 0 WHERE id = ANY (ARRAY(SELECT id FROM gone))),
         files AS (INSERT INTO expired_images SELECT image_node, image_ref FROM gone

@@ -260,8 +260,8 @@ CREATE UNIQUE INDEX parts_changed ON parts (revision) WHERE revision <> n;
 CREATE UNIQUE INDEX parts_event ON parts (event) WHERE event > n;
 CREATE INDEX parts_verdict ON parts (verdict, began);
 CREATE INDEX parts_serial ON parts (serial, line, station, began) WHERE serial <> '';
-CREATE INDEX parts_current ON parts (serial, line, station, superseded_by) WHERE serial <> '';
-CREATE INDEX parts_standing ON parts (serial, line, station) WHERE standing = 1 AND serial <> '';
+CREATE INDEX parts_current ON parts (serial, superseded_by, line, station) WHERE serial <> '';
+CREATE INDEX parts_standing ON parts (serial) WHERE standing = 1 AND carrier = 0 AND serial <> '';
 -- Not unique: run ids are counters that start again.
 CREATE INDEX parts_run ON parts (run_id, serial, line, station) WHERE run_id <> '';
 CREATE INDEX parts_lot ON parts (lot, began) WHERE lot <> '';
@@ -271,6 +271,23 @@ CREATE INDEX parts_recipe ON parts (recipe, product, began) WHERE run > 0;
 CREATE INDEX parts_station ON parts (line, station, began) WHERE run > 0;
 CREATE INDEX parts_waiting ON parts (deadline) WHERE complete = 0 AND closed = 0;
 CREATE INDEX parts_in_doubt ON parts (deadline) WHERE serial_in_doubt = 1;
+
+-- The runs with standing findings against a serial that is not their own: inspection.Rework.OtherSerials.
+CREATE TABLE other_serials (
+    serial TEXT    NOT NULL,
+    part   INTEGER NOT NULL,
+    PRIMARY KEY (serial, part)
+) WITHOUT ROWID;
+CREATE INDEX other_serials_part ON other_serials (part);
+
+-- When a serial last had a defect in setup mode. It withdraws earlier runs that are recorded late.
+CREATE TABLE setup_failures (
+    serial  TEXT    NOT NULL,
+    line    TEXT    NOT NULL,
+    station TEXT    NOT NULL,
+    taken   INTEGER NOT NULL, -- timeline
+    PRIMARY KEY (serial, line, station)
+) WITHOUT ROWID;
 
 -- Serials that were bound to a run after it was measured. They apply to its late frames.
 CREATE TABLE run_serials (

@@ -1,0 +1,209 @@
+package inspection
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// RetestSpacing is the minimum time from a finding or retest to the retest that clears the finding. An earlier run may
+// be the next part, sent by a PLC that still holds the previous serial.
+const RetestSpacing = 10 * time.Second
+
+// FindingPolicy decides where a finding counts, and which later runs clear it. The zero value is the strictest.
+//
+//	finding        counts                                       is cleared by
+//	FindingCalled  at its station, and where its recipe judges  a repair, then a passing run; or a retest
+//	FindingBad     at every station                             a repair, then a passing run
+//	a hold         at every station                             no run
+//
+// An operator clears any finding by a disposition on its own frame; see Result.State.
+type FindingPolicy struct {
+	// MaxRetests is how many runs after a called defect may clear it without a repair.
+	MaxRetests int
+	// SerialsPerProduct means that runs with one serial show different parts, unless Part.SameProduct holds.
+	SerialsPerProduct bool
+	// Succeeds reports whether run takes the place of the view or recipe of old's finding, because that is gone. It is
+	// asked only about repaired findings. nil: none does.
+	Succeeds func(run, old *Part, f ViewFinding) bool
+}
+
+// SamePart reports whether two runs under one serial show the same physical part.
+func (policy FindingPolicy) SamePart(a, b *Part) bool {
+	return !policy.SerialsPerProduct || a.SameProduct(b)
+}
+
+// reaches reports whether a finding of old counts against run.
+func (policy FindingPolicy) reaches(run, old *Part, f StandingFinding) bool {
+	return policy.SamePart(run, old) && (f.Kind != FindingCalled || run.SameStation(old) || run.usesRecipe(f.Recipe))
+}
+
+// MarkRepaired marks the findings that a repair concerns. at is the run that it was recorded with, and runs are as for
+// Apply. It also closes their runs' time windows, so the next image always starts a new run.
+//
+// A repair concerns all that stops the part there. If it names a station that has findings of its own, it leaves out
+// those of other stations and recipes.
+func (policy FindingPolicy) MarkRepaired(r Repair, at *Part, runs []*Part) {
+	hasLocal := slices.ContainsFunc(at.StandingFindings(), func(f StandingFinding) bool { return f.Station == "" })
+	onlyLocal := hasLocal && r.Line+r.Station != ""
+	for _, old := range runs {
+		stops := slices.ContainsFunc(at.Inherited, func(f StandingFinding) bool { return f.Part == old.ID })
+		for i, f := range old.Findings {
+			open := f.ClearedBy == 0 && f.Repaired == 0 && f.Since <= r.Instant && old.serialOf(f) == at.Serial
+			concerned := at.SameStation(old) || at.usesRecipe(f.Recipe) || stops && !onlyLocal
+			if open && concerned && policy.SamePart(at, old) {
+				old.Findings[i].Repaired = r.Instant
+				old.CloseWindow(r.Instant)
+			}
+		}
+	}
+}
+
+// Apply determines which findings stand against a serial, and sets ViewFinding.ClearedBy. runs must include those of all
+// stations that are not superseded, that have standing findings against the serial, or that a changed run had cleared.
+//
+// The passing run must show the finding's view under the same recipe, at any station. If it stops passing, the finding
+// stands again.
+func (policy FindingPolicy) Apply(serial string, runs []*Part) {
+	for _, old := range runs {
+		for i := range old.Findings {
+			f := &old.Findings[i]
+			if old.serialOf(*f) != serial {
+				continue
+			}
+			for _, run := range runs {
+				if f.ClearedBy == run.Number && !policy.clears(run, old, f) {
+					f.ClearedBy = 0
+					run.Cleared = slices.DeleteFunc(run.Cleared, func(c Clearance) bool {
+						return c.Run == old.Number && !old.clearedBy(run)
+					})
+				}
+			}
+			for _, run := range runs {
+				if f.ClearedBy == 0 && run != old && run.Serial == serial && policy.SamePart(run, old) {
+					policy.applyRetest(run, old, f)
+				}
+			}
+		}
+	}
+}
+
+func (p *Part) clearedBy(run *Part) bool {
+	return slices.ContainsFunc(p.Findings, func(f ViewFinding) bool {
+		return f.ClearedBy == run.Number
+	})
+}
+
+// applyRetest counts run as a retest of a standing finding of old, and clears the finding if the policy allows it.
+func (policy FindingPolicy) applyRetest(run, old *Part, f *ViewFinding) {
+	isRetest := run.Order.Latest > old.Order.Latest && run.coversFinding(old, f)
+	if isRetest && f.retestIndex(run) < 0 && len(f.Retests) < policy.MaxRetests {
+		f.Retests = append(f.Retests, Retest{Run: run.Number, Taken: run.Order.Latest})
+	}
+	if !policy.clears(run, old, f) {
+		return
+	}
+	f.ClearedBy = run.Number
+	if c := (Clearance{Run: old.Number, Retest: !f.repairedBefore(run)}); !slices.Contains(run.Cleared, c) {
+		run.Cleared = append(run.Cleared, c)
+	}
+}
+
+// clears reports whether run clears a finding of old.
+func (policy FindingPolicy) clears(run, old *Part, f *ViewFinding) bool {
+	return run.OwnVerdict() == Pass && policy.wouldClear(run, old, f, run.coversFinding(old, f))
+}
+
+// wouldClear reports whether run clears a finding of old if it passes. covers says whether it shows that view.
+func (policy FindingPolicy) wouldClear(run, old *Part, f *ViewFinding, covers bool) bool {
+	if f.Kind.isHold() || run.SerialInDoubt || !run.Supersedes(old) {
+		return false
+	}
+	if f.repairedBefore(run) {
+		// A clearance outlasts later changes of the recipes.
+		return covers || f.ClearedBy == run.Number || policy.Succeeds != nil && policy.Succeeds(run, old, *f)
+	}
+	retest := f.retestIndex(run)
+	if retest < 0 && len(f.Retests) < policy.MaxRetests { // it is counted when that view arrives
+		retest = len(f.Retests)
+	}
+	if !covers || f.Kind != FindingCalled || retest < 0 {
+		return false
+	}
+	previous := f.Since
+	if retest > 0 {
+		previous = f.Retests[retest-1].Taken
+	}
+	taken, _ := run.Order.StartTimes()
+	return taken.Sub(previous) >= RetestSpacing
+}
+
+func (f *ViewFinding) retestIndex(run *Part) int {
+	return slices.IndexFunc(f.Retests, func(r Retest) bool { return r.Run == run.Number })
+}
+
+func (f *ViewFinding) repairedBefore(run *Part) bool {
+	taken, _ := run.Order.StartTimes()
+	return f.Repaired != 0 && f.Repaired < taken
+}
+
+// coversFinding reports whether the run has an image with the view and recipe of old's finding.
+func (p *Part) coversFinding(old *Part, f *ViewFinding) bool {
+	if !old.Order.HasView(f.View) && f.Kind != FindingCalled {
+		// an operator rejected a gap, which has no image: any image counts
+		return len(p.Order.Sources) > 0 && (p.SameStation(old) || p.usesRecipe(f.Recipe))
+	}
+	return slices.ContainsFunc(p.Order.Sources, RunSource{View: f.View, Recipe: f.Recipe}.sameSide)
+}
+
+// Dropped reports whether the recipe no longer inspects a view of an earlier run.
+func (r *Recipe) Dropped(view string, old *Part) bool {
+	if len(r.Tools) > 0 && (!r.knowsView(view) || len(r.ToolRegions(view)) == 0) {
+		return true
+	}
+	// A camera may send a view that was never required, and it still can.
+	wasRequired := slices.Contains(old.Asked, view) || len(old.Asked) == 0 && len(r.Views) > 0
+	return wasRequired && !slices.Contains(r.Views, view)
+}
+
+// Inherit sets p.Inherited from the runs of Apply, which may include p, and updates its verdict. overflow is the first
+// of the runs with findings that were too many to load, or nil. It stands for them all, so it counts everywhere.
+func (policy FindingPolicy) Inherit(p *Part, runs []*Part, overflow *Part) {
+	var standing []StandingFinding
+	for _, old := range append(slices.Clip(runs), overflow) {
+		if old == nil || old == p {
+			continue
+		}
+		for _, f := range old.FindingsAgainst(p.Serial) {
+			if old != overflow && !policy.reaches(p, old, f) {
+				continue
+			}
+			if !old.SameStation(p) || old.Serial != p.Serial {
+				f.Line = old.Line
+				f.Station = old.Station
+				f.Serial = old.Serial
+			}
+			f.AwaitsViews = policy.awaitsViews(p, old, f)
+			standing = append(standing, f)
+		}
+	}
+	slices.SortStableFunc(standing, func(a, b StandingFinding) int {
+		return cmp.Or(
+			cmp.Compare(b.Verdict.rank(), a.Verdict.rank()),
+			cmp.Compare(b.Kind, a.Kind),
+			cmp.Compare(b.Run, a.Run),
+			cmp.Compare(b.Part, a.Part),
+		)
+	})
+	p.Inherited = standing[:min(len(standing), MaxStandingFindings)]
+	p.recompute()
+}
+
+// awaitsViews reports whether run will clear a finding of old if its missing views arrive and pass.
+func (policy FindingPolicy) awaitsViews(run, old *Part, s StandingFinding) bool {
+	return !run.Complete && slices.ContainsFunc(old.Findings, func(f ViewFinding) bool {
+		same := f.View == s.View && f.Recipe == s.Recipe && f.Kind == s.Kind && old.serialOf(f) == run.Serial
+		covers := run.coversFinding(old, &f) || slices.Contains(run.Missing(), f.View)
+		return same && policy.wouldClear(run, old, &f, covers)
+	})
+}

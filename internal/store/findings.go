@@ -1,0 +1,242 @@
+package store
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/inspection/recipe"
+)
+
+// maxStandingPerProduct takes the place of inspection.MaxStandingFindings where all products have the same serials.
+const maxStandingPerProduct = 1024
+
+// serialRuns are the runs that a write must know of a serial, the last recorded first.
+type serialRuns struct {
+	here []*partRow // at one station, those that none supersedes
+	// elsewhere are the same at all other stations. If runs under other serials count against it, one of them follows.
+	elsewhere []*partRow
+}
+
+// runsOf reads the runs of a serial.
+func (t *tx) runsOf(of stationSerial) (runs serialRuns, err error) {
+	if of.serial == "" {
+		return runs, nil
+	}
+	all, ok, err := t.prefetchedRuns(of.serial)
+	if !ok {
+		all, err = newQuery(scanPart, t.w.runsOfSerial, of.serial).all(t.ctx, t)
+	}
+	for _, r := range lastRecordedFirst(all) {
+		if stationSerialOf(&r.Part) == of {
+			runs.here = append(runs.here, r)
+		} else {
+			runs.elsewhere = append(runs.elsewhere, r)
+		}
+	}
+	return runs, err
+}
+
+// lastRecordedFirst sorts runs, and removes duplicates.
+func lastRecordedFirst(runs []*partRow) []*partRow {
+	slices.SortFunc(runs, func(a, b *partRow) int { return cmp.Compare(b.n, a.n) })
+	return slices.CompactFunc(runs, func(a, b *partRow) bool { return a.n == b.n })
+}
+
+// currentRuns is the FROM clause for the runs of a serial, which is an SQL expression, that none supersedes.
+func currentRuns(d dialect, serial string) string {
+	return d.indexed("parts p", "parts_current") +
+		" WHERE p.serial = " + serial + " AND p.serial <> '' AND p.superseded_by = 0"
+}
+
+// runsUnderOtherSerials is the FROM clause for the runs that have findings against a serial that is not their own.
+func runsUnderOtherSerials(d dialect, serial string) string {
+	return "other_serials o" + d.lookupJoin("parts", "p", "p.n = o.part") +
+		" WHERE o.serial = " + serial + " ORDER BY o.part DESC"
+}
+
+// runsOfSerialSQL selects serialRuns.
+func runsOfSerialSQL(d dialect, serial string) string {
+	return selectParts(currentRuns(d, serial)).text +
+		" UNION ALL SELECT * FROM (" + selectParts(runsUnderOtherSerials(d, serial)).text + " LIMIT 1) other"
+}
+
+// indexOtherSerials lets the other serials that a run may show find it, for as long as it counts against them.
+func (t *tx) indexOtherSerials(p *partRow) (err error) {
+	for _, serial := range p.OtherSerials {
+		if serial != p.Serial && len(p.FindingsAgainst(serial)) > 0 {
+			err = t.insertIfNew("other_serials", []column{{"serial", serial}, {"part", p.n}})
+		} else {
+			_, err = t.exec("DELETE FROM other_serials WHERE serial = $1 AND part = $2", serial, p.n)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// partHistory is the runs that inspection.FindingPolicy needs for one serial.
+type partHistory struct {
+	serial   string
+	runs     []*partRow
+	was      []partRow        // the runs as they were read
+	overflow *inspection.Part // see inspection.FindingPolicy.Inherit
+}
+
+// readHistory adds to the known runs of a serial those with standing findings, and those that a changed run has
+// cleared. A serial that never had a finding costs no query.
+func (t *tx) readHistory(serial string, known []*partRow, cleared []inspection.Clearance) (*partHistory, error) {
+	h := &partHistory{serial: serial}
+	h.add(known...)
+	// A superseded run's findings show in the run after it, unless that is another product's.
+	hidden := t.rules.Findings.SerialsPerProduct && len(known) > 1
+	if hidden ||
+		slices.ContainsFunc(known, func(r *partRow) bool { return len(r.Inherited) > 0 || r.Serial != serial }) {
+		if err := t.readStanding(h); err != nil {
+			return nil, err
+		}
+	}
+	for _, c := range cleared {
+		if h.has(c.Run) {
+			continue
+		}
+		runs, err := partByNumber(c.Run).all(t.ctx, t) // retention may have deleted it
+		if err != nil {
+			return nil, err
+		}
+		h.add(runs...)
+	}
+	return h, nil
+}
+
+func (t *tx) readStanding(h *partHistory) error {
+	limit := inspection.MaxStandingFindings
+	if t.rules.Findings.SerialsPerProduct {
+		limit = maxStandingPerProduct
+	}
+	own := t.dialect().indexed("parts p", "parts_standing") +
+		" WHERE p.serial = $1 AND p.serial <> '' AND p.standing = 1 AND p.carrier = 0 ORDER BY p.n DESC"
+	var reads readBatch
+	for _, from := range [...]string{own, runsUnderOtherSerials(t.dialect(), "$1")} {
+		reads = append(reads, selectParts(from+" LIMIT $2", h.serial, limit+1).then(func(runs []*partRow) {
+			if len(runs) > limit {
+				h.overflow = &runs[limit].Part
+			}
+			h.add(runs[:min(len(runs), limit)]...)
+		}))
+	}
+	return reads.run(t.ctx, t)
+}
+
+func (h *partHistory) has(n int64) bool {
+	return slices.ContainsFunc(h.runs, func(r *partRow) bool { return r.n == n })
+}
+
+func (h *partHistory) add(runs ...*partRow) {
+	for _, r := range runs {
+		if !h.has(r.n) {
+			h.runs = append(h.runs, r)
+			h.was = append(h.was, *r)
+		}
+	}
+}
+
+// applyFindings applies the finding policy, and lets the deciding run of each station inherit what stands. changed is
+// the run of c, or nil.
+func (t *tx) applyFindings(h *partHistory, changed *partRow, c runChange) (err error) {
+	policy := t.rules.Findings
+	policy.Succeeds = func(run, old *inspection.Part, f inspection.ViewFinding) (succeeds bool) {
+		if err == nil {
+			succeeds, err = t.succeeds(run, old, f)
+		}
+		return succeeds
+	}
+	var parts []*inspection.Part
+	for _, r := range h.runs {
+		if c.repair != nil && r.Carrier && r.SameStation(&changed.Part) {
+			policy.MarkRepaired(*c.repair, &r.Part, []*inspection.Part{&r.Part})
+		}
+		if !r.Carrier && (!r.Master || r.Serial != h.serial) {
+			parts = append(parts, &r.Part)
+		}
+	}
+	if c.repair != nil && !changed.Carrier {
+		policy.MarkRepaired(*c.repair, &changed.Part, parts)
+	}
+	policy.Apply(h.serial, parts)
+	for _, r := range h.runs {
+		// A new run that does not decide is announced too, and must not say PASS.
+		current := !r.Replaced || r == changed && c.joins && r.supersededBy == 0
+		if current && r.Serial == h.serial && !r.Carrier && !r.Master {
+			policy.Inherit(&r.Part, parts, h.overflow)
+		}
+	}
+	return err
+}
+
+// succeeds is inspection.FindingPolicy.Succeeds. It goes by the recipes and the job order of the run's time.
+func (t *tx) succeeds(run, old *inspection.Part, f inspection.ViewFinding) (bool, error) {
+	const asOf = "WHERE kind = 'recipe' AND name = $1 AND since <= $2 ORDER BY revision DESC LIMIT 1"
+	revision, err := selectRevisions(asOf, f.Recipe, int64(run.Order.Latest)).first(t.ctx, t)
+	if err != nil || revision.Number == 0 {
+		return false, err
+	}
+	if revision.Digest != inspection.RetiredDigest {
+		r, _ := recipe.FromRevision(revision) // the node's status names a revision that it cannot read
+		if r == nil || !r.Dropped(f.View, old) {
+			return false, nil
+		}
+	}
+	if run.Recipe == f.Recipe {
+		return true, nil
+	}
+	if !run.SameStation(old) {
+		return false, nil
+	}
+	const ordered = "WHERE line = $1 AND station = $2 AND since <= $3 ORDER BY since DESC, count DESC LIMIT 1"
+	order, err := selectJobOrders(ordered, run.Line, run.Station, int64(run.Order.Latest)).first(t.ctx, t)
+	return order.Recipe == "" || order.Recipe == run.Recipe, err
+}
+
+// writeHistory writes the runs that have changed since they were read, but for saved. announce is written with an event
+// in any case. Both may be nil.
+func (t *tx) writeHistory(h *partHistory, saved, announce *partRow) error {
+	for i, r := range h.runs {
+		if r == saved || r != announce && !r.changedSince(&h.was[i]) {
+			continue
+		}
+		before := h.was[i].Part
+		if r == announce {
+			before.Event = 0
+		}
+		if err := t.rewritePart(r, before); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// updateOtherSerials brings the runs of the other serials that a saved run may show in line with its findings.
+func (t *tx) updateOtherSerials(p *partRow) error {
+	for _, serial := range p.OtherSerials {
+		if serial == p.Serial {
+			continue
+		}
+		runs, err := t.runsOf(stationSerial{serial: serial})
+		if err != nil {
+			return err
+		}
+		h, err := t.readHistory(serial, runs.elsewhere, nil)
+		if err != nil {
+			return err
+		}
+		if err := t.applyFindings(h, nil, runChange{}); err != nil {
+			return err
+		}
+		if err := t.writeHistory(h, nil, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,381 @@
+package store_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/store"
+	"github.com/assay-vision/assay/internal/store/pgtest"
+	"github.com/assay-vision/assay/internal/store/storetest"
+)
+
+// factory is a store with the twin stations AOI and TWIN, which share a recipe, and with FINAL, which has its own.
+type factory struct {
+	t   rapid.TB
+	s   *store.Store
+	seq uint64
+}
+
+var factoryRecipes = map[string]string{"AOI": "board", "TWIN": "board", "FINAL": "final"}
+
+type entryOption func(*inspection.Entry)
+
+func withRecipe(name string) entryOption {
+	return func(e *inspection.Entry) {
+		e.Frame.Recipe = name
+		e.Judgement.Recipe.Name = name
+	}
+}
+
+// asView makes the frame one of the two views of a run.
+func asView(run, view string) entryOption {
+	return func(e *inspection.Entry) {
+		e.Frame.RunID = run
+		e.Frame.View = view
+		e.Part.Views = []string{"top", "bottom"}
+	}
+}
+
+func withoutRunID(e *inspection.Entry) { e.Frame.RunID = "" }
+
+func withGTIN(gtin string) entryOption {
+	return func(e *inspection.Entry) {
+		code := inspection.CodeReading{Serial: e.Frame.Serial, Product: inspection.ProductID{"GTIN": gtin}}
+		e.Judgement.Codes = append(e.Judgement.Codes, code)
+	}
+}
+
+const mismatchID = 9
+
+// showing gives the image the code of another part.
+func showing(serial string) entryOption {
+	return func(e *inspection.Entry) {
+		mismatch := inspection.Defect{ID: mismatchID, Class: inspection.ClassCodeMismatch, Called: true, Verdict: bad}
+		j := e.Judgement
+		j.Verdict = bad
+		j.Codes = append(j.Codes, inspection.CodeReading{Serial: serial, Fault: mismatch.Class})
+		j.Defects = append([]inspection.Defect{mismatch}, j.Defects...)
+	}
+}
+
+func (f *factory) must(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatalf("%v", err)
+	}
+}
+
+// take makes an image in a run of its own.
+func (f *factory) take(station, serial string, v inspection.Verdict, options ...entryOption) []inspection.Entry {
+	f.seq++
+	e := storetest.RunEntry(f.seq, serial, fmt.Sprint(f.seq), v)
+	e.Key.Station = station
+	e.Frame.Key = e.Key
+	withRecipe(factoryRecipes[station])(&e)
+	for _, option := range options {
+		option(&e)
+	}
+	return sortedBy(f.s, storetest.TakenNow(e, f.s))
+}
+
+func (f *factory) inspect(station, serial string, v inspection.Verdict, options ...entryOption) inspection.FrameKey {
+	f.t.Helper()
+	entries := f.take(station, serial, v, options...)
+	f.must(f.s.Commit(background, entries))
+	return entries[0].Key
+}
+
+func (f *factory) decide(key inspection.FrameKey, kind inspection.DispositionKind, defect int) error {
+	r, err := f.s.Get(background, key.ID())
+	f.must(err)
+	d := inspection.Disposition{Kind: kind, DefectID: defect, Operator: "op", Revision: r.Revision}
+	d.ID = fmt.Sprint(r.Revision)
+	_, err = f.s.Dispose(background, key.ID(), d)
+	return err
+}
+
+func (f *factory) repair(serial, station string) {
+	f.t.Helper()
+	_, err := f.s.Repair(background, inspection.Repair{Serial: serial, Station: station, By: "Li"})
+	f.must(err)
+}
+
+// passesAt checks at which stations, separated by spaces, the interlock says yes and consumers are told PASS.
+func (f *factory) passesAt(serial, stations string) {
+	f.t.Helper()
+	for station := range factoryRecipes {
+		p, err := f.s.LatestRun(background, "L1", station, serial)
+		if !errors.Is(err, inspection.ErrNotFound) {
+			f.must(err)
+		}
+		want := strings.Contains(stations, station)
+		if got := inspection.MayPass(
+			&p,
+			inspection.InterlockConditions{},
+		); got.Yes != want ||
+			(p.Verdict == good) != want {
+			f.t.Fatalf("%s at %s: got %s and %+v, want yes: %v", serial, station, p.Verdict, got, want)
+		}
+	}
+}
+
+// vetoed checks the veto of a frame's commit, and that of a redelivery.
+func (f *factory) vetoed(key inspection.FrameKey, want inspection.Reason) {
+	f.t.Helper()
+	for _, committed := range []bool{true, false} {
+		if got, err := f.s.Veto(background, key, committed); err != nil || got.Reason != want {
+			f.t.Fatalf("frame %d: got the veto %+v (%v), want %q", key.Seq, got, err, want)
+		}
+	}
+}
+
+func (f *factory) countSerialsPerProduct() {
+	f.s.SetPartRules(store.PartRules{Findings: inspection.FindingPolicy{SerialsPerProduct: true}})
+}
+
+var findingScenarios = map[string]func(f *factory){
+	"a defect counts where its recipe judges, and a rejection everywhere": func(f *factory) {
+		failed := f.inspect("AOI", "A", bad)
+		f.vetoed(f.inspect("TWIN", "A", good), inspection.ReasonFinding)
+		f.vetoed(f.inspect("FINAL", "A", good), "")
+		f.passesAt("A", "FINAL")
+		f.must(f.decide(failed, inspection.RealDefect, 1))
+		f.repair("A", "")
+		f.vetoed(f.inspect("FINAL", "A", good), inspection.ReasonFinding)
+		f.passesAt("A", "")
+		f.vetoed(f.inspect("TWIN", "A", good), "")
+		f.passesAt("A", "TWIN FINAL")
+	},
+	"a repair at one station is none at another": func(f *factory) {
+		f.must(f.decide(f.inspect("AOI", "A", bad), inspection.JudgedBad, 0))
+		f.inspect("FINAL", "A", bad)
+		f.repair("A", "FINAL")
+		f.inspect("FINAL", "A", good)
+		f.inspect("AOI", "A", good)
+		f.passesAt("A", "")
+	},
+	"many defects elsewhere hide no rejection": func(f *factory) {
+		f.must(f.decide(f.inspect("AOI", "A", good), inspection.JudgedBad, 0))
+		for range inspection.MaxStandingFindings + 2 {
+			f.inspect("AOI", "A", bad)
+		}
+		f.inspect("FINAL", "A", good)
+		f.passesAt("A", "")
+	},
+	"the first view of a repaired part is not ejected": func(f *factory) {
+		f.inspect("AOI", "A", bad, asView("x", "bottom"))
+		f.vetoed(f.inspect("AOI", "A", good, asView("y", "top")), inspection.ReasonFinding)
+		f.repair("A", "")
+		f.vetoed(f.inspect("AOI", "A", good, asView("z", "top")), "")
+		f.passesAt("A", "")
+		f.vetoed(f.inspect("AOI", "A", good, asView("z", "bottom")), "")
+		f.passesAt("A", "AOI")
+	},
+	"only a new run ends a mismatch": func(f *factory) {
+		f.inspect("AOI", "B", good)
+		mixed := f.inspect("AOI", "A", good, showing("B"))
+		for kind, defect := range map[inspection.DispositionKind]int{inspection.FalseCall: mismatchID, inspection.JudgedGood: 0} {
+			if err := f.decide(mixed, kind, defect); !errors.Is(err, inspection.ErrRefused) {
+				f.t.Fatalf("%s: got %v, want it refused", kind, err)
+			}
+		}
+		f.must(f.decide(mixed, inspection.RealDefect, mismatchID))
+		f.passesAt("A", "")
+		f.passesAt("B", "AOI")
+		f.inspect("AOI", "A", good)
+		f.passesAt("A", "AOI")
+	},
+	"a late mismatch outweighs an earlier decision": func(f *factory) {
+		key := f.inspect("AOI", "A", notJudged)
+		f.must(f.decide(key, inspection.JudgedGood, 0))
+		f.must(f.s.Append(background, key, *f.take("AOI", "A", good, showing("B"))[0].Judgement))
+		f.passesAt("A", "")
+	},
+	"a defect in another view counts against the serial that was read": func(f *factory) {
+		f.inspect("AOI", "B", good)
+		scratched := f.inspect("AOI", "A", bad, asView("x", "bottom"))
+		f.inspect("AOI", "A", good, asView("x", "top"), showing("B"))
+		f.passesAt("B", "")
+		f.must(f.decide(scratched, inspection.FalseCall, 1))
+		f.passesAt("B", "AOI")
+		f.passesAt("A", "")
+	},
+	"a defect in setup mode withdraws earlier runs, also one that arrives late": func(f *factory) {
+		f.inspect("AOI", "A", good, withoutRunID)
+		f.inspect("TWIN", "A", good)
+		f.inspect("AOI", "GOOD", good)
+		late := f.take("AOI", "LATE", good)
+		f.must(f.s.ChangeMode(background, modeChange("AOI", inspection.ModeSetup)))
+		f.inspect("AOI", "A", bad)
+		f.inspect("AOI", "LATE", bad)
+		f.inspect("AOI", "GOOD", good)
+		f.must(f.s.ChangeMode(background, modeChange("AOI", inspection.ModeProduction)))
+		f.must(f.s.Commit(background, late))
+		f.passesAt("A", "TWIN")
+		f.passesAt("LATE", "")
+		f.passesAt("GOOD", "AOI")
+		f.vetoed(f.inspect("AOI", "A", good, withoutRunID), "")
+		f.passesAt("A", "AOI TWIN")
+	},
+	"the successor of a retired recipe ends a repaired defect": func(f *factory) {
+		_, err := f.s.AddRevisions(background, storetest.RecipeChange(0, "first"))
+		f.must(err)
+		f.inspect("AOI", "A", bad)
+		f.inspect("AOI", "UNREPAIRED", bad)
+		f.repair("A", "")
+		f.inspect("AOI", "A", good, withRecipe("next"))
+		_, err = f.s.AddRevisions(background, storetest.RecipeChange(1, inspection.RetiredDigest))
+		f.must(err)
+		f.inspect("FINAL", "A", good)
+		f.passesAt("A", "FINAL")
+		f.inspect("AOI", "A", good, withRecipe("next"))
+		f.passesAt("A", "AOI FINAL")
+		f.inspect("AOI", "UNREPAIRED", good, withRecipe("next"))
+		f.passesAt("UNREPAIRED", "")
+	},
+	"a second GTIN under a serial is refused": func(f *factory) {
+		f.inspect("AOI", "1", good, withGTIN("pump"))
+		f.inspect("AOI", "1", good)
+		for _, station := range []string{"AOI", "AOI", "FINAL"} {
+			f.vetoed(f.inspect(station, "1", good, withGTIN("valve")), inspection.ReasonSerialConflict)
+			f.passesAt("1", "")
+		}
+		f.vetoed(f.inspect("AOI", "1", good, withGTIN("pump")), "")
+		f.passesAt("1", "AOI")
+	},
+	"with serials for each product, the GTIN tells parts apart": func(f *factory) {
+		f.countSerialsPerProduct()
+		f.must(f.decide(f.inspect("AOI", "1", bad, withGTIN("pump"), withoutRunID), inspection.Inconclusive, 0))
+		f.vetoed(f.inspect("AOI", "1", good, withGTIN("valve"), withoutRunID), "")
+		f.vetoed(f.inspect("FINAL", "1", good, withGTIN("pump")), inspection.ReasonFinding)
+		f.passesAt("1", "AOI")
+	},
+	"with serials for each product, else the recipe does": func(f *factory) {
+		f.countSerialsPerProduct()
+		f.must(f.decide(f.inspect("AOI", "1", bad, withoutRunID), inspection.JudgedBad, 0))
+		f.inspect("AOI", "1", good, withRecipe("valve"), withoutRunID)
+		f.inspect("FINAL", "1", good)
+		f.passesAt("1", "AOI FINAL")
+		f.repair("1", "AOI") // of the valve
+		f.inspect("AOI", "1", good, withoutRunID)
+		f.passesAt("1", "FINAL")
+	},
+	"carriers neither give nor inherit findings": func(f *factory) {
+		f.s.SetPartRules(store.PartRules{Carriers: []string{"L1/AOI"}})
+		f.inspect("AOI", "A", bad)
+		f.inspect("TWIN", "A", good)
+		f.passesAt("A", "TWIN")
+		f.inspect("TWIN", "A", bad)
+		f.vetoed(f.inspect("AOI", "A", good), "")
+		f.passesAt("A", "AOI")
+	},
+}
+
+func TestFindingsBelongToThePart(t *testing.T) {
+	testFindings(t, func(t *testing.T) *store.Store { return storetest.Open(t, t.TempDir()) })
+}
+
+func TestIntegrationFindingsBelongToThePart(t *testing.T) {
+	t.Parallel()
+	testFindings(t, func(t *testing.T) *store.Store { return storetest.OpenShared(t, pgtest.Database(t), "a") })
+}
+
+func testFindings(t *testing.T, open func(*testing.T) *store.Store) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
+	for name, scenario := range findingScenarios {
+		t.Run(name, func(t *testing.T) { scenario(&factory{t: t, s: open(t)}) })
+	}
+}
+
+func TestFindingsAgreeWithAnOracle(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
+	f := &factory{s: storetest.Open(t, t.TempDir())}
+	rapid.Check(t, func(t *rapid.T) {
+		f.t = t
+		f.seq++
+		playFindings(t, f, []string{fmt.Sprint("A", f.seq), fmt.Sprint("B", f.seq)})
+	})
+}
+
+// findingOracle knows what stands against one serial.
+type findingOracle struct {
+	lastGood map[string]bool // by station: its last run was good
+	findings []*oracleFinding
+}
+
+type oracleFinding struct {
+	recipe                      string
+	rejected, repaired, cleared bool
+}
+
+func (f *oracleFinding) stops(station string) bool {
+	return !f.cleared && (f.rejected || f.recipe == factoryRecipes[station])
+}
+
+// repair marks what stops the part at a station that has seen it.
+func (o *findingOracle) repair() {
+	for station := range o.lastGood {
+		for _, f := range o.findings {
+			f.repaired = f.repaired || f.stops(station)
+		}
+	}
+}
+
+func (o *findingOracle) passesAt() (stations string) {
+	for station, passes := range o.lastGood {
+		for _, f := range o.findings {
+			passes = passes && !f.stops(station)
+		}
+		if passes {
+			stations += station + " "
+		}
+	}
+	return stations
+}
+
+// playFindings moves two parts between the stations, sometimes under each other's serial.
+func playFindings(t *rapid.T, f *factory, serials []string) {
+	oracles := []*findingOracle{{lastGood: map[string]bool{}}, {lastGood: map[string]bool{}}}
+	for range 10 {
+		i := rapid.IntRange(0, 1).Draw(t, "part")
+		o := oracles[i]
+		station := rapid.SampledFrom([]string{"AOI", "TWIN", "FINAL"}).Draw(t, "station")
+		switch step := rapid.SampledFrom([]string{"good", "repair", "bad", "rejected", "good"}).Draw(t, "step"); step {
+		case "repair":
+			if len(o.lastGood) > 0 {
+				f.repair(serials[i], "")
+				o.repair()
+			}
+		case "good":
+			f.inspect(station, serials[i], good)
+			o.lastGood[station] = true
+			for _, known := range o.findings {
+				known.cleared = known.cleared || known.repaired && known.recipe == factoryRecipes[station]
+			}
+		default:
+			found := oracleFinding{recipe: factoryRecipes[station], rejected: step == "rejected"}
+			var options []entryOption
+			if rapid.Bool().Draw(t, "it shows the other part") {
+				options = append(options, showing(serials[1-i]))
+				oracles[1-i].findings = append(oracles[1-i].findings, new(found))
+			}
+			if key := f.inspect(station, serials[i], bad, options...); found.rejected {
+				f.must(f.decide(key, inspection.RealDefect, 1))
+			}
+			o.lastGood[station] = false
+			o.findings = append(o.findings, &found)
+		}
+		for i, o := range oracles {
+			f.passesAt(serials[i], o.passesAt())
+		}
+	}
+}

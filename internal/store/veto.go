@@ -1,0 +1,78 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// maxCachedVetoes bounds vetoCache. Nobody asks for the frames of a backlog.
+const maxCachedVetoes = 4096
+
+// vetoCache hands the vetoes that a commit has worked out to its frames' answers, which then need no read.
+type vetoCache struct {
+	mu      sync.Mutex
+	byFrame map[inspection.FrameKey]inspection.Veto
+}
+
+func (c *vetoCache) put(key inspection.FrameKey, v inspection.Veto) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byFrame == nil || len(c.byFrame) >= maxCachedVetoes {
+		c.byFrame = map[inspection.FrameKey]inspection.Veto{}
+	}
+	c.byFrame[key] = v
+}
+
+func (c *vetoCache) take(key inspection.FrameKey) (inspection.Veto, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	v, ok := c.byFrame[key]
+	delete(c.byFrame, key)
+	return v, ok
+}
+
+// Veto returns inspection.Part.Veto for the part of a recorded frame. committed says that the caller has just committed
+// the frame, and accepts the answer as of then. A frame without a part has no veto.
+func (s *Store) Veto(ctx context.Context, key inspection.FrameKey, committed bool) (inspection.Veto, error) {
+	if v, ok := s.w.vetoes.take(key); ok && committed {
+		return v, nil
+	}
+	var v inspection.Veto
+	err := s.snapshot(ctx, s.nodePool, func(q querier) error {
+		p, err := partOfResult(key.ID()).first(ctx, q)
+		if p == nil {
+			return err
+		}
+		if p.Replaced && p.Order.SecondProduct == nil {
+			var latest *partRow
+			latest, err = latestRunQuery(q.dialect(), stationSerialOf(&p.Part)).first(ctx, q)
+			if latest = cmp.Or(latest, p); s.w.rules.Load().Findings.SamePart(&p.Part, &latest.Part) {
+				p = latest
+			}
+		}
+		v = p.Veto()
+		return err
+	})
+	if err != nil {
+		return v, fmt.Errorf("store: read the findings of the frame's part: %w", err)
+	}
+	return v, nil
+}
+
+// Veto is Store.Veto, but there is none while the database is unreachable: the line goes on, and the interlock refuses.
+func (j *Journal) Veto(ctx context.Context, key inspection.FrameKey, committed bool) (inspection.Veto, error) {
+	limited, cancel := j.whileLeased(ctx)
+	defer cancel()
+	v, err := j.store.Veto(limited, key, committed)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.isLeaseOver() || errors.Is(err, inspection.ErrNotReady) {
+		return v, ctx.Err()
+	}
+	return v, err
+}
