@@ -201,9 +201,13 @@ func (policy FindingPolicy) Inherit(p *Part, runs []*Part, overflow *Part) {
 
 // awaitsViews reports whether run will clear a finding of old if its missing views arrive and pass.
 func (policy FindingPolicy) awaitsViews(run, old *Part, s StandingFinding) bool {
-	return !run.Complete && slices.ContainsFunc(old.Findings, func(f ViewFinding) bool {
+	// A recipe need not list its views. One is expected too if it came with this run's other views before.
+	hasNewView := slices.ContainsFunc(run.Views, func(v ViewTally) bool { return !old.hasView(v.View) })
+	cameBefore := run.usesRecipe(s.Recipe) && !run.hasView(s.View) && !hasNewView
+	expected := cameBefore || slices.Contains(run.Missing(), s.View)
+	return (expected || !run.Complete) && slices.ContainsFunc(old.Findings, func(f ViewFinding) bool {
 		same := f.View == s.View && f.Recipe == s.Recipe && f.Kind == s.Kind && old.serialOf(f) == run.Serial
-		covers := run.coversFinding(old, &f) || slices.Contains(run.Missing(), f.View)
+		covers := expected || run.coversFinding(old, &f)
 		return same && policy.wouldClear(run, old, &f, covers)
 	})
 }

@@ -48,6 +48,7 @@ func withOtherStations(
 	}
 	s := &otherStation{name: fmt.Sprint("other-", len(nodes))}
 	good := synthetic.DefaultSource(synthetic.SetDemo, 100_000)
+	good.First = len(nodes) * 100_000 // its own serials, because a defect counts at every station with the recipe
 	good.Series.Schedule = []synthetic.Flaws{{}}
 	if s.source, err = synthetic.NewSource(good); err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/assay-vision/assay/inspection"
+	"github.com/assay-vision/assay/internal/access"
 	"github.com/assay-vision/assay/internal/delivery"
 	"github.com/assay-vision/assay/internal/partdetails"
 )
@@ -34,5 +35,6 @@ func (n *Node) site() partdetails.Site {
 }
 
 func (n *Node) partDetails() partdetails.Reader {
-	return partdetails.Reader{Site: n.site(), Store: n.store}
+	mayRead := func(ctx context.Context, line string) bool { return access.Caller(ctx).CanAccessLine(line) }
+	return partdetails.Reader{Site: n.site(), Store: n.store, MayRead: mayRead}
 }

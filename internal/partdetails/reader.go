@@ -35,6 +35,8 @@ type Site struct {
 type Reader struct {
 	Site
 	Store Store
+	// MayRead reports whether the caller may see the defects that a part inherits from a line. nil: it may.
+	MayRead func(ctx context.Context, line string) bool
 }
 
 // Messages returns the parts with their details, in the same order. It reads no frame that passed without a code and
@@ -103,6 +105,10 @@ func (r Reader) addStanding(ctx context.Context, c *collector, findings []inspec
 	views := map[inspection.ResultID][]string{}
 	var runs []inspection.ResultID // in the order of the findings, so that equal defects always have the same order
 	for _, f := range findings {
+		if f.Line != "" && r.MayRead != nil && !r.MayRead(ctx, f.Line) {
+			c.truncated = true
+			continue
+		}
 		if views[f.Part] == nil {
 			runs = append(runs, f.Part)
 		}

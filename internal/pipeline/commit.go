@@ -134,8 +134,8 @@ func (c *Coordinator) complete(f *inFlightFrame, rec inspection.Result, repeated
 	judgement := decidingJudgement(rec.Judgements, effect)
 	if veto.Reason != "" && effect.Verdict == inspection.Pass {
 		effect = inspection.Effect{Verdict: veto.Verdict, Source: inspection.SourceRule, Reason: veto.Reason}
+		// Its source stays, because a model did judge the image.
 		judgement.Verdict = effect.Verdict
-		judgement.Source = effect.Source
 		judgement.Reason = effect.Reason
 		judgement.Detail = veto.Detail
 	}

@@ -29,7 +29,7 @@ func (t *tx) apply(it *preparedEntry, now time.Time) error {
 		if err := t.appendJudgement(r, it.judgement); err != nil {
 			return err
 		}
-		if r.Frame.Simulated && slices.ContainsFunc(r.Judgements, isSetupJudgement) {
+		if r.isSetup() {
 			return t.recordSetupFailure(&r.Frame, it.Entry)
 		}
 		return t.bindLateSerial(r, it.Judgement)

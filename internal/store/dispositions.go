@@ -244,8 +244,7 @@ func checkShowsItsPart(r *resultRow, d inspection.Disposition) error {
 	case r.Master && d.Kind != inspection.Withdrawn:
 		return fmt.Errorf("%w: the part is a master, whose runs only a model judges: see 'assay challenges history'",
 			inspection.ErrRefused)
-	case d.Kind == inspection.FalseCall && r.ConcernsMismatch(d),
-		d.Kind == inspection.JudgedGood && slices.ContainsFunc(r.Judgements, inspection.Judgement.Mismatched):
+	case clearsMismatch(r, d):
 		return fmt.Errorf("%w: the code is not the announced one, so this image may show another part: "+
 			"inspect the part again; it needs no repair for that", inspection.ErrRefused)
 	case d.Kind != inspection.JudgedGood:
@@ -260,6 +259,18 @@ func checkShowsItsPart(r *resultRow, d inspection.Disposition) error {
 			"check the camera, and inspect the part again", inspection.ErrRefused)
 	}
 	return nil
+}
+
+// clearsMismatch reports whether a disposition can only be meant to clear a mismatch. On a frame that was held, "good"
+// ends the hold, and the frame stays FAIL.
+func clearsMismatch(r *resultRow, d inspection.Disposition) bool {
+	if d.Kind != inspection.JudgedGood {
+		return d.Kind == inspection.FalseCall && r.ConcernsMismatch(d)
+	}
+	wasHeld := slices.ContainsFunc(r.Dispositions, func(earlier inspection.Disposition) bool {
+		return earlier.Kind == inspection.Inconclusive || earlier.Kind == inspection.Contained
+	})
+	return !wasHeld && slices.ContainsFunc(r.Judgements, inspection.Judgement.Mismatched)
 }
 
 // insertDisposition writes one disposition. The caller must call updateEffective.

@@ -191,8 +191,10 @@ func (t *tx) succeeds(run, old *inspection.Part, f inspection.ViewFinding) (bool
 	if run.Recipe == f.Recipe {
 		return true, nil
 	}
-	if !run.SameStation(old) {
-		return false, nil
+	if !run.SameStation(old) { // another station may look for other defects
+		revision, err = selectRevisions(asOf, run.Recipe, int64(run.Order.Latest)).first(t.ctx, t)
+		r, _ := recipe.FromRevision(revision)
+		return r != nil && r.Replaces == f.Recipe, err
 	}
 	const ordered = "WHERE line = $1 AND station = $2 AND since <= $3 ORDER BY since DESC, count DESC LIMIT 1"
 	order, err := selectJobOrders(ordered, run.Line, run.Station, int64(run.Order.Latest)).first(t.ctx, t)

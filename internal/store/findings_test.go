@@ -190,6 +190,23 @@ var findingScenarios = map[string]func(f *factory){
 		f.inspect("AOI", "A", good)
 		f.passesAt("A", "AOI")
 	},
+	"good ends the hold of a mismatch, and passes nothing": func(f *factory) {
+		f.inspect("AOI", "B", good)
+		mixed := f.inspect("AOI", "A", good, showing("B"))
+		f.must(f.decide(mixed, inspection.Inconclusive, 0))
+		f.passesAt("B", "")
+		f.must(f.decide(mixed, inspection.JudgedGood, 0))
+		f.passesAt("B", "AOI")
+		f.passesAt("A", "")
+	},
+	"a repaired part is not ejected where the recipe lists no views": func(f *factory) {
+		unlisted := func(e *inspection.Entry) { e.Part.Views = nil }
+		f.inspect("AOI", "A", good, asView("x", "top"), unlisted)
+		f.inspect("AOI", "A", bad, asView("x", "bottom"), unlisted)
+		f.repair("A", "")
+		f.vetoed(f.inspect("AOI", "A", good, asView("y", "top"), unlisted), "")
+		f.passesAt("A", "")
+	},
 	"a late mismatch outweighs an earlier decision": func(f *factory) {
 		key := f.inspect("AOI", "A", notJudged)
 		f.must(f.decide(key, inspection.JudgedGood, 0))
@@ -209,15 +226,19 @@ var findingScenarios = map[string]func(f *factory){
 		f.inspect("AOI", "A", good, withoutRunID)
 		f.inspect("TWIN", "A", good)
 		f.inspect("AOI", "GOOD", good)
+		f.inspect("AOI", "CODED", good)
 		late := f.take("AOI", "LATE", good)
 		f.must(f.s.ChangeMode(background, modeChange("AOI", inspection.ModeSetup)))
 		f.inspect("AOI", "A", bad)
 		f.inspect("AOI", "LATE", bad)
+		f.inspect("AOI", "", bad, asView("x", "bottom"))
+		f.inspect("AOI", "CODED", good, asView("x", "top"))
 		f.inspect("AOI", "GOOD", good)
 		f.must(f.s.ChangeMode(background, modeChange("AOI", inspection.ModeProduction)))
 		f.must(f.s.Commit(background, late))
 		f.passesAt("A", "TWIN")
 		f.passesAt("LATE", "")
+		f.passesAt("CODED", "")
 		f.passesAt("GOOD", "AOI")
 		f.vetoed(f.inspect("AOI", "A", good, withoutRunID), "")
 		f.passesAt("A", "AOI TWIN")

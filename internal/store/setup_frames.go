@@ -16,6 +16,8 @@ const (
 	imagelessSetupAge = time.Minute
 	// setupFailureAge is how long a defect in setup mode waits for earlier runs that arrive late.
 	setupFailureAge = 90 * 24 * time.Hour
+	// maxSetupViews is how many frames under a run id are searched for the other views of a setup frame.
+	maxSetupViews = 64
 	// setupSweepBatch is how many setup frames one transaction deletes. Frames of other stations wait for it.
 	setupSweepBatch = 100
 )
@@ -90,21 +92,59 @@ func (t *tx) applyAll(items []preparedEntry, now time.Time) error {
 	return nil
 }
 
-func isSetupJudgement(j inspection.Judgement) bool { return j.Reason == inspection.ReasonSetup }
+func (r *resultRow) isSetup() bool {
+	return r.Frame.Simulated && slices.ContainsFunc(r.Judgements, func(j inspection.Judgement) bool {
+		return j.Reason == inspection.ReasonSetup
+	})
+}
 
-// recordSetupFailure withdraws the station's earlier runs of each serial that a setup frame may show, if the judgement
-// of its entry calls a defect.
+// failedSetupSerials returns the serials that a setup frame may show, if j or another view under its run id calls a
+// defect. Setup frames form no parts, and the code may be in another view than the defect.
+func (t *tx) failedSetupSerials(f *inspection.Frame, j *inspection.Judgement) ([]string, error) {
+	serials := append(j.ReadSerials(), f.Serial)
+	failed := j.CallsDefect()
+	var views []*resultRow
+	if f.RunID != "" {
+		from := t.dialect().indexed("results r", "results_run") +
+			" WHERE r.run_id = $1 AND r.run_id <> '' ORDER BY r.received DESC LIMIT $2"
+		var err error
+		if views, err = readWithEvidence(t.ctx, t, selectResults(from, f.RunID, maxSetupViews)); err != nil {
+			return nil, err
+		}
+	}
+	seen := map[string]bool{f.View: true} // cameras reuse run ids, so only the last image of a view counts
+	for _, r := range views {
+		here := r.Frame.Key.Line == f.Key.Line && r.Frame.Key.Station == f.Key.Station
+		if !here || seen[r.Frame.View] || !r.isSetup() {
+			continue
+		}
+		seen[r.Frame.View] = true
+		serials = append(serials, r.Frame.Serial)
+		for _, other := range r.Judgements {
+			serials = append(serials, other.ReadSerials()...)
+			failed = failed || other.CallsDefect()
+		}
+	}
+	if !failed {
+		return nil, nil
+	}
+	slices.Sort(serials)
+	return slices.DeleteFunc(slices.Compact(serials), t.rules.isNoRead), nil
+}
+
+// recordSetupFailure withdraws the station's earlier runs of the failedSetupSerials of an entry's judgement.
 func (t *tx) recordSetupFailure(f *inspection.Frame, e *inspection.Entry) error {
-	if f.Capture.Simulated || t.rules.hasCarriers(f.Key) || !e.Judgement.CallsDefect() {
+	if f.Capture.Simulated || t.rules.hasCarriers(f.Key) || e.Judgement.Reason == inspection.ReasonSetup {
 		return nil
+	}
+	serials, err := t.failedSetupSerials(f, e.Judgement)
+	if err != nil {
+		return err
 	}
 	const upsert = `INSERT INTO setup_failures (serial, line, station, taken) VALUES ($1, $2, $3, $4)
 		ON CONFLICT (serial, line, station) DO UPDATE SET taken = $4 WHERE setup_failures.taken < $4`
 	taken := t.w.timeline.Load().entryCaptureTime(e).Latest
-	for _, serial := range slices.Compact(append(e.Judgement.ReadSerials(), f.Serial)) {
-		if t.rules.isNoRead(serial) {
-			continue
-		}
+	for _, serial := range serials {
 		if _, err := t.exec(upsert, serial, f.Key.Line, f.Key.Station, int64(taken)); err != nil {
 			return err
 		}

@@ -16,7 +16,7 @@ import tempfile
 
 import numpy as np
 from PIL import Image, ImageDraw, ImageFilter
-from taught_node import ASSAYD, ROOT, copy, node, run
+from taught_node import ASSAYD, ROOT, copy, make_serials_unique, node, run
 
 GOOD = 20
 SIDE, SHIFT = 760, 50  # px: a toy fits into such a frame at any angle
@@ -82,6 +82,7 @@ def verdicts(client, images):
     """Returns each image's verdict. `assay stream` fails if a frame is refused, which is a result here."""
     with tempfile.TemporaryDirectory() as temp:
         files = save(images, pathlib.Path(temp) / "frames")
+        make_serials_unique(files[0].parent)
         command = [ROOT / "bin/assay", "--addr", client.grpc, "stream", "--json", "-r", "part", files[0].parent]
         done = subprocess.run(command, check=False, capture_output=True, text=True)
     answers = [json.loads(line) for line in done.stdout.splitlines()[:-1]]

@@ -11,6 +11,7 @@ import sys
 import tempfile
 import time
 import urllib.request
+import uuid
 
 import numpy as np
 from PIL import Image
@@ -21,6 +22,13 @@ ASSAYD = ROOT / "bin/assayd"
 
 def run(*command):
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def make_serials_unique(folder):
+    """Renames a folder's files. A name is sent as the serial, and an earlier defect under it would stand."""
+    prefix = uuid.uuid4().hex
+    for file in list(folder.iterdir()):
+        file.rename(folder / f"{prefix}-{file.name}")
 
 
 def copy(images, folder):
@@ -70,6 +78,7 @@ class Client:
         """Returns the answer to each image, and the seconds that all took."""
         with tempfile.TemporaryDirectory() as temp:
             copy(images, pathlib.Path(temp))
+            make_serials_unique(pathlib.Path(temp))
             out = run(ROOT / "bin/assay", "--addr", self.grpc, "stream", "--json", "-r", "part", temp)
         *answers, total = map(json.loads, out.splitlines())
         return sorted(answers, key=lambda a: a["serial"]), total["summary"]["seconds"]

@@ -158,7 +158,7 @@ func (s *PartService) getPart(ctx context.Context, r *assayv1.GetPartRequest) (*
 	return &assayv1.GetPartResponse{Part: messages[0]}, nil
 }
 
-// messages converts parts that the caller may see. Details come from the same line, so they need no further check.
+// messages converts parts that the caller may see.
 func (s *PartService) messages(ctx context.Context, details bool, parts ...inspection.Part) ([]*assayv1.Part, error) {
 	if details && s.Details != nil {
 		return s.Details.Messages(ctx, parts...)

@@ -46,7 +46,7 @@ export function DecisionBar({ onCommand }: { onCommand(command: Command, at: num
       <MinorButton
         shortcut="⇧F"
         label={t.judged_good}
-        disabled={disabled || current.frozen || current.stopped || current.mismatched}
+        disabled={disabled || current.frozen || current.stopped}
         onClick={run('judged_good')}
       />
       <MinorButton

@@ -80,7 +80,9 @@ function checkDecision(
   if (kind === 'judged_good' && item.frozen) return 'frozen'
   if (kind === 'judged_good' && item.stopped) return 'stopped'
   const defect = item.defects.at(state.selection.defectIndex)
-  const clearsCode = kind === 'judged_good' || (kind === 'false_call' && isMismatch(defect))
+  // "Good" may end a hold. The frame stays FAIL.
+  const wasHeld = item.dispositions.some((d) => d.kind === 'inconclusive' || d.kind === 'contained')
+  const clearsCode = kind === 'judged_good' ? !wasHeld : kind === 'false_call' && isMismatch(defect)
   if (item.mismatched && clearsCode) return 'mismatched'
   if (appliesToDefect(kind) && !defect) return 'noCalledDefect'
   // Drawing a missed defect proves that the image was seen.
