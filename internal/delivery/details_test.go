@@ -66,6 +66,21 @@ func expectDefects(t *testing.T, d *assayv1.PartDetails, want ...string) {
 	}
 }
 
+func TestDetailsHideTheDefectsOfAForbiddenLine(t *testing.T) {
+	s := open(t, t.TempDir())
+	commit(t, s, failEntry("A", defect("short", 3, 0.8)))
+	twin := failEntry("A", defect("dust", 1, 0.9))
+	twin.Key.Line = "L2"
+	twin.Frame.Key = twin.Key
+	key := commit(t, s, twin)
+	r := partdetails.Reader{Store: s}
+	expectDefects(t, detailsOf(t, r, key), "short 1 UNSPECIFIED", "dust 1 UNSPECIFIED")
+	r.MayRead = func(_ context.Context, line string) bool { return line == "L2" }
+	if d := detailsOf(t, r, key); len(d.GetDefects()) != 1 || !d.GetTruncated() {
+		t.Errorf("got %v, want only the defect on L2, and the list marked as incomplete", d)
+	}
+}
+
 func TestDetailsExplainTheVerdict(t *testing.T) {
 	testDetailsExplainTheVerdict(t, open(t, t.TempDir()))
 }

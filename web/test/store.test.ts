@@ -17,7 +17,7 @@ import {
   queueScope,
   settle,
 } from './fakeNode.ts'
-import { imageStats, judgement, result } from './fixtures.ts'
+import { defect, imageStats, judgement, result } from './fixtures.ts'
 
 beforeEach(() => {
   vi.useFakeTimers()
@@ -399,6 +399,13 @@ test.each([{ reason: 'REPEATED_IMAGE' }, { imageStats: imageStats({ repeated: tr
     expect(node.kindsOn('a')).toEqual(['judged_bad'])
   },
 )
+
+test.each(['judged_good', 'false_call'] as const)('%s does not clear a mismatch', async (kind) => {
+  const judgements = [judgement([defect(1, { class: 'code_mismatch' })])]
+  const store = await openStore(createFakeNode([result('a', 1, 0, { judgements })]))
+  decide(store, kind)
+  expect(store.getSnapshot()).toMatchObject({ notice: 'mismatched', unsentCount: 0 })
+})
 
 test('a decision applies to the revision on the screen, not to a newer one that awaits the redraw', async () => {
   const results = [result('a', 1)]

@@ -73,6 +73,9 @@ func TestCodesNameTheirParts(t *testing.T) {
 		t.Errorf("got %s, want the codes of the parts that passed", body)
 	}
 
+	judge(cam, "3", "top", "L7-PC1", "L7-PC4") // either part may be the one with two marks
+	testutil.NoError(t, checkInterlock(n, "PC1", http.StatusConflict, "an image with its code"))
+
 	armed := n.NewCamera("cam-2", func(c *camera.StreamConfig) { c.Station = "armed" })
 	for _, c := range []struct {
 		announced, marked, want string
