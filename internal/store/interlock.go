@@ -160,7 +160,7 @@ func (s *Store) readRun(
 		reads = append(reads, readNewerRequest(p))
 	}
 	if s.cfg.shared() && p.InDoubt == "" { // the only node of a database knows of each change at once
-		reads = append(reads, readOutdatedPasses(q.dialect(), p))
+		reads = append(reads, readOutdated(q.dialect(), p))
 	}
 	reads = append(reads, p.readResultIDs(q.dialect())...)
 	holds, done := s.readChallengeHolds(q, p)

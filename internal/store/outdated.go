@@ -16,8 +16,8 @@ import (
 // passes later by the replaced one does not pass the interlock. That happens where it is cut off from the database.
 const ChangeGrace = 3 * time.Second
 
-// outdatedPass is a PASS whose recipe revision or model version was no longer the active one.
-type outdatedPass struct {
+// outdatedJudgement is one whose recipe revision or model version was no longer the active one.
+type outdatedJudgement struct {
 	node           string
 	recipe         inspection.RecipeRef
 	model          inspection.ModelRef
@@ -66,9 +66,10 @@ func replacedModels(instant string) string {
 	)
 }
 
-// readOutdatedPasses is a read that puts a run in doubt if one of its frames was passed by a recipe revision or model
+// readOutdated is a read that puts a run in doubt if one of its frames was judged by a recipe revision or model
 // version that had been replaced ChangeGrace before the run reached its node.
-func readOutdatedPasses(d dialect, p *partRow) batchedRead {
+// Its verdict does not matter: a FAIL may be cleared, or leave other units of a panel good.
+func readOutdated(d dialect, p *partRow) batchedRead {
 	frames, args := p.framesClause(d)
 	_, received := p.Order.StartTimes()
 	args = append(args, int64(received.Add(-ChangeGrace)))
@@ -79,9 +80,9 @@ func readOutdatedPasses(d dialect, p *partRow) batchedRead {
 		WHERE c.kind = '%s' AND c.name = j.recipe_name AND c.revision = j.recipe_revision)`, inspection.RevisionRecipe)
 	from := fmt.Sprintf("(SELECT r.n FROM %s LIMIT %d) f", frames, maxPartResults) +
 		d.lookupJoin("judgements", "j", "j.n "+judgementsOf("f.n")) +
-		" WHERE j.verdict = 'PASS' AND (" + recipeReplaced + " OR " + modelsReplaced + " <> '')"
+		" WHERE j.source = 'model' AND j.role <> 'rejudge' AND (" + recipeReplaced + " OR " + modelsReplaced + " <> '')"
 
-	return selectRows(func(o *outdatedPass) []column {
+	return selectRows(func(o *outdatedJudgement) []column {
 		return []column{
 			{"j.node", &o.node},
 			{"j.recipe_name", &o.recipe.Name},
@@ -92,8 +93,8 @@ func readOutdatedPasses(d dialect, p *partRow) batchedRead {
 			{modelsReplaced, &o.modelsReplaced},
 			{recipeYAML, &o.recipeYAML},
 		}
-	}, from, args...).then(func(passes []outdatedPass) {
-		for _, o := range passes {
+	}, from, args...).then(func(found []outdatedJudgement) {
+		for _, o := range found {
 			if o.recipeReplaced || o.followsReplacedModel() {
 				p.InDoubt = o.doubt()
 			}
@@ -103,7 +104,7 @@ func readOutdatedPasses(d dialect, p *partRow) batchedRead {
 
 // followsReplacedModel reports whether the recipe needs the active version of a replaced model. Activations do not
 // concern a model whose version it names.
-func (o outdatedPass) followsReplacedModel() bool {
+func (o outdatedJudgement) followsReplacedModel() bool {
 	type tool struct{ Model string }
 	var recipe struct {
 		Model string
@@ -118,11 +119,11 @@ func (o outdatedPass) followsReplacedModel() bool {
 	})
 }
 
-func (o outdatedPass) doubt() string {
+func (o outdatedJudgement) doubt() string {
 	by := "model " + o.model.Label()
 	if o.recipeReplaced {
 		by = fmt.Sprintf("revision %d of recipe %q", o.recipe.Revision, o.recipe.Name)
 	}
-	return fmt.Sprintf("node %s passed it by %s, and did not know that this was replaced: it must be measured again",
+	return fmt.Sprintf("node %s judged it by %s, and did not know that this was replaced: it must be measured again",
 		o.node, by)
 }

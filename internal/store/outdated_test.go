@@ -73,8 +73,17 @@ func TestIntegrationPassByAReplacedRevisionDoesNotCount(t *testing.T) {
 	date("board", 1)
 	pass("OLD-RECIPE", loose, "1")
 	pass("NEW-RECIPE", strict, "1")
-	a.answers("A", "OLD-RECIPE", `node a passed it by revision 1 of recipe "board"`)
+	a.answers("A", "OLD-RECIPE", `node a judged it by revision 1 of recipe "board"`)
 	a.answers("A", "NEW-RECIPE", yes)
+	called := entryAt("A", "OLD-FAIL", bad)
+	called.Judgement.Recipe.Digest = loose.Digest
+	a.commit(called)
+	a.eventually("a false call", func() error {
+		cleared := inspection.Disposition{ID: "1", Kind: inspection.FalseCall, DefectID: 1, Operator: "op"}
+		_, err := a.store.Dispose(t.Context(), called.Key.ID(), cleared)
+		return err
+	})
+	a.answers("A", "OLD-FAIL", "must be measured again")
 
 	revise(t, a.store, activation, "net", "2", 1)
 	date("net", -1) // the node has not had the time to learn of it
@@ -84,7 +93,7 @@ func TestIntegrationPassByAReplacedRevisionDoesNotCount(t *testing.T) {
 	pass("OLD-MODEL", strict, "1")
 	pass("NEW-MODEL", strict, "2")
 	pass("PINNED", pinned, "1")
-	a.answers("A", "OLD-MODEL", "passed it by model net@1")
+	a.answers("A", "OLD-MODEL", "judged it by model net@1")
 	a.answers("A", "NEW-MODEL", yes)
 	a.answers("A", "PINNED", yes)
 
@@ -98,7 +107,7 @@ func TestIntegrationPassByAReplacedRevisionDoesNotCount(t *testing.T) {
 	pass("NEW-BOTH", following, "2+7")
 	pass("PINNED-FIRST", pinning, "1+7")
 	pass("OLD-SECOND", pinning, "1+6")
-	a.answers("A", "OLD-FIRST", "passed it by model net@1, other@7")
+	a.answers("A", "OLD-FIRST", "judged it by model net@1, other@7")
 	a.answers("A", "NEW-BOTH", yes)
 	a.answers("A", "PINNED-FIRST", yes)
 	a.answers("A", "OLD-SECOND", "must be measured again")
