@@ -40,7 +40,7 @@ type Revision struct {
 	Since Instant `json:"since"`
 	// Draft is the id of the release that made it. Active revisions with the same one are rolled back together.
 	Draft string `json:"draft,omitempty"`
-	// Rollback says that it undid the revision before it, whose release rule therefore stays in force.
+	// Rollback says that it went back to an earlier revision. The release rule of the one before it stays in force.
 	Rollback bool `json:"rollback,omitempty"`
 }
 

@@ -12292,6 +12292,9 @@ components:
           nullable: true
         reason:
           type: string
+        rollback:
+          type: boolean
+          description: It came from a rollback. While it is active, a rollback that names no revision changes nothing.
       description: One state of a recipe, or of a section of the plant's settings. It never changes. That with the highest number is active on all nodes.
       required:
         - name
@@ -12300,6 +12303,7 @@ components:
         - author
         - time
         - reason
+        - rollback
     RevokeKeyRequest:
       type: object
       properties:
@@ -12340,8 +12344,12 @@ components:
       properties:
         activation:
           $ref: '#/components/schemas/Activation'
+        changed:
+          type: boolean
+          description: 'False: the active version already came from a rollback, and activation is that earlier entry.'
       required:
         - activation
+        - changed
     RollbackRecipeRequest:
       type: object
       properties:
@@ -12357,7 +12365,7 @@ components:
           description: Required.
         to:
           type: integer
-          description: 'The revision whose content becomes active. 0: the one before base.'
+          description: 'The revision whose content becomes active. 0: the one before base, unless the active one came from a rollback.'
           format: int32
         override:
           type: boolean
@@ -12391,7 +12399,7 @@ components:
           type: string
         to:
           type: integer
-          description: 'The revision whose values return. 0: the one before the active one.'
+          description: 'The revision whose values return. 0: the one before the active one, unless that came from a rollback.'
           format: int32
         base:
           type: integer

@@ -10,12 +10,13 @@ import (
 // FromRevision returns the message for a revision, which leaves out its content.
 func FromRevision(r inspection.Revision) *assayv1.Revision {
 	return &assayv1.Revision{
-		Name:   r.Name,
-		Number: int32(r.Number),
-		Digest: r.Digest,
-		Author: r.Author,
-		Time:   FromTime(r.At),
-		Reason: r.Reason,
+		Name:     r.Name,
+		Number:   int32(r.Number),
+		Digest:   r.Digest,
+		Author:   r.Author,
+		Time:     FromTime(r.At),
+		Reason:   r.Reason,
+		Rollback: r.Rollback,
 	}
 }
 

@@ -52,6 +52,10 @@ func (c *Catalog) RollBackRecipe(
 	if err := c.sync(ctx); err != nil {
 		return active, false, err
 	}
+	// Two people who react to one escape must not bring it back.
+	if active = c.plant.Active(inspection.RevisionRecipe, req.Name); to == 0 && active.Rollback {
+		return active, false, nil
+	}
 	previous, undone, err := c.revisionBefore(req.Name, req.Base)
 	if err != nil && to == 0 {
 		return active, false, err
@@ -62,7 +66,8 @@ func (c *Catalog) RollBackRecipe(
 		return active, false, err
 	}
 	r := release{
-		draft: inspection.NewDraft([]inspection.DraftRecipe{draftRecipe(target, req.Base)}, nil),
+		draft:    inspection.NewDraft([]inspection.DraftRecipe{draftRecipe(target, req.Base)}, nil),
+		rollback: true,
 		Approval: inspection.Approval{
 			By:       req.By,
 			Reason:   fmt.Sprintf("rollback to revision %d: %s", to, req.Reason),

@@ -33,7 +33,8 @@ const commitAttempts = 5
 type release struct {
 	draft inspection.Draft
 	inspection.Approval
-	peer string // the requester's network address
+	peer     string // the requester's network address
+	rollback bool   // to any earlier state
 	// undoes is when the change began that a rollback undoes; nil: it is no rollback to the previous state.
 	undoes *inspection.Instant
 	// redoes says that the undone change was a rollback. What comes back was withdrawn, perhaps for an escape.
@@ -380,7 +381,7 @@ func (c *Catalog) commit(ctx context.Context, r *release, warm []inspection.Mode
 	}
 	for i := range changes {
 		changes[i].Draft = r.draft.ID
-		changes[i].Rollback = r.undoes != nil
+		changes[i].Rollback = r.rollback
 		changes[i].Override = len(consent.Overridden) > 0
 		changes[i].Detail = consent.String()
 	}

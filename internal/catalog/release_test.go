@@ -145,7 +145,7 @@ func TestNoWayLeadsRoundTheGate(t *testing.T) {
 			return s.rollBack(1)
 		},
 		"roll back to before the rule, and apply": func(s gated) error {
-			s.must(s.rollBack(0), s.rollBack(0), s.rollBack(0))
+			s.must(s.rollBack(0), s.rollBack(2), s.rollBack(3))
 			return s.apply(loose, false)
 		},
 		"retire and make anew": func(s gated) error {
@@ -207,10 +207,15 @@ func TestRecipeAndVersionGoLiveAndBackTogether(t *testing.T) {
 	if d, err = s.Draft(t.Context(), d.ID); err != nil || d.State != inspection.DraftReleased || d.ClosedBy != "bob" {
 		t.Errorf("got %+v, %v; want it released by bob", d, err)
 	}
-	_, err = s.Rollback(t.Context(), toTwo)
+	_, _, err = s.Rollback(t.Context(), toTwo)
 	s.must(err)
 	want("2s", "1")
 	s.must(s.rollBack(0))
+	want("2s", "1")
+	_, _, err = s.Rollback(t.Context(), toTwo)
+	s.must(err)
+	want("2s", "1")
+	s.must(s.rollBack(3))
 	want("5s", "2")
 }
 
@@ -228,27 +233,33 @@ func TestChangeBetweenCheckAndCommitIsCheckedToo(t *testing.T) {
 	}
 }
 
-func TestSecondRollbackIsCheckedOnConfirmedDefects(t *testing.T) {
-	for name, back := range map[string]func(s gated) error{
-		"recipe": func(s gated) error { return s.rollBack(0) },
-		"model": func(s gated) error {
-			_, err := s.Rollback(s.t.Context(), toTwo)
-			return err
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := newGated(t)
-			s.start()
-			s.must(s.activate(true))
-			s.gate.defects = true
-			s.must(back(s))
-			if _, held := errors.AsType[*inspection.HeldError](back(s)); !held {
-				t.Fatal("what was withdrawn came back unchecked")
-			}
-			if rule := s.gate.checked[s.gate.checks()-1].Rule; rule != nil {
-				t.Errorf("got the rule %v, and a rollback needs no report", rule)
-			}
-		})
+func TestSecondRollbackChangesNothing(t *testing.T) {
+	for _, to := range []int{0, 1} {
+		s := newGated(t)
+		s.start()
+		s.must(s.apply(recipeText("x", "4s"+withRule), true))
+		first := s.request()
+		first.By = "bob"
+		first.Override = true
+		_, _, err := s.RollBackRecipe(t.Context(), first, to)
+		s.must(err)
+		active, changed, err := s.RollBackRecipe(t.Context(), s.request(), 0)
+		if err != nil || changed || active.Author != "bob" || s.base() != 4 {
+			t.Errorf("after a rollback to %d: got %+v, %v, %v; want that of bob", to, active, changed, err)
+		}
+	}
+}
+
+func TestUndoingARollbackIsCheckedOnConfirmedDefects(t *testing.T) {
+	s := newGated(t)
+	s.start()
+	s.gate.defects = true
+	s.must(s.rollBack(0))
+	if _, held := errors.AsType[*inspection.HeldError](s.rollBack(2)); !held {
+		t.Fatal("what was withdrawn came back unchecked")
+	}
+	if rule := s.gate.checked[s.gate.checks()-1].Rule; rule != nil {
+		t.Errorf("got the rule %v, and a rollback needs no report", rule)
 	}
 }
 

@@ -119,10 +119,9 @@ func (v *Versions) Activate(ctx context.Context, by inspection.Activation) (insp
 }
 
 // Rollback implements api.Versions.
-func (v *Versions) Rollback(ctx context.Context, by inspection.Activation) (inspection.Activation, error) {
+func (v *Versions) Rollback(ctx context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
 	by.Act = inspection.ActivationRollback
-	a, _, err := v.change(ctx, by)
-	return a, err
+	return v.change(ctx, by)
 }
 
 // change makes an activation or a rollback, and logs the outcome. On any error the previous version stays active.
@@ -185,11 +184,15 @@ func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []
 		return nil, err
 	}
 	base := v.registry.Active(by.Model)
+	rollback := by.Act == inspection.ActivationRollback
+	if rollback && base.Act == inspection.ActivationRollback { // as in RollBackRecipe
+		return nil, nil
+	}
 	if by.Base != 0 && by.Base != base.Revision {
 		return nil, fmt.Errorf("%w: the request is based on revision %d, but revision %d is active (%s: %s): "+
 			"see 'assay models history %s'", inspection.ErrStale, by.Base, base.Revision, base.By, base.Reason, by.Model)
 	}
-	if by.Act == inspection.ActivationRollback {
+	if rollback {
 		if by.To, err = v.registry.Previous(by.Model, base); err != nil {
 			return nil, err
 		}
@@ -203,9 +206,10 @@ func (v *Versions) activate(ctx context.Context, by inspection.Activation) (_ []
 		Approval: inspection.Approval{By: by.By, Reason: by.Reason, Override: by.Override},
 		peer:     by.Peer,
 		turn:     turn,
+		rollback: rollback,
 		bases:    map[string]inspection.Activation{by.Model: base},
 	}
-	if by.Act == inspection.ActivationRollback {
+	if rollback {
 		err = c.undo(&r, c.plant.Active(inspection.RevisionActivation, by.Model))
 	} else {
 		r.draft, err = c.withThresholds(ctx, r.draft)

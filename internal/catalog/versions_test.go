@@ -433,7 +433,7 @@ func TestActivationWaitsForTheOtherNodes(t *testing.T) {
 		t.Errorf("b is silent: got %+v, %v; want it activated with a warning", a, err)
 	}
 	answer(inspection.ErrRefused)
-	if a, err := s.Rollback(t.Context(), toTwo); err != nil || a.Warning == "" || s.version("a") != "1" {
+	if a, _, err := s.Rollback(t.Context(), toTwo); err != nil || a.Warning == "" || s.version("a") != "1" {
 		t.Errorf("a rollback: got %+v, %v; want it done with a warning", a, err)
 	}
 

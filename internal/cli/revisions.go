@@ -86,6 +86,16 @@ func (a *App) PrintChange(r *assayv1.Revision, changed bool) error {
 	return err
 }
 
+// PrintRollback is PrintChange for a rollback. If an earlier one has made it needless, it says whose.
+func (a *App) PrintRollback(r *assayv1.Revision, changed bool) error {
+	err := a.PrintChange(r, changed)
+	if err == nil && !changed && r.GetRollback() {
+		_, err = fmt.Fprintf(a.Out, "%s has rolled it back already (%s). For another revision, give --to.\n",
+			Sanitize(r.GetAuthor()), OneLine(r.GetReason()))
+	}
+	return err
+}
+
 // PrintRevisions prints a history as a table, or as lines of JSON. what heads the column of names, such as RECIPE.
 func (a *App) PrintRevisions(what string, all []*assayv1.Revision) error {
 	if a.JSON {

@@ -72,11 +72,11 @@ func (v *fakeVersions) Activate(_ context.Context, by inspection.Activation) (in
 	return by, true, v.err
 }
 
-func (v *fakeVersions) Rollback(_ context.Context, by inspection.Activation) (inspection.Activation, error) {
+func (v *fakeVersions) Rollback(_ context.Context, by inspection.Activation) (inspection.Activation, bool, error) {
 	by.Act = "rollback"
 	by.To = "1"
 	v.activations = append(v.activations, by)
-	return by, v.err
+	return by, true, v.err
 }
 
 func (v *fakeVersions) RemoveModel(_ context.Context, by inspection.Activation) error {

@@ -23,6 +23,16 @@ func (s *Service) Apply(
 	req inspection.SettingsRequest,
 	texts ...inspection.SettingsText,
 ) (active []inspection.Revision, added []bool, err error) {
+	return s.submit(ctx, req, false, texts...)
+}
+
+// submit is Apply, and marks the revisions of a rollback.
+func (s *Service) submit(
+	ctx context.Context,
+	req inspection.SettingsRequest,
+	rollback bool,
+	texts ...inspection.SettingsText,
+) (active []inspection.Revision, added []bool, err error) {
 	if len(texts) == 0 {
 		return nil, nil, fmt.Errorf("%w: there is nothing to apply: send at least one section", inspection.ErrInvalid)
 	}
@@ -43,6 +53,7 @@ func (s *Service) Apply(
 		if err != nil {
 			return nil, nil, err
 		}
+		c.Rollback = rollback
 		changes = append(changes, c)
 		added = append(added, c.Digest != s.plant.Active(c.Kind, c.Name).Digest)
 	}
@@ -105,7 +116,7 @@ func shortened(was, is config.Retention) string {
 
 // Rollback adds a revision of a section with the values of revision to; 0 means the one before the active one. base is
 // the revision that the caller takes for active; 0 means any. It returns the active revision, and whether this call
-// added it. The errors are those of Apply, and ErrNotFound.
+// added it. The errors are those of Apply, and ErrNotFound. With to 0 it undoes no rollback.
 func (s *Service) Rollback(
 	ctx context.Context,
 	req inspection.SettingsRequest,
@@ -118,6 +129,9 @@ func (s *Service) Rollback(
 	history, err := s.History(section)
 	if err != nil {
 		return active, false, err
+	}
+	if active = s.plant.Active(inspection.RevisionSettings, section); to == 0 && active.Rollback {
+		return active, false, nil
 	}
 	i := len(history) - 2
 	if to != 0 {
@@ -135,7 +149,7 @@ func (s *Service) Rollback(
 	if base == 0 {
 		base = history[len(history)-1].Number
 	}
-	all, isNew, err := s.Apply(ctx, req, inspection.SettingsText{YAML: history[i].Body, Base: base})
+	all, isNew, err := s.submit(ctx, req, true, inspection.SettingsText{YAML: history[i].Body, Base: base})
 	if err != nil {
 		return active, false, err
 	}

@@ -111,6 +111,7 @@ test('a blind draft is replayed, overridden, rolled back and contained', async (
   await review.button('Roll back').click()
   await confirm(review, 'Roll back', 'Defects escaped')
   await expectActive(review, node, 0.49)
+  await expect(page.getByRole('button', { name: 'Roll back', exact: true })).toHaveCount(0)
   await openTab(review, 'Containment')
   await review.button('Find affected parts').click()
   await confirm(review, 'Find')

@@ -5514,6 +5514,8 @@ export interface components {
             /** Format: date-time */
             time: string | null;
             reason: string;
+            /** @description It came from a rollback. While it is active, a rollback that names no revision changes nothing. */
+            rollback: boolean;
         };
         RevokeKeyRequest: {
             name?: string;
@@ -5541,6 +5543,8 @@ export interface components {
         };
         RollbackModelResponse: {
             activation: components["schemas"]["Activation"];
+            /** @description False: the active version already came from a rollback, and activation is that earlier entry. */
+            changed: boolean;
         };
         /**
          * @example {
@@ -5562,7 +5566,7 @@ export interface components {
             reason: string;
             /**
              * Format: int32
-             * @description The revision whose content becomes active. 0: the one before base.
+             * @description The revision whose content becomes active. 0: the one before base, unless the active one came from a rollback.
              */
             to?: number;
             /** @description Make the change although the gate objects, see DraftService. It needs a reason. */
@@ -5578,7 +5582,7 @@ export interface components {
             section?: string;
             /**
              * Format: int32
-             * @description The revision whose values return. 0: the one before the active one.
+             * @description The revision whose values return. 0: the one before the active one, unless that came from a rollback.
              */
             to?: number;
             /**

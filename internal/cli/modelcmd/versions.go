@@ -240,8 +240,8 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback name",
 		Short: "Reactivate the previous model version",
-		Long: "Reactivate the previous model version. A second rollback undoes the first, unless that would\n" +
-			"pass a confirmed defect. To go back further, activate a version by its number. Recipes that were\n" +
+		Long: "Reactivate the previous model version. Nothing changes if the active one came from a\n" +
+			"rollback. To go back further or forward again, activate a version by its number. Recipes that were\n" +
 			"released with the version go back too.\n\n" + cli.ExitStatusHelp,
 		Args: cli.Args(1, 1, "one model"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -265,6 +265,12 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 					}
 					if a.JSON {
 						return a.PrintProto(resp)
+					}
+					if x := resp.GetActivation(); !resp.GetChanged() {
+						_, err = fmt.Fprintf(a.Out, "%s: unchanged, version %s stays active\n"+
+							"%s has rolled it back already. For another version, run 'assay models activate'.\n",
+							x.GetName(), x.GetTo(), cli.Sanitize(x.GetBy()))
+						return err
 					}
 					return printActivation(a, resp.GetActivation())
 				},

@@ -189,7 +189,7 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 		Use:   "rollback NAME",
 		Short: "Make an earlier revision of a recipe active again",
 		Long: "Make a new revision with the text and templates of the previous one, or of the one that --to names.\n" +
-			"A second rollback undoes the first, unless that would pass a confirmed defect. A rollback also\n" +
+			"Without --to, nothing changes if the active revision came from a rollback. A rollback also\n" +
 			"brings a retired recipe back.\n\n" +
 			"The way back to the previous revision needs no report, and also undoes what was released with the\n" +
 			"active one. Any other passes the gate: see docs/how-to/release.md.\n\n" + cli.ExitStatusHelp,
@@ -217,7 +217,7 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 				if a.JSON {
 					return a.PrintProto(resp)
 				}
-				return a.PrintChange(resp.GetRevision(), resp.GetChanged())
+				return a.PrintRollback(resp.GetRevision(), resp.GetChanged())
 			})
 		},
 	}

@@ -205,7 +205,8 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rollback SECTION",
 		Short: "Go back to the earlier values of a section",
-		Long: "Add a revision with the values of an earlier one. A second rollback undoes the first.\n\n" +
+		Long: "Add a revision with the values of an earlier one. Without --to, nothing changes if the active\n" +
+			"revision came from a rollback.\n\n" +
 			cli.ExitStatusHelp,
 		Example: "  assay settings rollback alarms --to 3 --reason 'too many false alarms'",
 		Args:    cli.Args(1, 1, "a section"),
@@ -223,7 +224,11 @@ func rollbackCommand(a *cli.App) *cobra.Command {
 					if err != nil {
 						return err
 					}
-					return printOutcome(a, resp.GetOutcome())
+					o := resp.GetOutcome()
+					if a.JSON {
+						return a.PrintProto(o)
+					}
+					return a.PrintRollback(o.GetRevision(), o.GetChanged())
 				})
 		},
 	}

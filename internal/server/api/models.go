@@ -37,8 +37,8 @@ type Versions interface {
 	NextVersion(name string) string
 	// Activate makes by.To the active version; changed is false if it had already been activated. ctx ends the attempt.
 	Activate(ctx context.Context, by inspection.Activation) (done inspection.Activation, changed bool, err error)
-	// Rollback activates the version that was active before.
-	Rollback(ctx context.Context, by inspection.Activation) (inspection.Activation, error)
+	// Rollback activates the version that was active before; changed is false if the active one came from a rollback.
+	Rollback(ctx context.Context, by inspection.Activation) (done inspection.Activation, changed bool, err error)
 	// RemoveModel removes an unused version.
 	RemoveModel(ctx context.Context, by inspection.Activation) error
 	// Activations returns the history of a model, or of all models for "", newest first. withVersions adds when

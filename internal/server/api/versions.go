@@ -186,7 +186,7 @@ func (s *ModelService) rollback(
 	if err := errors.Join(validateName(r.GetName(), ""), validateAuthor(by, r.GetReason())); err != nil {
 		return nil, err
 	}
-	a, err := s.Versions.Rollback(
+	a, changed, err := s.Versions.Rollback(
 		ctx,
 		inspection.Activation{
 			Model:    r.GetName(),
@@ -200,7 +200,7 @@ func (s *ModelService) rollback(
 	if err != nil {
 		return nil, fmt.Errorf("roll back model %s: %w", r.GetName(), err)
 	}
-	return &assayv1.RollbackModelResponse{Activation: fromActivation(a)}, nil
+	return &assayv1.RollbackModelResponse{Activation: fromActivation(a), Changed: changed}, nil
 }
 
 // RemoveModel implements assayv1.ModelServiceServer.

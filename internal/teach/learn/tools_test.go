@@ -90,7 +90,7 @@ func TestNewVersionChangesOnlyTheRulesOfItsTool(t *testing.T) {
 	if len(changes) != 1 {
 		t.Fatalf("got %+v, want one change", changes)
 	}
-	text, err := editRule([]byte(toolsText), changes[0])
+	text, err := recipe.ChangeRule([]byte(toolsText), changes[0])
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1558,8 +1558,10 @@ func (x *RollbackModelRequest) GetOverride() bool {
 }
 
 type RollbackModelResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Activation    *Activation            `protobuf:"bytes,1,opt,name=activation,proto3" json:"activation,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Activation *Activation            `protobuf:"bytes,1,opt,name=activation,proto3" json:"activation,omitempty"`
+	// False: the active version already came from a rollback, and activation is that earlier entry.
+	Changed       bool `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1599,6 +1601,13 @@ func (x *RollbackModelResponse) GetActivation() *Activation {
 		return x.Activation
 	}
 	return nil
+}
+
+func (x *RollbackModelResponse) GetChanged() bool {
+	if x != nil {
+		return x.Changed
+	}
+	return false
 }
 
 type RemoveModelRequest struct {
@@ -2089,11 +2098,12 @@ const file_assay_v1_models_proto_rawDesc = "" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x12\n" +
 	"\x04base\x18\x04 \x01(\x05R\x04base\x12\x1a\n" +
-	"\boverride\x18\x05 \x01(\bR\boverride\"M\n" +
+	"\boverride\x18\x05 \x01(\bR\boverride\"g\n" +
 	"\x15RollbackModelResponse\x124\n" +
 	"\n" +
 	"activation\x18\x01 \x01(\v2\x14.assay.v1.ActivationR\n" +
-	"activation\"j\n" +
+	"activation\x12\x18\n" +
+	"\achanged\x18\x02 \x01(\bR\achanged\"j\n" +
 	"\x12RemoveModelRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x0e\n" +

@@ -1201,7 +1201,7 @@ type RollbackRecipeRequest struct {
 	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
 	// Required.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
-	// The revision whose content becomes active. 0: the one before base.
+	// The revision whose content becomes active. 0: the one before base, unless the active one came from a rollback.
 	To int32 `protobuf:"varint,5,opt,name=to,proto3" json:"to,omitempty"`
 	// Make the change although the gate objects, see DraftService. It needs a reason.
 	Override      bool `protobuf:"varint,6,opt,name=override,proto3" json:"override,omitempty"`

@@ -491,7 +491,7 @@ func (x *ApplySettingsResponse) GetOutcomes() []*SettingsOutcome {
 type RollbackSettingsRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Section string                 `protobuf:"bytes,1,opt,name=section,proto3" json:"section,omitempty"`
-	// The revision whose values return. 0: the one before the active one.
+	// The revision whose values return. 0: the one before the active one, unless that came from a rollback.
 	To int32 `protobuf:"varint,2,opt,name=to,proto3" json:"to,omitempty"`
 	// The revision that the caller takes for active. 0: any.
 	Base int32 `protobuf:"varint,3,opt,name=base,proto3" json:"base,omitempty"`

@@ -62,6 +62,7 @@ func TestModelsPushesActivatesAndRollsBack(t *testing.T) {
 		{[]string{"rollback", "pcb-pair", "--base", "1"}, 1, []string{"but revision 2 is active (ann: new lot)"}},
 		{[]string{"rm", "pcb-pair@2"}, 1, []string{"is the active version"}},
 		{[]string{"rollback", "pcb-pair", "--by", "bob"}, 0, []string{"version 1 is active, 2 was before"}},
+		{[]string{"rollback", "pcb-pair"}, 0, []string{"version 1 stays active", "bob has rolled it back"}},
 		{[]string{"history", "pcb-pair"}, 0, []string{"rollback", "bob", "activate", "ann", "new lot", "add"}},
 		{[]string{"history", "nobody"}, 0, []string{"There is no such model"}},
 		{[]string{"activate", "pcb-pair"}, 2, []string{"write name@version"}},

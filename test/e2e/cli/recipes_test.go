@@ -51,6 +51,7 @@ func TestRecipesAreKeptInACheckout(t *testing.T) {
 	fails(`is based on revision 1, but revision 3 of recipe "boards" is active (eve`, apply(first)...)
 
 	testutil.WantText(t, n.MustAssay("recipes", "rollback", "boards", "--reason", "worse"), "revision 4 is active")
+	testutil.WantText(t, n.MustAssay("recipes", "rollback", "boards", "--reason", "bad"), "rolled it back already")
 	testutil.WantText(t, n.MustAssay("recipes", "boards"), "reject_at: 0.48")
 	fails("in the last 10 minutes", "recipes", "retire", "boards", "--reason", "sold")
 	n.MustAssay("recipes", "retire", "boards", "--reason", "sold", "--force")

@@ -119,7 +119,8 @@ function ModelCard({ name, versions, ...props }: Props & { name: string; version
   const is = (it: Activation, ...actions: string[]) =>
     actions.includes(shortName(it.action, 'ACTIVATION_ACTION_'))
   const activation = entries.find((it) => !is(it, 'add', 'remove'))
-  const previous = versions.find((it) => it.ref.version === activation?.from)
+  const rolledBack = activation && is(activation, 'rollback')
+  const previous = !rolledBack && versions.find((it) => it.ref.version === activation?.from)
   const users = (product ? [product] : (products ?? [])).filter((it) =>
     selectorsOf(it.recipe).some((selector) => modelOf(selector) === name),
   )

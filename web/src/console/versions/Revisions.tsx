@@ -80,7 +80,8 @@ export function ProductActions(props: TabProps) {
   const text = useTexts(texts)
   const [dialog, setDialog] = useState<Revision | 'retire'>()
   const [latest] = product.revisions
-  const previous = previousOf(product)
+  // After a rollback, the previous revision is the faulty one.
+  const previous = !latest?.rollback && previousOf(product)
   const retired = isRetirement(latest)
   const close = () => setDialog(undefined)
   return (
