@@ -55,7 +55,7 @@ func CheckRecipe(r *inspection.Recipe, m *models.Model) error {
 			fail(
 				"regions: the model was taught to ignore [%g, %g] to [%g, %g] in frames of %s, and finds nothing there: "+
 					"keep that image.size and an exclude region over it (with alignment, "+
-					"larger by max_shift_px on each side), "+
+					"larger by max_shift_px on each side) and expect no class, "+
 					"or teach a new product",
 				b.X1,
 				b.Y1,

@@ -173,12 +173,7 @@ func (c *evaluation) checkExpected(o Observation) {
 	slices.Sort(classes)
 	for _, class := range classes {
 		rule := c.tool.Classes[class]
-		found := 0
-		for _, d := range c.kept {
-			if d.Class == class && reaches(d.Score, rule.PresentAt) && c.admits(d, rule) && c.holdsCentre(d) {
-				found++
-			}
-		}
+		found := c.count(class, rule)
 		if o.AnomalyLabels != nil && !slices.Contains(o.AnomalyLabels, class) {
 			found = c.countGoodAppearance(o, rule)
 		}
@@ -194,6 +189,39 @@ func (c *evaluation) checkExpected(o Observation) {
 		d.Count = &WrongCount{Class: class, Found: found, Expected: *rule.Expect}
 		c.call(d, fmt.Sprintf("%d of class %s found, %v expected", found, class, rule.Expect))
 	}
+}
+
+// count returns the number of objects of a class. An ignored area never makes a count succeed: an object in one counts
+// as one too many, but not as one that is expected.
+func (c *evaluation) count(class string, rule ClassRule) int {
+	var all, admitted int
+	for _, d := range c.kept {
+		if d.Class != class || !reaches(d.Score, rule.PresentAt) || !c.holdsCentre(d) {
+			continue
+		}
+		if c.largeEnough(rule, d) && c.inCountedArea(d) {
+			all++
+		}
+		if c.admits(d, rule) {
+			admitted++
+		}
+	}
+	if all > rule.Expect.Max {
+		return all
+	}
+	return admitted
+}
+
+// inCountedArea reports whether a candidate touches the tool's region or, without tools, an include region if there is
+// one. Exclude regions do not matter.
+func (c *evaluation) inCountedArea(d Defect) bool {
+	box := c.facts.templateBox(d)
+	if c.region != nil {
+		return c.region.touches(box)
+	}
+	includes := func(g Region) bool { return !g.Exclude && g.applies(c.view) }
+	return !slices.ContainsFunc(c.recipe.Regions, includes) ||
+		slices.ContainsFunc(c.recipe.Regions, func(g Region) bool { return includes(g) && g.touches(box) })
 }
 
 // admits reports whether a kept candidate is large enough, and is where the regions let it count.

@@ -284,3 +284,47 @@ func TestMaskInFrame(t *testing.T) {
 		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
 }
+
+func TestAnIgnoredAreaNeverMakesACountSucceed(t *testing.T) {
+	const logo = "  - {name: logo,"
+	hidden := spotAt("seated", 0.9, 12, 12)
+	emptySeat := finding(spotAt("anomaly", 0.9, 12, 12))
+	emptySeat.AnomalyLabels = []string{"anomaly"}
+	for _, area := range []string{"kind: exclude, box: [10, 10, 18, 18]", "kind: include, box: [0, 0, 9, 9]"} {
+		text := strings.Replace(toolsRecipe, logo, "  - {name: head, "+area+"}\n"+logo, 1)
+		r, err := recipe.Parse("", []byte(text), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, c := range []struct {
+			output inspection.Observation
+			want   string
+		}{
+			{finding(spotAt("seated", 0.9, 2, 2), spotAt("burr", 0.9, 12, 12)), "PASS"},
+			{emptySeat, "FAIL DEFECT screws/missing@screw-1"},
+			{finding(hidden), "FAIL DEFECT screws/missing@screw-1"},
+			{finding(spotAt("seated", 0.9, 2, 2), hidden), "FAIL DEFECT screws/surplus@screw-1"},
+		} {
+			if got := summary(r.Judge(goodPump("top", outputs{"screw-1": c.output}))); got != c.want {
+				t.Errorf("%s, case %d: got %s, want %s", area, i, got, c.want)
+			}
+		}
+	}
+}
+
+func TestACountWithoutToolsLooksIntoIgnoredAreas(t *testing.T) {
+	const text = "name: tray\nmodel: m\nbudget: 1s\nimage: {size: [200, 100]}\nclasses: {chip: {expect: 0}}\n" +
+		"regions: [{name: print, kind: exclude, box: [0, 0, 50, 50]}]"
+	r, err := recipe.Parse("", []byte(text), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := goodPump("", nil)
+	o.Candidates = append(o.Candidates, spotAt("chip", 0.9, 10, 10))
+	if got := summary(r.Judge(o)); got != "FAIL DEFECT /surplus@" {
+		t.Errorf("got %s, want a surplus", got)
+	}
+	if r.Excludes(inspection.Size{Width: 200, Height: 100}, o.Candidates[0].Box) {
+		t.Error("the model may be blind where the recipe counts")
+	}
+}

@@ -15,7 +15,7 @@ func Presence(anomaly float64) float64 {
 // countGoodAppearance returns 1 if an anomaly model finds its region as it was taught, and else 0.
 func (c *evaluation) countGoodAppearance(o Observation, rule ClassRule) int {
 	for _, k := range o.Candidates {
-		if _, callable := c.locate(k); callable && !(Presence(k.Score) >= rule.PresentAt) {
+		if c.inCountedArea(c.newDefect(k)) && !(Presence(k.Score) >= rule.PresentAt) {
 			return 0
 		}
 	}

@@ -193,8 +193,13 @@ type TaughtProduct struct {
 
 // Excludes reports whether the recipe accepts only frames of the given size, and excludes the box b in every view. The
 // box is fixed in the frame, so a region that moves with the part must cover it at every allowed shift. With AlignRigid
-// none can.
+// none can. A recipe that expects a class excludes nothing, since its count looks into exclude regions too.
 func (r *Recipe) Excludes(frame Size, b Box) bool {
+	for _, rule := range r.Classes {
+		if rule.Expect != nil {
+			return false
+		}
+	}
 	for _, size := range r.Image.Size {
 		if size != frame {
 			return false
