@@ -42,7 +42,10 @@ func mapBox(b Box, to func(Point) Point) Box {
 	return Area{Polygon: corners}.Bounds()
 }
 
-// Area is a polygon in px of a template: a pattern, or a piece of the part's mask.
+// MaxAreas is the most entries of each list of areas in a Search.
+const MaxAreas = 64
+
+// Area is a polygon of a Search. It is in px of a template, unless its field says otherwise.
 type Area struct {
 	Template string // the template's key; empty: every template
 	Polygon  []Point
@@ -88,10 +91,17 @@ type Search struct {
 	Mask []Area
 	// MaskMarginPx is how far around the mask the frame is still inspected.
 	MaskMarginPx float64
+	// Window is where the announced part's centre must lie, in px of the frame. A further object in it refuses the
+	// frame. None: the whole frame.
+	Window []Area
+	// Fixtures are where the frame shows the machine, in px of the frame. Nothing there is a further object.
+	Fixtures []Area
 }
 
 func (s Search) equal(other Search) bool {
 	return s.MaxAngleDeg == other.MaxAngleDeg && s.MinScore == other.MinScore && s.Symmetry == other.Symmetry &&
 		s.MaskMarginPx == other.MaskMarginPx &&
+		slices.EqualFunc(s.Window, other.Window, Area.equal) &&
+		slices.EqualFunc(s.Fixtures, other.Fixtures, Area.equal) &&
 		slices.EqualFunc(s.Patterns, other.Patterns, Area.equal) && slices.EqualFunc(s.Mask, other.Mask, Area.equal)
 }

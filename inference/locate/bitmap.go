@@ -39,6 +39,48 @@ func (b bitmap) fill(polygon []inspection.Point) {
 	}
 }
 
+// fillAreas adds areas whose unit is smaller: a pixel of b is cell of theirs.
+func (b bitmap) fillAreas(areas []inspection.Area, cell float64) {
+	shrink := func(p inspection.Point) inspection.Point { return inspection.Point{X: p.X / cell, Y: p.Y / cell} }
+	for _, a := range areas {
+		b.fill(mapped(a, shrink).Polygon)
+	}
+}
+
+// boundsOf returns the rectangle around pixels.
+func (b bitmap) boundsOf(pixels []int) (r image.Rectangle) {
+	for _, i := range pixels {
+		r = r.Union(image.Rect(i%b.w, i/b.w, i%b.w+1, i/b.w+1))
+	}
+	return r
+}
+
+// cover returns rectangles that hold the pixels and little else. It halves their bounds at most depth times.
+func (b bitmap) cover(pixels []int, depth int) []image.Rectangle {
+	r := b.boundsOf(pixels)
+	if depth == 0 || 4*len(pixels) >= 3*r.Dx()*r.Dy() {
+		return []image.Rectangle{r}
+	}
+	var halves [2][]int
+	for _, i := range pixels {
+		half := 2 * (i/b.w - r.Min.Y) / r.Dy()
+		if r.Dx() > r.Dy() {
+			half = 2 * (i%b.w - r.Min.X) / r.Dx()
+		}
+		halves[half] = append(halves[half], i)
+	}
+	return append(b.cover(halves[0], depth-1), b.cover(halves[1], depth-1)...)
+}
+
+// dilated adds all pixels within a radius, in px.
+func (b bitmap) dilated(radius float32) bitmap {
+	out := newBitmap(b.w, b.h)
+	for i, d := range b.distances().at {
+		out.set[i] = d <= radius
+	}
+	return out
+}
+
 // distances is a chamfer distance transform. It is at most 8 % too long.
 func (b bitmap) distances() distances {
 	d := distances{w: b.w, h: b.h, at: make([]float32, len(b.set))}

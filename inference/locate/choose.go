@@ -69,7 +69,7 @@ func (l *Locator) likeliestFault(matches []match, frame image.Point) error {
 func (l *Locator) objection(best, other match, frame image.Point) error {
 	switch {
 	case !l.samePart(best, other):
-		if other.score >= l.spec.MinScore && l.beyondShift(other, frame) <= 0 && l.whole(other, frame) {
+		if other.score >= l.spec.MinScore && l.beyondWindow(l.centre(other), frame) <= 0 && l.whole(other, frame) {
 			a := l.centre(best)
 			b := l.centre(other)
 			return fmt.Errorf("%w, as two parts would: at (%.0f, %.0f) and at (%.0f, %.0f)",
@@ -92,13 +92,17 @@ func (l *Locator) objection(best, other match, frame image.Point) error {
 
 // fault returns why a match is not acceptable by itself, or nil.
 func (l *Locator) fault(m match, frame image.Point) error {
+	at := l.centre(m)
 	switch {
 	case m.mirrored:
 		return errFlipped
 	case l.beyondAngle(m) > 0:
 		return fmt.Errorf("it is turned by %.1f degrees, max_angle_deg is %g", l.pose(m).Angle, l.spec.MaxAngleDeg)
-	case l.beyondShift(m, frame) > 0:
-		return fmt.Errorf("it is shifted by %.1f px, max_shift_px is %g", l.shift(m, frame), l.spec.MaxShiftPx)
+	case l.spec.MaxShiftPx > 0 && l.shift(at, frame) > l.spec.MaxShiftPx:
+		return fmt.Errorf("it is shifted by %.1f px, max_shift_px is %g", l.shift(at, frame), l.spec.MaxShiftPx)
+	case l.beyondWindow(at, frame) > 0:
+		return fmt.Errorf("no part matches in the window, only one outside it at (%.0f, %.0f): "+
+			"check the part and the trigger, or correct reference.window", at.X, at.Y)
 	case !l.whole(m, frame):
 		return errCutOff
 	}
@@ -110,7 +114,7 @@ func (l *Locator) excess(m match, frame image.Point) float64 {
 	if m.mirrored {
 		return math.Inf(1)
 	}
-	return max(l.beyondAngle(m)*l.radius, l.beyondShift(m, frame))
+	return max(l.beyondAngle(m)*l.radius, l.beyondWindow(l.centre(m), frame))
 }
 
 func (l *Locator) beyondAngle(m match) float64 {
@@ -120,19 +124,24 @@ func (l *Locator) beyondAngle(m match) float64 {
 	return turnBetween(m.angle, 0) - l.spec.MaxAngleDeg*math.Pi/180
 }
 
-func (l *Locator) beyondShift(m match, frame image.Point) float64 {
-	if l.spec.MaxShiftPx == 0 {
-		return 0
+// beyondWindow returns about how many px a point is from where the announced part's centre may lie: in the window, and
+// within max_shift_px. It is not positive there.
+func (l *Locator) beyondWindow(p inspection.Point, frame image.Point) (by float64) {
+	if len(l.window) > 0 && !slices.ContainsFunc(l.window, func(a inspection.Area) bool { return a.Contains(p) }) {
+		by = max(beyond(boundsOf(l.window), p), 1)
 	}
-	return l.shift(m, frame) - l.spec.MaxShiftPx
+	if l.spec.MaxShiftPx > 0 {
+		by = max(by, l.shift(p, frame)-l.spec.MaxShiftPx)
+	}
+	return by
 }
 
-// shift returns how far the part's centre is from where it would be with the template centred in the frame.
-func (l *Locator) shift(m match, frame image.Point) float64 {
+// shift returns how far a part's centre is from where it would be with the template centred in the frame.
+func (l *Locator) shift(centre inspection.Point, frame image.Point) float64 {
 	home := centreOf(l.part)
 	home.X += float64(frame.X-l.bounds.Dx()) / 2
 	home.Y += float64(frame.Y-l.bounds.Dy()) / 2
-	return distance(l.centre(m), home)
+	return distance(centre, home)
 }
 
 // toFrame maps a point of the template, also for a mirrored match.

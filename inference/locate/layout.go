@@ -53,6 +53,9 @@ func (s *survey) occupied(g grid) bitmap {
 		for turn := range s.turns() {
 			layers++
 			g.each(s.poseOf(sight, n+turn), func(i int, x, y float64) {
+				if sight.beside.has(int(x), int(y)) {
+					return
+				}
 				if x >= 0 && y >= 0 && t.foreground.has(int(x), int(y)) {
 					votes[i]++
 				}
@@ -63,7 +66,12 @@ func (s *survey) occupied(g grid) bitmap {
 		}
 	}
 	median := raster{w: g.side, h: g.side, c: 1}
-	for _, values := range greys {
+	unseen := newBitmap(g.side, g.side) // neighbours mostly hide these cells
+	for i, values := range greys {
+		if 2*len(values) < len(s.sights) {
+			unseen.set[i] = true
+			values = []float64{0}
+		}
 		median.pix = append(median.pix, uint8(quantile(values, 0.5)))
 	}
 	out := newBitmap(g.side, g.side)
@@ -74,8 +82,9 @@ func (s *survey) occupied(g grid) bitmap {
 	const blur = 2 // cells
 	strengths := make([]float64, len(votes))
 	beside := []float64{0}
+	unseen = unseen.dilated(blur)
 	for i, d := range out.distances().at {
-		if d > blur {
+		if d > blur && !unseen.set[i] {
 			strengths[i] = math.Hypot(median.gradient(i%g.side, i/g.side))
 			beside = append(beside, strengths[i])
 		}
@@ -176,7 +185,7 @@ func (s *survey) clutter(g grid, mask distances, margin float64) float64 {
 		pose := s.poseOf(sight, 0)
 		var all, beyond float64
 		for i := range t.grey.pix {
-			if gx, gy := t.grey.gradient(i%t.grey.w, i/t.grey.w); gx*gx+gy*gy < strong*strong {
+			if gx, gy := t.grey.gradient(i%t.grey.w, i/t.grey.w); gx*gx+gy*gy < strong*strong || sight.beside.set[i] {
 				continue
 			}
 			all++

@@ -1,6 +1,7 @@
 package locate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"image"
@@ -20,6 +21,11 @@ type Locator struct {
 	bounds   image.Rectangle   // of the template
 	part     inspection.Box    // around the mask, or the template
 	mask     []inspection.Area // none: the part fills the template
+	window   []inspection.Area // px of the frame; none: all of it
+	fixtures []inspection.Area // px of the frame
+	scenery  bitmap            // the objects beside the template's own part: fixtures, in a frame of its size
+	body     body
+	gauge    *shape // all edges of the body, which give its size
 	backdrop imaging.Backdrop
 	scratch  sync.Pool // of *scratch
 }
@@ -59,10 +65,12 @@ func New(w *imaging.Worker, ref inspection.ReferenceSpec, key string) (*Locator,
 func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Locator, error) {
 	ref.Templates = nil
 	l := &Locator{
-		key:    key,
-		spec:   ref,
-		bounds: image.Rect(0, 0, template.w, template.h),
-		mask:   areasOf(ref.Mask, key),
+		key:      key,
+		spec:     ref,
+		bounds:   image.Rect(0, 0, template.w, template.h),
+		mask:     areasOf(ref.Mask, key),
+		window:   areasOf(ref.Window, key),
+		fixtures: areasOf(ref.Fixtures, key),
 	}
 	l.scratch.New = func() any { return new(scratch) }
 	l.part = inspection.BoxOf(l.bounds)
@@ -87,10 +95,21 @@ func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Loc
 	}
 	l.backdrop.RGB = surroundings(template, l.backdrop.Keep)
 	var err error
-	if l.shape, err = newShape(templatePyramid(template), patterns, onPart); err != nil {
+	levels := templatePyramid(template)
+	if l.shape, err = newShape(levels, patterns, onPart); err != nil {
 		return nil, err
 	}
 	l.round = ref.Symmetry == inspection.Round
+	l.body = newBody(template, l.mask, l.shape)
+	if len(l.mask) == 0 {
+		onPart = l.body.near
+	}
+	all := []inspection.Area{inspection.BoxArea(inspection.BoxOf(l.bounds))}
+	if l.gauge, err = newShape(levels, all, onPart); err != nil {
+		l.gauge = new(*l.shape)
+	}
+	l.gauge.round = l.round
+	l.gauge.stretches = stretchesOf(&l.body, l.gauge.hull.Polygon)
 	return l, nil
 }
 
@@ -98,6 +117,10 @@ func newLocator(template raster, ref inspection.ReferenceSpec, key string) (*Loc
 // listed, so it lowers that level until the part is found where it is.
 func (l *Locator) findItself(template raster) error {
 	s := new(scratch)
+	if window := l.window; len(window) > 0 { // it is in px of a frame, which the template need not be
+		l.window = []inspection.Area{inspection.BoxArea(l.part)}
+		defer func() { l.window = window }()
+	}
 	for {
 		m, err := l.choose(l.search(s, template), l.bounds.Size())
 		switch {
@@ -105,6 +128,7 @@ func (l *Locator) findItself(template raster) error {
 			return fmt.Errorf("%w: add a pattern on a feature that tells them apart, narrow max_angle_deg or "+
 				"max_shift_px, or state the part's symmetry", err)
 		case err == nil && distance(m.at, l.pivot)+l.radius*turnBetween(m.angle, 0) < samePose*scaleOf(l.top):
+			l.scenery = l.beltAround(s.frame, m).objectCells().dilated(1)
 			return nil
 		case l.chooseVoters(l.top-1) != nil:
 			return errors.New("its patterns do not find the part in it: put them on an outline, a hole or a print")
@@ -131,18 +155,22 @@ func boundsOf(areas []inspection.Area) inspection.Box {
 func (l *Locator) Bounds() image.Rectangle { return l.bounds }
 
 // Locate returns the pose of the part in a frame that was decoded in full. The error wraps inspection.ErrNotLocated,
-// and tells an operator why: no match, two equally good poses, two parts, a flipped part, a pose beyond the range, or a
-// mask that leaves the frame.
+// and tells an operator why: no match, two equally good poses, two parts, a flipped part, a pose beyond the range, a
+// mask that leaves the frame, a wrong size, or a further object.
 func (l *Locator) Locate(frame *imaging.Image) (inspection.Pose, error) {
 	s, _ := l.scratch.Get().(*scratch)
 	defer l.scratch.Put(s)
 	matches := l.search(s, rasterOf(frame))
 	defer func() { s.frame[0] = raster{} }() // it may have borrowed the frame's bytes
 	best, err := l.choose(matches, image.Pt(frame.Width(), frame.Height()))
+	if err == nil {
+		best = l.polish(s.frame, best)
+		err = cmp.Or(l.checkSize(s.frame, best), l.checkAlone(s.frame, best))
+	}
 	if err != nil {
 		return inspection.Pose{}, fmt.Errorf("%w: %w", inspection.ErrNotLocated, err)
 	}
-	return l.pose(l.polish(s.frame, best)), nil
+	return l.pose(best), nil
 }
 
 // Limits of a search.
@@ -159,8 +187,9 @@ const (
 // search returns the poses that the frame may show, the best first, also those beyond the range. It leaves the frame's
 // pyramid in s.
 func (l *Locator) search(s *scratch, frame raster) []match {
-	s.frame = s.frame.build(frame, l.coarsest())
-	if r := s.frame[l.coarsest()]; r.w < 2 || r.h < 2 {
+	coarsest := max(l.coarsest(), l.gauge.coarsest(), l.body.level)
+	s.frame = s.frame.build(frame, coarsest)
+	if r := s.frame[coarsest]; r.w < 2 || r.h < 2 {
 		return nil
 	}
 	floor := coarseShare * l.spec.MinScore

@@ -17,9 +17,7 @@ type distances struct {
 // distancesFrom returns the distances from a mask in a template of w x h px.
 func distancesFrom(mask []inspection.Area, w, h int) distances {
 	set := newBitmap(w, h)
-	for _, a := range mask {
-		set.fill(a.Polygon)
-	}
+	set.fillAreas(mask, 1)
 	return set.distances()
 }
 

@@ -13,6 +13,7 @@ type match struct {
 	at       inspection.Point // the pivot, px of the frame
 	angle    float64          // radians
 	mirrored bool             // the template is flipped left to right before it is turned
+	growth   float64          // the share by which the part is larger than the template; see shape.stretches
 	score    float64          // 0..1
 }
 
@@ -105,7 +106,7 @@ func (s *shape) refine(frame pyramid, m match, level int) match {
 func (s *shape) step(frame *raster, m match, level int) (_ match, moved float64) {
 	// The damping keeps a pose in place where the edges do not fix it, as on a circle.
 	const damping = 0.5
-	rows := [3][4]float64{{damping}, {1: damping}, {2: damping}}
+	rows := [4][5]float64{{damping}, {1: damping}, {2: damping}, {3: damping}} // x, y, angle and size
 	scale := scaleOf(level)
 	radius := s.radius / scale
 	tolerance := s.tolerance(level)
@@ -114,6 +115,15 @@ func (s *shape) step(frame *raster, m match, level int) (_ match, moved float64)
 	for _, p := range s.patterns {
 		all += len(p.edges[level])
 		for _, e := range p.edges[level] {
+			var shift inspection.Point // of the edge, at a growth of 1
+			for _, axis := range s.stretches {
+				along := (e.x-place.from.X)*axis.X + (e.y-place.from.Y)*axis.Y
+				shift.X += along * axis.X
+				shift.Y += along * axis.Y
+			}
+			outwards := (e.nx*shift.X + e.ny*shift.Y) / radius
+			e.x += m.growth * shift.X
+			e.y += m.growth * shift.Y
 			e = place.apply(e)
 			offset, found := frame.probe(e)
 			if !found {
@@ -123,14 +133,16 @@ func (s *shape) step(frame *raster, m match, level int) (_ match, moved float64)
 			if math.Abs(offset) <= tolerance {
 				near++
 			}
-			terms := [4]float64{e.nx, e.ny, 0, offset}
+			terms := [5]float64{e.nx, e.ny, 0, outwards, offset}
 			if !s.round {
 				terms[2] = (e.ny*(e.x-place.to.X) - e.nx*(e.y-place.to.Y)) / radius
 			}
 			weight := 1 / (1 + offset*offset)
 			for i := range rows {
-				for k, term := range terms {
-					rows[i][k] += weight * terms[i] * term
+				if factor := weight * terms[i]; factor != 0 {
+					for k := range terms {
+						rows[i][k] += factor * terms[k]
+					}
 				}
 			}
 		}
@@ -139,11 +151,12 @@ func (s *shape) step(frame *raster, m match, level int) (_ match, moved float64)
 	if 4*seen <= all { // so few may be chance: the frame is blurred at this level, or shows something else
 		return m, 0
 	}
-	solve(rows[0][:], rows[1][:], rows[2][:])
-	m.at.X += rows[0][3] * scale
-	m.at.Y += rows[1][3] * scale
-	m.angle += rows[2][3] / radius
-	return m, math.Hypot(rows[0][3], rows[1][3]) + math.Abs(rows[2][3])
+	solve(rows[0][:], rows[1][:], rows[2][:], rows[3][:])
+	m.at.X += rows[0][4] * scale
+	m.at.Y += rows[1][4] * scale
+	m.angle += rows[2][4] / radius
+	m.growth += rows[3][4] / radius
+	return m, math.Hypot(rows[0][4], rows[1][4]) + math.Abs(rows[2][4]) + math.Abs(rows[3][4])
 }
 
 // finds reports whether the frame has an edge of the template where the placement puts it.

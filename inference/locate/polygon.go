@@ -115,6 +115,15 @@ func grown(b inspection.Box, by float64) inspection.Box {
 	return inspection.Box{X1: b.X1 - by, Y1: b.Y1 - by, X2: b.X2 + by, Y2: b.Y2 + by}
 }
 
+// beyond returns by how much a box must grow to hold a point. It is negative inside.
+func beyond(b inspection.Box, p inspection.Point) float64 {
+	return max(b.X1-p.X, p.X-b.X2, b.Y1-p.Y, p.Y-b.Y2)
+}
+
+func scaled(r image.Rectangle, factor int) image.Rectangle {
+	return image.Rectangle{Min: r.Min.Mul(factor), Max: r.Max.Mul(factor)}
+}
+
 // wholePixels returns the smallest rectangle of whole pixels around a box.
 func wholePixels(b inspection.Box) image.Rectangle {
 	return image.Rect(int(math.Floor(b.X1)), int(math.Floor(b.Y1)), int(math.Ceil(b.X2)), int(math.Ceil(b.Y2)))

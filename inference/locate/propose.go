@@ -42,7 +42,8 @@ func Turns(search inspection.Search) int {
 // Propose finds a template, patterns and a mask with which nearly all images of the sample are located.
 //
 // The first pattern is the whole part. If that fits in several poses, further patterns go on the features that tell
-// them apart. Without such features the proposal states the part's symmetry: see Turns.
+// them apart. Without such features the proposal states the part's symmetry: see Turns. It has a window only if the
+// images show neighbours.
 //
 // Unless always is set, it returns ErrStill if the parts need no locating, and fails if the part fills the images. With
 // always, such a part gets no mask, and the template is what all images show of it. Other errors say why the images
@@ -118,6 +119,9 @@ func (s *survey) proposal(ctx context.Context, lay layout) (Proposal, error) {
 			ref.Patterns,
 			inspection.BoxArea(inspection.BoxOf(wholePixels(box).Intersect(lay.bounds))),
 		)
+	}
+	if err := s.explainObjects(ctx, &ref); err != nil {
+		return Proposal{}, err
 	}
 	if err := s.try(ctx, ref); err != nil {
 		return Proposal{}, err

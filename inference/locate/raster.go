@@ -2,9 +2,11 @@ package locate
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/assay-vision/assay/inference/imaging"
+	"github.com/assay-vision/assay/inspection"
 )
 
 // raster is a view of packed 8-bit pixels. Pixel (0, 0) spans 0 to 1 on both axes.
@@ -71,6 +73,19 @@ func (r *raster) at(x, y float64) float64 {
 	fx := x - float64(column)
 	upper := a + fx*(b-a)
 	return upper + (y-float64(row))*(c+fx*(d-c)-upper)
+}
+
+// tint returns how far the darker of two pixels is from any shade of the brighter one, in grey values.
+func (r *raster) tint(p, q inspection.Point) float64 {
+	var a, b [3]float64
+	for k := range r.c {
+		a[k] = float64(r.pix[(int(p.Y)*r.w+int(p.X))*r.c+k])
+		b[k] = float64(r.pix[(int(q.Y)*r.w+int(q.X))*r.c+k])
+	}
+	aa := dot(a[:], a[:])
+	ab := dot(a[:], b[:])
+	bb := dot(b[:], b[:])
+	return math.Sqrt((aa*bb - ab*ab) / max(aa, bb, 1))
 }
 
 // gradient is the Sobel operator on a grey raster, scaled so that a step gives its height.

@@ -28,13 +28,15 @@ const (
 
 // shape is the edges of a template's patterns, at each level of its pyramid. It is read-only.
 type shape struct {
-	pivot    inspection.Point // centre of the edges, px of the template
-	radius   float64          // of the edges about the pivot, px of the template
-	patterns []pattern
-	top      int    // the level at which poses are listed
-	voters   []edge // at that level
-	decisive int    // the finest level at which a pattern is scored
-	round    bool   // the angle is always 0
+	pivot     inspection.Point // centre of the edges, px of the template
+	radius    float64          // of the edges about the pivot, px of the template
+	patterns  []pattern
+	top       int                // the level at which poses are listed
+	voters    []edge             // at that level
+	decisive  int                // the finest level at which a pattern is scored
+	round     bool               // the angle is always 0
+	stretches []inspection.Point // orthogonal unit vectors along which refining fits the size; none: it is fixed
+	hull      inspection.Area    // of the edges, px of the template
 }
 
 type pattern struct {
@@ -93,6 +95,7 @@ func newShape(levels pyramid, areas []inspection.Area, onPart func(inspection.Po
 		}
 		s.patterns = append(s.patterns, p)
 	}
+	s.hull.Polygon = convexHull(points.Polygon)
 	s.pivot = centreOf(points.Bounds())
 	for _, p := range points.Polygon {
 		s.radius = max(s.radius, distance(p, s.pivot))

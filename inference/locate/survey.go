@@ -33,8 +33,9 @@ type survey struct {
 
 // sight is one image's part.
 type sight struct {
-	image int     // index in the sample
-	poses []match // the best first
+	image  int     // index in the sample
+	poses  []match // the best first
+	beside bitmap  // see thumbnail.beside
 }
 
 // newSurvey searches all images for what the seed shows within a box.
@@ -59,11 +60,20 @@ func newSurvey(ctx context.Context, sample *Sample, seed int, part inspection.Bo
 			continue
 		}
 		best := poses[0]
+		for _, m := range poses { // of several parts the nearest, or parts that lie still would seem to move
+			nearer := distance(m.at, s.pivot) < distance(best.at, s.pivot)
+			if nearer && m.score > poses[0].score-safeLead && !s.samePart(best, m) {
+				best = m
+			}
+		}
 		poses = slices.DeleteFunc(poses, func(m match) bool { return !s.samePart(best, m) })
 		for k, m := range poses {
 			poses[k] = s.polish(s.memory.frame, m)
 		}
-		s.sights = append(s.sights, sight{image: i, poses: poses})
+		at := s.centre(best)
+		cell := float64(sample.cell)
+		beside := sample.thumbnails[i].beside(inspection.Point{X: at.X / cell, Y: at.Y / cell})
+		s.sights = append(s.sights, sight{image: i, poses: poses, beside: beside})
 	}
 	return s, mostOf(len(s.sights), len(sample.frames), "the parts have no common shape")
 }

@@ -16,11 +16,20 @@ const (
 	DefaultMaskMarginPx = 8
 
 	lowestMinScore = 0.4 // clutter reaches this by chance
-	maxAreas       = 64  // patterns, and pieces of the mask
+	maxAreas       = inspection.MaxAreas
 )
 
 // rigidKeys are the keys of reference that only align: rigid has.
-var rigidKeys = []string{"max_angle_deg", "min_score", "symmetry", "patterns", "mask", "mask_margin_px"}
+var rigidKeys = []string{
+	"max_angle_deg",
+	"min_score",
+	"symmetry",
+	"patterns",
+	"mask",
+	"mask_margin_px",
+	"window",
+	"fixtures",
+}
 
 func (d *recipeParser) reference() {
 	n := d.root.fields["reference"]
@@ -39,6 +48,8 @@ func (d *recipeParser) reference() {
 	spec := &d.recipe.Reference
 	spec.Patterns = d.areas("patterns")
 	spec.Mask = d.areas("mask")
+	spec.Window = d.areas("window")
+	spec.Fixtures = d.areas("fixtures")
 	switch d.ref.choice("align", "none", "translation", "rigid") {
 	case "rigid":
 		d.rigid()
@@ -84,7 +95,7 @@ func (d *recipeParser) rigid() {
 	)
 }
 
-// areas reads the patterns or the mask.
+// areas reads a list of boxes and polygons.
 func (d *recipeParser) areas(key string) []inspection.Area {
 	nodes := d.ref.list(key)
 	if len(nodes) > maxAreas {
@@ -136,7 +147,7 @@ func (d *recipeParser) boxCorners(n *yaml.Node, field string) []inspection.Point
 	return inspection.BoxArea(b).Polygon
 }
 
-// checkAreaTemplates reports patterns and masks of a template that does not exist. A typo would otherwise disable them
+// checkAreaTemplates reports areas of a template that does not exist. A typo would otherwise disable them
 // silently.
 func (d *recipeParser) checkAreaTemplates() {
 	spec := &d.recipe.Reference
@@ -150,6 +161,8 @@ func (d *recipeParser) checkAreaTemplates() {
 	}
 	check("patterns", spec.Patterns)
 	check("mask", spec.Mask)
+	check("window", spec.Window)
+	check("fixtures", spec.Fixtures)
 }
 
 // checkOnMask reports a region whose centre is beside the mask. It would show the flat background whatever the part is

@@ -32,6 +32,14 @@ func ReferenceYAML(ref inspection.ReferenceSpec, folder string) string {
 	} else if ref.Symmetry > 1 {
 		line("poses that look alike", "  symmetry: %d", ref.Symmetry)
 	}
+	if len(ref.Window) > 0 {
+		line("where the part's centre must lie, in px of the frame", "  window:")
+		writeAreas(&text, ref.Window)
+	}
+	if len(ref.Fixtures) > 0 {
+		line("the machine, in px of the frame: no further object", "  fixtures:")
+		writeAreas(&text, ref.Fixtures)
+	}
 	if len(ref.Patterns) > 0 {
 		line("what is searched for, in px of the template", "  patterns:")
 		writeAreas(&text, ref.Patterns)

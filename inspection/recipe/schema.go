@@ -82,8 +82,7 @@ type referenceKeys struct {
 	// part at any angle, and cuts it out upright. Values: `none`, `translation`, `rigid`. Default: `none`.
 	Align string `yaml:"align"`
 	// A frame that is shifted further is refused. With `rigid` it is 1 or more, from the template centred in the frame,
-	// and without it the part may lie anywhere. Values: px of the frame, 0 to 10000. Required with `align:
-	// translation`.
+	// and acts as a round `window`. Values: px of the frame, 0 to 10000. Required with `align: translation`.
 	MaxShiftPx float64 `yaml:"max_shift_px"`
 	// A part that is turned further, either way, is refused. This key and the following ones need `align: rigid`.
 	// Values: degrees, 1 to 180. Default: 180.
@@ -93,21 +92,26 @@ type referenceKeys struct {
 	// How many poses in a full turn look alike. `round`: only the position is found. Values: 1 to 8, or `round`.
 	// Default: 1.
 	Symmetry any `yaml:"symmetry"`
-	// The areas whose edges are searched for. Each weighs the same. Default: the whole part.
+	// The areas whose edges are searched for, in px of the template. Each weighs the same. Default: the whole part.
 	Patterns []areaKeys `yaml:"patterns"`
-	// The outline of the part, in one or more pieces. It must lie within the frame. Default: the part fills the
-	// template.
+	// The outline of the part, in one or more pieces, in px of the template. It must lie within the frame. Default:
+	// the part fills the template.
 	Mask []areaKeys `yaml:"mask"`
 	// Nothing further from the mask is inspected. Values: px, 0 to 1000. Default: 8.
 	MaskMarginPx float64 `yaml:"mask_margin_px"`
+	// Where the centre of the announced part must lie, in px of the frame. A further object in it refuses the frame,
+	// and neighbours outside it do not matter. Default: the whole frame.
+	Window []areaKeys `yaml:"window"`
+	// Where the frame shows parts of the machine, in px of the frame. Nothing there counts as a further object.
+	Fixtures []areaKeys `yaml:"fixtures"`
 }
 
 type areaKeys struct {
 	// The key of the one template that it belongs to. Default: every template.
 	Template string `yaml:"template"`
-	// `[left, top, right, bottom]`. Values: px of the template. Required without `polygon`.
+	// `[left, top, right, bottom]`. Values: px. Required without `polygon`.
 	Box []float64 `yaml:"box"`
-	// Its corners in order, in place of `box`. Values: px of the template. Required without `box`.
+	// Its corners in order, in place of `box`. Values: px. Required without `box`.
 	Polygon [][]float64 `yaml:"polygon"`
 }
 

@@ -74,7 +74,8 @@ func ProposeAlignment(
 	case ctx.Err() != nil:
 		return Alignment{}, ctx.Err()
 	case err == nil:
-		return Alignment{Reference: p.Reference, Turns: locate.Turns(p.Reference.Search), Note: describe(p)}, nil
+		note := describe(p) + describeObjects(p.Reference.Search)
+		return Alignment{Reference: p.Reference, Turns: locate.Turns(p.Reference.Search), Note: note}, nil
 	case always:
 		return Alignment{}, fmt.Errorf("%w: the parts cannot be located: %s", inspection.ErrInvalid, err.Error())
 	case sample.Spinning():
@@ -106,6 +107,19 @@ func describe(p locate.Proposal) string {
 			"nothing outside it is inspected."
 	}
 	return note + " The background outside their mask is not inspected."
+}
+
+func describeObjects(s inspection.Search) (note string) {
+	if len(s.Fixtures) > 0 {
+		note = "\nWhat all images show in the same place is taken for the machine: see reference.fixtures."
+	}
+	if len(s.Window) == 0 {
+		return note + "\nA frame that shows a further object beside the part is refused."
+	}
+	b := s.Window[0].Bounds()
+	return note + fmt.Sprintf("\nThe images show neighbours. Only the part whose centre is between (%g, %g) and "+
+		"(%g, %g) is inspected. Check that this is the announced part, or correct reference.window.",
+		b.X1, b.Y1, b.X2, b.Y2)
 }
 
 // Train is the package's Train on the images that a node will cut from these frames. A frame whose part is not located

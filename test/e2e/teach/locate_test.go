@@ -1,6 +1,10 @@
 package teach_test
 
 import (
+	"bytes"
+	"image"
+	"image/draw"
+	"image/jpeg"
 	"math"
 	"strings"
 	"testing"
@@ -81,5 +85,36 @@ func TestPartsAtAnyAngleAreTaughtLocatedAndCalledInTheFrame(t *testing.T) {
 	outside.ShiftX = 180
 	if j := judge(outside); j.Reason != inspection.ReasonAlignment || !strings.Contains(j.Detail, "outside the frame") {
 		t.Errorf("got %s %s (%s) for a part that is partly outside the frame", j.Verdict, j.Reason, j.Detail)
+	}
+}
+
+func TestTeachingFromImagesWithNeighboursWritesAWindow(t *testing.T) {
+	t.Parallel()
+	l := startLine(t)
+	// row draws a part between two neighbours, of which the right one is half out of view.
+	row := func(number uint64, fault assembly.Fault) []byte {
+		frame := image.NewGray(image.Rect(0, 0, 800, 320))
+		for i, f := range []assembly.Fault{assembly.Good, fault, assembly.Good} {
+			p := assembly.New(3*number+uint64(i), f)
+			p.Scale = 1. / 3
+			draw.Draw(frame, frame.Rect.Add(image.Pt(320*i, 0)), must(p.Draw()), image.Point{}, draw.Src)
+		}
+		var data bytes.Buffer
+		check(jpeg.Encode(&data, frame, &jpeg.Options{Quality: 90}))
+		return data.Bytes()
+	}
+	var files [][]byte
+	for i := range uint64(8) {
+		files = append(files, row(i, assembly.Good))
+	}
+	made := must(l.create(files, "size=192", "accept_warnings=true"))
+	testutil.WantText(t, made.GetRecipe(), "window:")
+	testutil.WantText(t, strings.Join(made.GetNotes(), " "), "The images show neighbours")
+	if j := l.send("A", row(20, assembly.Good)).Judgement; j.Facts == nil || j.Facts.Pose == nil {
+		t.Errorf("a good part between neighbours is not located: %s", j.Detail)
+	}
+	j := l.send("B", row(21, assembly.Absent)).Judgement
+	if j.Verdict != inspection.Undetermined || !strings.Contains(j.Detail, "in the window") {
+		t.Errorf("got %s (%s) with only the neighbours in view", j.Verdict, j.Detail)
 	}
 }

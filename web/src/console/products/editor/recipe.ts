@@ -156,7 +156,16 @@ export function removeShape(yaml: string, { kind, path }: Shape): string {
   return lastOfMask ? removeValue(rest, ['reference', 'mask_margin_px']) : rest
 }
 
-const rigidKeys = ['max_angle_deg', 'min_score', 'symmetry', 'patterns', 'mask', 'mask_margin_px']
+const rigidKeys = [
+  'max_angle_deg',
+  'min_score',
+  'symmetry',
+  'patterns',
+  'mask',
+  'mask_margin_px',
+  'window',
+  'fixtures',
+]
 
 /** Sets reference.align, and removes the keys that the node refuses with it. */
 export function setAlign(yaml: string, align: string): string {

@@ -1,0 +1,181 @@
+package locate
+
+import (
+	"cmp"
+	"context"
+	"image"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+// contents is what one good image shows.
+type contents struct {
+	parts   []inspection.Point // the centres of whole parts, px of the frame
+	belt    *belt              // without its pixels, which the next search overwrites
+	objects [][]int            // beside these parts
+	cells   bitmap             // see belt.objectCells
+}
+
+// contentsOf returns false if the frame shows no whole part.
+func (l *Locator) contentsOf(s *scratch, frame raster) (c contents, ok bool) {
+	var parts []match
+	for _, m := range l.search(s, frame) {
+		known := slices.ContainsFunc(parts, func(p match) bool { return l.samePart(p, m) })
+		if known || m.score < l.spec.MinScore || l.fault(m, image.Pt(frame.w, frame.h)) != nil {
+			continue
+		}
+		parts = append(parts, m)
+		c.parts = append(c.parts, l.centre(m))
+		b := l.beltAround(s.frame, m)
+		c.belt = cmp.Or(c.belt, b)
+		for i, on := range b.explained.set {
+			c.belt.explained.set[i] = c.belt.explained.set[i] || on
+		}
+	}
+	if c.belt == nil {
+		return c, false
+	}
+	c.objects = c.belt.objects(minObject)
+	c.cells = c.belt.objectCells()
+	return c, true
+}
+
+// explainObjects gives ref fixtures for the objects that all images show in one place, and a window if there are others.
+func (s *survey) explainObjects(ctx context.Context, ref *inspection.ReferenceSpec) error {
+	l, err := New(s.sample.worker, *ref, TemplateKey)
+	if err != nil {
+		return err
+	}
+	frame := image.Rect(0, 0, s.seed.w, s.seed.h)
+	var images []contents
+	for _, f := range s.sample.frames {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if c, ok := l.contentsOf(&s.memory, rasterOf(f)); ok && image.Pt(f.Width(), f.Height()) == frame.Max {
+			images = append(images, c)
+		}
+	}
+	if len(images) < 2 {
+		return nil
+	}
+	fixed := fixedCells(images)
+	for _, piece := range fixed.pieces() {
+		for _, r := range fixed.cover(piece, 4) {
+			ref.Fixtures = append(ref.Fixtures, inspection.BoxArea(inspection.BoxOf(scaled(r, 1<<l.body.level))))
+		}
+	}
+	ref.Fixtures = ref.Fixtures[:min(len(ref.Fixtures), inspection.MaxAreas)]
+
+	trigger := triggerPoint(images, centreOf(inspection.BoxOf(frame)))
+	var announced inspection.Area
+	var neighbours []inspection.Point
+	for _, c := range images {
+		slices.SortFunc(c.parts, byDistanceFrom(trigger))
+		announced.Polygon = append(announced.Polygon, c.parts[0])
+		neighbours = append(neighbours, c.parts[1:]...)
+		for _, cells := range c.objects {
+			cells = slices.DeleteFunc(cells, func(i int) bool { return fixed.set[i] })
+			if float64(len(cells)) >= minObject*c.belt.area {
+				neighbours = append(neighbours, c.belt.centreOf(cells...))
+			}
+		}
+	}
+	// Later parts need room, but at most half of the way to a neighbour.
+	seen := announced.Bounds()
+	room := math.Inf(1)
+	for _, p := range neighbours {
+		if gap := beyond(seen, p); gap > 0 {
+			room = min(room, gap/2, max(l.radius, seen.W(), seen.H())/2)
+		}
+	}
+	if !math.IsInf(room, 1) {
+		window := wholePixels(grown(seen, room)).Intersect(frame)
+		ref.Window = []inspection.Area{inspection.BoxArea(inspection.BoxOf(window))}
+	}
+	return nil
+}
+
+// fixedCells returns the objects that have the same outline in nearly all images. Neighbours at a regular pitch have
+// only a core in common.
+func fixedCells(images []contents) bitmap {
+	common := newBitmap(images[0].cells.w, images[0].cells.h)
+	shares := make([]float64, len(common.set))
+	for i := range shares {
+		var shown, visible float64
+		for _, c := range images {
+			if c.cells.set[i] {
+				shown++
+			}
+			if !c.belt.explained.set[i] {
+				visible++
+			}
+		}
+		// Where parts often lie, an object is one more of them.
+		shares[i] = shown / max(visible, (1-2*worstShare)*float64(len(images)))
+		common.set[i] = shares[i] > 2*worstShare
+	}
+	for _, piece := range common.pieces() {
+		const steady = 0.85
+		mean := 0.0
+		for _, i := range piece {
+			mean += shares[i] / float64(len(piece))
+		}
+		for _, i := range piece {
+			common.set[i] = mean >= steady
+		}
+	}
+	return common.dilated(1)
+}
+
+// triggerPoint returns the place near which every image has a part. At a regular pitch there are several, and the
+// camera is taken to look at the announced one.
+func triggerPoint(images []contents, middle inspection.Point) (best inspection.Point) {
+	const middleWeight = 0.25
+	least := math.Inf(1)
+	for _, candidates := range images {
+		for _, p := range candidates.parts {
+			cost := middleWeight * distance(p, middle)
+			for _, c := range images {
+				cost += distance(p, slices.MinFunc(c.parts, byDistanceFrom(p))) / float64(len(images))
+			}
+			if cost < least {
+				best = p
+				least = cost
+			}
+		}
+	}
+	return best
+}
+
+func byDistanceFrom(p inspection.Point) func(a, b inspection.Point) int {
+	return func(a, b inspection.Point) int { return cmp.Compare(distance(a, p), distance(b, p)) }
+}
+
+// beside returns the foreground that cannot be a piece of the part at a point of the thumbnail, with its blur: what
+// leaves the image, and what is as large as the part.
+func (t *thumbnail) beside(part inspection.Point) bitmap {
+	const blur, alike = 2, 0.8
+	f := t.foreground
+	out := newBitmap(f.w, f.h)
+	inner := image.Rect(1, 1, f.w-1, f.h-1)
+	pieces := f.pieces()
+	off := func(piece []int) float64 { return distance(centreOf(inspection.BoxOf(f.boundsOf(piece))), part) }
+	if len(pieces) == 0 {
+		return out
+	}
+	large := slices.DeleteFunc(slices.Clone(pieces), func(p []int) bool { return 4*len(p) < len(t.part) })
+	own := slices.MinFunc(large, func(a, b []int) int { return cmp.Compare(off(a), off(b)) })
+	for _, piece := range pieces {
+		if piece[0] != own[0] && (float64(len(piece)) > alike*float64(len(own)) || !f.boundsOf(piece).In(inner)) {
+			f.flood(piece[0], out.set)
+		}
+	}
+	out = out.dilated(blur)
+	for _, i := range own {
+		out.set[i] = false
+	}
+	return out
+}

@@ -1,0 +1,59 @@
+package locate
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/assay-vision/assay/inspection"
+)
+
+const (
+	// maxGrowth is the share by which a part's size may differ from the template's: 2 % is accepted, and 3 % is not.
+	maxGrowth = 0.025
+	// edgeDrift is how far exposure and focus move an edge, in px. It matters only for a tiny part.
+	edgeDrift = 0.5
+)
+
+// stretchesOf returns the directions in which a part's size is measured. That of a slender part is its length: pins
+// and screws come in several lengths with one width.
+func stretchesOf(b *body, hull []inspection.Point) []inspection.Point {
+	const slender = 8
+	if b.length < slender*b.width {
+		return []inspection.Point{{X: 1}, {Y: 1}}
+	}
+	from := slices.MaxFunc(hull, byDistanceFrom(hull[0]))
+	to := slices.MaxFunc(hull, byDistanceFrom(from))
+	return []inspection.Point{{X: (to.X - from.X) / distance(from, to), Y: (to.Y - from.Y) / distance(from, to)}}
+}
+
+// checkSize returns an error if the part of a match is too large or too small. The score does not show that: the sides
+// of a long part fit at any length. So all edges of the part are fitted again, with the scale as a fourth unknown.
+func (l *Locator) checkSize(frame pyramid, m match) error {
+	// A far end is within reach only at a coarse level, and from a good guess. The fit is right once it misses fewer
+	// edges than an end of the part has.
+	guesses := [...]float64{0, 0.06, -0.06, 0.12, -0.12, 0.2}
+	sure := 1 - l.body.width/l.body.length/8
+	s := l.gauge
+	m.at = l.toFrame(m, s.pivot)
+	best := s.refine(frame, m, s.decisive)
+	for _, growth := range guesses {
+		if best.score >= sure {
+			break
+		}
+		fit := m
+		fit.growth = growth
+		for level := max(s.top, s.decisive); level >= s.decisive; level-- {
+			fit = s.refine(frame, fit, level)
+		}
+		if fit.score > best.score {
+			best = fit
+		}
+	}
+	best = s.refine(frame, best, max(s.decisive-1, 0))
+	if math.Abs(best.growth) <= max(maxGrowth, edgeDrift/s.radius) {
+		return nil
+	}
+	return fmt.Errorf("its size is %.1f %% of the template's, and must be within 2 %%: "+
+		"check that it is the right part, and the camera's distance", 100*(1+best.growth))
+}
