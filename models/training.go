@@ -51,6 +51,8 @@ type TrainingImage struct {
 	Region string `yaml:"region,omitempty"`
 	// Who decided on that frame.
 	Operators []string `yaml:"operators,omitempty,flow"`
+	// The ids of their dispositions. They tell a decision that a restore has lost from one that was withdrawn.
+	Dispositions []string `yaml:"dispositions,omitempty,flow"`
 	// Hashes of serial, run and image bytes. Frames that share one are never held out against this version.
 	Part []string `yaml:"part,omitempty,flow"`
 	// Defects in the file. Values: boxes, px.

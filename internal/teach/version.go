@@ -46,11 +46,12 @@ func (m *Model) Version(
 	entryOf := func(file, name, part string) models.TrainingImage {
 		origin, known := origins[name]
 		entry := models.TrainingImage{
-			File:      file,
-			Result:    origin.Result,
-			Region:    origin.Region,
-			Operators: origin.Operators,
-			Part:      origin.Part,
+			File:         file,
+			Result:       origin.Result,
+			Region:       origin.Region,
+			Operators:    origin.Operators,
+			Dispositions: origin.Dispositions,
+			Part:         origin.Part,
 		}
 		if len(entry.Part) == 0 && part != "" { // so that the next version holds the same images out together
 			entry.Part = []string{fmt.Sprintf("%.8x", sha256.Sum256([]byte(part)))}

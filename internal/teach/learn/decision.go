@@ -36,6 +36,8 @@ type frame struct {
 	// presumed marks the only called region of a part that was judged bad as a whole. A new version must still call it,
 	// but does not learn it: the call may be false, and the defect elsewhere.
 	presumed bool
+	// dispositions has the ids of all but bulk decisions, also of withdrawn ones and of their withdrawals.
+	dispositions []string
 }
 
 func (s *Service) noRead() []string {
@@ -58,6 +60,11 @@ func newFrame(r inspection.Result, noRead []string, part ...inspection.Result) f
 		called: r.Primary().Verdict != inspection.Pass,
 	}
 	f.part = partKeys(r, noRead)
+	for _, d := range r.Dispositions {
+		if d.Bulk == "" {
+			f.dispositions = append(f.dispositions, d.ID)
+		}
+	}
 	bad := false
 	individual := inspection.IndividualDispositions(r.Dispositions)
 	for _, d := range individual {
@@ -109,13 +116,14 @@ func partKeys(r inspection.Result, noRead []string) []string {
 
 func (f frame) origin() models.TrainingImage {
 	return models.TrainingImage{
-		Result:    f.imageLabel(0).Result,
-		Region:    f.Region,
-		Operators: f.operators,
-		Part:      f.part,
-		Defects:   models.CornersOf(f.boxes),
-		Bad:       f.label == defective,
-		Class:     f.class,
+		Result:       f.imageLabel(0).Result,
+		Region:       f.Region,
+		Operators:    f.operators,
+		Dispositions: f.dispositions,
+		Part:         f.part,
+		Defects:      models.CornersOf(f.boxes),
+		Bad:          f.label == defective,
+		Class:        f.class,
 	}
 }
 

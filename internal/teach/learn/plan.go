@@ -35,7 +35,7 @@ type plan struct {
 }
 
 // newPlan selects from frames, which are sorted oldest first. A training image of base whose frame is not among them
-// was deleted from the database; the image is kept.
+// was deleted from the database; the image is kept. So is one whose decision was lost.
 func newPlan(base models.Training, frames []frame) *plan {
 	p := &plan{parts: partGroups{}, trained: map[string]bool{}}
 	for _, im := range base.Images {
@@ -57,6 +57,7 @@ func newPlan(base models.Training, frames []frame) *plan {
 		part := p.partOfImage(im)
 		p.trained[part] = true
 		f, known := byKey[keyOf(im)]
+		known = known && !lostDecision(f, im)
 		if known && !supports(f, im) || !im.Defective() && suspect[place{part, im.Region}] {
 			p.retracted++
 			if !im.Defective() {
@@ -67,6 +68,9 @@ func newPlan(base models.Training, frames []frame) *plan {
 		if known && f.class != im.Class {
 			im.Class = f.class
 			p.renamed++
+		}
+		if known {
+			im.Dispositions = f.dispositions
 		}
 		p.valid = append(p.valid, im)
 		learned[keyOf(im)] = true
@@ -91,6 +95,13 @@ func (p *plan) partOf(f frame) string { return p.parts.join(string(f.ID), f.part
 
 func (p *plan) partOfImage(im models.TrainingImage) string {
 	return p.parts.join(cmp.Or(string(im.Result), im.File), im.Part)
+}
+
+// lostDecision reports whether a frame lacks a disposition from which the image was learned, and has no later one. Only
+// a restore causes that: a withdrawal adds a disposition.
+func lostDecision(f frame, im models.TrainingImage) bool {
+	isLater := func(id string) bool { return !slices.Contains(im.Dispositions, id) }
+	return len(f.dispositions) < len(im.Dispositions) && !slices.ContainsFunc(f.dispositions, isLater)
 }
 
 // supports reports whether the frame's current decision still matches the training image's label.

@@ -146,6 +146,30 @@ func TestPlan(t *testing.T) {
 	}
 }
 
+func TestDecisionThatARestoreLostIsNotWithdrawn(t *testing.T) {
+	after := func(kinds ...inspection.DispositionKind) frame { return frameOf("x", "1", kinds...) }
+	corrected := after("false_call", "withdrawn", "judged_bad")
+	cleared := after("judged_bad", "withdrawn", "false_call")
+	decidedAgain := after("false_call")
+	decidedAgain.dispositions = []string{"new"}
+	for name, tc := range map[string]struct {
+		learned, restored frame
+		retracted         int
+	}{
+		"a defect":                  {after("judged_bad"), after(), 0},
+		"a good part":               {after("false_call"), after(), 0},
+		"one of two boxes":          {after("escape", "escape"), after("escape"), 0},
+		"a correction":              {corrected, after("false_call"), 0},
+		"decided after the restore": {corrected, decidedAgain, 1},
+		"the backup has a defect":   {cleared, after("judged_bad"), 1},
+	} {
+		p := newPlan(models.Training{Images: []models.TrainingImage{tc.learned.origin()}}, []frame{tc.restored})
+		if p.retracted != tc.retracted || len(p.add) != tc.retracted || len(p.kept) != 1-tc.retracted {
+			t.Errorf("%s: got %d retracted, %d added and %d kept", name, p.retracted, len(p.add), len(p.kept))
+		}
+	}
+}
+
 func TestImagesOfOnePartShareAFold(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var base models.Training
