@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,8 +91,15 @@ func (c *Catalog) scan() {
 		c.log.Error("recipes.dir cannot be read; the active recipes stay as they are", "error", err)
 	}
 	next := map[string]fileStatus{}
+	var valid []inspection.ConfigChange
 	for _, f := range files {
 		next[f.Name] = c.statusOf(f, before[f.Name])
+		if f.Err == nil {
+			valid = append(valid, next[f.Name].change)
+		}
+	}
+	if err == nil {
+		c.plant.HoldIfRestored(valid)
 	}
 	for name, old := range before { // an edit that was taken back must not go live later
 		if old.attempt != nil && old.attempt != next[name].attempt {
@@ -149,7 +157,7 @@ func (c *Catalog) submitFile(ctx context.Context, f fileStatus, hurry bool) {
 		if !hurry && !f.retry.due() {
 			return
 		}
-		next.attempt = c.releaseFile(ctx, f, outcome.Active.Number)
+		next.attempt = c.releaseFile(ctx, f, outcome)
 		outcome, err = c.plant.SubmitFile(ctx, f.change, unchecked)
 	}
 	if a := next.attempt; a != nil {
@@ -194,10 +202,10 @@ func (c *Catalog) submitFile(ctx context.Context, f fileStatus, hurry bool) {
 	}
 }
 
-// releaseFile begins the release of a file that replaces the revision base. It returns when that has failed, is
+// releaseFile begins the release of a file that replaces the active revision. It returns when that has failed, is
 // committed, or waits for a replay.
-func (c *Catalog) releaseFile(ctx context.Context, f fileStatus, base int) *fileAttempt {
-	d := inspection.NewDraft([]inspection.DraftRecipe{draftOfChange(f.change, base)}, nil)
+func (c *Catalog) releaseFile(ctx context.Context, f fileStatus, status revisions.FileStatus) *fileAttempt {
+	d := inspection.NewDraft([]inspection.DraftRecipe{draftOfChange(f.change, status.Active.Number)}, nil)
 	ctx, cancel := context.WithCancel(ctx)
 	a := &fileAttempt{draft: d.ID, cancel: cancel, done: make(chan struct{})}
 	waits := make(chan struct{})
@@ -209,10 +217,14 @@ func (c *Catalog) releaseFile(ctx context.Context, f fileStatus, base int) *file
 	c.wg.Go(func() {
 		defer close(a.done)
 		defer cancel()
-		if a.err = c.checkUndecided(ctx, d.ID); a.err == nil {
+		a.err = c.checkUndecided(ctx, f, d.ID)
+		if a.err == nil && status.Held {
+			a.err = c.holdAgain(ctx, r)
+		} else if a.err == nil {
 			_, a.err = c.release(ctx, r)
 		}
 		if held, ok := errors.AsType[*inspection.HeldError](a.err); ok {
+			c.plant.HoldFile(f.change)
 			a.err = fileHeld(d.ID, held.Why())
 		}
 	})
@@ -224,20 +236,38 @@ func (c *Catalog) releaseFile(ctx context.Context, f fileStatus, base int) *file
 }
 
 // checkUndecided fails for a file whose draft was refused or discarded. From then on a person decides, so no later
-// scan, no restart and no other node asks the gate again.
-func (c *Catalog) checkUndecided(ctx context.Context, id string) error {
+// scan, no restart, no restore and no other node asks the gate again.
+func (c *Catalog) checkUndecided(ctx context.Context, f fileStatus, id string) error {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	switch d, err := c.Draft(ctx, id); {
 	case err != nil && !errors.Is(err, inspection.ErrNotFound):
 		return err
 	case d.State == inspection.DraftDiscarded:
+		c.plant.HoldFile(f.change)
 		return fmt.Errorf("%s has discarded its draft %s: edit the file, or run 'assay recipes export %s --dir %s'",
 			d.ClosedBy, id, d.Recipes[0].Name, c.cfg.Dir)
 	case d.Held != "":
+		c.plant.HoldFile(f.change)
 		return fileHeld(id, d.Held)
 	}
 	return c.sync(ctx)
+}
+
+// holdAgain stores the draft of a file whose refusal the database lacks, and returns its *inspection.HeldError. The gate
+// is not asked: the defects for which it has objected may be lost too.
+func (c *Catalog) holdAgain(ctx context.Context, r release) error {
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	if _, err := c.keep(ctx, &r); err != nil {
+		return err
+	}
+	held := &inspection.HeldError{
+		Draft:     r.draft.ID,
+		Summaries: []string{"it was refused earlier, or a restore may have lost its refusal"},
+		Remedy:    fmt.Sprintf("check the edit, and run 'assay recipes release %s --reason TEXT'", r.draft.ID),
+	}
+	return cmp.Or[error](c.store.HoldDraft(ctx, held), held)
 }
 
 func fileHeld(id, why string) error {

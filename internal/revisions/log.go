@@ -25,6 +25,7 @@ type Database interface {
 	Attachment(ctx context.Context, digest string) ([]byte, error)
 	AddRevisions(ctx context.Context, changes ...inspection.ConfigChange) ([]inspection.Revision, error)
 	RestoreRevisions(ctx context.Context, lost ...inspection.Revision) error
+	OpenedRestored() bool
 }
 
 // subject is what a series of revisions is about.
@@ -83,6 +84,9 @@ func Open(ctx context.Context, db Database, dir string, log *slog.Logger) (*Log,
 	l.publish(copied)
 	if l.files, err = l.copy.readFileRecords(); err != nil {
 		return nil, err
+	}
+	if db.OpenedRestored() {
+		l.remember(restoredKey, fileRecord{Held: "*"}) // on disk, because this start may fail
 	}
 	return l, l.Sync(ctx)
 }

@@ -135,6 +135,9 @@ func (s *Store) RestoreWarnings(ctx context.Context) []string {
 		"measure them again, or see 'assay release --help'", at.Format(time.RFC3339), evidence)}
 }
 
+// OpenedRestored reports whether this is the first start on a restored data directory. With PostgreSQL it never is.
+func (s *Store) OpenedRestored() bool { return s.openedRestored }
+
 // recordStart begins a history, and holds earlier parts where the database is a copy. Every start begins a history, so
 // that cursors also notice a restore that leaves no sign, such as that of a disk image.
 func (s *Store) recordStart(ctx context.Context) error {
@@ -154,6 +157,7 @@ func (s *Store) recordStart(ctx context.Context) error {
 		return err
 	}
 	evidence := found.RestoreEvidence(recorded)
+	s.openedRestored = evidence != ""
 	starts := max(found.Count, recorded.Count) + 1
 	restored := evidence != "" && revision > 0
 	err = s.w.transact(ctx, func(t *tx) error {

@@ -48,6 +48,8 @@ type Store struct {
 	once    sync.Once
 	err     error              // of the first Close
 	changes syncutil.Broadcast // notified after a commit, never inside one
+
+	openedRestored bool // set by Open
 }
 
 var _ inspection.Evidence = (*Store)(nil)
